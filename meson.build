@@ -79,8 +79,13 @@ endforeach
 subdir('gen')
 subdir('src')
 
+# Meson 1.0 expects one object too many if the size divides the number of files.
+unity_size = 12
+foreach size : [13, 14]
+  unity_size = small_src.length() % unity_size == 0 ? size : unity_size
+endforeach
 small = static_library('small', small_src, generated, include_directories: inc, dependencies: compile_deps,
-  c_args: ['-Os', '-g1'], override_options: ['unity=on', 'unity_size=12'], build_by_default: false)
+  c_args: ['-Os', '-g1'], override_options: ['unity=on', 'unity_size=@0@'.format(unity_size)], build_by_default: false)
 optimized = get_option('optimization') == '2'
 rare = static_library('rare', rare_src, generated, include_directories: inc, dependencies: compile_deps,
   c_args: optimized ? ['-O1'] : [], build_by_default: false)

@@ -33,8 +33,29 @@ custom_target('metric_docs',
   command: [python, '@INPUT0@', 'docs', '@INPUT1@', '@OUTPUT@', '@INPUT2@'],
   build_by_default: false)
 console_files = []
-foreach name : ['index.html', 'app.css', 'icon.svg', 'app.js', 'ui.js', 'overview.js', 'topics.js', 'topic.js', 'messages.js', 'groups.js',
-    'security.js']
+foreach name : [
+    'alerts.js',
+    'app.css',
+    'app.js',
+    'charts.js',
+    'configuration.js',
+    'groups.js',
+    'history.js',
+    'icon.svg',
+    'index.html',
+    'live.js',
+    'messages.js',
+    'moves.js',
+    'nodes.js',
+    'overview.js',
+    'produce.js',
+    'security.js',
+    'topic.js',
+    'topics.js',
+    'transfer.js',
+    'ui.js',
+    'why.js',
+  ]
   console_files += files('../src/web/console' / name)
 endforeach
 generated += custom_target('console',

@@ -674,7 +674,9 @@ def message_table(folder):
 
     def order(m):
         number = -1 if m.type is None else m.type
-        return (0, number, m.kind, "") if m.api else (1, m.file, number, kinds.index(m.kind))
+        if m.api:  # the fuzzers' corpus names messages by their place, so ottla's own come last
+            return (2 if m.api.own else 0, number, m.kind, "")
+        return (1, m.file, number, kinds.index(m.kind))
 
     found = [m for part in ("api", "records") for m in schema.load(os.path.join(folder, part))]
     names = [f"{struct_name(m, m)}_message" for m in sorted(found, key=order) if m.versions != NONE]

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""schema/metrics -> metric_list.h: METRIC(id, name, type, help) for each family, in order; or metrics.md, for people (with
-schema/metrics-absent)."""
+"""schema/metrics -> metric_list.h: METRIC(id, type, help, name, alias...) for each family, in order; or metrics.md, for people
+(with schema/metrics-absent)."""
 import re
 import sys
 
@@ -26,6 +26,9 @@ def families(source):
         for number, line in enumerate(f, 1):
             if line.startswith("#") or not line.strip():
                 continue
+            if line.lstrip().startswith("= "):
+                found[-1]["aliases"] += line.split()[1:]
+                continue
             if line[0].isspace():
                 found[-1]["help"] += (" " if found[-1]["help"] else "") + line.strip()
                 continue
@@ -33,9 +36,8 @@ def families(source):
             if kind not in TYPES or identity in seen:
                 sys.exit(f"{source}:{number}: {kind} is no type, or {identity} is there already")
             seen.add(identity)
-            found.append(
-                {"id": identity, "mbean": mbean, "type": kind, "labels": labels, "help": "", "name": name_of(mbean, kind)}
-            )
+            name = name_of(mbean, kind)
+            found.append({"id": identity, "mbean": mbean, "type": kind, "labels": labels, "help": "", "name": name, "aliases": []})
     missing = [f["id"] for f in found if not f["help"]]
     if missing:
         sys.exit(f"{source}: no help for {', '.join(missing)}")
@@ -43,7 +45,10 @@ def families(source):
 
 
 def header(found):
-    rows = [f'METRIC({f["id"]}, "{f["name"]}", "{f["type"]}", "{f["help"]}")' for f in found]
+    rows = []
+    for f in found:
+        texts = ", ".join(f'"{text}"' for text in (f["type"], f["help"], f["name"], *f["aliases"]))
+        rows.append(f"METRIC({f['id']}, {texts})")
     return "\n".join(["/* From schema/metrics by gen/metrics.py. */", *rows]) + "\n"
 
 
@@ -58,7 +63,8 @@ def document(found, missing):
     out += ["| name | type | labels | Apache Kafka | what |", "|---|---|---|---|---|"]
     for f in found:
         mbean = f"`{f['mbean']}`" if f["mbean"].startswith("kafka") else ""
-        out.append(f"| `{f['name']}` | {f['type']} | {', '.join(f['labels'])} | {mbean} | {f['help']} |")
+        names = ", ".join(f"`{name}`" for name in (f["name"], *f["aliases"]))
+        out.append(f"| {names} | {f['type']} | {', '.join(f['labels'])} | {mbean} | {f['help']} |")
     out += ["", "## What Apache Kafka has besides", "", "| MBean | why not |", "|---|---|"]
     out += [f"| `{mbean}` | {why} |" for mbean, why in missing.items()]
     return "\n".join(out) + "\n"

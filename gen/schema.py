@@ -24,6 +24,7 @@ import re
 
 LAST = 32767  # the largest version: what `3+` ends with
 NONE = (0, -1)
+OWN = 120  # the first key of ottla's own APIs: API_OWN of src/wire/api.h
 FIXED = {
     "bool": 1,
     "int8": 1,
@@ -81,6 +82,7 @@ class Message(Struct):
 class Api:
     def __init__(self, key, name, listeners, unstable, like):
         self.key, self.name, self.listeners, self.unstable, self.like = key, name, listeners, unstable, like
+        self.own = key >= OWN
         self.request = self.response = None
 
     def shared_name(self, struct):

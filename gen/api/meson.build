@@ -23,6 +23,10 @@ names = [
   'share_group_heartbeat', 'stop_replica', 'streams_group_describe', 'streams_group_heartbeat',
   'sync_group', 'txn_offset_commit', 'unregister_broker', 'update_features', 'update_metadata',
   'update_raft_voter', 'vote', 'write_share_group_state', 'write_txn_markers']
+# ottla's own (src/wire/api.h)
+names += 'locate_key'
+names += ['describe_history', 'measure_lags']
+names += 'describe_causes'
 shapes = ['group_describe', 'share_group_state'] # like= in schema/api: structs that several APIs share
 inputs = []
 headers = ['keys.h']

@@ -15,13 +15,27 @@ struct admin_why admin_why(void) {
     return why;
 }
 
-int admin_fail(struct admin *a, const char *format, ...) {
+__attribute__((format(printf, 2, 0))) static void tell(struct admin *a, const char *format, va_list args) {
     char text[SENTENCE_MAX];
+    vsnprintf(text, sizeof text, format, args);
+    a->fail(a, text);
+}
+
+int admin_fail(struct admin *a, const char *format, ...) {
     va_list args;
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    tell(a, format, args);
     va_end(args);
-    a->fail(a, text);
+    return ADMIN_FAILED;
+}
+
+int admin_object(struct admin *a, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    why.code = KERR_INVALID_REQUEST;
+    tell(a, format, args);
+    why.code = 0;
+    va_end(args);
     return ADMIN_FAILED;
 }
 
@@ -58,6 +72,11 @@ int admin_done(struct admin *a, int err) {
 
 int admin_call(struct admin *a, const struct client_call *call) {
     return admin_done(a, client_do(a->client, call));
+}
+
+int admin_call_own(struct admin *a, const struct client_call *call) {
+    int err = client_do(a->client, call);
+    return err == OE_UNSUPPORTED ? ADMIN_NOT_OFFERED : admin_done(a, err);
 }
 
 int admin_ask(struct admin *a, int16_t key, const void *request, void *response) {

@@ -36,7 +36,8 @@ struct group_partition *group_partition(struct admin *a, struct group_view *g, s
                                   .end = -1,
                                   .member = -1,
                                   .leader_epoch = -1,
-                                  .metadata = KSTR_NULL};
+                                  .metadata = KSTR_NULL,
+                                  .unacknowledged = -1};
     return p;
 }
 
@@ -352,6 +353,19 @@ void group_sort(struct group_view *g) {
         qsort(g->partitions, (size_t)g->partitions_n, sizeof *g->partitions, compare_partitions);
 }
 
+struct group_partition *group_find_partition(const struct group_view *g, struct kstr topic,
+                                             int32_t partition) {
+    struct group_partition key = {.topic = topic, .partition = partition};
+    if (!g->partitions_n) return NULL;
+    return bsearch(&key, g->partitions, (size_t)g->partitions_n, sizeof key, compare_partitions);
+}
+
+int64_t group_partition_lag(const struct group_partition *p) {
+    int64_t next = p->committed > p->start ? p->committed : p->start;
+    if (p->committed < 0 || p->end < 0) return -1;
+    return p->unacknowledged >= 0 ? p->unacknowledged : p->end > next ? p->end - next : 0;
+}
+
 /* Gets the leaders of the partitions from the metadata of their topics. */
 static int ask_leaders(struct admin *a, struct group_view *g) {
     struct metadata_response meta;
@@ -364,10 +378,8 @@ static int ask_leaders(struct admin *a, struct group_view *g) {
     int status = admin_metadata(a, names, n, &meta);
     for (int32_t t = 0; !status && t < meta.topics_n; t++)
         for (int32_t k = 0; k < meta.topics[t].partitions_n; k++) {
-            struct group_partition key = {.topic = meta.topics[t].name,
-                                          .partition = meta.topics[t].partitions[k].partition_index};
             struct group_partition *p =
-                bsearch(&key, g->partitions, (size_t)g->partitions_n, sizeof key, compare_partitions);
+                group_find_partition(g, meta.topics[t].name, meta.topics[t].partitions[k].partition_index);
             if (p) p->leader = meta.topics[t].partitions[k].leader_id;
         }
     return status;

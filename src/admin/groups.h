@@ -19,6 +19,7 @@ struct group_partition {
     int32_t member;       /* index in `members`; -1: assigned to none */
     int32_t leader_epoch; /* of the committed offset; -1: none */
     struct kstr metadata;
+    int64_t unacknowledged; /* records, in a share group; -1: not known */
 };
 
 /* A task of a streams group. */
@@ -59,6 +60,11 @@ int group_ask_ends(struct admin *a, struct group_view *g);
 /* Finds the partition, or adds it. NULL: no memory. */
 struct group_partition *group_partition(struct admin *a, struct group_view *g, struct kstr topic,
                                         int32_t partition);
+/* Finds it in a sorted view; NULL: it is not there. */
+struct group_partition *group_find_partition(const struct group_view *g, struct kstr topic,
+                                             int32_t partition);
+/* The records that wait; those that retention has deleted do not. -1: not known. */
+int64_t group_partition_lag(const struct group_partition *p);
 
 /* The groups of all nodes, sorted by name. */
 int group_ask_list(struct admin *a, struct list_groups_response_listed_group **v, int32_t *n);

@@ -179,6 +179,12 @@ static void check_quorum(struct health *h) {
     int32_t late = 0, n = 0;
     char ids[256] = "";
     h->quorum = quorum_try(h->a, &q);
+    if (!h->quorum && q.answer.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED) {
+        say(h, HEALTH_ADVICE,
+            "only the brokers and your topics were checked; the quorum and the disks need the right to "
+            "describe the cluster");
+        return;
+    }
     if (!h->quorum) {
         say_no_quorum(h);
         return;

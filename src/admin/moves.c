@@ -1,5 +1,7 @@
 #include "admin/moves.h"
 
+#include "admin/why.h"
+
 static int16_t list_code(const void *r) {
     return ((const struct list_partition_reassignments_response *)r)->error_code;
 }
@@ -24,4 +26,12 @@ bool moves_try(struct admin *a, struct list_partition_reassignments_response *r,
 int moves_ask(struct admin *a, struct list_partition_reassignments_response *r) {
     int status = admin_done(a, ask(a, r, 0));
     return status || !r->error_code ? status : admin_reject(a, "reassign", r->error_code, r->error_message);
+}
+
+int moves_none(struct admin *a) {
+    struct list_partition_reassignments_response r = {0};
+    int status = moves_ask(a, &r);
+    return status || !r.topics_n
+               ? status
+               : admin_object(a, "replicas are moving already; wait for them: ottla reassign watch");
 }

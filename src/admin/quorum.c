@@ -24,23 +24,32 @@ static const REPLICA *find(const REPLICA *v, int32_t n, int32_t id, bool newest)
     return best;
 }
 
+void quorum_begin(struct quorum_question *question, struct quorum_view *q) {
+    *question = (struct quorum_question){.request = {.topics = &question->topic, .topics_n = 1},
+                                         .topic = {KSTR("__cluster_metadata"), &question->partition, 1}};
+    *q = (struct quorum_view){0};
+}
+
+bool quorum_read(struct quorum_view *q) {
+    if (q->answer.topics_n != 1 || q->answer.topics[0].partitions_n != 1) return false;
+    q->metadata = &q->answer.topics[0].partitions[0];
+    q->leader =
+        find(q->metadata->current_voters, q->metadata->current_voters_n, q->metadata->leader_id, true);
+    return !q->answer.error_code && !q->metadata->error_code;
+}
+
 /* Returns what client_do does. timeout_ms 0: the default. */
 static int ask(struct admin *a, struct quorum_view *q, int timeout_ms) {
-    struct describe_quorum_request_partition_data partition = {0};
-    struct describe_quorum_request_topic_data topic = {KSTR("__cluster_metadata"), &partition, 1};
-    struct describe_quorum_request request = {.topics = &topic, .topics_n = 1};
-    *q = (struct quorum_view){0};
+    struct quorum_question question;
+    quorum_begin(&question, q);
     int err = client_do(a->client, &(struct client_call){.key = API_DESCRIBE_QUORUM,
-                                                         .request = &request,
+                                                         .request = &question.request,
                                                          .response = &q->answer,
                                                          .arena = &a->arena,
                                                          .error = quorum_code,
                                                          .timeout_ms = timeout_ms});
-    if (err || q->answer.topics_n != 1 || q->answer.topics[0].partitions_n != 1) return err;
-    q->metadata = &q->answer.topics[0].partitions[0];
-    q->leader =
-        find(q->metadata->current_voters, q->metadata->current_voters_n, q->metadata->leader_id, true);
-    return 0;
+    if (!err) quorum_read(q);
+    return err;
 }
 
 int quorum_ask(struct admin *a, struct quorum_view *q) {

@@ -11,6 +11,17 @@ struct quorum_view {
     const struct describe_quorum_response_replica_state *leader; /* NULL: none among the voters */
 };
 
+/* For callers with a connection of their own: the request, which points into the struct. */
+struct quorum_question {
+    struct describe_quorum_request request;
+    struct describe_quorum_request_topic_data topic;
+    struct describe_quorum_request_partition_data partition;
+};
+/* Prepares both. */
+void quorum_begin(struct quorum_question *question, struct quorum_view *q);
+/* Fills the view from its `answer`. Returns whether an active controller has described the quorum. */
+bool quorum_read(struct quorum_view *q);
+
 /* 0 or ADMIN_FAILED. */
 int quorum_ask(struct admin *a, struct quorum_view *q);
 /* Is there a quorum that answers within a few seconds? Reports nothing if not. */

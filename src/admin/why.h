@@ -11,4 +11,8 @@ struct admin_why {
 };
 struct admin_why admin_why(void);
 
+struct admin;
+/* Like admin_fail, where the request is at fault and not the cluster: admin_why gives INVALID_REQUEST. */
+int admin_object(struct admin *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 #endif

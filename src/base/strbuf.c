@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/utf8.h"
+
 void strbuf_init(struct strbuf *b, size_t limit) { *b = (struct strbuf){.limit = limit}; }
 
 void strbuf_free(struct strbuf *b) {
@@ -64,25 +66,14 @@ void strbuf_addf(struct strbuf *b, const char *format, ...) {
     va_end(again);
 }
 
-/* Length of the valid UTF-8 sequence at p (2..4), or 0. */
-static size_t utf8_sequence(const unsigned char *p, size_t left) {
-    size_t n = p[0] >= 0xc2 && p[0] < 0xe0   ? 2
-               : (p[0] & 0xf0) == 0xe0       ? 3
-               : p[0] >= 0xf0 && p[0] < 0xf5 ? 4
-                                             : 0;
-    if (!n || n > left) return 0;
-    for (size_t i = 1; i < n; i++)
-        if ((p[i] & 0xc0) != 0x80) return 0;
-    if (n == 3 && ((p[0] == 0xe0 && p[1] < 0xa0) || (p[0] == 0xed && p[1] >= 0xa0))) return 0;
-    if (n == 4 && ((p[0] == 0xf0 && p[1] < 0x90) || (p[0] == 0xf4 && p[1] >= 0x90))) return 0;
-    return n;
-}
-
 void strbuf_add_json(struct strbuf *b, const char *s, size_t n) {
     const unsigned char *p = (const unsigned char *)s;
     strbuf_add(b, "\"", 1);
     for (size_t i = 0; i < n;) {
-        size_t seq = p[i] >= 0x80 ? utf8_sequence(p + i, n - i) : 1;
+        size_t plain = i;
+        while (plain < n && p[plain] >= 0x20 && p[plain] < 0x7f && p[plain] != '"' && p[plain] != '\\')
+            plain++;
+        size_t seq = plain > i ? plain - i : p[i] >= 0x80 ? utf8_sequence(p + i, n - i) : 1;
         if (p[i] == '"' || p[i] == '\\')
             strbuf_addf(b, "\\%c", p[i]);
         else if (p[i] == '\n')

@@ -7,43 +7,7 @@
 
 #include "api/create_acls.h"
 #include "api/delete_acls.h"
-#include "api/describe_acls.h"
 #include "cli/output.h"
-
-static const char *text_or_null(struct admin *a, struct kstr s) {
-    return s.len < 0 ? NULL : admin_cstr(a, s);
-}
-
-static struct kstr filter_text(const char *s) { return s ? kstr_of(s) : KSTR_NULL; }
-
-int acl_ask(struct admin *a, const struct acl_rule *filter, struct acl_rule **v, int32_t *n) {
-    struct describe_acls_request q = {.resource_type_filter = filter->type,
-                                      .resource_name_filter = filter_text(filter->resource),
-                                      .pattern_type_filter = filter->pattern,
-                                      .principal_filter = filter_text(filter->principal),
-                                      .host_filter = filter_text(filter->host),
-                                      .operation = filter->operation,
-                                      .permission_type = filter->permission};
-    struct describe_acls_response r = {0};
-    int status = admin_ask(a, API_DESCRIBE_ACLS, &q, &r);
-    if (!status && r.error_code) status = admin_refused("acl", r.error_code, r.error_message);
-    if (status) return status;
-    int32_t all = 0;
-    for (int32_t i = 0; i < r.resources_n; i++) all += r.resources[i].acls_n;
-    *n = 0;
-    *v = arena_calloc(&a->arena, (size_t)all + 1, sizeof **v);
-    if (!*v) return cli_fail("too many rules");
-    for (int32_t i = 0; i < r.resources_n; i++)
-        for (int32_t k = 0; k < r.resources[i].acls_n; k++)
-            (*v)[(*n)++] = (struct acl_rule){.type = r.resources[i].resource_type,
-                                             .resource = text_or_null(a, r.resources[i].resource_name),
-                                             .pattern = r.resources[i].pattern_type,
-                                             .principal = text_or_null(a, r.resources[i].acls[k].principal),
-                                             .host = text_or_null(a, r.resources[i].acls[k].host),
-                                             .operation = r.resources[i].acls[k].operation,
-                                             .permission = r.resources[i].acls[k].permission_type};
-    return 0;
-}
 
 /* ---- showing ---- */
 
@@ -138,14 +102,13 @@ static int delete (struct admin *a, const struct acl_rules *rules, int32_t *n) {
     struct delete_acls_response r = {0};
     for (int32_t i = 0; i < rules->n; i++) {
         const struct acl_rule *x = &rules->v[i];
-        v[i] =
-            (struct delete_acls_request_delete_acls_filter){.resource_type_filter = x->type,
-                                                            .resource_name_filter = filter_text(x->resource),
-                                                            .pattern_type_filter = x->pattern,
-                                                            .principal_filter = kstr_of(x->principal),
-                                                            .host_filter = filter_text(x->host),
-                                                            .operation = x->operation,
-                                                            .permission_type = x->permission};
+        v[i] = (struct delete_acls_request_delete_acls_filter){.resource_type_filter = x->type,
+                                                               .resource_name_filter = kstr_of(x->resource),
+                                                               .pattern_type_filter = x->pattern,
+                                                               .principal_filter = kstr_of(x->principal),
+                                                               .host_filter = kstr_of(x->host),
+                                                               .operation = x->operation,
+                                                               .permission_type = x->permission};
     }
     int status = admin_ask(a, API_DELETE_ACLS, &q, &r);
     for (int32_t i = 0; i < r.filter_results_n && !status; i++) {

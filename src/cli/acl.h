@@ -2,8 +2,8 @@
 #ifndef OTTLA_CLI_ACL_H
 #define OTTLA_CLI_ACL_H
 
+#include "admin/acls.h"
 #include "cli/admin.h"
-#include "wire/acl.h"
 
 enum { ACL_RULES_MAX = 64 }; /* of one command */
 
@@ -20,16 +20,6 @@ int acl_words(struct cli *c, struct admin *a, const char *user, char *const *wor
 /* What a role (producer, consumer, admin) may do. */
 int acl_role(struct cli *c, struct admin *a, const char *user, const char *role, const char *name,
              struct acl_rules *rules);
-/* "alice" → "User:alice"; a text with a type stays. */
-const char *acl_principal(struct admin *a, const char *user);
-
-/* A rule as this command's words: "alice read topic orders-*". Returns text. */
-enum { ACL_TEXT = 1200 };
-const char *acl_text(const struct acl_rule *r, char text[ACL_TEXT]);
-
-/* All rules of the cluster that match the filter (codes ACL_ANY and texts NULL match all); from the arena. 0
- * or an exit status. */
-int acl_ask(struct admin *a, const struct acl_rule *filter, struct acl_rule **v, int32_t *n);
 
 int acl_why(struct cli *c);
 

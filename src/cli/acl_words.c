@@ -5,60 +5,6 @@
 #include "cli/acl.h"
 #include "io/socket.h"
 
-static const struct {
-    const char *word;
-    int8_t type;
-} types[] = {{"topic", ACL_TOPIC},
-             {"group", ACL_GROUP},
-             {"cluster", ACL_CLUSTER},
-             {"transactional-id", ACL_TRANSACTIONAL_ID},
-             {"delegation-token", ACL_DELEGATION_TOKEN},
-             {"user", ACL_USER}};
-enum { TYPES = sizeof types / sizeof *types };
-
-const char *acl_principal(struct admin *a, const char *user) {
-    size_t n = strcspn(user, ":=");
-    const char *text = user[n] == ':' ? user : arena_printf(&a->arena, "User:%s", user);
-    return text ? text : user;
-}
-
-/* ---- to words ---- */
-
-/* "DESCRIBE_CONFIGS" → "describe-configs". */
-static void lower(const char *name, char text[32]) {
-    size_t n = 0;
-    for (; n < 31 && name[n]; n++) text[n] = name[n] == '_' ? '-' : (char)tolower((unsigned char)name[n]);
-    text[n] = 0;
-}
-
-static const char *type_word(int8_t type) {
-    for (int i = 0; i < TYPES; i++)
-        if (types[i].type == type) return types[i].word;
-    return "unknown";
-}
-
-/* As a shell takes it. */
-static void add_word(char text[ACL_TEXT], const char *word, const char *end) {
-    size_t n = strlen(text);
-    const char *quote = *end || strpbrk(word, " *;&|$") ? "'" : "";
-    snprintf(text + n, ACL_TEXT - n, "%s%s%s%s%s", n ? " " : "", quote, word, end, quote);
-}
-
-const char *acl_text(const struct acl_rule *r, char text[ACL_TEXT]) {
-    char operation[32];
-    *text = 0;
-    lower(acl_operation_name(r->operation), operation);
-    add_word(text, r->principal + (strncmp(r->principal, "User:", 5) ? 0 : 5), "");
-    add_word(text, operation, "");
-    add_word(text, type_word(r->type), "");
-    if (r->type != ACL_CLUSTER) add_word(text, r->resource, r->pattern == ACL_PREFIXED ? "*" : "");
-    if (strcmp(r->host, "*") != 0) {
-        add_word(text, "--host", "");
-        add_word(text, r->host, "");
-    }
-    return text;
-}
-
 /* ---- from words ---- */
 
 /* Any case, with or without hyphens: "describeConfigs". 0: there is none. */
@@ -78,14 +24,14 @@ static int8_t operation_of(const char *word, size_t len) {
 }
 
 static int wrong_operation(const char *word, size_t len, int8_t type) {
-    char all[400] = "", text[32];
+    char all[400] = "", text[ACL_WORD];
     for (int op = ACL_ALL; op < ACL_OPERATIONS; op++)
         if (acl_supported(type) & 1u << op) {
-            lower(acl_operation_name(op), text);
+            acl_word(acl_operation_name(op), text);
             snprintf(all + strlen(all), sizeof all - strlen(all), "%s%s", *all ? ", " : "", text);
         }
     return cli_wrong_usage("'%.*s' is not an operation on a %s: the choices are %s", (int)len, word,
-                           type_word(type), all);
+                           acl_word(acl_resource_name(type), text), all);
 }
 
 static int add(struct acl_rules *rules, struct acl_rule r) {
@@ -113,12 +59,13 @@ static struct acl_rule rule_of(struct cli *c, struct admin *a, const char *user)
 int acl_words(struct cli *c, struct admin *a, const char *user, char *const *words, int words_n,
               struct acl_rules *rules) {
     struct acl_rule r = rule_of(c, a, user);
+    char word[ACL_WORD];
     size_t len;
     int status = 0;
     if (words_n < 2)
         return cli_wrong_usage("%s: name an operation and a resource, as in: read topic orders", c->path);
-    for (int i = 0; i < TYPES; i++)
-        if (!strcmp(types[i].word, words[1])) r.type = types[i].type;
+    for (int type = ACL_TOPIC; type < ACL_RESOURCES; type++)
+        if (!strcmp(acl_word(acl_resource_name(type), word), words[1])) r.type = (int8_t)type;
     if (!r.type)
         return cli_wrong_usage(
             "'%s' is not one of topic, group, cluster, transactional-id, delegation-token, user", words[1]);

@@ -9,6 +9,7 @@
 #include "cli/command.h"
 #include "cli/input.h"
 #include "cli/login.h"
+#include "config/alerts.h"
 #include "config/properties.h"
 
 enum { PEM_MAX = 1 << 20, SENTENCE_MAX = 64 << 10 };
@@ -117,6 +118,7 @@ static int read_file(struct client_config *f, const char *path) {
 
 /* The commands of administration have no use for another setting, so it is a mistake. */
 static bool is_known(const struct cli *c, const char *name) {
+    if (!strcmp(c->command->name, "web") && !strncmp(name, CONFIG_ALERTS, strlen(CONFIG_ALERTS))) return true;
     return c->command->flags & CLI_LIBRDKAFKA || !strcmp(name, "security.protocol") ||
            !strncmp(name, "ssl.", 4) || !strncmp(name, "sasl.", 5) || !strcmp(name, "bootstrap.servers");
 }

@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
+#include "admin/brokers.h"
 #include "api/describe_cluster.h"
-#include "api/unregister_broker.h"
 #include "cli/admin.h"
 #include "cli/cli.h"
 #include "cli/output.h"
@@ -65,42 +65,13 @@ static int cluster_describe(struct cli *c) {
     return status;
 }
 
-/* Refuses to unregister a running broker, which would continue alone, or one that still has replicas, which
- * would be missing forever. 0 or an exit status. */
-static int check_gone(struct admin *a, int32_t id) {
-    struct describe_cluster_request q;
-    struct describe_cluster_response r = {0};
-    struct metadata_response all = {0};
-    int32_t replicas = 0;
-    char text[COUNT_TEXT];
-    describe_cluster_request_init(&q);
-    int status = admin_ask(a, API_DESCRIBE_CLUSTER, &q, &r);
-    for (int32_t i = 0; i < r.brokers_n && !status; i++)
-        if (r.brokers[i].broker_id == id) return cli_fail("broker %d is active; stop it first", id);
-    if (!status) status = admin_metadata(a, NULL, 0, &all);
-    for (int32_t t = 0; t < all.topics_n && !status; t++)
-        for (int32_t i = 0; i < all.topics[t].partitions_n; i++) {
-            const struct metadata_response_metadata_response_partition *p = &all.topics[t].partitions[i];
-            for (int32_t k = 0; k < p->replica_nodes_n; k++) replicas += p->replica_nodes[k] == id;
-        }
-    if (status || !replicas) return status;
-    return cli_fail(
-        "broker %d still has a replica of %s; move its replicas first: ottla cluster decommission %d", id,
-        format_count(text, replicas, "partition"), id);
-}
-
 static int cluster_unregister(struct cli *c) {
     struct admin a;
-    struct unregister_broker_request q;
-    struct unregister_broker_response r = {0};
     int64_t id;
     if (cli_parse_number(c->args[0], 0, INT32_MAX, &id))
         return cli_wrong_usage("'%s' is not a broker id", c->args[0]);
-    q.broker_id = (int32_t)id;
     int status = admin_begin(c, &a);
-    if (!status) status = check_gone(&a, q.broker_id);
-    if (!status) status = admin_ask(&a, API_UNREGISTER_BROKER, &q, &r);
-    if (!status && r.error_code) status = admin_refused("cluster unregister", r.error_code, r.error_message);
+    if (!status) status = broker_unregister(&a, (int32_t)id);
     if (!status && c->json) {
         struct json j;
         json_init(&j);

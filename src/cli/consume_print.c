@@ -1,9 +1,12 @@
 #include "cli/consume_print.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/mem.h"
 #include "cli/text.h"
+#include "wire/types.h"
 
 static void add_bytes(struct strbuf *out, const char *name, const void *bytes, size_t n) {
     if (!bytes) {
@@ -30,50 +33,63 @@ static void add_header_value(struct strbuf *out, const void *value, size_t n) {
     }
 }
 
+static struct kstr name_of(const struct record_header *h) { return (struct kstr){h->key, h->key_len}; }
+
 /* Does a header name occur twice? Then a JSON object cannot hold them all. */
-static bool names_repeat(rd_kafka_headers_t *h) {
-    const char *a, *b;
-    const void *value;
-    size_t n;
-    for (size_t i = 1; !rdk()->header_get_all(h, i, &a, &value, &n); i++)
+static bool names_repeat(const struct record_header *h, size_t n) {
+    for (size_t i = 1; i < n; i++)
         for (size_t k = 0; k < i; k++)
-            if (!rdk()->header_get_all(h, k, &b, &value, &n) && !strcmp(a, b)) return true;
+            if (kstr_equal(name_of(&h[i]), name_of(&h[k]))) return true;
     return false;
 }
 
 /* {"name":value,…}, or [["name",value],…] if a name occurs twice. */
-static void add_headers(struct strbuf *out, const rd_kafka_message_t *m) {
-    rd_kafka_headers_t *h = NULL;
-    const char *name;
-    const void *value;
-    size_t n;
-    bool pairs = !rdk()->message_headers(m, &h) && names_repeat(h);
+static void add_headers(struct strbuf *out, const struct record_header *h, size_t n) {
+    bool pairs = names_repeat(h, n);
     strbuf_adds(out, pairs ? ",\"headers\":[" : ",\"headers\":{");
-    for (size_t i = 0; h && !rdk()->header_get_all(h, i, &name, &value, &n); i++) {
+    for (size_t i = 0; i < n; i++) {
         if (i) strbuf_adds(out, ",");
         if (pairs) strbuf_adds(out, "[");
-        strbuf_add_json(out, name, strlen(name));
+        strbuf_add_json(out, h[i].key, (size_t)h[i].key_len);
         strbuf_adds(out, pairs ? "," : ":");
-        add_header_value(out, value, n);
+        add_header_value(out, h[i].value, (size_t)h[i].value_len);
         if (pairs) strbuf_adds(out, "]");
     }
     strbuf_adds(out, pairs ? "]" : "}");
 }
 
+void consume_print_json(struct strbuf *out, const struct consumed *c) {
+    const struct record *r = &c->record;
+    strbuf_adds(out, "{\"topic\":");
+    strbuf_add_json(out, c->topic, strlen(c->topic));
+    strbuf_addf(out, ",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld,", c->partition,
+                (long long)r->offset, (long long)r->timestamp);
+    if (c->append_time) strbuf_adds(out, "\"timestampType\":\"LogAppendTime\",");
+    add_bytes(out, "key", r->key, (size_t)r->key_len);
+    strbuf_adds(out, ",");
+    add_bytes(out, "value", r->value, (size_t)r->value_len);
+    add_headers(out, c->headers, c->headers_n);
+    strbuf_adds(out, "}");
+}
+
 static void add_json(struct strbuf *out, const rd_kafka_message_t *m) {
     rd_kafka_timestamp_type_t type;
-    const char *topic = rdk()->topic_name(m->rkt);
-    int64_t timestamp = rdk()->message_timestamp(m, &type);
-    strbuf_adds(out, "{\"topic\":");
-    strbuf_add_json(out, topic, strlen(topic));
-    strbuf_addf(out, ",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld,", m->partition,
-                (long long)m->offset, (long long)timestamp);
-    if (type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME) strbuf_adds(out, "\"timestampType\":\"LogAppendTime\",");
-    add_bytes(out, "key", m->key, m->key_len);
-    strbuf_adds(out, ",");
-    add_bytes(out, "value", m->payload, m->len);
-    add_headers(out, m);
-    strbuf_adds(out, "}");
+    rd_kafka_headers_t *all = NULL;
+    struct record_header *h = NULL;
+    const char *name;
+    const void *value;
+    size_t n = 0, cap = 0, len;
+    struct record r = {
+        m->offset,      rdk()->message_timestamp(m, &type), m->key, m->payload, (int32_t)m->key_len,
+        (int32_t)m->len};
+    rdk()->message_headers(m, &all);
+    for (; all && !rdk()->header_get_all(all, n, &name, &value, &len); n++) {
+        if (n == cap) h = xrealloc(h, (cap = 2 * cap + 8) * sizeof *h);
+        h[n] = (struct record_header){name, value, (int32_t)strlen(name), (int32_t)len};
+    }
+    consume_print_json(out, &(struct consumed){rdk()->topic_name(m->rkt), m->partition, r, h, n,
+                                               type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME});
+    free(h);
 }
 
 void consume_print(struct strbuf *out, const rd_kafka_message_t *m, enum consume_format format,

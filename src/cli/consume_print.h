@@ -5,6 +5,7 @@
 #include "cli/librdkafka.h"
 
 #include "base/strbuf.h"
+#include "record/record.h"
 
 enum consume_format { CONSUME_VALUE, CONSUME_KEY_VALUE, CONSUME_JSON };
 
@@ -12,5 +13,18 @@ enum consume_format { CONSUME_VALUE, CONSUME_KEY_VALUE, CONSUME_JSON };
  * line, in JSON as null. In JSON, bytes that are not UTF-8 become keyBase64 and valueBase64. */
 void consume_print(struct strbuf *out, const rd_kafka_message_t *m, enum consume_format format,
                    const char *delimiter, size_t delimiter_len);
+
+/* A record, wherever it was read; all is borrowed. */
+struct consumed {
+    const char *topic;
+    int32_t partition;
+    struct record record; /* its encoded headers are not used */
+    const struct record_header *headers;
+    size_t headers_n;
+    bool append_time; /* the timestamp is the broker's */
+};
+
+/* Appends it as CONSUME_JSON, without a newline. */
+void consume_print_json(struct strbuf *out, const struct consumed *c);
 
 #endif

@@ -2,32 +2,11 @@
  * cordons its log directories (KIP-1066), so that it gets no new replicas. */
 #include <stdio.h>
 
-#include "api/incremental_alter_configs.h"
+#include "admin/brokers.h"
 #include "cli/cluster.h"
-#include "cli/config.h"
 #include "cli/moves.h"
 #include "cli/output.h"
 #include "cli/quorum.h"
-
-enum { PATIENCE_MS = 2000 /* for a broker that may be down */ };
-
-/* Stops new replicas from being placed on the broker. Errors are ignored: clusters before 4.3 do not know
- * this setting, and a broker that is down gets no new replicas anyway. Replicas that are still placed there
- * are moved in another round. */
-static void cordon(struct admin *a, int32_t id) {
-    struct incremental_alter_configs_request_alterable_config all = {KSTR("cordoned.log.dirs"), 0, KSTR("*")};
-    struct incremental_alter_configs_request_alter_configs_resource broker = {
-        CONFIG_BROKER, kstr_of(arena_printf(&a->arena, "%d", id)), &all, 1};
-    struct incremental_alter_configs_request q = {.resources = &broker, .resources_n = 1};
-    struct incremental_alter_configs_response r = {0};
-    client_do(a->client, &(struct client_call){.key = API_INCREMENTAL_ALTER_CONFIGS,
-                                               .target = CLIENT_NODE,
-                                               .node = id,
-                                               .request = &q,
-                                               .response = &r,
-                                               .arena = &a->arena,
-                                               .timeout_ms = PATIENCE_MS});
-}
 
 /* Prints the remaining steps, which the user must do. */
 static int show_end(const struct cli *c, struct admin *a, int32_t id, int32_t moved) {
@@ -83,7 +62,7 @@ int cluster_decommission(struct cli *c) {
     if (!status) status = dry ? moves_none(&a) : wait_for_others(&a, rate, &waited);
     if (!status) status = moves_plan(&a, &wish, &moves, &moves_n);
     if (!status && dry) moves_show(c, moves, moves_n);
-    if (!status && !dry) cordon(&a, wish.gone);
+    if (!status && !dry) broker_cordon(&a, wish.gone);
     while (!status && !dry && moves_n > 0) {
         status = moves_begin(&a, moves, moves_n, false, rate);
         if (!status) status = moves_watch(&a, moves, moves_n, &moved);

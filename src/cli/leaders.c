@@ -2,15 +2,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "api/elect_leaders.h"
-#include "base/kerr.h"
+#include "admin/brokers.h"
 #include "cli/cluster.h"
 #include "cli/moves.h"
 #include "cli/output.h"
 
-#define TOPIC_PARTITIONS struct elect_leaders_request_topic_partitions
-
-enum { PREFERRED = 0, UNCLEAN = 1, NOBODY = -1 };
+enum { NOBODY = -1 };
 
 /* ---- leaders ---- */
 
@@ -94,63 +91,30 @@ int cluster_leaders(struct cli *c) {
 
 /* ---- elect ---- */
 
-static int16_t elect_code(const void *r) { return ((const struct elect_leaders_response *)r)->error_code; }
-
-/* Prints how many leaders were elected, and a line for each failed election. It is not a failure if no
- * election was needed. */
-static int show_elected(const struct cli *c, struct admin *a, const struct elect_leaders_response *r) {
-    int status = 0;
-    int64_t elected = 0;
-    for (int32_t t = 0; t < r->replica_election_results_n; t++)
-        for (int32_t p = 0; p < r->replica_election_results[t].partition_result_n; p++) {
-            const struct elect_leaders_response_partition_result *one =
-                &r->replica_election_results[t].partition_result[p];
-            elected += !one->error_code;
-            if (!one->error_code || one->error_code == KERR_ELECTION_NOT_NEEDED) continue;
-            struct kstr topic = r->replica_election_results[t].topic;
-            status = admin_refused(arena_printf(&a->arena, "%.*s:%d", topic.len, topic.s, one->partition_id),
-                                   one->error_code, one->error_message);
-        }
-    if (c->json) {
-        struct json j;
-        json_init(&j);
-        json_open(&j, '{');
-        json_int(&j, "elected", elected);
-        json_close(&j, '}');
-        json_print(&j);
-    } else {
+static void show_elected(const struct cli *c, int64_t elected) {
+    struct json j;
+    if (!c->json) {
         printf("%lld leader%s elected\n", (long long)elected, elected == 1 ? "" : "s");
+        return;
     }
-    return status;
+    json_init(&j);
+    json_open(&j, '{');
+    json_int(&j, "elected", elected);
+    json_close(&j, '}');
+    json_print(&j);
 }
 
 int cluster_elect(struct cli *c) {
     struct admin a;
-    struct elect_leaders_request q;
-    struct elect_leaders_response r = {0};
-    elect_leaders_request_init(&q);
-    q.election_type = cli_has(c, "unclean") ? UNCLEAN : PREFERRED;
-    if (q.election_type == UNCLEAN && c->args_n == 0)
-        return cli_wrong_usage("--unclean may lose records: name the partitions");
+    int64_t elected = -1;
+    bool unclean = cli_has(c, "unclean");
+    if (unclean && c->args_n == 0) return cli_wrong_usage("--unclean may lose records: name the partitions");
     int status = admin_begin(c, &a);
-    q.timeout_ms = a.timeout_ms;
-    q.topic_partitions_n = c->args_n ? 0 : -1;
-    q.topic_partitions = arena_calloc(&a.arena, (size_t)c->args_n + 1, sizeof *q.topic_partitions);
     struct move_to *v = arena_calloc(&a.arena, (size_t)c->args_n + 1, sizeof *v);
-    if (!status && (!q.topic_partitions || !v)) status = cli_fail("too many partitions");
-    for (int i = 0; i < c->args_n && !status; i++) {
-        status = move_parse(&a, c->args[i], false, &v[i]);
-        q.topic_partitions[q.topic_partitions_n++] = (TOPIC_PARTITIONS){v[i].topic, &v[i].partition, 1};
-    }
-    if (!status)
-        status = admin_call(&a, &(struct client_call){.key = API_ELECT_LEADERS,
-                                                      .target = CLIENT_CONTROLLER,
-                                                      .request = &q,
-                                                      .response = &r,
-                                                      .arena = &a.arena,
-                                                      .error = elect_code});
-    if (!status && r.error_code) status = admin_refused("elect", r.error_code, KSTR_NULL);
-    if (!status) status = show_elected(c, &a, &r);
+    if (!status && !v) status = cli_fail("too many partitions");
+    for (int i = 0; i < c->args_n && !status; i++) status = move_parse(&a, c->args[i], false, &v[i]);
+    if (!status) status = brokers_elect(&a, unclean, v, c->args_n, &elected);
+    if (elected >= 0) show_elected(c, elected);
     admin_end(&a);
     return status;
 }

@@ -3,6 +3,7 @@ tools_src += files(
   'acl_why.c',
   'acl_words.c',
   'admin.c',
+  'alert.c',
   'bench.c',
   'cli.c',
   'client_config.c',
@@ -15,6 +16,7 @@ tools_src += files(
   'consume_print.c',
   'decommission.c',
   'feature.c',
+  'find.c',
   'group.c',
   'group_reset.c',
   'health.c',
@@ -35,7 +37,6 @@ tools_src += files(
   'log_files.c',
   'log_verify.c',
   'moves.c',
-  'moves_plan.c',
   'moves_watch.c',
   'names/acls.c',
   'names/broker_api_versions.c',
@@ -101,7 +102,6 @@ tools_src += files(
   'share.c',
   'sim.c',
   'share_consumer.c',
-  'spread.c',
   'storage.c',
   'suggest.c',
   'tables.c',
@@ -114,4 +114,5 @@ tools_src += files(
   'user.c',
   'values.c',
   'web.c',
-  'web_keeper.c')
+  'web_keeper.c',
+  'why.c')

@@ -15,33 +15,10 @@
 #define DESCRIBED_TOPIC                                                                                      \
     struct describe_share_group_offsets_response_describe_share_group_offsets_response_topic
 #define DESCRIBED struct describe_share_group_offsets_response_describe_share_group_offsets_response_partition
-#define ASKED_GROUP struct describe_share_group_offsets_request_describe_share_group_offsets_request_group
-#define ALTER_TOPIC struct alter_share_group_offsets_request_alter_share_group_offsets_request_topic
-#define ALTER_PARTITION struct alter_share_group_offsets_request_alter_share_group_offsets_request_partition
 #define ALTERED_TOPIC struct alter_share_group_offsets_response_alter_share_group_offsets_response_topic
 #define DELETE_TOPIC struct delete_share_group_offsets_request_delete_share_group_offsets_request_topic
 
 /* ---- describe ---- */
-
-static int16_t describe_code(const void *response) {
-    const struct describe_share_group_offsets_response *r = response;
-    return r->groups_n == 1 ? r->groups[0].error_code : 0;
-}
-
-int share_ask_offsets(struct admin *a, const char *group, struct describe_share_group_offsets_response *r) {
-    struct describe_share_group_offsets_request q;
-    ASKED_GROUP one = {.group_id = kstr_of(group), .topics_n = -1};
-    describe_share_group_offsets_request_init(&q);
-    q.groups = &one;
-    q.groups_n = 1;
-    return client_do(a->client, &(struct client_call){.key = API_DESCRIBE_SHARE_GROUP_OFFSETS,
-                                                      .target = CLIENT_GROUP,
-                                                      .name = group,
-                                                      .request = &q,
-                                                      .response = r,
-                                                      .arena = &a->arena,
-                                                      .error = describe_code});
-}
 
 static int ask(struct admin *a, const char *name, DESCRIBED_GROUP **g) {
     struct describe_share_group_offsets_response r;
@@ -158,59 +135,6 @@ static int parse_target(struct cli *c, int64_t *at, int64_t *fixed) {
     return 0;
 }
 
-static int fill_alter(struct admin *a, const char *name, const struct offset_at *v, int n,
-                      struct alter_share_group_offsets_request *q) {
-    alter_share_group_offsets_request_init(q);
-    q->group_id = kstr_of(name);
-    q->topics = arena_calloc(&a->arena, (size_t)n + 1, sizeof *q->topics);
-    ALTER_PARTITION *to = arena_calloc(&a->arena, (size_t)n + 1, sizeof *to);
-    if (!q->topics || !to) return OE_LIMIT;
-    ALTER_TOPIC *t = NULL;
-    for (int i = 0; i < n; i++, to++) {
-        if (!t || !kstr_equal(t->topic_name, v[i].topic)) {
-            t = &q->topics[q->topics_n++];
-            *t = (ALTER_TOPIC){.topic_name = v[i].topic, .partitions = to};
-        }
-        to->partition_index = v[i].partition;
-        to->start_offset = v[i].offset;
-        t->partitions_n++;
-    }
-    return 0;
-}
-
-static int16_t alter_code(const void *response) {
-    return ((const struct alter_share_group_offsets_response *)response)->error_code;
-}
-
-int share_alter_offsets(struct admin *a, const char *group, const struct offset_at *v, int n,
-                        struct alter_share_group_offsets_response *r) {
-    struct alter_share_group_offsets_request q;
-    int err = fill_alter(a, group, v, n, &q);
-    if (err) return err;
-    return client_do(a->client, &(struct client_call){.key = API_ALTER_SHARE_GROUP_OFFSETS,
-                                                      .target = CLIENT_GROUP,
-                                                      .name = group,
-                                                      .request = &q,
-                                                      .response = r,
-                                                      .arena = &a->arena,
-                                                      .error = alter_code});
-}
-
-static int execute(struct admin *a, const char *name, const struct offset_at *v, int n) {
-    struct alter_share_group_offsets_response r;
-    int status = admin_done(a, share_alter_offsets(a, name, v, n, &r));
-    if (status) return status;
-    if (r.error_code == KERR_NON_EMPTY_GROUP) return cli_fail("%s has members; stop them first", name);
-    if (r.error_code) return admin_refused(name, r.error_code, r.error_message);
-    for (int32_t t = 0; t < r.responses_n; t++)
-        for (int32_t i = 0; i < r.responses[t].partitions_n; i++)
-            if (r.responses[t].partitions[i].error_code)
-                return admin_refused(admin_cstr(a, r.responses[t].topic_name),
-                                     r.responses[t].partitions[i].error_code,
-                                     r.responses[t].partitions[i].error_message);
-    return 0;
-}
-
 static void show_plan(struct cli *c, const char *name, const struct offset_at *v, int n, bool executed) {
     static const char *const headings[] = {"TOPIC", "-PARTITION", "-NEW"};
     struct table t;
@@ -252,7 +176,7 @@ static int share_reset(struct cli *c) {
         if (fixed >= 0) v[i].offset = fixed;
     }
     bool executes = cli_has(c, "execute");
-    if (!status && executes) status = execute(&a, c->args[0], v, n);
+    if (!status && executes) status = share_set_starts(&a, c->args[0], v, n);
     if (!status) show_plan(c, c->args[0], v, n, executes);
     admin_end(&a);
     return status;

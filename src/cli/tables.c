@@ -3,12 +3,14 @@
 #include <string.h>
 
 #include "cli/acl.h"
+#include "cli/alert.h"
 #include "cli/bench.h"
 #include "cli/client_metrics.h"
 #include "cli/cluster.h"
 #include "cli/config.h"
 #include "cli/consume.h"
 #include "cli/feature.h"
+#include "cli/find.h"
 #include "cli/group.h"
 #include "cli/log.h"
 #include "cli/produce.h"
@@ -24,12 +26,14 @@
 #include "cli/txn.h"
 #include "cli/user.h"
 #include "cli/web.h"
+#include "cli/why.h"
 
 const struct cli_command *const cli_tables[] = {
     &cli_server_command,
     &cli_topic_command,
     &cli_produce_command,
     &cli_consume_command,
+    &cli_find_command,
     &cli_group_command,
     &cli_txn_command,
     &cli_share_command,
@@ -42,6 +46,9 @@ const struct cli_command *const cli_tables[] = {
     &cli_feature_command,
     &cli_reassign_command,
     &cli_cluster_command,
+    &cli_why_command,
+    &cli_doctor_command,
+    &cli_alert_command,
     &cli_web_command,
     &cli_storage_command,
     &cli_log_command,

@@ -2,14 +2,17 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "cli/admin.h"
 #include "cli/client_config.h"
 #include "cli/outside.h"
 #include "cli/web.h"
+#include "cli/web_keeper.h"
 #include "io/descriptors.h"
 #include "io/thread.h"
 #include "web/door.h"
@@ -30,7 +33,7 @@ static void live_with_server(void) {
     thread_start_detached("server", 0, wait_for_end, NULL);
 }
 
-static int serve(const struct door_options *o, bool kept) {
+static int serve(const struct door_options *o) {
     struct strbuf error;
     struct door *d;
     sigset_t signals;
@@ -45,9 +48,9 @@ static int serve(const struct door_options *o, bool kept) {
     int status = door_open(o, &d, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
     strbuf_free(&error);
     if (status) return status;
-    if (kept) live_with_server();
+    if (o->kept) live_with_server();
     for (int i = 0; door_address(d, i); i++)
-        if (kept)
+        if (o->kept)
             LOG_INFO("web", "console and REST on %s", door_address(d, i));
         else
             printf("%s\n", door_address(d, i));
@@ -79,8 +82,15 @@ static int run(struct cli *c) {
                                          .outside = cli_outside()},
                              .certificate = certificate,
                              .names = cli_get(c, "name"),
-                             .open_to_all = cli_has(c, "open-to-all")};
-    return serve(&o, cli_has(c, "kept"));
+                             .open_to_all = cli_has(c, "open-to-all"),
+                             .kept = cli_has(c, "kept")};
+    struct config_pair *pairs = xcalloc((size_t)f->n + 1, sizeof *pairs);
+    for (int i = 0; i < f->n; i++) pairs[i] = (struct config_pair){f->items[i].name, f->items[i].value};
+    o.settings = (struct config_layer){pairs, f->n};
+    if (o.kept) close(WEB_SETTINGS_FD); /* a program that gets alerts must not inherit it */
+    status = serve(&o);
+    free(pairs);
+    return status;
 }
 
 static const struct cli_option options[] = {
@@ -96,6 +106,7 @@ static const struct cli_example examples[] = {
     {"ottla web", "the console of the node on this machine, at http://127.0.0.1:8080/"},
     {"ottla web -b kafka1:9092 --listen HTTP://127.0.0.1:8000",
      "for another cluster, which may run Apache Kafka"},
+    {"ottla web -X ottla.alerts.alertmanagers=http://localhost:9093", "also send alerts to an Alertmanager"},
     {0}};
 const struct cli_command cli_web_command = {
     .name = "web",

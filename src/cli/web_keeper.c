@@ -9,23 +9,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
+#include "config/alerts.h"
 #include "config/config.h"
 #include "io/clock.h"
+#include "io/program.h"
+#include "io/resolve.h"
 #include "io/thread.h"
+#include "security/jaas_source.h"
 
 enum {
     SETTINGS_MAX = 1 << 20,
     PAUSE_FIRST_MS = 1000,
     PAUSE_MOST_MS = 60000,
     STOP_MS = 3000,
-    SETTINGS_FD = 3
+    NAME_MS = 1000,
 };
 
 struct web_keeper {
@@ -73,17 +76,78 @@ static const char *mechanism(const struct config *c, const struct listener *l) {
     return known[0];
 }
 
+static void add_address(struct strbuf *b, const char *name, const struct listener *l, const char *own_name) {
+    const char *host = *l->advertised_host ? l->advertised_host : own_name;
+    strbuf_addf(b, strchr(host, ':') ? "%s=[%s]:%d\n" : "%s=%s:%d\n", name, host, l->advertised_port);
+}
+
+#define ALERTS_CLIENT CONFIG_ALERTS "client."
+
+/* The login may be in a JAAS file, in a section that no client looks at. */
+static void add_node_module(struct strbuf *b, const struct config *c, const char *listener, const char *how) {
+    struct jaas *jaas;
+    struct strbuf error, module;
+    strbuf_init(&error, SETTINGS_MAX);
+    strbuf_init(&module, SETTINGS_MAX);
+    if (!jaas_of_listener(c, listener, how, &jaas, &error) && jaas) {
+        jaas_write_login(jaas, &module);
+        add(b, ALERTS_CLIENT "sasl.jaas.config", strbuf_str(&module));
+        explicit_bzero(module.s, module.cap);
+        jaas_free(jaas);
+    }
+    strbuf_free(&module);
+    strbuf_free(&error);
+}
+
+/* Alerts connect as this node does to other brokers. */
+static void add_node_login(struct strbuf *b, const struct config *c) {
+    const struct listener *l = listeners_find(config_listeners(c), config_listeners(c)->inter_broker_name);
+    const char *how = config_string(c, CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL);
+    if (!l) return;
+    bool has_tls = l->protocol == PROTOCOL_SSL || l->protocol == PROTOCOL_SASL_SSL;
+    bool has_sasl = l->protocol == PROTOCOL_SASL_PLAINTEXT || l->protocol == PROTOCOL_SASL_SSL;
+    char own_name[RESOLVE_NAME] = "127.0.0.1";
+    if (!*l->advertised_host && (has_tls || has_sasl))
+        resolve_own_name(own_name, NAME_MS); /* as in its certificate */
+    add_address(b, ALERTS_CLIENT "bootstrap.servers", l, own_name);
+    add(b, ALERTS_CLIENT "security.protocol", security_protocol_name(l->protocol));
+    for (enum cfg_id id = 0; id < CFG_COUNT; id++) {
+        const char *key = config_def(id)->name;
+        bool is_sasl = has_sasl && !strncmp(key, "sasl.", 5) && id != CFG_SASL_JAAS_CONFIG;
+        char name[128];
+        snprintf(name, sizeof name, ALERTS_CLIENT "%s", key);
+        if (is_sasl || (has_tls && !strncmp(key, "ssl.", 4)))
+            add(b, name, config_for_listener(c, l->name, is_sasl ? how : NULL, id));
+    }
+    if (has_sasl) add(b, ALERTS_CLIENT "sasl.mechanism", how);
+    if (has_sasl) add_node_module(b, c, l->name, how);
+}
+
+/* Only from the file and the command line: a client that may alter configurations must not be able to name a
+ * program. Returns how many keys there are. b may be NULL. */
+static int add_alerts(struct strbuf *b, const struct config *c) {
+    struct config_layer fixed = config_layer(c, SOURCE_STATIC);
+    bool has_login = false;
+    int n = 0;
+    for (const struct config_pair *p = fixed.pairs; p < fixed.pairs + fixed.n; p++) {
+        if (strncmp(p->name, CONFIG_ALERTS, strlen(CONFIG_ALERTS)) != 0) continue;
+        has_login |= !strncmp(p->name, ALERTS_CLIENT, strlen(ALERTS_CLIENT));
+        if (b) add(b, p->name, p->value);
+        n++;
+    }
+    if (b && !has_login) add_node_login(b, c);
+    return n;
+}
+
 static char *settings_of(const struct config *c, const struct listener *l) {
     static const enum cfg_id trust[] = {CFG_SSL_TRUSTSTORE_TYPE, CFG_SSL_TRUSTSTORE_LOCATION,
                                         CFG_SSL_TRUSTSTORE_PASSWORD, CFG_SSL_TRUSTSTORE_CERTIFICATES};
     static const enum cfg_id own[] = {CFG_SSL_KEYSTORE_TYPE,     CFG_SSL_KEYSTORE_LOCATION,
                                       CFG_SSL_KEYSTORE_PASSWORD, CFG_SSL_KEY_PASSWORD,
                                       CFG_SSL_KEYSTORE_KEY,      CFG_SSL_KEYSTORE_CERTIFICATE_CHAIN};
-    const char *host = *l->advertised_host ? l->advertised_host : "127.0.0.1";
     struct strbuf b;
     strbuf_init(&b, SETTINGS_MAX);
-    strbuf_addf(&b, strchr(host, ':') ? "bootstrap.servers=[%s]:%d\n" : "bootstrap.servers=%s:%d\n", host,
-                l->advertised_port);
+    add_address(&b, "bootstrap.servers", l, "127.0.0.1");
     add(&b, "security.protocol", security_protocol_name(l->protocol));
     if (l->protocol == PROTOCOL_SSL || l->protocol == PROTOCOL_SASL_SSL)
         for (size_t i = 0; i < sizeof trust / sizeof *trust; i++)
@@ -95,20 +159,11 @@ static char *settings_of(const struct config *c, const struct listener *l) {
     }
     if (l->protocol == PROTOCOL_SASL_PLAINTEXT || l->protocol == PROTOCOL_SASL_SSL)
         add(&b, "sasl.mechanism", mechanism(c, l));
+    add_alerts(&b, c);
     return strbuf_detach(&b);
 }
 
 /* ---- the child ---- */
-
-static int settings_file(const char *text) {
-    size_t n = strlen(text);
-    int fd = memfd_create("ottla-web", MFD_CLOEXEC);
-    if (fd >= 0 && (write(fd, text, n) != (ssize_t)n || lseek(fd, 0, SEEK_SET))) {
-        close(fd);
-        fd = -1;
-    }
-    return fd;
-}
 
 /* With the lock. *life gets the end of the pipe that must stay open. 0 or an errno. */
 static int start_child(struct web_keeper *k, int *life) {
@@ -116,7 +171,7 @@ static int start_child(struct web_keeper *k, int *life) {
     posix_spawn_file_actions_t files;
     posix_spawnattr_t how;
     sigset_t none;
-    int settings = settings_file(k->settings), ends[2] = {-1, -1};
+    int settings = program_input(k->settings), ends[2] = {-1, -1};
     if (settings < 0 || pipe2(ends, O_CLOEXEC)) {
         if (settings >= 0) close(settings);
         return errno;
@@ -128,7 +183,7 @@ static int start_child(struct web_keeper *k, int *life) {
     posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP);
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_adddup2(&files, ends[0], STDIN_FILENO);
-    posix_spawn_file_actions_adddup2(&files, settings, SETTINGS_FD);
+    posix_spawn_file_actions_adddup2(&files, settings, WEB_SETTINGS_FD);
     int err = posix_spawn(&k->child, "/proc/self/exe", &files, &how, argv, environ);
     posix_spawn_file_actions_destroy(&files);
     posix_spawnattr_destroy(&how);
@@ -186,6 +241,8 @@ static void *keep(void *arg) {
 struct web_keeper *web_keeper_start(const struct config *c) {
     const char *listeners = config_web_listeners(c);
     const struct listener *l = for_clients(c);
+    if (!*listeners && add_alerts(NULL, c))
+        LOG_WARN("web", CONFIG_ALERTS "… has no effect without ottla.web.listeners");
     if (!*listeners) return NULL;
     if (!l) {
         LOG_ERROR("web", "ottla.web.listeners has no effect on a node that is only a controller");

@@ -6,6 +6,8 @@
 struct config;
 struct web_keeper;
 
+enum { WEB_SETTINGS_FD = 3 }; /* where the child finds its settings */
+
 /* Starts it, and restarts it whenever it exits. Borrows nothing. NULL: none is configured. */
 struct web_keeper *web_keeper_start(const struct config *c);
 void web_keeper_stop(struct web_keeper *k); /* NULL is allowed */

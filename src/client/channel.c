@@ -269,6 +269,10 @@ static int put(struct channel *c, struct channel_call *call) {
     call->correlation = c->next_correlation;
     int err = client_frame(&w, api, call->version, call->correlation, c->o.client_id, call->request);
     if (!err) write_raw(&c->out, w.buf, writer_len(&w));
+    if (!err && c->o.traffic) {
+        counter_add(&c->o.traffic->requests, 1);
+        counter_add(&c->o.traffic->bytes_out, (int64_t)writer_len(&w));
+    }
     if (call->key == API_SASL_AUTHENTICATE) explicit_bzero(w.buf, writer_len(&w));
     writer_free(&w);
     if (err) return OE_INVALID;
@@ -485,6 +489,10 @@ static void answered(struct channel *c, const uint8_t *frame, size_t n) {
     if (err || h.correlation_id != k->correlation) {
         end(c, err ? "sends an answer that cannot be read" : "answers out of order");
         return;
+    }
+    if (c->o.traffic) {
+        counter_add(&c->o.traffic->responses, 1);
+        counter_add(&c->o.traffic->bytes_in, (int64_t)(sizeof(int32_t) + n));
     }
     calls_take(&c->sent);
     k->done(k, 0, &r);

@@ -12,10 +12,16 @@
 
 #include "client/connection.h"
 #include "io/loop.h"
+#include "metrics/counter.h"
 #include "wire/reader.h"
 
 struct channel;
 struct workers;
+
+/* Of the channels of one loop; any thread may read it. */
+struct channel_traffic {
+    struct counter requests, responses, bytes_out, bytes_in;
+};
 
 struct channel_options {
     struct loop *loop;
@@ -33,6 +39,7 @@ struct channel_options {
     /* An open connection has ended, by either side; its calls have been told before. May be NULL. */
     void (*lost)(void *ctx);
     void *ctx;
+    struct channel_traffic *traffic; /* borrowed for the channel's life; NULL: it is not counted */
 };
 
 /* A request and the place for its answer; embedded in its owner, which keeps both until `done`. */

@@ -55,6 +55,7 @@ struct client {
     enum client_target coordinator_kind;
     int16_t last_version;
     char why[CLIENT_WHY_MAX];
+    int16_t refusal;
 };
 
 bool client_retriable(int16_t code) {
@@ -132,6 +133,8 @@ void client_destroy(struct client *c) {
 
 const char *client_why(const struct client *c) { return c->why; }
 bool client_is_reached(const struct client *c) { return c->is_reached; }
+int16_t client_refusal(const struct client *c) { return c->refusal; }
+
 int32_t client_coordinator(const struct client *c) { return c->coordinator; }
 int16_t client_last_version(const struct client *c) { return c->last_version; }
 
@@ -144,6 +147,10 @@ static struct node *find_node(const struct client *c, int32_t id) {
 const struct client_address *client_node_address(const struct client *c, int32_t id) {
     const struct node *n = find_node(c, id);
     return n ? &n->address : NULL;
+}
+
+const struct client_address *client_bootstrap_address(const struct client *c) {
+    return &c->bootstrap[c->bootstrap_at];
 }
 
 struct x509_st *client_node_certificate(const struct client *c, int32_t id) {
@@ -359,6 +366,7 @@ static int find_coordinator(struct client *c, const struct client_call *for_call
         if (code) {
             snprintf(c->why, sizeof c->why, "no coordinator for %s: %s", for_call->name, kerr_name(code));
             err = client_retriable(code) ? OE_AGAIN : OE_INVALID;
+            if (err == OE_INVALID) c->refusal = code;
         }
     }
     c->last_version = last;
@@ -415,6 +423,7 @@ static bool worth_another(int err) { return err == OE_CLOSED || err == OE_TIMEOU
 int client_do(struct client *c, const struct client_call *call) {
     int64_t deadline = clock_mono_ms() + (call->timeout_ms ? call->timeout_ms : c->options.timeout_ms);
     ASSERT(call->request && call->response && call->arena);
+    c->refusal = 0;
     for (int pause = PAUSE_FIRST_MS;; pause = pause * 2 < PAUSE_LAST_MS ? pause * 2 : PAUSE_LAST_MS) {
         struct client_connection *k;
         bool had_connection = client_connection_is_open(&c->first);

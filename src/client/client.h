@@ -41,6 +41,9 @@ int client_create(const struct client_options *o, struct client **c);
 void client_destroy(struct client *c); /* NULL is allowed */
 /* What failed last, for a human. */
 const char *client_why(const struct client *c);
+/* Kafka's error code if the last call failed because a broker refused to name its coordinator; otherwise
+ * 0. */
+int16_t client_refusal(const struct client *c);
 /* Has any bootstrap address ever answered? If so, a failed call is not due to a wrong bootstrap list. */
 bool client_is_reached(const struct client *c);
 
@@ -61,6 +64,8 @@ int client_reach(struct client *c, bool every);
 /* The certificate that a node has shown; NULL: it speaks no TLS, or has not been asked yet. Lives as long as
  * the connection. */
 struct x509_st *client_node_certificate(const struct client *c, int32_t id);
+/* The bootstrap server that requests to any node go to. */
+const struct client_address *client_bootstrap_address(const struct client *c);
 /* NULL when the node is not known. */
 const struct client_address *client_node_address(const struct client *c, int32_t id);
 

@@ -277,6 +277,7 @@ static int check_groups(const struct config *c, struct strbuf *error) {
 
 int config_check(const struct config *c, struct strbuf *error) {
     int err = check_times(c, error);
+    if (!err) err = config_check_own_times(c, error);
     if (!err) err = check_quorum(c, error);
     if (!err && config_node(c)->broker) err = check_broker_listeners(c, error);
     if (!err) err = check_security(c, error);

@@ -112,6 +112,11 @@ const struct config_outside *config_outside(const struct config *c);
 const char *config_http_listeners(const struct config *c);
 /* ottla.web.listeners, likewise for the console and REST. */
 const char *config_web_listeners(const struct config *c);
+/* ottla.key.index.retention.ms: how long a partition keeps its key index after the last search. 0: there are
+ * no key indexes; INT64_MAX for -1, forever. */
+int64_t config_key_index_retention_ms(const struct config *c);
+/* A switch of ottla's own; *value stays if it is not set. 0, or OE_INVALID with one line in *error. */
+int config_own_bool(const struct config *c, const char *name, bool *value, struct strbuf *error);
 /* log.retention.ms and its coarser synonyms as one number; likewise log.roll, log.roll.jitter,
  * log.flush.interval. */
 int64_t config_log_retention_ms(const struct config *c); /* -1: forever */
@@ -124,6 +129,10 @@ const struct listeners *config_listeners(const struct config *c);
 /* One layer as it was given: SOURCE_STATIC, SOURCE_DEFAULT_BROKER, SOURCE_BROKER; SOURCE_UNKNOWN: what is in
  * force. */
 struct config_layer config_layer(const struct config *c, enum config_source source);
+/* ottla.group.patience.ms: how long a record may wait for a group before the lag needs a cause. */
+int64_t config_group_patience_ms(const struct config *c);
+/* ottla.arrival.timeout.ms: how long a client may take to arrive at an advertised address; 0: forever. */
+int64_t config_arrival_timeout_ms(const struct config *c);
 /* The value of a name in a layer, or NULL. */
 const char *config_layer_get(struct config_layer layer, const char *name);
 /* The base key of "listener.name.x.key" (or "listener.name.x.mechanism.key"), NULL for other names. */

@@ -16,5 +16,6 @@ rare_src += files(
   'providers.c',
   'quorum.c',
   'text.c',
+  'times.c',
   'topic_config.c',
 )

@@ -128,6 +128,7 @@ static struct kstr key_of(const struct coord_op *op) {
     case GROUP_API_CONSUMER_DESCRIBE:
     case GROUP_API_SHARE_DESCRIBE:
     case GROUP_API_STREAMS_DESCRIBE:
+    case GROUP_API_PROGRESS:
     case GROUP_API_DELETE: return *(const struct kstr *)op->request;
     case GROUP_API_LIST: break;
     }

@@ -249,6 +249,7 @@ static void leave(struct consumer_step *st, const struct consumer_group_heartbea
     struct consumer_group_heartbeat_response *r = response(st);
     LOG_INFO("group", "%.*s: member %.*s left%s", KSTR_ARG(st->c->m.id), KSTR_ARG(m->m.id),
              for_a_while ? " for a while (static)" : "");
+    story_left(st->s, st->c->m.id, STORY_MEMBER(&m->m), for_a_while ? EXIT_PAUSED : EXIT_LEFT, 0, KSTR_NULL);
     if (r) {
         r->member_id = copied(st, m->m.id);
         r->member_epoch = q->member_epoch;
@@ -281,9 +282,16 @@ void consumer_due(struct group_shard *s, struct modern *m, struct kstr member, e
         [MEMBER_JOIN] = "it has not rejoined (classic protocol) within its rebalance timeout",
         [MEMBER_SYNC] = "it sent no SyncGroup within its rebalance timeout",
     };
+    static const enum story_exit exits[] = {[MEMBER_SESSION] = EXIT_SESSION,
+                                            [MEMBER_REBALANCE] = EXIT_NOT_REVOKED,
+                                            [MEMBER_JOIN] = EXIT_NOT_JOINED,
+                                            [MEMBER_SYNC] = EXIT_NOT_SYNCED};
     struct consumer_member *gone = consumer_member(consumer_of(m), member);
     if (!gone || (which == MEMBER_REBALANCE && gone->m.epoch != epoch)) return;
     LOG_INFO("group", "%.*s: member %.*s is fenced at epoch %d: %s", KSTR_ARG(m->id), KSTR_ARG(member),
              gone->m.epoch, reasons[which]);
+    int32_t session_ms = gone->classic ? gone->classic_session_ms : consumer_session_ms(s, m->id);
+    story_left(s, m->id, STORY_MEMBER(&gone->m), exits[which],
+               which == MEMBER_SESSION ? session_ms : gone->rebalance_timeout_ms, KSTR_NULL);
     consumer_fence(s, consumer_of(m), &gone, 1);
 }

@@ -123,6 +123,7 @@ static void take_found(struct group_shard *s, struct consumer *c, const struct r
     if (!bump && hash == c->m.metadata_hash) return;
     record_consumer_epoch(s, c->m.id, c->m.epoch + 1, hash);
     group_count(s, GROUP_COUNT_CONSUMER, 1);
+    story_topics_changed(s, c->m.id);
     LOG_INFO("group", "%.*s: epoch %d (topics that match its regular expressions changed)", KSTR_ARG(c->m.id),
              c->m.epoch + 1);
     modern_metadata_checked(s, &c->m, c->m.epoch + 1);

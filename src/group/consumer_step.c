@@ -141,6 +141,7 @@ static void join_static(struct consumer_step *st, struct kstr id, struct kstr in
     }
     LOG_INFO("group", "%.*s: static member %.*s is now %.*s, previously %.*s", KSTR_ARG(st->c->m.id),
              KSTR_ARG(instance_id), KSTR_ARG(id), KSTR_ARG(before->m.id));
+    story_returned(st->s, st->c->m.id, (struct story_member){id, st->e->client_id, st->e->client_host});
     replace(st, before, id);
 }
 
@@ -170,7 +171,14 @@ bool consumer_step_member(struct consumer_step *st) {
     ASSERT(!st->error && kstr_equal(st->old.m.id, st->now.m.id));
     if (consumer_member_equal(&st->old, &st->now)) return false;
     record_consumer_member(st->s, st->c->m.id, &st->now);
-    return !names_equal(&st->old.m.topics, &st->now.m.topics);
+    bool is_new =
+        !consumer_member(st->c, st->now.m.id) && !consumer_static_member(st->c, st->now.m.instance_id);
+    bool topics = !names_equal(&st->old.m.topics, &st->now.m.topics);
+    if (is_new)
+        story_came(st->s, st->c->m.id, STORY_MEMBER(&st->now.m));
+    else if (topics)
+        story_asked(st->s, st->c->m.id, STORY_MEMBER(&st->now.m), "changed its subscription", KSTR_NULL);
+    return topics;
 }
 
 /* ---- subscriptions ---- */
@@ -271,7 +279,10 @@ static int64_t changed_hash(struct consumer_step *st) {
 void consumer_step_metadata(struct consumer_step *st, bool bump, const char *why) {
     int64_t hash = changed_hash(st);
     ASSERT(!st->error && st->epoch == st->c->m.epoch); /* one epoch a step */
-    if (hash != st->c->m.metadata_hash && !bump) why = "the topics' metadata changed";
+    if (hash != st->c->m.metadata_hash && !bump) {
+        why = "the topics' metadata changed";
+        story_topics_changed(st->s, st->c->m.id);
+    }
     if (hash != st->c->m.metadata_hash) bump = true;
     if (bump) {
         st->epoch++;

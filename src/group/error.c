@@ -3,6 +3,7 @@
 #include "api/consumer_group_describe.h"
 #include "api/consumer_group_heartbeat.h"
 #include "api/delete_groups.h"
+#include "api/describe_causes.h"
 #include "api/describe_groups.h"
 #include "api/heartbeat.h"
 #include "api/join_group.h"
@@ -197,6 +198,12 @@ static void *streams_describe_error(const struct kstr *id, int16_t error, struct
     return r;
 }
 
+static void *progress_error(int16_t error, struct arena *a) {
+    struct describe_causes_response_progress *r = arena_calloc(a, 1, sizeof *r);
+    if (r) r->error_code = error;
+    return r;
+}
+
 void *group_error_response(enum group_api api, int16_t version, const void *request, int16_t error,
                            struct arena *arena) {
     switch (api) {
@@ -224,6 +231,7 @@ void *group_error_response(enum group_api api, int16_t version, const void *requ
     case GROUP_API_CONSUMER_DESCRIBE: return consumer_describe_error(request, error, arena);
     case GROUP_API_STREAMS_HEARTBEAT: return streams_heartbeat_error(error, arena);
     case GROUP_API_STREAMS_DESCRIBE: return streams_describe_error(request, error, arena);
+    case GROUP_API_PROGRESS: return progress_error(error, arena);
     }
     return NULL;
 }

@@ -63,6 +63,7 @@ static void add_member(struct group_shard *s, const struct group_event *e, struc
                                                      rebalance_timeout_of(e, q), q->session_timeout_ms,
                                                      protocols_copy(p->list, p->n));
     m->is_new = true;
+    story_came(s, c->group->id, STORY_MEMBER(m));
     if (c->state == CLASSIC_PREPARING && c->previous == CLASSIC_EMPTY) c->new_member_added = true;
     classic_add(s, c, m, q->protocol_type, e->handle);
     /* It cannot send heartbeats before it knows its id, and a connection that breaks is not noticed while a
@@ -111,6 +112,7 @@ static void replace_static(struct group_shard *s, const struct group_event *e, s
         kstr_set(&a->member_id, new_id);
     }
     classic_rename(s, c, m, new_id);
+    story_returned(s, c->group->id, STORY_MEMBER(m));
     session_set(s, m, m->session_timeout_ms);
     classic_update(c, m, protocols_copy(p->list, p->n), rebalance_timeout_of(e, q), q->session_timeout_ms,
                    e->handle);
@@ -202,6 +204,9 @@ static void update_member(struct group_shard *s, const struct group_event *e, st
                           const struct protocols *p, const char *reason) {
     const struct join_group_request *q = e->request;
     void *before = m->join;
+    if (m->classic->state != CLASSIC_PREPARING)
+        story_asked(s, m->classic->group->id, STORY_MEMBER(m),
+                    "asked for a rebalance, as for a change of its subscription or of the topics", q->reason);
     if (before) { /* the member has sent another request: the client of the older one has gone */
         struct join_group_response r = {.error_code = KERR_REBALANCE_IN_PROGRESS,
                                         .generation_id = -1,

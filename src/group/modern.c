@@ -114,7 +114,10 @@ int modern_replay(struct group_shard *s, int64_t offset, int16_t record_type, st
         }
         ASSERT(g->modern == m && m->kind->type == row->kind && kstr_equal(m->id, id));
         if (row->shown) uncommitted_note_record(s, g, offset, record_type, second);
-        return m->kind->replay(s, m, record_type, second, &r);
+        int32_t epoch = m->epoch;
+        int err = m->kind->replay(s, m, record_type, second, &r);
+        if (!err) story_replayed(s, g, epoch);
+        return err;
     }
     struct modern *m = modern_find(s, id, row->kind);
     if (!m) return 0;
@@ -157,6 +160,10 @@ void modern_member_free_parts(struct modern_member *m) {
     kstr_disown(&m->client_id);
     kstr_disown(&m->client_host);
     names_free(&m->topics);
+}
+
+bool modern_is_rebalancing(const struct modern *m) {
+    return m->members.count && strcmp(m->kind->state(m), "Stable");
 }
 
 bool member_reconciled(const struct modern_member *m, int32_t assignment_epoch) {

@@ -134,6 +134,7 @@ static inline bool modern_subscribed(const struct modern *m, struct kstr topic) 
 static inline bool modern_reads(const struct modern *m, struct kstr topic) {
     return m->kind->reads ? m->kind->reads(m, topic) : modern_subscribed(m, topic);
 }
+bool modern_is_rebalancing(const struct modern *m);
 bool member_reconciled(const struct modern_member *m, int32_t assignment_epoch);
 
 /* ---- subscriptions ---- */

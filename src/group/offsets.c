@@ -74,6 +74,13 @@ static void assign(struct committed *to, const struct committed *from) {
     kstr_disown(&metadata);
 }
 
+struct committed offsets_follow(const struct committed *before, struct committed next) {
+    bool stays = before && before->offset == next.offset;
+    next.moved_ms = stays ? before->moved_ms : next.commit_ms;
+    next.has_advanced = stays ? before->has_advanced : before && next.offset > before->offset;
+    return next;
+}
+
 bool offsets_put(struct offsets *o, struct kstr topic, const struct committed *value) {
     struct topic_offsets *t = offsets_topic(o, topic);
     if (!t) {

@@ -20,6 +20,8 @@ struct committed {
     int32_t partition, leader_epoch;      /* -1: none */
     struct uuid topic_id;                 /* zero: not known */
     struct kstr metadata;                 /* owned by the store's copy */
+    int64_t moved_ms;  /* commit_ms of the commit that changed the offset; see offsets_follow */
+    bool has_advanced; /* that commit moved it forward */
 };
 
 struct topic_offsets {
@@ -59,6 +61,8 @@ bool offsets_is_empty(const struct offsets *o); /* neither committed, nor pendin
 struct topic_offsets *offsets_topic(const struct offsets *o, struct kstr topic);
 struct committed *offsets_get(const struct offsets *o, struct kstr topic, int32_t partition);
 struct committed *topic_offsets_get(const struct topic_offsets *t, int32_t partition);
+/* A commit, with what follows from the one before it; that may be NULL. */
+struct committed offsets_follow(const struct committed *before, struct committed next);
 /* Copies; true if it is new. */
 bool offsets_put(struct offsets *o, struct kstr topic, const struct committed *value);
 bool offsets_remove(struct offsets *o, struct kstr topic, int32_t partition); /* true if it was there */

@@ -110,6 +110,7 @@ void rebalance_prepare(struct group_shard *s, struct classic *c, const char *rea
         group_timer_set(s, &c->join_timer, TIMER_INITIAL_JOIN, s->now.mono + c->delay_ms);
     }
     classic_transition(c, CLASSIC_PREPARING, s->now.wall);
+    story_began(s, c->group);
     LOG_INFO("group", "%.*s: preparing to rebalance, generation %d (%s)", KSTR_ARG(c->group->id),
              c->generation, reason);
     if (initial) return;
@@ -151,6 +152,7 @@ static void remove_absent_members(struct group_shard *s, struct classic *c) {
         if (m->join || !kstr_null(m->instance_id)) continue;
         LOG_INFO("group", "%.*s: member %.*s has not rejoined and is removed", KSTR_ARG(c->group->id),
                  KSTR_ARG(m->id));
+        story_left(s, c->group->id, STORY_MEMBER(m), EXIT_NOT_JOINED, m->rebalance_timeout_ms, KSTR_NULL);
         classic_remove(s, c, m);
     }
 }
@@ -169,6 +171,7 @@ void rebalance_complete_join(struct group_shard *s, struct classic *c) {
     classic_next_generation(c, s->now.wall);
     if (c->state == CLASSIC_EMPTY) {
         LOG_INFO("group", "%.*s: generation %d is empty", KSTR_ARG(c->group->id), c->generation);
+        story_ended(s, c->group, c->generation, 0);
         record_group(s, c, NULL);
         s->result->replay = false;
         return;
@@ -195,6 +198,7 @@ void rebalance_sync_due(struct group_shard *s, struct classic *c) {
         if (!m->pending_sync) continue;
         LOG_INFO("group", "%.*s: member %.*s sent no SyncGroup and is removed", KSTR_ARG(c->group->id),
                  KSTR_ARG(m->id));
+        story_left(s, c->group->id, STORY_MEMBER(m), EXIT_NOT_SYNCED, m->rebalance_timeout_ms, KSTR_NULL);
         classic_remove(s, c, m);
     }
     rebalance_prepare(s, c, "members sent no SyncGroup in time");

@@ -242,7 +242,8 @@ static void put_offset(struct group_shard *s, int64_t producer_id, const struct 
         return;
     }
     uncommitted_note(s, g, c->record_offset, k->topic, k->partition);
-    s->offsets_n += offsets_put(&g->offsets, k->topic, c);
+    struct committed next = offsets_follow(offsets_get(&g->offsets, k->topic, k->partition), *c);
+    s->offsets_n += offsets_put(&g->offsets, k->topic, &next);
 }
 
 static void drop_offset(struct group_shard *s, int64_t at, const struct offset_commit_key *k) {
@@ -340,7 +341,8 @@ static void end_pending(void *ctx, const struct pending_offset *o) {
     /* A plain commit that came after the transactional one wins, whatever compaction left between them. */
     if (m->commit && (!known || o->value.record_offset > known->record_offset)) {
         uncommitted_note(m->shard, g, m->offset, o->topic, o->value.partition);
-        m->shard->offsets_n += offsets_put(&g->offsets, o->topic, &o->value);
+        struct committed next = offsets_follow(known, o->value);
+        m->shard->offsets_n += offsets_put(&g->offsets, o->topic, &next);
     }
     group_free_if_nothing(m->shard, g);
 }

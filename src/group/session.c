@@ -145,6 +145,7 @@ void sync_written(struct group_shard *s, struct group_after *a, int16_t error) {
     for (struct classic_member *m = c->members; m; m = m->next) rebalance_reply_sync(s, m, KERR_NONE);
     classic_transition(c, CLASSIC_STABLE, s->now.wall);
     group_count(s, GROUP_COUNT_CLASSIC, 1);
+    story_ended(s, c->group, c->generation, c->members_n);
 }
 
 /* ---- Heartbeat ---- */
@@ -177,18 +178,23 @@ void heartbeat_step(struct group_shard *s, const struct group_event *e) {
 /* ---- LeaveGroup ---- */
 
 static void remove_member(struct group_shard *s, struct classic *c, struct classic_member *m,
-                          const char *why) {
-    LOG_INFO("group", "%.*s: member %.*s %s", KSTR_ARG(c->group->id), KSTR_ARG(m->id), why);
+                          enum story_exit why, struct kstr reason) {
+    static const char *const words[] = {[EXIT_LEFT] = "left",
+                                        [EXIT_REMOVED] = "was removed by its instance id",
+                                        [EXIT_SESSION] = "sent no heartbeat within its session timeout"};
+    LOG_INFO("group", "%.*s: member %.*s %s", KSTR_ARG(c->group->id), KSTR_ARG(m->id), words[why]);
+    story_left(s, c->group->id, STORY_MEMBER(m), why, m->session_timeout_ms, reason);
     rebalance_reply_join(s, m, KERR_UNKNOWN_MEMBER_ID, KSTR(""));
     rebalance_reply_sync(s, m, KERR_UNKNOWN_MEMBER_ID);
     classic_remove(s, c, m);
 }
 
-static int16_t leave_one(struct group_shard *s, struct classic *c, struct kstr id, struct kstr instance_id) {
+static int16_t leave_one(struct group_shard *s, struct classic *c, struct kstr id, struct kstr instance_id,
+                         struct kstr reason) {
     if (id.len == 0) { /* an administrator names the instance only */
         struct classic_member *m = classic_static_member(c, instance_id);
         if (!m) return KERR_UNKNOWN_MEMBER_ID;
-        remove_member(s, c, m, "was removed by its instance id");
+        remove_member(s, c, m, EXIT_REMOVED, reason);
         return KERR_NONE;
     }
     if (classic_is_pending(c, id)) {
@@ -196,7 +202,7 @@ static int16_t leave_one(struct group_shard *s, struct classic *c, struct kstr i
         return KERR_NONE;
     }
     int16_t error = classic_validate(c, id, instance_id, "LeaveGroup");
-    if (!error) remove_member(s, c, classic_member(c, id), "left");
+    if (!error) remove_member(s, c, classic_member(c, id), EXIT_LEFT, reason);
     return error;
 }
 
@@ -208,7 +214,7 @@ static void leave_classic(struct group_shard *s, struct classic *c, const struct
         r->members[i] = (struct leave_group_response_member_response){
             .member_id = m->member_id,
             .group_instance_id = m->group_instance_id,
-            .error_code = leave_one(s, c, m->member_id, m->group_instance_id),
+            .error_code = leave_one(s, c, m->member_id, m->group_instance_id, m->reason),
         };
         left |= !r->members[i].error_code;
     }
@@ -257,7 +263,7 @@ void session_expired(struct group_shard *s, struct classic_member *m) {
     struct classic *c = m->classic;
     /* A member that waits for us is alive, except a new one, whose client may have gone unnoticed. */
     if (!m->is_new && (m->join || m->sync)) return;
-    remove_member(s, c, m, "sent no heartbeat within its session timeout");
+    remove_member(s, c, m, EXIT_SESSION, KSTR_NULL);
     if (c->state == CLASSIC_STABLE || c->state == CLASSIC_COMPLETING)
         rebalance_prepare_or_complete(s, c, "a member's session expired");
     else if (c->state == CLASSIC_PREPARING && classic_all_joined(c))

@@ -94,6 +94,7 @@ struct group *group_find_or_add(struct group_shard *s, struct kstr id) {
     if (g) return g;
     g = xcalloc(1, sizeof *g);
     g->id = kstr_own(id);
+    g->story.awake_ms = s->now.wall;
     offsets_init(&g->offsets, s->seed);
     hashmap_put(&s->groups, g->id.s, (size_t)g->id.len, g);
     return g;
@@ -236,6 +237,7 @@ void group_shard_step(struct group_shard *s, const struct group_event *event, st
         [GROUP_API_CONSUMER_DESCRIBE] = consumer_describe_step,
         [GROUP_API_STREAMS_HEARTBEAT] = streams_heartbeat_step,
         [GROUP_API_STREAMS_DESCRIBE] = streams_describe_step,
+        [GROUP_API_PROGRESS] = progress_step,
     };
     ASSERT(event->handle && event->arena && event->api < sizeof steps / sizeof *steps);
     begin(s, now, result);
@@ -445,12 +447,14 @@ void group_shard_loaded(struct group_shard *s, struct group_now now) {
     for (size_t i = 0; (e = hashmap_next(&s->groups, &i));) {
         struct group *g = e->value;
         struct classic *c = g->classic;
+        g->story = (struct story){.awake_ms = now.wall};
         if (g->modern) g->modern->kind->loaded(s, g->modern);
         if (!c) continue;
         for (struct classic_member *m = c->members; m; m = m->next) session_set(s, m, m->session_timeout_ms);
         if (c->members_n > s->config->classic.max_size)
             rebalance_prepare(s, c, "the group was loaded and is larger than group.max.size");
     }
+    s->is_loaded = true;
     set_expire_timer(s);
     end(s);
     ASSERT(!none.records_n); /* no member waits yet, so no rebalance ends */

@@ -33,6 +33,7 @@
 #include "config_structs.h"
 #include "group/counters.h"
 #include "record/shard.h"
+#include "wire/event.h"
 #include "wire/types.h"
 
 struct arena;
@@ -61,6 +62,8 @@ struct group_config {
     enum group_assignor assignors[ASSIGNORS_MAX]; /* group.assignors: the first is the default */
     int32_t assignors_n;
     struct group_counters *counters; /* NULL: nothing is counted */
+    struct event_sink events;        /* group/story.h */
+    int64_t patience_ms;             /* ottla.group.patience.ms */
 };
 
 /* Timers run on the monotonic clock, records carry the wall clock. Both in ms. */
@@ -103,6 +106,7 @@ enum group_api {
     GROUP_API_STREAMS_HEARTBEAT, /* struct streams_group_heartbeat_request → struct streams_heartbeat_result
                                   */
     GROUP_API_STREAMS_DESCRIBE,  /* struct kstr, a group id → a described_group of StreamsGroupDescribe */
+    GROUP_API_PROGRESS,          /* struct kstr, a group id → the progress of DescribeCauses */
 };
 
 /* Offsets that are pending until the transaction's marker. */

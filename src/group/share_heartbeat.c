@@ -118,6 +118,9 @@ static void find_member(struct share_step *st, const struct share_group_heartbea
     if (st->error) return;
     if (q->member_epoch == EPOCH_JOIN)
         LOG_INFO("group", "%.*s: member %.*s joins (share)", KSTR_ARG(st->g->m.id), KSTR_ARG(q->member_id));
+    if (!known)
+        story_came(st->s, st->g->m.id,
+                   (struct story_member){q->member_id, st->e->client_id, st->e->client_host});
     st->now = st->old;
     if (q->rack_id.len >= 0) st->now.m.rack = q->rack_id;
     st->now.m.client_id = st->e->client_id.len < 0 ? KSTR("") : st->e->client_id;
@@ -443,6 +446,7 @@ static void leave(struct share_step *st, const struct share_group_heartbeat_requ
         return;
     }
     LOG_INFO("group", "%.*s: member %.*s left", KSTR_ARG(q->group_id), KSTR_ARG(q->member_id));
+    story_left(st->s, g->m.id, STORY_MEMBER(&m->m), EXIT_LEFT, 0, KSTR_NULL);
     struct group_share_heartbeat *a = new_answer(st);
     fence(st->s, g, m);
     if (a) {
@@ -476,5 +480,6 @@ void share_due(struct group_shard *s, struct modern *m, struct kstr member, enum
     if (!gone || which != MEMBER_SESSION) return;
     LOG_INFO("group", "%.*s: member %.*s is fenced at epoch %d: its session expired", KSTR_ARG(m->id),
              KSTR_ARG(member), gone->m.epoch);
+    story_left(s, m->id, STORY_MEMBER(&gone->m), EXIT_SESSION, share_session_ms(s, m->id), KSTR_NULL);
     fence(s, share_of(m), gone);
 }

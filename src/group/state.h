@@ -7,6 +7,7 @@
 #include "group/classic.h"
 #include "group/offsets.h"
 #include "group/shard.h"
+#include "group/story.h"
 
 /* Kinds of groups: GroupType of the reference. */
 enum group_kind {
@@ -31,6 +32,7 @@ struct group {
     struct modern *modern;   /* a group of the newer kinds */
     struct offsets offsets;
     struct changes changes; /* of what the group is; those of offsets are theirs */
+    struct story story;
 };
 
 /* The progress of expiry, which looks at some offsets at a time, because other groups wait meanwhile.
@@ -73,6 +75,7 @@ struct group_shard {
     int64_t topics_added;           /* offset of the newest image that brought a new topic; -1: none yet */
     struct classic *prepared;       /* for the replay of this step's group record; consumer_convert.c */
     const char *prepared_rebalance; /* why it then has to rebalance; NULL: it has not */
+    bool is_loaded;                 /* what is replayed from now on happens now */
     /* Of the step under way. */
     struct arena scratch;  /* records, and responses that go through reply */
     struct arena decoding; /* of the record that is replayed */
@@ -152,6 +155,9 @@ void offset_delete_all(struct group_shard *s, struct group *g);
 /* Tombstones for offsets of the group that have expired. Looks at whole topics, until w->looks are used up;
  * true: it was the last one, and w->left says whether any offset stays. */
 bool offset_expire(struct group_shard *s, struct group *g, struct expiry *w);
+
+/* progress.c */
+void progress_step(struct group_shard *s, const struct group_event *e);
 
 /* admin.c */
 void describe_step(struct group_shard *s, const struct group_event *e);

@@ -103,6 +103,9 @@ static void find_member(struct streams_step *st) {
     if (!st->error && q->member_epoch == EPOCH_JOIN)
         LOG_INFO("group", "%.*s: member %.*s joins with the streams protocol", KSTR_ARG(q->group_id),
                  KSTR_ARG(q->member_id));
+    if (!st->error && !m)
+        story_came(st->s, q->group_id,
+                   (struct story_member){q->member_id, st->e->client_id, st->e->client_host});
 }
 
 static void read_member(struct streams_step *st) {
@@ -347,6 +350,7 @@ static void leave(struct streams_step *st) {
         return;
     }
     LOG_INFO("group", "%.*s: member %.*s left", KSTR_ARG(id), KSTR_ARG(m->m.id));
+    story_left(st->s, id, STORY_MEMBER(&m->m), EXIT_LEFT, 0, KSTR_NULL);
     fence(st->s, st->g, m->m.id);
     streams_answer_left(st, m->m.id);
 }
@@ -395,5 +399,8 @@ void streams_due(struct group_shard *s, struct modern *m, struct kstr member, en
              gone->m.epoch,
              which == MEMBER_SESSION ? "its session expired"
                                      : "it has not given up its tasks within its rebalance timeout");
+    story_left(s, m->id, STORY_MEMBER(&gone->m), which == MEMBER_SESSION ? EXIT_SESSION : EXIT_NOT_REVOKED,
+               which == MEMBER_SESSION ? streams_session_ms(s, m->id) : gone->rebalance_timeout_ms,
+               KSTR_NULL);
     fence(s, streams_of(m), member);
 }

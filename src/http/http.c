@@ -15,12 +15,12 @@
 #include "base/strbuf.h"
 #include "config/config.h"
 #include "http/health.h"
-#include "http/lag_times.h"
 #include "http/library.h"
 #include "http/listeners.h"
 #include "http/scrape.h"
 #include "io/socket.h"
 #include "io/thread.h"
+#include "server/coordinators/lag_times.h"
 #include "server/node.h"
 
 enum { PIECE = 32 << 10, HEALTH_MAX = 1 << 20 };
@@ -34,6 +34,7 @@ struct http {
     struct idle_watch idle;
     struct lag_times lag_times;
     atomic_bool leaving;
+    bool aliases;
 };
 
 /* ---- answers ---- */
@@ -58,7 +59,7 @@ static ssize_t read_scrape(void *arg, uint64_t at, char *to, size_t room) {
 static void free_scrape(void *arg) { scrape_free(arg); }
 
 static enum MHD_Result answer_metrics(struct http *h, struct MHD_Connection *c) {
-    struct scrape *s = scrape_new(h->node, &h->idle, &h->lag_times, atomic_load(&h->leaving));
+    struct scrape *s = scrape_new(h->node, &h->idle, &h->lag_times, atomic_load(&h->leaving), h->aliases);
     struct MHD_Response *r =
         h->library.create_response_from_callback(MHD_SIZE_UNKNOWN, PIECE, read_scrape, s, free_scrape);
     if (!r) {
@@ -120,7 +121,9 @@ struct http *http_open(const struct config *c, struct strbuf *error) {
     struct http *h = xcalloc(1, sizeof *h);
     idle_watch_init(&h->idle);
     lag_times_init(&h->lag_times);
-    h->n = http_listeners_open(list, "ottla.http.listeners", false, h->listeners, error);
+    h->aliases = true;
+    if (!config_own_bool(c, "ottla.metrics.aliases", &h->aliases, error))
+        h->n = http_listeners_open(list, "ottla.http.listeners", false, h->listeners, error);
     if (h->n > 0) return h;
     close_all(h);
     return NULL;

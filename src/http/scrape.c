@@ -1,5 +1,6 @@
 #include "http/scrape.h"
 
+#include <math.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +9,9 @@
 #include "io/clock.h"
 #include "replica/replica.h"
 #include "replica/replicas.h"
+#include "server/control/control.h"
 #include "server/coordinators/coordinators.h"
+#include "server/coordinators/lags.h"
 #include "server/network/net.h"
 #include "server/network/network.h"
 #include "server/node.h"
@@ -18,15 +21,18 @@
 enum { PIECE_MAX = 64 << 20 };
 enum { PATIENCE_MS = 500, HURRIED_MS = 2 }; /* for a lock: at first, and once one was not free in time */
 
-/* replicas: only of a broker whose replicas are open. */
 static const struct part {
     scrape_part *write;
-    bool replicas;
-} parts[] = {{scrape_traffic, false}, {scrape_waits, false},       {scrape_requests, false},
-             {scrape_errors, false},  {scrape_threads, false},     {scrape_replicas, true},
-             {scrape_logs, true},     {scrape_directories, false}, {scrape_cluster, false},
-             {scrape_groups, true},   {scrape_coordinators, true}, {scrape_shares, true},
-             {scrape_quotas, false},  {scrape_clients, false},     {scrape_process, false}};
+    bool replicas; /* only of a broker whose replicas are open */
+    int aliases;   /* the most that one of its families has (schema/metrics): it runs again for each */
+} parts[] = {
+    {scrape_traffic, false, 1},     {scrape_waits, false, 1},   {scrape_requests, false, 1},
+    {scrape_errors, false, 1},      {scrape_threads, false, 2}, {scrape_replicas, true, 0},
+    {scrape_following, true, 1},    {scrape_logs, true, 0},     {scrape_directories, false, 0},
+    {scrape_cluster, false, 1},     {scrape_groups, true, 0},   {scrape_causes, true, 0},
+    {scrape_coordinators, true, 0}, {scrape_shares, true, 0},   {scrape_quotas, false, 0},
+    {scrape_clients, false, 0},     {scrape_journal, false, 0}, {scrape_process, false, 0},
+};
 enum { PARTS = sizeof parts / sizeof *parts };
 
 /* ---- idle ---- */
@@ -34,13 +40,24 @@ enum { PARTS = sizeof parts / sizeof *parts };
 enum { LOOK_NS = 1000000000 }; /* at least: what is asked for more often gets the numbers of before */
 
 void idle_watch_init(struct idle_watch *w) {
-    *w = (struct idle_watch){.nets = 1, .coordinators = 1};
+    *w = (struct idle_watch){.nets = 1, .coordinators = 1, .rates.commit_ms = NAN};
     mutex_init(&w->lock);
 }
 
 static double idle(int64_t worked, int64_t passed) {
     double part = 1 - (double)worked / (double)passed;
     return part < 0 ? 0 : part > 1 ? 1 : part;
+}
+
+static struct quorum_rates rates_of(const struct kraft_status *now, const struct kraft_status *before,
+                                    int64_t passed_ns) {
+    double records = now->end > before->end ? (double)(now->end - before->end) * 1e9 / (double)passed_ns : 0;
+    double commits = (double)(now->commits - before->commits);
+    return (struct quorum_rates){.appended = now->state == RAFT_LEADER ? records : 0,
+                                 .fetched = now->state == RAFT_LEADER ? 0 : records,
+                                 .commit_ms = commits > 0 ? (double)(now->commit_ns - before->commit_ns) /
+                                                                1e6 / commits
+                                                          : (double)NAN};
 }
 
 static void look(struct scrape *s, struct idle_watch *w) {
@@ -51,15 +68,20 @@ static void look(struct scrape *s, struct idle_watch *w) {
         int64_t coordinators = s->open ? coordinators_cpu_ns(s->node->coordinators) : 0;
         int64_t passed = now - w->at_ns;
         for (int i = 0; i < used; i++) nets += thread_cpu_ns(&s->node->network->nets[i]->thread);
+        struct kraft_status quorum;
+        kraft_look(s->node->control->kraft, &quorum);
         if (w->at_ns) {
+            w->rates = rates_of(&quorum, &w->quorum, passed);
             w->nets = idle(nets - w->nets_ns, passed * used);
             w->coordinators = idle(coordinators - w->coordinators_ns, passed);
         }
         w->at_ns = now;
+        w->quorum = quorum;
         w->nets_ns = nets;
         w->coordinators_ns = coordinators;
     }
     s->nets_idle = w->nets;
+    s->quorum_rates = w->rates;
     s->coordinators_idle = w->coordinators;
     mutex_unlock(&w->lock);
 }
@@ -81,16 +103,19 @@ bool scrape_has_room(struct scrape *s, size_t most) {
 
 /* ---- the answer ---- */
 
-struct scrape *scrape_new(struct node *n, struct idle_watch *w, struct lag_times *times, bool leaving) {
+struct scrape *scrape_new(struct node *n, struct idle_watch *w, struct lag_times *times, bool leaving,
+                          bool aliases) {
     struct scrape *s = xcalloc(1, sizeof *s);
     s->node = n;
     s->lag_times = times;
     s->leaving = leaving;
+    s->aliases = aliases;
     s->patience_ms = PATIENCE_MS;
     s->image = node_image(n);
+    s->config = node_config(n);
     s->open = n->partitions->open;
     if (s->open) s->replicas = replicas_all(n->partitions->replicas, &s->replicas_n);
-    strbuf_init(&s->out, PIECE_MAX);
+    strbuf_init(&s->out.text, PIECE_MAX);
     look(s, w);
     return s;
 }
@@ -100,22 +125,26 @@ void scrape_free(struct scrape *s) {
     free(s->replicas);
     group_lags_free(s->lags);
     image_unref(s->image);
-    strbuf_free(&s->out);
+    config_unref(s->config);
+    strbuf_free(&s->out.text);
     free(s);
 }
 
 size_t scrape_read(struct scrape *s, char *to, size_t room) {
-    while (s->sent == s->out.len && s->part < PARTS) {
-        strbuf_reset(&s->out);
+    while (s->sent == s->out.text.len && s->part < PARTS) {
+        strbuf_reset(&s->out.text);
         s->sent = 0;
         if ((s->open || !parts[s->part].replicas) && parts[s->part].write(s)) continue;
-        s->part++;
+        if (!s->aliases || s->out.alias++ == parts[s->part].aliases) {
+            s->part++;
+            s->out.alias = 0;
+        }
         s->at = 0;
         s->family = 0;
     }
-    size_t n = s->out.len - s->sent;
+    size_t n = s->out.text.len - s->sent;
     if (n > room) n = room;
-    if (n) memcpy(to, s->out.s + s->sent, n);
+    if (n) memcpy(to, s->out.text.s + s->sent, n);
     s->sent += n;
     return n;
 }

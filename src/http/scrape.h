@@ -9,21 +9,30 @@
 #include "base/arena.h"
 #include "base/strbuf.h"
 #include "io/thread.h"
+#include "kraft/node.h"
 #include "metrics/text.h"
 #include "server/partitions/partitions.h"
 
 struct node;
+struct group_lags;
 struct image;
 struct lag_times;
 struct log;
 struct replica;
 struct scrape;
 
-/* How busy the threads were, between two samples. */
+struct quorum_rates {
+    double appended, fetched; /* metadata records per second */
+    double commit_ms;         /* NaN: nothing was committed */
+};
+
+/* How busy the threads and the quorum were, between two samples. */
 struct idle_watch {
     struct mutex lock;
     int64_t at_ns, nets_ns, coordinators_ns; /* at the previous sample: clock, and work of the threads */
     double nets, coordinators;               /* 0 to 1, until that one */
+    struct kraft_status quorum;              /* at the previous sample */
+    struct quorum_rates rates;               /* until that one */
 };
 void idle_watch_init(struct idle_watch *w);
 
@@ -33,16 +42,20 @@ typedef bool scrape_part(struct scrape *s);
 struct scrape {
     struct node *node;
     struct lag_times *lag_times;
-    bool open; /* node->partitions->open */
+    bool open;    /* node->partitions->open */
+    bool aliases; /* ottla.metrics.aliases */
     struct image *image;
-    struct strbuf out; /* the piece */
-    size_t sent;       /* of it */
-    int part;          /* which is at work */
-    size_t at;         /* its own: 0 when it begins */
-    int family;        /* its own, likewise */
+    struct config *config;
+    struct metric_text out; /* the piece */
+    size_t sent;            /* of it */
+    int part;               /* which is at work */
+    size_t at;              /* its own: 0 when it begins */
+    int family;             /* its own, likewise */
     struct replica **replicas;
     size_t replicas_n;
     struct group_lags *lags; /* of scrape_groups */
+    size_t lag_topic;        /* likewise */
+    struct quorum_rates quorum_rates;
     double nets_idle, coordinators_idle;
     bool leaving;
     int patience_ms; /* for the lock of a log */
@@ -50,7 +63,8 @@ struct scrape {
 };
 
 /* w, times: of all scrapes of the node. */
-struct scrape *scrape_new(struct node *n, struct idle_watch *w, struct lag_times *times, bool leaving);
+struct scrape *scrape_new(struct node *n, struct idle_watch *w, struct lag_times *times, bool leaving,
+                          bool aliases);
 /* The next bytes, at most room; 0: that was all. */
 size_t scrape_read(struct scrape *s, char *to, size_t room);
 void scrape_free(struct scrape *s);
@@ -66,6 +80,7 @@ bool scrape_has_room(struct scrape *s, size_t most);
 bool scrape_traffic(struct scrape *s);
 bool scrape_requests(struct scrape *s);
 bool scrape_replicas(struct scrape *s);
+bool scrape_following(struct scrape *s);
 bool scrape_logs(struct scrape *s);
 bool scrape_directories(struct scrape *s);
 bool scrape_cluster(struct scrape *s);
@@ -77,9 +92,8 @@ bool scrape_waits(struct scrape *s);
 bool scrape_threads(struct scrape *s);
 bool scrape_quotas(struct scrape *s);
 bool scrape_clients(struct scrape *s);
+bool scrape_causes(struct scrape *s); /* after scrape_groups */
+bool scrape_journal(struct scrape *s);
 bool scrape_process(struct scrape *s);
-
-struct group_lags;
-void group_lags_free(struct group_lags *l); /* NULL: nothing */
 
 #endif

@@ -1,5 +1,6 @@
 /* The cluster as the metadata knows it; quotas; the process. */
 #include <stdatomic.h>
+#include <stdio.h>
 
 #include "http/scrape.h"
 #include "io/clock.h"
@@ -54,6 +55,11 @@ static void add_quorum(struct scrape *s) {
     metric_one(&s->out, METRIC_NEW_CONTROLLERS, q.leaders);
     metric_head(&s->out, METRIC_RAFT_STATE);
     metric_int(&s->out, METRIC_RAFT_STATE, state, 1);
+    if (s->aliases) {
+        const struct metric_label alias[] = {{"current_state", state[0].value}, {0}};
+        metric_head(&s->out, METRIC_RAFT_STATE_ALIAS);
+        metric_int(&s->out, METRIC_RAFT_STATE_ALIAS, alias, 1);
+    }
     metric_one(&s->out, METRIC_RAFT_EPOCH, q.epoch);
     metric_one(&s->out, METRIC_RAFT_LEADER, q.leader);
     metric_one(&s->out, METRIC_RAFT_VOTE, q.voted);
@@ -66,6 +72,17 @@ static void add_quorum(struct scrape *s) {
     metric_one(&s->out, METRIC_CONTROLLER_APPLIED, (double)image->offset);
     metric_one(&s->out, METRIC_CONTROLLER_APPLIED_TIME, (double)image->timestamp_ms);
     metric_one(&s->out, METRIC_CONTROLLER_COMMITTED, (double)image->offset);
+}
+
+static void add_quorum_traffic(struct scrape *s) {
+    const struct channel_traffic *t = &s->node->control->quorum_traffic;
+    metric_one(&s->out, METRIC_RAFT_APPEND_RATE, s->quorum_rates.appended);
+    metric_one(&s->out, METRIC_RAFT_FETCH_RATE, s->quorum_rates.fetched);
+    metric_one(&s->out, METRIC_RAFT_COMMIT_MS, s->quorum_rates.commit_ms);
+    metric_one(&s->out, METRIC_RAFT_REQUESTS, (double)counter_get(&t->requests));
+    metric_one(&s->out, METRIC_RAFT_RESPONSES, (double)counter_get(&t->responses));
+    metric_one(&s->out, METRIC_RAFT_BYTES_OUT, (double)counter_get(&t->bytes_out));
+    metric_one(&s->out, METRIC_RAFT_BYTES_IN, (double)counter_get(&t->bytes_in));
 }
 
 static void add_features(struct scrape *s) {
@@ -111,6 +128,19 @@ static void add_brokers(struct scrape *s) {
     if (first == s->node->id) metric_one(&s->out, METRIC_EXPORTER_BROKERS, (double)running);
 }
 
+/* By its first listener for clients. */
+static void add_broker_info(struct scrape *s) {
+    const struct broker *b = image_broker(s->image, s->node->id);
+    char id[16], address[CLIENT_HOST_MAX + 16];
+    if (!b || !b->endpoints_n) return;
+    const struct endpoint *e = &b->endpoints[0];
+    snprintf(id, sizeof id, "%d", b->id);
+    snprintf(address, sizeof address, strchr(e->host, ':') ? "[%s]:%d" : "%s:%d", e->host, e->port);
+    const struct metric_label labels[] = {{"id", kstr_of(id)}, {"address", kstr_of(address)}, {0}};
+    metric_head(&s->out, METRIC_EXPORTER_BROKER_INFO);
+    metric_int(&s->out, METRIC_EXPORTER_BROKER_INFO, labels, 1);
+}
+
 bool scrape_cluster(struct scrape *s) {
     const struct image *image = s->image;
     struct numbers n = {0};
@@ -131,7 +161,9 @@ bool scrape_cluster(struct scrape *s) {
     metric_one(&s->out, METRIC_IMBALANCE, (double)n.not_preferred);
     metric_one(&s->out, METRIC_SHUTTING_DOWN, (double)leaving);
     metric_one(&s->out, METRIC_METADATA_ERRORS, 0);
+    metric_one(&s->out, METRIC_UNCLEAN_ELECTIONS, (double)counter_get(&s->node->control->unclean_elections));
     add_quorum(s);
+    add_quorum_traffic(s);
     metric_one(&s->out, METRIC_METADATA_APPLIED, (double)image->offset);
     metric_one(&s->out, METRIC_METADATA_TIME, (double)image->timestamp_ms);
     metric_one(&s->out, METRIC_METADATA_LAG, (double)(clock_wall_ms() - image->timestamp_ms));
@@ -140,6 +172,7 @@ bool scrape_cluster(struct scrape *s) {
     metric_one(&s->out, METRIC_METADATA_VERSION, image->metadata_version);
     metric_one(&s->out, METRIC_BROKER_STATE, s->leaving ? BROKER_LEAVING : BROKER_RUNNING);
     add_brokers(s);
+    add_broker_info(s);
     return false;
 }
 
@@ -177,6 +210,8 @@ bool scrape_process(struct scrape *s) {
     process_usage(&u);
     metric_one(&s->out, METRIC_RESIDENT, (double)u.resident_bytes);
     metric_one(&s->out, METRIC_CPU, u.cpu_seconds);
+    metric_one(&s->out, METRIC_DISK_READ, (double)u.disk_read);
+    metric_one(&s->out, METRIC_DISK_WRITTEN, (double)u.disk_written);
     metric_one(&s->out, METRIC_DESCRIPTORS, (double)u.descriptors);
     metric_one(&s->out, METRIC_DESCRIPTORS_MAX, (double)u.descriptors_max);
     metric_one(&s->out, METRIC_STARTED, u.started);

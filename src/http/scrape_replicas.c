@@ -35,9 +35,9 @@ struct numbers {
     int64_t led, offline, under_replicated, under_min, at_min, reassigning, producers;
 };
 
-static int32_t min_isr(const struct scrape *s, const struct config *config, const struct replica *p) {
+static int32_t min_isr(const struct scrape *s, const struct replica *p) {
     const char *own = image_config(s->image, CONFIG_TOPIC, p->topic->name, "min.insync.replicas");
-    return own ? (int32_t)strtol(own, NULL, 10) : (int32_t)config_int(config, CFG_MIN_INSYNC_REPLICAS);
+    return own ? (int32_t)strtol(own, NULL, 10) : (int32_t)config_int(s->config, CFG_MIN_INSYNC_REPLICAS);
 }
 
 static int64_t producers_of(struct scrape *s, struct replica *p) {
@@ -47,12 +47,12 @@ static int64_t producers_of(struct scrape *s, struct replica *p) {
     return n;
 }
 
-static void count(struct scrape *s, const struct config *config, struct replica *p, struct numbers *n) {
+static void count(struct scrape *s, struct replica *p, struct numbers *n) {
     const struct partition *known = in_metadata(s, p);
     if (!p->log || log_is_offline(p->log)) n->offline++;
     n->producers += producers_of(s, p);
     if (!known || known->leader != s->node->id) return;
-    int32_t least = min_isr(s, config, p);
+    int32_t least = min_isr(s, p);
     n->led++;
     n->under_replicated += known->isr_n < known->replicas_n - known->adding_n;
     n->under_min += known->isr_n < least;
@@ -62,9 +62,7 @@ static void count(struct scrape *s, const struct config *config, struct replica 
 
 static void add_numbers(struct scrape *s) {
     struct numbers n = {0};
-    struct config *config = node_config(s->node);
-    for (size_t i = 0; i < s->replicas_n; i++) count(s, config, s->replicas[i], &n);
-    config_unref(config);
+    for (size_t i = 0; i < s->replicas_n; i++) count(s, s->replicas[i], &n);
     metric_one(&s->out, METRIC_PARTITION_COUNT, (double)s->replicas_n);
     metric_one(&s->out, METRIC_LEADER_COUNT, (double)n.led);
     metric_one(&s->out, METRIC_OFFLINE_REPLICAS, (double)n.offline);
@@ -77,7 +75,7 @@ static void add_numbers(struct scrape *s) {
 
 static int64_t lag_of(const struct replica *p) { return atomic_load_explicit(&p->lag, memory_order_relaxed); }
 
-static void add_following(struct scrape *s) {
+bool scrape_following(struct scrape *s) {
     struct replicas_view v = replicas_view(s->node->partitions->replicas);
     int64_t most = 0;
     for (size_t i = 0; i < s->replicas_n; i++)
@@ -88,6 +86,7 @@ static void add_following(struct scrape *s) {
     metric_one(&s->out, METRIC_REPLICATION_IN, (double)v.bytes_fetched);
     metric_one(&s->out, METRIC_FAILED_FOLLOWERS, v.followers_failed);
     metric_one(&s->out, METRIC_MAX_LAG, (double)most);
+    return false;
 }
 
 /* A family with a line for each replica that has something to say of it: −1, it has not. True: there are
@@ -96,11 +95,13 @@ static bool add_each(struct scrape *s, enum metric_id id,
                      int64_t of(struct scrape *s, struct replica *p, enum metric_id id)) {
     if (s->at == 0) metric_head(&s->out, id);
     for (int n = 0; n < REPLICAS_A_PIECE && s->at < s->replicas_n; n++, s->at++) {
-        struct metric_label labels[3];
+        struct metric_label labels[4] = {{0}};
         char number[16];
         int64_t v = of(s, s->replicas[s->at], id);
         label(labels, number, s->replicas[s->at]);
         if (id == METRIC_EXPORTER_PARTITIONS) labels[1] = (struct metric_label){0};
+        if (id == METRIC_LAG_EXPORTER_END)
+            labels[2] = (struct metric_label){"cluster_name", kstr_of(s->node->cluster_id)};
         if (v >= 0) metric_int(&s->out, id, labels, v);
     }
     if (s->at < s->replicas_n) return true;
@@ -113,6 +114,7 @@ static int64_t of_leader(const struct partition *p, enum metric_id id) {
     int32_t replicas = p->replicas_n - p->adding_n;
     switch (id) {
     case METRIC_EXPORTER_LEADER: return p->leader;
+    case METRIC_PARTITION_REPLICAS:
     case METRIC_EXPORTER_REPLICAS: return p->replicas_n;
     case METRIC_EXPORTER_ISR: return p->isr_n;
     case METRIC_EXPORTER_PREFERRED: return p->replicas_n && p->leader == p->replicas[0];
@@ -125,6 +127,8 @@ static int64_t of_replica(struct scrape *s, struct replica *p, enum metric_id id
     if (id == METRIC_LAG) return lag_of(p);
     if (id == METRIC_ISR) return known ? known->isr_n : -1;
     if (!known || known->leader != s->node->id) return -1;
+    if (id == METRIC_PARTITION_UNDER_MIN) return known->isr_n < min_isr(s, p);
+    if (id == METRIC_PARTITION_AT_MIN) return known->isr_n == min_isr(s, p);
     if (id != METRIC_EXPORTER_PARTITIONS) return of_leader(known, id);
     return p->index ? -1
                     : image_topic_by_name(s->image, p->topic->name, (size_t)p->topic->name_len)->partitions_n;
@@ -133,24 +137,25 @@ static int64_t of_replica(struct scrape *s, struct replica *p, enum metric_id id
 bool scrape_replicas(struct scrape *s) {
     static const enum metric_id each[] = {METRIC_ISR,
                                           METRIC_LAG,
+                                          METRIC_PARTITION_REPLICAS,
+                                          METRIC_PARTITION_UNDER_MIN,
+                                          METRIC_PARTITION_AT_MIN,
                                           METRIC_EXPORTER_PARTITIONS,
                                           METRIC_EXPORTER_LEADER,
                                           METRIC_EXPORTER_REPLICAS,
                                           METRIC_EXPORTER_ISR,
                                           METRIC_EXPORTER_PREFERRED,
                                           METRIC_EXPORTER_UNDER};
-    if (s->at == 0 && s->family == 0) {
-        add_numbers(s);
-        add_following(s);
-    }
+    if (s->at == 0 && s->family == 0) add_numbers(s);
     if (!add_each(s, each[s->family], of_replica)) s->family++;
     return s->family < (int)(sizeof each / sizeof *each);
 }
 
 /* ---- logs ---- */
 
-static const enum metric_id of_logs[] = {METRIC_LOG_SIZE,     METRIC_LOG_START,      METRIC_LOG_END,
-                                         METRIC_LOG_SEGMENTS, METRIC_EXPORTER_START, METRIC_EXPORTER_END};
+static const enum metric_id of_logs[] = {METRIC_LOG_SIZE,        METRIC_LOG_START,      METRIC_LOG_END,
+                                         METRIC_LOG_SEGMENTS,    METRIC_EXPORTER_START, METRIC_EXPORTER_END,
+                                         METRIC_LAG_EXPORTER_END};
 enum { OF_LOGS = sizeof of_logs / sizeof *of_logs };
 
 /* −1: the log is not open, and looking does not open it. Its first offset and its high watermark are known
@@ -158,11 +163,13 @@ enum { OF_LOGS = sizeof of_logs / sizeof *of_logs };
 static int64_t of_log(struct scrape *s, struct replica *p, enum metric_id id) {
     const struct partition *known = in_metadata(s, p);
     bool leads = known && known->leader == s->node->id;
+    bool leaders_only =
+        id == METRIC_EXPORTER_START || id == METRIC_EXPORTER_END || id == METRIC_LAG_EXPORTER_END;
     int64_t v = -1;
     if (!p->log || log_must_be_read(p->log)) return v;
-    if ((id == METRIC_EXPORTER_START || id == METRIC_EXPORTER_END) && !leads) return v;
+    if (leaders_only && !leads) return v;
     if (!scrape_lock(s, p->log)) return v;
-    if (id == METRIC_EXPORTER_START || id == METRIC_EXPORTER_END) {
+    if (leaders_only) {
         if (!p->deleted)
             v = id == METRIC_EXPORTER_START ? log_start_offset(p->log) : log_high_watermark(p->log);
         log_unlock(p->log);
@@ -179,7 +186,7 @@ static int64_t of_log(struct scrape *s, struct replica *p, enum metric_id id) {
 
 bool scrape_logs(struct scrape *s) {
     if (!add_each(s, of_logs[s->family], of_log)) s->family++;
-    return s->family < OF_LOGS;
+    return s->family < OF_LOGS && (s->aliases || of_logs[s->family] != METRIC_LAG_EXPORTER_END);
 }
 
 /* ---- directories, cleaner ---- */

@@ -22,13 +22,18 @@ enum { TOPICS_A_PIECE = 64, LISTENERS_SHOWN = 32 };
 static int64_t of_all_loops(const struct node *n, size_t offset) {
     int64_t sum = 0;
     for (int i = 0; i < n->network->nets_n; i++)
-        sum += counter_get((const struct counter *)((const char *)n->network->nets[i]->measures + offset));
+        sum += counter_get(
+            (const struct counter *)((const char *)atomic_load(&n->network->nets[i]->measures) + offset));
     return sum;
 }
 
 static int64_t of_replica(const struct replica *p, enum metric_id id) {
     if (id == METRIC_BYTES_IN) return counter_get(&p->bytes_in);
     if (id == METRIC_MESSAGES_IN) return counter_get(&p->messages_in);
+    if (id == METRIC_TOTAL_PRODUCE) return counter_get(&p->produced);
+    if (id == METRIC_FAILED_PRODUCE) return atomic_load_explicit(&p->produce_failed, memory_order_relaxed);
+    if (id == METRIC_TOTAL_FETCH) return atomic_load_explicit(&p->fetched, memory_order_relaxed);
+    if (id == METRIC_FAILED_FETCH) return atomic_load_explicit(&p->fetch_failed, memory_order_relaxed);
     return atomic_load_explicit(&p->bytes_out, memory_order_relaxed);
 }
 
@@ -52,10 +57,10 @@ static const struct {
                 {METRIC_MESSAGES_IN, offsetof(struct measures, messages_in), true},
                 {METRIC_BYTES_OUT, offsetof(struct measures, bytes_out), true},
                 {METRIC_REPLICATION_OUT, offsetof(struct measures, bytes_replicated), false},
-                {METRIC_TOTAL_PRODUCE, offsetof(struct measures, produced), false},
-                {METRIC_FAILED_PRODUCE, offsetof(struct measures, produce_failed), false},
-                {METRIC_TOTAL_FETCH, offsetof(struct measures, fetched), false},
-                {METRIC_FAILED_FETCH, offsetof(struct measures, fetch_failed), false},
+                {METRIC_TOTAL_PRODUCE, offsetof(struct measures, produced), true},
+                {METRIC_FAILED_PRODUCE, offsetof(struct measures, produce_failed), true},
+                {METRIC_TOTAL_FETCH, offsetof(struct measures, fetched), true},
+                {METRIC_FAILED_FETCH, offsetof(struct measures, fetch_failed), true},
                 {METRIC_REJECTED, offsetof(struct measures, bytes_rejected), false},
                 {METRIC_BAD_CRC, offsetof(struct measures, bad_crc), false},
                 {METRIC_BAD_OFFSETS, offsetof(struct measures, bad_offsets), false},

@@ -11,6 +11,7 @@ ottla_src += files(
   'log_writer.c',
   'loop.c',
   'process.c',
+  'program.c',
   'machine.c',
   'mount.c',
   'pages.c',

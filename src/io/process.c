@@ -77,16 +77,23 @@ bool process_dump_no_memory(void) {
     return done;
 }
 
-void process_usage(struct process_usage *u) {
+int64_t process_resident_bytes(void) {
     char text[256];
-    struct rusage used = {0};
-    struct rlimit most = {0};
+    if (simulated()) return 0;
     read_text("/proc/self/statm", text, sizeof text);
     const char *second = strchr(text, ' ');
+    return second ? strtoll(second, NULL, 10) * sysconf(_SC_PAGESIZE) : 0;
+}
+
+void process_usage(struct process_usage *u) {
+    enum { BLOCK = 512 }; /* the unit of getrusage */
+    struct rusage used = {0};
+    struct rlimit most = {0};
     getrusage(RUSAGE_SELF, &used);
     getrlimit(RLIMIT_NOFILE, &most);
-    *u = (struct process_usage){.resident_bytes =
-                                    second ? strtoll(second, NULL, 10) * sysconf(_SC_PAGESIZE) : 0,
+    *u = (struct process_usage){.resident_bytes = process_resident_bytes(),
+                                .disk_read = (int64_t)used.ru_inblock * BLOCK,
+                                .disk_written = (int64_t)used.ru_oublock * BLOCK,
                                 .descriptors = count_descriptors(),
                                 .descriptors_max = (int64_t)most.rlim_cur,
                                 .cpu_seconds = seconds(used.ru_utime) + seconds(used.ru_stime),

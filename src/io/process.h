@@ -7,9 +7,12 @@
 
 struct process_usage {
     int64_t resident_bytes, descriptors, descriptors_max;
-    double cpu_seconds, started; /* started: seconds since 1970 */
+    int64_t disk_read, disk_written; /* bytes that came from disks, and that were left for them */
+    double cpu_seconds, started;     /* started: seconds since 1970 */
 };
 void process_usage(struct process_usage *u);
+/* Bytes; 0 in a simulation. Unlike process_usage, it takes no longer with many descriptors. */
+int64_t process_resident_bytes(void);
 /* Processor time of all its threads, ms; 0 in a simulation. */
 int64_t process_cpu_ms(void);
 /* Returns freed memory, which the allocator would keep, to the machine. Allocations on other threads may wait

@@ -109,6 +109,13 @@ int socket_accept(int listener, struct socket_peer *peer) {
     return fd;
 }
 
+void socket_local(int fd, struct socket_peer *local) {
+    struct sockaddr_storage s = {0};
+    socklen_t n = sizeof s;
+    *local = (struct socket_peer){0};
+    if (!simulated() && !getsockname(fd, (struct sockaddr *)&s, &n)) describe(&s, local);
+}
+
 unsigned socket_peer_pack(const struct socket_peer *peer, void *to) {
     struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons((uint16_t)peer->port)};
     struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons((uint16_t)peer->port)};
@@ -151,6 +158,10 @@ int socket_pair(int ends[2]) {
 
 void socket_end_sending(int fd) {
     if (!simulated()) shutdown(fd, SHUT_WR);
+}
+
+void socket_break(int fd) {
+    if (!simulated()) shutdown(fd, SHUT_RDWR);
 }
 
 ssize_t socket_send(int fd, const void *from, size_t n, bool more) {

@@ -23,6 +23,8 @@ int socket_listen(const char *host, int *port, int backlog, const char **why);
 /* A descriptor, or OE_AGAIN, or OE_LIMIT (the remaining descriptors are reserved for files), or OE_CLOSED
  * (only this connection failed: continue). */
 int socket_accept(int listener, struct socket_peer *peer);
+/* This end of a connection; all zero if that is not known, as in a simulation. */
+void socket_local(int fd, struct socket_peer *local);
 /* For other libraries: a peer as a struct sockaddr, and back. `to` has SOCKET_ADDRESS bytes; returns how many
  * are used, 0 if the host is not an address. */
 enum { SOCKET_ADDRESS = 128 };
@@ -42,6 +44,8 @@ void socket_buffers(int fd, int send_bytes, int receive_bytes); /* -1: the syste
 int socket_pair(int ends[2]);
 /* The peer reads an end after what was sent; it may still send. */
 void socket_end_sending(int fd);
+/* Ends both directions, so that the thread that owns the socket sees a hang-up and closes it. */
+void socket_break(int fd);
 void socket_close(int fd);
 /* Closes the socket and drops what the peer has not received yet. Otherwise the system would go on sending,
  * for minutes if the peer cannot be reached. */

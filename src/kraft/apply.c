@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "io/clock.h"
 
 #include <stdlib.h>
 
@@ -68,7 +69,7 @@ static void publish_installed(struct kraft *k) {
 
 static void push(struct kraft *k, struct image_delta *d, struct kraft_write *w) {
     struct pending_append *p = xcalloc(1, sizeof *p);
-    *p = (struct pending_append){.delta = d, .write = w, .end = k->end};
+    *p = (struct pending_append){.delta = d, .write = w, .end = k->end, .at_ns = clock_mono_ns()};
     w->end = k->end;
     if (k->last_pending)
         k->last_pending->next = p;
@@ -89,6 +90,8 @@ static void commit_first(struct kraft *k) {
     k->pending = p->next;
     if (!p->next) k->last_pending = NULL;
     if (p->delta) {
+        k->commits++;
+        k->commit_ns += clock_mono_ns() - p->at_ns;
         k->replayed = p->end;
         k->in_transaction = false;
         publish(k, p->delta);
@@ -197,6 +200,8 @@ static void note_status(struct kraft *k) {
                              .high_watermark = k->committed,
                              .end_epoch = k->last_epoch,
                              .leaders = k->leaders,
+                             .commits = k->commits,
+                             .commit_ns = k->commit_ns,
                              .changing = state == RAFT_LEADER && entry && entry->offset >= k->committed,
                              .voters = voters,
                              .observers = replicas > voters ? replicas - voters : 0};

@@ -154,6 +154,7 @@ struct kraft_status {
     int64_t end, high_watermark;  /* of the log */
     int32_t end_epoch;            /* of its last record */
     int32_t leaders;              /* that have been seen since the start */
+    int64_t commits, commit_ns; /* appends of this node that were committed, and how long that took in all */
     /* this node leads, and its last change of the voters is not committed yet */
     bool changing;
     int32_t voters, observers; /* observers: as the leader knows them */

@@ -25,7 +25,7 @@ struct pending_append {
     struct pending_append *next;
     struct image_delta *delta; /* finished; NULL: an empty append, which only waits */
     struct kraft_write *write;
-    int64_t end;
+    int64_t end, at_ns; /* at_ns: when it was appended; monotonic */
 };
 
 struct kraft {
@@ -75,6 +75,7 @@ struct kraft {
     bool quit;  /* after kraft_quit: no more callbacks */
     bool named; /* the name of the log's directory is durable */
     int32_t told_epoch, told_leader, leaders;
+    int64_t commits, commit_ns;                     /* for the status */
     bool told_active, told_reachable;               /* told_reachable: the leader's address was known */
     int64_t bytes_since_snapshot, last_snapshot_ms; /* monotonic */
     int64_t core_ms;                                /* the core's time */

@@ -1,5 +1,7 @@
 #include "metrics/histogram.h"
 
+#include <math.h>
+
 #define MS 1000000LL
 
 const int64_t histogram_bounds[HISTOGRAM_BUCKETS - 1] = {
@@ -29,4 +31,17 @@ void histogram_add_to(const struct histogram *h, struct histogram_view *v) {
         v->count += n;
     }
     v->sum_ns += counter_get(&h->sum_ns);
+}
+
+double histogram_quantile_ms(const struct histogram_view *now, const struct histogram_view *before,
+                             double q) {
+    double rank = q * (double)(now->count - before->count);
+    if (rank <= 0) return NAN;
+    for (int i = 0; i < HISTOGRAM_BUCKETS - 1; i++) {
+        double here = (double)(now->counts[i] - before->counts[i]);
+        double low = i ? (double)histogram_bounds[i - 1] : 0;
+        if (rank <= here) return (low + ((double)histogram_bounds[i] - low) * rank / here) / 1e6;
+        rank -= here;
+    }
+    return (double)histogram_bounds[HISTOGRAM_BUCKETS - 2] / 1e6;
 }

@@ -31,5 +31,8 @@ struct histogram_view {
     int64_t counts[HISTOGRAM_BUCKETS], count, sum_ns;
 };
 void histogram_add_to(const struct histogram *h, struct histogram_view *v);
+/* Estimates a quantile (0 to 1) of the times that were recorded between two views, in ms, as Prometheus does:
+ * as if the times in a bucket were spread evenly. NaN: there were none. */
+double histogram_quantile_ms(const struct histogram_view *now, const struct histogram_view *before, double q);
 
 #endif

@@ -4,40 +4,55 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utf8.h"
+
 static const struct {
-    const char *name, *type, *help;
+    const char *type, *help, *names[1 + METRIC_ALIASES];
 } families[METRICS] = {
-#define METRIC(id, name, type, help) [METRIC_##id] = {name, type, help},
+#define METRIC(id, type, help, ...) [METRIC_##id] = {type, help, {__VA_ARGS__}},
 #include "metric_list.h"
 #undef METRIC
 };
 
-const char *metric_name(enum metric_id id) { return families[id].name; }
+const char *metric_name(enum metric_id id) { return families[id].names[0]; }
 
-/* In help: backslash and end of line; in values the quote, too. */
+/* In help: backslash and end of line; in values the quote, too. Prometheus refuses a whole scrape with a byte
+ * that is not UTF-8, and clients choose their own names: such a byte is taken as Latin-1. */
 static void add_escaped(struct strbuf *to, const char *s, size_t n, bool value) {
-    for (size_t i = 0; i < n; i++)
-        if (s[i] == '\\')
-            strbuf_adds(to, "\\\\");
-        else if (s[i] == '\n')
-            strbuf_adds(to, "\\n");
-        else if (s[i] == '"' && value)
-            strbuf_adds(to, "\\\"");
-        else
-            strbuf_add(to, &s[i], 1);
+    char piece[256];
+    for (const char *end = s + n; s < end;) {
+        size_t used = 0;
+        while (s < end && used + 4 <= sizeof piece) {
+            unsigned char c = (unsigned char)*s;
+            size_t valid = c < 0x80 ? 1 : utf8_sequence((const unsigned char *)s, (size_t)(end - s));
+            if (c == '\\' || c == '\n' || (c == '"' && value)) piece[used++] = '\\';
+            if (!valid) piece[used++] = (char)(0xc0 | c >> 6);
+            piece[used++] = (char)(!valid ? c & 0xbf : c == '\n' ? 'n' : c);
+            for (s++; valid > 1; valid--) piece[used++] = *s++;
+        }
+        strbuf_add(to, piece, used);
+    }
 }
 
-void metric_head(struct strbuf *to, enum metric_id id) {
-    strbuf_addf(to, "# HELP %s ", families[id].name);
-    add_escaped(to, families[id].help, strlen(families[id].help), false);
-    strbuf_addf(to, "\n# TYPE %s %s\n", families[id].name, families[id].type);
+/* The name of a counter ends with _total, so an alias that does not is untyped, as the JMX exporter has
+ * it. */
+void metric_head(struct metric_text *to, enum metric_id id) {
+    const char *name = families[id].names[to->alias], *type = families[id].type;
+    if (!name) return;
+    strbuf_addf(&to->text, "# HELP %s ", name);
+    if (to->alias)
+        strbuf_addf(&to->text, "Another name of %s.", metric_name(id));
+    else
+        add_escaped(&to->text, families[id].help, strlen(families[id].help), false);
+    if (!strcmp(type, "counter") && strcmp(strrchr(name, '_'), "_total") != 0) type = "untyped";
+    strbuf_addf(&to->text, "\n# TYPE %s %s\n", name, type);
 }
 
 /* Name and labels; `more` are more labels; `le` is one more, of a histogram's bucket. */
-static void add_name(struct strbuf *to, enum metric_id id, const char *suffix,
+static void add_name(struct strbuf *to, const char *name, const char *suffix,
                      const struct metric_label *labels, const char *more, const char *le) {
     char between = '{';
-    strbuf_adds(to, families[id].name);
+    strbuf_adds(to, name);
     strbuf_adds(to, suffix);
     for (; labels && labels->name; labels++) {
         strbuf_addf(to, "%c%s=\"", between, labels->name);
@@ -59,40 +74,46 @@ static void add_number(struct strbuf *to, double v) {
         strbuf_addf(to, "%.15g\n", v);
 }
 
-void metric_sample(struct strbuf *to, enum metric_id id, const struct metric_label *labels, double value) {
-    add_name(to, id, "", labels, NULL, NULL);
-    add_number(to, value);
+void metric_sample(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
+                   double value) {
+    metric_sample_with(to, id, labels, NULL, value);
 }
 
-void metric_sample_with(struct strbuf *to, enum metric_id id, const struct metric_label *labels,
+void metric_sample_with(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
                         const char *more, double value) {
-    add_name(to, id, "", labels, more, NULL);
-    add_number(to, value);
+    const char *name = families[id].names[to->alias];
+    if (!name) return;
+    add_name(&to->text, name, "", labels, more, NULL);
+    add_number(&to->text, value);
 }
 
-void metric_int(struct strbuf *to, enum metric_id id, const struct metric_label *labels, int64_t value) {
-    add_name(to, id, "", labels, NULL, NULL);
-    strbuf_addf(to, "%lld\n", (long long)value);
+void metric_int(struct metric_text *to, enum metric_id id, const struct metric_label *labels, int64_t value) {
+    const char *name = families[id].names[to->alias];
+    if (!name) return;
+    add_name(&to->text, name, "", labels, NULL, NULL);
+    strbuf_addf(&to->text, "%lld\n", (long long)value);
 }
 
-void metric_histogram(struct strbuf *to, enum metric_id id, const struct metric_label *labels,
+void metric_histogram(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
                       const struct histogram_view *v) {
+    const char *name = families[id].names[to->alias];
+    if (!name) return;
     char bound[32];
     int64_t below = 0;
     for (int i = 0; i < HISTOGRAM_BUCKETS; i++) {
         below += v->counts[i];
         if (i < HISTOGRAM_BUCKETS - 1)
             snprintf(bound, sizeof bound, "%.15g", (double)histogram_bounds[i] / 1e6);
-        add_name(to, id, "_bucket", labels, NULL, i < HISTOGRAM_BUCKETS - 1 ? bound : "+Inf");
-        strbuf_addf(to, "%lld\n", (long long)below);
+        add_name(&to->text, name, "_bucket", labels, NULL, i < HISTOGRAM_BUCKETS - 1 ? bound : "+Inf");
+        strbuf_addf(&to->text, "%lld\n", (long long)below);
     }
-    add_name(to, id, "_sum", labels, NULL, NULL);
-    add_number(to, (double)v->sum_ns / 1e6);
-    add_name(to, id, "_count", labels, NULL, NULL);
-    strbuf_addf(to, "%lld\n", (long long)v->count);
+    add_name(&to->text, name, "_sum", labels, NULL, NULL);
+    add_number(&to->text, (double)v->sum_ns / 1e6);
+    add_name(&to->text, name, "_count", labels, NULL, NULL);
+    strbuf_addf(&to->text, "%lld\n", (long long)v->count);
 }
 
-void metric_one(struct strbuf *to, enum metric_id id, double value) {
+void metric_one(struct metric_text *to, enum metric_id id, double value) {
     metric_head(to, id);
     metric_sample(to, id, NULL, value);
 }

@@ -74,6 +74,12 @@ int32_t sequence_add(int32_t sequence, int32_t n);
  * one, and a message needs LEGACY_HEADER_V1 bytes for its timestamp (NO_TIMESTAMP for magic 0). */
 int64_t batch_last_offset(const uint8_t *b);
 int64_t batch_max_timestamp(const uint8_t *b);
+/* When a batch was written, as far as its BATCH_HEADER bytes say: LogAppendTime, or else the producer's time
+ * of its first record. -1: not known. */
+static inline int64_t batch_first_time(const uint8_t *b) {
+    if (batch_magic(b) != 2) return -1;
+    return batch_attrs(b) & BATCH_LOG_APPEND_TIME ? batch_max_timestamp_v2(b) : batch_base_timestamp(b);
+}
 
 /* Looks at the start of n bytes. Returns the size of the batch that begins there; 0: more bytes are needed to
  * know it; OE_CORRUPT: no batch can begin like this. Does not check the CRC, and the batch may be longer than

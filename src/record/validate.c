@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/err.h"
+#include "record/key_hash.h"
 #include "record/parse.h"
 #include "record/record.h"
 
@@ -148,6 +149,12 @@ static inline void walk_record(struct walk *w, int64_t timestamp_delta, int32_t 
     w->index++;
 }
 
+static inline void walk_parsed(struct walk *w, const struct raw_record *r) {
+    struct validation *v = w->v;
+    if (v->key_hashes && r->key) v->key_hashes[v->keys++] = key_hash(r->key, (size_t)r->key_len);
+    walk_record(w, r->timestamp_delta, r->offset_delta, r->key != NULL);
+}
+
 static int walk_plain(struct walk *w) {
     const uint8_t *p = w->v->bytes + BATCH_HEADER, *end = w->v->bytes + w->v->len;
     int32_t count = batch_count(w->v->bytes);
@@ -156,7 +163,7 @@ static int walk_plain(struct walk *w) {
         if (!(p = parse_record(p, end, &r)))
             return FAULT(w->v, FAULT_INVALID_RECORD, "record %d of a batch for %s is malformed", i,
                          w->v->partition);
-        walk_record(w, r.timestamp_delta, r.offset_delta, r.key != NULL);
+        walk_parsed(w, &r);
     }
     if (count > 0 && p != end)
         return FAULT(w->v, FAULT_INVALID_RECORD, "bytes are left after the records of a batch for %s",
@@ -213,9 +220,12 @@ static bool window_varlong(struct window *w, int64_t *left, int64_t *v) {
     return true;
 }
 
-static bool window_bytes(struct window *w, int64_t *left, int64_t *len) {
+/* hash: gets that of the bytes, unless it is NULL. */
+static bool window_bytes(struct window *w, int64_t *left, int64_t *len, uint32_t *hash) {
     if (!window_varlong(w, left, len) || *len < -1 || *len > *left) return false;
-    if (*len <= 0) return true;
+    if (*len < 0) return true;
+    size_t hashed = *len < KEY_HASH_BYTES ? (size_t)*len : KEY_HASH_BYTES;
+    if (hash && window_fill(w, hashed) >= hashed) *hash = key_hash(w->at, (size_t)*len);
     *left -= *len;
     return window_skip(w, *len);
 }
@@ -223,15 +233,19 @@ static bool window_bytes(struct window *w, int64_t *left, int64_t *len) {
 /* A record too long for the window, its `left` bytes still to come. */
 static bool walk_long(struct walk *k, struct window *w, int64_t left) {
     int64_t ts, offset, len, key_len, headers;
+    uint32_t hash = 0;
     if (left < 1 || !window_skip(w, 1)) return false;
     left--;
     if (!window_varlong(w, &left, &ts) || !window_varlong(w, &left, &offset) ||
-        !window_bytes(w, &left, &key_len) || !window_bytes(w, &left, &len) ||
-        !window_varlong(w, &left, &headers) || headers < 0 || headers > left)
+        !window_bytes(w, &left, &key_len, k->v->key_hashes ? &hash : NULL) ||
+        !window_bytes(w, &left, &len, NULL) || !window_varlong(w, &left, &headers) || headers < 0 ||
+        headers > left)
         return false;
     for (; headers; headers--)
-        if (!window_bytes(w, &left, &len) || len < 0 || !window_bytes(w, &left, &len)) return false;
+        if (!window_bytes(w, &left, &len, NULL) || len < 0 || !window_bytes(w, &left, &len, NULL))
+            return false;
     if (left || offset < INT32_MIN || offset > INT32_MAX) return false;
+    if (k->v->key_hashes && key_len >= 0) k->v->key_hashes[k->v->keys++] = hash;
     walk_record(k, ts, (int32_t)offset, key_len >= 0);
     return true;
 }
@@ -251,7 +265,7 @@ static bool walk_next(struct walk *k, struct window *w) {
     const uint8_t *next = parse_record(w->at, w->end, &r);
     if (!next) return false;
     w->at += next - w->at;
-    walk_record(k, r.timestamp_delta, r.offset_delta, r.key != NULL);
+    walk_parsed(k, &r);
     return true;
 }
 
@@ -366,7 +380,7 @@ int record_validate(struct validation *v) {
     v->errors = NULL;
     v->error_count = 0;
     v->rebuilt = v->bad_offsets = false;
-    v->no_key = 0;
+    v->no_key = v->keys = 0;
     int err = check_outside(v);
     if (err) return err;
     err = check_header(v);

@@ -64,7 +64,10 @@ struct validation {
     int64_t now_ms;
     struct arena *arena; /* for texts, errors and rebuilt batches */
     struct codec *codec;
+    /* NULL, or room for as many records as the batch says it has: gets the hash of each key (key_hash.h) */
+    uint32_t *key_hashes;
     /* out */
+    int32_t keys; /* in key_hashes */
     enum append_fault fault;
     const char *message;
     struct record_error *errors;

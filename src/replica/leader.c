@@ -17,8 +17,9 @@
 #include "replica/internal.h"
 #include "replica/isr.h"
 #include "storage/log.h"
+#include "wire/acl.h"
 
-enum { NEVER = -1, REFUSED_MS = 50, EXPECTED_MS = 500, ISR_TEXT = 256 };
+enum { NEVER = -1, REFUSED_MS = 50, EXPECTED_MS = 500, ISR_TEXT = 256, LAG_TEXT = 240 };
 
 static void leading_check(const struct replica *p) {
     const struct leading *l = p->leading;
@@ -85,6 +86,31 @@ static void free_leading(struct leading *l) {
     free(l);
 }
 
+/* The follower has left the ISR at this leader's request. Its fetches name a partition only when its offset
+ * there has moved. */
+static void tell_lag(const struct replica *p, const struct follower *f, int64_t end, int64_t now_ms) {
+    int64_t most = p->all->ops.lag_max_ms;
+    bool is_silent = now_ms - atomic_load(&f->broker->fetched_ms) > most,
+         stands = !f->heard || now_ms - f->fetched_ms > most;
+    struct event e = event_new(EVENTS_REPLICA, is_silent ? "not-fetching" : stands ? "stalled" : "too-slow");
+    char text[LAG_TEXT], behind[48] = "";
+    if (f->heard && end > f->end)
+        snprintf(behind, sizeof behind, "; records behind: %lld", (long long)(end - f->end));
+    snprintf(text, sizeof text, "broker %d left the ISR: %s within replica.lag.time.max.ms (%lld ms)%s",
+             f->broker->id,
+             is_silent ? "it sent no fetch to the leader"
+             : stands  ? "it fetched, but made no progress in this partition"
+                       : "it fetched, but did not catch up",
+             (long long)most, behind);
+    e.resource_type = ACL_TOPIC;
+    e.resource = (struct kstr){p->topic->name, p->topic->name_len};
+    e.partition = p->index;
+    e.broker = f->broker->id;
+    e.amount = 1;
+    e.text = kstr_of(text);
+    event_note(&p->all->ops.events, &e);
+}
+
 void leading_update(struct replica *p, const struct partition *now, bool again) {
     struct leading *old = p->leading, *l = NULL;
     int64_t now_ms = replicas_now(p->all);
@@ -105,6 +131,7 @@ void leading_update(struct replica *p, const struct partition *now, bool again) 
         f->lost_epoch =
             brokers_have_dir(f->broker, &now->directories[i]) ? -1 : atomic_load(&f->broker->epoch);
         f->in_isr = contains(now->isr, now->isr_n, now->replicas[i]);
+        if (f->leaving && !f->in_isr) tell_lag(p, f, l->end, now_ms);
         f->joining = f->leaving = false;
         p->isr_n += f->in_isr;
         if (!before || !again) reset(f, now_ms);

@@ -7,6 +7,7 @@ ottla_src += files(
   'laggards.c',
   'leader.c',
   'link.c',
+  'next_record.c',
   'replica.c',
   'replicas.c',
   'serve.c',

@@ -72,10 +72,14 @@ struct replica {
     struct counter bytes_in, messages_in; /* bytes written while the node measures */
     _Atomic int64_t led_by;               /* leader_epoch and leader in one, for replica_led_by */
     _Atomic int64_t bytes_out;            /* bytes sent in answers to fetches */
-    _Atomic int64_t lag;                  /* as a follower: committed records that it lacks; -1: not known */
-    _Atomic bool recovering;              /* a job opens the log */
-    _Atomic uint8_t throttled;            /* of THROTTLED_…: its topic says so */
-    _Atomic bool moving; /* to another directory; the mover tells the controller where the replica is */
+    /* in how many requests of clients it was while the node measures, and how many of them failed for it */
+    struct counter produced;
+    _Atomic int64_t fetched;
+    _Atomic uint32_t produce_failed, fetch_failed;
+    _Atomic int64_t lag;       /* as a follower: committed records that it lacks; -1: not known */
+    _Atomic bool recovering;   /* a job opens the log */
+    _Atomic uint8_t throttled; /* of THROTTLED_…: its topic says so */
+    _Atomic bool moving;       /* to another directory; the mover tells the controller where the replica is */
     struct waiter *waiters, *end_waiters;
     /* ordered by offset: one for the high watermark, one for this node's disk */
     struct commit_waits commits, flushes;

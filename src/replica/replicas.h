@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "base/uuid.h"
+#include "wire/event.h"
 
 struct alter_partition_request;
 struct alter_partition_response;
@@ -47,6 +48,7 @@ struct replicas_ops {
     int64_t lag_max_ms;                      /* replica.lag.time.max.ms */
     const struct fetcher_settings *fetching; /* copied */
     int64_t (*now_ms)(void *arg);            /* monotonic; NULL: the machine's */
+    struct event_sink events;                /* followers that leave an ISR because they lag */
     /* Opens (lazily) the log of a partition, in the directory that the metadata names or that the node
      * chooses. NULL: none of the directories is available, or an empty log must not be created (R-153). The
      * replica then answers KAFKA_STORAGE_ERROR, and the log is requested again when the partition changes. */

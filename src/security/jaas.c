@@ -299,3 +299,31 @@ const char *jaas_option(const struct jaas *j, const char *class, const char *nam
     }
     return NULL;
 }
+
+/* ---- writing ---- */
+
+static void write_quoted(struct strbuf *out, const char *text) {
+    strbuf_adds(out, "\"");
+    for (const char *p = text; *p; p++) {
+        if (strchr("\"\\\r\n", *p))
+            strbuf_addf(out, "\\%03o", (unsigned)*p);
+        else
+            strbuf_add(out, p, 1);
+    }
+    strbuf_adds(out, "\"");
+}
+
+/* A client takes one module, so it gets the options of all. */
+void jaas_write_login(const struct jaas *j, struct strbuf *out) {
+    write_quoted(out, jaas_class(j));
+    strbuf_adds(out, " required");
+    for (const struct module *m = j->modules; m; m = m->next)
+        for (const struct option *o = m->options; o; o = o->next) {
+            if (!strncmp(o->name, "user_", 5) || jaas_option(j, NULL, o->name) != o->value) continue;
+            strbuf_adds(out, " ");
+            write_quoted(out, o->name);
+            strbuf_adds(out, "=");
+            write_quoted(out, o->value);
+        }
+    strbuf_adds(out, ";");
+}

@@ -23,5 +23,8 @@ void jaas_free(struct jaas *j); /* NULL is allowed */
 const char *jaas_class(const struct jaas *j);
 /* An option of the modules of that class (NULL: of any), from the first that has it; or NULL. */
 const char *jaas_option(const struct jaas *j, const char *class, const char *name);
+/* Adds a value for sasl.jaas.config with which a client logs in as these modules do. It leaves out the
+ * passwords of other users (user_…). */
+void jaas_write_login(const struct jaas *j, struct strbuf *out);
 
 #endif

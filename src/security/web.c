@@ -71,15 +71,16 @@ static int shake_hands(struct asking *a, const struct target *t) {
 
 static int say(struct asking *a, const struct target *t) {
     const struct web_question *q = a->q;
+    const char *body = q->form ? q->form : q->json;
     struct strbuf out;
     strbuf_init(&out, ANSWER_MAX);
     strbuf_addf(&out, "%s %s%s HTTP/1.1\r\nHost: %.*s\r\nConnection: close\r\nAccept: application/json\r\n",
-                q->form ? "POST" : "GET", *t->path == '/' ? "" : "/", t->path, (int)t->named_n, t->named);
+                body ? "POST" : "GET", *t->path == '/' ? "" : "/", t->path, (int)t->named_n, t->named);
     if (q->authorization) strbuf_addf(&out, "Authorization: %s\r\n", q->authorization);
-    if (q->form)
-        strbuf_addf(&out, "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: %zu\r\n",
-                    strlen(q->form));
-    strbuf_addf(&out, "\r\n%s", q->form ? q->form : "");
+    if (body)
+        strbuf_addf(&out, "Content-Type: application/%s\r\nContent-Length: %zu\r\n",
+                    q->form ? "x-www-form-urlencoded" : "json", strlen(body));
+    strbuf_addf(&out, "\r\n%s", body ? body : "");
     int err = strbuf_ok(&out) ? 0 : OE_LIMIT;
     for (size_t at = 0; !err && at < out.len;) {
         ssize_t n = stream_send(&a->stream, out.s + at, out.len - at, false);

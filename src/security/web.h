@@ -1,4 +1,4 @@
-/* A minimal HTTP/1.1 client for OAuth: one request and its response. Blocks; for workers. */
+/* A minimal HTTP/1.1 client for OAuth and alerts: one request and its response. Blocks; for workers. */
 #ifndef OTTLA_SECURITY_WEB_H
 #define OTTLA_SECURITY_WEB_H
 
@@ -10,7 +10,8 @@ struct web_question {
     const char *url;           /* http://… or https://… */
     struct tls_cell *tls;      /* for the latter */
     const char *authorization; /* "Basic …"; NULL: none */
-    const char *form;          /* is sent with POST; NULL: it is a GET */
+    const char *form;          /* is sent with POST; NULL: it is a GET, */
+    const char *json;          /* unless this is sent instead */
     int connect_ms;            /* for the connection; 0: as the next */
     int timeout_ms;            /* for all of it */
     int *status;               /* to tell the status; NULL: all but 200 are errors */

@@ -3,6 +3,7 @@
 #include "server/above.h"
 
 #include "server/control/suspects.h"
+#include "server/coordinators/absentees.h"
 #include "server/coordinators/coordinators.h"
 #include "server/network/connection.h"
 #include "server/node.h"
@@ -17,6 +18,8 @@ void above_connection_ended(struct node *n, const struct connection *c) {
     if (c->share) shares_disconnected(n->shares, c->share);
     if (c->broker_epoch >= 0) suspect_broker(n, c->broker, c->broker_epoch);
 }
+
+void above_client_is_absent(struct node *n, const struct absentee *a) { absentees_ask(n, a); }
 
 void above_flush_due(struct node *n, int64_t at) {
     if (n->partitions->housekeeping) housekeeping_due(n->partitions->housekeeping, at);

@@ -83,6 +83,12 @@ API(DESCRIBE_SHARE_GROUP_OFFSETS, describe_share_group_offsets, 0)
 API(ALTER_SHARE_GROUP_OFFSETS, alter_share_group_offsets, 0)
 API(DELETE_SHARE_GROUP_OFFSETS, delete_share_group_offsets, 0)
 
+/* ottla's own (wire/api.h) */
+API(LOCATE_KEY, locate_key, 0)
+API(DESCRIBE_CAUSES, describe_causes, 0)
+API(DESCRIBE_HISTORY, describe_history, API_EVERYWHERE)
+API(MEASURE_LAGS, measure_lags, 0)
+
 API(ENVELOPE, envelope, API_ON_CONTROLLERS)
 CONTROLLER(FETCH, ask_quorum)
 CONTROLLER(VOTE, ask_quorum)

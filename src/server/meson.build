@@ -11,6 +11,7 @@ subdir('control')
 subdir('partitions')
 subdir('coordinators')
 subdir('shares')
+subdir('history')
 
 foreach api : [
     'add_offsets_to_txn',
@@ -28,11 +29,13 @@ foreach api : [
     'delete_records',
     'delete_share_group_offsets',
     'describe_acls',
+    'describe_causes',
     'describe_client_quotas',
     'describe_cluster',
     'describe_configs',
     'describe_delegation_token',
     'describe_groups',
+    'describe_history',
     'describe_log_dirs',
     'describe_producers',
     'describe_share_group_offsets',
@@ -55,6 +58,8 @@ foreach api : [
     'list_groups',
     'list_offsets',
     'list_transactions',
+    'locate_key',
+    'measure_lags',
     'metadata',
     'offset_commit',
     'offset_delete',

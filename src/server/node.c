@@ -57,14 +57,17 @@
 #include "server/control/broker_life.h"
 #include "server/control/control.h"
 #include "server/control/dynamic_config.h"
+#include "server/control/isr_story.h"
 #include "server/control/node_dirs.h"
 #include "server/control/producer_ids.h"
 #include "server/control/stores_watch.h"
 #include "server/control/topic_errors.h"
 #include "server/control/topic_settings.h"
 #include "server/coordinators/coordinators.h"
+#include "server/history/recorder.h"
 #include "server/network/access.h"
 #include "server/network/acceptors.h"
+#include "server/network/arrivals.h"
 #include "server/network/hosts.h"
 #include "server/network/net.h"
 #include "server/network/network.h"
@@ -75,12 +78,14 @@
 #include "server/partitions/fetch_session.h"
 #include "server/partitions/follower_session.h"
 #include "server/partitions/housekeeping.h"
+#include "server/partitions/key_indexer.h"
 #include "server/partitions/mover.h"
 #include "server/partitions/node_replicas.h"
 #include "server/partitions/partitions.h"
 #include "server/shares/shares.h"
 #include "server/stop_guard.h"
 #include "server/telemetry/client_metrics.h"
+#include "server/telemetry/journal.h"
 #include "storage/log.h"
 #include "storage/logdir.h"
 #include "storage/open_files.h"
@@ -128,8 +133,30 @@ static void publish_to_replicas(struct node *n, const struct image_delta *delta,
     reconfigure_replicas(n, delta, new_defaults, false);
 }
 
+static bool is_among(int32_t id, const int32_t *ids, int32_t n) {
+    for (int32_t i = 0; i < n; i++)
+        if (ids[i] == id) return true;
+    return false;
+}
+
+/* A leader that was neither in sync nor eligible (PartitionRegistration.electionWasClean). It is then
+ * alone in the ISR, unlike a new replica that joins it and takes over at the end of a reassignment. */
+static void count_unclean_elections(struct node *n, const struct image_delta *delta) {
+    for (const struct topic_change *c = delta->topics; c != delta->topics + delta->topics_n; c++)
+        for (int32_t i = 0;
+             c->before && c->after && i < c->before->partitions_n && i < c->after->partitions_n; i++) {
+            const struct partition *was = c->before->partitions[i], *is = c->after->partitions[i];
+            if (was && is && is != was && is->leader != NO_LEADER &&
+                !is_among(is->leader, was->isr, was->isr_n) && !is_among(is->leader, was->elr, was->elr_n) &&
+                is->isr_n == 1)
+                counter_add(&n->control->unclean_elections, 1);
+        }
+}
+
 void node_publish(struct node *n, const struct image_delta *delta) {
+    if (n->control->active) count_unclean_elections(n, delta);
     bool new_defaults = dynamic_config_apply(n, delta);
+    isr_story_apply(n, delta);
     if (n->partitions->replicas) publish_to_replicas(n, delta, new_defaults);
     if (n->partitions->assignments) assignments_apply(n->partitions->assignments, delta);
     if (delta->quotas_changed) {
@@ -387,6 +414,8 @@ static void make_parts(struct node *n) {
     n->network->greeters = workers_create_quiet(machine_cores());
     n->network->hosts = hosts_create(n->seed + 6);
     int slots = (int)config_int(c, CFG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
+    n->network->arrivals = arrivals_create(n);
+    n->journal = journal_create(n->seed + 7);
     n->client_metrics = client_metrics_create(n->seed + 3);
     n->partitions->fetch_sessions = fetch_sessions_create(slots, SESSION_ITEMS, SESSION_EVICTION_MS, n->seed);
     n->partitions->follower_sessions = follower_sessions_create(n, SESSION_ITEMS, n->seed + 5);
@@ -401,6 +430,7 @@ static void make_parts(struct node *n) {
 /* What works on replicas, by itself and for clients. */
 static void open_services(struct node *n) {
     client_metrics_configure(n->client_metrics, n->image);
+    n->partitions->key_indexer = key_indexer_create(n);
     n->partitions->housekeeping = housekeeping_start(n);
     n->partitions->cleaners = cleaners_start(n);
     n->coordinators = coordinators_start(n, n->image);
@@ -422,6 +452,7 @@ static int open_all(struct node *n, struct strbuf *error) {
     const struct config_node *c = config_node(n->config);
     int err = config_check_served(n->config, error);
     if (!err && !access_create(n, error)) err = OE_INVALID;
+    if (!err && !(n->recorder = recorder_create(n, error))) err = OE_INVALID;
     if (!err) err = open_clients(n, error);
     if (!err) err = open_listeners(n, error);
     if (err) return err;
@@ -456,12 +487,14 @@ static void free_parts(struct node *n, bool stopped, struct stop_guard *g) {
     if (n->network->greeters) workers_destroy(n->network->greeters);
     if (n->network->readers) workers_destroy(n->network->readers);
     if (n->workers) workers_destroy(n->workers);
+    recorder_free(n->recorder);
     if (n->network->acceptors) acceptors_destroy(n->network->acceptors);
     hosts_free(n->network->hosts);
     mover_destroy(n->partitions->mover);
     follower_sessions_destroy(n->partitions->follower_sessions);
     if (n->partitions->replicas) replicas_settle(n->partitions->replicas);
     if (n->partitions->housekeeping) housekeeping_destroy(n->partitions->housekeeping);
+    key_indexer_destroy(n->partitions->key_indexer);
     for (int i = 0; i < n->network->nets_n; i++) net_destroy(n->network->nets[i]);
     relay_watch_destroy(n->network->relays);
     free(n->network->nets);
@@ -486,6 +519,8 @@ static void free_parts(struct node *n, bool stopped, struct stop_guard *g) {
     if (n->producer_ids) producer_ids_destroy(n->producer_ids);
     if (n->partitions->fetch_sessions) fetch_sessions_destroy(n->partitions->fetch_sessions);
     client_metrics_destroy(n->client_metrics);
+    arrivals_free(n->network->arrivals);
+    journal_free(n->journal);
     topic_errors_free(n->topic_errors);
     for (int i = 0; i < n->endpoints_n; i++) free((char *)(uintptr_t)n->endpoints[i].host);
     free(n->endpoints);
@@ -532,6 +567,7 @@ struct node *node_start(struct config *config, struct strbuf *error) {
     control_start(n->control);
     for (int i = 0; i < n->network->nets_n; i++) net_start(n->network->nets[i]);
     relay_watch_start(n->network->relays);
+    recorder_begin(n->recorder);
     if (!n->is_broker) say_serves(n);
     return n;
 }
@@ -573,6 +609,8 @@ void node_stop(struct node *n) {
     if (n->partitions->mover) mover_stop(n->partitions->mover);
     if (n->partitions->housekeeping) housekeeping_stop(n->partitions->housekeeping);
     cleaners_stop(n->partitions->cleaners);
+    key_indexer_stop(n->partitions->key_indexer);
+    recorder_stop(n->recorder);
     if (n->coordinators) coordinators_end(n->coordinators);
     shares_settle(n->shares);
     settle(n);

@@ -16,10 +16,12 @@ struct control;
 struct coordinators;
 struct format;
 struct image_delta;
+struct journal;
 struct network;
 struct node_dirs;
 struct partitions;
 struct producer_ids;
+struct recorder;
 struct shares;
 struct topic_errors;
 struct workers;
@@ -53,6 +55,7 @@ struct node {
     /* The parts, each with the header of its folder. */
     struct access *access; /* NULL: there is no authorizer */
     struct client_metrics *client_metrics;
+    struct journal *journal;
     struct network *network;
     struct node_dirs *dirs;
     struct control *control;
@@ -61,6 +64,7 @@ struct node {
     struct partitions *partitions;
     struct coordinators *coordinators;
     struct shares *shares;
+    struct recorder *recorder;
 };
 
 struct logdir;

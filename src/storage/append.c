@@ -26,6 +26,7 @@
 #include "base/mem.h"
 #include "record/batch.h"
 #include "record/control.h"
+#include "storage/key_internal.h"
 #include "storage/log_internal.h"
 #include "storage/logdir.h"
 
@@ -286,6 +287,7 @@ int log_write_queue(struct log *l, int64_t now_ms) {
     int err = logdir_is_offline(l->dir) ? OE_OFFLINE : write_queue(l);
     if (err) {
         if (l->open->queued) log_drop_queue(l);
+        if (l->keys) key_notes_clear(l->keys);
         return log_failed(l, err, "appending");
     }
     logdir_flush_at(l, log_flush_due(l));
@@ -327,7 +329,8 @@ static int validate(struct log *l, const struct log_append_args *a, struct valid
                              .offset = l->open->next_offset,
                              .now_ms = a->now_ms,
                              .arena = a->arena,
-                             .codec = a->codec};
+                             .codec = a->codec,
+                             .key_hashes = l->keys ? key_notes_room(l->keys, a->bytes, a->len) : NULL};
     int err = record_validate(v);
     v->rules = NULL;
     if (!err && v->len > (uint64_t)c->segment_bytes) {
@@ -390,6 +393,7 @@ int log_append(struct log *l, const struct log_append_args *a, struct log_append
         producers_apply(&o->producers, v.bytes, &change, &end);
         remember_end(o, &end);
     }
+    if (v.key_hashes) key_notes_add(l, v.bytes, (uint32_t)v.len, v.keys);
     enqueue(l, v.bytes, v.len, v.next_offset, a->now_ms);
     r->first_offset = v.offset;
     r->last_offset = last;

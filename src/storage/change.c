@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/thread.h"
+#include "storage/key_internal.h"
 #include "storage/log_internal.h"
 #include "storage/logdir.h"
 
@@ -30,6 +31,7 @@ int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapsho
     int err = 0;
     ASSERT(l->on_disk && log_is_locked(l));
     witness_expect_less(l);
+    if (l->keys) key_index_drop(l, s->base);
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes && !err; i++)
         err = rename_deleted(l, s->base, suffixes[i]);
     if (!err && snapshot && producers_has_snapshot(&l->open->producers, s->base)) {
@@ -245,6 +247,7 @@ static int announce_cut(struct log *l, int64_t offset) {
     if (l->clean_point > offset) logdir_set_clean_point(l, offset);
     l->cuts++;
     l->truncations++;
+    if (l->keys) key_index_revisit(l->keys, offset);
     l->oldest = -1;
     if (!l->on_disk) return 0;
     ASSERT(offset >= 0 && !l->open->flushing && !l->open->queued);
@@ -353,6 +356,7 @@ static int truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
     int err = log_remove_segments(l, keep, o->count - keep, now_ms);
     if (err) return err;
     s = log_active(l);
+    if (l->keys) key_index_drop(l, s->base);
     uint32_t before = s->size;
     if ((err = segment_truncate(l, s, offset, now_ms)) || (err = sync_cut(l))) return err;
     ASSERT(s->size <= before && offset <= l->end);

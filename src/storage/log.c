@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "io/clock.h"
 #include "io/thread.h"
+#include "storage/key_internal.h"
 #include "storage/log_internal.h"
 #include "storage/logdir.h"
 
@@ -93,6 +94,7 @@ void log_free_open(struct log *l) {
     ASSERT(log_is_locked(l));
     if (!o) return;
     ASSERT(!o->flushing && !o->flush_waiters);
+    if (l->keys) key_notes_clear(l->keys);
     for (int i = 0; i < o->count; i++) segment_close(&o->segments[i]);
     producers_free(&o->producers);
     epochs_free(&o->epochs);
@@ -112,6 +114,7 @@ void log_free(struct log *l) {
     logdir_flush_never(l);
     log_unlock(l);
     mutex_destroy(&l->lock);
+    free(l->keys);
     free(l);
 }
 

@@ -6,6 +6,7 @@
  *   identity.c   which topic it is of
  *   open_files.c how many of them are open
  *   index.c      producers.c      epochs.c       logdir*.c    checkpoint.c     witness.c
+ *   key_index.c  where keys are: key_file.c, key_notes.c, key_search.c
  *   clean.c      what is compacted: clean_range.c, clean_map.c, clean_batch.c, clean_segment.c, swap.c
  *
  * Invariants of an open log, asserted by log_check:
@@ -97,6 +98,7 @@ struct log {
     const struct log_config *_Atomic config; /* changes with the lock, or while it must be read */
     struct log_open *open;                   /* NULL: closed */
     struct witness_entry *entry;             /* what a next process may rely on; NULL: nothing */
+    struct key_index *_Atomic keys;          /* changes with the lock; NULL: it has no key index */
     struct uuid topic_id;
     int64_t start, end, high_watermark, recovery_point, last_used, size;
     int64_t cut_offset;          /* of the .ottla-cut file; −1: there is none */

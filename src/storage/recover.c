@@ -47,6 +47,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "record/batch.h"
+#include "storage/key_internal.h"
 #include "storage/log_internal.h"
 #include "storage/logdir.h"
 
@@ -65,7 +66,7 @@ struct name {
 struct names {
     struct name *at;
     int count, cap;
-    bool any, cut, lacks, gaps;
+    bool any, cut, lacks, gaps, keys;
 };
 
 static bool parse_name(const char *s, struct name *n) {
@@ -95,6 +96,7 @@ static void see_name(void *to, const char *s, bool is_dir) {
     all->cut |= !strcmp(s, CUT_FILE);
     all->lacks |= !strcmp(s, LACKS_FILE);
     all->gaps |= !strcmp(s, GAPS_FILE);
+    all->keys |= !strncmp(s, KEYS_FILE, sizeof KEYS_FILE - 1);
     if (is_dir || strlen(s) < 20 || !parse_name(s, &n)) return;
     if (all->count == all->cap) {
         all->cap = all->cap ? 2 * all->cap : 16;
@@ -271,6 +273,7 @@ static int find_files(struct log *l, int64_t now_ms) {
     if (!err && !all.any && l->trust != TRUST_ALL) err = begin_anew(l);
     if (!err && all.lacks) witness_keep_lack(l);
     l->has_gaps = all.gaps;
+    if (all.keys) key_index_found(l);
     if (!err) err = drop_leftovers(l, &all);
     if (!err) err = finish_swaps(l, &all);
     if (!err) err = add_segments(l, &all);

@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "storage/clean_internal.h"
+#include "storage/key_internal.h"
 #include "storage/logdir.h"
 
 static const char *const kinds[] = {".log", ".index", ".timeindex", ".txnindex"};
@@ -75,6 +76,7 @@ static int swap(struct cleaning *c, int at, int count, struct segment *s, int64_
     o->count -= count - 1;
     o->bound_offset = -1;
     o->dir_unsynced = true;
+    if (l->keys) key_index_revisit(l->keys, s->base);
     witness_note(l);
     log_check(l);
     return 0;

@@ -13,6 +13,7 @@
 #include "io/machine.h"
 #include "io/resolve.h"
 #include "io/socket.h"
+#include "web/alerts/watch.h"
 #include "web/exchange.h"
 #include "web/https.h"
 
@@ -137,6 +138,7 @@ static bool start(struct door *d, struct http_listener *l) {
 int door_open(const struct door_options *o, struct door **out, struct strbuf *error) {
     struct door *d = xcalloc(1, sizeof *d);
     mutex_init(&d->all.gate);
+    mutex_init(&d->all.holders.lock);
     const char *why = microhttpd_load(&d->all.library);
     int err = why ? OE_UNSUPPORTED : web_users_create(&o->cluster, &d->all.users, error);
     if (why) strbuf_addf(error, "the HTTP server cannot be loaded: %s", why);
@@ -150,6 +152,9 @@ int door_open(const struct door_options *o, struct door **out, struct strbuf *er
         err = OE_INVALID;
     }
     if (!err) err = open_https(d, o, error);
+    if (!err)
+        err = watch_open(&o->cluster, &o->settings, web_users_log_in(d->all.users), o->kept, d->addresses[0],
+                         &d->all.alerts, error);
     if (!err && exchanges_open(&d->all)) {
         strbuf_adds(error, "cannot start a thread for the HTTP server");
         err = OE_LIMIT;
@@ -176,8 +181,10 @@ void door_close(struct door *d) {
     for (int i = 0; i < d->n; i++)
         if (d->listeners[i].daemon) d->all.library.stop_daemon(d->listeners[i].daemon);
     http_listeners_close(d->listeners, d->n);
+    watch_close(d->all.alerts);
     web_users_free(d->all.users);
     free(d->names);
+    mutex_destroy(&d->all.holders.lock);
     mutex_destroy(&d->all.gate);
     free(d);
 }

@@ -4,17 +4,20 @@
 #define OTTLA_WEB_DOOR_H
 
 #include "base/strbuf.h"
+#include "config/config.h"
 #include "web/users.h"
 
 struct door;
 
 struct door_options {
-    const char *listeners;      /* "HTTP://host:port,HTTPS://…"; port 0: any free one */
-    struct web_cluster cluster; /* what it points to lives as long as the door */
+    const char *listeners;        /* "HTTP://host:port,HTTPS://…"; port 0: any free one */
+    struct web_cluster cluster;   /* what it points to lives as long as the door */
+    struct config_layer settings; /* all that cluster.get knows; it lives as long, too */
     /* The settings of the certificate for HTTPS, ssl.keystore.…, of what cluster.from points to. */
     const char *(*certificate)(const void *from, const char *name);
     const char *names; /* extra host names, separated by commas; NULL: none */
     bool open_to_all;  /* serve other machines, too, though nobody logs in */
+    bool kept;         /* a server has started it, and would only start it again if it failed */
 };
 
 /* Listens and serves. 0, or an error with one line in *error. */

@@ -32,11 +32,13 @@ struct exchange {
     enum state state;
     struct job job;
     struct waiter waiter;
+    struct holder holder;
     struct strbuf body;
     struct socket_peer peer;
     int fd;
     size_t sent; /* of the piece in q.json */
     bool ended;  /* there is no other one */
+    bool broken; /* there was no memory for the piece */
     int bad_target;
     bool by_console; /* its script asks, and shows a login of its own */
     bool crowded;    /* there was no room for the body */
@@ -80,6 +82,7 @@ static void read_headers(struct exchange *x) {
     if (info) socket_peer_unpack(info->client_addr, &x->peer);
     x->q.client = x->peer.host;
     x->q.users = x->all->users;
+    x->q.alerts = x->all->alerts;
 }
 
 static void say_methods(struct exchange *x, unsigned methods) {
@@ -186,18 +189,23 @@ static void answer(struct exchange *x) {
         web_refuse(q, 507, 0, "the answer has more than %d MiB; ask for less", ANSWER_MAX >> 20);
 }
 
+/* Says what the answer holds while it waits for its reader. */
+static void hold(struct exchange *x) {
+    holders_note(&x->all->holders, &x->holder, x->fd, x->q.json.out.cap + x->q.admin.arena.used + x->q.holds);
+}
+
 static void work(struct job *j) {
     struct exchange *x = (struct exchange *)((char *)j - offsetof(struct exchange, job));
     if (x->state == WORKING) {
         answer(x);
         x->ended = !x->q.more;
     } else {
-        x->sent = 0;
         x->q.pauses = false;
-        strbuf_reset(&x->q.json.out);
         x->q.json.comma = false;
-        x->ended = socket_peer_gone(x->fd) || !x->q.more(&x->q);
+        x->ended = socket_peer_ended(x->fd) || !x->q.more(&x->q);
+        x->broken = !strbuf_ok(&x->q.json.out);
     }
+    hold(x);
     x->all->library.resume_connection(x->connection);
 }
 
@@ -248,11 +256,16 @@ void exchanges_close(struct exchanges *all) {
 static ssize_t read_piece(void *arg, uint64_t at, char *to, size_t room) {
     struct exchange *x = arg;
     size_t left = x->q.json.out.len - x->sent, n = left < room ? left : room;
+    if (x->broken) return MHD_CONTENT_READER_END_WITH_ERROR;
     if (n) {
         memcpy(to, x->q.json.out.s + x->sent, n);
         x->sent += n;
+        hold(x);
         return (ssize_t)n;
     }
+    strbuf_free(&x->q.json.out);
+    x->sent = 0;
+    holders_note(&x->all->holders, &x->holder, x->fd, 0); /* now the reader waits for the door */
     if (x->ended) return MHD_CONTENT_READER_END_OF_STREAM;
     return submit(x) ? 0 : MHD_CONTENT_READER_END_WITH_ERROR;
 }
@@ -311,6 +324,7 @@ enum MHD_Result exchange_step(void *arg, struct MHD_Connection *c, const char *u
 void exchange_end(void *arg, struct MHD_Connection *c, void **state, enum MHD_RequestTerminationCode why) {
     struct exchange *x = *state;
     if (!x) return;
+    holders_note(&x->all->holders, &x->holder, x->fd, 0);
     if (x->q.done) x->q.done(&x->q);
     if (x->q.admin.client) web_user_return(x->all->users, x->q.user, x->q.admin.client);
     web_user_release(x->all->users, x->q.user);

@@ -6,8 +6,8 @@
  *   ANSWERING  sends; when a piece of a long answer has left, the worker makes the next one, after a pause
  *              if there was nothing to tell
  *
- * So a slow reader costs memory for one piece, and no thread. A connection that is suspended is the worker's;
- * otherwise the request is that thread's. */
+ * So a slow reader costs memory for one piece (web/holders.h), and no thread. A connection that is suspended
+ * is the worker's; otherwise the request is that thread's. */
 #ifndef OTTLA_WEB_EXCHANGE_H
 #define OTTLA_WEB_EXCHANGE_H
 
@@ -18,8 +18,11 @@
 #include "io/worker.h"
 #include "web/files.h"
 #include "web/guard.h"
+#include "web/holders.h"
 #include "web/users.h"
 #include "web/waiting.h"
+
+struct watch;
 
 /* What all requests share. */
 struct exchanges {
@@ -27,7 +30,9 @@ struct exchanges {
     struct workers *workers;
     struct waiting *waiting;
     struct web_users *users;
+    struct watch *alerts;
     struct guard guard;
+    struct holders holders;
     atomic_llong bodies; /* bytes that they hold */
     struct mutex gate;   /* of closing: with it, nothing is given to the workers any more */
     bool closing;

@@ -14,7 +14,14 @@
 #include "io/thread.h"
 #include "security/tls_context.h"
 
-enum { LISTENERS = 8, PIECE = 16 << 10, FOLLOW_MS = 5000, HANDSHAKE_MS = 10000, SENTENCE = 8 << 10 };
+enum {
+    LISTENERS = 8,
+    PIECE = 16 << 10,
+    FOLLOW_MS = 5000,
+    HANDSHAKE_MS = 10000,
+    REST_MS = 60000,
+    SENTENCE = 8 << 10
+};
 
 struct pipe {
     size_t at, n; /* bytes[at, at + n) are still to be sent */
@@ -116,8 +123,16 @@ static void run_tunnel(struct tunnel *t) {
     if (t->listens) loop_change(l, &t->inner, (t->out.n ? 0 : LOOP_READ) | (t->in.n ? LOOP_WRITE : 0));
 }
 
+/* When the HTTP server has closed its end, the client has a while to take the rest. */
 static void on_inner(struct loop_fd *f, uint32_t events) {
-    run_tunnel((struct tunnel *)((char *)f - offsetof(struct tunnel, inner)));
+    struct tunnel *t = (struct tunnel *)((char *)f - offsetof(struct tunnel, inner));
+    struct loop *l = t->https->loop;
+    if (events & LOOP_HANGUP) {
+        t->listens = false; /* the loop would tell of it again and again */
+        loop_remove(l, &t->inner);
+        loop_timer_set(l, &t->patience, loop_now(l) + REST_MS);
+    }
+    run_tunnel(t);
 }
 
 /* The handshake is over: the HTTP server gets the other end of a pair. */

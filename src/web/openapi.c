@@ -1,38 +1,127 @@
 /* GET /openapi.json: all routes for tools that generate clients or documentation. Made of the table itself,
- * so it cannot tell anything else. */
+ * so it cannot name another route. `details` adds what a route takes and gives, and tests/web/routes_cases.py
+ * holds that against real requests. */
 #include <string.h>
 
 #include "web/route.h"
 
-static void add_parameter(struct json *j, struct kstr name) {
+#define HISTORY_QUERY "span end points"
+#define ACL_QUERY "resource_type resource_name pattern_type principal host operation permission"
+#define ACL                                                                                                  \
+    "{'resource_type':'TOPIC','resource_name':'orders','pattern_type':'LITERAL','principal':'User:alice',"   \
+    "'host':'*','operation':'READ','permission':'ALLOW'}"
+#define RECORD                                                                                               \
+    "'partition_id':0,'key':{'type':'STRING','data':'4711'},'value':{'type':'JSON','data':{'price':0.1}},"   \
+    "'headers':[{'name':'trace','value':'AP8='}],'timestamp':'2026-01-31T12:00:00Z'"
+#define VALUE "{'value':'86400000'}"
+#define CHANGES(name) "{'data':[{'name':'" name "','operation':'SET','value':'86400000'}]}"
+
+/* A route that is not here has no body and no query, and answers with 200. */
+static const struct details {
+    void (*answer)(struct web_request *q);
+    const char *status;
+    const char *body;  /* an example, with ' for " */
+    const char *query; /* its names, with blanks between */
+} details[] = {
+    {web_log_in, "200", "{'user':'alice','password':'secret'}"},
+    {web_log_out, "204"},
+    {api_unregister_node, "204"},
+    {api_plan_moves, "200",
+     "{'brokers':[1,2,3],'topics':['orders'],'replication_factor':3,'decommission':null}"},
+    {api_begin_moves, "200",
+     "{'moves':[{'topic':'orders','partition':0,'from':[1],'to':[2]}],'throttle':1048576,'decommission':"
+     "null}"},
+    {api_throttle_moves, "204", "{'throttle':1048576}"},
+    {api_test_acl, "200", NULL, "principal operation resource_type resource_name host"},
+    {api_set_user, "204", "{'user':'alice','password':'secret','mechanism':'SCRAM-SHA-512'}"},
+    {api_delete_user, "204"},
+    {api_set_quotas, "204", "{'entity':{'user':'alice'},'quotas':{'producer_byte_rate':1048576}}"},
+    {api_reset_group, "200", "{'to':'start','topic':'orders','partitions':[0],'execute':false}"},
+    {api_delete_group, "204"},
+    {api_set_alert_rule, "204", "{'for':'2m','severity':null}"},
+    {api_silence, "201", "{'rule':'NodeDown','labels':{'node':'2'},'duration':'2h','reason':'new disk'}"},
+    {api_unsilence, "204"},
+    {api_why_clients, "200", NULL, "name"},
+    {api_messages, "200", NULL, "from live partition key key_base64 value find header where newest limit"},
+    {api_history, "200", NULL, HISTORY_QUERY},
+    {api_node_history, "200", NULL, HISTORY_QUERY},
+    {api_topic_history, "200", NULL, HISTORY_QUERY},
+    {api_group_history, "200", NULL, HISTORY_QUERY},
+    {v3_create_topic, "201",
+     "{'topic_name':'orders','partitions_count':3,'replication_factor':1,'validate_only':false,"
+     "'configs':[{'name':'cleanup.policy','value':'compact'}]}"},
+    {v3_change_topic, "200", "{'partitions_count':6}"},
+    {v3_delete_topic, "204"},
+    {v3_alter_topic_configs, "204", CHANGES("retention.ms")},
+    {v3_alter_broker_configs, "204", CHANGES("log.retention.ms")},
+    {v3_alter_cluster_configs, "204", CHANGES("log.retention.ms")},
+    {v3_set_topic_config, "204", VALUE},
+    {v3_set_broker_config, "204", VALUE},
+    {v3_set_cluster_config, "204", VALUE},
+    {v3_reset_topic_config, "204"},
+    {v3_reset_broker_config, "204"},
+    {v3_reset_cluster_config, "204"},
+    {v3_acls, "200", NULL, ACL_QUERY},
+    {v3_create_acl, "201", ACL},
+    {v3_create_acls, "201", "{'data':[" ACL "]}"},
+    {v3_delete_acls, "200", NULL, ACL_QUERY},
+    {v3_produce, "200", "{" RECORD "}"},
+    {v3_produce_batch, "207", "{'entries':[{'id':'a'," RECORD "}]}"},
+};
+
+/* In the order of `routes`. */
+static const char *const operations[] = {
+#define ROUTE(method, path, function, flags, summary) #function,
+#include "web/routes.h"
+#undef ROUTE
+};
+
+/* Adds JSON that is written with ' for ". */
+static void add_literal(struct json *j, const char *key, const char *text) {
+    json_key(j, key);
+    for (const char *p = text; *p; p++) strbuf_add(&j->out, *p == '\'' ? "\"" : p, 1);
+    j->comma = true;
+}
+
+static void add_parameter(struct json *j, struct kstr name, bool in_path) {
     json_open(j, '{');
     json_str(j, "name", name);
-    json_text(j, "in", "path");
-    json_bool(j, "required", true);
-    json_key(j, "schema");
-    json_open(j, '{');
-    json_text(j, "type", "string");
-    json_close(j, '}');
+    json_text(j, "in", in_path ? "path" : "query");
+    json_bool(j, "required", in_path);
+    add_literal(j, "schema", "{'type':'string'}");
     json_close(j, '}');
 }
 
-static void add_route(struct json *j, const struct route *r) {
+static void add_route(struct web_request *q, const struct route *r) {
     static const char *const keys[WEB_METHODS] = {"get", "post", "put", "patch", "delete"};
+    struct json *j = &q->json;
+    struct details d = {.status = "200"};
+    for (size_t i = 0; i < sizeof details / sizeof *details; i++)
+        if (details[i].answer == r->answer) d = details[i];
     json_key(j, keys[r->method]);
     json_open(j, '{');
+    json_text(j, "operationId", operations[r - routes]);
     json_text(j, "summary", r->summary);
+    if (r->flags & ROUTE_OPEN) add_literal(j, "security", "[]");
     json_key(j, "parameters");
     json_open(j, '[');
     for (const char *p = r->path; (p = strchr(p, '{')); p++)
-        add_parameter(j, (struct kstr){p + 1, (int32_t)strcspn(p + 1, "}")});
+        add_parameter(j, (struct kstr){p + 1, (int32_t)strcspn(p + 1, "}")}, true);
+    for (const char *p = d.query; p; p = strchr(p, ' ')) {
+        p += *p == ' ';
+        add_parameter(j, (struct kstr){p, (int32_t)strcspn(p, " ")}, false);
+    }
     json_close(j, ']');
-    json_key(j, "responses");
-    json_open(j, '{');
-    json_key(j, "default");
-    json_open(j, '{');
-    json_text(j, "description", "JSON; an error has error_code and message");
-    json_close(j, '}');
-    json_close(j, '}');
+    if (d.body)
+        add_literal(j, "requestBody",
+                    arena_printf(&q->admin.arena,
+                                 "{'content':{'application/json':{'schema':{'type':'object'},'example':%s}}}",
+                                 d.body));
+    add_literal(
+        j, "responses",
+        arena_printf(&q->admin.arena,
+                     "{'%s':{'description':'success'},'default':{'$ref':'#/components/responses/error'}}",
+                     d.status));
     json_close(j, '}');
 }
 
@@ -52,6 +141,12 @@ void web_openapi(struct web_request *q) {
     json_text(j, "title", "ottla");
     json_text(j, "version", OTTLA_VERSION);
     json_close(j, '}');
+    add_literal(j, "security", "[{'basic':[]},{}]");
+    add_literal(j, "components",
+                "{'securitySchemes':{'basic':{'type':'http','scheme':'basic'}},"
+                "'responses':{'error':{'description':'a refusal or a failure','content':{'application/json':"
+                "{'schema':{'type':'object','required':['error_code','message'],"
+                "'properties':{'error_code':{'type':'integer'},'message':{'type':'string'}}}}}}}}");
     json_key(j, "paths");
     json_open(j, '{');
     for (const struct route *r = routes; r < routes + routes_n; r++) {
@@ -59,7 +154,7 @@ void web_openapi(struct web_request *q) {
         json_key(j, r->path);
         json_open(j, '{');
         for (const struct route *of = r; of < routes + routes_n; of++)
-            if (!strcmp(of->path, r->path)) add_route(j, of);
+            if (!strcmp(of->path, r->path)) add_route(q, of);
         json_close(j, '}');
     }
     json_close(j, '}');

@@ -60,7 +60,10 @@ void web_refuse_kafka(struct web_request *q, const char *what, int16_t code, str
 
 /* The cluster does not answer, or not as it should. */
 static void refuse_client(struct web_request *q, int err, const char *why) {
-    if (err == OE_INVALID && web_users_log_in(q->users)) /* it did let the user in when the session began */
+    int16_t code = err == OE_INVALID ? client_refusal(q->admin.client) : 0;
+    if (code)
+        web_refuse(q, status_of(code), number_of(status_of(code)), "%s", why);
+    else if (err == OE_INVALID && web_users_log_in(q->users)) /* it let the user in when the session began */
         web_refuse(q, 401, 40101, "log in again: %s", why);
     else
         web_refuse(q, err == OE_UNSUPPORTED ? 501 : err == OE_TIMEOUT ? 504 : 502, 0, "%s", why);

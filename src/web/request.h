@@ -12,6 +12,7 @@ enum web_method { WEB_GET, WEB_POST, WEB_PUT, WEB_PATCH, WEB_DELETE, WEB_METHODS
 enum { WEB_ARGS = 8, WEB_HEADERS = 4 };
 
 struct json_t; /* of jansson */
+struct watch;
 struct web_cluster;
 struct web_user;
 struct web_users;
@@ -27,6 +28,7 @@ struct web_request {
     const char *cookie, *authorization, *accept; /* or NULL */
     struct web_users *users;
     struct web_user *user;
+    struct watch *alerts;
     struct admin
         admin; /* asks the cluster as that user; its arena lives as long as the request, and what fails
                            becomes the answer, with status 502 */
@@ -43,8 +45,9 @@ struct web_request {
      * done: at the end, in any case. Both may be NULL. */
     bool (*more)(struct web_request *q);
     void (*done)(struct web_request *q);
-    void *state; /* of these two */
-    bool pauses; /* set by `more` when there is nothing to tell now: it is not called again at once */
+    void *state;  /* of these two */
+    size_t holds; /* bytes that `state` keeps between two pieces, if they can be many */
+    bool pauses;  /* set by `more` when there is nothing to tell now: it is not called again at once */
 };
 
 /* The answer is an error, whatever has been written so far: {"error_code":…,"message":"…"}. code 0: the

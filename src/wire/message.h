@@ -81,8 +81,8 @@ struct message {
     int (*encode)(const void *x, struct writer *w, int16_t version);
 };
 
-/* Generated: all messages. API messages in the order of the keys, request before response; then by family,
- * type and kind. */
+/* Generated: all messages. Kafka's API messages in the order of the keys, request before response; then by
+ * family, type and kind; then ottla's own API messages. */
 extern const struct message *const messages[];
 extern const int messages_n;
 

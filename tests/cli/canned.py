@@ -25,7 +25,7 @@ class Canned(socketserver.ThreadingTCPServer):
         return f"127.0.0.1:{self.server_address[1]}"
 
     def versions(self, _):
-        known = {wire.APIS[name].key: wire.versions(name) for name in self.answers}
+        known = {wire.ALL[name].key: wire.versions(name) for name in self.answers}
         return {"apiKeys": [{"apiKey": key, "minVersion": v.start, "maxVersion": v.stop - 1} for key, v in known.items()]}
 
     def metadata(self, _):

@@ -115,7 +115,7 @@ def names():
     with Broker("ottla", extra={"ottla.http.listeners": f"HTTP://127.0.0.1:{http}", **AUTHORIZER}) as broker:
         work(Peer("ottla", broker.start().bootstrap, "metrics"))
         shown = wait_for(lambda: scraped(http), "the HTTP listener")
-        equal(shown, {f["name"] for f in ours}, "families that are shown, and those of schema/metrics")
+        equal(shown, {name for f in ours for name in (f["name"], *f["aliases"])}, "families that are shown, and those of schema/metrics")
     with Broker("kafka", extra=AUTHORIZER) as broker:
         os.environ["JAVA_TOOL_OPTIONS"] = JMX.format(jmx)
         try:

@@ -31,13 +31,13 @@ class Authority:
     def path(self, name):
         return os.path.join(self.folder, name)
 
-    def sign(self, subject, hosts=("DNS:localhost", "IP:127.0.0.1"), to=None):
+    def sign(self, subject, hosts=("DNS:localhost", "IP:127.0.0.1"), to=None, days=30):
         """Makes one PEM file with a private key and its certificate, as a whole if there was one, and gives its path."""
         base = self.path(subject.strip("/").replace("/", "-")[:100])
         openssl("req", *CURVE, "-subj", subject, "-keyout", f"{base}.key", "-out", f"{base}.request")
         with open(f"{base}.names", "w", encoding="ascii") as names:
             names.write(f"subjectAltName={','.join(hosts)}\n")
-        signer = ["-CA", self.certificate, "-CAkey", self.key, "-set_serial", str(secrets.randbits(120) + 1)]
+        signer = ["-CA", self.certificate, "-CAkey", self.key, "-days", str(days), "-set_serial", str(secrets.randbits(120) + 1)]
         openssl("x509", "-req", "-in", f"{base}.request", *signer, "-extfile", f"{base}.names", "-out", f"{base}.crt")
         to = to or f"{base}.pem"
         with open(f"{to}.new", "wb") as out:

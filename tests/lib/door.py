@@ -1,6 +1,7 @@
 """`ottla web` in front of a broker, and requests to it."""
 
 import json
+import os
 import ssl
 import subprocess
 import urllib.error
@@ -8,6 +9,18 @@ import urllib.request
 from urllib.parse import quote
 
 from lib.broker import ottla_binary
+from lib.case import ROOT, check, equal, run, wait_for
+
+# Of a broker with ACLs, on which those who do not log in may do everything.
+AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
+# Of a door whose users log in.
+SCRAM = ("-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=SCRAM-SHA-256")
+
+
+def allow(principal, operation, topic):
+    """An ACL, as REST v3 takes it."""
+    return {"resource_type": "TOPIC", "resource_name": topic, "pattern_type": "LITERAL", "principal": principal, "host": "*",
+            "operation": operation, "permission": "ALLOW"}  # fmt: skip
 
 
 class Door:
@@ -19,6 +32,7 @@ class Door:
         self.address = self.process.stdout.readline().strip().rstrip("/")
         self.login = None  # "Basic …" for all requests
         self.id = None
+        self.bootstrap = bootstrap
 
     def __enter__(self):
         return self
@@ -53,9 +67,49 @@ class Door:
         self.id = self.id or self.ask("/v3/clusters")[1]["data"][0]["cluster_id"]
         return self.ask(f"/v3/clusters/{self.id}/{path}", method, body)
 
+    def create(self, topic, **more):
+        """Creates a topic, by default with one partition, and waits until a broker knows it."""
+        equal(self.v3("topics", "POST", {"topic_name": topic, "partitions_count": 1, **more})[0], 201, f"create {topic}")
+        wait_for(lambda: self.v3(f"topics/{topic}")[0] == 200, f"the topic {topic}")
+
+    def create_many(self, n):
+        """Creates topic-0000 and so on, with a partition each."""
+        for first in range(0, n, 5000):
+            names = [f"topic-{i:04}" for i in range(first, min(first + 5000, n))]
+            run([ottla_binary(), "topic", "create", *names, "-p", "1", "-b", self.bootstrap], seconds=180)
+
+    def processor_ticks(self):
+        with open(f"/proc/{self.process.pid}/stat", encoding="ascii") as f:
+            fields = f.read().rsplit(")", 1)[1].split()
+        return int(fields[11]) + int(fields[12])
+
+    def memory(self, name):
+        """In bytes; name: VmRSS, or VmHWM for the most that it has had."""
+        with open(f"/proc/{self.process.pid}/status", encoding="ascii") as f:
+            return next(int(line.split()[1]) << 10 for line in f if line.startswith(name))
+
     def messages(self, topic, **query):
         """The lines of a search, without its progress."""
         words = "&".join(f"{name}={quote(str(value), safe='')}" for name, value in query.items())
         with self.open(f"/api/topics/{quote(topic, safe='')}/messages?{words}") as answer:
             lines = [json.loads(line) for line in answer.read().decode().splitlines()]
         return [line for line in lines if "progress" not in line]
+
+    def browse(self, file, story, *words, **actions):
+        """Tells a story of tests/web/browser/FILE.js in Chromium (reader.js there); the case needs "browser".
+        actions: functions that the story calls by their names, with `meanwhile`. Returns the lines that it has printed."""
+        command = ["node", os.path.join(ROOT, "tests", "web", "browser", f"{file}.js"), self.address, story, *words]
+        said = []
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as reader:
+            try:
+                for line in reader.stdout:
+                    if line.startswith("do "):
+                        actions[line[3:].strip()]()
+                        print("done", file=reader.stdin, flush=True)
+                    else:
+                        said.append(line)
+            except BaseException:
+                reader.terminate()
+                raise
+        check(reader.returncode == 0, "".join(said).strip()[-3000:])
+        return said

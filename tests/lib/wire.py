@@ -40,13 +40,15 @@ def load():
     return apis, headers
 
 
-APIS, HEADERS = load()
-KEYS = {api.key: api for api in APIS.values()}
+ALL, HEADERS = load()
+APIS = {name: api for name, api in ALL.items() if not api.own}  # Kafka's
+OWN = {name: api for name, api in ALL.items() if api.own}  # ottla's
+KEYS = {api.key: api for api in ALL.values()}
 
 
 def versions(name):
     """The versions that a 4.3.1 broker advertises, as a range."""
-    api = APIS[name]
+    api = ALL[name]
     first, last = api.request.versions
     return range(first, last + (0 if api.unstable else 1))
 
@@ -322,7 +324,7 @@ class Connection:
 
     def send(self, name, version, **fields):
         """Sends a request; receive() returns its response."""
-        api, number = APIS[name], next(self.numbers)
+        api, number = ALL[name], next(self.numbers)
         flexible = schema.within(api.request.flexible, version)
         body = encode(api.request, version, fields)
         self.send_raw(frame(request_header(api.key, version, number, self.client_id, flexible) + body))

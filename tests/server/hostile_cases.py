@@ -61,7 +61,7 @@ class Requests:
     def next(self):
         """The name, version and bytes of a random request."""
         name = self.random.choice(self.names)
-        api, version = wire.APIS[name], self.random.choice(wire.versions(name))
+        api, version = wire.ALL[name], self.random.choice(wire.versions(name))
         body = wire.encode(api.request, version, self.fields(api.request.fields, version))
         if name in ELECTIONS and LAST_EPOCH in body:
             return self.next()
@@ -94,7 +94,7 @@ def send_all(node, address, names):
 
 
 def served():
-    return [name for name in wire.APIS if wire.versions(name)]
+    return [name for name in wire.ALL if wire.versions(name)]
 
 
 @case(needs=(), seconds=120)

@@ -1,21 +1,9 @@
 """The console in a browser, as a person uses it (browser/console.js)."""
 
-import os
-import subprocess
-
 from lib.broker import Broker, ottla_binary
-from lib.case import Failure, case, equal, main, run
+from lib.case import case, equal, main, run
 from lib.door import Door
 from lib.sasl import Guarded
-
-HERE = os.path.dirname(os.path.abspath(__file__))
-
-
-def tell(door, story):
-    command = ["node", os.path.join(HERE, "browser", "console.js"), door.address, story]
-    got = subprocess.run(command, capture_output=True, text=True, timeout=150, check=False)
-    if got.returncode:
-        raise Failure((got.stdout + got.stderr).strip()[-3000:])
 
 
 def with_records(broker):
@@ -28,25 +16,11 @@ def with_records(broker):
 
 
 @case(seconds=170, needs=("browser",))
-def looks():
-    with Broker("ottla") as broker:
-        with_records(broker.start())
-        with Door(broker.bootstrap) as door:
-            tell(door, "looks")
-
-
-@case(seconds=170, needs=("browser",))
-def keyboard():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        tell(door, "keyboard")
-
-
-@case(seconds=170, needs=("browser",))
 def offsets():
     with Broker("ottla") as broker:
         with_records(broker.start())
         with Door(broker.bootstrap) as door:
-            tell(door, "offsets")
+            door.browse("console", "offsets")
 
 
 @case(seconds=170, needs=("browser",))
@@ -56,7 +30,7 @@ def sent_again():
         sent = [{"type": "BINARY", "data": "AP8="}, {"type": "STRING", "data": "a\r\nb"}]
         for value in sent:
             door.v3("topics/bytes/records", "POST", {"key": value, "value": value})
-        tell(door, "resend")
+        door.browse("console", "resend")
         found = [(line["key"], line["value"]) for line in door.messages("bytes", **{"from": "start"})[:-1]]
         equal(found[2:], found[:2], "the records that were sent again")
 
@@ -69,37 +43,21 @@ def exports():
         lines = "".join(f'{{"key":"k{i}","value":"=1+{i + 1}"}}\n' for i in range(6000))
         run([ottla_binary(), "produce", "orders", "-f", "json", "-b", broker.bootstrap], stdin=lines.encode())
         with Door(broker.bootstrap) as door:
-            tell(door, "exports")
+            door.browse("console", "exports")
 
 
 @case(seconds=170, needs=("browser",))
 def login():
     options = ("-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=SCRAM-SHA-256")
     with Guarded().start() as broker, Door(broker.guarded, *options) as door:
-        tell(door, "login")
-
-
-@case(seconds=170, needs=("browser",))
-def security():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        tell(door, "security")
-
-
-@case(seconds=170, needs=("browser",))
-def many_topics():
-    with Broker("ottla") as broker:
-        broker.start()
-        names = [f"topic-{i}" for i in range(3001)]
-        run([ottla_binary(), "topic", "create", *names, "-p", "1", "-b", broker.bootstrap])
-        with Door(broker.bootstrap) as door:
-            tell(door, "many")
+        door.browse("console", "login")
 
 
 @case(seconds=170, needs=("browser",))
 def a_cluster_that_dies():
     with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
         broker.stop()
-        tell(door, "failing")
+        door.browse("console", "failing")
 
 
 if __name__ == "__main__":

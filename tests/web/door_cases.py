@@ -1,6 +1,7 @@
 """Who is let in at the door, and what a stranger's page may not do."""
 
 import base64
+import contextlib
 import http.client
 import json
 import os
@@ -8,6 +9,7 @@ import resource
 import signal
 import socket
 import ssl
+import struct
 import tempfile
 import time
 import urllib.error
@@ -26,6 +28,26 @@ def parent(pid):
             return int(f.read().rsplit(")", 1)[1].split()[1])
     except OSError:
         return None
+
+
+def slow_reader(door, context=None, headers=b""):
+    """A socket that has asked for all records of the topic t."""
+    reader = socket.socket()
+    reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+    reader.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)  # or the system buffers megabytes for each
+    reader.connect(("127.0.0.1", int(door.address.rsplit(":", 1)[1])))
+    reader = context.wrap_socket(reader) if context else reader
+    reader.sendall(b"GET /api/topics/t/messages?from=start&limit=1000000 HTTP/1.1\r\nHost: localhost\r\n%s\r\n" % headers)
+    return reader
+
+
+def wait_until_idle(door, seconds=30):
+    def is_idle():
+        before = door.processor_ticks()
+        time.sleep(1)
+        return door.processor_ticks() - before <= 1
+
+    wait_for(is_idle, "an idle door", seconds)
 
 
 def basic(user, password):
@@ -142,13 +164,16 @@ def without_logins_only_this_machine():
         equal(said, "", "stdout")
 
 
-@case(needs=())
+@case(seconds=180, needs=())
 def slow_and_large_requests():
-    """A body beyond the limit, a client that never ends its request, and many that read nothing: others do not notice."""
+    """A body beyond the limit, a client that never ends its request, and 1,000 that read nothing: others are served, with the
+    memory that a server gives its door."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, (4096, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
     with Broker("ottla") as broker:
         broker.start()
         with Door(broker.bootstrap) as door:
-            door.v3("topics", "POST", {"topic_name": "t", "partitions_count": 1})
+            resource.prlimit(door.process.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
+            door.create("t")
             host, port = door.address.removeprefix("http://").split(":")
             connection = http.client.HTTPConnection(host, int(port), timeout=30)
             connection.request("POST", f"/v3/clusters/{door.id}/topics", b"x" * (2 << 20), {"Host": f"{host}:{port}"})
@@ -157,13 +182,14 @@ def slow_and_large_requests():
             half = socket.create_connection((host, int(port)))
             half.sendall(b"POST /api/session HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\n{")
             record = json.dumps({"value": {"type": "STRING", "data": "x" * 100000}}).encode()
-            for _ in range(20):
-                equal(door.v3("topics/t/records", "POST", record * 20)[0], 200, "produce")
-            readers = [socket.create_connection((host, int(port))) for _ in range(200)]
+            equal(door.v3("topics/t/records", "POST", record * 5)[0], 200, "produce")
+            readers = [slow_reader(door) for _ in range(1000)]
             for reader in readers:
-                reader.sendall(b"GET /api/topics/t/messages?from=start&limit=1000000 HTTP/1.1\r\nHost: localhost\r\n\r\n")
-            wait_for(lambda: all(r.recv(10, socket.MSG_PEEK) for r in readers[:20]), "the first bytes")
-            equal(door.ask("/v3/clusters")[0], 200, "status")
+                reader.recv(1)  # the beginning of its answer, or the end of its connection
+            equal(len(door.messages("t")), 6, "the lines of a reader who keeps up")
+            wait_until_idle(door, 120)
+            peak = door.memory("VmHWM") >> 20
+            check(peak < 500, f"the door has taken {peak} MiB")
             for reader in readers:
                 reader.close()
             half.close()
@@ -177,23 +203,50 @@ def a_search_ends_with_its_reader():
         run([ottla_binary(), "topic", "create", "t", "-p", "1", "-b", broker.bootstrap])
         with Door(broker.bootstrap) as door, wire.Connection(broker.bootstrap) as _:
             host, port = door.address.removeprefix("http://").split(":")
-
-            def used():
-                with open(f"/proc/{door.process.pid}/stat", encoding="ascii") as f:
-                    fields = f.read().rsplit(")", 1)[1].split()
-                return int(fields[11]) + int(fields[12])
-
             for _ in range(50):
                 with socket.create_connection((host, int(port))) as reader:
                     reader.sendall(b"GET /api/topics/t/messages?live=true HTTP/1.1\r\nHost: localhost\r\n\r\n")
                     reader.recv(100)
+            wait_until_idle(door)
 
-            def is_idle():
-                before = used()
-                time.sleep(1)
-                return used() - before <= 1
 
-            wait_for(is_idle, "an idle door", seconds=30)
+@case(needs=())
+def a_search_over_https_ends_with_its_reader():
+    """However the reader leaves: by closing, by a reset, or with a request behind that the door has not read.
+    One who stays, and takes nothing of an answer that has ended, costs no processor time."""
+    search = b"GET /api/topics/t/messages?live=true HTTP/1.1\r\nHost: localhost\r\n\r\n"
+    with Broker("ottla") as broker, tempfile.TemporaryDirectory() as folder:
+        path = certificates.Authority(folder).sign("/CN=one")
+        with Door(broker.start().bootstrap, "--certificate", path, listen="HTTPS://127.0.0.1:0") as door:
+            door.create("t")
+            context = ssl._create_unverified_context()  # pylint: disable=protected-access
+
+            def pairs():
+                """Each HTTPS request holds one end of a pair of sockets until it is over."""
+                with open(f"/proc/{door.process.pid}/net/unix", encoding="utf-8", errors="replace") as f:
+                    local = {f"socket:[{line.split()[6]}]" for line in f if len(line.split()) > 6}
+                found = 0
+                for fd in os.scandir(f"/proc/{door.process.pid}/fd"):
+                    with contextlib.suppress(OSError):
+                        found += int(fd.name) > 2 and os.readlink(fd.path) in local
+                return found
+
+            for way in ("close", "reset", "unread"):
+                with context.wrap_socket(socket.create_connection(("127.0.0.1", int(door.address.rsplit(":", 1)[1])))) as reader:
+                    reader.sendall(search)
+                    check(reader.recv(65536).startswith(b"HTTP/1.1 200"), "no search")
+                    wait_for(pairs, "the search")
+                    if way == "reset":
+                        reader.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                    if way == "unread":
+                        reader.sendall(search)
+                wait_for(lambda: not pairs(), f"the end of the search ({way})", seconds=30)
+
+            door.v3("topics/t/records", "POST", {"value": {"type": "STRING", "data": "x" * 150000}})
+            with slow_reader(door, context, b"Connection: close\r\n") as reader:
+                reader.recv(1)
+                wait_for(lambda: pairs() <= 1, "the HTTP server to have sent all, and closed its end")
+                wait_until_idle(door)
 
 
 @case(needs=())

@@ -7,10 +7,8 @@ import re
 
 from lib.broker import Broker, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
-from lib.door import Door
+from lib.door import AUTHORIZER, Door
 from lib.sasl import Guarded
-
-AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
 
 
 def routes():
@@ -223,6 +221,7 @@ def rights():
 def the_list_of_routes():
     """OpenAPI names what the table has, and each path without a name in it answers."""
     wanted = {(method.lower(), path) for method, path in routes()}
+    queries = {"/api/acl/test": "?principal=alice&operation=READ&resource_type=TOPIC&resource_name=t"}
     with Broker("ottla") as broker:
         broker.start()
         with Door(broker.bootstrap) as door:
@@ -230,7 +229,7 @@ def the_list_of_routes():
             equal({(method, path) for path, methods in told.items() for method in methods}, wanted, "routes")
             for path, methods in told.items():
                 if "get" in methods and "{" not in path:
-                    equal(door.ask(path)[0], 200, path)
+                    equal(door.ask(path + queries.get(path, ""))[0], 200, path)
             check(door.ask("/")[1]["kafka_cluster_id"], "no cluster")
 
 

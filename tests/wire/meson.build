@@ -1,7 +1,7 @@
 # Every version of every message against bytes that the reference's classes wrote: golden.xz, made by ./regenerate.
-unpack = 'import lzma, sys; open(sys.argv[2], "wb").write(lzma.open(sys.argv[1]).read())'
+# samples.py adds those of ottla's own APIs.
 golden_bin = custom_target('golden.bin', input: 'golden.xz', output: 'golden.bin',
-  command: [python, '-c', unpack, '@INPUT@', '@OUTPUT@'])
+  depend_files: [api_inputs, files('../lib/wire.py')], command: [python, files('samples.py'), '@INPUT@', '@OUTPUT@'])
 golden_exe = executable('test_golden', 'test_golden.c', 'golden.c', generated, include_directories: inc,
   link_with: libottla, dependencies: deps)
 hostile_exe = executable('test_hostile', 'test_hostile.c', 'golden.c', 'check_message.c', generated,

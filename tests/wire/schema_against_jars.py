@@ -153,6 +153,7 @@ def main():
         print(f"skipped: {home}/libs has no jars of the reference")
         return SKIPPED
     ours = {m.name: m for part in ("api", "records") for m in schema.load(os.path.join(root, "schema", part))}
+    ours = {name: m for name, m in ours.items() if not (m.api and m.api.own)}
     diff = Differences()
     count = compare_messages(diff, ours, [j for j in jars if os.path.basename(j).startswith("kafka-")])
     if shutil.which("java"):

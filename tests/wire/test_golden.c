@@ -1,6 +1,6 @@
 /* Bytes that the reference's classes wrote: they must decode, encode to the same bytes, have the size that
  * X_size returns, and print the same JSON as the reference's converters (compared by checksum). There are
- * samples for every version of every message. */
+ * samples for every version of every message; those of ottla's own APIs come from samples.py. */
 #include <stdio.h>
 #include <stdlib.h>
 

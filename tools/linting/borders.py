@@ -20,6 +20,7 @@ LEVELS = [
     ["server/partitions"],
     ["server/coordinators"],
     ["server/shares"],
+    ["server/history"],
     ["server"],
     ["sim"],
     ["http", "web", "cli"],
@@ -55,6 +56,10 @@ WIDER = {
     "src/web/exchange.c": {"http"},               # the HTTP server's library
     "src/web/door.c": {"http"},                   # its listeners
     "src/web/https.c": {"security"},              # speaks TLS as the listeners of a node
+    "src/web/alerts/pulse.c": {"security"},       # reads the brokers' certificates
+    "src/web/alerts/options.c": {"security"},     # opens trust stores
+    "src/web/alerts/receiver.c": {"security"},    # posts with its HTTP client
+    "src/cli/alert.c": {"web"},                   # judges by the door's rules
     "src/cli/sim.c": {"sim"},                     # runs the simulator
     "src/cli/log.c": {"storage", "metadata"},     # reads segments and the metadata log
     "src/cli/feature.c": {"metadata"},            # knows the levels of features of this release

@@ -32,7 +32,8 @@ static void print_api(const struct api *own, const VERSION *v, int32_t key) {
         printf(" [usable: %d]", own->last < v->max_version ? own->last : v->max_version);
 }
 
-/* Prints the APIs that the broker or this program knows, sorted by key. */
+/* Prints the APIs that the broker or this program knows, sorted by key. Kafka's tool is not told of ottla's
+ * own, so they are left out. */
 static void print_apis(const struct api_versions_response *a) {
     int32_t last = apis[apis_n - 1].key;
     const char *separator = "(\n\t";
@@ -41,6 +42,7 @@ static void print_apis(const struct api_versions_response *a) {
     for (int32_t key = 0; key <= last; key++) {
         const struct api *own = api_find((int16_t)key);
         const VERSION *v = find(a, key);
+        if (own && key >= API_OWN) continue;
         if (!v && !(own && (own->listeners & API_BROKER))) continue;
         fputs(separator, stdout);
         print_api(own, v, key);

@@ -343,6 +343,7 @@ static void open_quorum(struct control *c, const struct kraft_options *o) {
     c->quorum = quorum_create(&(struct quorum_options){.loop = c->loop,
                                                        .workers = c->node->workers,
                                                        .security = c->node->network->to_controllers,
+                                                       .traffic = &c->quorum_traffic,
                                                        .names = {c->node->cluster_id, o->listener},
                                                        .request_timeout_ms = o->request_timeout_ms,
                                                        .answered = on_quorum_answered,

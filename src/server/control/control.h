@@ -13,6 +13,7 @@
 
 #include "base/hashmap.h"
 #include "controller/controller.h"
+#include "client/channel.h"
 #include "io/loop.h"
 #include "io/thread.h"
 #include "kraft/node.h"
@@ -41,6 +42,9 @@ struct control {
     struct broker_life *life;          /* as a broker */
     struct suspects *suspects;         /* NULL when `controller` is */
     struct hashmap creating;           /* control/auto_create: names for which the controller was asked */
+    /* For /metrics; written by the control thread. */
+    struct channel_traffic quorum_traffic;
+    struct counter unclean_elections;
     /* While the node stops: the quorum continues without this node. */
     struct mail leave;
     struct timer left;

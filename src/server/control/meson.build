@@ -8,6 +8,7 @@ rare_src += files(
   'control.c',
   'dynamic_config.c',
   'isr_call.c',
+  'isr_story.c',
   'node_dirs.c',
   'parcel.c',
   'producer_ids.c',

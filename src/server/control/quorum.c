@@ -122,6 +122,7 @@ static void open_channel(struct quorum *q, struct peer *p) {
     struct channel_options o = {.loop = q->o.loop,
                                 .workers = q->o.workers,
                                 .security = q->o.security,
+                                .traffic = q->o.traffic,
                                 .client_id = "raft-client",
                                 .max_response = MAX_RESPONSE,
                                 .connect_ms = q->o.request_timeout_ms,

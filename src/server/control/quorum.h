@@ -7,6 +7,7 @@
 
 struct loop;
 struct quorum;
+struct channel_traffic;
 struct client_security;
 struct workers;
 
@@ -14,6 +15,7 @@ struct quorum_options {
     struct loop *loop;
     struct workers *workers;
     struct client_security *security; /* client/channel.h */
+    struct channel_traffic *traffic;  /* likewise */
     struct raft_names names;          /* borrowed */
     int request_timeout_ms;           /* controller.quorum.request.timeout.ms */
     /* The answer to that ticket. If there is none, top_error is BROKER_NOT_AVAILABLE, REQUEST_TIMED_OUT,

@@ -68,6 +68,7 @@ static void submit_rest(struct coord_call *c, struct coord *to) {
 void coord_call_send(struct coord_call *c, void (*finish)(struct request *r)) {
     struct coord *to = coordinators_get(c->request->node->coordinators, c->kind);
     c->finish = finish;
+    if (c->kind == COORDINATOR_GROUP && c->n == 1) c->request->group = coord_group_kind.key(c->ops);
     if (c->left == c->n)
         coord_submit(to, c->ops, c->n);
     else if (c->left)

@@ -37,6 +37,7 @@
 #include "server/partitions/housekeeping.h"
 #include "server/partitions/own_append.h"
 #include "server/partitions/partitions.h"
+#include "server/telemetry/journal.h"
 #include "share/state.h"
 #include "storage/log.h"
 #include "txn/shard.h"
@@ -66,7 +67,7 @@ struct coordinators {
     struct share_state_config share;
     struct share_state_env share_env;
     struct share_inits *share_inits;
-    struct peers *peers;
+    struct peers *peers, *lag_peers;
     struct coord_asks *asks;
     atomic_bool alone;
     struct codec *_Atomic codec; /* of appends that recompress; NULL: one has it */
@@ -335,6 +336,7 @@ void coordinators_apply(struct coordinators *c, const struct image_delta *delta)
     if (delta->brokers_changed) {
         atomic_store(&c->alone, image_brokers_n(delta->after) <= 1);
         if (!coordinators_alone(c)) peers_changed(c->peers);
+        if (!coordinators_alone(c)) peers_changed(c->lag_peers);
     }
     follow_topics(c, delta, true); /* first: another topic may have the name now */
     follow_topics(c, delta, false);
@@ -402,6 +404,8 @@ static void send_markers(void *arg, const struct txn_markers *m) {
 static void set_up(struct coordinators *c, const struct config *k) {
     c->group = group_settings(k);
     c->group.counters = &c->counters;
+    c->group.events = journal_sink(c->node->journal);
+    c->group.patience_ms = config_group_patience_ms(k);
     c->txn = txn_config_load(k);
     c->txn_env = (struct txn_env){c, take_producer_id, transaction_version, send_markers};
     c->share = share_state_config_load(k);
@@ -503,6 +507,7 @@ struct coordinators *coordinators_start(struct node *n, struct image *image) {
     config_unref(config);
     atomic_init(&c->alone, image_brokers_n(image) <= 1);
     c->peers = peers_create(n, c->loop);
+    c->lag_peers = peers_create(n, c->loop);
     c->asks = coord_asks_create(n, c->peers);
     c->markers = markers_create(n, c->loop, c->peers);
     for (int i = 0; i < COORDINATORS; i++) begin(c, &c->kinds[i], image);
@@ -515,6 +520,7 @@ static void try_to_stop(struct coordinators *c) {
     bool stopped = markers_stop(c->markers);
     stopped &= share_inits_stop(c->share_inits);
     peers_stop(c->peers);
+    peers_stop(c->lag_peers);
     stopped &= coord_asks_idle(c->asks);
     for (int i = 0; i < COORDINATORS; i++) stopped &= coord_stop(c->kinds[i].coord);
     if (!stopped) { /* a load must come to its end */
@@ -598,6 +604,7 @@ void coordinators_destroy(struct coordinators *c) {
     share_inits_destroy(c->share_inits);
     coord_asks_destroy(c->asks);
     peers_destroy(c->peers);
+    peers_destroy(c->lag_peers);
     codec_destroy(c->codec);
     loop_destroy(c->loop);
     cond_destroy(&c->now_quiet);
@@ -611,6 +618,10 @@ bool coordinators_alone(const struct coordinators *c) {
 
 struct coord_asks *coordinators_asks(const struct coordinators *c) {
     return c->asks;
+}
+
+struct peers *coordinators_lag_peers(const struct coordinators *c) {
+    return c->lag_peers;
 }
 
 struct peers *coordinators_peers(const struct coordinators *c) {

@@ -56,6 +56,7 @@ bool coordinators_alone(const struct coordinators *c);
 /* Any thread. */
 struct coord_asks *coordinators_asks(const struct coordinators *c);
 struct peers *coordinators_peers(const struct coordinators *c);
+struct peers *coordinators_lag_peers(const struct coordinators *c); /* for server/coordinators/lags.h */
 struct share_inits *coordinators_share_inits(const struct coordinators *c);
 /* Any thread. coord_partition_of() of the first tells which partition a key belongs to. */
 struct coord *coordinators_get(const struct coordinators *c, enum coordinator_kind kind);

@@ -1,9 +1,12 @@
 ottla_src += files(
+  'absentees.c',
   'coord_asks.c',
   'coord_call.c',
   'coordinators.c',
   'first_batches.c',
   'gather.c',
+  'lag_times.c',
+  'lags.c',
   'markers.c',
   'partition_ends.c',
   'peers.c',

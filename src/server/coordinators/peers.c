@@ -128,7 +128,7 @@ static void on_answer(struct channel_call *call, int err, struct reader *body) {
     struct peers *p = c->peers;
     void *response = NULL;
     if (!err) err = decode(p, call, body, &response);
-    if (err && !p->stopped)
+    if (err && !p->stopped && c->key < API_OWN) /* no client waits for those, and Apache Kafka has none */
         LOG_LIMITED(LOG_WARN, "coord", "%s of broker %d: %s", api_find(c->key)->name, c->broker,
                     why_not(p, c->broker, err));
     c->done(c, err, err ? NULL : response);

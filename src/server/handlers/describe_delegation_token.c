@@ -36,8 +36,8 @@ static bool is_wanted(const struct describe_delegation_token_request *in, const 
 static bool is_visible(struct request *r, const struct delegation_token *t) {
     struct principal who = request_principal(r);
     return has_part(t, who.type, who.name) ||
-           access_allowed(r, ACL_DESCRIBE, ACL_DELEGATION_TOKEN, kstr_of(t->id)) ||
-           access_allowed(r, ACL_DESCRIBE_TOKENS, ACL_USER, kstr_of(t->owner));
+           access_allowed_found(r, ACL_DESCRIBE, ACL_DELEGATION_TOKEN, kstr_of(t->id)) ||
+           access_allowed_found(r, ACL_DESCRIBE_TOKENS, ACL_USER, kstr_of(t->owner));
 }
 
 /* False: no memory. */

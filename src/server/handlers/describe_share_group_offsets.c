@@ -225,7 +225,7 @@ static bool add_known(struct request *r, const struct group_share_offsets *k, GR
     for (int32_t i = 0; o->topics && i < s->topics_n; i++) {
         const struct topic *t = image_topic_by_id(request_image(r), &s->topics[i].id);
         struct kstr name = t ? (struct kstr){t->name, t->name_len} : KSTR_NULL;
-        if (!t || !access_allowed(r, ACL_DESCRIBE, ACL_TOPIC, name)) continue;
+        if (!t || !access_allowed_found(r, ACL_DESCRIBE, ACL_TOPIC, name)) continue;
         ASKED_TOPIC asked = {.topic_name = name,
                              .partitions = s->topics[i].partitions,
                              .partitions_n = s->topics[i].partitions_n};

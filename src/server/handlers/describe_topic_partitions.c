@@ -33,7 +33,8 @@ static void sift(struct page *p) {
     int32_t kept = 0;
     for (int32_t i = 0; i < p->n; i++) {
         struct kstr name = p->names[i];
-        if (!access_allowed(p->request, ACL_DESCRIBE, ACL_TOPIC, name)) continue;
+        if (!(p->all ? access_allowed_found : access_allowed)(p->request, ACL_DESCRIBE, ACL_TOPIC, name))
+            continue;
         p->names[i] = p->names[kept];
         p->names[kept++] = name;
     }

@@ -10,7 +10,7 @@ static void hide_topics(struct request *r, struct describe_transactions_response
     int32_t n = s->topics_n;
     s->topics_n = 0;
     for (int32_t i = 0; i < n; i++)
-        if (access_allowed(r, ACL_DESCRIBE, ACL_TOPIC, s->topics[i].topic))
+        if (access_allowed_found(r, ACL_DESCRIBE, ACL_TOPIC, s->topics[i].topic))
             s->topics[s->topics_n++] = s->topics[i];
 }
 

@@ -112,6 +112,7 @@ static void answer_part(struct fetch *f, struct fetched *p, struct fetch_respons
     fetch_response_partition_data_init(a);
     a->partition_index = p->item->partition;
     a->error_code = shown_error(f, p->error);
+    if (a->error_code) f->request->has_errors = true;
     a->high_watermark = p->high_watermark;
     a->last_stable_offset = p->last_stable;
     a->log_start_offset = p->log_start;
@@ -146,13 +147,20 @@ static int32_t choose(struct fetch *f, struct fetched **chosen) {
     return n;
 }
 
-static void measure_part(struct measures *m, const struct fetched *p, bool replicated) {
+static void measure_part(struct request *r, const struct fetched *p, bool replicated) {
+    struct measures *m = r->net->measures;
+    const struct fetch_item *at = p->item;
     if (replicated) {
         counter_add(&m->bytes_replicated, p->slice.len);
         return;
     }
     counter_add(&m->fetched, 1);
     if (p->error) counter_add(&m->fetch_failed, 1);
+    struct replica *of = p->replica ? p->replica
+                                    : lookup_to_count(r->node, at->topic.len > 0 ? NULL : &at->topic_id,
+                                                      at->topic, at->partition);
+    if (of) atomic_fetch_add_explicit(&of->fetched, 1, memory_order_relaxed);
+    if (of && p->error) atomic_fetch_add_explicit(&of->fetch_failed, 1, memory_order_relaxed);
     if (!p->slice.len) return;
     counter_add(&m->bytes_out, p->slice.len);
     if (p->replica) atomic_fetch_add_explicit(&p->replica->bytes_out, p->slice.len, memory_order_relaxed);
@@ -165,7 +173,7 @@ static void remember(struct fetch *f) {
         struct fetched *p = &f->read.parts[i];
         fetch_item_answer(&f->context, p->item, p->error, p->high_watermark, p->log_start, p->slice.len > 0,
                           p->diverging_epoch >= 0 || p->preferred >= 0);
-        if (m) measure_part(m, p, f->read.replica_id >= 0);
+        if (m) measure_part(f->request, p, f->read.replica_id >= 0);
     }
 }
 

@@ -14,6 +14,7 @@
 #include "server/control/auto_create.h"
 #include "server/coordinators/coordinators.h"
 #include "server/network/access.h"
+#include "server/network/arrivals.h"
 #include "server/network/net.h"
 #include "server/node.h"
 
@@ -136,6 +137,11 @@ static void stop_waiting(struct request *r) {
     request_finish_silent(r);
 }
 
+static void watch_arrival(struct request *r, struct found f) {
+    if (!f.error && arrivals_are_watched(r))
+        arrivals_sent(r, &(struct destinations){.ids = {f.node}, .n = 1});
+}
+
 /* False: nothing was answered, because the topic is missing, and `waits` allows to wait for it. */
 static bool answer(struct request *r, const struct find_coordinator_request *in, bool waits) {
     struct find_coordinator_response *out = request_alloc(r, sizeof *out);
@@ -148,6 +154,7 @@ static bool answer(struct request *r, const struct find_coordinator_request *in,
         out->node_id = f.node;
         out->host = f.host;
         out->port = f.port;
+        watch_arrival(r, f);
         request_finish(r, out);
         return true;
     }
@@ -155,6 +162,7 @@ static bool answer(struct request *r, const struct find_coordinator_request *in,
     for (int32_t i = 0; out->coordinators && i < in->coordinator_keys_n; i++) {
         struct found f = find(r, in->key_type, in->coordinator_keys[i]);
         if (f.error == KERR_COORDINATOR_NOT_AVAILABLE && waits) return false;
+        if (in->coordinator_keys_n == 1) watch_arrival(r, f);
         bool whole = in->key_type < 0 || in->key_type >= COORDINATORS ||
                      f.error == KERR_CLUSTER_AUTHORIZATION_FAILED; /* refused as a whole, with its message */
         out->coordinators[out->coordinators_n++] = (struct find_coordinator_response_coordinator){

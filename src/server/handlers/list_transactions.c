@@ -21,8 +21,8 @@ static void hide(struct request *r, struct list_transactions_response *out) {
     int32_t n = out->transaction_states_n;
     out->transaction_states_n = 0;
     for (int32_t i = 0; i < n; i++)
-        if (access_allowed(r, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID,
-                           out->transaction_states[i].transactional_id))
+        if (access_allowed_found(r, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID,
+                                 out->transaction_states[i].transactional_id))
             out->transaction_states[out->transaction_states_n++] = out->transaction_states[i];
 }
 

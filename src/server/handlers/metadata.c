@@ -10,6 +10,8 @@
 #include "base/hashmap.h"
 #include "metadata/topic_name.h"
 #include "server/control/auto_create.h"
+#include "server/network/arrivals.h"
+#include "server/network/connection.h"
 #include "server/network/rights.h"
 #include "server/node.h"
 
@@ -208,6 +210,25 @@ static bool refuse(struct query *q, int16_t error) {
     return q->out->topics != NULL;
 }
 
+/* Admin clients, which may want nothing from the leaders, do not allow topics to be created. But neither do
+ * the consumers of librdkafka. */
+static bool wants_leaders(const struct query *q) {
+    const struct connection *c = q->request->conn;
+    if (q->in->allow_auto_topic_creation) return true;
+    return c->software_name &&
+           (strstr(c->software_name, "rdkafka") || strstr(c->software_version, "rdkafka"));
+}
+
+static void watch_arrival(const struct query *q) {
+    struct destinations to = {0};
+    if (!arrivals_are_watched(q->request) || !wants_leaders(q)) return;
+    for (int32_t t = 0; t < q->out->topics_n; t++)
+        for (int32_t i = 0; i < q->out->topics[t].partitions_n; i++)
+            if (!q->out->topics[t].partitions[i].error_code)
+                destinations_add(&to, q->out->topics[t].partitions[i].leader_id);
+    arrivals_sent(q->request, &to);
+}
+
 void handle_metadata(struct request *r, const struct metadata_request *in) {
     struct metadata_response *out = request_alloc(r, sizeof *out);
     metadata_response_init(out);
@@ -223,6 +244,7 @@ void handle_metadata(struct request *r, const struct metadata_request *in) {
             out->cluster_authorized_operations = rights_cluster_operations(r);
         list_brokers(&q);
         ok = all ? all_topics(&q) : named_topics(&q, any_id(in));
+        if (ok && !all) watch_arrival(&q);
     }
     if (q.create) auto_create_submit_for(q.create, r);
     if (ok)

@@ -109,7 +109,7 @@ static void show_all(struct request *r, struct offset_fetch_response_offset_fetc
     int32_t kept = 0;
     for (int32_t i = 0; i < g->topics_n; i++) {
         struct offset_fetch_response_offset_fetch_response_topics *t = &g->topics[i];
-        if (!access_allowed(r, ACL_DESCRIBE, ACL_TOPIC, t->name)) continue;
+        if (!access_allowed_found(r, ACL_DESCRIBE, ACL_TOPIC, t->name)) continue;
         if (r->version < FIRST_VERSION_WITH_IDS) {
             g->topics[kept++] = *t;
             continue;

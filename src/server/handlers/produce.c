@@ -28,6 +28,7 @@
 #include "replica/replicas.h"
 #include "server/coordinators/first_batches.h"
 #include "server/network/appender.h"
+#include "server/network/complaints.h"
 #include "server/network/error_map.h"
 #include "server/network/measure.h"
 #include "server/network/net.h"
@@ -91,11 +92,18 @@ static bool any_failed(const struct produce_response *out) {
     return false;
 }
 
-static void measure(struct measures *m, const struct produce_response *out) {
+static void measure(struct request *r, const struct produce_response *out) {
+    struct measures *m = r->net->measures;
     for (int32_t t = 0; t < out->responses_n; t++) {
-        counter_add(&m->produced, out->responses[t].partition_responses_n);
-        for (int32_t i = 0; i < out->responses[t].partition_responses_n; i++)
-            if (out->responses[t].partition_responses[i].error_code) counter_add(&m->produce_failed, 1);
+        const struct produce_response_topic_produce_response *of = &out->responses[t];
+        counter_add(&m->produced, of->partition_responses_n);
+        for (int32_t i = 0; i < of->partition_responses_n; i++) {
+            if (!of->partition_responses[i].error_code) continue;
+            const struct uuid *id = r->version >= FIRST_VERSION_WITH_IDS ? &of->topic_id : NULL;
+            struct replica *p = lookup_to_count(r->node, id, of->name, of->partition_responses[i].index);
+            counter_add(&m->produce_failed, 1);
+            if (p) atomic_fetch_add_explicit(&p->produce_failed, 1, memory_order_relaxed);
+        }
     }
 }
 
@@ -121,12 +129,14 @@ static void answer(struct request *r) {
     struct produce *p = r->state;
     if (atomic_load_explicit(&p->redirects, memory_order_relaxed) && r->version >= FIRST_VERSION_WITH_LEADERS)
         name_leaders(r, &p->out);
-    if (r->net->measures) measure(r->net->measures, &p->out);
+    if (r->net->measures) measure(r, &p->out);
+    r->has_errors = any_failed(&p->out);
+    if (r->has_errors && !p->acks) complain_of_response(r, &p->out);
     if (p->out_of_memory)
         request_fail(r, "the request is too large for its memory");
     else if (p->acks)
         request_finish(r, &p->out);
-    else if (any_failed(&p->out))
+    else if (r->has_errors)
         request_fail(r, "a produce with acks=0 was refused");
     else
         request_finish_silent(r);
@@ -257,6 +267,7 @@ static bool append(struct append_task *t) {
     struct request *r = p->request;
     struct replica *replica = t->replica;
     struct produce_response_partition_produce_response *a = s->answer;
+    if (r->net->measures) counter_add(&replica->produced, 1);
     if (!replica_leads(replica)) {
         refuse(p, a, replica_refusal(replica));
         return false;

@@ -15,6 +15,7 @@
 #include "io/descriptors.h"
 #include "io/file.h"
 #include "server/network/acceptors_internal.h"
+#include "server/network/complaints.h"
 #include "server/network/connection.h"
 #include "server/network/connection_rates.h"
 #include "server/network/evict.h"
@@ -135,6 +136,8 @@ static bool enter(struct acceptor *l, const struct socket_peer *peer) {
         LOG_LIMITED(LOG_INFO, "server",
                     "refused %s:%d: its address has max.connections.per.ip=%d connections", peer->host,
                     peer->port, most);
+        complain_of_peer(l->all->node, peer, "too-many-connections",
+                         "already has max.connections.per.ip=%d connections", most);
         return false;
     }
     atomic_fetch_add(&l->refs, 1);
@@ -232,6 +235,8 @@ static void admit(struct acceptor *l, int fd, const struct socket_peer *peer) {
     if (ms) {
         LOG_LIMITED(LOG_INFO, "server", "refused %s:%d: its address exceeds its connection_creation_rate",
                     peer->host, peer->port);
+        complain_of_peer(l->all->node, peer, "connection_creation_rate",
+                         "opens connections faster than its quota allows");
         refuse(l->all, fd, ms);
     } else if (enter(l, peer))
         hand_over(l, fd, peer);

@@ -19,6 +19,7 @@
 #include "metrics/counter.h"
 #include "security/authorizer.h"
 #include "server/network/audit.h"
+#include "server/network/complaints.h"
 #include "server/network/net.h"
 #include "server/network/principal.h"
 #include "server/network/refusal.h"
@@ -204,6 +205,7 @@ static bool decide(const struct authorizer *a, struct request *r, const struct a
                            : v.allowed                                                ? LOG_DEBUG
                                                                                       : LOG_INFO;
     if (log_is_wanted(level, "authorizer")) audit_add(r->node->access->audit, level, r, q, &v, uses);
+    if (!v.allowed && why == ACCESS_ASKED) complain_of_denial(r, q->operation, q->type, q->name);
     return v.allowed;
 }
 

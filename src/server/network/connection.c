@@ -24,6 +24,7 @@
 #include "server/network/connection.h"
 
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -34,6 +35,8 @@
 #include "io/clock.h"
 #include "server/above.h"
 #include "server/network/acceptor.h"
+#include "server/network/arrivals.h"
+#include "server/network/complaints.h"
 #include "server/network/dispatch.h"
 #include "server/network/handshake.h"
 #include "server/network/inbuf.h"
@@ -202,16 +205,20 @@ static int32_t max_frame(const struct connection *c) {
 static void refuse_frame(struct connection *c, int32_t size) {
     int32_t most = max_frame(c), all = c->net->node->network->max_request_bytes;
     enum { TLS_HANDSHAKE = 0x1603 }; /* how a client begins that speaks TLS */
-    if (size >> 16 == TLS_HANDSHAKE)
-        LOG_LIMITED(
-            LOG_WARN, "server",
-            "%s:%d speaks TLS, and listener %s does not: its client needs security.protocol=%sPLAINTEXT, or "
-            "another port; closed",
-            c->peer.host, c->peer.port, acceptor_name(c->acceptor), c->login ? "SASL_" : "");
+    static struct log_site sites[2];
+    bool is_tls = size >> 16 == TLS_HANDSHAKE;
+    char text[COMPLAINT_TEXT];
+    if (is_tls)
+        snprintf(text, sizeof text,
+                 "speaks TLS, and listener %s does not: its client needs security.protocol=%sPLAINTEXT, or "
+                 "another port",
+                 acceptor_name(c->acceptor), c->login ? "SASL_" : "");
     else
-        LOG_LIMITED(LOG_WARN, "server", "%s:%d sent a frame of %d bytes (%s=%d); closed", c->peer.host,
-                    c->peer.port, size,
-                    most < all ? "sasl.server.max.receive.size" : "socket.request.max.bytes", most);
+        snprintf(text, sizeof text, "sent a frame of %d bytes (%s=%d)", size,
+                 most < all ? "sasl.server.max.receive.size" : "socket.request.max.bytes", most);
+    log_event_limited(&sites[is_tls], LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port,
+                      text);
+    complain_of_peer(c->net->node, &c->peer, is_tls ? "wrong-protocol" : "too-large", "%s", text);
     c->closing = true;
 }
 
@@ -466,6 +473,8 @@ void connection_close(struct connection *c, const char *why) {
     forget(c);
     above_connection_ended(n->node, c);
     identity_unref(c->who);
+    arrivals_end(c);
+    free(c->client_id);
     free(c->software_name);
     free(c->software_version);
     free(c);

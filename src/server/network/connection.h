@@ -19,6 +19,7 @@ struct acceptor;
 struct handshake;
 struct identity;
 struct login;
+struct stay;
 struct throttle;
 
 struct connection {
@@ -68,6 +69,11 @@ struct connection {
     int32_t broker;              /* the broker that sends its heartbeats on it, */
     int64_t broker_epoch;        /* and its epoch; -1: none has */
     struct uuid client_instance; /* the instance of client metrics that ends with it; zero: none */
+    char *client_id;             /* of its first requests, for network/complaints; owned, may be NULL */
+    /* network/arrivals */
+    bool has_arrived;
+    uint8_t answers_watched;
+    struct stay *stay; /* owned; may be NULL */
 };
 
 /* Takes over fd. */

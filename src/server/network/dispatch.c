@@ -12,6 +12,9 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/mem.h"
+#include "server/network/arrivals.h"
+#include "server/network/complaints.h"
 #include "server/network/connection.h"
 #include "server/network/login.h"
 #include "server/network/measure.h"
@@ -27,10 +30,13 @@
 /* A request's memory holds a copy of its bytes, its decoded form and its answer: several times its size, or
  * far more for a small request that asks for everything. */
 enum { ARENA_LEAST = 64 << 20, ARENA_PER_BYTE = 16, ARENA_MOST = 256 << 20, HEADER_MIN = 8 };
+enum { CLIENT_ID_KEPT = 132 }; /* a little more than the journal keeps, which cuts between characters */
 
 static void refuse(struct connection *c, const char *what, int16_t key, int16_t version) {
     LOG_LIMITED(LOG_WARN, "server", "%s:%d: %s (api key %d, version %d); connection closed", c->peer.host,
                 c->peer.port, what, key, version);
+    complain_of_peer(c->net->node, &c->peer, "bad-request", "sent %s (api key %d, version %d)", what, key,
+                     version);
     c->closing = true;
 }
 
@@ -52,6 +58,13 @@ static void link_request(struct connection *c, struct request *r) {
     *c->last = r;
     c->last = &r->next;
     c->in_flight++;
+}
+
+/* One of the first requests of a connection. */
+static void meet(struct connection *c, struct request *r, const void *body) {
+    size_t len = r->client_id.len < CLIENT_ID_KEPT ? (size_t)r->client_id.len : CLIENT_ID_KEPT;
+    if (!c->client_id && r->client_id.len > 0) c->client_id = xstrndup(r->client_id.s, len);
+    arrivals_see(r, body);
 }
 
 /* ApiVersions in an unknown version: an answer in version 0 tells the client the supported ones. */
@@ -116,6 +129,7 @@ void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
         return;
     }
     link_request(c, r);
+    if (!c->has_arrived) meet(c, r, body);
     if (c->net->measures || throttle_on(r->node))
         handle_watched(r, body, n);
     else

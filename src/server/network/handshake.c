@@ -17,6 +17,7 @@
 #include "io/worker.h"
 #include "security/subject.h"
 #include "server/network/acceptor.h"
+#include "server/network/complaints.h"
 #include "server/network/connection.h"
 #include "server/network/measure.h"
 #include "server/network/net.h"
@@ -47,17 +48,26 @@ static void say_failed(const struct handshake *h) {
     const struct socket_peer *peer = &h->connection->peer;
     const char *name = h->listener->name;
     struct measures *m = h->connection->net->measures;
-    if (m && h->err == OE_INVALID) counter_add(&m->refused[0], 1);
-    if (h->err == OE_INVALID) acceptor_count_login(h->connection->acceptor, LOGIN_REFUSED);
-    if (h->err == OE_INVALID && tls_peer_is_plain(h->tls))
+    struct node *n = h->connection->net->node;
+    const char *protocol = h->listener->sasl ? "SASL_SSL" : "SSL";
+    if (h->err != OE_INVALID) return;
+    if (m) counter_add(&m->refused[0], 1);
+    acceptor_count_login(h->connection->acceptor, LOGIN_REFUSED);
+    if (tls_peer_is_plain(h->tls)) {
         LOG_LIMITED(
             LOG_WARN, "server",
             "%s:%d does not speak TLS, and listener %s does: its client needs security.protocol=%s; closed",
-            peer->host, peer->port, name, h->listener->sasl ? "SASL_SSL" : "SSL");
-    else if (h->err == OE_INVALID)
+            peer->host, peer->port, name, protocol);
+        complain_of_peer(n, peer, "wrong-protocol",
+                         "does not speak TLS, and listener %s does: it needs security.protocol=%s", name,
+                         protocol);
+    } else {
         LOG_LIMITED(LOG_INFO, "server",
                     "Failed authentication with %s:%d on listener %s (SSL handshake failed: %s)", peer->host,
                     peer->port, name, tls_why(h->tls));
+        complain_of_peer(n, peer, "tls-failed", "failed the TLS handshake on listener %s: %s", name,
+                         tls_why(h->tls));
+    }
 }
 
 /* The client's principal, from its certificate; false: no mapping rule matches. */
@@ -77,6 +87,11 @@ static bool name_client(struct connection *c, const struct tls_listener *l) {
                     "Failed authentication with %s:%d on listener %s (ssl.principal.mapping.rules has no "
                     "rule for %s)",
                     c->peer.host, c->peer.port, l->name, strbuf_str(&subject));
+    if (!found)
+        complain_of_peer(
+            c->net->node, &c->peer, "login-failed",
+            "has a certificate for %s, which no ssl.principal.mapping.rules of listener %s match",
+            strbuf_str(&subject), l->name);
     strbuf_free(&subject);
     strbuf_free(&user);
     return found;

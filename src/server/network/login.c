@@ -20,6 +20,7 @@
 #include "security/jwt.h"
 #include "security/sasl.h"
 #include "server/network/acceptor.h"
+#include "server/network/complaints.h"
 #include "server/network/connection.h"
 #include "server/network/measure.h"
 #include "server/network/net.h"
@@ -72,6 +73,9 @@ static void refuse(struct login *l, struct request *r, const void *answer, const
     LOG_LIMITED(LOG_INFO, "server", "Failed %sauthentication with %s:%d on listener %s (%s%s%s)",
                 is_first(l) ? "" : "re-", peer->host, peer->port, l->listener->name, why, hint ? "; " : "",
                 hint ? hint : "");
+    complain_of_peer(l->connection->net->node, peer, "login-failed",
+                     "could not log in on listener %s: %s%s%s", l->listener->name, why, hint ? "; " : "",
+                     hint ? hint : "");
     struct measures *m = l->connection->net->measures;
     if (m) counter_add(&m->refused[!is_first(l)], 1);
     acceptor_count_login(l->connection->acceptor, is_first(l) ? LOGIN_REFUSED : LOGIN_REFUSED_AGAIN);
@@ -297,6 +301,8 @@ bool login_takes(struct connection *c, const uint8_t *frame, size_t n) {
         if (now_of(l) < l->ends_ms || key == API_SASL_HANDSHAKE) return false;
         LOG_LIMITED(LOG_INFO, "server", "closing %s:%d: its session has expired, and it did not log in again",
                     c->peer.host, c->peer.port);
+        complain_of_peer(c->net->node, &c->peer, "session-expired",
+                         "did not log in again within connections.max.reauth.ms");
         c->closing = true;
         return true;
     }

@@ -1,5 +1,6 @@
-/* What a network loop measures for /metrics. Each loop has counters of its own (metrics/counter.h); without
- * an HTTP listener it has none, and nothing is measured.
+/* What a network loop measures for /metrics and the node's history. Each loop has counters of its own
+ * (metrics/counter.h). Without an HTTP listener it has none until the history begins, which may be at any
+ * moment: then requests that are under way are not timed, and the numbers of waiting requests are wrong.
  *
  * A request's time has four parts: queue (from the read of its bytes), handler, remote (until it is done),
  * and the wait until its answer may leave. Readings of the clock are shared: a handler begins when the
@@ -36,6 +37,9 @@ struct api_measures {
 enum measured_wait { WAIT_FETCH, WAIT_SHARE_FETCH, WAIT_PRODUCE, WAIT_DELETE_RECORDS, WAIT_FOLLOWER, WAITS };
 
 struct measures {
+    /* For the history alone: of api_measures only `requests`, Produce's `total` and Fetch's `local` are kept.
+     * A burst of Produce requests then needs two readings of the clock in all. */
+    bool brief;
     int64_t at_ns; /* the end of the last interval that was measured */
     struct counter connections, connections_closed, connections_idle;
     struct counter known[2], refused[2]; /* clients: at first, and again */
@@ -50,7 +54,7 @@ struct measures {
     struct api_measures *_Atomic apis[HANDLER_KEYS]; /* NULL: never asked */
 };
 
-struct measures *measures_new(void);
+struct measures *measures_new(bool brief);
 void measures_free(struct measures *m); /* NULL: nothing */
 
 /* Only where net->measures is not NULL. A burst begins, with bytes that were read at *read_ns (0: just now;

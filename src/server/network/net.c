@@ -15,6 +15,7 @@
 #include "io/worker.h"
 #include "record/compress.h"
 #include "server/network/access.h"
+#include "server/network/complaints.h"
 #include "server/network/connection.h"
 #include "server/network/measure.h"
 #include "server/network/network.h"
@@ -288,7 +289,7 @@ struct net *net_create(struct node *node, int index) {
     burst_init(&n->first, n);
     loop_at_end(n->loop, end_of_iteration, n);
     loop_share(n->loop, node->network->relays, start_help, n);
-    if (*config_http_listeners(node->config)) n->measures = measures_new();
+    if (*config_http_listeners(node->config)) n->measures = measures_new(false);
     return n;
 }
 
@@ -327,6 +328,7 @@ void net_destroy(struct net *n) {
     }
     burst_free(&n->first);
     measures_free(n->measures);
+    complaint_plans_free(n->plans);
     loop_destroy(n->loop);
     free(n);
 }

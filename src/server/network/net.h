@@ -18,6 +18,7 @@
 struct acceptor;
 struct access_cache;
 struct codec;
+struct complaint_plans;
 struct inbuf;
 struct node;
 struct measures;
@@ -69,8 +70,9 @@ struct net {
     _Atomic(struct mail *) settled;
     _Atomic bool settled_posted;
     struct mail settled_mail;
-    struct mail *settling;     /* those that were taken from there */
-    struct measures *measures; /* owned; NULL: nothing is measured */
+    struct mail *settling;             /* those that were taken from there */
+    struct measures *_Atomic measures; /* owned; NULL: nothing is measured yet. Any thread may set it once */
+    struct complaint_plans *plans;     /* owned; NULL before the first answer */
 };
 
 /* Counts the memory of parts of requests and answers that stay; bytes < 0: it was given back. */

@@ -7,6 +7,7 @@
 #include "server/network/request_memory.h"
 
 struct acceptors;
+struct arrivals;
 struct client_security;
 struct hosts;
 struct image;
@@ -32,6 +33,7 @@ struct network {
     struct acceptors *acceptors;
     struct image *founders; /* its users log in as long as there is no metadata; or NULL */
     struct hosts *hosts;
+    struct arrivals *arrivals;
     struct request_memory request_memory;
     struct quotas quotas; /* client quotas: server/network/throttle */
     /* read often, so taken out of the configuration */

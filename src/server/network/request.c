@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "server/network/acceptor.h"
 #include "server/network/access.h"
+#include "server/network/complaints.h"
 #include "server/network/connection.h"
 #include "server/network/controller_rights.h"
 #include "server/network/measure.h"
@@ -44,6 +45,7 @@ static void done(struct request *r) {
     ASSERT(!r->done);
     if (r->off_loop) return; /* request_run sees to it */
     r->done = true;
+    if (r->out && complaint_is_possible(r)) complain_of_response(r, r->out);
     if (r->watched) {
         if (r->metered) throttle_finish(r);
         if (r->net->measures) measure_done(r);

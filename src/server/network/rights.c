@@ -29,6 +29,7 @@ static const struct right table[HANDLER_KEYS][RIGHTS_MOST] = {
                                {ACL_READ, ACL_GROUP, .name = "groupId"},
                                {ACL_READ, ACL_TOPIC, .list = "topics", .name = "name"}},
     [API_DESCRIBE_TRANSACTIONS] = {{ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, .list = "transactionalIds"}},
+    [API_LOCATE_KEY] = {{ACL_READ, ACL_TOPIC, .name = "topic"}},
 };
 
 int16_t rights_on_topic(struct request *r, enum acl_operation op, const struct uuid *id, struct kstr name,

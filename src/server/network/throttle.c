@@ -13,6 +13,7 @@
 #include "config/config.h"
 #include "io/clock.h"
 #include "metadata/image.h"
+#include "server/network/complaints.h"
 #include "server/network/connection.h"
 #include "server/network/net.h"
 #include "server/network/network.h"
@@ -158,7 +159,9 @@ void throttle_finish(struct request *r) {
     if (by_time) r->throttle_ms = time;
     if (!r->throttle_ms) return;
     throttle_tell(r);
-    silence(r, meter_of(r, by_time ? QUOTA_REQUEST : type_of(r)), r->throttle_ms);
+    enum quota_type type = by_time ? QUOTA_REQUEST : type_of(r);
+    complain_of_quota(r, type, r->throttle_ms);
+    silence(r, meter_of(r, type), r->throttle_ms);
 }
 
 int64_t throttle_clock(const struct connection *c) {

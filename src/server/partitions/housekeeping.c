@@ -17,6 +17,7 @@
 #include "server/control/control.h"
 #include "server/control/node_dirs.h"
 #include "server/node.h"
+#include "server/partitions/key_indexer.h"
 #include "server/partitions/partitions.h"
 #include "storage/log.h"
 #include "storage/logdir.h"
@@ -63,6 +64,7 @@ static void retention(const struct keeper *k, int64_t now) {
     struct replica **all = replicas_all(k->all->node->partitions->replicas, &count);
     for (size_t i = 0; i < count; i++) {
         if (log_dir(all[i]->log) == k->dir) log_retain(all[i]->log, now);
+        key_indexer_adopt(k->all->node->partitions->key_indexer, all[i]);
         replica_unref(all[i]);
     }
     free(all);

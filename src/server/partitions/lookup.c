@@ -56,3 +56,10 @@ struct replica *lookup_by_id(struct node *n, const struct uuid *id, int32_t part
     *error = error_of(n, why, id, KSTR_NULL, partition);
     return unless_recovering(p, error);
 }
+
+struct replica *lookup_to_count(struct node *n, const struct uuid *id, struct kstr topic, int32_t partition) {
+    enum replica_missing why;
+    if (id) return replicas_find_by_id(n->partitions->replicas, id, partition, &why);
+    return topic.len > 0 ? replicas_find(n->partitions->replicas, topic.s, (size_t)topic.len, partition, &why)
+                         : NULL;
+}

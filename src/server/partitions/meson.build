@@ -9,6 +9,7 @@ ottla_src += files(
   'follower_fetch.c',
   'follower_session.c',
   'housekeeping.c',
+  'key_indexer.c',
   'lookup.c',
   'mover.c',
   'node_replicas.c',

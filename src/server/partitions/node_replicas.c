@@ -29,6 +29,7 @@
 #include "server/partitions/housekeeping.h"
 #include "server/partitions/mover.h"
 #include "server/partitions/partitions.h"
+#include "server/telemetry/journal.h"
 #include "storage/log.h"
 #include "storage/logdir.h"
 
@@ -304,6 +305,7 @@ void node_replicas_open(struct node *n) {
                                .control = n->control->loop,
                                .lag_max_ms = config_int(n->config, CFG_REPLICA_LAG_TIME_MAX_MS),
                                .fetching = &fetching,
+                               .events = journal_sink(n->journal),
                                .expect = expect,
                                .led_late = led_late,
                                .flush_due = flush_due,

@@ -12,6 +12,7 @@ struct cleaners;
 struct fetch_sessions;
 struct follower_sessions;
 struct housekeeping;
+struct key_indexer;
 struct mover;
 struct replicas;
 
@@ -22,6 +23,7 @@ struct partitions {
     struct follower_sessions *follower_sessions;
     struct housekeeping *housekeeping;
     struct cleaners *cleaners; /* NULL: log.cleaner.enable=false */
+    struct key_indexer *key_indexer;
     struct mover *mover;
     bool rack_aware; /* replica.selector.class sends consumers to a replica in their rack */
     int32_t fetch_max_bytes;

@@ -1,4 +1,5 @@
 rare_src += files(
   'client_metrics.c',
+  'journal.c',
   'otlp.c',
 )

@@ -1,10 +1,10 @@
 /* What the console's first screen needs in one answer: the brokers with their disks, how much there is, and
  * what `ottla cluster health` says. Health takes longer where something is wrong, and has a route of its
  * own. */
+#include "admin/brokers.h"
 #include "admin/health.h"
 #include "admin/quorum.h"
 #include "api/describe_cluster.h"
-#include "api/describe_log_dirs.h"
 #include "web/route.h"
 
 enum { PATIENCE_MS = 2000 };
@@ -14,28 +14,20 @@ typedef struct metadata_response_metadata_response_partition partition;
 typedef struct describe_quorum_response_replica_state replica;
 
 struct counts {
-    int32_t leads, has, behind;
+    int32_t leads, preferred, has, behind;
 };
 
 static void add_directories(struct web_request *q, int32_t node) {
-    struct describe_log_dirs_request d;
     struct describe_log_dirs_response r;
     struct json *j = &q->json;
-    describe_log_dirs_request_init(&d);
-    d.topics_n = 0; /* the directories alone */
-    int err = client_do(q->admin.client, &(struct client_call){.key = API_DESCRIBE_LOG_DIRS,
-                                                               .target = CLIENT_NODE,
-                                                               .node = node,
-                                                               .request = &d,
-                                                               .response = &r,
-                                                               .arena = &q->admin.arena,
-                                                               .timeout_ms = PATIENCE_MS});
+    int err = broker_try_logs(&q->admin, node, NULL, 0, PATIENCE_MS, &r);
     json_key(j, "directories");
     json_open(j, '[');
     for (int32_t i = 0; !err && i < r.results_n; i++) {
         json_open(j, '{');
         json_str(j, "path", r.results[i].log_dir);
         json_bool(j, "failed", r.results[i].error_code);
+        json_bool(j, "cordoned", r.results[i].is_cordoned);
         json_int(j, "total", r.results[i].total_bytes);
         json_int(j, "free", r.results[i].usable_bytes);
         json_close(j, '}');
@@ -48,10 +40,10 @@ static struct counts count(const struct metadata_response *m, int32_t node) {
     for (int32_t t = 0; t < m->topics_n; t++)
         for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
             const partition *p = &m->topics[t].partitions[i];
-            bool has = false, in_sync = false;
-            for (int32_t k = 0; k < p->replica_nodes_n; k++) has |= p->replica_nodes[k] == node;
-            for (int32_t k = 0; k < p->isr_nodes_n; k++) in_sync |= p->isr_nodes[k] == node;
+            bool has = brokers_have(p->replica_nodes, p->replica_nodes_n, node);
+            bool in_sync = brokers_have(p->isr_nodes, p->isr_nodes_n, node);
             c.leads += p->leader_id == node;
+            c.preferred += has && p->replica_nodes[0] == node;
             c.has += has;
             c.behind += has && !in_sync;
         }
@@ -68,6 +60,7 @@ static void add_broker(struct web_request *q, const broker *b, const struct meta
     json_str(j, "rack", b->rack);
     json_bool(j, "up", !b->is_fenced);
     json_int(j, "leads", c.leads);
+    json_int(j, "preferred", c.preferred);
     json_int(j, "replicas", c.has);
     json_int(j, "behind", c.behind);
     if (!b->is_fenced) add_directories(q, b->broker_id);

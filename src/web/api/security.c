@@ -1,11 +1,13 @@
-/* Users with a password of the cluster, and quotas: show and change. */
+/* Users with a password of the cluster, and quotas: show and change. And what the ACLs allow a user. */
 #include <jansson.h>
 
+#include "admin/acls.h"
 #include "admin/users.h"
 #include "api/alter_client_quotas.h"
 #include "api/describe_client_quotas.h"
 #include "api/describe_user_scram_credentials.h"
 #include "base/kerr.h"
+#include "io/socket.h"
 #include "web/route.h"
 #include "web/users.h"
 
@@ -156,4 +158,57 @@ void api_set_quotas(struct web_request *q) {
         web_refuse_kafka(q, "quotas", code, r.entries_n == 1 ? r.entries[0].error_message : KSTR_NULL);
     else
         q->status = 204;
+}
+
+/* ---- may alice read orders? ---- */
+
+/* The code that has this name; 0: none. */
+static int8_t code_of(struct kstr text, const char *(*name)(int), int n) {
+    for (int i = ACL_ANY + 1; i < n; i++)
+        if (kstr_is(text, name(i))) return (int8_t)i;
+    return 0;
+}
+
+/* The query has the fields of an ACL in REST v3: principal, operation, resource_type, resource_name, and
+ * perhaps host. */
+static bool read_question(struct web_request *q, struct acl_rule *r) {
+    const struct target *t = &q->target;
+    struct kstr who = target_value(t, "principal"), host = target_value(t, "host");
+    char address[48];
+    *r = (struct acl_rule){
+        .type = code_of(target_value(t, "resource_type"), acl_resource_name, ACL_RESOURCES),
+        .operation = code_of(target_value(t, "operation"), acl_operation_name, ACL_OPERATIONS),
+        .resource = target_value(t, "resource_name").s,
+        .pattern = ACL_LITERAL,
+        .permission = ACL_ALLOW};
+    if (r->type == ACL_CLUSTER) r->resource = ACL_CLUSTER_NAME;
+    if (who.len <= 0 || !r->type || !r->operation || !r->resource || !*r->resource) {
+        web_refuse(q, 400, 400,
+                   "write ?principal=alice&operation=READ&resource_type=TOPIC&resource_name=orders");
+        return false;
+    }
+    if (!(acl_supported(r->type) & 1u << r->operation)) {
+        web_refuse(q, 400, 400, "%s is not an operation on a %s", acl_operation_name(r->operation),
+                   acl_resource_name(r->type));
+        return false;
+    }
+    r->principal = acl_principal(&q->admin, who.s);
+    r->host = host.len > 0 ? admin_cstr(&q->admin, kstr_of(socket_address_java(host.s, address))) : "*";
+    return true;
+}
+
+void api_test_acl(struct web_request *q) {
+    struct acl_settings s = {0};
+    struct acl_rule asked;
+    struct acl_answer w;
+    struct json *j = &q->json;
+    if (!read_question(q, &asked) || acl_ask_settings(&q->admin, &s) || acl_answer(&q->admin, &s, &asked, &w))
+        return;
+    json_open(j, '{');
+    json_bool(j, "allowed", w.allowed);
+    json_text(j, "by", w.by);
+    json_text(j, "why", w.why);
+    json_text(j, "change", w.change);
+    json_bool(j, "settings_hidden", s.hides);
+    json_close(j, '}');
 }

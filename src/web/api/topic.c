@@ -1,15 +1,13 @@
-/* One topic: its partitions with all that the console shows of them, and the groups that read it. */
+/* One topic: its partitions with all that the console shows of them. */
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "admin/groups.h"
-#include "api/describe_log_dirs.h"
-#include "api/list_groups.h"
-#include "io/clock.h"
+#include "admin/brokers.h"
+#include "admin/offsets.h"
 #include "web/route.h"
 #include "web/v3/v3.h"
 
-enum { PATIENCE_MS = 3000, GROUPS_MS = 10000, GROUP_MEMORY = 256 << 20 };
+enum { PATIENCE_MS = 3000 };
 
 typedef struct metadata_response_metadata_response_partition partition;
 
@@ -29,31 +27,17 @@ static struct offset_at *ask_offsets(struct web_request *q, const struct metadat
     return v && !offsets_try(&q->admin, v, n) ? v : NULL;
 }
 
-/* ---- partitions ---- */
-
 /* Adds the sizes that a node tells of the replicas that lead. */
 static void add_sizes(struct web_request *q, int32_t node, const struct metadata_response *m,
                       int64_t *sizes) {
-    struct describe_log_dirs_request_describable_log_dir_topic t;
-    struct describe_log_dirs_request d;
     struct describe_log_dirs_response r;
     const partition *of = m->topics[0].partitions;
     int32_t n = m->topics[0].partitions_n;
-    describe_log_dirs_request_init(&d);
-    t = (struct describe_log_dirs_request_describable_log_dir_topic){
-        m->topics[0].name, arena_calloc(&q->admin.arena, (size_t)n + 1, sizeof(int32_t)), 0};
+    broker_logs_wanted t = {m->topics[0].name, arena_calloc(&q->admin.arena, (size_t)n + 1, sizeof(int32_t)),
+                            0};
     for (int32_t i = 0; t.partitions && i < n; i++)
         if (of[i].leader_id == node) t.partitions[t.partitions_n++] = of[i].partition_index;
-    d.topics = &t;
-    d.topics_n = 1;
-    if (!t.partitions_n || client_do(q->admin.client, &(struct client_call){.key = API_DESCRIBE_LOG_DIRS,
-                                                                            .target = CLIENT_NODE,
-                                                                            .node = node,
-                                                                            .request = &d,
-                                                                            .response = &r,
-                                                                            .arena = &q->admin.arena,
-                                                                            .timeout_ms = PATIENCE_MS}))
-        return;
+    if (!t.partitions_n || broker_try_logs(&q->admin, node, &t, 1, PATIENCE_MS, &r)) return;
     for (int32_t i = 0; i < r.results_n; i++)
         for (int32_t k = 0; k < r.results[i].topics_n; k++)
             for (int32_t p = 0; p < r.results[i].topics[k].partitions_n; p++) {
@@ -94,55 +78,4 @@ void api_partitions(struct web_request *q) {
         json_close(j, '}');
     }
     json_close(j, ']');
-}
-
-/* ---- groups ---- */
-
-/* A group that has committed offsets of this topic. */
-static void add_group(struct web_request *q, const struct list_groups_response_listed_group *l,
-                      const struct offset_at *ends, int32_t n) {
-    struct group_view g = {.name = kstr_of(admin_cstr(&q->admin, l->group_id))};
-    int64_t lag = 0;
-    int32_t read = 0;
-    if (group_ask_committed(&q->admin, &g)) return;
-    for (int32_t i = 0; i < g.partitions_n; i++) {
-        const struct group_partition *p = &g.partitions[i];
-        if (!kstr_equal(p->topic, q->args[0])) continue;
-        read++;
-        for (int32_t k = 0; k < n; k++)
-            if (ends[k].partition == p->partition && !ends[k].error && ends[k].offset > p->committed)
-                lag += ends[k].offset - p->committed;
-    }
-    if (!read) return;
-    json_open(&q->json, '{');
-    json_str(&q->json, "name", l->group_id);
-    json_str(&q->json, "state", l->group_state);
-    json_int(&q->json, "partitions", read);
-    json_int(&q->json, "lag", lag);
-    json_close(&q->json, '}');
-}
-
-/* {"groups":[…],"left":how many there was no time for} */
-void api_readers(struct web_request *q) {
-    struct list_groups_response_listed_group *v;
-    struct metadata_response m;
-    int64_t until = clock_mono_ms() + GROUPS_MS;
-    int32_t n, i = 0;
-    if (!v3_metadata(q, q->args[0], &m) || group_ask_list(&q->admin, &v, &n)) return;
-    const struct offset_at *ends = ask_offsets(q, &m, OFFSET_LATEST);
-    if (!ends) return;
-    json_open(&q->json, '{');
-    json_key(&q->json, "groups");
-    json_open(&q->json, '[');
-    for (; i < n && q->status == 200 && clock_mono_ms() < until; i++) {
-        struct arena kept = q->admin.arena; /* a group's offsets are gone before the next one's come */
-        arena_init(&q->admin.arena, GROUP_MEMORY);
-        add_group(q, &v[i], ends, m.topics[0].partitions_n);
-        arena_free(&q->admin.arena);
-        q->admin.arena = kept;
-    }
-    if (q->status != 200) return;
-    json_close(&q->json, ']');
-    json_int(&q->json, "left", n - i);
-    json_close(&q->json, '}');
 }

@@ -1,7 +1,7 @@
 /* The list of topics with what REST v3 does not tell: how large they are, and how well. */
 #include <stdlib.h>
 
-#include "api/describe_log_dirs.h"
+#include "admin/brokers.h"
 #include "base/hashmap.h"
 #include "io/clock.h"
 #include "web/route.h"
@@ -12,17 +12,8 @@ typedef struct metadata_response_metadata_response_topic topic;
 
 /* Adds the sizes of one node's logs: of all replicas, so that the sum is what the disks hold. */
 static void add_sizes(struct web_request *q, int32_t node, const struct hashmap *places) {
-    struct describe_log_dirs_request d;
     struct describe_log_dirs_response r;
-    describe_log_dirs_request_init(&d);
-    d.topics_n = -1;
-    if (client_do(q->admin.client, &(struct client_call){.key = API_DESCRIBE_LOG_DIRS,
-                                                         .target = CLIENT_NODE,
-                                                         .node = node,
-                                                         .request = &d,
-                                                         .response = &r,
-                                                         .arena = &q->admin.arena,
-                                                         .timeout_ms = PATIENCE_MS}))
+    if (broker_try_logs(&q->admin, node, NULL, -1, PATIENCE_MS, &r))
         return; /* a broker that is down: the others still count */
     for (int32_t i = 0; i < r.results_n; i++)
         for (int32_t t = 0; t < r.results[i].topics_n; t++) {

@@ -1,5 +1,10 @@
-// The address behind "#" is the view: #/topics/orders/messages?from=start. Each screen is a function that gets the rest of the path and the query, and gives its element.
-import { ask, h, note } from "./ui.js";
+// The address behind "#" is the view: #/topics/orders/messages?from=start. Each screen is a function that gets the rest of the path, the query,
+// and a signal that says when the reader has left, and gives its element.
+import { ask, attempt, h } from "./ui.js";
+import { alerts, sign } from "./alerts.js";
+import { refresh } from "./live.js";
+import { moves } from "./moves.js";
+import { node, nodes } from "./nodes.js";
 import { overview } from "./overview.js";
 import { topics } from "./topics.js";
 import { topic } from "./topic.js";
@@ -8,11 +13,15 @@ import { security } from "./security.js";
 
 const screens = [
   ["Overview", "", overview],
-  ["Topics", "topics", (path, query) => (path.length ? topic(path, query) : topics())],
-  ["Groups", "groups", (path) => (path.length ? group(path[0]) : groups())],
-  ["Security", "security", (path) => security(path[0])],
+  ["Topics", "topics", (path, query, left) => (path.length ? topic(path, query, left) : topics(query, left))],
+  ["Groups", "groups", (path, _, left) => (path.length ? group(path[0], left) : groups(left))],
+  ["Nodes", "nodes", (path, _, left) => (path.length ? node(path, left) : nodes(left))],
+  ["Moves", "moves", (_, query, left) => moves(query, left)],
+  ["Security", "security", (path, query, left) => security(path[0], query, left)],
+  ["Alerts", "alerts", (path, _, left) => alerts(path[0], left)],
 ];
 const main = document.getElementById("main");
+const nav = document.getElementById("nav");
 let leave = null;
 
 /** Replaces the query of the address without a new entry in the browser's history. */
@@ -22,21 +31,29 @@ export function keep(query) {
   history.replaceState(null, "", text ? `${path}?${text}` : path);
 }
 
+const closeDialogs = () => document.querySelectorAll("dialog").forEach((box) => box.close());
+
 function login() {
   leave?.();
+  closeDialogs();
+  nav.hidden = true;
+  sign(false);
+  main.ariaBusy = null;
   document.getElementById("who").replaceChildren();
-  const form = h("form", { class: "card" }, h("h1", {}, "Log in to Kafka"),
+  const trouble = h("div", { class: "note error", role: "alert", hidden: true });
+  const form = h("form", { class: "card login" }, h("h1", {}, "Log in to Kafka"),
     h("p", { class: "quiet" }, "Use your Kafka user name and password. You see what your ACLs allow."),
-    h("p", {}, h("label", {}, "Name", h("input", { name: "user", autocomplete: "username", required: true }))),
-    h("p", {}, h("label", {}, "Password", h("input", { name: "password", type: "password", autocomplete: "current-password", required: true }))),
-    h("button", { class: "main" }, "Log in"));
+    h("label", {}, "Name", h("input", { name: "user", autocomplete: "username", required: true })),
+    h("label", {}, "Password", h("input", { name: "password", type: "password", autocomplete: "current-password", required: true })),
+    trouble, h("button", { class: "main" }, "Log in"));
   form.onsubmit = async (event) => {
     event.preventDefault();
     try {
       await ask("/api/session", "POST", Object.fromEntries(new FormData(form)));
       await start();
     } catch (e) {
-      note(e.message, "error");
+      trouble.textContent = e.message;
+      trouble.hidden = false;
     }
   };
   main.replaceChildren(form);
@@ -57,12 +74,13 @@ export const again = () => show();
 async function show(focus) {
   const [path, query] = location.hash.replace(/^#\/?/, "").split("?");
   const [first, ...rest] = path.split("/").filter(Boolean).map(decode);
-  const [name, , screen] = screens.find((s) => s[1] === (first ?? "")) ?? screens[0];
-  for (const a of document.querySelectorAll("#nav a")) a.toggleAttribute("aria-current", a.textContent === name);
+  const [name, at, screen] = screens.find((s) => s[1] === (first ?? "")) ?? screens[0];
+  for (const a of document.querySelectorAll("#nav a")) a.ariaCurrent = a.hash === `#/${at}` ? "page" : null;
   document.title = `${rest[0] ?? name} – ottla`;
   leave?.();
   const stop = new AbortController();
   leave = () => stop.abort();
+  main.ariaBusy = "true";
   try {
     const element = await screen(rest, Object.fromEntries(new URLSearchParams(query ?? "")), stop.signal);
     if (stop.signal.aborted) return;
@@ -70,31 +88,50 @@ async function show(focus) {
   } catch (e) {
     if (stop.signal.aborted) return;
     if (e.status === 401) return login();
-    main.replaceChildren(h("h1", {}, "This cannot be shown now"), h("p", { class: "note error" }, e.message), h("button", { onclick: () => show() }, "Try again"));
+    main.replaceChildren(h("h1", {}, { 403: "You may not see this", 404: "This does not exist" }[e.status] ?? "This cannot be shown now"), h("p", { class: "note error" }, e.message), h("button", { onclick: () => start() }, "Try again"));
   }
-  if (focus) main.focus({ preventScroll: true });
+  main.ariaBusy = null;
+  if (focus) scrollTo(0, 0);
+  if (focus || document.activeElement === document.body) main.focus({ preventScroll: true });
 }
 
 async function start() {
-  document.getElementById("nav").replaceChildren(...screens.map(([name, path]) => h("a", { href: `#/${path}` }, name)));
+  nav.hidden = false;
   const who = await ask("/api/session").catch((e) => e);
   if (who.status === 401) return login();
-  const out = h("button", { class: "plain", onclick: async () => { await ask("/api/session", "DELETE"); login(); } }, "Log out");
+  const out = h("button", { class: "plain", onclick: async () => (await attempt(() => ask("/api/session", "DELETE"))) && login() }, "Log out");
   document.getElementById("who").replaceChildren(...(who.user ? [h("span", {}, who.user), " ", out] : []));
+  sign(true);
   await show();
 }
 
-// "/" goes to the search field, 1 to 4 to the screens.
+function keys() {
+  const all = [["/", "go to the search field"], ["r", "refresh the figures now"], ...screens.map(([name], i) => [i + 1, name]), ["Esc", "close a dialog"], ["?", "show this list"]];
+  const box = h("dialog", { class: "keys", "aria-label": "Keys", onclose: () => box.remove() }, h("form", { method: "dialog" }, h("h1", {}, "Keys"),
+    h("dl", {}, all.map(([key, what]) => [h("dt", {}, h("kbd", {}, key)), h("dd", {}, what)])), h("div", { class: "bar" }, h("button", {}, "Close"))));
+  document.body.append(box);
+  box.showModal();
+}
+
 document.addEventListener("keydown", (event) => {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input, select, textarea, dialog")) return;
+  if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input:not([type=checkbox]), select, textarea, dialog")) return;
   const search = document.querySelector("main input[type=search]");
   if (event.key === "/" && search) {
     event.preventDefault();
     search.focus();
+  } else if (event.key === "r") {
+    refresh();
+  } else if (event.key === "?") {
+    keys();
   } else if (screens[event.key - 1]) {
     location.hash = `#/${screens[event.key - 1][1]}`;
   }
 });
 document.addEventListener("logged-out", login);
-window.addEventListener("hashchange", () => show(true));
+document.getElementById("keys").onclick = keys;
+window.addEventListener("hashchange", () => {
+  closeDialogs();
+  show(true);
+});
+nav.append(...screens.map(([name, path]) => h("a", { href: `#/${path}` }, name)));
 start();

@@ -1,100 +1,196 @@
-import { again } from "./app.js";
-import { ask, choice, count, dialog, field, h, number, table, url } from "./ui.js";
+// Groups of all kinds: how far each is behind and why, its members and rebalances, and new offsets.
+import { history } from "./history.js";
+import { changed, live, panel } from "./live.js";
+import { ask, choice, count, dialog, field, h, note, number, redraw, search, table, tick, time, url } from "./ui.js";
+import { duration, eventTable, mend, notes } from "./why.js";
 
+const KINDS = { classic: "classic", consumer: "consumer (KIP-848)", share: "share", streams: "streams" };
+const SEVERITIES = { stuck: "bad", gone: "warn", rebalancing: "warn", slow: "warn", behind: "warn", "never-committed": "warn" };
+const AT_ONCE = 3; // groups whose lags are being asked for
+const REBALANCES = 20;
+
+const kind = (g) => KINDS[g.type || "classic"] ?? g.type;
 const state = (text) => h("span", { class: `tag ${/Stable|Empty/.test(text) ? "" : "warn"}` }, text || "unknown");
+const cause = (name, why) => (name && name !== "none" ? h("span", { class: `tag ${SEVERITIES[name] ?? ""}`, title: why }, name.replace("-", " ")) : "–");
+const offset = (text) => (text === "-1" ? "–" : number(text));
+const known = (n) => (n === null || n === undefined || n < 0 ? "–" : number(n));
 
-export async function groups() {
-  const all = await ask("/api/groups");
-  const search = h("input", { type: "search", placeholder: "Search ( / )", "aria-label": "Search groups" });
-  // Lags cost the cluster a few requests a group: only for those that are seen.
-  const lag = (g) => {
-    const e = h("span", { class: "quiet" }, "…");
-    new IntersectionObserver((seen, self) => {
-      if (!seen.some((s) => s.isIntersecting)) return;
-      self.disconnect();
-      ask(`/api/groups/${url(g.name)}`).then((v) => {
-        e.textContent = number(v.partitions.reduce((sum, p) => sum + Math.max(p.lag, 0), 0));
-        e.className = "";
-      }, () => (e.textContent = "–"));
-    }).observe(e);
-    return e;
-  };
+export async function groups(left) {
+  let all = [];
+  const lags = new Map(), about = h("small");
   const list = table("Groups", [
-    { name: "Group", class: "name", sort: (g) => g.name, cell: (g) => h("a", { href: `#/groups/${url(g.name)}` }, g.name) },
-    { name: "Kind", sort: (g) => g.type, cell: (g) => g.type || "classic" },
+    { name: "Group", class: "name", sort: (g) => g.name, cell: (g) => h("a", { href: `#/groups/${url(g.name)}`, "data-group": g.name }, g.name) },
+    { name: "Kind", class: "wide", sort: kind, cell: kind },
     { name: "State", sort: (g) => g.state, cell: (g) => state(g.state) },
-    { name: "Lag", number: true, cell: lag },
-  ], all, "No group yet. A group appears when its first consumer joins.");
-  search.oninput = () => list.show(all.filter((g) => g.name.toLowerCase().includes(search.value.toLowerCase())));
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Groups"), h("span", { class: "quiet" }, count(all.length, "group")), search), list.box);
-}
+    { name: "Lag", number: true, sort: (g) => lags.get(g.name)?.lag ?? -1, cell: (g) => (lags.has(g.name) ? known(lags.get(g.name).lag) : h("span", { class: "quiet" }, "…")) },
+    { name: "Waiting", number: true, sort: (g) => lags.get(g.name)?.lag_seconds ?? -1, cell: (g) => duration(lags.get(g.name)?.lag_seconds) },
+    { name: "Cause", sort: (g) => lags.get(g.name)?.cause ?? "", cell: (g) => cause(lags.get(g.name)?.cause, lags.get(g.name)?.why) },
+  ], [], () => (all.length ? "No group matches." : "No group yet. A group appears when its first consumer joins."));
+  const draw = () => list.update(all.filter((g) => words.fits(`${g.name} ${kind(g)} ${g.state}`)));
+  const words = search("Search groups", draw);
+  await live(left, async () => {
+    all = await ask("/api/groups");
+    redraw(about, count(all.length, "group"));
+    draw();
+  });
 
-function plan(p) {
-  return table("New offsets", [
-    { name: "Topic", class: "name", cell: (x) => x.topic }, { name: "Partition", number: true, cell: (x) => x.partition },
-    { name: "Now", number: true, cell: (x) => (x.now === "-1" ? "–" : number(x.now)) }, { name: "New", number: true, cell: (x) => number(x.new) },
-    { name: "Lag then", number: true, cell: (x) => number(x.lag) }], p.partitions, "nothing to change").box;
-}
-
-function reset(g) {
-  const topics = [...new Set(g.partitions.map((p) => p.topic))];
-  const preview = h("div", {});
-  const wish = (f) => {
-    const how = f.get("how");
-    return {
-      ...(how === "shift" ? { shift: Number(f.get("value")) } : { to: how === "at" ? f.get("value") : how }),
-      topic: f.get("topic") || null,
-      partitions: f.get("partitions").match(/\d+/g)?.map(Number) ?? null,
+  // A lag costs the cluster a few requests, so only those near the window are asked for, the oldest first.
+  const asked = new Map();
+  const isNear = (e) => Math.abs(e.getBoundingClientRect().top - innerHeight / 2) < innerHeight * 1.5;
+  live(left, async () => {
+    const due = [...list.box.querySelectorAll("[data-group]")].filter(isNear).map((e) => e.dataset.group).filter((name) => !(asked.get(name) > performance.now() - 5000));
+    const askSome = async () => {
+      for (let name; !left.aborted && (name = due.shift()) !== undefined;) {
+        const { lag, lag_seconds, cause, why } = await ask(`/api/groups/${url(name)}`).catch(() => ({}));
+        lags.set(name, { lag, lag_seconds, cause, why });
+        asked.set(name, performance.now());
+      }
     };
-  };
-  const path = `/api/groups/${url(g.name)}/reset`;
-  const box = dialog(`New offsets for ${g.name}`, "Set them", [
-    choice("To", "how", [["start", "the start: read everything again"], ["end", "the end: skip all records"], ["at", "a time or an offset"], ["shift", "forward, or back with -"]], "end"),
-    field("Time, offset, or by how many", { name: "value", placeholder: "2026-01-31T12:00:00, 15m, 4711 or -100" }),
-    choice("Topic", "topic", [["", "all"], ...topics.map((t) => [t, t])], ""),
-    field("Partitions (empty: all)", { name: "partitions", placeholder: "0,1", pattern: "[0-9, ]*" }),
-    preview,
-  ], async (f) => {
-    const done = await ask(path, "POST", { ...wish(f), execute: true });
-    preview.replaceChildren(plan(done));
-    again();
-    return true;
-  }, true);
-  const form = box.querySelector("form");
-  const show = async () => {
-    try {
-      preview.replaceChildren(plan(await ask(path, "POST", wish(new FormData(form)))));
-    } catch (e) {
-      preview.replaceChildren(h("p", { class: "quiet" }, e.message));
-    }
-  };
-  form.onchange = show;
-  show();
+    if (!due.length) return;
+    await Promise.all(Array.from({ length: AT_ONCE }, askSome));
+    draw();
+  }, 500);
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Groups ", about)), h("div", { class: "bar" }, words.input), list.box);
 }
 
-export async function group(name) {
-  const g = await ask(`/api/groups/${url(name)}`);
-  const remove = () => dialog(`Delete ${name}?`, "Delete", [h("p", {}, "Its offsets are lost: consumers that return start according to auto.offset.reset.")], async () => {
-    await ask(`/api/groups/${url(name)}`, "DELETE");
-    location.hash = "#/groups";
-    return true;
+// ---- new offsets ----
+
+/** Each row has a field with its new offset. The choices above fill them in; what is in them is what will be set. */
+function reset(g) {
+  const path = `/api/groups/${url(g.name)}/reset`;
+  let rows = [], turn = 0, shown = 0;
+  const summary = h("p", { role: "status" });
+  const isValid = (r) => /^\d{1,19}$/.test(r.new) && BigInt(r.new) >= BigInt(r.start) && BigInt(r.new) <= BigInt(r.end);
+  const changes = () => rows.filter((r) => r.new !== r.now && r.new !== "");
+  const lagThen = (r) => (isValid(r) ? number(BigInt(r.end) - BigInt(r.new)) : "–");
+  const sum = () => {
+    const moves = changes().filter((r) => isValid(r) && r.now !== "-1").map((r) => BigInt(r.new) - BigInt(r.now));
+    const total = (sign) => moves.filter((n) => n * sign > 0n).reduce((all, n) => all + n * sign, 0n);
+    redraw(summary, `${count(changes().length, "partition changes", "partitions change")}: ${number(total(1n))} records are skipped, ${number(total(-1n))} are read again.`);
+  };
+  const input = (r) => h("input", {
+    value: r.new, inputmode: "numeric", class: "offset", "aria-label": `new offset of ${r.topic} partition ${r.partition}`, title: `from ${r.start} to ${r.end}`,
+    oninput: ({ target }) => {
+      r.new = target.value.trim();
+      target.ariaInvalid = r.new !== r.now && r.new !== "" && !isValid(r) ? "true" : null;
+      form.querySelector("[role=alert]").hidden = true;
+      target.closest("tr").lastChild.textContent = lagThen(r);
+      sum();
+    },
+  });
+  const list = table("New offsets", [
+    { name: "Topic", class: "name", cell: (r) => r.topic }, { name: "Partition", number: true, cell: (r) => r.partition },
+    { name: "Now", number: true, cell: (r) => offset(r.now) }, { name: "New", number: true, cell: input },
+    { name: "Lag then", number: true, cell: lagThen }], [], "Choose a topic.");
+  const topics = [...new Set(g.partitions.map((p) => p.topic))];
+  const box = dialog(`New offsets for ${g.name}`, "Set them", [
+    h("fieldset", {}, h("legend", {}, "Topics"), topics.map((t) => tick(t, { name: "topic", value: t, checked: true }))),
+    field("Other topics, which it has not read yet", { name: "others", placeholder: "returns, refunds" }),
+    choice("Fill in", "how", [["now", "the present offsets"], ["start", "the start: read everything again"], ["end", "the end: skip all records"], ["at", "a time or an offset"], ["shift", "forward, or back with -"]], "now"),
+    field("Time, offset, or by how many", { name: "value", placeholder: "2026-01-31T12:00:00Z, 15m, 4711 or -100" }),
+    list.box, summary,
+  ], async () => {
+    if (shown !== turn) throw new Error("Check the new offsets, then set them.");
+    const wrong = changes().find((r) => !isValid(r));
+    if (wrong) throw new Error(`${wrong.topic} partition ${wrong.partition} has the offsets ${wrong.start} to ${wrong.end}.`);
+    if (!changes().length) throw new Error("No offset differs from the present one.");
+    const done = await ask(path, "POST", { offsets: changes().map((r) => ({ topic: r.topic, partition: r.partition, offset: r.new })), execute: true });
+    changed(`${g.name} has new offsets in ${count(done.partitions.length, "partition")}`);
   }, true);
-  const busy = g.members.length > 0;
-  const total = g.partitions.reduce((sum, p) => sum + Math.max(p.lag, 0), 0);
-  const who = (p) => (p.member < 0 ? "–" : g.members[p.member].client);
-  return h("section", {},
-    h("div", { class: "bar" }, h("h1", {}, name), h("button", { disabled: busy || g.type === "share", title: busy ? "Stop its members first" : null, onclick: () => reset(g) }, "New offsets"),
-      h("button", { class: "danger", disabled: busy, title: busy ? "Stop its members first" : null, onclick: remove }, "Delete")),
-    h("p", {}, state(g.state), ` ${g.type}${g.assignor ? `, ${g.assignor}` : ""}, ${count(g.members.length, "member")}, ${count(total, "record")} behind`),
-    h("h2", {}, "Partitions"), table("Partitions", [
-      { name: "Topic", class: "name", sort: (p) => p.topic, cell: (p) => h("a", { href: `#/topics/${url(p.topic)}` }, p.topic) },
-      { name: "Partition", number: true, sort: (p) => p.partition, cell: (p) => p.partition },
-      { name: "Committed", number: true, cell: (p) => (p.committed === "-1" ? "–" : number(p.committed)) },
-      { name: "End", number: true, cell: (p) => (p.end === "-1" ? "–" : number(p.end)) },
-      { name: "Lag", number: true, sort: (p) => p.lag, cell: (p) => (p.lag < 0 ? "–" : number(p.lag)) },
-      { name: "Read by", class: "name", cell: who }], g.partitions, "It has read nothing yet.").box,
-    h("h2", {}, "Members"), table("Members", [
-      { name: "Client", class: "name", sort: (m) => m.client, cell: (m) => m.client }, { name: "Address", class: "mono", cell: (m) => m.host },
-      { name: "Partitions", number: true, sort: (m) => m.partitions, cell: (m) => number(m.partitions) },
-      { name: "Instance", cell: (m) => m.instance ?? "–" }, { name: "Member", class: "name mono quiet", cell: (m) => m.id }], g.members, "This group has no members.").box);
+  box.classList.add("offsets");
+  const form = box.querySelector("form");
+
+  async function plan() {
+    const mine = ++turn, f = new FormData(form), how = f.get("how"), value = f.get("value").trim();
+    const chosen = [...f.getAll("topic"), ...(f.get("others").match(/[^\s,]+/g) ?? [])];
+    const isOpen = how === "now" || (["at", "shift"].includes(how) && !value);
+    form.elements.value.parentElement.hidden = !["at", "shift"].includes(how);
+    const wish = isOpen ? { to: "end" } : how === "shift" ? { shift: /^[-+]?\d+$/.test(value) ? Number(value) : value } : { to: how === "at" ? value : how };
+    const found = await ask(path, "POST", { ...wish, topics: chosen }).catch((e) => e);
+    if (mine !== turn) return;
+    shown = mine;
+    rows = (found.partitions ?? []).map((r) => (isOpen ? { ...r, new: r.now === "-1" ? "" : r.now } : r));
+    list.show(rows);
+    if (found.partitions) sum();
+    else redraw(summary, h("span", { class: "bad" }, found.message));
+  }
+  form.oninput = ({ target }) => {
+    if (target.name) plan();
+  };
+  plan();
+}
+
+// ---- one group ----
+
+function rebalances(name, left) {
+  const list = table("Rebalances", [
+    { name: "Began", class: "fit", cell: (r) => time(r.began_ms) },
+    { name: "Took", number: true, class: "wide", cell: (r) => (r.ended_ms === null ? "–" : duration((r.ended_ms - r.began_ms) / 1000)) },
+    { name: "Why", class: "name", cell: (r) => r.events.map((e, i) => h("div", { class: e.mend ? "warn" : null }, e.text, r.events.findLastIndex((o) => o.cause === e.cause) === i ? mend(e.mend) : null)) },
+    { name: "Result", class: "wide", cell: (r) => r.result ?? "–" },
+  ], [], "There was none since its coordinator started.");
+  const refusals = eventTable("Refusals", ""), refused = h("div", {}, h("h2", {}, "Refusals"), refusals.box), missing = h("div");
+  return panel(left, [list.box, refused, missing], async () => {
+    const x = await ask(`/api/why/groups/${url(name)}`);
+    list.box.hidden = x.since_ms === null;
+    list.update(x.rebalances.slice(-REBALANCES).toReversed());
+    refused.hidden = !x.events.length;
+    refusals.update(x.events);
+    redraw(missing, notes(x));
+  });
+}
+
+const remove = (name) => dialog(`Delete ${name}?`, "Delete", [h("p", {}, "Its offsets are lost: consumers that return start according to auto.offset.reset.")], async () => {
+  await ask(`/api/groups/${url(name)}`, "DELETE");
+  note(`${name} is deleted`);
+  location.hash = "#/groups";
+}, true);
+
+function head(g, now) {
+  const busy = { disabled: g.members.length > 0, title: g.members.length ? "Stop its members first" : null };
+  const epoch = g.epoch >= 0 ? `, epoch ${number(g.epoch)}` : "";
+  return [
+    h("div", { class: "bar" }, h("h1", {}, g.name), h("button", { ...busy, onclick: () => reset(now()) }, "New offsets"), h("button", { class: "danger", ...busy, onclick: () => remove(g.name) }, "Delete")),
+    h("p", {}, state(g.state), ` ${kind(g)}${g.assignor ? `, ${g.assignor}` : ""}${epoch}, ${count(g.members.length, "member")}`,
+      g.lag === null ? null : `, ${count(g.lag, "record")} behind`, g.lag_seconds ? `; the oldest has waited for ${duration(g.lag_seconds)}` : null),
+    h("div", { class: `note ${{ bad: "error", warn: "warning" }[SEVERITIES[g.cause]] ?? "good"}` },
+      g.cause === "none" ? null : h("b", {}, `${g.cause.replace("-", " ")}: `), g.why, mend(g.mend)),
+  ];
+}
+
+export async function group(name, left) {
+  let g = await ask(`/api/groups/${url(name)}`), isFirst = true;
+  const top = h("div"), isShare = g.type === "share";
+  const client = (i) => g.members[i]?.client ?? "–";
+  const partitions = table("Partitions", [
+    { name: "Topic", class: "name", sort: (p) => p.topic, cell: (p) => h("a", { href: `#/topics/${url(p.topic)}` }, p.topic) },
+    { name: "Partition", number: true, sort: (p) => p.partition, cell: (p) => p.partition },
+    { name: isShare ? "Start" : "Committed", number: true,
+      cell: (p) => (p.lag > 0 ? h("a", { href: `#/topics/${url(p.topic)}/messages?partition=${p.partition}&from=${p.committed}`, title: "the next record" }, offset(p.committed)) : offset(p.committed)) },
+    { name: "End", number: true, class: "wide", cell: (p) => offset(p.end) },
+    { name: "Lag", number: true, sort: (p) => p.lag, cell: (p) => known(p.lag) },
+    { name: "Waiting", number: true, sort: (p) => p.lag_seconds ?? -1, cell: (p) => duration(p.lag_seconds) },
+    { name: "Cause", sort: (p) => p.cause, cell: (p) => cause(p.cause) },
+    ...(isShare ? [] : [{ name: "Read by", class: "name wide", cell: (p) => client(p.member) }]), // members of a share group share partitions
+  ], [], "It has read nothing yet.");
+  const members = table("Members", [
+    { name: "Client", class: "name", sort: (m) => m.client, cell: (m) => m.client }, { name: "Address", class: "mono", cell: (m) => m.host.replace(/^\//, "") },
+    { name: "Partitions", number: true, sort: (m) => m.partitions, cell: (m) => number(m.partitions) },
+    ...(g.epoch < 0 ? [] : [{ name: "Epoch", number: true, cell: (m) => h("span", { class: m.epoch === g.epoch ? null : "warn" }, m.epoch === -2 ? "away" : known(m.epoch)) }]),
+    { name: "Instance", class: "wide", cell: (m) => m.instance ?? "–" }, { name: "Member", class: "name mono quiet wide", cell: (m) => m.id },
+  ], [], "This group has no members.");
+  const tasks = table("Tasks", [
+    { name: "Task", class: "name", cell: (t) => `${t.subtopology}_${t.partition}` }, { name: "Role", sort: (t) => t.role, cell: (t) => t.role },
+    { name: "Runs on", class: "name", sort: (t) => client(t.member), cell: (t) => client(t.member) },
+  ], [], "No task is assigned.");
+  await live(left, async () => {
+    if (!isFirst) g = await ask(`/api/groups/${url(name)}`);
+    isFirst = false;
+    redraw(top, head(g, () => g));
+    partitions.update(g.partitions);
+    members.update(g.members);
+    tasks.update(g.tasks);
+  });
+  return h("section", {}, top, isShare ? null : history("group", name, left), h("h2", {}, "Partitions"), partitions.box, h("h2", {}, "Members"), members.box,
+    g.type === "streams" ? [h("h2", {}, "Tasks"), tasks.box] : null, h("h2", {}, "Rebalances"), rebalances(name, left));
 }

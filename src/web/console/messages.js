@@ -1,4 +1,5 @@
 import { keep } from "./app.js";
+import { exportAs } from "./transfer.js";
 import { choice, count, field, h, lines, note, number, time, url, utc } from "./ui.js";
 
 const SHOWN = 5000; // more are not drawn; a live view forgets the oldest
@@ -46,33 +47,17 @@ function hex(base64) {
   return out.join("\n");
 }
 
-function save(name, type, text) {
-  const a = h("a", { download: name, href: URL.createObjectURL(new Blob([text], { type })) });
-  a.click();
-  setTimeout(() => URL.revokeObjectURL(a.href), 1000);
-}
-
-/** A cell that a spreadsheet takes as text: what begins like a formula gets an apostrophe. */
-const cell = (v) => `"${String(v).replace(/^[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`;
-
-function exportAs(topic, found, kind) {
-  const name = `${topic}.${kind}`;
-  if (kind === "json") return save(name, "application/json", `[\n${found.map((r) => JSON.stringify(r)).join(",\n")}\n]\n`);
-  const whole = (b) => (b === null ? "" : b.text ?? b.base64); // bytes that are no text stay base64
-  const rows = found.map((r) => [utc(r.timestamp), r.partition, r.offset, whole(r.key), whole(r.value)]);
-  return save(name, "text/csv", [["time", "partition", "offset", "key", "value"], ...rows].map((r) => r.map(cell).join(",")).join("\r\n"));
-}
-
-function record(r, again) {
+function record(r, again, history) {
   const e = h("details", { class: "record" }, h("summary", {}, time(r.timestamp), h("span", { class: "quiet" }, r.partition), h("span", {}, number(r.offset)),
     h("span", { class: "mono" }, r.key === null ? h("span", { class: "quiet" }, "no key") : plain(r.key, 200)),
-    h("span", { class: "mono" }, r.value === null ? h("span", { class: "tag" }, "tombstone") : plain(r.value, 600))));
+    h("span", { class: "mono" }, r.value === null ? h("span", { class: "tag warn", title: "A record without a value: it deletes its key" }, "tombstone") : plain(r.value, 600))));
   e.ontoggle = () => {
     if (!e.open || e.childElementCount > 1) return;
     e.append(h("div", { class: "inside" }, h("h2", {}, "Key"), pretty(r.key), h("h2", {}, "Value"), pretty(r.value),
       r.value?.size ? h("p", { class: "warn" }, `Only the beginning is shown; it has ${number(r.value.size)} bytes.`) : null,
       r.headers.length ? [h("h2", {}, "Headers"), h("pre", {}, r.headers.map((x) => `${x.name}: ${plain(x.value)}`).join("\n"))] : null,
-      h("div", { class: "bar" }, h("button", { onclick: () => again(r) }, "Send again"), h("button", { onclick: () => navigator.clipboard.writeText(plain(r.value)).then(() => note("Copied")) }, "Copy the value"))));
+      h("div", { class: "bar" }, h("button", { onclick: () => again(r) }, "Send again"), r.key && !r.key.size && h("button", { onclick: () => history(r.key) }, "History of this key"),
+        h("button", { onclick: () => navigator.clipboard.writeText(plain(r.value)).then(() => note("Copied")) }, "Copy the value"))));
   };
   return e;
 }
@@ -83,21 +68,53 @@ function absolute(at) {
   return parts ? utc(new Date(`${parts[1]}T${parts[2] ?? "00:00"}`).getTime()) : at.trim();
 }
 
+/** Why a search by key reads so much. */
+const SLOW = { none: "this broker has no key index", incomplete: "the key index is being built" };
+
+/** What the records of a key do not show: `end` is the last line of the answer. */
+function verdict(q, found, end) {
+  const inOrder = q.from === "end" && (q.newest || end.index === "used") && !end.missing && !end.damaged && !(q.partition || q.find || q.value || q.header || q.where);
+  const deleted = end.index && inOrder && found[0]?.value === null;
+  return [deleted && h("p", { class: "note warning" }, "This key was deleted at ", time(found[0].timestamp), ": its newest record is a tombstone."),
+    end.note && h("p", { class: "note" }, found.length ? `${end.note[0].toUpperCase()}${end.note.slice(1)}.` : `No record has this key; ${end.note}.`)].filter(Boolean);
+}
+
 export async function messages(topic, query, left, again) {
   const start = query.from && !["end", "start"].includes(query.from) ? "at" : query.from ?? "end";
   const form = h("form", { class: "bar" },
-    choice("Show", "from", [["end", "newest first"], ["start", "from the start"], ["at", "from a time or offset"], ["live", "live"]], query.live ? "live" : start),
+    choice("Show", "from", [["end", "newest first"], ["newest", "only the newest"], ["start", "from the start"], ["at", "from a time or offset"], ["live", "live"]], query.live ? "live" : query.newest ? "newest" : start),
     field("Time or offset", { name: "at", placeholder: "2026-01-31T12:00:00 or 15m", value: start === "at" ? query.from : "" }),
-    field("Partition", { name: "partition", type: "number", min: 0, value: query.partition ?? "", placeholder: "all" }),
-    field("Key is", { name: "key", value: query.key ?? "" }),
-    field("Contains", { name: "find", type: "search", value: query.find ?? "" }),
+    field("Partition", { name: "partition", type: "number", min: 0, max: 999999, value: query.partition ?? "", placeholder: "all" }),
     field("At most", { name: "limit", type: "number", min: 1, max: 1000000, value: query.limit ?? 50 }),
+    field("Key is", { name: "key", oninput: () => setKey({ text: form.elements.key.value }) }),
+    field("Contains", { name: "find", type: "search", value: query.value ?? query.find ?? "" }),
+    choice("In", "within", [["find", "any part"], ["value", "the value"]], query.value ? "value" : "find"),
+    field("Header", { name: "header", placeholder: "name or name=value", value: query.header ?? "" }),
+    field("Where", { name: "where", class: "mono", size: 40, spellcheck: "false", placeholder: "value.total > 100 AND key LIKE 'eu-%'", value: query.where ?? "" }),
     h("button", { class: "main" }, "Search"), h("button", { type: "button", hidden: true }, "Stop"));
   const [, halt] = form.querySelectorAll("button");
   const state = h("span", { class: "quiet" });
   const list = h("div", { class: "scroll" });
+  const meter = h("progress", { hidden: true, "aria-label": "Part that has been searched" });
+  const notes = h("div", { role: "status" });
+  let keyName;
+  /** A key that is no text is written as base64. */
+  const setKey = (key) => {
+    keyName = key.base64 ? "key_base64" : "key";
+    form.elements.key.value = key.base64 ?? key.text;
+    form.elements.key.previousSibling.textContent = key.base64 ? "Key is (base64)" : "Key is";
+  };
+  const history = (key) => {
+    for (const name of ["partition", "find", "header", "where"]) form.elements[name].value = "";
+    form.elements.from.value = "end";
+    form.elements.from.onchange();
+    setKey(!key.text || !/[\0\r\n]/.test(key.text) ? key : { base64: btoa(String.fromCharCode(...new TextEncoder().encode(key.text))) });
+    form.elements.key.focus();
+    form.requestSubmit();
+  };
+  setKey({ base64: query.key_base64, text: query.key ?? "" });
   let found = [], sizes = [], held = 0, search = null;
-  const tools = h("div", { class: "bar" }, state, h("span", { class: "quiet" }, "Export:"), h("button", { class: "plain", onclick: () => exportAs(topic, found, "csv") }, "CSV"), h("button", { class: "plain", onclick: () => exportAs(topic, found, "json") }, "JSON"));
+  const tools = h("div", { class: "bar" }, meter, state, h("span", { class: "quiet" }, "· Export:"), h("button", { class: "plain", onclick: () => exportAs(topic, found, "csv") }, "CSV"), h("button", { class: "plain", onclick: () => exportAs(topic, found, "json") }, "JSON"));
   left?.addEventListener("abort", () => search?.abort());
   form.elements.from.onchange = () => (form.elements.at.parentElement.hidden = form.elements.from.value !== "at");
   form.elements.from.onchange();
@@ -106,7 +123,8 @@ export async function messages(topic, query, left, again) {
   const run = async () => {
     const f = Object.fromEntries(new FormData(form));
     const live = f.from === "live";
-    const q = { from: f.from === "at" ? absolute(f.at) : live ? "end" : f.from, live: live ? "true" : "", partition: f.partition, key: f.key, find: f.find, limit: live ? 1000000 : f.limit };
+    const q = { from: f.from === "at" ? absolute(f.at) : f.from === "start" ? "start" : "end", live: live ? "true" : "", newest: f.from === "newest" ? "true" : "",
+      partition: f.partition, [keyName]: f.key, [f.within]: f.find, header: f.header, where: f.where, limit: live ? 1000000 : f.limit };
     keep(q);
     search?.abort();
     const mine = (search = new AbortController());
@@ -114,48 +132,62 @@ export async function messages(topic, query, left, again) {
     sizes = [];
     held = 0;
     list.replaceChildren(h("div", { class: "empty busy" }, live ? "Waiting for new records…" : "Searching…"));
+    notes.replaceChildren();
     halt.hidden = false;
+    meter.hidden = true;
+    let total = 0;
     const say = (text) => (state.textContent = text);
+    const progress = (p) => {
+      total = Math.max(total, p.left + p.seen);
+      Object.assign(meter, { hidden: live || !p.left, max: total, value: total - p.left });
+      say(`${count(found.length, "record")}; ${number(p.seen)} read${p.left ? `, at most ${number(p.left)} left` : ""}${SLOW[p.index] ? `: ${SLOW[p.index]}` : ""}`);
+    };
     const end = (l) => {
+      notes.replaceChildren(...verdict(q, found, l));
       const why = l.end === "all" || l.end === "limit" ? "" : `: ${l.end}`;
       const missing = l.missing ? `; partitions without a leader were left out: ${l.missing.join(", ")}` : "";
       const more = !live && found.length > SHOWN ? `; the first ${number(SHOWN)} are shown, an export has all` : "";
-      say(`${count(found.length, "record")}${why}; ${number(l.seen)} read${missing}${more}`);
+      say(`${count(found.length, "record")}${why}; ${number(l.seen)} read${l.index === "none" ? `: ${SLOW.none}` : ""}${missing}${l.damaged ? "; damaged records were left out" : ""}${more}`);
     };
     try {
       await lines(`/api/topics/${url(topic)}/messages?${new URLSearchParams(Object.entries(q).filter(([, v]) => v !== ""))}`, mine.signal, (l, length) => {
-        if (l.progress) return say(`${count(found.length, "record")}; ${number(l.progress.seen)} read${l.progress.left ? `, ${number(l.progress.left)} left` : ""}`);
+        if (l.progress) return progress(l.progress);
         if (l.end) return end(l);
         if (!found.length) list.replaceChildren();
         found.push(l);
         sizes.push(length);
         held += length;
         if (live) {
-          list.prepend(record(l, again));
+          list.prepend(record(l, again, history));
           for (; found.length > SHOWN || (held > KEPT && found.length > 1); held -= sizes.shift()) {
             found.shift();
             list.lastElementChild.remove();
           }
         } else if (found.length <= SHOWN) {
-          list.append(record(l, again));
+          list.append(record(l, again, history));
         } else if (held > KEPT) {
           mine.abort();
         }
       });
       if (!found.length) list.replaceChildren(h("div", { class: "empty" }, "No record fits."));
     } catch (e) {
-      if (e.name === "AbortError") say(`${count(found.length, "record")}; stopped`);
-      else {
+      if (mine !== search) return;
+      if (e.name === "AbortError") {
+        say(`${count(found.length, "record")}; stopped`);
+        if (!found.length) list.replaceChildren(h("div", { class: "empty" }, "No record fits so far."));
+      } else {
+        say("");
         if (!found.length) list.replaceChildren();
         list.prepend(h("div", { class: "note error" }, e instanceof TypeError ? "The connection to the server was lost." : e.message));
       }
     }
-    if (mine === search) halt.hidden = true;
+    if (mine === search) halt.hidden = meter.hidden = true;
   };
   form.onsubmit = (event) => {
     event.preventDefault();
     run();
   };
   run();
-  return h("div", {}, form, tools, list);
+  const heads = [`Time, ${Intl.DateTimeFormat().resolvedOptions().timeZone}`, "Partition", "Offset", "Key", "Value"].map((name) => h("span", {}, name));
+  return h("div", {}, form, tools, notes, h("div", { class: "record-heads" }, heads), list);
 }

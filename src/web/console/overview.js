@@ -1,69 +1,92 @@
-import { ask, bytes, count, h, number, table, url, v3 } from "./ui.js";
+// The first screen: is the cluster well, and if not, where to look.
+import { history } from "./history.js";
+import { live, panel } from "./live.js";
+import { brokerTable, controller } from "./nodes.js";
+import { meterOfRates, rate } from "./topics.js";
+import { ask, bytes, count, h, number, redraw, table, url } from "./ui.js";
+import { absentees } from "./why.js";
 
-const card = (value, text, href, bad) => h("a", { class: "card", href }, h("b", { class: bad && "bad" }, value), h("span", { class: "quiet" }, text));
+const TOP = 5;
 
-function disk(d) {
-  if (d.failed) return h("div", { class: "bad" }, d.path, " has failed");
-  if (d.total <= 0) return h("div", {}, d.path);
-  const used = (d.total - d.free) / d.total;
-  const bar = h("i");
-  bar.style.width = `${Math.round(used * 100)}%`;
-  return h("div", {}, h("span", { class: `meter ${used > 0.9 ? "bad" : ""}`, role: "img", "aria-label": `${Math.round(used * 100)} % used` }, bar), ` ${bytes(d.free)} free, `, h("span", { class: "quiet mono" }, d.path));
-}
+const card = (value, text, href, bad) => h("a", { class: "card", href }, h("b", { class: bad ? "bad" : null }, value), h("span", { class: "quiet" }, text));
 
-async function health(to) {
-  const problems = await ask("/api/health").catch((e) => [{ severity: "error", problem: e.message }]);
-  const worst = problems.some((p) => p.severity !== "advice");
-  to.replaceChildren(...(worst ? [] : [h("div", { class: "note good" }, "Healthy")]), ...problems.map((p) => h("div", { class: `note ${p.severity}` }, p.problem)));
-}
-
-/** The controller quorum. Hidden from users who may not describe it. */
-async function controllers(to) {
-  const q = await ask("/api/quorum").catch(() => null);
-  if (!q) return;
-  to.replaceChildren(h("h2", {}, "Controllers"), table("Controllers", [
-    { name: "Node", sort: (n) => n.id, cell: (n) => h("b", {}, n.id) },
-    { name: "Role", sort: (n) => n.role, cell: (n) => h("span", { class: n.role === "leader" ? "tag" : "" }, n.role) },
-    { name: "Records behind", number: true, sort: (n) => n.behind, cell: (n) => (n.behind < 0 ? "–" : number(n.behind)) },
-    { name: "Seconds behind", number: true, sort: (n) => n.late_ms, cell: (n) => (n.late_ms < 0 ? "–" : number(Math.round(n.late_ms / 1000))) },
-  ], q.nodes, "no controller").box);
-}
-
-/** Replicas on their way from one broker to another. */
-async function moves(to) {
-  const list = (await ask(await v3("topics/-/partitions/-/reassignment")).catch(() => null))?.data ?? [];
-  if (!list.length) return;
-  to.replaceChildren(h("h2", {}, `${count(list.length, "partition")} being moved`), table("Moves", [
-    { name: "Topic", class: "name", sort: (m) => m.topic_name, cell: (m) => h("a", { href: `#/topics/${url(m.topic_name)}/partitions` }, m.topic_name) },
-    { name: "Partition", number: true, cell: (m) => m.partition_id },
-    { name: "To", cell: (m) => m.adding_replicas.join(", ") || "–" },
-    { name: "From", cell: (m) => m.removing_replicas.join(", ") || "–" },
-  ], list, "").box);
-}
-
-export async function overview() {
-  const o = await ask("/api/overview");
+function cards(o) {
   const up = o.brokers.filter((b) => b.up).length;
-  const said = h("div", {}, h("div", { class: "note busy" }, "Looking at the cluster…"));
-  const quorum = h("div", {}), moving = h("div", {});
-  health(said);
-  controllers(quorum);
-  moves(moving);
-  const columns = [
-    { name: "Broker", cell: (b) => [h("b", {}, b.id), b.id === o.controller ? h("span", { class: "tag" }, "controller") : null], sort: (b) => b.id },
-    { name: "Address", class: "mono", cell: (b) => `${b.host}:${b.port}` },
-    { name: "State", cell: (b) => (b.up ? h("span", { class: "good" }, "running") : h("span", { class: "bad" }, "down")) },
-    { name: "Leads", number: true, cell: (b) => number(b.leads), sort: (b) => b.leads },
-    { name: "Replicas", number: true, cell: (b) => number(b.replicas), sort: (b) => b.replicas },
-    { name: "Behind", number: true, cell: (b) => h("span", { class: b.behind ? "warn" : "" }, number(b.behind)), sort: (b) => b.behind },
-    { name: "Disks", cell: (b) => (b.directories ?? []).map(disk) },
+  const disks = o.brokers.flatMap((b) => b.directories ?? []).filter((d) => d.total > 0);
+  const fullest = disks.reduce((a, d) => (!a || d.free / d.total < a.free / a.total ? d : a), null);
+  return [
+    card(`${up}/${o.brokers.length}`, "brokers running", "#/nodes", up < o.brokers.length),
+    card(number(o.topics), o.topics === 1 ? "topic" : "topics", "#/topics?internal=1"),
+    card(number(o.partitions), o.partitions === 1 ? "partition" : "partitions", "#/topics?internal=1&sort=-Partitions"),
+    card(number(o.leaderless), "without a leader", "#/topics?trouble=1&internal=1", o.leaderless),
+    card(number(o.behind), "under-replicated", "#/topics?trouble=1&internal=1", o.behind),
+    fullest ? card(bytes(fullest.free), "free on the fullest disk", "#/nodes", fullest.free < fullest.total / 10) : null,
   ];
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Cluster"), h("code", { class: "quiet" }, o.cluster)), said,
-    h("div", { class: "cards" },
-      card(`${up}/${o.brokers.length}`, "brokers running", "#/", up < o.brokers.length),
-      card(number(o.topics), "topics", "#/topics"),
-      card(number(o.partitions), "partitions", "#/topics"),
-      card(number(o.leaderless), "without a leader", "#/topics", o.leaderless),
-      card(number(o.behind), "not fully replicated", "#/topics", o.behind)),
-    h("h2", {}, count(o.brokers.length, "broker")), table("Brokers", columns, o.brokers, "no broker").box, moving, quorum);
+}
+
+/** What `ottla cluster health` says, word for word. */
+function health(left) {
+  const said = h("div");
+  return panel(left, said, async () => {
+    const problems = await ask("/api/health");
+    redraw(said, problems.every((p) => p.severity === "advice") ? h("div", { class: "note good" }, "Healthy") : null,
+      problems.map((p) => h("div", { class: `note ${p.severity}` }, p.problem)));
+  });
+}
+
+function busiest(left) {
+  const list = table("Busiest topics", [
+    { name: "Topic", class: "name", cell: ([name]) => h("a", { href: `#/topics/${url(name)}` }, name) },
+    { name: "Records/s", number: true, cell: ([, n]) => rate(n) },
+  ], [], "");
+  const meter = meterOfRates();
+  const quiet = h("div", { class: "scroll empty" });
+  return panel(left, [list.box, quiet], async () => {
+    const rates = await meter.measure();
+    const top = [...(rates ?? [])].filter(([name, n]) => n > 0 && !name.startsWith("__")).sort((a, b) => b[1] - a[1]).slice(0, TOP);
+    redraw(quiet, rates ? "Nothing is being written." : "Measuring…");
+    list.box.hidden = !top.length;
+    quiet.hidden = !list.box.hidden;
+    list.update(top);
+  }, meter.pause);
+}
+
+function behind(left) {
+  const list = table("Groups behind", [
+    { name: "Group", class: "name", cell: (g) => h("a", { href: `#/groups/${url(g.name)}` }, g.name) },
+    { name: "State", cell: (g) => g.state },
+    { name: "Lag", number: true, cell: (g) => number(g.lag) },
+  ], [], "");
+  const none = h("div", { class: "scroll empty" }, "No group is behind."), more = h("p", { class: "quiet" });
+  return panel(left, [list.box, none, more], async () => {
+    const found = await ask("/api/lag");
+    const late = found.groups.filter((g) => g.lag > 0).sort((a, b) => b.lag - a.lag);
+    list.box.hidden = !late.length;
+    none.hidden = !list.box.hidden;
+    list.update(late.slice(0, TOP));
+    redraw(more, late.length > TOP ? h("a", { href: "#/groups" }, `${number(late.length - TOP)} more`) : null,
+      found.left ? ` There was no time to ask ${count(found.left, "more group")}.` : null);
+    more.hidden = !more.firstChild;
+  }, 10000);
+}
+
+export async function overview(_path, _query, left) {
+  const id = h("small"), figures = h("div", { class: "cards" }), moving = h("div");
+  const brokers = brokerTable();
+  let now, active = -1;
+  const said = health(left);
+  await live(left, async () => {
+    now = await ask("/api/overview");
+    redraw(id, now.cluster);
+    redraw(figures, cards(now));
+    brokers.update(now.brokers, active);
+  });
+  live(left, async () => {
+    const [leader, going] = await Promise.all([controller(), ask("/api/moves").catch(() => null)]);
+    brokers.update(now.brokers, (active = leader));
+    redraw(moving, going?.moves.length ? h("div", { class: "note" }, h("a", { href: "#/moves" }, `${count(going.moves.length, "partition is", "partitions are")} being moved`)) : null);
+  });
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Cluster ", id)), absentees(left), said, moving, figures,
+    h("div", { class: "halves" }, h("div", {}, h("h2", {}, "Busiest topics now"), busiest(left)), h("div", {}, h("h2", {}, "Groups behind"), behind(left))),
+    h("h2", {}, "Brokers"), brokers.box, history("cluster", null, left));
 }

@@ -1,69 +1,130 @@
-import { again } from "./app.js";
-import { ask, attempt, bytes, count, dialog, field, h, number, table, url, v3 } from "./ui.js";
+// The list of topics, and the dialogs that create and delete them.
+import { changed, live } from "./live.js";
+import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, remember, search, table, tick, url, v3 } from "./ui.js";
+
+/** Records a second, from the growth of the end offsets. measure() gives them by topic, the first time null. */
+export function meterOfRates() {
+  let before = null, rates = null, tries = 0;
+  return {
+    pause: () => (tries > 1 ? 5000 : 1000),
+    async measure() {
+      tries++;
+      const now = { written: new Map((await ask("/api/written")).map((t) => [t.topic, BigInt(t.written)])), at: performance.now() };
+      const grown = (name, n) => Math.max(Number(n - (before.written.get(name) ?? n)), 0);
+      rates = before && new Map([...now.written].map(([name, n]) => [name, (1000 * grown(name, n)) / (now.at - before.at)]));
+      before = now;
+      return rates;
+    },
+  };
+}
+
+export const rate = (n) => (n === undefined ? h("span", { class: "quiet" }, "–") : number(n < 10 ? Math.ceil(n * 10) / 10 : Math.round(n)));
+
+/** Waits until the brokers know the new topic, which is a moment after the controller has answered. */
+async function known(name) {
+  for (let tries = 0; tries < 50; tries++) {
+    if (await ask(await v3(`topics/${url(name)}`)).catch((e) => e.status !== 404)) return;
+    await new Promise((done) => setTimeout(done, 100));
+  }
+}
 
 /** Asks for a new topic; like: one whose partitions and configuration are taken over. */
 export async function create(like) {
-  const configs = like ? (await ask(await v3(`topics/${url(like.name)}/configs`))).data.filter((c) => c.source === "DYNAMIC_TOPIC_CONFIG") : [];
+  const all = like ? (await ask(await v3(`topics/${url(like.name)}/configs`))).data : [];
+  const configs = all.filter((c) => c.source === "DYNAMIC_TOPIC_CONFIG" && !c.name.endsWith(".throttled.replicas"));
   dialog(like ? `Clone ${like.name}` : "Create a topic", "Create", [
+    like ? h("p", { class: "quiet" }, "The new topic gets the same settings, but no records.") : null,
     field("Name", { name: "name", required: true, pattern: "[a-zA-Z0-9._\\-]+", maxlength: 249, title: "letters, digits, . _ and -", value: like ? `${like.name}-copy` : "" }),
-    field("Partitions (empty: as the cluster's default)", { name: "partitions", type: "number", min: 1, value: like?.partitions ?? "" }),
-    field("Replicas (empty: as the cluster's default)", { name: "replicas", type: "number", min: 1, value: like?.replicas ?? "" }),
-    field("Configuration, a line each: retention.ms=86400000", { name: "configs", class: "mono", value: configs.map((c) => `${c.name}=${c.value}`).join("\n") }, "textarea"),
+    field("Partitions", { name: "partitions", type: "number", min: 1, placeholder: "the cluster's default", value: like?.partitions ?? "" }),
+    field("Replicas", { name: "replicas", type: "number", min: 1, placeholder: "the cluster's default", value: like?.replicas ?? "" }),
+    field("Configuration, a line each", { name: "configs", class: "mono", placeholder: "retention.ms=86400000", value: configs.map((c) => `${c.name}=${c.value}`).join("\n") }, "textarea"),
   ], async (data) => {
-    const lines = data.get("configs").split("\n").map((l) => l.trim()).filter(Boolean);
+    const name = data.get("name"), lines = data.get("configs").split("\n").map((l) => l.trim()).filter(Boolean);
     await ask(await v3("topics"), "POST", {
-      topic_name: data.get("name"),
+      topic_name: name,
       partitions_count: Number(data.get("partitions")) || null,
       replication_factor: Number(data.get("replicas")) || null,
       configs: lines.map((l) => ({ name: l.split("=")[0].trim(), value: l.slice(l.indexOf("=") + 1).trim() })),
     });
-    location.hash = `#/topics/${url(data.get("name"))}`;
-    return true;
+    await known(name);
+    note(`Created ${name}`);
+    location.hash = `#/topics/${url(name)}`;
   });
 }
 
-export function remove(names, after) {
-  const many = names.length > 1;
-  dialog(many ? `Delete ${names.length} topics?` : `Delete ${names[0]}?`, "Delete for good", [
-    h("p", {}, "All records are lost. If the cluster creates topics automatically, a producer may create it again, empty."),
-    many ? h("pre", {}, names.join("\n")) : null,
-    field(`Type ${many ? "delete" : names[0]} to go on`, { name: "sure", required: true, autocomplete: "off" }),
-  ], async (data) => {
-    if (data.get("sure") !== (many ? "delete" : names[0])) throw new Error("The confirmation does not match; nothing was deleted.");
-    for (const name of names) await ask(await v3(`topics/${url(name)}`), "DELETE");
-    after();
-    return true;
+/** Asks whether to delete these topics; gone(name) is called for each that was. One that is refused does not stop the others. */
+export function remove(names, gone) {
+  const what = names.length > 1 ? count(names.length, "topic") : names[0];
+  const word = names.length > 1 ? "delete" : names[0];
+  let rest = names;
+  dialog(`Delete ${what}?`, "Delete for good", [
+    h("p", {}, "All records are lost. If the cluster creates topics automatically, a producer may create an empty one again."),
+    names.length > 1 ? h("pre", { tabindex: "0" }, names.join("\n")) : null,
+    field(`Type ${word} to go on`, { name: "sure", required: true, autocomplete: "off" }),
+  ], async (data, form) => {
+    if (data.get("sure") !== word) throw new Error("The confirmation does not match; nothing was deleted.");
+    const refused = new Map();
+    let deleted = 0;
+    for (const name of rest) {
+      if (!form.isConnected) break; // the reader has cancelled
+      try {
+        await ask(await v3(`topics/${url(name)}`), "DELETE");
+        deleted++;
+        gone(name);
+      } catch (e) {
+        refused.set(name, e.message);
+      }
+    }
+    if (deleted) changed(`Deleted ${names.length > 1 ? count(deleted, "topic") : what}`);
+    rest = [...refused.keys()];
+    if (rest.length) throw new Error(`${count(rest.length, "topic was", "topics were")} not deleted. ${[...refused.values()].slice(0, 3).join("; ")}`);
   }, true);
 }
 
-export async function topics() {
-  const all = await ask("/api/topics");
+export async function topics(query, left) {
   const chosen = new Set();
-  const gone = h("button", { class: "danger", hidden: true, onclick: () => remove([...chosen], () => again()) }, "Delete");
-  const search = h("input", { type: "search", placeholder: "Search ( / )", "aria-label": "Search topics" });
-  const internal = h("input", { type: "checkbox" });
-  const columns = [
-    { name: "", class: "fit", cell: (t) => h("input", { type: "checkbox", "aria-label": `choose ${t.name}`, checked: chosen.has(t.name), onchange: (e) => {
-      if (e.target.checked) chosen.add(t.name); else chosen.delete(t.name);
-      gone.hidden = !chosen.size;
-      gone.textContent = `Delete ${count(chosen.size, "topic")}`;
-    } }) },
-    { name: "Topic", class: "name", sort: (t) => t.name, cell: (t) => [h("a", { href: `#/topics/${url(t.name)}` }, t.name), t.leaderless ? h("span", { class: "tag bad" }, "no leader") : t.behind ? h("span", { class: "tag warn" }, "behind") : null] },
-    { name: "Partitions", number: true, sort: (t) => t.partitions, cell: (t) => number(t.partitions) },
-    { name: "Replicas", number: true, sort: (t) => t.replicas, cell: (t) => number(t.replicas) },
-    { name: "On disks", number: true, sort: (t) => t.size, cell: (t) => bytes(t.size) },
-    { name: "", class: "fit", cell: (t) => h("button", { class: "plain", onclick: () => attempt(() => create(t)), "aria-label": `clone ${t.name}` }, "Clone") },
-  ];
-  const list = table("Topics", columns, [], "No topic matches. Create one, or let a producer create it.");
-  const total = h("span", { class: "quiet" });
-  const filter = () => {
-    const words = search.value.toLowerCase().split(/\s+/).filter(Boolean);
-    const fit = all.filter((t) => (internal.checked || !t.internal) && words.every((w) => t.name.toLowerCase().includes(w)));
-    total.textContent = count(fit.length, "topic");
-    list.show(fit);
+  let all = [], fit = [], rates = null;
+  const choose = (some, yes) => {
+    for (const t of some) chosen[yes ? "add" : "delete"](t.name);
+    draw();
   };
-  search.oninput = internal.onchange = filter;
-  filter();
-  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Topics"), total, search, h("label", { class: "row" }, internal, "internal"), gone,
-    h("button", { class: "main", onclick: () => attempt(() => create()) }, "Create")), list.box);
+  const gone = h("button", { class: "danger", onclick: () => remove([...chosen], (name) => chosen.delete(name)) });
+  const every = h("input", { type: "checkbox", "aria-label": "choose all that match", onchange: (e) => choose(fit, e.target.checked) });
+  const words = search("Search topics", () => draw());
+  const option = (name, label) => tick(label, { checked: Boolean(query[name]), onchange: (e) => {
+    remember({ [name]: (query[name] = e.target.checked ? "1" : "") });
+    draw();
+  } });
+  const state = (t) => (t.leaderless ? h("span", { class: "tag bad" }, "no leader") : t.behind ? h("span", { class: "tag warn" }, "under-replicated") : null);
+  const list = table("Topics", [
+    { head: every, class: "fit", cell: (t) => h("input", { type: "checkbox", "aria-label": `choose ${t.name}`, checked: chosen.has(t.name), onchange: (e) => choose([t], e.target.checked) }) },
+    { name: "Topic", class: "name", sort: (t) => t.name, cell: (t) => [h("a", { href: `#/topics/${url(t.name)}` }, t.name), state(t)] },
+    { name: "Partitions", number: true, class: "wide", sort: (t) => t.partitions, cell: (t) => number(t.partitions) },
+    { name: "Replicas", number: true, class: "wide", sort: (t) => t.replicas, cell: (t) => number(t.replicas) },
+    { name: "Records/s", number: true, sort: (t) => rates?.get(t.name) ?? -1, cell: (t) => rate(rates?.get(t.name)) },
+    { name: "On disks", number: true, sort: (t) => t.size, cell: (t) => bytes(t.size) },
+    { class: "fit wide", cell: (t) => h("button", { class: "plain", onclick: () => attempt(() => create(t)), "aria-label": `clone ${t.name}` }, "Clone") },
+  ], [], () => (all.some((t) => !t.internal) ? "No topic matches." : "No topics yet, or none that you may see."));
+  const total = h("small");
+
+  function draw() {
+    fit = all.filter((t) => (query.internal || !t.internal) && (!query.trouble || t.leaderless || t.behind) && words.fits(t.name));
+    redraw(total, count(fit.length, "topic"));
+    redraw(gone, `Delete ${count(chosen.size, "topic")}`);
+    gone.hidden = !chosen.size;
+    every.checked = fit.length > 0 && fit.every((t) => chosen.has(t.name));
+    list.update(fit);
+  }
+
+  await live(left, async () => {
+    all = await ask("/api/topics");
+    draw();
+  });
+  const meter = meterOfRates();
+  live(left, async () => {
+    rates = await meter.measure().catch(() => null); // the list is of use without them
+    draw();
+  }, meter.pause);
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Topics ", total), gone, h("button", { class: "main", onclick: () => attempt(() => create()) }, "Create")),
+    h("div", { class: "bar filters" }, words.input, option("internal", "Show internal"), option("trouble", "Only with problems")), list.box);
 }

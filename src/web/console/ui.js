@@ -8,9 +8,32 @@ export function h(tag, props, ...children) {
     if (typeof value === "function" || ["value", "checked", "selected", "disabled", "open", "className"].includes(name)) e[name] = value;
     else e.setAttribute(name, value === true ? "" : value);
   }
-  e.append(...children.flat(9).filter((c) => c !== null && c !== undefined && c !== false));
+  for (const child of children.flat(9)) if (child !== null && child !== undefined && child !== false) e.append(child);
   return e;
 }
+
+/** Are the nodes equal, apart from their children? */
+function isAlike(a, b) {
+  if (a.nodeName !== b.nodeName || a.nodeValue !== b.nodeValue) return false;
+  const names = a.getAttributeNames?.() ?? [];
+  return names.length === (b.attributes?.length ?? 0) && names.every((name) => a.getAttribute(name) === b.getAttribute(name));
+}
+
+/** Makes the children of `old` like those of `fresh`. What has not changed stays, with the reader's focus and selection. */
+function morph(old, fresh) {
+  const wanted = [...fresh.childNodes];
+  while (old.childNodes.length > wanted.length) old.lastChild.remove();
+  wanted.forEach((node, i) => {
+    const there = old.childNodes[i];
+    if (!there) return old.append(node);
+    if (!isAlike(there, node)) return there.replaceWith(node);
+    for (const name of ["onclick", "onchange", "checked"]) if (name in node) there[name] = node[name];
+    morph(there, node);
+  });
+}
+
+/** Like replaceChildren, for what is drawn again and again. The children may be copied, so keep no reference to them. */
+export const redraw = (parent, ...children) => morph(parent, h("div", {}, children));
 
 export class Refused extends Error {
   constructor(status, message) {
@@ -41,16 +64,16 @@ export async function ask(path, method = "GET", body = undefined, signal = undef
     answer = await fetch(path, { method, signal, headers, body: body === undefined ? undefined : JSON.stringify(body) });
   } catch (e) {
     if (e.name === "AbortError") throw e;
-    throw new Refused(0, "The server does not answer. Is `ottla web` running?");
+    throw new Refused(0, "The server does not answer. Is ottla web running?");
   }
   if (!answer.ok) throw new Refused(answer.status, await reason(answer));
   const text = await answer.text();
   return text ? parse(text) : null;
 }
 
-/** Calls each(object, its length) for every line of an answer that comes in pieces. */
-export async function lines(path, signal, each) {
-  const answer = await fetch(path, { signal, headers });
+/** Calls each(object, its length) for every line of an answer that comes in pieces. body: a text to post. */
+export async function lines(path, signal, each, body = undefined) {
+  const answer = await fetch(path, { signal, headers, method: body ? "POST" : "GET", body });
   if (!answer.ok) throw new Refused(answer.status, await reason(answer));
   const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
@@ -68,6 +91,19 @@ let cluster = null;
 export async function v3(path) {
   cluster ??= (await ask("/v3/clusters")).data[0].cluster_id;
   return `/v3/clusters/${encodeURIComponent(cluster)}/${path}`;
+}
+
+/** The query of the page's address: what a link needs to reproduce the view. */
+export const recalled = () => new URLSearchParams(location.hash.split("?")[1] ?? "");
+
+/** Changes values in that query, without a new entry in the browser's history; an empty one is removed. */
+export function remember(values) {
+  const query = recalled();
+  for (const [name, value] of Object.entries(values)) {
+    if (value) query.set(name, value);
+    else query.delete(name);
+  }
+  history.replaceState(null, "", `${location.hash.split("?")[0] || "#/"}${query.size ? `?${query}` : ""}`);
 }
 
 export const url = (...parts) => parts.map(encodeURIComponent).join("/");
@@ -103,9 +139,9 @@ export const count = (n, one, many = `${one}s`) => `${number(n)} ${n === 1 ? one
 // ---- parts of screens ----
 
 export function note(text, kind = "") {
-  const e = h("div", { class: `note ${kind}` }, text);
+  const e = h("div", { class: `note ${kind}`, onclick: () => e.remove() }, text);
   document.getElementById("notes").append(e);
-  setTimeout(() => e.remove(), kind === "error" ? 12000 : 4000);
+  setTimeout(() => e.remove(), kind === "error" ? 15000 : 6000);
 }
 
 /** Runs an action of the reader; what fails is said. */
@@ -121,67 +157,133 @@ export async function attempt(action, done) {
   }
 }
 
+/** What stands in place of a tab that cannot be shown, so that the others stay in reach. */
+export function refusal(e) {
+  if (e.status === 401) throw e;
+  return h("p", { class: e.status === 403 ? "note warning" : "note error" }, e.status === 403 ? `Your ACLs do not let you see this. ${e.message}` : e.message);
+}
+
 export function tabs(all, now) {
   return h("nav", { class: "tabs", "aria-label": "Parts" }, all.map(([name, href]) => h("a", { href, "aria-current": name === now && "page" }, name)));
 }
 
-/**
- * A table that stays quick with 10,000 rows: it shows as many as fit, and more as the reader scrolls. columns: {name, number, sort: (row) => value, cell: (row) => node}.
- */
-export function table(caption, columns, rows, empty) {
-  const STEP = 150;
-  let shown = 0, order = null, up = true, list = rows;
-  const body = h("tbody");
-  const heads = columns.map((c) => {
-    const kind = c.number ? "n" : c.class === "fit" && "fit";
-    const head = c.name ? h("th", { class: kind, scope: "col" }) : h("td", { class: kind });
-    head.append(c.sort ? h("button", { class: "plain", type: "button", onclick: () => sort(c, head) }, c.name) : c.name);
-    return head;
-  });
-  const more = () => {
-    for (const row of list.slice(shown, shown + STEP)) body.append(h("tr", {}, columns.map((c) => h("td", { class: c.number ? "n" : c.class }, c.cell(row)))));
-    shown = Math.min(shown + STEP, list.length);
-    end.hidden = shown === list.length;
-  };
-  const end = h("div", { class: "empty" }, "…");
-  const show = (next) => {
-    const by = (a, b) => (order.sort(a) < order.sort(b) ? -1 : order.sort(a) > order.sort(b) ? 1 : 0);
-    list = order ? [...next].sort((a, b) => (up ? by(a, b) : by(b, a))) : next;
-    shown = 0;
-    body.replaceChildren();
-    if (!list.length) body.append(h("tr", {}, h("td", { colspan: columns.length, class: "empty" }, empty)));
-    more();
-  };
-  const sort = (c, head) => {
-    up = order === c ? !up : !c.number;
-    order = c;
-    for (const other of heads) other.removeAttribute("aria-sort");
-    head.setAttribute("aria-sort", up ? "ascending" : "descending");
-    show(list);
-  };
-  const box = h("div", { class: "scroll", tabindex: "0", role: "region", "aria-label": caption }, h("table", {}, h("thead", {}, h("tr", {}, heads)), body), end);
-  new IntersectionObserver((seen) => seen.some((s) => s.isIntersecting) && shown < list.length && more()).observe(end);
-  show(rows);
-  return { box, show };
+/** A bar that is filled to `part`, from 0 to 1. */
+export function meter(part, label, bad = false) {
+  const bar = h("i");
+  bar.style.width = `${Math.round(Math.min(part, 1) * 100)}%`;
+  return h("span", { class: bad ? "meter bad" : "meter", role: "img", "aria-label": `${Math.round(part * 100)} % ${label}` }, bar);
 }
 
+/** A search field whose words are kept in the address. changed() is called as the reader types; fits(text) says whether a text has all the words. */
+export function search(label, changed) {
+  const split = (text) => text.toLowerCase().split(/\s+/).filter(Boolean);
+  const input = h("input", { type: "search", placeholder: "Search ( / )", "aria-label": label, value: recalled().get("q") ?? "" });
+  let words = split(input.value);
+  input.oninput = () => {
+    words = split(input.value);
+    remember({ q: input.value });
+    changed();
+  };
+  return { input, fits: (text) => words.every((w) => text.toLowerCase().includes(w)) };
+}
+
+const LONG = 500; // rows from which a table draws only those near the window
+const ROW = 36; // their height in pixels, as in app.css
+const BEYOND = 40; // how many it draws beyond each edge of the window
+
 /**
- * Asks the reader something. fields: elements within a form; act(form data) does it and returns true to close.
+ * A table of any length. columns: {name, number, class, sort: (row) => value, cell: (row) => node}; a column without a name may have a `head`.
+ * empty: what it says without rows, or a function that gives it. The order that the reader chooses is kept in the address.
+ * show(rows) draws other rows. update(rows) is for newer figures of the same rows, and changes only what differs, as redraw does.
  */
+export function table(caption, columns, rows, empty) {
+  const drawn = new Map(); // by their place in the list
+  const body = h("tbody");
+  const [above, below] = [0, 1].map(() => h("tbody", { class: "gap", "aria-hidden": "true", hidden: true }, h("tr", {}, h("td", { colspan: columns.length }))));
+  const kind = (c) => [c.number && "n", c.class].filter(Boolean).join(" ") || null;
+  const heads = columns.map((c) => h(c.name ? "th" : "td", { class: kind(c), scope: c.name ? "col" : null },
+    c.sort && c.name ? h("button", { class: "plain", type: "button", onclick: () => choose(c) }, c.name) : c.head ?? c.name));
+  const grid = h("table", {}, h("thead", {}, h("tr", { "aria-rowindex": 1 }, heads)), above, body, below);
+  const box = h("div", { class: "scroll", tabindex: "0", role: "region", "aria-label": caption }, grid);
+  const asked = recalled().get("sort") ?? "";
+  let list, order = columns.find((c) => c.sort && c.name && c.name === asked.replace(/^-/, "")), up = !asked.startsWith("-");
+
+  const line = (i) => h("tr", { "aria-rowindex": i + 2 }, columns.map((c) => h("td", { class: kind(c) }, c.cell(list[i]))));
+  const gaps = new IntersectionObserver((seen) => seen.some((s) => s.isIntersecting) && place(), { rootMargin: `${(BEYOND / 2) * ROW}px` });
+
+  /** Draws the rows that are missing near the window, and drops the others. */
+  function place() {
+    const top = box.isConnected ? Math.floor(-box.getBoundingClientRect().top / ROW) : 0;
+    const most = list.length > LONG ? Math.ceil(innerHeight / ROW) + 2 * BEYOND : list.length;
+    const first = Math.max(0, Math.min(top - BEYOND, list.length - most)), end = Math.min(first + most, list.length);
+    for (const [i, tr] of drawn) {
+      if (i >= first && i < end) continue;
+      tr.remove();
+      drawn.delete(i);
+    }
+    for (let i = end - 1; i >= first; i--) if (!drawn.has(i)) drawn.set(i, body.insertBefore(line(i), drawn.get(i + 1) ?? null));
+    gaps.disconnect(); // a gap that is still in sight is then told again
+    for (const [gap, n] of [[above, first], [below, list.length - end]]) {
+      gap.hidden = !n;
+      gap.rows[0].style.height = `${n * ROW}px`;
+      if (n) gaps.observe(gap);
+    }
+  }
+
+  function update(next) {
+    const by = (a, b) => (order.sort(a) < order.sort(b) ? -1 : order.sort(a) > order.sort(b) ? 1 : 0);
+    list = order ? next.toSorted(up ? by : (a, b) => by(b, a)) : next;
+    columns.forEach((c, i) => (heads[i].ariaSort = c === order ? (up ? "ascending" : "descending") : null));
+    grid.className = list.length > LONG ? "long" : "";
+    grid.ariaRowCount = Math.max(list.length, 1) + 1;
+    if (!drawn.size) body.replaceChildren();
+    for (const [i, tr] of drawn) if (i < list.length) morph(tr, line(i));
+    place();
+    if (!list.length) body.append(h("tr", {}, h("td", { colspan: columns.length, class: "empty" }, typeof empty === "function" ? empty() : empty)));
+  }
+
+  function show(next) {
+    drawn.clear();
+    update(next);
+  }
+
+  function choose(c) {
+    up = order === c ? !up : !c.number;
+    order = c;
+    if (!box.closest("dialog")) remember({ sort: `${up ? "" : "-"}${c.name}` });
+    show(list);
+  }
+
+  show(rows);
+  return { box, show, update };
+}
+
+/** Asks the reader something. fields: elements within a form; act(form data, form) does it and returns true to close. What it throws is shown in the dialog. */
 export function dialog(title, button, fields, act, danger = false) {
   const go = h("button", { class: danger ? "main danger" : "main" }, button);
-  const form = h("form", { method: "dialog" }, h("h1", {}, title), fields, h("div", { class: "bar" }, h("button", { type: "button", onclick: () => box.close() }, "Cancel"), go));
+  const trouble = h("div", { class: "note error", role: "alert", hidden: true });
+  const form = h("form", { method: "dialog" }, h("h1", {}, title), fields, trouble, h("div", { class: "bar" }, h("button", { type: "button", onclick: () => box.close() }, button.startsWith("Cancel") ? "Back" : "Cancel"), go));
   const box = h("dialog", { "aria-label": title, onclose: () => box.remove() }, form);
   form.onsubmit = async (event) => {
     event.preventDefault();
-    go.disabled = true;
-    if (await attempt(() => act(new FormData(form), form))) box.close();
-    go.disabled = false;
+    if (go.ariaDisabled) return;
+    go.ariaDisabled = "true"; // a disabled button would lose the focus
+    trouble.hidden = true;
+    try {
+      if ((await act(new FormData(form), form)) ?? true) box.close();
+    } catch (e) {
+      if (e.status === 401) document.dispatchEvent(new Event("logged-out"));
+      if (!box.open) note(e.message, "error");
+      trouble.textContent = e.message;
+      trouble.hidden = false;
+    }
+    go.ariaDisabled = null;
   };
   document.body.append(box);
   box.showModal();
   return box;
 }
 
+export const tick = (label, props) => h("label", { class: "row" }, h("input", { type: "checkbox", ...props }), label);
 export const field = (label, props, kind = "input") => h("label", {}, label, h(kind, props));
 export const choice = (label, name, options, now) => h("label", {}, label, h("select", { name }, options.map(([value, text]) => h("option", { value, selected: value === now }, text))));

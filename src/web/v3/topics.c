@@ -77,28 +77,39 @@ static bool read_configs(struct web_request *q, json_t *list, new_topic *t) {
     return true;
 }
 
-/* {"0":[1,2],"1":[2,3]} */
-static bool read_assignments(struct web_request *q, json_t *map, new_topic *t) {
-    const char *key;
-    json_t *list, *broker;
-    size_t i;
-    t->assignments = arena_calloc(&q->admin.arena, json_object_size(map) + 1, sizeof *t->assignments);
-    json_object_foreach(map, key, list) {
-        int64_t partition = -1;
-        struct create_topics_request_creatable_replica_assignment *a = &t->assignments[t->assignments_n++];
-        bool good = !number_parse(kstr_of(key), 0, PARTITIONS_MAX, &partition) && json_is_array(list);
-        a->partition_index = (int32_t)partition;
-        a->broker_ids = arena_calloc(&q->admin.arena, json_array_size(list) + 1, sizeof *a->broker_ids);
-        json_array_foreach(list, i, broker) {
-            int64_t node = -1;
-            good &= web_whole(broker, &node) && node >= 0 && node <= INT32_MAX;
-            a->broker_ids[a->broker_ids_n++] = (int32_t)node;
-        }
-        if (good) continue;
-        web_refuse(q, 400, 400, "replicas_assignments must name a list of brokers for each partition");
-        return false;
+static bool add_assignment(struct web_request *q, int64_t partition, const json_t *brokers, new_topic *t) {
+    struct create_topics_request_creatable_replica_assignment *a = &t->assignments[t->assignments_n++];
+    a->partition_index = (int32_t)partition;
+    a->broker_ids = arena_calloc(&q->admin.arena, json_array_size(brokers) + 1, sizeof *a->broker_ids);
+    bool good = a->broker_ids && json_is_array(brokers) && partition >= 0 && partition <= PARTITIONS_MAX;
+    for (size_t i = 0; good && i < json_array_size(brokers); i++) {
+        int64_t node = -1;
+        good = web_whole(json_array_get(brokers, i), &node) && node >= 0 && node <= INT32_MAX;
+        a->broker_ids[a->broker_ids_n++] = (int32_t)node;
     }
-    return true;
+    return good;
+}
+
+/* {"0":[1,2],"1":[2,3]}, or [{"partition_id":0,"broker_ids":[1,2]},…] */
+static bool read_assignments(struct web_request *q, json_t *all, new_topic *t) {
+    const char *key;
+    json_t *one;
+    size_t i;
+    int64_t partition;
+    if (!all || json_is_null(all)) return true;
+    t->assignments = arena_calloc(&q->admin.arena, json_object_size(all) + json_array_size(all) + 1,
+                                  sizeof *t->assignments);
+    bool good = t->assignments && (json_is_object(all) || json_is_array(all));
+    json_object_foreach(all, key, one) {
+        good = good && !number_parse(kstr_of(key), 0, PARTITIONS_MAX, &partition) &&
+               add_assignment(q, partition, one, t);
+    }
+    json_array_foreach(all, i, one) {
+        good = good && web_whole(json_object_get(one, "partition_id"), &partition) &&
+               add_assignment(q, partition, json_object_get(one, "broker_ids"), t);
+    }
+    if (!good) web_refuse(q, 400, 400, "replicas_assignments must name a list of brokers for each partition");
+    return good;
 }
 
 static bool read_topic(struct web_request *q, new_topic *t, bool *validate_only) {

@@ -10,14 +10,14 @@
 #include <stdio.h>
 #include <string.h>
 
-static struct strbuf out;
+static struct metric_text out;
 
 static int begin(void **state) {
-    strbuf_init(&out, 1 << 20);
+    strbuf_init(&out.text, 1 << 20);
     return 0;
 }
 static int end(void **state) {
-    strbuf_free(&out);
+    strbuf_free(&out.text);
     return 0;
 }
 
@@ -56,7 +56,7 @@ static void buckets_are_cumulative(void **state) {
     histogram_record(&h, INT64_C(60000000000));
     histogram_add_to(&h, &v);
     metric_histogram(&out, METRIC_TOTAL_MS, labels, &v);
-    const char *text = strbuf_str(&out);
+    const char *text = strbuf_str(&out.text);
     assert_non_null(
         strstr(text, "kafka_network_requestmetrics_totaltimems_bucket{request=\"Fetch\",le=\"0.02\"} 0\n"));
     assert_non_null(
@@ -73,8 +73,14 @@ static void buckets_are_cumulative(void **state) {
 static void values_are_escaped(void **state) {
     const struct metric_label labels[] = {{"topic", KSTR("a\"b\\c\nd")}, {"partition", KSTR_NULL}, {0}};
     metric_int(&out, METRIC_LOG_SIZE, labels, -5);
-    assert_string_equal(strbuf_str(&out),
+    assert_string_equal(strbuf_str(&out.text),
                         "kafka_log_log_size{topic=\"a\\\"b\\\\c\\nd\",partition=\"\"} -5\n");
+}
+
+static void values_are_utf8_whatever_a_client_sends(void **state) {
+    const struct metric_label labels[] = {{"topic", KSTR("€\xff\x80é\xe2\x82")}, {0}};
+    metric_int(&out, METRIC_LOG_SIZE, labels, 1);
+    assert_string_equal(strbuf_str(&out.text), "kafka_log_log_size{topic=\"€ÿ\xc2\x80éâ\xc2\x82\"} 1\n");
 }
 
 static void numbers(void **state) {
@@ -90,18 +96,18 @@ static void numbers(void **state) {
                  {123456789012, "123456789012"}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         char wanted[100];
-        strbuf_reset(&out);
+        strbuf_reset(&out.text);
         metric_sample(&out, METRIC_CPU, NULL, cases[i].v);
         snprintf(wanted, sizeof wanted, "process_cpu_seconds_total %s\n", cases[i].text);
-        assert_string_equal(strbuf_str(&out), wanted);
+        assert_string_equal(strbuf_str(&out.text), wanted);
     }
 }
 
 static void heads(void **state) {
     for (int i = 0; i < METRICS; i++) {
-        strbuf_reset(&out);
+        strbuf_reset(&out.text);
         metric_head(&out, (enum metric_id)i);
-        const char *text = strbuf_str(&out);
+        const char *text = strbuf_str(&out.text);
         assert_memory_equal(text, "# HELP ", 7);
         assert_non_null(strstr(text, "\n# TYPE "));
         assert_null(strchr(strstr(text, "\n# TYPE ") + 8, '#'));
@@ -110,14 +116,40 @@ static void heads(void **state) {
     assert_string_equal(metric_name(METRIC_RAFT_EPOCH), "kafka_server_raft_metrics_current_epoch");
 }
 
+static void aliases(void **state) {
+    out.alias = 1;
+    metric_one(&out, METRIC_BUILD, 1);
+    assert_int_equal(out.text.len, 0);
+    metric_one(&out, METRIC_ISR_SHRINKS, 3);
+    out.alias = 0;
+    assert_non_null(strstr(strbuf_str(&out.text),
+                           "# TYPE kafka_server_replicamanager_isrshrinkspersec untyped\n"
+                           "kafka_server_replicamanager_isrshrinkspersec 3\n"));
+}
+
+static void quantiles_are_of_the_time_between_two_views(void **state) {
+    struct histogram h = {0};
+    struct histogram_view before = {0}, now = {0};
+    for (int i = 0; i < 1000; i++) histogram_record(&h, 20000000000);
+    histogram_add_to(&h, &before);
+    assert_true(isnan(histogram_quantile_ms(&before, &before, 0.5)));
+    for (int i = 0; i < 100; i++) histogram_record(&h, i < 98 ? 700000 : 70000000);
+    histogram_add_to(&h, &now);
+    assert_float_equal(histogram_quantile_ms(&now, &before, 0.49), 0.75, 0.001);
+    assert_float_equal(histogram_quantile_ms(&now, &before, 0.99), 75, 0.001);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_time_falls_into_its_bucket),
         cmocka_unit_test(shards_are_added),
         cmocka_unit_test_setup_teardown(buckets_are_cumulative, begin, end),
         cmocka_unit_test_setup_teardown(values_are_escaped, begin, end),
+        cmocka_unit_test_setup_teardown(values_are_utf8_whatever_a_client_sends, begin, end),
         cmocka_unit_test_setup_teardown(numbers, begin, end),
         cmocka_unit_test_setup_teardown(heads, begin, end),
+        cmocka_unit_test_setup_teardown(aliases, begin, end),
+        cmocka_unit_test(quantiles_are_of_the_time_between_two_views),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

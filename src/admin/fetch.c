@@ -1,0 +1,107 @@
+/* Records of aborted transactions are left out as a consumer does it: the answer lists the transactions that
+ * were aborted, each with its producer and first offset; from there to the producer's next abort marker its
+ * batches do not count. */
+#include "admin/fetch.h"
+
+#include <stdlib.h>
+
+#include "api/fetch.h"
+#include "base/err.h"
+#include "base/kerr.h"
+#include "record/control.h"
+
+enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20 };
+
+typedef struct fetch_response_aborted_transaction aborted;
+
+static int by_first_offset(const void *a, const void *b) {
+    const aborted *x = a, *y = b;
+    return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
+}
+
+/* Does the batch belong to an aborted transaction? Called for each batch in order; first_offset -1: this
+ * one's marker has been passed. */
+static bool is_aborted(aborted *v, int32_t n, const uint8_t *batch) {
+    if (batch_magic(batch) < 2 || !batch_is_transactional(batch)) return false;
+    for (int32_t i = 0; i < n && v[i].first_offset <= batch_last_offset(batch); i++) {
+        if (v[i].first_offset < 0 || v[i].producer_id != batch_producer_id(batch)) continue;
+        if (batch_is_control(batch)) v[i].first_offset = -1;
+        return true;
+    }
+    return false;
+}
+
+static void read_batch(struct admin_fetch *f, struct codec *c, const uint8_t *batch, size_t n) {
+    struct record_iter it;
+    struct record r;
+    int more = batch_check(batch, n);
+    if (!more) {
+        if (!(more = record_iter_start(&it, c, batch, n, PLAIN_MAX)))
+            while ((more = record_iter_next(&it, &r)) == 1)
+                if (r.offset >= f->from && r.offset < f->to) f->each(f->ctx, &r);
+        record_iter_end(&it);
+    }
+    f->unreadable |= more < 0;
+}
+
+static void read_batches(struct admin_fetch *f, const struct fetch_response_partition_data *p) {
+    struct codec *c = codec_create();
+    int64_t n;
+    int32_t aborted_n = p->aborted_transactions_n > 0 ? p->aborted_transactions_n : 0;
+    if (aborted_n) qsort(p->aborted_transactions, (size_t)aborted_n, sizeof(aborted), by_first_offset);
+    for (int32_t at = 0; at < p->records.len && f->next < f->to; at += (int32_t)n) {
+        const uint8_t *batch = p->records.p + at;
+        n = batch_peek(batch, (size_t)(p->records.len - at));
+        if (n <= 0 || n > p->records.len - at) break; /* the answer ends within a batch */
+        bool is_control = batch_magic(batch) >= 2 && batch_is_control(batch);
+        if (!is_aborted(p->aborted_transactions, aborted_n, batch) && !is_control)
+            read_batch(f, c, batch, (size_t)n);
+        f->next = batch_last_offset(batch) + 1;
+    }
+    codec_destroy(c);
+}
+
+int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
+    struct fetch_request_fetch_partition partition;
+    struct fetch_request_fetch_topic topic;
+    struct fetch_request request;
+    struct fetch_response r;
+    struct arena memory;
+    fetch_request_init(&request);
+    fetch_request_fetch_topic_init(&topic);
+    fetch_request_fetch_partition_init(&partition);
+    partition.partition = f->partition;
+    partition.fetch_offset = f->from;
+    partition.partition_max_bytes = request.max_bytes = f->bytes;
+    topic.topic = f->topic;
+    topic.partitions = &partition;
+    request.topics = &topic;
+    topic.partitions_n = request.topics_n = 1;
+    request.min_bytes = 1;
+    request.max_wait_ms = f->wait_ms;
+    request.isolation_level = 1;
+    f->next = f->from;
+    arena_init(&memory, MEMORY_MAX);
+    int err = client_do(a->client, &(struct client_call){.key = API_FETCH,
+                                                         .at_most = BY_NAME,
+                                                         .target = CLIENT_NODE,
+                                                         .node = f->leader,
+                                                         .request = &request,
+                                                         .response = &r,
+                                                         .arena = &memory});
+    const struct fetch_response_partition_data *p =
+        !err && r.responses_n == 1 && r.responses[0].partitions_n == 1 ? &r.responses[0].partitions[0] : NULL;
+    int16_t code = err            ? KERR_NETWORK_EXCEPTION
+                   : r.error_code ? r.error_code
+                   : p            ? p->error_code
+                                  : KERR_UNKNOWN_SERVER_ERROR;
+    f->throttled = !err && r.throttle_time_ms > 0;
+    if (!code) {
+        f->received = p->records.len > 0 ? p->records.len : 0;
+        f->log_start = p->log_start_offset;
+        f->last_stable = p->last_stable_offset;
+        read_batches(f, p);
+    }
+    arena_free(&memory);
+    return code;
+}

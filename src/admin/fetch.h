@@ -1,0 +1,28 @@
+/* Reads records of a partition, as a consumer with read_committed does. */
+#ifndef OTTLA_ADMIN_FETCH_H
+#define OTTLA_ADMIN_FETCH_H
+
+#include "admin/admin.h"
+#include "record/record.h"
+
+struct admin_fetch {
+    struct kstr topic;
+    int32_t partition, leader;
+    int64_t from, to; /* offsets; to is not read any more */
+    int32_t bytes;    /* about as many */
+    int wait_ms;      /* for the first record */
+    /* Gets each record that is there, in order; without those of aborted transactions. */
+    void (*each)(void *ctx, const struct record *r);
+    void *ctx;
+    /* the result */
+    int64_t next;     /* where to go on */
+    int32_t received; /* bytes */
+    bool unreadable;  /* a damaged batch was left out */
+    bool throttled;   /* by a quota: an answer without records does not mean that there are none */
+    int64_t log_start, last_stable; /* offsets of the partition */
+};
+
+/* One request. 0, or Kafka's error code; a node that does not answer is KERR_NETWORK_EXCEPTION. */
+int16_t admin_fetch(struct admin *a, struct admin_fetch *f);
+
+#endif

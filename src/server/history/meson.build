@@ -1,0 +1,7 @@
+ottla_src += files(
+  'recorder.c',
+  'rings.c',
+  'row.c',
+  'sample.c',
+  'series.c',
+)

@@ -1,0 +1,134 @@
+// Alerts with their causes, the silences, the table of rules, and the sign that every screen shows while an alert fires.
+import { changed, live } from "./live.js";
+import { ask, attempt, choice, count, dialog, field, h, number, redraw, table, tabs, tick, time, url } from "./ui.js";
+
+const SIGN_PAUSE = 10000; // ms
+const TONES = { critical: "bad", warning: "warn", info: "" };
+const PAGES = { node: "nodes", topic: "topics", group: "groups" };
+const DURATIONS = [["1h", "1 hour"], ["4h", "4 hours"], ["1d", "1 day"], ["7d", "7 days"], ["forever", "until it is removed"]];
+const SETTINGS = { for: "For: how long it must hold (30s, 5m, 2h)", window: "Window: how far it looks back", threshold: "Threshold" };
+
+// ---- the sign ----
+
+let timer = null;
+
+function showSign(all) {
+  const loud = all.filter((a) => a.state === "firing" && !a.silenced); // the most urgent is the first
+  redraw(document.getElementById("sign"), loud.length ? h("a", { class: `tag ${TONES[loud[0].severity]}`, href: "#/alerts", title: loud[0].summary }, count(loud.length, "alert")) : null);
+}
+
+/** Starts or stops the sign. If the door does not answer, it stays as it is, and the screen says why. */
+export function sign(on) {
+  const look = () => document.hidden || ask("/api/alerts").then((board) => timer && showSign(board.alerts), () => {});
+  clearInterval(timer);
+  timer = on ? setInterval(look, SIGN_PAUSE) : null;
+  if (on) look();
+  else showSign([]);
+}
+
+// ---- alerts and silences ----
+
+const named = (labels) => Object.entries(labels).map(([name, value]) => `${name} ${value}`).join(", ");
+
+async function silence(like) {
+  const rules = await ask("/api/alerts/rules");
+  const labels = like ? Object.keys(like.labels) : Object.keys(PAGES);
+  dialog("Silence alerts", "Silence", [
+    h("p", {}, "They stay on this page, but no receiver is told of them. An empty field matches everything; a * at the end makes a prefix."),
+    choice("Rule", "rule", [["all", "all rules"], ...rules.map((r) => [r.rule, r.rule])], like?.rule),
+    labels.map((name) => field(name[0].toUpperCase() + name.slice(1), { name, value: like?.labels[name] ?? "", autocomplete: "off" })),
+    choice("For", "duration", DURATIONS),
+    field("Reason", { name: "reason", maxlength: 500 }),
+  ], async (form) => {
+    const given = Object.fromEntries(labels.map((name) => [name, form.get(name)]).filter(([, value]) => value));
+    const made = await ask("/api/alerts/silences", "POST", { rule: form.get("rule"), labels: given, duration: form.get("duration"), reason: form.get("reason") });
+    changed(`Silenced ${made.rule === "all" ? "all rules" : made.rule}${named(given) ? ` for ${named(given)}` : ""}`);
+  });
+}
+
+function card(a) {
+  const tone = a.state === "firing" && !a.silenced ? TONES[a.severity] : "";
+  const links = Object.entries(a.labels).filter(([name]) => PAGES[name]).map(([name, value]) => [" · ", h("a", { href: `#/${PAGES[name]}/${url(value)}` }, `${name} ${value}`)]);
+  return h("article", { class: `card alert ${tone}` },
+    h("div", { class: "bar" }, h("h2", {}, a.summary),
+      a.state === "pending" ? h("span", { class: "tag", title: "It fires if it lasts" }, "pending") : null,
+      a.silenced ? h("span", { class: "tag" }, "silenced") : null,
+      h("span", { class: `tag ${tone}` }, a.severity),
+      a.silenced ? null : h("button", { class: "plain", "aria-label": `Silence: ${a.summary}`, onclick: () => attempt(() => silence(a)) }, "Silence")),
+    h("p", {}, `${a.cause.charAt(0).toUpperCase()}${a.cause.slice(1)}.`),
+    h("p", { class: "quiet" }, a.rule, " since ", time(a.since), links),
+    h("pre", {}, a.mend));
+}
+
+async function now(left) {
+  const said = h("div", {}), list = h("div", {}), told = h("div", {});
+  const remove = (s) => attempt(async () => {
+    await ask(`/api/alerts/silences/${s.id}`, "DELETE");
+    changed("Removed the silence");
+  });
+  const silences = table("Silences", [
+    { name: "Rule", cell: (s) => s.rule },
+    { name: "About", class: "name", cell: (s) => named(s.labels) || "everything" },
+    { name: "Until", cell: (s) => (s.until ? time(s.until) : "it is removed") },
+    { name: "By", cell: (s) => s.by || "–" },
+    { name: "Reason", class: "name", cell: (s) => s.reason || "–" },
+    { name: "", class: "fit", cell: (s) => h("button", { class: "plain", "aria-label": `Remove the silence of ${s.rule} ${named(s.labels)}`, onclick: () => remove(s) }, "Remove") },
+  ], [], "Nothing is silenced.");
+  const receivers = table("Receivers", [
+    { name: "Kind", cell: (r) => r.kind },
+    { name: "Receiver", class: "name mono", cell: (r) => r.name },
+    { name: "Alerts waiting", number: true, cell: (r) => number(r.waiting) },
+    { name: "Last failure", class: "name", cell: (r) => (r.failure ? h("span", { class: "bad" }, r.failure) : "–") },
+  ], [], "");
+  told.append(h("h2", {}, "Receivers"), receivers.box);
+  await live(left, async () => {
+    const board = await ask("/api/alerts", "GET", undefined, left);
+    showSign(board.alerts);
+    redraw(said, board.notice && h("p", { class: "note warning" }, board.notice),
+      board.trouble && h("p", { class: "note warning" }, `The topic __ottla_alerts cannot be used (${board.trouble}). Changes of rules and silences may be missing, and alerts may be sent twice.`));
+    redraw(list, board.alerts.length || board.notice ? board.alerts.map(card) : h("p", { class: "note good" }, "No alerts"));
+    silences.update(board.silences);
+    receivers.update(board.receivers);
+    told.hidden = !board.receivers.length;
+  });
+  return [said, list, h("div", { class: "bar" }, h("h2", {}, "Silences"), h("button", { onclick: () => attempt(() => silence()) }, "Add a silence")), silences.box, told];
+}
+
+// ---- rules ----
+
+function edit(r) {
+  const typed = Object.keys(SETTINGS).filter((name) => name in r.settings);
+  dialog(`Change ${r.rule}`, "Save", [
+    h("p", {}, `It holds when ${r.when}. An empty field means the default.`),
+    tick("Enabled", { name: "enabled", value: "true", checked: r.settings.enabled === "true" }),
+    choice("Severity", "severity", Object.keys(TONES).map((name) => [name, name]), r.settings.severity),
+    typed.map((name) => field(SETTINGS[name], { name, placeholder: r.defaults[name], value: r.settings[name] === r.defaults[name] ? "" : r.settings[name] })),
+    "all" in r.settings ? tick("Also internal topics and groups without members", { name: "all", value: "true", checked: r.settings.all === "true" }) : null,
+  ], async (form) => {
+    const wanted = Object.keys(r.settings).map((name) => [name, (form.get(name) ?? "false").trim() || r.defaults[name]]);
+    const changes = wanted.filter(([name, value]) => value !== r.settings[name]).map(([name, value]) => [name, value === r.defaults[name] ? null : value]);
+    await ask(`/api/alerts/rules/${r.rule}`, "PATCH", Object.fromEntries(changes));
+    changed(`Changed ${r.rule}`);
+  });
+}
+
+async function rules(left) {
+  const value = (name) => (r) => (r.settings[name] === r.defaults[name] ? r.settings[name] ?? "–" : h("b", { title: `default: ${r.defaults[name]}` }, r.settings[name]));
+  const list = table("Rules", [
+    { name: "Rule", cell: (r) => [r.rule, r.settings.enabled === "true" ? null : h("span", { class: "tag warn" }, "off")] },
+    { name: "Holds when", class: "name", cell: (r) => r.when },
+    { name: "Severity", cell: value("severity") },
+    { name: "For", number: true, cell: value("for") },
+    { name: "Window", number: true, cell: value("window") },
+    { name: "Threshold", number: true, cell: value("threshold") },
+    { name: "", class: "fit", cell: (r) => h("button", { class: "plain", "aria-label": `Change ${r.rule}`, onclick: () => edit(r) }, "Change") },
+  ], [], "");
+  await live(left, async () => list.update(await ask("/api/alerts/rules", "GET", undefined, left)));
+  return list.box;
+}
+
+export async function alerts(part, left) {
+  const content = await (part === "rules" ? rules(left) : now(left));
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Alerts")),
+    tabs([["Now", "#/alerts"], ["Rules", "#/alerts/rules"]], part === "rules" ? "Rules" : "Now"), content);
+}

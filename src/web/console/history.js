@@ -1,0 +1,127 @@
+// The past of the cluster, a node, a topic or a group, as a part of its screen. The address has the range: ?range=6h, and &end=MS unless it ends now.
+import { deck, moment, units } from "./charts.js";
+import { panel, refresh } from "./live.js";
+import { ask, h, recalled, redraw, remember, table, url } from "./ui.js";
+
+const MS = { s: 1000, m: 60000, h: 3600000, d: 86400000 };
+const RANGES = ["15m", "1h", "6h", "24h", "7d", "30d"];
+const WORDS = { m: "minutes", h: "hours", d: "days" };
+const LINES_MOST = 6; // app.css has a colour for each
+
+/** lines(answer) of a chart, from pairs of a label and the name of a series. */
+const of = (...pairs) => (found) => pairs.map(([name, series]) => ({ name, values: found.series[series] ?? [] }));
+
+/** One line for each node; of many, the highest and the lowest. */
+const byNode = (series) => (found) => {
+  const all = found.nodes.filter((n) => n.series[series]).map((n) => ({ name: `Node ${n.id}`, values: n.series[series] }));
+  const edge = (name, pick) => ({ name, values: all[0].values.map((_, i) => all.reduce((a, { values: { [i]: v } }) => (a === null || v === null ? a ?? v : pick(a, v)), null)) });
+  return all.length > LINES_MOST ? [edge("Highest", Math.max), edge("Lowest", Math.min)] : all;
+};
+
+const traffic = ["Traffic", units.traffic, of(["In", "bytes_in"], ["Out", "bytes_out"])];
+const records = ["Records", units.rate, of(["Written", "records_in"])];
+const latency = ["Produce latency", units.ms, of(["p99", "produce_p99_ms"], ["Median", "produce_p50_ms"]), "Nothing was written"];
+const charts = {
+  cluster: [traffic, records, latency,
+    ["Consumer lag", units.count, of(["Records, all groups", "lag_records"])],
+    ["Processor, of one core", units.cores, byNode("cpu")],
+    ["Fullest disk", units.percent, byNode("disk_percent")]],
+  node: [
+    ["Traffic", units.traffic, of(["In", "bytes_in"], ["Out", "bytes_out"], ["From leaders", "replication_in"])],
+    ["Requests", units.rate, of(["All", "requests"], ["Failed partitions", "errors"])],
+    latency,
+    ["Fetch latency, without waiting", units.ms, of(["p99", "fetch_p99_ms"]), "Nothing was fetched"],
+    ["Processor, of one core", units.cores, of(["Used", "cpu"])],
+    ["Memory", units.size, of(["Resident", "memory"])],
+    ["Fullest disk", units.size, of(["Free", "disk_free"])],
+    ["Connections", units.count, of(["Open", "connections"])],
+    ["Under-replicated partitions", units.count, of(["Led here", "under_replicated"])]],
+  topic: [traffic, records],
+  group: [
+    ["Lag", units.count, of(["Records", "lag_records"])],
+    ["Lag in time", units.seconds, of(["Age of the next record", "lag_seconds"])],
+    ["Progress", units.rate, of(["Records committed", "records_read"])]],
+};
+
+/** Why a node has no figures; `who` is one node or several. */
+const troubles = {
+  away: (who) => `No answer from ${who}. Each node keeps its own history, so that part is missing until it is back.`,
+  unsupported: (who) => `There is no history on ${who}: Apache Kafka keeps none, and neither do older releases of ottla.`,
+  disabled: (who) => `There is no history on ${who}, because ottla.history.enable is false there.`,
+  no_file: (who) => `There is no history on ${who}, because its file cannot be written. The server's log says why.`,
+  refuses: (who) => `The history of ${who} is not available to you yet.`,
+};
+
+function remarks(found, kind) {
+  const said = Object.entries(troubles).flatMap(([state, text]) => {
+    const ids = found.allowed ? found.nodes.filter((n) => n.state === state).map((n) => n.id) : [];
+    return ids.length ? [text(`node${ids.length > 1 ? "s" : ""} ${ids.join(", ")}`)] : [];
+  });
+  if (!found.allowed) said.push("Your ACLs do not let you see the figures of the whole cluster.");
+  if (found.partial) said.push(`A node keeps only its ${kind === "topic" ? "busiest topics" : "groups with the most lag"}, and this one was not always among them. Its lines may have gaps${kind === "topic" ? ", or be too low" : ""}.`);
+  const first = Object.values(found.series).every((values) => values.every((v) => v === null));
+  if (first && found.step && !said.length && !recalled().get("end")) said.push("There are no figures yet. A node records every 10 seconds, from the first time that it is asked.");
+  return said;
+}
+
+function range() {
+  const [text, n, unit] = /^([1-9]\d{0,6})([smhd])$/.exec(recalled().get("range")) ?? [RANGES[0], 15, "m"];
+  const end = Number(recalled().get("end"));
+  return { text, span: Math.min(n * MS[unit], 366 * MS.d), end: Number.isSafeInteger(end) && end > 0 && end < 1e14 ? end : 0 };
+}
+
+function topTalkers() {
+  const per = (name, key, unit, wide) => ({ name, number: true, class: wide, cell: (t) => unit.text(t[key]) });
+  return table("Top talkers", [
+    { name: "Topic", class: "name", cell: (t) => h("a", { href: `#/topics/${url(t.name)}/history${location.hash.replace(/^[^?]*/, "")}` }, t.name) },
+    per("In", "bytes_in", units.traffic), per("Out", "bytes_out", units.traffic), per("Records in", "records_in", units.rate, "wide"),
+  ], [], "No topic had traffic in this time.");
+}
+
+/** kind: "cluster", "node", "topic" or "group"; name: of the latter three. left: the signal that the reader has left the screen. */
+export function history(kind, name, left) {
+  const path = kind === "cluster" ? "/api/history" : `/api/${kind}s/${url(name)}/history`;
+  const choices = h("div", { class: "ranges", role: "group", "aria-label": "Range of time" }), period = h("span", { class: "quiet" }), said = h("div");
+  let now = Date.now(); // by the cluster's clock, as soon as that is known
+  const go = (text, end) => {
+    remember({ range: text === RANGES[0] ? "" : text, end: end && end < now ? Math.max(Math.round(end), 1) : "" });
+    drawChoices();
+    refresh();
+  };
+  const all = deck((from, to) => go(`${Math.max(Math.round((to - from) / MS.m), 1)}m`, to));
+  const drawn = charts[kind].map(([title, unit, lines, nothing]) => ({ ...all.add(title, unit, nothing), lines }));
+  const grid = h("div", { class: "charts" }, drawn.map((c) => c.box));
+  const top = kind === "cluster" ? topTalkers() : null;
+  const talkers = h("div", { hidden: true }, top && [h("h2", {}, "Top talkers ", h("span", { class: "quiet" }, "on average in this time")), top.box]);
+
+  const button = (text, label, onclick) => h("button", { type: "button", "aria-label": label, onclick }, text);
+  const shift = (by) => () => go(range().text, (range().end || now) + (by * range().span) / 2);
+  const later = button("›", "Later", shift(1));
+  const fixed = RANGES.map((text) => button(text, `${text}: the last ${text === "1h" ? "hour" : `${parseInt(text, 10)} ${WORDS[text.at(-1)]}`}`, () => go(text)));
+  choices.append(button("‹", "Earlier", shift(-1)), ...fixed, later);
+
+  function drawChoices() {
+    const { text, span, end } = range();
+    fixed.forEach((b) => (b.ariaPressed = String(b.textContent === text && !end)));
+    later.ariaDisabled = end ? null : "true";
+    period.textContent = end ? `${moment(end - span, span)} to ${moment(end, span)}` : RANGES.includes(text) ? "" : `the last ${text}`;
+  }
+
+  async function look() {
+    const { span, end } = range();
+    const found = await ask(`${path}?span=${span}&end=${end}&points=${span === MS.d ? 288 : 360}`, "GET", undefined, left); // a day has rows of 5 minutes
+    const points = Object.values(found.series)[0]?.length ?? 0;
+    if (points && !end) now = found.start + points * found.step;
+    redraw(said, remarks(found, kind).map((text) => h("p", { class: "quiet" }, text)));
+    grid.hidden = !points;
+    choices.hidden = !points && found.allowed;
+    all.during(found.start, found.step || 1, points || 1);
+    if (points) drawn.forEach((c) => c.show(c.lines(found)));
+    talkers.hidden = !top || (!points && !found.topics.length);
+    top?.update(found.topics);
+  }
+
+  drawChoices();
+  return h("div", { class: "history" }, h("div", { class: "bar" }, h("h2", {}, "History"), period, choices),
+    panel(left, [said, grid, talkers], look, () => (range().span > MS.h || range().end ? 60000 : 10000)));
+}

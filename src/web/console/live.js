@@ -1,0 +1,79 @@
+// Keeps a screen true while it is open. A page that is hidden asks nothing, and one whose questions take long asks seldom.
+import { h, note, redraw } from "./ui.js";
+
+const PAUSE = 5000, PAUSE_MOST = 30000; // ms between two looks
+const SETTLE = [300, 1000]; // a broker hears of a change later than the controller's answer, so the first looks after one come sooner
+
+const looks = new Set();
+const troubles = new Map(); // of the looks whose last try has failed
+
+/** Everything that is live asks again now. */
+export const refresh = () => looks.forEach((look) => look.now());
+
+/** The reader has changed something: says what, and shows the result. */
+export function changed(text) {
+  note(text);
+  for (const look of looks) look.soon = [...SETTLE];
+  refresh();
+}
+
+function tell(look, trouble) {
+  if (trouble) troubles.set(look, trouble);
+  else troubles.delete(look);
+  const stale = document.getElementById("stale");
+  stale.hidden = !troubles.size;
+  redraw(stale, troubles.size ? `This page is out of date: ${troubles.values().next().value.message}` : null);
+}
+
+/**
+ * Calls step() now, and again and again until the signal `left` comes. Resolves after the first call, and fails if that does. After a later failure
+ * the old figures stay, under a warning. pause: ms between calls, or a function that gives them.
+ */
+export async function live(left, step, pause = PAUSE) {
+  let timer, busy = false, wanted = false;
+  const look = { soon: [] };
+  const plan = (began) => {
+    const usual = Math.max(typeof pause === "function" ? pause() : pause, Math.min(10 * (performance.now() - began), PAUSE_MOST));
+    if (!left.aborted) timer = setTimeout(look.now, wanted ? 0 : look.soon.shift() ?? usual);
+    busy = wanted = false;
+  };
+  look.now = async () => {
+    if (busy) return (wanted = true);
+    clearTimeout(timer);
+    if (document.hidden) return;
+    busy = true;
+    const began = performance.now();
+    const trouble = await step().then(() => null, (e) => e);
+    if (left.aborted) return;
+    if (trouble?.status === 401) return document.dispatchEvent(new Event("logged-out"));
+    tell(look, trouble);
+    plan(began);
+  };
+  const began = performance.now();
+  await step();
+  if (left.aborted) return;
+  looks.add(look);
+  left.addEventListener("abort", () => {
+    clearTimeout(timer);
+    looks.delete(look);
+    tell(look, null);
+  });
+  plan(began);
+}
+
+/** A live part of a screen that comes when it is ready, and fails by itself. step() fills `content`. */
+export function panel(left, content, step, pause = PAUSE) {
+  const instead = h("div", { class: "scroll empty busy" }, "Asking the cluster…");
+  const inside = h("div", { hidden: true }, content);
+  live(left, async () => {
+    const trouble = await step().then(() => null, (e) => e);
+    if (trouble?.status === 401) throw trouble;
+    inside.hidden = Boolean(trouble);
+    instead.hidden = !trouble;
+    instead.classList.remove("busy");
+    redraw(instead, trouble?.status === 403 ? "Your ACLs do not let you see this." : trouble?.message);
+  }, pause).catch(() => document.dispatchEvent(new Event("logged-out")));
+  return h("div", {}, instead, inside);
+}
+
+document.addEventListener("visibilitychange", refresh);

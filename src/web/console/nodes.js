@@ -1,0 +1,148 @@
+// The nodes of the cluster: brokers, their log directories, and the quorum of the controllers.
+import { configuration } from "./configuration.js";
+import { history } from "./history.js";
+import { changed, live, panel } from "./live.js";
+import { ask, attempt, bytes, count, dialog, h, meter, note, number, redraw, Refused, refusal, search, table, tabs, url, v3 } from "./ui.js";
+import { why } from "./why.js";
+
+const link = (id) => h("a", { href: `#/nodes/${id}`, "aria-label": `broker ${id}` }, h("b", {}, id));
+const used = (d) => (d.total > 0 ? 1 - d.free / d.total : 0);
+const usage = (d) => (d.failed ? h("span", { class: "tag bad" }, "failed") : d.total > 0 ? [meter(used(d), "used", used(d) > 0.9), h("span", {}, `${bytes(d.free)} free`)] : "–");
+
+/** Does the broker take no new replicas, as during its decommissioning? */
+export const isCordoned = (b) => b.directories?.length > 0 && b.directories.every((d) => d.cordoned);
+
+/** The id of the active controller; -1 if none answers, or the reader may not know. */
+export const controller = () => ask("/api/quorum").then((q) => q.leader, () => -1);
+
+/** update(brokers, the id of the active controller) fills it. */
+export function brokerTable() {
+  let active = -1;
+  const worst = (b) => (b.directories ?? []).toSorted((x, y) => y.failed - x.failed || used(y) - used(x))[0];
+  const list = table("Brokers", [
+    { name: "Broker", class: "fit", sort: (b) => b.id, cell: (b) => [link(b.id), b.id === active ? h("span", { class: "tag" }, "controller") : null] },
+    { name: "State", sort: (b) => b.up, cell: (b) => [h("span", { class: b.up ? "good" : "bad" }, b.up ? "running" : "down"), isCordoned(b) ? h("span", { class: "tag warn" }, "cordoned") : null] },
+    { name: "Address", class: "wide", cell: (b) => [h("code", {}, `${b.host}:${b.port}`), b.rack ? h("span", { class: "tag" }, b.rack) : null] },
+    { name: "Leads", number: true, sort: (b) => b.leads, cell: (b) => number(b.leads) },
+    { name: "Replicas", number: true, sort: (b) => b.replicas, cell: (b) => number(b.replicas) },
+    { name: "Out of sync", number: true, sort: (b) => b.behind, cell: (b) => h("span", { class: b.behind ? "warn" : null }, number(b.behind)) },
+    { name: "Fullest disk", class: "fit wide", cell: (b) => (worst(b) ? usage(worst(b)) : "–") },
+  ], [], "No broker is registered.");
+  return {
+    box: list.box,
+    update(brokers, leader) {
+      active = leader;
+      list.update(brokers.toSorted((a, b) => a.id - b.id));
+    },
+  };
+}
+
+function directoryTable() {
+  const list = table("Log directories", [
+    { name: "Broker", class: "fit", sort: (d) => d.broker, cell: (d) => link(d.broker) },
+    { name: "Directory", class: "name", sort: (d) => d.path, cell: (d) => [h("code", {}, d.path), d.cordoned ? h("span", { class: "tag warn" }, "cordoned") : null] },
+    { name: "Capacity", number: true, class: "wide", sort: (d) => d.total, cell: (d) => bytes(d.total) },
+    { name: "Disk", class: "fit", sort: used, cell: usage },
+  ], [], "No running broker shows you its directories.");
+  return { box: list.box, update: (brokers) => list.update(brokers.toSorted((a, b) => a.id - b.id).flatMap((b) => (b.directories ?? []).map((d) => ({ ...d, broker: b.id })))) };
+}
+
+const elect = () => dialog("Elect the preferred leaders?", "Elect", [
+  h("p", {}, "Each partition is handed to its first replica, if that is in sync. No record is lost; clients pause for a moment while they find the new leaders."),
+], async () => changed(`${count((await ask("/api/elections", "POST")).elected, "leader")} elected`));
+
+export async function nodes(left) {
+  const brokers = brokerTable(), directories = directoryTable(), about = h("small"), epoch = h("span", { class: "quiet" });
+  const quorum = table("Controllers", [
+    { name: "Node", class: "fit", sort: (n) => n.id, cell: (n) => h("b", {}, n.id) },
+    { name: "Role", sort: (n) => n.role, cell: (n) => h("span", { class: n.role === "leader" ? "tag" : null }, n.role) },
+    { name: "Records behind", number: true, sort: (n) => n.behind, cell: (n) => (n.behind < 0 ? "–" : number(n.behind)) },
+    { name: "Seconds behind", number: true, sort: (n) => n.late_ms, cell: (n) => (n.late_ms < 0 ? "–" : h("span", { class: n.late_ms > 5000 ? "warn" : null }, number(Math.floor(n.late_ms / 1000)))) },
+  ], [], "No controller answers.");
+  let now, active = -1;
+  await live(left, async () => {
+    now = await ask("/api/overview");
+    redraw(about, `${now.brokers.filter((b) => b.up).length} of ${count(now.brokers.length, "broker")} running`);
+    brokers.update(now.brokers, active);
+    directories.update(now.brokers);
+  });
+  const voters = panel(left, quorum.box, async () => {
+    const q = await ask("/api/quorum");
+    quorum.update(q.nodes.sort((a, b) => (a.role === "observer") - (b.role === "observer") || a.id - b.id));
+    redraw(epoch, `epoch ${number(q.epoch)}`);
+    brokers.update(now.brokers, (active = q.leader));
+  });
+  return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Nodes ", about), h("button", { onclick: elect }, "Elect preferred leaders"), h("a", { class: "button", href: "#/moves" }, "Balance")),
+    brokers.box, h("h2", {}, "Log directories"), directories.box, h("div", { class: "bar" }, h("h2", {}, "Controller quorum"), epoch), voters);
+}
+
+// ---- one broker ----
+
+async function logs(id, left) {
+  let all = [];
+  const list = table("Logs", [
+    { name: "Topic", class: "name", sort: (l) => l.topic, cell: (l) => [h("a", { href: `#/topics/${url(l.topic)}/partitions` }, l.topic), l.future ? h("span", { class: "tag warn" }, "being copied here") : null] },
+    { name: "Partition", number: true, sort: (l) => l.partition, cell: (l) => l.partition },
+    { name: "Directory", class: "mono wide", sort: (l) => l.directory, cell: (l) => l.directory },
+    { name: "Records behind", number: true, class: "wide", sort: (l) => l.behind, cell: (l) => number(l.behind) },
+    { name: "Size", number: true, sort: (l) => l.size, cell: (l) => bytes(l.size) },
+  ], [], () => (all.length ? "No log matches." : "This broker has no logs."));
+  const draw = () => list.update(all.filter((l) => words.fits(`${l.topic} ${l.directory}`)));
+  const words = search("Search the logs", draw);
+  await live(left, async () => {
+    all = (await ask(`/api/nodes/${id}/logs`)).sort((a, b) => b.size - a.size || a.topic.localeCompare(b.topic) || a.partition - b.partition);
+    draw();
+  });
+  return [h("div", { class: "bar" }, words.input), list.box];
+}
+
+const uncordon = (id) => attempt(async () => {
+  await ask(await v3(`brokers/${id}/configs/cordoned.log.dirs`), "DELETE");
+  changed(`Broker ${id} takes new replicas again`);
+});
+
+const unregister = (id) => dialog(`Unregister broker ${id}?`, "Unregister", [
+  h("p", {}, "The cluster forgets this broker, which is down and has no replicas. If it is started again, it registers again."),
+], async () => {
+  await ask(`/api/nodes/${id}`, "DELETE");
+  note(`Broker ${id} is unregistered`);
+  location.hash = "#/nodes";
+}, true);
+
+/** What is left to do with a broker that is leaving. */
+export function leaving(b) {
+  if (b.replicas) return [`Broker ${b.id} takes no new replicas, and still has ${number(b.replicas)}.`];
+  return [`Broker ${b.id} has no replicas left. Stop it, then unregister it on `, h("a", { href: `#/nodes/${b.id}` }, "its page"),
+    ". If it is also a controller, take it out of the quorum:", h("code", {}, `ottla cluster remove-voter ${b.id}`)];
+}
+
+/** Each tab: its name, its place in the address, and (id, left) => content. */
+const parts = [
+  ["Logs", "logs", logs],
+  ["History", "history", async (id, left) => history("node", id, left)],
+  ["Why", "why", async (id, left) => why("nodes", id, left)],
+  ["Configuration", "configuration", (id, left) => configuration(`brokers/${id}`, "DYNAMIC_BROKER_CONFIG", left)],
+];
+
+export async function node([name, part], left) {
+  const id = Number(name);
+  const head = h("div"), directories = directoryTable();
+  const card = (value, text, bad) => h("div", { class: "card" }, h("b", { class: bad ? "bad" : null }, value), h("span", { class: "quiet" }, text));
+  let b;
+  await live(left, async () => {
+    b = (await ask("/api/overview")).brokers.find((one) => one.id === id);
+    if (!b) throw new Refused(404, `There is no broker ${name}.`);
+    redraw(head, h("div", { class: "bar" }, h("h1", {}, `Broker ${id} `, h("small", {}, `${b.host}:${b.port}${b.rack ? `, rack ${b.rack}` : ""}`)),
+      isCordoned(b) ? h("button", { onclick: () => uncordon(id) }, "Take replicas again") : null,
+      b.replicas ? h("a", { class: "button danger", href: `#/moves?decommission=${id}` }, "Decommission") : null,
+      b.up || b.replicas ? null : h("button", { class: "danger", onclick: () => unregister(id) }, "Unregister")),
+    isCordoned(b) ? h("div", { class: "note warning" }, leaving(b)) : null,
+    h("div", { class: "cards" }, card(b.up ? "Running" : "Down", "state", !b.up), card(number(b.leads), `partitions led, of ${number(b.preferred)} preferred`),
+      card(number(b.replicas), "replicas"), card(number(b.behind), "out of sync", b.behind)));
+    directories.update([b]);
+  });
+  if (!b.up) return h("section", {}, head, h("h2", {}, "Why"), why("nodes", id, left));
+  const [title, , content] = parts.find((p) => p[1] === part) ?? parts[0];
+  return h("section", {}, head, h("h2", {}, "Log directories"), directories.box,
+    h("div", { class: "below" }, tabs(parts.map(([text, at]) => [text, `#/nodes/${id}/${at}`]), title)), await content(id, left).catch(refusal));
+}

@@ -1,0 +1,144 @@
+// Writes records: one that the reader types, one that is sent again, or those of a file.
+import { imported } from "./transfer.js";
+import { bytes, count, dialog, field, h, lines, meter, note, number, redraw, tick, url, v3 } from "./ui.js";
+
+const FILE_MOST = 256 << 20; // bytes; a file is read as a whole
+const BATCH = 1000, BATCH_TEXT = 4 << 20; // records and characters in one request
+
+/** Any length; spreading all bytes over one call would break. */
+const base64 = (text) => btoa(Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join(""));
+
+/** A record (transfer.js) as REST v3 takes it. */
+function encode(r) {
+  const data = (b) => b && (b.base64 === undefined ? { type: "STRING", data: b.text } : { type: "BINARY", data: b.base64 });
+  const whole = (n) => (Number.isSafeInteger(n) && n >= 0 ? n : null);
+  return JSON.stringify({
+    partition_id: whole(r.partition), timestamp: whole(r.timestamp), key: data(r.key), value: data(r.value),
+    headers: r.headers.map((x) => ({ name: x.name, value: x.value && (x.value.base64 ?? base64(x.value.text)) })),
+  });
+}
+
+/** Writes encoded records, and gives the answer to each. */
+async function send(topic, encoded) {
+  const answers = [];
+  await lines(await v3(`topics/${url(topic)}/records`), undefined, (answer) => answers.push(answer), encoded.join("\n"));
+  return answers;
+}
+
+// ---- one record ----
+
+function fields(from) {
+  const text = (b) => b?.text ?? "";
+  const kept = (b, usual) => (b?.base64 === undefined ? usual : "bytes, sent as they are");
+  return [
+    field("Key", { name: "key", class: "mono", value: text(from?.key), placeholder: kept(from?.key, "none") }),
+    field("Value", { name: "value", class: "mono", value: text(from?.value), placeholder: kept(from?.value) }, "textarea"),
+    tick("A tombstone: no value; compaction then deletes the key", { name: "null", checked: from?.value === null }),
+    field("Headers, a line each", { name: "headers", class: "mono short", placeholder: "name=value", value: (from?.headers ?? []).map((x) => `${x.name}=${text(x.value)}`).join("\n") }, "textarea"),
+    field("Partition", { name: "partition", type: "number", min: 0, placeholder: "by the key" }),
+  ];
+}
+
+function typed(form) {
+  const header = (line) => ({ name: line.split("=")[0], value: line.includes("=") ? { text: line.slice(line.indexOf("=") + 1) } : null });
+  return {
+    partition: form.get("partition") === "" ? null : Number(form.get("partition")),
+    key: form.get("key") === "" ? null : { text: form.get("key") },
+    value: form.get("null") ? null : { text: form.get("value") },
+    headers: form.get("headers").split("\n").filter(Boolean).map(header),
+  };
+}
+
+/** Gives what says where the record is. */
+async function write(topic, record) {
+  const [answer] = await send(topic, [encode(record)]);
+  if (answer.error_code !== 200) throw new Error(answer.message);
+  const link = `#/topics/${url(topic)}/messages?partition=${answer.partition_id}&from=${answer.offset}`;
+  return h("span", {}, "Written: ", h("a", { href: link }, `partition ${answer.partition_id}, offset ${number(answer.offset)}`));
+}
+
+/** What the reader leaves alone is sent byte for byte: a form knows no bytes, and has other line ends. */
+export function sendAgain(topic, from) {
+  if ([from.key, from.value, ...from.headers.map((x) => x.value)].some((b) => b?.size)) return note("Only the beginning of this record is here, so it cannot be sent again.", "error");
+  const box = dialog(`Write to ${topic}`, "Write", fields(from), async (form) => {
+    const record = typed(form);
+    for (const part of ["key", "value", "headers"]) if (form.get(part) === first.get(part) && (part !== "value" || (record.value && from.value))) record[part] = from[part];
+    note(await write(topic, record));
+  });
+  const first = new FormData(box.querySelector("form"));
+}
+
+/** A card whose button runs act(form data, say). say(kind, ...content) tells the reader; what act throws is told, too. */
+function card(title, content, buttons, act) {
+  const said = h("div", { role: "status" });
+  const say = (kind, ...what) => redraw(said, kind === null ? null : h("div", { class: `note ${kind}` }, what));
+  const form = h("form", { class: "card" }, h("h2", {}, title), content, h("div", { class: "bar" }, buttons), said);
+  const go = form.querySelector("button");
+  form.onsubmit = async (event) => {
+    event.preventDefault();
+    if (go.ariaDisabled) return;
+    go.ariaDisabled = "true";
+    await act(new FormData(form), say).catch((e) => say("error", e.message));
+    go.ariaDisabled = null;
+  };
+  return { form, say };
+}
+
+// ---- a file ----
+
+/** Writes in batches, and stops after one with a refused record. Throws an Error that says how far it came. */
+async function writeAll(topic, records, stopped, progress) {
+  let written = 0;
+  while (written < records.length && !stopped()) {
+    const batch = [];
+    for (let size = 0; written + batch.length < records.length && batch.length < BATCH && size < BATCH_TEXT; size += batch.at(-1).length) batch.push(encode(records[written + batch.length]));
+    const answers = await send(topic, batch).catch((e) => {
+      throw new Error(`${count(written, "record was", "records were")} written, and perhaps some of the next ${number(batch.length)}: ${e.message}`);
+    });
+    const good = answers.filter((a) => a.error_code === 200).length, first = answers.findIndex((a) => a.error_code !== 200);
+    if (good < batch.length) {
+      throw new Error(`Record ${number(written + first + 1)} was refused (${answers[first]?.message}). The import ended after ${count(written + batch.length, "record")}, of which ${number(written + good)} were written.`);
+    }
+    progress((written += good));
+  }
+  return written;
+}
+
+function importer(topic, left) {
+  let reading = null, stopped = false;
+  const stop = h("button", { type: "button", hidden: true, onclick: () => (stopped = true) }, "Stop");
+  const read = async (file) => {
+    if (file.size > FILE_MOST) throw new Error(`${file.name} has more than ${bytes(FILE_MOST)}; use ottla produce for it.`);
+    try {
+      return imported(new TextDecoder("utf-8", { fatal: true }).decode(await file.arrayBuffer()));
+    } catch (e) {
+      throw new Error(`${file.name} cannot be imported: ${e.message}`, { cause: e });
+    }
+  };
+  const chosen = ({ target: { files: [file] } }) => {
+    const mine = (reading = file && read(file));
+    say(null);
+    mine?.then((all) => mine === reading && say("", `${count(all.length, "record")}, with ${count(all.filter((r) => !r.value).length, "tombstone")}, will be written to ${topic}.`), (e) => say("error", e.message));
+  };
+  const { form, say } = card("Import a file", [
+    h("p", { class: "quiet" }, "CSV or JSON, as the Messages tab exports it. A CSV file of your own needs a first row with the column value, and perhaps key."),
+    field("File", { type: "file", accept: ".csv,.json,.jsonl,.ndjson", required: true, onchange: chosen }),
+    tick("Keep each record's partition", { name: "partitions" }),
+    tick("Keep each record's time; retention may then delete old ones at once", { name: "times" }),
+  ], [h("button", { class: "main" }, "Import"), stop], async (f) => {
+    const records = (await reading).map((r) => ({ ...r, partition: f.get("partitions") && r.partition, timestamp: f.get("times") && r.timestamp }));
+    const progress = (n) => say("", meter(n / records.length, "written"), h("span", {}, `${number(n)} of ${count(records.length, "record")}`));
+    stopped = stop.hidden = false;
+    const written = await writeAll(topic, records, () => stopped || left.aborted, progress).finally(() => (stop.hidden = true));
+    const result = written < records.length ? `Stopped after ${number(written)} of ${count(records.length, "record")}` : `Imported ${count(written, "record")}`;
+    if (left.aborted) note(result);
+    say(written < records.length ? "warning" : "good", result);
+    form.reset(); // so that a second press does not write the file twice
+  });
+  return form;
+}
+
+export async function produce(topic, left) {
+  const one = card("Write a record", fields(), h("button", { class: "main" }, "Write"), async (form, say) => say("good", await write(topic, typed(form))));
+  return h("div", { class: "halves" }, one.form, importer(topic, left));
+}

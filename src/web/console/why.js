@@ -1,0 +1,62 @@
+// Causes, as `ottla why` gives them: what is wrong now, and the events that led there.
+import { live, panel } from "./live.js";
+import { ask, h, number, redraw, search, table, time, url } from "./ui.js";
+
+/** Seconds in the unit that a person would choose. */
+export function duration(s) {
+  if (s === null || s === undefined) return "–";
+  const [size, unit] = [[86400, "d"], [3600, "h"], [60, "min"]].find(([n]) => s >= 2 * n) ?? [1, "s"];
+  return `${number(s / size < 10 ? Math.floor((10 * s) / size) / 10 : Math.floor(s / size))} ${unit}`;
+}
+
+/** Advice, in which commands stand between backquotes. */
+export const mend = (text) => text && h("div", { class: "mend" }, text.split("`").map((part, i) => (i % 2 ? h("code", {}, part) : part)));
+
+const findings = (x) => x.findings.map((f) => h("div", { class: `note ${f.severity}` }, f.problem, mend(f.mend)));
+export const notes = (x) => x.notes.map((text) => h("p", { class: "quiet" }, text));
+
+/** update(events) fills it, the newest first. */
+export function eventTable(caption, empty) {
+  const list = table(caption, [
+    { name: "Last", class: "fit", cell: (e) => time(e.last_ms) },
+    { name: "Times", number: true, class: "wide", cell: (e) => h("span", { title: `since ${new Date(e.first_ms).toLocaleString()}` }, number(e.count)) },
+    { name: "What happened", class: "name", cell: (e) => [e.text, mend(e.mend)] },
+  ], [], empty);
+  return { box: list.box, update: (events) => list.update(events.toReversed()) };
+}
+
+/** The panel of a topic ("topics", name) or a broker ("nodes", id). */
+export function why(kind, name, left) {
+  const now = h("div"), missing = h("div"), events = eventTable("Events", "The brokers have noted nothing since they started.");
+  return panel(left, [now, events.box, missing], async () => {
+    const x = await ask(`/api/why/${url(kind, name)}`);
+    redraw(now, x.findings.length ? findings(x) : h("div", { class: "note good" }, "All replicas are in sync."));
+    events.box.hidden = x.since_ms === null;
+    events.update(x.events);
+    redraw(missing, notes(x));
+  });
+}
+
+/** Warns of clients that never arrived at an advertised address. It is empty while there are none. */
+export function absentees(left) {
+  const box = h("div");
+  live(left, async () => redraw(box, findings(await ask("/api/why/addresses").catch(() => ({ findings: [] })))), 10000);
+  return box;
+}
+
+/** What clients were refused or throttled for. */
+export async function clients(left) {
+  let x;
+  const now = h("div"), missing = h("div");
+  const events = eventTable("Refusals", () => (x?.events.length ? "Nothing matches." : "No client was refused or throttled since the brokers started."));
+  const draw = () => events.update(x.events.filter((e) => words.fits(`${e.text} ${e.cause}`)));
+  const words = search("Search by client id, user, address or topic", draw);
+  await live(left, async () => {
+    x = await ask("/api/why/clients");
+    redraw(now, findings(x));
+    events.box.hidden = x.since_ms === null;
+    draw();
+    redraw(missing, notes(x));
+  });
+  return [now, h("div", { class: "bar" }, words.input), events.box, missing];
+}

@@ -1,0 +1,380 @@
+"""Causes: `ottla why` and `ottla doctor` (docs/why.md)."""
+
+import os
+import shutil
+import signal
+import subprocess
+import types
+import urllib.request
+
+from lib import bound, sasl, wire
+from lib.broker import Broker, free_port, ottla_binary
+from lib.case import Skip, case, check, equal, main, run, unique, wait_for
+from lib.nodes import Nodes
+from lib.records import batch
+from lib.why import HOUR_MS, LONG_SESSIONS, Classic, DeadPort, Modern
+from lib.why import ask_for_leaders, causes, commit, coordinated, create, fill, produce, start_astray, why
+
+FEW = {"offsets.topic.num.partitions": 1}
+HASTY = {**FEW, **LONG_SESSIONS, "ottla.group.patience.ms": 200, "group.min.session.timeout.ms": 1, "group.consumer.assignment.interval.ms": 0}
+AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+
+def ottla(at, *words, status=0):
+    return run([ottla_binary(), *words, "-b", at.bootstrap], status=status)
+
+
+def wait_for_cause(broker, group, cause):
+    return wait_for(lambda: (x := why(broker, "group", group))["cause"] == cause and x, f"{group} to be {cause}", 40)
+
+
+def story(x):
+    """Of each rebalance: who did what."""
+    return [[(e["client"], e["cause"]) for e in r["events"]] for r in x["rebalances"]]
+
+
+class Scraped(Broker):
+    """A broker with /metrics."""
+
+    def __init__(self, extra):
+        self.http = free_port()
+        super().__init__("ottla", extra={**extra, "ottla.http.listeners": f"HTTP://127.0.0.1:{self.http}"})
+
+    def samples(self, family):
+        """The lines of a family, without its name."""
+        try:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.http}/metrics", timeout=30) as answer:
+                return [line[len(family):] for line in answer.read().decode().splitlines() if line.startswith(family + "{")]
+        except OSError:
+            return []
+
+    def has(self, family, sample):
+        wait_for(lambda: any(sample in line for line in self.samples(family)), f"{sample} in {family}")
+
+
+# ---- groups ----
+
+
+@case(needs=())
+def slow_gone_and_keeping_up():
+    with Scraped(FEW).start() as broker, wire.Connection(broker.bootstrap) as c:
+        create(c, "t", 2)
+        fill(c, "t", 10, age_ms=HOUR_MS)
+        member = Classic(broker, "g", "t", "reader", (0, 1)).join()
+        member.commit({0: 4, 1: 0})
+        x = why(broker, "group", "g")
+        equal((x["cause"], x["lag"], [p["cause"] for p in x["partitions"]]), ("slow", 6, ["slow", "none"]), "a group in old records")
+        check(3600 <= x["lag_seconds"] < 3700 and "t:0, read by reader at 127.0.0.1" in x["why"], x)
+        broker.has("ottla_group_lag_cause", '{group="g",cause="slow"} 1')
+        member.leave("consumer poll timeout has expired.")
+        x = why(broker, "group", "g")
+        equal((x["cause"], story(x)), ("gone", [[("reader", "joined")], [("reader", "left")]]), "after it has left")
+        check("poll timeout has expired" in ottla(broker, "why", "group", "g"), "the client's own reason is missing")
+        broker.has("ottla_group_lag_cause", '{group="g",cause="gone"} 1')
+        commit(c, "g", "t", {0: 10})
+        equal([(g["name"], g["cause"], g["lag"]) for g in why(broker, "group")], [("g", "none", 0)], "all groups")
+        ottla(broker, "why", "group", "nobody", status=1)
+
+
+@case(needs=())
+def stuck_and_never_committed():
+    with Scraped(HASTY).start() as broker, wire.Connection(broker.bootstrap) as c:
+        create(c, "t")
+        fill(c, "t", 10)
+        member = Classic(broker, "g", "t", "reader").join()
+        equal(wait_for_cause(broker, "g", "never-committed")["lag"], 10, "records of a group without offsets")
+        broker.has("ottla_group_lag_cause", '{group="g",cause="never-committed"} 1')
+        x = wait_for(lambda: not member.commit({0: 7}) and (x := why(broker, "group", "g"))["cause"] == "stuck" and x, "commits of one offset")
+        check("stayed at 7 of t:0" in x["why"] and "--from 7" in x["mend"], x)
+        broker.has("ottla_group_lag_cause", '{group="g",cause="stuck"} 1')
+        member.leave()
+        for command in x["mend"].split("`")[1::2]:
+            ottla(broker, *command.split()[1:])
+        equal(why(broker, "group", "g")["lag"], 2, "after the advice was followed")
+
+
+@case(needs=())
+def transactions():
+    with Scraped(HASTY).start() as broker, wire.Connection(broker.bootstrap) as c:
+        create(c, "t")
+        wait_for(lambda: not c.call("FindCoordinator", 3, keyType=1, key="w")["errorCode"], "a coordinator")
+        made = wait_for(lambda: not (r := c.call("InitProducerId", 4, transactionalId="w", transactionTimeoutMs=600000))["errorCode"] and r, "an id")
+        me = {"producerId": made["producerId"], "producerEpoch": made["producerEpoch"]}
+        data = [{"name": "t", "partitionData": [{"index": 0, "records": batch([b"a", b"b"], attributes=0x10, baseSequence=0, **me)}]}]
+        wait_for(lambda: wire.errors_in(c.call("Produce", 12, acks=-1, timeoutMs=20000, transactionalId="w", topicData=data)) <= {0}, "records")
+        Classic(broker, "blocked", "t", "reader").join().commit({0: 0})
+        check("a transaction is still open" in wait_for_cause(broker, "blocked", "stuck")["why"], "a group before an open transaction")
+        c.call("EndTxn", 5, transactionalId="w", committed=True, **me)
+        Classic(broker, "done", "t", "reader").join().commit({0: 2})
+        Classic(broker, "not-done", "t", "reader").join().commit({0: 1})
+        wait_for(lambda: why(broker, "group", "done")["lag"] == 1, "the marker")
+        wait_for_cause(broker, "not-done", "stuck")
+        equal(why(broker, "group", "done")["cause"], "none", "a group before a marker")
+        broker.has("ottla_group_lag_cause", '{group="done",cause="none"} 1')
+
+
+@case(needs=())
+def time_outs_of_classic_members():
+    with Broker("ottla", extra=HASTY).start() as broker, wire.Connection(broker.bootstrap) as c:
+        create(c, "t")
+        Classic(broker, "silent", "t", "a", session_ms=300).join()
+        x = wait_for(lambda: (x := why(broker, "group", "silent"))["state"] == "Empty" and x, "the session to end")
+        last = x["rebalances"][-1]["events"][-1]
+        check(last["cause"] == "session-timeout" and "a at 127.0.0.1" in last["text"] and "(300 ms)" in last["text"], last)
+
+        first = Classic(broker, "waiting", "t", "a").join()
+        second = Classic(broker, "waiting", "t", "b").begin_join()
+        check("waits for a at 127.0.0.1" in wait_for_cause(broker, "waiting", "rebalancing")["why"], "whom it waits for")
+        first.leave()
+        second.end_join()
+        equal(story(why(broker, "group", "waiting")), [[("a", "joined")], [("b", "joined"), ("a", "left")]], "rebalances")
+
+        late = Classic(broker, "late", "t", "a", rebalance_ms=300).join()
+        Classic(broker, "late", "t", "b", rebalance_ms=300).join()
+        late.commit({0: 0})
+        x = why(broker, "group", "late")
+        check(("a", "rebalance-timeout") in sum(story(x), []), x)
+        check(("a", "OffsetCommit", "UNKNOWN_MEMBER_ID") in [(e["client"], e["request"], e["cause"]) for e in x["events"]], x)
+
+
+@case(needs=())
+def rebalances_of_consumer_groups():
+    with Broker("ottla", extra=HASTY).start() as broker, wire.Connection(broker.bootstrap) as c:
+        create(c, "t", 2)
+        fill(c, "t", 1)
+        first = Modern(broker, "g", "t", "a", rebalance_ms=300)
+        wait_for(lambda: len(first.beat()) == 2, "both partitions")
+        second = Modern(broker, "g", "t", "b")
+        check("waits for a at 127.0.0.1" in wait_for_cause(broker, "g", "rebalancing")["why"], "whom it waits for")
+        wait_for(lambda: len(first.beat()) == 1, "the request to give up a partition")  # which it never answers
+        wait_for(lambda: len(second.beat()) == 2, "the other's partitions")
+        second.leave()
+        x = why(broker, "group", "g")
+        equal(story(x), [[("a", "joined")], [("b", "joined"), ("a", "rebalance-timeout")], [("b", "left")]], "rebalances")
+        equal([r["result"].split(" has ")[1] for r in x["rebalances"]], ["1 member", "1 member", "0 members"], "their results")
+
+
+@case(needs=())
+def names_stay_text():
+    name = "it's\x1b[2J\n$(x)\x9b"
+    with Broker("ottla", extra=FEW).start() as broker, wire.Connection(broker.bootstrap) as c:
+        create(c, "t")
+        fill(c, "t", 2)
+        member = Classic(broker, name, "t", name).join()
+        member.commit({0: 1})
+        member.leave(name)
+        for words in (["group", name], ["group"]):
+            said = ottla(broker, "why", *words)
+            check("it's?[2J?$(x)??" in said and not any(ch in said for ch in "\x1b\x9b"), repr(said))
+        command = why(broker, "group", name)["mend"].split("`")[1]
+        run(["sh", "-c", f'ottla() {{ "$0" "$@" -b {broker.bootstrap}; }}; {command}', ottla_binary()])
+        equal(why(broker, "group"), [], "groups, after the advice was pasted into a shell")
+
+
+# ---- replicas ----
+
+
+@case(needs=(), seconds=240)
+def replicas_that_leave_the_isr():
+    settings = {"replica_lag_time_max_ms": 1000, "replica_fetch_wait_max_ms": 100, "broker_session_timeout_ms": 60000}
+    with Nodes("broker,controller", "broker", **settings) as nodes, wire.Connection(nodes[1].bootstrap, client_id="writer") as c:
+        leader, follower = nodes[1], nodes[2]
+        create(c, "t", -1, replicationFactor=-1, assignments=[{"partitionIndex": p, "brokerIds": [1, 2]} for p in (0, 1)])
+
+        def absent():
+            return {r["partition"]: r["cause"] for r in why(leader, "topic", "t")["out_of_sync"]}
+
+        for partition in (0, 1):
+            wait_for(lambda p=partition: not produce(c, "t", [b"x"], p, acks=-1), "both replicas to have a record", 60)
+        nodes.in_sync(leader, "t", 2)
+        follower.freeze()
+        fill(c, "t", 1)
+        wait_for(lambda: leader.partitions("t")[0]["isrNodes"] == [1], "the follower to leave the ISR", 60)
+        wait_for(lambda: absent().get(0) in ("not-fetching", "stalled"), "the cause of a follower that hangs", 40)
+        follower.signal(signal.SIGCONT)
+        nodes.in_sync(leader, "t", 2)
+        x = why(leader, "topic", "t")
+        check("in-sync" in causes(x["events"]), x)
+
+        follower.kill()
+        wait_for(lambda: absent() == {0: "fenced", 1: "fenced"}, "the cause of a broker that was killed", 90)
+        said = ottla(leader, "why", "node", "2")
+        check("broker 2 was fenced" in said and "broker 2 is out of the ISR of 2 partitions (t:0, t:1)" in said, said)
+        ottla(leader, "why", "node", "7", status=1)
+
+
+# ---- clients ----
+
+
+@case(needs=())
+def refusals_and_throttles():
+    with Scraped(FEW).start() as broker, wire.Connection(broker.bootstrap, client_id="writer") as c:
+        create(c, "t", configs=[{"name": "max.message.bytes", "value": "2000"}])
+        fill(c, "t", 1)
+        for _ in range(3):
+            equal(produce(c, "t", [b"x" * 3000]), 10, "MESSAGE_TOO_LARGE")
+        c.call("Fetch", 12, topics=[{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": 99, "partitionMaxBytes": 1}]}])
+        events = [e for e in why(broker, "client", "writer")["events"] if e["cause"] != "UNKNOWN_TOPIC_OR_PARTITION"]
+        equal([(e["request"], e["cause"], e["resource"], e["partition"], e["count"]) for e in events],
+              [("Produce", "MESSAGE_TOO_LARGE", "t", 0, 3), ("Fetch", "OFFSET_OUT_OF_RANGE", "t", 0, 1)], "refusals")  # fmt: skip
+        broker.has("ottla_client_refusals_total", 'client="writer",user="",address="127.0.0.1",cause="MESSAGE_TOO_LARGE"')
+        equal(why(broker, "client", "t")["events"], [], "a topic is no client")
+
+        with wire.Connection(broker.bootstrap, client_id="flood", source="127.0.0.2") as flood:
+            for i in range(1000):
+                flood.client_id = f"flood-{i}"
+                ask_for_leaders(flood, f"missing-{i}", allow=False)
+        check("MESSAGE_TOO_LARGE" in causes(why(broker, "client", "writer")["events"]), "another client's flood has pushed it out")
+        equal(len(why(broker, "client", "127.0.0.2")["events"]), 32, "what is kept of a flood")
+
+        entity = [{"entityType": "client-id", "entityName": "greedy"}]
+        c.call("AlterClientQuotas", 1, entries=[{"entity": entity, "ops": [{"key": "producer_byte_rate", "value": 1.0}]}])
+
+        def throttled():
+            with wire.Connection(broker.bootstrap, client_id="greedy") as greedy:
+                produce(greedy, "t", [b"x" * 1000])
+            return why(broker, "client", "greedy")["events"]
+
+        event = wait_for(throttled, "a throttle")[0]
+        check(event["cause"] == "producer_byte_rate" and event["throttled_ms"] > 0, event)
+
+
+@case(needs=())
+def users_see_only_what_their_acls_allow():
+    settings = {**FEW, "authorizer.class.name": AUTHORIZER, "super.users": "User:ANONYMOUS"}
+    with sasl.Guarded(**settings).start() as broker, wire.Connection(broker.bootstrap) as c:
+        for topic in ("open", "secret"):
+            create(c, topic)
+            fill(c, topic, 2)
+        Classic(broker, "hidden", "secret", "spy").join().commit({0: 1})
+        coordinated(c, "shared")
+        for topic in ("open", "secret"):
+            commit(c, "shared", topic, {0: 1})
+        rules = [{"resourceType": kind, "resourceName": name, "resourcePatternType": 3, "principal": "User:alice", "host": "*",
+                  "operation": 8, "permissionType": 3} for kind, name in ((2, "open"), (3, "shared"))]  # fmt: skip
+        c.call("CreateAcls", 3, creations=rules)
+        with sasl.Connection(broker.guarded, "PLAIN", "bob", "b", client_id="bobs") as bob:
+            produce(bob, "open", [b"x"])
+        try:
+            sasl.Connection(broker.guarded, "PLAIN", "bob", "wrong").close()
+        except sasl.Refused:
+            pass
+        with sasl.Connection(broker.guarded, "PLAIN", "alice", "secret", client_id="hers") as alice:
+            wait_for(lambda: not ask_for_leaders(alice, "open")["topics"][0]["errorCode"], "her ACLs")
+            for topic in ("open", "secret"):
+                produce(alice, topic, [b"x"])
+            positions = [{"topic": topic, "partition": 0, "offset": 0} for topic in ("open", "secret")]
+            seen = alice.call("DescribeCauses", 0, chapters=-1, groupId="shared", positions=positions, visitor={"listener": "GUARDED", "host": "::1"})
+            check(not any(word in str(seen) for word in ("secret", "hidden", "spy", "bob", "login")), seen)
+            equal({e["resource"] for e in seen["events"] if e["request"] == "Produce"}, {"open", None}, "her own refusals")
+            equal(([t["name"] for t in seen["progress"]["topics"]], [r["errorCode"] for r in seen["records"]], seen["arrived"]),
+                  (["open"], [0, 29], -1), "progress, records and visitors")  # fmt: skip
+            equal(alice.call("DescribeCauses", 0, chapters=-1, about="secret")["events"], [], "a search for a hidden name")
+            equal(alice.call("DescribeCauses", 0, groupId="hidden")["progress"]["errorCode"], 30, "a hidden group")
+        with sasl.Connection(broker.guarded, "PLAIN", "alice", "secret", client_id="secret") as alice:
+
+            def refusals(about):
+                return [e["request"] for e in alice.call("DescribeCauses", 0, chapters=-1, about=about)["events"] if e["client"] == "secret"]
+
+            alice.call("DescribeTopicPartitions", 0, topics=[], responsePartitionLimit=100)
+            equal(refusals(None), [], "refusals of topics that she did not name")
+            produce(alice, "secret", [b"x"])
+            equal((refusals(None), refusals("secret")), (["Produce"], ["Produce"]), "refusals of a client that is named like the topic")
+        said = ottla(broker, "why", "client")
+        check("bobs at 127.0.0.1 (user bob): Produce on topic open was refused: the ACLs do not allow WRITE" in said, said)
+        check("could not log in on listener GUARDED" in said, said)
+
+
+# ---- advertised addresses ----
+
+
+def absentees(at):
+    return {e["host"]: e for e in why(at, "client")["events"] if e["cause"] == "never-arrived"}
+
+
+@case(needs=())
+def a_client_that_never_arrives():
+    with DeadPort() as dead, Scraped(FEW) as broker, start_astray(broker, dead):
+        lost, admin, reusing, java = (wire.Connection(broker.bootstrap, client_id="app", source=f"127.0.0.{i}") for i in (2, 3, 4, 5))
+        java.call("ApiVersions", 3, clientSoftwareName="apache-kafka-java", clientSoftwareVersion="3.9.0")
+        wait_for(lambda: not wire.errors_in(ask_for_leaders(java, "t")) - {0}, "a leader")
+        wait_for(lambda: "127.0.0.5" in absentees(broker), "an old Java client, which asks only once")
+
+        def all_ask():
+            ask_for_leaders(admin, "t", allow=False)
+            admin.call("Metadata", 9, topics=None)
+            ask_for_leaders(reusing, "t")
+            produce(reusing, "t", [b"x"])
+            with wire.Connection(broker.bootstrap, source="127.0.0.6") as probe:
+                ask_for_leaders(probe, "t")
+            ask_for_leaders(lost, "t")
+            return absentees(broker).get("127.0.0.2", {}).get("count", 0) >= 2
+
+        wait_for(all_ask, "a client that keeps asking", 40)
+        equal(set(absentees(broker)), {"127.0.0.2", "127.0.0.5"}, "clients that are missed")
+        line = f"advertised.listeners=PLAINTEXT://{broker.bootstrap}"
+        wait_for(lambda: line in broker.log_tail(100), "the line in the log")
+        broker.has("ottla_client_never_arrived", 'listener="PLAINTEXT",broker="1",client="app",address="127.0.0.2"')
+        said = ottla(broker, "doctor", status=1)
+        check(f"listener PLAINTEXT of broker 1 answers at {broker.bootstrap}, but advertises {dead.address}" in said, said)
+        check(f"set `{line}` for broker 1" in said and f"app at 127.0.0.2 was sent to {dead.address}" in said, said)
+        produce(lost, "t", [b"x"])
+        equal(set(absentees(broker)), {"127.0.0.5"}, "after one has arrived")
+        broker.stop()
+        with open(broker.properties, "a", encoding="utf-8") as out:
+            out.write(line + "\n")
+        broker.start()
+        wait_for(lambda: (said := ottla(broker, "doctor", "--json", status=None)) and '"error"' not in said, "no error with that line", 40)
+
+
+@case(needs=())
+def a_real_client_that_never_arrives():
+    if not shutil.which("kcat"):
+        raise Skip("needs kcat")
+    with DeadPort() as dead, Broker("ottla", extra=FEW) as broker, start_astray(broker, dead):
+        with bound.popen(["kcat", "-b", broker.bootstrap, "-t", "t", "-C", "-q"], stderr=subprocess.DEVNULL) as kcat:
+            try:
+                wait_for(lambda: "127.0.0.1" in absentees(broker), "kcat to be missed", 40, pause=0.2)
+            finally:
+                kcat.kill()
+
+
+@case(needs=(), seconds=120)
+def other_brokers_are_asked():
+    with Nodes("broker,controller", "broker", ottla_arrival_timeout_ms=300) as nodes:
+        lost, served = (wire.Connection(nodes[1].bootstrap, source=f"127.0.0.{i}") for i in (2, 3))
+        create(lost, "t", -1, replicationFactor=-1, assignments=[{"partitionIndex": 0, "brokerIds": [2]}])
+        with wire.Connection(nodes[2].bootstrap, source="127.0.0.3") as there:
+            fill(there, "t", 1)
+
+        def both_ask():
+            ask_for_leaders(served, "t")
+            ask_for_leaders(lost, "t")
+            return absentees(nodes[1]).get("127.0.0.2", {}).get("count", 0) >= 2
+
+        wait_for(both_ask, "a client that never goes to the other broker", 60)
+        equal({host: e["broker"] for host, e in absentees(nodes[1]).items()}, {"127.0.0.2": 2}, "clients that are missed")
+
+
+# ---- Apache Kafka ----
+
+
+@case(needs=("reference",), seconds=180)
+def what_apache_kafka_can_tell():
+    kafka, topic, group = types.SimpleNamespace(bootstrap=os.environ["REFERENCE"]), unique("why"), unique("why")
+    with wire.Connection(kafka.bootstrap, seconds=60) as c:
+        create(c, topic)
+        fill(c, topic, 10, age_ms=HOUR_MS)
+        member = Classic(kafka, group, topic, "reader").join()
+        member.commit({0: 4})
+        x = why(kafka, "group", group)
+        check((x["cause"], x["lag"]) == ("behind", 6) and x["lag_seconds"] >= 3600 and "keep no journal" in x["notes"][0], x)
+        equal(why(kafka, "group", group, "--watch", "1")["cause"], "stuck", "after a second look")
+        member.leave()
+        equal(why(kafka, "group", group)["cause"], "gone", "without members")
+        equal(why(kafka, "topic", topic)["out_of_sync"], [], "replicas")
+        check("keep no journal" in ottla(kafka, "why", "client") and "keep no journal" in ottla(kafka, "doctor", status=None), "what is missing")
+
+
+if __name__ == "__main__":
+    main()

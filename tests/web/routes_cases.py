@@ -1,0 +1,189 @@
+"""The routes of the door, one by one: with the right input, without the right to it, and with too much."""
+
+import base64
+import http.client
+import json
+import re
+import subprocess
+from urllib.parse import parse_qs, quote
+
+from lib import bound
+from lib.broker import ottla_binary
+from lib.case import case, check, equal, main, run, wait_for
+from lib.door import AUTHORIZER, SCRAM, Door, allow
+from lib.nodes import BOTH, Nodes
+from lib.sasl import Guarded
+
+RULE = allow("User:carol", "READ", "orders")
+RECORD = {"value": {"type": "STRING", "data": "confidential"}}
+MOVE = {"topic": "orders", "partition": 0, "to": [1]}
+QUESTION = "acl/test?principal=carol&operation=READ&resource_type=TOPIC&resource_name=orders"
+
+
+def settings(path, name):
+    """The five routes of a configuration."""
+    return [("GET", path, None, 200), ("PUT", f"{path}/{name}", {"value": "1000000000"}, 204), ("GET", f"{path}/{name}", None, 200),
+            ("POST", f"{path}:alter", {"data": [{"name": name, "value": "2000000000"}]}, 204), ("DELETE", f"{path}/{name}", None, 204)]  # fmt: skip
+
+
+def requests(cluster, member):
+    """Method, path, body and status, in an order in which each can succeed. A single broker has no move to show or to cancel."""
+    group, partition = "consumer-groups/readers", "topics/orders/partitions/0"
+    read = ["brokers", "brokers/1", "brokers/1/partition-replicas", "brokers/-/configs", "topics", "topics/-/configs", "topics/orders",
+            "topics/-/partitions/-/reassignment", "topics/orders/partitions", "topics/orders/partitions/-/reassignment", partition,
+            f"{partition}/offset", f"{partition}/replicas", f"{partition}/replicas/1", "consumer-groups", group, f"{group}/consumers",
+            f"{group}/consumers/{member}", f"{group}/consumers/{member}/assignments",
+            f"{group}/consumers/{member}/assignments/orders/partitions/0", f"{group}/lag-summary", f"{group}/lags",
+            f"{group}/lags/orders/partitions/0", "acls"]  # fmt: skip
+    v3 = [
+        *(("GET", path, None, 200) for path in read),
+        ("GET", f"{partition}/reassignment", None, 404),
+        *settings("topics/orders/configs", "retention.ms"),
+        *settings("brokers/1/configs", "log.retention.ms"),
+        *settings("broker-configs", "log.retention.ms"),
+        ("POST", "acls", RULE, 201),
+        ("POST", "acls:batch", {"data": [{**RULE, "operation": "WRITE"}]}, 201),
+        ("DELETE", "acls?resource_type=ANY&pattern_type=ANY&operation=ANY&permission=ANY&principal=User:carol", None, 200),
+        ("POST", "topics/orders/records", RECORD, 200),
+        ("POST", "topics/orders/records:batch", {"entries": [{"id": "a", **RECORD}]}, 207),
+        ("POST", "topics", {"topic_name": "new"}, 201),
+        ("PATCH", "topics/spare", {"partitions_count": 2}, 200),
+        ("DELETE", "topics/spare", None, 204),
+    ]
+    read = ["overview", "health", "quorum", "topics", "topics/orders/partitions", "topics/orders/groups", "topics/orders/messages", "written",
+            "lag", "groups", "groups/readers", "nodes/1/logs", "moves", "users", "quotas", QUESTION, "history?span=60000",
+            "nodes/1/history", "topics/orders/history", "groups/readers/history",
+            "why/groups/readers", "why/topics/orders", "why/nodes/1", "why/clients?name=127.0.0.1", "why/addresses"]  # fmt: skip
+    own = [
+        *(("GET", path, None, 200) for path in read),
+        ("POST", "groups/idle/reset", {"to": "start", "execute": True}, 200),
+        ("DELETE", "groups/idle", None, 204),
+        ("POST", "moves/plan", {}, 200),
+        ("POST", "moves", {"moves": [MOVE]}, 200),
+        ("PUT", "moves/throttle", {"throttle": 0}, 204),
+        ("DELETE", "moves", None, 200),
+        ("DELETE", "moves/orders/0", None, 400),
+        ("POST", "elections", None, 200),
+        ("DELETE", "nodes/7", None, 400),
+        ("GET", "alerts", None, 200),
+        ("GET", "alerts/rules", None, 200),
+        ("PATCH", "alerts/rules/NodeDown", {"for": "2m"}, 204),
+        ("POST", "alerts/silences", {"rule": "all", "labels": {"topic": "orders"}, "duration": "1h"}, 201),
+        ("POST", "users", {"user": "carol", "password": "c"}, 204),
+        ("DELETE", "users/alice/SCRAM-SHA-512", None, 204),
+        ("POST", "quotas", {"entity": {"user": "carol"}, "quotas": {"producer_byte_rate": 1024}}, 204),
+    ]
+    base = f"/v3/clusters/{cluster}"
+    return [("GET", "/v3/clusters", None, 200), ("GET", base, None, 200), *((m, f"{base}/{p}", b, s) for m, p, b, s in v3),
+            *((m, f"/api/{p}", b, s) for m, p, b, s in own)]  # fmt: skip
+
+
+def routes(door):
+    """What OpenAPI says of each, by method and path."""
+    paths = door.ask("/openapi.json")[1]["paths"]
+    return {(method.upper(), path): about for path, methods in paths.items() for method, about in methods.items()}
+
+
+def check_documented(told, asked):
+    """The requests cover REST v3, and OpenAPI knows their queries, bodies and statuses."""
+    untried = {route for route in told if route[1].startswith("/v3/")}
+    for method, target, body, status in asked:
+        path, _, query = target.partition("?")
+        fits = [r for r in told if r[0] == method and re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", r[1]), path)]
+        untried.discard(fits[0])
+        about = told[fits[0]]
+        example = about["requestBody"]["content"]["application/json"]["example"] if "requestBody" in about else {}
+        unknown = (set(body or {}) - set(example)) | (set(parse_qs(query)) - {p["name"] for p in about["parameters"]})
+        check(not unknown and (status >= 400 or str(status) in about["responses"]), f"{method} {target}: OpenAPI says {about}")
+    equal(untried, set(), "routes that are not tried")
+
+
+@case(seconds=180, needs=())
+def each_route_with_and_without_the_right():
+    """bob has no ACL: he changes nothing, and learns no name. The same requests then succeed for a super user."""
+    with Guarded(**AUTHORIZER).start() as broker, Door(broker.bootstrap) as admin, Door(broker.guarded, *SCRAM) as door:
+        for topic in ("orders", "spare"):
+            admin.create(topic)
+        admin.v3("topics/orders/records", "POST", RECORD)
+        for group in ("idle", "readers"):
+            run([ottla_binary(), "consume", "orders", "-g", group, "-e", "-b", broker.bootstrap])
+        consumer = bound.popen([ottla_binary(), "consume", "orders", "-g", "readers", "-b", broker.bootstrap], stdout=subprocess.DEVNULL)
+        try:
+            (member,) = wait_for(lambda: [m["id"] for m in admin.ask("/api/groups/readers")[1].get("members", []) if m["partitions"]], "a member", 60)
+            asked = requests(admin.id, quote(member, safe=""))
+            check_documented(routes(admin), asked)
+
+            door.login = "Basic " + base64.b64encode(b"bob:b").decode()
+            wrong = []
+            for method, path, body, _ in asked:
+                status, answer = door.ask(path, method, body)
+                told = [word for word in ("orders", "readers", "confidential", "alice") if word in str(answer) and word not in f"{path} {body}"]
+                if told or status not in ((200, 403) if method == "GET" else (403,)):
+                    wrong.append(f"bob: {method} {path}: {status} {answer!r:.200}")
+            check("quorum does not answer" not in str(door.ask("/api/health")), "health takes a refusal for a failure")
+            for method, path, body, wanted in asked:
+                if method == "GET":  # a broker hears of a change later than the controller's answer
+                    wait_for(lambda p=path, w=wanted: admin.ask(p)[0] == w, f"{wanted} from {path}")
+                elif (got := admin.ask(path, method, body))[0] != wanted:
+                    wrong.append(f"{method} {path}: {got!r:.200}")
+            check(not wrong, "\n".join(wrong))
+        finally:
+            consumer.kill()
+            consumer.wait()
+
+
+@case(seconds=180, needs=())
+def each_route_without_a_login_and_with_too_much():
+    free = {("GET", "/openapi.json"), ("POST", "/api/session"), ("DELETE", "/api/session")}
+    with Guarded().start() as broker, Door(broker.guarded, *SCRAM) as door:
+        for method, route in routes(door):
+            path = re.sub(r"\{\w+\}", "1", route)
+            if (method, route) not in free:
+                equal(door.ask(path, method, {} if method in ("POST", "PUT", "PATCH") else None)[0], 401, f"{method} {route}")
+            most = 64 << 20 if method == "POST" and re.search(r"/records(:batch)?$|^/api/moves$", route) else 1 << 20
+            status, answer = door.ask(path, method, bytes(most + 1))
+            equal((status, answer["message"]), (413, f"the body has more than {most} bytes"), f"{method} {route}")
+        for path, headers in ((f"/api/topics/{'x' * 100000}/partitions", {}), ("/api/topics", {"Cookie": "x" * 100000})):
+            try:
+                check(door.ask(path, headers=headers)[0] in (414, 431), "a huge header is taken")
+            except (OSError, http.client.HTTPException):
+                pass  # it has closed the connection before all was sent
+        equal(door.ask("/openapi.json")[0], 200, "status")
+
+
+@case(seconds=120, needs=())
+def a_move_from_its_plan_to_its_end():
+    with Nodes(BOTH, "broker") as nodes, Door(nodes[1].bootstrap) as door:
+        slow = [{"name": f"{side}.replication.throttled.replicas", "value": "*"} for side in ("leader", "follower")]
+        door.create("t", partitions_count=None, replicas_assignments={"0": [1]}, configs=slow)
+        for node in nodes.all:
+            nodes.in_sync(node, "t", 1)
+            for side in ("leader", "follower"):
+                path = f"brokers/{node.id}/configs/{side}.replication.throttled.rate"
+                equal(door.v3(path, "PUT", {"value": "1000"})[0], 204, "throttle")
+                wait_for(lambda p=path: door.v3(p)[1].get("value") == "1000", "the throttle")
+        for _ in range(8):
+            door.v3("topics/t/records", "POST", {"value": {"type": "STRING", "data": "x" * 900000}})
+
+        for wish, status in (({"brokers": [9]}, 400), ({"brokers": []}, 400), ({"topics": ["none"]}, 400), ({"decommission": 9}, 400)):
+            equal(door.ask("/api/moves/plan", "POST", wish)[0], status, json.dumps(wish))
+        (move,) = door.ask("/api/moves/plan", "POST", {"decommission": 1})[1]["moves"]
+        equal((move["from"], move["to"], move["size"] // 900000), ([1], [2], 8), "the plan")
+        equal(door.ask("/api/moves", "POST", {"moves": [{**move, "from": [2]}]})[0], 409, "a plan that is out of date")
+        equal(door.ask("/api/moves")[1]["moves"], [], "moves")
+        equal(door.ask("/api/moves", "POST", {"moves": [move]}), (200, {"begun": 1}), "start")
+        equal(door.ask("/api/moves/plan", "POST", {})[0], 400, "a plan while replicas move")
+        equal(door.v3("topics/t/partitions/0/reassignment")[1]["adding_replicas"], [2], "REST v3")
+        (going,) = door.ask("/api/moves")[1]["moves"]
+        check(going["copied"] < going["size"] == move["size"] and not going["stuck"], f"{going}")
+
+        equal(door.ask("/api/nodes/1", "DELETE")[0], 400, "a running broker is not unregistered")
+        for node in nodes.all:
+            for side in ("leader", "follower"):
+                door.v3(f"brokers/{node.id}/configs/{side}.replication.throttled.rate", "DELETE")
+        wait_for(lambda: not door.ask("/api/moves")[1]["moves"], "the end of the move", 60)
+        equal([(log["topic"], log["size"]) for log in door.ask("/api/nodes/2/logs")[1]], [("t", move["size"])], "the logs of broker 2")
+
+
+if __name__ == "__main__":
+    main()
