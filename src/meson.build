@@ -1,6 +1,7 @@
 subdir('base')
 subdir('io')
 subdir('record')
+subdir('formats')
 subdir('storage')
 subdir('wire')
 subdir('metadata')

@@ -9,8 +9,8 @@ from .tree import Problem, check
 LEVELS = [
     ["base"],
     ["io", "wire", "config", "metrics"],
-    ["record"],
-    ["storage", "metadata", "raft", "security", "quota"],
+    ["record", "formats"],
+    ["registry", "storage", "metadata", "raft", "security", "quota"],
     ["client", "tiered", "kraft", "controller"],
     ["replica", "admin"],
     ["coord", "group", "share", "txn"],
@@ -41,8 +41,9 @@ SIDEWAYS = {
 # These may include less than their level allows: pure protocol (no I/O, no clock; group/ counts what it does), and code that must see a
 # broker only as a client does.
 PURE = {"base", "wire", "metadata", "record", "config"}
-CLIENT_SIDE = {"base", "io", "wire", "record", "config", "client", "admin"}
-NARROW = {"raft": PURE, "controller": PURE, "group": PURE | {"metrics"}, "share": PURE, "txn": PURE,
+CLIENT_SIDE = {"base", "io", "wire", "record", "config", "client", "admin", "formats", "registry"}
+NARROW = {"formats": {"base", "wire"}, "registry": PURE | {"formats", "io"},
+          "raft": PURE, "controller": PURE, "group": PURE | {"metrics"}, "share": PURE, "txn": PURE,
           "admin": CLIENT_SIDE | {"security"}, "web": CLIENT_SIDE, "cli": CLIENT_SIDE | {"security"}, "main": {"base", "cli"}}
 
 # What all folders of server/ may see: who the node is, with a pointer to each part, and what they tell those above them.

@@ -1,0 +1,1 @@
+rare_src += files('framing.c', 'schema.c')
