@@ -1,1 +1,2 @@
 rare_src += files('framing.c', 'schema.c')
+subdir('json')

@@ -7,11 +7,12 @@
 
 #include "base/err.h"
 #include "formats/format.h"
+#include "formats/json/json_schema.h"
 
 static const struct format *const formats[SCHEMA_TYPES] = {
     [SCHEMA_AVRO] = NULL,
 
-    [SCHEMA_JSON] = NULL,
+    [SCHEMA_JSON] = &json_schema_format,
 
     [SCHEMA_PROTOBUF] = NULL,
 };

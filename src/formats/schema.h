@@ -76,6 +76,7 @@ struct schema_conflicts {
     void (*tell)(void *context, const struct schema_conflict *conflict); /* may be NULL */
     void *context;
     bool reader_is_new; /* for the words "new" and "old" in the texts */
+    bool lenient;       /* compatibilityPolicy=LENIENT: JSON Schema's properties may come and go */
 };
 
 /* Whether `reader` can read all that `writer` can write. What is too complex to decide is a conflict. */

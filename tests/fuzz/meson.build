@@ -11,6 +11,7 @@ fuzz_targets = {
   'jaas': files(),
   'sasl': files(),
   'names': files(),
+  'json_schema': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets
