@@ -37,6 +37,7 @@ struct schema_source {
     size_t len;
     const struct schema_reference *references; /* the direct ones */
     size_t reference_count;
+    bool stored; /* a registry has accepted it: Avro's names and defaults are taken as they are */
 };
 
 /* Why something was refused, for its author: one line that names the place. It may quote the input. */
@@ -97,6 +98,7 @@ struct schema_data {
     const struct message_indexes *message; /* NULL: the first */
     const uint8_t *bytes;
     size_t len;
+    bool plain; /* for schema_encode: what can be read in both styles is JSON_PLAIN */
 };
 
 int schema_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why);
