@@ -1,2 +1,3 @@
+subdir('avro')
 rare_src += files('framing.c', 'schema.c')
 subdir('json')

@@ -6,11 +6,12 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "formats/avro/avro.h"
 #include "formats/format.h"
 #include "formats/json/json_schema.h"
 
 static const struct format *const formats[SCHEMA_TYPES] = {
-    [SCHEMA_AVRO] = NULL,
+    [SCHEMA_AVRO] = &avro_format,
 
     [SCHEMA_JSON] = &json_schema_format,
 

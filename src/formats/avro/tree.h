@@ -1,0 +1,52 @@
+/* JSON as Avro needs it, which jansson cannot give: a number keeps its digits, a schema may have comments,
+ * the memory is bounded, and text is written as Java's Jackson writes it. Pure. */
+#ifndef OTTLA_FORMATS_AVRO_TREE_H
+#define OTTLA_FORMATS_AVRO_TREE_H
+
+#include "base/arena.h"
+#include "formats/schema.h"
+
+enum { TREE_BYTES_MAX = 128 << 20 }; /* the limit for an arena that holds a tree */
+
+enum tree_kind { TREE_NULL, TREE_BOOLEAN, TREE_INTEGER, TREE_REAL, TREE_STRING, TREE_ARRAY, TREE_OBJECT };
+
+struct tree {
+    enum tree_kind kind;
+    uint32_t len;     /* of the text; of an array or object, the number of its children */
+    const char *text; /* of a scalar: a string's UTF-8, or the token; ends with a NUL */
+    const char *key;  /* within an object; ends with a NUL */
+    uint32_t key_len;
+    struct tree *first, *next;
+};
+
+/* *out lies in the arena. OE_MALFORMED, OE_LIMIT. */
+int tree_parse(const char *text, size_t len, bool comments, struct arena *a, struct tree **out,
+               struct schema_problem *why);
+bool tree_has_key(const struct tree *member, const char *key);
+/* The object's last member with this key; NULL if it has none, or is no object. */
+struct tree *tree_get(const struct tree *object, const char *key);
+/* false: it is no integer, or out of range. */
+bool tree_integer(const struct tree *t, int64_t *value);
+/* "a string" */
+const char *tree_kind_name(const struct tree *t);
+/* Sorts the members of every object in it by key. Of those with the same key, the last one stays. */
+void tree_sort(struct tree *t);
+
+void tree_print(const struct tree *t, struct strbuf *out);
+/* Of a member of an object: "key":value */
+void tree_print_member(const struct tree *t, struct strbuf *out);
+/* The text between quotes. */
+void tree_print_string(const char *utf8, size_t len, struct strbuf *out);
+/* The same with one character for each byte. */
+void tree_print_bytes(const uint8_t *bytes, size_t len, struct strbuf *out);
+
+enum real_style {
+    REAL_DOUBLE = 0,
+    REAL_FLOAT = 1,  /* as many digits as a float needs */
+    REAL_SPELLED = 2 /* no exponent from 1e-7 to 1e21; otherwise as in Java, from 1e-3 to 1e7 */
+};
+
+/* The fewest digits that give the same value again, or "NaN", "Infinity" or "-Infinity" in quotes. */
+void tree_print_real(double value, unsigned style, struct strbuf *out);
+
+#endif
