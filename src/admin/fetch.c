@@ -54,6 +54,7 @@ static void read_batches(struct admin_fetch *f, const struct fetch_response_part
         n = batch_peek(batch, (size_t)(p->records.len - at));
         if (n <= 0 || n > p->records.len - at) break; /* the answer ends within a batch */
         bool is_control = batch_magic(batch) >= 2 && batch_is_control(batch);
+        if (f->each_batch) f->each_batch(f->ctx, batch);
         if (!is_aborted(p->aborted_transactions, aborted_n, batch) && !is_control)
             read_batch(f, c, batch, (size_t)n);
         f->next = batch_last_offset(batch) + 1;
@@ -73,6 +74,9 @@ int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
     partition.partition = f->partition;
     partition.fetch_offset = f->from;
     partition.partition_max_bytes = request.max_bytes = f->bytes;
+    bool is_pinned = !uuid_is_zero(&f->topic_id);
+    if (is_pinned) partition.current_leader_epoch = f->leader_epoch;
+    topic.topic_id = f->topic_id;
     topic.topic = f->topic;
     topic.partitions = &partition;
     request.topics = &topic;
@@ -83,7 +87,7 @@ int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
     f->next = f->from;
     arena_init(&memory, MEMORY_MAX);
     int err = client_do(a->client, &(struct client_call){.key = API_FETCH,
-                                                         .at_most = BY_NAME,
+                                                         .at_most = is_pinned ? 0 : BY_NAME,
                                                          .target = CLIENT_NODE,
                                                          .node = f->leader,
                                                          .request = &request,

@@ -14,6 +14,11 @@ struct admin_fetch {
     /* Gets each record that is there, in order; without those of aborted transactions. */
     void (*each)(void *ctx, const struct record *r);
     void *ctx;
+    /* May be NULL. Gets each batch before its records, also markers and those that are left out. */
+    void (*each_batch)(void *ctx, const uint8_t *batch);
+    /* Unless the id is zero, a broker refuses if it has another topic of that name, or another epoch. */
+    struct uuid topic_id;
+    int32_t leader_epoch;
     /* the result */
     int64_t next;     /* where to go on */
     int32_t received; /* bytes */

@@ -4,3 +4,4 @@ tools_src += files('acl_answer.c', 'acls.c', 'brokers.c', 'moves_begin.c', 'move
 tools_src += files('filter.c', 'locate.c', 'search.c', 'where.c')
 tools_src += files('doctor.c', 'events.c', 'explain.c', 'explain_isr.c', 'explain_json.c', 'lag.c', 'lag_words.c', 'shares.c')
 ottla_src += files('cause.c')
+tools_src += files('schema_reader.c', 'schema_store.c', 'schema_writer.c')

@@ -118,7 +118,9 @@ static int read_file(struct client_config *f, const char *path) {
 
 /* The commands of administration have no use for another setting, so it is a mistake. */
 static bool is_known(const struct cli *c, const char *name) {
-    if (!strcmp(c->command->name, "web") && !strncmp(name, CONFIG_ALERTS, strlen(CONFIG_ALERTS))) return true;
+    bool is_of_door = !strncmp(name, CONFIG_ALERTS, strlen(CONFIG_ALERTS)) ||
+                      !strncmp(name, CONFIG_SCHEMAS_CLIENT, strlen(CONFIG_SCHEMAS_CLIENT));
+    if (is_of_door && !strcmp(c->command->name, "web")) return true;
     return c->command->flags & CLI_LIBRDKAFKA || !strcmp(name, "security.protocol") ||
            !strncmp(name, "ssl.", 4) || !strncmp(name, "sasl.", 5) || !strcmp(name, "bootstrap.servers");
 }

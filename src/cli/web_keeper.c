@@ -83,15 +83,21 @@ static void add_address(struct strbuf *b, const char *name, const struct listene
 
 #define ALERTS_CLIENT CONFIG_ALERTS "client."
 
+static void add_under(struct strbuf *b, const char *prefix, const char *name, const char *value) {
+    if (value) strbuf_adds(b, prefix);
+    add(b, name, value);
+}
+
 /* The login may be in a JAAS file, in a section that no client looks at. */
-static void add_node_module(struct strbuf *b, const struct config *c, const char *listener, const char *how) {
+static void add_node_module(struct strbuf *b, const char *prefix, const struct config *c,
+                            const char *listener, const char *how) {
     struct jaas *jaas;
     struct strbuf error, module;
     strbuf_init(&error, SETTINGS_MAX);
     strbuf_init(&module, SETTINGS_MAX);
     if (!jaas_of_listener(c, listener, how, &jaas, &error) && jaas) {
         jaas_write_login(jaas, &module);
-        add(b, ALERTS_CLIENT "sasl.jaas.config", strbuf_str(&module));
+        add_under(b, prefix, "sasl.jaas.config", strbuf_str(&module));
         explicit_bzero(module.s, module.cap);
         jaas_free(jaas);
     }
@@ -99,8 +105,8 @@ static void add_node_module(struct strbuf *b, const struct config *c, const char
     strbuf_free(&error);
 }
 
-/* Alerts connect as this node does to other brokers. */
-static void add_node_login(struct strbuf *b, const struct config *c) {
+/* Alerts and the registry connect as this node does to other brokers. */
+static void add_node_login(struct strbuf *b, const char *prefix, const struct config *c) {
     const struct listener *l = listeners_find(config_listeners(c), config_listeners(c)->inter_broker_name);
     const char *how = config_string(c, CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL);
     if (!l) return;
@@ -109,18 +115,17 @@ static void add_node_login(struct strbuf *b, const struct config *c) {
     char own_name[RESOLVE_NAME] = "127.0.0.1";
     if (!*l->advertised_host && (has_tls || has_sasl))
         resolve_own_name(own_name, NAME_MS); /* as in its certificate */
-    add_address(b, ALERTS_CLIENT "bootstrap.servers", l, own_name);
-    add(b, ALERTS_CLIENT "security.protocol", security_protocol_name(l->protocol));
+    strbuf_adds(b, prefix);
+    add_address(b, "bootstrap.servers", l, own_name);
+    add_under(b, prefix, "security.protocol", security_protocol_name(l->protocol));
     for (enum cfg_id id = 0; id < CFG_COUNT; id++) {
         const char *key = config_def(id)->name;
         bool is_sasl = has_sasl && !strncmp(key, "sasl.", 5) && id != CFG_SASL_JAAS_CONFIG;
-        char name[128];
-        snprintf(name, sizeof name, ALERTS_CLIENT "%s", key);
         if (is_sasl || (has_tls && !strncmp(key, "ssl.", 4)))
-            add(b, name, config_for_listener(c, l->name, is_sasl ? how : NULL, id));
+            add_under(b, prefix, key, config_for_listener(c, l->name, is_sasl ? how : NULL, id));
     }
-    if (has_sasl) add(b, ALERTS_CLIENT "sasl.mechanism", how);
-    if (has_sasl) add_node_module(b, c, l->name, how);
+    if (has_sasl) add_under(b, prefix, "sasl.mechanism", how);
+    if (has_sasl) add_node_module(b, prefix, c, l->name, how);
 }
 
 /* Only from the file and the command line: a client that may alter configurations must not be able to name a
@@ -135,7 +140,7 @@ static int add_alerts(struct strbuf *b, const struct config *c) {
         if (b) add(b, p->name, p->value);
         n++;
     }
-    if (b && !has_login) add_node_login(b, c);
+    if (b && !has_login) add_node_login(b, ALERTS_CLIENT, c);
     return n;
 }
 
@@ -160,6 +165,7 @@ static char *settings_of(const struct config *c, const struct listener *l) {
     if (l->protocol == PROTOCOL_SASL_PLAINTEXT || l->protocol == PROTOCOL_SASL_SSL)
         add(&b, "sasl.mechanism", mechanism(c, l));
     add_alerts(&b, c);
+    add_node_login(&b, CONFIG_SCHEMAS_CLIENT, c);
     return strbuf_detach(&b);
 }
 

@@ -23,7 +23,7 @@
 enum { TOKEN_MAX = 1 << 20, TIMEOUT_MS = 10000, HOUR = 3600, SAID_MAX = 200 };
 
 struct bearer {
-    enum { UNSIGNED, FROM_FILE, BY_SECRET, BY_ASSERTION, BY_BEARER } way;
+    enum { UNSIGNED, GIVEN, FROM_FILE, BY_SECRET, BY_ASSERTION, BY_BEARER } way;
     char *subject; /* of an unsigned token */
     int64_t lifetime_ms;
     char *url;                 /* sasl.oauthbearer.token.endpoint.url */
@@ -95,7 +95,11 @@ static int choose(struct bearer *b, getter *get, const void *from, struct strbuf
     const char *class = get(from, "sasl.oauthbearer.jwt.retriever.class");
     bool for_tests =
         names(get(from, "sasl.login.callback.handler.class"), "OAuthBearerUnsecuredLoginCallbackHandler");
-    b->way = UNSIGNED;
+    b->way = get(from, BEARER_GIVEN) ? GIVEN : UNSIGNED;
+    if (b->way == GIVEN) {
+        strbuf_adds(&b->token, get(from, BEARER_GIVEN));
+        return 0;
+    }
     if (b->subject && (!b->url || for_tests)) return 0;
     if (!b->url) {
         strbuf_adds(error, "OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url: a provider's address, or "
@@ -353,6 +357,10 @@ static int take_kept(struct bearer *b, struct strbuf *out, struct strbuf *error)
 }
 
 int bearer_token(struct bearer *b, struct strbuf *out, struct strbuf *error) {
+    if (b->way == GIVEN) {
+        strbuf_adds(out, strbuf_str(&b->token));
+        return 0;
+    }
     if (b->way == FROM_FILE) return take_file(b->url + 5, out, error);
     if (b->way != UNSIGNED) return take_kept(b, out, error);
     jwt_write_unsigned(b->subject, clock_wall_ms(), b->lifetime_ms, out);

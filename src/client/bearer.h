@@ -10,6 +10,9 @@
 
 #include "base/strbuf.h"
 
+/* The setting by which `ottla web` passes on the token that a visitor has sent. */
+#define BEARER_GIVEN "ottla.oauthbearer.token"
+
 struct bearer;
 struct jaas;
 

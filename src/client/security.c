@@ -157,28 +157,40 @@ int client_security_of_listener(struct client_security **out, const struct confi
     return err ? undo(out, err) : 0;
 }
 
-void client_security_follow(struct client_security *s, const struct config *c, const char *listener) {
-    struct tls_settings settings;
+/* Takes over the settings. */
+static void renew(struct client_security *s, struct tls_settings *settings, const char *whose,
+                  const char *name) {
     struct tls_context next;
     struct strbuf why;
     uint8_t digest[sizeof s->refused];
-    if (!client_security_has_tls(s)) return;
-    tls_settings_of_listener(&settings, c, listener, s->protocol == PROTOCOL_SASL_SSL);
-    tls_settings_digest(&settings, digest);
+    tls_settings_digest(settings, digest);
     if (memcmp(digest, s->tls.now.made_from, sizeof digest) != 0 &&
         memcmp(digest, s->refused, sizeof digest) != 0) {
         strbuf_init(&why, SENTENCE_MAX);
-        if (tls_context_open(&settings, TLS_CLIENT, &next, &why)) {
+        if (tls_context_open(settings, TLS_CLIENT, &next, &why)) {
             memcpy(s->refused, digest, sizeof digest);
-            LOG_ERROR("server",
-                      "connections to listeners %s keep using the previous key and trust stores: %s",
-                      listener, strbuf_str(&why));
+            LOG_ERROR("server", "%s%s keep using the previous key and trust stores: %s", whose, name,
+                      strbuf_str(&why));
         } else {
             tls_cell_set(&s->tls, &next);
         }
         strbuf_free(&why);
     }
-    tls_settings_free(&settings);
+    tls_settings_free(settings);
+}
+
+void client_security_follow(struct client_security *s, const struct config *c, const char *listener) {
+    struct tls_settings settings;
+    if (!client_security_has_tls(s)) return;
+    tls_settings_of_listener(&settings, c, listener, s->protocol == PROTOCOL_SASL_SSL);
+    renew(s, &settings, "connections to listeners ", listener);
+}
+
+void client_security_reload(struct client_security *s, getter *get, const void *from, const char *whose) {
+    struct tls_settings settings;
+    if (!client_security_has_tls(s)) return;
+    tls_settings_read(&settings, get, from);
+    renew(s, &settings, whose, "");
 }
 
 void client_security_free(struct client_security *s) {

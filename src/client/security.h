@@ -35,6 +35,9 @@ int client_security_of_listener(struct client_security **out, const struct confi
 /* One thread at a time: applies changes in the configuration or the store files to new connections. Invalid
  * settings are refused with a line in the log, and the old ones stay. */
 void client_security_follow(struct client_security *s, const struct config *c, const char *listener);
+/* The same for what client_security_read has made. whose: "the registry's connections", for the log. */
+void client_security_reload(struct client_security *s, const char *(*get)(const void *from, const char *name),
+                            const void *from, const char *whose);
 void client_security_free(struct client_security *s); /* NULL is allowed */
 
 /* Does a connection begin with a handshake of TLS? s may be NULL. */

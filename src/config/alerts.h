@@ -3,5 +3,7 @@
 #define OTTLA_CONFIG_ALERTS_H
 
 #define CONFIG_ALERTS "ottla.alerts."
+/* Of the login with which `ottla web` reads and writes schemas. */
+#define CONFIG_SCHEMAS_CLIENT "ottla.schemas.client."
 
 #endif

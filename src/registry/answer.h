@@ -9,6 +9,8 @@
 /* Clients branch on these. The first three digits are the HTTP status. */
 enum registry_code {
     REGISTRY_BAD_REQUEST = 400,
+    REGISTRY_NO_ADDRESS = 404,
+    REGISTRY_NO_BODY = 422,
     REGISTRY_DENIED = 40301,
     REGISTRY_NO_SUBJECT = 40401,
     REGISTRY_NO_VERSION = 40402,
@@ -55,6 +57,7 @@ struct registry_answer {
      * that has any. */
     const char *level;
     struct registry_conflict *conflicts;
+    const char *details; /* the same in Confluent's words: a JSON array of strings */
     struct registry_record *records, *last_record; /* what a change appends to the topic, all or none */
     struct arena arena;                            /* of all the above */
 };
@@ -64,6 +67,10 @@ void registry_answer_free(struct registry_answer *a);
 /* Sets code and message, and drops the records. Returns false. */
 bool registry_refuse(struct registry_answer *a, enum registry_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* The refusals that many requests share. */
+bool registry_refuse_subject(struct registry_answer *a, const char *subject); /* not found */
+bool registry_refuse_version(struct registry_answer *a, int32_t version);
+bool registry_refuse_memory(struct registry_answer *a);
 static inline int registry_status(int code) { return code >= 1000 ? code / 100 : code; }
 
 #endif

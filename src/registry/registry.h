@@ -90,6 +90,9 @@ bool registry_each_with_id(const struct registry *r, const struct registry_versi
 /* The versions that have a reference to v. */
 bool registry_each_referrer(const struct registry *r, const struct registry_version *v, registry_visit *visit,
                             void *context);
+/* The same at any distance: also those that refer to these, each once. */
+bool registry_each_dependent(const struct registry *r, const struct registry_version *v,
+                             registry_visit *visit, void *context);
 
 enum registry_names { NAMES_SUBJECTS, NAMES_CONTEXTS, NAMES_WITH_CONFIG, NAMES_WITH_MODE };
 /* Sorted, in an array that the caller frees. Subjects include deleted ones. prefix: as subject_has_prefix;
@@ -108,6 +111,8 @@ const char *registry_own_mode(const struct registry *r, const char *subject);
 int registry_parse(const struct registry *r, const struct registry_version *v, struct schema **out,
                    struct schema_problem *why);
 
+/* "AVRO" is SCHEMA_AVRO, and so is NULL. SCHEMA_TYPES: none of them. */
+enum schema_type registry_type(const char *name);
 /* As a UUID: "8e6b4e4c-…". Returns text. */
 char *guid_format(const uint8_t guid[GUID_BYTES], char text[GUID_TEXT]);
 bool guid_parse(const char *text, uint8_t guid[GUID_BYTES]);

@@ -16,6 +16,7 @@
 #include "web/alerts/watch.h"
 #include "web/exchange.h"
 #include "web/https.h"
+#include "web/registry/service.h"
 
 enum {
     CONNECTIONS = 4096, /* a listener */
@@ -152,6 +153,7 @@ int door_open(const struct door_options *o, struct door **out, struct strbuf *er
         err = OE_INVALID;
     }
     if (!err) err = open_https(d, o, error);
+    d->all.registry = web_registry_create(&o->cluster, &o->settings);
     if (!err)
         err = watch_open(&o->cluster, &o->settings, web_users_log_in(d->all.users), o->kept, d->addresses[0],
                          &d->all.alerts, error);
@@ -183,6 +185,7 @@ void door_close(struct door *d) {
     http_listeners_close(d->listeners, d->n);
     watch_close(d->all.alerts);
     web_users_free(d->all.users);
+    web_registry_free(d->all.registry);
     free(d->names);
     mutex_destroy(&d->all.holders.lock);
     mutex_destroy(&d->all.gate);

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "io/socket.h"
@@ -83,6 +82,8 @@ static void read_headers(struct exchange *x) {
     x->q.client = x->peer.host;
     x->q.users = x->all->users;
     x->q.alerts = x->all->alerts;
+    x->q.registry = x->all->registry;
+    x->q.content_type = header(x, "Content-Type");
 }
 
 static void say_methods(struct exchange *x, unsigned methods) {
@@ -123,29 +124,6 @@ static bool admit(struct exchange *x, const char *method) {
 
 /* ---- on a worker ---- */
 
-/* "Basic " and name:password in base64 */
-static int by_authorization(struct exchange *x, struct strbuf *why) {
-    static const char basic[] = "basic ";
-    const char *text = x->q.authorization;
-    struct strbuf pair;
-    int err = OE_INVALID;
-    strbuf_init(&pair, 4 * WEB_NAME_MAX);
-    if (!strncasecmp(text, basic, sizeof basic - 1) &&
-        !base64_decode(text + sizeof basic - 1, strlen(text + sizeof basic - 1), &pair) && pair.len) {
-        char *colon = memchr(pair.s, ':', pair.len);
-        if (colon) {
-            *colon = 0;
-            struct kstr name = {pair.s, (int32_t)(colon - pair.s)},
-                        password = {colon + 1, (int32_t)(pair.s + pair.len - colon - 1)};
-            err = web_users_by_password(x->all->users, name, password, x->q.client, &x->q.user, why);
-        }
-    }
-    if (err && !why->len) strbuf_adds(why, "the header Authorization must be Basic, with name:password");
-    if (pair.s) explicit_bzero(pair.s, pair.cap);
-    strbuf_free(&pair);
-    return err;
-}
-
 /* false: the answer is there already. */
 static bool identify(struct exchange *x) {
     char token[WEB_TOKEN];
@@ -153,7 +131,7 @@ static bool identify(struct exchange *x) {
     int err = 0;
     strbuf_init(&why, WHY_MAX);
     if (x->q.authorization && web_users_log_in(x->all->users))
-        err = by_authorization(x, &why);
+        err = web_users_by_authorization(x->all->users, x->q.authorization, x->q.client, &x->q.user, &why);
     else
         x->q.user = web_users_by_session(x->all->users, web_session_cookie(x->q.cookie, x->q.host, token));
     if (err && err != OE_INVALID) {

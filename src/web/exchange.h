@@ -31,6 +31,7 @@ struct exchanges {
     struct waiting *waiting;
     struct web_users *users;
     struct watch *alerts;
+    struct web_registry *registry;
     struct guard guard;
     struct holders holders;
     atomic_llong bodies; /* bytes that they hold */

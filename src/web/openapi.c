@@ -13,6 +13,10 @@
 #define RECORD                                                                                               \
     "'partition_id':0,'key':{'type':'STRING','data':'4711'},'value':{'type':'JSON','data':{'price':0.1}},"   \
     "'headers':[{'name':'trace','value':'AP8='}],'timestamp':'2026-01-31T12:00:00Z'"
+#define SCHEMA                                                                                               \
+    "{'schema':'\\'string\\'','schemaType':'AVRO','references':[],'metadata':null,'ruleSet':null,'id':null," \
+    "'version':null}"
+#define SCHEMA_CONFIG "{'compatibility':'FULL','normalize':true,'alias':null,'compatibilityGroup':null}"
 #define VALUE "{'value':'86400000'}"
 #define CHANGES(name) "{'data':[{'name':'" name "','operation':'SET','value':'86400000'}]}"
 
@@ -23,6 +27,36 @@ static const struct details {
     const char *body;  /* an example, with ' for " */
     const char *query; /* its names, with blanks between */
 } details[] = {
+    {sr_by_id, "200", NULL, "subject format referenceFormat fetchMaxId"},
+    {sr_text_by_id, "200", NULL, "subject format"},
+    {sr_subjects_of_id, "200", NULL, "subject deleted offset limit"},
+    {sr_versions_of_id, "200", NULL, "subject deleted offset limit"},
+    {sr_by_guid, "200", NULL, "format"},
+    {sr_schemas, "200", NULL, "subjectPrefix deleted latestOnly aliases ruleType offset limit"},
+    {sr_subjects, "200", NULL, "subjectPrefix deleted deletedOnly offset limit"},
+    {sr_look_up, "200", SCHEMA, "normalize deleted format"},
+    {sr_delete_subject, "200", NULL, "permanent"},
+    {sr_with_metadata, "200", NULL, "key value deleted format"},
+    {sr_versions, "200", NULL, "deleted deletedOnly deletedAsNegative offset limit"},
+    {sr_register, "200", SCHEMA, "normalize"},
+    {sr_version, "200", NULL, "deleted format referenceFormat"},
+    {sr_delete_version, "200", NULL, "permanent"},
+    {sr_version_text, "200", NULL, "deleted format"},
+    {sr_referenced_by, "200", NULL, "deleted offset limit"},
+    {sr_check_all, "200", SCHEMA, "verbose normalize"},
+    {sr_check, "200", SCHEMA, "verbose normalize"},
+    {sr_config, "200", NULL, "defaultToGlobal"},
+    {sr_set_config, "200", SCHEMA_CONFIG},
+    {sr_subject_config, "200", NULL, "defaultToGlobal"},
+    {sr_set_subject_config, "200", SCHEMA_CONFIG},
+    {sr_mode, "200", NULL, "defaultToGlobal"},
+    {sr_set_mode, "200", "{'mode':'READONLY'}", "force"},
+    {sr_delete_mode, "200", NULL, "recursive"},
+    {sr_subject_mode, "200", NULL, "defaultToGlobal"},
+    {sr_set_subject_mode, "200", "{'mode':'READONLY'}", "force"},
+    {sr_delete_subject_mode, "200", NULL, "recursive"},
+    {sr_contexts, "200", NULL, "contextPrefix offset limit"},
+    {sr_delete_context, "204"},
     {web_log_in, "200", "{'user':'alice','password':'secret'}"},
     {web_log_out, "204"},
     {api_unregister_node, "204"},

@@ -14,6 +14,7 @@ enum { WEB_ARGS = 8, WEB_HEADERS = 4 };
 struct json_t; /* of jansson */
 struct watch;
 struct web_cluster;
+struct web_registry;
 struct web_user;
 struct web_users;
 
@@ -29,6 +30,9 @@ struct web_request {
     struct web_users *users;
     struct web_user *user;
     struct watch *alerts;
+    struct web_registry *registry;
+    const char *context;      /* of the registry, if the path begins with /contexts/NAME/; or NULL */
+    const char *content_type; /* of the body, or NULL */
     struct admin
         admin; /* asks the cluster as that user; its arena lives as long as the request, and what fails
                            becomes the answer, with status 502 */

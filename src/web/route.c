@@ -20,9 +20,9 @@ int web_method_parse(const char *text) {
 
 const char *web_method_name(enum web_method m) { return methods_text[m]; }
 
-static bool fits(const char *path, struct web_request *q) {
+static bool fits(const char *path, int part, struct web_request *q) {
     const struct target *t = &q->target;
-    int args = 0, part = 0;
+    int args = 0;
     if (!path[1]) return !t->parts_n;
     for (const char *p = path; *p; part++) {
         size_t n = strcspn(++p, "/");
@@ -37,9 +37,16 @@ static bool fits(const char *path, struct web_request *q) {
 }
 
 const struct route *route_find(struct web_request *q, unsigned *methods) {
+    const struct target *t = &q->target;
+    int first = 0; /* of a route of the registry, whose clients may have a slash too many in their address */
+    while (first < t->parts_n && !t->parts[first].len) first++;
+    if (t->parts_n > first + 2 && kstr_is(t->parts[first], "contexts")) {
+        q->context = t->parts[first + 1].s;
+        first += 2;
+    }
     *methods = 0;
     for (int i = 0; i < routes_n; i++) {
-        if (!fits(routes[i].path, q)) continue;
+        if (!fits(routes[i].path, routes[i].flags & ROUTE_REGISTRY ? first : 0, q)) continue;
         if (routes[i].method == q->method) return &routes[i];
         *methods |= 1u << routes[i].method;
     }

@@ -5,8 +5,9 @@
 #include "web/request.h"
 
 enum route_flags {
-    ROUTE_OPEN = 1,  /* needs no login, and gets no client of the cluster */
-    ROUTE_LARGE = 2, /* its body may be as large as a batch of records */
+    ROUTE_REGISTRY = 16, /* is also there under /contexts/NAME/ */
+    ROUTE_OPEN = 1,      /* needs no login, and gets no client of the cluster */
+    ROUTE_LARGE = 2,     /* its body may be as large as a batch of records */
 };
 
 struct route {

@@ -7,10 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "base/siphash.h"
+#include "client/bearer.h"
 #include "client/client.h"
 #include "client/security.h"
 #include "io/clock.h"
@@ -27,11 +29,12 @@ enum {
     IDLE_MS = 60 * 1000, /* then a client's connections are closed */
     CALL_MS = 15 * 1000,
     RESPONSE_MAX = 256 << 20,
+    BEARER_MAX = 64 << 10,
 };
 
 struct web_user {
-    uint64_t key[2]; /* of name and password */
-    char *name, *password;
+    uint64_t key[2];       /* of name and password */
+    char *name, *password; /* with a bearer token: "", and the token */
     const struct web_cluster *cluster;
     struct client_security *security; /* NULL: in the clear */
     struct idle {
@@ -69,6 +72,9 @@ struct web_users {
 /* The cluster's settings with the user's name and password. */
 static const char *setting(const void *from, const char *name) {
     const struct web_user *u = from;
+    bool has_token = u->name && !*u->name;
+    if (has_token && !strcmp(name, "sasl.mechanism")) return "OAUTHBEARER";
+    if (has_token && !strcmp(name, BEARER_GIVEN)) return u->password;
     if (u->name && !strcmp(name, "sasl.username")) return u->name;
     if (u->name && !strcmp(name, "sasl.password")) return u->password;
     if (u->name && !strcmp(name, "sasl.jaas.config")) return NULL;
@@ -99,7 +105,9 @@ static int new_user(const struct web_cluster *c, const char *name, const char *p
     return err;
 }
 
-const char *web_user_name(const struct web_user *user) { return user->name; }
+const char *web_user_name(const struct web_user *user) {
+    return user->name && *user->name ? user->name : NULL;
+}
 
 static struct client *new_client(struct web_users *u, struct web_user *user) {
     struct client *c;
@@ -203,7 +211,7 @@ static void count_wrong(struct web_users *u, const char *address) {
 
 static void key_of(const struct web_users *u, struct kstr name, struct kstr password, uint64_t key[2]) {
     struct strbuf both;
-    strbuf_init(&both, 4 * WEB_NAME_MAX);
+    strbuf_init(&both, 2 * BEARER_MAX);
     strbuf_addf(&both, "%d:", name.len);
     strbuf_add(&both, name.s, (size_t)name.len);
     strbuf_add(&both, password.s, (size_t)password.len);
@@ -256,37 +264,81 @@ static bool is_text(struct kstr s) {
     return s.len > 0 && s.len <= WEB_NAME_MAX && strlen(s.s) == (size_t)s.len;
 }
 
-int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password, const char *address,
-                          struct web_user **out, struct strbuf *why) {
+/* Without an address, only a login that is remembered will do. */
+static int log_in(struct web_users *u, struct kstr name, struct kstr password, const char *address,
+                  struct web_user **out, struct strbuf *why) {
     uint64_t key[2];
-    *out = NULL;
-    if (!is_text(name) || !is_text(password)) {
-        strbuf_adds(why, "a name and a password are needed");
-        return OE_INVALID;
-    }
     key_of(u, name, password, key);
-    forget_old(u);
+    if (address) forget_old(u);
     mutex_lock(&u->lock);
     *out = find_login(u, key);
-    const struct wrong *w = wrong_of(u, address);
+    const struct wrong *w = address ? wrong_of(u, address) : NULL;
     bool barred = !*out && w && w->n >= WRONG_MAX;
     mutex_unlock(&u->lock);
-    if (*out) return 0;
+    if (*out || !address) return *out ? 0 : OE_AGAIN;
     if (barred) {
         strbuf_adds(why, "too many wrong passwords from this address; try again in a minute");
         return OE_LIMIT;
     }
     int err = try_login(u, name, password, out, why);
+    if (!err) memcpy((*out)->key, key, sizeof key);
     mutex_lock(&u->lock);
     if (err == OE_INVALID) count_wrong(u, address);
     if (!err && !hashmap_get(&u->by_login, key, sizeof key)) {
         struct web_user *user = hold(*out);
-        memcpy(user->key, key, sizeof key);
         user->until_ms = clock_mono_ms() + LOGIN_MS;
         hashmap_put(&u->by_login, user->key, sizeof user->key, user);
     }
     mutex_unlock(&u->lock);
     return err;
+}
+
+int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password, const char *address,
+                          struct web_user **out, struct strbuf *why) {
+    *out = NULL;
+    if (is_text(name) && is_text(password)) return log_in(u, name, password, address, out, why);
+    strbuf_adds(why, "a name and a password are needed");
+    return OE_INVALID;
+}
+
+/* RFC 6750's characters; another could end the token within SASL's message. */
+static bool is_token(const char *text) {
+    size_t n = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~+/=");
+    return n && n <= BEARER_MAX && !text[n];
+}
+
+int web_users_by_authorization(struct web_users *u, const char *header, const char *address,
+                               struct web_user **out, struct strbuf *why) {
+    const char *text = header + strcspn(header, " ");
+    struct strbuf pair;
+    int err = OE_INVALID;
+    text += strspn(text, " ");
+    *out = NULL;
+    strbuf_init(&pair, 4 * WEB_NAME_MAX);
+    if (!strncasecmp(header, "bearer ", strlen("bearer ")) && is_token(text)) {
+        err = log_in(u, KSTR(""), kstr_of(text), address, out, why);
+    } else if (!strncasecmp(header, "basic ", strlen("basic ")) &&
+               !base64_decode(text, strlen(text), &pair) && pair.len) {
+        char *colon = memchr(pair.s, ':', pair.len);
+        if (colon) {
+            *colon = 0;
+            struct kstr name = {pair.s, (int32_t)(colon - pair.s)},
+                        password = {colon + 1, (int32_t)(pair.s + pair.len - colon - 1)};
+            err = web_users_by_password(u, name, password, address, out, why);
+        }
+    }
+    if (err && !why->len)
+        strbuf_adds(why, "the header Authorization must be Basic with name:password, or Bearer with a token");
+    if (pair.s) explicit_bzero(pair.s, pair.cap);
+    strbuf_free(&pair);
+    return err;
+}
+
+void web_user_digest(const struct web_users *u, const struct web_user *user, struct kstr about,
+                     uint64_t digest[2]) {
+    uint64_t both[4] = {user->key[0], user->key[1]};
+    siphash128(&u->secret, about.s, (size_t)about.len, both + 2);
+    siphash128(&u->secret, both, sizeof both, digest);
 }
 
 /* ---- sessions ---- */

@@ -38,11 +38,18 @@ bool web_users_log_in(const struct web_users *u);
  * another: the cluster does not answer. */
 int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password, const char *address,
                           struct web_user **out, struct strbuf *why);
+/* The same by the header Authorization: Basic, or a bearer token for the cluster's OAUTHBEARER. If address is
+ * NULL it never waits: OE_AGAIN unless the login is remembered. */
+int web_users_by_authorization(struct web_users *u, const char *header, const char *address,
+                               struct web_user **out, struct strbuf *why);
 /* The user of a session, or without a login the one that all share. NULL: there is none. */
 struct web_user *web_users_by_session(struct web_users *u, const char *token);
 void web_user_release(struct web_users *u, struct web_user *user);
-/* NULL: nobody in particular. */
+/* NULL: nobody in particular, or the bearer of a token. */
 const char *web_user_name(const struct web_user *user);
+/* A key under which to remember something about this login. */
+void web_user_digest(const struct web_users *u, const struct web_user *user, struct kstr about,
+                     uint64_t digest[2]);
 
 /* The name of its cookie: it includes the port, because browsers share cookies between ports. */
 enum { WEB_COOKIE = 16 };

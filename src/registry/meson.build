@@ -1,0 +1,12 @@
+rare_src += files(
+  'answer.c',
+  'candidate.c',
+  'compatibility.c',
+  'contract.c',
+  'decide.c',
+  'parsed.c',
+  'records.c',
+  'register.c',
+  'registry.c',
+  'settings.c',
+  'subject.c')

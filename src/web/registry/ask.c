@@ -1,0 +1,147 @@
+#include "web/registry/ask.h"
+
+#include "base/err.h"
+#include "registry/settings.h"
+#include "registry/subject.h"
+#include "web/registry/rights.h"
+#include "web/registry/service.h"
+#include "wire/acl.h"
+
+enum {
+    BUSY_MS = 5000,           /* for which rights are remembered by those who cannot wait, */
+    AWAY_MS = 60 * 60 * 1000, /* and while the cluster is away */
+};
+
+static void init(struct ask *k, struct web_request *q) {
+    *k = (struct ask){q};
+    registry_answer_init(&k->answer);
+    registry_answer_init(&k->failure);
+}
+
+bool ask_begin(struct ask *k, struct web_request *q) {
+    init(k, q);
+    struct schema_store *store = web_registry_store(q, &k->failure);
+    k->snapshot = store ? schema_store_read(store, &k->failure) : NULL;
+    if (k->failure.code) k->remembers_ms = AWAY_MS;
+    if (k->snapshot && k->failure.code != REGISTRY_STORE_FAILED) return true;
+    return registry_refuse(&k->answer, (enum registry_code)k->failure.code, "%s", k->failure.message);
+}
+
+bool ask_begin_known(struct ask *k, struct web_request *q) {
+    struct schema_store *store = q->registry->store;
+    init(k, q);
+    k->remembers_ms = BUSY_MS;
+    k->snapshot = store ? schema_store_peek(store) : NULL;
+    return k->snapshot != NULL;
+}
+
+const struct registry_answer *ask_refusal(const struct ask *k) {
+    if (!k->answer.code) return NULL;
+    return k->failure.code && registry_status(k->answer.code) == 404 ? &k->failure : &k->answer;
+}
+
+void ask_end(struct ask *k) {
+    registry_release(k->snapshot);
+    registry_answer_free(&k->answer);
+    registry_answer_free(&k->failure);
+}
+
+/* The result is in the request's arena, because a change resets the answer. */
+const char *ask_subject(struct ask *k, const char *name, bool unaliased) {
+    struct arena *memory = &k->q->admin.arena;
+    const char *given = k->q->context, *context = "";
+    if (given) { /* "eu", ".eu" and ":.eu:" are the same */
+        given += *given == ':';
+        given += *given == '.';
+        size_t len = strcspn(given, ":");
+        if (given[len] && given[len + 1]) {
+            registry_refuse(&k->answer, REGISTRY_BAD_REQUEST, "Context name '%.200s' cannot contain a colon",
+                            given);
+            return NULL;
+        }
+        if (len) context = arena_printf(memory, ":.%.*s:", (int)len, given);
+    }
+    const char *subject = context ? subject_qualify(memory, name, context) : NULL;
+    if (subject && unaliased) subject = registry_unalias(k->snapshot, subject, memory);
+    if (!subject) registry_refuse_memory(&k->answer);
+    return subject;
+}
+
+const struct registry_version *ask_by_id(struct ask *k, int32_t id, const char *hint) {
+    const struct registry_version *v = registry_by_id(k->snapshot, id, hint);
+    if (!v) registry_refuse(&k->answer, REGISTRY_NO_SCHEMA, "Schema %d not found", id);
+    return v ? rights_see_id(k, v) : NULL;
+}
+
+const struct registry_version *ask_by_guid(struct ask *k, const uint8_t guid[GUID_BYTES]) {
+    const struct registry_version *v = registry_by_guid(k->snapshot, guid, NULL);
+    char text[GUID_TEXT];
+    if (!v) registry_refuse(&k->answer, REGISTRY_NO_SCHEMA, "Schema %s not found", guid_format(guid, text));
+    return v ? rights_see_id(k, v) : NULL;
+}
+
+/* Somebody without the right is not told whether it exists. */
+static const struct registry_version *if_visible(struct ask *k, const char *subject,
+                                                 const struct registry_version *v) {
+    if (v) return rights_see_version(k, v) ? v : NULL;
+    rights_need(k, subject, ACL_DESCRIBE);
+    return NULL;
+}
+
+const struct registry_version *ask_by_version(struct ask *k, const char *subject, int32_t version,
+                                              bool deleted) {
+    return if_visible(k, subject, registry_find(k->snapshot, subject, version, deleted, &k->answer));
+}
+
+/* A reference would show what it names. */
+static bool may_refer(struct ask *k, const char *subject, const struct registry_draft *d) {
+    for (size_t i = 0; i < d->schema.reference_count && !k->answer.code; i++) {
+        const struct registry_version *v =
+            registry_referenced(k->snapshot, subject, &d->schema.references[i]);
+        if (v) rights_see_version(k, v);
+    }
+    return !k->answer.code;
+}
+
+const struct registry_version *ask_look_up(struct ask *k, const char *subject, const struct registry_draft *d,
+                                           bool deleted) {
+    if (!may_refer(k, subject, d)) return NULL;
+    return if_visible(k, subject, registry_look_up(k->snapshot, subject, d, deleted, &k->answer));
+}
+
+bool ask_check(struct ask *k, const char *subject, int32_t version, const struct registry_draft *d) {
+    return rights_need(k, subject, ACL_DESCRIBE) && may_refer(k, subject, d) &&
+           registry_check(k->snapshot, subject, version, d, &k->answer);
+}
+
+static bool may_change(struct ask *k, const struct registry_change *c) {
+    switch (c->verb) {
+    case CHANGE_REGISTER:
+        /* a name that is no subject is refused as such */
+        return (subject_is_context(c->subject) || rights_need(k, c->subject, ACL_WRITE)) &&
+               may_refer(k, c->subject, c->draft);
+    case CHANGE_DELETE_VERSION:
+    case CHANGE_DELETE_SUBJECT: return rights_need(k, c->subject, ACL_DELETE);
+    case CHANGE_SET_MODE: /* an import can use up the ids of everybody */
+        if (c->mode && !strcasecmp(c->mode, "IMPORT") && !rights_need(k, "", ACL_ALTER_CONFIGS)) return false;
+        break;
+    default: break;
+    }
+    return rights_need(k, c->subject, ACL_ALTER_CONFIGS);
+}
+
+bool ask_change(struct ask *k, const struct registry_change *c) {
+    return may_change(k, c) && schema_store_change(k->q->registry->store, c, &k->answer);
+}
+
+struct schema *ask_parse(struct ask *k, const struct registry_version *v) {
+    struct schema_problem why;
+    struct schema *parsed;
+    int err = registry_parse(k->snapshot, v, &parsed, &why);
+    if (err == OE_NOMEM)
+        registry_refuse_memory(&k->answer);
+    else if (err)
+        registry_refuse(&k->answer, REGISTRY_BAD_SCHEMA, "Invalid schema with id %d, details: %s", v->id,
+                        why.text);
+    return parsed;
+}
