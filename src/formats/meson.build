@@ -1,3 +1,4 @@
 subdir('avro')
 rare_src += files('framing.c', 'schema.c')
 subdir('json')
+subdir('protobuf')

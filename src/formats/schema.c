@@ -9,13 +9,12 @@
 #include "formats/avro/avro.h"
 #include "formats/format.h"
 #include "formats/json/json_schema.h"
+#include "formats/protobuf/protobuf.h"
 
 static const struct format *const formats[SCHEMA_TYPES] = {
     [SCHEMA_AVRO] = &avro_format,
-
     [SCHEMA_JSON] = &json_schema_format,
-
-    [SCHEMA_PROTOBUF] = NULL,
+    [SCHEMA_PROTOBUF] = &protobuf_format,
 };
 
 const char *schema_type_name(enum schema_type type) {
@@ -46,7 +45,6 @@ int schema_parse(const struct schema_source *source, struct schema **out, struct
             return schema_refuse(why, OE_MALFORMED, "the reference '%s' is of type %s, not %s", r->name,
                                  schema_type_name(r->schema->type), schema_type_name(source->type));
     }
-    if (!formats[source->type]) return schema_refuse(why, OE_UNSUPPORTED, "no such format");
     int err = formats[source->type]->parse(source, out, why);
     if (err) return err;
     (*out)->type = source->type;

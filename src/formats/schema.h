@@ -37,7 +37,7 @@ struct schema_source {
     size_t len;
     const struct schema_reference *references; /* the direct ones */
     size_t reference_count;
-    bool stored; /* a registry has accepted it: Avro's names and defaults are taken as they are */
+    bool stored; /* a registry has accepted it: what another may have let pass is tolerated */
 };
 
 /* Why something was refused, for its author: one line that names the place. It may quote the input. */

@@ -12,6 +12,7 @@ fuzz_targets = {
   'sasl': files(),
   'names': files(),
   'json_schema': files(),
+  'protobuf': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets
