@@ -107,7 +107,8 @@ bool candidate_is_empty(const struct candidate *c) {
 static bool parse_text(struct candidate *c) {
     struct schema_problem why;
     schema_release(c->parsed);
-    int err = parsed_draft(c->registry, c->subject, &c->schema, &c->parsed, &why);
+    bool is_new = !json_is_false(json_object_get(c->config, "validateNewSchemas"));
+    int err = parsed_draft(c->registry, c->subject, &c->schema, is_new, &c->parsed, &why);
     if (err == OE_NOMEM) return registry_refuse_memory(c->answer);
     return !err || registry_refuse(c->answer, REGISTRY_BAD_SCHEMA, "Invalid schema of type %s, details: %s",
                                    c->schema.type, why.text);

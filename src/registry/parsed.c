@@ -136,6 +136,7 @@ struct walk {
     const struct registry *registry;
     struct hashmap met; /* of struct parsed, which it owns */
     struct schema_problem *why;
+    bool is_new;    /* the schema at level 0; all others have been accepted before */
     bool is_placed; /* *why names the version that is at fault */
 };
 
@@ -198,15 +199,16 @@ static int parse_schema(struct walk *w, const char *subject, const struct regist
         }
     }
     source.references = references;
+    source.stored = level || !w->is_new;
     if (!err) err = out->depth > CHAIN_MAX ? refuse_chain(w) : schema_parse(&source, &out->schema, w->why);
     if (err) out->schema = NULL;
     free(references);
     return err;
 }
 
-static void parse(const struct registry *r, const char *subject, const struct registry_schema *s,
+static void parse(const struct registry *r, const char *subject, const struct registry_schema *s, bool is_new,
                   struct parsed *out, struct schema_problem *why) {
-    struct walk w = {r, .why = why};
+    struct walk w = {r, .why = why, .is_new = is_new};
     struct hashmap_entry *e;
     hashmap_init(&w.met, 0);
     out->error = parse_schema(&w, subject, s, 0, out);
@@ -217,10 +219,10 @@ static void parse(const struct registry *r, const char *subject, const struct re
     hashmap_free(&w.met);
 }
 
-int parsed_draft(const struct registry *r, const char *subject, const struct registry_schema *s,
+int parsed_draft(const struct registry *r, const char *subject, const struct registry_schema *s, bool is_new,
                  struct schema **out, struct schema_problem *why) {
     struct parsed p = {0};
-    parse(r, subject, s, &p, why);
+    parse(r, subject, s, is_new, &p, why);
     *out = p.schema;
     return p.error;
 }
@@ -229,7 +231,7 @@ static struct parsed parsed_of(const struct registry *r, const struct registry_v
                                struct schema_problem *why) {
     struct parsed p = {registry_parse_key(r, v)};
     if (cache_get(registry_cache(r), &p, why)) return p;
-    parse(r, v->subject, v->schema, &p, why);
+    parse(r, v->subject, v->schema, false, &p, why);
     if (p.error != OE_NOMEM) cache_put(registry_cache(r), &p, p.error ? why->text : "");
     return p;
 }

@@ -32,7 +32,7 @@ struct parsed_cache *parsed_cache_create(void);
 struct parsed_cache *parsed_cache_hold(struct parsed_cache *c);
 void parsed_cache_release(struct parsed_cache *c);
 /* As registry_parse, for a schema that is not registered; `subject` is where it would be. */
-int parsed_draft(const struct registry *r, const char *subject, const struct registry_schema *s,
+int parsed_draft(const struct registry *r, const char *subject, const struct registry_schema *s, bool is_new,
                  struct schema **out, struct schema_problem *why);
 /* Digests of FORM_MEANING. false: there is none. */
 bool parsed_meaning(const struct schema *s, uint8_t digest[GUID_BYTES]);
