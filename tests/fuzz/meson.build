@@ -11,6 +11,7 @@ fuzz_targets = {
   'jaas': files(),
   'sasl': files(),
   'names': files(),
+  'avro': files(),
   'json_schema': files(),
   'protobuf': files(),
 }

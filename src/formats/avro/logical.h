@@ -7,7 +7,7 @@
  *   uuid in a fixed           "123e4567-e89b-12d3-a456-426614174000"
  *   duration                  {"months":1,"days":2,"milliseconds":3}
  *
- * A value that has no such form, such as a date after the year 9999, is shown as its underlying type. Pure. */
+ * A value without such a form, like a date after the year 9999, is shown as its underlying type. Pure. */
 #ifndef OTTLA_FORMATS_AVRO_LOGICAL_H
 #define OTTLA_FORMATS_AVRO_LOGICAL_H
 

@@ -35,7 +35,8 @@ static bool in_space(const char *name, size_t len, const struct avro_type *in) {
     return len == (in ? avro_space_len(in) : 0) && (!len || !memcmp(name, in->name, len));
 }
 
-/* The shortest name that means `full` within the type `in`. dotted: write ".name" for one without a namespace. */
+/* The shortest name that means `full` within the type `in`. dotted: write ".name" for one without a
+ * namespace. */
 static void add_name(struct printer *p, const char *full, const struct avro_type *in, bool dotted) {
     const char *dot = strrchr(full, '.');
     bool here = in_space(full, dot ? (size_t)(dot - full) : 0, in);
