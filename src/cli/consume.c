@@ -29,6 +29,7 @@ struct consumer {
     char *delimiter;
     size_t delimiter_len;
     bool until_end;
+    bool insists;      /* on decoding: without the registry it ends */
     int64_t from;      /* an offset, RD_KAFKA_OFFSET_BEGINNING, _END or a tail */
     int64_t from_time; /* -1: start by `from` */
     int64_t limit;     /* records; 0: none */
@@ -36,6 +37,7 @@ struct consumer {
     int64_t patience_ms; /* how long to wait for the next record; -1: forever */
     int ended, assigned; /* partitions that have reached their end; all partitions */
     rd_kafka_topic_partition_list_t *ends, *stored;
+    struct record_schemas *schemas; /* NULL: records are not decoded */
     struct strbuf out;
     struct progress progress;
     int64_t started_ms, records, bytes;
@@ -229,7 +231,12 @@ static int take(struct consumer *k, const rd_kafka_message_t *m) {
         return 2;
     }
     if (m->offset < k->from) return 0; /* a partition that has not reached --from OFFSET yet */
-    consume_print(&k->out, m, k->format, k->delimiter, k->delimiter_len);
+    size_t printed = k->out.len;
+    consume_print(&k->out, m, k->format, k->delimiter, k->delimiter_len, k->schemas);
+    if (k->insists && record_schemas_has_failed(k->schemas)) {
+        k->out.len = printed;
+        return 2;
+    }
     if (k->group) note_offset(k, m);
     k->records++;
     k->bytes += (int64_t)(m->len + m->key_len);
@@ -299,6 +306,11 @@ static int parse_options(struct consumer *k) {
     long n = unescape(k->delimiter);
     if (n < 0) return cli_wrong_usage("-d %s: write characters, \\t, \\n, \\0 or \\xHH", delimiter);
     k->delimiter_len = (size_t)n;
+    k->insists = cli_has(c, "decode") || cli_has(c, "registry");
+    if (k->insists && cli_has(c, "raw"))
+        return cli_wrong_usage("--raw cannot be used with --decode or --registry");
+    if (k->insists || (k->format == CONSUME_JSON && !cli_has(c, "raw")))
+        k->schemas = record_schemas_create(c);
     int status = parse_from(k);
     return status ? status : c->failed;
 }
@@ -354,6 +366,7 @@ out:
     if (k.rk) rdk()->destroy(k.rk);
     rdk()->topic_partition_list_destroy(k.ends);
     rdk()->topic_partition_list_destroy(k.stored);
+    record_schemas_free(k.schemas);
     strbuf_free(&k.out);
     free(k.delimiter);
     return status;
@@ -372,12 +385,16 @@ static const struct cli_option options[] = {
     {'d', "delimiter", "TEXT", "between key and value (\\t, a tab)"},
     {0, "isolation", "LEVEL", "whether to show records of open and aborted transactions",
      "read_uncommitted read_committed"},
+    {0, "decode", NULL, "print keys and values that have a schema as JSON in every format, not only in json"},
+    {0, "raw", NULL, "decode nothing, and do not ask the schema registry"},
+    SCHEMA_REGISTRY_OPTION,
     {0},
 };
 static const struct cli_example examples[] = {
     {"ottla consume orders", "new records, until Ctrl-C"},
-    {"ottla consume orders -e -f json > dump.jsonl",
-     "everything, with keys, headers, offsets and timestamps"},
+    {"ottla consume orders -e -f json", "everything, with keys, headers, offsets and timestamps"},
+    {"ottla consume orders -e -f json --raw > dump.jsonl",
+     "the same without decoding, for any other cluster"},
     {"ottla consume orders --from -5 -e -f key-value", "the last five of each partition"},
     {"ottla consume orders --from-time 15m", "the last 15 minutes, then new records"},
     {"ottla consume orders -g billing", "as a member of a group"},
@@ -385,7 +402,8 @@ static const struct cli_example examples[] = {
 };
 static const char details[] =
     "It waits for more records until Ctrl-C; with -e it stops at the end of the topic.\n"
-    "With --timeout-ms it stops when no record has arrived for that long.";
+    "With --timeout-ms it stops when no record has arrived for that long.\n"
+    "With -f json, keys and values in Avro, Protobuf or JSON Schema are decoded by the cluster's registry.";
 const struct cli_command cli_consume_command = {"consume",
                                                 "TOPIC...",
                                                 "read records to standard output",

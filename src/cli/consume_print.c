@@ -8,6 +8,12 @@
 #include "cli/text.h"
 #include "wire/types.h"
 
+static void add_base64(struct strbuf *out, const char *name, const void *bytes, size_t n) {
+    strbuf_addf(out, "\"%sBase64\":\"", name);
+    base64_add(out, bytes, n);
+    strbuf_adds(out, "\"");
+}
+
 static void add_bytes(struct strbuf *out, const char *name, const void *bytes, size_t n) {
     if (!bytes) {
         strbuf_addf(out, "\"%s\":null", name);
@@ -15,10 +21,41 @@ static void add_bytes(struct strbuf *out, const char *name, const void *bytes, s
         strbuf_addf(out, "\"%s\":", name);
         strbuf_add_json(out, bytes, n);
     } else {
-        strbuf_addf(out, "\"%sBase64\":\"", name);
-        base64_add(out, bytes, n);
-        strbuf_adds(out, "\"");
+        add_base64(out, name, bytes, n);
     }
+}
+
+static struct record_part part_of(const struct consumed *c, bool is_key) {
+    const struct record *r = &c->record;
+    return (struct record_part){
+        c->topic,   is_key,      is_key ? r->key : r->value, (size_t)(is_key ? r->key_len : r->value_len),
+        c->headers, c->headers_n};
+}
+
+/* The bytes follow their decoded form if `ottla produce` could not make them again from that. */
+static void add_json_part(struct strbuf *out, const struct consumed *c, bool is_key) {
+    const char *name = is_key ? "key" : "value";
+    struct record_part part = part_of(c, is_key);
+    const struct decoded_part *d = c->schemas ? record_schemas_decode(c->schemas, &part) : NULL;
+    if (!d) {
+        add_bytes(out, name, part.bytes, part.len);
+        return;
+    }
+    strbuf_addf(out, "\"%s\":%s", name, strbuf_str(&d->json));
+    if (d->id) strbuf_addf(out, ",\"%sSchemaId\":%d", name, d->id);
+    if (d->message.len) {
+        strbuf_addf(out, ",\"%sMessage\":", name);
+        strbuf_add_json(out, d->message.s, d->message.len);
+    }
+    if (record_schemas_is_exact(c->schemas, &part)) return;
+    strbuf_adds(out, ",");
+    add_base64(out, name, part.bytes, part.len);
+}
+
+static void add_bare_part(struct strbuf *out, const struct consumed *c, bool is_key) {
+    struct record_part part = part_of(c, is_key);
+    const struct decoded_part *d = c->schemas ? record_schemas_decode(c->schemas, &part) : NULL;
+    strbuf_add(out, d ? d->json.s : part.bytes, d ? d->json.len : part.len);
 }
 
 static void add_header_value(struct strbuf *out, const void *value, size_t n) {
@@ -65,14 +102,15 @@ void consume_print_json(struct strbuf *out, const struct consumed *c) {
     strbuf_addf(out, ",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld,", c->partition,
                 (long long)r->offset, (long long)r->timestamp);
     if (c->append_time) strbuf_adds(out, "\"timestampType\":\"LogAppendTime\",");
-    add_bytes(out, "key", r->key, (size_t)r->key_len);
+    add_json_part(out, c, true);
     strbuf_adds(out, ",");
-    add_bytes(out, "value", r->value, (size_t)r->value_len);
+    add_json_part(out, c, false);
     add_headers(out, c->headers, c->headers_n);
     strbuf_adds(out, "}");
 }
 
-static void add_json(struct strbuf *out, const rd_kafka_message_t *m) {
+void consume_print(struct strbuf *out, const rd_kafka_message_t *m, enum consume_format format,
+                   const char *delimiter, size_t delimiter_len, struct record_schemas *schemas) {
     rd_kafka_timestamp_type_t type;
     rd_kafka_headers_t *all = NULL;
     struct record_header *h = NULL;
@@ -82,26 +120,27 @@ static void add_json(struct strbuf *out, const rd_kafka_message_t *m) {
     struct record r = {
         m->offset,      rdk()->message_timestamp(m, &type), m->key, m->payload, (int32_t)m->key_len,
         (int32_t)m->len};
-    rdk()->message_headers(m, &all);
+    if (format == CONSUME_JSON || schemas) rdk()->message_headers(m, &all);
     for (; all && !rdk()->header_get_all(all, n, &name, &value, &len); n++) {
         if (n == cap) h = xrealloc(h, (cap = 2 * cap + 8) * sizeof *h);
         h[n] = (struct record_header){name, value, (int32_t)strlen(name), (int32_t)len};
     }
-    consume_print_json(out, &(struct consumed){rdk()->topic_name(m->rkt), m->partition, r, h, n,
-                                               type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME});
-    free(h);
-}
-
-void consume_print(struct strbuf *out, const rd_kafka_message_t *m, enum consume_format format,
-                   const char *delimiter, size_t delimiter_len) {
+    struct consumed c = {rdk()->topic_name(m->rkt),
+                         m->partition,
+                         r,
+                         h,
+                         n,
+                         type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME,
+                         schemas};
     if (format == CONSUME_JSON) {
-        add_json(out, m);
+        consume_print_json(out, &c);
     } else {
         if (format == CONSUME_KEY_VALUE) {
-            strbuf_add(out, m->key, m->key_len);
+            add_bare_part(out, &c, true);
             strbuf_add(out, delimiter, delimiter_len);
         }
-        strbuf_add(out, m->payload, m->len);
+        add_bare_part(out, &c, false);
     }
     strbuf_adds(out, "\n");
+    free(h);
 }

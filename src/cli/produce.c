@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "cli/kafka.h"
 #include "cli/output.h"
+#include "cli/record_schemas.h"
 #include "cli/text.h"
 #include "io/clock.h"
 
@@ -32,6 +33,7 @@ struct producer {
     struct produce_record record;
     struct produce_header headers[PRODUCE_HEADERS_MAX]; /* from -H, for every record */
     int headers_n;
+    struct record_schemas *schemas;
     struct progress progress;
     int64_t place;  /* of the record: the index of its file in c->args (0: none) << LINE_BITS | its line */
     bool timed_out; /* a record has timed out */
@@ -114,6 +116,21 @@ static void send_record(struct producer *p) {
     }
 }
 
+/* Replaces the key or value by its encoding, if the line or an option names a schema. false: complained. */
+static bool encode(struct producer *p, bool is_key) {
+    struct produce_record *r = &p->record;
+    const struct produce_schema *s = is_key ? &r->key_schema : &r->value_schema;
+    const void **bytes = is_key ? &r->key : &r->value;
+    size_t *len = is_key ? &r->key_len : &r->value_len;
+    if (s->is_bytes || (!*bytes && !(s->id && s->json.s))) return true;
+    bool is_typed = s->json.s && (s->id || *bytes != p->key);
+    struct record_part part = {p->topic, is_key, is_typed ? s->json.s : *bytes,
+                               is_typed ? (size_t)s->json.len : *len};
+    const char *why = record_schemas_encode(p->schemas, &part, s->id, s->message, bytes, len);
+    if (why) complain(p, p->place, why);
+    return !why;
+}
+
 static void take_line(struct producer *p, const char *line, size_t n) {
     struct produce_record *r = &p->record;
     char why[200];
@@ -132,7 +149,7 @@ static void take_line(struct producer *p, const char *line, size_t n) {
         r->key_len = strlen(p->key);
     }
     if (p->empty_is_null && r->value_len == 0) r->value = NULL;
-    send_record(p);
+    if (encode(p, true) && encode(p, false)) send_record(p);
     rdk()->poll(p->rk, 0);
     show(p);
 }
@@ -276,10 +293,11 @@ static void summary(struct producer *p) {
 }
 
 static int produce(struct cli *c) {
-    struct producer p = {.c = c, .partition = -1};
+    struct producer p = {.c = c, .partition = -1, .schemas = record_schemas_create(c)};
     produce_record_init(&p.record);
     int status = parse_options(&p);
     if (!status) status = kafka_check(c);
+    if (!status) status = record_schemas_choose(p.schemas, p.topic);
     if (!status) status = start(&p);
     if (status) goto out;
     int timeout = (int)cli_number(c, "timeout-ms", 1, 3600000, 30000);
@@ -302,6 +320,7 @@ static int produce(struct cli *c) {
 out:
     if (p.rk) rdk()->destroy(p.rk);
     produce_record_free(&p.record);
+    record_schemas_free(p.schemas);
     free(p.delimiter);
     return status;
 }
@@ -318,12 +337,19 @@ static const struct cli_option options[] = {
     {'i', "idempotent", NULL, "an idempotent producer: no duplicates, in order"},
     {'n', "count", "N", "stop after this many records"},
     {'0', "empty-is-null", NULL, "an empty value is sent as null: a tombstone"},
+    {'s', "value-schema", "SCHEMA",
+     "values are JSON, to be encoded by: latest (of TOPIC-value), an id, or SUBJECT[@VERSION]"},
+    {0, "key-schema", "SCHEMA", "the same for keys; latest is that of TOPIC-key"},
+    {0, "value-message", "NAME", "which message of the values' Protobuf schema (the first)"},
+    {0, "key-message", "NAME", "the same for keys"},
+    SCHEMA_REGISTRY_OPTION,
     {0},
 };
 static const struct cli_example examples[] = {
     {"echo hello | ottla produce greetings", "one record per line"},
     {"ottla produce orders -k : -z zstd orders.txt", "lines like 17:{\"price\":3}; 17 is the key"},
     {"ottla produce orders -f json < dump.jsonl", "what `ottla consume orders -f json` printed"},
+    {"ottla produce orders -s latest orders.jsonl", "lines of JSON, encoded by the schema of orders-value"},
     {"ottla produce pictures -f whole -H type=png *.png", "one record per file"},
     {0},
 };

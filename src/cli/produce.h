@@ -4,6 +4,7 @@
 
 #include "base/strbuf.h"
 #include "cli/command.h"
+#include "wire/types.h"
 
 enum { PRODUCE_HEADERS_MAX = 100, PRODUCE_LINE_MAX = 1 << 30 };
 
@@ -14,6 +15,14 @@ struct produce_header {
     long at; /* during parsing: the value's offset in `bytes`; -1: it is not in there */
 };
 
+/* What a line of JSON says about the schema of its key or value. */
+struct produce_schema {
+    struct kstr json;    /* the key or value as it was typed; s NULL: the line has none */
+    bool is_bytes;       /* it is given in base64 */
+    int32_t id;          /* 0: none */
+    const char *message; /* of Protobuf, or NULL */
+};
+
 /* One record to send. Pointers borrow from the line or from the record's own memory. */
 struct produce_record {
     const void *key, *value; /* NULL: null */
@@ -22,6 +31,7 @@ struct produce_record {
     int64_t timestamp; /* 0: now */
     struct produce_header headers[PRODUCE_HEADERS_MAX];
     int headers_n;
+    struct produce_schema key_schema, value_schema;
     struct strbuf bytes; /* decoded base64 and values that are JSON */
     void *json;          /* the parsed line */
 };
@@ -36,7 +46,8 @@ void produce_split(struct produce_record *r, const char *line, size_t n, const c
 /* {"key":…, "value":…, "headers":{…}, "partition":n, "timestamp":ms}; the form that `ottla consume -f json`
  * prints. Other names are ignored. keyBase64 and valueBase64 are for bytes that are not text. headers may
  * also be [[name, value], …]; a header's value may be {"base64":…}. A value that is not a string is sent as
- * JSON. 0 or OE_MALFORMED with `why`. */
+ * JSON. keySchemaId, keyMessage and the same for the value go into key_schema and value_schema. 0 or
+ * OE_MALFORMED with `why`. */
 int produce_parse_json(struct produce_record *r, const char *line, size_t n, char why[200]);
 
 extern const struct cli_command cli_produce_command;

@@ -22,6 +22,7 @@ void produce_record_reset(struct produce_record *r) {
     r->partition = -1;
     r->timestamp = 0;
     r->headers_n = 0;
+    r->key_schema = r->value_schema = (struct produce_schema){0};
     strbuf_reset(&r->bytes);
     json_decref(r->json);
     r->json = NULL;
@@ -108,9 +109,26 @@ struct places {
     bool has_value;
 };
 
+/* suffix: of the member's name, after "key" or "value". */
+static int take_schema(struct produce_schema *s, const char *suffix, const json_t *v, struct kstr typed) {
+    int64_t id;
+    if (!*suffix) s->json = typed;
+    if (!strcmp(suffix, "Base64")) s->is_bytes = true;
+    if (!strcmp(suffix, "Message")) s->message = json_string_value(v);
+    if (strcmp(suffix, "SchemaId") != 0 || json_is_null(v)) return 0;
+    if (take_number(typed, 1, INT32_MAX, &id)) return OE_MALFORMED;
+    s->id = (int32_t)id;
+    return 0;
+}
+
 static int take_field(struct produce_record *r, const char *name, json_t *v, struct kstr typed,
                       struct places *at) {
     int64_t partition;
+    if (!strncmp(name, "key", 3) && take_schema(&r->key_schema, name + 3, v, typed)) return OE_MALFORMED;
+    if (!strncmp(name, "value", 5) && take_schema(&r->value_schema, name + 5, v, typed)) return OE_MALFORMED;
+    /* Bytes count for more than their decoded form. */
+    if (!strcmp(name, "key") && r->key_schema.is_bytes) return 0;
+    if (!strcmp(name, "value") && r->value_schema.is_bytes) return 0;
     if (!strcmp(name, "key") || !strcmp(name, "keyBase64"))
         return take(r, v, typed, name[3] != 0, &r->key, &r->key_len, &at->key);
     if (!strcmp(name, "value") || !strcmp(name, "valueBase64")) {

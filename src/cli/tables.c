@@ -16,6 +16,7 @@
 #include "cli/produce.h"
 #include "cli/quota.h"
 #include "cli/reassign.h"
+#include "cli/schema.h"
 #include "cli/secure.h"
 #include "cli/server.h"
 #include "cli/share.h"
@@ -34,6 +35,7 @@ const struct cli_command *const cli_tables[] = {
     &cli_produce_command,
     &cli_consume_command,
     &cli_find_command,
+    &cli_schema_command,
     &cli_group_command,
     &cli_txn_command,
     &cli_share_command,

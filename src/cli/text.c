@@ -1,5 +1,9 @@
 #include "cli/text.h"
 
+#include <string.h>
+
+#include "base/utf8.h"
+
 bool utf8_is_valid(const void *bytes, size_t n) {
     static const uint32_t least[] = {0, 0x80, 0x800, 0x10000};
     const uint8_t *p = bytes, *end = p + n;
@@ -45,4 +49,16 @@ long unescape(char *text) {
     }
     *to = 0;
     return to - text;
+}
+
+void add_printable(struct strbuf *out, const char *text, size_t len, const char *kept) {
+    const unsigned char *p = (const unsigned char *)text;
+    for (size_t i = 0, n; i < len; i += n ? n : 1) {
+        n = p[i] < 0x80 ? 1 : utf8_sequence(p + i, len - i);
+        bool control = p[i] < 0x20 || p[i] == 0x7f || (n == 2 && p[i] == 0xc2 && p[i + 1] < 0xa0);
+        if (!n || (control && !(p[i] && strchr(kept, p[i]))))
+            strbuf_addf(out, "\\x%02x", p[n == 2 ? i + 1 : i]);
+        else
+            strbuf_add(out, p + i, n);
+    }
 }

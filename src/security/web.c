@@ -73,9 +73,12 @@ static int say(struct asking *a, const struct target *t) {
     const struct web_question *q = a->q;
     const char *body = q->form ? q->form : q->json;
     struct strbuf out;
-    strbuf_init(&out, ANSWER_MAX);
+    strbuf_init(&out, q->most ?: ANSWER_MAX);
     strbuf_addf(&out, "%s %s%s HTTP/1.1\r\nHost: %.*s\r\nConnection: close\r\nAccept: application/json\r\n",
-                body ? "POST" : "GET", *t->path == '/' ? "" : "/", t->path, (int)t->named_n, t->named);
+                q->method
+                    ?: body ? "POST"
+                            : "GET",
+                *t->path == '/' ? "" : "/", t->path, (int)t->named_n, t->named);
     if (q->authorization) strbuf_addf(&out, "Authorization: %s\r\n", q->authorization);
     if (body)
         strbuf_addf(&out, "Content-Type: application/%s\r\nContent-Length: %zu\r\n",
@@ -166,7 +169,7 @@ int web_ask(const struct web_question *q, struct strbuf *out, struct strbuf *err
     if (!read_url(q->url, &t)) return refuse(error, q->url, "is not a valid URL");
     a.stream.fd = connect_to(t.host, t.port, q->connect_ms ? q->connect_ms : q->timeout_ms, &why);
     if (a.stream.fd < 0) return refuse(error, q->url, *why ? why : "cannot be reached");
-    strbuf_init(&in, ANSWER_MAX);
+    strbuf_init(&in, q->most ?: ANSWER_MAX);
     int err = t.tls ? shake_hands(&a, &t) : 0;
     if (!err) err = say(&a, &t);
     if (!err) err = hear(&a, &in);

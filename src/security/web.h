@@ -1,4 +1,5 @@
-/* A minimal HTTP/1.1 client for OAuth and alerts: one request and its response. Blocks; for workers. */
+/* A minimal HTTP/1.1 client for OAuth, alerts and schema registries: one request and its response. Blocks;
+ * for workers. */
 #ifndef OTTLA_SECURITY_WEB_H
 #define OTTLA_SECURITY_WEB_H
 
@@ -15,6 +16,8 @@ struct web_question {
     int connect_ms;            /* for the connection; 0: as the next */
     int timeout_ms;            /* for all of it */
     int *status;               /* to tell the status; NULL: all but 200 are errors */
+    const char *method;        /* NULL: as above */
+    size_t most;               /* bytes of the request, and of the answer; 0: 1 MiB */
 };
 
 /* Appends the body of the answer to *out. 0, or OE_CLOSED with one line in *error. */

@@ -16,8 +16,8 @@ from lib import wire
 from lib.case import bootstrap, case, check, equal, main, run, unique, wait_for
 from lib.records import batch
 
-VERBS = ["server", "topic", "produce", "consume", "group", "txn", "config", "quota", "user", "acl", "secure", "client-metrics", "feature", "reassign",
-         "cluster", "storage", "log", "bench", "completion"]
+VERBS = ["server", "topic", "produce", "consume", "schema", "group", "txn", "config", "quota", "user", "acl",
+         "secure", "client-metrics", "feature", "reassign", "cluster", "storage", "log", "bench", "completion"]
 
 
 def ottla(*args, **options):

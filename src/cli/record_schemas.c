@@ -1,0 +1,313 @@
+/* Remembers the registry's answer for each id, also that there is none: a schema is registered before its
+ * first record is written.
+ *
+ * Many bytes only look like a prefix; every small 64-bit number does. So an id is asked for only while there
+ * is credit, which each unknown id uses up and time restores. A registry that is away gets a rest. */
+#include "cli/record_schemas.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "admin/schema_store.h"
+#include "base/mem.h"
+#include "cli/text.h"
+#include "formats/framing.h"
+#include "io/clock.h"
+
+enum {
+    KNOWN_MAX = 10000,
+    MISSES_FREE = 100,
+    MISS_MS = 100, /* earns the credit for one more */
+    REST_MS = 30000,
+    PART_MAX = 1 << 30,
+    MAGIC_GUID = 1,
+};
+
+/* The registry's answer for the bytes that name a schema, in a topic: contexts have ids of their own. */
+struct known {
+    struct schema *schema; /* NULL: there is none, or it cannot be parsed */
+    int32_t id;
+    char key[];
+};
+
+/* What `produce` has for keys, or for values. */
+struct side {
+    struct schema *schema; /* of the options, or NULL */
+    int32_t id;
+    const char *message;
+    struct strbuf bytes;
+};
+
+struct record_schemas {
+    struct cli *c;
+    struct schema_link link;
+    enum { LINK_CLOSED, LINK_OPEN, LINK_BROKEN } state;
+    struct hashmap known;
+    int64_t credit_ms;  /* unknown ids have been paid for up to this time */
+    int64_t resting_ms; /* until when the registry is left alone; 0: it has never failed */
+    bool has_told_misfit;
+    struct decoded_part decoded;
+    struct schema *decoded_by; /* borrowed from `known` */
+    struct message_indexes message;
+    struct side sides[2]; /* by is_key */
+    struct strbuf scratch, why;
+};
+
+struct record_schemas *record_schemas_create(struct cli *c) {
+    struct record_schemas *s = xcalloc(1, sizeof *s);
+    s->c = c;
+    s->credit_ms = clock_mono_ms() - (int64_t)MISSES_FREE * MISS_MS;
+    hashmap_init(&s->known, clock_entropy());
+    strbuf_init(&s->decoded.json, PART_MAX);
+    strbuf_init(&s->decoded.message, PART_MAX);
+    strbuf_init(&s->scratch, PART_MAX);
+    strbuf_init(&s->why, PART_MAX);
+    for (int i = 0; i < 2; i++) strbuf_init(&s->sides[i].bytes, PART_MAX);
+    return s;
+}
+
+static void forget(struct record_schemas *s) {
+    struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(&s->known, &i));) {
+        schema_release(((struct known *)e->value)->schema);
+        free(e->value);
+    }
+    hashmap_free(&s->known);
+}
+
+void record_schemas_free(struct record_schemas *s) {
+    if (!s) return;
+    forget(s);
+    if (s->state != LINK_CLOSED) schema_link_close(&s->link);
+    for (int i = 0; i < 2; i++) {
+        schema_release(s->sides[i].schema);
+        strbuf_free(&s->sides[i].bytes);
+    }
+    strbuf_free(&s->decoded.json);
+    strbuf_free(&s->decoded.message);
+    strbuf_free(&s->scratch);
+    strbuf_free(&s->why);
+    free(s);
+}
+
+bool record_schemas_has_failed(const struct record_schemas *s) {
+    return s->state == LINK_BROKEN || s->resting_ms;
+}
+
+/* ---- asking ---- */
+
+static int open_link(struct record_schemas *s) {
+    if (s->state != LINK_CLOSED) return s->state == LINK_BROKEN ? CLI_FAILED : 0;
+    int status = schema_link_open(&s->link, s->c);
+    s->state = status ? LINK_BROKEN : LINK_OPEN;
+    return status;
+}
+
+static const char *name_of(bool is_key) { return is_key ? "key" : "value"; }
+
+/* The caller releases it. NULL: the link says why. */
+static struct schema *fetch(struct record_schemas *s, const struct schema_request *q, int32_t *id) {
+    json_t *version = schema_link_ask(&s->link, q);
+    struct schema *schema = version ? schema_link_parse(&s->link, version) : NULL;
+    *id = q->question == ASK_ID ? q->number : (int32_t)json_integer_value(json_object_get(version, "id"));
+    json_decref(version);
+    return schema;
+}
+
+/* Whether the id may be asked for. One that has been read from the cluster already needs no credit. */
+static bool may_ask(struct record_schemas *s, const struct schema_request *q) {
+    int64_t now = clock_mono_ms(), earliest = now - (int64_t)MISSES_FREE * MISS_MS;
+    if (now < s->resting_ms || open_link(s)) return false;
+    if (s->credit_ms < earliest) s->credit_ms = earliest;
+    if (s->credit_ms <= now) return true;
+    /* Ids are given in order, so the next few are likely to be real. */
+    struct registry *r = s->link.store ? schema_store_peek(s->link.store) : NULL;
+    bool is_likely = q->number - (int64_t)(r ? registry_max_id(r, "") : 0) <= (r ? MISSES_FREE : KNOWN_MAX);
+    registry_release(r);
+    return is_likely;
+}
+
+static struct known *ask(struct record_schemas *s, struct schema_request *q, const struct record_part *part) {
+    if (!may_ask(s, q)) return NULL;
+    char *subject = xasprintf("%s-%s", part->topic, name_of(part->is_key));
+    int32_t id;
+    q->subject = subject;
+    struct schema *schema = fetch(s, q, &id);
+    free(subject);
+    if (!schema && schema_link_lacks(&s->link)) {
+        s->credit_ms += MISS_MS;
+    } else if (!schema && s->link.answer.code == REGISTRY_BAD_SCHEMA) {
+        cli_fail("schema %d cannot be used: %s", id, schema_link_why(&s->link));
+    } else if (!schema) {
+        if (!s->resting_ms) cli_fail("schemas cannot be read: %s", schema_link_why(&s->link));
+        s->resting_ms = clock_mono_ms() + REST_MS;
+        return NULL;
+    }
+    if (s->known.count == KNOWN_MAX) forget(s);
+    struct known *k = xmalloc(sizeof *k + s->scratch.len);
+    *k = (struct known){schema, id};
+    hashmap_put(&s->known, memcpy(k->key, s->scratch.s, s->scratch.len), s->scratch.len, k);
+    return k;
+}
+
+/* q: ASK_ID or ASK_GUID. NULL: there is no such schema, as far as can be known. Valid until the next call. */
+static const struct known *find(struct record_schemas *s, struct schema_request *q,
+                                const struct record_part *part) {
+    strbuf_reset(&s->scratch);
+    strbuf_add(&s->scratch, part->topic, strlen(part->topic) + 1);
+    strbuf_add(&s->scratch, &part->is_key, sizeof part->is_key);
+    if (q->guid)
+        strbuf_add(&s->scratch, q->guid, GUID_BYTES);
+    else
+        strbuf_add(&s->scratch, &q->number, sizeof q->number);
+    const struct known *k = hashmap_get(&s->known, s->scratch.s, s->scratch.len);
+    if (!k) k = ask(s, q, part);
+    return k && k->schema ? k : NULL;
+}
+
+/* ---- decoding ---- */
+
+/* Newer clients may put the prefix into a header, with the guid instead of the id. */
+static const struct record_header *prefix_header(const struct record_part *part) {
+    const char *name = part->is_key ? "__key_schema_id" : "__value_schema_id";
+    for (size_t i = part->headers_n; i--;) {
+        const struct record_header *h = &part->headers[i];
+        if (h->value && kstr_is((struct kstr){h->key, h->key_len}, name)) return h;
+    }
+    return NULL;
+}
+
+static const char *misfit(struct record_schemas *s, bool is_key, int32_t id, const char *why) {
+    strbuf_reset(&s->why);
+    strbuf_addf(&s->why, "the %s does not fit schema %d: ", name_of(is_key), id);
+    add_printable(&s->why, why, strlen(why), "");
+    return strbuf_str(&s->why);
+}
+
+const struct decoded_part *record_schemas_decode(struct record_schemas *s, const struct record_part *part) {
+    const struct record_header *header = prefix_header(part);
+    const uint8_t *prefix = header ? header->value : part->bytes;
+    size_t len = header ? (size_t)header->value_len : part->len, skipped = 0;
+    struct schema_request q = {ASK_ID};
+    if (!part->bytes) return NULL;
+    if (header && len > GUID_BYTES && prefix[0] == MAGIC_GUID) {
+        q = (struct schema_request){ASK_GUID, .guid = prefix + 1};
+        skipped = 1 + GUID_BYTES - FRAMING_ID_BYTES; /* the rest is as after an id */
+    } else if (!framing_id(prefix, len, &q.number) || q.number <= 0) {
+        return NULL;
+    }
+    const struct known *k = find(s, &q, part);
+    if (!k) return NULL;
+    struct decoded_part *d = &s->decoded;
+    struct schema_data data;
+    struct schema_problem why;
+    strbuf_reset(&d->json);
+    strbuf_reset(&d->message);
+    int err = framing_read(k->schema, prefix + skipped, len - skipped, &s->message, &data, &why);
+    if (header) data = (struct schema_data){&s->message, part->bytes, part->len};
+    if (err || schema_decode(k->schema, &data, JSON_PLAIN, &d->json, &why)) {
+        if (!s->has_told_misfit && !part->is_key)
+            cli_fail("%s; such records are printed as they are", misfit(s, false, k->id, why.text));
+        s->has_told_misfit |= !part->is_key;
+        return NULL;
+    }
+    if (k->schema->type == SCHEMA_PROTOBUF) schema_name(k->schema, &s->message, &d->message);
+    d->id = k->id;
+    s->decoded_by = k->schema;
+    return d;
+}
+
+static int encode(const struct schema *schema, int32_t id, const struct schema_data *json, struct strbuf *out,
+                  struct schema_problem *why) {
+    strbuf_reset(out);
+    framing_write(schema, id, json->message, out);
+    return schema_encode(schema, json, out, why);
+}
+
+bool record_schemas_is_exact(struct record_schemas *s, const struct record_part *part) {
+    struct schema_data json = {&s->message, (const uint8_t *)s->decoded.json.s, s->decoded.json.len,
+                               .plain = true};
+    struct schema_problem why;
+    return !encode(s->decoded_by, s->decoded.id, &json, &s->scratch, &why) && s->scratch.len == part->len &&
+           !memcmp(s->scratch.s, part->bytes, part->len);
+}
+
+/* ---- encoding ---- */
+
+/* Looks among the messages that `at` holds, and in those, for the full name. */
+static bool find_message(const struct schema *schema, const char *name, struct message_indexes *at,
+                         struct strbuf *scratch) {
+    if (at->count == MESSAGE_INDEXES_MAX) return false;
+    for (at->at[at->count++] = 0; strbuf_reset(scratch), schema_name(schema, at, scratch);
+         at->at[at->count - 1]++) {
+        if (strncmp(name, strbuf_str(scratch), scratch->len) != 0) continue;
+        if (!name[scratch->len]) return true;
+        if (name[scratch->len] == '.' && find_message(schema, name, at, scratch)) return true;
+    }
+    at->count--;
+    return false;
+}
+
+/* Sets s->message. name: NULL for the first. */
+static bool choose_message(struct record_schemas *s, const struct schema *schema, const char *name) {
+    s->message = (struct message_indexes){!name};
+    return !name || (schema->type == SCHEMA_PROTOBUF && find_message(schema, name, &s->message, &s->scratch));
+}
+
+static int choose_side(struct record_schemas *s, const char *topic, bool is_key) {
+    const char *option = is_key ? "key-schema" : "value-schema", *which = cli_get(s->c, option);
+    struct side *side = &s->sides[is_key];
+    side->message = cli_get(s->c, is_key ? "key-message" : "value-message");
+    if (!which)
+        return side->message ? cli_wrong_usage("--%s-message needs --%s", name_of(is_key), option) : 0;
+    int status = open_link(s);
+    if (status) return status;
+    char *subject = xasprintf("%s-%s", topic, name_of(is_key));
+    struct schema_request q = {ASK_VERSION, subject, VERSION_LATEST};
+    int64_t id;
+    if (!cli_parse_number(which, 1, INT32_MAX, &id))
+        q = (struct schema_request){ASK_ID, subject, (int32_t)id};
+    else if (strcmp(which, "latest") != 0)
+        schema_link_place(&s->link, which, &q);
+    side->schema = fetch(s, &q, &side->id);
+    free(subject);
+    if (!side->schema) return cli_fail("--%s %s: %s", option, which, schema_link_why(&s->link));
+    if (choose_message(s, side->schema, side->message)) return 0;
+    return cli_fail("schema %d has no Protobuf message with the full name '%s'", side->id, side->message);
+}
+
+int record_schemas_choose(struct record_schemas *s, const char *topic) {
+    int status = choose_side(s, topic, true);
+    return status ? status : choose_side(s, topic, false);
+}
+
+const char *record_schemas_encode(struct record_schemas *s, const struct record_part *json, int32_t id,
+                                  const char *message, const void **bytes, size_t *len) {
+    struct side *side = &s->sides[json->is_key];
+    const struct schema *schema = side->schema;
+    if (schema) {
+        id = side->id;
+        if (side->message || schema->type != SCHEMA_PROTOBUF) message = side->message;
+    } else if (id) {
+        const struct known *k = find(s, &(struct schema_request){ASK_ID, .number = id}, json);
+        if (!k) {
+            strbuf_reset(&s->why);
+            strbuf_addf(
+                &s->why,
+                "the registry does not give schema %d; `ottla consume --raw` makes a copy that needs none",
+                id);
+            return strbuf_str(&s->why);
+        }
+        schema = k->schema;
+    } else {
+        return NULL;
+    }
+    if (!choose_message(s, schema, message)) return misfit(s, json->is_key, id, "it has no such message");
+    struct schema_problem why;
+    if (encode(schema, id, &(struct schema_data){&s->message, json->bytes, json->len, .plain = true},
+               &side->bytes, &why))
+        return misfit(s, json->is_key, id, why.text);
+    *bytes = side->bytes.s;
+    *len = side->bytes.len;
+    return NULL;
+}

@@ -1,0 +1,182 @@
+"""ottla schema, and produce and consume with schemas: through the topic _schemas, and through a registry's HTTP API."""
+
+import base64
+import json
+import os
+import subprocess
+import tempfile
+import uuid
+
+from lib.broker import Broker
+from lib.case import case, check, equal, main, wait_for
+from lib.door import AUTHORIZER, SCRAM, Door
+from lib.sasl import Guarded
+
+own_broker = case(needs=(), seconds=120)
+MONEY = {"type": "record", "name": "shop.Money", "fields": [
+    {"name": "amount", "type": {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}}]}  # fmt: skip
+FIELDS = [{"name": "id", "type": "long"}, {"name": "price", "type": ["null", "Money"], "default": None}]
+ORDER = {"type": "record", "name": "Order", "namespace": "shop", "fields": FIELDS}
+LINE = '{"id":9007199254740993,"price":{"amount":12345678901234567890.10}}'
+PROTO = 'syntax = "proto3"; package shop; message A { int32 a = 1; } message B { message C { string user_name = 1; } }'
+
+
+class Commands:
+    """Runs ottla with the same options at the end."""
+
+    def __init__(self, *options, **env):
+        self.options, self.env = options, env
+
+    def both(self, *args, stdin="", status=0):
+        text = stdin if isinstance(stdin, str) else json.dumps(stdin)
+        got = subprocess.run([os.environ["OTTLA"], *args, *self.options], input=text, capture_output=True, timeout=90, check=False,
+                             env={**os.environ, **self.env}, encoding="utf-8", errors="surrogateescape")  # fmt: skip
+        check(status in (None, got.returncode), f"{args}: status {got.returncode}: {got.stderr}")
+        return got.stdout, got.stderr
+
+    def __call__(self, *args, **more):
+        out, said = self.both(*args, **more)
+        equal(said, "", f"what {args} said")
+        return out
+
+    def json(self, *args, **more):
+        return json.loads(self(*args, "--json", **more))
+
+    def refused(self, words, *args, status=1, **more):
+        said = self.both(*args, status=status, **more)[1]
+        check(said.startswith("ottla: ") and words in said, f"{args} said {said!r}, not {words!r}")
+
+    def records(self, topic, *args):
+        return [json.loads(line) for line in self("consume", topic, "-e", "-f", "json", *args).splitlines()]
+
+
+def register_order(ottla):
+    ottla("schema", "register", "money/ é", stdin=MONEY)
+    return ottla.json("schema", "register", "orders-value", "-r", "shop.Money=money/ é", stdin=ORDER)["id"]
+
+
+def manage(ottla):
+    equal(ottla("schema", "list"), "", "no subjects")
+    equal(register_order(ottla), 2, "the id")
+    uses = ("-r", "shop.Money=money/ é@1")
+    equal(ottla.json("schema", "list"), ["money/ é", "orders-value"], "subjects")
+    equal(json.loads(ottla("schema", "get", "orders-value")), ORDER, "the text")
+    equal(ottla.json("schema", "get", "--id", "2")["references"], [{"name": "shop.Money", "subject": "money/ é", "version": 1}], "by id")
+    check('"precision":30' in ottla("schema", "get", "orders-value", "--resolved"), "resolved")
+    bad, good = ({**ORDER, "fields": [*FIELDS, {"name": "note", "type": "string", **more}]} for more in ({}, {"default": ""}))
+    for verb in ("check", "register"):
+        ottla.refused("version 1 (BACKWARD)\n  The field 'note' of shop.Order is missing", "schema", verb, "orders-value", *uses, stdin=bad)
+        ottla.refused("'shop.Money' is not defined", "schema", verb, "orders-value", stdin=good)
+    equal(ottla.json("schema", "check", "orders-value", *uses, stdin=bad, status=1)["is_compatible"], False, "the check")
+    equal(ottla("schema", "check", "orders-value", *uses, stdin=good), "compatible\n", "the check")
+    with tempfile.NamedTemporaryFile("w", suffix=".avsc", encoding="utf-8-sig") as f:
+        f.write(json.dumps(good))
+        f.flush()
+        equal(ottla("schema", "register", "orders-value", f.name, *uses), "orders-value: id 3, version 2\n", "a file")
+    ottla.refused("reference", "schema", "delete", "money/ é")
+    equal(ottla.json("schema", "delete", "orders-value", "-v", "latest"), [2], "one version")
+    rows = [line.split() for line in ottla("schema", "list", "orders-value", "--deleted").splitlines()[1:]]
+    equal(rows, [["1", "2", "AVRO", "1", "active"], ["2", "3", "AVRO", "1", "deleted"]], "versions")
+    equal(ottla.json("schema", "delete", "orders-value", "--permanent"), [1, 2], "all versions")
+    ottla.refused("'orders-value' not found", "schema", "get", "orders-value")
+    ottla.refused("\\x1b", "schema", "get", "a\x1b[2J")
+    ottla.refused("--id", "schema", "get", status=2)
+    ottla.refused("cannot be read", "schema", "check", "s", "/nonexistent")
+
+
+@own_broker
+def without_a_door():
+    with Broker("ottla").start() as broker:
+        manage(Commands("-b", broker.bootstrap))
+
+
+@own_broker
+def through_a_door():
+    with Broker("ottla").start() as broker, Door(broker.bootstrap) as door:
+        manage(Commands("--registry", door.address + "/"))
+        Commands("-b", broker.bootstrap).refused("does not answer as a schema registry", "schema", "list", "--registry", door.address + "/ui")
+        lax = {**MONEY, "namespace": "x", "name": "my-db.Money"}
+        ottla = Commands("-b", broker.bootstrap)
+        ottla.refused("not a valid name", "schema", "register", "lax", stdin=lax)
+        status, _ = door.ask("/config/lax", "PUT", {"validateNewSchemas": False}, {"Content-Type": "application/json"})
+        equal(status, 200, "no validation")
+        ottla("schema", "register", "lax", stdin=lax)
+        ottla("schema", "register", "strict", "-r", "m=lax", stdin=["null", "my-db.Money"])  # what is stored stays usable
+        Commands().refused("OTTLA_REGISTRY_LOGIN", "schema", "list", "--registry", door.address.replace("//", "//a:b@"), status=2)
+
+
+def in_base64(data):
+    return base64.b64encode(data).decode()
+
+
+@own_broker
+def records():
+    with Broker("ottla").start() as broker:
+        ottla = Commands("-b", broker.bootstrap)
+        numbers = [{"valueBase64": in_base64((i << 28).to_bytes(8, "big"))} for i in range(300)]
+        ottla("produce", "numbers", "-f", "json", stdin="\n".join(map(json.dumps, numbers)))
+        equal(ottla.records("numbers"), ottla.records("numbers", "--raw"), "numbers that look like prefixes")
+        check("_schemas" not in ottla("topic", "list"), "reading has created the topic")
+        register_order(ottla)
+        ottla("schema", "register", "orders-key", stdin='"string"')
+        ottla.refused("line 2: the value does not fit schema 2: id: expected long", "produce", "orders", "-s", "latest", "--key-schema", "3",
+                      "-k", "|", stdin=f'"k"|{LINE}\n"k"|{{"id":"1"}}\n')  # fmt: skip
+        check(f'"key":"k","keySchemaId":3,"value":{LINE},"valueSchemaId":2,"headers"' in ottla("consume", "orders", "-e", "--json"), "decoded")
+        equal(ottla("consume", "orders", "-e", "-f", "key-value", "--decode"), f'"k"\t{LINE}\n', "--decode")
+        check(ottla("consume", "orders", "-e").startswith("\0\0\0\0\2"), "other formats print the bytes")
+
+        equal(ottla.json("schema", "register", "people", stdin={"type": "object", "required": ["name"]})["id"], 4, "JSON Schema")
+        ottla("produce", "orders", "-s", "people@1", "-f", "json", stdin='{"value":{"name":"é"}}\n{"value":null}\n')
+        ottla.refused("name", "produce", "orders", "-s", "people", stdin="{}\n")
+        ottla.refused("'nobody' not found", "produce", "orders", "-s", "nobody")
+        guid = uuid.UUID(ottla.json("schema", "get", "orders-value")["guid"]).bytes
+        more = [{"value": "text"}, {"valueBase64": in_base64(b'\0\0\0\0\4{"name": 1}')}, {"value": "\0\0\0\0\x09?"},
+                {"value": "\2\0", "headers": {"__value_schema_id": {"base64": in_base64(b"\1" + guid)}}}, {"value": "\0\0\0\0\2\2"}]  # fmt: skip
+        ottla("produce", "orders", "-f", "json", stdin="".join(json.dumps(r) + "\n" for r in more))
+        dump, said = ottla.both("consume", "orders", "-e", "-f", "json")
+        check("does not fit schema 2: price: the data ends too early" in said, said)
+        values = [json.loads(line)["value"] for line in dump.splitlines()[1:]]
+        equal(values, [{"name": "é"}, None, "text", {"name": 1}, "\0\0\0\0\x09?", {"id": 1, "price": None}, "\0\0\0\0\2\2"], "values")
+        ottla("produce", "copy", "-f", "json", stdin=dump)
+        equal([{**r, "topic": "orders"} for r in ottla.records("copy", "--raw")], ottla.records("orders", "--raw"), "the copy")
+        ottla.refused("--raw", "produce", "copy", "-f", "json", stdin='{"value":1,"valueSchemaId":99}\n')
+
+
+@own_broker
+def protobuf():
+    with Broker("ottla").start() as broker:
+        ottla = Commands("-b", broker.bootstrap)
+        ottla("schema", "register", "users-value", stdin=PROTO)
+        ottla("produce", "users", "-s", "latest", stdin='{"a":1}\n')
+        ottla("produce", "users", "-s", "latest", "--value-message", "shop.B.C", stdin='{"user_name":"x"}\n')
+        ottla.refused("no Protobuf message", "produce", "users", "-s", "latest", "--value-message", "shop.C")
+        got = ottla.records("users")
+        equal([(r["value"], r["valueMessage"]) for r in got], [({"a": 1}, "shop.A"), ({"user_name": "x"}, "shop.B.C")], "decoded")
+        ottla("produce", "users", "-f", "json", stdin=json.dumps(got[1]))
+        equal([r["value"] for r in ottla.records("users", "--raw")], ["\0\0\0\0\1\0\x08\1", *["\0\0\0\0\1\4\2\0\n\1x"] * 2], "bytes")
+
+
+@own_broker
+def without_rights_on_the_topic():
+    own_login = ("-X", "ottla.schemas.client.sasl.username=bob", "-X", "ottla.schemas.client.sasl.password=b",
+                 "-X", "ottla.schemas.client.sasl.mechanism=PLAIN")  # fmt: skip
+    rights = {**AUTHORIZER, "super.users": "User:ANONYMOUS;User:bob"}
+    with Guarded(**rights).start() as broker, Door(broker.guarded, *SCRAM, *own_login) as door:
+        admin = Commands("-b", broker.bootstrap)
+        alice = Commands("-b", broker.guarded, *SCRAM, "-X", "sasl.username=alice", "-X", "sasl.password=secret")
+        register_order(admin)
+        admin("produce", "orders", "-s", "latest", stdin=LINE)
+        admin("acl", "add", "alice", "read", "topic", "orders")
+        admin("acl", "add", "alice", "read", "group", "*")
+        dump = ("consume", "orders", "-e", "-f", "json")
+        wait_for(lambda: not alice.both(*dump, "--raw", status=None)[1], "the rights")
+        out, said = alice.both(*dump)
+        check('"valueBase64"' in out and said.count("\n") == 1 and "--registry" in said, f"{out}{said}")
+        alice.refused("--registry", *dump, "--decode")
+        alice.refused("--registry", "schema", "list")
+        check(f'"value":{LINE}' in alice(*dump, "--registry", door.address), "through the door, with the cluster's login")
+        Commands("--registry", door.address).refused("wants a login", "schema", "list")
+        equal(Commands(OTTLA_REGISTRY=door.address, OTTLA_REGISTRY_LOGIN="alice:secret")("schema", "list"), "orders-value\n", "subjects")
+
+
+main()
