@@ -69,6 +69,9 @@ uint32_t decimal_count(const struct decimal *d) {
 
 void decimal_print(struct decimal d, struct strbuf *out) {
     strbuf_adds(out, d.sign < 0 ? "-" : d.sign ? "" : "0");
-    for (int32_t i = 0; i < d.count; i++) strbuf_add(out, &(char){(char)('0' + next_digit(&d.digits))}, 1);
+    for (int32_t i = 0; i < d.count; i++) {
+        char digit = (char)('0' + next_digit(&d.digits));
+        strbuf_add(out, &digit, 1);
+    }
     if (d.exponent != d.count) strbuf_addf(out, "e%lld", (long long)(d.exponent - d.count));
 }

@@ -58,7 +58,7 @@ static int parse(const struct schema_source *source, struct schema **out, struct
     const char *text = arena_strndup(&d->arena, source->len ? source->text : "", source->len);
     int err = text && hold_references(d, source) ? jvalue_parse(text, source->len, &d->arena, &d->json, why)
                                                  : schema_refuse(why, OE_NOMEM, "out of memory");
-    if (!err) err = document_load(d, why);
+    if (!err) err = document_load(d, source->stored, why);
     if (err)
         free_document(&d->schema);
     else

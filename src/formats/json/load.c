@@ -47,8 +47,9 @@ int draft_named(const struct jvalue *uri) {
     return -1;
 }
 
+/* A registry before ours may have accepted the keyword, by ignoring it. */
 static bool expect(struct loader *l, const struct use *u, bool ok, const char *what) {
-    return ok || loader_refuse(l, OE_MALFORMED, &u->place, "must be %s", what);
+    return ok || (!l->stored && loader_refuse(l, OE_MALFORMED, &u->place, "must be %s", what));
 }
 
 static bool is_boolean(const struct jvalue *v) { return v->kind == J_TRUE || v->kind == J_FALSE; }
@@ -165,8 +166,8 @@ static void take_bound(struct loader *l, const struct use *u) {
     }
     if (!expect(l, u, u->value->kind == J_NUMBER, "a number")) return;
     struct decimal d = decimal_of(u->value);
-    if (slot == MULTIPLE_OF)
-        expect(l, u, d.sign > 0 && d.count <= DIVISOR_DIGITS_MAX, "above 0, with at most 37 digits");
+    bool divides = d.sign > 0 && d.count <= DIVISOR_DIGITS_MAX;
+    if (!expect(l, u, slot != MULTIPLE_OF || divides, "above 0, with at most 37 digits")) return;
     if (!n->bounds) n->bounds = loader_alloc(l, BOUNDS, sizeof *n->bounds);
     if (n->bounds) n->bounds[slot] = (struct number){d, u->value};
 }
@@ -235,7 +236,8 @@ static void take_dependencies(struct loader *l, const struct use *u) {
     for (uint32_t i = 0; i < u->value->len; i++) {
         const struct jvalue *v = &u->value->members[i].value;
         if (u->slot && v->kind != J_ARRAY) continue;
-        u->node->depends |= expect(l, u, is_strings(v), "an object with arrays of names");
+        if (!is_strings(v)) loader_refuse(l, OE_MALFORMED, &u->place, "must have arrays of names");
+        u->node->depends = true;
         l->document->weight += v->len;
     }
     if (u->slot) take_map(l, &(struct use){u->node, u->value, u->place, DEPENDENT});
@@ -363,8 +365,8 @@ struct node *loader_node(struct loader *l, const struct jvalue *json, struct res
     return l->error ? NULL : n;
 }
 
-int document_load(struct document *d, struct schema_problem *why) {
-    struct loader l = {d, .steps = LOAD_STEPS, .why = why};
+int document_load(struct document *d, bool stored, struct schema_problem *why) {
+    struct loader l = {d, .steps = LOAD_STEPS, .stored = stored, .why = why};
     d->root = loader_node(&l, &d->json, NULL, NULL);
     if (d->root) loader_link(&l);
     if (l.steps < 0) loader_refuse(&l, OE_LIMIT, NULL, "the schema is too complex");

@@ -17,6 +17,7 @@ struct loader {
     struct link *links;
     int64_t steps;
     int depth, error;
+    bool stored; /* see struct schema_source */
     struct schema_problem *why;
 };
 

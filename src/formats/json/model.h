@@ -157,7 +157,7 @@ const struct node *node_target(const struct node *n);
 /* ---- load.c, link.c ---- */
 
 /* The document has its text as JSON, and its references. OE_MALFORMED, OE_LIMIT. */
-int document_load(struct document *d, struct schema_problem *why);
+int document_load(struct document *d, bool stored, struct schema_problem *why);
 /* NULL: the resource has none of this name. */
 const struct anchor *resource_anchor(const struct resource *r, const struct jvalue *name);
 

@@ -12,7 +12,7 @@ enum { WAITING_INLINE = 64, FEW_MEMBERS = 12, EXPONENT_DIGITS_MAX = 15, TEXT_MAX
 struct reader {
     const uint8_t *begin, *at, *end;
     struct arena *arena;
-    struct jmember *waiting;
+    struct jmember *waiting, *heap; /* `first`, until that is too small */
     size_t count, room;
     struct schema_problem *why;
     struct jmember first[WAITING_INLINE];
@@ -39,7 +39,7 @@ static int peek(struct reader *r) {
     return -1;
 }
 
-static bool take(struct reader *r, char c) {
+static bool take(struct reader *r, uint8_t c) {
     if (r->at == r->end || *r->at != c) return false;
     r->at++;
     return true;
@@ -139,9 +139,10 @@ static bool push(struct reader *r, const struct jmember *m) {
     if (r->count == r->room) {
         size_t size = r->room * sizeof *m;
         if (2 * size > r->arena->limit) return false;
-        struct jmember *more = realloc(r->waiting == r->first ? NULL : r->waiting, 2 * size);
+        struct jmember *more = realloc(r->heap, 2 * size);
         if (!more) return false;
-        r->waiting = r->waiting == r->first ? memcpy(more, r->first, size) : more;
+        if (!r->heap) memcpy(more, r->first, size);
+        r->waiting = r->heap = more;
         r->room *= 2;
     }
     r->waiting[r->count++] = *m;
@@ -197,7 +198,7 @@ static int read_value(struct reader *r, int depth, struct jvalue *out);
 static int read_container(struct reader *r, int depth, struct jvalue *out) {
     if (depth >= DATA_DEPTH_MAX) return wrong(r, OE_LIMIT, "it is nested too deeply");
     bool object = *r->at++ == '{';
-    char closing = object ? '}' : ']';
+    uint8_t closing = object ? '}' : ']';
     size_t first = r->count;
     struct jmember m = {0};
     for (; peek(r) != closing; m.position++) {
@@ -241,11 +242,12 @@ int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalu
     r.end = r.begin + len;
     r.arena = arena;
     r.waiting = r.first;
+    r.heap = NULL;
     r.count = 0;
     r.room = WAITING_INLINE;
     r.why = why;
     int err = len > TEXT_MAX ? too_large(&r) : read_value(&r, 0, out);
     if (!err && peek(&r) >= 0) err = wrong(&r, OE_MALFORMED, "more text follows the value");
-    if (r.waiting != r.first) free(r.waiting);
+    free(r.heap);
     return err;
 }

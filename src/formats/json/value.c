@@ -160,7 +160,7 @@ int jvalue_shown(const struct jvalue *v) {
 }
 
 const char *jplace_text(const struct jplace *place, char text[JPLACE_TEXT]) {
-    char *at = text + JPLACE_TEXT - 1, step[JPLACE_TEXT];
+    char *at = &text[JPLACE_TEXT - 1], step[JPLACE_TEXT];
     *at = '\0';
     for (; place; place = place->up) {
         int n = place->keyword ? snprintf(step, sizeof step, "/%s", place->keyword) : 0;
