@@ -16,34 +16,13 @@ struct check {
     struct candidate *candidate;
     int32_t version; /* that it is checked against */
     bool is_lenient;
-    size_t count, excused;
+    size_t count;
     struct registry_conflict **end;
 };
-
-/* What compatibilityPolicy=LENIENT allows in JSON Schema. */
-static bool is_excused(const char *rule) {
-    static const char *const rules[] = {"ADDITIONAL_PROPERTIES_NARROWED",
-                                        "ADDITIONAL_PROPERTIES_REMOVED",
-                                        "UNEVALUATED_PROPERTIES_NARROWED",
-                                        "UNEVALUATED_PROPERTIES_REMOVED",
-                                        "REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL",
-                                        "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL",
-                                        "PROPERTY_REMOVED_FROM_OPEN_CONTENT_MODEL",
-                                        "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL",
-                                        "PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
-                                        "PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL"};
-    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
-        if (!strcmp(rule, rules[i])) return true;
-    return false;
-}
 
 static void tell(void *context, const struct schema_conflict *conflict) {
     struct check *k = context;
     struct arena *memory = &k->candidate->answer->arena;
-    if (k->is_lenient && is_excused(conflict->rule)) {
-        k->excused++;
-        return;
-    }
     struct registry_conflict *c = k->count++ < CONFLICTS_MAX ? arena_alloc(memory, sizeof *c) : NULL;
     if (!c) return;
     *c = (struct registry_conflict){NULL, k->version, arena_printf(memory, "%s", conflict->rule),
@@ -135,10 +114,10 @@ static bool is_of_group(const struct candidate *c, const struct registry_version
 }
 
 static void check_reads(struct check *k, const struct schema *reader, const struct schema *writer) {
-    size_t told = k->count + k->excused;
-    bool reads =
-        schema_reads(reader, writer, &(struct schema_conflicts){tell, k, reader == k->candidate->parsed});
-    if (!reads && told == k->count + k->excused) k->count++;
+    size_t told = k->count;
+    bool reads = schema_reads(
+        reader, writer, &(struct schema_conflicts){tell, k, reader == k->candidate->parsed, k->is_lenient});
+    if (!reads && told == k->count) k->count++;
 }
 
 static void check_version(struct check *k, const char *level, const struct registry_version *v) {
