@@ -10,6 +10,7 @@
 #include "cli/input.h"
 #include "cli/login.h"
 #include "config/alerts.h"
+#include "config/rest.h"
 #include "config/properties.h"
 
 enum { PEM_MAX = 1 << 20, SENTENCE_MAX = 64 << 10 };
@@ -118,7 +119,7 @@ static int read_file(struct client_config *f, const char *path) {
 
 /* The commands of administration have no use for another setting, so it is a mistake. */
 static bool is_known(const struct cli *c, const char *name) {
-    bool is_of_door = !strncmp(name, CONFIG_ALERTS, strlen(CONFIG_ALERTS)) ||
+    bool is_of_door = !strncmp(name, CONFIG_ALERTS, strlen(CONFIG_ALERTS)) || config_rest_name(name) ||
                       !strncmp(name, CONFIG_SCHEMAS_CLIENT, strlen(CONFIG_SCHEMAS_CLIENT));
     if (is_of_door && !strcmp(c->command->name, "web")) return true;
     return c->command->flags & CLI_LIBRDKAFKA || !strcmp(name, "security.protocol") ||

@@ -17,6 +17,7 @@
 #include "base/strbuf.h"
 #include "config/alerts.h"
 #include "config/config.h"
+#include "config/rest.h"
 #include "io/clock.h"
 #include "io/program.h"
 #include "io/resolve.h"
@@ -166,6 +167,9 @@ static char *settings_of(const struct config *c, const struct listener *l) {
         add(&b, "sasl.mechanism", mechanism(c, l));
     add_alerts(&b, c);
     add_node_login(&b, CONFIG_SCHEMAS_CLIENT, c);
+    struct config_layer fixed = config_layer(c, SOURCE_STATIC);
+    for (const struct config_pair *p = fixed.pairs; p < fixed.pairs + fixed.n; p++)
+        if (config_rest_name(p->name)) add(&b, p->name, p->value);
     return strbuf_detach(&b);
 }
 

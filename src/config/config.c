@@ -16,6 +16,7 @@
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "config/alerts.h"
+#include "config/rest.h"
 #include "config/internal.h"
 #include "config/properties.h"
 #include "config/providers.h"
@@ -214,6 +215,7 @@ static void warn_unknown(const struct config *c) {
         if (is_own(name)) continue;
         if (!strcmp(name, http_listeners) || !strcmp(name, web_listeners) || is_authorizers(c, name) ||
             prefixed >= 0 || starts_with(name, "config.providers.") || starts_with(name, CONFIG_ALERTS) ||
+            config_rest_name(name) ||
             starts_with(name, config_string(c, CFG_REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX)) ||
             starts_with(name, config_string(c, CFG_REMOTE_LOG_METADATA_MANAGER_IMPL_PREFIX)))
             continue;

@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -154,6 +155,11 @@ bool socket_peer_ended(int fd) {
 int socket_pair(int ends[2]) {
     if (simulated()) return OE_LIMIT;
     return socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) ? OE_LIMIT : 0;
+}
+
+int socket_duplicate(int fd) {
+    int copy = simulated() ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    return copy < 0 ? OE_LIMIT : copy;
 }
 
 void socket_end_sending(int fd) {

@@ -42,6 +42,8 @@ ssize_t socket_sendfile(int fd, int file, int64_t at, size_t n);
 void socket_buffers(int fd, int send_bytes, int receive_bytes); /* -1: the system's default */
 /* Two connected sockets of this process, which do not block. 0 or OE_LIMIT. */
 int socket_pair(int ends[2]);
+/* Another descriptor of the same connection, or OE_LIMIT. */
+int socket_duplicate(int fd);
 /* The peer reads an end after what was sent; it may still send. */
 void socket_end_sending(int fd);
 /* Ends both directions, so that the thread that owns the socket sees a hang-up and closes it. */

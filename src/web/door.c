@@ -20,7 +20,7 @@
 
 enum {
     CONNECTIONS = 4096, /* a listener */
-    IDLE_SECONDS = 60,
+    GRACE_SECONDS = 2,  /* a stream that is idle is told so before the HTTP server closes it */
     HEADERS_MAX = 64 << 10,
     NAME_MS = 1000,
     ADDRESS = HTTP_HOST_MAX + 32,
@@ -131,7 +131,8 @@ static bool start(struct door *d, struct http_listener *l) {
         0, NULL, NULL, exchange_step, way, MHD_OPTION_EXTERNAL_LOGGER, on_trouble, d, MHD_OPTION_ARRAY,
         socket, MHD_OPTION_URI_LOG_CALLBACK, exchange_begin, way, MHD_OPTION_NOTIFY_COMPLETED, exchange_end,
         way, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT,
-        (unsigned)IDLE_SECONDS, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HEADERS_MAX, MHD_OPTION_END);
+        (unsigned)(d->all.settings.idle_ms / 1000 + GRACE_SECONDS), MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+        (size_t)HEADERS_MAX, MHD_OPTION_END);
     if (l->daemon) l->fd = -1; /* its own now */
     return l->daemon != NULL;
 }
@@ -143,6 +144,7 @@ int door_open(const struct door_options *o, struct door **out, struct strbuf *er
     const char *why = microhttpd_load(&d->all.library);
     int err = why ? OE_UNSUPPORTED : web_users_create(&o->cluster, &d->all.users, error);
     if (why) strbuf_addf(error, "the HTTP server cannot be loaded: %s", why);
+    if (!err) err = web_settings_read(&d->all.settings, &o->settings, error);
     if (!err) err = d->n = http_listeners_open(o->listeners, "--listen", true, d->listeners, error);
     if (!err) strbuf_adds(error, "--listen: there is no address");
     if (err > 0) {
@@ -182,6 +184,7 @@ void door_close(struct door *d) {
     exchanges_close(&d->all);
     for (int i = 0; i < d->n; i++)
         if (d->listeners[i].daemon) d->all.library.stop_daemon(d->listeners[i].daemon);
+    duplexes_free(d->all.duplexes);
     http_listeners_close(d->listeners, d->n);
     watch_close(d->all.alerts);
     web_users_free(d->all.users);

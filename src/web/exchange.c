@@ -21,10 +21,10 @@ enum {
     WORKERS = 32,
 };
 
-enum state { NEW, BODY, WORKING, ANSWERING };
+enum state { NEW, BODY, WORKING, ANSWERING, DUPLEX };
 
 struct exchange {
-    struct web_request q;
+    struct web_request q; /* first: a request can be cast to its exchange */
     struct exchanges *all;
     struct MHD_Connection *connection;
     const struct route *route;
@@ -32,6 +32,7 @@ struct exchange {
     struct job job;
     struct waiter waiter;
     struct holder holder;
+    struct duplex *duplex;
     struct strbuf body;
     struct socket_peer peer;
     int fd;
@@ -215,8 +216,84 @@ static void on_due(struct waiter *w, bool at_end) {
     }
 }
 
+static void release(struct web_request *q) {
+    struct exchange *x = (struct exchange *)q;
+    if (q->done) q->done(q);
+    if (q->admin.client) web_user_return(x->all->users, q->user, q->admin.client);
+    web_user_release(x->all->users, q->user);
+    atomic_fetch_sub(&x->all->bodies, (long long)x->body.cap);
+    json_decref(q->parsed);
+    strbuf_free(&x->body);
+    strbuf_free(&q->json.out);
+    arena_free(&q->admin.arena);
+    free(x);
+}
+
+/* ---- streams ---- */
+
+/* Between its turns a stream keeps no client of the cluster, and nothing that a turn has allocated. */
+static bool take_turn(struct web_request *q, bool first) {
+    struct exchange *x = (struct exchange *)q;
+    bool goes_on;
+    if (first) {
+        answer(x);
+        goes_on = q->more != NULL;
+    } else {
+        struct arena lasting = q->admin.arena;
+        arena_init(&q->admin.arena, MEMORY_MAX);
+        q->admin.client = web_user_client(x->all->users, q->user);
+        goes_on = q->more(q);
+        arena_free(&q->admin.arena);
+        q->admin.arena = lasting;
+    }
+    if (q->admin.client) web_user_return(x->all->users, q->user, q->admin.client);
+    q->admin.client = NULL;
+    return goes_on;
+}
+
+static void suspend(struct web_request *q) {
+    struct exchange *x = (struct exchange *)q;
+    x->all->library.suspend_connection(x->connection);
+}
+
+static void resume(struct web_request *q) {
+    struct exchange *x = (struct exchange *)q;
+    x->all->library.resume_connection(x->connection);
+}
+
+static bool has_value(struct exchange *x, const char *name, const char *value) {
+    const char *found = header(x, name);
+    return found && !strcasecmp(found, value);
+}
+
+/* A body of a stated length is answered at its end: proxies stop sending one when the answer begins. */
+static bool is_stream(struct exchange *x, const char *version) {
+    return x->route->flags & ROUTE_STREAM && !strcmp(version, MHD_HTTP_VERSION_1_1) &&
+           has_value(x, "Transfer-Encoding", "chunked");
+}
+
+/* false: the answer is there already. */
+static bool begin_stream(struct exchange *x) {
+    x->state = DUPLEX;
+    x->duplex = duplex_begin(x->all->duplexes, &x->q, x->fd, has_value(x, "Expect", "100-continue"));
+    if (!x->duplex) web_refuse(&x->q, 503, 0, "the server is busy; try again");
+    return x->duplex != NULL;
+}
+
+/* ---- all ---- */
+
 int exchanges_open(struct exchanges *all) {
     all->workers = workers_create(WORKERS);
+    all->duplexes = duplexes_create(&(struct duplexes_options){.workers = all->workers,
+                                                               .holders = &all->holders,
+                                                               .bodies = &all->bodies,
+                                                               .bodies_max = BODIES_MAX,
+                                                               .unread_max = LARGE_BODY_MAX,
+                                                               .idle_ms = all->settings.idle_ms,
+                                                               .turn = take_turn,
+                                                               .suspend = suspend,
+                                                               .resume = resume,
+                                                               .release = release});
     all->waiting = waiting_create(on_due);
     return all->waiting ? 0 : OE_LIMIT;
 }
@@ -225,6 +302,7 @@ void exchanges_close(struct exchanges *all) {
     mutex_lock(&all->gate);
     all->closing = true;
     mutex_unlock(&all->gate);
+    if (all->duplexes) duplexes_close(all->duplexes);
     waiting_free(all->waiting);
     if (all->workers) workers_destroy(all->workers); /* resumes what is suspended */
 }
@@ -284,7 +362,7 @@ enum MHD_Result exchange_step(void *arg, struct MHD_Connection *c, const char *u
     case NEW:
         read_headers(x);
         x->state = BODY;
-        if (admit(x, method)) return MHD_YES;
+        if (admit(x, method) && (!is_stream(x, version) || begin_stream(x))) return MHD_YES;
         x->ended = true;
         return send_answer(x);
     case BODY:
@@ -295,6 +373,13 @@ enum MHD_Result exchange_step(void *arg, struct MHD_Connection *c, const char *u
         }
         x->state = WORKING;
         return submit(x) ? MHD_YES : MHD_NO;
+    case DUPLEX: {
+        enum duplex_verdict verdict = duplex_step(x->duplex, body, *body_n);
+        *body_n = 0;
+        if (verdict != DUPLEX_ANSWER) return verdict == DUPLEX_GO_ON ? MHD_YES : MHD_NO;
+        x->ended = true;
+        return send_answer(x);
+    }
     default: return send_answer(x);
     }
 }
@@ -303,14 +388,9 @@ void exchange_end(void *arg, struct MHD_Connection *c, void **state, enum MHD_Re
     struct exchange *x = *state;
     if (!x) return;
     holders_note(&x->all->holders, &x->holder, x->fd, 0);
-    if (x->q.done) x->q.done(&x->q);
-    if (x->q.admin.client) web_user_return(x->all->users, x->q.user, x->q.admin.client);
-    web_user_release(x->all->users, x->q.user);
-    atomic_fetch_sub(&x->all->bodies, (long long)x->body.cap);
-    json_decref(x->q.parsed);
-    strbuf_free(&x->body);
-    strbuf_free(&x->q.json.out);
-    arena_free(&x->q.admin.arena);
-    free(x);
+    if (x->duplex)
+        duplex_end(x->duplex);
+    else
+        release(&x->q);
     *state = NULL;
 }

@@ -5,6 +5,7 @@
  *   WORKING  the connection is suspended, and a worker has the request -> ANSWERING
  *   ANSWERING  sends; when a piece of a long answer has left, the worker makes the next one, after a pause
  *              if there was nothing to tell
+ *   DUPLEX   instead of BODY and WORKING, for a request that is answered while it arrives (web/duplex.h)
  *
  * So a slow reader costs memory for one piece (web/holders.h), and no thread. A connection that is suspended
  * is the worker's; otherwise the request is that thread's. */
@@ -16,9 +17,11 @@
 #include "http/library.h"
 #include "io/thread.h"
 #include "io/worker.h"
+#include "web/duplex.h"
 #include "web/files.h"
 #include "web/guard.h"
 #include "web/holders.h"
+#include "web/settings.h"
 #include "web/users.h"
 #include "web/waiting.h"
 
@@ -29,6 +32,8 @@ struct exchanges {
     struct microhttpd library;
     struct workers *workers;
     struct waiting *waiting;
+    struct duplexes *duplexes;
+    struct web_settings settings;
     struct web_users *users;
     struct watch *alerts;
     struct web_registry *registry;

@@ -23,9 +23,13 @@ struct web_request {
     struct target target;
     struct kstr args[WEB_ARGS]; /* what stands for the names in the route's path, in their order */
     struct kstr body;           /* "" without one; has a NUL after it */
-    const char *host;           /* of its own address, "localhost:8080" */
-    bool secure;                /* by HTTPS */
-    const char *client;         /* the address it comes from, numeric */
+    /* Of a stream: the body is what `more` has not taken yet. It sets `taken`, in bytes. What it allocates
+     * from the arena lives only until it returns. */
+    bool body_goes_on;
+    size_t taken;
+    const char *host;                            /* of its own address, "localhost:8080" */
+    bool secure;                                 /* by HTTPS */
+    const char *client;                          /* the address it comes from, numeric */
     const char *cookie, *authorization, *accept; /* or NULL */
     struct web_users *users;
     struct web_user *user;

@@ -183,7 +183,7 @@ ROUTE(GET, "/v3/clusters/{cluster}/acls", v3_acls, 0, "ACLs, filtered by the que
 ROUTE(POST, "/v3/clusters/{cluster}/acls", v3_create_acl, 0, "create an ACL")
 ROUTE(POST, "/v3/clusters/{cluster}/acls:batch", v3_create_acls, 0, "create several ACLs")
 ROUTE(DELETE, "/v3/clusters/{cluster}/acls", v3_delete_acls, 0, "delete the ACLs that match the query")
-ROUTE(POST, "/v3/clusters/{cluster}/topics/{topic}/records", v3_produce, ROUTE_LARGE,
+ROUTE(POST, "/v3/clusters/{cluster}/topics/{topic}/records", v3_produce, ROUTE_LARGE | ROUTE_STREAM,
       "write records: one object, or many in a row")
 ROUTE(POST, "/v3/clusters/{cluster}/topics/{topic}/records:batch", v3_produce_batch, ROUTE_LARGE,
       "write a batch of records, each with an id")

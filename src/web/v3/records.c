@@ -180,46 +180,121 @@ static bool make_room(struct web_request *q, struct entries *e, int n) {
     return false;
 }
 
-/* The objects of the body, one after another; blanks between them are allowed. */
-void v3_produce(struct web_request *q) {
-    struct entries e = {0};
-    struct kstr id;
-    const char *at = q->body.s, *end = at + q->body.len, *broken = NULL;
-    int n = 0;
-    for (const char *p = at; p < end; p++) n += *p == '{';
-    if (n > RECORDS_MAX) n = RECORDS_MAX;
-    if (!v3_cluster(q, &id) || !make_room(q, &e, n)) return;
-    json_t *all = json_array();
-    while (!broken && (at += strspn(at, " \t\r\n")) < end && e.n < n) {
-        json_error_t why;
-        json_t *object = json_loadb(at, (size_t)(end - at), WEB_JSON | JSON_DISABLE_EOF_CHECK, &why);
-        if (json_is_object(object))
-            take_record(q, object, (struct kstr){at, why.position}, &e);
-        else
-            broken =
-                object ? "a record must be a JSON object" : arena_printf(&q->admin.arena, "%s", why.text);
-        at += object ? why.position : 0;
-        json_array_append_new(all, object ? object : json_null());
+/* ---- objects in a row ---- */
+
+/* Finds where the objects of a body end, and looks at each byte once, however the body is cut. */
+struct row {
+    struct kstr cluster;
+    size_t seen; /* bytes of the object that has begun */
+    int64_t depth;
+    bool in_text, escaped;
+    bool has_answered;
+};
+
+/* The length of the object at the start of `text`; 0: its end has not come yet; -1: it cannot be one. */
+static ssize_t scan(struct row *s, const char *text, size_t n) {
+    if (*text != '{') return -1;
+    while (s->seen < n) {
+        char c = text[s->seen++];
+        if (s->in_text) {
+            if (c == '\n') return -1; /* a quote is missing: its sender would wait in vain */
+            s->in_text = s->escaped || c != '"';
+            s->escaped = !s->escaped && c == '\\';
+            continue;
+        }
+        s->in_text = c == '"';
+        s->depth += (c == '{') - (c == '}');
+        if (s->depth) continue;
+        n = s->seen;
+        s->seen = 0;
+        return (ssize_t)n;
     }
-    if (!e.n) {
+    return 0;
+}
+
+/* Parses the complete objects of the body into `objects`, and sets q->taken. Returns why the rest is of no
+ * use, or NULL. */
+static const char *take_objects(struct web_request *q, struct row *s, struct entries *e, json_t *objects) {
+    for (;;) {
+        json_error_t why;
+        q->taken += strspn(q->body.s + q->taken, " \t\r\n");
+        const char *at = q->body.s + q->taken;
+        if (q->taken == (size_t)q->body.len) return NULL;
+        ssize_t n = scan(s, at, (size_t)q->body.len - q->taken);
+        if (n < 0) return *at == '{' ? "a string does not end on its line" : "a record must be a JSON object";
+        if (!n) return q->body_goes_on ? NULL : "the last record is not complete";
+        if (e->n == RECORDS_MAX) return "there are too many records; send them with chunked encoding";
+        json_t *object = json_loadb(at, (size_t)n, WEB_JSON, &why);
+        if (!object) return arena_printf(&q->admin.arena, "the rest is not JSON: %s", why.text);
+        json_array_append_new(objects, object);
+        take_record(q, object, (struct kstr){at, (int32_t)n}, e);
+        q->taken += (size_t)n;
+    }
+}
+
+static void add_line(struct web_request *q, struct kstr cluster, const struct entry *e,
+                     const struct web_record *r) {
+    q->json.comma = false;
+    json_open(&q->json, '{');
+    if (e->wrong || r->error) {
+        add_error(q, e, r);
+    } else {
+        json_int(&q->json, "error_code", 200);
+        add_place(q, cluster, e, r);
+    }
+    json_close(&q->json, '}');
+    strbuf_adds(&q->json.out, "\r\n");
+}
+
+static void add_last_line(struct web_request *q, const char *why) {
+    q->json.comma = false;
+    json_open(&q->json, '{');
+    json_int(&q->json, "error_code", 400);
+    json_text(&q->json, "message", why);
+    json_close(&q->json, '}');
+    strbuf_adds(&q->json.out, "\r\n");
+}
+
+/* In the middle of a stream the request's refusal is the line of each record, and the stream goes on. */
+static void repeat_refusal(struct web_request *q, int n) {
+    const char *line = arena_printf(&q->admin.arena, "%s\r\n", strbuf_str(&q->json.out));
+    strbuf_reset(&q->json.out);
+    for (int i = 0; i < n && line; i++) strbuf_adds(&q->json.out, line);
+    q->status = 200;
+}
+
+/* Writes the records that have come, and answers with a line for each. */
+static bool produce_more(struct web_request *q) {
+    struct row *s = q->state;
+    struct entries e = {0};
+    int n = 1; /* one may have begun before */
+    for (int32_t i = (int32_t)s->seen; i < q->body.len && n < RECORDS_MAX; i++) n += q->body.s[i] == '{';
+    if (!make_room(q, &e, n)) return false;
+    json_t *objects = json_array();
+    const char *broken = take_objects(q, s, &e, objects);
+    if (!e.n && !s->has_answered && (broken || !q->body_goes_on)) {
         web_refuse(q, 400, 400, "%s", broken ? broken : "there is no record in the body");
     } else if (write_entries(q, &e)) {
-        for (int i = 0; i < e.n; i++) {
-            q->json.comma = false;
-            json_open(&q->json, '{');
-            if (e.v[i].wrong || e.records[i].error) {
-                add_error(q, &e.v[i], &e.records[i]);
-            } else {
-                json_int(&q->json, "error_code", 200);
-                add_place(q, id, &e.v[i], &e.records[i]);
-            }
-            json_close(&q->json, '}');
-            strbuf_adds(&q->json.out, "\r\n");
-        }
-        if (broken)
-            strbuf_addf(&q->json.out, "{\"error_code\":400,\"message\":\"the rest is not JSON\"}\r\n");
+        for (int i = 0; i < e.n; i++) add_line(q, s->cluster, &e.v[i], &e.records[i]);
+    } else if (s->has_answered) {
+        repeat_refusal(q, e.n);
+        q->more = produce_more;
     }
-    json_decref(all);
+    if (broken && q->status == 200) add_last_line(q, broken);
+    s->has_answered |= e.n > 0;
+    json_decref(objects);
+    return !broken && q->status == 200;
+}
+
+/* The objects of the body, one after another; blanks between them are allowed. */
+void v3_produce(struct web_request *q) {
+    struct row *s = q->state = arena_calloc(&q->admin.arena, 1, sizeof *s);
+    struct metadata_response topic;
+    if (!v3_cluster(q, &s->cluster)) return;
+    if (!q->body_goes_on)
+        produce_more(q);
+    else if (v3_metadata(q, q->args[1], &topic))
+        q->more = produce_more;
 }
 
 /* {"entries":[{"id":…, …},…]} */

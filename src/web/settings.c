@@ -1,0 +1,42 @@
+#include "web/settings.h"
+
+#include "base/err.h"
+#include "config/rest.h"
+#include "web/target.h"
+
+enum { DAY_MS = 24 * 60 * 60 * 1000 };
+
+static const struct number {
+    char name[40];
+    size_t at; /* in struct web_settings */
+    int64_t standard, least, most;
+} numbers[] = {
+    {"idle.timeout.ms", offsetof(struct web_settings, idle_ms), 60000, 100, DAY_MS},
+};
+enum { NUMBERS = sizeof numbers / sizeof *numbers };
+
+static int64_t *place_of(struct web_settings *s, const struct number *n) {
+    return (int64_t *)((char *)s + n->at);
+}
+
+static int read_one(struct web_settings *s, const char *name, const char *value, struct strbuf *error) {
+    for (const struct number *n = numbers; n < numbers + NUMBERS; n++) {
+        if (strcmp(n->name, name) != 0) continue;
+        if (!number_parse(kstr_of(value), n->least, n->most, place_of(s, n))) return 0;
+        strbuf_addf(error, CONFIG_REST "%s: write a number from %lld to %lld", name, (long long)n->least,
+                    (long long)n->most);
+        return OE_INVALID;
+    }
+    strbuf_addf(error, CONFIG_REST "%s: there is no such setting", name);
+    return OE_INVALID;
+}
+
+int web_settings_read(struct web_settings *s, const struct config_layer *all, struct strbuf *error) {
+    int err = 0;
+    for (const struct number *n = numbers; n < numbers + NUMBERS; n++) *place_of(s, n) = n->standard;
+    for (int32_t i = 0; i < all->n && !err; i++) {
+        const char *name = config_rest_name(all->pairs[i].name);
+        if (name && all->pairs[i].value) err = read_one(s, name, all->pairs[i].value, error);
+    }
+    return err;
+}

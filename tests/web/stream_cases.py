@@ -1,0 +1,198 @@
+"""REST v3's produce as a stream: each record is answered while the request goes on."""
+
+import contextlib
+import json
+import os
+import socket
+import ssl
+import subprocess
+import tempfile
+import threading
+
+from lib import bound, certificates
+from lib.broker import Broker
+from lib.case import case, check, equal, main, wait_for
+from lib.door import SCRAM, Door
+from lib.sasl import Guarded
+
+
+def record(text):
+    return json.dumps({"value": {"type": "STRING", "data": text}}).encode()
+
+
+class Stream:
+    """A chunked POST on a socket of its own."""
+
+    def __init__(self, door, topic="t", headers="", cluster=None):
+        self.socket = socket.create_connection(("127.0.0.1", int(door.address.rsplit(":", 1)[1])), timeout=60)
+        if door.address.startswith("https"):
+            self.socket = ssl._create_unverified_context().wrap_socket(self.socket)  # pylint: disable=protected-access
+        self.file = self.socket.makefile("rb")
+        self.head = (f"POST /v3/clusters/{cluster or door.id}/topics/{topic}/records HTTP/1.1\r\nHost: localhost\r\n"
+                     f"Transfer-Encoding: chunked\r\n{headers}\r\n").encode()  # fmt: skip
+        self.socket.sendall(self.head)
+        self.lines = None
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.file.close()
+        self.socket.close()
+
+    def send(self, *chunks):
+        """b"" ends the body."""
+        self.socket.sendall(b"".join(b"%x\r\n%s\r\n" % (len(chunk), chunk) for chunk in chunks))
+
+    def status(self):
+        status = int(self.file.readline().split()[1])
+        headers = dict(line.decode().strip().lower().split(": ", 1) for line in iter(self.file.readline, b"\r\n"))
+        self.lines = self.split(int(headers["content-length"]) if "content-length" in headers else None)
+        return status
+
+    def split(self, length):
+        if length is not None:
+            yield from map(json.loads, self.file.read(length).splitlines())
+            return
+        while size := int(self.file.readline(), 16):
+            yield from map(json.loads, self.file.read(size + 2)[:-2].splitlines())
+        self.file.readline()
+
+    def codes(self):
+        """Of the lines up to the end of the answer."""
+        return [line["error_code"] for line in self.lines]
+
+
+@contextlib.contextmanager
+def a_door(*options, **more):
+    with Broker("ottla") as broker, Door(broker.start().bootstrap, *options, **more) as door:
+        door.create("t")
+        yield door
+
+
+def converse(door):
+    with Stream(door) as stream:
+        for offset in range(20):
+            stream.send(record(str(offset)))
+            if not offset:
+                equal(stream.status(), 200, "status")
+            equal(next(stream.lines)["offset"], offset, "offset")
+        stream.send(b'{"value":{"type":"BINARY","data":"?"}}')
+        equal(next(stream.lines)["error_code"], 422, "a wrong record")
+        tricky = '}{"\\ \u00e9'
+        for byte in record(tricky):
+            stream.send(bytes([byte]))
+        equal(next(stream.lines)["offset"], 20, "a record in single bytes")
+        stream.send(b"\n", record("a") + record("b")[:9])
+        equal(next(stream.lines)["offset"], 21, "the record before half a one")
+        stream.send(record("b")[9:], b"")
+        equal(stream.codes(), [200], "the rest")
+    equal(door.messages("t", **{"from": 20, "partition": 0})[0]["value"], {"text": tricky}, "what has arrived")
+
+
+@case(needs=())
+def each_record_is_answered_before_the_next():
+    with a_door() as door:
+        converse(door)
+        with Stream(door) as stream:
+            equal(stream.status(), 200, "the header, for a client that waits for it")
+            stream.send(record("x"))
+            equal(next(stream.lines)["error_code"], 200, "code")
+            equal(door.v3("topics/t", "DELETE")[0], 204, "delete")
+            wait_for(lambda: door.v3("topics/t")[0] == 404, "the end of the topic")
+            stream.send(record("x") * 2)
+            equal([next(stream.lines)["error_code"] for _ in range(2)], [40403] * 2, "each record has its line")
+            door.create("t")
+            stream.send(record("x"), b"[1]", record("y"))
+            equal(stream.codes(), [200, 400], "what is no record ends the answer")
+        still_open = Stream(door)
+        still_open.send(record("x"))
+        equal(still_open.status(), 200, "a stream that the door's end interrupts")
+    with still_open:
+        pass
+
+
+@case(needs=())
+def over_https():
+    with tempfile.TemporaryDirectory() as folder:
+        with a_door("--certificate", certificates.Authority(folder).sign("/CN=one"), listen="HTTPS://127.0.0.1:0") as door:
+            converse(door)
+
+
+@case(needs=())
+def with_curl():
+    """It sends Expect: 100-continue, and with `-T .` it reads while its input is idle."""
+    with a_door() as door:
+        command = ["curl", "-sN", "-X", "POST", "-T", ".", f"{door.address}/v3/clusters/{door.id}/topics/t/records"]
+        with bound.popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0) as curl:
+            for offset in range(3):
+                curl.stdin.write(record("x"))
+                equal(json.loads(curl.stdout.readline())["offset"], offset, "offset")
+        equal(curl.returncode, 0, "curl's status")
+
+
+@case(needs=())
+def refusals():
+    """A client that asks first is refused before it sends; another may finish its body."""
+    expect = "Expect: 100-continue\r\n"
+    with Guarded().start() as broker, Door(broker.bootstrap) as door, Door(broker.guarded, *SCRAM) as guarded:
+        door.create("t")
+        for way, topic, status in ((door, "none", 404), (guarded, "t", 401)):
+            with Stream(way, topic, expect, door.id) as stream:
+                equal(stream.status(), status, "instead of 100 Continue")
+            with Stream(way, topic, "", door.id) as stream:
+                stream.send(*[record("x" * 100000)] * 100, b"")
+                equal((stream.status(), len(stream.codes())), (status, 1), "after a large body")
+        for body in (b" ", b"{", b"7", b'{"a":}', b'{"a":"\n'):
+            with Stream(door, headers=expect) as stream:
+                equal(stream.status(), 100, "status")
+                stream.send(body, b"")
+                equal((stream.status(), stream.codes()), (400, [400]), f"{body}")
+        with Stream(door, headers=expect) as stream:
+            equal(stream.status(), 100, "status")
+            stream.send(b'{"value":{"data":"', *[b"x" * (1 << 20)] * 65)
+            equal((stream.status(), stream.codes()), (413, [413]), "a record without an end")
+        equal(door.messages("t")[:-1], [], "records")
+
+
+@case(needs=())
+def a_long_stream_takes_little_memory():
+    """More than any other body may have."""
+    with a_door() as door, Stream(door) as stream:
+        sender = threading.Thread(target=lambda: [stream.send(record("x" * 10000) * 100 if i < 70 else b"") for i in range(71)])
+        sender.start()
+        equal(stream.status(), 200, "status")
+        equal([line["offset"] for line in stream.lines], list(range(7000)), "offsets")
+        sender.join()
+        check(door.memory("VmHWM") < 50 << 20, f"the door has taken {door.memory('VmHWM') >> 20} MiB")
+
+
+@case(needs=())
+def idle_streams_take_no_threads():
+    with a_door() as door, contextlib.ExitStack() as stack:
+        for offset in range(200):
+            stream = stack.enter_context(Stream(door))
+            stream.send(record("x"))
+            equal((stream.status(), next(stream.lines)["offset"]), (200, offset), "answer")
+        threads = len(os.listdir(f"/proc/{door.process.pid}/task"))
+        check(threads < 50, f"{threads} threads")
+        stack.close()
+        wait_for(lambda: len(os.listdir(f"/proc/{door.process.pid}/fd")) < 50, "the end of their sockets")
+
+
+@case(seconds=120, needs=())
+def clients_that_keep_the_door_waiting():
+    with a_door("-X", "ottla.rest.idle.timeout.ms=1000") as door:
+        with Stream(door) as stream:
+            stream.send(record("x") + b'{"value":')
+            equal((stream.status(), stream.codes()), (200, [200, 408]), "a record that never ends")
+        with Stream(door) as stream, contextlib.suppress(ConnectionError):
+            wrong = b'{"key":1}' * 10000  # each has an answer, and the broker no work
+            for _ in range(2000):
+                stream.send(wrong)
+            check(False, "a client that never reads can send without end")
+        check(door.memory("VmHWM") < 200 << 20, f"the door has taken {door.memory('VmHWM') >> 20} MiB")
+
+
+if __name__ == "__main__":
+    main()
