@@ -44,8 +44,8 @@ static void read_batch(struct admin_fetch *f, struct codec *c, const uint8_t *ba
     f->unreadable |= more < 0;
 }
 
-static void read_batches(struct admin_fetch *f, const struct fetch_response_partition_data *p) {
-    struct codec *c = codec_create();
+void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partition_data *p) {
+    struct codec *c = p->records.len > 0 ? codec_create() : NULL;
     int64_t n;
     int32_t aborted_n = p->aborted_transactions_n > 0 ? p->aborted_transactions_n : 0;
     if (aborted_n) qsort(p->aborted_transactions, (size_t)aborted_n, sizeof(aborted), by_first_offset);
@@ -59,7 +59,7 @@ static void read_batches(struct admin_fetch *f, const struct fetch_response_part
             read_batch(f, c, batch, (size_t)n);
         f->next = batch_last_offset(batch) + 1;
     }
-    codec_destroy(c);
+    if (c) codec_destroy(c);
 }
 
 int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
@@ -104,7 +104,7 @@ int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
         f->received = p->records.len > 0 ? p->records.len : 0;
         f->log_start = p->log_start_offset;
         f->last_stable = p->last_stable_offset;
-        read_batches(f, p);
+        admin_fetch_read(f, p);
     }
     arena_free(&memory);
     return code;

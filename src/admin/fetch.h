@@ -29,5 +29,9 @@ struct admin_fetch {
 
 /* One request. 0, or Kafka's error code; a node that does not answer is KERR_NETWORK_EXCEPTION. */
 int16_t admin_fetch(struct admin *a, struct admin_fetch *f);
+/* For callers that fetch by themselves: reads a partition's answer, and sets `next` and `unreadable`. `each`
+ * may lower `to`; `next` may then lie beyond it. */
+struct fetch_response_partition_data;
+void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partition_data *p);
 
 #endif

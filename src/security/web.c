@@ -69,6 +69,18 @@ static int shake_hands(struct asking *a, const struct target *t) {
     return 0;
 }
 
+static int send_all(struct asking *a, const struct strbuf *out) {
+    int err = strbuf_ok(out) ? 0 : OE_LIMIT;
+    for (size_t at = 0; !err && at < out->len;) {
+        ssize_t n = stream_send(&a->stream, out->s + at, out->len - at, false);
+        if (n > 0)
+            at += (size_t)n;
+        else
+            err = n == OE_AGAIN ? wait_for(a, true) : OE_CLOSED;
+    }
+    return err ? refuse(a->error, a->q->url, "does not accept the request") : 0;
+}
+
 static int say(struct asking *a, const struct target *t) {
     const struct web_question *q = a->q;
     const char *body = q->form ? q->form : q->json;
@@ -84,17 +96,10 @@ static int say(struct asking *a, const struct target *t) {
         strbuf_addf(&out, "Content-Type: application/%s\r\nContent-Length: %zu\r\n",
                     q->form ? "x-www-form-urlencoded" : "json", strlen(body));
     strbuf_addf(&out, "\r\n%s", body ? body : "");
-    int err = strbuf_ok(&out) ? 0 : OE_LIMIT;
-    for (size_t at = 0; !err && at < out.len;) {
-        ssize_t n = stream_send(&a->stream, out.s + at, out.len - at, false);
-        if (n > 0)
-            at += (size_t)n;
-        else
-            err = n == OE_AGAIN ? wait_for(a, true) : OE_CLOSED;
-    }
+    int err = send_all(a, &out);
     if (out.s) explicit_bzero(out.s, out.len);
     strbuf_free(&out);
-    return err ? refuse(a->error, q->url, "does not accept the request") : 0;
+    return err;
 }
 
 /* Until the server ends the connection, as it was asked to. */
@@ -112,8 +117,7 @@ static int hear(struct asking *a, struct strbuf *in) {
     return 0;
 }
 
-/* A header's value, after its name and the colon; NULL: it is not there. */
-static const char *header(const char *head, const char *name) {
+const char *web_header_value(const char *head, const char *name) {
     for (const char *line = strstr(head, "\r\n"); line; line = strstr(line + 2, "\r\n")) {
         if (strncasecmp(line + 2, name, strlen(name)) != 0) continue;
         line += 2 + strlen(name);
@@ -144,8 +148,8 @@ static int read_answer(const struct asking *a, struct strbuf *in, struct strbuf 
     *body = 0;
     body += 4;
     size_t n = (size_t)(in->s + in->len - body);
-    const char *status = in->s + strcspn(in->s, " "), *length = header(in->s, "content-length:"),
-               *coding = header(in->s, "transfer-encoding:");
+    const char *status = in->s + strcspn(in->s, " "), *length = web_header_value(in->s, "content-length:"),
+               *coding = web_header_value(in->s, "transfer-encoding:");
     if (a->q->status) *a->q->status = (int)strtol(status, NULL, 10);
     if (!a->q->status && strncmp(status, " 200", 4) != 0) {
         strbuf_addf(a->error, "%s answers%.*s", a->q->url, (int)strcspn(status, "\r\n"), status);
@@ -161,22 +165,47 @@ static int read_answer(const struct asking *a, struct strbuf *in, struct strbuf 
     return 0;
 }
 
+static void hang_up(struct asking *a) {
+    stream_end(&a->stream);
+    if (a->stream.fd >= 0) socket_close(a->stream.fd);
+    a->stream.fd = -1;
+}
+
+/* OE_NOTFOUND: nothing listens there. */
+static int call(struct asking *a, struct target *t) {
+    const struct web_question *q = a->q;
+    const char *why = "";
+    a->stream.fd = -1;
+    a->deadline_ms = clock_mono_ms() + q->timeout_ms;
+    if (!read_url(q->url, t)) return refuse(a->error, q->url, "is not a valid URL");
+    int fd = a->stream.fd = connect_to(t->host, t->port, q->connect_ms ? q->connect_ms : q->timeout_ms, &why);
+    if (fd >= 0) return t->tls ? shake_hands(a, t) : 0;
+    refuse(a->error, q->url, *why ? why : "cannot be reached");
+    return fd == OE_TIMEOUT ? OE_CLOSED : OE_NOTFOUND;
+}
+
 int web_ask(const struct web_question *q, struct strbuf *out, struct strbuf *error) {
     struct target t;
     struct strbuf in;
-    const char *why = "";
-    struct asking a = {.q = q, .deadline_ms = clock_mono_ms() + q->timeout_ms, .error = error};
-    if (!read_url(q->url, &t)) return refuse(error, q->url, "is not a valid URL");
-    a.stream.fd = connect_to(t.host, t.port, q->connect_ms ? q->connect_ms : q->timeout_ms, &why);
-    if (a.stream.fd < 0) return refuse(error, q->url, *why ? why : "cannot be reached");
+    struct asking a = {.q = q, .error = error};
     strbuf_init(&in, q->most ?: ANSWER_MAX);
-    int err = t.tls ? shake_hands(&a, &t) : 0;
+    int err = call(&a, &t);
     if (!err) err = say(&a, &t);
     if (!err) err = hear(&a, &in);
     if (!err) err = read_answer(&a, &in, out);
-    stream_end(&a.stream);
-    socket_close(a.stream.fd);
+    hang_up(&a);
     if (in.s) explicit_bzero(in.s, in.len);
     strbuf_free(&in);
+    return err ? OE_CLOSED : 0;
+}
+
+int web_send(const struct web_question *q, const struct strbuf *request, struct stream *to,
+             struct strbuf *error) {
+    struct target t;
+    struct asking a = {.q = q, .error = error};
+    int err = call(&a, &t);
+    if (!err) err = send_all(&a, request);
+    if (err) hang_up(&a);
+    *to = a.stream;
     return err;
 }

@@ -5,6 +5,7 @@
 
 #include "base/strbuf.h"
 
+struct stream;
 struct tls_cell;
 
 struct web_question {
@@ -22,5 +23,13 @@ struct web_question {
 
 /* Appends the body of the answer to *out. 0, or OE_CLOSED with one line in *error. */
 int web_ask(const struct web_question *q, struct strbuf *out, struct strbuf *error);
+
+/* For callers that write their own request, and wait for the answer without a worker: connects and sends.
+ * Only url, tls and the times of q count. 0 with *to, which the caller ends and closes. Otherwise to->fd is
+ * -1, and there is one line in *error: OE_NOTFOUND if nothing listens there, else OE_CLOSED. */
+int web_send(const struct web_question *q, const struct strbuf *request, struct stream *to,
+             struct strbuf *error);
+/* A header's value; name: with its colon. NULL: it is not there. */
+const char *web_header_value(const char *head, const char *name);
 
 #endif

@@ -17,6 +17,8 @@
 #include "web/exchange.h"
 #include "web/https.h"
 #include "web/registry/service.h"
+#include "web/v2/doors.h"
+#include "web/v2/instance.h"
 
 enum {
     CONNECTIONS = 4096, /* a listener */
@@ -32,6 +34,7 @@ struct door {
     char addresses[HTTP_LISTENERS][ADDRESS];
     int n;
     struct exchange_way ways[HTTP_LISTENERS];
+    struct doors *doors;
     struct https *https; /* NULL: no listener of that kind */
     char machine[MACHINE_NAME], full_name[RESOLVE_NAME];
     char *names; /* its own copy, with NULs between */
@@ -137,6 +140,30 @@ static bool start(struct door *d, struct http_listener *l) {
     return l->daemon != NULL;
 }
 
+/* Other doors are sent to a listener that other machines can reach, and to HTTPS rather than HTTP. */
+static int rank(const struct http_listener *l) {
+    return connect_is_loopback(l->host) ? !l->secure : 2 + l->secure;
+}
+
+static void open_instances(struct door *d, const struct door_options *o) {
+    struct exchanges *all = &d->all;
+    const struct http_listener *best = d->listeners;
+    for (int i = 1; i < d->n; i++)
+        if (rank(&d->listeners[i]) > rank(best)) best = &d->listeners[i];
+    d->doors =
+        doors_create(&(struct doors_options){.workers = all->workers,
+                                             .waiting = all->waiting,
+                                             .cluster = &o->cluster,
+                                             .own = web_registry_cluster(all->registry),
+                                             .settings = &all->settings,
+                                             .host = is_everywhere(best->host) ? d->full_name : best->host,
+                                             .port = best->port,
+                                             .is_secure = best->secure,
+                                             .is_everywhere = is_everywhere(best->host)});
+    all->instances = instances_create(
+        &(struct instances_options){all->workers, all->waiting, all->users, d->doors, &all->settings});
+}
+
 int door_open(const struct door_options *o, struct door **out, struct strbuf *error) {
     struct door *d = xcalloc(1, sizeof *d);
     mutex_init(&d->all.gate);
@@ -163,6 +190,7 @@ int door_open(const struct door_options *o, struct door **out, struct strbuf *er
         strbuf_adds(error, "cannot start a thread for the HTTP server");
         err = OE_LIMIT;
     }
+    if (!err) open_instances(d, o);
     for (int i = 0; i < d->n && !err; i++) {
         if (start(d, &d->listeners[i])) continue;
         strbuf_adds(error, "the HTTP server cannot be started");
@@ -185,6 +213,9 @@ void door_close(struct door *d) {
     for (int i = 0; i < d->n; i++)
         if (d->listeners[i].daemon) d->all.library.stop_daemon(d->listeners[i].daemon);
     duplexes_free(d->all.duplexes);
+    instances_free(d->all.instances);
+    doors_free(d->doors);
+    waiting_free(d->all.waiting);
     http_listeners_close(d->listeners, d->n);
     watch_close(d->all.alerts);
     web_users_free(d->all.users);

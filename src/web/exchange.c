@@ -18,6 +18,7 @@ enum {
     PIECE = 32 << 10,
     WHY_MAX = 2000,
     CALL_MS = 15000,
+    PAUSE_MS = 250,
     WORKERS = 32,
 };
 
@@ -44,6 +45,8 @@ struct exchange {
     bool crowded;    /* there was no room for the body */
 };
 
+static void on_due(struct waiter *w, bool at_end);
+
 /* ---- before the body ---- */
 
 void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c) {
@@ -53,6 +56,7 @@ void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c) {
     x->q.secure = way->secure;
     x->connection = c;
     x->fd = -1;
+    x->waiter.due = on_due;
     arena_init(&x->q.admin.arena, MEMORY_MAX);
     x->q.admin.fail = web_fail;
     x->q.admin.timeout_ms = CALL_MS;
@@ -77,6 +81,9 @@ static void read_headers(struct exchange *x) {
     x->q.cookie = header(x, "Cookie");
     x->q.authorization = header(x, "Authorization");
     x->q.accept = header(x, "Accept");
+    x->q.door = header(x, "Ottla-Door");
+    x->q.fd = x->fd;
+    x->q.instances = x->all->instances;
     x->by_console = header(x, "X-Requested-With") != NULL;
     info = x->all->library.get_connection_info(x->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
     if (info) socket_peer_unpack(info->client_addr, &x->peer);
@@ -164,8 +171,57 @@ static void answer(struct exchange *x) {
     if (!identify(x)) return;
     q->admin.client = web_user_client(x->all->users, q->user);
     x->route->answer(q);
+}
+
+/* A request that waits keeps no client of the cluster. */
+static void return_client(struct exchange *x) {
+    if (x->q.admin.client) web_user_return(x->all->users, x->q.user, x->q.admin.client);
+    x->q.admin.client = NULL;
+}
+
+/* After a wait, of which there may be very many: it gets a client, and an arena for this turn alone. */
+static struct arena begin_turn(struct exchange *x) {
+    struct arena lasting = x->q.admin.arena;
+    arena_init(&x->q.admin.arena, MEMORY_MAX);
+    x->q.admin.client = web_user_client(x->all->users, x->q.user);
+    return lasting;
+}
+
+static void end_turn(struct exchange *x, const struct arena *lasting) {
+    arena_free(&x->q.admin.arena);
+    x->q.admin.arena = *lasting;
+    return_client(x);
+}
+
+static void answer_again(struct exchange *x) {
+    void (*again)(struct web_request * q) = x->q.again;
+    if (socket_peer_ended(x->fd)) {
+        web_refuse(&x->q, 400, 0, "the client has closed the connection");
+        return;
+    }
+    struct arena lasting = begin_turn(x);
+    x->q.again = NULL;
+    again(&x->q);
+    end_turn(x, &lasting);
+}
+
+static void refuse_at_end(struct exchange *x) { web_refuse(&x->q, 503, 0, "the server is stopping"); }
+
+/* false: the request pauses, and is no longer this worker's. */
+static bool make_answer(struct exchange *x) {
+    struct web_request *q = &x->q;
+    if (q->again)
+        answer_again(x);
+    else
+        answer(x);
+    if (q->again) {
+        return_client(x);
+        if (waiting_add(x->all->waiting, &x->waiter, &q->wait)) return false;
+        refuse_at_end(x);
+    }
     if (!strbuf_ok(&q->json.out) && !q->more)
         web_refuse(q, 507, 0, "the answer has more than %d MiB; ask for less", ANSWER_MAX >> 20);
+    return true;
 }
 
 /* Says what the answer holds while it waits for its reader. */
@@ -176,7 +232,7 @@ static void hold(struct exchange *x) {
 static void work(struct job *j) {
     struct exchange *x = (struct exchange *)((char *)j - offsetof(struct exchange, job));
     if (x->state == WORKING) {
-        answer(x);
+        if (!make_answer(x)) return;
         x->ended = !x->q.more;
     } else {
         x->q.pauses = false;
@@ -197,7 +253,7 @@ static bool submit(struct exchange *x) {
         /* long answers do not keep short ones waiting */
         x->job = (struct job){.work = work, .lane = x->state == ANSWERING ? &x->all->workers : NULL};
         if (x->q.pauses)
-            waiting_add(x->all->waiting, &x->waiter);
+            waiting_add(x->all->waiting, &x->waiter, x->q.wait.ms ? &x->q.wait : &(struct wait){PAUSE_MS});
         else
             workers_submit(x->all->workers, &x->job);
     }
@@ -208,7 +264,9 @@ static bool submit(struct exchange *x) {
 /* Its pause is over, or there is no more time for the answer. */
 static void on_due(struct waiter *w, bool at_end) {
     struct exchange *x = (struct exchange *)((char *)w - offsetof(struct exchange, waiter));
+    x->job.lane = &x->all->workers;
     if (at_end) {
+        if (x->state == WORKING) refuse_at_end(x);
         x->ended = true;
         x->all->library.resume_connection(x->connection);
     } else {
@@ -219,7 +277,7 @@ static void on_due(struct waiter *w, bool at_end) {
 static void release(struct web_request *q) {
     struct exchange *x = (struct exchange *)q;
     if (q->done) q->done(q);
-    if (q->admin.client) web_user_return(x->all->users, q->user, q->admin.client);
+    return_client(x);
     web_user_release(x->all->users, q->user);
     atomic_fetch_sub(&x->all->bodies, (long long)x->body.cap);
     json_decref(q->parsed);
@@ -231,23 +289,16 @@ static void release(struct web_request *q) {
 
 /* ---- streams ---- */
 
-/* Between its turns a stream keeps no client of the cluster, and nothing that a turn has allocated. */
 static bool take_turn(struct web_request *q, bool first) {
     struct exchange *x = (struct exchange *)q;
-    bool goes_on;
     if (first) {
         answer(x);
-        goes_on = q->more != NULL;
-    } else {
-        struct arena lasting = q->admin.arena;
-        arena_init(&q->admin.arena, MEMORY_MAX);
-        q->admin.client = web_user_client(x->all->users, q->user);
-        goes_on = q->more(q);
-        arena_free(&q->admin.arena);
-        q->admin.arena = lasting;
+        return_client(x);
+        return q->more != NULL;
     }
-    if (q->admin.client) web_user_return(x->all->users, q->user, q->admin.client);
-    q->admin.client = NULL;
+    struct arena lasting = begin_turn(x);
+    bool goes_on = q->more(q);
+    end_turn(x, &lasting);
     return goes_on;
 }
 
@@ -294,7 +345,7 @@ int exchanges_open(struct exchanges *all) {
                                                                .suspend = suspend,
                                                                .resume = resume,
                                                                .release = release});
-    all->waiting = waiting_create(on_due);
+    all->waiting = waiting_create();
     return all->waiting ? 0 : OE_LIMIT;
 }
 
@@ -303,7 +354,7 @@ void exchanges_close(struct exchanges *all) {
     all->closing = true;
     mutex_unlock(&all->gate);
     if (all->duplexes) duplexes_close(all->duplexes);
-    waiting_free(all->waiting);
+    waiting_close(all->waiting);
     if (all->workers) workers_destroy(all->workers); /* resumes what is suspended */
 }
 
@@ -388,9 +439,11 @@ void exchange_end(void *arg, struct MHD_Connection *c, void **state, enum MHD_Re
     struct exchange *x = *state;
     if (!x) return;
     holders_note(&x->all->holders, &x->holder, x->fd, 0);
-    if (x->duplex)
+    if (x->duplex) {
         duplex_end(x->duplex);
-    else
+    } else {
+        x->q.is_delivered = why == MHD_REQUEST_TERMINATED_COMPLETED_OK;
         release(&x->q);
+    }
     *state = NULL;
 }

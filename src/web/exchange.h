@@ -2,7 +2,7 @@
  *
  *   NEW      the header has come: is the request allowed at all? -> BODY, or answered at once
  *   BODY     collects the body -> WORKING
- *   WORKING  the connection is suspended, and a worker has the request -> ANSWERING
+ *   WORKING  the connection is suspended, and a worker has the request, or it pauses -> ANSWERING
  *   ANSWERING  sends; when a piece of a long answer has left, the worker makes the next one, after a pause
  *              if there was nothing to tell
  *   DUPLEX   instead of BODY and WORKING, for a request that is answered while it arrives (web/duplex.h)
@@ -33,6 +33,7 @@ struct exchanges {
     struct workers *workers;
     struct waiting *waiting;
     struct duplexes *duplexes;
+    struct instances *instances;
     struct web_settings settings;
     struct web_users *users;
     struct watch *alerts;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "web/route.h"
+#include "web/v2/v2.h"
 
 #define HISTORY_QUERY "span end points"
 #define ACL_QUERY "resource_type resource_name pattern_type principal host operation permission"
@@ -17,6 +18,10 @@
     "{'schema':'\\'string\\'','schemaType':'AVRO','references':[],'metadata':null,'ruleSet':null,'id':null," \
     "'version':null}"
 #define SCHEMA_CONFIG "{'compatibility':'FULL','normalize':true,'alias':null,'compatibilityGroup':null}"
+#define V2_RECORDS                                                                                           \
+    "{'records':[{'key':'4711','value':{'price':0.1},'partition':0}],'key_schema':null,'key_schema_id':"     \
+    "null,'value_schema':null,'value_schema_id':null}"
+#define V2_PARTITIONS "{'partitions':[{'topic':'orders','partition':0}]}"
 #define VALUE "{'value':'86400000'}"
 #define CHANGES(name) "{'data':[{'name':'" name "','operation':'SET','value':'86400000'}]}"
 
@@ -81,6 +86,24 @@ static const struct details {
     {api_node_history, "200", NULL, HISTORY_QUERY},
     {api_topic_history, "200", NULL, HISTORY_QUERY},
     {api_group_history, "200", NULL, HISTORY_QUERY},
+    {v2_produce, "200", V2_RECORDS},
+    {v2_produce_to_partition, "200", V2_RECORDS},
+    {v2_create_consumer, "200",
+     "{'name':'billing-1','format':'json','auto.offset.reset':'earliest','auto.commit.enable':'false',"
+     "'fetch.min.bytes':1,'consumer.request.timeout.ms':1000,'isolation.level':'read_committed'}"},
+    {v2_delete_consumer, "204"},
+    {v2_subscribe, "204", "{'topics':['orders'],'topic_pattern':null}"},
+    {v2_unsubscribe, "204"},
+    {v2_assign, "204", V2_PARTITIONS},
+    {v2_unassign, "204"},
+    {v2_seek, "204",
+     "{'offsets':[{'topic':'orders','partition':0,'offset':7}],"
+     "'timestamps':[{'topic':'orders','partition':1,'timestamp':'2026-01-31T12:00:00Z'}]}"},
+    {v2_seek_beginning, "204", V2_PARTITIONS},
+    {v2_seek_end, "204", V2_PARTITIONS},
+    {v2_records, "200", NULL, "timeout max_bytes"},
+    {v2_commit, "200", "{'offsets':[{'topic':'orders','partition':0,'offset':7,'metadata':''}]}"},
+    {v2_committed, "200", V2_PARTITIONS},
     {v3_create_topic, "201",
      "{'topic_name':'orders','partitions_count':3,'replication_factor':1,'validate_only':false,"
      "'configs':[{'name':'cleanup.policy','value':'compact'}]}"},
@@ -149,7 +172,9 @@ static void add_route(struct web_request *q, const struct route *r) {
     if (d.body)
         add_literal(j, "requestBody",
                     arena_printf(&q->admin.arena,
-                                 "{'content':{'application/json':{'schema':{'type':'object'},'example':%s}}}",
+                                 "{'content':{'%s':{'schema':{'type':'object'},'example':%s}}}",
+                                 strncmp(operations[r - routes], "v2_", 3) ? "application/json"
+                                                                           : v2_media_type(FORMAT_JSON),
                                  d.body));
     add_literal(
         j, "responses",

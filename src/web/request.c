@@ -21,12 +21,18 @@ void web_refuse(struct web_request *q, int status, int code, const char *format,
     q->status = status;
     q->type = "application/json";
     q->more = NULL;
+    q->again = NULL;
     strbuf_reset(&q->json.out);
     q->json.comma = false;
     json_open(&q->json, '{');
     json_int(&q->json, "error_code", code ? code : status);
     json_text(&q->json, "message", text);
     json_close(&q->json, '}');
+}
+
+void web_pause(struct web_request *q, void (*again)(struct web_request *q), const struct wait *wait) {
+    q->again = again;
+    q->wait = *wait;
 }
 
 /* As the REST proxy maps them: KafkaExceptionMapper. */
@@ -104,10 +110,10 @@ void web_add_header(struct web_request *q, const char *name, const char *value) 
 
 /* ---- the body ---- */
 
-json_t *web_body(struct web_request *q) {
+static json_t *parse_body(struct web_request *q, size_t flags) {
     json_error_t why;
     if (q->parsed) return q->parsed;
-    q->parsed = json_loadb(q->body.s, (size_t)q->body.len, WEB_JSON, &why);
+    q->parsed = json_loadb(q->body.s, (size_t)q->body.len, flags, &why);
     if (json_is_object(q->parsed)) return q->parsed;
     if (q->parsed)
         web_refuse(q, 400, 400, "the body must be a JSON object");
@@ -116,6 +122,9 @@ json_t *web_body(struct web_request *q) {
                    why.text);
     return NULL;
 }
+
+json_t *web_body(struct web_request *q) { return parse_body(q, WEB_JSON); }
+json_t *web_records_body(struct web_request *q) { return parse_body(q, WEB_RECORDS_JSON); }
 
 bool web_whole(const json_t *x, int64_t *v) {
     static const double most = 9007199254740992; /* 2^53: every whole number up to here is a double */
@@ -133,7 +142,9 @@ static bool wrong_member(struct web_request *q, const char *name, const char *wh
 bool web_member_text(struct web_request *q, const json_t *object, const char *name, struct kstr *v) {
     const json_t *x = json_object_get(object, name);
     if (!x || json_is_null(x)) return true;
-    if (!json_is_string(x) || json_string_length(x) > INT32_MAX) return wrong_member(q, name, "a string");
+    if (!json_is_string(x) || json_string_length(x) > INT32_MAX ||
+        strlen(json_string_value(x)) != json_string_length(x))
+        return wrong_member(q, name, "a string");
     *v = (struct kstr){json_string_value(x), (int32_t)json_string_length(x)};
     return true;
 }

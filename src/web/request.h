@@ -5,12 +5,14 @@
 
 #include "admin/admin.h"
 #include "web/target.h"
+#include "web/waiting.h"
 #include "wire/json.h"
 
 enum web_method { WEB_GET, WEB_POST, WEB_PUT, WEB_PATCH, WEB_DELETE, WEB_METHODS };
 
 enum { WEB_ARGS = 8, WEB_HEADERS = 4 };
 
+struct instances;
 struct json_t; /* of jansson */
 struct watch;
 struct web_cluster;
@@ -31,6 +33,9 @@ struct web_request {
     bool secure;                                 /* by HTTPS */
     const char *client;                          /* the address it comes from, numeric */
     const char *cookie, *authorization, *accept; /* or NULL */
+    const char *door; /* another door has passed it on (web/v2/forward.h), or NULL */
+    int fd;           /* of its connection */
+    struct instances *instances;
     struct web_users *users;
     struct web_user *user;
     struct watch *alerts;
@@ -53,9 +58,12 @@ struct web_request {
      * done: at the end, in any case. Both may be NULL. */
     bool (*more)(struct web_request *q);
     void (*done)(struct web_request *q);
-    void *state;  /* of these two */
-    size_t holds; /* bytes that `state` keeps between two pieces, if they can be many */
-    bool pauses;  /* set by `more` when there is nothing to tell now: it is not called again at once */
+    void *state;      /* of these two */
+    size_t holds;     /* bytes that `state` keeps between two pieces, if they can be many */
+    bool pauses;      /* set by `more` when there is nothing to tell now: it is not called again at once */
+    struct wait wait; /* that pause, if not the usual one */
+    void (*again)(struct web_request *q); /* web_pause's */
+    bool is_delivered;                    /* for `done`: the whole answer was sent */
 };
 
 /* The answer is an error, whatever has been written so far: {"error_code":…,"message":"…"}. code 0: the
@@ -64,6 +72,9 @@ void web_refuse(struct web_request *q, int status, int code, const char *format,
     __attribute__((format(printf, 4, 5)));
 /* The same for an error of Kafka's about `what`; message: of the broker, may be null. */
 void web_refuse_kafka(struct web_request *q, const char *what, int16_t code, struct kstr message);
+/* The answer is not ready. After the wait, which takes no worker, `again` goes on with it, unless the client
+ * has gone. What it allocates from the arena lives only until it returns. */
+void web_pause(struct web_request *q, void (*again)(struct web_request *q), const struct wait *wait);
 /* The `fail` of q->admin. */
 void web_fail(struct admin *a, const char *line);
 /* Asks the cluster. false: an error answer is set. Errors within the response are the caller's. */
@@ -74,6 +85,9 @@ bool web_call_any(struct web_request *q, int16_t key, const void *request, void 
 struct json_t *web_body(struct web_request *q);
 /* How bodies are parsed: a number of any length is allowed, because it may be a record's. */
 #define WEB_JSON (JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL)
+/* The same for a body with records, whose strings may have NULs; web_member_text refuses those. */
+#define WEB_RECORDS_JSON (WEB_JSON | JSON_ALLOW_NUL)
+struct json_t *web_records_body(struct web_request *q);
 /* false: not a whole number. */
 bool web_whole(const struct json_t *x, int64_t *v);
 /* Its members, of the type that is wanted. Absent and null are allowed: *v stays. false: an error answer is

@@ -103,6 +103,41 @@ ROUTE(PATCH, "/api/alerts/rules/{rule}", api_set_alert_rule, 0, "change settings
 ROUTE(POST, "/api/alerts/silences", api_silence, 0, "add a silence, or replace it")
 ROUTE(DELETE, "/api/alerts/silences/{silence}", api_unsilence, 0, "remove a silence")
 
+/* ---- REST v2 ---- */
+ROUTE(GET, "/brokers", v2_brokers, 0, "the ids of the running brokers")
+ROUTE(GET, "/topics", v2_topics, 0, "the names of the topics")
+ROUTE(GET, "/topics/{topic}", v2_one_topic, 0, "a topic, with its configuration and partitions")
+ROUTE(POST, "/topics/{topic}", v2_produce, ROUTE_LARGE, "write records")
+ROUTE(GET, "/topics/{topic}/partitions", v2_partitions, 0, "the partitions of a topic")
+ROUTE(GET, "/topics/{topic}/partitions/{partition}", v2_one_partition, 0, "a partition")
+ROUTE(POST, "/topics/{topic}/partitions/{partition}", v2_produce_to_partition, ROUTE_LARGE,
+      "write records to a partition")
+ROUTE(GET, "/topics/{topic}/partitions/{partition}/offsets", v2_partition_offsets, 0,
+      "the start and end offsets of a partition")
+ROUTE(POST, "/consumers/{group}", v2_create_consumer, 0, "create a consumer instance")
+ROUTE(DELETE, "/consumers/{group}/instances/{instance}", v2_delete_consumer, 0, "delete a consumer instance")
+ROUTE(POST, "/consumers/{group}/instances/{instance}/subscription", v2_subscribe, 0,
+      "subscribe to topics, or to a pattern")
+ROUTE(GET, "/consumers/{group}/instances/{instance}/subscription", v2_subscription, 0,
+      "the subscribed topics")
+ROUTE(DELETE, "/consumers/{group}/instances/{instance}/subscription", v2_unsubscribe, 0, "leave the group")
+ROUTE(POST, "/consumers/{group}/instances/{instance}/assignments", v2_assign, 0,
+      "read these partitions, without joining the group")
+ROUTE(GET, "/consumers/{group}/instances/{instance}/assignments", v2_assignment, 0,
+      "the partitions that it reads")
+ROUTE(DELETE, "/consumers/{group}/instances/{instance}/assignments", v2_unassign, 0,
+      "stop reading the assigned partitions")
+ROUTE(POST, "/consumers/{group}/instances/{instance}/positions", v2_seek, 0, "go to offsets or times")
+ROUTE(POST, "/consumers/{group}/instances/{instance}/positions/beginning", v2_seek_beginning, 0,
+      "go to the start of partitions")
+ROUTE(POST, "/consumers/{group}/instances/{instance}/positions/end", v2_seek_end, 0,
+      "go to the end of partitions")
+ROUTE(GET, "/consumers/{group}/instances/{instance}/records", v2_records, 0, "read the next records")
+ROUTE(POST, "/consumers/{group}/instances/{instance}/offsets", v2_commit, 0,
+      "commit offsets; without a body, those of all records read")
+ROUTE(GET, "/consumers/{group}/instances/{instance}/offsets", v2_committed, 0,
+      "the committed offsets of the partitions in the body")
+
 /* ---- REST v3 ---- */
 ROUTE(GET, "/v3/clusters", v3_clusters, 0, "the cluster that this server connects to")
 ROUTE(GET, "/v3/clusters/{cluster}", v3_one_cluster, 0, "the cluster")

@@ -1,5 +1,7 @@
 #include "web/settings.h"
 
+#include <strings.h>
+
 #include "base/err.h"
 #include "config/rest.h"
 #include "web/target.h"
@@ -12,6 +14,9 @@ static const struct number {
     int64_t standard, least, most;
 } numbers[] = {
     {"idle.timeout.ms", offsetof(struct web_settings, idle_ms), 60000, 100, DAY_MS},
+    {"consumer.instance.timeout.ms", offsetof(struct web_settings, instance_ms), 300000, 100, 30LL * DAY_MS},
+    {"consumer.instances.max", offsetof(struct web_settings, instances_max), 1000, 0, 100000},
+    {"consumer.session.timeout.ms", offsetof(struct web_settings, session_ms), 15000, 1000, DAY_MS},
 };
 enum { NUMBERS = sizeof numbers / sizeof *numbers };
 
@@ -19,7 +24,25 @@ static int64_t *place_of(struct web_settings *s, const struct number *n) {
     return (int64_t *)((char *)s + n->at);
 }
 
+static int read_peers(struct web_settings *s, const char *list, struct strbuf *error) {
+    int n = 0;
+    for (const char *p = s->peers = list; *(p += strspn(p, ", \t")); p += strcspn(p, ", \t")) {
+        bool is_url = !strncasecmp(p, "http://", 7) || !strncasecmp(p, "https://", 8);
+        if (is_url && strcspn(p, ", \t") < DOOR_URL && ++n <= DOORS_MAX) continue;
+        strbuf_addf(error,
+                    CONFIG_REST "peers: write up to %d addresses like http://host:8080, separated by commas",
+                    DOORS_MAX);
+        return OE_INVALID;
+    }
+    return 0;
+}
+
 static int read_one(struct web_settings *s, const char *name, const char *value, struct strbuf *error) {
+    if (!strcmp(name, "peers")) return read_peers(s, value, error);
+    if (!strncmp(name, "ssl.", 4)) {
+        s->has_tls = true;
+        return 0;
+    }
     for (const struct number *n = numbers; n < numbers + NUMBERS; n++) {
         if (strcmp(n->name, name) != 0) continue;
         if (!number_parse(kstr_of(value), n->least, n->most, place_of(s, n))) return 0;

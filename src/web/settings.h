@@ -5,8 +5,16 @@
 #include "base/strbuf.h"
 #include "config/config.h"
 
+enum { DOORS_MAX = 64, DOOR_URL = 300 }; /* of the other doors */
+
 struct web_settings {
     int64_t idle_ms; /* how long a client may keep the door waiting */
+    /* of consumer instances */
+    int64_t instance_ms; /* how long one lives without a request */
+    int64_t instances_max;
+    int64_t session_ms;
+    const char *peers; /* URLs of the other doors, with commas; NULL: they find each other. Borrowed */
+    bool has_tls;      /* there are keys ottla.rest.ssl.… */
 };
 
 /* 0, or OE_INVALID with one line in *error. */

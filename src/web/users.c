@@ -3,6 +3,8 @@
  * only as a keyed hash; the password itself is needed for each new connection to the cluster. */
 #include "web/users.h"
 
+#include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -109,6 +111,57 @@ const char *web_user_name(const struct web_user *user) {
     return user->name && *user->name ? user->name : NULL;
 }
 
+struct client_security *web_user_security(const struct web_user *user) {
+    return user->security;
+}
+
+/* The cluster has checked the token. One without a subject stands only for itself. */
+static void add_bearer(const char *token, struct strbuf *out) {
+    const char *payload = token + strcspn(token, ".");
+    struct strbuf text;
+    payload += *payload == '.';
+    strbuf_init(&text, BEARER_MAX);
+    json_t *claims = base64_decode_url(payload, strcspn(payload, "."), &text)
+                         ? NULL
+                         : json_loadb(strbuf_str(&text), text.len, 0, NULL);
+    const char *subject = json_string_value(json_object_get(claims, "sub")),
+               *issuer = json_string_value(json_object_get(claims, "iss"));
+    if (subject)
+        strbuf_addf(out, "%zu %s %s", strlen(subject), subject, issuer ? issuer : "");
+    else
+        strbuf_adds(out, token);
+    json_decref(claims);
+    strbuf_free(&text);
+}
+
+const char *web_user_owner(const struct web_users *u, const struct web_user *user, char text[WEB_OWNER]) {
+    struct strbuf who;
+    uint64_t digest[2];
+    snprintf(text, WEB_OWNER, "%s%s", user->name ? "user " : "", user->name ? user->name : "");
+    if (!user->name || *user->name) return text;
+    strbuf_init(&who, 2 * BEARER_MAX);
+    add_bearer(user->password, &who);
+    siphash128(&u->secret, strbuf_str(&who), who.len, digest);
+    snprintf(text, WEB_OWNER, "token %" PRIx64 " %" PRIx64, digest[0], digest[1]);
+    strbuf_free(&who);
+    return text;
+}
+
+bool web_user_same_password(const struct web_user *a, const struct web_user *b) {
+    return !a->password || !strcmp(a->password, b->password);
+}
+
+void web_user_add_authorization(const struct web_user *user, struct strbuf *out) {
+    char pair[2 * WEB_NAME_MAX + 2];
+    if (user->name && !*user->name) strbuf_addf(out, "Authorization: Bearer %s\r\n", user->password);
+    if (!web_user_name(user)) return;
+    snprintf(pair, sizeof pair, "%s:%s", user->name, user->password);
+    strbuf_adds(out, "Authorization: Basic ");
+    base64_add(out, pair, strlen(pair));
+    strbuf_adds(out, "\r\n");
+    explicit_bzero(pair, sizeof pair);
+}
+
 static struct client *new_client(struct web_users *u, struct web_user *user) {
     struct client *c;
     int err = client_create(&(struct client_options){.bootstrap = u->cluster.bootstrap,
@@ -177,6 +230,13 @@ void web_user_release(struct web_users *u, struct web_user *user) {
 
 static struct web_user *hold(struct web_user *user) {
     user->held++;
+    return user;
+}
+
+struct web_user *web_user_hold(struct web_users *u, struct web_user *user) {
+    mutex_lock(&u->lock);
+    hold(user);
+    mutex_unlock(&u->lock);
     return user;
 }
 

@@ -13,6 +13,7 @@
 #include "wire/types.h"
 
 struct client;
+struct client_security;
 struct config_outside;
 struct web_user;
 struct web_users;
@@ -44,12 +45,23 @@ int web_users_by_authorization(struct web_users *u, const char *header, const ch
                                struct web_user **out, struct strbuf *why);
 /* The user of a session, or without a login the one that all share. NULL: there is none. */
 struct web_user *web_users_by_session(struct web_users *u, const char *token);
+struct web_user *web_user_hold(struct web_users *u, struct web_user *user); /* once more */
 void web_user_release(struct web_users *u, struct web_user *user);
 /* NULL: nobody in particular, or the bearer of a token. */
 const char *web_user_name(const struct web_user *user);
 /* A key under which to remember something about this login. */
 void web_user_digest(const struct web_users *u, const struct web_user *user, struct kstr about,
                      uint64_t digest[2]);
+/* Who it is, whatever the password or token: the name, or the token's issuer and subject. "": nobody in
+ * particular. Returns text. */
+enum { WEB_OWNER = WEB_NAME_MAX + 8 };
+const char *web_user_owner(const struct web_users *u, const struct web_user *user, char text[WEB_OWNER]);
+/* Of two logins of the same owner. */
+bool web_user_same_password(const struct web_user *a, const struct web_user *b);
+/* For connections of its own; lives as long as the user is held. NULL: in the clear. */
+struct client_security *web_user_security(const struct web_user *user);
+/* Appends the line of an HTTP header with which the user logs in at another door, if there is a login. */
+void web_user_add_authorization(const struct web_user *user, struct strbuf *out);
 
 /* The name of its cookie: it includes the port, because browsers share cookies between ports. */
 enum { WEB_COOKIE = 16 };

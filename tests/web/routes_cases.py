@@ -140,7 +140,7 @@ def each_route_without_a_login_and_with_too_much():
             path = re.sub(r"\{\w+\}", "1", route)
             if (method, route) not in free:
                 equal(door.ask(path, method, {} if method in ("POST", "PUT", "PATCH") else None)[0], 401, f"{method} {route}")
-            most = 64 << 20 if method == "POST" and re.search(r"/records(:batch)?$|^/api/moves$|/subjects/", route) else 1 << 20
+            most = 64 << 20 if method == "POST" and re.search(r"/records(:batch)?$|^/api/moves$|/subjects/|^/topics/", route) else 1 << 20
             status, answer = door.ask(path, method, bytes(most + 1))
             equal((status, answer["message"]), (413, f"the body has more than {most} bytes"), f"{method} {route}")
         for path, headers in ((f"/api/topics/{'x' * 100000}/partitions", {}), ("/api/topics", {"Cookie": "x" * 100000})):

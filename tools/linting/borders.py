@@ -60,6 +60,8 @@ WIDER = {
     "src/web/alerts/pulse.c": {"security"},       # reads the brokers' certificates
     "src/web/alerts/options.c": {"security"},     # opens trust stores
     "src/web/alerts/receiver.c": {"security"},    # posts with its HTTP client
+    "src/web/v2/doors.c": {"security"},           # opens trust stores for other doors
+    "src/web/v2/forward.c": {"security"},         # asks them with the HTTP client
     "src/cli/alert.c": {"web"},                   # judges by the door's rules
     "src/cli/sim.c": {"sim"},                     # runs the simulator
     "src/cli/log.c": {"storage", "metadata"},     # reads segments and the metadata log

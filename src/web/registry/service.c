@@ -57,8 +57,13 @@ static const char *setting(const void *from, const char *name) {
     return value || strcmp(name, "sasl.mechanism") != 0 ? value : "SCRAM-SHA-512";
 }
 
+struct web_cluster web_registry_cluster(const struct web_registry *w) {
+    return (struct web_cluster){own_setting(w, "bootstrap.servers") ?: w->cluster->bootstrap, setting, w,
+                                w->cluster->outside};
+}
+
 static void open_store(struct web_registry *w, bool users_log_in, struct registry_answer *a) {
-    const char *bootstrap = own_setting(w, "bootstrap.servers") ?: w->cluster->bootstrap;
+    const char *bootstrap = web_registry_cluster(w).bootstrap;
     struct client *trial;
     struct strbuf why;
     strbuf_init(&why, SENTENCE_MAX);

@@ -32,6 +32,8 @@ struct web_registry {
 /* c and all, the door's settings, outlive it. */
 struct web_registry *web_registry_create(const struct web_cluster *c, const struct config_layer *all);
 void web_registry_free(struct web_registry *w); /* w may be NULL */
+/* The cluster as the door itself reaches it, with that login. It borrows w. */
+struct web_cluster web_registry_cluster(const struct web_registry *w);
 /* On a worker. NULL: refused, because the door has no login that it could use. */
 struct schema_store *web_registry_store(struct web_request *q, struct registry_answer *a);
 

@@ -2,6 +2,7 @@
 #include "admin/groups.h"
 #include "api/list_groups.h"
 #include "web/route.h"
+#include "web/v2/doors.h"
 #include "web/v3/v3.h"
 
 typedef struct list_groups_response_listed_group listed;
@@ -55,7 +56,9 @@ void v3_groups(struct web_request *q) {
     if (!v3_cluster(q, &id) || group_ask_list(&q->admin, &v, &n)) return;
     v3_open_list(q, "KafkaConsumerGroupList", id, "consumer-groups");
     for (int32_t i = 0; i < n && q->status == 200; i++) {
-        if (kstr_is(v[i].group_type, "share") || kstr_is(v[i].group_type, "streams")) continue;
+        if (kstr_is(v[i].group_type, "share") || kstr_is(v[i].group_type, "streams") ||
+            kstr_is(v[i].group_id, DOORS_GROUP))
+            continue;
         if (!group_ask(&q->admin, admin_cstr(&q->admin, v[i].group_id), &g, &missing) && !missing)
             add_group(q, id, &g);
     }

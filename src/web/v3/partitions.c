@@ -46,6 +46,10 @@ static int by_number(const void *a, const void *b) {
     return (x->partition_index > y->partition_index) - (x->partition_index < y->partition_index);
 }
 
+void v3_sort_partitions(topic *t) {
+    if (t->partitions_n) qsort(t->partitions, (size_t)t->partitions_n, sizeof *t->partitions, by_number);
+}
+
 static void add_place(struct web_request *q, struct kstr topic_name, int32_t n) {
     json_str(&q->json, "topic_name", topic_name);
     json_int(&q->json, "partition_id", n);
@@ -65,7 +69,7 @@ void v3_partitions(struct web_request *q) {
     struct place p;
     if (!find_topic(q, &p)) return;
     struct kstr name = p.topic->name;
-    qsort(p.topic->partitions, (size_t)p.topic->partitions_n, sizeof *p.topic->partitions, by_number);
+    v3_sort_partitions(p.metadata.topics);
     v3_open_list(q, "KafkaPartitionList", p.cluster, v3_path(q, "topics/%S/partitions", &name));
     for (int32_t i = 0; i < p.topic->partitions_n; i++)
         add_partition(q, p.cluster, name, &p.topic->partitions[i]);
@@ -77,23 +81,29 @@ void v3_one_partition(struct web_request *q) {
     if (find_partition(q, &p)) add_partition(q, p.cluster, p.topic->name, p.partition);
 }
 
+bool v3_offsets(struct web_request *q, struct kstr name, const partition *p, int64_t *first, int64_t *next) {
+    struct offset_at start = {name, p->partition_index, p->leader_id, OFFSET_EARLIEST, 0, 0}, end = start;
+    end.timestamp = OFFSET_LATEST;
+    if (offsets_ask(&q->admin, &start, 1, false) || offsets_ask(&q->admin, &end, 1, false)) return false;
+    if (start.error || end.error)
+        web_refuse_kafka(q, "offsets", start.error ? start.error : end.error, KSTR_NULL);
+    *first = start.offset;
+    *next = end.offset;
+    return !start.error && !end.error;
+}
+
 void v3_partition_offset(struct web_request *q) {
     struct place p;
     if (!find_partition(q, &p)) return;
     struct kstr name = p.topic->name;
     int32_t n = p.partition->partition_index;
-    struct offset_at first = {name, n, p.partition->leader_id, OFFSET_EARLIEST, 0, 0}, last = first;
-    last.timestamp = OFFSET_LATEST;
-    if (offsets_ask(&q->admin, &first, 1, false) || offsets_ask(&q->admin, &last, 1, false)) return;
-    if (first.error || last.error) {
-        web_refuse_kafka(q, "offsets", first.error ? first.error : last.error, KSTR_NULL);
-        return;
-    }
+    int64_t first, next;
+    if (!v3_offsets(q, name, p.partition, &first, &next)) return;
     v3_open(q, "KafkaPartitionWithOffsets", p.cluster, v3_path(q, "%s/offset", path_of(q, name, n)),
             v3_path(q, "topic=%R/partition=%d/offset", &name, n));
     add_place(q, name, n);
-    json_int(&q->json, "earliest_offset", first.offset);
-    json_int(&q->json, "latest_offset", last.offset);
+    json_int(&q->json, "earliest_offset", first);
+    json_int(&q->json, "latest_offset", next);
     json_close(&q->json, '}');
 }
 

@@ -1,73 +1,153 @@
 /* Produce: one record, a stream of records with an answer for each, or a batch whose entries have names. */
 #include <jansson.h>
 
-#include "base/base64.h"
 #include "base/kerr.h"
 #include "io/clock.h"
 #include "io/date.h"
 #include "web/produce.h"
 #include "web/route.h"
+#include "web/serde.h"
 #include "web/v3/v3.h"
 #include "wire/json_typed.h"
 
-enum { RECORDS_MAX = 1000000, HEADERS_MAX = 1000, WRONG = 422 };
+enum { RECORDS_MAX = 1000000, HEADERS_MAX = 1000, WRONG = 422, FOUND_MAX = 32 };
+
+/* A key or a value, as the answer describes it. */
+struct part {
+    const char *type;    /* NULL: the record has none */
+    const char *subject; /* NULL: it has no schema */
+    int32_t id, version;
+};
 
 /* A record of the body. */
 struct entry {
     const char *wrong; /* why it is invalid; NULL: it is valid */
+    int code;          /* of that */
     struct kstr id;    /* of a batch's entry */
-    const char *key_type, *value_type;
+    struct part key, value;
+};
+
+/* What the registry has said to a wish. */
+struct found {
+    struct schema_wish wish;
+    bool is_key;
+    int code;
+    const char *why, *subject;
+    struct web_schema schema;
 };
 
 struct entries {
     struct web_record *records;
     struct entry *v;
-    int n, cap;
-    json_t **objects; /* their strings live in them */
+    int n;
+    struct found found[FOUND_MAX]; /* a ring: most records of a body share their schemas */
+    unsigned found_n;
 };
 
-static struct kbytes copy(struct web_request *q, const void *bytes, size_t n) {
-    /* not NULL, which would be null */
-    const uint8_t *p = n ? arena_memdup(&q->admin.arena, bytes, n) : (const uint8_t *)"";
-    return p ? (struct kbytes){p, (int32_t)n} : KBYTES_NULL;
+static void forget_schemas(struct entries *e) {
+    for (int i = 0; i < FOUND_MAX; i++) web_schema_release(&e->found[i].schema);
 }
 
-/* data in base64 */
-static const char *take_binary(struct web_request *q, const json_t *data, struct kbytes *out) {
-    struct strbuf b;
-    const char *wrong = NULL;
-    strbuf_init(&b, json_string_length(data) + 1);
-    if (!json_is_string(data) || base64_decode(json_string_value(data), json_string_length(data), &b))
-        wrong = "the data of type BINARY must be base64";
-    else
-        *out = copy(q, strbuf_str(&b), b.len);
-    strbuf_free(&b);
-    return wrong;
+static bool is_given(const json_t *x) { return x && !json_is_null(x); }
+
+static bool read_id(const json_t *x, int32_t *id) {
+    int64_t n = 0;
+    bool is_valid = !is_given(x) || (web_whole(x, &n) && n > 0 && n <= INT32_MAX);
+    *id = is_valid ? (int32_t)n : 0;
+    return is_valid;
 }
 
-/* {"type":…,"data":…}; typed: the same as text. Without a type, data is JSON. */
-static const char *take_data(struct web_request *q, const json_t *part, struct kstr typed, struct kbytes *out,
-                             const char **type) {
-    const json_t *data = json_object_get(part, "data"), *named = json_object_get(part, "type");
-    struct strbuf b;
-    *out = KBYTES_NULL;
-    *type = NULL;
-    if (!part || json_is_null(part)) return NULL;
-    if (!json_is_object(part)) return "key and value must be objects with type and data";
-    *type = json_is_string(named) ? json_string_value(named) : "JSON";
-    if (!data || json_is_null(data)) return NULL;
-    if (!strcmp(*type, "BINARY")) return take_binary(q, data, out);
-    if (!strcmp(*type, "STRING")) {
-        if (!json_is_string(data)) return "the data of type STRING must be a string";
-        *out = copy(q, json_string_value(data), json_string_length(data));
-        return NULL;
-    }
-    if (strcmp(*type, "JSON") != 0) return "the type must be BINARY, STRING or JSON";
-    strbuf_init(&b, (size_t)typed.len + 1);
-    json_typed_add(&b, json_typed_member(typed, "data"));
-    *out = copy(q, strbuf_str(&b), b.len);
-    strbuf_free(&b);
+static struct kstr text_of(const json_t *x) {
+    return json_is_string(x) ? (struct kstr){json_string_value(x), (int32_t)json_string_length(x)}
+                             : KSTR_NULL;
+}
+
+static bool read_strategy(const json_t *x, enum subject_strategy *strategy) {
+    static const char names[][20] = {"TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"};
+    for (*strategy = BY_TOPIC; is_given(x) && *strategy <= BY_TOPIC_AND_RECORD; ++*strategy)
+        if (kstr_is(text_of(x), names[*strategy])) return true;
+    return !is_given(x);
+}
+
+/* *names_schema: it has a field that is about schemas. */
+static const char *read_wish(const json_t *part, struct schema_wish *w, bool *names_schema) {
+    const json_t *subject = json_object_get(part, "subject"), *text = json_object_get(part, "schema"),
+                 *strategy = json_object_get(part, "subject_name_strategy");
+    w->subject = json_string_value(subject);
+    w->text = text_of(text);
+    if (!read_id(json_object_get(part, "schema_id"), &w->id) ||
+        !read_id(json_object_get(part, "schema_version"), &w->version))
+        return "schema_id and schema_version must be whole numbers from 1";
+    if (!read_strategy(strategy, &w->strategy))
+        return "subject_name_strategy must be TOPIC_NAME, RECORD_NAME or TOPIC_RECORD_NAME";
+    if ((is_given(subject) && !(w->subject && kstr_is(text_of(subject), w->subject))) ||
+        (is_given(text) && w->text.len < 0))
+        return "subject and schema must be strings";
+    if (w->subject && is_given(strategy)) return "give only one of subject and subject_name_strategy";
+    int ways = (w->id != 0) + (w->version != 0) + is_given(text);
+    *names_schema = ways || w->subject || is_given(strategy);
+    if (ways > 1) return "give only one of schema, schema_id and schema_version";
+    if (*names_schema && w->format != FORMAT_NONE && !web_format_has_schema(w->format))
+        return "the types BINARY, STRING and JSON have no schema";
     return NULL;
+}
+
+static bool is_same_wish(const struct schema_wish *a, const struct schema_wish *b) {
+    return a->format == b->format && a->strategy == b->strategy && a->id == b->id &&
+           a->version == b->version && kstr_equal(kstr_of(a->subject), kstr_of(b->subject)) &&
+           kstr_equal(a->text, b->text) && a->is_optional == b->is_optional;
+}
+
+static const struct found *find_schema(struct web_request *q, struct entries *e, bool is_key,
+                                       const struct schema_wish *wish) {
+    struct schema_problem why;
+    for (unsigned i = 0; i < e->found_n && i < FOUND_MAX; i++)
+        if (e->found[i].is_key == is_key && is_same_wish(&e->found[i].wish, wish)) return &e->found[i];
+    struct found *f = &e->found[e->found_n++ % FOUND_MAX];
+    web_schema_release(&f->schema);
+    *f = (struct found){*wish, is_key};
+    f->code = web_schema_for(q, q->args[1], is_key, wish, &f->schema, &why);
+    if (f->code) f->why = arena_printf(&q->admin.arena, "%s", why.text);
+    if (f->schema.version) f->subject = arena_printf(&q->admin.arena, "%s", f->schema.version->subject);
+    return f;
+}
+
+static const char *wrong_with(struct entry *to, int code, const char *why) {
+    to->code = code;
+    return why ? why : "there is no memory";
+}
+
+/* {"type":…,"data":…,"schema":…}; typed: the same as text. Without a type or a word about schemas, the data
+ * is for the latest schema of the topic's subject, or plain JSON if there is none. */
+static const char *take_data(struct web_request *q, struct entries *e, bool is_key, const json_t *part,
+                             struct kstr typed, struct kbytes *out) {
+    const json_t *data = json_object_get(part, "data"), *named = json_object_get(part, "type");
+    struct entry *to = &e->v[e->n - 1];
+    struct part *told = is_key ? &to->key : &to->value;
+    struct schema_wish wish = {.format = web_format_parse(text_of(named))};
+    struct schema_problem why;
+    const struct found *f = NULL;
+    bool names_schema = false;
+    *out = KBYTES_NULL;
+    if (!is_given(part)) return NULL;
+    if (!json_is_object(part)) return "key and value must be objects with type and data";
+    if (is_given(named) && wish.format == FORMAT_NONE)
+        return "the type must be BINARY, STRING, JSON, AVRO, JSONSCHEMA or PROTOBUF";
+    const char *wrong = read_wish(part, &wish, &names_schema);
+    if (wrong) return wrong_with(to, SERDE_BAD_REQUEST, wrong);
+    wish.is_optional = wish.format == FORMAT_NONE && !names_schema;
+    if (wish.format == FORMAT_NONE || web_format_has_schema(wish.format))
+        f = find_schema(q, e, is_key, &wish);
+    if (f && f->code) return wrong_with(to, f->code, f->why);
+    const struct web_schema *s = f && f->schema.parsed ? &f->schema : NULL;
+    enum web_format format = s   ? (enum web_format)s->parsed->type
+                             : f ? FORMAT_JSON
+                                 : (enum web_format)wish.format;
+    *told = (struct part){web_format_name(format), s ? f->subject : NULL, s ? s->version->id : 0,
+                          s ? s->version->version : 0};
+    if (!is_given(data) || !web_encode(q, format, s, data, json_typed_member(typed, "data"), out, &why))
+        return NULL;
+    return wrong_with(to, s ? SERDE_BAD_REQUEST : WRONG, arena_printf(&q->admin.arena, "%s", why.text));
 }
 
 static const char *take_headers(struct web_request *q, json_t *list, struct web_record *r) {
@@ -80,7 +160,9 @@ static const char *take_headers(struct web_request *q, json_t *list, struct web_
     json_array_foreach(list, i, h) {
         const json_t *name = json_object_get(h, "name"), *value = json_object_get(h, "value");
         struct kbytes bytes = KBYTES_NULL;
-        if (!json_is_string(name) || (value && !json_is_null(value) && take_binary(q, value, &bytes)))
+        struct schema_problem why;
+        if (!json_is_string(name) ||
+            (is_given(value) && web_encode(q, FORMAT_BINARY, NULL, value, KSTR_NULL, &bytes, &why)))
             return wrong;
         r->headers[r->headers_n++] = (struct record_header){json_string_value(name), bytes.p,
                                                             (int32_t)json_string_length(name), bytes.len};
@@ -109,11 +191,12 @@ static void take_record(struct web_request *q, json_t *object, struct kstr typed
     struct web_record *r = add_entry(e);
     const json_t *partition = json_object_get(object, "partition_id"), *id = json_object_get(object, "id");
     if (json_is_string(id)) to->id = (struct kstr){json_string_value(id), (int32_t)json_string_length(id)};
+    to->code = WRONG;
     to->wrong =
-        take_data(q, json_object_get(object, "key"), json_typed_member(typed, "key"), &r->key, &to->key_type);
+        take_data(q, e, true, json_object_get(object, "key"), json_typed_member(typed, "key"), &r->key);
     if (!to->wrong)
-        to->wrong = take_data(q, json_object_get(object, "value"), json_typed_member(typed, "value"),
-                              &r->value, &to->value_type);
+        to->wrong = take_data(q, e, false, json_object_get(object, "value"),
+                              json_typed_member(typed, "value"), &r->value);
     if (!to->wrong) to->wrong = take_headers(q, json_object_get(object, "headers"), r);
     if (!to->wrong) to->wrong = take_time(json_object_get(object, "timestamp"), &r->timestamp);
     if (to->wrong || !partition || json_is_null(partition)) return;
@@ -138,11 +221,16 @@ static bool write_entries(struct web_request *q, struct entries *e) {
 
 /* ---- the answer ---- */
 
-static void add_part(struct web_request *q, const char *name, const char *type, struct kbytes data) {
-    if (!type) return;
+static void add_part(struct web_request *q, const char *name, const struct part *p, struct kbytes data) {
+    if (!p->type) return;
     json_key(&q->json, name);
     json_open(&q->json, '{');
-    json_text(&q->json, "type", type);
+    json_text(&q->json, "type", p->type);
+    if (p->subject) {
+        json_text(&q->json, "subject", p->subject);
+        json_int(&q->json, "schema_id", p->id);
+        json_int(&q->json, "schema_version", p->version);
+    }
     json_int(&q->json, "size", data.len < 0 ? 0 : data.len);
     json_close(&q->json, '}');
 }
@@ -155,13 +243,13 @@ static void add_place(struct web_request *q, struct kstr id, const struct entry 
     json_int(&q->json, "partition_id", r->partition);
     json_int(&q->json, "offset", r->offset);
     json_text(&q->json, "timestamp", date_utc(r->timestamp, time));
-    add_part(q, "key", e->key_type, r->key);
-    add_part(q, "value", e->value_type, r->value);
+    add_part(q, "key", &e->key, r->key);
+    add_part(q, "value", &e->value, r->value);
 }
 
 static void add_error(struct web_request *q, const struct entry *e, const struct web_record *r) {
     json_int(&q->json, "error_code",
-             e->wrong                                      ? WRONG
+             e->wrong                                      ? e->code
              : r->error == KERR_TOPIC_AUTHORIZATION_FAILED ? 403
                                                            : 500);
     if (e->wrong)
@@ -224,7 +312,7 @@ static const char *take_objects(struct web_request *q, struct row *s, struct ent
         if (n < 0) return *at == '{' ? "a string does not end on its line" : "a record must be a JSON object";
         if (!n) return q->body_goes_on ? NULL : "the last record is not complete";
         if (e->n == RECORDS_MAX) return "there are too many records; send them with chunked encoding";
-        json_t *object = json_loadb(at, (size_t)n, WEB_JSON, &why);
+        json_t *object = json_loadb(at, (size_t)n, WEB_RECORDS_JSON, &why);
         if (!object) return arena_printf(&q->admin.arena, "the rest is not JSON: %s", why.text);
         json_array_append_new(objects, object);
         take_record(q, object, (struct kstr){at, (int32_t)n}, e);
@@ -272,6 +360,7 @@ static bool produce_more(struct web_request *q) {
     if (!make_room(q, &e, n)) return false;
     json_t *objects = json_array();
     const char *broken = take_objects(q, s, &e, objects);
+    forget_schemas(&e);
     if (!e.n && !s->has_answered && (broken || !q->body_goes_on)) {
         web_refuse(q, 400, 400, "%s", broken ? broken : "there is no record in the body");
     } else if (write_entries(q, &e)) {
@@ -301,14 +390,16 @@ void v3_produce(struct web_request *q) {
 void v3_produce_batch(struct web_request *q) {
     struct entries e = {0};
     struct kstr id;
-    json_t *body = web_body(q), *list = NULL, *object;
+    json_t *body = web_records_body(q), *list = NULL, *object;
     size_t i;
     if (!body || !web_member_list(q, body, "entries", &list) || !v3_cluster(q, &id) ||
         !make_room(q, &e, (int)json_array_size(list)))
         return;
     struct kstr typed = json_typed_member((struct kstr){strchr(q->body.s, '{'), q->body.len}, "entries");
-    const char *at = typed.s + 1;
+    if (typed.len < 0) list = NULL; /* its name has escapes */
+    const char *at = list ? typed.s + 1 : NULL;
     json_array_foreach(list, i, object) { take_record(q, object, json_typed_item(&at), &e); }
+    forget_schemas(&e);
     if (!e.n) {
         web_refuse(q, 400, 400, "entries is missing or empty");
         return;

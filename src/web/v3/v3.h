@@ -32,4 +32,9 @@ bool v3_metadata(struct web_request *q, struct kstr topic, struct metadata_respo
 /* Of one topic, in the middle of an answer: false sets no error. */
 bool v3_try_metadata(struct web_request *q, struct kstr topic, struct arena *a, struct metadata_response *r);
 
+void v3_sort_partitions(struct metadata_response_metadata_response_topic *t);
+/* The first offset of a partition, and the next one. false: an error answer is set. */
+bool v3_offsets(struct web_request *q, struct kstr topic,
+                const struct metadata_response_metadata_response_partition *p, int64_t *first, int64_t *next);
+
 #endif

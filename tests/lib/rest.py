@@ -1,0 +1,85 @@
+"""Requests of REST v2 to a door (lib/door.py)."""
+
+import itertools
+from urllib.parse import quote
+
+from lib.case import equal, wait_for
+
+V2 = "application/vnd.kafka.v2+json"
+# Of a broker whose groups form at once, and accept short sessions.
+QUICK = {"group.initial.rebalance.delay.ms": "0", "group.min.session.timeout.ms": "1000"}
+
+
+def media(form):
+    return f"application/vnd.kafka.{form}.v2+json"
+
+
+def ask(door, path, method="GET", body=None, form=None):
+    kind = media(form) if form else V2
+    return door.ask(path, method, body, {"Content-Type": kind, "Accept": kind})
+
+
+def code(answer):
+    """The status of an answer, or its error code if it has one."""
+    status, body = answer
+    return body["error_code"] if status >= 400 else status
+
+
+def produce(door, topic, values, form="json", partitions=1, **more):
+    """The values go to the partitions in turn."""
+    records = [{"value": value, "partition": i % partitions} for i, value in enumerate(values)]
+    status, answer = ask(door, f"/topics/{topic}", "POST", {"records": records, **more}, form)
+    equal((status, {offset["error"] for offset in answer.get("offsets", [])} or answer), (200, {None}), "produce")
+    return answer
+
+
+class Consumer:
+    """An instance, whose requests go to the doors in turn. options: with _ for the dots."""
+
+    def __init__(self, doors, group, form="json", **options):
+        doors = doors if isinstance(doors, list) else [doors]
+        self.doors, self.form = itertools.cycle(doors), form
+        body = {"format": form, "auto.offset.reset": "earliest", **{name.replace("_", "."): v for name, v in options.items()}}
+        status, answer = ask(next(self.doors), f"/consumers/{quote(group, safe='')}", "POST", body)
+        equal(status, 200, f"create: {answer}")
+        self.path = answer["base_uri"].removeprefix(doors[0].address)
+
+    def ask(self, path="", method="GET", body=None):
+        return ask(next(self.doors), self.path + path, method, body, self.form)
+
+    def do(self, path, body):
+        equal(code(self.ask(path, "POST", body)), 200 if path == "/offsets" else 204, path)
+        return self
+
+    def subscribe(self, *topics):
+        return self.do("/subscription", {"topics": topics})
+
+    def assign(self, topic, *partitions):
+        return self.do("/assignments", places(topic, *partitions))
+
+    def partitions(self):
+        return [p["partition"] for p in self.ask("/assignments")[1]["partitions"]]
+
+    def poll(self, query="timeout=100"):
+        status, records = self.ask(f"/records?{query}")
+        equal(status, 200, f"records: {records!r:.300}")
+        return records
+
+    def read(self, n, query="timeout=500"):
+        """Polls until it has at least n records."""
+        records = []
+        wait_for(lambda: records.extend(self.poll(query)) or len(records) >= n, f"{n} records", 90)
+        return records
+
+    def values(self, n):
+        return sorted(record["value"] for record in self.read(n))
+
+    def committed(self, topic, *partitions):
+        return [offset["offset"] for offset in self.ask("/offsets", "GET", places(topic, *partitions))[1]["offsets"]]
+
+    def delete(self):
+        equal(code(self.ask(method="DELETE")), 204, "delete")
+
+
+def places(topic, *partitions):
+    return {"partitions": [{"topic": topic, "partition": p} for p in partitions]}

@@ -1,0 +1,231 @@
+"""The consumer instances of REST v2 in their groups: beside other clients, behind several doors, and when something fails."""
+
+import base64
+import contextlib
+import json
+import socket
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+
+from lib import bound, certificates
+from lib.broker import Broker, free_port, ottla_binary
+from lib.case import case, check, equal, freeze, main, wait_for
+from lib.door import SCRAM, Door
+from lib.nodes import BOTH, Nodes
+from lib.rest import QUICK, Consumer, ask, code, media, produce
+from lib.sasl import Guarded
+
+SHORT_SESSION = ("-X", "ottla.rest.consumer.session.timeout.ms=6000")
+
+
+@contextlib.contextmanager
+def doors(n, *options, partitions=4):
+    with Broker("ottla", extra=QUICK) as broker, contextlib.ExitStack() as stack:
+        broker.start()
+        opened = [stack.enter_context(Door(broker.bootstrap, *options)) for _ in range(n)]
+        opened[0].create("t", partitions_count=partitions)
+        yield opened
+
+
+def shares(door, group="g"):
+    """How many partitions each member has."""
+    status, answer = door.ask(f"/api/groups/{group}")
+    return sorted(member["partitions"] for member in answer["members"]) if status == 200 and answer["state"] == "Stable" else None
+
+
+def begin_poll(door, consumer, query):
+    """A socket that has asked for records, and takes little at a time."""
+    reader = socket.socket()
+    reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+    reader.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)
+    reader.settimeout(90)
+    reader.connect(("127.0.0.1", int(door.address.rsplit(":", 1)[1])))
+    reader.sendall(f"GET {consumer.path}/records?{query} HTTP/1.0\r\nHost: localhost\r\nAccept: {media('json')}\r\n\r\n".encode())
+    return reader
+
+
+@case(seconds=120, needs=())
+def members_come_and_go():
+    """Each record is read once, although the first member does not poll during the rebalance."""
+    with doors(1, *SHORT_SESSION) as (door,):
+        produce(door, "t", range(8), partitions=4)
+        first = Consumer(door, "g", topic_metadata_refresh_interval_ms=100).subscribe("t", "later")
+        equal(first.values(8), list(range(8)), "alone")
+        second = Consumer(door, "g", topic_metadata_refresh_interval_ms=100).subscribe("t")
+        wait_for(lambda: len(first.partitions()) == len(second.partitions()) == 2, "two members", 60)
+        produce(door, "t", range(8, 16), partitions=4)
+        equal(sorted(first.subscribe("later", "t").values(4) + second.values(4)), list(range(8, 16)), "together")
+        second.delete()
+        door.create("later")
+        produce(door, "later", [16])
+        produce(door, "t", range(17, 21), partitions=4)
+        equal(first.values(5), list(range(16, 21)), "alone again, with a new topic")
+
+
+@case(seconds=180, needs=())
+def beside_other_clients():
+    """With each of librdkafka's strategies, and with either of the two as the leader."""
+    with doors(1, *SHORT_SESSION) as (door,):
+
+        def together(strategy, rest_leads):
+            group = f"{strategy}-{rest_leads}"
+            consumer = Consumer(door, group)
+            if rest_leads:
+                consumer.subscribe("t")
+                wait_for(lambda: shares(door, group) == [4], "the first member", 60)
+            command = [ottla_binary(), "consume", "t", "-g", group, "-b", door.bootstrap, "-X", f"partition.assignment.strategy={strategy}",
+                       "-X", "heartbeat.interval.ms=300"]  # fmt: skip
+            with bound.popen(command, stdout=subprocess.DEVNULL) as other:
+                try:
+                    wait_for(lambda: rest_leads or shares(door, group) == [4], "the first member", 60)
+                    consumer.subscribe("t")
+                    wait_for(lambda: shares(door, group) == [2, 2] and len(consumer.partitions()) == 2, f"equal shares in {group}", 90)
+                finally:
+                    other.kill()
+
+        ways = [("range", True), ("roundrobin", True), ("cooperative-sticky", True), ("range", False), ("cooperative-sticky", False)]
+        with ThreadPoolExecutor(len(ways)) as pool:
+            list(pool.map(together, *zip(*ways)))
+
+
+@case(seconds=120, needs=())
+def a_rebalance_hangs_no_request():
+    """A frozen member holds up the group for as long as its session lasts."""
+    with doors(1) as (door,):
+        command = [ottla_binary(), "consume", "t", "-g", "g", "-b", door.bootstrap, "-X", "session.timeout.ms=290000"]
+        with bound.popen(command, stdout=subprocess.DEVNULL) as other:
+            try:
+                wait_for(lambda: shares(door) == [4], "the first member", 60)
+                freeze(other)
+                consumer = Consumer(door, "g").subscribe("t")
+                wait_for(lambda: door.ask("/api/groups/g")[1]["state"] == "PreparingRebalance", "the rebalance", 60)
+                equal((consumer.poll(), consumer.partitions()), ([], []), "meanwhile")
+                consumer.do("/offsets", None).delete()
+                equal(door.ask("/api/groups/g")[1]["state"], "PreparingRebalance", "the group afterwards")
+            finally:
+                other.kill()
+
+
+@case(seconds=120, needs=())
+def what_was_not_delivered_is_read_again():
+    """The client leaves in the middle of an answer, in the instance's door or in another."""
+    with doors(2, partitions=1) as both:
+        produce(both[0], "t", [str(i) + "x" * 500000 for i in range(6)])
+        for i, door in enumerate(both):
+            consumer = Consumer(both, f"g{i}").assign("t", 0)
+            consumer.do("/positions", {"offsets": [{"topic": "t", "partition": 0, "offset": 0}]})
+            with begin_poll(door, consumer, "timeout=30000") as reader:
+                equal(reader.recv(12, socket.MSG_WAITALL)[-3:], b"200", "status")
+            equal(consumer.do("/offsets", None).committed("t", 0), [0], "committed")
+            equal([r["offset"] for r in consumer.read(6)], list(range(6)), "offsets")
+            equal(consumer.do("/offsets", None).committed("t", 0), [6], "committed")
+
+
+@case(seconds=180, needs=())
+def long_polls_take_no_threads():
+    """Far more of them than there are workers, in both doors."""
+    with doors(2, partitions=1) as both, contextlib.ExitStack() as stack:
+        consumers = [Consumer(both[0], "g", auto_commit_enable=False).assign("t", 0) for _ in range(150)]
+        readers = [stack.enter_context(begin_poll(both[i % 2], c, "timeout=60000")) for i, c in enumerate(consumers)]
+        produce(both[0], "t", ["news"])
+        for reader in readers:
+            with reader.makefile("rb") as answer:
+                equal([r["value"] for r in json.loads(answer.read().split(b"\r\n\r\n")[1])], ["news"], "records")
+        reader = stack.enter_context(begin_poll(both[0], consumers[0], "timeout=60000"))
+        consumers[0].delete()
+        equal(reader.recv(12, socket.MSG_WAITALL)[-3:], b"404", "a poll of an instance that is deleted")
+        stack.enter_context(begin_poll(both[1], consumers[1], "timeout=60000"))  # the doors end during this one
+
+
+@case(seconds=120, needs=())
+def instances_expire_and_are_limited():
+    with doors(1, "-X", "ottla.rest.consumer.instance.timeout.ms=3000", "-X", "ottla.rest.consumer.instances.max=1") as (door,):
+        produce(door, "t", [1, 2])
+        consumer = Consumer(door, "g").subscribe("t")
+        with begin_poll(door, consumer, "timeout=30000") as reader, reader.makefile("rb") as answer:
+            equal(ask(door, "/consumers/g", "POST")[0], 429, "one more")
+            check(b'"offset":1' in answer.read(), "no records")
+        wait_for(lambda: door.ask("/api/groups/g")[1]["state"] == "Empty", "its end", 60)
+        equal(code(consumer.ask("/subscription")), 40403, "an instance that has expired")
+        equal(Consumer(door, "g").committed("t", 0), [2], "committed")
+
+
+def through(both):
+    """Every request goes to the other door than the one before."""
+    produce(both[0], "t", range(8), partitions=4)
+    consumer = Consumer(both, "g", name="c", auto_commit_enable="false").subscribe("t")
+    equal(code(ask(both[1], "/consumers/g", "POST", {"name": "c"})), 40902, "the same name in the other door")
+    equal(sorted(r["value"] for r in consumer.read(8, "max_bytes=1")), list(range(8)), "records")
+    equal(consumer.do("/offsets", None).committed("t", 0, 1, 2, 3), [2] * 4, "committed")
+    equal([code(ask(door, f"{consumer.path}/records", form="avro")) for door in both], [40601] * 2, "an error")
+    return consumer
+
+
+@case(seconds=180, needs=())
+def two_doors_and_one_dies():
+    with doors(1, *SHORT_SESSION) as (door,):
+        doomed = Door(door.bootstrap, *SHORT_SESSION)
+        try:
+            consumer = through([doomed, door])
+            with ThreadPoolExecutor(2) as pool:
+                for name in "vwxyz":
+                    codes = pool.map(lambda d, n=name: code(ask(d, "/consumers/race", "POST", {"name": n})), (door, doomed))
+                    equal(sorted(codes), [200, 40902], "one name in both doors at once")
+            produce(door, "t", range(8, 12), partitions=4)
+            equal(consumer.values(4), list(range(8, 12)), "read, but not committed")
+        finally:
+            doomed.process.kill()
+            doomed.process.communicate()
+        equal(code(ask(door, f"{consumer.path}/records", form="json")), 40403, "the instance has ended with its door")
+        equal(Consumer(door, "g", name="c").subscribe("t").values(4), list(range(8, 12)), "its successor")
+
+
+@case(seconds=120, needs=())
+def listed_doors_with_https_and_logins():
+    with Guarded(**QUICK).start() as broker, tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        authority = certificates.Authority(folder)
+        urls = [f"https://localhost:{free_port()}" for _ in range(2)]
+        settings = {"peers": ",".join(urls), "ssl.truststore.type": "PEM", "ssl.truststore.location": authority.certificate}
+        options = [word for name, value in settings.items() for word in ("-X", f"ottla.rest.{name}={value}")]
+        certificate = authority.sign("/CN=localhost")
+        both = [stack.enter_context(Door(broker.guarded, *SCRAM, *options, "--certificate", certificate, listen=url)) for url in urls]
+        for door in both:
+            door.login = "Basic " + base64.b64encode(b"alice:secret").decode()
+        both[0].create("t", partitions_count=4)
+        consumer = through(both)
+        both[1].login = "Basic " + base64.b64encode(b"bob:b").decode()
+        equal(code(ask(both[1], f"{consumer.path}/subscription")), 40403, "another user")
+
+
+@case(seconds=120, needs=())
+def an_instance_outlives_its_broker():
+    with Broker("ottla", extra=QUICK) as broker, Door(broker.start().bootstrap) as door:
+        door.create("t")
+        produce(door, "t", [1])
+        consumer = Consumer(door, "g").subscribe("t")
+        equal(consumer.values(1), [1], "before")
+        consumer.do("/offsets", None)
+        broker.stop()
+        equal(consumer.poll(), [], "without a broker")
+        broker.start()
+        produce(door, "t", [2])
+        equal(consumer.values(1), [2], "after")
+
+
+@case(seconds=180, needs=())
+def partitions_on_several_brokers():
+    with Nodes(BOTH, "broker", offsets_topic_replication_factor=1) as nodes, Door(nodes[1].bootstrap) as door:
+        door.create("t", partitions_count=None, replicas_assignments={"0": [1], "1": [2]})
+        for node in nodes.all:
+            nodes.in_sync(node, "t", 1)
+        produce(door, "t", range(10), partitions=2)
+        consumer = Consumer(door, "g").assign("t", 0, 1)
+        equal(consumer.values(10), list(range(10)), "from both")
+        nodes[2].kill()
+        produce(door, "t", [10])
+        equal(consumer.values(1), [10], "from the one that is left")
+
+
+if __name__ == "__main__":
+    main()
