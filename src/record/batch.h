@@ -94,6 +94,13 @@ static inline void batch_set_leader_epoch(uint8_t *b, int32_t v) { put_i32(b + 1
 /* size: of the whole batch. log_append_time sets the attribute, or clears it. */
 void batch_set_max_timestamp(uint8_t *b, size_t size, bool log_append_time, int64_t timestamp);
 
+/* A record of magic 2 where it lies. key, value NULL: null. The headers are encoded, and end at `end`. */
+struct raw_record {
+    int64_t timestamp_delta;
+    const uint8_t *key, *value, *headers, *end;
+    int32_t offset_delta, key_len, value_len, header_count;
+};
+
 /* ---- building ---- */
 
 struct batch_options {

@@ -4,12 +4,7 @@
 #define OTTLA_RECORD_PARSE_H
 
 #include "base/bytes.h"
-
-struct raw_record {
-    int64_t timestamp_delta;
-    const uint8_t *key, *value, *headers, *end;
-    int32_t offset_delta, key_len, value_len, header_count;
-};
+#include "record/batch.h"
 
 static inline const uint8_t *parse_varint(const uint8_t *p, const uint8_t *end, int32_t *v) {
     if (p < end && *p < 0x80) {

@@ -85,6 +85,9 @@ static int check_header(struct validation *v) {
 
 struct walk {
     struct validation *v;
+    struct inspector *inspector; /* or NULL */
+    int stopped;                 /* the error with which it has ended the walk */
+    bool closely;                /* there is an inspector, or keys are hashed */
     int64_t base_timestamp,
         appended;           /* appended: the time of a batch with LogAppendTime, else NO_TIMESTAMP */
     int64_t oldest, newest; /* what is accepted with CreateTime */
@@ -115,11 +118,13 @@ static int64_t add_saturated(int64_t a, int64_t b) {
     return __builtin_add_overflow(a, b, &r) ? (b > 0 ? INT64_MAX : INT64_MIN) : r;
 }
 
-static void walk_start(struct walk *w, struct validation *v) {
+static void walk_start(struct walk *w, struct validation *v, struct inspector *inspector) {
     const uint8_t *b = v->bytes;
     const struct record_rules *r = v->rules;
     *w = (struct walk){
         .v = v, .base_timestamp = batch_base_timestamp(b), .max_timestamp = NO_TIMESTAMP, .in_place = true};
+    w->inspector = inspector;
+    w->closely = inspector || v->key_hashes;
     w->producer_append_time = batch_attrs(b) & BATCH_LOG_APPEND_TIME;
     w->appended = w->producer_append_time ? batch_max_timestamp_v2(b) : NO_TIMESTAMP;
     w->create_time = !r->log_append_time;
@@ -149,10 +154,20 @@ static inline void walk_record(struct walk *w, int64_t timestamp_delta, int32_t 
     w->index++;
 }
 
-static inline void walk_parsed(struct walk *w, const struct raw_record *r) {
+static inline bool look_closely(struct walk *w, const struct raw_record *r) {
     struct validation *v = w->v;
     if (v->key_hashes && r->key) v->key_hashes[v->keys++] = key_hash(r->key, (size_t)r->key_len);
+    if (!w->inspector) return true;
+    struct raw_record shown = *r; /* so that a walk without an inspector keeps *r in registers */
+    w->stopped = w->inspector->look(w->inspector, w->index, &shown);
+    return !w->stopped;
+}
+
+/* false: the inspector has ended the walk. */
+static inline bool walk_parsed(struct walk *w, const struct raw_record *r) {
+    if (w->closely && !look_closely(w, r)) return false;
     walk_record(w, r->timestamp_delta, r->offset_delta, r->key != NULL);
+    return true;
 }
 
 static int walk_plain(struct walk *w) {
@@ -163,7 +178,7 @@ static int walk_plain(struct walk *w) {
         if (!(p = parse_record(p, end, &r)))
             return FAULT(w->v, FAULT_INVALID_RECORD, "record %d of a batch for %s is malformed", i,
                          w->v->partition);
-        walk_parsed(w, &r);
+        if (!walk_parsed(w, &r)) return w->stopped;
     }
     if (count > 0 && p != end)
         return FAULT(w->v, FAULT_INVALID_RECORD, "bytes are left after the records of a batch for %s",
@@ -250,6 +265,27 @@ static bool walk_long(struct walk *k, struct window *w, int64_t left) {
     return true;
 }
 
+/* The same for an inspector, which needs the record in one piece. Memory grows with the bytes that really
+ * come, not with those that are announced. */
+static bool walk_whole(struct walk *k, struct window *w, size_t size) {
+    struct strbuf whole;
+    struct raw_record r;
+    if (size > k->inspector->record_max) {
+        k->stopped = OE_LIMIT;
+        return false;
+    }
+    strbuf_init(&whole, size + 1);
+    for (size_t have; whole.len < size && strbuf_ok(&whole) && (have = window_fill(w, 1)); w->at += have) {
+        if (have > size - whole.len) have = size - whole.len;
+        strbuf_add(&whole, w->at, have);
+    }
+    if (!strbuf_ok(&whole)) k->stopped = OE_LIMIT;
+    const uint8_t *at = (const uint8_t *)whole.s;
+    bool ok = whole.len == size && parse_record(at, at + size, &r) && walk_parsed(k, &r);
+    strbuf_free(&whole);
+    return ok;
+}
+
 static bool walk_next(struct walk *k, struct window *w) {
     size_t have = window_fill(w, VARINT_MAX);
     int32_t size;
@@ -258,6 +294,7 @@ static bool walk_next(struct walk *k, struct window *w) {
     if ((size_t)n + (size_t)size > have && (size_t)n + (size_t)size <= WINDOW)
         have = window_fill(w, (size_t)n + (size_t)size);
     if ((size_t)n + (size_t)size > have) {
+        if (k->inspector) return walk_whole(k, w, (size_t)n + (size_t)size);
         w->at += n;
         return walk_long(k, w, size);
     }
@@ -265,8 +302,7 @@ static bool walk_next(struct walk *k, struct window *w) {
     const uint8_t *next = parse_record(w->at, w->end, &r);
     if (!next) return false;
     w->at += next - w->at;
-    walk_parsed(k, &r);
-    return true;
+    return walk_parsed(k, &r);
 }
 
 static int walk_compressed(struct walk *k) {
@@ -289,6 +325,7 @@ static int walk_compressed(struct walk *k) {
                      v->partition);
     int32_t i = 0;
     while (i < count && walk_next(k, &w)) i++;
+    if (k->stopped) return k->stopped;
     bool more = i == count && count > 0 && window_fill(&w, 1);
     if (w.err)
         return FAULT(v, FAULT_UNSUPPORTED_CODEC, "the records of a batch for %s cannot be decompressed",
@@ -368,38 +405,50 @@ static void patch(struct validation *v, int64_t max_timestamp) {
     bool append_time = v->rules->log_append_time;
     v->max_timestamp = append_time ? v->now_ms : max_timestamp;
     /* The last offset is what counts: base = last − delta, for deltas that do not begin at 0, too. */
-    v->next_offset = v->offset + v->count;
+    v->next_offset = v->offset + (v->thinned ? batch_last_offset_delta(v->bytes) + 1 : v->count);
     batch_set_base_offset(v->bytes, v->next_offset - 1 - batch_last_offset_delta(v->bytes));
     batch_set_leader_epoch(v->bytes, v->leader_epoch);
     batch_set_max_timestamp(v->bytes, v->len, append_time, v->max_timestamp);
 }
 
-int record_validate(struct validation *v) {
+int record_check(struct validation *v, struct inspector *inspector) {
     v->fault = FAULT_NONE;
     v->message = NULL;
     v->errors = NULL;
     v->error_count = 0;
-    v->rebuilt = v->bad_offsets = false;
+    v->rebuilt = v->bad_offsets = v->thinned = false;
     v->no_key = v->keys = 0;
     int err = check_outside(v);
     if (err) return err;
     err = check_header(v);
     v->bad_offsets = err != 0;
     if (err) return err;
-    enum compression source = batch_compression(v->bytes);
-    enum compression target =
-        v->rules->target_compression < 0 ? source : (enum compression)v->rules->target_compression;
     struct walk w;
-    walk_start(&w, v);
-    err = source == COMPRESSION_NONE ? walk_plain(&w) : walk_compressed(&w);
+    walk_start(&w, v, inspector);
+    err = batch_compression(v->bytes) == COMPRESSION_NONE ? walk_plain(&w) : walk_compressed(&w);
     if (err || (err = record_faults(&w))) return err;
     v->count = batch_count(v->bytes);
     ASSERT(w.index == v->count || v->count <= 0);
+    v->max_timestamp = w.max_timestamp;
+    v->in_place = w.in_place;
+    return 0;
+}
+
+int record_prepare(struct validation *v) {
+    if (v->fault) return OE_INVALID;
+    enum compression source = batch_compression(v->bytes);
+    enum compression target =
+        v->rules->target_compression < 0 ? source : (enum compression)v->rules->target_compression;
     /* Control records stay plain whatever the topic asks for. */
     bool same = source == target || (source == COMPRESSION_NONE && batch_is_control(v->bytes));
-    if (same && (source == COMPRESSION_NONE || w.in_place)) {
-        patch(v, w.max_timestamp);
+    if (v->thinned || (same && (source == COMPRESSION_NONE || v->in_place))) {
+        patch(v, v->max_timestamp);
         return 0;
     }
     return rebuild(v, target);
+}
+
+int record_validate(struct validation *v) {
+    int err = record_check(v, NULL);
+    return err ? err : record_prepare(v);
 }

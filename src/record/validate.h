@@ -34,6 +34,7 @@ enum append_fault {
     FAULT_OFFSETS,               /* UNKNOWN_SERVER_ERROR: offsets of a follower's append out of order */
     FAULT_IO,                    /* KAFKA_STORAGE_ERROR */
     FAULT_MEMORY,                /* UNKNOWN_SERVER_ERROR */
+    FAULT_NOT_NOW,               /* NOT_ENOUGH_REPLICAS, which every producer retries */
 };
 
 struct record_error {
@@ -75,12 +76,29 @@ struct validation {
     int64_t next_offset, max_timestamp;
     int32_t count;
     bool rebuilt;
+    bool in_place;    /* the offset deltas are 0, 1, 2, … */
     bool bad_offsets; /* with a fault: the offsets or the sequence are wrong */
     int no_key;       /* records without a key in a topic that requires keys */
+    /* in, between record_check and record_prepare */
+    bool thinned;        /* records were taken out, and their offsets stay unused */
+    bool only_duplicate; /* for log_append: its records are not checked, because the log has them already */
 };
 
 /* 0: the bytes may be appended. OE_INVALID: they may not; fault and message say why, and the bytes are
  * undefined. */
 int record_validate(struct validation *v);
+
+/* Sees each record while its batch is checked, so that nothing is read or decompressed twice. */
+struct inspector {
+    /* The record lives until this returns. Anything but 0 ends the check. */
+    int (*look)(struct inspector *i, int32_t index, const struct raw_record *r);
+    size_t record_max; /* bytes that a compressed record may expand to */
+};
+
+/* record_validate in two steps. The first changes no byte and needs neither offset nor epoch, so it needs no
+ * lock; it may also return what the inspector has returned, or OE_LIMIT for a record beyond record_max. The
+ * second repeats the fault of the first, if there was one. */
+int record_check(struct validation *v, struct inspector *inspector);
+int record_prepare(struct validation *v);
 
 #endif

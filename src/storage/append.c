@@ -310,28 +310,36 @@ static int io_fault(struct log *l, struct log_append_result *r, int err, const c
     return log_failed(l, err, doing);
 }
 
-static int validate(struct log *l, const struct log_append_args *a, struct validation *v,
-                    struct log_append_result *r) {
-    const struct log_config *c = l->config;
-    struct record_rules rules = {.target_compression = c->compression,
+struct record_rules log_rules(const struct log_config *c) {
+    return (struct record_rules){.target_compression = c->compression,
                                  .level = c->compression >= 0 ? c->level[c->compression] : 0,
                                  .compacted = c->cleanup_compact,
                                  .log_append_time = c->log_append_time,
                                  .before_max_ms = c->timestamp_before_max_ms,
                                  .after_max_ms = c->timestamp_after_max_ms,
-                                 .max_bytes = a->ignore_size ? 0 : c->max_message_bytes};
-    *v = (struct validation){.bytes = a->bytes,
-                             .len = a->len,
-                             .rules = &rules,
-                             .partition = l->name,
-                             .origin = a->origin,
-                             .leader_epoch = a->leader_epoch,
-                             .offset = l->open->next_offset,
-                             .now_ms = a->now_ms,
-                             .arena = a->arena,
-                             .codec = a->codec,
-                             .key_hashes = l->keys ? key_notes_room(l->keys, a->bytes, a->len) : NULL};
-    int err = record_validate(v);
+                                 .max_bytes = c->max_message_bytes};
+}
+
+static int validate(struct log *l, const struct log_append_args *a, struct validation *v,
+                    struct log_append_result *r) {
+    const struct log_config *c = l->config;
+    struct record_rules rules = log_rules(c);
+    if (a->ignore_size) rules.max_bytes = 0;
+    if (a->checked)
+        *v = *a->checked;
+    else
+        *v = (struct validation){.len = a->len,
+                                 .key_hashes = l->keys ? key_notes_room(l->keys, a->bytes, a->len) : NULL};
+    v->bytes = a->bytes;
+    v->rules = &rules;
+    v->partition = l->name;
+    v->origin = a->origin;
+    v->leader_epoch = a->leader_epoch;
+    v->offset = l->open->next_offset;
+    v->now_ms = a->now_ms;
+    v->arena = a->arena;
+    v->codec = a->codec;
+    int err = a->checked ? record_prepare(v) : record_validate(v);
     v->rules = NULL;
     if (!err && v->len > (uint64_t)c->segment_bytes) {
         v->fault = FAULT_LIST_TOO_LARGE;
@@ -356,6 +364,20 @@ static const char *producer_text(enum append_fault f) {
     case FAULT_COORDINATOR_FENCED: return "the marker is from a transaction coordinator that was replaced";
     default: return "a control batch without a transaction marker";
     }
+}
+
+void log_foresee(struct log *l, const uint8_t *batch, size_t len, int64_t now_ms,
+                 struct log_append_result *r) {
+    struct producer_change change;
+    *r = (struct log_append_result){.fault = FAULT_NONE};
+    if (batch_producer_id(batch) < 0) return;
+    struct producers *p = &l->open->producers;
+    enum append_fault f =
+        producers_check(p, batch, len, &(struct producer_check){.origin = APPEND_CLIENT}, &change);
+    if (f != FAULT_NONE) refuse(r, f, producer_text(f));
+    r->duplicate = change.duplicate;
+    if (f == FAULT_NONE && !change.entry && !batch_base_sequence(batch))
+        producers_expect(p, batch_producer_id(batch), batch_producer_epoch(batch), now_ms);
 }
 
 int log_append(struct log *l, const struct log_append_args *a, struct log_append_result *r) {
@@ -383,6 +405,7 @@ int log_append(struct log *l, const struct log_append_args *a, struct log_append
             r->append_time = r->max_timestamp = change.seen.timestamp;
             return 0;
         }
+        if (v.only_duplicate) return refuse(r, FAULT_NOT_NOW, "the log has changed while the batch waited");
     }
     if ((err = make_room(l, v.bytes, v.len, v.offset, last, a->now_ms)))
         return io_fault(l, r, err, "rolling");

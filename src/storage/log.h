@@ -104,6 +104,7 @@ struct log_append_args {
     uint64_t guard;      /* of log_verification_begin; 0: none */
     struct arena *arena; /* lives until log_write_queue returns */
     struct codec *codec;
+    const struct validation *checked; /* by record_check, if the caller has taken that step; or NULL */
 };
 
 struct log_append_result {
@@ -128,6 +129,13 @@ struct log_append_result {
  * [locked] The lock is kept from the first append to log_write_queue. When a roll is due or the queue is full
  * it writes what is queued. */
 int log_append(struct log *l, const struct log_append_args *a, struct log_append_result *r);
+/* What log_append requires of a client's records, for record_check. Any thread. */
+struct record_rules log_rules(const struct log_config *c);
+/* A client's batch, whose header is checked, must wait before it is appended. Says what log_append would say
+ * of its producer now (the verification of a transaction aside): a fault, or that it is a duplicate. If it
+ * is its producer's first batch, no later one can overtake it from now on. [locked], and the log is open. */
+void log_foresee(struct log *l, const uint8_t *batch, size_t len, int64_t now_ms,
+                 struct log_append_result *r);
 /* For followers and Raft: offsets and epochs are in the batches already. Takes any number of whole batches,
  * and queues them like log_append. */
 int log_append_follower(struct log *l, const struct log_append_args *a, struct log_append_result *r);

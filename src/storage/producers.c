@@ -150,6 +150,12 @@ static struct producer *add(struct producers *p, int64_t id) {
     return e;
 }
 
+void producers_expect(struct producers *p, int64_t id, int16_t epoch, int64_t now_ms) {
+    struct producer *e = add(p, id);
+    e->epoch = epoch;
+    e->last_timestamp = now_ms;
+}
+
 static struct producer_batch *batch_at(struct producer *e, int i) {
     ASSERT(i >= 0 && i < e->count && e->count <= PRODUCER_BATCHES);
     return &e->ring[(e->first + i) % PRODUCER_BATCHES];
@@ -363,7 +369,8 @@ void producers_apply(struct producers *p, const uint8_t *b, const struct produce
     }
     add_batch(e, b);
     ASSERT(e->count > 0 && last_sequence(e) == batch_last_sequence(b));
-    e->last_timestamp = batch_max_timestamp_v2(b);
+    /* A batch whose records were all dead letters has no time, and must not make its producer expire. */
+    if (batch_count(b) || batch_max_timestamp_v2(b) >= 0) e->last_timestamp = batch_max_timestamp_v2(b);
     if (batch_is_transactional(b) && e->txn_first_offset < 0) {
         e->txn_first_offset = batch_base_offset(b);
         e->since = batch_base_sequence(b);

@@ -140,6 +140,9 @@ int producers_delete_snapshot(struct producers *p, struct fs *fs, const char *di
 bool producers_has_snapshot(const struct producers *p, int64_t offset);
 void producers_forget_snapshot(struct producers *p, int64_t offset);
 
+/* A producer that is not known yet must begin with sequence 0. */
+void producers_expect(struct producers *p, int64_t id, int16_t epoch, int64_t now_ms);
+
 /* The rest is for producers.c and producer_snapshot.c. */
 /* Takes e over, and drops a producer with the same id. */
 void producers_put(struct producers *p, struct producer *e);
