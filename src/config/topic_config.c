@@ -50,6 +50,75 @@ static enum topic_compression compression_of(const char *name) {
     return TOPIC_COMPRESSION_PRODUCER;
 }
 
+/* ---- validation of records ---- */
+
+enum { CONFLUENT, REDPANDA, VENDORS };
+
+static const struct {
+    enum tcfg_id level, needs_id[VENDORS], strategy[VENDORS];
+} part_keys[RECORD_PARTS] = {
+    {TCFG_OTTLA_KEY_VALIDATION,
+     {TCFG_CONFLUENT_KEY_SCHEMA_VALIDATION, TCFG_REDPANDA_KEY_SCHEMA_ID_VALIDATION},
+     {TCFG_CONFLUENT_KEY_SUBJECT_NAME_STRATEGY, TCFG_REDPANDA_KEY_SUBJECT_NAME_STRATEGY}},
+    {TCFG_OTTLA_VALUE_VALIDATION,
+     {TCFG_CONFLUENT_VALUE_SCHEMA_VALIDATION, TCFG_REDPANDA_VALUE_SCHEMA_ID_VALIDATION},
+     {TCFG_CONFLUENT_VALUE_SUBJECT_NAME_STRATEGY, TCFG_REDPANDA_VALUE_SUBJECT_NAME_STRATEGY}},
+};
+
+/* -1: none of them. */
+static int place_among(const char *name, const char *const *names) {
+    for (int i = 0; names[i]; i++)
+        if (!strcmp(name, names[i])) return i;
+    return -1;
+}
+
+/* -1: it is not set, or names no strategy. */
+static int strategy_of(const struct config_value *v) {
+    static const char package[] = "io.confluent.kafka.serializers.subject.";
+    static const char *const names[] = {"TopicNameStrategy", "RecordNameStrategy", "TopicRecordNameStrategy",
+                                        NULL};
+    if (v->is_null) return -1;
+    return place_among(strncmp(v->s, package, strlen(package)) ? v->s : v->s + strlen(package), names);
+}
+
+static struct validation_config validation_of(const struct config_value *v) {
+    struct validation_config c = {.dead_letter = !strcmp(v[TCFG_OTTLA_INVALID_RECORDS].s, "dead-letter")};
+    for (int i = 0; i < RECORD_PARTS; i++) {
+        struct part_validation *p = &c.of[i];
+        enum tcfg_id level = part_keys[i].level;
+        p->level = (enum validation_level)place_among(v[level].s, topic_config_def(level)->choices);
+        p->needs_id = p->level == VALIDATE_ID;
+        for (int k = 0; k < VENDORS; k++) {
+            int strategy = strategy_of(&v[part_keys[i].strategy[k]]);
+            if (strategy >= 0) p->strategy = (enum subject_strategy)strategy;
+            p->needs_id |= v[part_keys[i].needs_id[k]].b;
+        }
+        if (p->needs_id && !p->level) p->level = VALIDATE_ID;
+        p->needs_id |= p->strategy != SUBJECT_BY_TOPIC; /* only a schema says which subject it is */
+        c.on |= p->level != VALIDATE_NONE;
+    }
+    return c;
+}
+
+static int validate_strategies(const struct config_value *v, const enum tcfg_id keys[VENDORS],
+                               struct strbuf *error) {
+    for (int k = 0; k < VENDORS; k++) {
+        if (v[keys[k]].is_null || strategy_of(&v[keys[k]]) >= 0) continue;
+        strbuf_addf(error,
+                    "Invalid value %s for configuration %s: String must be one of: TopicNameStrategy, "
+                    "RecordNameStrategy, TopicRecordNameStrategy",
+                    v[keys[k]].s, topic_config_def(keys[k])->name);
+        return OE_INVALID;
+    }
+    const struct config_value *one = &v[keys[CONFLUENT]], *other = &v[keys[REDPANDA]];
+    if (one->is_null || other->is_null || strategy_of(one) == strategy_of(other)) return 0;
+    strbuf_addf(error, "%s and %s name different strategies: set only one of them",
+                topic_config_def(keys[CONFLUENT])->name, topic_config_def(keys[REDPANDA])->name);
+    return OE_INVALID;
+}
+
+/* ---- all keys ---- */
+
 static void fill(struct log_config *l, const struct config_value *v) {
     *l = (struct log_config){
         .segment_bytes = (int32_t)(v[TCFG_INTERNAL_SEGMENT_BYTES].is_null ? v[TCFG_SEGMENT_BYTES].i
@@ -85,6 +154,7 @@ static void fill(struct log_config *l, const struct config_value *v) {
         .remote_storage = v[TCFG_REMOTE_STORAGE_ENABLE].b,
         .remote_copy_disable = v[TCFG_REMOTE_LOG_COPY_DISABLE].b,
         .remote_delete_on_disable = v[TCFG_REMOTE_LOG_DELETE_ON_DISABLE].b,
+        .validation = validation_of(v),
     };
     if (l->local_retention_ms == -2) l->local_retention_ms = l->retention_ms;
     if (l->local_retention_bytes == -2) l->local_retention_bytes = l->retention_bytes;
@@ -163,6 +233,8 @@ static int validate_together(const struct config *c, const struct config_value *
             (long long)low, (long long)high);
         return OE_INVALID;
     }
+    for (int i = 0; i < RECORD_PARTS; i++)
+        if (validate_strategies(v, part_keys[i].strategy, error)) return OE_INVALID;
     if (v[TCFG_REMOTE_STORAGE_ENABLE].b) return validate_remote(c, v, error);
     const char *was = pair_get(old, old_n, "remote.storage.enable");
     if (was && !strcasecmp(was, "true") && !v[TCFG_REMOTE_LOG_DELETE_ON_DISABLE].b) {

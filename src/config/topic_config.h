@@ -21,6 +21,21 @@ enum topic_compression {                                  /* compression.type */
                          TOPIC_COMPRESSION_ZSTD,
 };
 
+enum validation_level { VALIDATE_NONE, VALIDATE_ID, VALIDATE_SCHEMA, VALIDATE_RULES };
+enum subject_strategy { SUBJECT_BY_TOPIC, SUBJECT_BY_RECORD, SUBJECT_BY_TOPIC_AND_RECORD };
+enum record_part { PART_KEY, PART_VALUE, RECORD_PARTS };
+
+/* How the records of producers are checked against schemas (docs/validation.md). */
+struct validation_config {
+    struct part_validation {
+        enum validation_level level;
+        enum subject_strategy strategy;
+        bool needs_id; /* else JSON without an id may pass */
+    } of[RECORD_PARTS];
+    bool on; /* for a part at least */
+    bool dead_letter;
+};
+
 /* LogConfig of the reference: what a topic's keys say, typed. Storage's logs share one by pointer and never
  * change it: a change is a new struct (log_set_config). */
 struct log_config {
@@ -43,6 +58,7 @@ struct log_config {
     bool preallocate, unclean_leader_election;
     bool remote_storage, remote_copy_disable, remote_delete_on_disable;
     int64_t producer_id_expiration_ms; /* the broker's: topics have none */
+    struct validation_config validation;
 };
 
 /* The configuration of a topic with these overrides. An override that cannot be read is left out with a line

@@ -137,7 +137,7 @@ static void topic_rows(void **state) {
         {"retention.ms", " 3600000"}, {"cleanup.policy", "compact, delete"}, {"internal.segment.bytes", "9"}};
     arena_init(&a, 1 << 20);
     assert_int_equal(config_describe_topic(c, NULL, 0, NULL, &a, &rows), 0);
-    assert_int_equal(rows.n, TCFG_COUNT - 1);
+    assert_int_equal(rows.n, 33); /* as the reference: none of the internal keys */
     expect_row(
         rows, "retention.ms",
         "7200000 3 D 5 log.retention.ms=7200000@3 log.retention.minutes=300@4 log.retention.hours=168@5");
