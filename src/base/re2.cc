@@ -94,4 +94,10 @@ bool re2_matches(const struct re2_pattern *r, const char *text, size_t len) {
     return RE2::FullMatch(re2::StringPiece(text, len), r->compiled);
 }
 
+bool re2_occurs(const struct re2_pattern *r, const char *text, size_t len) {
+    return RE2::PartialMatch(re2::StringPiece(text, len), r->compiled);
+}
+
+int re2_instructions(const struct re2_pattern *r) { return r->compiled.ProgramSize(); }
+
 void re2_free(struct re2_pattern *r) { delete r; }

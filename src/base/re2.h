@@ -18,6 +18,10 @@ struct re2_pattern;
 struct re2_pattern *re2_compile(const char *pattern, size_t len, const char **error);
 /* Whether the whole text matches. */
 bool re2_matches(const struct re2_pattern *r, const char *text, size_t len);
+/* Whether a part of the text matches. */
+bool re2_occurs(const struct re2_pattern *r, const char *text, size_t len);
+/* The instructions that it has: a match takes at most that many steps for each byte. */
+int re2_instructions(const struct re2_pattern *r);
 void re2_free(struct re2_pattern *r); /* NULL: nothing */
 
 #ifdef __cplusplus

@@ -14,6 +14,8 @@ fuzz_targets = {
   'avro': files(),
   'json_schema': files(),
   'protobuf': files(),
+  'cel': files(),
+  'validation': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets

@@ -11,7 +11,7 @@ LEVELS = [
     ["io", "wire", "config", "metrics"],
     ["record", "formats"],
     ["registry", "storage", "metadata", "raft", "security", "quota"],
-    ["client", "tiered", "kraft", "controller"],
+    ["client", "tiered", "kraft", "controller", "validation"],
     ["replica", "admin"],
     ["coord", "group", "share", "txn"],
     ["server/telemetry"],
@@ -19,7 +19,7 @@ LEVELS = [
     ["server/control"],
     ["server/partitions"],
     ["server/coordinators"],
-    ["server/shares"],
+    ["server/shares", "server/validation"],
     ["server/history"],
     ["server"],
     ["sim"],
@@ -43,6 +43,7 @@ SIDEWAYS = {
 PURE = {"base", "wire", "metadata", "record", "config"}
 CLIENT_SIDE = {"base", "io", "wire", "record", "config", "client", "admin", "formats", "registry"}
 NARROW = {"formats": {"base", "wire"}, "registry": PURE | {"formats", "io"},
+          "validation": PURE | {"formats", "registry", "io"},
           "raft": PURE, "controller": PURE, "group": PURE | {"metrics"}, "share": PURE, "txn": PURE,
           "admin": CLIENT_SIDE | {"security"}, "web": CLIENT_SIDE, "cli": CLIENT_SIDE | {"security"}, "main": {"base", "cli"}}
 
