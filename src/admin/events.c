@@ -97,6 +97,8 @@ static const struct {
     {"controller_mutation_rate", "`ottla quota` shows and changes quotas"},
     {"connection_creation_rate", "`ottla quota` shows and changes quotas"},
     {"MESSAGE_TOO_LARGE", "send smaller batches, or raise the topic's max.message.bytes"},
+    {EVENT_DEAD_LETTERS,
+     "the topic of the same name with .dlq has the records, with the cause in their headers"},
     {"NOT_ENOUGH_REPLICAS", "`ottla why topic` shows why replicas are out of sync"},
     {"NOT_ENOUGH_REPLICAS_AFTER_APPEND", "`ottla why topic` shows why replicas are out of sync"},
     {"UNKNOWN_TOPIC_OR_PARTITION", "check the name, or create the topic"},
@@ -145,6 +147,10 @@ static const char *on_resource(struct admin *a, const struct describe_causes_res
 static const char *refusal(struct admin *a, const struct describe_causes_response_event *e, const char *who) {
     const char *on = on_resource(a, e);
     bool is_code = !kstr_is(e->cause, "not-authorized");
+    if (kstr_is(e->cause, EVENT_DEAD_LETTERS))
+        return arena_printf(&a->arena, "%s: %lld of its records%s became dead letters: %s", who,
+                            (long long)e->amount, on ? on : "",
+                            admin_cstr(a, e->detail.len > 0 ? e->detail : e->text));
     return arena_printf(&a->arena, "%s: %s%s was refused%s%s: %s", who, admin_cstr(a, e->request),
                         on ? on : "", is_code ? " with " : "", is_code ? admin_cstr(a, e->cause) : "",
                         admin_cstr(a, e->detail.len > 0 ? e->detail : e->text));

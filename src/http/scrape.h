@@ -78,6 +78,7 @@ bool scrape_has_room(struct scrape *s, size_t most);
 
 /* The parts (scrape_*.c). */
 bool scrape_traffic(struct scrape *s);
+bool scrape_validation(struct scrape *s);
 bool scrape_requests(struct scrape *s);
 bool scrape_replicas(struct scrape *s);
 bool scrape_following(struct scrape *s);

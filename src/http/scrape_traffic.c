@@ -107,6 +107,30 @@ bool scrape_traffic(struct scrape *s) {
     return ++s->family < FAMILIES;
 }
 
+/* ---- validation ---- */
+
+/* Only of topics that have had a record checked. */
+static void add_outcomes(struct scrape *s, const struct replica_topic *t) {
+    static const char names[VALIDATION_OUTCOMES][12] = {"valid", "rejected", "dead-letter", "postponed"};
+    int64_t any = 0;
+    for (int i = 0; i < VALIDATION_OUTCOMES; i++) any |= t->validated[i];
+    for (int i = 0; any && i < VALIDATION_OUTCOMES; i++) {
+        const struct metric_label labels[] = {
+            {"topic", {t->name, t->name_len}}, {"outcome", kstr_of(names[i])}, {0}};
+        metric_int(&s->out, METRIC_VALIDATED, labels, t->validated[i]);
+    }
+}
+
+bool scrape_validation(struct scrape *s) {
+    if (s->at == 0) metric_head(&s->out, METRIC_VALIDATED);
+    for (int n = 0; n < TOPICS_A_PIECE && s->at < s->replicas_n; n++) {
+        const struct replica_topic *t = s->replicas[s->at]->topic;
+        while (s->at < s->replicas_n && s->replicas[s->at]->topic == t) s->at++;
+        add_outcomes(s, t);
+    }
+    return s->at < s->replicas_n;
+}
+
 /* ---- what waits ---- */
 
 /* Followers' fetches have a purgatory with consumers', and a counter of their own. */

@@ -29,16 +29,27 @@ struct replica;
 struct replicas;
 struct workers;
 
+/* What has become of a record that was checked against a schema (server/validation). */
+enum validation_outcome {
+    OUTCOME_VALID,
+    OUTCOME_REJECTED,
+    OUTCOME_DEAD_LETTER,
+    OUTCOME_POSTPONED, /* no verdict: its producer must try again */
+    VALIDATION_OUTCOMES
+};
+
 struct replica_topic {
     _Atomic int refs;
     struct uuid id;
     int32_t name_len, count;
-    struct log_config *config; /* the configuration of its logs */
-    struct removed *configs;   /* former configurations that a recovery may still use */
+    /* The configuration of its logs; network loops may use it until the end of their burst. */
+    struct log_config *_Atomic config;
+    struct removed *configs; /* former configurations that a recovery may still use */
     struct replica *
         /* by index; NULL if this node has no such replica. When it grows, a new array replaces it */
         *replicas;
-    bool internal; /* an internal topic, to which clients do not produce */
+    _Atomic int64_t validated[VALIDATION_OUTCOMES]; /* records, since the node started */
+    bool internal;                                  /* an internal topic, to which clients do not produce */
     char name[];
 };
 

@@ -11,6 +11,7 @@ subdir('control')
 subdir('partitions')
 subdir('coordinators')
 subdir('shares')
+subdir('validation')
 subdir('history')
 
 foreach api : [

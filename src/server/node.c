@@ -86,6 +86,7 @@
 #include "server/stop_guard.h"
 #include "server/telemetry/client_metrics.h"
 #include "server/telemetry/journal.h"
+#include "server/validation/validator.h"
 #include "storage/log.h"
 #include "storage/logdir.h"
 #include "storage/open_files.h"
@@ -168,6 +169,7 @@ void node_publish(struct node *n, const struct image_delta *delta) {
     if (n->partitions->replicas) replicas_leave(n->partitions->replicas, delta);
     if (n->coordinators) coordinators_apply(n->coordinators, delta);
     if (n->shares) shares_apply(n->shares, delta);
+    validator_apply(n->validator, delta);
     if (n->partitions->housekeeping && delta->configs_n)
         housekeeping_wake(n->partitions->housekeeping); /* flush.ms may be less */
     for (int32_t i = 0; i < delta->configs_n; i++)
@@ -420,6 +422,7 @@ static void make_parts(struct node *n) {
     n->partitions->fetch_sessions = fetch_sessions_create(slots, SESSION_ITEMS, SESSION_EVICTION_MS, n->seed);
     n->partitions->follower_sessions = follower_sessions_create(n, SESSION_ITEMS, n->seed + 5);
     n->shares = shares_create(n);
+    n->validator = validator_create(n);
     n->control = control_create(n);
     n->producer_ids = producer_ids_create(n);
     n->topic_errors = topic_errors_create(n->seed + 4);
@@ -488,6 +491,7 @@ static void free_parts(struct node *n, bool stopped, struct stop_guard *g) {
     if (n->network->readers) workers_destroy(n->network->readers);
     if (n->workers) workers_destroy(n->workers);
     recorder_free(n->recorder);
+    validator_destroy(n->validator);
     if (n->network->acceptors) acceptors_destroy(n->network->acceptors);
     hosts_free(n->network->hosts);
     mover_destroy(n->partitions->mover);
@@ -577,6 +581,7 @@ struct node *node_start(struct config *config, struct strbuf *error) {
 static void settle(struct node *n) {
     for (bool more = true; more;) {
         more = n->coordinators && coordinators_settle(n->coordinators);
+        more |= validator_settle(n->validator);
         for (int i = 0; i < n->network->nets_n; i++) more |= net_settle(n->network->nets[i]);
         more |= loop_deliver(n->control->loop);
     }
@@ -598,6 +603,7 @@ void node_stop(struct node *n) {
     if (n->coordinators) coordinators_quiet(n->coordinators);
     for (int i = 0; i < n->network->nets_n; i++) net_stop(n->network->nets[i]);
     for (int i = 0; i < n->network->nets_n; i++) net_join(n->network->nets[i]);
+    validator_stop(n->validator);
     relay_watch_stop(n->network->relays);
     acceptors_close(n->network->acceptors);
     stop_guard_take(g, STOP_CONTROL);

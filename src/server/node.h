@@ -24,6 +24,7 @@ struct producer_ids;
 struct recorder;
 struct shares;
 struct topic_errors;
+struct validator;
 struct workers;
 
 struct node_endpoint { /* an advertised listener, with the port that was bound */
@@ -65,6 +66,7 @@ struct node {
     struct coordinators *coordinators;
     struct shares *shares;
     struct recorder *recorder;
+    struct validator *validator;
 };
 
 struct logdir;

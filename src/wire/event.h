@@ -26,6 +26,8 @@ enum {
 /* An event that has not repeated for this long is no longer a present problem. */
 enum { EVENT_RECENT_MS = 10 * 60 * 1000 };
 
+#define EVENT_DEAD_LETTERS "dead-letters" /* a cause among refusals; its amount is in records */
+
 static inline const char *event_chapter_name(int chapter) {
     static const char *const names[] = {"group",   "replica",  "broker", "connection",
                                         "refusal", "throttle", "address"};

@@ -10,6 +10,9 @@
  * The first batch of a transaction in a partition waits until the transaction coordinator knows of it
  * (server/coordinators/first_batches), and so does the connection's next request.
  *
+ * If its topic asks for validation, a batch is screened first (server/validation/screening). That, too, may
+ * make it wait, and it comes before the coordinator is asked.
+ *
  * Called by server/network/dispatch. Calls server/network/appender, which writes to storage/log, and
  * replica/replica (high watermark, waiting fetches). */
 #include "server/handlers/handlers.h"
@@ -38,6 +41,7 @@
 #include "server/partitions/current_leader.h"
 #include "server/partitions/lookup.h"
 #include "server/partitions/redirect.h"
+#include "server/validation/screening.h"
 #include "storage/log.h"
 
 enum {
@@ -59,7 +63,8 @@ struct produce_slot {
     struct produce_response_partition_produce_response *answer;
     uint8_t *bytes; /* of the batch */
     size_t n;
-    uint64_t guard; /* of log_verification_begin */
+    uint64_t guard;                   /* of log_verification_begin */
+    const struct validation *checked; /* by the screening; NULL: its topic has no validation */
     struct log_append_result result;
     int16_t code; /* of the answer, when it is committed */
 };
@@ -74,6 +79,7 @@ struct produce {
     struct commit_wait wait;
     struct kstr transactional_id; /* null: none */
     struct first_batches first;   /* once a transactional batch has come */
+    struct screening *screening;  /* NULL: no batch waits for its verdict */
 };
 
 static void fail(struct produce_response_partition_produce_response *a, int16_t code) {
@@ -231,6 +237,7 @@ static void refused(struct request *r, struct replica *replica, const struct log
         result->fault == FAULT_LIST_TOO_LARGE || result->fault == FAULT_IO)
         return;
     a->log_start_offset = log_start_offset(replica->log);
+    if (result->fault == FAULT_NOT_NOW) a->error_message = kstr_of(result->message);
     if (!result->error_count) return;
     a->record_errors = request_array(r, (size_t)result->error_count, sizeof *a->record_errors);
     for (int i = 0; a->record_errors && i < result->error_count; i++) {
@@ -287,7 +294,8 @@ static bool append(struct append_task *t) {
                                                    .verify = p->first.verify,
                                                    .guard = s->guard,
                                                    .arena = &r->arena,
-                                                   .codec = burst_here()->codec},
+                                                   .codec = burst_here()->codec,
+                                                   .checked = s->checked},
                          result);
     if (err) {
         if (result->fault == FAULT_NONE) result->fault = FAULT_IO;
@@ -332,7 +340,7 @@ static void append_slot(struct produce *p, struct replica *replica, uint8_t *byt
                         struct produce_slot *slot) {
     slot->task =
         (struct append_task){.replica = replica, .append = append, .written = on_written, .done = on_done};
-    if (clock_wall_ahead_ms()) move_time(bytes, n, (uint64_t)clock_wall_ahead_ms());
+    if (clock_wall_ahead_ms() && !slot->checked) move_time(bytes, n, (uint64_t)clock_wall_ahead_ms());
     slot->bytes = bytes;
     slot->n = n;
     slot->guard = guard;
@@ -348,12 +356,12 @@ static enum verification_kind verification_of(int16_t version) {
 }
 
 /* true: it waits for the coordinator, or has got its error. */
-static bool defer(struct produce *p, struct replica *replica, const struct krecords *records,
+static bool defer(struct produce *p, struct replica *replica, const uint8_t *batch, size_t n,
                   struct produce_slot *slot) {
     if (!p->first.last)
         first_batches_init(&p->first, p->request, verification_of(p->request->version), p->transactional_id,
-                           records->p);
-    int err = first_batches_hold(&p->first, replica, records->p, (size_t)records->len, slot);
+                           batch);
+    int err = first_batches_hold(&p->first, replica, batch, n, slot);
     p->out_of_memory |= err == OE_NOMEM;
     if (err && err != OE_AGAIN)
         fail(slot->answer, err == OE_INVALID ? KERR_INVALID_PRODUCER_EPOCH : kerr_of_storage(err));
@@ -408,6 +416,67 @@ static void ask_coordinator(struct produce *p) {
     first_batches_ask(&p->first, on_verified);
 }
 
+static void append_or_defer(struct produce *p, struct replica *replica, uint8_t *batch, size_t n,
+                            struct produce_slot *slot) {
+    if (batch_is_transactional(batch) && batch_producer_id(batch) >= 0 && defer(p, replica, batch, n, slot))
+        return;
+    append_slot(p, replica, batch, n, 0, slot);
+}
+
+/* No batch waits for its verdict any more. */
+static void go_on(struct produce *p) {
+    if (p->first.first)
+        ask_coordinator(p);
+    else
+        commit_wait_settle(&p->wait);
+}
+
+/* ---- validation ---- */
+
+/* A refusal takes the way of a batch, too: the leader's other errors come first. */
+static void on_verdict(void *owner, struct replica *replica, const struct validation *v) {
+    struct produce_slot *slot = owner;
+    slot->checked = v;
+    if (v->fault)
+        append_slot(slot->produce, replica, v->bytes, v->len, 0, slot);
+    else
+        append_or_defer(slot->produce, replica, v->bytes, v->len, slot);
+}
+
+static void on_screened(struct request *r) {
+    struct produce *p = r->state;
+    commit_wait_limit(&p->wait, p->timeout_ms);
+    go_on(p);
+}
+
+static void screen(struct produce *p, struct replica *replica, uint8_t *bytes, size_t n,
+                   struct produce_slot *slot) {
+    struct to_screen batch = {
+        .replica = replica, .bytes = bytes, .len = n, .acks = p->acks, .verdict = on_verdict, .owner = slot};
+    if (clock_wall_ahead_ms()) move_time(bytes, n, (uint64_t)clock_wall_ahead_ms());
+    if (!screening_add(&p->screening, p->request, &batch)) return;
+    p->out_of_memory = true;
+    fail(slot->answer, KERR_UNKNOWN_SERVER_ERROR);
+}
+
+static void keep(struct request *r, struct kstr *text) {
+    if (text->len > 0) text->s = memcpy(request_alloc(r, (size_t)text->len), text->s, (size_t)text->len);
+}
+
+/* From now on a worker allocates from the request's memory, and the coordinator may be asked when the
+ * connection's buffer has gone. */
+static void await_verdicts(struct produce *p) {
+    struct request *r = p->request;
+    appender_flush(&burst_here()->appender);
+    detach(r);
+    r->detach = NULL;
+    keep(r, &r->client_id);
+    keep(r, &p->transactional_id);
+    p->first.call.add.id = p->transactional_id;
+    r->silent = !p->acks;
+    screening_await(p->screening, p->timeout_ms, on_screened);
+}
+
 /* ---- the request ---- */
 
 static void produce_partition(struct produce *p, const struct produce_request_topic_produce_data *topic,
@@ -429,9 +498,11 @@ static void produce_partition(struct produce *p, const struct produce_request_to
         return;
     }
     *slot = (struct produce_slot){.produce = p, .answer = a};
-    const struct krecords *b = &in->records;
-    if (batch_is_transactional(b->p) && batch_producer_id(b->p) >= 0 && defer(p, replica, b, slot)) return;
-    append_slot(p, replica, (uint8_t *)(uintptr_t)b->p, (size_t)b->len, 0, slot);
+    uint8_t *bytes = (uint8_t *)(uintptr_t)in->records.p;
+    if (replica->topic->config->validation.on)
+        screen(p, replica, bytes, (size_t)in->records.len, slot);
+    else
+        append_or_defer(p, replica, bytes, (size_t)in->records.len, slot);
 }
 
 static bool produce_topic(struct produce *p, const struct produce_request_topic_produce_data *in,
@@ -519,8 +590,8 @@ void handle_produce(struct request *r, const struct produce_request *in) {
                   : produce_topic(p, &in->topic_data[i], &p->out.responses[i]);
     }
     p->out_of_memory |= !ok; /* what was queued is written, and the client sees its connection end */
-    if (p->first.first)
-        ask_coordinator(p);
+    if (p->screening)
+        await_verdicts(p);
     else
-        commit_wait_settle(&p->wait);
+        go_on(p);
 }

@@ -69,6 +69,18 @@ void complain_of_quota(const struct request *r, enum quota_type type, int32_t ms
     journal_note(r->node->journal, &e);
 }
 
+void complain_of_dead_letters(const struct request *r, const char *topic, int32_t partition, int32_t records,
+                              const char *reason) {
+    struct event e = event_of(r, EVENTS_REFUSAL, EVENT_DEAD_LETTERS);
+    e.text = KSTR("invalid records were moved to the dead-letter topic");
+    e.detail = kstr_of(reason);
+    e.resource_type = ACL_TOPIC;
+    e.resource = kstr_of(topic);
+    e.partition = partition;
+    e.amount = records;
+    journal_note(r->node->journal, &e);
+}
+
 /* ---- errors in responses ---- */
 
 /* Clients get over most retriable errors by themselves; these they do not, or not soon. */

@@ -19,6 +19,9 @@ void complain_of_peer(struct node *n, const struct socket_peer *peer, const char
 void complain_of_denial(struct request *r, enum acl_operation op, enum acl_resource type, struct kstr name);
 /* Loop thread: the client must be silent for that long. */
 void complain_of_quota(const struct request *r, enum quota_type type, int32_t ms);
+/* Loop thread: records of a Produce were moved to a dead-letter topic, which no answer says. */
+void complain_of_dead_letters(const struct request *r, const char *topic, int32_t partition, int32_t records,
+                              const char *reason);
 /* Loop thread: looks for errors in a response of that request. Those that are part of a healthy client's
  * life, such as NOT_LEADER_OR_FOLLOWER, are left out. */
 void complain_of_response(const struct request *r, const void *response);

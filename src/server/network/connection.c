@@ -338,7 +338,9 @@ void connection_go_on(struct connection *c) {
 static void on_events(struct loop_fd *f, uint32_t events) {
     struct connection *c = (struct connection *)((char *)f - offsetof(struct connection, io));
     struct net *n = c->net;
-    if (c->busy) { /* epoll would report its events again and again */
+    /* Epoll would report its events again and again. A client that waits for no answer may have gone, and its
+     * later requests still count. */
+    if (c->busy || (c->alone && c->alone->silent)) {
         look_away(c);
         return;
     }

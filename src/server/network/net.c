@@ -123,6 +123,7 @@ void net_burst_end(struct net *n) {
     int left = SETTLED_AT_ONCE;
     do appender_flush(&b->appender); /* an answer that leaves may let the connection's next requests begin */
     while (left-- && deliver_settled(n));
+    b->checks_until = 0;
     if (left < 0) deliver_soon(n); /* the loop's other connections have their turn first */
 }
 

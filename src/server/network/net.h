@@ -35,6 +35,7 @@ struct burst {
     struct access_cache *allowed;  /* owned; NULL: nothing was asked yet */
     struct request *handling;      /* in its handler, since; while quotas on time are set */
     int64_t handling_since;        /* ns */
+    int64_t checks_until;          /* ns; server/validation. 0: nothing was checked in this burst */
 };
 
 /* Of this thread, which runs a network loop or has left it. */
