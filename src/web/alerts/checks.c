@@ -183,6 +183,22 @@ void check_unclean(struct look *l) {
     }
 }
 
+/* The reason is left to `ottla why`, because it may quote a record. */
+void check_invalid(struct look *l) {
+    for (int i = l->survey->invalid_n - 1; i >= 0; i--) { /* a broker's latest first */
+        const struct seen_invalid *v = &l->survey->invalid[i];
+        if (v->ago_ms >= l->values->window_ms) continue;
+        struct subject s = {.labels[LABEL_TOPIC] = v->topic};
+        int64_t *found_ms = look_past(l, &s, sizeof *found_ms, true);
+        if (!found_ms || *found_ms == l->now.mono_ms) continue;
+        *found_ms = l->now.mono_ms;
+        look_found(l, &s, look_text(l, "%s gets invalid records", v->topic),
+                   look_text(l, "%s sent records that were %s", v->client,
+                             v->dead_letters ? "moved to the dead-letter topic" : "rejected"),
+                   look_text(l, "ottla why topic %s", word(l, v->topic)));
+    }
+}
+
 /* A topic is busy while no pause is longer than a third of the window. After a day its silence is normal. */
 void check_silent(struct look *l) {
     int64_t now = l->now.mono_ms, window = l->values->window_ms;

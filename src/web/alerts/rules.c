@@ -46,6 +46,8 @@ const struct rule alert_rules[] = {
      "records arrive, but a committed offset has not moved within the window", RULE_QUIET | RULE_GROUPS},
     {"TopicSilent", FROM_SURVEY, check_silent, {SEVERITY_INFO, 0, 15 * MINUTE, 60},
      "a topic got threshold records a minute for four windows, and then none for one", RULE_QUIET, INT32_MAX},
+    {"InvalidRecords", FROM_SURVEY, check_invalid, {SEVERITY_WARNING, 0, 15 * MINUTE},
+     "within the window, a topic has rejected invalid records or made them dead letters"},
     {"CertificateExpiring", FROM_PULSE, check_certificate, {SEVERITY_WARNING, 0, 0, 14},
      "a broker's certificate expires within threshold days", RULE_PUBLIC, DAYS_MOST},
 };

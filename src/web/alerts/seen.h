@@ -84,6 +84,13 @@ struct seen_reader {
     int32_t positions_n;
 };
 
+/* The last time that a broker has kept a client's invalid records out of a partition. */
+struct seen_invalid {
+    const char *topic, *client;
+    int64_t ago_ms;
+    bool dead_letters; /* else they were rejected */
+};
+
 struct survey {
     struct seen_broker *brokers;
     struct seen_directory *directories;
@@ -91,6 +98,8 @@ struct survey {
     struct seen_reader *readers;
     int brokers_n, directories_n, topics_n, readers_n;
     bool has_all_groups; /* false: a coordinator has not answered */
+    struct seen_invalid *invalid;
+    int invalid_n;
 };
 
 #endif

@@ -8,6 +8,7 @@
 #include "admin/moves.h"
 #include "admin/offsets.h"
 #include "admin/words.h"
+#include "api/describe_causes.h"
 #include "api/describe_log_dirs.h"
 #include "api/offset_for_leader_epoch.h"
 #include "base/kerr.h"
@@ -15,6 +16,7 @@
 #include "io/clock.h"
 #include "web/alerts/alert.h"
 #include "web/alerts/store.h"
+#include "wire/event.h"
 
 enum { PATIENCE_MS = 2000, REPLICAS_MAX = 32 /* the bits of in_sync */, IDS_TEXT = 80 };
 
@@ -342,6 +344,32 @@ static void see_directories(struct taking *w, struct seen_broker *b) {
     }
 }
 
+/* ---- invalid records ---- */
+
+/* From the broker's journal; Apache Kafka has none. */
+static void see_invalid(struct taking *w, const struct seen_broker *b) {
+    struct survey *out = w->out;
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.chapters = 1 << EVENTS_REFUSAL;
+    if (!b->up || !survey_ask(w->s, w->a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r)) return;
+    struct seen_invalid *all =
+        arena_calloc(&w->a->arena, (size_t)out->invalid_n + (size_t)r.events_n + 1, sizeof *all);
+    if (!all) return;
+    if (out->invalid_n) memcpy(all, out->invalid, sizeof *all * (size_t)out->invalid_n);
+    out->invalid = all;
+    for (const struct describe_causes_response_event *e = r.events; e < r.events + r.events_n; e++) {
+        bool dead_letters = kstr_is(e->cause, EVENT_DEAD_LETTERS);
+        if (!dead_letters && !kstr_is(e->cause, kerr_name(KERR_INVALID_RECORD))) continue;
+        const char *client = format_client(&w->a->arena, e->client, e->host);
+        if (client && e->resource.len > 0 && e->resource.len <= LABEL_MAX && e->last_ms >= 0)
+            all[out->invalid_n++] =
+                (struct seen_invalid){admin_cstr(w->a, e->resource), client,
+                                      r.now_ms > e->last_ms ? r.now_ms - e->last_ms : 0, dead_letters};
+    }
+}
+
 /* ---- the alerts' topic ---- */
 
 /* Somebody else may have created it, such as a consumer that has only named it. */
@@ -376,6 +404,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct seen_node *nod
     see_policy(&w);
     excuse_moves(&w);
     for (int i = 0; i < out->brokers_n; i++) see_directories(&w, &out->brokers[i]);
+    for (int i = 0; i < out->brokers_n; i++) see_invalid(&w, &out->brokers[i]);
     if (groups->any) survey_groups(s, a, groups, out);
     return 0;
 }

@@ -249,6 +249,13 @@ static void test_events(void **state) {
     be_well();
     AFTER(59 * MINUTE, "");
     AFTER(2 * MINUTE, "-UncleanElection ");
+    struct seen_invalid invalid[] = {{"orders", "a", 14 * MINUTE}, {"orders", "b", 15 * MINUTE}};
+    w.survey.invalid = invalid;
+    w.survey.invalid_n = 2;
+    AFTER(MINUTE, "+InvalidRecords ");
+    invalid[0].ago_ms = 15 * MINUTE;
+    AFTER(2 * MINUTE, "-InvalidRecords ");
+    be_well();
     for (int i = 0; i < 4; i++) { /* two in 15 minutes are too few */
         w.broker.dropped = 1;
         AFTER(30 * SECOND, i == 3 ? "+IsrFlapping " : "");
