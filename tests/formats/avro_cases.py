@@ -275,7 +275,7 @@ def logical_types():
 def hostile():
     with Driver(memory=400 << 20, seconds=30) as d:
         refused("brackets", "LIMIT", "nested", d.parse, "AVRO", "[" * 1000000)
-        refused("values", "LIMIT", "too many values", d.parse, "AVRO", '{"type":"int","x":[' + "0," * 4000000 + "0]}")
+        refused("values", "LIMIT", "too much memory", d.parse, "AVRO", '{"type":"int","x":[' + "0," * 4000000 + "0]}")
         nested = '{"type":"array","items":["null",'
         d.parse("AVRO", nested * 200 + '"int"' + "]}" * 200)
         refused("arrays", "LIMIT", "200 deep", d.parse, "AVRO", nested * 201 + '"int"' + "]}" * 201)

@@ -146,7 +146,7 @@ static bool encode_default(struct encoder *e, const struct avro_member *field) {
     struct schema_problem why;
     struct tree *json;
     arena_init_with(&arena, memory, sizeof memory, TREE_BYTES_MAX);
-    bool outer = e->in_default, ok = !tree_parse(text, len, false, &arena, &json, &why);
+    bool outer = e->in_default, ok = !tree_parse(text, len, TREE_DATA, &arena, &json, &why);
     e->in_default = true;
     if (ok)
         ok = encode(e, field->type, json);
@@ -314,7 +314,7 @@ int avro_encode(const struct schema *s, const struct schema_data *json, struct s
     struct arena arena;
     struct tree *value;
     arena_init(&arena, TREE_BYTES_MAX);
-    int err = tree_parse((const char *)json->bytes, json->len, false, &arena, &value, why);
+    int err = tree_parse((const char *)json->bytes, json->len, TREE_DATA, &arena, &value, why);
     if (!err && !encode(&e, avro_of(s)->root.type, value)) err = avro_fault_tell(&e.fault, why);
     if (!err && !strbuf_ok(out)) err = schema_refuse(why, OE_LIMIT, "the value is too large");
     arena_free(&arena);

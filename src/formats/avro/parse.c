@@ -588,7 +588,7 @@ int avro_parse(const struct schema_source *source, struct schema **out, struct s
     strbuf_init(&b.text, TREE_BYTES_MAX);
     hashmap_init(&b.referenced, (uintptr_t)&b);
     hashmap_init(&b.own, (uintptr_t)&b);
-    b.error = tree_parse(source->text, source->len, true, &scratch, &json, why);
+    b.error = tree_parse(source->text, source->len, TREE_SCHEMA, &scratch, &json, why);
     if (!b.error) collect_references(&b);
     for (int pass = 0; pass < 2 && !b.error; pass++) build(&b, json);
     arena_free(&scratch);

@@ -56,11 +56,10 @@ static struct tree *sorted_tree(struct printer *p, const char *json) {
     struct schema_problem why;
     struct tree *t;
     arena_reset(&p->scratch);
-    if (tree_parse(json, strlen(json), false, &p->scratch, &t, &why)) {
+    if (tree_parse(json, strlen(json), TREE_SORTED, &p->scratch, &t, &why)) {
         p->out->failed = true;
         return NULL;
     }
-    tree_sort(t);
     return t;
 }
 

@@ -1,4 +1,4 @@
-/* A recursive parser for RFC 8259, and the printer of its trees. */
+/* Makes trees from those of formats/json/value.h, and prints them. */
 #include "formats/avro/tree.h"
 
 #include <errno.h>
@@ -8,204 +8,101 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/utf8.h"
 #include "formats/format.h"
+#include "formats/json/value.h"
 
 /* A union adds one level to each level of a value, and a record within a union four to a schema. */
 enum { TREE_DEPTH_MAX = 2 * DATA_DEPTH_MAX + 2 };
 
-struct scanner {
-    const char *at, *end;
-    bool comments;
-    struct arena *arena;
-    const char *wrong; /* what was expected; NULL if a limit was reached */
-};
-
-static bool expected(struct scanner *s, const char *what) {
-    s->wrong = what;
-    return false;
-}
-
-static bool take(struct scanner *s, const char *word) {
-    size_t n = strlen(word);
-    if ((size_t)(s->end - s->at) < n || memcmp(s->at, word, n) != 0) return false;
-    s->at += n;
-    return true;
-}
-
-static void skip_blanks(struct scanner *s) {
-    for (;;) {
-        while (s->at < s->end && (*s->at == ' ' || *s->at == '\n' || *s->at == '\t' || *s->at == '\r'))
-            s->at++;
-        if (!s->comments || s->end - s->at < 2 || *s->at != '/') return;
-        const char *body = s->at + 2, *stop;
-        size_t left = (size_t)(s->end - body);
-        if (s->at[1] == '/')
-            s->at = (stop = memchr(body, '\n', left)) ? stop : s->end;
-        else if (s->at[1] == '*' && (stop = memmem(body, left, "*/", 2)))
-            s->at = stop + 2;
-        else
-            return;
+/* Replaces comments by blanks, so that lines and columns stay. */
+static void blank_comments(char *p, const char *end) {
+    for (bool quoted = false; end - p >= 2; p++) {
+        if (*p == '"') quoted = !quoted;
+        if (quoted) p += *p == '\\';
+        if (quoted || *p != '/' || (p[1] != '/' && p[1] != '*')) continue;
+        bool is_line = p[1] == '/';
+        const char *stop = memmem(p + 2, (size_t)(end - p) - 2, is_line ? "\n" : "*/", is_line ? 1 : 2);
+        if (!stop && !is_line) return;
+        for (const char *last = stop ? stop + !is_line : end - 1; p < last; p++)
+            if (*p != '\n') *p = ' ';
+        if (*p != '\n') *p = ' ';
     }
 }
 
-static bool take_digits(struct scanner *s) {
-    const char *begin = s->at;
-    while (s->at < s->end && *s->at >= '0' && *s->at <= '9') s->at++;
-    return s->at > begin;
+/* OE_MALFORMED: it has half a surrogate pair. */
+static int copy_text(const struct jvalue *v, struct arena *a, const char **text, uint32_t *len) {
+    for (uint32_t i = 0; i + 1 < v->len; i++)
+        if ((uint8_t)v->text[i] == 0xed && (uint8_t)v->text[i + 1] >= 0xa0) return OE_MALFORMED;
+    *len = v->len;
+    return (*text = arena_strndup(a, v->text, v->len)) ? 0 : OE_LIMIT;
 }
 
-static bool read_number(struct scanner *s, struct tree *t) {
-    const char *begin = s->at;
-    take(s, "-");
-    if (!take(s, "0") && !take_digits(s)) return expected(s, "a value");
-    const char *whole = s->at;
-    if (take(s, ".") && !take_digits(s)) return expected(s, "a digit");
-    if (take(s, "e") || take(s, "E")) {
-        if (!take(s, "+")) take(s, "-");
-        if (!take_digits(s)) return expected(s, "a digit");
+static int compare_positions(const void *a, const void *b) {
+    return ((const struct tree *)a)->position < ((const struct tree *)b)->position ? -1 : 1;
+}
+
+static int convert(const struct jvalue *v, bool sorted, struct arena *a, struct tree *t);
+
+static int convert_children(const struct jvalue *v, bool sorted, struct arena *a, struct tree *t) {
+    if (!(t->len = v->len)) return 0;
+    struct tree *children = t->first = arena_calloc(a, v->len, sizeof *children);
+    if (!children) return OE_LIMIT;
+    for (uint32_t i = 0; i < v->len; i++) {
+        const struct jmember *m = v->kind == J_OBJECT ? &v->members[i] : NULL;
+        int err = m ? copy_text(&m->name, a, &children[i].key, &children[i].key_len) : 0;
+        if (!err) err = convert(m ? &m->value : &v->items[i], sorted, a, &children[i]);
+        if (err) return err;
+        children[i].position = m ? m->position : i;
     }
-    t->kind = s->at == whole ? TREE_INTEGER : TREE_REAL;
-    t->len = (uint32_t)(s->at - begin);
-    return (t->text = arena_strndup(s->arena, begin, t->len)) != NULL;
+    if (v->kind == J_OBJECT && !sorted) qsort(children, v->len, sizeof *children, compare_positions);
+    for (uint32_t i = 1; i < v->len; i++) children[i - 1].next = &children[i];
+    return 0;
 }
 
-/* The number of a \uXXXX, or -1. */
-static int32_t read_unit(struct scanner *s) {
-    char hex[5] = "";
-    if (!take(s, "\\u") || s->end - s->at < 4) return -1;
-    memcpy(hex, s->at, 4);
-    if (strspn(hex, "0123456789abcdefABCDEF") != 4) return -1;
-    s->at += 4;
-    return (int32_t)strtol(hex, NULL, 16);
-}
-
-/* Returns the end of what it wrote, or NULL. */
-static char *read_escape(struct scanner *s, char *to) {
-    static const char letters[] = "\"\\/bfnrt", meant[] = "\"\\/\b\f\n\r\t";
-    const char *letter = memchr(letters, s->at[1], sizeof letters - 1);
-    if (letter) {
-        s->at += 2;
-        *to = meant[letter - letters];
-        return to + 1;
+static int convert(const struct jvalue *v, bool sorted, struct arena *a, struct tree *t) {
+    if (v->kind == J_ARRAY || v->kind == J_OBJECT) {
+        t->kind = v->kind == J_ARRAY ? TREE_ARRAY : TREE_OBJECT;
+        return convert_children(v, sorted, a, t);
     }
-    int32_t c = read_unit(s);
-    if (c < 0 || (c & 0xfc00) == 0xdc00) return NULL;
-    if ((c & 0xfc00) == 0xd800) {
-        int32_t low = read_unit(s);
-        if ((low & 0xfc00) != 0xdc00) return NULL;
-        c = 0x10000 + ((c & 0x3ff) << 10 | (low & 0x3ff));
+    if (v->kind == J_STRING || v->kind == J_NUMBER) {
+        int err = copy_text(v, a, &t->text, &t->len);
+        if (!err)
+            t->kind = v->kind == J_STRING ? TREE_STRING : strpbrk(t->text, ".eE") ? TREE_REAL : TREE_INTEGER;
+        return err;
     }
-    int more = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
-    *to++ = (char)(more ? (0xff80 >> more) | c >> 6 * more : c);
-    while (more--) *to++ = (char)(0x80 | (c >> 6 * more & 0x3f));
-    return to;
+    t->kind = v->kind == J_NULL ? TREE_NULL : TREE_BOOLEAN;
+    t->text = v->kind == J_NULL ? "null" : v->kind == J_TRUE ? "true" : "false";
+    t->len = (uint32_t)strlen(t->text);
+    return 0;
 }
 
-/* After the opening quote. */
-static bool read_string(struct scanner *s, const char **text, uint32_t *len) {
-    size_t size = 0, left = (size_t)(s->end - s->at);
-    while (size < left && s->at[size] != '"') size += s->at[size] == '\\' ? 2 : 1;
-    if (size >= left) return expected(s, "a string that ends");
-    const char *quote = s->at + size;
-    char *to = arena_alloc(s->arena, size + 1);
-    if (!(*text = to)) return false;
-    while (s->at < quote) {
-        const unsigned char *p = (const unsigned char *)s->at;
-        if (*p == '\\') {
-            if (!(to = read_escape(s, to))) return expected(s, "a valid escape");
-            continue;
-        }
-        size_t n = *p < 0x80 ? *p >= 0x20 : utf8_sequence(p, (size_t)(quote - s->at));
-        if (!n) return expected(s, *p < 0x20 ? "an escape for the control character" : "UTF-8");
-        while (n--) *to++ = *s->at++;
-    }
-    s->at++;
-    *to = '\0';
-    *len = (uint32_t)(to - *text);
-    return true;
-}
-
-static bool read_value(struct scanner *s, struct tree *t, int depth);
-
-static bool read_children(struct scanner *s, struct tree *t, int depth) {
-    bool object = t->kind == TREE_OBJECT;
-    const char *close = object ? "}" : "]";
-    if (depth == TREE_DEPTH_MAX) return false;
-    skip_blanks(s);
-    if (take(s, close)) return true;
-    struct tree **link = &t->first;
-    do {
-        struct tree *child = *link = arena_calloc(s->arena, 1, sizeof *child);
-        if (!child) return false;
-        link = &child->next;
-        t->len++;
-        if (object) {
-            skip_blanks(s);
-            if (!take(s, "\"")) return expected(s, "a name in double quotes");
-            if (!read_string(s, &child->key, &child->key_len)) return false;
-            skip_blanks(s);
-            if (!take(s, ":")) return expected(s, "':'");
-        }
-        if (!read_value(s, child, depth + 1)) return false;
-    } while (take(s, ","));
-    return take(s, close) || expected(s, object ? "',' or '}'" : "',' or ']'");
-}
-
-static bool read_word(struct scanner *s, struct tree *t, const char *word, enum tree_kind kind) {
-    if (!take(s, word)) return false;
-    t->kind = kind;
-    t->text = word;
-    t->len = (uint32_t)strlen(word);
-    return true;
-}
-
-/* With the blanks around it. */
-static bool read_value(struct scanner *s, struct tree *t, int depth) {
-    bool ok;
-    skip_blanks(s);
-    if (take(s, "\"")) {
-        t->kind = TREE_STRING;
-        ok = read_string(s, &t->text, &t->len);
-    } else if (take(s, "{") || take(s, "[")) {
-        t->kind = s->at[-1] == '{' ? TREE_OBJECT : TREE_ARRAY;
-        ok = read_children(s, t, depth);
-    } else
-        ok = read_word(s, t, "null", TREE_NULL) || read_word(s, t, "true", TREE_BOOLEAN) ||
-             read_word(s, t, "false", TREE_BOOLEAN) || read_number(s, t);
-    if (ok) skip_blanks(s);
-    return ok;
-}
-
-int tree_parse(const char *text, size_t len, bool comments, struct arena *a, struct tree **out,
+int tree_parse(const char *text, size_t len, enum tree_source source, struct arena *a, struct tree **out,
                struct schema_problem *why) {
-    if (!len) return schema_refuse(why, OE_MALFORMED, "invalid JSON: the text is empty");
-    struct scanner s = {text, text + len, comments, a, NULL};
-    *out = arena_calloc(a, 1, sizeof **out);
-    if (*out && read_value(&s, *out, 0) && (s.at == s.end || expected(&s, "the end of the text"))) return 0;
-    if (!s.wrong)
-        return schema_refuse(why, OE_LIMIT, "the JSON has too many values, or is nested more than %d deep",
-                             TREE_DEPTH_MAX);
-    size_t line = 1, column = 1;
-    for (const char *p = text; p < s.at; p++) {
-        line += *p == '\n';
-        column = *p == '\n' ? 1 : column + ((*p & 0xc0) != 0x80);
+    struct arena scratch;
+    struct jvalue value;
+    arena_init(&scratch, TREE_BYTES_MAX / 2);
+    char *bare =
+        source == TREE_SCHEMA && len && memchr(text, '/', len) ? arena_memdup(&scratch, text, len) : NULL;
+    if (bare) blank_comments(bare, bare + len);
+    int err = jvalue_parse_deep(bare ? bare : text, len, TREE_DEPTH_MAX, &scratch, &value, why);
+    if (!err) {
+        *out = arena_calloc(a, 1, sizeof **out);
+        err = *out ? convert(&value, source == TREE_SORTED, a, *out) : OE_LIMIT;
+        if (err)
+            schema_refuse(why, err,
+                          err == OE_LIMIT ? "the JSON takes too much memory"
+                                          : "invalid JSON: a string has half a surrogate pair");
     }
-    return schema_refuse(why, OE_MALFORMED, "invalid JSON at line %zu, column %zu: expected %s", line, column,
-                         s.wrong);
+    arena_free(&scratch);
+    return err;
 }
 
 /* ---- looking at a tree ---- */
 
-bool tree_has_key(const struct tree *member, const char *key) {
-    return member->key_len == strlen(key) && !strcmp(member->key, key);
-}
-
 struct tree *tree_get(const struct tree *object, const char *key) {
-    struct tree *found = NULL;
-    for (struct tree *m = object->kind == TREE_OBJECT ? object->first : NULL; m; m = m->next)
-        if (tree_has_key(m, key)) found = m;
-    return found;
+    struct tree *m = object->kind == TREE_OBJECT ? object->first : NULL;
+    while (m && (m->key_len != strlen(key) || strcmp(m->key, key) != 0)) m = m->next;
+    return m;
 }
 
 bool tree_integer(const struct tree *t, int64_t *value) {
@@ -219,42 +116,6 @@ const char *tree_kind_name(const struct tree *t) {
     static const char names[][12] = {"null",     "a boolean", "a number", "a number",
                                      "a string", "an array",  "an object"};
     return names[t->kind];
-}
-
-static int compare_keys(const struct tree *a, const struct tree *b) {
-    int order = memcmp(a->key, b->key, a->key_len < b->key_len ? a->key_len : b->key_len);
-    return order ? order : (a->key_len > b->key_len) - (a->key_len < b->key_len);
-}
-
-/* A merge sort of the next `count` members, which it takes from *list. */
-static struct tree *sort_members(struct tree **list, uint32_t count) {
-    struct tree *first = *list, **link = &first;
-    if (count == 1) {
-        *list = first->next;
-        first->next = NULL;
-        return first;
-    }
-    struct tree *a = sort_members(list, count / 2);
-    struct tree *b = sort_members(list, count - count / 2);
-    while (a && b) {
-        int order = compare_keys(a, b);
-        struct tree **from = order <= 0 ? &a : &b;
-        if (order) {
-            *link = *from;
-            link = &(*from)->next;
-        }
-        *from = (*from)->next;
-    }
-    *link = a ? a : b;
-    return first;
-}
-
-void tree_sort(struct tree *t) {
-    struct tree *members = t->first;
-    if (!members) return;
-    if (t->kind == TREE_OBJECT) t->first = sort_members(&members, t->len);
-    t->len = 0;
-    for (struct tree *child = t->first; child; child = child->next, t->len++) tree_sort(child);
 }
 
 /* ---- printing ---- */

@@ -1,5 +1,5 @@
-/* JSON as Avro needs it, which jansson cannot give: a number keeps its digits, a schema may have comments,
- * the memory is bounded, and text is written as Java's Jackson writes it. Pure. */
+/* JSON as Avro needs it: members in their author's order, integers apart from reals, comments in a schema,
+ * and text that is written as Java's Jackson writes it. Pure. */
 #ifndef OTTLA_FORMATS_AVRO_TREE_H
 #define OTTLA_FORMATS_AVRO_TREE_H
 
@@ -15,22 +15,25 @@ struct tree {
     uint32_t len;     /* of the text; of an array or object, the number of its children */
     const char *text; /* of a scalar: a string's UTF-8, or the token; ends with a NUL */
     const char *key;  /* within an object; ends with a NUL */
-    uint32_t key_len;
+    uint32_t key_len, position;
     struct tree *first, *next;
 };
 
-/* *out lies in the arena. OE_MALFORMED, OE_LIMIT. */
-int tree_parse(const char *text, size_t len, bool comments, struct arena *a, struct tree **out,
+enum tree_source {
+    TREE_DATA,
+    TREE_SCHEMA, /* may have comments */
+    TREE_SORTED, /* members come out sorted by key */
+};
+
+/* *out lies in the arena. Of two members with one key, the last counts. OE_MALFORMED, OE_LIMIT. */
+int tree_parse(const char *text, size_t len, enum tree_source source, struct arena *a, struct tree **out,
                struct schema_problem *why);
-bool tree_has_key(const struct tree *member, const char *key);
-/* The object's last member with this key; NULL if it has none, or is no object. */
+/* NULL if it has no such member, or is no object. */
 struct tree *tree_get(const struct tree *object, const char *key);
 /* false: it is no integer, or out of range. */
 bool tree_integer(const struct tree *t, int64_t *value);
 /* "a string" */
 const char *tree_kind_name(const struct tree *t);
-/* Sorts the members of every object in it by key. Of those with the same key, the last one stays. */
-void tree_sort(struct tree *t);
 
 void tree_print(const struct tree *t, struct strbuf *out);
 /* Of a member of an object: "key":value */

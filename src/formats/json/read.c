@@ -14,6 +14,7 @@ struct reader {
     struct arena *arena;
     struct jmember *waiting, *heap; /* `first`, until that is too small */
     size_t count, room;
+    int depth_max;
     struct schema_problem *why;
     struct jmember first[WAITING_INLINE];
 };
@@ -196,7 +197,7 @@ static int read_name(struct reader *r, struct jvalue *out) {
 static int read_value(struct reader *r, int depth, struct jvalue *out);
 
 static int read_container(struct reader *r, int depth, struct jvalue *out) {
-    if (depth >= DATA_DEPTH_MAX) return wrong(r, OE_LIMIT, "it is nested too deeply");
+    if (depth >= r->depth_max) return wrong(r, OE_LIMIT, "it is nested too deeply");
     bool object = *r->at++ == '{';
     uint8_t closing = object ? '}' : ']';
     size_t first = r->count;
@@ -237,6 +238,11 @@ static int read_value(struct reader *r, int depth, struct jvalue *out) {
 
 int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out,
                  struct schema_problem *why) {
+    return jvalue_parse_deep(text, len, DATA_DEPTH_MAX, arena, out, why);
+}
+
+int jvalue_parse_deep(const char *text, size_t len, int depth_max, struct arena *arena, struct jvalue *out,
+                      struct schema_problem *why) {
     struct reader r; /* not cleared: `first` is large */
     r.begin = r.at = (const uint8_t *)(len ? text : "");
     r.end = r.begin + len;
@@ -246,6 +252,7 @@ int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalu
     r.count = 0;
     r.room = WAITING_INLINE;
     r.why = why;
+    r.depth_max = depth_max;
     int err = len > TEXT_MAX ? too_large(&r) : read_value(&r, 0, out);
     if (!err && peek(&r) >= 0) err = wrong(&r, OE_MALFORMED, "more text follows the value");
     free(r.heap);

@@ -31,6 +31,9 @@ struct jmember {
 /* The tree is in the arena and borrows from the text. OE_MALFORMED, OE_LIMIT. */
 int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out,
                  struct schema_problem *why);
+/* The same with another limit than DATA_DEPTH_MAX. */
+int jvalue_parse_deep(const char *text, size_t len, int depth_max, struct arena *arena, struct jvalue *out,
+                      struct schema_problem *why);
 
 static inline struct jvalue jvalue_string(const char *text) {
     return (struct jvalue){J_STRING, (uint32_t)strlen(text), .text = text};
