@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "formats/schema.h"
+#include "formats/avro/types.h"
 #include "fuzz.h"
 
 enum { OUT_MAX = 1 << 20 };
@@ -37,6 +37,10 @@ static void try_texts(const struct schema *s, struct schema *reference) {
 static void try_data(const struct schema *s, const struct schema_data *data) {
     struct schema_problem why;
     int checked = schema_check(s, data, &why);
+    struct avro_schema walked = *avro_of(s); /* what the program accepts, the walk must not call wrong */
+    walked.program = NULL;
+    int walk = schema_check(&walked.base, data, &why);
+    ASSERT(walk == checked || walk == OE_LIMIT);
     for (enum json_style style = JSON_STANDARD; style <= JSON_PLAIN; style++) {
         struct strbuf json, bytes;
         strbuf_init(&json, OUT_MAX);

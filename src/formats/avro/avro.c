@@ -66,7 +66,7 @@ int avro_fault_tell(const struct avro_fault *f, struct schema_problem *why) {
 
 static size_t size(const struct schema *s) {
     const struct avro_schema *a = avro_of(s);
-    return sizeof *a + a->arena.first_size + a->arena.used;
+    return sizeof *a + a->arena.first_size + a->arena.used + a->program_words * sizeof *a->program;
 }
 
 static bool name(const struct schema *s, const struct message_indexes *message, struct strbuf *out) {

@@ -1,24 +1,20 @@
-/* Whether bytes are exactly one value in Avro's binary encoding. A broker runs this for each record: it
- * allocates nothing, and one loop takes a record's fields, with calls only for what holds other values.
+/* Whether bytes are exactly one value in Avro's binary encoding. A broker asks for each record, so nothing is
+ * allocated, and ordinary data is accepted by the schema's program (program.h). The walk over the types below
+ * takes the rest: recursive types, blocks with their sizes, and all that is wrong.
  *
  * Time is linear in the bytes. Values that take no bytes would break that (2^60 nulls in an array; a record
  * of two records of two records ... of nothing), so fields and items are counted against a budget. */
 #include <inttypes.h>
-#include <string.h>
 
 #include "base/bytes.h"
 #include "base/err.h"
-#include "base/utf8.h"
-#include "formats/avro/types.h"
+#include "formats/avro/program.h"
 
 enum {
     VALUES_FREE = 8192, /* the budget: so many, and VALUES_PER_BYTE */
     VALUES_PER_BYTE = 32,
     EMPTY_ITEMS_MAX = 1 << 20, /* of arrays whose items never take a byte; they are skipped at once */
 };
-
-#define unlikely(x) __builtin_expect(!!(x), 0)
-#define HOT static inline __attribute__((always_inline))
 
 struct checker {
     const uint8_t *end;
@@ -44,7 +40,7 @@ __attribute__((cold)) static const uint8_t *too_many(struct checker *c) {
 }
 
 /* Numbers stay in their zigzag form, in which the lowest bit is the sign. */
-HOT const uint8_t *read_number(struct checker *c, const uint8_t *at, uint64_t *zigzag) {
+static const uint8_t *read_number(struct checker *c, const uint8_t *at, uint64_t *zigzag) {
     if (at < c->end && *at < 0x80) {
         *zigzag = *at;
         return at + 1;
@@ -55,22 +51,7 @@ HOT const uint8_t *read_number(struct checker *c, const uint8_t *at, uint64_t *z
     return c->end - at < VARLONG_MAX ? cut_short(c) : wrong(c, "a number has more than 64 bits");
 }
 
-/* The length of the varint at `at` if it has at most 8 bytes and 8 can be read; otherwise 0. */
-HOT int quick_length(const struct checker *c, const uint8_t *at) {
-    if (c->end - at < 8) return 0;
-    uint64_t last_bytes = ~__builtin_bswap64(get_u64(at)) & 0x8080808080808080u;
-    return last_bytes ? __builtin_ctzll(last_bytes) / 8 + 1 : 0;
-}
-
-HOT const uint8_t *skip_long(struct checker *c, const uint8_t *at) {
-    uint64_t zigzag;
-    int n = quick_length(c, at);
-    return n ? at + n : read_number(c, at, &zigzag);
-}
-
-HOT const uint8_t *skip_int(struct checker *c, const uint8_t *at) {
-    int n = quick_length(c, at);
-    if (n && n < VARINT_MAX) return at + n;
+static const uint8_t *skip_int(struct checker *c, const uint8_t *at) {
     uint64_t zigzag;
     const uint8_t *next = read_number(c, at, &zigzag);
     if (next && (zigzag > UINT32_MAX || next - at > VARINT_MAX))
@@ -78,46 +59,26 @@ HOT const uint8_t *skip_int(struct checker *c, const uint8_t *at) {
     return next;
 }
 
-HOT const uint8_t *skip(struct checker *c, const uint8_t *at, uint64_t n) {
-    return unlikely(n > (size_t)(c->end - at)) ? cut_short(c) : at + n;
+static const uint8_t *skip(struct checker *c, const uint8_t *at, uint64_t n) {
+    return n > (size_t)(c->end - at) ? cut_short(c) : at + n;
 }
 
-static bool valid_utf8(const uint8_t *at, const uint8_t *end) {
-    for (size_t n; at < end; at += n)
-        if (!(n = *at < 0x80 ? 1 : utf8_sequence(at, (size_t)(end - at)))) return false;
-    return true;
-}
-
-/* false also if it cannot tell without reading beyond the data. */
-HOT bool surely_ascii(const struct checker *c, const uint8_t *at, size_t n) {
-    uint64_t bits;
-    if (n >= 8) {
-        bits = get_u64(at + n - 8);
-        for (size_t i = 0; i + 8 < n; i += 8) bits |= get_u64(at + i);
-    } else if (c->end - at >= 8)
-        bits = get_u64(at) & ~(UINT64_MAX >> 8 * n);
-    else
-        return false;
-    return !(bits & 0x8080808080808080u);
-}
-
-HOT const uint8_t *skip_bytes(struct checker *c, const uint8_t *at, bool text) {
+static const uint8_t *skip_bytes(struct checker *c, const uint8_t *at, bool text) {
     uint64_t zigzag;
     if (!(at = read_number(c, at, &zigzag))) return NULL;
-    if (unlikely(zigzag & 1)) return wrong(c, "a length is negative");
+    if (zigzag & 1) return wrong(c, "a length is negative");
     const uint8_t *next = skip(c, at, zigzag >> 1);
-    if (next && text && unlikely(!surely_ascii(c, at, zigzag >> 1)) && !valid_utf8(at, next))
-        return wrong(c, "a string is not UTF-8");
+    if (next && text && !program_is_text(at, next)) return wrong(c, "a string is not UTF-8");
     return next;
 }
 
 /* Of a union's branch or an enum's symbol. */
-HOT const uint8_t *read_index(struct checker *c, const uint8_t *at, const struct avro_type *t,
-                              uint64_t *index) {
+static const uint8_t *read_index(struct checker *c, const uint8_t *at, const struct avro_type *t,
+                                 uint64_t *index) {
     uint64_t zigzag;
     if (!(at = read_number(c, at, &zigzag))) return NULL;
     *index = zigzag >> 1;
-    if (!unlikely((zigzag & 1) || *index >= t->count)) return at;
+    if (!(zigzag & 1) && *index < t->count) return at;
     avro_fault_set(&c->fault, OE_MALFORMED, "the %s has no %s with the index %" PRId64,
                    avro_kind_name(t->kind), t->kind == AVRO_ENUM ? "symbol" : "type",
                    (int64_t)*index ^ -(int64_t)(zigzag & 1));
@@ -126,7 +87,7 @@ HOT const uint8_t *read_index(struct checker *c, const uint8_t *at, const struct
 
 static const uint8_t *check_nested(struct checker *c, const uint8_t *at, const struct avro_type *t);
 
-HOT const uint8_t *check_value(struct checker *c, const uint8_t *at, const struct avro_member *m) {
+static const uint8_t *check_value(struct checker *c, const uint8_t *at, const struct avro_member *m) {
     uint64_t index;
     if (m->kind == AVRO_UNION) {
         if (!(at = read_index(c, at, m->type, &index))) return NULL;
@@ -137,7 +98,7 @@ HOT const uint8_t *check_value(struct checker *c, const uint8_t *at, const struc
     case AVRO_BOOLEAN:
         return at<c->end && * at> 1 ? wrong(c, "a boolean is neither 0 nor 1") : skip(c, at, 1);
     case AVRO_INT: return skip_int(c, at);
-    case AVRO_LONG: return skip_long(c, at);
+    case AVRO_LONG: return read_number(c, at, &index);
     case AVRO_FLOAT: return skip(c, at, sizeof(float));
     case AVRO_DOUBLE: return skip(c, at, sizeof(double));
     case AVRO_BYTES: return skip_bytes(c, at, false);
@@ -148,10 +109,10 @@ HOT const uint8_t *check_value(struct checker *c, const uint8_t *at, const struc
     }
 }
 
-HOT const uint8_t *check_fields(struct checker *c, const uint8_t *at, const struct avro_type *t) {
-    if (unlikely((c->values -= t->count) < 0)) return too_many(c);
+static const uint8_t *check_fields(struct checker *c, const uint8_t *at, const struct avro_type *t) {
+    if ((c->values -= t->count) < 0) return too_many(c);
     for (const struct avro_member *m = t->members, *last = m + t->count; m < last; m++) {
-        if (!unlikely(!(at = check_value(c, at, m)))) continue;
+        if ((at = check_value(c, at, m))) continue;
         avro_fault_within(&c->fault, ".%s", m->name);
         break;
     }
@@ -193,7 +154,7 @@ static const uint8_t *check_blocks(struct checker *c, const uint8_t *at, const s
 }
 
 static const uint8_t *check_nested(struct checker *c, const uint8_t *at, const struct avro_type *t) {
-    if (unlikely(c->depth == DATA_DEPTH_MAX)) {
+    if (c->depth == DATA_DEPTH_MAX) {
         avro_fault_set(&c->fault, OE_LIMIT, "values are nested more than %d deep", DATA_DEPTH_MAX);
         return NULL;
     }
@@ -203,17 +164,22 @@ static const uint8_t *check_nested(struct checker *c, const uint8_t *at, const s
     return at;
 }
 
-int avro_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why) {
-    const uint8_t *at = data->len ? data->bytes : (const uint8_t *)"";
-    const struct avro_member *root = &avro_of(s)->root;
+static int walk(const struct avro_member *root, const uint8_t *at, size_t len, struct schema_problem *why) {
     struct checker c; /* clearing the fault would take as long as checking a small record */
-    c.end = at + data->len;
-    c.values = VALUES_FREE + VALUES_PER_BYTE * (int64_t)data->len;
+    c.end = at + len;
+    c.values = VALUES_FREE + VALUES_PER_BYTE * (int64_t)len;
     c.empty_items = EMPTY_ITEMS_MAX;
     c.depth = 0;
-    at = root->kind == AVRO_RECORD ? check_nested(&c, at, root->type) : check_value(&c, at, root);
+    at = check_value(&c, at, root);
     if (at == c.end) return 0;
     if (!at) return avro_fault_tell(&c.fault, why);
-    return schema_refuse(why, OE_MALFORMED, "the value ends after %td of the %zu bytes",
-                         at - (c.end - data->len), data->len);
+    return schema_refuse(why, OE_MALFORMED, "the value ends after %td of the %zu bytes", at - (c.end - len),
+                         len);
+}
+
+int avro_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why) {
+    const struct avro_schema *a = avro_of(s);
+    const uint8_t *at = data->len ? data->bytes : (const uint8_t *)"";
+    return a->program && program_accepts(a->program, at, at + data->len) ? 0
+                                                                         : walk(&a->root, at, data->len, why);
 }

@@ -18,11 +18,13 @@
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "formats/avro/logical.h"
+#include "formats/avro/program.h"
 #include "formats/avro/tree.h"
 #include "formats/avro/types.h"
 
 enum {
     NAME_MAX_BYTES = 4096,
+    PROGRAM_WORDS = 2048,    /* and as many bytes as the text has */
     DEFAULT_STEPS = 1 << 20, /* for all defaults together, and DEFAULT_STEPS_PER_BYTE of text */
     DEFAULT_STEPS_PER_BYTE = 4,
 };
@@ -560,6 +562,7 @@ void avro_free(struct schema *s) {
     struct avro_schema *a = (struct avro_schema *)s;
     if (!a) return;
     for (size_t i = 0; i < a->reference_count; i++) schema_release(&a->references[i]->base);
+    free(a->program);
     arena_free(&a->arena);
     free(a);
 }
@@ -597,6 +600,8 @@ int avro_parse(const struct schema_source *source, struct schema **out, struct s
         avro_free((struct schema *)b.schema);
     else {
         hold_references(b.schema, source);
+        b.schema->program =
+            program_compile(b.schema->root.type, PROGRAM_WORDS + source->len / 4, &b.schema->program_words);
         *out = &b.schema->base;
     }
     hashmap_free(&b.own);

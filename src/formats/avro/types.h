@@ -1,5 +1,5 @@
 /* A parsed Avro schema, private to this folder: a graph of types. A use of a name points to the type itself,
- * which may be the one that contains it or may lie in a referenced schema. The schema is a single allocation.
+ * which may be the one that contains it or may lie in a referenced schema. All types share one allocation.
  *
  *   1. Within a schema and its references, types with the same full name have the same structure.
  *   2. With every named type written out at its first use, types nest at most SCHEMA_DEPTH_MAX deep, not
@@ -81,8 +81,10 @@ struct avro_schema {
     struct avro_type *types; /* all but the bare primitives, which all schemas share */
     struct avro_schema **references;
     size_t reference_count;
-    int levels;  /* of references below this schema */
-    bool dotted; /* it or a reference writes ".name" for a name without a namespace */
+    int levels;        /* of references below this schema */
+    bool dotted;       /* it or a reference writes ".name" for a name without a namespace */
+    uint32_t *program; /* or NULL; see program.h */
+    size_t program_words;
     struct arena arena;
 };
 
