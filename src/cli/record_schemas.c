@@ -2,7 +2,8 @@
  * first record is written.
  *
  * Many bytes only look like a prefix; every small 64-bit number does. So an id is asked for only while there
- * is credit, which each unknown id uses up and time restores. A registry that is away gets a rest. */
+ * is credit, which each unknown id uses up and time restores. Keys and values have their own, because
+ * numbers as keys often come with values that have a schema. A registry that is away gets a rest. */
 #include "cli/record_schemas.h"
 
 #include <stdlib.h>
@@ -43,8 +44,8 @@ struct record_schemas {
     struct schema_link link;
     enum { LINK_CLOSED, LINK_OPEN, LINK_BROKEN } state;
     struct hashmap known;
-    int64_t credit_ms;  /* unknown ids have been paid for up to this time */
-    int64_t resting_ms; /* until when the registry is left alone; 0: it has never failed */
+    int64_t credit_ms[2]; /* by is_key: unknown ids have been paid for up to this time */
+    int64_t resting_ms;   /* until when the registry is left alone; 0: it has never failed */
     bool has_told_misfit;
     struct decoded_part decoded;
     struct schema *decoded_by; /* borrowed from `known` */
@@ -56,7 +57,7 @@ struct record_schemas {
 struct record_schemas *record_schemas_create(struct cli *c) {
     struct record_schemas *s = xcalloc(1, sizeof *s);
     s->c = c;
-    s->credit_ms = clock_mono_ms() - (int64_t)MISSES_FREE * MISS_MS;
+    s->credit_ms[0] = s->credit_ms[1] = INT64_MIN;
     hashmap_init(&s->known, clock_entropy());
     strbuf_init(&s->decoded.json, PART_MAX);
     strbuf_init(&s->decoded.message, PART_MAX);
@@ -114,13 +115,13 @@ static struct schema *fetch(struct record_schemas *s, const struct schema_reques
     return schema;
 }
 
-/* Whether the id may be asked for. One that has been read from the cluster already needs no credit. */
-static bool may_ask(struct record_schemas *s, const struct schema_request *q) {
+static bool may_ask(struct record_schemas *s, const struct schema_request *q, int64_t *credit_ms) {
     int64_t now = clock_mono_ms(), earliest = now - (int64_t)MISSES_FREE * MISS_MS;
     if (now < s->resting_ms || open_link(s)) return false;
-    if (s->credit_ms < earliest) s->credit_ms = earliest;
-    if (s->credit_ms <= now) return true;
-    /* Ids are given in order, so the next few are likely to be real. */
+    if (*credit_ms < earliest) *credit_ms = earliest;
+    if (*credit_ms > now + MISS_MS) *credit_ms = now + MISS_MS;
+    if (*credit_ms <= now) return true;
+    /* Ids are given in order, so low ones are likely to be real, and need no credit. */
     struct registry *r = s->link.store ? schema_store_peek(s->link.store) : NULL;
     bool is_likely = q->number - (int64_t)(r ? registry_max_id(r, "") : 0) <= (r ? MISSES_FREE : KNOWN_MAX);
     registry_release(r);
@@ -128,14 +129,14 @@ static bool may_ask(struct record_schemas *s, const struct schema_request *q) {
 }
 
 static struct known *ask(struct record_schemas *s, struct schema_request *q, const struct record_part *part) {
-    if (!may_ask(s, q)) return NULL;
+    if (!may_ask(s, q, &s->credit_ms[part->is_key])) return NULL;
     char *subject = xasprintf("%s-%s", part->topic, name_of(part->is_key));
     int32_t id;
     q->subject = subject;
     struct schema *schema = fetch(s, q, &id);
     free(subject);
     if (!schema && schema_link_lacks(&s->link)) {
-        s->credit_ms += MISS_MS;
+        s->credit_ms[part->is_key] += MISS_MS;
     } else if (!schema && s->link.answer.code == REGISTRY_BAD_SCHEMA) {
         cli_fail("schema %d cannot be used: %s", id, schema_link_why(&s->link));
     } else if (!schema) {
