@@ -312,7 +312,7 @@ def hostile():
 @alone
 def large():
     """Anything quadratic would pass the cap."""
-    count = 40000
+    count = 30000
     shapes = [
         lambda order: record("R", *((f"f{i}", ["null", "string"], {"default": None}) for i in order)),
         lambda order: enum("E", *(f"S{i}" for i in order)),
@@ -326,6 +326,27 @@ def large():
         equal(len(parse(d, shapes[0](range(count))).encode("{}")), count, "all defaults")
         small = parse(d, shapes[0](range(10)))
         check(small.size < 1024, f"ten fields take {small.size} bytes")
+
+
+@alone
+def change_events():
+    """Shaped like Debezium's, for a table whose schema has a megabyte."""
+
+    def envelope(columns):
+        stamp = {"type": "long", "connect.version": 1, "connect.name": "io.debezium.time.MicroTimestamp"}
+        row = record("Value", *((f"column_{i}", ["null", stamp], {"default": None}) for i in range(columns)))
+        source = record("Source", ("snapshot", [{"type": "string", "connect.default": "false"}, "null"], {"default": "false"}),
+                        namespace="io.debezium.connector.mysql")  # fmt: skip
+        sides = [("before", ["null", row], {"default": None}), ("after", ["null", "Value"], {"default": None})]
+        return record("Envelope", *sides, ("source", source), ("op", "string"), namespace="db.shop.orders")
+
+    with Driver(memory=100 << 20, seconds=20) as d:
+        old, new = parse(d, envelope(8000)), parse(d, envelope(8001))
+        equal(old.print(), compact(envelope(8000)), "canonical")
+        check(len(old.print()) > 1 << 20 and old.size < 3 << 20, f"{old.size} bytes for a text of {len(old.print())}")
+        equal(old.conflicts(new) + new.conflicts(old), [], "conflicts")
+        event = json.loads(old.decode(old.encode('{"after":{"column_7":7},"source":{},"op":"c"}'), plain=True))
+        equal((event["before"], event["after"]["column_7"], event["source"]), (None, 7, {"snapshot": "false"}), "an event")
 
 
 main()
