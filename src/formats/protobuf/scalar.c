@@ -94,7 +94,7 @@ const char *pb_number_text(enum pb_type type, uint64_t n, char text[PB_NUMBER_TE
     double x = pb_real_from_wire(type, n);
     if (isnan(x)) return "nan";
     for (int digits = type == PB_FLOAT ? 6 : 15; digits <= 17; digits++) {
-        snprintf(text, PB_NUMBER_TEXT, "%.*g", digits, x);
+        if (snprintf(text, PB_NUMBER_TEXT, "%.*g", digits, x) >= PB_NUMBER_TEXT) break;
         if (pb_real_to_wire(type, strtod(text, NULL)) == pb_real_to_wire(type, x)) break;
     }
     return text;
