@@ -220,7 +220,8 @@ static void on_record(void *ctx, const struct record *r) {
     struct search *s = ctx;
     struct cursor *c = s->now;
     s->report.seen++;
-    if (!filter_fits(&s->o.filter, c->partition, r)) return;
+    if (!(s->o.fits ? s->o.fits(s->o.ctx, c->partition, r) : filter_fits(&s->o.filter, c->partition, r)))
+        return;
     if (!s->back) {
         if (s->report.shown == s->o.limit) return;
         s->report.shown++;

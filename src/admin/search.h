@@ -19,6 +19,8 @@ struct search_options {
     bool live;   /* goes on with what is written */
     /* Appends a record in the form in which it is shown. */
     void (*format)(void *ctx, struct strbuf *to, int32_t partition, const struct record *r);
+    /* In place of filter_fits, for an owner that decodes records first. May be NULL. */
+    bool (*fits)(void *ctx, int32_t partition, const struct record *r);
     void *ctx;
 };
 

@@ -60,6 +60,7 @@ ROUTE(GET, "/api/topics", api_topics, 0, "the topics, with their sizes")
 ROUTE(GET, "/api/topics/{topic}/partitions", api_partitions, 0,
       "the partitions of a topic, with their replicas, offsets and sizes")
 ROUTE(GET, "/api/topics/{topic}/groups", api_readers, 0, "the groups that read a topic, with their lags")
+ROUTE(GET, "/api/subjects", api_subjects, 0, "the subjects, each with its format and newest version")
 ROUTE(GET, "/api/quorum", api_quorum, 0, "the controllers")
 ROUTE(GET, "/api/written", api_written, 0, "how many records were written to each topic")
 ROUTE(GET, "/api/lag", api_lag, 0, "how many records each group is behind")

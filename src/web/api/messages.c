@@ -11,6 +11,9 @@
  *   newest=true        only the newest record that fits
  *   limit=N            so many at most
  *
+ * A key or value that names a schema also has "schema" and "decoded" (JSON as a text), or "undecoded" with
+ * the reason. value=, find= and where= see the decoded text; key= compares the bytes, as the key index does.
+ *
  * The next step begins when the reader has taken the last one, so a reader that goes ends its search. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +24,7 @@
 #include "base/mem.h"
 #include "io/clock.h"
 #include "io/date.h"
+#include "web/api/decoding.h"
 #include "web/route.h"
 #include "web/v3/v3.h"
 
@@ -28,12 +32,14 @@ enum {
     LIMIT = 50,
     LIMIT_MAX = 1000000,
     TEXT_MAX = 1 << 20, /* of a key or value that is shown; larger ones are cut */
+    DECODED_MAX = 4 << 20,
     SIGN_OF_LIFE_MS = 5000,
 };
 
 struct messages {
     struct search *search;
     struct search_options options;
+    struct decoding decoding;
     struct strbuf key; /* of key_base64 */
     int64_t said_ms;   /* when the reader was told something last */
 };
@@ -55,8 +61,24 @@ static bool is_utf8(const uint8_t *s, int32_t n) {
     return true;
 }
 
-/* {"text":…} or {"base64":…}, with "size" when it was cut; null */
-static void add_bytes(struct json *j, const char *name, const uint8_t *bytes, int32_t n) {
+static void add_decoded(struct json *j, const struct decoded *d) {
+    if (d->subject) {
+        json_key(j, "schema");
+        json_open(j, '{');
+        json_int(j, "id", d->id);
+        json_text(j, "subject", d->subject);
+        json_int(j, "version", d->version);
+        json_close(j, '}');
+    }
+    if (d->json.len >= 0)
+        json_str(j, "decoded", d->json);
+    else if (d->why.text[0])
+        json_text(j, "undecoded", d->why.text);
+}
+
+/* {"text":…} or {"base64":…}, with "size" when it was cut; null. decoded: NULL for a header. */
+static void add_bytes(struct json *j, const char *name, const uint8_t *bytes, int32_t n,
+                      const struct decoded *decoded) {
     struct strbuf b;
     int32_t shown = n < TEXT_MAX ? n : TEXT_MAX;
     if (n < 0) {
@@ -75,6 +97,7 @@ static void add_bytes(struct json *j, const char *name, const uint8_t *bytes, in
         strbuf_free(&b);
     }
     if (shown < n) json_int(j, "size", n);
+    if (decoded) add_decoded(j, decoded);
     json_close(j, '}');
 }
 
@@ -91,7 +114,9 @@ static void end_line(struct json *j) {
 }
 
 static void format_record(void *ctx, struct strbuf *to, int32_t partition, const struct record *r) {
+    struct messages *m = ctx;
     struct json line = {.out = *to}, *j = &line;
+    struct decoded decoded;
     const uint8_t *at = r->headers;
     int32_t left = r->header_count;
     struct record_header h;
@@ -99,19 +124,45 @@ static void format_record(void *ctx, struct strbuf *to, int32_t partition, const
     json_int(j, "partition", partition);
     add_offset(j, "offset", r->offset);
     json_int(j, "timestamp", r->timestamp);
-    add_bytes(j, "key", r->key, r->key ? r->key_len : -1);
-    add_bytes(j, "value", r->value, r->value ? r->value_len : -1);
+    decoding_read(&m->decoding, r, true, &decoded);
+    add_bytes(j, "key", r->key, r->key ? r->key_len : -1, &decoded);
+    decoding_read(&m->decoding, r, false, &decoded);
+    add_bytes(j, "value", r->value, r->value ? r->value_len : -1, &decoded);
     json_key(j, "headers");
     json_open(j, '[');
     while (record_next_header(&at, r->headers + r->headers_len, &left, &h)) {
         json_open(j, '{');
         json_str(j, "name", (struct kstr){h.key, h.key_len});
-        add_bytes(j, "value", h.value, h.value ? h.value_len : -1);
+        add_bytes(j, "value", h.value, h.value ? h.value_len : -1, NULL);
         json_close(j, '}');
     }
     json_close(j, ']');
     end_line(j);
     *to = line.out;
+}
+
+static void put_decoded(struct messages *m, const struct record *r, bool is_key, const uint8_t **bytes,
+                        int32_t *len) {
+    struct decoded decoded;
+    decoding_read(&m->decoding, r, is_key, &decoded);
+    if (decoded.json.len < 0) return;
+    *bytes = (const uint8_t *)decoded.json.s;
+    *len = decoded.json.len;
+}
+
+/* The conditions on bytes come first, so that fewer records are decoded. */
+static bool fits(void *ctx, int32_t partition, const struct record *r) {
+    struct messages *m = ctx;
+    struct filter on_text = m->options.filter, on_bytes = FILTER_NONE;
+    on_bytes.key = on_text.key;
+    on_bytes.header = on_text.header;
+    on_text.key = on_text.header = KSTR_NULL;
+    if (!filter_fits(&on_bytes, partition, r)) return false;
+    if (!filter_is_set(&on_text)) return true;
+    struct record readable = *r;
+    if (on_text.text.len > 0 || on_text.where) put_decoded(m, r, true, &readable.key, &readable.key_len);
+    put_decoded(m, r, false, &readable.value, &readable.value_len);
+    return filter_fits(&on_text, partition, &readable);
 }
 
 /* How a search by key gets on. */
@@ -180,6 +231,7 @@ static void done(struct web_request *q) {
     struct messages *m = q->state;
     search_end(m->search);
     where_free(m->options.filter.where);
+    decoding_free(&m->decoding);
     strbuf_free(&m->key);
     free(m);
 }
@@ -236,6 +288,9 @@ void api_messages(struct web_request *q) {
     struct metadata_response r;
     q->done = done;
     o->format = format_record;
+    o->fits = fits;
+    o->ctx = m;
+    decoding_init(&m->decoding, q, q->args[0], DECODED_MAX);
     strbuf_init(&m->key, TEXT_MAX);
     if (!read_place(q, o) || !read_filter(q, &o->filter, &m->key) || !v3_metadata(q, q->args[0], &r) ||
         !has_partition(q, &r, o->partition) || !(m->search = search_begin(&q->admin, r.topics, o)))

@@ -9,6 +9,8 @@ import { overview } from "./overview.js";
 import { topics } from "./topics.js";
 import { topic } from "./topic.js";
 import { groups, group } from "./groups.js";
+import { subjects } from "./schemas.js";
+import { subject } from "./subject.js";
 import { security } from "./security.js";
 
 const screens = [
@@ -19,6 +21,7 @@ const screens = [
   ["Moves", "moves", (_, query, left) => moves(query, left)],
   ["Security", "security", (path, query, left) => security(path[0], query, left)],
   ["Alerts", "alerts", (path, _, left) => alerts(path[0], left)],
+  ["Schemas", "schemas", (path, query, left) => (path.length ? subject(path, query, left) : subjects(query, left))],
 ];
 const main = document.getElementById("main");
 const nav = document.getElementById("nav");

@@ -1,40 +1,23 @@
 import { keep } from "./app.js";
+import { link } from "./schemas.js";
 import { exportAs } from "./transfer.js";
-import { choice, count, field, h, lines, note, number, time, url, utc } from "./ui.js";
+import { choice, count, field, h, indent, lines, note, number, time, url, utc } from "./ui.js";
 
 const SHOWN = 5000; // more are not drawn; a live view forgets the oldest
 const KEPT = 256 << 20; // characters that a page holds
 
-/** {text} or {base64} as text for people, of `most` characters. */
+/** {decoded}, {text} or {base64} as text for people, of `most` characters. */
 function plain(b, most = Infinity) {
   if (b === null) return "null";
-  return b.text?.slice(0, most) ?? atob(b.base64.slice(0, 4 * Math.ceil(most / 3))).replace(/[^\x20-\x7e]/g, "·");
+  return (b.decoded ?? b.text)?.slice(0, most) ?? atob(b.base64.slice(0, 4 * Math.ceil(most / 3))).replace(/[^\x20-\x7e]/g, "·");
 }
 
 function pretty(b) {
   if (b === null) return h("p", { class: "quiet" }, "none (null)");
+  if (b.decoded) return h("pre", {}, indent(b.decoded));
   if (b.base64 !== undefined) return h("pre", {}, hex(b.base64));
   const looksLikeJson = /^\s*[[{]/.test(b.text);
   return h("pre", {}, looksLikeJson ? indent(b.text) : b.text);
-}
-
-/** JSON with line breaks, and each number as it was written. */
-function indent(text) {
-  try {
-    JSON.parse(text);
-  } catch {
-    return text;
-  }
-  let depth = 0;
-  const pad = () => `\n${"  ".repeat(depth)}`;
-  return text.replace(/"(?:\\.|[^"\\])*"|[[{]\s*[\]}]|[[{\]},:]|\s+/g, (t) => {
-    if (/^\s/.test(t)) return "";
-    if (t === "," ) return `,${pad()}`;
-    if (t === ":") return ": ";
-    if (t === "[" || t === "{") return depth++, t + pad();
-    if (t === "]" || t === "}") return depth--, pad() + t;
-    return t;
-  });
 }
 
 function hex(base64) {
@@ -47,14 +30,21 @@ function hex(base64) {
   return out.join("\n");
 }
 
+/** A key or value under its heading, with the schema that it names. */
+function part(name, b) {
+  const schema = b?.schema && [" ", h("a", { href: link(b.schema.subject, b.schema.version) }, `${b.schema.subject}, version ${b.schema.version}`), `, schema id ${b.schema.id}`];
+  return [h("h2", {}, name, schema && h("small", {}, schema)),
+    b?.undecoded && h("p", { class: b.schema ? "warn" : "quiet" }, `${b.schema ? "It does not fit its schema" : "It seems to name a schema, but was not decoded"}: ${b.undecoded}`), pretty(b)];
+}
+
 function record(r, again, history) {
   const e = h("details", { class: "record" }, h("summary", {}, time(r.timestamp), h("span", { class: "quiet" }, r.partition), h("span", {}, number(r.offset)),
     h("span", { class: "mono" }, r.key === null ? h("span", { class: "quiet" }, "no key") : plain(r.key, 200)),
     h("span", { class: "mono" }, r.value === null ? h("span", { class: "tag warn", title: "A record without a value: it deletes its key" }, "tombstone") : plain(r.value, 600))));
   e.ontoggle = () => {
     if (!e.open || e.childElementCount > 1) return;
-    e.append(h("div", { class: "inside" }, h("h2", {}, "Key"), pretty(r.key), h("h2", {}, "Value"), pretty(r.value),
-      r.value?.size ? h("p", { class: "warn" }, `Only the beginning is shown; it has ${number(r.value.size)} bytes.`) : null,
+    e.append(h("div", { class: "inside" }, part("Key", r.key), part("Value", r.value),
+      r.value?.size && !r.value.decoded ? h("p", { class: "warn" }, `Only the beginning is shown; it has ${number(r.value.size)} bytes.`) : null,
       r.headers.length ? [h("h2", {}, "Headers"), h("pre", {}, r.headers.map((x) => `${x.name}: ${plain(x.value)}`).join("\n"))] : null,
       h("div", { class: "bar" }, h("button", { onclick: () => again(r) }, "Send again"), r.key && !r.key.size && h("button", { onclick: () => history(r.key) }, "History of this key"),
         h("button", { onclick: () => navigator.clipboard.writeText(plain(r.value)).then(() => note("Copied")) }, "Copy the value"))));

@@ -1,6 +1,9 @@
-// Writes records: one that the reader types, one that is sent again, or those of a file.
+// Writes records: one that the reader types, perhaps into the form of a schema, one that is sent again, or those of a file.
+import { formOf } from "./form.js";
+import { link, named } from "./schemas.js";
+import { shapeOf } from "./shapes.js";
 import { imported } from "./transfer.js";
-import { bytes, count, dialog, field, h, lines, meter, note, number, redraw, tick, url, v3 } from "./ui.js";
+import { ask, bytes, choice, count, dialog, field, h, lines, meter, note, number, redraw, tick, url, v3 } from "./ui.js";
 
 const FILE_MOST = 256 << 20; // bytes; a file is read as a whole
 const BATCH = 1000, BATCH_TEXT = 4 << 20; // records and characters in one request
@@ -8,14 +11,16 @@ const BATCH = 1000, BATCH_TEXT = 4 << 20; // records and characters in one reque
 /** Any length; spreading all bytes over one call would break. */
 const base64 = (text) => btoa(Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join(""));
 
-/** A record (transfer.js) as REST v3 takes it. */
+/** A record (transfer.js) as REST v3 takes it. A key or value may also be {json, subject, version}; the JSON goes as it was typed. */
 function encode(r) {
-  const data = (b) => b && (b.base64 === undefined ? { type: "STRING", data: b.text } : { type: "BINARY", data: b.base64 });
+  const data = (b) => (b?.json ? `{"subject":${JSON.stringify(b.subject)},"schema_version":${b.version},"data":${b.json}}`
+    : JSON.stringify(b && (b.base64 === undefined ? { type: "STRING", data: b.text } : { type: "BINARY", data: b.base64 })));
   const whole = (n) => (Number.isSafeInteger(n) && n >= 0 ? n : null);
-  return JSON.stringify({
-    partition_id: whole(r.partition), timestamp: whole(r.timestamp), key: data(r.key), value: data(r.value),
+  const rest = JSON.stringify({
+    partition_id: whole(r.partition), timestamp: whole(r.timestamp),
     headers: r.headers.map((x) => ({ name: x.name, value: x.value && (x.value.base64 ?? base64(x.value.text)) })),
   });
+  return `{"key":${data(r.key)},"value":${data(r.value)},${rest.slice(1)}`;
 }
 
 /** Writes encoded records, and gives the answer to each. */
@@ -28,8 +33,8 @@ async function send(topic, encoded) {
 // ---- one record ----
 
 function fields(from) {
-  const text = (b) => b?.text ?? "";
-  const kept = (b, usual) => (b?.base64 === undefined ? usual : "bytes, sent as they are");
+  const text = (b) => (b?.schema ? "" : b?.text ?? "");
+  const kept = (b, usual) => (b?.base64 === undefined && !b?.schema ? usual : "bytes, sent as they are");
   return [
     field("Key", { name: "key", class: "mono", value: text(from?.key), placeholder: kept(from?.key, "none") }),
     field("Value", { name: "value", class: "mono", value: text(from?.value), placeholder: kept(from?.value) }, "textarea"),
@@ -53,8 +58,8 @@ function typed(form) {
 async function write(topic, record) {
   const [answer] = await send(topic, [encode(record)]);
   if (answer.error_code !== 200) throw new Error(answer.message);
-  const link = `#/topics/${url(topic)}/messages?partition=${answer.partition_id}&from=${answer.offset}`;
-  return h("span", {}, "Written: ", h("a", { href: link }, `partition ${answer.partition_id}, offset ${number(answer.offset)}`));
+  const place = `#/topics/${url(topic)}/messages?partition=${answer.partition_id}&from=${answer.offset}`;
+  return h("span", {}, "Written: ", h("a", { href: place }, `partition ${answer.partition_id}, offset ${number(answer.offset)}`));
 }
 
 /** What the reader leaves alone is sent byte for byte: a form knows no bytes, and has other line ends. */
@@ -82,6 +87,45 @@ function card(title, content, buttons, act) {
     go.ariaDisabled = null;
   };
   return { form, say };
+}
+
+// ---- by schema ----
+
+/** Puts the choice of a subject before a field; the form of its latest version then takes the field's place. read() gives null without one. */
+async function bySchema(name, plain, subjects, usual) {
+  const chooser = choice(`${name} format`, `${name} format`, [["", "text"], ...subjects.map((s) => [s, `schema of ${s}`])], usual);
+  const place = h("div", { class: "fields" });
+  let ready = null;
+  const show = async () => {
+    const subject = chooser.lastChild.value;
+    plain.hidden = Boolean(subject);
+    place.hidden = !subject;
+    const mine = (ready = subject ? ask(`/subjects/${named(subject)}/versions/latest?format=resolved`).then((s) => ({ s, form: formOf(shapeOf(s), name) })) : null);
+    const content = await mine?.then(({ s, form }) => [form.element, h("a", { href: link(subject, s.version) }, `Version ${s.version} of ${subject}`)], (e) => h("p", { class: "note error" }, e.message));
+    if (mine === ready) place.replaceChildren(...h("div", {}, content).childNodes);
+  };
+  chooser.onchange = show;
+  await show();
+  return { elements: [chooser, plain, place], read: async () => ready?.then(({ s, form }) => ({ subject: s.subject, version: s.version, json: form.text() })) };
+}
+
+/** The card for one record. It offers the subjects whose names begin with the topic's. */
+async function writer(topic) {
+  const [key, value, tombstone, ...rest] = fields();
+  const subjects = await ask(`/subjects?subjectPrefix=${url(topic)}-&limit=200`).catch(() => []); // text can be written without a registry
+  const offer = (name, plain, other) => {
+    const some = subjects.filter((s) => s !== `${topic}-${other}`);
+    return some.length ? bySchema(name, plain, some, `${topic}-${name.toLowerCase()}`) : { elements: plain, read: () => null };
+  };
+  const [keys, values] = await Promise.all([offer("Key", key, "value"), offer("Value", value, "key")]);
+  const content = h("fieldset", { class: "fields" }, values.elements);
+  tombstone.onchange = (e) => (content.disabled = e.target.checked);
+  return card("Write a record", [keys.elements, content, tombstone, rest], h("button", { class: "main" }, "Write"), async (form, say) => {
+    const record = typed(form);
+    record.key = (await keys.read()) ?? record.key;
+    record.value &&= (await values.read()) ?? record.value;
+    say("good", await write(topic, record));
+  }).form;
 }
 
 // ---- a file ----
@@ -139,6 +183,5 @@ function importer(topic, left) {
 }
 
 export async function produce(topic, left) {
-  const one = card("Write a record", fields(), h("button", { class: "main" }, "Write"), async (form, say) => say("good", await write(topic, typed(form))));
-  return h("div", { class: "halves" }, one.form, importer(topic, left));
+  return h("div", { class: "halves" }, await writer(topic), importer(topic, left));
 }

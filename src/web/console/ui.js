@@ -54,8 +54,8 @@ async function reason(answer) {
 /** JSON, in which a whole number that JavaScript cannot hold stays as it was written. */
 const parse = (text) => JSON.parse(text, (_, v, c) => (typeof v === "number" && !Number.isSafeInteger(v) && /^-?\d+$/.test(c?.source ?? "") ? c.source : v));
 
-/** With this the door leaves the login to the console. */
-const headers = { "X-Requested-With": "console" };
+/** With the first the door leaves the login to the console. */
+const headers = { "X-Requested-With": "console", "Content-Type": "application/json" };
 
 /** Asks the door; gives the answer's JSON, or throws Refused with the reason. */
 export async function ask(path, method = "GET", body = undefined, signal = undefined) {
@@ -135,6 +135,25 @@ export function time(ms) {
 }
 
 export const count = (n, one, many = `${one}s`) => `${number(n)} ${n === 1 ? one : many}`;
+
+/** JSON with line breaks, and each number as it was written. */
+export function indent(text) {
+  try {
+    JSON.parse(text);
+  } catch {
+    return text;
+  }
+  let depth = 0;
+  const pad = () => `\n${"  ".repeat(depth)}`;
+  return text.replace(/"(?:\\.|[^"\\])*"|[[{]\s*[\]}]|[[{\]},:]|\s+/g, (t) => {
+    if (/^\s/.test(t)) return "";
+    if (t === ",") return `,${pad()}`;
+    if (t === ":") return ": ";
+    if (t === "[" || t === "{") return depth++, t + pad();
+    if (t === "]" || t === "}") return depth--, pad() + t;
+    return t;
+  });
+}
 
 // ---- parts of screens ----
 
