@@ -153,6 +153,7 @@ static void open_instances(struct door *d, const struct door_options *o) {
     d->doors =
         doors_create(&(struct doors_options){.workers = all->workers,
                                              .waiting = all->waiting,
+                                             .users = all->users,
                                              .cluster = &o->cluster,
                                              .own = web_registry_cluster(all->registry),
                                              .settings = &all->settings,

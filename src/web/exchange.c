@@ -42,6 +42,7 @@ struct exchange {
     bool broken; /* there was no memory for the piece */
     int bad_target;
     bool by_console; /* its script asks, and shows a login of its own */
+    bool is_head;    /* the answer is sent without its body */
     bool crowded;    /* there was no room for the body */
 };
 
@@ -109,6 +110,7 @@ static bool admit(struct exchange *x, const char *method) {
     struct web_request *q = &x->q;
     unsigned methods = 0;
     int m = web_method_parse(method);
+    x->is_head = !strcmp(method, "HEAD");
     q->method = m < 0 ? WEB_METHODS : (enum web_method)m; /* no route has that one */
     const char *why = guard_refuses(&x->all->guard, q->method, q->host, header(x, "Origin"));
     if (x->bad_target)
@@ -205,6 +207,11 @@ static void answer_again(struct exchange *x) {
     end_turn(x, &lasting);
 }
 
+/* Says what the answer holds while it waits for its reader. */
+static void hold(struct exchange *x) {
+    holders_note(&x->all->holders, &x->holder, x->fd, x->q.json.out.cap + x->q.admin.arena.used + x->q.holds);
+}
+
 static void refuse_at_end(struct exchange *x) { web_refuse(&x->q, 503, 0, "the server is stopping"); }
 
 /* false: the request pauses, and is no longer this worker's. */
@@ -216,17 +223,13 @@ static bool make_answer(struct exchange *x) {
         answer(x);
     if (q->again) {
         return_client(x);
+        hold(x);
         if (waiting_add(x->all->waiting, &x->waiter, &q->wait)) return false;
         refuse_at_end(x);
     }
     if (!strbuf_ok(&q->json.out) && !q->more)
         web_refuse(q, 507, 0, "the answer has more than %d MiB; ask for less", ANSWER_MAX >> 20);
     return true;
-}
-
-/* Says what the answer holds while it waits for its reader. */
-static void hold(struct exchange *x) {
-    holders_note(&x->all->holders, &x->holder, x->fd, x->q.json.out.cap + x->q.admin.arena.used + x->q.holds);
 }
 
 static void work(struct job *j) {
@@ -442,7 +445,7 @@ void exchange_end(void *arg, struct MHD_Connection *c, void **state, enum MHD_Re
     if (x->duplex) {
         duplex_end(x->duplex);
     } else {
-        x->q.is_delivered = why == MHD_REQUEST_TERMINATED_COMPLETED_OK;
+        x->q.is_delivered = why == MHD_REQUEST_TERMINATED_COMPLETED_OK && !x->is_head;
         release(&x->q);
     }
     *state = NULL;

@@ -113,3 +113,18 @@ class Door:
                 raise
         check(reader.returncode == 0, "".join(said).strip()[-3000:])
         return said
+
+
+class KeptDoor(Door):
+    """One that a node has started; waits until it answers."""
+
+    def __init__(self, address):  # pylint: disable=super-init-not-called
+        self.address, self.login, self.id = address, None, None
+
+        def answers():
+            try:
+                return self.ask("/v3/clusters")[0] == 200
+            except OSError:
+                return False
+
+        wait_for(answers, f"the door at {address}", 60)

@@ -10,13 +10,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib import bound, certificates
 from lib.broker import Broker, free_port, ottla_binary
-from lib.case import case, check, equal, freeze, main, wait_for
-from lib.door import SCRAM, Door
+from lib.case import case, equal, freeze, main, wait_for
+from lib.door import SCRAM, Door, KeptDoor
 from lib.nodes import BOTH, Nodes
 from lib.rest import QUICK, Consumer, ask, code, media, produce
 from lib.sasl import Guarded
 
-SHORT_SESSION = ("-X", "ottla.rest.consumer.session.timeout.ms=6000")
+LONG_SESSION = ("-X", "ottla.rest.consumer.session.timeout.ms=120000")
+SHORT_SESSION = ("-X", "ottla.rest.consumer.session.timeout.ms=8000")
 
 
 @contextlib.contextmanager
@@ -48,7 +49,7 @@ def begin_poll(door, consumer, query):
 @case(seconds=120, needs=())
 def members_come_and_go():
     """Each record is read once, although the first member does not poll during the rebalance."""
-    with doors(1, *SHORT_SESSION) as (door,):
+    with doors(1, *LONG_SESSION) as (door,):
         produce(door, "t", range(8), partitions=4)
         first = Consumer(door, "g", topic_metadata_refresh_interval_ms=100).subscribe("t", "later")
         equal(first.values(8), list(range(8)), "alone")
@@ -66,7 +67,7 @@ def members_come_and_go():
 @case(seconds=180, needs=())
 def beside_other_clients():
     """With each of librdkafka's strategies, and with either of the two as the leader."""
-    with doors(1, *SHORT_SESSION) as (door,):
+    with doors(1, *LONG_SESSION) as (door,):
 
         def together(strategy, rest_leads):
             group = f"{strategy}-{rest_leads}"
@@ -117,6 +118,7 @@ def what_was_not_delivered_is_read_again():
             consumer.do("/positions", {"offsets": [{"topic": "t", "partition": 0, "offset": 0}]})
             with begin_poll(door, consumer, "timeout=30000") as reader:
                 equal(reader.recv(12, socket.MSG_WAITALL)[-3:], b"200", "status")
+            equal(door.ask(f"{consumer.path}/records?timeout=30000", "HEAD", headers={"Accept": media("json")})[0], 200, "HEAD")
             equal(consumer.do("/offsets", None).committed("t", 0), [0], "committed")
             equal([r["offset"] for r in consumer.read(6)], list(range(6)), "offsets")
             equal(consumer.do("/offsets", None).committed("t", 0), [6], "committed")
@@ -140,15 +142,23 @@ def long_polls_take_no_threads():
 
 @case(seconds=120, needs=())
 def instances_expire_and_are_limited():
-    with doors(1, "-X", "ottla.rest.consumer.instance.timeout.ms=3000", "-X", "ottla.rest.consumer.instances.max=1") as (door,):
+    with doors(1, "-X", "ottla.rest.consumer.instances.max=1") as (door,):
+        consumer = Consumer(door, "g")
+        equal(ask(door, "/consumers/g", "POST")[0], 429, "one more")
+        consumer.delete()
+        Consumer(door, "g")
         produce(door, "t", [1, 2])
-        consumer = Consumer(door, "g").subscribe("t")
-        with begin_poll(door, consumer, "timeout=30000") as reader, reader.makefile("rb") as answer:
-            equal(ask(door, "/consumers/g", "POST")[0], 429, "one more")
-            check(b'"offset":1' in answer.read(), "no records")
-        wait_for(lambda: door.ask("/api/groups/g")[1]["state"] == "Empty", "its end", 60)
-        equal(code(consumer.ask("/subscription")), 40403, "an instance that has expired")
-        equal(Consumer(door, "g").committed("t", 0), [2], "committed")
+        with Door(door.bootstrap, *LONG_SESSION, "-X", "ottla.rest.consumer.instance.timeout.ms=1000") as hasty:
+
+            def read():
+                """Over and over, if the instance expires between two of these requests."""
+                one = Consumer(hasty, "h")
+                one.ask("/subscription", "POST", {"topics": ["t"]})
+                return one if code(answer := one.ask("/records?timeout=30000")) == 200 and answer[1] else None
+
+            consumer = wait_for(read, "records", 90)
+            wait_for(lambda: door.ask("/api/groups/h")[1]["state"] == "Empty", "its end", 60)
+            equal((code(consumer.ask("/subscription")), door.ask("/api/groups/h")[1]["lag"]), (40403, 0), "it is gone, and has committed")
 
 
 def through(both):
@@ -164,7 +174,7 @@ def through(both):
 
 @case(seconds=180, needs=())
 def two_doors_and_one_dies():
-    with doors(1, *SHORT_SESSION) as (door,):
+    with doors(1, *LONG_SESSION) as (door,):
         doomed = Door(door.bootstrap, *SHORT_SESSION)
         try:
             consumer = through([doomed, door])
@@ -214,17 +224,20 @@ def an_instance_outlives_its_broker():
 
 
 @case(seconds=180, needs=())
-def partitions_on_several_brokers():
-    with Nodes(BOTH, "broker", offsets_topic_replication_factor=1) as nodes, Door(nodes[1].bootstrap) as door:
-        door.create("t", partitions_count=None, replicas_assignments={"0": [1], "1": [2]})
+def the_doors_of_a_cluster():
+    """Each node has one, and leads a partition."""
+    urls = tuple(f"http://127.0.0.1:{free_port()}" for _ in range(2))
+    with Nodes(BOTH, "broker", ottla_web_listeners=urls, offsets_topic_replication_factor=2, group_initial_rebalance_delay_ms=0) as nodes:
+        both = [KeptDoor(url) for url in urls]
+        both[0].create("t", partitions_count=None, replicas_assignments={str(p): [p % 2 + 1] for p in range(4)})
         for node in nodes.all:
             nodes.in_sync(node, "t", 1)
-        produce(door, "t", range(10), partitions=2)
-        consumer = Consumer(door, "g").assign("t", 0, 1)
-        equal(consumer.values(10), list(range(10)), "from both")
+        through(both).delete()
+        consumer = Consumer(both[0], "h", auto_commit_enable=False).assign("t", 0, 1)
+        equal(consumer.values(4), [0, 1, 4, 5], "from both leaders")
         nodes[2].kill()
-        produce(door, "t", [10])
-        equal(consumer.values(1), [10], "from the one that is left")
+        produce(both[0], "t", [8])
+        equal(consumer.values(1), [8], "from the one that is left")
 
 
 if __name__ == "__main__":

@@ -206,7 +206,7 @@ static void show_assignment(struct web_request *q, struct instance *in) {
 static bool are_assigned(struct web_request *q, struct instance *in, const struct position *v, int32_t n) {
     for (int32_t i = 0; i < n; i++) {
         if (positions_find(in->positions.v, in->positions.n, v[i].topic, v[i].partition)) continue;
-        if (in->may_read || in->error || !visit_again(q)) /* a rebalance may still bring it */
+        if (in->may_read || in->error || !visit_again(q, FOR_REBALANCE)) /* a rebalance may still bring it */
             refuse_state(q, arena_printf(&q->admin.arena, "No current assignment for partition %s-%d",
                                          v[i].topic.s, v[i].partition));
         return false;
@@ -231,7 +231,8 @@ static int16_t ask_offsets(struct admin *a, struct position *v, int32_t n) {
 /* Replaces the times in the list with offsets; after the last record that is the partition's end. */
 static bool find_times(struct web_request *q, struct position *v, int32_t n) {
     int16_t code = n > 0 ? ask_offsets(&q->admin, v, n) : 0;
-    if (code && !(client_retriable(code) && visit_again(q))) web_refuse_kafka(q, "offsets", code, KSTR_NULL);
+    if (code && !(client_retriable(code) && visit_again(q, FOR_BROKER)))
+        web_refuse_kafka(q, "offsets", code, KSTR_NULL);
     return !code;
 }
 
@@ -242,14 +243,22 @@ static void move(struct instance *in, const struct position *v, int32_t n) {
                        v[i].offset);
 }
 
+static bool lacks_end(const struct positions *p) {
+    for (int32_t i = 0; i < p->n; i++)
+        if (p->v[i].offset == OFFSET_LATEST) return true;
+    return false;
+}
+
 /* The end is looked up now if possible, so that what is written after this request is read. */
 static void end_seeking(struct web_request *q, struct instance *in) {
+    struct positions *p = &in->positions;
     struct metadata_response r;
-    bool needs_end = false;
-    for (int32_t i = 0; i < in->positions.n; i++) needs_end |= in->positions.v[i].offset == OFFSET_LATEST;
-    if (needs_end && !positions_ask_leaders(&q->admin, in->positions.v, in->positions.n, &r))
-        positions_resolve(&in->positions, &q->admin, in->group, in->o.reset);
-    q->status = 204;
+    int16_t code = lacks_end(p) ? positions_ask_leaders(&q->admin, p->v, p->n, &r) : 0;
+    if (!code && lacks_end(p)) code = positions_resolve(p, &q->admin, in->group, in->o.reset);
+    if (code && !client_retriable(code))
+        web_refuse_kafka(q, "offsets", code, KSTR_NULL);
+    else if (!lacks_end(p) || !visit_again(q, FOR_BROKER))
+        q->status = 204;
 }
 
 static void seek(struct web_request *q, struct instance *in) {
@@ -308,7 +317,8 @@ static void commit(struct web_request *q, struct instance *in) {
     bool is_passing = code != KERR_UNKNOWN_TOPIC_OR_PARTITION && client_retriable(code);
     if (!code)
         strbuf_adds(&q->json.out, "[]");
-    else if ((is_passing || (is_about_membership(code) && in->member)) && visit_again(q))
+    else if ((is_passing || (is_about_membership(code) && in->member)) &&
+             visit_again(q, is_passing ? FOR_BROKER : FOR_REBALANCE))
         return;
     else if (!is_about_membership(code))
         web_refuse_kafka(q, "commit", code, KSTR_NULL);
@@ -328,7 +338,8 @@ static void show_committed(struct web_request *q, struct instance *in) {
     if (!v) return;
     int16_t code = n ? positions_ask_committed(&q->admin, in->group, v, n) : 0;
     if (code) {
-        if (!client_retriable(code) || !visit_again(q)) web_refuse_kafka(q, in->group, code, KSTR_NULL);
+        if (!client_retriable(code) || !visit_again(q, FOR_BROKER))
+            web_refuse_kafka(q, in->group, code, KSTR_NULL);
         return;
     }
     open_list(q, "offsets");

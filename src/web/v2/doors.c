@@ -11,6 +11,7 @@
 #include "base/kerr.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "client/security.h"
 #include "config/alerts.h"
 #include "config/rest.h"
 #include "io/clock.h"
@@ -242,17 +243,23 @@ struct tls_cell *doors_tls(struct doors *d) {
 
 /* ---- all ---- */
 
+/* A digest of whose rights its visitors have. */
+static uint64_t kind_of(const struct doors_options *o) {
+    struct web_user *everybody = web_users_by_session(o->users, NULL);
+    if (!everybody) return 0;
+    const struct client_security *s = web_user_security(everybody);
+    const char *name = s && s->who.user ? s->who.user : "",
+               *keys = o->cluster->get(o->cluster->from, "ssl.keystore.location");
+    uint64_t kind = hash_bytes(name, strlen(name), s ? s->protocol + 2U : 1);
+    web_user_release(o->users, everybody);
+    return keys ? hash_bytes(keys, strlen(keys), kind) : kind;
+}
+
 struct doors *doors_create(const struct doors_options *o) {
-    static const char keys[][24] = {"security.protocol", "sasl.username"};
     struct doors *d = xcalloc(1, sizeof *d);
     d->o = *o;
     d->id = clock_entropy();
-    d->kind = o->cluster->get(o->cluster->from, "sasl.jaas.config") != NULL;
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-        const char *value = o->cluster->get(o->cluster->from, keys[i]);
-        if (!value) value = i ? "" : "PLAINTEXT";
-        d->kind = hash_bytes(value, strlen(value), d->kind);
-    }
+    d->kind = kind_of(o);
     machine_name(d->machine);
     mutex_init(&d->lock);
     return d;

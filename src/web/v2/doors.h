@@ -22,6 +22,7 @@ struct tls_cell;
 struct doors_options {
     struct workers *workers;
     struct waiting *waiting;
+    struct web_users *users;
     const struct web_cluster *cluster; /* as its visitors reach it */
     struct web_cluster own;            /* and with the door's own login */
     const struct web_settings *settings;

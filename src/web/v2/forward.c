@@ -207,6 +207,7 @@ enum forward_result forward_step(struct forward *f, struct web_request *q,
     for (;;) {
         if (f->stream.fd >= 0) {
             enum forward_result result = on_answer(f, q);
+            q->holds = f->in.cap;
             if (result == FORWARD_WAITS) web_pause(q, again, &(struct wait){GLANCE_MS, &f->stream.fd, 1});
             if (result != FORWARD_NOWHERE) return result;
         } else if (!has_list(f)) {

@@ -20,7 +20,8 @@
 #include "web/v2/assignor.h"
 
 enum {
-    BEATS = 10,           /* in a session */
+    BEATS = 10,           /* in a session, at least */
+    BEAT_MS = 1000,       /* the longest pause: a rebalance waits for the next heartbeat */
     REBALANCE_MS = 60000, /* the coordinator waits as long as the most patient member allows */
     JOIN_MS = 30 * 60000, /* so another member may make it wait for this long */
     SOON_MS = 10,
@@ -257,13 +258,17 @@ static int64_t on_joined(struct member *m, struct admin *a) {
     return ask(m, API_SYNC_GROUP, &request, JOIN_MS);
 }
 
+static int64_t between_beats(const struct member *m) {
+    return m->o.session_ms / BEATS < BEAT_MS ? m->o.session_ms / BEATS : BEAT_MS;
+}
+
 static int64_t on_synced(struct member *m, struct admin *a) {
     struct sync_group_response r;
     if (!uplink_receive(&m->link, &r, &a->arena)) return RETRY_MS;
     if (r.error_code) return on_error(m, r.error_code);
     m->must_join = m->is_revoked = false;
     publish(m, m->joined_generation, r.assignment);
-    return m->o.session_ms / BEATS;
+    return between_beats(m);
 }
 
 static int64_t beat(struct member *m) {
@@ -285,7 +290,7 @@ static int64_t on_beaten(struct member *m, struct admin *a) {
     m->heard_ms = m->asked_ms;
     m->group_error = 0;
     mutex_unlock(&m->lock);
-    return m->o.session_ms / BEATS;
+    return between_beats(m);
 }
 
 static void send_leave(const struct member *m, const char *id, struct admin *a) {
@@ -390,7 +395,9 @@ struct member *member_begin(const struct member_options *o) {
     m->must_join = m->is_revoked = true;
     m->job = (struct job){.work = work, .lane = &lane};
     m->waiter.due = on_due;
-    if (!waiting_add(o->waiting, &m->waiter, &(struct wait){0})) end_steps(m);
+    if (waiting_add(o->waiting, &m->waiter, &(struct wait){0})) return m;
+    m->holders = 1; /* the door closes: there will be no steps */
+    if (o->ended) o->ended(o->owner);
     return m;
 }
 

@@ -2,6 +2,7 @@
  * written; what the cluster refuses is reported for each record. */
 #include <jansson.h>
 
+#include "admin/configs.h"
 #include "base/kerr.h"
 #include "io/clock.h"
 #include "web/produce.h"
@@ -9,7 +10,7 @@
 #include "web/v2/v2.h"
 #include "wire/json_typed.h"
 
-enum { CREATION_MS = 3000, PAUSE_MS = 50, KEY_SCHEMA_MISSING = 42201, VALUE_SCHEMA_MISSING = 42202 };
+enum { CREATION_MS = 10000, PAUSE_MS = 50, KEY_SCHEMA_MISSING = 42201, VALUE_SCHEMA_MISSING = 42202 };
 enum side { KEY, VALUE };
 
 static const struct side_names {
@@ -18,7 +19,7 @@ static const struct side_names {
 
 struct production {
     enum web_format format;
-    bool names_partition;
+    bool names_partition, has_waited;
     int64_t until_ms; /* for the topic to appear */
     struct web_schema schemas[2];
 };
@@ -144,8 +145,21 @@ static void encode_and_write(struct web_request *q, struct production *p, json_t
     web_schema_release(&p->schemas[VALUE]);
 }
 
-/* As for any producer, the cluster may create the topic. It does not say whether it will, so that is waited
- * for. */
+/* Metadata does not say whether the cluster has begun to create the topic. Its configuration does, to those
+ * who may read it. */
+static bool may_appear(struct web_request *q, struct production *p, const struct metadata_response *m) {
+    struct describe_configs_response r;
+    if (p->has_waited || m->brokers_n < 1) return clock_mono_ms() < p->until_ms;
+    p->has_waited = true;
+    struct kstr node = kstr_of(arena_printf(&q->admin.arena, "%d", m->brokers[0].node_id));
+    if (config_try(&q->admin, CONFIG_BROKER, &node, 1, false, &r) || r.results_n != 1) return true;
+    for (int32_t i = 0; i < r.results[0].configs_n; i++)
+        if (kstr_is(r.results[0].configs[i].name, "auto.create.topics.enable"))
+            return !kstr_is(r.results[0].configs[i].value, "false");
+    return true;
+}
+
+/* As for any producer, the cluster may create the topic. */
 static void produce(struct web_request *q) {
     struct production *p = q->state;
     struct metadata_request_metadata_request_topic topic;
@@ -161,7 +175,7 @@ static void produce(struct web_request *q) {
     if (!list || !web_call_any(q, API_METADATA, &m, &r)) return;
     int16_t code = r.topics_n == 1 ? r.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
     const struct metadata_response_metadata_response_partition *named = NULL;
-    if (code && client_retriable(code) && clock_mono_ms() < p->until_ms)
+    if (code && client_retriable(code) && may_appear(q, p, &r))
         web_pause(q, produce, &(struct wait){PAUSE_MS});
     else if (code)
         web_refuse_kafka(q, q->args[0].s, code, KSTR_NULL);

@@ -4,7 +4,7 @@
 #include "io/clock.h"
 #include "web/v2/v2.h"
 
-enum { NO_INSTANCE = 40403, BUSY_MS = 15000, AGAIN_MS = 5000, SOON_MS = 5, PAUSE_MS = 50 };
+enum { NO_INSTANCE = 40403, BUSY_MS = 15000, SOON_MS = 5, PAUSE_MS = 50 };
 
 static void refuse_missing(struct web_request *q) {
     if (q->door)
@@ -92,9 +92,9 @@ void visit(struct web_request *q, void (*act)(struct web_request *q, struct inst
     take_and_act(q);
 }
 
-bool visit_again(struct web_request *q) {
+bool visit_again(struct web_request *q, enum patience ms) {
     const struct visit *v = q->state;
-    if (clock_mono_ms() - v->began_ms >= AGAIN_MS) return false;
+    if (clock_mono_ms() - v->began_ms >= ms) return false;
     web_pause(q, take_and_act, &(struct wait){PAUSE_MS});
     return true;
 }
