@@ -156,7 +156,9 @@ static int by_name(const void *x, const void *y) {
     return order ? order : a->position < b->position ? -1 : 1;
 }
 
-static bool end_object(struct reader *r, const struct jmember *from, uint32_t n, struct jvalue *out) {
+/* This and the next take the n that have just left the stack. */
+static bool end_object(struct reader *r, uint32_t n, struct jvalue *out) {
+    const struct jmember *from = r->waiting + r->count;
     struct jmember *members = arena_alloc(r->arena, n * sizeof *members);
     if (!members) return false;
     if (n > FEW_MEMBERS) qsort(memcpy(members, from, n * sizeof *from), n, sizeof *from, by_name);
@@ -178,7 +180,8 @@ static bool end_object(struct reader *r, const struct jmember *from, uint32_t n,
     return true;
 }
 
-static bool end_array(struct reader *r, const struct jmember *from, uint32_t n, struct jvalue *out) {
+static bool end_array(struct reader *r, uint32_t n, struct jvalue *out) {
+    const struct jmember *from = r->waiting + r->count;
     struct jvalue *items = arena_alloc(r->arena, n * sizeof *items);
     if (!items) return false;
     for (uint32_t i = 0; i < n; i++) items[i] = from[i].value;
@@ -212,7 +215,7 @@ static int read_container(struct reader *r, int depth, struct jvalue *out) {
     }
     r->at++;
     r->count = first;
-    return (object ? end_object : end_array)(r, r->waiting + first, m.position, out) ? 0 : too_large(r);
+    return (object ? end_object : end_array)(r, m.position, out) ? 0 : too_large(r);
 }
 
 static int read_word(struct reader *r, const char *word, enum jkind kind, struct jvalue *out) {
