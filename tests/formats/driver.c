@@ -10,7 +10,7 @@
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "formats/schema.h"
+#include "formats/format.h"
 
 enum { BYTES_MAX = 1 << 30 };
 
@@ -115,7 +115,7 @@ static int perform(const json_t *request, const struct schema_data *in, json_t *
         schema_release(*s);
         *s = NULL;
     }
-    return 0;
+    return strbuf_ok(out) ? 0 : schema_refuse(why, OE_LIMIT, "the text is too long");
 }
 
 static json_t *answer_to(const json_t *request) {

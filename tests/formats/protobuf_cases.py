@@ -227,7 +227,7 @@ def imports_come_from_references():
         user = P3 + 'import "middle.proto"; message User { Base b = 1; }'
         parse(driver, user, middle=parse(driver, P3 + 'import public "base.proto";', base=base))
         private = parse(driver, P3 + 'import "base.proto";', base=base)
-        check("'Base' of 'User.b' is not defined" in refusal(parse, driver, user, middle=private).why, "a private import is hidden")
+        check('"Base" is not defined' in refusal(parse, driver, user, middle=private).why, "a private import is hidden")
         parse(driver, user + 'import "base.proto";', middle=private)
         check('the import "middle.proto" is missing' in refusal(parse, driver, user, other=base).why, "a missing import is named")
         # A reference goes before a built-in file, and what it declares is not taken for the well-known type.
@@ -250,7 +250,7 @@ INVALID = [
     (P3 + 'option java_package = "a\\q";', "invalid escape"),
     (P3 + "option java_package = 5;", "needs a value of the type string"),
     (P3 + "package a; package b;", "found 'package'"),
-    (P3 + "message A { B b = 1; }", "the type 'B' of 'A.b' is not defined"),
+    (P3 + "message A { B b = 1; }", "in 'A.b': \"B\" is not defined"),
     (P3 + "message A {} enum A { X = 0; }", "'A' is defined twice"),
     (P3 + "message A { int32 a = 1; int32 b = 1; }", "both have the number 1"),
     (P3 + "message A { int32 a = 1; oneof a { int32 b = 2; } }", "'a' is used twice"),
@@ -423,6 +423,8 @@ def large_input_works_and_hostile_input_is_bounded():
             P3 + f'import "google/protobuf/any.proto"; package {"a." * 1999}a; message A {{ {far_types} }}',
         ):
             equal(refusal(parse, driver, text).error, "LIMIT", text[:60])
+        ranges = parse(driver, P2 + f"message A {{ extensions {', '.join(map(str, range(1, 100000)))} [(a) = {'1' * 1000000}]; }}")
+        equal(refusal(ranges.print, "normalized").error, "LIMIT", "an option that each of many ranges repeats")
         tree = parse(driver, P2 + "message T { optional T t = 1; }")
         equal(tree.encode(tree.decode(nested(499))), nested(499), "500 levels")
         for call in (tree.check, tree.decode):

@@ -12,14 +12,14 @@
 #include "formats/protobuf/well_known.h"
 
 /* Two bytes can stand for a message with thousands of fields, so the output needs limits of its own. */
-enum { OUTPUT_SPARE = 64 << 20, OUTPUT_FOR_EACH_BYTE = 16, FIELDS_MAX = 1 << 27 };
+enum { OUTPUT_SPARE = 64 << 20, OUTPUT_FOR_EACH_BYTE = 16, FIELDS_MAX = 1 << 27, ITEM_COST = 16 };
 
 struct decoder {
     const struct pb_file *file;
     bool plain;
     struct strbuf *out;
     size_t out_max;
-    int64_t fields; /* that may still be looked at */
+    int64_t fields; /* that may still be looked at; an item, which takes memory, counts as several */
     int depth;
     struct schema_problem *why;
 };
@@ -88,7 +88,7 @@ static int check_size(struct decoder *d) {
 static int gather(struct decoder *d, const struct pb_message *m, struct pb_items parts,
                   struct pb_items *items) {
     int err = pb_gather(d->file, m, parts, items);
-    d->fields -= 1 + m->fields.count;
+    d->fields -= 1 + m->fields.count + ITEM_COST * (int64_t)items->count;
     if (err)
         return schema_refuse(
             d->why, err, "the data of %.200s has too many values, or groups nested too deeply", m->full_name);

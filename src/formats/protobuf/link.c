@@ -10,7 +10,7 @@
 #include "formats/protobuf/scalar.h"
 #include "formats/protobuf/steps.h"
 
-enum { FILES_MAX = 4096, WORK_MAX = 1 << 29 };
+enum { FILES_MAX = 4096, WORK_MAX = 1 << 28 };
 
 static void each_scope(struct pb_linker *l, struct pb_message *m,
                        void (*visit)(struct pb_linker *, struct pb_message *)) {
@@ -133,8 +133,8 @@ static const struct pb_symbol *resolve_type(struct pb_linker *l, const struct pb
     const struct pb_symbol *s = pb_resolve(l, scope, *name, false);
     if (!s && l->b->file->is_stored) s = pb_builtin_type(*name + (**name == '.'));
     if (!s || (only_message && !s->message)) {
-        pb_invalid(l->b, "the type '%.150s' of '%s%s%s' is %s", *name, scope->full_name,
-                   *scope->full_name ? "." : "", user,
+        pb_invalid(l->b, "in '%.150s%s%s': \"%.150s\" is %s", scope->full_name, *scope->full_name ? "." : "",
+                   user, *name,
                    s ? "not a message" : "not defined in the schema or in a file that it imports");
         return NULL;
     }

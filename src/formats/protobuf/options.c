@@ -38,9 +38,11 @@ bool pb_says_map_entry(const struct pb_options *options) {
 
 /* ---- from values to bytes; false: it does not fit, and the bytes are unfinished ---- */
 
-/* The field that the first part of *name means. Advances *name to the next part. */
-static const struct pb_field *take_field(struct interpreter *x, const struct pb_message *m,
-                                         const char **name) {
+/* The field that the first part of *name means. Advances *name to the next part. Not inlined, to keep its
+ * buffer out of the recursion. */
+static __attribute__((noinline)) const struct pb_field *take_field(struct interpreter *x,
+                                                                   const struct pb_message *m,
+                                                                   const char **name) {
     char part[PB_NAME_MAX + 1];
     bool is_extension = **name == '(' || **name == '[';
     const char *from = *name + is_extension;

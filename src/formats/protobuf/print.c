@@ -12,8 +12,12 @@
 #include "formats/protobuf/steps.h"
 #include "formats/protobuf/token.h"
 
+/* Indentation and full names can make a text hundreds of times as long as its source. */
+enum { TEXT_MAX = 8 * SCHEMA_TEXT_MAX };
+
 struct printer {
     struct strbuf *out;
+    size_t start; /* of the text in `out` */
     const struct pb_file *file;
     enum schema_form form;
     bool plain; /* not FORM_CANONICAL */
@@ -25,7 +29,9 @@ struct printer {
 typedef int order_fn(const void *, const void *);
 
 static void put(struct printer *p, const char *text) {
-    if (!p->in_line && p->level > 0 && strbuf_ok(p->out)) strbuf_addf(p->out, "%*s", 2 * p->level, "");
+    if (p->out->len - p->start > TEXT_MAX) p->out->failed = true;
+    if (!strbuf_ok(p->out)) return;
+    if (!p->in_line && p->level > 0) strbuf_addf(p->out, "%*s", 2 * p->level, "");
     strbuf_adds(p->out, text);
     p->in_line = !*text || text[strlen(text) - 1] != '\n';
 }
@@ -43,7 +49,7 @@ static void put_number(struct printer *p, const char *before, int32_t n) {
 
 static void put_quoted(struct printer *p, const char *text, size_t len) {
     put(p, "\"");
-    pb_escape(p->out, text, len, true);
+    if (strbuf_ok(p->out)) pb_escape(p->out, text, len, true);
     put(p, "\"");
 }
 
@@ -363,7 +369,11 @@ void pb_print(const struct pb_file *file, enum schema_form form, struct strbuf *
     struct arena arena;
     struct schema_problem why;
     arena_init(&arena, PB_MEMORY_MAX);
-    struct printer printer = {out, file, form, form != FORM_CANONICAL,
+    struct printer printer = {out,
+                              out->len,
+                              file,
+                              form,
+                              form != FORM_CANONICAL,
                               .lists = {.arena = &arena, .why = &why}},
                    *p = &printer;
     const struct pb_message *top = &file->top;

@@ -154,6 +154,12 @@ enum { PROTOC_ESCAPES = 6, TEXT_ESCAPES = 10 }; /* how many of these a descripto
 void pb_escape(struct strbuf *out, const char *text, size_t len, bool keep_utf8) {
     const uint8_t *p = (const uint8_t *)text;
     for (size_t i = 0, n; i < len; i += n ? n : 1) {
+        n = 0;
+        while (i + n < len && isalnum(p[i + n])) n++;
+        if (n) {
+            strbuf_add(out, p + i, n);
+            continue;
+        }
         const char *special = memchr(escaped, p[i], keep_utf8 ? TEXT_ESCAPES : PROTOC_ESCAPES);
         n = p[i] < 0x80 ? p[i] >= ' ' && p[i] != 0x7f : keep_utf8 ? utf8_sequence(p + i, len - i) : 0;
         if (special)

@@ -6,7 +6,7 @@
 #include "formats/protobuf/model.h"
 #include "formats/protobuf/wire.h"
 
-enum { PB_NUMBER_TEXT = 32 }; /* bytes, with the NUL */
+enum { PB_NUMBER_TEXT = 40 }; /* bytes, with the NUL */
 
 /* Sign and magnitude hold every value of both int64 and uint64. */
 struct pb_integer {
