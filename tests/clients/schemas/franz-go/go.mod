@@ -1,0 +1,5 @@
+module ottla/tests/schemas
+
+go 1.26
+
+require github.com/twmb/franz-go/pkg/sr v1.9.0
