@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "io/socket.h"
+#include "web/registry/service.h"
 #include "web/route.h"
 
 enum {
@@ -16,6 +17,7 @@ enum {
     ANSWER_MAX = 256 << 20,
     MEMORY_MAX = 1 << 30, /* of a request's arena: what the cluster has answered */
     PIECE = 32 << 10,
+    SHORT = 16 << 10,
     WHY_MAX = 2000,
     CALL_MS = 15000,
     PAUSE_MS = 250,
@@ -383,8 +385,12 @@ static ssize_t read_piece(void *arg, uint64_t at, char *to, size_t room) {
 static enum MHD_Result send_answer(struct exchange *x) {
     const struct microhttpd *l = &x->all->library;
     struct web_request *q = &x->q;
-    struct MHD_Response *r = l->create_response_from_callback(x->ended ? x->q.json.out.len : MHD_SIZE_UNKNOWN,
-                                                              PIECE, read_piece, x, NULL);
+    size_t len = q->json.out.len;
+    /* a short answer leaves with its header, in one system call */
+    struct MHD_Response *r =
+        x->ended && len <= SHORT
+            ? l->create_response_from_buffer(len, q->json.out.s, MHD_RESPMEM_PERSISTENT)
+            : l->create_response_from_callback(x->ended ? len : MHD_SIZE_UNKNOWN, PIECE, read_piece, x, NULL);
     if (!r) return MHD_NO;
     x->state = ANSWERING;
     l->add_response_header(r, "Content-Type", q->type);
@@ -395,6 +401,25 @@ static enum MHD_Result send_answer(struct exchange *x) {
     enum MHD_Result result = l->queue_response(x->connection, (unsigned)q->status, r);
     l->destroy_response(r);
     return result;
+}
+
+/* A schema by id is asked for too often for a trip to a worker. false: it needs one. */
+static bool answer_at_once(struct exchange *x) {
+    struct web_request *q = &x->q;
+    char token[WEB_TOKEN];
+    struct strbuf why;
+    if (x->route->answer != sr_by_id || x->body.cap || x->crowded || !strbuf_ok(&x->body)) return false;
+    strbuf_init(&why, WHY_MAX);
+    if (q->authorization && web_users_log_in(q->users))
+        web_users_by_authorization(q->users, q->authorization, NULL, &q->user, &why);
+    else
+        q->user = web_users_by_session(q->users, web_session_cookie(q->cookie, q->host, token));
+    strbuf_free(&why);
+    x->ended = q->user && registry_by_id_at_once(q);
+    if (x->ended) return true;
+    web_user_release(q->users, q->user);
+    q->user = NULL;
+    return false;
 }
 
 /* Nobody has logged in yet, so the bodies of all requests share a limit. */
@@ -425,6 +450,7 @@ enum MHD_Result exchange_step(void *arg, struct MHD_Connection *c, const char *u
             *body_n = 0;
             return MHD_YES;
         }
+        if (answer_at_once(x)) return send_answer(x);
         x->state = WORKING;
         return submit(x) ? MHD_YES : MHD_NO;
     case DUPLEX: {

@@ -1,7 +1,7 @@
 /* An HTTP request on its way through libmicrohttpd. Its thread, one for each listener, only moves bytes:
  *
  *   NEW      the header has come: is the request allowed at all? -> BODY, or answered at once
- *   BODY     collects the body -> WORKING
+ *   BODY     collects the body -> WORKING, or ANSWERING for a schema by id that needs no waiting
  *   WORKING  the connection is suspended, and a worker has the request, or it pauses -> ANSWERING
  *   ANSWERING  sends; when a piece of a long answer has left, the worker makes the next one, after a pause
  *              if there was nothing to tell

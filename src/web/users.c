@@ -22,12 +22,13 @@
 
 enum {
     LOGIN_MS = 60 * 1000,
+ RENEW_MS = 10 * 1000, /* before its end, one request logs in again, so that not all have to */
     SESSION_MS = 12 * 60 * 60 * 1000, /* without a request */
     SESSIONS = 10000,
     WRONG_MAX = 10, /* logins an address and WRONG_MS */
     WRONG_MS = 60 * 1000,
     ADDRESSES = 10000,
-    IDLE_CLIENTS = 8,
+    IDLE_CLIENTS = 32, /* one for each worker */
     IDLE_MS = 60 * 1000, /* then a client's connections are closed */
     CALL_MS = 15 * 1000,
     RESPONSE_MAX = 256 << 20,
@@ -44,7 +45,8 @@ struct web_user {
         int64_t since_ms;
     } idle[IDLE_CLIENTS]; /* the last one is taken first */
     int idle_n, held;
-    int64_t until_ms; /* in by_login; 0: it is not there */
+    bool renewal_tried;
+ int64_t until_ms; /* in by_login; 0: it is not there */
 };
 
 struct session {
@@ -213,7 +215,7 @@ static void end_idle(struct web_users *u) {
 
 void web_user_return(struct web_users *u, struct web_user *user, struct client *c) {
     mutex_lock(&u->lock);
-    bool keep = user->idle_n < IDLE_CLIENTS;
+    bool keep = user->idle_n < IDLE_CLIENTS && client_is_reached(c);
     if (keep) user->idle[user->idle_n++] = (struct idle){c, clock_mono_ms()};
     mutex_unlock(&u->lock);
     if (!keep) client_destroy(c);
@@ -324,6 +326,20 @@ static bool is_text(struct kstr s) {
     return s.len > 0 && s.len <= WEB_NAME_MAX && strlen(s.s) == (size_t)s.len;
 }
 
+/* The request goes on whatever comes of it; a login that is not renewed ends when it would have. */
+static void renew(struct web_users *u, struct web_user *user) {
+    struct web_user *trial;
+    struct strbuf why;
+    strbuf_init(&why, WEB_NAME_MAX);
+    int err = try_login(u, kstr_of(user->name), kstr_of(user->password), &trial, &why);
+    strbuf_free(&why);
+    web_user_release(u, trial);
+    mutex_lock(&u->lock);
+    if (!err && user->until_ms) user->until_ms = clock_mono_ms() + LOGIN_MS;
+    user->renewal_tried = err != 0;
+    mutex_unlock(&u->lock);
+}
+
 /* Without an address, only a login that is remembered will do. */
 static int log_in(struct web_users *u, struct kstr name, struct kstr password, const char *address,
                   struct web_user **out, struct strbuf *why) {
@@ -334,8 +350,11 @@ static int log_in(struct web_users *u, struct kstr name, struct kstr password, c
     *out = find_login(u, key);
     const struct wrong *w = address ? wrong_of(u, address) : NULL;
     bool barred = !*out && w && w->n >= WRONG_MAX;
-    mutex_unlock(&u->lock);
-    if (*out || !address) return *out ? 0 : OE_AGAIN;
+    bool renews = *out && address && !(*out)->renewal_tried && (*out)->until_ms - clock_mono_ms() < RENEW_MS;
+ if (renews) (*out)->renewal_tried = true;
+ mutex_unlock(&u->lock);
+ if (renews) renew(u, *out);
+ if (*out || !address) return *out ? 0 : OE_AGAIN;
     if (barred) {
         strbuf_adds(why, "too many wrong passwords from this address; try again in a minute");
         return OE_LIMIT;

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "registry/records.h"
 #include "registry/subject.h"
+#include "web/users.h"
 
 enum {
     BODY_MAX = 3 * SCHEMA_TEXT_MAX, /* quotes and line breaks are escaped in it */
@@ -85,6 +86,9 @@ void call_run(struct web_request *q, void (*answer)(struct ask *k, struct web_re
         json_close(&q->json, '}');
     }
     ask_end(&k);
+    /* now, not when the answer has left: a crowd of serializers would need a login to the cluster for each */
+    web_user_return(q->users, q->user, q->admin.client);
+    q->admin.client = NULL;
 }
 
 /* ---- the request ---- */
