@@ -200,9 +200,10 @@ void web_openapi(struct web_request *q) {
     json_text(j, "title", "ottla");
     json_text(j, "version", OTTLA_VERSION);
     json_close(j, '}');
-    add_literal(j, "security", "[{'basic':[]},{}]");
+    add_literal(j, "security", "[{'basic':[]},{'bearer':[]},{}]");
     add_literal(j, "components",
-                "{'securitySchemes':{'basic':{'type':'http','scheme':'basic'}},"
+                "{'securitySchemes':{'basic':{'type':'http','scheme':'basic'},"
+                "'bearer':{'type':'http','scheme':'bearer'}},"
                 "'responses':{'error':{'description':'a refusal or a failure','content':{'application/json':"
                 "{'schema':{'type':'object','required':['error_code','message'],"
                 "'properties':{'error_code':{'type':'integer'},'message':{'type':'string'}}}}}}}}");
