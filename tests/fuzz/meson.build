@@ -12,6 +12,7 @@ fuzz_targets = {
   'sasl': files(),
   'names': files(),
   'avro': files(),
+  'registry': files(),
   'json_schema': files(),
   'protobuf': files(),
   'cel': files(),

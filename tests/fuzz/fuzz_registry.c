@@ -1,0 +1,95 @@
+/* The registry: any records and any changes, one on each line as VERB TAB SUBJECT TAB BODY. The verb is a
+ * digit for an enum registry_verb, or `r` for a record, whose key stands in place of the subject.
+ *
+ * What a change writes can be replayed and makes its answer true, a new id is above all earlier ones, and a
+ * snapshot does not change. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "fuzz.h"
+#include "record/record.h"
+#include "registry/decide.h"
+#include "registry/records.h"
+#include "registry/subject.h"
+
+enum { VALUES_MAX = 1000 };
+
+static int replay(struct registry *r, const char *key, const char *value) {
+    return registry_replay(r, &(struct record){.key = (const uint8_t *)key,
+                                               .key_len = (int32_t)strlen(key),
+                                               .value = (const uint8_t *)value,
+                                               .value_len = value ? (int32_t)strlen(value) : -1});
+}
+
+/* Also checks that each version is in the indexes. */
+static uint64_t summary(const struct registry *r) {
+    const struct registry_version *const *all;
+    uint64_t sum = 0;
+    size_t n;
+    const char **names = registry_names(r, NAMES_SUBJECTS, NULL, &n);
+    for (size_t i = 0; i < n; i++) {
+        for (size_t k = registry_versions(r, names[i], &all); k--;) {
+            ASSERT(registry_by_id(r, all[k]->id, names[i]) && all[k]->id <= registry_max_id(r, names[i]));
+            ASSERT(registry_by_guid(r, all[k]->schema->guid, NULL));
+            sum = 31 * sum + (uint64_t)all[k]->id + (uint64_t)all[k]->version + all[k]->deleted;
+        }
+    }
+    free(names);
+    return sum;
+}
+
+static void change(struct registry *r, struct registry_change *c) {
+    struct registry *before = registry_snapshot(r);
+    uint64_t sum = summary(before);
+    struct registry_answer a;
+    registry_answer_init(&a);
+    registry_decide(before, c, &a);
+    ASSERT(!a.code || (a.message && !a.records));
+    for (const struct registry_record *x = a.records; x; x = x->next) ASSERT(!replay(r, x->key, x->value));
+    if (!a.code && c->verb == CHANGE_REGISTER) {
+        const struct registry_version *v = registry_version(r, c->subject, a.version, false);
+        const char *context = arena_strndup(&a.arena, c->subject, subject_context_len(c->subject));
+        ASSERT(v && v->id == a.id);
+        ASSERT(c->draft->has_id || registry_by_id(before, a.id, context) ||
+               a.id > registry_max_id(before, context));
+    }
+    ASSERT(summary(before) == sum);
+    registry_answer_free(&a);
+    registry_release(before);
+}
+
+static void step(struct registry *r, char verb, const char *subject, const char *text) {
+    struct registry_draft d;
+    struct registry_answer a;
+    json_t *body;
+    registry_answer_init(&a);
+    if (!records_load(text, strlen(text), VALUES_MAX, &body) && registry_draft_read(&d, body, &a.arena, &a)) {
+        bool flag = json_is_true(json_object_get(body, "flag"));
+        d.normalize = flag;
+        subject = subject_qualify(&a.arena, subject, NULL);
+        registry_look_up(r, subject, &d, flag, &a);
+        change(r,
+               &(struct registry_change){(enum registry_verb)(verb & 7), subject, &d, d.version, flag, body,
+                                         json_string_value(json_object_get(body, "mode")), flag, flag});
+    }
+    json_decref(body);
+    registry_answer_free(&a);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    struct registry *r = registry_create();
+    char *text = xstrndup((const char *)data, size), *rest = text;
+    for (char *line; (line = strsep(&rest, "\n"));) {
+        const char *verb = strsep(&line, "\t"), *subject = strsep(&line, "\t");
+        if (subject && *verb == 'r')
+            replay(r, subject, line);
+        else if (line)
+            step(r, *verb, subject, line);
+    }
+    summary(r);
+    free(text);
+    registry_release(r);
+    return 0;
+}
