@@ -18,4 +18,23 @@ static inline size_t utf8_sequence(const unsigned char *p, size_t left) {
     return n;
 }
 
+/* Writes a code point; returns its length (1..4). */
+static inline size_t utf8_put(unsigned c, char *out) {
+    size_t n = 0;
+    if (c < 0x80) {
+        out[n++] = (char)c;
+    } else if (c < 0x800) {
+        out[n++] = (char)(0xc0 | c >> 6);
+    } else if (c < 0x10000) {
+        out[n++] = (char)(0xe0 | c >> 12);
+        out[n++] = (char)(0x80 | (c >> 6 & 0x3f));
+    } else {
+        out[n++] = (char)(0xf0 | c >> 18);
+        out[n++] = (char)(0x80 | (c >> 12 & 0x3f));
+        out[n++] = (char)(0x80 | (c >> 6 & 0x3f));
+    }
+    if (c >= 0x80) out[n++] = (char)(0x80 | (c & 0x3f));
+    return n;
+}
+
 #endif

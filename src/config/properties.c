@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/utf8.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "config/text.h"
@@ -62,21 +63,7 @@ static int hex4(struct reader *r, uint32_t *code) {
 
 static void add_utf8(struct strbuf *b, uint32_t c) {
     char out[4];
-    size_t n = 0;
-    if (c < 0x80) {
-        out[n++] = (char)c;
-    } else if (c < 0x800) {
-        out[n++] = (char)(0xc0 | c >> 6);
-    } else if (c < 0x10000) {
-        out[n++] = (char)(0xe0 | c >> 12);
-        out[n++] = (char)(0x80 | (c >> 6 & 0x3f));
-    } else {
-        out[n++] = (char)(0xf0 | c >> 18);
-        out[n++] = (char)(0x80 | (c >> 12 & 0x3f));
-        out[n++] = (char)(0x80 | (c >> 6 & 0x3f));
-    }
-    if (c >= 0x80) out[n++] = (char)(0x80 | (c & 0x3f));
-    strbuf_add(b, out, n);
+    strbuf_add(b, out, utf8_put(c, out));
 }
 
 /* After "\u": one code unit, or two that are a surrogate pair; half a pair becomes U+FFFD. */

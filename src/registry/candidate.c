@@ -10,6 +10,8 @@
 #include "registry/state.h"
 #include "registry/subject.h"
 
+enum { CONTRACT_MAX = 1 << 20 }; /* bytes; later versions inherit them */
+
 bool registry_draft_read(struct registry_draft *d, const json_t *body, struct arena *memory,
                          struct registry_answer *a) {
     *d = (struct registry_draft){.id = -1};
@@ -27,6 +29,10 @@ static bool set_contract(struct candidate *c, json_t *metadata, json_t *rules) {
     json_decref(c->rules);
     c->schema.metadata = records_text(c->metadata = metadata, &c->answer->arena);
     c->schema.rule_set = records_text(c->rules = rules, &c->answer->arena);
+    if (strlen(c->schema.metadata ?: "") + strlen(c->schema.rule_set ?: "") > CONTRACT_MAX)
+        return registry_refuse(c->answer, REGISTRY_TOO_LARGE,
+                               "The schema is too large: its metadata and rules have more than %d bytes",
+                               CONTRACT_MAX);
     return (!metadata == !c->schema.metadata && !rules == !c->schema.rule_set) ||
            registry_refuse_memory(c->answer);
 }
@@ -104,14 +110,21 @@ bool candidate_is_empty(const struct candidate *c) {
     return true;
 }
 
+static bool refuse_text(struct candidate *c, const struct schema_problem *why) {
+    return registry_refuse(c->answer, REGISTRY_BAD_SCHEMA, "Invalid schema of type %s, details: %s",
+                           c->schema.type, why->text);
+}
+
 static bool parse_text(struct candidate *c) {
     struct schema_problem why;
     schema_release(c->parsed);
-    bool is_new = !json_is_false(json_object_get(c->config, "validateNewSchemas"));
-    int err = parsed_draft(c->registry, c->subject, &c->schema, is_new, &c->parsed, &why);
+    int err = c->is_flawed ? OE_MALFORMED
+                           : parsed_draft(c->registry, c->subject, &c->schema, true, &c->parsed, &c->flaw);
+    c->is_flawed = err == OE_MALFORMED;
+    why = c->flaw;
+    if (c->is_flawed) err = parsed_draft(c->registry, c->subject, &c->schema, false, &c->parsed, &why);
     if (err == OE_NOMEM) return registry_refuse_memory(c->answer);
-    return !err || registry_refuse(c->answer, REGISTRY_BAD_SCHEMA, "Invalid schema of type %s, details: %s",
-                                   c->schema.type, why.text);
+    return !err || refuse_text(c, &why);
 }
 
 bool candidate_parse(struct candidate *c) {
@@ -137,8 +150,9 @@ bool candidate_parse(struct candidate *c) {
     return ok;
 }
 
-bool candidate_check_references(struct candidate *c) {
+bool candidate_check_new(struct candidate *c) {
     if (json_is_false(json_object_get(c->config, "validateNewSchemas"))) return true;
+    if (c->is_flawed) return refuse_text(c, &c->flaw);
     for (size_t i = 0; i < c->schema.reference_count; i++) {
         const struct registry_version *v =
             registry_referenced(c->registry, c->subject, &c->schema.references[i]);

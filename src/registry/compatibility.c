@@ -203,8 +203,8 @@ bool registry_check(const struct registry *r, const char *subject, int32_t versi
     const struct registry_version *only = version ? registry_version(r, subject, version, false) : NULL;
     struct candidate c;
     if (!only && version > 0) return registry_refuse_version(a, version);
-    bool ok = candidate_begin(&c, r, subject, d, a) && candidate_parse(&c) &&
-              candidate_check_references(&c) && compatibility_check(&c, only);
+    bool ok = candidate_begin(&c, r, subject, d, a) && candidate_parse(&c) && candidate_check_new(&c) &&
+              compatibility_check(&c, only);
     candidate_end(&c);
     return ok;
 }

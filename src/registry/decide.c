@@ -76,7 +76,7 @@ static void delete_version(const struct registry *r, const struct registry_chang
         refuse_missing(r, c->subject, c->version, true, a);
     } else if (v->deleted && !c->permanent) {
         registry_refuse(a, REGISTRY_VERSION_DELETED,
-                        "Subject '%s' Version %d was soft deleted. Set permanent=true to delete permanently",
+                        "Subject '%s' Version %d was soft deleted.Set permanent=true to delete permanently",
                         c->subject, v->version);
     } else if (!settings_allow_change(r, c->subject, a)) {
         return;
@@ -104,7 +104,7 @@ static bool may_delete_subject(const struct registry *r, const struct registry_c
     if (!n) return registry_refuse_subject(a, c->subject);
     if (!c->permanent && !registry_version(r, c->subject, VERSION_LATEST, false))
         return registry_refuse(a, REGISTRY_SUBJECT_DELETED,
-                               "Subject '%s' was soft deleted. Set permanent=true to delete permanently",
+                               "Subject '%s' was soft deleted.Set permanent=true to delete permanently",
                                c->subject);
     if (!settings_allow_change(r, c->subject, a)) return false;
     for (size_t i = 0; i < n && !a->code; i++) {

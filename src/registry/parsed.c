@@ -16,7 +16,6 @@
 enum {
     CACHE_BYTES = 64 << 20,
     CHAIN_MAX = 100, /* references from one schema to the next */
-    REFERENCES_MAX = 1000,
     MEANING_MAX = 256 << 20,
 };
 

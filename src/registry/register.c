@@ -125,7 +125,7 @@ static const struct registry_version *decide(struct candidate *c, const struct r
         if (!d->version && !d->has_id && ((old = candidate_find(c, false, false)) || a->code)) return old;
     }
     if (!check_mode(c, d) || !candidate_parse(c)) return NULL;
-    if (!c->imports && (!candidate_check_references(c) || !compatibility_check(c, NULL))) return NULL;
+    if (!c->imports && (!candidate_check_new(c) || !compatibility_check(c, NULL))) return NULL;
     struct registry_version v = {c->subject, d->version > 0 ? d->version : next, .schema = &c->schema};
     if (!v.version)
         registry_refuse(a, REGISTRY_BAD_VERSION, "The subject has no version numbers left");

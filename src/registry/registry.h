@@ -11,6 +11,7 @@
 
 #define SCHEMAS_TOPIC "_schemas"
 
+enum { REFERENCES_MAX = 1000 }; /* of one schema */
 enum { VERSION_LATEST = -1, GUID_BYTES = 16, GUID_TEXT = 37 };
 
 struct record;

@@ -51,6 +51,8 @@ struct candidate {
     struct registry_schema schema; /* canonical after candidate_parse */
     json_t *metadata, *rules;      /* those of `schema` */
     struct schema *parsed;
+    bool is_flawed; /* it may be looked up or imported, but is not fit to be new */
+    struct schema_problem flaw;
     bool has_meaning;
     uint8_t meaning[GUID_BYTES];
 };
@@ -62,8 +64,8 @@ void candidate_end(struct candidate *c);
 bool candidate_is_empty(const struct candidate *c);
 /* Does nothing the second time. */
 bool candidate_parse(struct candidate *c);
-/* A new schema may not refer to a deleted one. */
-bool candidate_check_references(struct candidate *c);
+/* A new schema may not be flawed, or refer to a deleted one. */
+bool candidate_check_new(struct candidate *c);
 /* Adds the metadata and rules of the previous version and of the configuration. version: what
  * PROPERTY_VERSION becomes if it is there, or `stamps`; 0 leaves it. */
 bool candidate_inherit(struct candidate *c, int32_t version, bool stamps);

@@ -18,8 +18,10 @@ const char *subject_qualify(struct arena *a, const char *subject, const char *pa
     if (!len)
         return arena_printf(a, "%.*s%s", parent ? (int)subject_context_len(parent) : 0, parent ?: "",
                             subject);
-    if (begins(subject, ":.:") || !strcmp(subject, ":.")) return arena_printf(a, "%s", subject + len);
-    return arena_printf(a, "%s%s", subject, subject[len - 1] == ':' ? "" : ":");
+    while (begins(subject, ":.:")) subject += strlen(":.:");
+    if (!strcmp(subject, ":.")) subject = "";
+    len = subject_context_len(subject);
+    return arena_printf(a, "%s%s", subject, len && subject[len - 1] != ':' ? ":" : "");
 }
 
 bool subject_has_prefix(const char *subject, const char *prefix) {

@@ -22,13 +22,13 @@
 
 enum {
     LOGIN_MS = 60 * 1000,
- RENEW_MS = 10 * 1000, /* before its end, one request logs in again, so that not all have to */
+    RENEW_MS = 10 * 1000,             /* before its end, one request logs in again, so that not all have to */
     SESSION_MS = 12 * 60 * 60 * 1000, /* without a request */
     SESSIONS = 10000,
     WRONG_MAX = 10, /* logins an address and WRONG_MS */
     WRONG_MS = 60 * 1000,
     ADDRESSES = 10000,
-    IDLE_CLIENTS = 32, /* one for each worker */
+    IDLE_CLIENTS = 32,   /* one for each worker */
     IDLE_MS = 60 * 1000, /* then a client's connections are closed */
     CALL_MS = 15 * 1000,
     RESPONSE_MAX = 256 << 20,
@@ -46,7 +46,7 @@ struct web_user {
     } idle[IDLE_CLIENTS]; /* the last one is taken first */
     int idle_n, held;
     bool renewal_tried;
- int64_t until_ms; /* in by_login; 0: it is not there */
+    int64_t until_ms; /* in by_login; 0: it is not there */
 };
 
 struct session {
@@ -351,10 +351,10 @@ static int log_in(struct web_users *u, struct kstr name, struct kstr password, c
     const struct wrong *w = address ? wrong_of(u, address) : NULL;
     bool barred = !*out && w && w->n >= WRONG_MAX;
     bool renews = *out && address && !(*out)->renewal_tried && (*out)->until_ms - clock_mono_ms() < RENEW_MS;
- if (renews) (*out)->renewal_tried = true;
- mutex_unlock(&u->lock);
- if (renews) renew(u, *out);
- if (*out || !address) return *out ? 0 : OE_AGAIN;
+    if (renews) (*out)->renewal_tried = true;
+    mutex_unlock(&u->lock);
+    if (renews) renew(u, *out);
+    if (*out || !address) return *out ? 0 : OE_AGAIN;
     if (barred) {
         strbuf_adds(why, "too many wrong passwords from this address; try again in a minute");
         return OE_LIMIT;

@@ -95,6 +95,8 @@ def subjects_versions_and_ids():
                                ("text/html, *; q=.2", TYPE), ("text/html", None), ("application/json;q=0", None)):  # fmt: skip
             response = r.send("GET", "/subjects", headers={"Accept": accept})[0]
             equal((response.status, response.getheader("Content-Type")), (200, wanted) if wanted else (406, TYPE), accept)
+        for encoding in ("utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
+            r.expect(("PUT /config/e", '{"alias":"ü€😀"}'.encode(encoding), {"alias": "ü€😀"}))
         for sent, status in ((plain, 200), ("application/JSON; charset=utf-8", 200), ("application/octet-stream", 200), ("text/plain", 415)):
             equal(r.send("POST", "/subjects/s", body(ONE), {"Content-Type": sent})[0].status, status, sent)
 
@@ -260,6 +262,7 @@ def metadata_and_rules():
 
 @case(needs=())
 def modes_and_contexts():
+    flawed = compact({"type": "record", "name": "R", "fields": [{"name": "a", "type": "int", "default": "none"}]})
     with registry() as (r, _):
         r.expect(
             ("POST /subjects/s/versions", body(ONE), {"id": 1}),
@@ -287,7 +290,10 @@ def modes_and_contexts():
             ("POST /subjects/s/versions", body(BREAKS, id=1, version=9), 42205),
             *[("POST /subjects/s/versions", body(BREAKS, id=100, version=9), {"id": 100, "version": 9})] * 2,
             ("POST /subjects/s/versions", body(ONE, id=50, version=5), {"id": 50, "version": 5}),
-            ("GET /subjects/s/versions", [1, 2, 5, 9]),
+            ("POST /subjects/s/versions", body(flawed, id=60, version=6), {"id": 60}),
+            ("POST /subjects/s", body(f" {flawed}"), {"id": 60}),
+            ("POST /subjects/new/versions", body(flawed), 42201),
+            ("GET /subjects/s/versions", [1, 2, 5, 6, 9]),
             ("DELETE /mode/s", {"mode": "IMPORT"}),
             ("POST /subjects/t/versions", body(THREE), {"id": 101}),
             ("DELETE /subjects/t", [1]),
@@ -304,6 +310,7 @@ def modes_and_contexts():
             ("GET /contexts/eu/subjects", [":.eu:u", ":.eu:x"]),
             ("GET /contexts/./subjects/:.:s/versions/1", {"subject": "s"}),
             ("GET /contexts/a:b/subjects", 400),
+            ("POST /subjects/:.::.:s/versions", body(TWO), {"id": 2, "version": 2}),
             ("GET /schemas/ids/1", {"schema": ONE}),
             ("GET /contexts/.eu/schemas/ids/1", {"schema": TWO}),
             ("GET /schemas/ids/1?subject=x", {"schema": TWO}),
@@ -428,6 +435,7 @@ def limits_under_a_cap_on_memory_and_time():
             ("POST /subjects/s/versions", b'{"x":[' + b"[]," * (6 << 20) + b"0]}", 42209),
             ("POST /subjects/s/versions", b'{"x":' + b"[" * 90000, 400),
             ("POST /subjects/s/versions", b" " * (30 << 20), 42209),
+            ("POST /subjects/s/versions", body(ONE, metadata={"properties": {"a": "x" * (1 << 20)}}), 42209),
             ("PUT /config", {"defaultMetadata": {"tags": {"a": list(range(120000))}}}, 42209),
         )
         noise = compact({"type": "fixed", "name": "F", "doc": "".join(hashlib.md5(b"%d" % n).hexdigest() for n in range(100000)), "size": 1})

@@ -93,9 +93,9 @@ const struct registry_version *ask_by_version(struct ask *k, const char *subject
     return if_visible(k, subject, registry_find(k->snapshot, subject, version, deleted, &k->answer));
 }
 
-/* A reference would show what it names. */
+/* A reference would show what it names. A draft that has too many is refused anyway. */
 static bool may_refer(struct ask *k, const char *subject, const struct registry_draft *d) {
-    for (size_t i = 0; i < d->schema.reference_count && !k->answer.code; i++) {
+    for (size_t i = 0; i < d->schema.reference_count && i < REFERENCES_MAX && !k->answer.code; i++) {
         const struct registry_version *v =
             registry_referenced(k->snapshot, subject, &d->schema.references[i]);
         if (v) rights_see_version(k, v);
