@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "io/clock.h"
 #include "io/socket.h"
 #include "web/registry/service.h"
 #include "web/route.h"
@@ -18,13 +19,14 @@ enum {
     MEMORY_MAX = 1 << 30, /* of a request's arena: what the cluster has answered */
     PIECE = 32 << 10,
     SHORT = 16 << 10,
+    SLOWEST_BODY = 1 << 10, /* bytes a second */
     WHY_MAX = 2000,
     CALL_MS = 15000,
     PAUSE_MS = 250,
     WORKERS = 32,
 };
 
-enum state { NEW, BODY, WORKING, ANSWERING, DUPLEX };
+enum state { NEW, BODY, REFUSED, WORKING, ANSWERING, DUPLEX };
 
 struct exchange {
     struct web_request q; /* first: a request can be cast to its exchange */
@@ -37,6 +39,8 @@ struct exchange {
     struct holder holder;
     struct duplex *duplex;
     struct strbuf body;
+    size_t received;  /* of the body, kept or not */
+    int64_t began_ms; /* when its first bytes came */
     struct socket_peer peer;
     int fd;
     size_t sent; /* of the piece in q.json */
@@ -160,12 +164,8 @@ static bool identify(struct exchange *x) {
 static void answer(struct exchange *x) {
     struct web_request *q = &x->q;
     q->body = (struct kstr){strbuf_str(&x->body), (int32_t)x->body.len};
-    if (x->crowded) {
+    if (x->crowded || !strbuf_ok(&x->body)) {
         web_refuse(q, 503, 0, "the server is busy; try again");
-        return;
-    }
-    if (!strbuf_ok(&x->body)) {
-        web_refuse(q, 413, 0, "the body has more than %zu bytes", x->body.limit);
         return;
     }
     if (x->route->flags & ROUTE_OPEN) {
@@ -408,7 +408,7 @@ static bool answer_at_once(struct exchange *x) {
     struct web_request *q = &x->q;
     char token[WEB_TOKEN];
     struct strbuf why;
-    if (x->route->answer != sr_by_id || x->body.cap || x->crowded || !strbuf_ok(&x->body)) return false;
+    if (x->route->answer != sr_by_id || x->received) return false;
     strbuf_init(&why, WHY_MAX);
     if (q->authorization && web_users_log_in(q->users))
         web_users_by_authorization(q->users, q->authorization, NULL, &q->user, &why);
@@ -434,6 +434,38 @@ static void take_body(struct exchange *x, const char *bytes, size_t n) {
     strbuf_free(&x->body);
 }
 
+/* The HTTP server answers only at the body's end, which may never come. So this goes straight to the
+ * socket. */
+static void refuse_early(struct exchange *x, const char *status) {
+    const struct strbuf *body = &x->q.json.out;
+    const char *text = arena_printf(
+        &x->q.admin.arena,
+        "HTTP/1.1 %s\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
+        status, body->len, strbuf_str(body));
+    if (text) socket_send(x->fd, text, strlen(text), false);
+    atomic_fetch_sub(&x->all->bodies, (long long)x->body.cap);
+    strbuf_free(&x->body);
+    x->state = REFUSED;
+}
+
+/* false: the connection is to be closed. After a refusal it stays open for a while, because many clients read
+ * only when they have sent all. */
+static bool may_go_on(struct exchange *x, size_t n) {
+    int64_t now = clock_mono_ms();
+    if (!x->received) x->began_ms = now;
+    x->received += n;
+    bool is_late =
+        now - x->began_ms > x->all->settings.idle_ms + (int64_t)(x->received / SLOWEST_BODY) * 1000;
+    if (x->state == BODY && x->received > x->body.limit) {
+        web_refuse(&x->q, 413, 0, "the body has more than %zu bytes", x->body.limit);
+        refuse_early(x, "413 Content Too Large");
+    } else if (x->state == BODY && is_late) {
+        web_refuse(&x->q, 408, 0, "the body arrives too slowly");
+        refuse_early(x, "408 Request Timeout");
+    }
+    return !is_late && x->received <= 2 * LARGE_BODY_MAX;
+}
+
 enum MHD_Result exchange_step(void *arg, struct MHD_Connection *c, const char *url, const char *method,
                               const char *version, const char *body, size_t *body_n, void **state) {
     struct exchange *x = *state;
@@ -445,11 +477,14 @@ enum MHD_Result exchange_step(void *arg, struct MHD_Connection *c, const char *u
         x->ended = true;
         return send_answer(x);
     case BODY:
+    case REFUSED:
         if (*body_n) {
-            take_body(x, body, *body_n);
+            bool goes_on = may_go_on(x, *body_n);
+            if (x->state == BODY) take_body(x, body, *body_n);
             *body_n = 0;
-            return MHD_YES;
+            return goes_on ? MHD_YES : MHD_NO;
         }
+        if (x->state == REFUSED) return MHD_NO;
         if (answer_at_once(x)) return send_answer(x);
         x->state = WORKING;
         return submit(x) ? MHD_YES : MHD_NO;

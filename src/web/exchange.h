@@ -2,6 +2,7 @@
  *
  *   NEW      the header has come: is the request allowed at all? -> BODY, or answered at once
  *   BODY     collects the body -> WORKING, or ANSWERING for a schema by id that needs no waiting
+ *   REFUSED  the body is too long or too slow, and has its answer; the rest of it is dropped
  *   WORKING  the connection is suspended, and a worker has the request, or it pauses -> ANSWERING
  *   ANSWERING  sends; when a piece of a long answer has left, the worker makes the next one, after a pause
  *              if there was nothing to tell

@@ -7,6 +7,7 @@ import hashlib
 import json
 import re
 import resource
+import socket
 import struct
 import time
 import uuid
@@ -445,6 +446,21 @@ def limits_under_a_cap_on_memory_and_time():
         check(door.memory("VmHWM") < 400 << 20, "memory")
     with registry() as (r, _):
         equal((r.register("noise", noise), r.get("/schemas/ids/1")["schema"] == noise), (1, True), "3 MB in a topic that the door has made")
+
+
+@case(needs=())
+def a_body_that_never_ends():
+    """It has its answer while it is still being sent, and then loses its connection."""
+    with Broker("ottla") as broker, Door(broker.start().bootstrap, "-X", "ottla.rest.idle.timeout.ms=500") as door:
+        for size, pause, status in ((1 << 20, 0, 413), (1, 0.05, 408)):
+            with socket.create_connection(("127.0.0.1", int(door.address.rsplit(":", 1)[1])), 30) as s:
+                s.sendall(b"POST /subjects/s/versions HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n")
+                with contextlib.suppress(ConnectionError):
+                    while True:
+                        s.sendall(b"%x\r\n%s\r\n" % (size, b" " * size))
+                        time.sleep(pause)
+                equal(json.loads(s.recv(1000).split(b"\r\n\r\n")[1])["error_code"], status, "the answer")
+        equal(Registry(door.address).register("s", ONE), 1, "the next request")
 
 
 @case(seconds=180, needs=())
