@@ -410,7 +410,7 @@ static const struct avro_type **shared_union(struct builder *b, const struct tre
 
 static const struct avro_type *read_union(struct builder *b, const struct tree *json, int depth) {
     const struct avro_type **shared = shared_union(b, json);
-    if (shared && *shared) return *shared;
+    if (shared && *shared != NULL) return *shared;
     struct avro_type *t = new_type(b, AVRO_UNION, avro_kind_name(AVRO_UNION));
     if (!t || !make_members(b, t, json->len)) return NULL;
     struct avro_member *branch = t->members;
