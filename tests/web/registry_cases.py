@@ -18,27 +18,11 @@ from lib.broker import Broker, free_port
 from lib.case import case, check, equal, main, wait_for
 from lib.door import AUTHORIZER, SCRAM, Door, allow
 from lib.sasl import Guarded
-from lib.subjects import (
-    TYPE,
-    Registry,
-    avro,
-    compact,
-    create_topic,
-    reference,
-    version_record,
-    write_topic,
-)
+from lib.subjects import TYPE, Registry, avro, compact, create_topic, reference, version_record, write_topic
 
 ONE, TWO, THREE = avro("R", "a"), avro("R", "a", "b"), avro("R", "a", "b", "c")
 BREAKS = avro("R", "a", needed="int")
-RULE = {
-    "name": "positive",
-    "kind": "CONDITION",
-    "mode": "WRITE",
-    "type": "CEL",
-    "expr": "message.a > 0",
-    "disabled": False,
-}
+RULE = {"name": "positive", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "message.a > 0", "disabled": False}
 
 
 @contextlib.contextmanager
@@ -50,13 +34,7 @@ def registry():
 
 
 def guid(*parts):
-    return str(
-        uuid.UUID(
-            bytes=hashlib.md5(
-                b"".join(p if isinstance(p, bytes) else p.encode() for p in parts)
-            ).digest()
-        )
-    )
+    return str(uuid.UUID(bytes=hashlib.md5(b"".join(p if isinstance(p, bytes) else p.encode() for p in parts)).digest()))
 
 
 def body(schema, **more):
@@ -70,48 +48,11 @@ def basic(user, password):
 @case(needs=())
 def subjects_versions_and_ids():
     with registry() as (r, _):
-        equal(
-            r.ask(
-                "POST",
-                "/subjects/s/versions",
-                body(json.dumps(json.loads(ONE), indent=2)),
-            ),
-            {"id": 1, "version": 1, "guid": guid(ONE)},
-            "no text",
-        )
-        equal(
-            [
-                r.register("s", TWO),
-                r.register("s", ONE),
-                r.register("t", TWO),
-                r.register("a/b +%ü:", '{"type":"int"}'),
-            ],
-            [2, 1, 2, 3],
-            "ids",
-        )
-        full = {
-            "subject": "s",
-            "version": 2,
-            "id": 2,
-            "guid": guid(TWO),
-            "schemaType": "AVRO",
-            "schema": TWO,
-            "deleted": False,
-        }
-        equal(
-            list(r.get("/subjects/s/versions/2")),
-            [
-                "subject",
-                "version",
-                "id",
-                "guid",
-                "schemaType",
-                "schema",
-                "ts",
-                "deleted",
-            ],
-            "members",
-        )
+        equal(r.ask("POST", "/subjects/s/versions", body(json.dumps(json.loads(ONE), indent=2))),
+              {"id": 1, "version": 1, "guid": guid(ONE)}, "no text")
+        equal([r.register("s", TWO), r.register("s", ONE), r.register("t", TWO), r.register("a/b +%ü:", '{"type":"int"}')], [2, 1, 2, 3], "ids")
+        full = {"subject": "s", "version": 2, "id": 2, "guid": guid(TWO), "schemaType": "AVRO", "schema": TWO, "deleted": False}
+        equal(list(r.get("/subjects/s/versions/2")), ["subject", "version", "id", "guid", "schemaType", "schema", "ts", "deleted"], "members")
         r.expect(
             ("GET /subjects", ["a/b +%ü:", "s", "t"]),
             ("GET //subjects/?offset=1&limit=1", ["s"]),
@@ -139,61 +80,28 @@ def subjects_versions_and_ids():
             (f"GET /schemas/guids/{guid(THREE)}", 40403),
             ("GET /schemas/guids/x/ids", []),
             ("GET /schemas/types", ["JSON", "PROTOBUF", "AVRO"]),
-            *(("POST /subjects/s/versions", wrong, 42201) for wrong in ({"schema": "{"}, {"schema": 7}, body(ONE, schemaType="XML"),
-                body(THREE, version=9))),
+            *(("POST /subjects/s/versions", wrong, 42201)
+              for wrong in ({"schema": "{"}, {"schema": 7}, body(ONE, schemaType="XML"), body(THREE, version=9))),
             *(("POST /subjects/s/versions", wrong, 400) for wrong in (b"{", b"[]", body({}), body(ONE, references=1), body(ONE, metadata=[]))),
             ("POST /subjects/s/versions", b"", 422),
             ("POST /subjects/new/versions", {}, 42201),
             *((f"POST /subjects/{name}/versions", body(ONE), 42208) for name in ("a%0Ab", "__GLOBAL", "%FF", ":.__GLOBAL:a", "x" * 5000)),
             ("PUT /subjects", {}, 405),
         )  # fmt: skip
-        equal(
-            [(s["subject"], s["version"]) for s in r.get("/schemas?offset=1")],
-            [("s", 1), ("s", 2), ("t", 1)],
-            "all",
-        )
-        equal(
-            [s["id"] for s in r.get("/schemas?latestOnly=true&subjectPrefix=s")],
-            [2],
-            "the latest",
-        )
-        equal(
-            r.get("/v1/metadata/id")["scope"]["clusters"]["kafka-cluster"],
-            r.get("/")["kafka_cluster_id"],
-            "the cluster",
-        )
+        equal([(s["subject"], s["version"]) for s in r.get("/schemas?offset=1")], [("s", 1), ("s", 2), ("t", 1)], "all")
+        equal([s["id"] for s in r.get("/schemas?latestOnly=true&subjectPrefix=s")], [2], "the latest")
+        equal(r.get("/v1/metadata/id")["scope"]["clusters"]["kafka-cluster"], r.get("/")["kafka_cluster_id"], "the cluster")
         check(r.get("/v1/metadata/version")["version"], "a release")
 
         plain = "application/vnd.schemaregistry+json"
         for accept, wanted in (("*/*", TYPE), ("application/json, */*", "application/json"), (f"{TYPE};q=0.2, {plain}; q=0.9", plain),
                                ("text/html, *; q=.2", TYPE), ("text/html", None), ("application/json;q=0", None)):  # fmt: skip
             response = r.send("GET", "/subjects", headers={"Accept": accept})[0]
-            equal(
-                (response.status, response.getheader("Content-Type")),
-                (200, wanted) if wanted else (406, TYPE),
-                accept,
-            )
+            equal((response.status, response.getheader("Content-Type")), (200, wanted) if wanted else (406, TYPE), accept)
         for encoding in ("utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
-            r.expect(
-                (
-                    "PUT /config/e",
-                    '{"alias":"ü€😀"}'.encode(encoding),
-                    {"alias": "ü€😀"},
-                )
-            )
-        for sent, status in (
-            (plain, 200),
-            ("application/JSON; charset=utf-8", 200),
-            ("application/octet-stream", 200),
-            ("text/plain", 415),
-        ):
-            equal(
-                r.send("POST", "/subjects/s", body(ONE), {"Content-Type": sent})[
-                    0
-                ].status,
-                status,
-                sent,
-            )
+            r.expect(("PUT /config/e", '{"alias":"ü€😀"}'.encode(encoding), {"alias": "ü€😀"}))
+        for sent, status in ((plain, 200), ("application/JSON; charset=utf-8", 200), ("application/octet-stream", 200), ("text/plain", 415)):
+            equal(r.send("POST", "/subjects/s", body(ONE), {"Content-Type": sent})[0].status, status, sent)
 
 
 @case(needs=())
@@ -234,43 +142,17 @@ def deletion_and_references():
         equal(r.register("L0", avro("L0", "a")), 5, "the lowest level")
         for n in range(1, 7):
             below = f"L{n - 1}"
-            equal(
-                r.register(
-                    f"L{n}",
-                    avro(f"L{n}", x=below),
-                    references=[reference(below, version=-1)],
-                ),
-                5 + n,
-                f"level {n}",
-            )
+            equal(r.register(f"L{n}", avro(f"L{n}", x=below), references=[reference(below, version=-1)]), 5 + n, f"level {n}")
         resolved = r.get("/schemas/ids/11?format=resolved")["schema"]
-        equal(
-            re.findall(r'"name":"(L\d)"', resolved),
-            [f"L{n}" for n in range(6, -1, -1)],
-            "the records in the resolved text",
-        )
+        equal(re.findall(r'"name":"(L\d)"', resolved), [f"L{n}" for n in range(6, -1, -1)], "the records in the resolved text")
         uses = body(avro("U", x="L6"), references=[reference("L6")])
         r.expect(
-            (
-                "GET /schemas/ids/11",
-                {
-                    "references": [reference("L5")],
-                    "guid": guid(avro("L6", x="L5"), "L5L5", struct.pack(">i", 1)),
-                },
-            ),
+            ("GET /schemas/ids/11", {"references": [reference("L5")], "guid": guid(avro("L6", x="L5"), "L5L5", struct.pack(">i", 1))}),
             ("POST /subjects/L6", body(resolved), {"id": 11}),
             ("POST /subjects/L6/versions", body(resolved), {"id": 11}),
             ("POST /subjects/u/versions", body(avro("U", x="L6")), 42201),
-            (
-                "POST /subjects/u/versions",
-                {**uses, "references": [reference("L6", version=2)]},
-                42201,
-            ),
-            (
-                "POST /subjects/u/versions",
-                {**uses, "references": [{"name": "L6"}]},
-                42201,
-            ),
+            ("POST /subjects/u/versions", {**uses, "references": [reference("L6", version=2)]}, 42201),
+            ("POST /subjects/u/versions", {**uses, "references": [{"name": "L6"}]}, 42201),
             ("GET /subjects/L5/versions/1/referencedby", [11]),
             ("DELETE /subjects/L5", 42206),
             ("DELETE /subjects/L5/versions/1", 42206),
@@ -291,31 +173,14 @@ def levels_and_configurations():
         old, new = avro("R", a="string"), avro("R", "a")
         equal([r.register("s", old), r.register("s", avro("R"))], [1, 2], "ids")
         equal(r.register("s", BREAKS), 40901, "a required field")
-        for word in (
-            "READER_FIELD_MISSING_DEFAULT_VALUE",
-            "needed",
-            "oldSchemaVersion: 2",
-            "compatibility: 'BACKWARD'",
-        ):
+        for word in ("READER_FIELD_MISSING_DEFAULT_VALUE", "needed", "oldSchemaVersion: 2", "compatibility: 'BACKWARD'"):
             check(word in r.own.message, r.own.message)
         yes, no = {"is_compatible": True}, {"is_compatible": False}
         r.expect(
-            (
-                "POST /compatibility/subjects/s/versions",
-                body(new),
-                {**yes, "messages": None},
-            ),
-            (
-                "POST /compatibility/subjects/s/versions/latest?verbose=true",
-                body(new),
-                {**yes, "messages": []},
-            ),
+            ("POST /compatibility/subjects/s/versions", body(new), {**yes, "messages": None}),
+            ("POST /compatibility/subjects/s/versions/latest?verbose=true", body(new), {**yes, "messages": []}),
             ("POST /compatibility/subjects/s/versions/1", body(new), no),
-            (
-                "POST /compatibility/subjects/s/versions",
-                body('{"type":"object"}', schemaType="JSON"),
-                no,
-            ),
+            ("POST /compatibility/subjects/s/versions", body('{"type":"object"}', schemaType="JSON"), no),
             ("POST /compatibility/subjects/s/versions/3", body(new), 40402),
             ("POST /compatibility/subjects/none/versions", body(new), yes),
             ("POST /compatibility/subjects/none/versions/latest", body(new), yes),
@@ -324,91 +189,40 @@ def levels_and_configurations():
             ("POST /compatibility/subjects/s/versions/1?verbose=true", body("{"), no),
             ("GET /config", {"compatibilityLevel": "BACKWARD"}),
             ("PUT /config", {"compatibility": "sideways"}, 42203),
-            (
-                "PUT /config",
-                {"compatibility": "backward_Transitive"},
-                {"compatibility": "BACKWARD_TRANSITIVE"},
-            ),
+            ("PUT /config", {"compatibility": "backward_Transitive"}, {"compatibility": "BACKWARD_TRANSITIVE"}),
             ("POST /subjects/s/versions", body(new), 40901),
             ("GET /config/s", 40408),
             ("DELETE /config/s", 40401),
-            (
-                "GET /config/s?defaultToGlobal=true",
-                {"compatibilityLevel": "BACKWARD_TRANSITIVE"},
-            ),
-            (
-                "PUT /config/s",
-                {"normalize": True},
-                {"normalize": True, "compatibility": None},
-            ),
+            ("GET /config/s?defaultToGlobal=true", {"compatibilityLevel": "BACKWARD_TRANSITIVE"}),
+            ("PUT /config/s", {"normalize": True}, {"normalize": True, "compatibility": None}),
             ("POST /subjects/s/versions", body(new), 40901),
             ("DELETE /config", {"compatibilityLevel": "BACKWARD_TRANSITIVE"}),
         )
         # what each level says to a required field, and to the field that conflicts with version 1
         for level, verdicts in (("NONE", "yy"), ("BACKWARD", "ny"), ("BACKWARD_TRANSITIVE", "nn"), ("FORWARD", "yy"),
                                 ("FORWARD_TRANSITIVE", "nn"), ("FULL", "ny"), ("FULL_TRANSITIVE", "nn")):  # fmt: skip
-            r.expect(
-                (
-                    "PUT /config/s",
-                    {"compatibility": level},
-                    {"compatibility": level, "normalize": True},
-                )
-            )
-            said = [
-                r.ask("POST", "/compatibility/subjects/s/versions", body(text))[
-                    "is_compatible"
-                ]
-                for text in (BREAKS, new)
-            ]
+            r.expect(("PUT /config/s", {"compatibility": level}, {"compatibility": level, "normalize": True}))
+            said = [r.ask("POST", "/compatibility/subjects/s/versions", body(text))["is_compatible"] for text in (BREAKS, new)]
             equal("".join("ny"[ok] for ok in said), verdicts, level)
 
-        ordered, reversed_ = (
-            compact({"type": "fixed", "name": "F", "size": 1, **more})
-            for more in ({"x": 1, "y": 2}, {"y": 2, "x": 1})
-        )
-        equal(
-            r.register("n", reversed_, "?normalize=true"),
-            r.register("m", ordered, "?normalize=true"),
-            "normalized",
-        )
+        ordered, reversed_ = (compact({"type": "fixed", "name": "F", "size": 1, **more}) for more in ({"x": 1, "y": 2}, {"y": 2, "x": 1}))
+        equal(r.register("n", reversed_, "?normalize=true"), r.register("m", ordered, "?normalize=true"), "normalized")
         r.expect(
             ("PUT /config/other", {"alias": "s"}, {"alias": "s"}),
             ("GET /subjects/other/versions/1", {"subject": "s"}),
             ("GET /schemas/ids/1?subject=other", {"subject": "s"}),
         )
-        equal(
-            [
-                (s["subject"], s["aliases"])
-                for s in r.get(
-                    "/schemas?aliases=true&subjectPrefix=oth&latestOnly=true"
-                )
-            ],
-            [("s", ["other"])],
-            "aliases",
-        )
-        r.expect(
-            ("PUT /config/other", {"alias": None}, {"alias": None}),
-            ("GET /subjects/other/versions", 40401),
-        )
+        equal([(s["subject"], s["aliases"]) for s in r.get("/schemas?aliases=true&subjectPrefix=oth&latestOnly=true")], [("s", ["other"])], "aliases")
+        r.expect(("PUT /config/other", {"alias": None}, {"alias": None}), ("GET /subjects/other/versions", 40401))
 
 
 @case(needs=())
 def metadata_and_rules():
     with registry() as (r, _):
-        sent = {
-            "properties": {"owner": "shop", "major": 1},
-            "tags": {"R.a": ["PII", "A"]},
-            "sensitive": [],
-            "other": 1,
-        }
-        kept = {
-            "tags": {"R.a": ["A", "PII"]},
-            "properties": {"major": "1", "owner": "shop"},
-        }
+        sent = {"properties": {"owner": "shop", "major": 1}, "tags": {"R.a": ["PII", "A"]}, "sensitive": [], "other": 1}
+        kept = {"tags": {"R.a": ["A", "PII"]}, "properties": {"major": "1", "owner": "shop"}}
         rules = {"domainRules": [RULE]}
-        digest = guid(
-            ONE, "\1R.aAPIImajor1ownershop", "\1positiveCONDITIONWRITECELmessage.a > 0"
-        )
+        digest = guid(ONE, "\1R.aAPIImajor1ownershop", "\1positiveCONDITIONWRITECELmessage.a > 0")
 
         def major(n):
             return {"properties": {"major": str(n)}}
@@ -446,22 +260,12 @@ def metadata_and_rules():
             *(("POST /subjects/w/versions", body(ONE, ruleSet=wrong), 42210)
               for wrong in ({"domainRules": [RULE, RULE]}, {"migrationRules": [RULE]}, {"domainRules": [{"name": "no type"}]})),
         )  # fmt: skip
-        equal(
-            [s["subject"] for s in r.get("/schemas?ruleType=CEL&latestOnly=true")],
-            ["d", "s"],
-            "subjects with such a rule",
-        )
+        equal([s["subject"] for s in r.get("/schemas?ruleType=CEL&latestOnly=true")], ["d", "s"], "subjects with such a rule")
 
 
 @case(needs=())
 def modes_and_contexts():
-    flawed = compact(
-        {
-            "type": "record",
-            "name": "R",
-            "fields": [{"name": "a", "type": "int", "default": "none"}],
-        }
-    )
+    flawed = compact({"type": "record", "name": "R", "fields": [{"name": "a", "type": "int", "default": "none"}]})
     with registry() as (r, _):
         r.expect(
             ("POST /subjects/s/versions", body(ONE), {"id": 1}),
@@ -539,78 +343,28 @@ def the_rights_of_a_subject_are_those_of_its_topic():
     mechanisms = {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
                   "listener.name.guarded.oauthbearer.sasl.jaas.config":
                   'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="node";'}  # fmt: skip
-    with (
-        Guarded(
-            **AUTHORIZER,
-            **mechanisms,
-            **{"ottla.web.listeners": f"HTTP://127.0.0.1:{port}"},
-        ).start() as broker,
-        Door(broker.bootstrap) as door,
-    ):
+    with Guarded(**AUTHORIZER, **mechanisms, **{"ottla.web.listeners": f"HTTP://127.0.0.1:{port}"}).start() as broker, Door(broker.bootstrap) as door:
         address = f"http://127.0.0.1:{port}"
-        admin, alice, bob = (
-            Registry(door.address),
-            Registry(address, basic("alice", "secret")),
-            Registry(address, basic("bob", "b")),
-        )
+        admin, alice, bob = Registry(door.address), Registry(address, basic("alice", "secret")), Registry(address, basic("bob", "b"))
         order = body(avro("Order", to="Address"), references=[reference("Address")])
-        equal(
-            [
-                admin.register("Address", avro("Address", "zip")),
-                admin.register("pay-value", avro("Pay", "confidential")),
-            ],
-            [1, 2],
-            "ids",
-        )
+        equal([admin.register("Address", avro("Address", "zip")), admin.register("pay-value", avro("Pay", "confidential"))], [1, 2], "ids")
         equal(admin.register("orders-value", **order), 3, "the id")
-        equal(
-            door.v3("acls", "POST", allow("User:alice", "READ", "orders"))[0],
-            201,
-            "an ACL",
-        )
+        equal(door.v3("acls", "POST", allow("User:alice", "READ", "orders"))[0], 201, "an ACL")
         broker.wait_for_log("console and REST on")
         wait_for(lambda: alice.get("/subjects") == ["orders-value"], "alice's subjects")
 
-        names = {
-            "subject": "pay-value",
-            "version": "1",
-            "id": "2",
-            "guid": guid(avro("Pay", "confidential")),
-            "context": ".c",
-        }
-        free = {
-            "/subjects": [],
-            "/schemas": [],
-            "/contexts": ["."],
-            "/config": {"compatibilityLevel": "BACKWARD"},
-            "/mode": {"mode": "READWRITE"},
-        }
+        names = {"subject": "pay-value", "version": "1", "id": "2", "guid": guid(avro("Pay", "confidential")), "context": ".c"}
+        free = {"/subjects": [], "/schemas": [], "/contexts": ["."], "/config": {"compatibilityLevel": "BACKWARD"}, "/mode": {"mode": "READWRITE"}}
         tried = 0
         for route, methods in door.ask("/openapi.json")[1]["paths"].items():
-            for method in (
-                m.upper()
-                for m, about in methods.items()
-                if about["operationId"].startswith("sr_")
-            ):
+            for method in (m.upper() for m, about in methods.items() if about["operationId"].startswith("sr_")):
                 path = re.sub(r"\{(\w+)\}", lambda m: names[m[1]], route)
-                got = bob.ask(
-                    method,
-                    path,
-                    {"schema": ONE, "compatibility": "NONE", "mode": "READONLY"}
-                    if method in ("POST", "PUT")
-                    else None,
-                )
+                got = bob.ask(method, path, {"schema": ONE, "compatibility": "NONE", "mode": "READONLY"} if method in ("POST", "PUT") else None)
                 tried += 1
                 if route != "/schemas/types" and not route.startswith("/v1/"):
-                    equal(
-                        got,
-                        free[route] if method == "GET" and route in free else 40301,
-                        f"bob: {method} {route}",
-                    )
+                    equal(got, free[route] if method == "GET" and route in free else 40301, f"bob: {method} {route}")
         equal(tried, 36, "routes")
-        equal(
-            bob.get("/subjects/none/versions/1"), 40301, "a subject that does not exist"
-        )
+        equal(bob.get("/subjects/none/versions/1"), 40301, "a subject that does not exist")
 
         alice.expect(
             ("GET /schemas/ids/3", {"schema": order["schema"]}),
@@ -620,103 +374,40 @@ def the_rights_of_a_subject_are_those_of_its_topic():
             ("POST /subjects/orders-key/versions", body(ONE), 40301),
         )
         for operation in ("WRITE", "ALTER_CONFIGS"):
-            equal(
-                door.v3("acls", "POST", allow("User:alice", operation, "orders"))[0],
-                201,
-                "an ACL",
-            )
-        wait_for(
-            lambda: (
-                alice.register("orders-key", ONE) == 4
-                and alice.ask("PUT", "/config/orders-key", {}) == {}
-            ),
-            "the new rights",
-        )
+            equal(door.v3("acls", "POST", allow("User:alice", operation, "orders"))[0], 201, "an ACL")
+        wait_for(lambda: alice.register("orders-key", ONE) == 4 and alice.ask("PUT", "/config/orders-key", {}) == {}, "the new rights")
         equal(admin.register("pay-key", ONE), 4, "the same schema")
         alice.expect(
             ("GET /schemas/ids/4", {"subject": "orders-key"}),
             ("GET /schemas/ids/4/subjects", ["orders-key"]),
-            (
-                "POST /subjects/:.eu:orders-com.acme.Order/versions",
-                body(ONE),
-                {"id": 1},
-            ),
+            ("POST /subjects/:.eu:orders-com.acme.Order/versions", body(ONE), {"id": 1}),
             ("POST /subjects/orders-archive/versions", body(ONE), 40301),
-            (
-                "POST /subjects/orders-Spy/versions",
-                body(avro("Spy", x="Pay"), references=[reference("Pay", "pay-value")]),
-                40301,
-            ),
+            ("POST /subjects/orders-Spy/versions", body(avro("Spy", x="Pay"), references=[reference("Pay", "pay-value")]), 40301),
             ("PUT /config/orders-Spy", {"alias": "pay-value"}, {}),
             ("GET /subjects/orders-Spy/versions/1", 40301),
             ("PUT /mode/orders-New", {"mode": "IMPORT"}, 40301),
             ("DELETE /subjects/orders-key", 40301),
         )
-        for _ in range(
-            100
-        ):  # so many that the HTTP thread answers, from what it remembers
-            equal(
-                (
-                    alice.get("/schemas/ids/3")["version"],
-                    bob.get("/schemas/ids/3"),
-                    Registry(address).get("/schemas/ids/3"),
-                ),
-                (1, 40301, 40101),
-                "id 3",
-            )
+        for _ in range(100):  # so many that the HTTP thread answers, from what it remembers
+            equal((alice.get("/schemas/ids/3")["version"], bob.get("/schemas/ids/3"), Registry(address).get("/schemas/ids/3")),
+                  (1, 40301, 40101), "id 3")
 
         def token(user, seconds):
-            claims = {
-                "sub": user,
-                "iat": int(time.time()) - 7200,
-                "exp": int(time.time()) + seconds,
-            }
+            claims = {"sub": user, "iat": int(time.time()) - 7200, "exp": int(time.time()) + seconds}
             return f"Bearer {identity.text({'alg': 'none'})}.{identity.text(claims)}."
 
-        equal(
-            Registry(address, token("alice", 3600)).get("/schemas/ids/3")["subject"],
-            "orders-value",
-            "with a token",
-        )
-        equal(
-            [
-                Registry(address, t).get("/schemas/ids/3")
-                for t in (token("bob", 3600), token("alice", -3600), "Bearer a b")
-            ],
-            [40301, 40101, 40101],
-            "tokens",
-        )
+        equal(Registry(address, token("alice", 3600)).get("/schemas/ids/3")["subject"], "orders-value", "with a token")
+        equal([Registry(address, t).get("/schemas/ids/3") for t in (token("bob", 3600), token("alice", -3600), "Bearer a b")],
+              [40301, 40101, 40101], "tokens")
 
         with Door(broker.guarded, *SCRAM) as other:
             without = Registry(other.address, alice.login)
-            check(
-                without.get("/subjects") == 50001
-                and "ottla.schemas.client.sasl.username" in without.own.message,
-                "a door without a login",
-            )
-        with Door(
-            broker.guarded,
-            *SCRAM,
-            "-X",
-            "ottla.schemas.client.sasl.username=bob",
-            "-X",
-            "ottla.schemas.client.sasl.password=b",
-        ) as other:
+            check(without.get("/subjects") == 50001 and "ottla.schemas.client.sasl.username" in without.own.message, "a door without a login")
+        with Door(broker.guarded, *SCRAM, "-X", "ottla.schemas.client.sasl.username=bob", "-X", "ottla.schemas.client.sasl.password=b") as other:
             weak = Registry(other.address, alice.login)
-            check(
-                weak.get("/subjects") == 50001
-                and "Read, Write and Create" in weak.own.message,
-                "a login without rights",
-            )
-            equal(
-                door.v3("acls", "POST", allow("User:bob", "READ", "_schemas"))[0],
-                201,
-                "an ACL",
-            )
-            wait_for(
-                lambda: weak.get("/schemas/ids/3/subjects") == ["orders-value"],
-                "the door's new right",
-            )
+            check(weak.get("/subjects") == 50001 and "Read, Write and Create" in weak.own.message, "a login without rights")
+            equal(door.v3("acls", "POST", allow("User:bob", "READ", "_schemas"))[0], 201, "an ACL")
+            wait_for(lambda: weak.get("/schemas/ids/3/subjects") == ["orders-value"], "the door's new right")
 
 
 @case(seconds=120, needs=())
@@ -725,29 +416,16 @@ def limits_under_a_cap_on_memory_and_time():
         resource.prlimit(door.process.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
         resource.prlimit(door.process.pid, resource.RLIMIT_CPU, (60, 60))
         create_topic(door.bootstrap)  # with the default limit of 1 MiB for a batch
-        ring = [version_record(f"ring{n}", 1, n + 1, avro(f"N{n}", x=f"N{(n + 1) % 3}"), references=[reference(f"N{(n + 1) % 3}",
-            f"ring{(n + 1) % 3}")])
+        ring = [version_record(f"ring{n}", 1, n + 1, avro(f"N{n}", x=f"N{(n + 1) % 3}"),
+                               references=[reference(f"N{(n + 1) % 3}", f"ring{(n + 1) % 3}")])
                 for n in range(3)]  # fmt: skip
-        chain = [
-            version_record(
-                f"C{n}",
-                1,
-                100 + n,
-                avro(f"C{n}"),
-                references=[reference(f"C{n - 1}")] if n else [],
-            )
-            for n in range(2000)
-        ]
+        chain = [version_record(f"C{n}", 1, 100 + n, avro(f"C{n}"), references=[reference(f"C{n - 1}")] if n else []) for n in range(2000)]
         # each of 40 levels refers to both schemas of the level below: 2^40 paths
-        net = [version_record(f"{side}{n}", 1, 5000 + 2 * n + (side == "B"), avro(f"{side}{n}"), references=[reference(f"{s}{n - 1}")
-            for s in "AB" if n])
+        net = [version_record(f"{side}{n}", 1, 5000 + 2 * n + (side == "B"), avro(f"{side}{n}"),
+                              references=[reference(f"{s}{n - 1}") for s in "AB" if n])
                for n in range(40) for side in "AB"]  # fmt: skip
         write_topic(door.bootstrap, ring + chain + net)
-        equal(
-            r.get("/schemas/ids/1")["references"],
-            [reference("N1", "ring1")],
-            "a schema in a circle, as it is stored",
-        )
+        equal(r.get("/schemas/ids/1")["references"], [reference("N1", "ring1")], "a schema in a circle, as it is stored")
         for refused, word in ((lambda: r.get("/schemas/ids/1?format=resolved"), "circle"),
                               (lambda: r.register("s", ONE, references=[reference("N0", "ring0")]), "circle"),
                               (lambda: r.register("s", ONE, references=[reference("C1999")]), "levels deep"),
@@ -755,99 +433,40 @@ def limits_under_a_cap_on_memory_and_time():
                               (lambda: r.register("s", '{"type":"array","items":' * 100000 + '"int"' + "}" * 100000), ""),
                               (lambda: r.register("s", f'{{"$ref":"{door.address}/openapi.json"}}', schemaType="JSON"), ""),
                               (lambda: r.register("s", 'syntax = "proto3"; import "gone.proto"; message M { Gone g = 1; }',
-                                  schemaType="PROTOBUF"), "")):  # fmt: skip
+                                                  schemaType="PROTOBUF"), "")):  # fmt: skip
             check(refused() == 42201 and word in r.own.message, lambda: r.own.message)
-        equal(
-            r.register("top", ONE, references=[reference("A39"), reference("B39")]),
-            5080,
-            "many paths",
-        )
+        equal(r.register("top", ONE, references=[reference("A39"), reference("B39")]), 5080, "many paths")
         r.expect(
             ("PUT /mode/C0?force=true", {"mode": "IMPORT"}, {}),
-            *(
-                (
-                    "POST /subjects/C0/versions",
-                    body(ONE, id=9, version=1, references=[reference(name)]),
-                    42201,
-                )
-                for name in ("C0", "C5")
-            ),
+            *(("POST /subjects/C0/versions", body(ONE, id=9, version=1, references=[reference(name)]), 42201) for name in ("C0", "C5")),
             ("POST /subjects/s/versions", body(" " * (8 << 20) + ONE), 42209),
-            (
-                "POST /subjects/s/versions",
-                b'{"x":[' + b"[]," * (6 << 20) + b"0]}",
-                42209,
-            ),
+            ("POST /subjects/s/versions", b'{"x":[' + b"[]," * (6 << 20) + b"0]}", 42209),
             ("POST /subjects/s/versions", b'{"x":' + b"[" * 90000, 400),
             ("POST /subjects/s/versions", b" " * (30 << 20), 42209),
-            (
-                "POST /subjects/s/versions",
-                body(ONE, metadata={"properties": {"a": "x" * (1 << 20)}}),
-                42209,
-            ),
-            (
-                "PUT /config",
-                {"defaultMetadata": {"tags": {"a": list(range(120000))}}},
-                42209,
-            ),
+            ("POST /subjects/s/versions", body(ONE, metadata={"properties": {"a": "x" * (1 << 20)}}), 42209),
+            ("PUT /config", {"defaultMetadata": {"tags": {"a": list(range(120000))}}}, 42209),
         )
-        noise = compact(
-            {
-                "type": "fixed",
-                "name": "F",
-                "doc": "".join(
-                    hashlib.md5(b"%d" % n).hexdigest() for n in range(100000)
-                ),
-                "size": 1,
-            }
-        )
-        check(
-            r.register("noise", noise) == 42209
-            and "max.message.bytes" in r.own.message,
-            "more than the topic takes",
-        )
+        noise = compact({"type": "fixed", "name": "F", "doc": "".join(hashlib.md5(b"%d" % n).hexdigest() for n in range(100000)), "size": 1})
+        check(r.register("noise", noise) == 42209 and "max.message.bytes" in r.own.message, "more than the topic takes")
         wide = avro("Wide", *(f"column_{n}" for n in range(25000)))
-        equal(
-            (
-                len(wide) > 1 << 20,
-                r.register("wide", wide),
-                r.get("/schemas/ids/5081")["schema"] == wide,
-            ),
-            (True, 5081, True),
-            "a wide record",
-        )
+        equal((len(wide) > 1 << 20, r.register("wide", wide), r.get("/schemas/ids/5081")["schema"] == wide), (True, 5081, True), "a wide record")
         check(door.memory("VmHWM") < 400 << 20, "memory")
     with registry() as (r, _):
-        equal(
-            (r.register("noise", noise), r.get("/schemas/ids/1")["schema"] == noise),
-            (1, True),
-            "3 MB in a topic that the door has made",
-        )
+        equal((r.register("noise", noise), r.get("/schemas/ids/1")["schema"] == noise), (1, True), "3 MB in a topic that the door has made")
 
 
 @case(needs=())
 def a_body_that_never_ends():
     """It has its answer while it is still being sent, and then loses its connection."""
-    with (
-        Broker("ottla") as broker,
-        Door(broker.start().bootstrap, "-X", "ottla.rest.idle.timeout.ms=500") as door,
-    ):
+    with Broker("ottla") as broker, Door(broker.start().bootstrap, "-X", "ottla.rest.idle.timeout.ms=500") as door:
         for size, pause, status in ((1 << 20, 0, 413), (1, 0.05, 408)):
-            with socket.create_connection(
-                ("127.0.0.1", int(door.address.rsplit(":", 1)[1])), 30
-            ) as s:
-                s.sendall(
-                    b"POST /subjects/s/versions HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n"
-                )
+            with socket.create_connection(("127.0.0.1", int(door.address.rsplit(":", 1)[1])), 30) as s:
+                s.sendall(b"POST /subjects/s/versions HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n")
                 with contextlib.suppress(ConnectionError):
                     while True:
                         s.sendall(b"%x\r\n%s\r\n" % (size, b" " * size))
                         time.sleep(pause)
-                equal(
-                    json.loads(s.recv(1000).split(b"\r\n\r\n")[1])["error_code"],
-                    status,
-                    "the answer",
-                )
+                equal(json.loads(s.recv(1000).split(b"\r\n\r\n")[1])["error_code"], status, "the answer")
         equal(Registry(door.address).register("s", ONE), 1, "the next request")
 
 
@@ -857,15 +476,8 @@ def fifty_thousand_subjects():
     with registry() as (r, door):
         create_topic(door.bootstrap)
         fields = [f"field_{n}" for n in range(12)]
-        pairs = [
-            version_record(f"t{n}-value", 1, n + 2, avro(f"R{n}", *fields))
-            for n in range(25000)
-        ]
-        write_topic(
-            door.bootstrap,
-            pairs
-            + [version_record(f"t{n}-key", 1, 1, '"string"') for n in range(25000)],
-        )
+        pairs = [version_record(f"t{n}-value", 1, n + 2, avro(f"R{n}", *fields)) for n in range(25000)]
+        write_topic(door.bootstrap, pairs + [version_record(f"t{n}-key", 1, 1, '"string"') for n in range(25000)])
         wait_for(lambda: r.get("/schemas/ids/25001") != 50002, "the whole topic", 120)
         names = r.get("/subjects")
         check(len(names) == 50000 and names == sorted(names), "all subjects in order")
@@ -873,23 +485,15 @@ def fifty_thousand_subjects():
 
         def work(n):
             subject = quote(f"t{n}-value")
-            return r.register(f"new{n}-key", '"string"'), r.ask(
-                "POST",
-                f"/subjects/{subject}/versions",
-                body(avro(f"R{n}", *fields, "more")),
-            )["version"]
+            return r.register(f"new{n}-key", '"string"'), r.ask("POST", f"/subjects/{subject}/versions",
+                                                                body(avro(f"R{n}", *fields, "more")))["version"]
 
         before = door.processor_ticks()
         r.get("/subjects?limit=1")
         listing = door.processor_ticks() - before
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
-            equal(
-                set(pool.map(work, range(100))), {(1, 2)}, "an old id and a new version"
-            )
-        check(
-            door.processor_ticks() - before < 50 * max(listing, 2),
-            "200 changes cost as much as 50 passes over all subjects",
-        )
+            equal(set(pool.map(work, range(100))), {(1, 2)}, "an old id and a new version")
+        check(door.processor_ticks() - before < 50 * max(listing, 2), "200 changes cost as much as 50 passes over all subjects")
         check(door.memory("VmHWM") < 200 << 20, "memory")
 
 

@@ -15,16 +15,7 @@ from lib.broker import Broker, free_port
 from lib.case import case, check, equal, frozen, main, wait_for
 from lib.door import Door
 from lib.nodes import BOTH, Nodes
-from lib.subjects import (
-    NOOP,
-    Registry,
-    avro,
-    create_topic,
-    read_topic,
-    reference,
-    version_record,
-    write_topic,
-)
+from lib.subjects import NOOP, Registry, avro, create_topic, read_topic, reference, version_record, write_topic
 
 ONE, TWO = avro("R", "a"), avro("R", "a", "b")
 AWAY = (50001, 50002)
@@ -37,26 +28,19 @@ def topics(bootstrap):
 
 def settled(register):
     """Asks again while the cluster is not ready, as a serializer does."""
-    return wait_for(
-        lambda: (number := register()) not in AWAY and number, "an answer", 90
-    )
+    return wait_for(lambda: (number := register()) not in AWAY and number, "an answer", 90)
 
 
 @case(needs=())
 def records_are_those_of_the_original():
-    with (
-        Broker("ottla") as broker,
-        Door(broker.start().bootstrap, "-X", "ottla.alerts.enable=false") as door,
-    ):
+    with Broker("ottla") as broker, Door(broker.start().bootstrap, "-X", "ottla.alerts.enable=false") as door:
         r = Registry(door.address)
-        r.expect(
-            ("GET /subjects", []), ("POST /subjects/s/versions", {"schema": "{"}, 42201)
-        )
+        r.expect(("GET /subjects", []), ("POST /subjects/s/versions", {"schema": "{"}, 42201))
         equal(topics(broker.bootstrap), [], "topics before the first change")
         r.expect(
             ("POST /subjects/s/versions", {"schema": '{"type": "enum", "name": "E", "symbols": ["A"]}'}, {"id": 1}),
-            ("POST /subjects/%C3%BC%F0%9F%98%80/versions", {"schema": '"E"', "references": [reference("E", "s")],
-                "metadata": {"properties": {"a": "\t\x1f"}},
+            ("POST /subjects/%C3%BC%F0%9F%98%80/versions",
+             {"schema": '"E"', "references": [reference("E", "s")], "metadata": {"properties": {"a": "\t\x1f"}},
                                                          "ruleSet": {"domainRules": [{"type": "CEL", "name": "r"}]}}, {"id": 2}),
             ("POST /subjects/:.c:j/versions", {"schema": "{ }", "schemaType": "JSON"}, {"id": 1}),
             ("POST /subjects/:.c:j/versions", {"schema": "true", "schemaType": "JSON"}, {"id": 2}),
@@ -71,7 +55,8 @@ def records_are_those_of_the_original():
         j1 = '{"keytype":"SCHEMA","subject":":.c:j","version":1,"magic":1}'
         wanted = [
             ('{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}',
-             r'{"subject":"s","version":1,"id":1,"schemaType":"AVRO","schema":"{\"type\":\"enum\",\"name\":\"E\",\"symbols\":[\"A\"]}","deleted":false}'),
+             r'{"subject":"s","version":1,"id":1,"schemaType":"AVRO",'
+             r'"schema":"{\"type\":\"enum\",\"name\":\"E\",\"symbols\":[\"A\"]}","deleted":false}'),
             (r'{"keytype":"SCHEMA","subject":"ü\uD83D\uDE00","version":1,"magic":1}',
              r'{"subject":"ü\uD83D\uDE00","version":1,"id":2,"schemaType":"AVRO","references":[{"name":"E","subject":"s","version":1}],'
              r'"metadata":{"properties":{"a":"\t\u001F"}},"ruleSet":{"domainRules":[{"name":"r","kind":"TRANSFORM","mode":"WRITEREAD",'
@@ -90,24 +75,13 @@ def records_are_those_of_the_original():
         equal(topics(broker.bootstrap), ["_schemas"], "topics")
         for got, pair in itertools.zip_longest(read_topic(broker.bootstrap), wanted):
             equal(got, pair, "a record")
-        equal(
-            door.v3("topics/_schemas/configs/cleanup.policy")[1]["value"],
-            "compact",
-            "the policy",
-        )
+        equal(door.v3("topics/_schemas/configs/cleanup.policy")[1]["value"], "compact", "the policy")
 
 
 @case(needs=())
 def a_topic_of_the_original_is_followed_and_taken_over():
-    settings = {
-        "group.initial.rebalance.delay.ms": "0",
-        "offsets.topic.num.partitions": "1",
-    }
-    with (
-        Broker("ottla", extra=settings) as broker,
-        Door(broker.start().bootstrap) as door,
-        wire.Connection(broker.bootstrap) as other,
-    ):
+    settings = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "1"}
+    with Broker("ottla", extra=settings) as broker, Door(broker.start().bootstrap) as door, wire.Connection(broker.bootstrap) as other:
         r = Registry(door.address)
         create_topic(broker.bootstrap)
         quirk = '{"type":"record","name":"a-b","fields":7}'
@@ -142,39 +116,20 @@ def a_topic_of_the_original_is_followed_and_taken_over():
         r.expect(
             ("GET /subjects?deleted=true", ["quirk", "s", "soft", "xml"]),
             ("GET /schemas/ids/21", {"schema": ONE, "schemaType": "AVRO"}),
-            (
-                "GET /schemas/ids/22",
-                {"schema": TWO, "guid": "00010203-0405-0607-0809-0a0b0c0d0e0f"},
-            ),
+            ("GET /schemas/ids/22", {"schema": TWO, "guid": "00010203-0405-0607-0809-0a0b0c0d0e0f"}),
             ("GET /schemas/ids/31", {"schema": "<a/>", "schemaType": "XML"}),
             ("GET /subjects/soft/versions?deletedAsNegative=true", [-1, 2]),
             ("GET /config", {"compatibilityLevel": "FULL"}),
             ("GET /mode/soft", {"mode": "READONLY"}),
             ("POST /subjects/quirk/versions", {"schema": quirk}, {"id": 30}),
-            (
-                "POST /subjects/s/versions",
-                {"schema": json.dumps(json.loads(ONE))},
-                {"id": 21},
-            ),
+            ("POST /subjects/s/versions", {"schema": json.dumps(json.loads(ONE))}, {"id": 21}),
             ("POST /subjects/new/versions", {"schema": ONE}, 42205),
         )
         check("only follows" in r.own.message, r.own.message)
         write_topic(broker.bootstrap, [version_record("later", 1, 51, '"bytes"')])
-        equal(
-            r.get("/schemas/ids/51")["schema"],
-            '"bytes"',
-            "what the other one has just written",
-        )
-        equal(
-            other.call("LeaveGroup", 1, groupId="schema-registry", memberId=name)[
-                "errorCode"
-            ],
-            0,
-            "it stops",
-        )
-        equal(
-            [r.register("new", ONE), r.register("newer", '"double"')], [21, 52], "ids"
-        )
+        equal(r.get("/schemas/ids/51")["schema"], '"bytes"', "what the other one has just written")
+        equal(other.call("LeaveGroup", 1, groupId="schema-registry", memberId=name)["errorCode"], 0, "it stops")
+        equal([r.register("new", ONE), r.register("newer", '"double"')], [21, 52], "ids")
         write_topic(broker.bootstrap, [version_record("by hand", 1, 60, '"boolean"')])
         equal(r.register("newest", '"string"'), 61, "after a record from elsewhere")
 
@@ -185,9 +140,7 @@ def a_wrong_topic_is_reported_and_a_new_one_is_read():
         r = Registry(door.address)
 
         def says(code, words):
-            wait_for(
-                lambda: r.register("s", TWO) == code and words in r.own.message, words
-            )
+            wait_for(lambda: r.register("s", TWO) == code and words in r.own.message, words)
 
         def delete():
             equal(door.v3("topics/_schemas", "DELETE")[0], 204, "delete the topic")
@@ -204,59 +157,25 @@ def a_wrong_topic_is_reported_and_a_new_one_is_read():
         delete()
         equal(r.register("s", ONE), 1, "the first id of a new topic")
         broker.stop()
-        r.expect(
-            ("GET /schemas/ids/1", {"schema": ONE}),
-            ("GET /subjects", ["s"]),
-            ("POST /subjects/s/versions", {"schema": ONE}, {"id": 1}),
-        )
-        check(
-            r.get("/schemas/ids/2") in AWAY,
-            "without the cluster, an unknown id is not said to be missing",
-        )
+        r.expect(("GET /schemas/ids/1", {"schema": ONE}), ("GET /subjects", ["s"]), ("POST /subjects/s/versions", {"schema": ONE}, {"id": 1}))
+        check(r.get("/schemas/ids/2") in AWAY, "without the cluster, an unknown id is not said to be missing")
 
 
 @case(needs=())
 def compaction_frees_no_id_and_hides_no_deletion():
     """One door sleeps while the tombstone comes and goes; another starts afterwards."""
-    with (
-        Broker("ottla", extra={"log.cleaner.backoff.ms": "20"}) as broker,
-        Door(broker.start().bootstrap) as door,
-        Door(broker.bootstrap) as sleeper,
-    ):
+    with Broker("ottla", extra={"log.cleaner.backoff.ms": "20"}) as broker, Door(broker.start().bootstrap) as door, Door(broker.bootstrap) as sleeper:
         r = Registry(door.address)
-        create_topic(
-            broker.bootstrap,
-            "segment.ms=1",
-            "delete.retention.ms=0",
-            "min.cleanable.dirty.ratio=0",
-        )
-        equal(
-            [
-                r.register("kept", ONE),
-                r.register("gone", TWO),
-                Registry(sleeper.address).get("/subjects"),
-            ],
-            [1, 2, ["gone", "kept"]],
-            "ids",
-        )
-        r.expect(
-            ("DELETE /subjects/gone", [1]),
-            ("DELETE /subjects/gone?permanent=true", [1]),
-        )
+        create_topic(broker.bootstrap, "segment.ms=1", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0")
+        equal([r.register("kept", ONE), r.register("gone", TWO), Registry(sleeper.address).get("/subjects")], [1, 2, ["gone", "kept"]], "ids")
+        r.expect(("DELETE /subjects/gone", [1]), ("DELETE /subjects/gone?permanent=true", [1]))
 
         def is_compacted():
             r.expect(("PUT /config", {"compatibility": "FULL"}, {}))
-            return not any(
-                '"SCHEMA","subject":"gone"' in key
-                for key, _ in read_topic(broker.bootstrap)
-            )
+            return not any('"SCHEMA","subject":"gone"' in key for key, _ in read_topic(broker.bootstrap))
 
         wait_for(is_compacted, "compaction", 50)
-        equal(
-            Registry(sleeper.address).get("/subjects?deleted=true"),
-            ["kept"],
-            "the subjects",
-        )
+        equal(Registry(sleeper.address).get("/subjects?deleted=true"), ["kept"], "the subjects")
         with Door(broker.bootstrap) as fresh:
             equal(Registry(fresh.address).register("new", '"int"'), 3, "the next id")
 
@@ -270,30 +189,17 @@ class Detour:
     def __init__(self):
         self.port, self.target = free_port(), free_port()
         self.server = socket.create_server(("127.0.0.1", self.port))
-        self.fault, self.held, self.released = (
-            None,
-            threading.Event(),
-            threading.Event(),
-        )
+        self.fault, self.held, self.released = None, threading.Event(), threading.Event()
         threading.Thread(target=self.accept, daemon=True).start()
 
     def accept(self):
         while True:
-            threading.Thread(
-                target=self.serve, args=(self.server.accept()[0],), daemon=True
-            ).start()
+            threading.Thread(target=self.serve, args=(self.server.accept()[0],), daemon=True).start()
 
     def serve(self, client):
-        with (
-            contextlib.suppress(OSError, wire.Closed),
-            client,
-            wire.Connection(f"127.0.0.1:{self.target}") as broker,
-        ):
+        with contextlib.suppress(OSError, wire.Closed), client, wire.Connection(f"127.0.0.1:{self.target}") as broker:
             while len(size := client.recv(4, socket.MSG_WAITALL)) == 4:
-                request, fault = (
-                    client.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL),
-                    None,
-                )
+                request, fault = client.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL), None
                 if request[:2] == b"\0\0":
                     fault, self.fault = self.fault, None
                 if fault == "hold":
@@ -311,11 +217,7 @@ class Detour:
 
     def during(self, fault, slow, meanwhile):
         """The results of both. The second runs while the first's Produce is under way."""
-        self.fault, self.held, self.released = (
-            fault,
-            threading.Event(),
-            threading.Event(),
-        )
+        self.fault, self.held, self.released = fault, threading.Event(), threading.Event()
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             first = pool.submit(slow)
             try:
@@ -331,76 +233,26 @@ def stale_writers(kind):
     with Broker(kind) as broker:
         own = f"PLAINTEXT://{broker.bootstrap}"
         with open(broker.properties, "a", encoding="utf-8") as out:
-            print(
-                f"listeners={own},DETOUR://127.0.0.1:{way.target},CONTROLLER://127.0.0.1:{broker.controller_port}",
-                file=out,
-            )
-            print(
-                f"advertised.listeners={own},DETOUR://127.0.0.1:{way.port}\ninter.broker.listener.name=PLAINTEXT",
-                file=out,
-            )
-            print(
-                "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,DETOUR:PLAINTEXT",
-                file=out,
-            )
+            print(f"listeners={own},DETOUR://127.0.0.1:{way.target},CONTROLLER://127.0.0.1:{broker.controller_port}", file=out)
+            print(f"advertised.listeners={own},DETOUR://127.0.0.1:{way.port}\ninter.broker.listener.name=PLAINTEXT", file=out)
+            print("listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,DETOUR:PLAINTEXT", file=out)
         broker.start()
         quiet = ("-X", "ottla.alerts.enable=false")
-        with (
-            Door(f"127.0.0.1:{way.port}", *quiet) as one,
-            Door(broker.bootstrap, *quiet) as two,
-        ):
-            slow, fast, names = (
-                Registry(one.address),
-                Registry(two.address),
-                (f"N{n}" for n in itertools.count()),
-            )
+        with Door(f"127.0.0.1:{way.port}", *quiet) as one, Door(broker.bootstrap, *quiet) as two:
+            slow, fast, names = Registry(one.address), Registry(two.address), (f"N{n}" for n in itertools.count())
 
             def several(n):
-                return lambda: [
-                    fast.register(name, avro(name))
-                    for name in itertools.islice(names, n)
-                ]
+                return lambda: [fast.register(name, avro(name)) for name in itertools.islice(names, n)]
 
             equal(settled(lambda: fast.register("first", ONE)), 1, "the first id")
             # a leader takes the late batch for a repeat of one of the last five, or else for out of order
-            equal(
-                way.during("hold", lambda: slow.register("a", avro("A")), several(1)),
-                (3, [2]),
-                "behind one change",
-            )
-            equal(
-                way.during("hold", lambda: slow.register("b", avro("B")), several(7)),
-                (11, list(range(4, 11))),
-                "behind seven",
-            )
-            equal(
-                way.during(
-                    "hold",
-                    lambda: slow.register("c", avro("C")),
-                    lambda: fast.register("c", avro("C")),
-                ),
-                (12, 12),
-                "the same",
-            )
-            equal(
-                way.during(
-                    "hold",
-                    lambda: slow.register("d", avro("D", x="int")),
-                    lambda: fast.register("d", avro("D")),
-                ),
-                (40901, 13),
-                "a conflict",
-            )
+            equal(way.during("hold", lambda: slow.register("a", avro("A")), several(1)), (3, [2]), "behind one change")
+            equal(way.during("hold", lambda: slow.register("b", avro("B")), several(7)), (11, list(range(4, 11))), "behind seven")
+            equal(way.during("hold", lambda: slow.register("c", avro("C")), lambda: fast.register("c", avro("C"))), (12, 12), "the same")
+            equal(way.during("hold", lambda: slow.register("d", avro("D", x="int")), lambda: fast.register("d", avro("D"))), (40901, 13),
+                  "a conflict")
             for n, subject in ((0, "a"), (7, "b")):
-                equal(
-                    way.during(
-                        "lose",
-                        lambda s=subject: slow.ask("DELETE", f"/subjects/{s}"),
-                        several(n),
-                    )[0],
-                    [1],
-                    "a response is lost",
-                )
+                equal(way.during("lose", lambda s=subject: slow.ask("DELETE", f"/subjects/{s}"), several(n))[0], [1], "a response is lost")
             keys = [key for key, _ in read_topic(broker.bootstrap)]
             equal((len(keys), len(set(keys))), (22, 22), "records, and different ones")
 
@@ -417,57 +269,27 @@ def nor_can_it_in_front_of_apache_kafka():
 
 @case(seconds=120, needs=())
 def fifty_at_once_on_three_doors():
-    with (
-        Broker("ottla") as broker,
-        contextlib.ExitStack() as stack,
-        concurrent.futures.ThreadPoolExecutor(50) as pool,
-    ):
+    with Broker("ottla") as broker, contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(50) as pool:
         broker.start()
-        doors = [
-            Registry(stack.enter_context(Door(broker.bootstrap)).address)
-            for _ in range(3)
-        ]
+        doors = [Registry(stack.enter_context(Door(broker.bootstrap)).address) for _ in range(3)]
         start = threading.Barrier(50)
 
         def register(n, subject, schema):
             start.wait()
             number = settled(lambda: doors[n % 3].register(subject, schema))
-            equal(
-                doors[(n + 1) % 3].get(f"/subjects/{subject}/versions/latest")["id"],
-                number,
-                "on another door",
-            )
+            equal(doors[(n + 1) % 3].get(f"/subjects/{subject}/versions/latest")["id"], number, "on another door")
             return number
 
-        equal(
-            set(pool.map(lambda n: register(n, "same", ONE), range(50))),
-            {1},
-            "the ids of one schema",
-        )
+        equal(set(pool.map(lambda n: register(n, "same", ONE), range(50))), {1}, "the ids of one schema")
         equal(len(read_topic(broker.bootstrap)), 1, "records")
-        equal(
-            sorted(pool.map(lambda n: register(n, f"s{n}", avro(f"R{n}")), range(50))),
-            list(range(2, 52)),
-            "the ids of fifty",
-        )
+        equal(sorted(pool.map(lambda n: register(n, f"s{n}", avro(f"R{n}")), range(50))), list(range(2, 52)), "the ids of fifty")
 
 
 @case(seconds=300, needs=())
 def doors_and_nodes_die_while_schemas_are_registered():
-    with Nodes(
-        BOTH,
-        BOTH,
-        BOTH,
-        broker_session_timeout_ms=2000,
-        broker_heartbeat_interval_ms=200,
-    ) as nodes:
+    with Nodes(BOTH, BOTH, BOTH, broker_session_timeout_ms=2000, broker_heartbeat_interval_ms=200) as nodes:
         bootstrap = ",".join(node.bootstrap for node in nodes.all)
-        doors, answered, numbers, over = (
-            [Door(bootstrap) for _ in range(3)],
-            {},
-            itertools.count(),
-            threading.Event(),
-        )
+        doors, answered, numbers, over = [Door(bootstrap) for _ in range(3)], {}, itertools.count(), threading.Event()
 
         def write(i):
             while not over.is_set():
@@ -518,15 +340,8 @@ def doors_and_nodes_die_while_schemas_are_registered():
             for writer in writers:
                 writer.result()
         with Door(bootstrap) as door:
-            stored = {
-                s["subject"]: s["id"]
-                for s in settled(lambda: Registry(door.address).get("/schemas"))
-            }
-        equal(
-            {name: stored.get(name) for name in answered},
-            answered,
-            "the ids that were answered",
-        )
+            stored = {s["subject"]: s["id"] for s in settled(lambda: Registry(door.address).get("/schemas"))}
+        equal({name: stored.get(name) for name in answered}, answered, "the ids that were answered")
         ids = [json.loads(value)["id"] for _, value in read_topic(bootstrap)]
         equal(ids, list(range(1, len(stored) + 1)), "the ids in the topic")
 
