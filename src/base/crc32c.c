@@ -27,13 +27,12 @@ static void make_table(uint32_t table[4][256], int zeros) {
     uint32_t bit[32];
     for (int i = 0; i < 32; i++) {
         uint32_t crc = 1u << i;
-        for (int k = 0; k < zeros; k++) crc = STEP8(crc, 0);
+        for (int k = 0; k < zeros; k += 8) crc = (uint32_t)STEP64(crc, 0);
         bit[i] = crc;
     }
     for (int byte = 0; byte < 4; byte++)
-        for (int v = 0; v < 256; v++)
-            for (int i = 0; i < 8; i++)
-                if (v >> i & 1) table[byte][v] ^= bit[8 * byte + i];
+        for (unsigned v = 1; v < 256; v++)
+            table[byte][v] = table[byte][v & (v - 1)] ^ bit[8 * byte + __builtin_ctz(v)];
 }
 
 __attribute__((constructor)) static void make_tables(void) {

@@ -32,8 +32,8 @@ struct plan {
     int16_t mv;
     int16_t levels[FEATURES_MAX]; /* in the order of features[] */
     struct record_list records;
-    struct voters voters; /* n 0: static, or none given */
-    bool *formatted;      /* for each directory */
+    struct voters *voters; /* n 0: static, or none given */
+    bool *formatted;       /* for each directory */
     struct format *f;
 };
 
@@ -189,14 +189,14 @@ static int bootstrap(struct plan *p) {
 static int initial_controllers(struct plan *p) {
     const struct format_options *o = p->o;
     char id[UUID_TEXT];
-    if (voters_parse_initial(o->initial_controllers, o->controller_listener, &p->voters))
+    if (voters_parse_initial(o->initial_controllers, o->controller_listener, p->voters))
         return refuse(p, OE_INVALID,
                       xasprintf("%s is not a list of id@host:port:directory-id", o->initial_controllers));
-    for (int32_t i = 0; i < p->voters.n; i++)
-        if (directory_is_reserved(&p->voters.v[i].directory))
+    for (int32_t i = 0; i < p->voters->n; i++)
+        if (directory_is_reserved(&p->voters->v[i].directory))
             return refuse(p, OE_INVALID,
                           xasprintf("Invalid reserved directory ID %s of controller %d",
-                                    uuid_format(&p->voters.v[i].directory, id), p->voters.v[i].id));
+                                    uuid_format(&p->voters->v[i].directory, id), p->voters->v[i].id));
     return 0;
 }
 
@@ -204,7 +204,7 @@ static int quorum(struct plan *p) {
     const struct format_options *o = p->o;
     if (o->initial_controllers) return initial_controllers(p);
     if (!o->standalone) return 0;
-    struct voter *v = &p->voters.v[p->voters.n++];
+    struct voter *v = &p->voters->v[p->voters->n++];
     *v = (struct voter){
         .id = o->node_id, .directory = uuid_random(o->random), .max_version = KRAFT_VERSION_MAX};
     voter_endpoints_add(&v->at, o->controller_listener, o->host && *o->host ? o->host : "localhost", o->port);
@@ -302,7 +302,7 @@ static int write_voters(struct plan *p, const char *dir) {
     size_t before;
     struct record_list none;
     record_list_init(&none);
-    struct snapshot_content c = {&none, p->o->now_ms, p->levels[feature_place(KRAFT_VERSION)], &p->voters};
+    struct snapshot_content c = {&none, p->o->now_ms, p->levels[feature_place(KRAFT_VERSION)], p->voters};
     snapshot_name((struct snapshot_id){0, 0}, name);
     p->f->log = xasprintf("%s/__cluster_metadata-0", dir);
     p->f->snapshot = xasprintf("%s/%s", p->f->log, name);
@@ -333,8 +333,8 @@ static int check_unused(struct plan *p, const char *dir) {
 
 static int stage_dir(struct plan *p, const char *dir) {
     const struct format_options *o = p->o;
-    bool metadata = o->metadata_dir && strcmp(dir, o->metadata_dir) == 0, dynamic = p->voters.n > 0;
-    const struct voter *self = metadata ? voters_find(&p->voters, o->node_id) : NULL;
+    bool metadata = o->metadata_dir && strcmp(dir, o->metadata_dir) == 0, dynamic = p->voters->n > 0;
+    const struct voter *self = metadata ? voters_find(p->voters, o->node_id) : NULL;
     struct staged *s = &p->f->dirs[p->f->n++];
     *s = (struct staged){.path = xstrdup(dir), .metadata = metadata};
     s->identity = (struct meta_properties){.version = 1, .node_id = o->node_id};
@@ -359,6 +359,7 @@ int format_stage(const struct format_options *o, struct format **out, char **why
     p.f->fs = o->fs;
     p.f->dirs = xcalloc((size_t)(o->dirs_n > 0 ? o->dirs_n : 1), sizeof *p.f->dirs);
     record_list_init(&p.records);
+    p.voters = xcalloc(1, sizeof *p.voters);
     p.formatted = xcalloc((size_t)(o->dirs_n > 0 ? o->dirs_n : 1), sizeof *p.formatted);
     int err = check_options(&p);
     if (!err) err = release(&p);
@@ -372,6 +373,7 @@ int format_stage(const struct format_options *o, struct format **out, char **why
     if (!err && !p.f->n) say(&p, xstrdup("All of the log directories are already formatted."));
     record_list_free(&p.records);
     free(p.formatted);
+    free(p.voters);
     free(unwanted);
     if (err) {
         format_free(p.f);

@@ -10,13 +10,12 @@
 
 static struct voters *copy(const struct voters *v) {
     struct voters *to = xmalloc(sizeof *to);
-    *to = *v;
+    voters_copy(to, v);
     return to;
 }
 
 void raft_history_init(struct raft_history *h, const struct voters *configured) {
-    static const struct voters none;
-    *h = (struct raft_history){.configured = copy(configured ? configured : &none)};
+    *h = (struct raft_history){.configured = configured ? copy(configured) : xcalloc(1, sizeof *configured)};
 }
 
 void raft_history_clear(struct raft_history *h) {
@@ -36,7 +35,7 @@ void raft_history_add_voters(struct raft_history *h, int64_t offset, const struc
     int32_t n = h->voters_n;
     ASSERT(v->n > 0 && (n == 0 || h->voters[n - 1].offset <= offset));
     if (n > 0 && h->voters[n - 1].offset == offset) {
-        *h->voters[n - 1].voters = *v;
+        voters_copy(h->voters[n - 1].voters, v);
         return;
     }
     h->voters = xrealloc(h->voters, (size_t)(n + 1) * sizeof *h->voters);

@@ -130,7 +130,7 @@ static void begin_epoch(struct raft *r) {
         ASSERT(entry);
         if (entry->offset < 0 || self_differs(r, entry->voters)) {
             voters = xmalloc(sizeof *voters);
-            *voters = *entry->voters;
+            voters_copy(voters, entry->voters);
             bool found = voters_update(voters, &r->o.self, false);
             ASSERT(found);
             v[1] = (struct raft_control_value){CONTROL_KRAFT_VERSION,
@@ -152,7 +152,7 @@ void raft_lead(struct raft *r) {
     raft_sync_replicas(r);
     if (raft_history_version(&r->history) < 1) {
         r->volatile_voters = xmalloc(sizeof *r->volatile_voters);
-        *r->volatile_voters = *raft_history_last(&r->history);
+        voters_copy(r->volatile_voters, raft_history_last(&r->history));
         bool found = voters_update(r->volatile_voters, &r->o.self, true);
         ASSERT(found);
     }

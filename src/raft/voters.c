@@ -112,6 +112,11 @@ const struct voter *voters_find_key(const struct voters *s, struct raft_key key)
     return v && raft_key_matches(voter_key(v), key) ? v : NULL;
 }
 
+void voters_copy(struct voters *to, const struct voters *from) {
+    to->n = from->n;
+    memmove(to->v, from->v, (size_t)from->n * sizeof *from->v);
+}
+
 bool voters_equal(const struct voters *a, const struct voters *b) {
     bool same = a->n == b->n;
     for (int32_t i = 0; same && i < a->n; i++) {

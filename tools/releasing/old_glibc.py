@@ -12,7 +12,7 @@ from .tools import Tools, fail
 
 FULL = ["libc.so.6", "libm.so.6"]
 LINKERS = ["ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"]  # each has a few symbols, too
-APART = ["libpthread.so.0", "libdl.so.2", "librt.so.1"]
+APART = ["libpthread.so.0", "libdl.so.2"]  # not librt: nothing of it is used, and each library delays the start
 LINE = re.compile(r"^([0-9a-f]+) (?:([0-9a-f]+) )?(\w) ([\w.]+)@@?GLIBC_([0-9.]+)$")
 
 
