@@ -13,18 +13,27 @@ function noteCards() {
   }).observe(document, { childList: true, subtree: true });
 }
 
+/** Opens the address in a new tab, and prints the time of its first paint under this name. */
+async function visit(page, address, name) {
+  const fresh = await page.context().browser().newPage();
+  await fresh.addInitScript(noteCards);
+  await fresh.goto(new URL("/ui/icon.svg", address).href); // starts the browser's process for this site
+  await fresh.waitForTimeout(1000); // a new tab keeps both cores busy for a while
+  await fresh.goto(address);
+  const painted = await fresh.waitForFunction(() => performance.getEntriesByName("first-contentful-paint")[0]?.startTime);
+  figure(name, await painted.jsonValue());
+  return fresh;
+}
+
 tell({
   /** Each visit is a first one: with an empty cache, and without axe. */
   async paint(page, visits) {
     const address = page.url();
     await page.goto("about:blank");
     for (let i = 0; i < Number(visits); i++) {
-      const fresh = await page.context().browser().newPage();
-      await fresh.addInitScript(noteCards);
-      await fresh.goto(new URL("/ui/icon.svg", address).href); // starts the browser's process for this site
-      await fresh.goto(address);
-      await fresh.waitForFunction(() => window.cardsAt && performance.getEntriesByName("first-contentful-paint").length);
-      figure("first paint", await fresh.evaluate(() => performance.getEntriesByName("first-contentful-paint")[0].startTime));
+      await (await visit(page, new URL("/api/session", address).href, "floor: one line of text")).close();
+      const fresh = await visit(page, address, "first paint");
+      await fresh.waitForFunction(() => window.cardsAt);
       figure("overview with its figures", await fresh.evaluate(() => window.cardsAt));
       await fresh.close();
     }
