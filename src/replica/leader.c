@@ -276,9 +276,10 @@ static void begin_wish(struct replica *p) {
 }
 
 /* R-232. It must have reached the start of this epoch: below it may be records that are committed, which it
- * would not have if it became the leader. */
+ * would not have if it became the leader. One that has left for its lag must fetch again: with too few in
+ * sync the high watermark stands still, so its old log end would be enough. */
 static bool may_join(const struct replica *p, const struct follower *f) {
-    if (f->in_isr || !f->heard || f->end < log_high_watermark(p->log)) return false;
+    if (f->in_isr || !f->heard || f->lags || f->end < log_high_watermark(p->log)) return false;
     return f->end >= p->leading->epoch_start && is_eligible(f);
 }
 
@@ -318,7 +319,7 @@ bool leading_look_for_laggards(struct replica *p, int64_t now_ms) {
         if (!f->in_isr || f->end == end || is_caught_up(p, f, end, now_ms)) continue;
         LOG_LIMITED(LOG_INFO, "replica", "%s: broker %d is no longer in sync: it is at offset %lld of %lld",
                     log_name(p->log), f->broker->id, (long long)f->end, (long long)end);
-        f->leaving = true;
+        f->leaving = f->lags = true;
         leaving++;
     }
     if (!leaving) return behind > 0;
@@ -429,6 +430,7 @@ void leading_heard(struct replica *p, const struct follower_fetch *fetch) {
     f->fetched_ms = fetch->now_ms;
     f->broker_epoch = fetch->broker_epoch;
     f->heard = true;
+    f->lags = false;
     ASSERT(f->end <= f->leader_end);
     count_missing(f, false);
     if (l->low.first && start != f->log_start) waits_reached(&l->low, leading_low_watermark(p), 0);

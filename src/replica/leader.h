@@ -35,6 +35,7 @@ struct follower {
      * records */
     int64_t joining_epoch;
     bool heard;                    /* it has fetched in this epoch */
+    bool lags;                     /* it was found to lag, and has not fetched since */
     bool missing;                  /* counted among its broker's */
     bool in_isr, joining, leaving; /* in the committed ISR; in the requested one */
 };

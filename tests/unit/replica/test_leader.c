@@ -804,6 +804,66 @@ static void an_idle_log_stays_closed(void **state) {
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
+/* The time that a follower may lag has passed, and the controller takes broker 2 out of the ISR. */
+static void drop_follower(struct world *w) {
+    laggards_look(w->peers[0].rs);
+    assert_non_null(wished(w));
+    assert_int_equal(wished(w)->new_isr_n, 1);
+    answer_wish(w, KERR_NONE);
+    change_partition(w, -2, all, 1);
+    assert_int_equal(w->about, 2);
+}
+
+static void begin_with_a_backlog(struct world *w) {
+    begin(w, 2);
+    append_some(w, 1, 1);
+    catch_up(w);
+    append_some(w, 1, 1);
+}
+
+/* without it the high watermark stands still, at the very offset that it has. */
+static void a_frozen_follower_stays_out_until_it_fetches(void **state) {
+    struct world *w = *state;
+    w->peers[0].config.min_insync_replicas = 2;
+    begin_with_a_backlog(w);
+    w->now_ms += LAG_MS + 1;
+    drop_follower(w);
+    assert_string_equal(w->cause, "not-fetching");
+    assert_int_equal(mark_at(w, 1), end_at(w, 2));
+    assert_null(wished(w));
+    laggards_look(w->peers[0].rs);
+    assert_null(wished(w));
+    fetch_by(w, 2, NULL);
+    assert_non_null(wished(w));
+    assert_int_equal(wished(w)->new_isr_n, 2);
+    answer_wish(w, KERR_NONE);
+}
+
+static void a_follower_that_fetches_other_partitions_has_stalled(void **state) {
+    struct world *w = *state;
+    begin_with_a_backlog(w);
+    w->now_ms += LAG_MS + 1;
+    replicas_broker_fetches(w->peers[0].rs, 2, w->now_ms);
+    drop_follower(w);
+    assert_string_equal(w->cause, "stalled");
+}
+
+static void a_follower_that_never_catches_up_is_too_slow(void **state) {
+    struct world *w = *state;
+    begin_with_a_backlog(w);
+    append_some(w, 1, 9);
+    struct replica *p = replica_at(w, 1);
+    for (int64_t offset = 2; offset < 6; offset++) {
+        w->now_ms += LAG_MS / 2;
+        replicas_broker_fetches(w->peers[0].rs, 2, w->now_ms);
+        log_lock(p->log);
+        leading_heard(p, &(struct follower_fetch){2, w->broker_epochs[1], offset, 0, w->now_ms});
+        log_unlock(p->log);
+    }
+    drop_follower(w);
+    assert_string_equal(w->cause, "too-slow");
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(alone_all_is_committed_at_once),
@@ -818,6 +878,9 @@ int main(void) {
         TEST(who_lacks_older_epochs_does_not_join),
         TEST(a_wish_to_leave_counts_when_it_is_confirmed),
         TEST(a_follower_that_idles_is_caught_up),
+        TEST(a_frozen_follower_stays_out_until_it_fetches),
+        TEST(a_follower_that_fetches_other_partitions_has_stalled),
+        TEST(a_follower_that_never_catches_up_is_too_slow),
         TEST(only_the_open_wish_is_answered),
         TEST(who_is_fenced_or_leaves_does_not_join),
         TEST(who_has_lost_its_directory_does_not_join),

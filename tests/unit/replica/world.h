@@ -26,6 +26,7 @@
 #include "replica/leader.h"
 #include "replica/serve.h"
 #include "storage/logdir.h"
+#include "wire/event.h"
 
 #define HELPER __attribute__((unused)) static
 
@@ -59,7 +60,9 @@ struct world {
     struct image *image;
     int64_t now_ms;
     int64_t broker_epochs[NODES];
-    int32_t records; /* how many records were written, to number them */
+    const char *cause; /* of the last event that a leader has told, */
+    int32_t about;     /* and its broker */
+    int32_t records;   /* how many records were written, to number them */
 };
 
 static const struct uuid topic_id = {{7, 7, 7}};
@@ -180,6 +183,11 @@ HELPER int64_t own_epoch(void *arg) {
     return p->w->broker_epochs[p->id - 1];
 }
 HELPER int64_t now_of(void *arg) { return ((struct peer *)arg)->w->now_ms; }
+HELPER void on_event(void *arg, const struct event *e) {
+    struct world *w = arg;
+    w->cause = e->cause;
+    w->about = e->broker;
+}
 HELPER void on_wish(void *arg, const struct alter_partition_request *r,
                     void (*done)(void *done_arg, int err, const struct alter_partition_response *r),
                     void *done_arg) {
@@ -208,6 +216,7 @@ HELPER void start(struct world *w, int32_t id) {
                                .control = w->control,
                                .lag_max_ms = LAG_MS,
                                .now_ms = now_of,
+                               .events = {on_event, w},
                                .fetching = &nobody_fetches,
                                .open_log = open_log,
                                .config_of = config_of,
