@@ -1,13 +1,18 @@
 """Causes: `ottla why` and `ottla doctor` (docs/why.md)."""
 
+import contextlib
+import functools
 import os
 import shutil
 import signal
+import socket
+import ssl
+import struct
 import subprocess
 import types
 import urllib.request
 
-from lib import bound, sasl, wire
+from lib import bound, certificates, sasl, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import Skip, case, check, equal, main, run, unique, wait_for
 from lib.nodes import Nodes
@@ -154,6 +159,54 @@ def rebalances_of_consumer_groups():
         equal([r["result"].split(" has ")[1] for r in x["rebalances"]], ["1 member", "1 member", "0 members"], "their results")
 
 
+def told(broker, group):
+    return [cause for rebalance in story(why(broker, "group", group)) for _, cause in rebalance]
+
+
+@case(needs=())
+def static_members_and_changes():
+    with Scraped(HASTY).start() as broker, wire.Connection(broker.bootstrap, client_id="a") as c:
+        for topic in ("t", "u"):
+            create(c, topic)
+        coordinated(c, "g")
+
+        def beat(member, epoch, **fields):
+            answer = c.call("ConsumerGroupHeartbeat", 1, groupId="g", memberId=member, memberEpoch=epoch, instanceId="one", **fields)
+            equal(answer["errorCode"], 0, "the heartbeat")
+            return answer["memberEpoch"]
+
+        join = {"rebalanceTimeoutMs": 300000, "subscribedTopicNames": ["t"], "topicPartitions": []}
+        beat("first", 0, **join)
+        beat("first", -2)
+        epoch = beat("second", 0, **join)
+        equal(story(why(broker, "group", "g")), [[("a", "joined")], [("a", "paused")], [("a", "returned")]], "a restart of a static member")
+        broker.has("ottla_group_rebalances_total", '{group="g"} 1')
+        beat("second", epoch, subscribedTopicNames=["t", "u"])
+        c.call("LeaveGroup", 5, groupId="g", members=[{"memberId": "", "groupInstanceId": "one"}])
+        equal(told(broker, "g")[3:], ["changed", "removed"], "a new subscription, and an administrator")
+        broker.has("ottla_events_total", '{kind="group",cause="paused"} 1')
+
+        member = Modern(broker, "grows", "u", "b")
+        wait_for(member.beat, "the partition")
+        c.call("CreatePartitions", 3, topics=[{"name": "u", "count": 2, "assignments": None}], timeoutMs=20000)
+        wait_for(lambda: len(member.beat()) == 2, "the new partition")
+        check("its topics, or their partitions, changed" in ottla(broker, "why", "group", "grows"), told(broker, "grows"))
+
+        wait_for(lambda: not c.call("ShareGroupHeartbeat", 1, groupId="share", memberId="m", subscribedTopicNames=["t"])["errorCode"], "a member")
+        c.call("ShareGroupHeartbeat", 1, groupId="share", memberId="m", memberEpoch=-1)
+        equal(told(broker, "share"), ["joined", "left"], "a share group")
+
+        idle = Classic(broker, "idle", "t", "c", rebalance_ms=300).begin_join()
+        idle.c.receive()
+        wait_for(lambda: "did not ask for its assignment" in ottla(broker, "why", "group", "idle"), "a member that sends no SyncGroup")
+
+        fill(c, "u", 5)
+        moved = Classic(broker, "moved", "t", "d").join()
+        commit(c, "moved", "u", {0: 1}, moved.id, moved.generation)
+        wait_for_cause(broker, "moved", "unsubscribed")
+        broker.has("ottla_group_lag_cause", '{group="moved",cause="unsubscribed"} 1')
+
+
 @case(needs=())
 def names_stay_text():
     name = "it's\x1b[2J\n$(x)\x9b"
@@ -203,7 +256,120 @@ def replicas_that_leave_the_isr():
         ottla(leader, "why", "node", "7", status=1)
 
 
+@case(needs=(), seconds=240)
+def replicas_that_the_controller_takes_out():
+    """Broker 1 tells it all: it leads `t`, and has the lowest id when `risky` has no leader."""
+    http = free_port()
+    settings = {"ottla_http_listeners": (f"HTTP://127.0.0.1:{http}", "", ""), "broker_session_timeout_ms": 600000}
+    with Nodes("broker,controller", "broker", "broker", later=3, **settings) as nodes, wire.Connection(nodes[1].bootstrap) as c:
+        one, two, three = nodes.all
+        second = os.path.join(three.folder, "second")
+        shutil.rmtree(three.data)
+        three.format({"log.dirs": f"{three.data},{second}", "cordoned.log.dirs": three.data})
+        three.start()
+        nodes.complete()
+
+        def place(topic, *brokers):
+            create(c, topic, -1, replicationFactor=-1, assignments=[{"partitionIndex": 0, "brokerIds": list(brokers)}])
+            nodes.in_sync(one, topic, len(brokers))
+
+        def has_left(topic, broker, cause):
+            def is_told():
+                return any((r["broker"], r["cause"]) == (broker, cause) for r in why(one, "topic", topic)["out_of_sync"])
+
+            wait_for(is_told, f"broker {broker} to be out of {topic}: {cause}", 60)
+
+        def stop(node):
+            node.signal(signal.SIGTERM)
+            node.ended()
+
+        place("t", 1, 2)
+        place("risky", 3, 2)
+        place("led", 2, 1)  # a broker that leads nothing stops without a trace in the metadata
+        stop(two)
+        has_left("t", 2, "shut-down")
+        stop(three)
+        two.start()
+        nodes.in_sync(one, "t", 2)
+        ottla(one, "cluster", "elect", "--unclean", "risky:0")
+        has_left("risky", 3, "unclean-election")
+        check("broker 2 joined the ISR: it won an unclean election" in ottla(one, "why", "topic", "risky"), "the new leader has caught up")
+        three.start()
+        nodes.complete()
+
+        place("disk", 1, 3)
+        wait_for(lambda: not produce(c, "disk", [b"x"], acks=-1), "both replicas to have a record", 60)
+        check(os.path.isdir(f"{second}/disk-0"), "the log is in the other directory")
+        os.rename(second, f"{second}-gone")
+        has_left("disk", 3, "disk-failed")
+        check("broker 3 has lost a log directory" in ottla(one, "why", "node", "3"), "the node's event")
+
+        moves = [{"name": "t", "partitions": [{"partitionIndex": 0, "replicas": [1]}]}]
+        place("last", 1, 2)
+        c.call("AlterPartitionReassignments", 0, timeoutMs=20000, topics=moves)
+        wait_for(lambda: "reassigned" in causes(why(one, "topic", "t")["events"]), "the reassignment")
+        equal(why(one, "topic", "t")["out_of_sync"], [], "replicas that are missed after it")
+        two.freeze()
+        c.call("UnregisterBroker", 0, brokerId=2)
+        has_left("last", 2, "unregistered")
+        with urllib.request.urlopen(f"http://127.0.0.1:{http}/metrics", timeout=30) as answer:
+            text = answer.read().decode()
+        for topic, cause in (("t", "shut-down"), ("t", "in-sync"), ("t", "reassigned"), ("last", "unregistered")):
+            check(f'ottla_replica_isr_changes_total{{topic="{topic}",partition="0",broker="2",cause="{cause}"}} 1' in text, f"no metric: {cause}")
+
+
 # ---- clients ----
+
+
+@case(needs=())
+def connections_that_are_refused():
+    """Each comes from an address of its own."""
+    limits = {"max.connections.per.ip.overrides": "127.0.0.7:0", "socket.request.max.bytes": 100000}
+    with certificates.Secured() as broker:
+        broker.configure(limits)
+        broker.start()
+
+        def refused(host, cause, port, data=b"", wrap=None):
+            def is_told():
+                with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port), 30, (f"127.0.0.{host}", 0)) as s:
+                    with wrap(s) if wrap else s as peer:
+                        peer.sendall(data)
+                        peer.recv(100)
+                return causes(why(broker, "client", f"127.0.0.{host}")["events"])
+
+            equal(wait_for(is_told, cause), [cause], "the cause")
+
+        request = struct.pack(">ihhih", 10, 18, 0, 1, -1)
+        distrusting = functools.partial(ssl.create_default_context().wrap_socket, server_hostname="localhost")
+        refused(2, "too-large", broker.port, struct.pack(">i", 200000))
+        refused(3, "bad-request", broker.port, struct.pack(">ihhih", 10, 999, 0, 1, -1))
+        refused(4, "wrong-protocol", broker.port, wrap=distrusting)
+        refused(5, "wrong-protocol", broker.tls_port, request)
+        refused(6, "tls-failed", broker.tls_port, wrap=distrusting)
+        refused(7, "too-many-connections", broker.port, request)
+
+        entries = [{"entity": [{"entityType": "ip", "entityName": "127.0.0.8"}], "ops": [{"key": "connection_creation_rate", "value": 1.0}]}]
+        with wire.Connection(broker.bootstrap) as c:
+            c.call("AlterClientQuotas", 1, entries=entries)
+
+        def too_fast():
+            for _ in range(20):
+                socket.create_connection(("127.0.0.1", broker.port), 30, ("127.0.0.8", 0)).close()
+            return causes(why(broker, "client", "127.0.0.8")["events"])
+
+        equal(wait_for(too_fast, "the rate's limit"), ["connection_creation_rate"], "the cause")
+
+
+@case(needs=())
+def a_login_that_expires():
+    with sasl.Guarded(**{"connections.max.reauth.ms": 1000}).start() as broker:
+
+        def is_told():
+            with contextlib.suppress(OSError, wire.Closed), sasl.Connection(broker.guarded, "PLAIN", "alice", "secret") as alice:
+                wait_for(lambda: not ask_for_leaders(alice, "t", allow=False), "the end of the session")
+            return "session-expired" in causes(why(broker, "client")["events"])
+
+        wait_for(is_told, "the event")
 
 
 @case(needs=())
@@ -237,6 +403,7 @@ def refusals_and_throttles():
 
         event = wait_for(throttled, "a throttle")[0]
         check(event["cause"] == "producer_byte_rate" and event["throttled_ms"] > 0, event)
+        broker.has("ottla_client_throttled_seconds_total", 'client="greedy",user="",address="127.0.0.1",cause="producer_byte_rate"')
 
 
 @case(needs=())

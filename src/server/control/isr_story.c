@@ -21,6 +21,8 @@ enum change {
     UNREGISTERED,
     DISK_FAILED,
     UNCLEAN,
+    ELECTED,
+    FORCED,
     RETURNED
 };
 
@@ -35,6 +37,8 @@ static const struct {
     [UNREGISTERED] = {"unregistered", "was unregistered"},
     [DISK_FAILED] = {"disk-failed", "has lost a log directory"},
     [UNCLEAN] = {"unclean-election", "was passed over by an unclean election"},
+    [ELECTED] = {"in-sync", "was elected, because it has all committed records"},
+    [FORCED] = {"in-sync", "won an unclean election, and may lack committed records"},
     [RETURNED] = {"up", "is serving"},
 };
 
@@ -59,9 +63,10 @@ static void flush(struct tally *t) {
     for (const struct kind *k = t->kinds; k < t->kinds + t->n; k++) {
         struct event e = event_new(EVENTS_REPLICA, changes[k->change].cause);
         char text[TEXT], many[32] = "";
+        bool joins = k->change == JOINED || k->change == ELECTED || k->change == FORCED;
         if (k->partitions > 1) snprintf(many, sizeof many, " of %d partitions", k->partitions);
-        snprintf(text, sizeof text, "broker %d %s the ISR%s: it %s", k->broker,
-                 k->change == JOINED ? "joined" : "left", many, changes[k->change].text);
+        snprintf(text, sizeof text, "broker %d %s the ISR%s: it %s", k->broker, joins ? "joined" : "left",
+                 many, changes[k->change].text);
         e.resource_type = ACL_TOPIC;
         e.resource = (struct kstr){t->topic->name, t->topic->name_len};
         e.partition = k->partitions > 1 ? -1 : k->partition;
@@ -92,16 +97,27 @@ static enum change fate_of(const struct broker *before, const struct broker *aft
     return after->fenced ? FENCED : LAGGED;
 }
 
+static bool is_unclean(const struct partition *before, const struct partition *after) {
+    return after->leader != before->leader && after->leader != NO_LEADER && after->leader_recovery_state &&
+           !contains(before->isr, before->isr_n, after->leader);
+}
+
+static enum change why_it_joined(const struct partition *before, const struct partition *after, int32_t id) {
+    if (id != after->leader) return JOINED;
+    if (is_unclean(before, after)) return FORCED;
+    return contains(before->elr, before->elr_n, id) ? ELECTED : JOINED;
+}
+
 static enum change why_it_left(const struct image_delta *d, const struct partition *before,
                                const struct partition *after, int32_t id) {
     const struct broker *b = image_broker(d->after, id);
     enum change fate = fate_of(image_broker(d->before, id), b);
     if (!contains(after->replicas, after->replicas_n, id)) return MOVED;
+    if (is_unclean(before, after)) return UNCLEAN;
     if (fate != LAGGED) return fate;
     for (int32_t i = 0; i < after->replicas_n; i++)
         if (after->replicas[i] == id && !broker_has_dir(b, &after->directories[i])) return DISK_FAILED;
-    return after->leader != NO_LEADER && !contains(before->isr, before->isr_n, after->leader) ? UNCLEAN
-                                                                                              : LAGGED;
+    return LAGGED;
 }
 
 /* The broker that tells of partitions without a leader. */
@@ -122,7 +138,10 @@ static void tell_topic(struct node *n, const struct image_delta *d, const struct
             if (!contains(after->isr, after->isr_n, before->isr[i]))
                 count(&t, why_it_left(d, before, after, before->isr[i]), before->isr[i], p);
         for (int32_t i = 0; i < after->isr_n; i++)
-            if (!contains(before->isr, before->isr_n, after->isr[i])) count(&t, JOINED, after->isr[i], p);
+            if (!contains(before->isr, before->isr_n, after->isr[i]))
+                count(&t, why_it_joined(before, after, after->isr[i]), after->isr[i], p);
+        for (int32_t i = 0; i < before->elr_n && is_unclean(before, after); i++)
+            if (before->elr[i] != after->leader) count(&t, UNCLEAN, before->elr[i], p);
     }
     flush(&t);
 }
