@@ -69,7 +69,7 @@ static int end(struct session *s, int status) {
 
 static void keep_quiet(struct admin *a, const char *line) {}
 
-static int look(struct cli *c, struct session *s, struct judge *j) {
+static int look(struct cli *c, struct session *s, struct judge *j, const char **notice) {
     struct pulser *pulser = pulser_create(admin_bootstrap(c), s->admin.security, PATIENCE_MS);
     const struct pulse *p = pulse_take(pulser, 0);
     struct moment now = {clock_mono_ms(), clock_wall_ms()};
@@ -87,6 +87,7 @@ static int look(struct cli *c, struct session *s, struct judge *j) {
     bool failed = p->reached && survey_take(&surveyor, &s->admin, p->nodes, p->nodes_n, &groups, &seen);
     s->admin.fail = tell;
     if (p->reached && !failed) judge_survey(j, &seen, now);
+    *notice = surveyor_notice(&surveyor);
     surveyor_free(&surveyor);
     pulser_free(pulser);
     return failed ? cli_fail("the topics cannot be listed: %s", client_why(s->admin.client)) : 0;
@@ -136,7 +137,7 @@ static int alert_list(struct cli *c) {
     struct board b = {&s.admin, .is_own = true};
     judge_init(&j, clock_entropy());
     int status = begin(c, &s);
-    if (!status) status = look(c, &s, &j);
+    if (!status) status = look(c, &s, &j, &b.notice);
     if (!status && !board_begin(&b, RULES * (ALERTS_OF_A_RULE + 1) + s.records_n, &s.book, clock_wall_ms()))
         status = cli_fail("there are too many alerts");
     for (const struct judged *a; !status && (a = judge_next(&j, &at));)
@@ -154,7 +155,7 @@ static int alert_list(struct cli *c) {
     } else if (!status) {
         for (int i = 0; i < b.alerts_n; i++) print_alert(&b.alerts[i]);
         if (!b.alerts_n) printf("no alerts\n");
-
+        if (b.notice) fprintf(stderr, "%s\n", b.notice);
         if (s.unread)
             fprintf(stderr, "silences and changed rules are left out: " ALERTS_TOPIC " cannot be read: %s\n",
                     s.unread);

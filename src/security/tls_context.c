@@ -291,6 +291,17 @@ void tls_cell_free(struct tls_cell *cell) {
     mutex_destroy(&cell->lock);
 }
 
+bool tls_cell_end(struct tls_cell *cell, char day[AUTHORITY_DATE], int *days_left) {
+    mutex_lock(&cell->lock);
+    const X509 *x = cell->now.keys ? sk_X509_value(cell->now.keys->chain, 0) : NULL;
+    if (x) {
+        authority_end(x, day);
+        *days_left = authority_days_left(x);
+    }
+    mutex_unlock(&cell->lock);
+    return x != NULL;
+}
+
 struct tls *tls_cell_accept(struct tls_cell *cell, int fd) {
     mutex_lock(&cell->lock);
     struct tls *t = tls_server(cell->now.server, fd);

@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "io/thread.h"
+#include "security/authority.h"
 #include "security/keystore.h"
 
 struct config;
@@ -70,6 +71,8 @@ struct tls_cell {
 void tls_cell_init(struct tls_cell *cell, struct tls_context *c);
 void tls_cell_set(struct tls_cell *cell, struct tls_context *next);
 void tls_cell_free(struct tls_cell *cell);
+/* When its certificate expires, as authority.h has it. False: it has none. */
+bool tls_cell_end(struct tls_cell *cell, char day[AUTHORITY_DATE], int *days_left);
 /* One side of a new connection (io/tls.h); NULL: no memory. */
 struct tls *tls_cell_accept(struct tls_cell *cell, int fd);
 struct tls *tls_cell_connect(struct tls_cell *cell, int fd, const char *host);

@@ -213,6 +213,30 @@ def a_certificate_that_expires():
 
 
 @case(seconds=120, needs=())
+def a_certificate_of_another_listener():
+    """Alerts connect in the clear. Of the two listeners with TLS, the second one's certificate expires first."""
+    with certificates.Secured(inner=True) as broker, Receiver() as receiver:
+        soon = broker.authority.sign("/O=Tests/CN=broker", days=5)
+        broker.configure({"listener.name.inner.ssl.keystore.location": soon})
+        with Door(broker.start().bootstrap, *options(alertmanagers=receiver.url)):
+            check("listener INNER" in receiver.fires("CertificateExpiring", node=1)["description"], "it does not name the listener")
+            check("listener INNER" in alert(broker.bootstrap, "list"), "the command does not find it")
+            broker.authority.sign("/O=Tests/CN=broker", to=soon, days=100)
+            receiver.clears("CertificateExpiring", node=1)
+
+
+@case(needs=())
+def the_command_has_the_notices():
+    with Broker("ottla") as broker:
+        to = broker.start().bootstrap
+        equal(json.loads(alert(to, "list", "--json"))["notice"], None, "the notice")
+        ottla(to, "topic", "create", "__ottla_alerts", "-p", "1")
+        wait_for(lambda: "cleanup.policy=compact" in (json.loads(alert(to, "list", "--json"))["notice"] or ""), "the notice")
+        said = run(["sh", "-c", '"$0" alert list -b "$1" 2>&1', ottla_binary(), to])
+        check("Silences and changed rules will be lost" in said, said)
+
+
+@case(seconds=120, needs=())
 def faults_that_only_a_fake_broker_has():
     """Raft keeps a real controller from answering for long after it was replaced, and a real disk is shared with other tests."""
     now = {"epoch": 7, "leader": 2, "fetched": 9000, "free": 1 << 40, "loss": 0}

@@ -4,6 +4,7 @@
  *   groupId          the progress of a group that this node coordinates; needs DESCRIBE on it
  *   positions        the records at these offsets, without their contents; needs DESCRIBE on their topics
  *   visitor          whether this host has arrived here (server/network/arrivals.h); needs CLUSTER_ACTION
+ *   wantsCertificates  when the certificate of each listener expires; needs DESCRIBE on the cluster
  *
  * An event of a group or a topic needs DESCRIBE on that. Other events need DESCRIBE on the cluster, unless
  * they are about the sender's own user; and the resource that they name is left out without DESCRIBE on it.
@@ -15,6 +16,7 @@
 #include "replica/next_record.h"
 #include "replica/replica.h"
 #include "server/coordinators/coord_call.h"
+#include "server/network/acceptors.h"
 #include "server/network/access.h"
 #include "server/network/arrivals.h"
 #include "server/network/net.h"
@@ -23,7 +25,7 @@
 #include "server/telemetry/journal.h"
 #include "storage/log.h"
 
-enum { POSITIONS_MAX = 100000 };
+enum { POSITIONS_MAX = 100000, LISTENERS_MAX = 32 };
 
 /* ---- events ---- */
 
@@ -119,6 +121,22 @@ static bool add_records(struct request *r, const struct describe_causes_request 
     return true;
 }
 
+/* ---- certificates ---- */
+
+/* The listeners are locked while one of them reads its key store, so the thread leaves its loop. */
+static bool add_certificates(struct request *r, struct describe_causes_response *out) {
+    struct listener_certificate *all = request_array(r, LISTENERS_MAX, sizeof *all);
+    out->certificates = request_array(r, LISTENERS_MAX, sizeof *out->certificates);
+    if (!all || !out->certificates) return false;
+    uint32_t left = loop_leave(r->net->loop);
+    out->certificates_n = acceptors_certificates(r->node->network->acceptors, all, LISTENERS_MAX);
+    loop_return(r->net->loop, left);
+    for (int32_t i = 0; i < out->certificates_n; i++)
+        out->certificates[i] = (struct describe_causes_response_certificate){
+            .listener = kstr_of(all[i].listener), .end = kstr_of(all[i].end), .days_left = all[i].days_left};
+    return true;
+}
+
 /* ---- a group ---- */
 
 static void finish(struct request *r) {
@@ -142,6 +160,7 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     if (in->visitor && access_cluster(r, ACL_CLUSTER_ACTION))
         out->arrived = arrivals_have(r->node->network->arrivals, in->visitor->listener, in->visitor->host);
     bool fits = add_events(r, in, out) && add_records(r, in, out);
+    if (fits && in->wants_certificates && !out->partial) fits = add_certificates(r, out);
     out->now_ms = clock_wall_ms();
     if (fits && in->group_id.len < 0) {
         request_finish(r, out);

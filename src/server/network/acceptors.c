@@ -194,6 +194,16 @@ void acceptors_destroy(struct acceptors *a) {
     free(a);
 }
 
+int acceptors_certificates(struct acceptors *a, struct listener_certificate *to, int most) {
+    int n = 0;
+    mutex_lock(&a->list_lock);
+    for (struct acceptor *l = a->first; l && n < most; l = l->next)
+        if (l->tls && tls_cell_end(&l->tls->cell, to[n].end, &to[n].days_left))
+            snprintf(to[n++].listener, sizeof to->listener, "%s", l->name);
+    mutex_unlock(&a->list_lock);
+    return n;
+}
+
 int acceptors_logins(struct acceptors *a, struct listener_logins *to, int most) {
     int n = 0;
     mutex_lock(&a->list_lock);

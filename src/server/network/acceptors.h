@@ -9,6 +9,7 @@
 #ifndef OTTLA_SERVER_ACCEPTORS_H
 #define OTTLA_SERVER_ACCEPTORS_H
 
+#include "security/authority.h"
 #include "server/network/acceptor.h"
 #include "wire/api.h"
 
@@ -49,5 +50,12 @@ struct listener_logins {
     int64_t n[LOGINS];
 };
 int acceptors_logins(struct acceptors *a, struct listener_logins *to, int most);
+
+/* The certificates that the open listeners show now, in at most `most` places. Any thread that may block. */
+struct listener_certificate {
+    char listener[256], end[AUTHORITY_DATE];
+    int days_left;
+};
+int acceptors_certificates(struct acceptors *a, struct listener_certificate *to, int most);
 
 #endif

@@ -120,7 +120,9 @@ void check_certificate(struct look *l) {
             continue;
         found_on_node(l, n->id,
                       look_text(l, "the certificate of broker %d expires on %s", n->id, n->certificate_end),
-                      "from then on clients reject the broker",
+                      n->certificate_listener ? look_text(l, "from then on clients reject its listener %s",
+                                                          n->certificate_listener)
+                                              : "from then on clients reject the broker",
                       "ottla secure  # or replace the file in ssl.keystore.location");
     }
 }

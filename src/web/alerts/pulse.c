@@ -3,6 +3,8 @@
  *   2. Closed connections are opened, for as long as there is time. The others have their turn next time.
  *   3. One broker, another one each time, is asked for the quorum and for the list of brokers. A broker that
  *      is cut off has an old list, so if it gets no answer from the controller, a second one is asked.
+ *
+ * Between the last two, brokers that are new or due are asked for their certificates.
  * The bootstrap servers are asked only while no known broker answers. */
 #include "web/alerts/pulse.h"
 
@@ -11,6 +13,7 @@
 
 #include "admin/quorum.h"
 #include "api/api_versions.h"
+#include "api/describe_causes.h"
 #include "api/describe_cluster.h"
 #include "base/err.h"
 #include "base/kerr.h"
@@ -26,7 +29,8 @@ enum {
     RESPONSE_MAX = 4 << 20,
     BROKERS_MAX = 4096,
     ADDRESSES = 16,
-    /* Only a new connection shows a new certificate. It is made after this many pulses: */
+    LISTENER_TEXT = 64,
+    /* Certificates are looked at after this many pulses. Apache Kafka shows them only to a new connection. */
     TLS_PULSES = 1800,
     EXPIRING_PULSES = 30,
     LISTS_FENCED = 2, /* the version of DescribeCluster */
@@ -36,9 +40,10 @@ struct broker {
     struct seen_node seen;
     struct client_address address;
     struct client_connection connection;
-    char certificate_end[AUTHORITY_DATE];
+    char certificate_end[AUTHORITY_DATE], certificate_listener[LISTENER_TEXT];
+    enum { UNASKED, TELLS, SHOWS_ONE } certificates; /* it tells those of all its listeners, or not */
     int64_t listed_ms;
-    int age;    /* of the connection, in pulses */
+    int age;    /* of what is known of its certificates, in pulses */
     bool hangs; /* it has used up its patience in this pulse */
 };
 
@@ -182,8 +187,9 @@ static void ping_all(struct pulser *p, int64_t expiring_days) {
     for (int i = 0; i < p->n; i++) {
         struct broker *b = p->brokers[i];
         b->hangs = false;
-        if (b->seen.certificate_end &&
-            ++b->age > (b->seen.certificate_days < expiring_days ? EXPIRING_PULSES : TLS_PULSES))
+        b->age += client_connection_is_open(&b->connection) && b->age <= TLS_PULSES;
+        if (b->seen.certificate_end && b->certificates != TELLS &&
+            b->age > (b->seen.certificate_days < expiring_days ? EXPIRING_PULSES : TLS_PULSES))
             client_connection_close(&b->connection);
         if (client_connection_is_open(&b->connection))
             client_send(&b->connection, API_API_VERSIONS, 0, &q, deadline);
@@ -202,6 +208,8 @@ static void open_one(const struct pulser *p, struct broker *b) {
     note_reply(b, err);
     const struct x509_st *x = !err && b->connection.stream.tls ? tls_peer(b->connection.stream.tls) : NULL;
     b->age = 0;
+    b->certificates = UNASKED;
+    b->seen.certificate_listener = NULL;
     b->seen.certificate_end = x ? b->certificate_end : NULL;
     if (!x) return;
     authority_end(x, b->certificate_end);
@@ -228,6 +236,38 @@ static int ask(struct pulser *p, struct broker *b, int16_t key, const void *requ
     return version < 0 ? version
                        : client_exchange(&b->connection, key, (int16_t)version, request, response, &p->arena,
                                          clock_mono_ms() + p->timeout_ms);
+}
+
+/* A broker of ottla also tells those of the listeners that this client does not connect to. */
+static void ask_certificates(struct pulser *p, struct broker *b) {
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.wants_certificates = true;
+    b->certificates = ask(p, b, API_DESCRIBE_CAUSES, &q, &r) || r.partial ? SHOWS_ONE : TELLS;
+    if (b->certificates != TELLS) return;
+    b->age = 0;
+    b->seen.certificate_end = NULL;
+    for (int32_t i = 0; i < r.certificates_n; i++) {
+        const struct describe_causes_response_certificate *c = &r.certificates[i];
+        if (b->seen.certificate_end && c->days_left >= b->seen.certificate_days) continue;
+        snprintf(b->certificate_end, sizeof b->certificate_end, "%.*s", c->end.len, c->end.s);
+        snprintf(b->certificate_listener, sizeof b->certificate_listener, "%.*s", c->listener.len,
+                 c->listener.s);
+        b->seen.certificate_end = b->certificate_end;
+        b->seen.certificate_listener = b->certificate_listener;
+        b->seen.certificate_days = c->days_left;
+    }
+}
+
+static void ask_all_certificates(struct pulser *p) {
+    int64_t end = clock_mono_ms() + p->timeout_ms;
+    for (int i = 0; i < p->n && clock_mono_ms() < end; i++) {
+        struct broker *b = p->brokers[i];
+        if (client_connection_is_open(&b->connection) &&
+            (b->certificates == UNASKED || (b->certificates == TELLS && b->age > EXPIRING_PULSES)))
+            ask_certificates(p, b);
+    }
 }
 
 /* An answer with an epoch that is older than one before proves that two controllers have been active. */
@@ -332,6 +372,7 @@ const struct pulse *pulse_take(struct pulser *p, int64_t expiring_days) {
     }
     client_destroy(p->first);
     p->first = NULL;
+    ask_all_certificates(p);
     p->pulse.quorum = ask_around(p, &q);
     p->pulse.controller = p->leader;
     list_nodes(p, p->pulse.quorum == QUORUM_ANSWERS ? &q : NULL);

@@ -19,8 +19,9 @@ struct seen_node {
     bool late;                   /* a voter that has stopped fetching from the active controller */
     bool strays;                 /* a broker that is answered by a controller which has been replaced, */
     int32_t old_controller;      /* namely this one */
-    const char *certificate_end; /* "2027-01-25"; NULL: it has shown none */
+    const char *certificate_end; /* of the one that expires first: "2027-01-25"; NULL: it has shown none */
     int certificate_days;
+    const char *certificate_listener; /* NULL: not known */
 };
 
 enum quorum_reply { QUORUM_SILENT, QUORUM_ANSWERS, QUORUM_HIDDEN /* by the ACLs, or there is none */ };

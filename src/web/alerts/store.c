@@ -28,10 +28,13 @@ static int call(struct store *s, int16_t key, const void *request, void *respons
                                            .arena = &s->admin->arena});
 }
 
+static bool has_silent_leader(struct store *s) { return s->is_silent && s->is_silent(s, s->leader); }
+
 static int16_t locate(struct store *s) {
     struct metadata_request_metadata_request_topic topic = {.name = KSTR(ALERTS_TOPIC)};
     struct metadata_request q = {.topics = &topic, .topics_n = 1};
     struct metadata_response r;
+    s->is_located = s->is_located && !has_silent_leader(s);
     if (s->is_located) return 0;
     if (call(s, API_METADATA, &q, &r)) return KERR_NETWORK_EXCEPTION;
     if (r.topics_n != 1) return KERR_UNKNOWN_SERVER_ERROR;
@@ -39,7 +42,7 @@ static int16_t locate(struct store *s) {
     s->leader = -1;
     for (int32_t i = 0; i < r.topics->partitions_n; i++)
         if (r.topics->partitions[i].partition_index == 0) s->leader = r.topics->partitions[i].leader_id;
-    if (s->leader < 0) return KERR_LEADER_NOT_AVAILABLE;
+    if (s->leader < 0 || has_silent_leader(s)) return KERR_LEADER_NOT_AVAILABLE;
     if (!uuid_equal(&s->id, &r.topics->topic_id)) s->next = 0;
     s->id = r.topics->topic_id;
     s->is_located = true;

@@ -16,6 +16,8 @@ struct store_record {
 /* Begins as {admin}. */
 struct store {
     struct admin *admin;
+    /* Is the node known not to answer? Asking it would only use up the timeout. May be NULL. */
+    bool (*is_silent)(struct store *s, int32_t node);
     bool is_located; /* `leader` is worth a try */
     int32_t leader;
     struct uuid id;

@@ -58,6 +58,17 @@ static void forget_topics(struct surveyor *s, bool all) {
     }
 }
 
+const char *surveyor_notice(const struct surveyor *s) {
+    static const char denied[] =
+        "Alerts may be missing, because their login lacks rights. It needs Describe on the cluster, topics "
+        "and "
+        "groups, DescribeConfigs on topics, and Create, Read and Write on " ALERTS_TOPIC ".";
+    static const char expires[] =
+        "Silences and changed rules will be lost, because retention deletes the records of " ALERTS_TOPIC
+        ". Run: ottla config set topic " ALERTS_TOPIC " cleanup.policy=compact";
+    return s->is_denied ? denied : s->expires ? expires : NULL;
+}
+
 void surveyor_free(struct surveyor *s) {
     forget_topics(s, true);
     hashmap_free(&s->topics);

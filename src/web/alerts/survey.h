@@ -46,6 +46,8 @@ struct group_choice {
 
 void surveyor_init(struct surveyor *s);
 void surveyor_free(struct surveyor *s);
+/* What an operator should mend, by the last survey: a static text, or NULL. */
+const char *surveyor_notice(const struct surveyor *s);
 
 /* nodes: of a recent pulse; only those that have answered are asked. The result is in the asker's arena. 0,
  * or ADMIN_FAILED if the topics cannot be listed; what else fails is marked as unknown in the result. */

@@ -32,7 +32,8 @@ enum {
     /* A door goes on alone when the topic has failed for topic.timeout.ms. It does so sooner if there is no
      * controller that could give it a new leader. */
     HEADLESS_MS = 4000,
-    BUSY_MS = 500, /* the keeper's pause while a lease is wanted */
+    BUSY_MS = 500,    /* the keeper's pause while a lease is wanted, */
+    FAILING_MS = 100, /* and for the first seconds in which the topic fails */
     CATCH_UP_MS = 5000,
     MISSING_READS = 3, /* one broker may not have heard of the topic yet */
     RESTING_FAILURES = 3,
@@ -44,13 +45,6 @@ enum {
     WHY_MAX = 1000,
     THREADS = 3 + RECEIVERS_MAX,
 };
-
-static const char denied_notice[] =
-    "Alerts may be missing, because their login lacks rights. It needs Describe on the cluster, topics and "
-    "groups, DescribeConfigs on topics, and Create, Read and Write on " ALERTS_TOPIC ".";
-static const char expires_notice[] =
-    "Silences and changed rules will be lost, because retention deletes the records of " ALERTS_TOPIC
-    ". Run: ottla config set topic " ALERTS_TOPIC " cleanup.policy=compact";
 
 struct courier {
     struct watch *watch;
@@ -91,7 +85,7 @@ struct watch {
 
     /* from the survey */
     char *survey_failure;
-    bool is_denied, expires; /* as in struct surveyor */
+    const char *survey_notice;
 
     /* from the keeper */
     bool has_work, has_topic, alone;
@@ -259,10 +253,9 @@ static void survey_once(struct watch *w, struct surveyor *s, struct asker *k) {
     mutex_lock(&w->lock);
     if (set_text(&w->survey_failure, status ? k->failure : NULL) && status)
         LOG_WARN("alerts", "partitions, disks and groups cannot be checked: %s", k->failure);
-    if (s->is_denied && !w->is_denied) LOG_WARN("alerts", "%s", denied_notice);
-    if (s->expires && !w->expires) LOG_WARN("alerts", "%s", expires_notice);
-    w->is_denied = s->is_denied;
-    w->expires = s->expires;
+    const char *notice = surveyor_notice(s);
+    if (notice && notice != w->survey_notice) LOG_WARN("alerts", "%s", notice);
+    w->survey_notice = notice;
     if (!status && !w->closing) judge_survey(&w->judge, &seen, began);
     arena_reset(&k->admin.arena);
 }
@@ -308,6 +301,16 @@ struct keeper {
 };
 
 static bool has_receivers(const struct watch *w) { return w->couriers[0].receiver->kind != RECEIVER_NOBODY; }
+
+/* Without the lock. */
+static bool is_silent(struct store *s, int32_t node) {
+    struct watch *w = ((struct keeper *)((char *)s - offsetof(struct keeper, store)))->watch;
+    bool is = false;
+    mutex_lock(&w->lock);
+    for (int i = 0; i < w->nodes_n; i++) is |= w->nodes[i].id == node && w->nodes[i].reply == REPLY_MISSING;
+    mutex_unlock(&w->lock);
+    return is;
+}
 
 static void start_over(struct watch *w) {
     book_free(&w->book);
@@ -418,11 +421,13 @@ static void *keep(void *arg) {
     struct keeper k = {arg};
     struct watch *w = k.watch;
     asker_init(&k.asker, (int)w->options.timeout_ms);
-    k.store.admin = &k.asker.admin;
+    k.store = (struct store){&k.asker.admin, is_silent};
     mutex_lock(&w->lock);
     while (!k.is_last) {
         int64_t pause = w->options.interval_ms * (k.is_denied ? DENIED : 1);
-        int64_t due = clock_mono_ms() + sooner(pause, k.is_busy ? BUSY_MS : INT64_MAX);
+        int64_t due = clock_mono_ms() + sooner(pause, !k.is_busy                   ? INT64_MAX
+                                                      : w->failing_ms != INT64_MAX ? FAILING_MS
+                                                                                   : BUSY_MS);
         while (!w->has_work && wait_until(w, &w->keeper_due, due)) {}
         while (w->closing && w->threads_n > 1) cond_wait(&w->keeper_due, &w->lock);
         k.is_last = w->closing;
@@ -590,7 +595,7 @@ static const char *notice_of(const struct watch *w) {
         return "Alerts are off, because their login cannot be set up; the log says why.";
     if (w->survey_failure)
         return "Partitions, disks and groups cannot be checked at the moment; the log says why.";
-    return w->is_denied ? denied_notice : w->expires ? expires_notice : NULL;
+    return w->survey_notice;
 }
 
 bool watch_board(struct watch *w, struct board *b) {
