@@ -25,6 +25,72 @@
 #define VALUE "{'value':'86400000'}"
 #define CHANGES(name) "{'data':[{'name':'" name "','operation':'SET','value':'86400000'}]}"
 
+/* The schemas of v3's bodies. */
+#define OF_TYPE(type) "{'type':['" type "','null']}"
+#define TEXT OF_TYPE("string")
+#define WHOLE OF_TYPE("integer")
+#define TRUTH OF_TYPE("boolean")
+#define ONE_OF(words) "{'type':'string','enum':[" words "]}"
+#define LIST(item) "{'type':'array','items':" item "}"
+#define OBJECT(required, members) "{'type':'object','required':[" required "],'properties':{" members "}}"
+#define NAMED(name) "{'$ref':'#/components/schemas/" name "'}"
+#define BROKERS LIST("{'type':'integer'}")
+
+/* clang-format off */
+static const struct {
+    const char *name, *schema;
+} schemas[] = {
+    {"NewTopic", OBJECT("'topic_name'",
+        "'topic_name':{'type':'string'},'partitions_count':" WHOLE ",'replication_factor':" WHOLE
+        ",'replicas_assignments':{'anyOf':[{'type':['object','null'],'additionalProperties':" BROKERS "},"
+        LIST(OBJECT("'partition_id','broker_ids'", "'partition_id':{'type':'integer'},'broker_ids':" BROKERS))
+        "]},'configs':" LIST(OBJECT("'name'", "'name':{'type':'string'},'value':" TEXT))
+        ",'validate_only':" TRUTH)},
+    {"Partitions", OBJECT("'partitions_count'", "'partitions_count':{'type':'integer','minimum':1}")},
+    {"ConfigValue", OBJECT("", "'value':" TEXT)},
+    {"ConfigChanges", OBJECT("'data'",
+        "'data':" LIST(OBJECT("'name'",
+            "'name':{'type':'string'},'value':" TEXT ",'operation':" ONE_OF("'SET','DELETE'")))
+        ",'validate_only':" TRUTH)},
+    {"Acl", OBJECT(
+        "'resource_type','resource_name','pattern_type','principal','host','operation','permission'",
+        "'resource_type':" ONE_OF("'TOPIC','GROUP','CLUSTER','TRANSACTIONAL_ID','DELEGATION_TOKEN','USER'")
+        ",'resource_name':{'type':'string'},'pattern_type':" ONE_OF("'LITERAL','PREFIXED'")
+        ",'principal':{'type':'string'},'host':{'type':'string'},'operation':"
+        ONE_OF("'ALL','READ','WRITE','CREATE','DELETE','ALTER','DESCRIBE','CLUSTER_ACTION',"
+               "'DESCRIBE_CONFIGS','ALTER_CONFIGS','IDEMPOTENT_WRITE','CREATE_TOKENS','DESCRIBE_TOKENS',"
+               "'TWO_PHASE_COMMIT'")
+        ",'permission':" ONE_OF("'ALLOW','DENY'"))},
+    {"Acls", OBJECT("'data'", "'data':" LIST(NAMED("Acl")))},
+    {"RecordData", "{'type':['object','null'],'properties':{'type':" TEXT ",'data':{}}}"},
+    {"Record", OBJECT("",
+        "'partition_id':" WHOLE ",'key':" NAMED("RecordData") ",'value':" NAMED("RecordData")
+        ",'headers':" LIST(OBJECT("'name'", "'name':{'type':'string'},'value':" TEXT))
+        ",'timestamp':{'type':['string','integer','null']}")},
+    {"Records", OBJECT("'entries'",
+        "'entries':" LIST("{'allOf':[" NAMED("Record") "," OBJECT("'id'", "'id':{'type':'string'}") "]}"))},
+};
+/* clang-format on */
+
+/* Which of them a route takes. */
+static const struct {
+    void (*answer)(struct web_request *q);
+    const char *schema;
+} bodies[] = {
+    {v3_create_topic, "NewTopic"},
+    {v3_change_topic, "Partitions"},
+    {v3_set_topic_config, "ConfigValue"},
+    {v3_set_broker_config, "ConfigValue"},
+    {v3_set_cluster_config, "ConfigValue"},
+    {v3_alter_topic_configs, "ConfigChanges"},
+    {v3_alter_broker_configs, "ConfigChanges"},
+    {v3_alter_cluster_configs, "ConfigChanges"},
+    {v3_create_acl, "Acl"},
+    {v3_create_acls, "Acls"},
+    {v3_produce, "Record"},
+    {v3_produce_batch, "Records"},
+};
+
 /* A route that is not here has no body and no query, and answers with 200. */
 static const struct details {
     void (*answer)(struct web_request *q);
@@ -149,6 +215,13 @@ static void add_parameter(struct json *j, struct kstr name, bool in_path) {
     json_close(j, '}');
 }
 
+static const char *schema_of(struct web_request *q, const struct route *r) {
+    for (size_t i = 0; i < sizeof bodies / sizeof *bodies; i++)
+        if (bodies[i].answer == r->answer)
+            return arena_printf(&q->admin.arena, NAMED("%s"), bodies[i].schema);
+    return "{'type':'object'}";
+}
+
 static void add_route(struct web_request *q, const struct route *r) {
     static const char *const keys[WEB_METHODS] = {"get", "post", "put", "patch", "delete"};
     struct json *j = &q->json;
@@ -171,11 +244,10 @@ static void add_route(struct web_request *q, const struct route *r) {
     json_close(j, ']');
     if (d.body)
         add_literal(j, "requestBody",
-                    arena_printf(&q->admin.arena,
-                                 "{'content':{'%s':{'schema':{'type':'object'},'example':%s}}}",
+                    arena_printf(&q->admin.arena, "{'content':{'%s':{'schema':%s,'example':%s}}}",
                                  strncmp(operations[r - routes], "v2_", 3) ? "application/json"
                                                                            : v2_media_type(FORMAT_JSON),
-                                 d.body));
+                                 schema_of(q, r), d.body));
     add_literal(
         j, "responses",
         arena_printf(&q->admin.arena,
@@ -201,12 +273,20 @@ void web_openapi(struct web_request *q) {
     json_text(j, "version", OTTLA_VERSION);
     json_close(j, '}');
     add_literal(j, "security", "[{'basic':[]},{'bearer':[]},{}]");
-    add_literal(j, "components",
-                "{'securitySchemes':{'basic':{'type':'http','scheme':'basic'},"
-                "'bearer':{'type':'http','scheme':'bearer'}},"
-                "'responses':{'error':{'description':'a refusal or a failure','content':{'application/json':"
+    json_key(j, "components");
+    json_open(j, '{');
+    json_key(j, "schemas");
+    json_open(j, '{');
+    for (size_t i = 0; i < sizeof schemas / sizeof *schemas; i++)
+        add_literal(j, schemas[i].name, schemas[i].schema);
+    json_close(j, '}');
+    add_literal(j, "securitySchemes",
+                "{'basic':{'type':'http','scheme':'basic'},'bearer':{'type':'http','scheme':'bearer'}}");
+    add_literal(j, "responses",
+                "{'error':{'description':'a refusal or a failure','content':{'application/json':"
                 "{'schema':{'type':'object','required':['error_code','message'],"
-                "'properties':{'error_code':{'type':'integer'},'message':{'type':'string'}}}}}}}}");
+                "'properties':{'error_code':{'type':'integer'},'message':{'type':'string'}}}}}}}");
+    json_close(j, '}');
     json_key(j, "paths");
     json_open(j, '{');
     for (const struct route *r = routes; r < routes + routes_n; r++) {

@@ -84,7 +84,24 @@ def routes(door):
     return {(method.upper(), path): about for path, methods in paths.items() for method, about in methods.items()}
 
 
-def check_documented(told, asked):
+def faults(value, schema, named):
+    """Where the value does not fit its schema, for the few keywords that OpenAPI's have. A member must be one that is described."""
+    parts = [named[s["$ref"].rsplit("/", 1)[1]] if "$ref" in s else s for s in schema.get("allOf", [schema])]
+    kinds = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool, "null": type(None)}
+    members = {name: about for part in parts for name, about in part.get("properties", {}).items()}
+    for part in parts:
+        types = [part["type"]] if isinstance(part.get("type"), str) else part.get("type", kinds)
+        if not isinstance(value, tuple(kinds[t] for t in types)) or value not in part.get("enum", [value]):
+            yield f"{value!r} is not {part}"
+            return
+        yield from (f"{name} is missing" for name in part.get("required", []) if name not in value)
+        for item in value if "items" in part else []:
+            yield from faults(item, part["items"], named)
+    for name, member in value.items() if members and value else []:
+        yield from faults(member, members[name], named) if name in members else [f"{name} is not described"]
+
+
+def check_documented(told, named, asked):
     """The requests cover REST v3, and OpenAPI knows their queries, bodies and statuses."""
     untried = {route for route in told if route[1].startswith("/v3/")}
     for method, target, body, status in asked:
@@ -95,6 +112,10 @@ def check_documented(told, asked):
         example = about["requestBody"]["content"]["application/json"]["example"] if "requestBody" in about else {}
         unknown = (set(body or {}) - set(example)) | (set(parse_qs(query)) - {p["name"] for p in about["parameters"]})
         check(not unknown and (status >= 400 or str(status) in about["responses"]), f"{method} {target}: OpenAPI says {about}")
+        if body and path.startswith("/v3/"):
+            schema = about["requestBody"]["content"]["application/json"]["schema"]
+            equal([*faults(body, schema, named), *faults(example, schema, named)], [], f"{method} {target}: its body and the example")
+            check(list(faults({**body, "unheard_of": 1}, schema, named)), f"{method} {target}: its schema describes nothing")
     equal(untried, set(), "routes that are not tried")
 
 
@@ -111,7 +132,7 @@ def each_route_with_and_without_the_right():
         try:
             (member,) = wait_for(lambda: [m["id"] for m in admin.ask("/api/groups/readers")[1].get("members", []) if m["partitions"]], "a member", 60)
             asked = requests(admin.id, quote(member, safe=""))
-            check_documented(routes(admin), asked)
+            check_documented(routes(admin), admin.ask("/openapi.json")[1]["components"]["schemas"], asked)
 
             door.login = "Basic " + base64.b64encode(b"bob:b").decode()
             wrong = []
