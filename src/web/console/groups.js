@@ -11,7 +11,7 @@ const REBALANCES = 20;
 
 const kind = (g) => KINDS[g.type || "classic"] ?? g.type;
 const state = (text) => h("span", { class: `tag ${/Stable|Empty/.test(text) ? "" : "warn"}` }, text || "unknown");
-const cause = (name, why) => (name && name !== "none" ? h("span", { class: `tag ${SEVERITIES[name] ?? ""}`, title: why }, name.replace("-", " ")) : "–");
+export const cause = (name, why) => (name && name !== "none" ? h("span", { class: `tag ${SEVERITIES[name] ?? ""}`, title: why }, name.replace("-", " ")) : "–");
 const offset = (text) => (text === "-1" ? "–" : number(text));
 const known = (n) => (n === null || n === undefined || n < 0 ? "–" : number(n));
 

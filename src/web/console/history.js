@@ -1,7 +1,7 @@
 // The past of the cluster, a node, a topic or a group, as a part of its screen. The address has the range: ?range=6h, and &end=MS unless it ends now.
 import { deck, moment, units } from "./charts.js";
 import { panel, refresh } from "./live.js";
-import { ask, h, recalled, redraw, remember, table, url } from "./ui.js";
+import { ask, h, recalled, redraw, remember, url } from "./ui.js";
 
 const MS = { s: 1000, m: 60000, h: 3600000, d: 86400000 };
 const RANGES = ["15m", "1h", "6h", "24h", "7d", "30d"];
@@ -70,16 +70,9 @@ function range() {
   return { text, span: Math.min(n * MS[unit], 366 * MS.d), end: Number.isSafeInteger(end) && end > 0 && end < 1e14 ? end : 0 };
 }
 
-function topTalkers() {
-  const per = (name, key, unit, wide) => ({ name, number: true, class: wide, cell: (t) => unit.text(t[key]) });
-  return table("Top talkers", [
-    { name: "Topic", class: "name", cell: (t) => h("a", { href: `#/topics/${url(t.name)}/history${location.hash.replace(/^[^?]*/, "")}` }, t.name) },
-    per("In", "bytes_in", units.traffic), per("Out", "bytes_out", units.traffic), per("Records in", "records_in", units.rate, "wide"),
-  ], [], "No topic had traffic in this time.");
-}
-
-/** kind: "cluster", "node", "topic" or "group"; name: of the latter three. left: the signal that the reader has left the screen. */
-export function history(kind, name, left) {
+/** kind: "cluster", "node", "topic" or "group"; name: of the latter three. left: the signal that the reader has left the screen.
+ * talkers(topics, range, isPast): gets the cluster's busiest topics, and the range in words. */
+export function history(kind, name, left, talkers) {
   const path = kind === "cluster" ? "/api/history" : `/api/${kind}s/${url(name)}/history`;
   const choices = h("div", { class: "ranges", role: "group", "aria-label": "Range of time" }), period = h("span", { class: "quiet" }), said = h("div");
   let now = Date.now(); // by the cluster's clock, as soon as that is known
@@ -91,8 +84,6 @@ export function history(kind, name, left) {
   const all = deck((from, to) => go(`${Math.max(Math.round((to - from) / MS.m), 1)}m`, to));
   const drawn = charts[kind].map(([title, unit, lines, nothing]) => ({ ...all.add(title, unit, nothing), lines }));
   const grid = h("div", { class: "charts" }, drawn.map((c) => c.box));
-  const top = kind === "cluster" ? topTalkers() : null;
-  const talkers = h("div", { hidden: true }, top && [h("h2", {}, "Top talkers ", h("span", { class: "quiet" }, "on average in this time")), top.box]);
 
   const button = (text, label, onclick) => h("button", { type: "button", "aria-label": label, onclick }, text);
   const shift = (by) => () => go(range().text, (range().end || now) + (by * range().span) / 2);
@@ -108,7 +99,7 @@ export function history(kind, name, left) {
   }
 
   async function look() {
-    const { span, end } = range();
+    const { text, span, end } = range();
     const found = await ask(`${path}?span=${span}&end=${end}&points=${span === MS.d ? 288 : 360}`, "GET", undefined, left); // a day has rows of 5 minutes
     const points = Object.values(found.series)[0]?.length ?? 0;
     if (points && !end) now = found.start + points * found.step;
@@ -117,11 +108,10 @@ export function history(kind, name, left) {
     choices.hidden = !points && found.allowed;
     all.during(found.start, found.step || 1, points || 1);
     if (points) drawn.forEach((c) => c.show(c.lines(found)));
-    talkers.hidden = !top || (!points && !found.topics.length);
-    top?.update(found.topics);
+    talkers?.(found.topics, end ? period.textContent : `over the last ${text}`, end > 0);
   }
 
   drawChoices();
   return h("div", { class: "history" }, h("div", { class: "bar" }, h("h2", {}, "History"), period, choices),
-    panel(left, [said, grid, talkers], look, () => (range().span > MS.h || range().end ? 60000 : 10000)));
+    panel(left, [said, grid], look, () => (range().span > MS.h || range().end ? 60000 : 10000)));
 }

@@ -1,10 +1,12 @@
 // The first screen: is the cluster well, and if not, where to look.
+import { units } from "./charts.js";
+import { cause } from "./groups.js";
 import { history } from "./history.js";
 import { live, panel } from "./live.js";
 import { brokerTable, controller } from "./nodes.js";
 import { meterOfRates, rate } from "./topics.js";
 import { ask, bytes, count, h, number, redraw, table, url } from "./ui.js";
-import { absentees } from "./why.js";
+import { absentees, duration } from "./why.js";
 
 const TOP = 5;
 
@@ -34,21 +36,39 @@ function health(left) {
   });
 }
 
-function busiest(left) {
-  const list = table("Busiest topics", [
-    { name: "Topic", class: "name", cell: ([name]) => h("a", { href: `#/topics/${url(name)}` }, name) },
-    { name: "Records/s", number: true, cell: ([, n]) => rate(n) },
-  ], [], "");
+/** The topics with the most traffic in the range of the history, which hands them to show(). Where it has none, as on Apache Kafka, end offsets say which are written now. */
+function topTalkers(left) {
+  const topic = (tab) => ({ name: "Topic", class: "name", cell: (t) => h("a", { href: `#/topics/${url(t.name)}${tab()}` }, t.name) });
+  const per = (name, key, unit, wide) => ({ name, number: true, class: wide, cell: (t) => unit.text(t[key]) });
+  const past = table("Top talkers", [topic(() => `/history${location.hash.replace(/^[^?]*/, "")}`),
+    per("In", "bytes_in", units.traffic), per("Out", "bytes_out", units.traffic), per("Records in", "records_in", units.rate, "wide")], [], "No topic had traffic in this time.");
+  const present = table("Top talkers", [topic(() => ""), { name: "Records/s", number: true, cell: (t) => rate(t.rate) }], [], "");
+  const when = h("span", { class: "quiet" }), quiet = h("div", { class: "scroll empty" }, "Measuring…");
   const meter = meterOfRates();
-  const quiet = h("div", { class: "scroll empty" });
-  return panel(left, [list.box, quiet], async () => {
+  let period = null, written = []; // period: of `past`, while that is shown
+  const draw = () => {
+    when.textContent = period ?? "now";
+    past.box.hidden = !period;
+    present.box.hidden = Boolean(period) || !written.length;
+    quiet.hidden = Boolean(period) || written.length > 0;
+  };
+  const box = panel(left, [past.box, present.box, quiet], async () => {
+    if (period) return;
     const rates = await meter.measure();
-    const top = [...(rates ?? [])].filter(([name, n]) => n > 0 && !name.startsWith("__")).sort((a, b) => b[1] - a[1]).slice(0, TOP);
-    redraw(quiet, rates ? "Nothing is being written." : "Measuring…");
-    list.box.hidden = !top.length;
-    quiet.hidden = !list.box.hidden;
-    list.update(top);
-  }, meter.pause);
+    written = [...(rates ?? [])].map(([name, n]) => ({ name, rate: n })).filter((t) => t.rate > 0 && !t.name.startsWith("__")).sort((a, b) => b.rate - a.rate);
+    present.update(written.slice(0, TOP));
+    if (rates) redraw(quiet, "Nothing is being written.");
+    draw();
+  }, () => (period ? 5000 : meter.pause()));
+  draw();
+  return {
+    box: h("div", {}, h("h2", {}, "Top talkers ", when), box),
+    show(topics, range, isPast) {
+      period = topics.length || isPast ? range : null;
+      past.update(topics.slice(0, TOP));
+      draw();
+    },
+  };
 }
 
 function behind(left) {
@@ -56,14 +76,20 @@ function behind(left) {
     { name: "Group", class: "name", cell: (g) => h("a", { href: `#/groups/${url(g.name)}` }, g.name) },
     { name: "State", cell: (g) => g.state },
     { name: "Lag", number: true, cell: (g) => number(g.lag) },
+    { name: "Waiting", number: true, class: "wide", cell: (g) => duration(g.lag_seconds) },
+    { name: "Cause", cell: (g) => cause(g.cause, g.why) },
   ], [], "");
   const none = h("div", { class: "scroll empty" }, "No group is behind."), more = h("p", { class: "quiet" });
   return panel(left, [list.box, none, more], async () => {
     const found = await ask("/api/lag");
     const late = found.groups.filter((g) => g.lag > 0).sort((a, b) => b.lag - a.lag);
+    const explained = await Promise.all(late.slice(0, TOP).map(async (g) => {
+      const more = await ask(`/api/groups/${url(g.name)}`).catch(() => g);
+      return { ...g, ...more, lag: more.lag ?? g.lag };
+    }));
     list.box.hidden = !late.length;
     none.hidden = !list.box.hidden;
-    list.update(late.slice(0, TOP));
+    list.update(explained.sort((a, b) => b.lag - a.lag));
     redraw(more, late.length > TOP ? h("a", { href: "#/groups" }, `${number(late.length - TOP)} more`) : null,
       found.left ? ` There was no time to ask ${count(found.left, "more group")}.` : null);
     more.hidden = !more.firstChild;
@@ -74,7 +100,7 @@ export async function overview(_path, _query, left) {
   const id = h("small"), figures = h("div", { class: "cards" }), moving = h("div");
   const brokers = brokerTable();
   let now, active = -1;
-  const said = health(left);
+  const said = health(left), talkers = topTalkers(left);
   await live(left, async () => {
     now = await ask("/api/overview");
     redraw(id, now.cluster);
@@ -87,6 +113,6 @@ export async function overview(_path, _query, left) {
     redraw(moving, going?.moves.length ? h("div", { class: "note" }, h("a", { href: "#/moves" }, `${count(going.moves.length, "partition is", "partitions are")} being moved`)) : null);
   });
   return h("section", {}, h("div", { class: "bar" }, h("h1", {}, "Cluster ", id)), absentees(left), said, moving, figures,
-    h("div", { class: "halves" }, h("div", {}, h("h2", {}, "Busiest topics now"), busiest(left)), h("div", {}, h("h2", {}, "Groups behind"), behind(left))),
-    h("h2", {}, "Brokers"), brokers.box, history("cluster", null, left));
+    h("div", { class: "halves" }, talkers.box, h("div", {}, h("h2", {}, "Groups behind"), behind(left))),
+    h("h2", {}, "Brokers"), brokers.box, history("cluster", null, left, talkers.show));
 }

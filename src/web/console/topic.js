@@ -24,7 +24,7 @@ async function partitions(name, left) {
     { name: "Partition", class: "fit", sort: (r) => r.partition, cell: (r) => h("a", { href: `#/topics/${url(name)}/messages?partition=${r.partition}` }, r.partition) },
     { name: "Leader", sort: (r) => r.leader, cell: (r) => (r.leader < 0 ? h("span", { class: "tag bad" }, "none") : h("a", { href: `#/nodes/${r.leader}` }, r.leader)) },
     { name: "Replicas", class: "ids", cell: (r) => r.replicas.join(", ") },
-    { name: "In sync", class: "ids", sort: (r) => late(r).length, cell: (r) => [r.in_sync.join(", "), late(r).length ? h("span", { class: "tag warn" }, `not ${late(r).join(", ")}`) : null] },
+    { name: "In sync", class: "ids", sort: (r) => late(r).length, cell: (r) => [r.in_sync.join(", "), late(r).length ? [" ", h("span", { class: "tag warn" }, `not ${late(r).join(", ")}`)] : null] },
     { name: "First offset", number: true, cell: (r) => (r.start === null ? "–" : number(r.start)) },
     { name: "Next offset", number: true, sort: (r) => BigInt(r.end ?? -1), cell: (r) => (r.end === null ? "–" : number(r.end)) },
     { name: "Size", number: true, sort: (r) => r.size, cell: (r) => bytes(r.size) },

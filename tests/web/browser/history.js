@@ -33,7 +33,7 @@ tell({
       await drawn(page, name, pattern);
       await judge(page, `history ${heading}`);
     }
-    await page.getByRole("region", { name: "Top talkers" }).getByRole("link", { name: "orders" }).waitFor();
+    await page.getByRole("region", { name: "Top talkers" }).getByRole("row", { name: /^orders .*B\/s/ }).waitFor();
 
     // From here on the answer is a fixed one, so that every value is known.
     const asked = [];

@@ -324,10 +324,10 @@ tell({
 
   /** The overview names a group that is behind and a topic that is being written. A live search ends with its screen; offsets and times are whole. */
   async overview(page) {
-    await page.getByRole("region", { name: "Groups behind" }).getByRole("row", { name: `${HOSTILE} Empty 3` }).waitFor();
-    const busy = page.getByRole("region", { name: "Busiest topics" }).getByRole("link", { name: "orders" });
+    await page.getByRole("region", { name: "Groups behind" }).getByRole("row", { name: `${HOSTILE} Empty 3` }).getByText("gone").waitFor();
+    const busy = page.getByRole("region", { name: "Top talkers" }).getByRole("link", { name: "orders" });
     for (let tries = 0; !(await busy.isVisible()); tries++) {
-      check(tries < 2000, "orders is never among the busiest topics");
+      check(tries < 2000, "orders is never among the top talkers");
       await meanwhile("write");
       await page.keyboard.press("r");
     }
