@@ -1,6 +1,7 @@
 """`ottla server --test` (docs/testing.md): free ports, data that goes with it, its end with the test's process, and time that a test
 moves."""
 
+import glob
 import json
 import os
 import signal
@@ -288,6 +289,27 @@ def moves_a_cluster() -> None:
         wait_for(lambda: all(p[1] in (1, 2) for p in partitions()), "other leaders")
         kafka.start_node(3)
         wait_for(lambda: all(p[3] == 3 for p in partitions()), "replicas in sync again")
+
+
+@case(needs=())
+def history_follows_the_time() -> None:
+    """The history begins when it is asked for, lies in the folder that goes, and goes on after each jump of the clock."""
+    with ottla.Server({"ottla.history.step.ms": 100}) as kafka, Client(kafka.bootstrap) as c:
+        file = os.path.join(kafka.data, "**", ".ottla-history")
+        equal(glob.glob(file, recursive=True), [], "a history that nobody has asked for")
+
+        def newest() -> int:
+            found = c.call("DescribeHistory", 0, spanMs=30000, points=300)
+            points = next((s["points"] for s in found["series"] if s["name"] == "memory"), [])
+            return max((found["startMs"] + i * found["stepMs"] for i, p in enumerate(points) if p["value"] > 0), default=0)
+
+        first = wait_for(newest, "a history")
+        equal(len(glob.glob(file, recursive=True)), 1, "its file")
+        kafka.advance(HOUR)
+        later = wait_for(lambda: (at := newest()) > first + HOUR * 900 and at, "the history an hour later")
+        kafka.clear()
+        wait_for(lambda: first < newest() < later, "the history in the real time")
+    left(kafka.data)
 
 
 if __name__ == "__main__":
