@@ -1,5 +1,7 @@
-/* A listener is a socket and one thread of libmicrohttpd. Answers to /metrics are made as they are sent
- * (scrape.h); the others are small and made at once. */
+/* A listener is a socket of libmicrohttpd, with a thread for each connection. Answers to /metrics are made as
+ * they are sent (scrape.h). They take turns, so that all of them together use at most one core. The others
+ * are small and made at once: a check of health never waits for a scrape, which may wait for a disk or for
+ * another broker. */
 #include "http/http.h"
 
 #include <stdarg.h>
@@ -20,10 +22,9 @@
 #include "http/scrape.h"
 #include "io/socket.h"
 #include "io/thread.h"
-#include "server/coordinators/lag_times.h"
 #include "server/node.h"
 
-enum { PIECE = 32 << 10, HEALTH_MAX = 1 << 20 };
+enum { PIECE = 32 << 10, HEALTH_MAX = 1 << 20, STACK = 1 << 20 };
 
 struct http {
     struct node *node;
@@ -31,9 +32,9 @@ struct http {
     struct http_listener listeners[HTTP_LISTENERS];
     int n;
     struct thread starter;
-    struct idle_watch idle;
-    struct lag_times lag_times;
-    atomic_bool leaving;
+    struct mutex turn; /* of scrapes; it guards their memory */
+    struct scrape_memory memory;
+    atomic_bool leaving, stopping;
     bool aliases;
 };
 
@@ -52,14 +53,24 @@ static enum MHD_Result answer(struct http *h, struct MHD_Connection *c, unsigned
 }
 
 static ssize_t read_scrape(void *arg, uint64_t at, char *to, size_t room) {
-    size_t n = scrape_read(arg, to, room);
+    struct scrape *s = arg;
+    struct http *h = (struct http *)((char *)s->memory - offsetof(struct http, memory));
+    mutex_lock(&h->turn);
+    bool stops = h->stopping; /* a stop waits for one scrape, not for all that stand in line */
+    size_t n = stops ? 0 : scrape_read(s, to, room);
+    mutex_unlock(&h->turn);
+    if (stops) return MHD_CONTENT_READER_END_WITH_ERROR;
     return n ? (ssize_t)n : MHD_CONTENT_READER_END_OF_STREAM;
 }
 
 static void free_scrape(void *arg) { scrape_free(arg); }
 
 static enum MHD_Result answer_metrics(struct http *h, struct MHD_Connection *c) {
-    struct scrape *s = scrape_new(h->node, &h->idle, &h->lag_times, atomic_load(&h->leaving), h->aliases);
+    const char *quantiles = h->library.lookup_connection_value(c, MHD_GET_ARGUMENT_KIND, "quantiles");
+    struct scrape_options o = {atomic_load(&h->leaving), h->aliases, quantiles && !strcmp(quantiles, "true")};
+    mutex_lock(&h->turn);
+    struct scrape *s = scrape_new(h->node, &h->memory, o);
+    mutex_unlock(&h->turn);
     struct MHD_Response *r =
         h->library.create_response_from_callback(MHD_SIZE_UNKNOWN, PIECE, read_scrape, s, free_scrape);
     if (!r) {
@@ -112,15 +123,16 @@ static void on_trouble(void *arg, const char *format, va_list args) {
 
 static void close_all(struct http *h) {
     http_listeners_close(h->listeners, h->n);
-    lag_times_free(&h->lag_times);
+    scrape_memory_free(&h->memory);
+    mutex_destroy(&h->turn);
     free(h);
 }
 
 struct http *http_open(const struct config *c, struct strbuf *error) {
     const char *list = config_http_listeners(c);
     struct http *h = xcalloc(1, sizeof *h);
-    idle_watch_init(&h->idle);
-    lag_times_init(&h->lag_times);
+    mutex_init(&h->turn);
+    scrape_memory_init(&h->memory);
     h->aliases = true;
     if (!config_own_bool(c, "ottla.metrics.aliases", &h->aliases, error))
         h->n = http_listeners_open(list, "ottla.http.listeners", false, h->listeners, error);
@@ -132,12 +144,13 @@ struct http *http_open(const struct config *c, struct strbuf *error) {
 /* ---- life ---- */
 
 static bool start_one(struct http *h, struct http_listener *l) {
-    l->daemon = h->library.start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ERROR_LOG, 0, NULL, NULL,
-                                        on_request, h, MHD_OPTION_EXTERNAL_LOGGER, on_trouble, h,
-                                        MHD_OPTION_LISTEN_SOCKET, l->fd, MHD_OPTION_CONNECTION_LIMIT,
-                                        (unsigned)HTTP_CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT,
-                                        (unsigned)HTTP_SECONDS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-                                        (size_t)HTTP_HEADER + PIECE, MHD_OPTION_END);
+    unsigned flags =
+        MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC | MHD_USE_ERROR_LOG;
+    l->daemon = h->library.start_daemon(
+        flags, 0, NULL, NULL, on_request, h, MHD_OPTION_EXTERNAL_LOGGER, on_trouble, h,
+        MHD_OPTION_LISTEN_SOCKET, l->fd, MHD_OPTION_CONNECTION_LIMIT, (unsigned)HTTP_CONNECTIONS,
+        MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)HTTP_SECONDS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+        (size_t)HTTP_HEADER + PIECE, MHD_OPTION_THREAD_STACK_SIZE, (size_t)STACK, MHD_OPTION_END);
     if (l->daemon) l->fd = -1; /* its own now */
     return l->daemon != NULL;
 }
@@ -173,6 +186,7 @@ void http_leave(struct http *h) {
 
 void http_stop(struct http *h) {
     if (!h) return;
+    h->stopping = true;
     if (h->node) thread_join(&h->starter);
     for (int i = 0; i < h->n; i++)
         if (h->listeners[i].daemon) h->library.stop_daemon(h->listeners[i].daemon);

@@ -1,5 +1,5 @@
 /* The node by HTTP: /metrics (Prometheus text), /health/live, /health/ready (JSON), for GET and HEAD. On the
- * listeners of ottla.http.listeners, each with a thread of its own; no network loop is involved.
+ * listeners of ottla.http.listeners, with threads of their own; no network loop is involved.
  *
  * Bounded: HTTP_CONNECTIONS per listener; a connection is closed after HTTP_SECONDS of silence; a request may
  * have a few KiB of header and no body. */

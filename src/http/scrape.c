@@ -12,6 +12,7 @@
 #include "server/control/control.h"
 #include "server/coordinators/coordinators.h"
 #include "server/coordinators/lags.h"
+#include "server/network/measure.h"
 #include "server/network/net.h"
 #include "server/network/network.h"
 #include "server/node.h"
@@ -26,24 +27,19 @@ static const struct part {
     bool replicas; /* only of a broker whose replicas are open */
     int aliases;   /* the most that one of its families has (schema/metrics): it runs again for each */
 } parts[] = {
-    {scrape_traffic, false, 1},     {scrape_waits, false, 1},   {scrape_requests, false, 1},
-    {scrape_errors, false, 1},      {scrape_threads, false, 2}, {scrape_replicas, true, 0},
-    {scrape_following, true, 1},    {scrape_logs, true, 0},     {scrape_directories, false, 0},
-    {scrape_cluster, false, 1},     {scrape_groups, true, 0},   {scrape_causes, true, 0},
-    {scrape_coordinators, true, 0}, {scrape_shares, true, 0},   {scrape_quotas, false, 0},
-    {scrape_clients, false, 0},     {scrape_journal, false, 0}, {scrape_validation, true, 0},
-    {scrape_process, false, 0},
+    {scrape_traffic, false, 1},     {scrape_waits, false, 1},       {scrape_requests, false, 1},
+    {scrape_errors, false, 1},      {scrape_threads, false, 2},     {scrape_replicas, true, 0},
+    {scrape_following, true, 1},    {scrape_logs, true, 0},         {scrape_directories, false, 0},
+    {scrape_cluster, false, 1},     {scrape_groups, true, 0},       {scrape_causes, true, 0},
+    {scrape_coordinators, true, 0}, {scrape_shares, true, 0},       {scrape_quotas, false, 0},
+    {scrape_clients, false, 0},     {scrape_journal, false, 0},     {scrape_validation, true, 0},
+    {scrape_process, false, 0},     {scrape_connections, false, 1},
 };
 enum { PARTS = sizeof parts / sizeof *parts };
 
 /* ---- idle ---- */
 
 enum { LOOK_NS = 1000000000 }; /* at least: what is asked for more often gets the numbers of before */
-
-void idle_watch_init(struct idle_watch *w) {
-    *w = (struct idle_watch){.nets = 1, .coordinators = 1, .rates.commit_ms = NAN};
-    mutex_init(&w->lock);
-}
 
 static double idle(int64_t worked, int64_t passed) {
     double part = 1 - (double)worked / (double)passed;
@@ -61,30 +57,41 @@ static struct quorum_rates rates_of(const struct kraft_status *now, const struct
                                                           : (double)NAN};
 }
 
+static struct connection_changes connections_of(const struct network *n) {
+    struct connection_changes all = {0};
+    for (int i = 0; i < n->nets_n; i++) {
+        all.made += (double)counter_get(&n->nets[i]->measures->connections);
+        all.closed += (double)counter_get(&n->nets[i]->measures->connections_closed);
+    }
+    return all;
+}
+
 static void look(struct scrape *s, struct idle_watch *w) {
     int64_t now = clock_mono_ns(), nets = 0;
     int used = atomic_load(&s->node->network->nets_used);
-    mutex_lock(&w->lock);
     if (now - w->at_ns >= LOOK_NS) {
         int64_t coordinators = s->open ? coordinators_cpu_ns(s->node->coordinators) : 0;
         int64_t passed = now - w->at_ns;
         for (int i = 0; i < used; i++) nets += thread_cpu_ns(&s->node->network->nets[i]->thread);
         struct kraft_status quorum;
         kraft_look(s->node->control->kraft, &quorum);
+        struct connection_changes connections = connections_of(s->node->network);
         if (w->at_ns) {
+            w->per_second.made = (connections.made - w->connections.made) * 1e9 / (double)passed;
+            w->per_second.closed = (connections.closed - w->connections.closed) * 1e9 / (double)passed;
             w->rates = rates_of(&quorum, &w->quorum, passed);
             w->nets = idle(nets - w->nets_ns, passed * used);
             w->coordinators = idle(coordinators - w->coordinators_ns, passed);
         }
         w->at_ns = now;
         w->quorum = quorum;
+        w->connections = connections;
         w->nets_ns = nets;
         w->coordinators_ns = coordinators;
     }
     s->nets_idle = w->nets;
     s->quorum_rates = w->rates;
     s->coordinators_idle = w->coordinators;
-    mutex_unlock(&w->lock);
 }
 
 /* ---- what is left out ---- */
@@ -104,20 +111,28 @@ bool scrape_has_room(struct scrape *s, size_t most) {
 
 /* ---- the answer ---- */
 
-struct scrape *scrape_new(struct node *n, struct idle_watch *w, struct lag_times *times, bool leaving,
-                          bool aliases) {
+void scrape_memory_init(struct scrape_memory *m) {
+    *m = (struct scrape_memory){.idle = {.nets = 1, .coordinators = 1, .rates.commit_ms = NAN}};
+    lag_times_init(&m->lag_times);
+}
+
+void scrape_memory_free(struct scrape_memory *m) {
+    lag_times_free(&m->lag_times);
+    free(m->recent);
+}
+
+struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape_options o) {
     struct scrape *s = xcalloc(1, sizeof *s);
     s->node = n;
-    s->lag_times = times;
-    s->leaving = leaving;
-    s->aliases = aliases;
+    s->memory = m;
+    s->options = o;
     s->patience_ms = PATIENCE_MS;
     s->image = node_image(n);
     s->config = node_config(n);
     s->open = n->partitions->open;
     if (s->open) s->replicas = replicas_all(n->partitions->replicas, &s->replicas_n);
     strbuf_init(&s->out.text, PIECE_MAX);
-    look(s, w);
+    look(s, &m->idle);
     return s;
 }
 
@@ -136,7 +151,7 @@ size_t scrape_read(struct scrape *s, char *to, size_t room) {
         strbuf_reset(&s->out.text);
         s->sent = 0;
         if ((s->open || !parts[s->part].replicas) && parts[s->part].write(s)) continue;
-        if (!s->aliases || s->out.alias++ == parts[s->part].aliases) {
+        if (!s->options.aliases || s->out.alias++ == parts[s->part].aliases) {
             s->part++;
             s->out.alias = 0;
         }

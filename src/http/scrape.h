@@ -1,5 +1,5 @@
 /* One answer to /metrics, produced in pieces of a few KiB as the client reads it. Values are read in place,
- * with locks that are held for one partition at a time. The HTTP thread. */
+ * with locks that are held for one partition at a time. Threads of HTTP, one at a time. */
 #ifndef OTTLA_HTTP_SCRAPE_H
 #define OTTLA_HTTP_SCRAPE_H
 
@@ -8,16 +8,16 @@
 
 #include "base/arena.h"
 #include "base/strbuf.h"
-#include "io/thread.h"
 #include "kraft/node.h"
 #include "metrics/text.h"
+#include "server/coordinators/lag_times.h"
 #include "server/partitions/partitions.h"
 
 struct node;
 struct group_lags;
 struct image;
-struct lag_times;
 struct log;
+struct recent_times;
 struct replica;
 struct scrape;
 
@@ -26,24 +26,43 @@ struct quorum_rates {
     double commit_ms;         /* NaN: nothing was committed */
 };
 
-/* How busy the threads and the quorum were, between two samples. */
+struct connection_changes {
+    double made, closed;
+};
+
+/* How busy the threads, the quorum and the listeners were, between two samples. */
 struct idle_watch {
-    struct mutex lock;
     int64_t at_ns, nets_ns, coordinators_ns; /* at the previous sample: clock, and work of the threads */
     double nets, coordinators;               /* 0 to 1, until that one */
     struct kraft_status quorum;              /* at the previous sample */
     struct quorum_rates rates;               /* until that one */
+    struct connection_changes connections;   /* all, at the previous sample */
+    struct connection_changes per_second;    /* until that one */
 };
-void idle_watch_init(struct idle_watch *w);
+
+/* What a node keeps from one scrape to the next. */
+struct scrape_memory {
+    struct idle_watch idle;
+    struct lag_times lag_times;
+    struct recent_times *recent; /* NULL: nobody has asked for quantiles */
+};
+void scrape_memory_init(struct scrape_memory *m);
+void scrape_memory_free(struct scrape_memory *m);
+
+struct scrape_options {
+    bool leaving;   /* the node is about to stop */
+    bool aliases;   /* ottla.metrics.aliases */
+    bool quantiles; /* the times of requests are summaries, not histograms */
+};
 
 /* A part of the answer: adds some text; true: there is more to add. */
 typedef bool scrape_part(struct scrape *s);
 
 struct scrape {
     struct node *node;
-    struct lag_times *lag_times;
-    bool open;    /* node->partitions->open */
-    bool aliases; /* ottla.metrics.aliases */
+    struct scrape_memory *memory;
+    struct scrape_options options;
+    bool open; /* node->partitions->open */
     struct image *image;
     struct config *config;
     struct metric_text out; /* the piece */
@@ -57,20 +76,17 @@ struct scrape {
     size_t lag_topic;        /* likewise */
     struct quorum_rates quorum_rates;
     double nets_idle, coordinators_idle;
-    bool leaving;
     int patience_ms; /* for the lock of a log */
     int64_t missing; /* values that were left out so far */
 };
 
-/* w, times: of all scrapes of the node. */
-struct scrape *scrape_new(struct node *n, struct idle_watch *w, struct lag_times *times, bool leaving,
-                          bool aliases);
+struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape_options o);
 /* The next bytes, at most room; 0: that was all. */
 size_t scrape_read(struct scrape *s, char *to, size_t room);
 void scrape_free(struct scrape *s);
 
-/* For the parts. Locks the log, unless it stays locked, as it does while its disk hangs: this thread also
- * answers the checks of health. False: a value counts as missing. */
+/* For the parts. Locks the log, unless it stays locked, as it does while its disk hangs.
+ * False: a value counts as missing. */
 bool scrape_lock(struct scrape *s, struct log *l);
 /* For a family that clients can make as large as they like: counts a sample in s->at. False: it is beyond
  * `most`, and counts as missing. */
@@ -80,6 +96,7 @@ bool scrape_has_room(struct scrape *s, size_t most);
 bool scrape_traffic(struct scrape *s);
 bool scrape_validation(struct scrape *s);
 bool scrape_requests(struct scrape *s);
+bool scrape_connections(struct scrape *s);
 bool scrape_replicas(struct scrape *s);
 bool scrape_following(struct scrape *s);
 bool scrape_logs(struct scrape *s);

@@ -77,7 +77,7 @@ static void add_subscribed(struct scrape *s, struct kstr topic, const struct gro
     for (int32_t i = 0; t && i < t->partitions_n && !v->records; i++) {
         struct measure_lags_response_lag found = {.records = -1};
         struct replica *p = replica_of(s, topic, i);
-        if (p) lag_in_replica(p, 0, s->lag_times, &s->patience_ms, &found);
+        if (p) lag_in_replica(p, 0, &s->memory->lag_times, &s->patience_ms, &found);
         if (p) replica_unref(p);
         lag_verdict_add(v, facts,
                         &(struct partition_facts){

@@ -160,13 +160,15 @@ enum { FAMILIES = sizeof families / sizeof *families };
 bool scrape_groups(struct scrape *s) {
     const struct lag_family *f = &families[s->family];
     if (!s->lags) {
-        const struct lags_options o = {
-            .image = s->image, .times = s->lag_times, .patience_ms = s->patience_ms, .progress = true};
+        const struct lags_options o = {.image = s->image,
+                                       .times = &s->memory->lag_times,
+                                       .patience_ms = s->patience_ms,
+                                       .progress = true};
         s->lags = group_lags_gather(s->node, &o);
         s->missing += s->lags->locked;
         add_counts(s);
     }
-    if (f->labels == LAG_EXPORTER && !s->aliases) return false;
+    if (f->labels == LAG_EXPORTER && !s->options.aliases) return false;
     if (s->at == 0) {
         metric_head(&s->out, f->id);
         s->lag_topic = 0;

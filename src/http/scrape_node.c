@@ -55,7 +55,7 @@ static void add_quorum(struct scrape *s) {
     metric_one(&s->out, METRIC_NEW_CONTROLLERS, q.leaders);
     metric_head(&s->out, METRIC_RAFT_STATE);
     metric_int(&s->out, METRIC_RAFT_STATE, state, 1);
-    if (s->aliases) {
+    if (s->options.aliases) {
         const struct metric_label alias[] = {{"current_state", state[0].value}, {0}};
         metric_head(&s->out, METRIC_RAFT_STATE_ALIAS);
         metric_int(&s->out, METRIC_RAFT_STATE_ALIAS, alias, 1);
@@ -170,7 +170,7 @@ bool scrape_cluster(struct scrape *s) {
     add_features(s);
     add_authorizer(s);
     metric_one(&s->out, METRIC_METADATA_VERSION, image->metadata_version);
-    metric_one(&s->out, METRIC_BROKER_STATE, s->leaving ? BROKER_LEAVING : BROKER_RUNNING);
+    metric_one(&s->out, METRIC_BROKER_STATE, s->options.leaving ? BROKER_LEAVING : BROKER_RUNNING);
     add_brokers(s);
     add_broker_info(s);
     return false;

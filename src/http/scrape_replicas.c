@@ -85,7 +85,8 @@ bool scrape_following(struct scrape *s) {
     metric_one(&s->out, METRIC_ISR_FAILED, (double)v.isr_failed);
     metric_one(&s->out, METRIC_REPLICATION_IN, (double)v.bytes_fetched);
     metric_one(&s->out, METRIC_FAILED_FOLLOWERS, v.followers_failed);
-    metric_one(&s->out, METRIC_MAX_LAG, (double)most);
+    metric_head(&s->out, METRIC_MAX_LAG);
+    metric_int(&s->out, METRIC_MAX_LAG, (struct metric_label[]){{"clientid", KSTR("Replica")}, {0}}, most);
     return false;
 }
 
@@ -186,7 +187,7 @@ static int64_t of_log(struct scrape *s, struct replica *p, enum metric_id id) {
 
 bool scrape_logs(struct scrape *s) {
     if (!add_each(s, of_logs[s->family], of_log)) s->family++;
-    return s->family < OF_LOGS && (s->aliases || of_logs[s->family] != METRIC_LAG_EXPORTER_END);
+    return s->family < OF_LOGS && (s->options.aliases || of_logs[s->family] != METRIC_LAG_EXPORTER_END);
 }
 
 /* ---- directories, cleaner ---- */

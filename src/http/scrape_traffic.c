@@ -1,8 +1,11 @@
-/* Bytes and records in and out, of all topics and of each; requests by API. */
+/* Bytes and records in and out, of all topics and of each; requests by API; connections. */
 #include <stdatomic.h>
+#include <stdio.h>
 
 #include "base/kerr.h"
+#include "base/mem.h"
 #include "http/scrape.h"
+#include "io/clock.h"
 #include "replica/replica.h"
 #include "replica/replicas.h"
 #include "server/network/acceptors.h"
@@ -190,44 +193,86 @@ static const struct {
                {METRIC_TOTAL_MS, offsetof(struct api_measures, total), true}};
 enum { OF_APIS = sizeof of_apis / sizeof *of_apis };
 
-static void add_api(struct scrape *s, const struct api *api) {
-    struct histogram_view view = {0};
-    int64_t sum = 0;
+enum { ALL_FETCHES = MEASURED_APIS, RECENT_MS = 60 * 1000 };
+
+/* Of one histogram, as it was at two scrapes that were at least RECENT_MS apart. Quantiles are taken since
+ * the older one, so they cover a minute or two, however often and by how many the node is scraped. */
+struct recent_times {
+    int64_t at_ms; /* of `newer`; 0: there was none */
+    struct histogram_view older, newer;
+};
+
+static const struct histogram_view *recently(struct scrape *s, int index, const struct histogram_view *now) {
+    if (!s->memory->recent)
+        s->memory->recent = xcalloc((size_t)(ALL_FETCHES + 1) * OF_APIS, sizeof *s->memory->recent);
+    struct recent_times *r = &s->memory->recent[index * OF_APIS + s->family];
+    int64_t now_ms = clock_mono_ms();
+    if (!r->at_ms || now_ms - r->at_ms >= RECENT_MS) *r = (struct recent_times){now_ms, r->newer, *now};
+    return &r->older;
+}
+
+/* Adds what all loops have measured; of a counter only v->count. False: nobody has sent such a request. */
+static bool gather(const struct scrape *s, int index, struct histogram_view *v) {
     bool any = false;
     for (int i = 0; i < s->node->network->nets_n; i++) {
         const struct api_measures *a =
-            atomic_load_explicit(&s->node->network->nets[i]->measures->apis[api->key], memory_order_acquire);
+            atomic_load_explicit(&s->node->network->nets[i]->measures->apis[index], memory_order_acquire);
         if (!a) continue;
         any = true;
         const void *at = (const char *)a + of_apis[s->family].offset;
         if (of_apis[s->family].histogram)
-            histogram_add_to(at, &view);
+            histogram_add_to(at, v);
         else
-            sum += counter_get(at);
+            v->count += counter_get(at);
     }
-    const struct metric_label labels[] = {{"request", kstr_of(api->name)}, {0}};
-    if (any && of_apis[s->family].histogram)
-        metric_histogram(&s->out, of_apis[s->family].id, labels, &view);
-    else if (any)
-        metric_int(&s->out, of_apis[s->family].id, labels, sum);
+    return any;
 }
 
+/* index: as in struct measures, or ALL_FETCHES. */
+static void add_api(struct scrape *s, const char *name, int index) {
+    const struct metric_label labels[] = {{"request", kstr_of(name)}, {0}};
+    enum metric_id id = of_apis[s->family].id;
+    struct histogram_view v = {0};
+    bool any = gather(s, index == ALL_FETCHES ? API_FETCH : index, &v);
+    if (index == ALL_FETCHES) any |= gather(s, MEASURED_FOLLOWERS, &v);
+    if (!any) return;
+    if (!of_apis[s->family].histogram)
+        metric_int(&s->out, id, labels, v.count);
+    else if (s->options.quantiles)
+        metric_summary(&s->out, id, labels, &v, recently(s, index, &v));
+    else
+        metric_histogram(&s->out, id, labels, &v);
+}
+
+/* Kafka counts each fetch twice: as Fetch, and by who sent it. That is done only in the forms that dashboards
+ * for Kafka ask for, so that a sum over the others stays right. */
 bool scrape_requests(struct scrape *s) {
-    metric_head(&s->out, of_apis[s->family].id);
+    bool is_summary = of_apis[s->family].histogram && s->options.quantiles;
+    (is_summary ? metric_summary_head : metric_head)(&s->out, of_apis[s->family].id);
     for (int i = 0; i < apis_n; i++)
-        if (apis[i].key >= 0 && apis[i].key < HANDLER_KEYS) add_api(s, &apis[i]);
+        if (apis[i].key >= 0 && apis[i].key < HANDLER_KEYS)
+            add_api(s, apis[i].name, apis[i].key == API_FETCH ? ALL_FETCHES : apis[i].key);
+    if (is_summary || s->out.alias) {
+        add_api(s, "FetchConsumer", API_FETCH);
+        add_api(s, "FetchFollower", MEASURED_FOLLOWERS);
+    }
     return ++s->family < OF_APIS;
 }
 
 /* ---- errors ---- */
 
-static void add_errors(struct scrape *s, const struct api *api) {
-    int64_t sums[MEASURED_ERRORS] = {0};
+static void gather_errors(const struct scrape *s, int index, int64_t sums[MEASURED_ERRORS]) {
     for (int i = 0; i < s->node->network->nets_n; i++) {
         const struct api_measures *a =
-            atomic_load_explicit(&s->node->network->nets[i]->measures->apis[api->key], memory_order_acquire);
+            atomic_load_explicit(&s->node->network->nets[i]->measures->apis[index], memory_order_acquire);
         for (int e = 0; a && e < MEASURED_ERRORS; e++) sums[e] += counter_get(&a->errors[e]);
     }
+}
+
+static void add_errors(struct scrape *s, const struct api *api) {
+    int64_t sums[MEASURED_ERRORS] = {0};
+    gather_errors(s, api->key, sums);
+    if (api->key == API_FETCH) gather_errors(s, MEASURED_FOLLOWERS, sums);
     for (int e = 0; e < MEASURED_ERRORS; e++) {
         const struct metric_label labels[] = {
             {"request", kstr_of(api->name)}, {"error", kstr_of(kerr_name((int16_t)(e - 1)))}, {0}};
@@ -239,6 +284,40 @@ bool scrape_errors(struct scrape *s) {
     metric_head(&s->out, METRIC_ERRORS);
     for (int i = 0; i < apis_n; i++)
         if (apis[i].key >= 0 && apis[i].key < HANDLER_KEYS) add_errors(s, &apis[i]);
+    return false;
+}
+
+/* ---- connections ---- */
+
+static void add_software(struct scrape *s, int loop, const struct software *of) {
+    char number[16];
+    snprintf(number, sizeof number, "%d", loop);
+    const struct metric_label labels[] = {{"client_software_name", kstr_of(of->name)},
+                                          {"client_software_version", kstr_of(of->version)},
+                                          {"network_processor", kstr_of(number)},
+                                          {0}};
+    if (of->connections > 0) metric_int(&s->out, METRIC_CONNECTIONS_BY_SOFTWARE, labels, of->connections);
+}
+
+bool scrape_connections(struct scrape *s) {
+    metric_one(&s->out, METRIC_CONNECTIONS_MADE_RATE, s->memory->idle.per_second.made);
+    metric_one(&s->out, METRIC_CONNECTIONS_CLOSED_RATE, s->memory->idle.per_second.closed);
+    if (!s->options.aliases) return false;
+    metric_head(&s->out, METRIC_CONNECTIONS_BY_SOFTWARE);
+    for (int i = 0; i < s->node->network->nets_n; i++) {
+        struct net *n = s->node->network->nets[i];
+        struct measures *m = n->measures;
+        struct software named[MEASURED_SOFTWARE];
+        mutex_lock(&m->software_lock);
+        memcpy(named, m->software, sizeof named);
+        mutex_unlock(&m->software_lock);
+        struct software rest = {"unknown", "unknown", (int32_t)atomic_load(&n->connections)};
+        for (int k = 0; k < MEASURED_SOFTWARE; k++) {
+            add_software(s, i, &named[k]);
+            rest.connections -= named[k].connections;
+        }
+        add_software(s, i, &rest);
+    }
     return false;
 }
 

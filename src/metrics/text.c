@@ -36,8 +36,8 @@ static void add_escaped(struct strbuf *to, const char *s, size_t n, bool value) 
 
 /* The name of a counter ends with _total, so an alias that does not is untyped, as the JMX exporter has
  * it. */
-void metric_head(struct metric_text *to, enum metric_id id) {
-    const char *name = families[id].names[to->alias], *type = families[id].type;
+static void add_head(struct metric_text *to, enum metric_id id, const char *type) {
+    const char *name = families[id].names[to->alias];
     if (!name) return;
     strbuf_addf(&to->text, "# HELP %s ", name);
     if (to->alias)
@@ -47,6 +47,9 @@ void metric_head(struct metric_text *to, enum metric_id id) {
     if (!strcmp(type, "counter") && strcmp(strrchr(name, '_'), "_total") != 0) type = "untyped";
     strbuf_addf(&to->text, "\n# TYPE %s %s\n", name, type);
 }
+
+void metric_head(struct metric_text *to, enum metric_id id) { add_head(to, id, families[id].type); }
+void metric_summary_head(struct metric_text *to, enum metric_id id) { add_head(to, id, "summary"); }
 
 /* Name and labels; `more` are more labels; `le` is one more, of a histogram's bucket. */
 static void add_name(struct strbuf *to, const char *name, const char *suffix,
@@ -94,6 +97,14 @@ void metric_int(struct metric_text *to, enum metric_id id, const struct metric_l
     strbuf_addf(&to->text, "%lld\n", (long long)value);
 }
 
+static void add_totals(struct metric_text *to, const char *name, const struct metric_label *labels,
+                       const struct histogram_view *v) {
+    add_name(&to->text, name, "_sum", labels, NULL, NULL);
+    add_number(&to->text, (double)v->sum_ns / 1e6);
+    add_name(&to->text, name, "_count", labels, NULL, NULL);
+    strbuf_addf(&to->text, "%lld\n", (long long)v->count);
+}
+
 void metric_histogram(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
                       const struct histogram_view *v) {
     const char *name = families[id].names[to->alias];
@@ -107,10 +118,22 @@ void metric_histogram(struct metric_text *to, enum metric_id id, const struct me
         add_name(&to->text, name, "_bucket", labels, NULL, i < HISTOGRAM_BUCKETS - 1 ? bound : "+Inf");
         strbuf_addf(&to->text, "%lld\n", (long long)below);
     }
-    add_name(&to->text, name, "_sum", labels, NULL, NULL);
-    add_number(&to->text, (double)v->sum_ns / 1e6);
-    add_name(&to->text, name, "_count", labels, NULL, NULL);
-    strbuf_addf(&to->text, "%lld\n", (long long)v->count);
+    add_totals(to, name, labels, v);
+}
+
+/* Those of Kafka's histograms, spelled as by the JMX exporter. */
+void metric_summary(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
+                    const struct histogram_view *v, const struct histogram_view *before) {
+    static const int thousandths[] = {500, 750, 950, 980, 990, 999};
+    const char *name = families[id].names[to->alias];
+    if (!name) return;
+    for (size_t i = 0; i < sizeof thousandths / sizeof *thousandths; i++) {
+        char label[32];
+        int q = thousandths[i];
+        snprintf(label, sizeof label, ",quantile=\"0.%d\"", q % 10 ? q : q / 10);
+        metric_sample_with(to, id, labels, label, histogram_quantile_ms(v, before, q / 1000.0));
+    }
+    add_totals(to, name, labels, v);
 }
 
 void metric_one(struct metric_text *to, enum metric_id id, double value) {

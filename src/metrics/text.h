@@ -44,6 +44,11 @@ void metric_int(struct metric_text *to, enum metric_id id, const struct metric_l
 /* The samples of a histogram, in ms. */
 void metric_histogram(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
                       const struct histogram_view *v);
+/* A family of histograms as summaries: its head, and the samples of one. It needs a label. The quantiles are
+ * those of the times that were recorded since `before`. */
+void metric_summary_head(struct metric_text *to, enum metric_id id);
+void metric_summary(struct metric_text *to, enum metric_id id, const struct metric_label *labels,
+                    const struct histogram_view *v, const struct histogram_view *before);
 /* Head and only sample. */
 void metric_one(struct metric_text *to, enum metric_id id, double value);
 

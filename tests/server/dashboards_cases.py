@@ -1,15 +1,21 @@
 """Dashboards and alerting rules that were written for Apache Kafka and its exporters find their metrics in a cluster."""
 
 import contextlib
+import functools
 import os
 import re
+import select
+import socket
 import subprocess
+import tempfile
 import urllib.request
 
-from lib import wire
+from lib import sasl, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
+from lib.certificates import Authority
 from lib.nodes import BOTH, Nodes
+from lib.why import commit, create, fill
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -26,11 +32,11 @@ def asked_for():
                 yield title, name, set(labels), not line.startswith("-")
 
 
-def scrape(*ports):
+def scrape(*ports, query=""):
     """(name, labels, value) of every sample of these nodes."""
     samples = []
     for port in ports:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=30) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics{query}", timeout=30) as answer:
             text = answer.read().decode()
         families = re.findall(r"^# TYPE (\S+)", text, re.M)
         equal(len(families), len(set(families)), "families, of which none may be there twice")
@@ -86,8 +92,9 @@ def every_name_has_a_sample():
             return found if timed and left and values(found, "kafka_consumergroup_lag", consumergroup="readers") == [1, 2, 3] else None
 
         samples = wait_for(with_lags, "the lag in every partition, once", seconds=60)
+        summaries = scrape(*ports, query="?quantiles=true")
     for title, name, labels, served in asked_for():
-        there = any(n == name and labels <= set(found) for n, found, _ in samples)
+        there = any(n == name and labels <= set(found) for n, found, _ in (summaries if "quantile" in labels else samples))
         equal(there, served, f"{title}: is there a sample of {name} with the labels {sorted(labels)}")
     for name, labels, wanted in [
         ("kafka_consumergroup_lag_sum", {"topic": "orders"}, [6]),
@@ -147,6 +154,123 @@ def members_and_failures_are_counted():
             beyond = [{"topic": "orders", "partitions": [{"fetchOffset": 99, "partitionMaxBytes": 100}]}]
             c.call("Fetch", 11, replicaId=-1, sessionEpoch=-1, topics=beyond)
         equal([values(scrape(port), name, topic="orders")[0] for name in names], [n + 1 for n in before], "failures of the topic")
+
+
+@case(needs=(), seconds=120)
+def quantiles_fetchers_and_software():
+    """The consumer's only fetch waits for 300 ms, which is in the bucket from 250 ms to a second."""
+    cluster, ports = observed(BOTH, "broker", num_network_threads=1)
+    with cluster as nodes, wire.Connection(nodes[1].bootstrap) as c:
+        create(c, "t", -1, replicationFactor=-1, assignments=[{"partitionIndex": 0, "brokerIds": [1, 2]}])
+        nodes.in_sync(nodes[1], "t", 2)
+        asked = [{"topic": "t", "partitions": [{"partitionMaxBytes": 100}]}]
+        c.call("Fetch", 11, replicaId=-1, sessionEpoch=-1, maxWaitMs=300, minBytes=1, topics=asked)
+        total, count = "kafka_network_requestmetrics_totaltimems", "kafka_network_requestmetrics_requestspersec"
+        wait_for(lambda: values(up(ports[:1]), count, request="FetchFollower"), "a follower's fetch")
+        plain, summaries = scrape(ports[0]), scrape(ports[0], query="?quantiles=true")
+        times = values(summaries, total, request="FetchConsumer")
+        check(len(times) == 6 and times[0] > 250, f"the consumer's quantiles: {times}")
+        equal(values(summaries, total, request="FetchConsumer", quantile="0.999"), times[-1:], "the highest")
+        equal(values(summaries, f"{total}_count", request="FetchConsumer"), [1], "the consumer's fetches")
+        check(values(summaries, f"{total}_count", request="Fetch") > [1] and values(summaries, total, request="FetchFollower"), "the others")
+        equal(values(summaries, f"{total}_bucket") + values(plain, total), [], "a histogram that is a summary, too")
+        equal([n for n, labels, _ in plain if labels.get("request") == "FetchConsumer"], [count], "families that count fetches twice")
+
+        def software(**labels):
+            return sum(values(scrape(ports[0]), "kafka_server_socketservermetrics_connections", **labels))
+
+        with contextlib.ExitStack() as clients:
+            for version in [1, 1, *range(2, 100)]:
+                one = clients.enter_context(wire.Connection(nodes[1].bootstrap))
+                one.call("ApiVersions", 3, clientSoftwareName="app", clientSoftwareVersion=str(version))
+            equal(software(client_software_name="app", client_software_version="1"), 2, "connections of one version")
+            check(software(client_software_name="unknown") > 30 and software() >= 100, "connections beyond the 64 names of a loop")
+        wait_for(lambda: not software(client_software_name="app"), "the connections to be gone")
+
+        def both_rates():
+            wire.Connection(nodes[1].bootstrap).close()
+            found = scrape(ports[0])
+            return all(values(found, f"kafka_server_socketservermetrics_connection_{kind}_rate") > [0] for kind in ("creation", "close"))
+
+        wait_for(both_rates, "the rates of connections")
+
+
+def lags_elsewhere(nodes, connect):
+    """A group that is 7 records behind in a partition of each broker. Returns its coordinator."""
+    with connect(nodes[1].bootstrap) as c:
+        create(c, "t", -1, replicationFactor=-1, assignments=[{"partitionIndex": p, "brokerIds": [p + 1]} for p in (0, 1)])
+        coordinator = nodes[wait_for(lambda: max(c.call("FindCoordinator", 3, key="g")["nodeId"], 0), "a coordinator")]
+    for p in (0, 1):
+        with connect(nodes[p + 1].bootstrap) as c:
+            fill(c, "t", 10, p)
+    with connect(coordinator.bootstrap) as c:
+        wait_for(lambda: not commit(c, "g", "t", {0: 3, 1: 3}), "the commit")
+    return coordinator
+
+
+ONE_COORDINATOR = {"offsets_topic_num_partitions": 1, "offsets_topic_replication_factor": 1}
+
+
+@case(needs=(), seconds=120)
+def nodes_ask_each_other_over_tls_and_sasl():
+    """A coordinator asks a leader for a lag, and a broker asks a controller for its history."""
+    with tempfile.TemporaryDirectory() as work:
+        authority = Authority(work)
+        settings = {key.replace(".", "_"): value for key, value in authority.settings(authority.sign("/CN=node")).items()}
+        settings |= {
+            "listener_security_protocol_map": "CONTROLLER:SASL_SSL,PLAINTEXT:SASL_SSL",
+            "inter_broker_listener_name": "PLAINTEXT",
+            "sasl_enabled_mechanisms": "PLAIN",
+            "sasl_mechanism_inter_broker_protocol": "PLAIN",
+            "sasl_mechanism_controller_protocol": "PLAIN",
+            "authorizer_class_name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super_users": "User:node",
+            "ottla_history_step_ms": 100,
+        }
+        for listener in ("controller", "plaintext"):
+            settings[f"listener_name_{listener}_plain_sasl_jaas_config"] = f'{sasl.MODULE} required username="node" password="n" user_node="n";'
+        connect = functools.partial(log_in, authority.client())
+        cluster, ports = observed("broker", "broker", "controller", connect=connect, **ONE_COORDINATOR, **settings)
+        with cluster as nodes:
+            port = ports[lags_elsewhere(nodes, connect).id - 1]
+            wait_for(lambda: values(up([port]), "kafka_consumergroup_lag") == [7, 7], "both lags", seconds=60)
+
+            def memory_of_controller():
+                found = nodes[1].ask("DescribeHistory", 0, spanMs=30000, points=10, controllerId=3)
+                return found and not found["errorCode"] and [s for s in found["series"] if s["name"] == "memory"]
+
+            wait_for(memory_of_controller, "the controller's history", seconds=60)
+
+
+def log_in(context, address, **more):
+    return sasl.Connection(address, "PLAIN", "node", "n", context=context, **more)
+
+
+@case(needs=(), seconds=120)
+def health_does_not_wait_for_a_scrape():
+    """Each scrape waits a second for the frozen leader, so some of them are still waiting when the check has been answered."""
+    cluster, ports = observed("broker", "broker", "controller", broker_session_timeout_ms=600000, **ONE_COORDINATOR)
+    with cluster as nodes, contextlib.ExitStack() as stack:
+        coordinator = lags_elsewhere(nodes, wire.Connection)
+        port = ports[coordinator.id - 1]
+        wait_for(lambda: values(up([port]), "kafka_consumergroup_lag") == [7, 7], "both lags", seconds=60)
+        nodes[3 - coordinator.id].freeze()
+        samples = scrape(port)
+        equal((values(samples, "kafka_consumergroup_lag"), values(samples, "ottla_group_lag_complete")), ([7], [0]), "without the leader")
+        scrapers = [stack.enter_context(socket.create_connection(("127.0.0.1", port), 30)) for _ in range(20)]
+        for scraper in scrapers:
+            scraper.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
+        for _ in range(40):
+            urllib.request.urlopen(f"http://127.0.0.1:{port}/health/ready", timeout=30).close()
+        check(not all(map(has_ended, scrapers)), "the checks have waited for all scrapes")
+
+
+def has_ended(connection):
+    """Has all of its answer arrived?"""
+    while select.select([connection], [], [], 0)[0]:
+        if not connection.recv(1 << 20):
+            return True
+    return False
 
 
 @case(needs=())

@@ -160,6 +160,7 @@ void ask_quorum(struct request *r, const void *in) {
                         .in = in,
                         .names = {r->node->cluster_id, copied(r, request_listener(r))}};
     r->state = s;
+    r->timing.of_follower = key == API_FETCH;
     if (key != API_DESCRIBE_QUORUM)
         error = raft_request_in(key, r->version, in, &s->names, &r->arena, &s->at, &s->question);
     if (error) {

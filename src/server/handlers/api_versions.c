@@ -12,6 +12,8 @@
 #include "metadata/version.h"
 #include "server/network/connection.h"
 #include "server/network/login.h"
+#include "server/network/measure.h"
+#include "server/network/net.h"
 #include "server/network/quirks.h"
 #include "server/node.h"
 #include "server/telemetry/client_metrics.h"
@@ -110,6 +112,9 @@ void handle_api_versions(struct request *r, const struct api_versions_request *i
         r->conn->software_name = keep(in->client_software_name);
         r->conn->software_version = keep(in->client_software_version);
         r->conn->quirks = quirks_of(r->conn->software_name, r->conn->software_version);
+        if (r->net->measures)
+            r->conn->counted_as =
+                measure_software(r->net->measures, r->conn->software_name, r->conn->software_version);
     }
     list_apis(r, out);
     list_features(r, out);

@@ -493,6 +493,7 @@ void handle_fetch(struct request *r, const struct fetch_request *in) {
     bool named = r->version >= FIRST_VERSION_OF_FOLLOWERS;
     bool follows = (named ? in->replica_state.replica_id : in->replica_id) >= 0;
     bool stranger = follows && !access_cluster(r, ACL_CLUSTER_ACTION);
+    r->timing.of_follower = follows && !stranger;
     if (named && follows && !stranger) {
         follower_fetch(r, in);
         return;

@@ -94,12 +94,12 @@ static void read_loop(const struct measures *m, struct reading *r) {
     r->counts[FIGURE_BYTES_OUT] += counter_get(&m->bytes_out);
     r->counts[FIGURE_RECORDS_IN] += counter_get(&m->messages_in);
     r->counts[FIGURE_ERRORS] += counter_get(&m->produce_failed) + counter_get(&m->fetch_failed);
-    for (int key = 0; key < HANDLER_KEYS; key++) {
+    for (int key = 0; key < MEASURED_APIS; key++) {
         const struct api_measures *a = atomic_load_explicit(&m->apis[key], memory_order_acquire);
         if (!a) continue;
         r->counts[FIGURE_REQUESTS] += counter_get(&a->requests);
         if (key == API_PRODUCE) histogram_add_to(&a->total, &r->produce);
-        if (key == API_FETCH) histogram_add_to(&a->local, &r->fetch);
+        if (key == API_FETCH || key == MEASURED_FOLLOWERS) histogram_add_to(&a->local, &r->fetch);
     }
 }
 

@@ -477,6 +477,7 @@ void connection_close(struct connection *c, const char *why) {
     identity_unref(c->who);
     arrivals_end(c);
     free(c->client_id);
+    if (c->counted_as) measure_software_end(n->measures, c->counted_as);
     free(c->software_name);
     free(c->software_version);
     free(c);

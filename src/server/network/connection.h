@@ -19,6 +19,7 @@ struct acceptor;
 struct handshake;
 struct identity;
 struct login;
+struct software;
 struct stay;
 struct throttle;
 
@@ -63,6 +64,7 @@ struct connection {
     int64_t read_ns;
     /* the client's name and version from ApiVersions; owned, may be NULL */
     char *software_name, *software_version;
+    struct software *counted_as; /* network/measure; may be NULL */
     uint32_t quirks;             /* of that: network/quirks */
     struct silence *silence;     /* likewise; owned, may be NULL */
     int64_t committed_producer;  /* whose commit was the last end of a transaction on it; -1: nobody's */

@@ -1,6 +1,7 @@
 /* See measure.h. Errors are counted by walking the answer's struct (error_plan.h). */
 #include "server/network/measure.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -39,19 +40,46 @@ static void count_errors(struct api_measures *a, const struct error_plan *p, con
 /* ---- life ---- */
 
 struct measures *measures_new(bool brief) {
-    struct measures *m = xcalloc(1, sizeof *m);
+    struct measures *m = xcalloc(1, sizeof *m + (brief ? 0 : MEASURED_SOFTWARE * sizeof *m->software));
     m->brief = brief;
+    mutex_init(&m->software_lock);
     return m;
 }
 
 void measures_free(struct measures *m) {
     if (!m) return;
-    for (int i = 0; i < HANDLER_KEYS; i++) {
+    for (int i = 0; i < MEASURED_APIS; i++) {
         struct api_measures *a = atomic_load(&m->apis[i]);
         if (a) error_plan_free((struct error_plan *)(uintptr_t)a->plan);
         free(a);
     }
+    mutex_destroy(&m->software_lock);
     free(m);
+}
+
+/* ---- clients' software ---- */
+
+struct software *measure_software(struct measures *m, const char *name, const char *version) {
+    struct software own = {0}, *found = NULL, *vacant = NULL;
+    if (m->brief) return NULL;
+    snprintf(own.name, sizeof own.name, "%s", name);
+    snprintf(own.version, sizeof own.version, "%s", version);
+    if (!strcmp(own.name, "unknown") && !strcmp(own.version, "unknown")) return NULL;
+    mutex_lock(&m->software_lock);
+    for (struct software *s = m->software; !found && s < m->software + MEASURED_SOFTWARE; s++) {
+        if (!strcmp(s->name, own.name) && !strcmp(s->version, own.version)) found = s;
+        if (!vacant && !s->connections) vacant = s;
+    }
+    if (!found && vacant) *(found = vacant) = own;
+    if (found) found->connections++;
+    mutex_unlock(&m->software_lock);
+    return found;
+}
+
+void measure_software_end(struct measures *m, struct software *s) {
+    mutex_lock(&m->software_lock);
+    s->connections--;
+    mutex_unlock(&m->software_lock);
 }
 
 /* ---- a request ---- */
@@ -86,19 +114,20 @@ void measure_held_up(struct request *first) {
         if (r->done && !r->timing.done) r->timing.done = now ? now : (now = clock_mono_ns());
 }
 
-static struct api_measures *of_api(struct measures *m, int16_t key) {
-    struct api_measures *a = atomic_load_explicit(&m->apis[key], memory_order_relaxed);
+static struct api_measures *of_api(struct measures *m, const struct request *r) {
+    int index = r->timing.of_follower ? MEASURED_FOLLOWERS : r->handler->key;
+    struct api_measures *a = atomic_load_explicit(&m->apis[index], memory_order_relaxed);
     if (a) return a;
     a = xcalloc(1, sizeof *a);
-    a->plan = error_plan_new(api_find(key)->response->shape);
-    atomic_store_explicit(&m->apis[key], a, memory_order_release);
+    a->plan = error_plan_new(api_find(r->handler->key)->response->shape);
+    atomic_store_explicit(&m->apis[index], a, memory_order_release);
     return a;
 }
 
 void measure_answered(struct measures *m, const struct request *r, int64_t now) {
     const struct timing *t = &r->timing;
     if (!t->began || !t->read) return; /* it is older than the measures */
-    struct api_measures *a = of_api(m, r->handler->key);
+    struct api_measures *a = of_api(m, r);
     int64_t handled = t->handled ? t->handled : now;
     int64_t done = t->done == DONE_IN_HANDLER ? handled : t->done ? t->done : now;
     counter_add(&a->requests, 1);

@@ -11,6 +11,7 @@
 
 #include <stdint.h>
 
+#include "io/thread.h"
 #include "metrics/counter.h"
 #include "metrics/histogram.h"
 #include "server/network/request.h"
@@ -33,6 +34,17 @@ struct api_measures {
     const struct error_plan *plan; /* owned; the loop's */
 };
 
+/* The index of an API is its key, but the fetches of followers are kept apart from those of consumers. */
+enum { MEASURED_FOLLOWERS = HANDLER_KEYS, MEASURED_APIS };
+
+/* Open connections whose clients have given this name and version. Clients choose them, so there is a limit;
+ * a connection beyond it counts as unknown. */
+enum { MEASURED_SOFTWARE = 64, SOFTWARE_TEXT = 64 };
+struct software {
+    char name[SOFTWARE_TEXT], version[SOFTWARE_TEXT];
+    int32_t connections; /* 0: the place is free */
+};
+
 /* Requests that wait: fetches for data, produces for followers. */
 enum measured_wait { WAIT_FETCH, WAIT_SHARE_FETCH, WAIT_PRODUCE, WAIT_DELETE_RECORDS, WAIT_FOLLOWER, WAITS };
 
@@ -51,11 +63,17 @@ struct measures {
     struct counter acknowledged_as[SHARE_ACKNOWLEDGE_TYPES]; /* by enum share_acknowledge_type */
     struct histogram share_load;                             /* of share partitions */
     struct counter waiting[WAITS], watched[WAITS], expired[WAITS];
-    struct api_measures *_Atomic apis[HANDLER_KEYS]; /* NULL: never asked */
+    struct api_measures *_Atomic apis[MEASURED_APIS]; /* NULL: never asked */
+    struct mutex software_lock;
+    struct software software[]; /* MEASURED_SOFTWARE of them, or none if `brief` */
 };
 
 struct measures *measures_new(bool brief);
 void measures_free(struct measures *m); /* NULL: nothing */
+
+/* Counts a connection until measure_software_end. NULL: it is not counted. */
+struct software *measure_software(struct measures *m, const char *name, const char *version);
+void measure_software_end(struct measures *m, struct software *s);
 
 /* Only where net->measures is not NULL. A burst begins, with bytes that were read at *read_ns (0: just now;
  * it is then set); before and after a handler; a request is done; it is to be answered at `now`. */

@@ -90,6 +90,7 @@ struct timing {
     int64_t read, began, handled;
     int64_t done; /* 0: when it was answered; -1: it is in its handler */
     uint32_t bytes;
+    bool of_follower; /* a Fetch */
 };
 
 struct request {
