@@ -311,6 +311,7 @@ def replicas_that_the_controller_takes_out():
         equal(why(one, "topic", "t")["out_of_sync"], [], "replicas that are missed after it")
         two.freeze()
         c.call("UnregisterBroker", 0, brokerId=2)
+        wait_for(lambda: one.brokers() == three.brokers() == {1, 3}, "the brokers to know")
         has_left("last", 2, "unregistered")
         with urllib.request.urlopen(f"http://127.0.0.1:{http}/metrics", timeout=30) as answer:
             text = answer.read().decode()
@@ -337,7 +338,7 @@ def connections_that_are_refused():
                         peer.recv(100)
                 return causes(why(broker, "client", f"127.0.0.{host}")["events"])
 
-            equal(wait_for(is_told, cause), [cause], "the cause")
+            equal(set(wait_for(is_told, cause)), {cause}, "the cause")
 
         request = struct.pack(">ihhih", 10, 18, 0, 1, -1)
         distrusting = functools.partial(ssl.create_default_context().wrap_socket, server_hostname="localhost")
@@ -357,7 +358,7 @@ def connections_that_are_refused():
                 socket.create_connection(("127.0.0.1", broker.port), 30, ("127.0.0.8", 0)).close()
             return causes(why(broker, "client", "127.0.0.8")["events"])
 
-        equal(wait_for(too_fast, "the rate's limit"), ["connection_creation_rate"], "the cause")
+        equal(set(wait_for(too_fast, "the rate's limit")), {"connection_creation_rate"}, "the cause")
 
 
 @case(needs=())

@@ -216,7 +216,7 @@ def a_certificate_that_expires():
 def a_certificate_of_another_listener():
     """Alerts connect in the clear. Of the two listeners with TLS, the second one's certificate expires first."""
     with certificates.Secured(inner=True) as broker, Receiver() as receiver:
-        soon = broker.authority.sign("/O=Tests/CN=broker", days=5)
+        soon = broker.authority.sign("/O=Tests/CN=broker", to=broker.authority.path("soon.pem"), days=5)
         broker.configure({"listener.name.inner.ssl.keystore.location": soon})
         with Door(broker.start().bootstrap, *options(alertmanagers=receiver.url)):
             check("listener INNER" in receiver.fires("CertificateExpiring", node=1)["description"], "it does not name the listener")
