@@ -127,7 +127,7 @@ def very_many(n):
     yield "StreamsGroupHeartbeat", 0, {**who, "memberEpoch": 0, "topology": {"epoch": 0, "subtopologies": parts}}
 
 
-@case(needs=(), seconds=60)
+@case(needs=(), seconds=240)  # Python needs half a minute to encode the requests
 def very_many_names():
     """The time for these requests must grow linearly. Quadratic time would be minutes, for all clients of the
     thread."""
