@@ -87,12 +87,14 @@ endforeach
 small = static_library('small', small_src, generated, include_directories: inc, dependencies: compile_deps,
   c_args: ['-Os', '-g1'], override_options: ['unity=on', 'unity_size=@0@'.format(unity_size)], build_by_default: false)
 optimized = get_option('optimization') == '2'
+# A precompiled header saves a tenth of a first build's time. ccache saves more, but cannot cache what uses one.
+prelude = cc.cmd_array()[0].endswith('ccache') or cc.get_id() != 'gcc' ? [] : ['src/base/prelude.h']
 rare = static_library('rare', rare_src, generated, include_directories: inc, dependencies: compile_deps,
-  c_args: optimized ? ['-O1'] : [], build_by_default: false)
+  c_args: optimized ? ['-O1'] : [], c_pch: prelude, build_by_default: false)
 tools = static_library('tools', tools_src, generated, include_directories: inc, dependencies: compile_deps,
-  c_args: optimized ? ['-Og'] : [], build_by_default: false)
+  c_args: optimized ? ['-Og'] : [], c_pch: prelude, build_by_default: false)
 libottla = static_library('ottla', ottla_src, generated, include_directories: inc, dependencies: compile_deps,
-  objects: [small.extract_all_objects(recursive: false), rare.extract_all_objects(recursive: false),
+  c_pch: prelude, objects: [small.extract_all_objects(recursive: false), rare.extract_all_objects(recursive: false),
     tools.extract_all_objects(recursive: false)])
 own_link_args = in_itself ? cc.get_supported_link_arguments(['-static-libstdc++', '-static-libgcc']) : []
 # Fewer bytes to relocate at a start, for glibc 2.36 and later. Linkers on older systems know the option, too: it must run here.

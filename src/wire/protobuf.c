@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-enum { VARINT_MAX = 10, TYPE_BITS = 3, NUMBER_MAX = (1 << 29) - 1 };
+enum { VARINT_BYTES = 10, TYPE_BITS = 3, NUMBER_MAX = (1 << 29) - 1 };
 
 static uint64_t varint(struct protobuf *in) {
     uint64_t value = 0;
-    for (int i = 0; i < VARINT_MAX; i++) {
+    for (int i = 0; i < VARINT_BYTES; i++) {
         if (in->p == in->end) break;
         uint8_t byte = *in->p++;
         value |= (uint64_t)(byte & 127) << (7 * i);

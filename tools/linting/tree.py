@@ -137,5 +137,6 @@ class Tree:
             raise SystemExit(f"lint: there is no {path}: build first (make build)")
         with open(path, encoding="utf-8") as f:
             entries = json.load(f)
-        return {os.path.relpath(os.path.normpath(os.path.join(e["directory"], e["file"])), self.root): (e["command"], e["directory"])
-                for e in entries}
+        precompiled = " -fpch-preprocess -include prelude.h"  # only gcc can read it, and no source needs it
+        return {os.path.relpath(os.path.normpath(os.path.join(e["directory"], e["file"])), self.root):
+                (e["command"].replace(precompiled, ""), e["directory"]) for e in entries if not e["file"].endswith(".h")}
