@@ -209,6 +209,29 @@ def listed_doors_with_https_and_logins():
 
 
 @case(seconds=120, needs=())
+def passwords_go_only_to_doors_that_prove_their_host():
+    """Any user can announce a door, so one without a certificate for its host is as good as a stranger."""
+    with Guarded(**QUICK).start() as broker, tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        authority = certificates.Authority(folder)
+        settings = {"schemas.client.sasl.username": "bob", "schemas.client.sasl.password": "b", "rest.ssl.truststore.type": "PEM",
+                    "rest.ssl.truststore.location": authority.certificate, "rest.ssl.endpoint.identification.algorithm": ""}  # fmt: skip
+        options = [word for name, value in settings.items() for word in ("-X", f"ottla.{name}={value}")]
+
+        def door(scheme, *more):
+            opened = stack.enter_context(Door(broker.guarded, *SCRAM, *options, *more, listen=f"{scheme}://127.0.0.1:0"))
+            opened.login = "Basic " + base64.b64encode(b"alice:secret").decode()
+            return opened
+
+        asking = door("http")
+        for what, other, expected in (
+            ("plain HTTP", door("http"), 40403),
+            ("its host's certificate", door("https", "--certificate", authority.sign("/CN=localhost")), 200),
+            ("another certificate", door("https", "--certificate", authority.sign("/CN=bob", hosts=("DNS:bob.invalid",))), 50302),
+        ):
+            equal(code(ask(asking, f"{Consumer(other, 'g').path}/subscription")), expected, what)
+
+
+@case(seconds=120, needs=())
 def an_instance_outlives_its_broker():
     with Broker("ottla", extra=QUICK) as broker, Door(broker.start().bootstrap) as door:
         door.create("t")

@@ -126,8 +126,15 @@ static void read_announcement(const struct doors *d, struct kstr text, struct ad
         return;
     }
     if (number_parse(kstr_of(words[PORT]), 1, UINT16_MAX, &port)) return;
+    bool is_plain = !strcmp(words[SCHEME], "http");
+    if (is_plain && web_users_log_in(d->o.users)) { /* anybody could be listening on that port */
+        LOG_LIMITED(LOG_WARN, "web",
+                    "a REST server without HTTPS is not trusted with passwords; list all in " CONFIG_REST
+                    "peers");
+        return;
+    }
     const char *host = trusted_host(d, words, a, r);
-    if (host) add_url(list, strcmp(words[SCHEME], "http") ? "https" : "http", host, port);
+    if (host) add_url(list, is_plain ? "http" : "https", host, port);
 }
 
 static int16_t group_error(const void *response) {
@@ -230,6 +237,8 @@ struct tls_cell *doors_tls(struct doors *d) {
         d->has_tried_tls = true;
         strbuf_init(&why, SENTENCE);
         tls_settings_read(&settings, tls_setting, d);
+        /* otherwise any client's certificate would pass for an announced door's */
+        if (!d->o.settings->peers && web_users_log_in(d->o.users)) settings.identification = "https";
         if (tls_context_open(&settings, TLS_CLIENT, &context, &why))
             LOG_ERROR("web", "other REST servers cannot be reached by HTTPS: %s", strbuf_str(&why));
         else

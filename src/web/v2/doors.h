@@ -1,8 +1,9 @@
 /* The other doors of the cluster, to which requests for their consumer instances are passed on.
  *
  * Either ottla.rest.peers lists them, or they find each other: a door that has instances is a member of the
- * group __ottla_doors, with its address in its client id. Requests carry passwords, and whoever may read all
- * groups can join that one. So an announced address counts only if it is on this machine or on a broker's.
+ * group __ottla_doors, with its address in its client id. Whoever may read all groups can join that one, so
+ * an announcement proves nothing. It counts only if its address is on this machine or on a broker's. Where
+ * users log in, requests carry their passwords: there it must be HTTPS too, with that host's certificate.
  *
  * Any thread. */
 #ifndef OTTLA_WEB_V2_DOORS_H
