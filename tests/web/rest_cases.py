@@ -91,6 +91,8 @@ def records_arrive_as_they_were_typed():
             entries = {"entries": [{"id": "a", "value": {"data": 1}}, {"id": "b", "partition_id": 7, "value": {"data": 2}}]}
             status, answer = door.v3("topics/t/records:batch", "POST", entries)
             equal((status, [e["id"] for e in answer["successes"]], [e["id"] for e in answer["failures"]]), (207, ["a"], ["b"]), "batch")
+            answer = door.v3("topics/t/records:batch", "POST", {"entries": ["text", None]})[1]
+            equal((answer["successes"], [e["error_code"] for e in answer["failures"]]), ([], [422, 422]), "entries that are no records")
 
 
 @case(needs=())

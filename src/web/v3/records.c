@@ -157,6 +157,7 @@ static const char *take_headers(struct web_request *q, json_t *list, struct web_
     if (!list || json_is_null(list)) return NULL;
     if (!json_is_array(list) || n > HEADERS_MAX) return wrong;
     r->headers = arena_calloc(&q->admin.arena, n + 1, sizeof *r->headers);
+    if (!r->headers) return "there is no memory";
     json_array_foreach(list, i, h) {
         const json_t *name = json_object_get(h, "name"), *value = json_object_get(h, "value");
         struct kbytes bytes = KBYTES_NULL;
@@ -192,6 +193,10 @@ static void take_record(struct web_request *q, json_t *object, struct kstr typed
     const json_t *partition = json_object_get(object, "partition_id"), *id = json_object_get(object, "id");
     if (json_is_string(id)) to->id = (struct kstr){json_string_value(id), (int32_t)json_string_length(id)};
     to->code = WRONG;
+    if (!json_is_object(object)) { /* it would be written as a record without key and value */
+        to->wrong = "a record must be a JSON object";
+        return;
+    }
     to->wrong =
         take_data(q, e, true, json_object_get(object, "key"), json_typed_member(typed, "key"), &r->key);
     if (!to->wrong)
