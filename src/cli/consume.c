@@ -309,7 +309,8 @@ static int parse_options(struct consumer *k) {
     k->insists = cli_has(c, "decode") || cli_has(c, "registry");
     if (k->insists && cli_has(c, "raw"))
         return cli_wrong_usage("--raw cannot be used with --decode or --registry");
-    if (k->insists || (k->format == CONSUME_JSON && !cli_has(c, "raw")))
+    /* Scripts read --json, so its form must not change when somebody registers a schema. */
+    if (k->insists || (k->format == CONSUME_JSON && !c->json && !cli_has(c, "raw")))
         k->schemas = record_schemas_create(c);
     int status = parse_from(k);
     return status ? status : c->failed;
@@ -385,16 +386,15 @@ static const struct cli_option options[] = {
     {'d', "delimiter", "TEXT", "between key and value (\\t, a tab)"},
     {0, "isolation", "LEVEL", "whether to show records of open and aborted transactions",
      "read_uncommitted read_committed"},
-    {0, "decode", NULL, "print keys and values that have a schema as JSON in every format, not only in json"},
+    {0, "decode", NULL, "print keys and values that have a schema as JSON, also without -f json"},
     {0, "raw", NULL, "decode nothing, and do not ask the schema registry"},
     SCHEMA_REGISTRY_OPTION,
     {0},
 };
 static const struct cli_example examples[] = {
     {"ottla consume orders", "new records, until Ctrl-C"},
-    {"ottla consume orders -e -f json", "everything, with keys, headers, offsets and timestamps"},
-    {"ottla consume orders -e -f json --raw > dump.jsonl",
-     "the same without decoding, for any other cluster"},
+    {"ottla consume orders -e -f json > dump.jsonl",
+     "everything, with keys, headers, offsets and timestamps"},
     {"ottla consume orders --from -5 -e -f key-value", "the last five of each partition"},
     {"ottla consume orders --from-time 15m", "the last 15 minutes, then new records"},
     {"ottla consume orders -g billing", "as a member of a group"},
@@ -403,7 +403,8 @@ static const struct cli_example examples[] = {
 static const char details[] =
     "It waits for more records until Ctrl-C; with -e it stops at the end of the topic.\n"
     "With --timeout-ms it stops when no record has arrived for that long.\n"
-    "With -f json, keys and values in Avro, Protobuf or JSON Schema are decoded by the cluster's registry.";
+    "With -f json, keys and values in Avro, Protobuf or JSON Schema are decoded by the cluster's registry.\n"
+    "Their bytes follow in keyBase64 and valueBase64. --json prints the same lines without decoding.";
 const struct cli_command cli_consume_command = {"consume",
                                                 "TOPIC...",
                                                 "read records to standard output",

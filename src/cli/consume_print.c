@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/mem.h"
+#include "cli/produce.h"
 #include "cli/text.h"
 #include "wire/types.h"
 
@@ -32,12 +33,13 @@ static struct record_part part_of(const struct consumed *c, bool is_key) {
         c->headers, c->headers_n};
 }
 
-/* The bytes follow their decoded form if `ottla produce` could not make them again from that. */
+/* The bytes follow their decoded form, for `ottla produce`: in another cluster the id means nothing, or
+ * another schema. */
 static void add_json_part(struct strbuf *out, const struct consumed *c, bool is_key) {
     const char *name = is_key ? "key" : "value";
     struct record_part part = part_of(c, is_key);
     const struct decoded_part *d = c->schemas ? record_schemas_decode(c->schemas, &part) : NULL;
-    if (!d) {
+    if (!d || !produce_can_parse(d->json.s, d->json.len)) {
         add_bytes(out, name, part.bytes, part.len);
         return;
     }
@@ -47,7 +49,6 @@ static void add_json_part(struct strbuf *out, const struct consumed *c, bool is_
         strbuf_addf(out, ",\"%sMessage\":", name);
         strbuf_add_json(out, d->message.s, d->message.len);
     }
-    if (record_schemas_is_exact(c->schemas, &part)) return;
     strbuf_adds(out, ",");
     add_base64(out, name, part.bytes, part.len);
 }

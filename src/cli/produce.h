@@ -49,6 +49,9 @@ void produce_split(struct produce_record *r, const char *line, size_t n, const c
  * JSON. keySchemaId, keyMessage and the same for the value go into key_schema and value_schema. 0 or
  * OE_MALFORMED with `why`. */
 int produce_parse_json(struct produce_record *r, const char *line, size_t n, char why[200]);
+/* Whether this JSON can be a key or value in such a line. Some valid JSON cannot: a name twice, a NUL in a
+ * name, half a surrogate pair, a number beyond a double's range. */
+bool produce_can_parse(const char *json, size_t n);
 
 extern const struct cli_command cli_produce_command;
 

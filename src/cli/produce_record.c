@@ -46,6 +46,7 @@ void produce_split(struct produce_record *r, const char *line, size_t n, const c
 
 /* jansson checks the line and decodes its strings. All other values are sent as they were typed
  * (wire/json_typed.h). */
+enum { LINE_FLAGS = JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL };
 
 /* Takes the bytes of a field: those of a string, null, or any other value as typed. base64: decodes a
  * field with that suffix. *at gets an offset in r->bytes rather than a pointer, because the buffer may
@@ -143,11 +144,17 @@ static int take_field(struct produce_record *r, const char *name, json_t *v, str
     return 0;
 }
 
+bool produce_can_parse(const char *json, size_t n) {
+    json_t *v = json_loadb(json, n, LINE_FLAGS | JSON_DECODE_ANY, NULL);
+    bool can = v != NULL;
+    json_decref(v);
+    return can;
+}
+
 int produce_parse_json(struct produce_record *r, const char *line, size_t n, char why[200]) {
     json_error_t error;
     const char *name, *member = memchr(line, '{', n);
-    json_t *v,
-        *top = json_loadb(line, n, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &error);
+    json_t *v, *top = json_loadb(line, n, LINE_FLAGS, &error);
     struct places at = {-1, -1, false};
     r->json = top;
     if (!top || !json_is_object(top)) {

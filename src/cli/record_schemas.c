@@ -48,7 +48,6 @@ struct record_schemas {
     int64_t resting_ms;   /* until when the registry is left alone; 0: it has never failed */
     bool has_told_misfit;
     struct decoded_part decoded;
-    struct schema *decoded_by; /* borrowed from `known` */
     struct message_indexes message;
     struct side sides[2]; /* by is_key */
     struct strbuf scratch, why;
@@ -214,23 +213,7 @@ const struct decoded_part *record_schemas_decode(struct record_schemas *s, const
     }
     if (k->schema->type == SCHEMA_PROTOBUF) schema_name(k->schema, &s->message, &d->message);
     d->id = k->id;
-    s->decoded_by = k->schema;
     return d;
-}
-
-static int encode(const struct schema *schema, int32_t id, const struct schema_data *json, struct strbuf *out,
-                  struct schema_problem *why) {
-    strbuf_reset(out);
-    framing_write(schema, id, json->message, out);
-    return schema_encode(schema, json, out, why);
-}
-
-bool record_schemas_is_exact(struct record_schemas *s, const struct record_part *part) {
-    struct schema_data json = {&s->message, (const uint8_t *)s->decoded.json.s, s->decoded.json.len,
-                               .plain = true};
-    struct schema_problem why;
-    return !encode(s->decoded_by, s->decoded.id, &json, &s->scratch, &why) && s->scratch.len == part->len &&
-           !memcmp(s->scratch.s, part->bytes, part->len);
 }
 
 /* ---- encoding ---- */
@@ -293,10 +276,8 @@ const char *record_schemas_encode(struct record_schemas *s, const struct record_
         const struct known *k = find(s, &(struct schema_request){ASK_ID, .number = id}, json);
         if (!k) {
             strbuf_reset(&s->why);
-            strbuf_addf(
-                &s->why,
-                "the registry does not give schema %d; `ottla consume --raw` makes a copy that needs none",
-                id);
+            strbuf_addf(&s->why, "the registry does not give schema %d; name another with --%s-schema", id,
+                        name_of(json->is_key));
             return strbuf_str(&s->why);
         }
         schema = k->schema;
@@ -305,9 +286,10 @@ const char *record_schemas_encode(struct record_schemas *s, const struct record_
     }
     if (!choose_message(s, schema, message)) return misfit(s, json->is_key, id, "it has no such message");
     struct schema_problem why;
-    if (encode(schema, id, &(struct schema_data){&s->message, json->bytes, json->len, .plain = true},
-               &side->bytes, &why))
-        return misfit(s, json->is_key, id, why.text);
+    struct schema_data data = {&s->message, json->bytes, json->len, .plain = true};
+    strbuf_reset(&side->bytes);
+    framing_write(schema, id, &s->message, &side->bytes);
+    if (schema_encode(schema, &data, &side->bytes, &why)) return misfit(s, json->is_key, id, why.text);
     *bytes = side->bytes.s;
     *len = side->bytes.len;
     return NULL;

@@ -30,8 +30,6 @@ void record_schemas_free(struct record_schemas *s); /* s may be NULL */
 /* Valid until the next call. NULL: it has no schema that the registry knows, or does not fit it. The first
  * trouble with the registry, and the first with a value, are told on stderr. */
 const struct decoded_part *record_schemas_decode(struct record_schemas *s, const struct record_part *part);
-/* Whether encoding what was just decoded gives the same bytes. */
-bool record_schemas_is_exact(struct record_schemas *s, const struct record_part *part);
 /* Whether the registry could not be asked. */
 bool record_schemas_has_failed(const struct record_schemas *s);
 

@@ -121,7 +121,11 @@ def records():
         ottla("schema", "register", "orders-key", stdin='"string"')
         ottla.refused("line 2: the value does not fit schema 2: id: expected long", "produce", "orders", "-s", "latest", "--key-schema", "3",
                       "-k", "|", stdin=f'"k"|{LINE}\n"k"|{{"id":"1"}}\n')  # fmt: skip
-        check(f'"key":"k","keySchemaId":3,"value":{LINE},"valueSchemaId":2,"headers"' in ottla("consume", "orders", "-e", "--json"), "decoded")
+        decoded = ottla("consume", "orders", "-e", "-f", "json")
+        check(f'"key":"k","keySchemaId":3,"keyBase64":"AAAAAAMCaw==","value":{LINE},"valueSchemaId":2,"valueBase64"' in decoded, decoded)
+        equal(ottla("consume", "orders", "-e", "--json", "--decode"), decoded, "--json --decode")
+        plain = ottla.json("consume", "orders", "-e")
+        equal((list(plain)[4:], plain["key"]), (["key", "valueBase64", "headers"], "\0\0\0\0\3\2k"), "--json decodes nothing")
         equal(ottla("consume", "orders", "-e", "-f", "key-value", "--decode"), f'"k"\t{LINE}\n', "--decode")
         check(ottla("consume", "orders", "-e").startswith("\0\0\0\0\2"), "other formats print the bytes")
 
@@ -139,7 +143,23 @@ def records():
         equal(values, [{"name": "é"}, None, "text", {"name": 1}, "\0\0\0\0\x09?", {"id": 1, "price": None}, "\0\0\0\0\2\2"], "values")
         ottla("produce", "copy", "-f", "json", stdin=dump)
         equal([{**r, "topic": "orders"} for r in ottla.records("copy", "--raw")], ottla.records("orders", "--raw"), "the copy")
-        ottla.refused("--raw", "produce", "copy", "-f", "json", stdin='{"value":1,"valueSchemaId":99}\n')
+        ottla.refused("does not give schema 99", "produce", "copy", "-f", "json", stdin='{"value":1,"valueSchemaId":99}\n')
+
+
+@own_broker
+def dump_for_another_cluster():
+    with Broker("ottla").start() as source, Broker("ottla").start() as target:
+        here, there = Commands("-b", source.bootstrap), Commands("-b", target.bootstrap)
+        here("schema", "register", "counts-value", stdin={"type": "map", "values": "int"})
+        maps = [b"\2\2a\2\0", b"\4\2a\2\2a\4\0", b"\2\2\0\2\0"]  # an ordinary one, a key twice, a NUL as a key
+        here("produce", "counts", "-f", "json", stdin="".join(json.dumps({"valueBase64": in_base64(b"\0\0\0\0\1" + m)}) + "\n" for m in maps))
+        dump = here("consume", "counts", "-e", "-f", "json")
+        check('"value":{"a":1}' in dump, dump)
+        there("produce", "no-registry", "-f", "json", stdin=dump)
+        there("schema", "register", "other", stdin={"type": "map", "values": "double"})
+        there("produce", "same-id", "-f", "json", stdin=dump)
+        for topic in "no-registry", "same-id":
+            equal([{**r, "topic": "counts"} for r in there.records(topic, "--raw")], here.records("counts", "--raw"), topic)
 
 
 @own_broker
@@ -152,7 +172,7 @@ def protobuf():
         ottla.refused("no Protobuf message", "produce", "users", "-s", "latest", "--value-message", "shop.C")
         got = ottla.records("users")
         equal([(r["value"], r["valueMessage"]) for r in got], [({"a": 1}, "shop.A"), ({"user_name": "x"}, "shop.B.C")], "decoded")
-        ottla("produce", "users", "-f", "json", stdin=json.dumps(got[1]))
+        ottla("produce", "users", "-f", "json", stdin=json.dumps({k: v for k, v in got[1].items() if k != "valueBase64"}))
         equal([r["value"] for r in ottla.records("users", "--raw")], ["\0\0\0\0\1\0\x08\1", *["\0\0\0\0\1\4\2\0\n\1x"] * 2], "bytes")
 
 
