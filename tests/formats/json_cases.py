@@ -252,4 +252,21 @@ def large_schemas_and_data_are_not_quadratic():
         equal(d.parse("JSON", nested(100, NUMBER)).conflicts(d.parse("JSON", nested(100, INTEGER))), [], "deep conflicts")
 
 
+@case(needs=())
+def comparing_is_not_quadratic():
+    with Driver(memory=1 << 30, seconds=50) as d:
+        many = d.parse("JSON", {"allOf": [*({"maxLength": 9 + i} for i in range(50000)), {"maxLength": 0}]})
+        check(many.conflicts(d.parse("JSON", {"type": "string", "enum": [*range(500000), "a"]})), "values of a type that the writer lacks")
+        empty = d.parse("JSON", {"allOf": [{}] * 300000, "maxLength": 0})
+        check(empty.conflicts(d.parse("JSON", {"allOf": [{"maxLength": 9}] * 20000})), "two long lists")
+
+
+@case(needs=())
+def a_stored_keyword_of_the_wrong_kind_is_ignored():
+    with Driver() as d:
+        lax = d.parse("JSON", {**DRAFT_2019, "dependencies": {"a": ["b"]}, "dependentRequired": "x" * 1000000}, stored=True)
+        equal([c.rule for c in lax.conflicts(d.parse("JSON", {}))], ["DEPENDENCY_ARRAY_ADDED"], "conflicts")
+        says(refusal(lax.check, '{"a":1}'), "needs the property 'b'")
+
+
 main()

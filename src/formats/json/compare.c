@@ -83,6 +83,11 @@ struct writer writer_of(struct comparison *c, const struct node *n) {
     return w;
 }
 
+bool writer_has_type_of(struct comparison *c, const struct writer *w, const struct jvalue *v) {
+    c->budget.steps -= 1 + (v->kind == J_NUMBER ? v->len / 8 : 0);
+    return type_of(v) & w->types;
+}
+
 static void gather(struct comparison *c, struct nodes *family, const struct node *n, bool surely) {
     if (!n || !include(c, family, n)) return;
     if (is_unknowable(c, n)) c->budget.steps = -1;
@@ -203,7 +208,7 @@ static bool accepts_listed_values(struct comparison *c, const struct node *r, co
     if (!values || c->dynamic) return false;
     for (uint32_t i = 0; i < values->len && c->budget.steps >= 0; i++) {
         const struct jvalue *v = &values->items[i];
-        bool refused = type_of(v) & w->types && node_validate(r, v, &c->budget, NULL);
+        bool refused = writer_has_type_of(c, w, v) && node_validate(r, v, &c->budget, NULL);
         for (uint32_t k = 0; k < w->all.n && refused; k++)
             refused = !node_validate(w->all.at[k], v, &c->budget, NULL);
         if (refused) return false;
@@ -217,9 +222,9 @@ static void compare_all_parts(struct comparison *c, const struct node *r, const 
     if (is_unknowable(c, r)) c->budget.steps = -1;
     ask(c, r, PART_KEYWORDS, w, at);
     compare(c, r->one[REF], w, at);
+    uint32_t before = 0;
+    for (uint32_t k = 0; c->loud && k < w->all.n; k++) before += w->all.at[k]->many[ALL_OF].n;
     for (uint32_t i = 0; i < r->many[ALL_OF].n && goes_on(c); i++) {
-        uint32_t before = 0;
-        for (uint32_t k = 0; c->loud && k < w->all.n; k++) before += w->all.at[k]->many[ALL_OF].n;
         if (before && i >= before && !covers(c, r->many[ALL_OF].at[i].node, w))
             conflict(c, "PRODUCT_TYPE_EXTENDED", at,
                      "The %s schema's allOf has more schemas than the %s one's", c->reader, c->writer);

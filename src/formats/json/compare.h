@@ -65,6 +65,8 @@ void conflict(struct comparison *c, const char *rule, const struct jplace *at, c
 void writer_add(struct comparison *c, struct writer *w, const struct node *n);
 struct writer writer_copy(const struct writer *w);
 struct writer writer_of(struct comparison *c, const struct node *n);
+/* Pays for the answer: a number's type depends on all of its digits. */
+bool writer_has_type_of(struct comparison *c, const struct writer *w, const struct jvalue *v);
 /* The node and those that it applies in place: all that may apply, or only those that surely do. */
 struct nodes family_of(struct comparison *c, const struct node *n, bool surely);
 /* Notes the conflicts between them. A reader of NULL accepts anything. */

@@ -262,8 +262,8 @@ static void compare_enums(struct comparison *c, const struct node *r, const stru
         if (!w->all.at[k]->values) continue;
         own = w->all.at[k]->values;
         lost = NULL;
-        for (uint32_t i = 0; i < own->len && !lost && --c->budget.steps >= 0; i++)
-            if (type_of(&own->items[i]) & w->types &&
+        for (uint32_t i = 0; i < own->len && !lost && c->budget.steps >= 0; i++)
+            if (writer_has_type_of(c, w, &own->items[i]) &&
                 !jvalue_is_among(&own->items[i], r->values, &c->budget.steps))
                 lost = &own->items[i];
         if (!lost) return;

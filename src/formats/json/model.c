@@ -57,7 +57,8 @@ const struct jvalue *node_dependencies(const struct node *n) {
     if (!n->depends) return NULL;
     const struct jvalue *newer =
         n->resource->draft >= DRAFT_2019 ? jvalue_get(n->source, "dependentRequired") : NULL;
-    return newer ? newer : jvalue_get(n->source, "dependencies");
+    /* A stored schema may have a value of the wrong kind there. */
+    return newer && newer->kind == J_OBJECT ? newer : jvalue_get(n->source, "dependencies");
 }
 
 const struct node *node_target(const struct node *n) {
