@@ -349,4 +349,13 @@ def change_events():
         equal((event["before"], event["after"]["column_7"], event["source"]), (None, 7, {"snapshot": "false"}), "an event")
 
 
+@case(needs=())
+def endless_defaults_fit_the_stack_of_a_worker():
+    with Driver(stack=448 << 10) as d:
+        for default in "{}", '{"unknown":' + "[" * 990 + "]" * 990 + "}":
+            s = d.parse("AVRO", '{"type":"record","name":"R","fields":[{"name":"a","type":["R","null"],"default":' + default + "}]}")
+            for given in 0, 300, 498:
+                refused("endless", "LIMIT", "deep", s.encode, '{"a":' * given + "{}" + "}" * given)
+
+
 main()

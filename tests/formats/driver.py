@@ -77,15 +77,15 @@ class Schema:
 
 
 class Driver:
-    """memory (bytes of address space) and seconds (of processor time) cap the program's whole life."""
+    """memory (bytes of address space), stack (bytes) and seconds (of processor time) cap the program's whole life."""
 
-    def __init__(self, memory=None, seconds=None):
+    def __init__(self, memory=None, seconds=None, stack=None):
         other = os.environ.get("FORMATS_DRIVER")
         build = os.environ.get("BUILD") or os.path.join(ROOT, "build")
         program = other or os.path.join(build, "tests", "formats", "driver")
         self.process = subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        for what, most in ((resource.RLIMIT_AS, memory), (resource.RLIMIT_CPU, seconds)):
-            if most and not other:  # a sanitizer needs much more of both
+        for what, most in ((resource.RLIMIT_AS, memory), (resource.RLIMIT_CPU, seconds), (resource.RLIMIT_STACK, stack)):
+            if most and not other:  # a sanitizer needs much more of each
                 resource.prlimit(self.process.pid, what, (most, most))
 
     def __enter__(self):

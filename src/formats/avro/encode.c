@@ -22,8 +22,9 @@ struct encoder {
     bool plain, in_default;
     bool judging, loosely; /* avro_judge_default */
     int64_t steps;
-    int depth;
+    int depth, defaults; /* values, and defaults, around the one at hand */
     struct avro_fault fault;
+    struct schema_problem unread; /* here, and not on the stack of each default */
 };
 
 /* All functions that return a bool set e->fault with false. */
@@ -141,17 +142,23 @@ static bool encode_default(struct encoder *e, const struct avro_member *field) {
     const char *text = field->notes->default_value;
     size_t len = strlen(text);
     if (!spend(e, (int64_t)len)) return false;
+    /* A default takes more stack than other values, and the door's workers have only 512 KiB. */
+    if (e->defaults == SCHEMA_DEPTH_MAX) {
+        avro_fault_set(&e->fault, OE_LIMIT, "defaults are nested more than %d deep", SCHEMA_DEPTH_MAX);
+        return false;
+    }
     uint64_t memory[16];
     struct arena arena;
-    struct schema_problem why;
     struct tree *json;
     arena_init_with(&arena, memory, sizeof memory, TREE_BYTES_MAX);
-    bool outer = e->in_default, ok = !tree_parse(text, len, TREE_DATA, &arena, &json, &why);
+    bool outer = e->in_default, ok = !tree_parse(text, len, TREE_DATA, &arena, &json, &e->unread);
     e->in_default = true;
+    e->defaults++;
     if (ok)
         ok = encode(e, field->type, json);
     else
         avro_fault_set(&e->fault, OE_LIMIT, "the default is too large");
+    e->defaults--;
     e->in_default = outer;
     arena_free(&arena);
     return ok;
