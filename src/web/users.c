@@ -372,9 +372,20 @@ static int log_in(struct web_users *u, struct kstr name, struct kstr password, c
     return err;
 }
 
+/* The other mechanisms would ignore the password, and log in with the door's own token or ticket. */
+static bool checks_passwords(const struct web_cluster *c) {
+    const char *name = c->get(c->from, "sasl.mechanism");
+    return !name || !strcasecmp(name, "PLAIN") || !strncasecmp(name, "SCRAM-", strlen("SCRAM-"));
+}
+
 int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password, const char *address,
                           struct web_user **out, struct strbuf *why) {
     *out = NULL;
+    if (!checks_passwords(&u->cluster)) {
+        strbuf_adds(why, "this server's sasl.mechanism takes no passwords; send a bearer token, or start it "
+                         "with PLAIN or SCRAM");
+        return OE_INVALID;
+    }
     if (is_text(name) && is_text(password)) return log_in(u, name, password, address, out, why);
     strbuf_adds(why, "a name and a password are needed");
     return OE_INVALID;

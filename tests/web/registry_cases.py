@@ -9,6 +9,7 @@ import re
 import resource
 import socket
 import struct
+import tempfile
 import time
 import uuid
 from urllib.parse import quote
@@ -400,6 +401,12 @@ def the_rights_of_a_subject_are_those_of_its_topic():
         equal([Registry(address, t).get("/schemas/ids/3") for t in (token("bob", 3600), token("alice", -3600), "Bearer a b")],
               [40301, 40101, 40101], "tokens")
 
+        with tempfile.NamedTemporaryFile("w", encoding="utf-8") as file:
+            print(token("alice", 3600).split()[1], file=file, flush=True)
+            own = ("-X", "sasl.mechanism=OAUTHBEARER", "-X", f"sasl.oauthbearer.token.endpoint.url=file:{file.name}")
+            with Door(broker.guarded, *SCRAM[:2], *own) as other:
+                equal([other.ask("/v3/clusters", headers={"Authorization": login})[0] for login in (basic("any", "thing"), token("bob", 3600))],
+                      [401, 200], "at a door that has a token of its own")
         with Door(broker.guarded, *SCRAM) as other:
             without = Registry(other.address, alice.login)
             check(without.get("/subjects") == 50001 and "ottla.schemas.client.sasl.username" in without.own.message, "a door without a login")
