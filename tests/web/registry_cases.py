@@ -378,6 +378,8 @@ def the_rights_of_a_subject_are_those_of_its_topic():
             equal(door.v3("acls", "POST", allow("User:alice", operation, "orders"))[0], 201, "an ACL")
         wait_for(lambda: alice.register("orders-key", ONE) == 4 and alice.ask("PUT", "/config/orders-key", {}) == {}, "the new rights")
         equal(admin.register("pay-key", ONE), 4, "the same schema")
+        equal([admin.register(name, TWO) for name in ("pay-Two", ":.us:orders-Two")], [5, 1], "one schema in two contexts")
+        equal([alice.get(f"/schemas/guids/{guid(TWO)}")["schema"], bob.get(f"/schemas/guids/{guid(TWO)}")], [TWO, 40301], "by guid")
         alice.expect(
             ("GET /schemas/ids/4", {"subject": "orders-key"}),
             ("GET /schemas/ids/4/subjects", ["orders-key"]),

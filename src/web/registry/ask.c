@@ -1,5 +1,7 @@
 #include "web/registry/ask.h"
 
+#include <stdlib.h>
+
 #include "base/err.h"
 #include "registry/settings.h"
 #include "registry/subject.h"
@@ -73,11 +75,27 @@ const struct registry_version *ask_by_id(struct ask *k, int32_t id, const char *
     return v ? rights_see_id(k, v) : NULL;
 }
 
+/* A guid has an id in each context that has its schema, and the right to one of them is enough. */
+static const struct registry_version *see_guid(struct ask *k, const struct registry_version *first) {
+    const struct registry_version *seen = rights_see_id(k, first);
+    size_t n;
+    if (k->answer.code != REGISTRY_DENIED) return seen;
+    const char **contexts = registry_names(k->snapshot, NAMES_CONTEXTS, NULL, &n);
+    for (size_t i = 0; i < n && k->answer.code == REGISTRY_DENIED; i++) {
+        const struct registry_version *v = registry_by_guid(k->snapshot, first->schema->guid, contexts[i]);
+        if (!v || v == first) continue;
+        k->answer.code = 0;
+        seen = rights_see_id(k, v);
+    }
+    free(contexts);
+    return seen;
+}
+
 const struct registry_version *ask_by_guid(struct ask *k, const uint8_t guid[GUID_BYTES]) {
     const struct registry_version *v = registry_by_guid(k->snapshot, guid, NULL);
     char text[GUID_TEXT];
     if (!v) registry_refuse(&k->answer, REGISTRY_NO_SCHEMA, "Schema %s not found", guid_format(guid, text));
-    return v ? rights_see_id(k, v) : NULL;
+    return v ? see_guid(k, v) : NULL;
 }
 
 /* Somebody without the right is not told whether it exists. */
