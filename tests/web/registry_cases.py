@@ -386,6 +386,7 @@ def the_rights_of_a_subject_are_those_of_its_topic():
             ("POST /subjects/:.eu:orders-com.acme.Order/versions", body(ONE), {"id": 1}),
             ("POST /subjects/orders-archive/versions", body(ONE), 40301),
             ("POST /subjects/orders-Spy/versions", body(avro("Spy", x="Pay"), references=[reference("Pay", "pay-value")]), 40301),
+            ("POST /subjects/orders-Spy/versions", body(avro("Spy", x="Pay"), references=[reference("Pay", "pay-value", 2)]), 40301),
             ("PUT /config/orders-Spy", {"alias": "pay-value"}, {}),
             ("GET /subjects/orders-Spy/versions/1", 40301),
             ("PUT /mode/orders-New", {"mode": "IMPORT"}, 40301),

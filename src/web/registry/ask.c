@@ -111,24 +111,29 @@ const struct registry_version *ask_by_version(struct ask *k, const char *subject
     return if_visible(k, subject, registry_find(k->snapshot, subject, version, deleted, &k->answer));
 }
 
-/* A reference would show what it names. A draft that has too many is refused anyway. */
-static bool may_refer(struct ask *k, const char *subject, const struct registry_draft *d) {
+/* A reference would show what it names. A draft that has too many is refused anyway. is_change: it is decided
+ * on a later snapshot, which may have a version that is missing from this one. */
+static bool may_refer(struct ask *k, const char *subject, const struct registry_draft *d, bool is_change) {
     for (size_t i = 0; i < d->schema.reference_count && i < REFERENCES_MAX && !k->answer.code; i++) {
-        const struct registry_version *v =
-            registry_referenced(k->snapshot, subject, &d->schema.references[i]);
+        const struct registry_reference *r = &d->schema.references[i];
+        const struct registry_version *v = registry_referenced(k->snapshot, subject, r);
         if (v) rights_see_version(k, v);
+        if (v || !is_change) continue;
+        const char *missing = subject_qualify(&k->answer.arena, r->subject, subject);
+        if (!missing) return registry_refuse_memory(&k->answer);
+        rights_need(k, missing, ACL_DESCRIBE);
     }
     return !k->answer.code;
 }
 
 const struct registry_version *ask_look_up(struct ask *k, const char *subject, const struct registry_draft *d,
                                            bool deleted) {
-    if (!may_refer(k, subject, d)) return NULL;
+    if (!may_refer(k, subject, d, false)) return NULL;
     return if_visible(k, subject, registry_look_up(k->snapshot, subject, d, deleted, &k->answer));
 }
 
 bool ask_check(struct ask *k, const char *subject, int32_t version, const struct registry_draft *d) {
-    return rights_need(k, subject, ACL_DESCRIBE) && may_refer(k, subject, d) &&
+    return rights_need(k, subject, ACL_DESCRIBE) && may_refer(k, subject, d, false) &&
            registry_check(k->snapshot, subject, version, d, &k->answer);
 }
 
@@ -137,7 +142,7 @@ static bool may_change(struct ask *k, const struct registry_change *c) {
     case CHANGE_REGISTER:
         /* a name that is no subject is refused as such */
         return (subject_is_context(c->subject) || rights_need(k, c->subject, ACL_WRITE)) &&
-               may_refer(k, c->subject, c->draft);
+               may_refer(k, c->subject, c->draft, true);
     case CHANGE_DELETE_VERSION:
     case CHANGE_DELETE_SUBJECT: return rights_need(k, c->subject, ACL_DELETE);
     case CHANGE_SET_MODE: /* an import can use up the ids of everybody */
