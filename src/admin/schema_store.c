@@ -5,9 +5,13 @@
  *   catch up -> decide -> append if nobody else has (admin/schema_writer.c) -> catch up -> answer
  *
  * A store that loses the race decides again. If it keeps losing, it appends a NOOP, and the others then hold
- * back for a moment. That is only for fairness: no promise rests on time. */
+ * back for a moment. That is only for fairness: no promise rests on time.
+ *
+ * While the topic cannot be read or written, only WAITING_MAX changes wait for it. The others are refused, so
+ * that the caller has threads left for reads. */
 #include "admin/schema_store.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +32,9 @@ enum {
     YIELD_MS = 1000, /* to a store that has announced a change */
     LOSSES = 4,      /* in a row, before a store does so */
     CHECK_MS = 1000, /* for which the topic's configuration is trusted */
+    STALL_MS = 5000, /* of a turn, after which the topic is taken to be away */
+    LOOK_MS = 250,   /* between two looks at that */
+    WAITING_MAX = 16,
     RESPONSE_MAX = 256 << 20,
     NS_PER_MS = 1000000,
 };
@@ -40,6 +47,8 @@ struct view {
 struct schema_store {
     int timeout_ms;
     struct schema_reader reader; /* of the thread that has set is_reading */
+    _Atomic int waiting;         /* changes, for a topic that is away */
+    _Atomic int64_t turn_ms; /* when the turn began, or the first of those that timed out before it; or 0 */
 
     struct mutex lock; /* of this paragraph; never held while the cluster is asked */
     struct cond read;
@@ -184,6 +193,50 @@ struct registry *schema_store_peek(struct schema_store *s) {
     return snapshot;
 }
 
+/* ---- waiting ---- */
+
+/* After true, the caller lowers s->waiting again. */
+static bool may_wait(struct schema_store *s, struct registry_answer *a) {
+    if (s->waiting++ < WAITING_MAX) return true;
+    s->waiting--;
+    return refuse(a, KERR_REQUEST_TIMED_OUT, "too many changes are waiting for it; try again later");
+}
+
+static bool wait_for_view(struct schema_store *s, int64_t deadline, struct view *v,
+                          struct registry_answer *a) {
+    if (!may_wait(s, a)) return false;
+    bool ok = read_view(s, deadline, false, v, a);
+    s->waiting--;
+    return ok;
+}
+
+bool schema_store_wait(struct schema_store *s, struct registry_answer *a) {
+    struct view v = {0};
+    bool ok = wait_for_view(s, clock_mono_ms() + s->timeout_ms, &v, a);
+    registry_release(v.snapshot);
+    return ok;
+}
+
+static bool take_turn(struct schema_store *s, int64_t deadline, struct registry_answer *a) {
+    bool has_turn = false, is_waiting = false;
+    while (!has_turn && !a->code) {
+        int64_t now = clock_mono_ms(), began = s->turn_ms;
+        has_turn = mutex_lock_until(&s->turn, (now + LOOK_MS) * NS_PER_MS);
+        if (!has_turn && now + LOOK_MS >= deadline)
+            refuse(a, KERR_REQUEST_TIMED_OUT, "other changes are still being written");
+        else if (!has_turn && !is_waiting && began && began == s->turn_ms && now > began + STALL_MS)
+            is_waiting = may_wait(s, a);
+    }
+    if (is_waiting) s->waiting--;
+    if (has_turn && !s->turn_ms) s->turn_ms = clock_mono_ms();
+    return has_turn;
+}
+
+static void end_turn(struct schema_store *s, const struct registry_answer *a) {
+    if (a->code != REGISTRY_TIMED_OUT) s->turn_ms = 0;
+    mutex_unlock(&s->turn);
+}
+
 /* ---- changing ---- */
 
 struct attempt {
@@ -326,13 +379,11 @@ bool schema_store_change(struct schema_store *s, const struct registry_change *c
     if (t.view.snapshot && !is_fresh && (must_write || a->code || c->verb != CHANGE_REGISTER)) {
         registry_release(t.decided);
         t.decided = NULL;
-        must_write = read_again(&t) && decide(&t);
+        must_write = wait_for_view(s, t.deadline, &t.view, a) && decide(&t);
     }
-    if (must_write && mutex_lock_until(&s->turn, t.deadline * NS_PER_MS)) {
+    if (must_write && take_turn(s, t.deadline, a)) {
         write_in_turn(&t);
-        mutex_unlock(&s->turn);
-    } else if (must_write) {
-        refuse(a, KERR_REQUEST_TIMED_OUT, "other changes are still being written");
+        end_turn(s, a);
     }
     registry_release(t.decided);
     registry_release(t.view.snapshot);

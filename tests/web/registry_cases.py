@@ -16,7 +16,7 @@ from urllib.parse import quote
 
 from lib import identity
 from lib.broker import Broker, free_port
-from lib.case import case, check, equal, main, wait_for
+from lib.case import case, check, equal, frozen, main, wait_for
 from lib.door import AUTHORIZER, SCRAM, Door, allow
 from lib.sasl import Guarded
 from lib.subjects import TYPE, Registry, avro, compact, create_topic, reference, version_record, write_topic
@@ -418,6 +418,24 @@ def the_rights_of_a_subject_are_those_of_its_topic():
             check(weak.get("/subjects") == 50001 and "Read, Write and Create" in weak.own.message, "a login without rights")
             equal(door.v3("acls", "POST", allow("User:bob", "READ", "_schemas"))[0], 201, "an ACL")
             wait_for(lambda: weak.get("/schemas/ids/3/subjects") == ["orders-value"], "the door's new right")
+
+
+@case(seconds=120, needs=())
+def few_changes_wait_for_the_cluster_and_their_rights_are_checked_again():
+    port = free_port()
+    with Guarded(**AUTHORIZER, **{"ottla.web.listeners": f"HTTP://127.0.0.1:{port}"}).start() as broker, Door(broker.bootstrap) as door:
+        alice = Registry(f"http://127.0.0.1:{port}", basic("alice", "secret"))
+        equal(door.v3("acls", "POST", allow("User:alice", "WRITE", "orders"))[0], 201, "an ACL")
+        broker.wait_for_log("console and REST on")
+        wait_for(lambda: alice.register("orders-value", ONE) == 1, "the right")
+        equal(door.v3("acls?resource_type=TOPIC&pattern_type=ANY&operation=ANY&permission=ANY", "DELETE")[0], 200, "no ACL")
+        wait_for(lambda: not door.v3("acls")[1]["data"], "the end of the right")
+        with concurrent.futures.ThreadPoolExecutor(40) as pool:
+            with frozen(broker.process):
+                changes = [pool.submit(alice.register, "orders-value", TWO) for _ in range(40)]
+                wait_for(lambda: sum(change.done() for change in changes) >= 24, "refusals")
+                equal(alice.register("orders-value", ONE), 1, "a known schema")
+            equal(sorted(change.result() for change in changes), [40301] * 16 + [50002] * 24, "the answers")
 
 
 @case(seconds=120, needs=())

@@ -184,7 +184,7 @@ def compaction_frees_no_id_and_hides_no_deletion():
 
 
 class Detour:
-    """A way to a broker on which the next Produce request can be held up, or lose its response."""
+    """A way to a broker on which the next Produce request can be held up, or lose its response; or all of them can stall."""
 
     def __init__(self):
         self.port, self.target = free_port(), free_port()
@@ -201,8 +201,8 @@ class Detour:
             while len(size := client.recv(4, socket.MSG_WAITALL)) == 4:
                 request, fault = client.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL), None
                 if request[:2] == b"\0\0":
-                    fault, self.fault = self.fault, None
-                if fault == "hold":
+                    fault, self.fault = self.fault, "stall" if self.fault == "stall" else None
+                if fault in ("hold", "stall"):
                     self.wait()
                 broker.send_raw(size + request)
                 response = broker.receive_raw()
@@ -255,6 +255,16 @@ def stale_writers(kind):
                 equal(way.during("lose", lambda s=subject: slow.ask("DELETE", f"/subjects/{s}"), several(n))[0], [1], "a response is lost")
             keys = [key for key, _ in read_topic(broker.bootstrap)]
             equal((len(keys), len(set(keys))), (22, 22), "records, and different ones")
+
+            with concurrent.futures.ThreadPoolExecutor(30) as pool:
+
+                def crowd():
+                    changes = [pool.submit(slow.register, "f", avro("F")) for _ in range(30)]
+                    wait_for(lambda: sum(change.done() for change in changes) >= 14, "refusals")
+                    return changes
+
+                first, others = way.during("stall", lambda: slow.register("e", avro("E")), crowd)
+                equal(sorted(change.result() for change in others), [first + 1] * 16 + [50002] * 14, "behind a change that stalls")
 
 
 @case(seconds=120, needs=())

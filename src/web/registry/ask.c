@@ -153,8 +153,26 @@ static bool may_change(struct ask *k, const struct registry_change *c) {
     return rights_need(k, c->subject, ACL_ALTER_CONFIGS);
 }
 
+/* Whether the snapshot has the schema already. Only then is there an answer. */
+static bool is_registered(struct ask *k, const struct registry_change *c) {
+    if (c->verb != CHANGE_REGISTER) return false;
+    registry_decide(k->snapshot, c, &k->answer);
+    if (!k->answer.code && !k->answer.records) return true;
+    registry_answer_free(&k->answer);
+    registry_answer_init(&k->answer);
+    return false;
+}
+
 bool ask_change(struct ask *k, const struct registry_change *c) {
-    return may_change(k, c) && schema_store_change(k->q->registry->store, c, &k->answer);
+    struct schema_store *store = k->q->registry->store;
+    if (!may_change(k, c)) return false;
+    if (k->failure.code) { /* those rights may be an hour old, which is too old for a write */
+        if (is_registered(k, c)) return true;
+        if (!schema_store_wait(store, &k->answer)) return false;
+        k->failure.code = k->remembers_ms = 0;
+        if (!may_change(k, c)) return false;
+    }
+    return schema_store_change(store, c, &k->answer);
 }
 
 struct schema *ask_parse(struct ask *k, const struct registry_version *v) {
