@@ -85,7 +85,7 @@ static void begin_again(struct schema_reader *r, int64_t offset) {
     r->changes++;
     r->place.end = offset;
     r->place.sequence = -1;
-    r->place.ends_in_noop = r->is_whole = r->has_gap = r->lacks_memory = false;
+    r->place.ends_in_noop = r->place.is_damaged = r->is_whole = r->has_gap = r->lacks_memory = false;
     r->last_batch = -1;
 }
 
@@ -204,6 +204,7 @@ static int16_t read_on(struct schema_reader *r) {
             continue;
         }
         if (code) return code;
+        r->place.is_damaged |= f.unreadable;
         if (f.unreadable)
             LOG_LIMITED(LOG_ERROR, "schemas", "a damaged batch of " SCHEMAS_TOPIC " is skipped");
         if (r->lacks_memory) {

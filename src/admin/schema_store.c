@@ -339,6 +339,11 @@ static int16_t step(struct attempt *t, bool *is_done) {
     if (yields(t)) return schema_fail(&s->writer, KERR_REQUEST_TIMED_OUT, "another door is about to write");
     if ((*is_done = !decide(t))) return 0;
     if (!t->view.place.exists) return schema_writer_create_topic(&s->writer);
+    if (t->view.place.is_damaged)
+        return schema_fail(&s->writer, KERR_INVALID_RECORD,
+                           "a batch of " SCHEMAS_TOPIC
+                           " cannot be read, so a change might give its id again; make an intact replica the "
+                           "leader, and restart `ottla web`");
     int16_t code = check_topic(s);
     if (code) return code;
     if (t->view.place.sequence < 0 || t->losses >= LOSSES) return announce(t);

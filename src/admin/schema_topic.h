@@ -28,6 +28,7 @@ struct schema_place {
     int32_t sequence;  /* that follows the last batch; -1 if no store has written that one */
     int16_t epoch;     /* of SCHEMA_PRODUCER_ID in that batch */
     bool ends_in_noop; /* a store has announced a change */
+    bool is_damaged;   /* a batch could not be read */
 };
 
 /* Sends a request to that node, or with -1 to any. */

@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import itertools
 import json
+import pathlib
 import signal
 import socket
 import struct
@@ -178,6 +179,21 @@ def compaction_frees_no_id_and_hides_no_deletion():
         equal(Registry(sleeper.address).get("/subjects?deleted=true"), ["kept"], "the subjects")
         with Door(broker.bootstrap) as fresh:
             equal(Registry(fresh.address).register("new", '"int"'), 3, "the next id")
+
+
+@case(needs=())
+def the_id_in_a_damaged_batch_is_not_given_again():
+    with Broker("ottla") as broker:
+        create_topic(broker.start().bootstrap)
+        for number, schema in ((1, ONE), (2, TWO)):
+            write_topic(broker.bootstrap, [version_record("s", number, number, schema)])
+        with open(next(pathlib.Path(broker.properties).parent.rglob("_schemas-0/*.log")), "r+b") as log:
+            log.seek(log.read().rindex(b"deleted"))
+            log.write(b"D")
+        with Door(broker.bootstrap) as door:
+            r = Registry(door.address)
+            equal([r.register("s", ONE), r.register("new", '"int"')], [1, 50001], "a known schema and a new one")
+            check("cannot be read" in r.own.message, r.own.message)
 
 
 # ---- races ----
