@@ -7,7 +7,7 @@
 #include "formats/schema.h"
 
 struct cel;
-struct json_t; /* of jansson */
+struct jvalue;
 
 enum {
     CEL_TEXT_MAX = 16 << 10, /* bytes */
@@ -24,7 +24,7 @@ size_t cel_size(const struct cel *c);
 enum cel_outcome { CEL_HOLDS, CEL_FAILS, CEL_ERROR };
 
 /* *steps: how many may still be taken; it is counted down. *why is set with CEL_ERROR. */
-enum cel_outcome cel_evaluate(const struct cel *c, const struct json_t *message, int64_t *steps,
+enum cel_outcome cel_evaluate(const struct cel *c, const struct jvalue *message, int64_t *steps,
                               struct schema_problem *why);
 
 #endif

@@ -4,7 +4,6 @@
  *
  * Every node costs a step, and work on strings and lists costs in proportion to their length. */
 #include <errno.h>
-#include <jansson.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,30 +11,36 @@
 #include "base/err.h"
 #include "base/re2.h"
 #include "formats/format.h"
+#include "formats/json/value.h"
 #include "validation/cel_tree.h"
 
-enum { BYTES_A_STEP = 16, MEMORY_MAX = 16 << 20 };
+enum { BYTES_A_STEP = 16, MEMORY_MAX = 16 << 20, SURE_DIGITS = 18 /* fit an int */ };
 
 struct run {
     struct cel_value variables[CEL_VARIABLES];
     int64_t steps;
-    const char *problem, *detail; /* of the last error */
+    const char *problem;  /* of the last error */
+    struct jvalue detail; /* likewise */
     struct arena arena;
 };
 
 static struct cel_value evaluate(struct run *r, const struct cel_node *n);
 
-static struct cel_value error_about(struct run *r, const char *problem, const char *detail) {
+static struct cel_value error_about(struct run *r, const char *problem, struct jvalue detail) {
     r->problem = problem;
     r->detail = detail;
     return (struct cel_value){.type = TYPE_ERROR};
 }
-static struct cel_value error(struct run *r, const char *problem) { return error_about(r, problem, ""); }
+static struct cel_value error(struct run *r, const char *problem) {
+    return error_about(r, problem, jvalue_string(""));
+}
 
 static struct cel_value misfit(struct run *r, struct cel_value v) {
     static const char names[][12] = {"",         "null",     "a bool", "an int",
                                      "a double", "a string", "a list", "a map"};
-    return v.type == TYPE_ERROR ? v : error_about(r, "an operation does not apply to ", names[v.type]);
+    return v.type == TYPE_ERROR
+               ? v
+               : error_about(r, "an operation does not apply to ", jvalue_string(names[v.type]));
 }
 
 static struct cel_value truth(bool b) { return (struct cel_value){.type = TYPE_BOOL, .b = b}; }
@@ -51,53 +56,84 @@ static long double number_of(struct cel_value v) { return v.type == TYPE_INT ? (
 /* false: there are no steps left. */
 static bool pay(struct run *r, size_t steps) { return (r->steps -= (int64_t)steps + 1) >= 0; }
 
-static struct cel_value value_of(json_t *j) {
-    switch (json_typeof(j)) {
-    case JSON_OBJECT: return (struct cel_value){.type = TYPE_MAP, .json = j, .len = json_object_size(j)};
-    case JSON_ARRAY: return (struct cel_value){.type = TYPE_LIST, .json = j, .len = json_array_size(j)};
-    case JSON_STRING: return text(json_string_value(j), json_string_length(j));
-    case JSON_INTEGER: return whole(json_integer_value(j));
-    case JSON_REAL: return real(json_real_value(j));
-    case JSON_NULL: return (struct cel_value){.type = TYPE_NULL};
-    default: return truth(json_is_true(j));
+/* The whole text as a number of that type; TYPE_NULL if it is none. A double is rounded, if need be to infinity. */
+static struct cel_value read_number(struct run *r, enum cel_type type, const char *s, size_t len) {
+    if (!pay(r, len)) return error(r, "");
+    char *copy = strndup(s, len), *end;
+    if (!copy) return error(r, "it needs too much memory");
+    errno = 0;
+    struct cel_value n = type == TYPE_INT ? whole(strtoll(copy, &end, 10)) : real(strtod(copy, &end));
+    if (!len || (size_t)(end - copy) != len || (errno && type == TYPE_INT)) n.type = TYPE_NULL;
+    free(copy);
+    return n;
+}
+
+/* An int if it is written as one and fits, or else a double. */
+static struct cel_value json_number(struct run *r, const struct jvalue *j) {
+    uint32_t negative = j->text[0] == '-', at = negative;
+    int64_t i = 0;
+    for (; at < j->len && at < SURE_DIGITS && j->text[at] >= '0' && j->text[at] <= '9'; at++)
+        i = 10 * i + (j->text[at] - '0');
+    if (at == j->len) return whole(negative ? -i : i);
+    struct cel_value n = {.type = TYPE_NULL};
+    if (at == SURE_DIGITS) n = read_number(r, TYPE_INT, j->text, j->len);
+    return n.type == TYPE_NULL ? read_number(r, TYPE_DOUBLE, j->text, j->len) : n;
+}
+
+static struct cel_value value_of(struct run *r, const struct jvalue *j) {
+    switch (j->kind) {
+    case J_OBJECT: return (struct cel_value){.type = TYPE_MAP, .json = j, .len = j->len};
+    case J_ARRAY: return (struct cel_value){.type = TYPE_LIST, .json = j, .len = j->len};
+    case J_STRING: return text(j->text, j->len);
+    case J_NUMBER: return json_number(r, j);
+    case J_NULL: return (struct cel_value){.type = TYPE_NULL};
+    default: return truth(j->kind == J_TRUE);
     }
 }
 
 /* ---- lists and maps ---- */
 
-static struct cel_value item_of(struct cel_value list, size_t i) {
-    return list.json ? value_of(json_array_get(list.json, i)) : list.items[i];
+static struct cel_value item_of(struct run *r, struct cel_value list, size_t i) {
+    return list.json ? value_of(r, &list.json->items[i]) : list.items[i];
 }
 
-/* The keys of maps have no NUL. */
-static json_t *entry_of(struct run *r, struct cel_value map, struct cel_value key) {
-    if (key.type != TYPE_STRING || !pay(r, key.len / BYTES_A_STEP) || strlen(key.s) != key.len) return NULL;
-    return json_object_get(map.json, key.s);
+static struct jvalue name_of(struct cel_value key) {
+    return (struct jvalue){J_STRING, (uint32_t)key.len, .text = key.s};
+}
+
+/* The members are sorted, so the key is compared once for each bit of their count. */
+static const struct jvalue *entry_of(struct run *r, struct cel_value map, struct cel_value key) {
+    size_t looks = 32 - (size_t)__builtin_clz((uint32_t)map.len | 1);
+    if (key.type != TYPE_STRING || !pay(r, looks * key.len / BYTES_A_STEP)) return NULL;
+    struct jvalue name = name_of(key);
+    const struct jmember *m = jvalue_member(map.json, &name);
+    return m ? &m->value : NULL;
 }
 
 static struct cel_value index_of(struct run *r, struct cel_value of, struct cel_value at) {
     if (of.type == TYPE_MAP && at.type == TYPE_STRING) {
-        json_t *found = entry_of(r, of, at);
-        return found ? value_of(found) : error_about(r, "there is no field ", at.s);
+        const struct jvalue *found = entry_of(r, of, at);
+        return found ? value_of(r, found) : error_about(r, "there is no field ", name_of(at));
     }
     if (of.type != TYPE_LIST) return misfit(r, of);
     if (at.type != TYPE_INT) return misfit(r, at);
-    return at.i >= 0 && (uint64_t)at.i < of.len ? item_of(of, (size_t)at.i)
+    return at.i >= 0 && (uint64_t)at.i < of.len ? item_of(r, of, (size_t)at.i)
                                                 : error(r, "an index is out of range");
 }
 
-/* It recurses as deep as both values are nested, which DATA_DEPTH_MAX bounds. */
+/* It recurses as deep as both values are nested, which the reader of the message bounds. */
 static bool equal(struct run *r, struct cel_value a, struct cel_value b) {
     if (!pay(r, 0)) return false;
     if (is_number(a) && is_number(b)) return number_of(a) == number_of(b);
-    if (a.type != b.type || a.len != b.len) return false;
+    if (a.type != b.type || a.len != b.len || a.type == TYPE_ERROR) return false;
     if (a.type == TYPE_STRING) return pay(r, a.len / BYTES_A_STEP) && !memcmp(a.s, b.s, a.len);
     for (size_t i = 0; a.type == TYPE_LIST && i < a.len; i++)
-        if (!equal(r, item_of(a, i), item_of(b, i))) return false;
-    for (void *at = json_object_iter(a.json); at; at = json_object_iter_next(a.json, at)) {
-        const char *key = json_object_iter_key(at);
-        json_t *other = entry_of(r, b, text(key, strlen(key)));
-        if (!other || !equal(r, value_of(json_object_iter_value(at)), value_of(other))) return false;
+        if (!equal(r, item_of(r, a, i), item_of(r, b, i))) return false;
+    for (size_t i = 0; a.type == TYPE_MAP && i < a.len; i++) {
+        const struct jmember *x = &a.json->members[i], *y = &b.json->members[i];
+        if (!equal(r, value_of(r, &x->name), value_of(r, &y->name)) ||
+            !equal(r, value_of(r, &x->value), value_of(r, &y->value)))
+            return false;
     }
     return a.type != TYPE_BOOL || a.b == b.b;
 }
@@ -106,7 +142,7 @@ static struct cel_value is_in(struct run *r, struct cel_value wanted, struct cel
     if (all.type == TYPE_MAP) return truth(entry_of(r, all, wanted));
     if (all.type != TYPE_LIST) return misfit(r, all);
     for (size_t i = 0; i < all.len && r->steps >= 0; i++)
-        if (equal(r, wanted, item_of(all, i))) return truth(true);
+        if (equal(r, wanted, item_of(r, all, i))) return truth(true);
     return truth(false);
 }
 
@@ -122,14 +158,10 @@ static struct cel_value make_list(struct run *r, const struct cel_node *n) {
 static struct cel_value quantify(struct run *r, const struct cel_node *n) {
     struct cel_value range = evaluate(r, n->a), result = truth(n->op == OP_ALL);
     if (range.type != TYPE_LIST && range.type != TYPE_MAP) return misfit(r, range);
-    void *at = json_object_iter(range.json);
     size_t hits = 0;
     for (size_t i = 0; i < range.len && r->steps >= 0; i++) {
-        const char *key = at ? json_object_iter_key(at) : NULL;
-        struct cel_value *variable = &r->variables[n->variable];
-        *variable = key ? text(key, strlen(key)) : item_of(range, i);
-        if (at) at = json_object_iter_next(range.json, at);
-        pay(r, key ? variable->len / BYTES_A_STEP : 0);
+        r->variables[n->variable] =
+            range.type == TYPE_MAP ? value_of(r, &range.json->members[i].name) : item_of(r, range, i);
         struct cel_value v = evaluate(r, n->b);
         if (v.type != TYPE_BOOL)
             result = misfit(r, v);
@@ -177,10 +209,10 @@ static struct cel_value search(struct run *r, enum cel_op op, struct cel_value a
 }
 
 static struct cel_value join(struct run *r, struct cel_value a, struct cel_value b) {
-    char *s = arena_alloc(&r->arena, a.len + b.len + 1);
+    char *s = pay(r, (a.len + b.len) / BYTES_A_STEP) ? arena_alloc(&r->arena, a.len + b.len + 1) : NULL;
     if (!s) return error(r, "it needs too much memory");
     memcpy(s, a.s, a.len);
-    memcpy(s + a.len, b.s, b.len + 1);
+    memcpy(s + a.len, b.s, b.len);
     return text(s, a.len + b.len);
 }
 
@@ -240,11 +272,8 @@ static struct cel_value size_of(struct run *r, struct cel_value v) {
 
 static struct cel_value convert(struct run *r, enum cel_op op, struct cel_value v) {
     if (v.type == TYPE_STRING) {
-        char *end;
-        errno = 0;
-        struct cel_value n = op == OP_INT ? whole(strtoll(v.s, &end, 10)) : real(strtod(v.s, &end));
-        pay(r, v.len);
-        return v.len && end == v.s + v.len && !errno ? n : error(r, "a string is not a number");
+        struct cel_value n = read_number(r, op == OP_INT ? TYPE_INT : TYPE_DOUBLE, v.s, v.len);
+        return n.type == TYPE_NULL ? error(r, "a string is not a number") : n;
     }
     if (!is_number(v)) return misfit(r, v);
     if (op == OP_DOUBLE) return real((double)number_of(v));
@@ -260,13 +289,13 @@ static struct cel_value match(struct run *r, const struct re2_pattern *pattern, 
 }
 
 static struct cel_value of_one(struct run *r, const struct cel_node *n, struct cel_value a) {
-    const json_t *found;
+    const struct jvalue *found;
     switch (n->op) {
     case OP_SELECT: return a.type == TYPE_MAP ? index_of(r, a, n->value) : misfit(r, a);
     case OP_HAS:
         if (a.type != TYPE_MAP) return misfit(r, a);
         found = entry_of(r, a, n->value);
-        return truth(found && !json_is_null(found));
+        return truth(found && found->kind != J_NULL);
     case OP_CHOOSE: return a.type == TYPE_BOOL ? evaluate(r, a.b ? n->b : n->c) : misfit(r, a);
     case OP_NOT: return a.type == TYPE_BOOL ? truth(!a.b) : misfit(r, a);
     case OP_NEGATE: return calculate(r, OP_SUBTRACT, whole(0), a);
@@ -297,11 +326,12 @@ static struct cel_value evaluate(struct run *r, const struct cel_node *n) {
 }
 
 /* As in Confluent's serializers, a guard that cannot be evaluated does not hold. */
-enum cel_outcome cel_evaluate(const struct cel *c, const json_t *message, int64_t *steps,
+enum cel_outcome cel_evaluate(const struct cel *c, const struct jvalue *message, int64_t *steps,
                               struct schema_problem *why) {
     uint64_t memory[256];
-    struct run r = {.variables = {value_of((json_t *)(uintptr_t)message)}, .steps = *steps};
+    struct run r = {.steps = *steps};
     arena_init_with(&r.arena, memory, sizeof memory, MEMORY_MAX);
+    r.variables[0] = value_of(&r, message);
     struct cel_value v = c->guard ? evaluate(&r, c->guard) : truth(true);
     if (v.type == TYPE_BOOL && v.b)
         v = evaluate(&r, c->condition);
@@ -310,7 +340,7 @@ enum cel_outcome cel_evaluate(const struct cel *c, const json_t *message, int64_
     /* Without steps, operations have answered at random. */
     if (r.steps < 0) v = error(&r, "it takes too many steps");
     if (v.type != TYPE_BOOL && v.type != TYPE_ERROR) v = error(&r, "its result is not true or false");
-    if (v.type == TYPE_ERROR) schema_refuse(why, OE_MALFORMED, "%s%s", r.problem, r.detail);
+    if (v.type == TYPE_ERROR) schema_refuse(why, OE_MALFORMED, "%s%.*s", r.problem, JVALUE_SHOWN(&r.detail));
     arena_free(&r.arena);
     *steps = r.steps;
     return v.type == TYPE_ERROR ? CEL_ERROR : v.b ? CEL_HOLDS : CEL_FAILS;

@@ -16,10 +16,10 @@ struct cel_value {
         bool b;
         int64_t i;
         double d;
-        const char *s;                 /* with a NUL after it */
+        const char *s;                 /* may have NULs, and has none after it */
         const struct cel_value *items; /* of a list that the condition spells out */
     };
-    struct json_t *json; /* a list or map of the message */
+    const struct jvalue *json; /* a list or map of the message */
 };
 
 enum cel_op {

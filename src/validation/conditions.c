@@ -9,9 +9,15 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "formats/format.h"
+#include "formats/json/value.h"
 #include "validation/cel.h"
 
 enum { CONDITIONS_MAX = 200, PATTERNS_MAX = 64 };
+enum {
+    TREE_INLINE = 4096,
+    TREE_MAX = 64 << 20,
+    TREE_DEPTH_MAX = 4 * DATA_DEPTH_MAX, /* a nested value may take several levels as JSON */
+};
 
 struct condition {
     const char *name, *text; /* text: its documentation, or else its expression */
@@ -83,29 +89,24 @@ void conditions_free(struct conditions *r) {
 
 size_t conditions_size(const struct conditions *r) { return r ? r->size : 0; }
 
-/* A key that comes twice could show one value to the rule and the other to a consumer. */
-static json_t *read_message(const char *message, size_t len, json_error_t *error) {
-    size_t flags = JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES;
-    json_t *j = json_loadb(message, len, flags, error);
-    if (j || json_error_code(error) != json_error_numeric_overflow) return j;
-    return json_loadb(message, len, flags | JSON_DECODE_INT_AS_REAL, error);
-}
-
+/* Of a key that comes twice the last value counts, as it does for the decoders of consumers. */
 int conditions_check(const struct conditions *r, const char *message, size_t len,
                      struct schema_problem *why) {
-    json_error_t error;
+    uint64_t memory[TREE_INLINE / sizeof(uint64_t)];
+    struct arena arena;
+    struct jvalue tree;
     struct schema_problem problem;
     int64_t steps = CEL_STEPS;
-    int err = 0;
-    json_t *j = read_message(message, len, &error);
-    if (!j) return schema_refuse(why, OE_MALFORMED, "rules cannot read it: %s", error.text);
+    arena_init_with(&arena, memory, sizeof memory, TREE_MAX);
+    int err = jvalue_parse_deep(message, len, TREE_DEPTH_MAX, &arena, &tree, &problem);
+    if (err) err = schema_refuse(why, OE_MALFORMED, "rules cannot read it: %s", problem.text);
     for (const struct condition *c = r->all; c < r->all + r->count && !err; c++) {
-        enum cel_outcome outcome = cel_evaluate(c->cel, j, &steps, &problem);
+        enum cel_outcome outcome = cel_evaluate(c->cel, &tree, &steps, &problem);
         if (outcome == CEL_FAILS)
             err = schema_refuse(why, OE_MALFORMED, "rule %s does not hold: %s", c->name, c->text);
         if (outcome == CEL_ERROR)
             err = schema_refuse(why, OE_MALFORMED, "rule %s cannot be evaluated: %s", c->name, problem.text);
     }
-    json_decref(j);
+    arena_free(&arena);
     return err;
 }

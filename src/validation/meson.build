@@ -1,2 +1,2 @@
-ottla_src += files('judge.c')
-rare_src += files('cel_eval.c', 'cel_parse.c', 'conditions.c', 'contracts.c', 'split.c')
+ottla_src += files('cel_eval.c', 'judge.c')
+rare_src += files('cel_parse.c', 'conditions.c', 'contracts.c', 'split.c')

@@ -3,12 +3,13 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <cmocka.h>
-#include <jansson.h>
 
 #include "base/err.h"
+#include "formats/json/value.h"
 #include "validation/cel.h"
 #include "validation/conditions.h"
 
@@ -24,9 +25,12 @@ static const char *outcome_of(const char *text) {
     int64_t steps = CEL_STEPS;
     struct cel *c = cel_compile(text, strlen(text), &patterns, &why);
     if (!c) return why.text;
-    json_t *j = json_loads(message, 0, NULL);
-    enum cel_outcome outcome = cel_evaluate(c, j, &steps, &why);
-    json_decref(j);
+    struct arena arena;
+    struct jvalue j;
+    arena_init(&arena, SIZE_MAX);
+    assert_int_equal(jvalue_parse(message, strlen(message), &arena, &j, &why), 0);
+    enum cel_outcome outcome = cel_evaluate(c, &j, &steps, &why);
+    arena_free(&arena);
     cel_free(c);
     return outcome == CEL_HOLDS ? "true" : outcome == CEL_FAILS ? "false" : why.text;
 }
@@ -141,12 +145,41 @@ static void a_rule_is_left_out_only_if_it_says_so(void **state) {
     const char *set =
         "{\"domainRules\":[{\"name\":\"a\",\"type\":\"CEL\",\"expr\":\"message.a > 0\",\"doc\":\"why\"}]}";
     assert_int_equal(conditions_compile(set, &r, &why), 0);
-    const char *huge = "{\"a\":18446744073709551615}", *twice = "{\"a\":0,\"a\":1}", *zero = "{\"a\":0}";
+    const char *huge = "{\"a\":18446744073709551615}", *twice = "{\"a\":1,\"a\":0}", *zero = "{\"a\":0}";
     assert_int_equal(conditions_check(r, huge, strlen(huge), &why), 0);
     assert_int_equal(conditions_check(r, twice, strlen(twice), &why), OE_MALFORMED);
     assert_int_equal(conditions_check(r, zero, strlen(zero), &why), OE_MALFORMED);
     assert_string_equal(why.text, "rule a does not hold: why");
     conditions_free(r);
+}
+
+/* The problem, or "". */
+static const char *verdict_on(const char *expression, const char *json) {
+    static struct schema_problem why;
+    struct conditions *r;
+    char set[400];
+    snprintf(set, sizeof set, "{\"domainRules\":[{\"type\":\"CEL\",\"expr\":\"%s\"}]}", expression);
+    assert_int_equal(conditions_compile(set, &r, &why), 0);
+    int err = conditions_check(r, json, strlen(json), &why);
+    conditions_free(r);
+    return err ? why.text : "";
+}
+
+static void a_huge_number_leaves_the_others_exact(void **state) {
+    const char *json = "[18446744073709551615,9223372036854775807,-9223372036854775808,-12,1e999,25e-1]";
+    assert_string_equal(verdict_on("message[0] > message[1] && message[1] % 10 == 7", json), "");
+    assert_string_equal(verdict_on("message[2] % 10 == -8 && message[3] % 10 == -2", json), "");
+    assert_string_equal(verdict_on("message[4] > 1e308 && message[5] == 2.5", json), "");
+}
+
+static void the_memory_for_a_message_is_bounded(void **state) {
+    struct strbuf json;
+    strbuf_init(&json, CONDITIONS_MESSAGE_MAX);
+    strbuf_adds(&json, "[");
+    while (json.len < CONDITIONS_MESSAGE_MAX - 6) strbuf_adds(&json, "{},");
+    strbuf_adds(&json, "{}]");
+    assert_non_null(strstr(verdict_on("true", strbuf_str(&json)), "it takes too much memory"));
+    strbuf_free(&json);
 }
 
 int main(void) {
@@ -157,6 +190,8 @@ int main(void) {
         cmocka_unit_test(what_is_not_understood_does_not_compile),
         cmocka_unit_test(size_and_work_are_bounded),
         cmocka_unit_test(a_rule_is_left_out_only_if_it_says_so),
+        cmocka_unit_test(a_huge_number_leaves_the_others_exact),
+        cmocka_unit_test(the_memory_for_a_message_is_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
