@@ -125,7 +125,9 @@ static const struct registry_version *in_subject(const struct judge *j, const ch
 /* claim: an id or CLAIM_NEWEST. */
 static const struct registry_version *in_subject_or_alias(const struct judge *j, const char *subject,
                                                           int64_t claim) {
-    if (!registry_own_config(j->registry, subject)) return in_subject(j, subject, claim);
+    /* Most settings name only a compatibility level, and parsing them for each batch would be slow. */
+    const char *settings = registry_own_config(j->registry, subject);
+    if (!settings || !strstr(settings, "alias")) return in_subject(j, subject, claim);
     struct arena memory;
     arena_init(&memory, SIZE_MAX);
     const char *real = registry_unalias(j->registry, subject, &memory);

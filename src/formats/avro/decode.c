@@ -1,5 +1,4 @@
 /* Avro's binary encoding as JSON. check.c has seen the bytes first, so nothing here tests them again. */
-#include <inttypes.h>
 #include <string.h>
 
 #include "base/bytes.h"
@@ -46,9 +45,19 @@ static void decode_bytes(struct decoder *d, const struct avro_type *t) {
     if (!d->plain || !logical_show_bytes(t, bytes, len, d->out)) tree_print_bytes(bytes, len, d->out);
 }
 
+/* Rules decode every record, and printf is slow. */
+static void add_integer(struct decoder *d, int64_t value) {
+    char text[20], *end = text + sizeof text, *at = end;
+    uint64_t rest = value < 0 ? -(uint64_t)value : (uint64_t)value;
+    do *--at = (char)('0' + rest % 10);
+    while (rest /= 10);
+    if (value < 0) *--at = '-';
+    strbuf_add(d->out, at, (size_t)(end - at));
+}
+
 static void decode_integer(struct decoder *d, const struct avro_type *t) {
     int64_t value = take_long(d);
-    if (!d->plain || !logical_show_time(t, value, d->out)) strbuf_addf(d->out, "%" PRId64, value);
+    if (!d->plain || !logical_show_time(t, value, d->out)) add_integer(d, value);
 }
 
 static void decode_real(struct decoder *d, bool single) {
