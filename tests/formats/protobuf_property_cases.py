@@ -94,7 +94,8 @@ def joined_and_damaged_records_are_judged_alike():
         official, schema = Official(file.text()), driver.parse("PROTOBUF", file.text())
         kind = official.type(file.first())
         for attempt in range(30):
-            data = bytearray(b"".join(fill(rng, kind(), official).SerializeToString() for _ in range(rng.randrange(1, 4))))
+            # otherwise each process has its own order of a map's entries, and the seed would not say which byte is damaged
+            data = bytearray(b"".join(fill(rng, kind(), official).SerializeToString(deterministic=True) for _ in range(rng.randrange(1, 4))))
             if data and attempt >= 5:
                 at = rng.randrange(len(data))
                 data[at : at + rng.choice([0, 1, 1, len(data)])] = rng.randbytes(rng.randrange(2))
