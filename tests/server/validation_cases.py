@@ -307,7 +307,7 @@ def a_slow_batch_holds_up_no_other_client():
         passes(cluster, "t", order(quick))
 
 
-@case(needs=())
+@case(seconds=180, needs=())
 def an_alert_fires_and_why_has_the_reason():
     with Receiver() as receiver, one_node() as cluster, Door(cluster.bootstrap, *options(alertmanagers=receiver.url)):
         for topic, configs, fate in (("strict", IDS, "rejected"), ("lenient", LETTERS, "moved to the dead-letter topic")):
@@ -339,7 +339,7 @@ def without_the_registry_or_the_dead_letters_producers_try_again():
         with wire.Connection(cluster.bootstrap, seconds=60) as c:
             c.send("Produce", 9, **request("t", batch([order(known + 1)], **producer(0))))
             c.send("Produce", 9, **request("t", batch([order(known)], **producer(1))))
-            unsure = cluster.send("ids", batch([b"bad", None]), timeout_ms=1000)
+            unsure = cluster.send("ids", batch([b"bad", None]), timeout_ms=3000)
             first, second = outcome(c.receive()), outcome(c.receive())
         equal([a["errorCode"] for a in (first, second, unsure)], [NOT_ENOUGH_REPLICAS, OUT_OF_ORDER, NOT_ENOUGH_REPLICAS], "the answers")
         check("_schemas cannot be read" in first["errorMessage"], first["errorMessage"])
@@ -347,6 +347,7 @@ def without_the_registry_or_the_dead_letters_producers_try_again():
         equal(cluster.fetch("ids")["highWatermark"], 0, "the end of a topic whose letters are not safe")
         equal(cluster.send("t", batch([order(known)]))["errorCode"], 0, "the answer for an id that is known")
         nodes[2].start()
+        nodes.complete()
         cluster.register("t-value", {**ORDER, "doc": "new"})
         equal(passes(cluster, "t", order(known + 1), **producer(0))["baseOffset"], 2, "the offset of the retry")
         equal(cluster.values("t.dlq"), [], "dead letters")

@@ -134,8 +134,8 @@ def time_outs_of_classic_members():
         second.end_join()
         equal(story(why(broker, "group", "waiting")), [[("a", "joined")], [("b", "joined"), ("a", "left")]], "rebalances")
 
-        late = Classic(broker, "late", "t", "a", rebalance_ms=300).join()
-        Classic(broker, "late", "t", "b", rebalance_ms=300).join()
+        late = Classic(broker, "late", "t", "a", rebalance_ms=2000).join()  # its SyncGroup must come within this time, too
+        Classic(broker, "late", "t", "b", rebalance_ms=2000).join()
         late.commit({0: 0})
         x = why(broker, "group", "late")
         check(("a", "rebalance-timeout") in sum(story(x), []), x)

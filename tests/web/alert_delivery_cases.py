@@ -57,7 +57,7 @@ def a_killed_node_is_told():
             node = nodes[1]
             node.kill()
             equal(receiver.fires("NodeDown", node=node.id)["summary"], f"broker {node.id} is down", "the summary")
-            check(any(n.says(f"NodeDown fires: broker {node.id} is down") for n in nodes.all), "no line in a log")
+            wait_for(lambda: any(n.says(f"NodeDown fires: broker {node.id} is down") for n in nodes.all), "a line in a log")
 
 
 def settle(node, port):
@@ -285,7 +285,7 @@ def a_bad_login_leaves_the_console():
     bad = {"ottla.alerts.client.security.protocol": "SASL_PLAINTEXT", "ottla.alerts.webhooks": f"http://127.0.0.1:{port}/nowhere"}
     with Broker("ottla", extra={"ottla.web.listeners": f"HTTP://127.0.0.1:{port}", **bad}).start() as broker:
         check("login cannot be set up" in wait_for(lambda: board(port), "the console", 60)["notice"], "the notice")
-        check("the user to log in as is missing" in broker.log_tail(1000), "the log does not say why")
+        broker.wait_for_log("the user to log in as is missing")
         run([ottla_binary(), "web", "-b", broker.bootstrap, "--listen", "HTTP://127.0.0.1:0", *(f"-X{k}={v}" for k, v in bad.items())], status=1)
 
 

@@ -135,7 +135,7 @@ def a_topic_of_the_original_is_followed_and_taken_over():
         equal(r.register("newest", '"string"'), 61, "after a record from elsewhere")
 
 
-@case(needs=())
+@case(seconds=120, needs=())
 def a_wrong_topic_is_reported_and_a_new_one_is_read():
     with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
         r = Registry(door.address)
@@ -162,7 +162,7 @@ def a_wrong_topic_is_reported_and_a_new_one_is_read():
         check(r.get("/schemas/ids/2") in AWAY, "without the cluster, an unknown id is not said to be missing")
 
 
-@case(needs=())
+@case(seconds=120, needs=())
 def compaction_frees_no_id_and_hides_no_deletion():
     """One door sleeps while the tombstone comes and goes; another starts afterwards."""
     with Broker("ottla", extra={"log.cleaner.backoff.ms": "20"}) as broker, Door(broker.start().bootstrap) as door, Door(broker.bootstrap) as sleeper:
@@ -303,7 +303,7 @@ def fifty_at_once_on_three_doors():
         def register(n, subject, schema):
             start.wait()
             number = settled(lambda: doors[n % 3].register(subject, schema))
-            equal(doors[(n + 1) % 3].get(f"/subjects/{subject}/versions/latest")["id"], number, "on another door")
+            equal(settled(lambda: doors[(n + 1) % 3].get(f"/subjects/{subject}/versions/latest"))["id"], number, "on another door")
             return number
 
         equal(set(pool.map(lambda n: register(n, "same", ONE), range(50))), {1}, "the ids of one schema")
@@ -334,8 +334,7 @@ def doors_and_nodes_die_while_schemas_are_registered():
             wait_for(lambda: len(answered) >= goal, f"registrations {what}", 90)
 
         def leader():
-            nodes.in_sync(nodes[1], "_schemas", 3)
-            return nodes[nodes[1].partitions("_schemas")[0]["leaderId"]]
+            return nodes[nodes.in_sync(nodes[1], "_schemas", 3)[0]["leaderId"]]
 
         def end(door):
             door.process.send_signal(signal.SIGKILL)

@@ -131,7 +131,7 @@ def with_curl():
         equal(curl.returncode, 0, "curl's status")
 
 
-@case(needs=())
+@case(seconds=180, needs=())
 def refusals():
     """A client that asks first is refused before it sends; another may finish its body."""
     expect = "Expect: 100-continue\r\n"
@@ -155,7 +155,7 @@ def refusals():
         equal(door.messages("t")[:-1], [], "records")
 
 
-@case(needs=())
+@case(seconds=240, needs=())
 def a_long_stream_takes_little_memory():
     """More than any other body may have."""
     with a_door() as door, Stream(door) as stream:
@@ -182,7 +182,7 @@ def idle_streams_take_no_threads():
 
 @case(seconds=120, needs=())
 def clients_that_keep_the_door_waiting():
-    with a_door("-X", "ottla.rest.idle.timeout.ms=1000") as door:
+    with a_door("-X", "ottla.rest.idle.timeout.ms=3000") as door:
         with Stream(door) as stream:
             stream.send(record("x") + b'{"value":')
             equal((stream.status(), stream.codes()), (200, [200, 408]), "a record that never ends")

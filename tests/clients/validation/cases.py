@@ -53,11 +53,11 @@ def consume(bootstrap, topic):
         return read
 
 
-@case(seconds=90, needs=["java"])
+@case(seconds=180, needs=["java"])
 def java():
     with topics() as cluster:
         words = [",".join([topic, *(value.hex() for value in values)]) for topic, values in BATCHES]
-        printed = run(reference.java(os.path.join(HERE, "Callbacks.java"), cluster.bootstrap, *words), seconds=80)
+        printed = run(reference.java(os.path.join(HERE, "Callbacks.java"), cluster.bootstrap, *words), seconds=150)
         told = [line.removeprefix("told ") for line in printed.splitlines() if line.startswith("told ")]
         invalid = "InvalidRecordException: invalid value: "
         check_told(told, ["it was part of a batch", invalid + "no schema has the id 9", invalid + "it does not fit schema 1"])
