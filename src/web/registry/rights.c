@@ -90,7 +90,7 @@ static bool call(struct ask *k, int16_t key, const void *request, void *response
     return !client_do(c,
                       &(struct client_call){
                           .key = key, .request = request, .response = response, .arena = memory}) ||
-           registry_refuse(&k->answer, REGISTRY_STORE_FAILED, "The cluster does not say what you may do: %s",
+           registry_refuse(&k->answer, REGISTRY_TIMED_OUT, "The cluster does not say what you may do: %s",
                            client_why(c));
 }
 
