@@ -164,7 +164,7 @@ def dead(tree):
             continue
         folder, name = os.path.split(path)
         if path.endswith(".h"):
-            if path not in included and path.removeprefix("src/") not in included and not tree.excepted("dead", path):
+            if not {path, path.removeprefix("src/")} & included and path not in everywhere and not tree.excepted("dead", path):
                 yield Problem(path, 0, "no file includes this header")
         elif name not in named.get(folder, ()) and path not in everywhere and os.path.splitext(name)[0] not in everywhere \
                 and name.removeprefix("fuzz_")[:-2] not in named.get(folder, ()) \
