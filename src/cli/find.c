@@ -13,16 +13,13 @@
 #include "base/mem.h"
 #include "cli/admin.h"
 #include "cli/consume_print.h"
+#include "cli/kafka.h"
 #include "cli/output.h"
 #include "cli/text.h"
 #include "io/clock.h"
 #include "io/date.h"
 
 enum { PAUSE_MS = 200, KEY_MOST = 1 << 20, STOPPED = 128 + SIGINT };
-
-static volatile sig_atomic_t stopped;
-
-static void on_interrupt(int number) { stopped = true; }
 
 /* ---- a record ---- */
 
@@ -86,9 +83,8 @@ static enum search_state run(struct search *s) {
     enum search_state state = SEARCH_GOES_ON;
     progress_init(&progress);
     strbuf_init(&out, SIZE_MAX);
-    sigaction(SIGINT, &(struct sigaction){.sa_handler = on_interrupt, .sa_flags = SA_RESETHAND | SA_RESTART},
-              NULL);
-    while (state <= SEARCH_WAITS && !stopped && !ferror(stdout)) {
+    kafka_catch_signals();
+    while (state <= SEARCH_WAITS && !kafka_interrupted() && !ferror(stdout)) {
         if (state == SEARCH_WAITS) clock_sleep_ms(PAUSE_MS);
         state = search_step(s, &out);
         if (out.len) {
@@ -113,7 +109,7 @@ static int conclude(const struct cli *c, struct search *s, enum search_state sta
     int status = CLI_DONE, at = 0;
     if (state == SEARCH_FAILED) return CLI_FAILED;
     if (state == SEARCH_BROKEN) return admin_refused(c->args[0], r.error, KSTR_NULL);
-    if (ferror(stdout)) return cli_fail("standard output cannot be written");
+    if (ferror(stdout) && !kafka_interrupted()) return cli_fail("standard output cannot be written");
     if (state <= SEARCH_WAITS) {
         cli_fail("stopped: %lld records were read, and at most %lld are left", (long long)r.seen,
                  (long long)r.left);

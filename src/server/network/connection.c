@@ -205,19 +205,19 @@ static int32_t max_frame(const struct connection *c) {
 static void refuse_frame(struct connection *c, int32_t size) {
     int32_t most = max_frame(c), all = c->net->node->network->max_request_bytes;
     enum { TLS_HANDSHAKE = 0x1603 }; /* how a client begins that speaks TLS */
-    static struct log_site sites[2];
     bool is_tls = size >> 16 == TLS_HANDSHAKE;
     char text[COMPLAINT_TEXT];
-    if (is_tls)
+    if (is_tls) { /* each kind has its own limit in the log, so that one does not hide the other */
         snprintf(text, sizeof text,
                  "speaks TLS, and listener %s does not: its client needs security.protocol=%sPLAINTEXT, or "
                  "another port",
                  acceptor_name(c->acceptor), c->login ? "SASL_" : "");
-    else
+        LOG_LIMITED(LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port, text);
+    } else {
         snprintf(text, sizeof text, "sent a frame of %d bytes (%s=%d)", size,
                  most < all ? "sasl.server.max.receive.size" : "socket.request.max.bytes", most);
-    log_event_limited(&sites[is_tls], LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port,
-                      text);
+        LOG_LIMITED(LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port, text);
+    }
     complain_of_peer(c->net->node, &c->peer, is_tls ? "wrong-protocol" : "too-large", "%s", text);
     c->closing = true;
 }
