@@ -40,10 +40,12 @@
 static const struct {
     const char *name, *schema;
 } schemas[] = {
+    {"Assignment", OBJECT("'partition_id','broker_ids'",
+        "'partition_id':{'type':'integer'},'broker_ids':" BROKERS)},
     {"NewTopic", OBJECT("'topic_name'",
         "'topic_name':{'type':'string'},'partitions_count':" WHOLE ",'replication_factor':" WHOLE
         ",'replicas_assignments':{'anyOf':[{'type':['object','null'],'additionalProperties':" BROKERS "},"
-        LIST(OBJECT("'partition_id','broker_ids'", "'partition_id':{'type':'integer'},'broker_ids':" BROKERS))
+        LIST(NAMED("Assignment"))
         "]},'configs':" LIST(OBJECT("'name'", "'name':{'type':'string'},'value':" TEXT))
         ",'validate_only':" TRUTH)},
     {"Partitions", OBJECT("'partitions_count'", "'partitions_count':{'type':'integer','minimum':1}")},

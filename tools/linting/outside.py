@@ -166,6 +166,8 @@ def go(tree):
     for path in got.stdout.splitlines():
         yield Problem(path, 0, "gofmt writes it otherwise (gofmt -w)")
     for path in tree.named("go.mod"):
+        if "require" in tree.text(path):  # a client's test: its modules are fetched, and it is compiled, when it runs
+            continue
         folder = os.path.dirname(path)
         got = subprocess.run(["go", "vet", "./..."], cwd=os.path.join(tree.root, folder), capture_output=True, text=True, check=False)
         found = re.findall(r"^(?:vet: )?(\S+?\.go):(\d+):(?:\d+:)? (.*)$", got.stderr, re.M)

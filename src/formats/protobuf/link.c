@@ -28,7 +28,7 @@ static const char *declare_symbol(struct pb_linker *l, const struct pb_message *
     char *full = pb_new(l->b, len + 1);
     struct pb_symbol *s = pb_add(l->b, &l->b->file->symbols, sizeof *s);
     if (!s) return "";
-    memcpy(full, scope->full_name, before);
+    memcpy(full, scope->full_name, before + 1);
     full[before] = '.';
     memcpy(full + before + !!before, name, strlen(name) + 1);
     *s = symbol;
