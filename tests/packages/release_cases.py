@@ -17,7 +17,7 @@ from lib.realm import REALM, Realm
 from lib.sasl import Guarded
 from shared import release
 
-GLIBC = {"libc.so.6", "libm.so.6", "libpthread.so.0", "libdl.so.2", "librt.so.1"}
+GLIBC = {"libc.so.6", "libm.so.6", "libpthread.so.0", "libdl.so.2"}
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 
 
