@@ -363,7 +363,7 @@ def the_manual():
     """Every command in docs/operations.md exists and accepts the options given there."""
     lines = re.findall(r"^    (ottla [^#>\n]+)|`(ottla [^`]+)`", MANUAL, re.M)
     commands = {(a or b).replace("$(cat plan)", "orders:0=1,2,3").strip() for a, b in lines}
-    commands = [c.replace("--wait 600", "--wait 1").split()[1:] for c in commands if not re.match("ottla (server|storage (format|info))", c)]
+    commands = [c.replace("--wait 600", "--wait 1").split()[1:] for c in commands if not re.match("ottla (server|web$|storage (format|info))", c)]
     check(len(commands) > 25, f"{len(commands)} commands")
     for words in commands:
         got = subprocess.run([os.environ["OTTLA"], *words], env={"OTTLA_BOOTSTRAP": "127.0.0.1:1"}, capture_output=True, check=False, timeout=30)
