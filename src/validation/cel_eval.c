@@ -56,7 +56,7 @@ static long double number_of(struct cel_value v) { return v.type == TYPE_INT ? (
 /* false: there are no steps left. */
 static bool pay(struct run *r, size_t steps) { return (r->steps -= (int64_t)steps + 1) >= 0; }
 
-/* The whole text as a number of that type; TYPE_NULL if it is none. A double is rounded, if need be to infinity. */
+/* The whole text as a number of that type, or TYPE_NULL. A double is rounded, if need be to infinity. */
 static struct cel_value read_number(struct run *r, enum cel_type type, const char *s, size_t len) {
     if (!pay(r, len)) return error(r, "");
     char *copy = strndup(s, len), *end;

@@ -28,7 +28,7 @@ static const char *declare_symbol(struct pb_linker *l, const struct pb_message *
     char *full = pb_new(l->b, len + 1);
     struct pb_symbol *s = pb_add(l->b, &l->b->file->symbols, sizeof *s);
     if (!s) return "";
-    memcpy(full, scope->full_name, before + 1);
+    memcpy(full, scope->full_name, before);
     full[before] = '.';
     memcpy(full + before + !!before, name, strlen(name) + 1);
     *s = symbol;
@@ -117,7 +117,7 @@ const struct pb_symbol *pb_resolve(struct pb_linker *l, const struct pb_message 
     memcpy(full, scope->full_name, before);
     while (len <= PB_NAME_MAX && !l->b->err) {
         full[before] = '.';
-        memcpy(full + before + !!before, name, len);
+        memcpy(full + before + !!before, name, len + 1);
         spend(l, before + len);
         const struct pb_symbol *s = hashmap_get(&l->visible, full, before + !!before + len);
         if (s && extension == (s->extension != NULL)) return s;
