@@ -7,7 +7,7 @@ project('ottla', ['c', 'cpp'],
 cc = meson.get_compiler('c')
 add_project_arguments(cc.get_supported_arguments(
   '-Wshadow', '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wvla', '-Wpointer-arith', '-Wundef',
-  '-Wno-unused-parameter', '-Wno-missing-field-initializers', '-fno-strict-aliasing', '-fno-common'), language: 'c')
+  '-Wno-unused-parameter', '-Wno-missing-field-initializers', '-fno-strict-aliasing', '-fno-common', '-pipe'), language: 'c')
 # What is ours does not replace what a library calls by the same name.
 add_project_arguments('-fvisibility=hidden', language: ['c', 'cpp'])
 add_project_arguments('-D_GNU_SOURCE', '-DOTTLA_VERSION="@0@"'.format(meson.project_version()), language: 'c')
