@@ -169,25 +169,25 @@ void records_put_max_id(struct registry_answer *a, const char *subject, int32_t 
 
 /* ---- reading ---- */
 
-/* A parsed value takes up to a hundred times the bytes of its text, so they are counted first. */
-static size_t count_values(const char *text, size_t len) {
-    size_t n = 0;
-    bool in_string = false;
+struct records_count records_count(const char *text, size_t len) {
+    size_t commas = 0, containers = 0, quotes = 0;
     for (size_t i = 0; i < len; i++) {
-        if (text[i] == '"') in_string = !in_string;
-        if (in_string)
+        quotes += text[i] == '"';
+        if (quotes % 2) {
             i += text[i] == '\\';
-        else
-            n += text[i] == ',' || text[i] == '[' || text[i] == '{';
+        } else {
+            commas += text[i] == ',';
+            containers += text[i] == '[' || text[i] == '{';
+        }
     }
-    return n;
+    return (struct records_count){commas + containers, containers, quotes / 2};
 }
 
 int records_load(const char *text, size_t len, size_t most, json_t **out) {
     json_error_t why;
     *out = NULL;
     if (!len) return OE_MALFORMED;
-    if (len > most && count_values(text, len) > most) return OE_LIMIT;
+    if (len > most && records_count(text, len).values > most) return OE_LIMIT;
     *out = json_loadb(text, len, JSON_ALLOW_NUL, &why);
     if (json_is_object(*out)) return 0;
     /* jansson leaves the error unset in most places where it lacks memory */

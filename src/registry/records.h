@@ -38,6 +38,11 @@ void records_quote(const char *s, size_t len, struct strbuf *out); /* as a strin
 /* As records_dump, in the arena. NULL if x is, or if the arena is full. */
 const char *records_text(const json_t *x, struct arena *memory);
 
+/* A parsed value takes up to a hundred times the bytes of its text, so they are counted first. */
+struct records_count {
+    size_t values, containers, strings; /* members and items; objects and lists; names too */
+};
+struct records_count records_count(const char *text, size_t len);
 /* Parses the JSON object of a record or a request. The caller releases *out, which is NULL after
  * OE_MALFORMED, OE_NOMEM, or OE_LIMIT: it has more than `most` members and items. */
 int records_load(const char *text, size_t len, size_t most, json_t **out);

@@ -27,6 +27,7 @@ tools_src += files(
   'api/topic.c',
   'api/topics.c',
   'api/why.c',
+  'budget.c',
   'door.c',
   'duplex.c',
   'exchange.c',

@@ -17,6 +17,9 @@ struct web_record {
     struct kstr message; /* may be null */
 };
 
+/* What a record takes of the door's budget besides its JSON: its place in the lists and in the answer. */
+enum { WEB_RECORD_BYTES = 160 };
+
 /* In order within a partition. false: an error answer is set, and nothing was written. A connection that
  * breaks in the middle of a write causes a retry, so records may be stored twice. */
 bool web_produce(struct web_request *q, struct kstr topic, struct web_record *v, int n);

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/kerr.h"
 #include "web/users.h"
+#include "web/v2/instance.h"
 
 enum { SENTENCE = 2000 };
 
@@ -108,11 +109,45 @@ void web_add_header(struct web_request *q, const char *name, const char *value) 
     q->headers[i] = (struct web_header){name, value};
 }
 
+/* ---- the budget ---- */
+
+void web_give_back(struct web_request *q, size_t bytes) {
+    budget_give(instances_budget(q->instances), bytes);
+    q->afforded -= bytes;
+}
+
+void web_forget_body(struct web_request *q) {
+    json_decref(q->parsed);
+    q->parsed = NULL;
+    web_give_back(q, q->afforded);
+}
+
+static void end_afforded(struct web_request *q) {
+    if (q->own_done) q->own_done(q);
+    web_forget_body(q);
+}
+
+int web_afford(struct web_request *q, size_t bytes) {
+    int err = budget_take(instances_budget(q->instances), bytes, q->afforded);
+    if (err) return err;
+    q->afforded += bytes;
+    if (q->done != end_afforded) q->own_done = q->done;
+    q->done = end_afforded;
+    return 0;
+}
+
+bool web_afford_or_refuse(struct web_request *q, size_t bytes) {
+    int err = web_afford(q, bytes);
+    if (err) web_refuse(q, budget_status(err), 0, "%s", budget_why(err));
+    return !err;
+}
+
 /* ---- the body ---- */
 
 static json_t *parse_body(struct web_request *q, size_t flags) {
     json_error_t why;
     if (q->parsed) return q->parsed;
+    if (!web_afford_or_refuse(q, budget_estimate(q->body))) return NULL;
     q->parsed = json_loadb(q->body.s, (size_t)q->body.len, flags, &why);
     if (json_is_object(q->parsed)) return q->parsed;
     if (q->parsed)

@@ -4,6 +4,7 @@
 #define OTTLA_WEB_REQUEST_H
 
 #include "admin/admin.h"
+#include "web/budget.h"
 #include "web/target.h"
 #include "web/waiting.h"
 #include "wire/json.h"
@@ -45,7 +46,9 @@ struct web_request {
     struct admin
         admin; /* asks the cluster as that user; its arena lives as long as the request, and what fails
                            becomes the answer, with status 502 */
-    struct json_t *parsed; /* web_body's */
+    struct json_t *parsed;                   /* web_body's */
+    size_t afforded;                         /* web_afford's, in bytes */
+    void (*own_done)(struct web_request *q); /* the route's `done`, which web_afford has wrapped */
 
     int status;       /* 200 */
     const char *type; /* of the answer: "application/json" */
@@ -55,7 +58,7 @@ struct web_request {
     struct json json;       /* the answer's body; any text may be put into json.out */
     /* For an answer that is long, or has no end: makes the next piece in json, which is empty again; false:
      * there is none. Not called while the client has yet to take the piece before, nor after it has gone.
-     * done: at the end, in any case. Both may be NULL. */
+     * done: at the end, in any case; set it before the body is parsed. Both may be NULL. */
     bool (*more)(struct web_request *q);
     void (*done)(struct web_request *q);
     void *state;      /* of these two */
@@ -81,6 +84,14 @@ void web_fail(struct admin *a, const char *line);
 bool web_call(struct web_request *q, const struct client_call *call);
 /* The same of any node, with a response that has no common error. */
 bool web_call_any(struct web_request *q, int16_t key, const void *request, void *response);
+/* Takes bytes from the door's budget, until web_forget_body or the request's end. Errors: budget_take's. */
+int web_afford(struct web_request *q, size_t bytes);
+/* The same. false: an error answer is set. */
+bool web_afford_or_refuse(struct web_request *q, size_t bytes);
+/* Returns some of them early. */
+void web_give_back(struct web_request *q, size_t bytes);
+/* Frees the parsed body and returns all bytes, so that a slow reader of the answer does not keep them. */
+void web_forget_body(struct web_request *q);
 /* The body as a JSON object, which lives as long as the request. NULL: an error answer is set. */
 struct json_t *web_body(struct web_request *q);
 /* How bodies are parsed: a number of any length is allowed, because it may be a record's. */

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/base64.h"
+#include "base/err.h"
 #include "base/mem.h"
 #include "formats/framing.h"
 #include "registry/subject.h"
@@ -228,17 +229,27 @@ static int decode_by_schema(struct web_request *q, struct web_decoder *d, struct
     return code;
 }
 
+static int check_json(struct web_request *q, struct kstr text, struct schema_problem *why) {
+    json_error_t error;
+    size_t bytes = budget_estimate(text);
+    int err = web_afford(q, bytes);
+    if (err == OE_LIMIT) return refuse(why, SERDE_BAD_DATA, "it has too many values");
+    if (err) return refuse(why, SERDE_UNAVAILABLE, "%s", budget_why(err));
+    json_t *parsed = json_loadb(text.s, (size_t)text.len,
+                                JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &error);
+    int code = parsed ? 0 : refuse(why, SERDE_BAD_DATA, "it is not JSON: %s", error.text);
+    json_decref(parsed);
+    web_give_back(q, bytes);
+    return code;
+}
+
 int web_decode(struct web_request *q, struct web_decoder *d, enum web_format f, struct kstr topic,
                bool is_key, struct kbytes bytes, struct strbuf *out, struct schema_problem *why) {
     if (web_format_has_schema((int)f)) return decode_by_schema(q, d, topic, is_key, bytes, out, why);
     if (f == FORMAT_JSON) {
-        json_error_t error;
-        json_t *parsed = json_loadb(bytes.len ? (const char *)bytes.p : "", (size_t)bytes.len,
-                                    JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &error);
-        if (!parsed) return refuse(why, SERDE_BAD_DATA, "it is not JSON: %s", error.text);
-        json_decref(parsed);
-        strbuf_add(out, bytes.p, (size_t)bytes.len); /* as it is: numbers keep their digits */
-        return 0;
+        int code = check_json(q, (struct kstr){bytes.len ? (const char *)bytes.p : "", bytes.len}, why);
+        if (!code) strbuf_add(out, bytes.p, (size_t)bytes.len); /* as it is: numbers keep their digits */
+        return code;
     }
     strbuf_adds(out, "\"");
     base64_add(out, bytes.p, (size_t)bytes.len);

@@ -3,16 +3,19 @@
 import contextlib
 import json
 import os
+import resource
 import socket
 import ssl
 import subprocess
 import tempfile
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import bound, certificates
 from lib.broker import Broker
-from lib.case import case, check, equal, main, wait_for
+from lib.case import case, check, equal, frozen, main, wait_for
 from lib.door import SCRAM, Door
+from lib.rest import Consumer, ask, media
 from lib.sasl import Guarded
 
 
@@ -192,6 +195,44 @@ def clients_that_keep_the_door_waiting():
                 stream.send(wrong)
             check(False, "a client that never reads can send without end")
         check(door.memory("VmHWM") < 200 << 20, f"the door has taken {door.memory('VmHWM') >> 20} MiB")
+
+
+def objects(n):
+    return b"[" + b"{}," * n + b"{}]"
+
+
+@case(seconds=120, needs=())
+def json_of_very_many_values_under_a_cap_on_memory():
+    """Parsed, these 15 MB would take more than the door may have."""
+    many, v2 = objects(5_000_000), {"Content-Type": media("json")}
+    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+        resource.prlimit(door.process.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
+        door.create("t", configs=[{"name": "max.message.bytes", "value": "20000000"}])
+        for path in ("/topics/t", f"/v3/clusters/{door.id}/topics/t/records:batch", "/api/moves"):
+            equal(door.ask(path, "POST", b'{"records":%s}' % many, v2)[0], 413, path)
+        with Stream(door) as stream:
+            stream.send(b'{"value":{"type":"JSON","data":%s}}' % many, record('{"a":1}'), b"")
+            equal((stream.status(), [line["error_code"] for line in stream.lines]), (200, [413, 200]), "a stream goes on")
+        equal(door.v3("topics/t/records", "POST", record(many.decode()))[1]["error_code"], 200, "the same as a text")
+        equal([r.get("error_code") for r in Consumer(door, "g").assign("t", 0).read(2)], [None, 42203], "a consumer of JSON")
+        equal([line.get("offset") or line["end"] for line in door.messages("t", where="value.a = 1")], ["0", "all"], "a condition")
+        check(door.memory("VmHWM") < 400 << 20, f"{door.memory('VmHWM') >> 20} MiB")
+
+
+@case(seconds=120, needs=())
+def large_requests_share_a_budget():
+    """A request keeps its parsed body while the broker stands still."""
+    body = b'{"records":[{"value":%s}]}' % objects(1_600_000)
+    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door, ThreadPoolExecutor(4) as pool:
+        resource.prlimit(door.process.pid, resource.RLIMIT_DATA, (3 << 29, 3 << 29))
+        door.create("t")
+        with frozen(broker.process):
+            asked = [pool.submit(ask, door, "/topics/t", "POST", body, "json") for _ in range(4)]
+            wait_for(lambda: sum(one.done() for one in asked) >= 3, "refusals")
+            equal(ask(door, "/topics/t", "POST", {"x": 1}, "json")[0], 422, "a small body is still parsed")
+        equal(sorted(one.result()[0] for one in asked), [200, 503, 503, 503], "at once")
+        equal(door.ask("/api/moves", "POST", body)[0], 400, "a route that keeps its body to the end")
+        wait_for(lambda: ask(door, "/topics/t", "POST", body, "json")[0] == 200, "the budget to be free again")
 
 
 if __name__ == "__main__":

@@ -20,6 +20,7 @@
 
 #include "admin/search.h"
 #include "base/base64.h"
+#include "base/err.h"
 #include "base/kerr.h"
 #include "base/mem.h"
 #include "io/clock.h"
@@ -41,6 +42,7 @@ struct messages {
     struct search_options options;
     struct decoding decoding;
     struct strbuf key; /* of key_base64 */
+    bool is_crowded;   /* the budget has no room now for a record that `where` has to parse */
     int64_t said_ms;   /* when the reader was told something last */
 };
 
@@ -150,6 +152,10 @@ static void put_decoded(struct messages *m, const struct record *r, bool is_key,
     *len = decoded.json.len;
 }
 
+static size_t size_of_tree(const uint8_t *bytes, int32_t len) {
+    return bytes ? budget_estimate((struct kstr){(const char *)bytes, len}) : 0;
+}
+
 /* The conditions on bytes come first, so that fewer records are decoded. */
 static bool fits(void *ctx, int32_t partition, const struct record *r) {
     struct messages *m = ctx;
@@ -162,7 +168,15 @@ static bool fits(void *ctx, int32_t partition, const struct record *r) {
     struct record readable = *r;
     if (on_text.text.len > 0 || on_text.where) put_decoded(m, r, true, &readable.key, &readable.key_len);
     put_decoded(m, r, false, &readable.value, &readable.value_len);
-    return filter_fits(&on_text, partition, &readable);
+    size_t bytes = !on_text.where ? 0
+                                  : size_of_tree(readable.key, readable.key_len) +
+                                        size_of_tree(readable.value, readable.value_len);
+    int err = web_afford(m->decoding.q, bytes);
+    m->is_crowded |= err == OE_NOMEM;
+    if (err) return false;
+    bool is_wanted = filter_fits(&on_text, partition, &readable);
+    web_give_back(m->decoding.q, bytes);
+    return is_wanted;
 }
 
 /* How a search by key gets on. */
@@ -190,7 +204,8 @@ static void add_end(struct json *j, const struct messages *m, enum search_state 
     int32_t missing = search_next_missing(m->search, &at);
     json_open(j, '{');
     json_text(j, "end",
-              state == SEARCH_ALL     ? "all"
+              m->is_crowded           ? budget_why(OE_NOMEM)
+              : state == SEARCH_ALL   ? "all"
               : state == SEARCH_LIMIT ? "limit"
                                       : kerr_message(r.error));
     json_int(j, "seen", r.seen);
@@ -202,7 +217,7 @@ static void add_end(struct json *j, const struct messages *m, enum search_state 
         for (; missing >= 0; missing = search_next_missing(m->search, &at)) json_int(j, NULL, missing);
         json_close(j, ']');
     }
-    if (state == SEARCH_ALL && search_losses(m->search, &losses)) {
+    if (state == SEARCH_ALL && !m->is_crowded && search_losses(m->search, &losses)) {
         json_bool(j, "compaction", losses.compaction);
         json_bool(j, "retention", losses.retention);
         json_text(j, "note", losses.sentence);
@@ -215,7 +230,7 @@ static void add_end(struct json *j, const struct messages *m, enum search_state 
 static bool more(struct web_request *q) {
     struct messages *m = q->state;
     enum search_state state = search_step(m->search, &q->json.out);
-    if (state > SEARCH_WAITS) {
+    if (state > SEARCH_WAITS || m->is_crowded) {
         if (state != SEARCH_FAILED) add_end(&q->json, m, state);
         return false;
     }

@@ -144,7 +144,8 @@ static struct kstr text_of_body(struct web_request *q) {
 const json_t *call_body(struct ask *k) {
     struct web_request *q = k->q;
     struct kstr text = q->body.len > BODY_MAX ? KSTR_NULL : text_of_body(q);
-    int err = text.len < 0 ? OE_LIMIT : records_load(text.s, (size_t)text.len, VALUES_MAX, &q->parsed);
+    int err = text.len < 0 ? OE_LIMIT : web_afford(q, budget_estimate(text));
+    if (!err) err = records_load(text.s, (size_t)text.len, VALUES_MAX, &q->parsed);
     if (!err) return q->parsed;
     if (err == OE_NOMEM)
         registry_refuse_memory(&k->answer);

@@ -118,6 +118,8 @@ void v2_create_consumer(struct web_request *q) {
     struct instance_options o;
     struct kstr name = KSTR_NULL, host;
     int32_t port;
+    struct creation *c = q->state = arena_calloc(&q->admin.arena, 1, sizeof *c);
+    q->done = end;
     json_t *body = v2_begin(q) ? v2_body(q, members, true) : NULL;
     if (!body || !read_options(q, body, &o) || !web_member_text(q, body, "name", &name) ||
         !web_member_text(q, body, "id", &name))
@@ -129,8 +131,6 @@ void v2_create_consumer(struct web_request *q) {
         web_refuse_kafka(q, q->args[0].s, KERR_GROUP_AUTHORIZATION_FAILED, KSTR_NULL);
         return;
     }
-    struct creation *c = q->state = arena_calloc(&q->admin.arena, 1, sizeof *c);
-    q->done = end;
     int err = instance_add(q->instances, q->user, q->args[0].s, name.s, &o, &c->instance);
     if (err == OE_EXISTS) {
         refuse_existing(q);

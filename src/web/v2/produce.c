@@ -134,6 +134,7 @@ static json_t *list_of_body(struct web_request *q) {
 
 static void encode_and_write(struct web_request *q, struct production *p, json_t *list, int32_t partition) {
     int n = (int)json_array_size(list);
+    if (!web_afford_or_refuse(q, (size_t)n * WEB_RECORD_BYTES)) return;
     struct web_record *v = arena_calloc(&q->admin.arena, (size_t)n, sizeof *v);
     if (!v)
         web_refuse(q, 413, 0, "too many records");
@@ -181,6 +182,7 @@ static void produce(struct web_request *q) {
         web_refuse_kafka(q, q->args[0].s, code, KSTR_NULL);
     else if (!p->names_partition || (named = v2_partition(q, &r)))
         encode_and_write(q, p, list, named ? named->partition_index : -1);
+    if (!q->again) web_forget_body(q);
 }
 
 static void begin(struct web_request *q, bool names_partition) {

@@ -290,7 +290,7 @@ static void finish(struct poll *p, struct visit *v) {
         return;
     }
     if (p->code)
-        web_refuse(q, registry_status(p->code), p->code, "the next record's schema: %s", p->why.text);
+        web_refuse(q, registry_status(p->code), p->code, "the next record cannot be read: %s", p->why.text);
     else if (p->error)
         web_refuse_kafka(q, p->in->group, p->error, KSTR_NULL);
     else if (stuck)

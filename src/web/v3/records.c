@@ -10,7 +10,13 @@
 #include "web/v3/v3.h"
 #include "wire/json_typed.h"
 
-enum { RECORDS_MAX = 1000000, HEADERS_MAX = 1000, WRONG = 422, FOUND_MAX = 32 };
+enum {
+    RECORDS_MAX = 1000000,
+    HEADERS_MAX = 1000,
+    WRONG = 422,
+    FOUND_MAX = 32,
+    ENTRY_BYTES = 3 * WEB_RECORD_BYTES
+};
 
 /* A key or a value, as the answer describes it. */
 struct part {
@@ -55,6 +61,12 @@ static bool read_id(const json_t *x, int32_t *id) {
     bool is_valid = !is_given(x) || (web_whole(x, &n) && n > 0 && n <= INT32_MAX);
     *id = is_valid ? (int32_t)n : 0;
     return is_valid;
+}
+
+/* A copy, since a record's JSON is freed before the record is written. Null without memory. */
+static struct kstr keep(struct web_request *q, struct kstr text) {
+    const char *copy = text.len < 0 ? NULL : arena_strndup(&q->admin.arena, text.s, (size_t)text.len);
+    return copy ? (struct kstr){copy, text.len} : KSTR_NULL;
 }
 
 static struct kstr text_of(const json_t *x) {
@@ -106,6 +118,13 @@ static const struct found *find_schema(struct web_request *q, struct entries *e,
     struct found *f = &e->found[e->found_n++ % FOUND_MAX];
     web_schema_release(&f->schema);
     *f = (struct found){*wish, is_key};
+    f->wish.text = keep(q, wish->text);
+    f->wish.subject = keep(q, kstr_of(wish->subject)).s;
+    if (f->wish.text.len != wish->text.len || !f->wish.subject != !wish->subject) {
+        f->wish.id = -1; /* equal to no other */
+        f->code = SERDE_UNAVAILABLE;
+        return f;
+    }
     f->code = web_schema_for(q, q->args[1], is_key, wish, &f->schema, &why);
     if (f->code) f->why = arena_printf(&q->admin.arena, "%s", why.text);
     if (f->schema.version) f->subject = arena_printf(&q->admin.arena, "%s", f->schema.version->subject);
@@ -159,14 +178,14 @@ static const char *take_headers(struct web_request *q, json_t *list, struct web_
     r->headers = arena_calloc(&q->admin.arena, n + 1, sizeof *r->headers);
     if (!r->headers) return "there is no memory";
     json_array_foreach(list, i, h) {
-        const json_t *name = json_object_get(h, "name"), *value = json_object_get(h, "value");
+        const json_t *value = json_object_get(h, "value");
+        struct kstr name = keep(q, text_of(json_object_get(h, "name")));
         struct kbytes bytes = KBYTES_NULL;
         struct schema_problem why;
-        if (!json_is_string(name) ||
+        if (name.len < 0 ||
             (is_given(value) && web_encode(q, FORMAT_BINARY, NULL, value, KSTR_NULL, &bytes, &why)))
             return wrong;
-        r->headers[r->headers_n++] = (struct record_header){json_string_value(name), bytes.p,
-                                                            (int32_t)json_string_length(name), bytes.len};
+        r->headers[r->headers_n++] = (struct record_header){name.s, bytes.p, name.len, bytes.len};
     }
     return NULL;
 }
@@ -191,7 +210,7 @@ static void take_record(struct web_request *q, json_t *object, struct kstr typed
     int64_t n;
     struct web_record *r = add_entry(e);
     const json_t *partition = json_object_get(object, "partition_id"), *id = json_object_get(object, "id");
-    if (json_is_string(id)) to->id = (struct kstr){json_string_value(id), (int32_t)json_string_length(id)};
+    if (json_is_string(id)) to->id = keep(q, text_of(id));
     to->code = WRONG;
     if (!json_is_object(object)) { /* it would be written as a record without key and value */
         to->wrong = "a record must be a JSON object";
@@ -266,6 +285,7 @@ static void add_error(struct web_request *q, const struct entry *e, const struct
 }
 
 static bool make_room(struct web_request *q, struct entries *e, int n) {
+    if (!web_afford_or_refuse(q, (size_t)n * ENTRY_BYTES)) return false;
     e->records = arena_calloc(&q->admin.arena, (size_t)n + 1, sizeof *e->records);
     e->v = arena_calloc(&q->admin.arena, (size_t)n + 1, sizeof *e->v);
     if (e->records && e->v) return true;
@@ -275,7 +295,7 @@ static bool make_room(struct web_request *q, struct entries *e, int n) {
 
 /* ---- objects in a row ---- */
 
-/* Finds where the objects of a body end, and looks at each byte once, however the body is cut. */
+/* Finds where the objects of a body end, and never goes back, however the body is cut. */
 struct row {
     struct kstr cluster;
     size_t seen; /* bytes of the object that has begun */
@@ -305,22 +325,52 @@ static ssize_t scan(struct row *s, const char *text, size_t n) {
     return 0;
 }
 
-/* Parses the complete objects of the body into `objects`, and sets q->taken. Returns why the rest is of no
- * use, or NULL. */
-static const char *take_objects(struct web_request *q, struct row *s, struct entries *e, json_t *objects) {
+static size_t skip_blanks(const struct web_request *q, size_t at) {
+    return at + strspn(q->body.s + at, " \t\r\n");
+}
+
+/* How many complete objects the body begins with. */
+static int count_objects(const struct web_request *q, struct row s) {
+    int count = 0;
+    for (size_t at = skip_blanks(q, 0); count < RECORDS_MAX; count++) {
+        ssize_t n = scan(&s, q->body.s + at, (size_t)q->body.len - at);
+        if (n <= 0) break;
+        at = skip_blanks(q, at + (size_t)n);
+    }
+    return count;
+}
+
+/* Only one record at a time is parsed. One that the budget has no room for gets an error of its own. Returns
+ * why it is not JSON, or NULL. */
+static const char *take_object(struct web_request *q, struct kstr text, struct entries *e) {
+    json_error_t why;
+    size_t bytes = budget_estimate(text);
+    int err = web_afford(q, bytes);
+    if (err) {
+        e->v[e->n] = (struct entry){budget_why(err), budget_status(err)};
+        add_entry(e);
+        return NULL;
+    }
+    json_t *object = json_loadb(text.s, (size_t)text.len, WEB_RECORDS_JSON, &why);
+    bool is_json = object != NULL;
+    if (is_json) take_record(q, object, text, e);
+    json_decref(object);
+    web_give_back(q, bytes);
+    return is_json ? NULL : arena_printf(&q->admin.arena, "the rest is not JSON: %s", why.text) ?: "not JSON";
+}
+
+/* Takes the complete objects of the body, and sets q->taken. Returns why the rest is of no use, or NULL. */
+static const char *take_objects(struct web_request *q, struct row *s, struct entries *e) {
     for (;;) {
-        json_error_t why;
-        q->taken += strspn(q->body.s + q->taken, " \t\r\n");
+        q->taken = skip_blanks(q, q->taken);
         const char *at = q->body.s + q->taken;
         if (q->taken == (size_t)q->body.len) return NULL;
         ssize_t n = scan(s, at, (size_t)q->body.len - q->taken);
         if (n < 0) return *at == '{' ? "a string does not end on its line" : "a record must be a JSON object";
         if (!n) return q->body_goes_on ? NULL : "the last record is not complete";
         if (e->n == RECORDS_MAX) return "there are too many records; send them with chunked encoding";
-        json_t *object = json_loadb(at, (size_t)n, WEB_RECORDS_JSON, &why);
-        if (!object) return arena_printf(&q->admin.arena, "the rest is not JSON: %s", why.text);
-        json_array_append_new(objects, object);
-        take_record(q, object, (struct kstr){at, (int32_t)n}, e);
+        const char *broken = take_object(q, (struct kstr){at, (int32_t)n}, e);
+        if (broken) return broken;
         q->taken += (size_t)n;
     }
 }
@@ -360,11 +410,8 @@ static void repeat_refusal(struct web_request *q, int n) {
 static bool produce_more(struct web_request *q) {
     struct row *s = q->state;
     struct entries e = {0};
-    int n = 1; /* one may have begun before */
-    for (int32_t i = (int32_t)s->seen; i < q->body.len && n < RECORDS_MAX; i++) n += q->body.s[i] == '{';
-    if (!make_room(q, &e, n)) return false;
-    json_t *objects = json_array();
-    const char *broken = take_objects(q, s, &e, objects);
+    if (!make_room(q, &e, count_objects(q, *s))) return false;
+    const char *broken = take_objects(q, s, &e);
     forget_schemas(&e);
     if (!e.n && !s->has_answered && (broken || !q->body_goes_on)) {
         web_refuse(q, 400, 400, "%s", broken ? broken : "there is no record in the body");
@@ -376,7 +423,7 @@ static bool produce_more(struct web_request *q) {
     }
     if (broken && q->status == 200) add_last_line(q, broken);
     s->has_answered |= e.n > 0;
-    json_decref(objects);
+    web_forget_body(q);
     return !broken && q->status == 200;
 }
 
@@ -392,7 +439,7 @@ void v3_produce(struct web_request *q) {
 }
 
 /* {"entries":[{"id":…, …},…]} */
-void v3_produce_batch(struct web_request *q) {
+static void produce_batch(struct web_request *q) {
     struct entries e = {0};
     struct kstr id;
     json_t *body = web_records_body(q), *list = NULL, *object;
@@ -429,4 +476,9 @@ void v3_produce_batch(struct web_request *q) {
         json_close(&q->json, ']');
     }
     json_close(&q->json, '}');
+}
+
+void v3_produce_batch(struct web_request *q) {
+    produce_batch(q);
+    web_forget_body(q);
 }
