@@ -181,7 +181,7 @@ static int call(struct asking *a, struct target *t) {
     int fd = a->stream.fd = connect_to(t->host, t->port, q->connect_ms ? q->connect_ms : q->timeout_ms, &why);
     if (fd >= 0) return t->tls ? shake_hands(a, t) : 0;
     refuse(a->error, q->url, *why ? why : "cannot be reached");
-    return fd == OE_TIMEOUT ? OE_CLOSED : OE_NOTFOUND;
+    return fd == OE_CLOSED ? OE_NOTFOUND : OE_CLOSED; /* a name that is not found says nothing of the port */
 }
 
 int web_ask(const struct web_question *q, struct strbuf *out, struct strbuf *error) {

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import bound, certificates
+from lib import bound, certificates, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, equal, freeze, main, wait_for
 from lib.door import SCRAM, Door, KeptDoor
@@ -189,6 +189,31 @@ def two_doors_and_one_dies():
             doomed.process.communicate()
         equal(code(ask(door, f"{consumer.path}/records", form="json")), 40403, "the instance has ended with its door")
         equal(Consumer(door, "g", name="c").subscribe("t").values(4), list(range(8, 12)), "its successor")
+
+
+@case(seconds=120, needs=())
+def a_stranger_in_the_group_of_the_doors():
+    """It has joined first, by either protocol."""
+    subscription = {"name": "range", "metadata": bytes(10)}
+    joins = {
+        "JoinGroup": (3, {"sessionTimeoutMs": 600000, "memberId": "", "protocolType": "consumer", "protocols": [subscription]}),
+        "ConsumerGroupHeartbeat": (0, {"memberId": "", "memberEpoch": 0, "subscribedTopicNames": ["t"], "topicPartitions": []}),
+    }
+    for api, (version, fields) in joins.items():
+        with doors(2) as both, wire.Connection(both[0].bootstrap) as stranger:
+            ask(both[0], "/api/groups/__ottla_doors")  # makes the cluster create the topic of the offsets
+            asked = {"groupId": "__ottla_doors", "rebalanceTimeoutMs": 600000, **fields}
+            wait_for(lambda a=api, v=version, f=asked: not stranger.call(a, v, **f)["errorCode"], "the stranger to join")
+            equal(code(ask(both[1], f"{Consumer(both[0], 'g').path}/subscription")), 200, f"through the other door, after {api}")
+            equal(both[0].ask("/api/groups")[1], [], "the console's groups")
+
+
+@case(needs=())
+def a_door_whose_name_is_not_found_may_have_the_instance():
+    """The name is too long to be sent to a name server."""
+    for peer, wanted in ((f"{'x' * 64}.invalid:1", 50302), (f"127.0.0.1:{free_port()}", 40403)):
+        with doors(1, "-X", f"ottla.rest.peers=http://{peer}") as (door,):
+            equal(code(ask(door, "/consumers/g/instances/c/subscription")), wanted, peer)
 
 
 @case(seconds=120, needs=())

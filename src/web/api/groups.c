@@ -10,6 +10,7 @@
 #include "io/clock.h"
 #include "io/date.h"
 #include "web/route.h"
+#include "web/v2/doors.h"
 
 enum { TOPICS_MAX = 1000 };
 
@@ -25,6 +26,7 @@ void api_groups(struct web_request *q) {
     if (group_ask_list(&q->admin, &v, &n)) return;
     json_open(j, '[');
     for (int32_t i = 0; i < n; i++) {
+        if (kstr_is(v[i].group_id, DOORS_GROUP)) continue;
         json_open(j, '{');
         json_str(j, "name", v[i].group_id);
         json_str(j, "type", v[i].group_type);

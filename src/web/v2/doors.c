@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "admin/groups.h"
 #include "api/describe_groups.h"
 #include "base/hashmap.h"
 #include "base/kerr.h"
@@ -40,6 +41,8 @@ struct doors {
     } * places;            /* a key has one slot, and pushes out what is there */
 };
 
+static const char tag[] = "ottla-web ";
+
 /* ---- its own login ---- */
 
 /* With the lock. */
@@ -60,7 +63,7 @@ static bool has_login(struct doors *d) {
 
 void doors_announce(struct doors *d) {
     char text[ANNOUNCEMENT];
-    snprintf(text, sizeof text, "ottla-web %016" PRIx64 " %s %s %d %d %s", d->id,
+    snprintf(text, sizeof text, "%s%016" PRIx64 " %s %s %d %d %s", tag, d->id,
              d->o.is_secure ? "https" : "http", d->o.host, d->o.port, d->o.is_everywhere, d->machine);
     mutex_lock(&d->lock);
     if (!d->member && !d->o.settings->peers && has_login(d))
@@ -115,6 +118,26 @@ static const char *trusted_host(const struct doors *d, char *const *words, struc
     return NULL;
 }
 
+static bool is_announcement(struct kstr client_id) {
+    return client_id.len > (int32_t)strlen(tag) && !memcmp(client_id.s, tag, strlen(tag));
+}
+
+/* A consumer that has joined first keeps all doors out, since a group has one protocol. Once a door is in, it
+ * is the consumer that is refused. */
+static void remove_strangers(struct admin *a) {
+    struct group_view g;
+    bool is_missing;
+    if (group_ask(a, DOORS_GROUP, &g, &is_missing) || is_missing) return;
+    for (int32_t i = 0; i < g.members_n && i < DOORS_MAX; i++) {
+        if (is_announcement(g.members[i].client)) continue;
+        LOG_LIMITED(LOG_WARN, "web",
+                    "a client at %.*s is removed from the group " DOORS_GROUP
+                    ", which is only for REST servers",
+                    g.members[i].host.len, g.members[i].host.s);
+        member_remove(a, DOORS_GROUP, g.members[i].id);
+    }
+}
+
 static void read_announcement(const struct doors *d, struct kstr text, struct admin *a,
                               const struct metadata_response *r, struct door_list *list) {
     char *rest = arena_strndup(&a->arena, text.s, (size_t)text.len), *words[WORDS];
@@ -162,9 +185,11 @@ static bool ask_group(struct doors *d, struct admin *a, struct door_list *list) 
     }
     if (code) return code == KERR_GROUP_ID_NOT_FOUND || code == KERR_GROUP_AUTHORIZATION_FAILED;
     if (ask_topics(a, NULL, 0, &brokers)) return false;
-    for (int32_t i = 0; i < r.groups[0].members_n && i < 4 * DOORS_MAX; i++)
-        if (r.groups[0].members[i].client_id.len > 0)
-            read_announcement(d, r.groups[0].members[i].client_id, a, &brokers, list);
+    for (int32_t i = 0, read = 0; i < r.groups[0].members_n && read < 4 * DOORS_MAX; i++) {
+        if (!is_announcement(r.groups[0].members[i].client_id)) continue;
+        read_announcement(d, r.groups[0].members[i].client_id, a, &brokers, list);
+        read++;
+    }
     return true;
 }
 
@@ -194,7 +219,10 @@ bool doors_ask(struct doors *d, struct door_list *list) {
     else
         *list = *d->known;
     mutex_unlock(&d->lock);
-    list->has_self |= view.error != 0;
+    if (view.error == KERR_INCONSISTENT_GROUP_PROTOCOL)
+        remove_strangers(&a);
+    else
+        list->has_self |= view.error != 0;
     if (asks) login_return(d->login, &a);
     return is_told;
 }

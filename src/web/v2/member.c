@@ -293,19 +293,19 @@ static int64_t on_beaten(struct member *m, struct admin *a) {
     return between_beats(m);
 }
 
-static void send_leave(const struct member *m, const char *id, struct admin *a) {
+void member_remove(struct admin *a, const char *group, struct kstr id) {
     struct leave_group_request_member_identity who;
     struct leave_group_request request;
     struct leave_group_response r;
     leave_group_request_init(&request);
     leave_group_request_member_identity_init(&who);
-    request.group_id = kstr_of(m->o.group);
-    request.member_id = who.member_id = kstr_of(id);
+    request.group_id = kstr_of(group);
+    request.member_id = who.member_id = id;
     request.members = &who;
     request.members_n = 1;
     ask_briefly(a, &(struct client_call){.key = API_LEAVE_GROUP,
                                          .target = CLIENT_GROUP,
-                                         .name = m->o.group,
+                                         .name = group,
                                          .request = &request,
                                          .response = &r});
 }
@@ -354,7 +354,7 @@ static void work(struct job *j) {
     int64_t pause = is_leaving ? 0 : step(m, who, &a);
     struct wait wait = {pause, &m->link.connection.stream.fd, uplink_is_busy(&m->link)};
     /* a step that was under way may have joined again */
-    if (is_leaving && *m->id && (!has_left || m->must_join)) send_leave(m, m->id, &a);
+    if (is_leaving && *m->id && (!has_left || m->must_join)) member_remove(&a, m->o.group, kstr_of(m->id));
     login_return(who, &a);
     web_user_release(who.users, who.user);
     if (is_leaving || !waiting_add(m->o.waiting, &m->waiter, &wait)) end_steps(m);
@@ -407,7 +407,7 @@ void member_leave(struct member *m, struct admin *a) {
     m->is_leaving = true;
     m->has_left = a && *id;
     mutex_unlock(&m->lock);
-    if (a && *id) send_leave(m, id, a);
+    if (a && *id) member_remove(a, m->o.group, kstr_of(id));
     free(id);
     drop(m);
 }

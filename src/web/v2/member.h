@@ -52,5 +52,7 @@ struct member_view {
 void member_look(struct member *m, uint64_t known_serial, struct arena *a, struct member_view *v);
 /* The topics that it subscribes to, sorted; with a pattern, those that match now. 0 or Kafka's error code. */
 int16_t member_topics(struct member *m, struct admin *a, struct kstr **topics, int32_t *n);
+/* Takes any member out of its group; blocks briefly. */
+void member_remove(struct admin *a, const char *group, struct kstr id);
 
 #endif
