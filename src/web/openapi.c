@@ -20,7 +20,7 @@
 #define SCHEMA_CONFIG "{'compatibility':'FULL','normalize':true,'alias':null,'compatibilityGroup':null}"
 #define V2_RECORDS                                                                                           \
     "{'records':[{'key':'4711','value':{'price':0.1},'partition':0}],'key_schema':null,'key_schema_id':"     \
-    "null,'value_schema':null,'value_schema_id':null}"
+    "null,'value_schema':null,'value_schema_id':null,'key_message':null,'value_message':null}"
 #define V2_PARTITIONS "{'partitions':[{'topic':'orders','partition':0}]}"
 #define VALUE "{'value':'86400000'}"
 #define CHANGES(name) "{'data':[{'name':'" name "','operation':'SET','value':'86400000'}]}"
@@ -64,7 +64,7 @@ static const struct {
                "'TWO_PHASE_COMMIT'")
         ",'permission':" ONE_OF("'ALLOW','DENY'"))},
     {"Acls", OBJECT("'data'", "'data':" LIST(NAMED("Acl")))},
-    {"RecordData", "{'type':['object','null'],'properties':{'type':" TEXT ",'data':{}}}"},
+    {"RecordData", "{'type':['object','null'],'properties':{'type':" TEXT ",'message':" TEXT ",'data':{}}}"},
     {"Record", OBJECT("",
         "'partition_id':" WHOLE ",'key':" NAMED("RecordData") ",'value':" NAMED("RecordData")
         ",'headers':" LIST(OBJECT("'name'", "'name':{'type':'string'},'value':" TEXT))

@@ -3,17 +3,13 @@
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <strings.h>
 
 #include "base/base64.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "formats/framing.h"
 #include "registry/subject.h"
 #include "wire/json_typed.h"
-
-enum { DATA_MAX = 64 << 20, KNOWN_MAX = 256 };
 
 static const char names[][11] = {"AVRO", "JSONSCHEMA", "PROTOBUF", "BINARY", "JSON", "STRING"};
 
@@ -52,11 +48,35 @@ static const char *topic_subject(struct web_request *q, struct kstr topic, bool 
     return arena_printf(&q->admin.arena, "%.*s-%s", topic.len, topic.s, is_key ? "key" : "value");
 }
 
+/* Goes through the messages of the file, and into each whose name begins the one that is wanted. */
+static int find_message(const struct schema *s, const char *name, struct message_indexes *at,
+                        struct schema_problem *why) {
+    struct strbuf text;
+    bool is_found = !name;
+    *at = (struct message_indexes){1};
+    strbuf_init(&text, SCHEMA_TEXT_MAX);
+    while (!is_found && s->type == SCHEMA_PROTOBUF && schema_name(s, at, &text)) {
+        bool begins = !strncmp(name, strbuf_str(&text), text.len);
+        if (begins && !name[text.len])
+            is_found = true;
+        else if (begins && name[text.len] == '.' && at->count < MESSAGE_INDEXES_MAX)
+            at->count++;
+        else
+            at->at[at->count - 1]++;
+        strbuf_reset(&text);
+    }
+    strbuf_free(&text);
+    return is_found ? 0
+                    : refuse(why, SERDE_BAD_REQUEST,
+                             "the schema has no Protobuf message with the full name %s", name);
+}
+
 /* For the strategies that need the record's name. */
 static int name_subject(struct web_request *q, struct kstr topic, const struct schema_wish *wish,
                         const char **subject, struct schema_problem *why) {
     struct web_schema found = {0};
     struct schema *parsed = NULL;
+    struct message_indexes message;
     struct strbuf name;
     int code = 0;
     if (wish->id) {
@@ -69,7 +89,8 @@ static int name_subject(struct web_request *q, struct kstr topic, const struct s
     }
     strbuf_init(&name, SUBJECT_MAX);
     if (wish->strategy == BY_TOPIC_AND_RECORD) strbuf_addf(&name, "%.*s-", topic.len, topic.s);
-    if (!code && (!schema_name(parsed ? parsed : found.parsed, NULL, &name) || !strbuf_ok(&name)))
+    if (!code) code = find_message(parsed ?: found.parsed, wish->message, &message, why);
+    if (!code && (!schema_name(parsed ?: found.parsed, &message, &name) || !strbuf_ok(&name)))
         code = refuse(why, SERDE_BAD_REQUEST, "the schema has no name that could be its subject");
     *subject = arena_strndup(&q->admin.arena, strbuf_str(&name), name.len);
     strbuf_free(&name);
@@ -111,7 +132,8 @@ static int find_in_subject(struct web_request *q, const char *subject, const str
 }
 
 int web_schema_for(struct web_request *q, struct kstr topic, bool is_key, const struct schema_wish *wish,
-                   struct web_schema *out, struct schema_problem *why) {
+                   struct web_choice *choice, struct schema_problem *why) {
+    struct web_schema *out = &choice->schema;
     const char *subject = wish->subject ? wish->subject : topic_subject(q, topic, is_key);
     int code = 0;
     *out = (struct web_schema){0};
@@ -124,17 +146,18 @@ int web_schema_for(struct web_request *q, struct kstr topic, bool is_key, const 
     if (out->parsed && !code && wish->format != FORMAT_NONE && (int)out->parsed->type != wish->format)
         code = refuse(why, SERDE_BAD_SCHEMA, "schema %d has the type %s, not %s", out->version->id,
                       names[out->parsed->type], names[wish->format]);
+    if (out->parsed && !code) code = find_message(out->parsed, wish->message, &choice->message, why);
     if (code) web_schema_release(out);
     return code;
 }
 
 /* ---- to bytes ---- */
 
-int web_encode(struct web_request *q, enum web_format f, const struct web_schema *s, const json_t *data,
+int web_encode(struct web_request *q, enum web_format f, const struct web_choice *choice, const json_t *data,
                struct kstr typed, struct kbytes *out, struct schema_problem *why) {
     struct strbuf b;
     int code = 0;
-    strbuf_init(&b, DATA_MAX);
+    strbuf_init(&b, WEB_DATA_MAX);
     if (f == FORMAT_BINARY) {
         if (!json_is_string(data) || base64_decode(json_string_value(data), json_string_length(data), &b))
             code = refuse(why, SERDE_BAD_REQUEST, "the data of type BINARY must be base64");
@@ -148,11 +171,14 @@ int web_encode(struct web_request *q, enum web_format f, const struct web_schema
     } else if (f == FORMAT_JSON) {
         json_typed_add(&b, typed);
     } else {
-        framing_write(s->parsed, s->version->id, NULL, &b);
-        if (schema_encode(s->parsed, &(struct schema_data){NULL, (const uint8_t *)typed.s, (size_t)typed.len},
-                          &b, why))
-            code =
-                refuse(why, SERDE_BAD_DATA, "the data does not fit schema %d: %s", s->version->id, why->text);
+        const struct web_schema *s = &choice->schema;
+        framing_write(s->parsed, s->version->id, &choice->message, &b);
+        if (schema_encode(
+                s->parsed,
+                &(struct schema_data){&choice->message, (const uint8_t *)typed.s, (size_t)typed.len}, &b,
+                why))
+            code = refuse(why, SERDE_BAD_REQUEST, "the data does not fit schema %d: %s", s->version->id,
+                          why->text);
     }
     /* not NULL, which would be null */
     const uint8_t *bytes = b.len && !code ? arena_memdup(&q->admin.arena, b.s, b.len) : (const uint8_t *)"";
@@ -164,69 +190,20 @@ int web_encode(struct web_request *q, enum web_format f, const struct web_schema
 
 /* ---- from bytes ---- */
 
-/* An id under a subject: contexts have ids of their own. */
-struct known {
-    struct schema *parsed; /* NULL: there is none, for the reason in `why` */
-    struct schema_problem why;
-    char key[];
-};
-
-void web_decoder_free(struct web_decoder *d) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&d->known, &i));) {
-        schema_release(((struct known *)e->value)->parsed);
-        free(e->value);
+static int decode_by_schema(struct decoding *d, struct kstr topic, const struct record *r, bool is_key,
+                            struct strbuf *out, struct schema_problem *why) {
+    struct decoded found;
+    decoding_read(d, topic, r, is_key, &found);
+    if (found.json.len >= 0) {
+        strbuf_add(out, found.json.s, (size_t)found.json.len);
+        return 0;
     }
-    hashmap_free(&d->known);
-    *d = (struct web_decoder){0};
-}
-
-static int find_known(struct web_request *q, struct web_decoder *d, int32_t id, struct kstr topic,
-                      bool is_key, const struct known **out, struct schema_problem *why) {
-    char key[300];
-    struct web_schema s;
-    size_t n = sizeof id + 1 + (size_t)(topic.len < 256 ? topic.len : 256);
-    memcpy(key, &id, sizeof id);
-    key[sizeof id] = (char)is_key;
-    memcpy(key + sizeof id + 1, topic.s, n - sizeof id - 1);
-    if ((*out = hashmap_get(&d->known, key, n))) return 0;
-    int code = code_of(web_schema_by_id(q, id, topic_subject(q, topic, is_key), &s, why));
-    if (code == SERDE_DENIED || code == SERDE_UNAVAILABLE) return code;
-    if (d->known.count == KNOWN_MAX) web_decoder_free(d);
-    struct known *k = xcalloc(1, sizeof *k + n);
-    memcpy(k->key, key, n);
-    if (code)
-        k->why = *why;
-    else
-        k->parsed = schema_hold(s.parsed);
-    web_schema_release(&s);
-    hashmap_put(&d->known, k->key, n, k);
-    *out = k;
-    return 0;
-}
-
-static int decode_by_schema(struct web_request *q, struct web_decoder *d, struct kstr topic, bool is_key,
-                            struct kbytes bytes, struct strbuf *out, struct schema_problem *why) {
-    const struct known *k;
-    struct message_indexes message;
-    struct schema_data data;
-    struct strbuf text;
-    int32_t id;
-    if (!framing_id(bytes.p, (size_t)bytes.len, &id))
-        return refuse(why, SERDE_BAD_DATA, "it does not begin with the id of a schema");
-    int code = find_known(q, d, id, topic, is_key, &k, why);
-    if (code) return code;
-    if (!k->parsed) return refuse(why, SERDE_BAD_DATA, "%s", k->why.text);
-    strbuf_init(&text, DATA_MAX); /* a few bytes can stand for very much JSON */
-    if (framing_read(k->parsed, bytes.p, (size_t)bytes.len, &message, &data, why) ||
-        schema_decode(k->parsed, &data, JSON_STANDARD, &text, why))
-        code = refuse(why, SERDE_BAD_DATA, "it does not fit schema %d: %s", id, why->text);
-    else if (!strbuf_ok(&text))
-        code = refuse(why, SERDE_BAD_DATA, "it is too large as JSON");
-    else
-        strbuf_add(out, strbuf_str(&text), text.len);
-    strbuf_free(&text);
-    return code;
+    if (found.subject)
+        return refuse(why, SERDE_BAD_DATA, "it does not fit schema %d: %s", found.id, found.why.text);
+    if (!found.refusal) return refuse(why, SERDE_BAD_DATA, "it does not begin with the id of a schema");
+    int code = code_of(found.refusal);
+    *why = found.why;
+    return code == SERDE_DENIED || code == SERDE_UNAVAILABLE ? code : SERDE_BAD_DATA;
 }
 
 static int check_json(struct web_request *q, struct kstr text, struct schema_problem *why) {
@@ -243,11 +220,13 @@ static int check_json(struct web_request *q, struct kstr text, struct schema_pro
     return code;
 }
 
-int web_decode(struct web_request *q, struct web_decoder *d, enum web_format f, struct kstr topic,
-               bool is_key, struct kbytes bytes, struct strbuf *out, struct schema_problem *why) {
-    if (web_format_has_schema((int)f)) return decode_by_schema(q, d, topic, is_key, bytes, out, why);
+int web_decode(struct decoding *d, enum web_format f, struct kstr topic, const struct record *r, bool is_key,
+               struct strbuf *out, struct schema_problem *why) {
+    struct kbytes bytes =
+        is_key ? (struct kbytes){r->key, r->key_len} : (struct kbytes){r->value, r->value_len};
+    if (web_format_has_schema((int)f)) return decode_by_schema(d, topic, r, is_key, out, why);
     if (f == FORMAT_JSON) {
-        int code = check_json(q, (struct kstr){bytes.len ? (const char *)bytes.p : "", bytes.len}, why);
+        int code = check_json(d->q, (struct kstr){bytes.len ? (const char *)bytes.p : "", bytes.len}, why);
         if (!code) strbuf_add(out, bytes.p, (size_t)bytes.len); /* as it is: numbers keep their digits */
         return code;
     }

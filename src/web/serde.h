@@ -3,8 +3,9 @@
 #ifndef OTTLA_WEB_SERDE_H
 #define OTTLA_WEB_SERDE_H
 
-#include "base/hashmap.h"
-#include "web/registry/schemas.h"
+#include "web/decoding.h"
+
+enum { WEB_DATA_MAX = 64 << 20 }; /* of a key or value, as bytes and as JSON */
 
 /* Those with a schema come first, in the order of enum schema_type. */
 enum web_format {
@@ -42,26 +43,27 @@ struct schema_wish {
     struct kstr text;    /* null: none. It is registered if it is new */
     int32_t id, version; /* 0: none */
     bool is_optional;    /* of the latest one: it is no error if the registry has none to give */
+    const char *message; /* the full name of one in a Protobuf file; NULL: the first */
+};
+
+/* The caller releases the schema. */
+struct web_choice {
+    struct web_schema schema;
+    struct message_indexes message;
 };
 
 /* The schema for the keys or values of a topic, as a version of its subject. 0 or an enum serde_code. */
 int web_schema_for(struct web_request *q, struct kstr topic, bool is_key, const struct schema_wish *wish,
-                   struct web_schema *out, struct schema_problem *why);
+                   struct web_choice *choice, struct schema_problem *why);
 
-/* data: a value of the body that is not null; typed: the same as text (wire/json_typed.h); s: for a format
- * with a schema. *out is in the request's arena. 0, SERDE_BAD_REQUEST or SERDE_BAD_DATA. */
-int web_encode(struct web_request *q, enum web_format f, const struct web_schema *s,
+/* data: a value of the body that is not null; typed: the same as text (wire/json_typed.h); choice: for a
+ * format with a schema. *out is in the request's arena. 0 or SERDE_BAD_REQUEST. */
+int web_encode(struct web_request *q, enum web_format f, const struct web_choice *choice,
                const struct json_t *data, struct kstr typed, struct kbytes *out, struct schema_problem *why);
 
-/* Remembers the schemas of the ids that it has met. Begins as zeros. */
-struct web_decoder {
-    struct hashmap known;
-};
-
-/* Appends the bytes, which are not null, as JSON. 0; SERDE_BAD_DATA: they will never decode; SERDE_DENIED or
- * SERDE_UNAVAILABLE: their schema cannot be had now. After an error nothing is appended. */
-int web_decode(struct web_request *q, struct web_decoder *d, enum web_format f, struct kstr topic,
-               bool is_key, struct kbytes bytes, struct strbuf *out, struct schema_problem *why);
-void web_decoder_free(struct web_decoder *d); /* on any thread */
+/* Appends the record's key or value, which is not null, as JSON. 0; SERDE_BAD_DATA: it will never decode;
+ * SERDE_DENIED or SERDE_UNAVAILABLE: it cannot be done now. After an error nothing is appended. */
+int web_decode(struct decoding *d, enum web_format f, struct kstr topic, const struct record *r, bool is_key,
+               struct strbuf *out, struct schema_problem *why);
 
 #endif

@@ -4,6 +4,7 @@ import base64
 import json
 import re
 import struct
+import uuid
 
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
@@ -125,9 +126,9 @@ def wrong_input():
             ("/topics/t", "POST", {"records": [{"value": "AA=="}, {"value": "?"}]}, "binary", 400),
             ("/topics/t", "POST", {"records": [{"key": 1}]}, "avro", 42201),
             ("/topics/t", "POST", one, "protobuf", 42202),
-            ("/topics/t", "POST", {"records": [{"value": 1}, {"value": "x"}], "value_schema": '"int"'}, "avro", 42203),
+            ("/topics/t", "POST", {"records": [{"value": 1}, {"value": "x"}], "value_schema": '"int"'}, "avro", 400),
             ("/topics/t", "POST", {**one, "value_schema": "{"}, "avro", 42205),
-            ("/topics/other", "POST", {**one, "value_schema_id": foreign}, "jsonschema", 42205),
+            ("/topics/t", "POST", {**one, "value_schema": '"int"', "value_message": "M"}, "avro", 400),
             *(("/topics/t", "POST", {**one, **how}, "avro", 42207)
               for how in ({"value_schema_id": 99}, {"value_schema_id": foreign}, {"value_schema": '"string"'})),
             ("/consumers/g", "POST", {"name": "idle"}, None, 40902),
@@ -178,6 +179,29 @@ def a_record_that_cannot_be_decoded():
         equal([(r["value"], r.get("error_code")) for r in records], [(ORDER, None), *((v, 42203) for v in bad), (ORDER, None)], "Avro")
         produce(door, "t", [1])
         equal([r["value"] for r in Consumer(door, "h").assign("t", 0).read(7) if "error" not in r], [1], "JSON")
+
+
+@case(needs=())
+def protobuf_in_all_its_frames():
+    """Any message of a file is written. It is read with and without indexes, after an id or with a guid in a header."""
+    schema = 'syntax = "proto3"; package p; message A { int32 a = 1; } message B { message AB {} message C { string c = 1; } }'
+    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+        door.create("t")
+        known = produce(door, "t", [{"c": "x"}], "protobuf", value_schema=schema, value_message="p.B.C")["value_schema_id"]
+        produce(door, "t", [{"a": 1}], "avro", value_schema_id=known)
+        named = {"schema_id": known, "message": "p.B.C", "data": {"c": "y"}}
+        for message, wanted in (("p.B.C", 200), ("p.B.A", 400), ("p", 400), ("p.B.C.", 400), ("", 400), (1, 400)):
+            equal(door.v3("topics/t/records", "POST", {"value": {**named, "message": message}})[1]["error_code"], wanted, f"the message {message}")
+        by_name = {"type": "PROTOBUF", "schema": schema, "message": "p.B", "subject_name_strategy": "RECORD_NAME", "data": {}}
+        equal(door.v3("topics/t/records", "POST", {"value": by_name})[1]["value"]["subject"], "p.B", "the subject")
+        front, guid = struct.pack(">bi", 0, known), b"\1" + uuid.UUID(door.ask("/subjects/t-value/versions/1")[1]["guid"]).bytes
+        for data, header in ((front + b"\x08\2", None), (front, None), (b"\x0a\1z", guid + b"\4\2\2"), (b"\x08\3", guid), (front + b"\x08", None)):
+            headers = [{"name": "__value_schema_id", "value": b64(header)}] if header else []
+            door.v3("topics/t/records", "POST", {"value": {"type": "BINARY", "data": b64(data)}, "headers": headers})
+        wanted = [{"c": "x"}, {"a": 1}, {"c": "y"}, {}, {"a": 2}, {"a": 0}, {"c": "z"}, {"a": 3}, b64(front + b"\x08")]
+        equal([r["value"] for r in Consumer(door, "g", "protobuf").assign("t", 0).read(9)], wanted, "a consumer")
+        messages = [line["value"]["schema"].get("message") for line in door.messages("t", **{"from": "start"})[:-1]]
+        equal(messages, ["p.B.C", "p.A", "p.B.C", "p.B", "p.A", "p.A", "p.B.C", "p.A", None], "a search")
 
 
 @case(needs=())

@@ -25,7 +25,7 @@
 #include "base/mem.h"
 #include "io/clock.h"
 #include "io/date.h"
-#include "web/api/decoding.h"
+#include "web/decoding.h"
 #include "web/route.h"
 #include "web/v3/v3.h"
 
@@ -63,6 +63,14 @@ static bool is_utf8(const uint8_t *s, int32_t n) {
     return true;
 }
 
+static void add_message(struct json *j, const struct decoded *d) {
+    struct strbuf name;
+    strbuf_init(&name, TEXT_MAX);
+    if (schema_name(d->parsed, &d->message, &name) && strbuf_ok(&name))
+        json_text(j, "message", strbuf_str(&name));
+    strbuf_free(&name);
+}
+
 static void add_decoded(struct json *j, const struct decoded *d) {
     if (d->subject) {
         json_key(j, "schema");
@@ -70,6 +78,7 @@ static void add_decoded(struct json *j, const struct decoded *d) {
         json_int(j, "id", d->id);
         json_text(j, "subject", d->subject);
         json_int(j, "version", d->version);
+        if (d->json.len >= 0 && d->parsed->type == SCHEMA_PROTOBUF) add_message(j, d);
         json_close(j, '}');
     }
     if (d->json.len >= 0)
@@ -126,9 +135,9 @@ static void format_record(void *ctx, struct strbuf *to, int32_t partition, const
     json_int(j, "partition", partition);
     add_offset(j, "offset", r->offset);
     json_int(j, "timestamp", r->timestamp);
-    decoding_read(&m->decoding, r, true, &decoded);
+    decoding_read(&m->decoding, m->decoding.q->args[0], r, true, &decoded);
     add_bytes(j, "key", r->key, r->key ? r->key_len : -1, &decoded);
-    decoding_read(&m->decoding, r, false, &decoded);
+    decoding_read(&m->decoding, m->decoding.q->args[0], r, false, &decoded);
     add_bytes(j, "value", r->value, r->value ? r->value_len : -1, &decoded);
     json_key(j, "headers");
     json_open(j, '[');
@@ -146,7 +155,7 @@ static void format_record(void *ctx, struct strbuf *to, int32_t partition, const
 static void put_decoded(struct messages *m, const struct record *r, bool is_key, const uint8_t **bytes,
                         int32_t *len) {
     struct decoded decoded;
-    decoding_read(&m->decoding, r, is_key, &decoded);
+    decoding_read(&m->decoding, m->decoding.q->args[0], r, is_key, &decoded);
     if (decoded.json.len < 0) return;
     *bytes = (const uint8_t *)decoded.json.s;
     *len = decoded.json.len;
@@ -305,7 +314,7 @@ void api_messages(struct web_request *q) {
     o->format = format_record;
     o->fits = fits;
     o->ctx = m;
-    decoding_init(&m->decoding, q, q->args[0], DECODED_MAX);
+    decoding_init(&m->decoding, q, (struct decoding_options){JSON_PLAIN, DECODED_MAX, .gives_up = true});
     strbuf_init(&m->key, TEXT_MAX);
     if (!read_place(q, o) || !read_filter(q, &o->filter, &m->key) || !v3_metadata(q, q->args[0], &r) ||
         !has_partition(q, &r, o->partition) || !(m->search = search_begin(&q->admin, r.topics, o)))

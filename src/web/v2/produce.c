@@ -14,14 +14,15 @@ enum { CREATION_MS = 10000, PAUSE_MS = 50, KEY_SCHEMA_MISSING = 42201, VALUE_SCH
 enum side { KEY, VALUE };
 
 static const struct side_names {
-    char data[8], schema[16], id[16];
-} names[] = {{"key", "key_schema", "key_schema_id"}, {"value", "value_schema", "value_schema_id"}};
+    char data[8], schema[16], id[16], message[16];
+} names[] = {{"key", "key_schema", "key_schema_id", "key_message"},
+             {"value", "value_schema", "value_schema_id", "value_message"}};
 
 struct production {
     enum web_format format;
     bool names_partition, has_waited;
     int64_t until_ms; /* for the topic to appear */
-    struct web_schema schemas[2];
+    struct web_choice schemas[2];
 };
 
 static bool refuse(struct web_request *q, int code, const char *what, const struct schema_problem *why) {
@@ -32,13 +33,17 @@ static bool refuse(struct web_request *q, int code, const char *what, const stru
 static bool find_schema(struct web_request *q, struct production *p, const json_t *body, enum side side) {
     struct schema_wish wish = {.format = (int)p->format, .text = KSTR_NULL};
     struct schema_problem why;
+    struct kstr message = KSTR_NULL;
     int64_t id = 0;
     if (!web_member_text(q, body, names[side].schema, &wish.text) ||
+        !web_member_text(q, body, names[side].message, &message) ||
         !v2_number(q, body, names[side].id, 1, INT32_MAX, &id))
         return false;
     if (!web_format_has_schema(wish.format) || (!id && wish.text.len < 0)) return true;
+    wish.message = message.s;
     wish.id = (int32_t)id;
     if (id) wish.text = KSTR_NULL;
+    if (id) wish.format = FORMAT_NONE; /* a registered schema knows its own type */
     int code = web_schema_for(q, q->args[0], side == KEY, &wish, &p->schemas[side], &why);
     return !code || refuse(q, code, id ? names[side].id : names[side].schema, &why);
 }
@@ -49,7 +54,7 @@ static bool encode(struct web_request *q, const struct production *p, size_t ind
     struct schema_problem why;
     *out = KBYTES_NULL;
     if (!data || json_is_null(data)) return true;
-    if (web_format_has_schema((int)p->format) && !p->schemas[side].parsed) {
+    if (web_format_has_schema((int)p->format) && !p->schemas[side].schema.parsed) {
         web_refuse(q, 422, side == KEY ? KEY_SCHEMA_MISSING : VALUE_SCHEMA_MISSING,
                    "the records have a %s, so the request needs %s or %s", names[side].data,
                    names[side].schema, names[side].id);
@@ -118,15 +123,17 @@ static void add_results(struct web_request *q, const struct production *p, const
     for (int i = 0; i < n; i++) add_result(q, &v[i]);
     json_close(&q->json, ']');
     for (enum side side = KEY; side <= VALUE; side++)
-        if (p->schemas[side].version)
-            json_int(&q->json, names[side].id, p->schemas[side].version->id);
+        if (p->schemas[side].schema.version)
+            json_int(&q->json, names[side].id, p->schemas[side].schema.version->id);
         else
             json_nil(&q->json, names[side].id);
     json_close(&q->json, '}');
 }
 
 static json_t *list_of_body(struct web_request *q) {
-    json_t *body = v2_body(q, "records key_schema key_schema_id value_schema value_schema_id", false),
+    json_t *body = v2_body(
+               q, "records key_schema key_schema_id key_message value_schema value_schema_id value_message",
+               false),
            *list = NULL;
     if (!body || !web_member_list(q, body, "records", &list)) return NULL;
     return json_array_size(list) || v2_missing(q, "records") ? list : NULL;
@@ -142,8 +149,8 @@ static void encode_and_write(struct web_request *q, struct production *p, json_t
              find_schema(q, p, q->parsed, VALUE) && encode_all(q, p, list, v) &&
              web_produce(q, q->args[0], v, n))
         add_results(q, p, v, n);
-    web_schema_release(&p->schemas[KEY]);
-    web_schema_release(&p->schemas[VALUE]);
+    web_schema_release(&p->schemas[KEY].schema);
+    web_schema_release(&p->schemas[VALUE].schema);
 }
 
 /* Metadata does not say whether the cluster has begun to create the topic. Its configuration does, to those

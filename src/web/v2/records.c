@@ -45,7 +45,7 @@ struct poll {
     int code; /* why it cannot go on: an enum serde_code */
     struct schema_problem why;
     int16_t error; /* or Kafka's code */
-    struct web_decoder decoder;
+    struct decoding decoding;
     char length[FORWARD_LENGTH];
     int fds[SOURCES_MAX];
 
@@ -73,21 +73,21 @@ static void close_record(struct poll *p, int64_t offset, const char *problem) {
 }
 
 /* What will never decode is given in base64, and *problem says so. */
-static void add_data(struct poll *p, bool is_key, struct kbytes bytes, const char **problem) {
+static void add_data(struct poll *p, const struct record *r, bool is_key, const char **problem) {
     struct json *j = &p->q->json;
     struct kstr topic = p->position->topic;
     const char *name = is_key ? "key" : "value";
-    if (bytes.len < 0 || p->code) {
+    if ((is_key ? r->key_len : r->value_len) < 0 || p->code) {
         json_nil(j, name);
         return;
     }
     json_key(j, name);
     j->comma = true;
-    p->code = web_decode(p->q, &p->decoder, p->in->o.format, topic, is_key, bytes, &j->out, &p->why);
+    p->code = web_decode(&p->decoding, p->in->o.format, topic, r, is_key, &j->out, &p->why);
     if (p->code != SERDE_BAD_DATA) return;
     *problem = arena_printf(&p->q->admin.arena, "%s%sthe %s is in base64, because %s",
                             *problem ? *problem : "", *problem ? "; " : "", name, p->why.text);
-    p->code = web_decode(p->q, &p->decoder, FORMAT_BINARY, topic, is_key, bytes, &j->out, &p->why);
+    p->code = web_decode(&p->decoding, FORMAT_BINARY, topic, r, is_key, &j->out, &p->why);
 }
 
 /* The first record is given whatever its size, or the consumer would never get past it. */
@@ -102,8 +102,8 @@ static void add_record(void *ctx, const struct record *r) {
                                 clock_mono_ms() > p->until_ms + GRACE_MS);
     if (!p->is_full) {
         open_record(p);
-        add_data(p, true, (struct kbytes){r->key, r->key_len}, &problem);
-        add_data(p, false, (struct kbytes){r->value, r->value_len}, &problem);
+        add_data(p, r, true, &problem);
+        add_data(p, r, false, &problem);
     }
     if (p->is_full || p->code) {
         j->out.len = before;
@@ -390,7 +390,7 @@ static void end(struct web_request *q, struct visit *v) {
         positions_settle(&p->in->positions,
                          q->status == 200 && (q->door ? forward_has_receipt(q) : q->is_delivered));
     if (p->is_reading) instance_end_reading(p->in);
-    web_decoder_free(&p->decoder);
+    decoding_free(&p->decoding);
 }
 
 void v2_records(struct web_request *q) {
@@ -414,6 +414,7 @@ void v2_records(struct web_request *q) {
     p->in = v->instance;
     p->until_ms = v->began_ms + (timeout < POLL_MAX_MS ? timeout : POLL_MAX_MS);
     p->max_bytes = max_bytes > 0 ? max_bytes : INT64_MAX;
+    decoding_init(&p->decoding, q, (struct decoding_options){JSON_STANDARD, WEB_DATA_MAX});
     v->done = end;
     q->type = v2_media_type(o->format);
     json_open(&q->json, '[');

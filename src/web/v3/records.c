@@ -39,7 +39,7 @@ struct found {
     bool is_key;
     int code;
     const char *why, *subject;
-    struct web_schema schema;
+    struct web_choice choice;
 };
 
 struct entries {
@@ -51,7 +51,7 @@ struct entries {
 };
 
 static void forget_schemas(struct entries *e) {
-    for (int i = 0; i < FOUND_MAX; i++) web_schema_release(&e->found[i].schema);
+    for (int i = 0; i < FOUND_MAX; i++) web_schema_release(&e->found[i].choice.schema);
 }
 
 static bool is_given(const json_t *x) { return x && !json_is_null(x); }
@@ -81,10 +81,17 @@ static bool read_strategy(const json_t *x, enum subject_strategy *strategy) {
     return !is_given(x);
 }
 
+/* It is absent, or a string without NUL. */
+static bool is_name(const json_t *x) {
+    return !is_given(x) || (json_is_string(x) && kstr_is(text_of(x), json_string_value(x)));
+}
+
 /* *names_schema: it has a field that is about schemas. */
 static const char *read_wish(const json_t *part, struct schema_wish *w, bool *names_schema) {
     const json_t *subject = json_object_get(part, "subject"), *text = json_object_get(part, "schema"),
-                 *strategy = json_object_get(part, "subject_name_strategy");
+                 *strategy = json_object_get(part, "subject_name_strategy"),
+                 *message = json_object_get(part, "message");
+    w->message = json_string_value(message);
     w->subject = json_string_value(subject);
     w->text = text_of(text);
     if (!read_id(json_object_get(part, "schema_id"), &w->id) ||
@@ -92,12 +99,11 @@ static const char *read_wish(const json_t *part, struct schema_wish *w, bool *na
         return "schema_id and schema_version must be whole numbers from 1";
     if (!read_strategy(strategy, &w->strategy))
         return "subject_name_strategy must be TOPIC_NAME, RECORD_NAME or TOPIC_RECORD_NAME";
-    if ((is_given(subject) && !(w->subject && kstr_is(text_of(subject), w->subject))) ||
-        (is_given(text) && w->text.len < 0))
-        return "subject and schema must be strings";
+    if (!is_name(subject) || !is_name(message) || (is_given(text) && w->text.len < 0))
+        return "subject, schema and message must be strings";
     if (w->subject && is_given(strategy)) return "give only one of subject and subject_name_strategy";
     int ways = (w->id != 0) + (w->version != 0) + is_given(text);
-    *names_schema = ways || w->subject || is_given(strategy);
+    *names_schema = ways || w->subject || w->message || is_given(strategy);
     if (ways > 1) return "give only one of schema, schema_id and schema_version";
     if (*names_schema && w->format != FORMAT_NONE && !web_format_has_schema(w->format))
         return "the types BINARY, STRING and JSON have no schema";
@@ -107,7 +113,8 @@ static const char *read_wish(const json_t *part, struct schema_wish *w, bool *na
 static bool is_same_wish(const struct schema_wish *a, const struct schema_wish *b) {
     return a->format == b->format && a->strategy == b->strategy && a->id == b->id &&
            a->version == b->version && kstr_equal(kstr_of(a->subject), kstr_of(b->subject)) &&
-           kstr_equal(a->text, b->text) && a->is_optional == b->is_optional;
+           kstr_equal(a->text, b->text) && a->is_optional == b->is_optional &&
+           kstr_equal(kstr_of(a->message), kstr_of(b->message));
 }
 
 static const struct found *find_schema(struct web_request *q, struct entries *e, bool is_key,
@@ -116,18 +123,19 @@ static const struct found *find_schema(struct web_request *q, struct entries *e,
     for (unsigned i = 0; i < e->found_n && i < FOUND_MAX; i++)
         if (e->found[i].is_key == is_key && is_same_wish(&e->found[i].wish, wish)) return &e->found[i];
     struct found *f = &e->found[e->found_n++ % FOUND_MAX];
-    web_schema_release(&f->schema);
+    web_schema_release(&f->choice.schema);
     *f = (struct found){*wish, is_key};
     f->wish.text = keep(q, wish->text);
     f->wish.subject = keep(q, kstr_of(wish->subject)).s;
-    if (f->wish.text.len != wish->text.len || !f->wish.subject != !wish->subject) {
-        f->wish.id = -1; /* equal to no other */
+    f->wish.message = keep(q, kstr_of(wish->message)).s;
+    if (!is_same_wish(&f->wish, wish)) { /* there was no memory */
+        f->wish.id = -1;                 /* equal to no other */
         f->code = SERDE_UNAVAILABLE;
         return f;
     }
-    f->code = web_schema_for(q, q->args[1], is_key, wish, &f->schema, &why);
+    f->code = web_schema_for(q, q->args[1], is_key, wish, &f->choice, &why);
     if (f->code) f->why = arena_printf(&q->admin.arena, "%s", why.text);
-    if (f->schema.version) f->subject = arena_printf(&q->admin.arena, "%s", f->schema.version->subject);
+    if (f->choice.schema.version) f->subject = keep(q, kstr_of(f->choice.schema.version->subject)).s;
     return f;
 }
 
@@ -158,13 +166,14 @@ static const char *take_data(struct web_request *q, struct entries *e, bool is_k
     if (wish.format == FORMAT_NONE || web_format_has_schema(wish.format))
         f = find_schema(q, e, is_key, &wish);
     if (f && f->code) return wrong_with(to, f->code, f->why);
-    const struct web_schema *s = f && f->schema.parsed ? &f->schema : NULL;
+    const struct web_schema *s = f && f->choice.schema.parsed ? &f->choice.schema : NULL;
     enum web_format format = s   ? (enum web_format)s->parsed->type
                              : f ? FORMAT_JSON
                                  : (enum web_format)wish.format;
     *told = (struct part){web_format_name(format), s ? f->subject : NULL, s ? s->version->id : 0,
                           s ? s->version->version : 0};
-    if (!is_given(data) || !web_encode(q, format, s, data, json_typed_member(typed, "data"), out, &why))
+    if (!is_given(data) ||
+        !web_encode(q, format, s ? &f->choice : NULL, data, json_typed_member(typed, "data"), out, &why))
         return NULL;
     return wrong_with(to, s ? SERDE_BAD_REQUEST : WRONG, arena_printf(&q->admin.arena, "%s", why.text));
 }
