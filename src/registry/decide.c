@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "registry/association.h"
 #include "registry/records.h"
 #include "registry/state.h"
 #include "registry/subject.h"
@@ -69,6 +70,15 @@ static void drop_settings(const struct registry *r, const char *subject, struct 
     if (registry_own_config(r, subject)) records_put_of_subject(a, "CONFIG", subject, NULL);
 }
 
+/* Whether it is the last version that an association has. */
+static bool is_needed(const struct registry *r, const struct registry_version *v) {
+    const struct registry_version *const *all;
+    if (!registry_association_count(r, BY_SUBJECT, v->subject)) return false;
+    for (size_t i = registry_versions(r, v->subject, &all); i--;)
+        if (all[i] != v && !all[i]->deleted) return false;
+    return true;
+}
+
 static void delete_version(const struct registry *r, const struct registry_change *c,
                            struct registry_answer *a) {
     const struct registry_version *const *all, *v = registry_version(r, c->subject, c->version, true);
@@ -86,6 +96,8 @@ static void delete_version(const struct registry *r, const struct registry_chang
         registry_refuse(a, REGISTRY_VERSION_NOT_DELETED,
                         "Subject '%s' Version %d was not deleted first before being permanently deleted",
                         c->subject, v->version);
+    } else if (!c->permanent && is_needed(r, v)) {
+        association_refuse_no_version(a, c->subject);
     } else if (c->permanent) {
         decide_drop(r, v, a);
         if (registry_versions(r, c->subject, &all) == 1) drop_settings(r, c->subject, a);
@@ -107,6 +119,8 @@ static bool may_delete_subject(const struct registry *r, const struct registry_c
                                "Subject '%s' was soft deleted.Set permanent=true to delete permanently",
                                c->subject);
     if (!settings_allow_change(r, c->subject, a)) return false;
+    if (registry_association_count(r, BY_SUBJECT, c->subject))
+        return association_refuse_subject(a, c->subject);
     for (size_t i = 0; i < n && !a->code; i++) {
         if (all[i]->deleted && !c->permanent) continue;
         if (decide_is_referenced(r, all[i], c->permanent, c->subject))
@@ -158,6 +172,7 @@ void registry_decide(const struct registry *r, const struct registry_change *c, 
     case CHANGE_SET_MODE: decide_set_mode(r, c, a); break;
     case CHANGE_DELETE_MODE: decide_delete_mode(r, c, a); break;
     case CHANGE_DELETE_CONTEXT: delete_context(r, c->subject, a); break;
+    case CHANGE_ASSOCIATE: decide_associate(r, c->associations, a); break;
     }
     if (!a->code && !strbuf_ok(&a->body.out)) registry_refuse_memory(a);
 }

@@ -5,6 +5,7 @@
 
 #include "registry/answer.h"
 
+struct association_request;
 struct json_t; /* of jansson */
 
 /* A schema as a client sends it. All but the text may be left zero. */
@@ -48,6 +49,7 @@ enum registry_verb {
     CHANGE_SET_MODE,
     CHANGE_DELETE_MODE,
     CHANGE_DELETE_CONTEXT,
+    CHANGE_ASSOCIATE,
 };
 
 struct registry_change {
@@ -60,6 +62,7 @@ struct registry_change {
     const char *mode;                   /* CHANGE_SET_MODE */
     bool force;                         /* CHANGE_SET_MODE: IMPORT although there are schemas */
     bool recursive;                     /* CHANGE_DELETE_MODE: of the context's subjects, too */
+    const struct association_request *associations; /* CHANGE_ASSOCIATE, which has no subject */
 };
 
 /* The answer holds once its records directly follow those that made the snapshot. */

@@ -1,5 +1,7 @@
 rare_src += files(
   'answer.c',
+  'associate.c',
+  'association.c',
   'candidate.c',
   'compatibility.c',
   'contract.c',

@@ -85,8 +85,7 @@ const char *records_text(const json_t *x, struct arena *memory) {
 
 /* ---- writing ---- */
 
-/* Takes over key and value. */
-static void put(struct registry_answer *a, json_t *key, json_t *value, bool is_tombstone) {
+void records_put(struct registry_answer *a, json_t *key, json_t *value, bool is_tombstone) {
     struct registry_record *r = a->code ? NULL : arena_calloc(&a->arena, 1, sizeof *r);
     if (r) *r = (struct registry_record){NULL, records_text(key, &a->arena), records_text(value, &a->arena)};
     if (r && r->key && (r->value || is_tombstone)) {
@@ -126,18 +125,20 @@ static json_t *md5_of(const struct registry_schema *s) {
     return text;
 }
 
-void records_put_version(struct registry_answer *a, const struct registry_version *v) {
+json_t *records_version(const struct registry_version *v) {
     const struct registry_schema *s = v->schema;
-    put(a, version_key(v),
-        json_pack("{sssisiso*ssso*so*so*ss%sb}", "subject", v->subject, "version", v->version, "id", v->id,
-                  "md5", md5_of(s), "schemaType", s->type, "references", references_of(s), "metadata",
-                  contract_load(s->metadata), "ruleSet", contract_load(s->rule_set), "schema", s->text,
-                  s->len, "deleted", v->deleted),
-        false);
+    return json_pack("{sssisiso*ssso*so*so*ss%sb}", "subject", v->subject, "version", v->version, "id", v->id,
+                     "md5", md5_of(s), "schemaType", s->type, "references", references_of(s), "metadata",
+                     contract_load(s->metadata), "ruleSet", contract_load(s->rule_set), "schema", s->text,
+                     s->len, "deleted", v->deleted);
+}
+
+void records_put_version(struct registry_answer *a, const struct registry_version *v) {
+    records_put(a, version_key(v), records_version(v), false);
 }
 
 void records_drop_version(struct registry_answer *a, const struct registry_version *v) {
-    put(a, version_key(v), NULL, true);
+    records_put(a, version_key(v), NULL, true);
 }
 
 void records_put_of_subject(struct registry_answer *a, const char *keytype, const char *subject,
@@ -145,7 +146,7 @@ void records_put_of_subject(struct registry_answer *a, const char *keytype, cons
     const char *name = *subject ? subject : NULL;
     json_t *value = members ? json_pack("{ss*}", "subject", name) : NULL;
     if (members) json_object_update(value, members);
-    put(a, json_pack("{ssss*si}", "keytype", keytype, "subject", name, "magic", 0), value, !members);
+    records_put(a, json_pack("{ssss*si}", "keytype", keytype, "subject", name, "magic", 0), value, !members);
     json_decref(members);
 }
 
@@ -156,15 +157,16 @@ static json_t *context_of(const char *subject) {
 }
 
 void records_put_context(struct registry_answer *a, const char *subject, bool exists) {
-    put(a,
-        json_pack("{sssssosi}", "keytype", "CONTEXT", "tenant", "default", "context", context_of(subject),
-                  "magic", 0),
-        exists ? json_pack("{ssso}", "tenant", "default", "context", context_of(subject)) : NULL, !exists);
+    records_put(a,
+                json_pack("{sssssosi}", "keytype", "CONTEXT", "tenant", "default", "context",
+                          context_of(subject), "magic", 0),
+                exists ? json_pack("{ssso}", "tenant", "default", "context", context_of(subject)) : NULL,
+                !exists);
 }
 
 void records_put_max_id(struct registry_answer *a, const char *subject, int32_t id) {
-    put(a, json_pack("{sssiso}", "keytype", "NOOP", "magic", 0, "context", context_of(subject)),
-        json_pack("{si}", "maxId", id), false);
+    records_put(a, json_pack("{sssiso}", "keytype", "NOOP", "magic", 0, "context", context_of(subject)),
+                json_pack("{si}", "maxId", id), false);
 }
 
 /* ---- reading ---- */

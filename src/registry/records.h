@@ -8,6 +8,7 @@
  *   CLEAR_SUBJECT   subject            subject: its versions that are deleted softly are gone
  *   CONFIG, MODE    subject            subject, and the settings; global ones have no subject
  *   CONTEXT         tenant, context    the same
+ *   ASSOC           topic, subject     see association.c
  *   NOOP                               none
  *   NOOP            context            maxId
  *
@@ -23,6 +24,7 @@
 #define NOOP_KEY "{\"keytype\":\"NOOP\",\"magic\":0}"
 
 /* Each appends a record to the answer, or refuses it for lack of memory. */
+void records_put(struct registry_answer *a, json_t *key, json_t *value, bool is_tombstone); /* takes both */
 void records_put_version(struct registry_answer *a, const struct registry_version *v);
 void records_drop_version(struct registry_answer *a, const struct registry_version *v);
 /* DELETE_SUBJECT, CLEAR_SUBJECT, CONFIG or MODE. Takes over `members`; NULL makes a tombstone. */
@@ -32,6 +34,8 @@ void records_put_of_subject(struct registry_answer *a, const char *keytype, cons
 void records_put_context(struct registry_answer *a, const char *subject, bool exists);
 void records_put_max_id(struct registry_answer *a, const char *subject, int32_t id);
 
+/* The value of its record, which the caller releases. NULL: no memory. */
+json_t *records_version(const struct registry_version *v);
 /* Appends compact JSON, escaped as Jackson does it. Numbers must be whole. */
 void records_dump(const json_t *x, struct strbuf *out);
 void records_quote(const char *s, size_t len, struct strbuf *out); /* as a string */

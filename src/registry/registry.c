@@ -8,6 +8,7 @@
  *   referrers   subject, version   the set of versions that refer to it, whether it exists or not
  *   contexts    name               the highest id, and counts
  *   configs, modes   subject       text
+ *   associations                   as association.c keeps them
  *
  * One id may have any number of subjects, so the sets are persistent maps, too. */
 #include "registry/registry.h"
@@ -26,7 +27,7 @@
 #include "registry/state.h"
 #include "registry/subject.h"
 
-enum map { SUBJECTS, IDS, GUIDS, REFERRERS, CONTEXTS, CONFIGS, MODES, MAPS };
+enum map { SUBJECTS, IDS, GUIDS, REFERRERS, CONTEXTS, CONFIGS, MODES, ASSOCIATIONS, MAPS };
 enum {
     NAME_LIMIT = 2 * SUBJECT_MAX, /* of a subject in a record */
     MEMORY_MAX = 256 << 20,       /* for reading one */
@@ -128,17 +129,29 @@ struct registry *registry_create(void) {
     struct registry *r = xcalloc(1, sizeof *r);
     atomic_init(&r->holders, 1);
     for (int i = 0; i < MAPS; i++) pmap_init(&r->maps[i], &entry_kind);
+    associations_init(&r->maps[ASSOCIATIONS]);
     r->cache = parsed_cache_create();
     return r;
 }
 
-struct registry *registry_snapshot(struct registry *r) {
+static struct registry *share(const struct registry *r, uint64_t generation) {
     struct registry *s = xmalloc(sizeof *s);
-    *s = (struct registry){1,        r->generation++, r->references,
-                           r->count, r->live,         .cache = parsed_cache_hold(r->cache)};
+    *s = (struct registry){1,        generation, r->references,
+                           r->count, r->live,    .cache = parsed_cache_hold(r->cache)};
     for (int i = 0; i < MAPS; i++) s->maps[i] = pmap_share(&r->maps[i]);
     return s;
 }
+
+struct registry *registry_snapshot(struct registry *r) {
+    return share(r, r->generation++);
+}
+
+/* No entry of the snapshot has a later generation than the snapshot itself, so none is changed in place. */
+struct registry *registry_fork(const struct registry *snapshot) {
+    return share(snapshot, snapshot->generation + 1);
+}
+
+const struct pmap *registry_association_map(const struct registry *r) { return &r->maps[ASSOCIATIONS]; }
 
 struct registry *registry_hold(struct registry *snapshot) {
     atomic_fetch_add(&snapshot->holders, 1);
@@ -697,6 +710,9 @@ static int replay(struct replay *p) {
     if (!strcmp(type, "CONFIG")) return replay_config(p);
     if (!strcmp(type, "MODE")) return replay_mode(p);
     if (!strcmp(type, "CONTEXT")) return replay_context(p);
+    if (!strcmp(type, "ASSOC"))
+        return associations_replay(&p->registry->maps[ASSOCIATIONS], p->subject, p->key, p->value,
+                                   p->timestamp);
     return strcmp(type, "NOOP") != 0 ? 0 : replay_noop(p);
 }
 

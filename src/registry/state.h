@@ -4,7 +4,8 @@
 
 #include <jansson.h>
 
-#include "registry/decide.h"
+#include "base/pmap.h"
+#include "registry/association.h"
 
 /* ---- registry.c ---- */
 
@@ -25,6 +26,26 @@ int32_t registry_deleted_up_to(const struct registry *r, const char *subject);
 /* The subjects of the same name in other contexts, sorted, in an array that the caller frees. None for a
  * subject that names a context. */
 const char **registry_namesakes(const struct registry *r, const char *subject, size_t *count);
+/* A registry that begins as the snapshot, and is the caller's to replay into and to release. */
+struct registry *registry_fork(const struct registry *snapshot);
+const struct pmap *registry_association_map(const struct registry *r);
+
+/* ---- association.c ---- */
+
+void associations_init(struct pmap *all);
+/* Of an ASSOC record. value NULL: a tombstone. OE_MALFORMED. */
+int associations_replay(struct pmap *all, const char *subject, const json_t *key, const json_t *value,
+                        int64_t timestamp);
+/* Appends its record or its tombstone to the answer. */
+void association_put(struct registry_answer *a, const struct association *x, bool exists);
+
+/* ---- associate.c ---- */
+
+void decide_associate(const struct registry *r, const struct association_request *q,
+                      struct registry_answer *a);
+/* Both return false: the subject has an association, or would have one without a version. */
+bool association_refuse_subject(struct registry_answer *a, const char *subject);
+bool association_refuse_no_version(struct registry_answer *a, const char *subject);
 
 /* ---- parsed.c ---- */
 

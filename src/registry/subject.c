@@ -30,8 +30,8 @@ bool subject_has_prefix(const char *subject, const char *prefix) {
     return len == subject_context_len(prefix) && begins(subject, prefix);
 }
 
-/* UTF-8 without what Java calls ISO control characters. */
-static bool is_printable(const char *text, size_t len) {
+bool subject_is_printable(const char *text) {
+    size_t len = strlen(text);
     const unsigned char *p = (const unsigned char *)text;
     for (size_t i = 0, n; i < len; i += n) {
         n = p[i] < 0x80 ? 1 : utf8_sequence(p + i, len - i);
@@ -43,7 +43,7 @@ static bool is_printable(const char *text, size_t len) {
 bool subject_is_valid(const char *subject, bool for_settings) {
     const char *name = subject + subject_context_len(subject);
     size_t len = strlen(subject);
-    if (len > SUBJECT_MAX || !is_printable(subject, len) || begins(subject, ANY_CONTEXT)) return false;
+    if (len > SUBJECT_MAX || !subject_is_printable(subject) || begins(subject, ANY_CONTEXT)) return false;
     if (!strcmp(name, "__GLOBAL") || !strcmp(name, "__EMPTY")) return false;
     return for_settings || (*name && !begins(subject, GLOBAL_CONTEXT));
 }

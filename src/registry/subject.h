@@ -22,6 +22,8 @@ static inline bool subject_is_context(const char *subject) { return !subject[sub
 const char *subject_qualify(struct arena *a, const char *subject, const char *parent);
 /* A prefix matches only within its own context, unless it begins with ANY_CONTEXT. */
 bool subject_has_prefix(const char *subject, const char *prefix);
+/* UTF-8 without what Java calls ISO control characters. */
+bool subject_is_printable(const char *text);
 /* Whether schemas may be registered under it. for_settings: whether it may have a configuration or a mode. */
 bool subject_is_valid(const char *subject, bool for_settings);
 /* The topic whose ACLs apply to it: *len bytes within `subject`. That is T for "T-key", "T-value" and

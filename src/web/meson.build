@@ -38,6 +38,7 @@ tools_src += files(
   'openapi.c',
   'produce.c',
   'registry/ask.c',
+  'registry/associations.c',
   'registry/call.c',
   'registry/ids.c',
   'registry/rights.c',

@@ -18,6 +18,10 @@
     "{'schema':'\\'string\\'','schemaType':'AVRO','references':[],'metadata':null,'ruleSet':null,'id':null," \
     "'version':null}"
 #define SCHEMA_CONFIG "{'compatibility':'FULL','normalize':true,'alias':null,'compatibilityGroup':null}"
+#define ASSOCIATION_QUERY "resourceType associationType lifecycle offset limit"
+#define ASSOCIATIONS(more)                                                                                   \
+    "{'resourceName':'orders','resourceNamespace':'eu','resourceId':'4711','associations':[{" more           \
+    "'subject':'order','associationType':'value','lifecycle':'WEAK'}]}"
 #define V2_RECORDS                                                                                           \
     "{'records':[{'key':'4711','value':{'price':0.1},'partition':0}],'key_schema':null,'key_schema_id':"     \
     "null,'value_schema':null,'value_schema_id':null,'key_message':null,'value_message':null}"
@@ -105,7 +109,8 @@ static const struct details {
     {sr_subjects_of_id, "200", NULL, "subject deleted offset limit"},
     {sr_versions_of_id, "200", NULL, "subject deleted offset limit"},
     {sr_by_guid, "200", NULL, "format"},
-    {sr_schemas, "200", NULL, "subjectPrefix deleted latestOnly aliases ruleType offset limit"},
+    {sr_schemas, "200", NULL,
+     "subjectPrefix deleted latestOnly aliases ruleType resourceType associationType lifecycle offset limit"},
     {sr_subjects, "200", NULL, "subjectPrefix deleted deletedOnly offset limit"},
     {sr_look_up, "200", SCHEMA, "normalize deleted format"},
     {sr_delete_subject, "200", NULL, "permanent"},
@@ -130,6 +135,15 @@ static const struct details {
     {sr_delete_subject_mode, "200", NULL, "recursive"},
     {sr_contexts, "200", NULL, "contextPrefix offset limit"},
     {sr_delete_context, "204"},
+    {sr_associations_of_subject, "200", NULL, ASSOCIATION_QUERY},
+    {sr_associations_of_name, "200", NULL, ASSOCIATION_QUERY},
+    {sr_associations_of_id, "200", NULL, ASSOCIATION_QUERY},
+    {sr_set_associations, "200", ASSOCIATIONS(""), "context dryRun"},
+    {sr_dissociate, "204", NULL, "resourceType associationType cascadeLifecycle dryRun"},
+    {sr_associate, "200", ASSOCIATIONS(""), "context dryRun"},
+    {sr_get_associations, "207", "{'requests':[{'resourceId':'4711'}]}", "includeSchemas"},
+    {sr_change_associations, "207", "{'requests':[" ASSOCIATIONS("'opType':'UPSERT',") "]}",
+     "context dryRun"},
     {web_log_in, "200", "{'user':'alice','password':'secret'}"},
     {web_log_out, "204"},
     {api_unregister_node, "204"},

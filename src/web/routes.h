@@ -41,6 +41,17 @@ ROUTE(PUT, "/mode/{subject}", sr_set_subject_mode, ROUTE_REGISTRY, "change it")
 ROUTE(DELETE, "/mode/{subject}", sr_delete_subject_mode, ROUTE_REGISTRY, "remove it")
 ROUTE(GET, "/contexts", sr_contexts, ROUTE_REGISTRY, "the contexts")
 ROUTE(DELETE, "/contexts/{context}", sr_delete_context, ROUTE_REGISTRY, "delete an empty context")
+ROUTE(GET, "/associations/subjects/{subject}", sr_associations_of_subject, ROUTE_REGISTRY,
+      "the topics that use a subject")
+ROUTE(GET, "/associations/resources/{namespace}/{topic}", sr_associations_of_name, ROUTE_REGISTRY,
+      "the subjects that a topic uses")
+ROUTE(GET, "/associations/resources/{resource}", sr_associations_of_id, ROUTE_REGISTRY, "the same by its id")
+ROUTE(PUT, "/associations/resources/{resource}", sr_set_associations, ROUTE_REGISTRY,
+      "create or change its associations")
+ROUTE(DELETE, "/associations/resources/{resource}", sr_dissociate, ROUTE_REGISTRY, "delete them")
+ROUTE(POST, "/associations", sr_associate, ROUTE_REGISTRY, "associate a topic with subjects")
+ROUTE(POST, "/associations:batchGet", sr_get_associations, ROUTE_REGISTRY, "the associations of many topics")
+ROUTE(POST, "/associations:batchMutate", sr_change_associations, ROUTE_REGISTRY, "change them")
 ROUTE(GET, "/v1/metadata/id", sr_cluster_id, ROUTE_REGISTRY, "the id of the registry's cluster")
 ROUTE(GET, "/v1/metadata/version", sr_release, ROUTE_REGISTRY, "the registry's release")
 

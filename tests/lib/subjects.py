@@ -1,13 +1,16 @@
 """Requests to a door's schema registry, and the topic in which it keeps the subjects."""
 
+import base64
+import contextlib
 import http.client
 import json
 import threading
 from urllib.parse import quote
 
 from lib import records, wire
-from lib.broker import ottla_binary
+from lib.broker import Broker, ottla_binary
 from lib.case import equal, run, wait_for
+from lib.door import Door
 
 TYPE = "application/vnd.schemaregistry.v1+json"
 NOOP = '{"keytype":"NOOP","magic":0}'
@@ -72,6 +75,18 @@ class Registry:
             if isinstance(got, dict) and isinstance(wanted, dict):
                 got = {name: got.get(name) for name in wanted}
             equal(got, wanted, f"{line} {body!r:.200} ({getattr(self.own, 'message', '') if isinstance(got, int) else ''})")
+
+
+@contextlib.contextmanager
+def registry():
+    with Broker("ottla") as broker:
+        broker.start()
+        with Door(broker.bootstrap) as door:
+            yield Registry(door.address), door
+
+
+def basic(user, password):
+    return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
 def version_record(subject, version, number, schema, deleted=False, **more):

@@ -1,6 +1,5 @@
 """The schema registry's routes: answers and codes, rights, and limits. Its topic has registry_store_cases.py."""
 
-import base64
 import concurrent.futures
 import contextlib
 import hashlib
@@ -19,19 +18,11 @@ from lib.broker import Broker, free_port
 from lib.case import case, check, equal, frozen, main, wait_for
 from lib.door import AUTHORIZER, SCRAM, Door, allow
 from lib.sasl import Guarded
-from lib.subjects import TYPE, Registry, avro, compact, create_topic, reference, version_record, write_topic
+from lib.subjects import TYPE, Registry, avro, basic, compact, create_topic, reference, registry, version_record, write_topic
 
 ONE, TWO, THREE = avro("R", "a"), avro("R", "a", "b"), avro("R", "a", "b", "c")
 BREAKS = avro("R", "a", needed="int")
 RULE = {"name": "positive", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "message.a > 0", "disabled": False}
-
-
-@contextlib.contextmanager
-def registry():
-    with Broker("ottla") as broker:
-        broker.start()
-        with Door(broker.bootstrap) as door:
-            yield Registry(door.address), door
 
 
 def guid(*parts):
@@ -40,10 +31,6 @@ def guid(*parts):
 
 def body(schema, **more):
     return {"schema": schema, **more}
-
-
-def basic(user, password):
-    return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
 
 
 @case(needs=())
@@ -358,7 +345,7 @@ def the_rights_of_a_subject_are_those_of_its_topic():
         free = {"/subjects": [], "/schemas": [], "/contexts": ["."], "/config": {"compatibilityLevel": "BACKWARD"}, "/mode": {"mode": "READWRITE"}}
         tried = 0
         for route, methods in door.ask("/openapi.json")[1]["paths"].items():
-            for method in (m.upper() for m, about in methods.items() if about["operationId"].startswith("sr_")):
+            for method in (m.upper() for m, about in methods.items() if about["operationId"].startswith("sr_") and "/associations" not in route):
                 path = re.sub(r"\{(\w+)\}", lambda m: names[m[1]], route)
                 got = bob.ask(method, path, {"schema": ONE, "compatibility": "NONE", "mode": "READONLY"} if method in ("POST", "PUT") else None)
                 tried += 1

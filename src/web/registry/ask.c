@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "registry/association.h"
 #include "registry/settings.h"
 #include "registry/subject.h"
 #include "web/registry/rights.h"
@@ -65,6 +66,12 @@ const char *ask_subject(struct ask *k, const char *name, bool unaliased) {
     }
     const char *subject = context ? subject_qualify(memory, name, context) : NULL;
     if (subject && unaliased) subject = registry_unalias(k->snapshot, subject, memory);
+    if (!subject) registry_refuse_memory(&k->answer);
+    return subject;
+}
+
+const char *ask_topic_subject(struct ask *k, const char *topic) {
+    const char *subject = arena_printf(&k->answer.arena, "%s-value", topic);
     if (!subject) registry_refuse_memory(&k->answer);
     return subject;
 }
@@ -137,12 +144,30 @@ bool ask_check(struct ask *k, const char *subject, int32_t version, const struct
            registry_check(k->snapshot, subject, version, d, &k->answer);
 }
 
+/* An association decides which schemas a topic's clients use, so it is a setting of that topic. A weak one
+ * binds its subject no more than a reference does; a strong one keeps all other topics away from it. */
+static bool may_associate(struct ask *k, const struct association_request *q) {
+    const char *own = ask_topic_subject(k, q->resource.name);
+    bool ok = own && rights_need(k, own, ACL_ALTER_CONFIGS);
+    for (const struct association_step *s = q->steps; ok && s < q->steps + q->count; s++) {
+        if (!s->subject || subject_is_context(s->subject)) continue; /* the decision refuses it */
+        if (s->verb == ASSOCIATION_DELETE) {
+            ok = !s->cascades || rights_need(k, s->subject, ACL_DELETE);
+            continue;
+        }
+        ok = rights_need(k, s->subject, s->has_draft || s->strong == WISH_YES ? ACL_WRITE : ACL_DESCRIBE) &&
+             may_refer(k, s->subject, &s->draft, true);
+    }
+    return ok;
+}
+
 static bool may_change(struct ask *k, const struct registry_change *c) {
     switch (c->verb) {
     case CHANGE_REGISTER:
         /* a name that is no subject is refused as such */
         return (subject_is_context(c->subject) || rights_need(k, c->subject, ACL_WRITE)) &&
                may_refer(k, c->subject, c->draft, true);
+    case CHANGE_ASSOCIATE: return may_associate(k, c->associations);
     case CHANGE_DELETE_VERSION:
     case CHANGE_DELETE_SUBJECT: return rights_need(k, c->subject, ACL_DELETE);
     case CHANGE_SET_MODE: /* an import can use up the ids of everybody */

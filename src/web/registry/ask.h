@@ -26,6 +26,8 @@ void ask_end(struct ask *k);
 
 /* Qualified, in the context that the request's path names. unaliased: and not an alias. */
 const char *ask_subject(struct ask *k, const char *name, bool unaliased);
+/* A subject that has the rights of this topic. */
+const char *ask_topic_subject(struct ask *k, const char *topic);
 
 const struct registry_version *ask_by_id(struct ask *k, int32_t id, const char *hint);
 const struct registry_version *ask_by_guid(struct ask *k, const uint8_t guid[GUID_BYTES]);

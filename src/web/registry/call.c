@@ -72,6 +72,13 @@ bool call_negotiate(struct web_request *q) {
     return q->status == 200;
 }
 
+void call_put_refusal(struct json *j, const struct registry_answer *refusal) {
+    json_open(j, '{');
+    json_int(j, "error_code", refusal->code);
+    json_text(j, "message", refusal->message);
+    json_close(j, '}');
+}
+
 void call_run(struct web_request *q, void (*answer)(struct ask *k, struct web_request *q)) {
     struct ask k;
     if (!call_negotiate(q)) return;
@@ -81,10 +88,7 @@ void call_run(struct web_request *q, void (*answer)(struct ask *k, struct web_re
         q->status = registry_status(refusal->code);
         strbuf_reset(&q->json.out);
         q->json.comma = false;
-        json_open(&q->json, '{');
-        json_int(&q->json, "error_code", refusal->code);
-        json_text(&q->json, "message", refusal->message);
-        json_close(&q->json, '}');
+        call_put_refusal(&q->json, refusal);
     }
     ask_end(&k);
     /* now, not when the answer has left: a crowd of serializers would need a login to the cluster for each */
@@ -101,6 +105,14 @@ const char *call_text(const struct web_request *q, const char *name, const char 
 
 bool call_flag(const struct web_request *q, const char *name) {
     return !strcasecmp(call_text(q, name, ""), "true");
+}
+
+json_t *call_values(const struct web_request *q, const char *name) {
+    json_t *values = json_array();
+    for (int i = 0; i < q->target.query_n; i++)
+        if (kstr_is(q->target.query[i].name, name))
+            json_array_append_new(values, json_string_nocheck(q->target.query[i].value.s));
+    return values;
 }
 
 bool call_version(struct ask *k, struct kstr text, int32_t *version) {

@@ -15,6 +15,7 @@
     static void answer_##name(struct ask *k, struct web_request *q)
 
 void call_run(struct web_request *q, void (*answer)(struct ask *k, struct web_request *q));
+void call_put_refusal(struct json *j, const struct registry_answer *refusal);
 /* The content type that Accept prefers; NULL: it takes none of the registry's. */
 const char *call_answer_type(const struct web_request *q);
 /* Sets the answer's type. false: the request is refused for its types. */
@@ -23,6 +24,8 @@ bool call_negotiate(struct web_request *q);
 /* The value of the query, or `standard`. */
 const char *call_text(const struct web_request *q, const char *name, const char *standard);
 bool call_flag(const struct web_request *q, const char *name);
+/* All values of that name, as an array that the caller releases. */
+json_t *call_values(const struct web_request *q, const char *name);
 /* A number or "latest". */
 bool call_version(struct ask *k, struct kstr text, int32_t *version);
 /* The body, which lives as long as the request. */

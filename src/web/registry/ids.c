@@ -7,6 +7,7 @@
 #include "registry/records.h"
 #include "registry/settings.h"
 #include "registry/subject.h"
+#include "web/registry/associations.h"
 #include "web/registry/call.h"
 #include "web/registry/rights.h"
 #include "web/registry/service.h"
@@ -195,6 +196,9 @@ static void list_subject(struct ask *k, const char *subject, const json_t *alias
     struct json *j = &k->q->json;
     bool deleted = call_flag(k->q, "deleted");
     size_t n = registry_versions(k->snapshot, subject, &all);
+    struct json associations;
+    json_init(&associations);
+    if (!associations_select(k, subject, &associations)) n = 0;
     while (n && all[n - 1]->deleted && !deleted) n--;
     for (size_t i = n && call_flag(k->q, "latestOnly") ? n - 1 : 0; i < n; i++) {
         if ((all[i]->deleted && !deleted) || !has_rule(all[i], call_text(k->q, "ruleType", "")) ||
@@ -204,8 +208,11 @@ static void list_subject(struct ask *k, const char *subject, const json_t *alias
         call_put_version(k, all[i], WITH_PLACE | WITH_ID);
         if (aliases) json_key(j, "aliases");
         if (aliases) records_dump(aliases, &j->out);
+        strbuf_adds(&j->out, strbuf_str(&associations.out));
         json_close(j, '}');
     }
+    j->out.failed |= !strbuf_ok(&associations.out);
+    strbuf_free(&associations.out);
 }
 
 REGISTRY_ROUTE(sr_schemas) {
@@ -217,7 +224,7 @@ REGISTRY_ROUTE(sr_schemas) {
     const char **names = subjects_of(k, prefix, aliases, &n);
     if (!rights_filter(k, names, &n)) n = 0;
     json_open(&q->json, '[');
-    for (size_t i = 0; i < n && page.room > 0 && strbuf_ok(&q->json.out); i++)
+    for (size_t i = 0; i < n && page.room > 0 && !k->answer.code && strbuf_ok(&q->json.out); i++)
         list_subject(k, names[i], json_object_get(aliases, names[i]), &page);
     json_close(&q->json, ']');
     free(names);
