@@ -41,6 +41,11 @@ bool registry_refuse_version(struct registry_answer *a, int32_t version) {
     return registry_refuse(a, REGISTRY_NO_VERSION, "Version %d not found.", version);
 }
 
+bool registry_refuse_member(struct registry_answer *a, const char *name) {
+    return registry_refuse(a, REGISTRY_BAD_REQUEST, "The member '%s' of the request has the wrong form",
+                           name);
+}
+
 bool registry_refuse_memory(struct registry_answer *a) {
     return registry_refuse(a, REGISTRY_STORE_FAILED, "%s", no_memory);
 }

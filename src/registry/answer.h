@@ -78,6 +78,7 @@ bool registry_refuse(struct registry_answer *a, enum registry_code code, const c
 /* The refusals that many requests share. */
 bool registry_refuse_subject(struct registry_answer *a, const char *subject); /* not found */
 bool registry_refuse_version(struct registry_answer *a, int32_t version);
+bool registry_refuse_member(struct registry_answer *a, const char *name); /* it has the wrong form */
 bool registry_refuse_memory(struct registry_answer *a);
 static inline int registry_status(int code) { return code >= 1000 ? code / 100 : code; }
 

@@ -9,6 +9,7 @@
 #include "registry/settings.h"
 #include "registry/state.h"
 #include "registry/subject.h"
+#include "registry/tagging.h"
 
 enum { CONTRACT_MAX = 1 << 20 }; /* bytes; later versions inherit them */
 
@@ -19,12 +20,15 @@ bool registry_draft_read(struct registry_draft *d, const json_t *body, struct ar
     if (!wrong && !records_read_int(json_object_get(body, "id"), &d->id)) wrong = "id";
     if (!wrong && !records_read_int(json_object_get(body, "version"), &d->version)) wrong = "version";
     d->has_id = d->id >= 0;
-    return !wrong || registry_refuse(a, REGISTRY_BAD_REQUEST,
-                                     "The member '%s' of the request has the wrong form", wrong);
+    if (wrong) return registry_refuse_member(a, wrong);
+    if (!tagging_read(d, body, "schemaTagsToAdd", "schemaTagsToRemove", memory, a)) return false;
+    d->propagates_tags = json_is_true(json_object_get(body, "propagateSchemaTags"));
+    d->is_always_new = d->tags && !d->has_id;
+    if (d->is_always_new && !d->version) d->version = VERSION_LATEST;
+    return true;
 }
 
-/* Takes over both. */
-static bool set_contract(struct candidate *c, json_t *metadata, json_t *rules) {
+bool candidate_set_contract(struct candidate *c, json_t *metadata, json_t *rules) {
     json_decref(c->metadata);
     json_decref(c->rules);
     c->schema.metadata = records_text(c->metadata = metadata, &c->answer->arena);
@@ -44,7 +48,7 @@ static bool read_contract(struct candidate *c) {
     ok &= contract_read(CONTRACT_RULES, given[1], &rules) && !rules == !c->schema.rule_set;
     json_decref(given[0]);
     json_decref(given[1]);
-    return set_contract(c, metadata, rules) &&
+    return candidate_set_contract(c, metadata, rules) &&
            (ok || registry_refuse(c->answer, REGISTRY_BAD_REQUEST,
                                   "The metadata or the rule set has the wrong form"));
 }
@@ -108,6 +112,14 @@ bool candidate_is_empty(const struct candidate *c) {
     for (size_t i = 0; i < c->schema.len; i++)
         if ((unsigned char)c->schema.text[i] > ' ') return false;
     return true;
+}
+
+void candidate_set_text(struct candidate *c, const char *text, size_t len) {
+    schema_release(c->parsed);
+    c->parsed = NULL;
+    c->has_meaning = false;
+    c->schema.text = text;
+    c->schema.len = len;
 }
 
 static bool refuse_text(struct candidate *c, const struct schema_problem *why) {
@@ -188,7 +200,8 @@ bool candidate_inherit(struct candidate *c, int32_t version, bool stamps) {
         json_decref(metadata);
         metadata = stamped;
     }
-    return set_contract(c, metadata, inherit(c, CONTRACT_RULES, latest ? latest->schema->rule_set : NULL));
+    return candidate_set_contract(c, metadata,
+                                  inherit(c, CONTRACT_RULES, latest ? latest->schema->rule_set : NULL));
 }
 
 /* ---- the same schema ---- */

@@ -247,6 +247,22 @@ const char *contract_check_rules(const json_t *rules, const char **name) {
     return wrong;
 }
 
+json_t *contract_without_rules(const json_t *rules, const json_t *names) {
+    json_t *list, *result, *copy = json_deep_copy(rules), *unwanted = json_object();
+    const char *key;
+    for (size_t i = 0; i < json_array_size(names); i++)
+        json_object_set_new(unwanted, json_string_value(json_array_get(names, i)), json_true());
+    json_object_foreach(copy, key, list) {
+        for (size_t i = json_array_size(list); i--;)
+            if (json_object_get(unwanted, text_of(json_array_get(list, i), "name")))
+                json_array_remove(list, i);
+    }
+    contract_read(CONTRACT_RULES, copy, &result);
+    json_decref(unwanted);
+    json_decref(copy);
+    return result;
+}
+
 bool contract_has_rule_of_type(const json_t *rules, const char *type) {
     json_t *list;
     const char *key;

@@ -29,6 +29,8 @@ const char *contract_property(const json_t *metadata, const char *name);
 json_t *contract_with_property(const json_t *metadata, const char *name, const char *value);
 /* What is wrong with a rule set, or NULL; *name is then the rule's, or "". */
 const char *contract_check_rules(const json_t *rules, const char **name);
+/* names: an array. */
+json_t *contract_without_rules(const json_t *rules, const json_t *names);
 bool contract_has_rule_of_type(const json_t *rules, const char *type);
 /* Appends what a guid covers of it. */
 void contract_digest_input(const json_t *x, struct strbuf *out);

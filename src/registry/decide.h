@@ -6,6 +6,7 @@
 #include "registry/answer.h"
 
 struct association_request;
+struct schema_tags;
 struct json_t; /* of jansson */
 
 /* A schema as a client sends it. All but the text may be left zero. */
@@ -17,6 +18,11 @@ struct registry_draft {
     bool has_id; /* in IMPORT mode */
     int32_t id;
     int32_t version; /* the number that it must get; 0 or VERSION_LATEST: the next */
+    /* For a registration; see registry/tagging.h. */
+    const struct schema_tags *tags;                        /* changes to the text */
+    bool propagates_tags;                                  /* from the latest version */
+    bool is_always_new;                                    /* also if the subject has the schema */
+    const struct json_t *rules_to_merge, *rules_to_remove; /* into and from those of the latest version */
 };
 
 /* Reads the body of a request: {"schema":…,"schemaType":…,"references":…,"metadata":…,"ruleSet":…}. The draft

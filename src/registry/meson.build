@@ -11,4 +11,5 @@ rare_src += files(
   'register.c',
   'registry.c',
   'settings.c',
-  'subject.c')
+  'subject.c',
+  'tagging.c')

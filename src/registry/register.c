@@ -1,4 +1,4 @@
-/* A registration, in this order:
+/* A registration, in this order, after its tags are changed if it asks for that:
  *
  *   1. The subject has the schema already: its id is the answer, in any mode.
  *   2. The mode must allow it: READWRITE without an id, IMPORT with one.
@@ -114,8 +114,10 @@ static void write_version(struct candidate *c, const struct registry_version *v)
 /* Returns the version that the subject has already, or NULL. */
 static const struct registry_version *decide(struct candidate *c, const struct registry_draft *d) {
     struct registry_answer *a = c->answer;
+    if ((d->tags || d->propagates_tags) && !c->imports) take_previous_text(c);
+    if (!tagging_apply(c, d)) return NULL;
     const struct registry_version *const *all,
-        *old = has_defaults(c->config) && !c->imports ? NULL : find_existing(c, d);
+        *old = d->is_always_new || (has_defaults(c->config) && !c->imports) ? NULL : find_existing(c, d);
     size_t n = registry_versions(c->registry, c->subject, &all);
     int32_t last = n ? all[n - 1]->version : 0, next = last < INT32_MAX ? last + 1 : 0;
     if (old || a->code) return old;

@@ -83,6 +83,10 @@ bool candidate_begin(struct candidate *c, const struct registry *r, const char *
                      const struct registry_draft *d, struct registry_answer *a);
 void candidate_end(struct candidate *c);
 bool candidate_is_empty(const struct candidate *c);
+/* The text must outlive the candidate. */
+void candidate_set_text(struct candidate *c, const char *text, size_t len);
+/* Takes over both. */
+bool candidate_set_contract(struct candidate *c, json_t *metadata, json_t *rules);
 /* Does nothing the second time. */
 bool candidate_parse(struct candidate *c);
 /* A new schema may not be flawed, or refer to a deleted one. */
@@ -97,6 +101,11 @@ const struct registry_version *candidate_find(struct candidate *c, bool deleted,
 
 /* Of a parsed candidate. only: the one version to check against, or NULL. */
 bool compatibility_check(struct candidate *c, const struct registry_version *only);
+
+/* ---- tagging.c ---- */
+
+/* Changes tags and rules as the draft asks. */
+bool tagging_apply(struct candidate *c, const struct registry_draft *d);
 
 /* ---- register.c ---- */
 

@@ -104,7 +104,7 @@ static const struct details {
     const char *body;  /* an example, with ' for " */
     const char *query; /* its names, with blanks between */
 } details[] = {
-    {sr_by_id, "200", NULL, "subject format referenceFormat fetchMaxId"},
+    {sr_by_id, "200", NULL, "subject format referenceFormat findTags fetchMaxId"},
     {sr_text_by_id, "200", NULL, "subject format"},
     {sr_subjects_of_id, "200", NULL, "subject deleted offset limit"},
     {sr_versions_of_id, "200", NULL, "subject deleted offset limit"},
@@ -117,7 +117,11 @@ static const struct details {
     {sr_with_metadata, "200", NULL, "key value deleted format"},
     {sr_versions, "200", NULL, "deleted deletedOnly deletedAsNegative offset limit"},
     {sr_register, "200", SCHEMA, "normalize"},
-    {sr_version, "200", NULL, "deleted format referenceFormat"},
+    {sr_version, "200", NULL, "deleted format referenceFormat findTags"},
+    {sr_tag, "200",
+     "{'tagsToAdd':[{'schemaEntity':{'entityPath':'Order.card','entityType':'sr_field'},'tags':['PII']}],"
+     "'tagsToRemove':[],'newVersion':null,'metadata':null,'ruleSet':null,'rulesToMerge':null,'rulesToRemove':"
+     "null}"},
     {sr_delete_version, "200", NULL, "permanent"},
     {sr_version_text, "200", NULL, "deleted format"},
     {sr_referenced_by, "200", NULL, "deleted offset limit"},

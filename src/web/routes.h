@@ -23,6 +23,8 @@ ROUTE(DELETE, "/subjects/{subject}/versions/{version}", sr_delete_version, ROUTE
 ROUTE(GET, "/subjects/{subject}/versions/{version}/schema", sr_version_text, ROUTE_REGISTRY, "its bare text")
 ROUTE(GET, "/subjects/{subject}/versions/{version}/referencedby", sr_referenced_by, ROUTE_REGISTRY,
       "the ids that refer to it")
+ROUTE(POST, "/subjects/{subject}/versions/{version}/tags", sr_tag, ROUTE_REGISTRY | ROUTE_LARGE,
+      "register it again with other tags or rules")
 ROUTE(POST, "/compatibility/subjects/{subject}/versions", sr_check_all, ROUTE_REGISTRY | ROUTE_LARGE,
       "check a schema as a registration would")
 ROUTE(POST, "/compatibility/subjects/{subject}/versions/{version}", sr_check, ROUTE_REGISTRY | ROUTE_LARGE,

@@ -1,5 +1,6 @@
 /* The registry: any records and any changes, one on each line as VERB TAB SUBJECT TAB BODY. The verb is a
- * digit for an enum registry_verb, or `r` for a record, whose key stands in place of the subject.
+ * digit for an enum registry_verb, `a` for associations, or `r` for a record, whose key stands in place
+ * of the subject.
  *
  * What a change writes can be replayed and makes its answer true, a new id is above all earlier ones, and a
  * snapshot does not change. */
@@ -8,9 +9,10 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "formats/tags.h"
 #include "fuzz.h"
 #include "record/record.h"
-#include "registry/decide.h"
+#include "registry/association.h"
 #include "registry/records.h"
 #include "registry/subject.h"
 
@@ -37,7 +39,25 @@ static uint64_t summary(const struct registry *r) {
         }
     }
     free(names);
+    const struct association **list = registry_associations(r, BY_NOTHING, "");
+    for (size_t i = 0; list[i]; i++) {
+        ASSERT(registry_association_count(r, BY_SUBJECT, list[i]->subject));
+        sum = 31 * sum + 1 + list[i]->is_strong;
+    }
+    free(list);
     return sum;
+}
+
+static void walk_tags(const struct registry *r, const struct registry_version *v, struct arena *memory) {
+    struct schema_problem why;
+    struct schema_tags *tags;
+    struct schema *parsed;
+    struct strbuf text;
+    strbuf_init(&text, SCHEMA_TEXT_MAX);
+    if (!registry_parse(r, v, &parsed, &why) && !schema_find_tags(parsed, false, memory, &tags, &why))
+        schema_retag(parsed, tags, &text, &why);
+    schema_release(parsed);
+    strbuf_free(&text);
 }
 
 static void change(struct registry *r, struct registry_change *c) {
@@ -52,6 +72,7 @@ static void change(struct registry *r, struct registry_change *c) {
         const struct registry_version *v = registry_version(r, c->subject, a.version, false);
         const char *context = arena_strndup(&a.arena, c->subject, subject_context_len(c->subject));
         ASSERT(v && v->id == a.id);
+        walk_tags(r, v, &a.arena);
         ASSERT(c->draft->has_id || registry_by_id(before, a.id, context) ||
                a.id > registry_max_id(before, context));
     }
@@ -60,12 +81,24 @@ static void change(struct registry *r, struct registry_change *c) {
     registry_release(before);
 }
 
+static void associate(struct registry *r, const json_t *body, struct registry_answer *a) {
+    struct association_request q = {.is_dry_run = json_is_true(json_object_get(body, "flag"))};
+    if (!association_request_read(&q, body, ASSOCIATION_VERBS, &a->arena, a)) return;
+    for (struct association_step *s = q.steps; s < q.steps + q.count; s++)
+        s->subject = s->subject ? subject_qualify(&a->arena, s->subject, NULL)
+                                : association_usual_subject(r, &q, s, &a->arena);
+    change(r, &(struct registry_change){CHANGE_ASSOCIATE, .associations = &q});
+}
+
 static void step(struct registry *r, char verb, const char *subject, const char *text) {
     struct registry_draft d;
     struct registry_answer a;
     json_t *body;
     registry_answer_init(&a);
-    if (!records_load(text, strlen(text), VALUES_MAX, &body) && registry_draft_read(&d, body, &a.arena, &a)) {
+    records_load(text, strlen(text), VALUES_MAX, &body);
+    if (body && verb == 'a') {
+        associate(r, body, &a);
+    } else if (body && registry_draft_read(&d, body, &a.arena, &a)) {
         bool flag = json_is_true(json_object_get(body, "flag"));
         d.normalize = flag;
         subject = subject_qualify(&a.arena, subject, NULL);

@@ -59,7 +59,8 @@ def a_topic_finds_its_subjects():
         )  # fmt: skip
         for path, wanted in {"resources/-/a.b": [":.eu:a.b-key", "own"], "resources/eu/a.b?associationType=value": ["own"],
                              "resources/us/a.b": [], "resources/us/-": ["shared"], "resources/-/-?lifecycle=WEAK&offset=1": ["shared"],
-                             "resources/id-x": ["shared"], "subjects/shared": ["shared"] * 2, "resources/id-x?resourceType=table": []}.items():  # fmt: skip
+                             "resources/id-x": ["shared"], "subjects/shared": ["shared"] * 2,
+                             "resources/id-x?resourceType=table": []}.items():  # fmt: skip
             equal(subjects(r, path), wanted, path)
         equal([[(s["subject"], len(s.get("associations", ()))) for s in r.get(f"/schemas?lifecycle={which}")] for which in ("WEAK", "NONE")],
               [[("shared", 2)], [("alone", 0)]], "schemas by their associations")

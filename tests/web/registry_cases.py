@@ -351,7 +351,7 @@ def the_rights_of_a_subject_are_those_of_its_topic():
                 tried += 1
                 if route != "/schemas/types" and not route.startswith("/v1/"):
                     equal(got, free[route] if method == "GET" and route in free else 40301, f"bob: {method} {route}")
-        equal(tried, 36, "routes")
+        equal(tried, 37, "routes")
         equal(bob.get("/subjects/none/versions/1"), 40301, "a subject that does not exist")
 
         alice.expect(

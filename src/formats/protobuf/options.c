@@ -4,7 +4,8 @@
  *   a descriptor's bytes → written        written → bytes → merged
  *
  * An option that no import explains stays in the text and is left out of the bytes, as in Confluent's
- * registry. Bytes that no import explains are dropped: no text could say them. */
+ * registry; only those of confluent/meta.proto need no import to get there. Bytes that no import
+ * explains are dropped: no text could say them. */
 #include <stdlib.h>
 
 #include "base/err.h"
@@ -160,6 +161,24 @@ static void read_options(struct interpreter *x, const struct pb_message *type, c
 
 /* ---- all options of a file ---- */
 
+/* Clients that encrypt fields look for their tags in the bytes, and tagging a schema adds no import. */
+static void write_unimported_meta(struct interpreter *x, const struct pb_message *type,
+                                  const struct pb_value *v) {
+    struct pb_file *meta;
+    size_t before = x->bytes.len;
+    if (strncmp(v->name, "(confluent.", strlen("(confluent.")) != 0 ||
+        pb_builtin("confluent/meta.proto", &meta, x->b->why))
+        return;
+    PB_EACH (const struct pb_field, f, meta->top.extensions) {
+        size_t len = strlen(f->full_name);
+        if (strncmp(v->name + 1, f->full_name, len) != 0 || v->name[len + 1] != ')' ||
+            strcmp(f->extendee->full_name, type->full_name) != 0)
+            continue;
+        const char *rest = v->name + len + 2;
+        if (!write_value(x, f, rest + (*rest == '.'), v, 0)) x->bytes.len = before;
+    }
+}
+
 /* kind: the name of their message in descriptor.proto */
 static void interpret(struct interpreter *x, struct pb_options *o, const char *kind) {
     struct pb_build *b = x->b;
@@ -176,6 +195,7 @@ static void interpret(struct interpreter *x, struct pb_options *o, const char *k
         size_t before = x->bytes.len;
         if (write_named(x, type, v->name, v, 0)) continue;
         x->bytes.len = before;
+        write_unimported_meta(x, type, v);
         const struct pb_field *standard = pb_find_name(&type->by_name, v->name);
         if (standard && !b->file->is_stored && standard->number != UNINTERPRETED_OPTION &&
             (!standard->message || v->kind != PB_BRACES))

@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "registry/records.h"
 #include "registry/subject.h"
+#include "registry/tagging.h"
 #include "web/users.h"
 
 enum {
@@ -260,6 +261,14 @@ static void put_object(struct json *j, const char *key, const char *text) {
     j->comma = true;
 }
 
+static void put_tags(struct ask *k, const struct registry_version *v) {
+    json_t *wanted = call_values(k->q, "findTags");
+    struct schema *parsed = ask_parse(k, v);
+    if (parsed) tagging_put_found(&k->q->json, parsed, wanted, &k->answer);
+    schema_release(parsed);
+    json_decref(wanted);
+}
+
 bool call_put_version(struct ask *k, const struct registry_version *v, unsigned parts) {
     struct web_request *q = k->q;
     struct json *j = &q->json;
@@ -278,9 +287,10 @@ bool call_put_version(struct ask *k, const struct registry_version *v, unsigned 
     json_key(j, "schema");
     j->comma = true;
     if (!add_text(k, v, parts & WITH_FORMAT ? call_text(q, "format", "") : "", true)) return false;
+    if (parts & WITH_TAGS && call_text(q, "findTags", NULL)) put_tags(k, v);
     json_int(j, "ts", v->timestamp);
     json_bool(j, "deleted", v->deleted);
-    return true;
+    return !k->answer.code;
 }
 
 void call_answer_version(struct ask *k, const struct registry_version *v, unsigned parts) {

@@ -50,7 +50,8 @@ enum schema_form call_form(const struct registry_version *v, const char *format)
 enum call_parts {
     WITH_PLACE = 1 /* subject and version */,
     WITH_ID = 2,
-    WITH_FORMAT = 4 /* as the query asks */
+    WITH_FORMAT = 4 /* as the query asks */,
+    WITH_TAGS = 8 /* those that findTags asks for */
 };
 /* Writes the members of a version into the object that is open. */
 bool call_put_version(struct ask *k, const struct registry_version *v, unsigned parts);

@@ -35,7 +35,7 @@ static const struct registry_version *id_of(struct ask *k) {
 static void answer_id(struct ask *k, const struct registry_version *v) {
     struct json *j = &k->q->json;
     json_open(j, '{');
-    call_put_version(k, v, WITH_PLACE | WITH_FORMAT);
+    call_put_version(k, v, WITH_PLACE | WITH_FORMAT | WITH_TAGS);
     if (call_flag(k->q, "fetchMaxId")) json_int(j, "maxId", registry_max_id(k->snapshot, v->subject));
     json_close(j, '}');
 }

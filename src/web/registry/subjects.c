@@ -3,6 +3,7 @@
 
 #include "registry/contract.h"
 #include "registry/subject.h"
+#include "registry/tagging.h"
 #include "web/registry/call.h"
 #include "web/registry/rights.h"
 #include "web/route.h"
@@ -112,10 +113,18 @@ static const struct registry_version *version_of(struct ask *k, bool deleted) {
 }
 
 REGISTRY_ROUTE(sr_version) {
-    call_answer_version(k, version_of(k, call_flag(q, "deleted")), WITH_PLACE | WITH_ID);
+    call_answer_version(k, version_of(k, call_flag(q, "deleted")), WITH_PLACE | WITH_ID | WITH_TAGS);
 }
 
 REGISTRY_ROUTE(sr_version_text) { call_answer_text(k, version_of(k, call_flag(q, "deleted"))); }
+
+REGISTRY_ROUTE(sr_tag) {
+    const struct registry_version *v = version_of(k, false);
+    const json_t *body = v ? call_body(k) : NULL;
+    struct registry_draft d;
+    if (body && tagging_draft(&d, v, body, &q->admin.arena, &k->answer))
+        call_change(k, &(struct registry_change){CHANGE_REGISTER, subject_of(k), &d});
+}
 
 REGISTRY_ROUTE(sr_delete_version) {
     struct registry_change c = {CHANGE_DELETE_VERSION, subject_of(k), .permanent = call_flag(q, "permanent")};
