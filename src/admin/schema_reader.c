@@ -6,7 +6,12 @@
  *   - offsets are missing among the new records: compaction has passed, and may have dropped tombstones.
  *
  * A fetch names the leader's epoch, so a change of leaders is noticed. A new leader may not know yet how much
- * is committed; it refuses ListOffsets until it does (KIP-207). */
+ * is committed; it refuses ListOffsets until it does (KIP-207).
+ *
+ * A leader that is cut off from the cluster keeps answering, although it has been replaced. So each read
+ * first asks another replica, the witness, who leads. If two of three replicas must have a record, a new
+ * leader can commit nothing that neither the old one nor the witness has heard of. For other topics, all
+ * replicas are asked every few seconds. */
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -15,10 +20,18 @@
 #include "base/err.h"
 #include "base/kerr.h"
 #include "base/log.h"
+#include "io/clock.h"
 #include "record/batch.h"
 #include "registry/records.h"
 
-enum { FETCH_BYTES = 1 << 20 };
+enum {
+    FETCH_BYTES = 1 << 20,
+    GLANCE_MS = 1000, /* for a replica that others can stand in for */
+    SURVEY_MS = 5000,
+    STAY_MS = 1000,
+};
+
+typedef struct metadata_response_metadata_response_partition partition;
 
 /* ---- requests ---- */
 
@@ -44,12 +57,14 @@ int16_t schema_refused(struct schema_client *c, int16_t code) {
                        kerr_message(code), kerr_name(code));
 }
 
-int16_t schema_call(struct schema_client *c, int32_t node, int16_t key, const void *request, void *response) {
+static int16_t call_within(struct schema_client *c, int32_t node, int16_t key, const void *request,
+                           void *response, int timeout_ms) {
     int err = client_do(c->admin.client, &(struct client_call){.key = key,
                                                                .target = node < 0 ? CLIENT_ANY : CLIENT_NODE,
                                                                .node = node,
                                                                .request = request,
                                                                .response = response,
+                                                               .timeout_ms = timeout_ms,
                                                                .arena = &c->admin.arena});
     int16_t code = err == OE_INVALID       ? KERR_INVALID_REQUEST
                    : err == OE_UNSUPPORTED ? KERR_UNSUPPORTED_VERSION
@@ -57,11 +72,21 @@ int16_t schema_call(struct schema_client *c, int32_t node, int16_t key, const vo
     return err ? schema_fail(c, code, "%s", client_why(c->admin.client)) : 0;
 }
 
-int16_t schema_describe(struct schema_client *c, int32_t node, const char *topic,
+int16_t schema_call(struct schema_client *c, int32_t node, int16_t key, const void *request, void *response) {
+    return call_within(c, node, key, request, response, 0);
+}
+
+void schema_doubt(struct schema_client *c) {
+    if (clock_mono_ms() < c->stays_ms) return;
+    c->stays_ms = clock_mono_ms() + STAY_MS;
+    client_move_on(c->admin.client);
+}
+
+int16_t schema_describe(struct schema_client *c, int32_t node, const char *topic, int timeout_ms,
                         struct metadata_response *r) {
     struct metadata_request_metadata_request_topic name = {.name = kstr_of(topic)};
-    int16_t code =
-        schema_call(c, node, API_METADATA, &(struct metadata_request){.topics = &name, .topics_n = 1}, r);
+    int16_t code = call_within(c, node, API_METADATA,
+                               &(struct metadata_request){.topics = &name, .topics_n = 1}, r, timeout_ms);
     if (code) return code;
     code = r->topics_n == 1 ? r->topics->error_code : KERR_UNKNOWN_SERVER_ERROR;
     return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : schema_refused(c, code);
@@ -89,15 +114,65 @@ static void begin_again(struct schema_reader *r, int64_t offset) {
     r->last_batch = -1;
 }
 
-/* The topic is missing only if no broker knows it, because one may lag behind. */
-static int16_t describe(struct schema_client *c, struct metadata_response *r) {
-    int16_t code = schema_describe(c, -1, SCHEMAS_TOPIC, r);
-    for (int32_t i = 0; !code && r->topics->error_code && r->brokers_n > 1 && i < r->brokers_n; i++) {
+/* The topic is missing only if no broker knows it, because one may lag behind. What has been read is not
+ * given up while one of them is silent. */
+static int16_t describe(struct schema_reader *r, struct metadata_response *m) {
+    struct schema_client *c = &r->client;
+    int16_t code = schema_describe(c, r->is_located ? r->place.leader : -1, SCHEMAS_TOPIC, 0, m), silent = 0;
+    for (int32_t i = 0; !code && m->topics->error_code && m->brokers_n > 1 && i < m->brokers_n; i++) {
         struct metadata_response other;
-        if (!schema_describe(c, r->brokers[i].node_id, SCHEMAS_TOPIC, &other) && !other.topics->error_code)
-            *r = other;
+        int16_t unheard = schema_describe(c, m->brokers[i].node_id, SCHEMAS_TOPIC, 0, &other);
+        if (!unheard && !other.topics->error_code) *m = other;
+        silent = unheard ?: silent;
     }
-    return code;
+    return !code && m->topics->error_code && r->place.exists ? silent : code;
+}
+
+/* What a replica knows of the partition; NULL: it does not answer, or has no topic with that id. */
+static const partition *ask_replica(struct schema_reader *r, int32_t node, struct metadata_response *m) {
+    bool is_hasty = !r->is_unconfirmed && GLANCE_MS < r->client.admin.timeout_ms;
+    if (schema_describe(&r->client, node, SCHEMAS_TOPIC, is_hasty ? GLANCE_MS : 0, m)) return NULL;
+    bool knows = m->topics->partitions_n == 1 && uuid_equal(&m->topics->topic_id, &r->place.topic_id);
+    return knows ? m->topics->partitions : NULL;
+}
+
+static bool is_running(const struct metadata_response *m, int32_t node) {
+    for (int32_t i = 0; i < m->brokers_n; i++)
+        if (m->brokers[i].node_id == node) return true;
+    return false;
+}
+
+/* Replaces *m by the answer with the newest leader that the followers give, and chooses the witness. */
+static void survey(struct schema_reader *r, struct metadata_response *m) {
+    const partition *p = m->topics->partitions;
+    int64_t deadline = clock_mono_ms() + r->client.admin.timeout_ms;
+    bool has_followers = false;
+    r->witness = -1;
+    for (int32_t i = 0; i < p->replica_nodes_n && (r->witness < 0 || clock_mono_ms() < deadline); i++) {
+        struct metadata_response other;
+        int32_t node = p->replica_nodes[i];
+        if (node == p->leader_id || !is_running(m, node)) continue;
+        has_followers = true;
+        const partition *theirs = ask_replica(r, node, &other);
+        if (theirs) r->witness = node;
+        if (!theirs || theirs->leader_epoch <= p->leader_epoch) continue;
+        *m = other;
+        p = theirs;
+        i = r->witness = -1;
+        has_followers = false;
+        if (clock_mono_ms() >= deadline) break; /* a cluster could name ever newer ones */
+    }
+    r->is_unconfirmed = has_followers && r->witness < 0 && !r->trusts_leader;
+    r->surveyed_ms = clock_mono_ms();
+}
+
+static bool still_leads(struct schema_reader *r) {
+    struct metadata_response m;
+    if (!r->is_located || r->is_unconfirmed || clock_mono_ms() > r->surveyed_ms + SURVEY_MS) return false;
+    if (r->witness < 0) return true;
+    const partition *p = ask_replica(r, r->witness, &m);
+    if (p && p->leader_epoch > r->place.leader_epoch) r->is_located = false;
+    return p && r->is_located;
 }
 
 static int16_t ask_offset(struct schema_reader *r, int64_t which, int64_t *offset) {
@@ -134,11 +209,13 @@ static int16_t locate(struct schema_reader *r) {
     struct schema_place *p = &r->place;
     struct metadata_response m;
     int64_t end;
-    int16_t code = describe(&r->client, &m);
+    int16_t code = describe(r, &m);
     if (code) return code;
     const struct metadata_response_metadata_response_topic *t = m.topics;
-    if (!r->registry || p->exists == !!t->error_code || !uuid_equal(&p->topic_id, &t->topic_id))
+    if (!r->registry || p->exists == !!t->error_code || !uuid_equal(&p->topic_id, &t->topic_id)) {
         begin_again(r, 0);
+        r->is_located = r->is_unconfirmed = false;
+    }
     p->exists = !t->error_code;
     p->topic_id = t->topic_id;
     if (!p->exists) return 0;
@@ -148,8 +225,11 @@ static int16_t locate(struct schema_reader *r) {
             "the topic " SCHEMAS_TOPIC
             " has %d partitions, but a registry needs exactly one; if it holds nothing, delete it",
             t->partitions_n);
-    p->leader = t->partitions->leader_id;
-    p->leader_epoch = t->partitions->leader_epoch;
+    survey(r, &m);
+    const partition *newest = m.topics->partitions;
+    if (r->is_located && newest->leader_epoch == p->leader_epoch) return 0;
+    p->leader = newest->leader_id;
+    p->leader_epoch = newest->leader_epoch;
     code = p->leader < 0 ? schema_refused(&r->client, KERR_LEADER_NOT_AVAILABLE)
                          : ask_offset(r, OFFSET_LATEST, &end);
     return code ? code : check_last_batch(r);
@@ -220,9 +300,13 @@ static int16_t read_on(struct schema_reader *r) {
 }
 
 int16_t schema_reader_catch_up(struct schema_reader *r) {
-    int16_t code = r->is_located ? 0 : locate(r);
+    int16_t code = still_leads(r) ? 0 : locate(r);
     if (!code && r->place.exists) code = read_on(r);
     r->is_located = !code && r->place.exists;
+    if (client_retriable(code)) schema_doubt(&r->client);
+    if (!code && r->is_unconfirmed)
+        schema_fail(&r->client, KERR_NETWORK_EXCEPTION,
+                    "no other replica confirms that broker %d still leads " SCHEMAS_TOPIC, r->place.leader);
     arena_reset(&r->client.admin.arena);
     return code;
 }

@@ -87,6 +87,7 @@ static void close_client(struct schema_client *c) {
 struct schema_store *schema_store_create(const struct schema_store_options *o) {
     struct schema_store *s = xcalloc(1, sizeof *s);
     s->timeout_ms = o->timeout_ms;
+    s->reader.trusts_leader = o->trusts_leader;
     open_client(&s->reader.client, o);
     open_client(&s->writer, o);
     mutex_init(&s->lock);
@@ -122,25 +123,29 @@ static bool refuse(struct registry_answer *a, int16_t code, const char *why) {
 static void catch_up(struct schema_store *s, int64_t deadline) {
     struct schema_reader *r = &s->reader;
     struct registry *snapshot = NULL;
-    int16_t code;
+    int16_t code, failure;
     s->is_reading = true;
     s->begun++;
     mutex_unlock(&s->lock);
-    /* a cluster that has never answered is more likely a wrong address than busy */
-    while ((code = schema_reader_catch_up(r)) && client_retriable(code) &&
-           client_is_reached(r->client.admin.client) && clock_mono_ms() < deadline)
-        clock_sleep_ms(PAUSE_MS);
+    for (;; clock_sleep_ms(PAUSE_MS)) {
+        code = schema_reader_catch_up(r);
+        failure = !code && r->is_unconfirmed ? KERR_NETWORK_EXCEPTION : code;
+        if (!client_retriable(failure) || clock_mono_ms() >= deadline) break;
+        /* a cluster that has never answered is more likely a wrong address than busy */
+        if (!client_is_reached(r->client.admin.client)) break;
+    }
     if (!code && r->changes != s->changes) snapshot = registry_snapshot(r->registry);
     struct registry *old = snapshot ? s->view.snapshot : NULL;
     mutex_lock(&s->lock);
-    if (code) {
+    if (failure) {
         s->failed_ms = clock_mono_ms();
         memcpy(s->why, r->client.why, sizeof s->why);
-    } else {
+    }
+    if (!code) {
         s->view = (struct view){snapshot ? snapshot : s->view.snapshot, r->place};
         s->changes = r->changes;
     }
-    s->failure = code;
+    s->failure = failure;
     s->ended = s->begun;
     s->is_reading = false;
     cond_broadcast(&s->read);
@@ -310,6 +315,7 @@ static int16_t append(struct attempt *t, int64_t *offset) {
         if (clock_mono_ms() >= t->deadline) return schema_refused(&t->store->writer, KERR_REQUEST_TIMED_OUT);
         int16_t code = schema_writer_append(&t->store->writer, &at, t->answer->records, offset);
         if (!client_retriable(code) || clock_mono_ms() + PAUSE_MS >= t->deadline) return code;
+        schema_doubt(&t->store->writer);
         clock_sleep_ms(PAUSE_MS);
         if (!read_again(t)) return code;
         if (!t->view.place.exists || !uuid_equal(&at.topic_id, &t->view.place.topic_id) ||
@@ -372,6 +378,7 @@ static void write_in_turn(struct attempt *t) {
                    code ? s->writer.why : "the topic " SCHEMAS_TOPIC " is not ready");
             break;
         }
+        if (client_retriable(code) && !t->yields_until) schema_doubt(&s->writer);
         if (client_retriable(code) || !t->view.place.exists) clock_sleep_ms(PAUSE_MS);
     }
 }

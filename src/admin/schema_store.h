@@ -13,6 +13,7 @@ struct schema_store_options {
     const char *bootstrap;            /* a valid list of addresses; copied */
     struct client_security *security; /* borrowed; NULL: in the clear */
     int timeout_ms;                   /* for one read or change, with all its attempts */
+    bool trusts_leader;               /* also if no other replica confirms that it leads */
 };
 
 struct schema_store *schema_store_create(const struct schema_store_options *o);

@@ -17,6 +17,7 @@ enum { SCHEMA_WHY = 600 };
 struct schema_client {
     struct admin admin;
     char why[SCHEMA_WHY];
+    int64_t stays_ms; /* until when it keeps to the node that it asks about the cluster */
 };
 
 /* Where the topic was when it had been read to its end. */
@@ -38,9 +39,11 @@ int16_t schema_fail(struct schema_client *c, int16_t code, const char *format, .
     __attribute__((format(printf, 3, 4)));
 /* The same with the usual words for a broker's code, if it is not 0. */
 int16_t schema_refused(struct schema_client *c, int16_t code);
-/* What a node, or with -1 any, knows of a topic; an unknown one is no error. */
-int16_t schema_describe(struct schema_client *c, int32_t node, const char *topic,
+/* What a node, or with -1 any, knows of a topic; an unknown one is no error. timeout_ms may be 0. */
+int16_t schema_describe(struct schema_client *c, int32_t node, const char *topic, int timeout_ms,
                         struct metadata_response *r);
+/* Call it after a retriable error, whose cause may be a node with old news of the cluster. */
+void schema_doubt(struct schema_client *c);
 /* Fills in the topic and its leader. */
 int16_t schema_fetch(struct schema_client *c, const struct schema_place *p, struct admin_fetch *f);
 
@@ -48,9 +51,13 @@ int16_t schema_fetch(struct schema_client *c, const struct schema_place *p, stru
 
 struct schema_reader {
     struct schema_client client;
+    bool trusts_leader;        /* is_unconfirmed is never set */
     struct registry *registry; /* of the records before place.end; NULL at first */
     struct schema_place place;
+    bool is_unconfirmed; /* the leader may have been replaced, so records may be missing; see client.why */
     /* private */
+    int32_t witness;     /* -1: none */
+    int64_t surveyed_ms; /* when all replicas were asked who leads */
     bool is_located, is_whole, has_gap, lacks_memory;
     int64_t last_batch; /* its base offset */
     uint32_t last_crc;

@@ -52,13 +52,13 @@ int16_t schema_writer_create_topic(struct schema_client *c) {
         {KSTR("unclean.leader.election.enable"), KSTR("false")},
         {KSTR("min.insync.replicas"), replicas == REPLICAS ? KSTR("2") : KSTR("1")},
         {KSTR("flush.messages"),
-         KSTR("1")}}; /* only for a single replica, which a power cut would set back */
+         KSTR("1")}}; /* only where one replica is enough, which a power cut would set back */
     struct create_topics_request_creatable_topic topic = {
         .name = KSTR(SCHEMAS_TOPIC),
         .num_partitions = 1,
         .replication_factor = replicas,
         .configs = configs,
-        .configs_n = (int32_t)(sizeof configs / sizeof *configs) - (replicas > 1)};
+        .configs_n = (int32_t)(sizeof configs / sizeof *configs) - (replicas == REPLICAS)};
     struct create_topics_request q = {.topics = &topic, .topics_n = 1, .timeout_ms = c->admin.timeout_ms};
     if ((code = schema_call(c, -1, API_CREATE_TOPICS, &q, &r))) return code;
     code = r.topics_n == 1 ? r.topics->error_code : KERR_UNKNOWN_SERVER_ERROR;
@@ -97,7 +97,7 @@ int16_t schema_writer_check_alone(struct schema_client *c) {
     struct describe_groups_response r;
     struct metadata_response offsets;
     /* without that topic there is no group, and a question about one would create it */
-    if (!schema_describe(c, -1, "__consumer_offsets", &offsets) && offsets.topics->error_code) return 0;
+    if (!schema_describe(c, -1, "__consumer_offsets", 0, &offsets) && offsets.topics->error_code) return 0;
     int err = client_do(c->admin.client, &(struct client_call){.key = API_DESCRIBE_GROUPS,
                                                                .target = CLIENT_GROUP,
                                                                .name = OTHER_REGISTRY,

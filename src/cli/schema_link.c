@@ -27,8 +27,8 @@ int schema_link_open(struct schema_link *l, struct cli *c) {
     int status = admin_begin(c, &l->admin);
     if (status) return status;
     if (l->url) return schema_link_open_http(l);
-    l->store = schema_store_create(
-        &(struct schema_store_options){admin_bootstrap(c), l->admin.security, l->admin.timeout_ms});
+    l->store = schema_store_create(&(struct schema_store_options){
+        admin_bootstrap(c), l->admin.security, l->admin.timeout_ms, .trusts_leader = true});
     return 0;
 }
 

@@ -1,7 +1,7 @@
 /* How a call runs: find the node (bootstrap list, Metadata, FindCoordinator), connect if needed, exchange,
  * look at the response's error.
  *   - no connection, or a broken one: forget it; the next attempt may choose another node (CLIENT_ANY goes
- *     round)
+ *     round the bootstrap list, and then round the nodes that are known)
  *   - NOT_CONTROLLER, NOT_COORDINATOR, COORDINATOR_*: forget who it is, look again
  *   - another retriable error: the same node again
  *
@@ -29,6 +29,7 @@ enum {
     PAUSE_LAST_MS = 1000,
     CONNECT_MS = 10000, /* for one node, so that a dead one does not use up the whole time */
     GLANCE_MS = 1000,   /* for one of several, before any is waited for longer */
+    GLANCES = 3,        /* at nodes, in one attempt */
 };
 
 struct node {
@@ -43,7 +44,9 @@ struct client {
     char *client_id;
     struct client_address *bootstrap;
     int bootstrap_n, bootstrap_at;
-    struct client_connection first; /* to one of the bootstrap list */
+    struct client_connection first; /* to one of the bootstrap list, or else to one of the nodes */
+    bool prefers_nodes;             /* for `first` */
+    int node_at;                    /* which was tried last for that */
     struct node *nodes;             /* by id */
     int nodes_n;
     bool is_stale;   /* nodes: look again before they are used */
@@ -185,9 +188,8 @@ static int open_node(struct client *c, struct node *n, int64_t deadline) {
 
 /* One of the bootstrap list: the one that answered last, else each in turn. A host that is switched off
  * refuses nothing: it is waited for only when none of the others is there. */
-static int open_first(struct client *c, int64_t deadline) {
+static int open_bootstrap(struct client *c, int64_t deadline) {
     int err = OE_CLOSED;
-    if (client_connection_is_open(&c->first)) return 0;
     for (int i = c->bootstrap_n > 1 ? 0 : 1; i < 2 * c->bootstrap_n; i++) {
         err = open_connection(c, &c->first, &c->bootstrap[c->bootstrap_at], deadline,
                               i < c->bootstrap_n ? GLANCE_MS : CONNECT_MS);
@@ -198,6 +200,31 @@ static int open_first(struct client *c, int64_t deadline) {
         c->bootstrap_at = (c->bootstrap_at + 1) % c->bootstrap_n;
     }
     return err;
+}
+
+/* Leaves c->why alone: the user knows the bootstrap list, not these addresses. */
+static bool open_next_node(struct client *c, int64_t deadline) {
+    for (int i = 0; c->nodes_n > 1 && i < c->nodes_n && i < GLANCES && clock_mono_ms() < deadline; i++) {
+        c->node_at = (c->node_at + 1) % c->nodes_n;
+        if (!client_connection_open(&c->first, &c->nodes[c->node_at].address,
+                                    sooner(deadline, clock_mono_ms() + GLANCE_MS)))
+            return true;
+    }
+    return false;
+}
+
+/* Either list may use up all the time, so the one that has failed comes second in the next attempt. */
+static int open_first(struct client *c, int64_t deadline) {
+    if (client_connection_is_open(&c->first) || (c->prefers_nodes && open_next_node(c, deadline))) return 0;
+    int err = open_bootstrap(c, deadline);
+    c->prefers_nodes = !c->prefers_nodes && (err == OE_CLOSED || err == OE_TIMEOUT || err == OE_NOTFOUND);
+    return c->prefers_nodes && open_next_node(c, deadline) ? 0 : err;
+}
+
+void client_move_on(struct client *c) {
+    if (c->nodes_n < 2) return;
+    client_connection_close(&c->first);
+    c->prefers_nodes = c->is_stale = true;
 }
 
 static int exchange(struct client *c, struct client_connection *k, const struct client_call *call,

@@ -64,7 +64,10 @@ int client_reach(struct client *c, bool every);
 /* The certificate that a node has shown; NULL: it speaks no TLS, or has not been asked yet. Lives as long as
  * the connection. */
 struct x509_st *client_node_certificate(const struct client *c, int32_t id);
-/* The bootstrap server that requests to any node go to. */
+/* Lets requests to any node go to another of the nodes that are known. For a caller that doubts the answers:
+ * a node that is cut off from its cluster keeps telling what it knew last. */
+void client_move_on(struct client *c);
+/* The bootstrap server that has answered last. */
 const struct client_address *client_bootstrap_address(const struct client *c);
 /* NULL when the node is not known. */
 const struct client_address *client_node_address(const struct client *c, int32_t id);

@@ -12,8 +12,8 @@ import struct
 import threading
 
 from lib import wire
-from lib.broker import Broker, free_port
-from lib.case import case, check, equal, frozen, main, wait_for
+from lib.broker import Broker, free_port, ottla_binary
+from lib.case import case, check, equal, frozen, main, run, wait_for
 from lib.door import Door
 from lib.nodes import BOTH, Nodes
 from lib.subjects import NOOP, Registry, avro, create_topic, read_topic, reference, version_record, write_topic
@@ -309,6 +309,68 @@ def fifty_at_once_on_three_doors():
         equal(set(pool.map(lambda n: register(n, "same", ONE), range(50))), {1}, "the ids of one schema")
         equal(len(read_topic(broker.bootstrap)), 1, "records")
         equal(sorted(pool.map(lambda n: register(n, f"s{n}", avro(f"R{n}")), range(50))), list(range(2, 52)), "the ids of fifty")
+
+
+class Cable:
+    """A way to a port that can be cut."""
+
+    def __init__(self, target):
+        self.server, self.target = socket.create_server(("127.0.0.1", 0)), target
+        self.address, self.is_cut = f"127.0.0.1:{self.server.getsockname()[1]}", False
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        while True:
+            near = self.server.accept()[0]
+            try:
+                far = socket.create_connection(("127.0.0.1", self.target))
+            except OSError:
+                near.close()
+                continue
+            for pair in ((near, far), (far, near)):
+                threading.Thread(target=self.carry, args=pair, daemon=True).start()
+
+    def carry(self, source, sink):
+        with contextlib.suppress(OSError), source:
+            while (data := source.recv(1 << 16)) and not self.is_cut:
+                sink.sendall(data)
+            sink.shutdown(socket.SHUT_RDWR)
+
+
+@case(seconds=180, needs=())
+def a_leader_that_is_cut_off_is_left():
+    """Broker 2 loses the controller, and still takes itself for the leader. Two doors know only its address."""
+    nodes = Nodes("controller", "broker", "broker", "broker", broker_session_timeout_ms=2000, broker_heartbeat_interval_ms=200,
+                  listener_security_protocol_map="CONTROLLER:PLAINTEXT,CABLE:PLAINTEXT,PLAINTEXT:PLAINTEXT")  # fmt: skip
+    cable, old = Cable(free_port()), nodes[2]
+    with open(nodes[1].properties, "a", encoding="utf-8") as out:
+        print("controller.listener.names=CONTROLLER,CABLE", file=out)
+        print(f"listeners=CONTROLLER://{nodes[1].controller},CABLE://127.0.0.1:{cable.target}", file=out)
+        print(f"advertised.listeners=CONTROLLER://{nodes[1].controller},CABLE://{cable.address}", file=out)
+    with open(old.properties, "a", encoding="utf-8") as out:
+        print(f"controller.listener.names=CABLE\ncontroller.quorum.voters=1@{cable.address}", file=out)
+    with nodes, Door(old.bootstrap) as one, Door(old.bootstrap) as two, Door(nodes[3].bootstrap) as three:
+        reader, writer, other = (Registry(door.address) for door in (one, two, three))
+        topic = {"name": "_schemas", "numPartitions": -1, "replicationFactor": -1, "configs": [{"name": "cleanup.policy", "value": "compact"}],
+                 "assignments": [{"partitionIndex": 0, "brokerIds": [2, 3, 4]}]}  # fmt: skip
+        equal(old.ask("CreateTopics", 7, topics=[topic], timeoutMs=10000)["topics"][0]["errorCode"], 0, "the topic")
+        nodes.in_sync(old, "_schemas", 3)
+        equal([settled(lambda: writer.register("a", ONE)), settled(lambda: reader.get("/subjects"))], [1, ["a"]], "before")
+        cable.is_cut = True
+        wait_for(lambda: all(nodes[n].partitions("_schemas")[0]["leaderId"] in (3, 4) for n in (3, 4)), "a new leader")
+        equal(settled(lambda: other.register("b", TWO)), 2, "at the new leader")
+        check(old.leads("_schemas", [0]), "the old leader has given up")
+        equal(settled(lambda: reader.get("/schemas/ids/2/subjects")), ["b"], "the first answer after that")
+        equal(settled(lambda: writer.register("c", '"int"')), 3, "the next id")
+        equal(run([ottla_binary(), "schema", "list", "-b", old.bootstrap]).split(), ["a", "b", "c"], "a command")
+        old.kill()
+        equal(settled(lambda: writer.register("d", '"long"')), 4, "without the only address that the door was given")
+
+        leader = nodes[nodes[3].partitions("_schemas")[0]["leaderId"]]
+        for node in (nodes[1], nodes[7 - leader.id]):
+            node.kill()
+        check(other.get("/schemas/ids/5") in AWAY, "an id is said to be missing on the word of a leader that is alone")
+        equal(run([ottla_binary(), "schema", "list", "-b", leader.bootstrap]).split(), ["a", "b", "c", "d"], "a command takes what there is")
 
 
 @case(seconds=300, needs=())
