@@ -128,7 +128,7 @@ static int pass(const struct document *d, const struct schema_data *data, struct
     struct arena arena;
     struct jvalue value;
     arena_init_with(&arena, memory, sizeof memory, DATA_MEMORY_MAX);
-    int err = jvalue_parse((const char *)data->bytes, data->len, &arena, &value, why);
+    int err = jvalue_parse_data((const char *)data->bytes, data->len, &arena, &value, why);
     if (!err) {
         struct budget budget =
             budget_of(STEPS_ALWAYS + STEPS_PER_BYTE * (int64_t)data->len + STEPS_PER_WEIGHT * d->weight);

@@ -1,5 +1,6 @@
 /* Reads JSON text (RFC 8259) into the tree of value.h. The items and members of all containers that are open
  * wait on one stack, and move into the arena when their container ends. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/err.h"
@@ -15,6 +16,7 @@ struct reader {
     struct jmember *waiting, *heap; /* `first`, until that is too small */
     size_t count, room;
     int depth_max;
+    bool names_differ; /* must, within an object */
     struct schema_problem *why;
     struct jmember first[WAITING_INLINE];
 };
@@ -156,11 +158,18 @@ static int by_name(const void *x, const void *y) {
     return order ? order : a->position < b->position ? -1 : 1;
 }
 
+__attribute__((noinline)) static int named_twice(struct reader *r, const struct jvalue *name) {
+    char what[160];
+    snprintf(what, sizeof what, "the object that ends here has the name '%.*s' twice", JVALUE_SHOWN(name));
+    r->at--;
+    return wrong(r, OE_MALFORMED, what);
+}
+
 /* This and the next take the n that have just left the stack. */
-static bool end_object(struct reader *r, uint32_t n, struct jvalue *out) {
+static int end_object(struct reader *r, uint32_t n, struct jvalue *out) {
     const struct jmember *from = r->waiting + r->count;
     struct jmember *members = arena_alloc(r->arena, n * sizeof *members);
-    if (!members) return false;
+    if (!members) return too_large(r);
     if (n > FEW_MEMBERS) qsort(memcpy(members, from, n * sizeof *from), n, sizeof *from, by_name);
     for (uint32_t i = 0; n <= FEW_MEMBERS && i < n; i++) {
         uint32_t at = i;
@@ -171,22 +180,24 @@ static bool end_object(struct reader *r, uint32_t n, struct jvalue *out) {
     uint32_t kept = n > 0;
     for (uint32_t i = 1; i < n; i++) {
         struct jmember *last = &members[kept - 1];
-        if (last->name.len == members[i].name.len && !jvalue_order(&last->name, &members[i].name))
-            last->value = members[i].value;
-        else
+        if (last->name.len != members[i].name.len || jvalue_order(&last->name, &members[i].name))
             members[kept++] = members[i];
+        else if (r->names_differ)
+            return named_twice(r, &last->name);
+        else
+            last->value = members[i].value;
     }
     *out = (struct jvalue){J_OBJECT, kept, .members = members};
-    return true;
+    return 0;
 }
 
-static bool end_array(struct reader *r, uint32_t n, struct jvalue *out) {
+static int end_array(struct reader *r, uint32_t n, struct jvalue *out) {
     const struct jmember *from = r->waiting + r->count;
     struct jvalue *items = arena_alloc(r->arena, n * sizeof *items);
-    if (!items) return false;
+    if (!items) return too_large(r);
     for (uint32_t i = 0; i < n; i++) items[i] = from[i].value;
     *out = (struct jvalue){J_ARRAY, n, .items = items};
-    return true;
+    return 0;
 }
 
 static int read_name(struct reader *r, struct jvalue *out) {
@@ -215,7 +226,7 @@ static int read_container(struct reader *r, int depth, struct jvalue *out) {
     }
     r->at++;
     r->count = first;
-    return (object ? end_object : end_array)(r, m.position, out) ? 0 : too_large(r);
+    return (object ? end_object : end_array)(r, m.position, out);
 }
 
 static int read_word(struct reader *r, const char *word, enum jkind kind, struct jvalue *out) {
@@ -239,13 +250,8 @@ static int read_value(struct reader *r, int depth, struct jvalue *out) {
     }
 }
 
-int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out,
-                 struct schema_problem *why) {
-    return jvalue_parse_deep(text, len, DATA_DEPTH_MAX, arena, out, why);
-}
-
-int jvalue_parse_deep(const char *text, size_t len, int depth_max, struct arena *arena, struct jvalue *out,
-                      struct schema_problem *why) {
+static int parse(const char *text, size_t len, int depth_max, bool names_differ, struct arena *arena,
+                 struct jvalue *out, struct schema_problem *why) {
     struct reader r; /* not cleared: `first` is large */
     r.begin = r.at = (const uint8_t *)(len ? text : "");
     r.end = r.begin + len;
@@ -256,8 +262,24 @@ int jvalue_parse_deep(const char *text, size_t len, int depth_max, struct arena 
     r.room = WAITING_INLINE;
     r.why = why;
     r.depth_max = depth_max;
+    r.names_differ = names_differ;
     int err = len > TEXT_MAX ? too_large(&r) : read_value(&r, 0, out);
     if (!err && peek(&r) >= 0) err = wrong(&r, OE_MALFORMED, "more text follows the value");
     free(r.heap);
     return err;
+}
+
+int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out,
+                 struct schema_problem *why) {
+    return parse(text, len, DATA_DEPTH_MAX, false, arena, out, why);
+}
+
+int jvalue_parse_data(const char *text, size_t len, struct arena *arena, struct jvalue *out,
+                      struct schema_problem *why) {
+    return parse(text, len, DATA_DEPTH_MAX, true, arena, out, why);
+}
+
+int jvalue_parse_deep(const char *text, size_t len, int depth_max, struct arena *arena, struct jvalue *out,
+                      struct schema_problem *why) {
+    return parse(text, len, depth_max, false, arena, out, why);
 }

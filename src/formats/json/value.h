@@ -31,7 +31,10 @@ struct jmember {
 /* The tree is in the arena and borrows from the text. OE_MALFORMED, OE_LIMIT. */
 int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out,
                  struct schema_problem *why);
-/* The same with another limit than DATA_DEPTH_MAX. */
+/* The same, but OE_MALFORMED if an object has a name twice: readers differ in which value they take. */
+int jvalue_parse_data(const char *text, size_t len, struct arena *arena, struct jvalue *out,
+                      struct schema_problem *why);
+/* As jvalue_parse, with another limit than DATA_DEPTH_MAX. */
 int jvalue_parse_deep(const char *text, size_t len, int depth_max, struct arena *arena, struct jvalue *out,
                       struct schema_problem *why);
 
