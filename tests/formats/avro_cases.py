@@ -266,6 +266,9 @@ def logical_types():
             equal({s.encode(text), s.encode(s.decode(b"\2" + binary))}, {b"\2" + binary}, f"{text} taken back")
         equal(parse(d, stamp).encode('"1970-01-01T01:00+01:00"'), b"\0", "an offset")
         equal(parse(d, money).encode('"1.5e1"', plain=True), b"\4\5\xdc", "a decimal in quotes")
+        for word in ('"n/a"', '"£5"', '""'):
+            refused(word, "MALFORMED", "expected a decimal", lambda w=word: parse(d, money).encode(w, plain=True))
+        equal(parse(d, money).encode('"\\u0005Ü"', plain=True), b"\4\5\xdc", "a decimal as its bytes")
         for schema, text in [(money, "0.001"), (money, "1e38"), (money, "1e99999999999"), (stamp, '"2023-02-29T00:00Z"'),
                              (stamp, '"1970-01-01T00:00:00.0001Z"'), (stamp, '"1970-01-01T00:00"')]:  # fmt: skip
             refused(text, "MALFORMED", "expected a", parse(d, schema).encode, text)

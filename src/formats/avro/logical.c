@@ -317,11 +317,18 @@ bool logical_show_bytes(const struct avro_type *t, const uint8_t *bytes, size_t 
     }
 }
 
+/* A person may type "n/a" or "$5" for a decimal, but no control character. */
+static bool is_typed(const struct tree *string) {
+    uint32_t i = 0;
+    while (i < string->len && (uint8_t)string->text[i] >= ' ') i++;
+    return i == string->len || is_digit(string->text[*string->text == '-']);
+}
+
 bool logical_is_shown(const struct avro_type *t, const struct tree *json, bool plain) {
     if (t->logical == LOGICAL_UUID) return json->kind == TREE_STRING && json->len == UUID_CHARACTERS;
     if (t->logical == LOGICAL_DURATION) return json->kind == TREE_OBJECT;
     return t->logical && (json->kind == TREE_INTEGER || json->kind == TREE_REAL ||
-                          (plain && json->kind == TREE_STRING && is_digit(json->text[*json->text == '-'])));
+                          (plain && json->kind == TREE_STRING && is_typed(json)));
 }
 
 static bool read_uuid(const char *p, uint8_t *bytes) {
