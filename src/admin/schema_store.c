@@ -25,7 +25,7 @@
 #include "io/thread.h"
 
 enum {
-    CALL_MS = 4000,
+    CALL_MS = 4000,     /* for one request, or a quarter of the whole time if that is more */
     PATIENCE_MS = 3000, /* of a read that has something to fall back on */
     REST_MS = 500,      /* after a failure, such reads do not ask at all */
     PAUSE_MS = 20,
@@ -58,6 +58,7 @@ struct schema_store {
     bool is_reading;
     int16_t failure; /* of the last read */
     int64_t failed_ms;
+    int64_t fresh_ms; /* when the last read began that did not fail */
     char why[SCHEMA_WHY];
 
     struct mutex turn; /* of this paragraph; taken before `lock` */
@@ -71,6 +72,7 @@ static void keep_silent(struct admin *a, const char *line) {}
 
 static void open_client(struct schema_client *c, const struct schema_store_options *o) {
     int timeout_ms = o->timeout_ms < CALL_MS ? o->timeout_ms : CALL_MS;
+    if (timeout_ms < o->timeout_ms / 4) timeout_ms = o->timeout_ms / 4;
     c->admin = (struct admin){.security = o->security, .timeout_ms = timeout_ms, .fail = keep_silent};
     arena_init(&c->admin.arena, RESPONSE_MAX);
     int err = client_create(&(struct client_options){o->bootstrap, "ottla-schemas", timeout_ms, RESPONSE_MAX,
@@ -124,6 +126,7 @@ static void catch_up(struct schema_store *s, int64_t deadline) {
     struct schema_reader *r = &s->reader;
     struct registry *snapshot = NULL;
     int16_t code, failure;
+    int64_t began = clock_mono_ms();
     s->is_reading = true;
     s->begun++;
     mutex_unlock(&s->lock);
@@ -140,6 +143,8 @@ static void catch_up(struct schema_store *s, int64_t deadline) {
     if (failure) {
         s->failed_ms = clock_mono_ms();
         memcpy(s->why, r->client.why, sizeof s->why);
+    } else {
+        s->fresh_ms = began;
     }
     if (!code) {
         s->view = (struct view){snapshot ? snapshot : s->view.snapshot, r->place};
@@ -196,6 +201,13 @@ struct registry *schema_store_peek(struct schema_store *s) {
     struct registry *snapshot = s->view.snapshot ? registry_hold(s->view.snapshot) : NULL;
     mutex_unlock(&s->lock);
     return snapshot;
+}
+
+bool schema_store_is_recent(struct schema_store *s, int ms) {
+    mutex_lock(&s->lock);
+    bool is_recent = s->view.snapshot && clock_mono_ms() - s->fresh_ms <= ms;
+    mutex_unlock(&s->lock);
+    return is_recent;
 }
 
 /* ---- waiting ---- */

@@ -25,6 +25,8 @@ void schema_store_free(struct schema_store *s); /* s may be NULL */
 struct registry *schema_store_read(struct schema_store *s, struct registry_answer *a);
 /* What was read last, or NULL; the caller releases it. Never waits for the cluster. */
 struct registry *schema_store_peek(struct schema_store *s);
+/* Whether that has all changes that were answered more than `ms` ago. Never waits for the cluster. */
+bool schema_store_is_recent(struct schema_store *s, int ms);
 /* Waits until the topic can be read again. false: `a` is refused, at once if many are waiting already. */
 bool schema_store_wait(struct schema_store *s, struct registry_answer *a);
 /* Decides and writes, and creates the topic if it is missing. When it returns true, the change is on all

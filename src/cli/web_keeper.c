@@ -43,17 +43,19 @@ struct web_keeper {
 
 /* ---- settings ---- */
 
+/* Unlike properties_write, it keeps bytes that are not UTF-8, as a password may have. */
+static void add_escaped(struct strbuf *b, const char *text) {
+    for (const char *p = text; *p; p++) {
+        if (strchr("\\\n\r\t\f =:", *p)) strbuf_adds(b, "\\");
+        strbuf_add(b, *p == '\n' ? "n" : *p == '\r' ? "r" : p, 1);
+    }
+}
+
 static void add(struct strbuf *b, const char *name, const char *value) {
     if (!value) return;
-    strbuf_addf(b, "%s=", name);
-    for (const char *p = value; *p; p++) {
-        if (*p == '\\')
-            strbuf_adds(b, "\\\\");
-        else if (*p == '\n')
-            strbuf_adds(b, "\\n");
-        else
-            strbuf_add(b, p, 1);
-    }
+    add_escaped(b, name);
+    strbuf_adds(b, "=");
+    add_escaped(b, value);
     strbuf_adds(b, "\n");
 }
 

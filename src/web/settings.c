@@ -6,7 +6,10 @@
 #include "config/rest.h"
 #include "web/target.h"
 
-enum { DAY_MS = 24 * 60 * 60 * 1000 };
+enum {
+    DAY_MS = 24 * 60 * 60 * 1000,
+    STORE_MOST_MS = DAY_MS / 24, /* far less than a leader remembers a producer (admin/schema_writer.c) */
+};
 
 static const struct number {
     char name[40];
@@ -14,6 +17,7 @@ static const struct number {
     int64_t standard, least, most;
 } numbers[] = {
     {"idle.timeout.ms", offsetof(struct web_settings, idle_ms), 60000, 100, DAY_MS},
+    {"schemas.timeout.ms", offsetof(struct web_settings, store_ms), 15000, 100, STORE_MOST_MS},
     {"consumer.instance.timeout.ms", offsetof(struct web_settings, instance_ms), 300000, 100, 30LL * DAY_MS},
     {"consumer.instances.max", offsetof(struct web_settings, instances_max), 1000, 0, 100000},
     {"consumer.session.timeout.ms", offsetof(struct web_settings, session_ms), 15000, 1000, DAY_MS},

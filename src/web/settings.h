@@ -8,7 +8,8 @@
 enum { DOORS_MAX = 64, DOOR_URL = 300 }; /* of the other doors */
 
 struct web_settings {
-    int64_t idle_ms; /* how long a client may keep the door waiting */
+    int64_t idle_ms;  /* how long a client may keep the door waiting */
+    int64_t store_ms; /* for a read or change of `_schemas`, with all its attempts */
     /* of consumer instances */
     int64_t instance_ms; /* how long one lives without a request */
     int64_t instances_max;

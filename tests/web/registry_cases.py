@@ -410,7 +410,8 @@ def the_rights_of_a_subject_are_those_of_its_topic():
 @case(seconds=120, needs=())
 def few_changes_wait_for_the_cluster_and_their_rights_are_checked_again():
     port = free_port()
-    with Guarded(**AUTHORIZER, **{"ottla.web.listeners": f"HTTP://127.0.0.1:{port}"}).start() as broker, Door(broker.bootstrap) as door:
+    patient = {"ottla.web.listeners": f"HTTP://127.0.0.1:{port}", "ottla.rest.schemas.timeout.ms": "3600000"}
+    with Guarded(**AUTHORIZER, **patient).start() as broker, Door(broker.bootstrap) as door:
         alice = Registry(f"http://127.0.0.1:{port}", basic("alice", "secret"))
         equal(door.v3("acls", "POST", allow("User:alice", "WRITE", "orders"))[0], 201, "an ACL")
         broker.wait_for_log("console and REST on")
@@ -420,9 +421,9 @@ def few_changes_wait_for_the_cluster_and_their_rights_are_checked_again():
         with concurrent.futures.ThreadPoolExecutor(40) as pool:
             with frozen(broker.process):
                 changes = [pool.submit(alice.register, "orders-value", TWO) for _ in range(40)]
-                wait_for(lambda: sum(change.done() for change in changes) >= 24, "refusals")
+                wait_for(lambda: sum(change.done() for change in changes) >= 23, "refusals", 50)  # one reads, and 16 wait
                 equal(alice.register("orders-value", ONE), 1, "a known schema")
-            equal(sorted(change.result() for change in changes), [40301] * 16 + [50002] * 24, "the answers")
+            equal(sorted(change.result() for change in changes), [40301] * 17 + [50002] * 23, "the answers")
 
 
 @case(seconds=120, needs=())

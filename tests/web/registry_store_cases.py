@@ -196,6 +196,32 @@ def the_id_in_a_damaged_batch_is_not_given_again():
             check("cannot be read" in r.own.message, r.own.message)
 
 
+@case(needs=())
+def a_door_that_only_decodes_learns_that_an_id_has_changed():
+    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+
+        def shows(text):
+            wait_for(lambda: door.messages("t", **{"from": "start"})[0]["value"].get("decoded") == text, f"{text} to be shown")
+
+        create_topic(broker.bootstrap)
+        write_topic(broker.bootstrap, [version_record("t-value", 1, 1, '"int"')])
+        run([ottla_binary(), "produce", "t", "-b", broker.bootstrap], stdin=b"\0\0\0\0\1\0\n")
+        shows("0")
+        write_topic(broker.bootstrap, [(version_record("t-value", 1, 1, "")[0], None)])
+        shows(None)
+        write_topic(broker.bootstrap, [version_record("t-value", 1, 1, '"boolean"')])
+        shows("false")
+
+
+@case(needs=())
+def a_server_hands_its_door_each_setting_as_it_is():
+    """The door's complaint shows what it has got."""
+    settings = {"ottla.web.listeners": f"HTTP://127.0.0.1:{free_port()}", "ottla.rest.peers": "",
+                "ottla.rest.ssl.key.password": r"\ a\rottla.rest.injected=1", r"ottla.rest.time\ out": "1"}  # fmt: skip
+    with Broker("ottla", extra=settings) as broker:
+        broker.start().wait_for_log("ottla.rest.time out: there is no such setting")
+
+
 # ---- races ----
 
 
@@ -253,7 +279,7 @@ def stale_writers(kind):
             print(f"advertised.listeners={own},DETOUR://127.0.0.1:{way.port}\ninter.broker.listener.name=PLAINTEXT", file=out)
             print("listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,DETOUR:PLAINTEXT", file=out)
         broker.start()
-        quiet = ("-X", "ottla.alerts.enable=false")
+        quiet = ("-X", "ottla.alerts.enable=false", "-X", "ottla.rest.schemas.timeout.ms=3600000")  # nothing is sent again for being late
         with Door(f"127.0.0.1:{way.port}", *quiet) as one, Door(broker.bootstrap, *quiet) as two:
             slow, fast, names = Registry(one.address), Registry(two.address), (f"N{n}" for n in itertools.count())
 
@@ -276,7 +302,7 @@ def stale_writers(kind):
 
                 def crowd():
                     changes = [pool.submit(slow.register, "f", avro("F")) for _ in range(30)]
-                    wait_for(lambda: sum(change.done() for change in changes) >= 14, "refusals")
+                    wait_for(lambda: sum(change.done() for change in changes) >= 14, "refusals", 50)
                     return changes
 
                 first, others = way.during("stall", lambda: slow.register("e", avro("E")), crowd)

@@ -4,6 +4,14 @@
 #include "web/registry/ask.h"
 #include "web/registry/service.h"
 
+enum { RECENT_MS = 100 };
+
+/* An id can be deleted for good, and then imported with another schema. So what is known serves only for a
+ * moment. */
+static bool begin_recent(struct ask *k, struct web_request *q) {
+    return ask_begin_known(k, q) && schema_store_is_recent(q->registry->store, RECENT_MS);
+}
+
 /* Ends the ask. */
 static int deliver(struct ask *k, const struct registry_version *v, struct web_schema *out,
                    struct schema_problem *why) {
@@ -23,7 +31,7 @@ static const struct registry_version *by_id(struct ask *k, int32_t id, const cha
 int web_schema_by_id(struct web_request *q, int32_t id, const char *hint, struct web_schema *out,
                      struct schema_problem *why) {
     struct ask k;
-    const struct registry_version *v = ask_begin_known(&k, q) ? by_id(&k, id, hint) : NULL;
+    const struct registry_version *v = begin_recent(&k, q) ? by_id(&k, id, hint) : NULL;
     if (!v) {
         ask_end(&k);
         if (ask_begin(&k, q)) v = by_id(&k, id, hint);
@@ -34,7 +42,7 @@ int web_schema_by_id(struct web_request *q, int32_t id, const char *hint, struct
 int web_schema_by_guid(struct web_request *q, const uint8_t guid[GUID_BYTES], struct web_schema *out,
                        struct schema_problem *why) {
     struct ask k;
-    const struct registry_version *v = ask_begin_known(&k, q) ? ask_by_guid(&k, guid) : NULL;
+    const struct registry_version *v = begin_recent(&k, q) ? ask_by_guid(&k, guid) : NULL;
     if (!v) {
         ask_end(&k);
         if (ask_begin(&k, q)) v = ask_by_guid(&k, guid);

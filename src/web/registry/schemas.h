@@ -1,8 +1,8 @@
 /* The registry for the door's other routes, with the rights of the request's user. On its worker; may block.
  *
  * Each function returns 0, or an enum registry_code with its sentence in *why, and leaves the request's
- * answer alone. Ids and guids that the door knows cost no request to the cluster while the user's rights are
- * remembered; all else costs one or two, so keep what many records share. */
+ * answer alone. Ids and guids that the door knows cost no request to the cluster if it has just read the
+ * registry, and remembers the user's rights; all else costs a few, so keep what many records share. */
 #ifndef OTTLA_WEB_REGISTRY_SCHEMAS_H
 #define OTTLA_WEB_REGISTRY_SCHEMAS_H
 

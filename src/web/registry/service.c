@@ -11,8 +11,9 @@
 #include "config/alerts.h"
 #include "io/clock.h"
 #include "web/registry/rights.h"
+#include "web/settings.h"
 
-enum { TIMEOUT_MS = 15000, RELOAD_MS = 5000, SENTENCE_MAX = 2000 };
+enum { RELOAD_MS = 5000, SENTENCE_MAX = 2000 };
 
 static bool has_keys(const struct config_layer *all, const char *prefix) {
     for (int32_t i = 0; i < all->n; i++)
@@ -20,9 +21,20 @@ static bool has_keys(const struct config_layer *all, const char *prefix) {
     return false;
 }
 
+/* The door does not open if a setting is wrong. */
+static int timeout_of(const struct config_layer *all) {
+    struct web_settings settings;
+    struct strbuf unheard;
+    strbuf_init(&unheard, SENTENCE_MAX);
+    web_settings_read(&settings, all, &unheard);
+    strbuf_free(&unheard);
+    return (int)settings.store_ms;
+}
+
 struct web_registry *web_registry_create(const struct web_cluster *c, const struct config_layer *all) {
     struct web_registry *w = xcalloc(1, sizeof *w);
     w->cluster = c;
+    w->timeout_ms = timeout_of(all);
     w->login = has_keys(all, CONFIG_SCHEMAS_CLIENT)     ? CONFIG_SCHEMAS_CLIENT
                : has_keys(all, CONFIG_ALERTS "client.") ? CONFIG_ALERTS "client."
                                                         : NULL;
@@ -73,7 +85,7 @@ static void open_store(struct web_registry *w, bool users_log_in, struct registr
         strbuf_adds(&why, "start `ottla web` with " CONFIG_SCHEMAS_CLIENT
                           "sasl.username and " CONFIG_SCHEMAS_CLIENT "sasl.password");
     else if (!client_security_read(&w->security, setting, w, w->cluster->outside, &why))
-        w->store = schema_store_create(&(struct schema_store_options){bootstrap, w->security, TIMEOUT_MS});
+        w->store = schema_store_create(&(struct schema_store_options){bootstrap, w->security, w->timeout_ms});
     if (!w->store)
         registry_refuse(a, REGISTRY_STORE_FAILED, "The registry needs a login of its own: %s",
                         strbuf_str(&why));

@@ -15,6 +15,7 @@
 struct web_registry {
     const struct web_cluster *cluster;
     const char *login;    /* the prefix of the settings of its own login; NULL: it has none */
+    int timeout_ms;       /* of the store */
     struct mutex opening; /* of this paragraph */
     struct client_security *security;
     int64_t reload_ms;                  /* when to look at the files of its certificate again */
