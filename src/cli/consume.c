@@ -1,6 +1,7 @@
 /* ottla consume: prints records of topics to stdout. Without a group, it reads the partitions itself,
- * beginning at --from. With a group, the coordinator assigns partitions, and an offset is committed only
- * after its record has been printed. */
+ * beginning at --from, by librdkafka's simple consumer: the other one needs a right on some group. With a
+ * group, the coordinator assigns partitions, and an offset is committed only after its record has been
+ * printed. */
 #include "cli/consume.h"
 
 #include <errno.h>
@@ -34,8 +35,9 @@ struct consumer {
     int64_t from_time; /* -1: start by `from` */
     int64_t limit;     /* records; 0: none */
     int timeout_ms;
-    int64_t patience_ms; /* how long to wait for the next record; -1: forever */
-    int ended, assigned; /* partitions that have reached their end; all partitions */
+    int64_t patience_ms;     /* how long to wait for the next record; -1: forever */
+    rd_kafka_queue_t *queue; /* this and the next: without a group */
+    rd_kafka_topic_partition_list_t *started;
     rd_kafka_topic_partition_list_t *ends, *stored;
     struct record_schemas *schemas; /* NULL: records are not decoded */
     struct strbuf out;
@@ -149,6 +151,24 @@ static rd_kafka_resp_err_t find_offsets(struct consumer *k, rd_kafka_topic_parti
     return err;
 }
 
+/* The simple consumer takes a handle of the topic, and holds it while it reads. */
+static rd_kafka_resp_err_t start_partition(struct consumer *k, const rd_kafka_topic_partition_t *p) {
+    rd_kafka_topic_t *t = rdk()->topic_new(k->rk, p->topic, NULL);
+    bool has_started = t && !rdk()->consume_start_queue(t, p->partition, p->offset, k->queue);
+    rd_kafka_resp_err_t err = has_started ? RD_KAFKA_RESP_ERR_NO_ERROR : rdk()->last_error();
+    if (has_started) rdk()->topic_partition_list_add(k->started, p->topic, p->partition)->opaque = t;
+    if (t && !has_started) rdk()->topic_destroy(t);
+    return err;
+}
+
+static void stop_partitions(struct consumer *k) {
+    for (int i = 0; i < k->started->cnt; i++) {
+        rdk()->consume_stop(k->started->elems[i].opaque, k->started->elems[i].partition);
+        rdk()->topic_destroy(k->started->elems[i].opaque);
+    }
+    rdk()->queue_destroy(k->queue);
+}
+
 static int assign(struct consumer *k) {
     rd_kafka_topic_partition_list_t *list = rdk()->topic_partition_list_new(k->c->args_n);
     int status = 0;
@@ -157,9 +177,9 @@ static int assign(struct consumer *k) {
     rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR_NO_ERROR;
     if (!status && k->from_time >= 0) err = rdk()->offsets_for_times(k->rk, list, k->timeout_ms);
     if (!status && k->from > 0) err = find_offsets(k, list);
-    if (!status && !err) err = rdk()->assign(k->rk, list);
+    k->queue = rdk()->queue_get_main(k->rk);
+    for (int i = 0; i < list->cnt && !status && !err; i++) err = start_partition(k, &list->elems[i]);
     if (!status && err) status = cli_fail("cannot start to read: %s", rdk()->err2str(err));
-    k->assigned = list->cnt;
     rdk()->topic_partition_list_destroy(list);
     return status;
 }
@@ -208,7 +228,7 @@ static int subscribe(struct consumer *k) {
 /* One partition has reached its end. Have all assigned ones? */
 static bool at_end(struct consumer *k, const rd_kafka_message_t *m) {
     add_once(k->ends, rdk()->topic_name(m->rkt), m->partition);
-    if (!k->group) return k->ends->cnt >= k->assigned;
+    if (!k->group) return k->ends->cnt >= k->started->cnt;
     rd_kafka_topic_partition_list_t *mine;
     int there = 0;
     if (rdk()->assignment(k->rk, &mine)) return false;
@@ -227,7 +247,10 @@ static int take(struct consumer *k, const rd_kafka_message_t *m) {
                        m->err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
                        m->err == RD_KAFKA_RESP_ERR__TIMED_OUT || m->err == RD_KAFKA_RESP_ERR__RESOLVE;
         if (passing) return 0; /* librdkafka will try again */
-        cli_fail("reading: %s", rdk()->message_errstr(m));
+        if (m->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
+            cli_fail("you have no right to read as group '%s'; without --group you need none", k->group);
+        else
+            cli_fail("reading: %s", rdk()->message_errstr(m));
         return 2;
     }
     if (m->offset < k->from) return 0; /* a partition that has not reached --from OFFSET yet */
@@ -246,9 +269,9 @@ static int take(struct consumer *k, const rd_kafka_message_t *m) {
 /* No record has arrived for as long as the user wants to wait. This is a failure if the user wants to read to
  * the end, or if a partition has no leader. */
 static int out_of_patience(struct consumer *k) {
-    rd_kafka_topic_partition_list_t *mine;
+    rd_kafka_topic_partition_list_t *mine = k->started;
     int status = k->until_end ? CLI_FAILED : CLI_DONE;
-    if (rdk()->assignment(k->rk, &mine)) return status;
+    if (k->group && rdk()->assignment(k->rk, &mine)) return status;
     const rd_kafka_topic_partition_t *p = kafka_leaderless(k->rk, mine, LEADERS_MS);
     if (p)
         status = cli_fail("topic '%s': partition %d has no leader; `ottla cluster health` says more",
@@ -257,7 +280,7 @@ static int out_of_patience(struct consumer *k) {
         cli_fail(
             "no record arrived for %lld ms, and the end was not reached; --timeout-ms sets how long to wait",
             (long long)k->patience_ms);
-    rdk()->topic_partition_list_destroy(mine);
+    if (k->group) rdk()->topic_partition_list_destroy(mine);
     return status;
 }
 
@@ -271,7 +294,9 @@ static int read_all(struct consumer *k) {
     int64_t heard_ms = k->started_ms = clock_mono_ms();
     while (!state && !status && !kafka_interrupted()) {
         bool is_waiting = !k->out.len;
-        rd_kafka_message_t *m = rdk()->consumer_poll(k->rk, is_waiting ? POLL_MS : 0);
+        int wait_ms = is_waiting ? POLL_MS : 0;
+        rd_kafka_message_t *m =
+            k->group ? rdk()->consumer_poll(k->rk, wait_ms) : rdk()->consume_queue(k->queue, wait_ms);
         if (m) state = take(k, m);
         if (!m || state || k->out.len >= WRITE_AT) status = write_out(k);
         if (m ? is_news(m) : !is_waiting) heard_ms = clock_mono_ms(); /* writing takes time, too */
@@ -317,13 +342,10 @@ static int parse_options(struct consumer *k) {
 }
 
 static int start(struct consumer *k) {
-    char name[64];
     rd_kafka_conf_t *conf;
     int status = kafka_conf(k->c, &conf);
     if (status) return status;
-    /* librdkafka needs a group id even when it is not used. Nothing is committed to this group. */
-    snprintf(name, sizeof name, "ottla-consume-%d", (int)getpid());
-    status = kafka_set(conf, "group.id", k->group ? k->group : name);
+    status = kafka_set(conf, "group.id", k->group ? k->group : "");
     if (!status) status = kafka_set(conf, "enable.auto.commit", k->group ? "true" : "false");
     if (!status) status = kafka_set(conf, "enable.auto.offset.store", "false");
     if (!status) status = kafka_set(conf, "enable.partition.eof", k->until_end ? "true" : "false");
@@ -344,7 +366,7 @@ static int start(struct consumer *k) {
     }
     k->rk = kafka_create(RD_KAFKA_CONSUMER, conf);
     if (!k->rk) return CLI_FAILED;
-    rdk()->poll_set_consumer(k->rk);
+    if (k->group) rdk()->poll_set_consumer(k->rk);
     return 0;
 }
 
@@ -353,6 +375,7 @@ static int consume(struct cli *c) {
     strbuf_init(&k.out, BUFFER_MAX);
     k.ends = rdk()->topic_partition_list_new(8);
     k.stored = rdk()->topic_partition_list_new(8);
+    k.started = rdk()->topic_partition_list_new(8);
     int status = parse_options(&k);
     if (!status) status = kafka_check(c);
     if (!status) status = start(&k);
@@ -362,11 +385,15 @@ static int consume(struct cli *c) {
     k.progress.on = k.progress.on && !isatty(STDOUT_FILENO);
     status = k.group ? subscribe(&k) : assign(&k);
     if (!status) status = read_all(&k);
-    rdk()->consumer_close(k.rk); /* also commits the stored offsets */
+    if (k.group)
+        rdk()->consumer_close(k.rk); /* also commits the stored offsets */
+    else
+        stop_partitions(&k);
 out:
     if (k.rk) rdk()->destroy(k.rk);
     rdk()->topic_partition_list_destroy(k.ends);
     rdk()->topic_partition_list_destroy(k.stored);
+    rdk()->topic_partition_list_destroy(k.started);
     record_schemas_free(k.schemas);
     strbuf_free(&k.out);
     free(k.delimiter);

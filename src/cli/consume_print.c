@@ -53,10 +53,15 @@ static void add_json_part(struct strbuf *out, const struct consumed *c, bool is_
     add_base64(out, name, part.bytes, part.len);
 }
 
-static void add_bare_part(struct strbuf *out, const struct consumed *c, bool is_key) {
+struct kbytes consume_readable(const struct consumed *c, bool is_key) {
     struct record_part part = part_of(c, is_key);
     const struct decoded_part *d = c->schemas ? record_schemas_decode(c->schemas, &part) : NULL;
-    strbuf_add(out, d ? d->json.s : part.bytes, d ? d->json.len : part.len);
+    return (struct kbytes){d ? (const void *)d->json.s : part.bytes, (int32_t)(d ? d->json.len : part.len)};
+}
+
+static void add_bare_part(struct strbuf *out, const struct consumed *c, bool is_key) {
+    struct kbytes part = consume_readable(c, is_key);
+    strbuf_add(out, part.p, (size_t)part.len);
 }
 
 static void add_header_value(struct strbuf *out, const void *value, size_t n) {

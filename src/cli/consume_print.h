@@ -7,6 +7,7 @@
 #include "base/strbuf.h"
 #include "cli/record_schemas.h"
 #include "record/record.h"
+#include "wire/types.h"
 
 enum consume_format { CONSUME_VALUE, CONSUME_KEY_VALUE, CONSUME_JSON };
 
@@ -27,6 +28,8 @@ struct consumed {
     struct record_schemas *schemas; /* NULL: nothing is decoded */
 };
 
+/* Its key or value: as JSON if that is decoded, else as it is. Valid until the next key, or value. */
+struct kbytes consume_readable(const struct consumed *c, bool is_key);
 /* Appends it as CONSUME_JSON, without a newline. */
 void consume_print_json(struct strbuf *out, const struct consumed *c);
 

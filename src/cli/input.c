@@ -41,6 +41,12 @@ int input_read(const char *path, size_t limit, uint8_t **bytes, size_t *n) {
     return 0;
 }
 
+size_t input_mark(const char *text, size_t n) { return n >= 3 && !memcmp(text, "\xef\xbb\xbf", 3) ? 3 : 0; }
+
+bool input_is_utf16(const char *text, size_t n) {
+    return n >= 2 && (!memcmp(text, "\xff\xfe", 2) || !memcmp(text, "\xfe\xff", 2));
+}
+
 struct config *input_config(const char *path, const char *const *overrides, int32_t n) {
     struct strbuf error;
     struct properties file;

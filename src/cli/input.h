@@ -12,6 +12,11 @@ struct config;
  * count. 0, or OE_NOTFOUND, OE_IO, OE_LIMIT with the reason in errno. */
 int input_read(const char *path, size_t limit, uint8_t **bytes, size_t *n);
 
+/* The length of the byte order mark that an editor has put before UTF-8: 0 or 3. */
+size_t input_mark(const char *text, size_t n);
+/* Whether it begins with that of UTF-16, as the files of Windows PowerShell do. */
+bool input_is_utf16(const char *text, size_t n);
+
 /* A node's configuration from its server.properties (NULL: none) and overrides "key=value". NULL after one
  * line on stderr. */
 struct config *input_config(const char *path, const char *const *overrides, int32_t n);

@@ -25,6 +25,9 @@
     F(conf_set_log_cb)                                                                                       \
     F(conf_set_opaque)                                                                                       \
     F(conf_set_rebalance_cb)                                                                                 \
+    F(consume_queue)                                                                                         \
+    F(consume_start_queue)                                                                                   \
+    F(consume_stop)                                                                                          \
     F(consumer_close)                                                                                        \
     F(consumer_poll)                                                                                         \
     F(destroy)                                                                                               \
@@ -58,6 +61,8 @@
     F(produceva)                                                                                             \
     F(purge)                                                                                                 \
     F(query_watermark_offsets)                                                                               \
+    F(queue_destroy)                                                                                         \
+    F(queue_get_main)                                                                                        \
     F(rebalance_protocol)                                                                                    \
     F(subscribe)                                                                                             \
     F(topic_destroy)                                                                                         \

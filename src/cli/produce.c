@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/input.h"
 #include "cli/kafka.h"
 #include "cli/output.h"
 #include "cli/record_schemas.h"
@@ -29,6 +30,7 @@ struct producer {
     const char *key;
     int32_t partition;
     bool empty_is_null;
+    bool is_json; /* the input: by its format, or because values have a schema */
     int64_t limit;
     struct produce_record record;
     struct produce_header headers[PRODUCE_HEADERS_MAX]; /* from -H, for every record */
@@ -154,27 +156,42 @@ static void take_line(struct producer *p, const char *line, size_t n) {
     show(p);
 }
 
-/* Editors may put a byte order mark before JSON, and blank lines between its records. */
-static void take_json_line(struct producer *p, const char *line, size_t n) {
-    size_t mark = strncmp(line, "\xef\xbb\xbf", 3) != 0 ? 0 : 3;
-    if (mark + strspn(line + mark, " \t\r") < n) take_line(p, line + mark, n - mark);
+/* Editors may put a byte order mark before JSON, and blank lines between its records. Returns an exit status
+ * if the rest of the file is of no use. */
+static int take_json(struct producer *p, const char *text, size_t n, const char *name) {
+    size_t mark = input_mark(text, n), blanks = strspn(text + mark, " \t\r");
+    if (input_is_utf16(text, n)) return cli_fail("%s is UTF-16; save it as UTF-8", name);
+    text += mark;
+    n -= mark;
+    if (p->format == FORMAT_WHOLE) {
+        take_line(p, text, n);
+    } else if (n && !p->delimiter && strchr("{[", *text) && 1 + strspn(text + 1, " \t\r") == n) {
+        return cli_fail("%s has JSON over several lines; put each record on one line, as `jq -c` does%s",
+                        name,
+                        p->format == FORMAT_VALUE ? ", or send the file as one record with -f whole" : "");
+    } else if (blanks < n || (p->empty_is_null && p->format == FORMAT_VALUE)) {
+        take_line(p, text, n - (n && text[n - 1] == '\r'));
+    }
+    return 0;
 }
 
 static int read_lines(struct producer *p, FILE *f, const char *name) {
     char *line = NULL;
     size_t cap = 0;
     ssize_t n;
+    int status = 0;
     while (!kafka_interrupted() && (!p->limit || p->read < p->limit) && (n = getline(&line, &cap, f)) >= 0) {
         if (n && line[n - 1] == '\n') n--;
         p->place++;
-        if (p->format == FORMAT_JSON)
-            take_json_line(p, line, (size_t)n);
+        if (p->is_json)
+            status = take_json(p, line, (size_t)n, name);
         else
             take_line(p, line, (size_t)n);
-        if (rdk()->fatal_error(p->rk, NULL, 0)) break;
+        if (status || rdk()->fatal_error(p->rk, NULL, 0)) break;
     }
     free(line);
-    return ferror(f) && !kafka_interrupted() ? cli_fail("%s cannot be read: %s", name, strerror(errno)) : 0;
+    return ferror(f) && !kafka_interrupted() ? cli_fail("%s cannot be read: %s", name, strerror(errno))
+                                             : status;
 }
 
 static int read_whole(struct producer *p, FILE *f, const char *name) {
@@ -188,6 +205,8 @@ static int read_whole(struct producer *p, FILE *f, const char *name) {
         status = cli_fail("%s cannot be read: %s", name, strerror(errno));
     else if (!strbuf_ok(&all))
         status = cli_fail("%s is too large for a record", name);
+    else if (p->is_json)
+        status = take_json(p, strbuf_str(&all), all.len, name);
     else
         take_line(p, strbuf_str(&all), all.len);
     strbuf_free(&all);
@@ -201,6 +220,7 @@ static int read_file(struct producer *p, int file) {
     bool input = !strcmp(name, "-");
     FILE *f = input ? stdin : fopen(name, "rb");
     if (!f) return cli_fail("%s cannot be opened: %s", name, strerror(errno));
+    if (input) name = "standard input";
     int status = p->format == FORMAT_WHOLE ? read_whole(p, f, name) : read_lines(p, f, name);
     if (!input) fclose(f);
     return status;
@@ -244,6 +264,7 @@ static int parse_options(struct producer *p) {
     p->format = !format || !strcmp(format, "value") ? FORMAT_VALUE
                 : !strcmp(format, "json")           ? FORMAT_JSON
                                                     : FORMAT_WHOLE;
+    p->is_json = p->format == FORMAT_JSON || cli_has(c, "value-schema");
     p->key = cli_get(c, "key");
     p->empty_is_null = cli_has(c, "empty-is-null");
     p->partition = (int32_t)cli_number(c, "partition", 0, INT32_MAX, -1);
@@ -297,7 +318,8 @@ static int produce(struct cli *c) {
     produce_record_init(&p.record);
     int status = parse_options(&p);
     if (!status) status = kafka_check(c);
-    if (!status) status = record_schemas_choose(p.schemas, p.topic);
+    if (!status) status = record_schemas_choose(p.schemas, p.topic, true);
+    if (!status) status = record_schemas_choose(p.schemas, p.topic, false);
     if (!status) status = start(&p);
     if (status) goto out;
     int timeout = (int)cli_number(c, "timeout-ms", 1, 3600000, 30000);

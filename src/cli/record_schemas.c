@@ -6,6 +6,7 @@
  * numbers as keys often come with values that have a schema. A registry that is away gets a rest. */
 #include "cli/record_schemas.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,12 +32,13 @@ struct known {
     char key[];
 };
 
-/* What `produce` has for keys, or for values. */
+/* What there is for keys, and again for values. */
 struct side {
     struct schema *schema; /* of the options, or NULL */
     int32_t id;
     const char *message;
     struct strbuf bytes;
+    struct decoded_part decoded;
 };
 
 struct record_schemas {
@@ -47,7 +49,6 @@ struct record_schemas {
     int64_t credit_ms[2]; /* by is_key: unknown ids have been paid for up to this time */
     int64_t resting_ms;   /* until when the registry is left alone; 0: it has never failed */
     bool has_told_misfit;
-    struct decoded_part decoded;
     struct message_indexes message;
     struct side sides[2]; /* by is_key */
     struct strbuf scratch, why;
@@ -58,11 +59,13 @@ struct record_schemas *record_schemas_create(struct cli *c) {
     s->c = c;
     s->credit_ms[0] = s->credit_ms[1] = INT64_MIN;
     hashmap_init(&s->known, clock_entropy());
-    strbuf_init(&s->decoded.json, PART_MAX);
-    strbuf_init(&s->decoded.message, PART_MAX);
     strbuf_init(&s->scratch, PART_MAX);
     strbuf_init(&s->why, PART_MAX);
-    for (int i = 0; i < 2; i++) strbuf_init(&s->sides[i].bytes, PART_MAX);
+    for (int i = 0; i < 2; i++) {
+        strbuf_init(&s->sides[i].bytes, PART_MAX);
+        strbuf_init(&s->sides[i].decoded.json, PART_MAX);
+        strbuf_init(&s->sides[i].decoded.message, PART_MAX);
+    }
     return s;
 }
 
@@ -82,9 +85,9 @@ void record_schemas_free(struct record_schemas *s) {
     for (int i = 0; i < 2; i++) {
         schema_release(s->sides[i].schema);
         strbuf_free(&s->sides[i].bytes);
+        strbuf_free(&s->sides[i].decoded.json);
+        strbuf_free(&s->sides[i].decoded.message);
     }
-    strbuf_free(&s->decoded.json);
-    strbuf_free(&s->decoded.message);
     strbuf_free(&s->scratch);
     strbuf_free(&s->why);
     free(s);
@@ -198,7 +201,7 @@ const struct decoded_part *record_schemas_decode(struct record_schemas *s, const
     }
     const struct known *k = find(s, &q, part);
     if (!k) return NULL;
-    struct decoded_part *d = &s->decoded;
+    struct decoded_part *d = &s->sides[part->is_key].decoded;
     struct schema_data data;
     struct schema_problem why;
     strbuf_reset(&d->json);
@@ -238,7 +241,7 @@ static bool choose_message(struct record_schemas *s, const struct schema *schema
     return !name || (schema->type == SCHEMA_PROTOBUF && find_message(schema, name, &s->message, &s->scratch));
 }
 
-static int choose_side(struct record_schemas *s, const char *topic, bool is_key) {
+int record_schemas_choose(struct record_schemas *s, const char *topic, bool is_key) {
     const char *option = is_key ? "key-schema" : "value-schema", *which = cli_get(s->c, option);
     struct side *side = &s->sides[is_key];
     side->message = cli_get(s->c, is_key ? "key-message" : "value-message");
@@ -254,15 +257,11 @@ static int choose_side(struct record_schemas *s, const char *topic, bool is_key)
     else if (strcmp(which, "latest") != 0)
         schema_link_place(&s->link, which, &q);
     side->schema = fetch(s, &q, &side->id);
+    if (!side->schema) status = cli_fail("--%s %s: %s", option, which, schema_link_explain(&s->link, &q));
     free(subject);
-    if (!side->schema) return cli_fail("--%s %s: %s", option, which, schema_link_why(&s->link));
+    if (status) return status;
     if (choose_message(s, side->schema, side->message)) return 0;
     return cli_fail("schema %d has no Protobuf message with the full name '%s'", side->id, side->message);
-}
-
-int record_schemas_choose(struct record_schemas *s, const char *topic) {
-    int status = choose_side(s, topic, true);
-    return status ? status : choose_side(s, topic, false);
 }
 
 const char *record_schemas_encode(struct record_schemas *s, const struct record_part *json, int32_t id,
@@ -289,7 +288,11 @@ const char *record_schemas_encode(struct record_schemas *s, const struct record_
     struct schema_data data = {&s->message, json->bytes, json->len, .plain = true};
     strbuf_reset(&side->bytes);
     framing_write(schema, id, &s->message, &side->bytes);
-    if (schema_encode(schema, &data, &side->bytes, &why)) return misfit(s, json->is_key, id, why.text);
+    if (schema_encode(schema, &data, &side->bytes, &why)) {
+        bool is_bare = json->is_key && json->len && isalpha(*data.bytes) && strstr(why.text, "invalid JSON");
+        return misfit(s, json->is_key, id,
+                      is_bare ? "it must be JSON, so put text in double quotes" : why.text);
+    }
     *bytes = side->bytes.s;
     *len = side->bytes.len;
     return NULL;

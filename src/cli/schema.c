@@ -16,6 +16,10 @@ enum { PRINTED_MAX = 8 * SCHEMA_TEXT_MAX };
 
 static int refused(struct schema_link *l) { return cli_fail("%s", schema_link_why(l)); }
 
+static int not_found(struct schema_link *l, const struct schema_request *q) {
+    return cli_fail("%s", schema_link_explain(l, q));
+}
+
 static int number_at(const json_t *object, const char *key) {
     return (int)json_integer_value(json_object_get(object, key));
 }
@@ -72,7 +76,7 @@ static int list(struct schema_link *l) {
     struct schema_request q = {c->args_n ? ASK_VERSIONS : ASK_SUBJECTS, c->args_n ? c->args[0] : NULL,
                                .deleted = cli_has(c, "deleted")};
     json_t *answer = schema_link_ask(l, &q);
-    if (!answer) return refused(l);
+    if (!answer) return not_found(l, &q);
     int status = c->args_n ? list_versions(l, &q, answer) : 0;
     if (!c->args_n && !print_json(c, answer))
         for (size_t i = 0; i < json_array_size(answer); i++) {
@@ -110,10 +114,16 @@ static int get(struct schema_link *l) {
     if (c->failed) return c->failed;
     if (id ? cli_has(c, "version") : !c->args_n)
         return cli_wrong_usage("give a subject and perhaps --version, or --id");
-    json_t *version =
-        schema_link_ask(l, &(struct schema_request){id ? ASK_ID : ASK_VERSION, c->args_n ? c->args[0] : NULL,
-                                                    id ?: number, .deleted = cli_has(c, "deleted")});
-    int status = version && (!cli_has(c, "resolved") || resolve(l, version)) ? 0 : refused(l);
+    struct schema_request q = {id ? ASK_ID : ASK_VERSION, c->args_n ? c->args[0] : NULL, id ?: number,
+                               .deleted = cli_has(c, "deleted")};
+    json_t *version = schema_link_ask(l, &q);
+    /* as in the options that name a schema; but a subject's name may have that form, too */
+    if (l->answer.code == REGISTRY_NO_SUBJECT && !id && !cli_has(c, "version") && strchr(q.subject, '@')) {
+        schema_link_place(l, q.subject, &q);
+        version = schema_link_ask(l, &q);
+    }
+    if (!version) return not_found(l, &q);
+    int status = !cli_has(c, "resolved") || resolve(l, version) ? 0 : refused(l);
     const json_t *text = json_object_get(version, "schema");
     if (!status && !print_json(c, version)) {
         const char *s = json_string_value(text) ?: "";
@@ -133,6 +143,26 @@ static bool ends_with(const char *text, const char *end) {
     return strlen(text) >= strlen(end) && !strcmp(text + strlen(text) - strlen(end), end);
 }
 
+static bool has_any(const json_t *object, const char *const *names) {
+    while (*names && !json_object_get(object, *names)) names++;
+    return *names != NULL;
+}
+
+/* Whether it has something that only JSON Schema has. Avro would ignore such a keyword, and check nothing. */
+static bool is_json_schema(const json_t *json) {
+    static const char *const avro[] = {"fields", "symbols", "logicalType", NULL};
+    static const char *const keywords[] = {"$schema",     "$id",       "$ref",      "$defs",    "definitions",
+                                           "properties",  "required",  "enum",      "const",    "pattern",
+                                           "format",      "minLength", "maxLength", "minItems", "maxItems",
+                                           "uniqueItems", "oneOf",     "anyOf",     "allOf",    NULL};
+    const char *word = json_string_value(json_object_get(json, "type")) ?: "";
+    if (json_is_boolean(json) || json_object_get(json, "$schema")) return true;
+    if (!json_is_object(json) || has_any(json, avro)) return false;
+    if (!strcmp(word, "array") && is_json_schema(json_object_get(json, "items"))) return true;
+    return !*word || !strcmp(word, "object") || !strcmp(word, "number") || !strcmp(word, "integer") ||
+           has_any(json, keywords);
+}
+
 /* Without --type: by the file's name, else by its text. What could be Avro is taken for that. */
 static enum schema_type type_of(const struct cli *c, const char *path, const char *text) {
     const char *given = cli_get(c, "type");
@@ -140,15 +170,12 @@ static enum schema_type type_of(const struct cli *c, const char *path, const cha
         return !strcmp(given, "avro") ? SCHEMA_AVRO : !strcmp(given, "json") ? SCHEMA_JSON : SCHEMA_PROTOBUF;
     if (ends_with(path, ".avsc")) return SCHEMA_AVRO;
     if (ends_with(path, ".proto")) return SCHEMA_PROTOBUF;
-    json_t *json = json_loads(text, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL, NULL);
-    const json_t *kind = json_object_get(json, "type");
-    const char *word = json_string_value(kind) ?: "";
-    bool is_json = json_is_boolean(json) || json_object_get(json, "$schema") ||
-                   (json_is_object(json) && (!*word || !strcmp(word, "object") || !strcmp(word, "number") ||
-                                             !strcmp(word, "integer")));
+    json_t *json = json_loads(text, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
+    bool is_json = is_json_schema(json);
     json_decref(json);
     if (is_json) return SCHEMA_JSON;
-    return strchr("{[\"", text[strspn(text, " \t\r\n")]) ? SCHEMA_AVRO : SCHEMA_PROTOBUF;
+    return ends_with(path, ".json") || strchr("{[\"", text[strspn(text, " \t\r\n")]) ? SCHEMA_AVRO
+                                                                                     : SCHEMA_PROTOBUF;
 }
 
 /* Adds each --reference NAME=SUBJECT[@VERSION]. */
@@ -173,18 +200,30 @@ static int read_references(struct schema_link *l, json_t *references) {
 
 /* The caller releases *draft. */
 static int read_draft(struct schema_link *l, json_t **draft) {
-    const char *path = l->c->args_n > 1 ? l->c->args[1] : "-";
+    const char *subject = l->c->args[0], *path = l->c->args_n > 1 ? l->c->args[1] : "-";
+    const char *name = strcmp(path, "-") != 0 ? path : "standard input";
     uint8_t *bytes;
     size_t len;
     *draft = NULL;
+    /* A subject may be named like its file, but then the schema is in a pipe, or follows. */
+    bool lacks_subject = strchr(subject, '.') && !access(subject, R_OK) &&
+                         (name == path ? access(path, F_OK) != 0 : isatty(STDIN_FILENO));
+    if (lacks_subject)
+        return cli_wrong_usage("%s is a file; write the subject first, as in orders-value %s", subject,
+                               subject);
     if (input_read(path, SCHEMA_TEXT_MAX, &bytes, &len))
-        return cli_fail("%s cannot be read: %s", path, strerror(errno));
+        return errno == EFBIG
+                   ? cli_fail("%s is larger than a schema may be: %d MiB", name, SCHEMA_TEXT_MAX >> 20)
+                   : cli_fail("%s cannot be read: %s", name, strerror(errno));
     const char *text = (const char *)bytes;
-    size_t mark = strncmp(text, "\xef\xbb\xbf", 3) != 0 ? 0 : 3;
+    size_t mark = input_mark(text, len);
+    const char *fault = len == mark                 ? "is empty"
+                        : input_is_utf16(text, len) ? "is UTF-16; save it as UTF-8"
+                                                    : "is not UTF-8 text";
     *draft = json_pack("{ss% ss s[]}", "schema", text + mark, len - mark, "schemaType",
                        schema_type_name(type_of(l->c, path, text + mark)), "references");
     free(bytes);
-    if (!*draft) return cli_fail("%s is not UTF-8 text", path);
+    if (!*draft || len == mark) return cli_fail("%s %s", name, fault);
     return read_references(l, json_object_get(*draft, "references"));
 }
 
@@ -228,6 +267,13 @@ static int tell_conflicts(const char *subject, const json_t *reasons) {
     return CLI_FAILED;
 }
 
+/* The subject's name may be mistyped. */
+static void tell_compatible(struct schema_link *l, const char *subject) {
+    json_decref(schema_link_ask(l, &(struct schema_request){ASK_VERSIONS, subject}));
+    if (l->answer.code == REGISTRY_NO_SUBJECT) cli_fail("'%s' has no version to compare with", subject);
+    puts("compatible");
+}
+
 static int check(struct schema_link *l) {
     struct cli *c = l->c;
     json_t *draft = NULL, *answer = NULL;
@@ -239,7 +285,7 @@ static int check(struct schema_link *l) {
         status = print_json(c, answer) ? CLI_FAILED
                                        : tell_conflicts(q.subject, json_object_get(answer, "messages"));
     else if (!status && !print_json(c, answer))
-        puts("compatible");
+        tell_compatible(l, q.subject);
     json_decref(answer);
     json_decref(draft);
     return status;
@@ -289,7 +335,7 @@ static int delete_versions(struct schema_link *l) {
         json_decref(answer);
         answer = schema_link_ask(l, &q);
     }
-    if (!answer) return refused(l);
+    if (!answer) return not_found(l, &q);
     json_t *versions = json_is_array(answer) ? answer : json_pack("[o]", answer);
     if (!print_json(c, versions)) {
         printf("%s: deleted version%s", q.subject, json_array_size(versions) == 1 ? "" : "s");

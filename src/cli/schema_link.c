@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "admin/schema_store.h"
 #include "base/mem.h"
@@ -69,6 +70,21 @@ const char *schema_link_why(struct schema_link *l) {
     const char *kept = arena_printf(&l->answer.arena, "%s", strbuf_str(&why));
     strbuf_free(&why);
     return kept ?: "the registry has refused";
+}
+
+const char *schema_link_explain(struct schema_link *l, const struct schema_request *q) {
+    struct arena *memory = &l->admin.arena;
+    const char *why = arena_printf(memory, "%s", schema_link_why(l)) ?: "the registry has refused";
+    if (l->answer.code != REGISTRY_NO_SUBJECT || !q->subject) return why;
+    const char *advice = "`ottla schema list` shows the subjects.";
+    json_t *versions = schema_link_ask(
+        l, &(struct schema_request){ASK_VERSIONS, arena_printf(memory, "%s-value", q->subject) ?: ""});
+    if (versions)
+        advice = "That is a topic's name; add -value for the subject of its values.";
+    else if (!access(q->subject, R_OK) && strchr(q->subject, '.'))
+        advice = "That is a file; `ottla schema register SUBJECT FILE` registers it.";
+    json_decref(versions);
+    return arena_printf(memory, "%s %s", why, advice) ?: why;
 }
 
 void schema_link_place(struct schema_link *l, const char *text, struct schema_request *q) {

@@ -55,6 +55,8 @@ struct schema *schema_link_parse(struct schema_link *l, const json_t *version);
 bool schema_link_lacks(const struct schema_link *l);
 /* The refusal, safe for a terminal. Valid until the next request. */
 const char *schema_link_why(struct schema_link *l);
+/* The same after q was refused, with advice if its subject is unknown. It may make a request itself. */
+const char *schema_link_explain(struct schema_link *l, const struct schema_request *q);
 /* Reads SUBJECT[@VERSION] into q; the subject lies in l->admin.arena. */
 void schema_link_place(struct schema_link *l, const char *text, struct schema_request *q);
 

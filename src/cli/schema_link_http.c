@@ -62,7 +62,8 @@ static int open_tls(struct schema_link *l) {
 }
 
 int schema_link_open_http(struct schema_link *l) {
-    if ((!is_https(l->url) && strncasecmp(l->url, "http://", 7) != 0) || strpbrk(l->url, " \r\n?#"))
+    if ((!is_https(l->url) && strncasecmp(l->url, "http://", 7) != 0) || strpbrk(l->url, " \r\n?#") ||
+        strchr(":/", strstr(l->url, "://")[3]))
         return cli_wrong_usage("--registry: write http://HOST:PORT or https://HOST:PORT");
     if (strchr(l->url, '@'))
         return cli_wrong_usage("--registry: give USER:PASSWORD in $OTTLA_REGISTRY_LOGIN, not in the address");

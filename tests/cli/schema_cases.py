@@ -82,6 +82,8 @@ def manage(ottla):
     ottla.refused("\\x1b", "schema", "get", "a\x1b[2J")
     ottla.refused("--id", "schema", "get", status=2)
     ottla.refused("cannot be read", "schema", "check", "s", "/nonexistent")
+    equal(ottla.both("schema", "check", "typo", stdin=MONEY), ("compatible\n", "ottla: 'typo' has no version to compare with\n"), "no subject")
+    equal(json.loads(ottla("schema", "get", "money/ é@1"))["name"], "Money", "a version after the subject")
 
 
 @own_broker
@@ -102,6 +104,7 @@ def through_a_door():
         equal(status, 200, "no validation")
         ottla("schema", "register", "lax", stdin=lax)
         ottla("schema", "register", "strict", "-r", "m=lax", stdin=["null", "my-db.Money"])  # what is stored stays usable
+        ottla.refused("HOST:PORT", "schema", "list", "--registry", "http://:" + door.address.rsplit(":", 1)[1], status=2)
         Commands().refused("OTTLA_REGISTRY_LOGIN", "schema", "list", "--registry", door.address.replace("//", "//a:b@"), status=2)
 
 
@@ -147,6 +150,49 @@ def records():
 
 
 @own_broker
+def as_new_users_type_and_save_them():
+    with Broker("ottla").start() as broker, tempfile.NamedTemporaryFile("w", suffix=".avsc") as f:
+        ottla = Commands("-b", broker.bootstrap)
+        for n, (kind, schema) in enumerate((("JSON", {"type": "string", "maxLength": 3}), ("JSON", {"type": "array", "items": {"type": "object"}}),
+                                            ("AVRO", {"type": "array", "items": "int"}), ("AVRO", {**MONEY, "properties": {}}))):  # fmt: skip
+            ottla("schema", "register", f"s{n}", stdin=schema)
+            equal(ottla.json("schema", "get", f"s{n}")["schemaType"], kind, f"the type of {schema}")
+        ottla.refused("of type AVRO", "schema", "register", "s", stdin={"name": "R", "fields": []})
+        ottla.refused("write the subject first", "schema", "register", f.name, "s", status=2)
+        ottla.refused(f"{f.name} is empty", "schema", "register", "s", f.name)
+        ottla("schema", "register", "t-value", stdin=MONEY)
+        ottla("schema", "register", "t-key", stdin='"string"')
+        ottla.refused("add -value", "schema", "get", "t")
+        ottla.refused("That is a file", "produce", "t", "-s", f.name)
+        send = ("produce", "t", "-s", "latest")
+        ottla(*send, stdin='\ufeff{"amount":1}\r\n \r\n{"amount":"2"}\r\n\r\n')
+        ottla(*send, "-f", "whole", stdin='\ufeff{\n  "amount": 3\n}\n')
+        ottla(*send, "--empty-is-null", stdin="\r\n")
+        ottla.refused("-f whole", *send, stdin='[\r\n{"amount":4}\r\n]')
+        ottla.refused("expected a decimal", *send, stdin='{"amount":"n/a"}')
+        ottla.refused("double quotes", *send, "--key-schema", "latest", "--key", "abc", stdin='{"amount":5}')
+        for command in (send, ("schema", "register", "s")):
+            ottla.refused("standard input is UTF-16", *command, stdin="{}".encode("utf-16").decode(errors="surrogateescape"))
+        equal([r["value"] for r in ottla.records("t")], [{"amount": 1}, {"amount": 2}, {"amount": 3}, None], "the records")
+
+
+@own_broker
+def find_sees_decoded_records():
+    with Broker("ottla").start() as broker:
+        ottla = Commands("-b", broker.bootstrap)
+        register_order(ottla)
+        ottla("schema", "register", "orders-key", stdin='"long"')
+        ottla("produce", "orders", "-s", "latest", "--key-schema", "latest", "-k", "|", stdin=f'4711|{LINE}\n12|{{"id":5}}\n')
+        for words in (("-w", "value.price.amount > 100"), ("--value", "740993"), ("--text", "4711"), ("--key", "4711", "--key-schema", "latest")):
+            equal(ottla("find", "orders", *words).splitlines()[1:], ["  key     4711", f"  value   {LINE}"], f"by {words}")
+        first = ("find", "orders", "-w", "key = 4711 AND value.id > 5", "--json")
+        equal(json.loads(ottla(*first)), ottla.records("orders", "--raw")[0], "--json")
+        equal(json.loads(ottla(*first, "--decode")), ottla.records("orders")[0], "--json --decode")
+        ottla.refused("no record", *first, "--raw")
+        ottla.refused("does not fit schema 3", "find", "orders", "--key", "1.5", "--key-schema", "latest")
+
+
+@own_broker
 def dump_for_another_cluster():
     with Broker("ottla").start() as source, Broker("ottla").start() as target:
         here, there = Commands("-b", source.bootstrap), Commands("-b", target.bootstrap)
@@ -187,12 +233,13 @@ def without_rights_on_the_topic():
         register_order(admin)
         admin("produce", "orders", "-s", "latest", stdin=LINE)
         admin("acl", "add", "alice", "read", "topic", "orders")
-        admin("acl", "add", "alice", "read", "group", "*")
         dump = ("consume", "orders", "-e", "-f", "json")
         wait_for(lambda: not alice.both(*dump, "--raw", status=None)[1], "the rights")
         out, said = alice.both(*dump)
         check('"valueBase64"' in out and said.count("\n") == 1 and "--registry" in said, f"{out}{said}")
         alice.refused("--registry", *dump, "--decode")
+        alice.refused("no right to read as group 'g'", *dump, "-g", "g")
+        alice.refused("--registry", "find", "orders", "--value", "id", "--decode")
         alice.refused("--registry", "schema", "list")
         check(f'"value":{LINE}' in alice(*dump, "--registry", door.address), "through the door, with the cluster's login")
         Commands("--registry", door.address).refused("wants a login", "schema", "list")
