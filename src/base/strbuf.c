@@ -66,22 +66,57 @@ void strbuf_addf(struct strbuf *b, const char *format, ...) {
     va_end(again);
 }
 
+void strbuf_add_int(struct strbuf *b, int64_t v) {
+    char digits[20], *end = digits + sizeof digits, *at = end;
+    uint64_t left = v < 0 ? -(uint64_t)v : (uint64_t)v;
+    do *--at = (char)('0' + left % 10);
+    while (left /= 10);
+    if (v < 0) *--at = '-';
+    strbuf_add(b, at, (size_t)(end - at));
+}
+
+static inline bool are_printable(const uint8_t *eight) {
+    const uint64_t each = UINT64_MAX / 0xff;
+    uint64_t word;
+    memcpy(&word, eight, sizeof word);
+    return !((word | (word - 0x20 * each) | (word + each)) & 0x80 * each);
+}
+
+/* Without a branch, because every fifth byte of a schema is a quote. */
+static inline uint8_t *put_escaped(uint8_t *to, uint8_t c) {
+    static const uint8_t escaped[256] = {['"'] = 1, ['\\'] = 1};
+    *to = '\\';
+    to += escaped[c];
+    *to = c;
+    return to + 1;
+}
+
+size_t strbuf_add_printable(struct strbuf *b, const char *s, size_t n) {
+    enum { STEP = 1024 };
+    const uint8_t *p = (const uint8_t *)s;
+    size_t i = 0, stop;
+    do {
+        uint8_t piece[2 * STEP], *to = piece;
+        for (stop = n - i < STEP ? n : i + STEP; stop - i >= 8 && are_printable(p + i); i += 8)
+#pragma GCC unroll 8
+            for (size_t k = 0; k < 8; k++) to = put_escaped(to, p[i + k]);
+        while (i < stop && p[i] >= 0x20 && p[i] < 0x7f) to = put_escaped(to, p[i++]);
+        strbuf_add(b, piece, (size_t)(to - piece));
+    } while (i == stop && i < n);
+    return i;
+}
+
 void strbuf_add_json(struct strbuf *b, const char *s, size_t n) {
     const unsigned char *p = (const unsigned char *)s;
     strbuf_add(b, "\"", 1);
-    for (size_t i = 0; i < n;) {
-        size_t plain = i;
-        while (plain < n && p[plain] >= 0x20 && p[plain] < 0x7f && p[plain] != '"' && p[plain] != '\\')
-            plain++;
-        size_t seq = plain > i ? plain - i : p[i] >= 0x80 ? utf8_sequence(p + i, n - i) : 1;
-        if (p[i] == '"' || p[i] == '\\')
-            strbuf_addf(b, "\\%c", p[i]);
+    for (size_t i = 0; (i += strbuf_add_printable(b, s + i, n - i)) < n;) {
+        size_t seq = p[i] >= 0x80 ? utf8_sequence(p + i, n - i) : 0;
+        if (seq)
+            strbuf_add(b, p + i, seq);
         else if (p[i] == '\n')
             strbuf_add(b, "\\n", 2);
-        else if (p[i] < 0x20 || p[i] == 0x7f || !seq)
-            strbuf_addf(b, "\\u%04x", p[i]);
         else
-            strbuf_add(b, p + i, seq);
+            strbuf_addf(b, "\\u%04x", p[i]);
         i += seq ? seq : 1;
     }
     strbuf_add(b, "\"", 1);

@@ -16,7 +16,7 @@ enum { RECORD_MAX = 128 << 20 };
 /* ---- JSON ---- */
 
 static void dump_escape(const unsigned char *p, size_t n, struct strbuf *out) {
-    static const char special[] = "\"\\\b\t\n\f\r", letters[] = "\"\\btnfr";
+    static const char special[] = "\b\t\n\f\r", letters[] = "btnfr";
     const char *at = *p ? strchr(special, *p) : NULL;
     if (at) {
         strbuf_add(out, (char[]){'\\', letters[at - special]}, 2);
@@ -30,16 +30,14 @@ static void dump_escape(const unsigned char *p, size_t n, struct strbuf *out) {
 
 void records_quote(const char *s, size_t len, struct strbuf *out) {
     const unsigned char *p = (const unsigned char *)s;
-    size_t done = 0;
     strbuf_adds(out, "\"");
-    for (size_t i = 0, n; i < len; i += n ? n : 1) {
+    for (size_t i = 0, n; (i += strbuf_add_printable(out, s + i, len - i)) < len; i += n ? n : 1) {
         n = p[i] < 0x80 ? 1 : utf8_sequence(p + i, len - i);
-        if (n && n < 4 && p[i] >= 0x20 && p[i] != '"' && p[i] != '\\') continue;
-        strbuf_add(out, s + done, i - done);
-        dump_escape(p + i, n, out);
-        done = i + (n ? n : 1);
+        if (n && n < 4 && p[i] >= 0x20)
+            strbuf_add(out, s + i, n);
+        else
+            dump_escape(p + i, n, out);
     }
-    strbuf_add(out, s + done, len - done);
     strbuf_adds(out, "\"");
 }
 

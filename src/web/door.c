@@ -21,9 +21,9 @@
 #include "web/v2/instance.h"
 
 enum {
-    CONNECTIONS = 4096, /* a listener */
-    GRACE_SECONDS = 2,  /* a stream that is idle is told so before the HTTP server closes it */
-    HEADERS_MAX = 64 << 10,
+    CONNECTIONS = 4096,     /* a listener */
+    GRACE_SECONDS = 2,      /* a stream that is idle is told so before the HTTP server closes it */
+    HEADERS_MAX = 32 << 10, /* the HTTP server clears so much for each request */
     NAME_MS = 1000,
     ADDRESS = HTTP_HOST_MAX + 32,
 };

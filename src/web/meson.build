@@ -1,3 +1,5 @@
+# On the way of a schema by id.
+ottla_src += files('exchange.c', 'registry/call.c', 'route.c', 'target.c')
 tools_src += files(
   'alerts/alert.c',
   'alerts/board.c',
@@ -30,7 +32,6 @@ tools_src += files(
   'decoding.c',
   'door.c',
   'duplex.c',
-  'exchange.c',
   'files.c',
   'guard.c',
   'holders.c',
@@ -39,7 +40,6 @@ tools_src += files(
   'produce.c',
   'registry/ask.c',
   'registry/associations.c',
-  'registry/call.c',
   'registry/ids.c',
   'registry/rights.c',
   'registry/schemas.c',
@@ -47,11 +47,9 @@ tools_src += files(
   'registry/settings.c',
   'registry/subjects.c',
   'request.c',
-  'route.c',
   'serde.c',
   'session.c',
   'settings.c',
-  'target.c',
   'users.c',
   'v2/assignor.c',
   'v2/consumers.c',

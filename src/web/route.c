@@ -24,6 +24,7 @@ static bool fits(const char *path, int part, struct web_request *q) {
     const struct target *t = &q->target;
     int args = 0;
     if (!path[1]) return !t->parts_n;
+    if (part < t->parts_n && path[1] != '{' && path[1] != *t->parts[part].s) return false; /* most of them */
     for (const char *p = path; *p; part++) {
         size_t n = strcspn(++p, "/");
         if (part == t->parts_n) return false;

@@ -15,19 +15,19 @@ static void before(struct json *j, const char *key) {
         j->comma = true;
         return;
     }
-    if (j->comma) strbuf_adds(&j->out, ",");
+    if (j->comma) strbuf_add(&j->out, ",", 1);
     j->comma = true;
 }
 
 void json_key(struct json *j, const char *key) {
-    if (j->comma) strbuf_adds(&j->out, ",");
+    if (j->comma) strbuf_add(&j->out, ",", 1);
     strbuf_add_json(&j->out, key, strlen(key));
-    strbuf_adds(&j->out, ":");
+    strbuf_add(&j->out, ":", 1);
     j->comma = false;
 }
 
 void json_open(struct json *j, char bracket) {
-    if (j->comma) strbuf_adds(&j->out, ",");
+    if (j->comma) strbuf_add(&j->out, ",", 1);
     strbuf_add(&j->out, &bracket, 1);
     j->comma = false;
 }
@@ -39,7 +39,7 @@ void json_close(struct json *j, char bracket) {
 
 void json_int(struct json *j, const char *key, int64_t v) {
     before(j, key);
-    strbuf_addf(&j->out, "%lld", (long long)v);
+    strbuf_add_int(&j->out, v);
 }
 
 void json_double(struct json *j, const char *key, double v) {

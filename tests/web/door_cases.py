@@ -65,6 +65,8 @@ def pages_of_strangers():
             own = f"http://127.0.0.1:{port}"
             equal(door.ask("/v3/clusters", headers={"Host": f"evil.example:{port}"})[0], 403, "another name")
             equal(door.ask("/v3/clusters", headers={"Host": f"localhost:{port}"})[0], 200, "localhost")
+            equal(door.ask("/v3/clusters", headers={"Cookie": "a=" + "x" * 15000})[0], 200, "the cookies of other programs on localhost")
+            equal(door.ask("/v3/clusters", headers={"Authorization": "Bearer " + "x" * 30000})[0], 200, "a long token")
             path = f"/v3/clusters/{door.ask('/v3/clusters')[1]['data'][0]['cluster_id']}/topics"
             for origin in ("http://evil.example", "null", f"http://127.0.0.1:{int(port) + 1}", f"{own}.evil.example"):
                 equal(door.ask(path, "POST", topic, {"Origin": origin})[0], 403, origin)

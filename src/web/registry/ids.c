@@ -16,6 +16,7 @@
 enum {
     PERIOD_MS = 100,
     EXACT = 10,             /* requests for ids in each period that go to a worker */
+    AROUND = 256,           /* bytes of an answer beside its schema, mostly */
     AT_ONCE_MAX = 64 << 10, /* bytes of a schema that the HTTP thread writes itself */
 };
 
@@ -67,6 +68,7 @@ bool registry_by_id_at_once(struct web_request *q) {
               rights_remembered(&k, v->subject);
     if (ok) {
         q->type = type;
+        strbuf_reserve(&q->json.out, 2 * v->schema->len + AROUND); /* it need not grow step by step */
         answer_id(&k, v);
     }
     ask_end(&k);
