@@ -20,6 +20,7 @@ struct format {
                   struct strbuf *out, struct schema_problem *why);
     int (*encode)(const struct schema *s, const struct schema_data *json, struct strbuf *out,
                   struct schema_problem *why);
+    struct schema_shortcut (*shortcut)(const struct schema *s); /* may be NULL */
 };
 
 /* Writes the line, cut at a whole character if it is too long, and returns `error`. */

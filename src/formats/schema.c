@@ -86,6 +86,10 @@ int schema_check(const struct schema *s, const struct schema_data *data, struct 
     return formats[s->type]->check(s, data, why);
 }
 
+struct schema_shortcut schema_shortcut(const struct schema *s) {
+    return formats[s->type]->shortcut ? formats[s->type]->shortcut(s) : (struct schema_shortcut){0};
+}
+
 int schema_decode(const struct schema *s, const struct schema_data *data, enum json_style style,
                   struct strbuf *out, struct schema_problem *why) {
     return formats[s->type]->decode(s, data, style, out, why);

@@ -98,10 +98,19 @@ struct schema_data {
     const struct message_indexes *message; /* NULL: the first */
     const uint8_t *bytes;
     size_t len;
-    bool plain; /* for schema_encode: what can be read in both styles is JSON_PLAIN */
+    bool plain;   /* for schema_encode: what can be read in both styles is JSON_PLAIN */
+    bool briefly; /* OE_LIMIT rather than milliseconds of work that its size does not explain */
 };
 
 int schema_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why);
+
+/* A faster check for ordinary data, in linear time. It accepts nothing that schema_check refuses. */
+struct schema_shortcut {
+    bool (*accepts)(const void *with, const uint8_t *begin, const uint8_t *end); /* NULL: there is none */
+    const void *with;                                                            /* lives with the schema */
+};
+
+struct schema_shortcut schema_shortcut(const struct schema *s);
 
 enum json_style {
     JSON_STANDARD, /* the format's own mapping, as REST has it: an Avro union is {"string":"a"} */

@@ -6,18 +6,27 @@
 #include "base/bytes.h"
 #include "record/batch.h"
 
-static inline const uint8_t *parse_varint(const uint8_t *p, const uint8_t *end, int32_t *v) {
+/* Left to itself, the compiler makes calls of these, and the record's fields go through memory. */
+#define EACH_RECORD static inline __attribute__((always_inline))
+
+EACH_RECORD const uint8_t *parse_varint(const uint8_t *p, const uint8_t *end, int32_t *v) {
     if (p < end && *p < 0x80) {
         *v = (*p >> 1) ^ -(*p & 1);
         return p + 1;
     }
-    int n = get_varint(p, end, v);
+    if (end - p >= 2 && p[1] < 0x80) {
+        *v = ((*p & 0x7f) >> 1 | p[1] << 6) ^ -(*p & 1);
+        return p + 2;
+    }
+    int32_t value = 0;
+    int n = get_varint(p, end, &value);
+    *v = value;
     return n ? p + n : NULL;
 }
 
 /* A length and that many bytes; −1 is null. */
-static inline const uint8_t *parse_bytes(const uint8_t *p, const uint8_t *end, const uint8_t **bytes,
-                                         int32_t *len) {
+EACH_RECORD const uint8_t *parse_bytes(const uint8_t *p, const uint8_t *end, const uint8_t **bytes,
+                                       int32_t *len) {
     p = parse_varint(p, end, len);
     if (!p) return NULL;
     if (*len < 0) {
@@ -41,7 +50,7 @@ static inline const uint8_t *parse_headers(const uint8_t *p, const uint8_t *end,
 }
 
 /* The record that begins at p. Returns where the next one begins; NULL: this is not a record. */
-static inline const uint8_t *parse_record(const uint8_t *p, const uint8_t *end, struct raw_record *r) {
+EACH_RECORD const uint8_t *parse_record(const uint8_t *p, const uint8_t *end, struct raw_record *r) {
     int32_t size;
     if (!(p = parse_varint(p, end, &size)) || size < 0 || size > end - p) return NULL;
     end = r->end = p + size;

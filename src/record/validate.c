@@ -133,7 +133,7 @@ static void walk_start(struct walk *w, struct validation *v, struct inspector *i
     w->newest = add_saturated(v->now_ms, r->after_max_ms);
 }
 
-static inline void walk_record(struct walk *w, int64_t timestamp_delta, int32_t offset_delta, bool has_key) {
+EACH_RECORD void walk_record(struct walk *w, int64_t timestamp_delta, int32_t offset_delta, bool has_key) {
     int64_t ts = (int64_t)((uint64_t)w->base_timestamp + (uint64_t)timestamp_delta);
     if (__builtin_expect(w->producer_append_time, 0)) ts = w->appended;
     if (__builtin_expect(w->compacted && !has_key, 0)) {
@@ -154,17 +154,37 @@ static inline void walk_record(struct walk *w, int64_t timestamp_delta, int32_t 
     w->index++;
 }
 
-static inline bool look_closely(struct walk *w, const struct raw_record *r) {
+EACH_RECORD bool is_usual(struct usual *u, const uint8_t *bytes, int32_t len) {
+    if (u->which == USUAL_ALL || !bytes) return true;
+    if (u->which == USUAL_NONE || len < USUAL_PREFIX || *bytes != *u->prefix ||
+        get_i32(bytes + 1) != get_i32(u->prefix + 1))
+        return false;
+    return u->which == USUAL_PREFIXED ||
+           ((u->credit -= len) >= 0 && u->accepts(u->with, bytes + USUAL_PREFIX, bytes + len));
+}
+
+static bool has_marked_header(const uint8_t *at, const uint8_t *end, int32_t count, uint8_t mark) {
+    struct record_header h;
+    while (record_next_header(&at, end, &count, &h))
+        if (h.key_len && *(const uint8_t *)h.key == mark) return true;
+    return false;
+}
+
+EACH_RECORD bool look_closely(struct walk *w, const struct raw_record *r) {
     struct validation *v = w->v;
+    struct inspector *i = w->inspector;
     if (v->key_hashes && r->key) v->key_hashes[v->keys++] = key_hash(r->key, (size_t)r->key_len);
-    if (!w->inspector) return true;
-    struct raw_record shown = *r; /* so that a walk without an inspector keeps *r in registers */
-    w->stopped = w->inspector->look(w->inspector, w->index, &shown);
+    if (!i) return true;
+    if (is_usual(&i->key, r->key, r->key_len) && is_usual(&i->value, r->value, r->value_len) &&
+        !(r->header_count && has_marked_header(r->headers, r->end, r->header_count, i->header_mark)))
+        return true;
+    struct raw_record shown = *r; /* so that *r stays in registers */
+    w->stopped = i->look(i, w->index, &shown);
     return !w->stopped;
 }
 
 /* false: the inspector has ended the walk. */
-static inline bool walk_parsed(struct walk *w, const struct raw_record *r) {
+EACH_RECORD bool walk_parsed(struct walk *w, const struct raw_record *r) {
     if (w->closely && !look_closely(w, r)) return false;
     walk_record(w, r->timestamp_delta, r->offset_delta, r->key != NULL);
     return true;

@@ -88,11 +88,26 @@ struct validation {
  * undefined. */
 int record_validate(struct validation *v);
 
-/* Sees each record while its batch is checked, so that nothing is read or decompressed twice. */
+enum { USUAL_PREFIX = 5 };
+
+/* The keys or values that an inspector need not see. Null is always among them. */
+struct usual {
+    enum { USUAL_NONE, USUAL_ALL, USUAL_PREFIXED, USUAL_ACCEPTED } which;
+    uint8_t prefix[USUAL_PREFIX]; /* with which the last two kinds begin */
+    /* USUAL_ACCEPTED: is given the rest of each, as long as the credit (of bytes) lasts. */
+    bool (*accepts)(const void *with, const uint8_t *begin, const uint8_t *end);
+    const void *with;
+    int64_t credit;
+};
+
+/* Sees the records while their batch is checked, so that nothing is read or decompressed twice. A call for
+ * each would cost as much as the rest of the check, so it is spared those whose key and value are usual. */
 struct inspector {
     /* The record lives until this returns. Anything but 0 ends the check. */
     int (*look)(struct inspector *i, int32_t index, const struct raw_record *r);
-    size_t record_max; /* bytes that a compressed record may expand to */
+    size_t record_max;       /* bytes that a compressed record may expand to */
+    struct usual key, value; /* `look` may change them */
+    uint8_t header_mark;     /* a record is not usual if the key of one of its headers begins with it */
 };
 
 /* record_validate in two steps. The first changes no byte and needs neither offset nor epoch, so it needs no

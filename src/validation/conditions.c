@@ -90,13 +90,13 @@ void conditions_free(struct conditions *r) {
 size_t conditions_size(const struct conditions *r) { return r ? r->size : 0; }
 
 /* Of a key that comes twice the last value counts, as it does for the decoders of consumers. */
-int conditions_check(const struct conditions *r, const char *message, size_t len,
+int conditions_check(const struct conditions *r, const char *message, size_t len, bool briefly,
                      struct schema_problem *why) {
     uint64_t memory[TREE_INLINE / sizeof(uint64_t)];
     struct arena arena;
     struct jvalue tree;
     struct schema_problem problem;
-    int64_t steps = CEL_STEPS;
+    int64_t steps = briefly ? CEL_STEPS / 32 : CEL_STEPS;
     arena_init_with(&arena, memory, sizeof memory, TREE_MAX);
     int err = jvalue_parse_deep(message, len, TREE_DEPTH_MAX, &arena, &tree, &problem);
     if (err) err = schema_refuse(why, OE_MALFORMED, "rules cannot read it: %s", problem.text);

@@ -15,7 +15,9 @@ int conditions_compile(const char *rule_set, struct conditions **out, struct sch
 void conditions_free(struct conditions *r);         /* r may be NULL */
 size_t conditions_size(const struct conditions *r); /* roughly its bytes of memory; r may be NULL */
 
-/* message: JSON. 0, or OE_MALFORMED with the first rule that does not hold. */
-int conditions_check(const struct conditions *r, const char *message, size_t len, struct schema_problem *why);
+/* message: JSON. 0, or OE_MALFORMED with the first rule that does not hold or takes too many steps. briefly:
+ * with steps for a millisecond or two. */
+int conditions_check(const struct conditions *r, const char *message, size_t len, bool briefly,
+                     struct schema_problem *why);
 
 #endif

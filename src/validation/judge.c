@@ -5,7 +5,8 @@
  *   3. Does the data fit the schema?
  *   4. Do the schema's conditions hold?
  *
- * The records of a batch mostly claim the same few schemas, so step 2 is remembered until the batch ends. */
+ * The records of a batch mostly claim the same few schemas, so step 2 is remembered until the batch ends.
+ * Where the rest is simple, what begins with the latest id is declared usual, and does not come here. */
 #include "validation/judge.h"
 
 #include <stdio.h>
@@ -49,6 +50,8 @@ struct part {
     enum cause cause;
     struct schema_problem why;
 };
+
+_Static_assert((int)USUAL_PREFIX == FRAMING_ID_BYTES, "what is usual is known by its id");
 
 static const char part_names[RECORD_PARTS][6] = {"key", "value"};
 
@@ -250,7 +253,7 @@ static int check_rules(const struct contract *c, struct part *p) {
     int err = schema_decode(c->schema, &p->data, JSON_PLAIN, &json, &p->why);
     if (!strbuf_ok(&json)) err = schema_refuse(&p->why, OE_LIMIT, "as JSON it is too large for rules");
     if (!err) p->cause = CAUSE_BROKEN_RULE;
-    if (!err) err = conditions_check(c->conditions, strbuf_str(&json), json.len, &p->why);
+    if (!err) err = conditions_check(c->conditions, strbuf_str(&json), json.len, p->data.briefly, &p->why);
     strbuf_free(&json);
     return err;
 }
@@ -263,6 +266,7 @@ static int check_data(struct judge *j, const struct admitted *a, struct part *p)
     if (j->hurries && work > HURRIED_WORK_MAX) return OE_AGAIN;
     j->work += slow ? WORK_BETWEEN_LOOKS : work; /* what a pattern or a rule costs cannot be foreseen */
     int err = read_data(c->schema, p);
+    p->data.briefly = j->hurries; /* what fails in a hurry is judged again */
     if (!err) err = with_rules ? check_rules(c, p) : schema_check(c->schema, &p->data, &p->why);
     if (!err || err == OE_NOMEM) return err;
     if (p->claim == CLAIM_NEWEST && !is_sure(j)) return OE_AGAIN;
@@ -288,15 +292,36 @@ static int note(struct judge *j, int32_t index, const struct part *p) {
     return INVALID;
 }
 
+/* The part was valid, and its schema is the first in j->admitted. */
+static struct usual usual_after(struct judge *j, const struct part *p) {
+    const struct admitted *a = j->admitted[p->which];
+    enum validation_level level = j->config.of[p->which].level;
+    struct usual u = {USUAL_PREFIXED};
+    if (p->claim < 0 || p->prefix != p->bytes || a->by_message) return (struct usual){USUAL_NONE};
+    memcpy(u.prefix, p->prefix, FRAMING_ID_BYTES);
+    if (level < VALIDATE_SCHEMA) return u;
+    struct schema_shortcut s = schema_shortcut(a->contract->schema);
+    if (!s.accepts || (level == VALIDATE_RULES && a->contract->conditions)) return (struct usual){USUAL_NONE};
+    u.which = USUAL_ACCEPTED;
+    u.accepts = s.accepts;
+    u.with = s.with;
+    u.credit = WORK_BETWEEN_LOOKS;
+    return u;
+}
+
 static int examine(struct judge *j, int32_t index, const struct raw_record *r, enum record_part which) {
     struct part p; /* large, and filled step by step */
     p.which = which;
     p.bytes = which == PART_KEY ? r->key : r->value;
     p.len = (size_t)(which == PART_KEY ? r->key_len : r->value_len);
+    struct usual *usual = which == PART_KEY ? &j->inspector.key : &j->inspector.value;
+    if (usual->which == USUAL_ACCEPTED) j->work += (size_t)(WORK_BETWEEN_LOOKS - usual->credit);
+    usual->which = USUAL_NONE; /* recall may release its schema */
     if (j->work >= WORK_BETWEEN_LOOKS && is_late(j)) return OE_AGAIN;
     int err = read_claim(j, r, &p);
     if (!err && !is_claimed(j->admitted[which], &p)) err = recall(j, &p);
     if (!err && j->config.of[which].level >= VALIDATE_SCHEMA) err = check_data(j, j->admitted[which], &p);
+    if (!err) *usual = usual_after(j, &p);
     return err == INVALID ? note(j, index, &p) : err;
 }
 
@@ -312,7 +337,11 @@ static int look(struct inspector *inspector, int32_t index, const struct raw_rec
 }
 
 int judge_batch(struct judge *j, struct validation *v) {
-    j->inspector = (struct inspector){.look = look, .record_max = j->hurries ? HURRIED_WORK_MAX : RECORD_MAX};
+    j->inspector = (struct inspector){.look = look,
+                                      .record_max = j->hurries ? HURRIED_WORK_MAX : RECORD_MAX,
+                                      .key.which = j->config.of[PART_KEY].level ? USUAL_NONE : USUAL_ALL,
+                                      .value.which = j->config.of[PART_VALUE].level ? USUAL_NONE : USUAL_ALL,
+                                      .header_mark = '_'};
     j->wants_current = false;
     /* Many small batches add up. Ids alone cost less than reading the clock would. */
     bool decodes = j->config.of[PART_KEY].level > VALIDATE_ID || j->config.of[PART_VALUE].level > VALIDATE_ID;

@@ -12,16 +12,17 @@ import uuid
 from lib import wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, wait_for
-from lib.door import Door
+from lib.door import AUTHORIZER, Door, allow
 from lib.nodes import BOTH, Nodes
 from lib.receiver import Receiver, alert, options
 from lib.records import CODECS, batch, headers_of, record, varint
+from lib.sasl import Connection, Guarded
 from lib.validation import COUNTED, INVALID_RECORD, NOT_ENOUGH_REPLICAS, ORDER, OUT_OF_ORDER, Cluster
 from lib.validation import conditions, framed, order, outcome, reasons, request
 
 IDS, SCHEMA, RULES = ({"ottla.value.validation": level} for level in ("id", "schema", "rules"))
 LETTERS = {**SCHEMA, "ottla.invalid.records": "dead-letter"}
-MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, INVALID_CONFIG = 10, 32, 40
+MESSAGE_TOO_LARGE, TOPIC_AUTHORIZATION_FAILED, INVALID_TIMESTAMP, INVALID_CONFIG = 10, 29, 32, 40
 PROTO = 'syntax = "proto3"; package shop; message Order { string item = 1; int64 count = 2; } message Refund { int32 cents = 1; }'
 
 
@@ -160,6 +161,25 @@ def the_data_fits_its_schema():
 
 
 @case(needs=())
+def one_bad_record_is_found_among_many_like_it():
+    """Records that begin as the one before are checked on a shorter way."""
+    with one_node() as cluster:
+        for level in ("id", "schema"):
+            cluster.create(level, {"ottla.key.validation": level, "ottla.value.validation": level})
+            k, n, other = (cluster.register(f"{level}-{part}", {**ORDER, "doc": doc}) for part, doc in (("key", "k"), *(("value", d) for d in "ab")))
+            good = [(order(k), order(other if i % 500 == 7 else n, "x" * 60), [("_trace", b"1")] * (i % 2)) for i in range(1500)]
+            bad = [(order(n), order(n), ()), (order(k), order(k), ()), (order(k), order(n)[:4], ())]
+            bad += [(order(k), order(n), [("a", b""), (name, framed(99, b""))]) for name in ("__key_schema_id", "__value_schema_id")]
+            if level == "schema":
+                bad += [(order(k)[:-1], order(n), ()), (order(k), order(n) + b"\0", ()), (None, framed(n, b"\2\xff\0"), ())]
+            for codec in ("none", "zstd"):
+                passes(cluster, level, *good, codec=codec)
+                for one in bad:
+                    found = reasons(cluster.produce(level, [*good[:3], one, *good, one, *good[:3]], codec=codec))
+                    equal(list(found), [3, len(good) + 4], f"the places of {one}")
+
+
+@case(needs=())
 def rules_hold():
     rules = conditions(positive="message.count > 0", known="message.item in ['tea', 'rice'] || message.item.matches('^sku-[0-9]+$')")
     rules["domainRules"] += [
@@ -286,6 +306,37 @@ def a_transaction_begins_with_a_bad_record():
         equal([(h["baseOffset"], h["count"]) for h, _ in headers_of(fetched["records"])], [(0, 0), (1, 1), (2, 1), (4, 1)], "the batches")
         equal([t["firstOffset"] for t in fetched["abortedTransactions"]], [0], "the aborted transaction")
         equal(set(cluster.values("t.dlq")), {b"bad", b"worse"}, "the dead letters, which belong to no transaction")
+
+
+@case(needs=())
+def a_record_that_is_too_costly_for_the_loop_is_still_valid():
+    rule = conditions(costly="message.all(a, message.all(b, a == b))")
+    texts = {"type": "array", "items": {"allOf": [{"pattern": f"^a{{{i},}}$"} for i in range(3)]}}
+    with one_node() as cluster:
+        cluster.create("t", RULES)
+        n, json = cluster.register("t-value", {"type": "array", "items": "int"}, ruleSet=rule), cluster.register("t-value", texts, "JSON")
+        for _ in range(2):  # the first time its schemas are parsed, on a worker
+            passes(cluster, "t", framed(n, varint(400) + bytes(400) + b"\0"))
+            passes(cluster, "t", framed(json, b'["aaa"' + b',"aaa"' * 9000 + b"]"))
+
+
+@case(needs=())
+def a_producer_needs_no_right_on_schemas_or_dead_letters():
+    with Guarded(**AUTHORIZER).start() as broker, Door(broker.bootstrap) as door:
+        cluster = Cluster(broker.bootstrap)
+        cluster.begin_registry()
+        cluster.create("t", LETTERS)
+        n = cluster.register("t-value", ORDER)
+        equal(door.v3("acls", "POST", allow("User:alice", "WRITE", "t"))[0], 201, "an ACL")
+
+        def send(user, password, *values):
+            with Connection(broker.guarded, "PLAIN", user, password) as c:
+                return outcome(c.call("Produce", 9, **request("t", batch(values))))["errorCode"]
+
+        wait_for(lambda: send("alice", "secret", None) == 0, "the ACL")
+        equal(send("bob", "b", b"of bob"), TOPIC_AUTHORIZATION_FAILED, "the answer to a stranger")
+        equal(send("alice", "secret", order(n), b"of alice"), 0, "the answer")
+        equal((cluster.values("t")[-1], cluster.values("t.dlq")), (order(n), [b"of alice"]), "the topic and its dead letters")
 
 
 @case(needs=())

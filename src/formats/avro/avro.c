@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "formats/avro/types.h"
+#include "formats/avro/program.h"
 
 static const char kind_names[AVRO_UNDEFINED][8] = {"null",   "boolean", "int",    "long",   "float",
                                                    "double", "bytes",   "string", "record", "enum",
@@ -75,6 +75,11 @@ static bool name(const struct schema *s, const struct message_indexes *message, 
     return avro_named(t);
 }
 
+static struct schema_shortcut shortcut(const struct schema *s) {
+    const uint32_t *program = avro_of(s)->program;
+    return (struct schema_shortcut){program ? program_accepts : NULL, program};
+}
+
 const struct format avro_format = {.parse = avro_parse,
                                    .free = avro_free,
                                    .size = size,
@@ -82,5 +87,6 @@ const struct format avro_format = {.parse = avro_parse,
                                    .reads = avro_reads,
                                    .name = name,
                                    .check = avro_check,
+                                   .shortcut = shortcut,
                                    .decode = avro_decode,
                                    .encode = avro_encode};

@@ -192,13 +192,14 @@ static inline int number_length(const uint8_t *at, const uint8_t *end, bool is_i
 #define NEED(condition)                                                                                      \
     if (unlikely(!(condition))) return false
 
-bool program_accepts(const uint32_t *op, const uint8_t *begin, const uint8_t *end) {
+bool program_accepts(const void *program, const uint8_t *begin, const uint8_t *end) {
     static const void *const labels[] = {
         /* cppcheck-suppress assignBoolToPointer ; these are the addresses of labels */
         [END] = &&finish,        [BOOLEAN] = &&boolean, [INT] = &&small,     [LONG] = &&large,
         [SKIP] = &&skip,         [BYTES] = &&bytes,     [STRING] = &&string, [ENUM] = &&symbol,
         [OPTIONAL] = &&optional, [UNION] = &&branch,    [JUMP] = &&jump,     [BLOCK] = &&block,
         [NEXT] = &&next};
+    const uint32_t *op = program;
     const uint8_t *at = begin;
     size_t outer[LOOPS_MAX], *saved = outer, left = 0, n; /* items that the open blocks still have */
     GO(0);

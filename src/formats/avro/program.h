@@ -8,7 +8,7 @@
 /* The caller frees it. NULL if the type is recursive, or takes more than `most` words. */
 uint32_t *program_compile(const struct avro_type *t, size_t most, size_t *words);
 /* true: the bytes are exactly one value. Allocates nothing; the time is linear in the bytes. */
-bool program_accepts(const uint32_t *program, const uint8_t *begin, const uint8_t *end);
+bool program_accepts(const void *program, const uint8_t *begin, const uint8_t *end);
 /* Whether the bytes are UTF-8. */
 bool program_is_text(const uint8_t *at, const uint8_t *end);
 

@@ -11,7 +11,7 @@ enum { SCHEMA_MEMORY_MAX = 192 << 20, DATA_MEMORY_MAX = 128 << 20, DATA_INLINE =
 
 /* A check may take steps in proportion to the data and to the schema, but not to their product. A step is
  * about as much work as applying one node to one value. */
-enum { STEPS_ALWAYS = 10000, STEPS_PER_BYTE = 64, STEPS_PER_WEIGHT = 16 };
+enum { STEPS_ALWAYS = 10000, STEPS_PER_BYTE = 64, STEPS_PER_WEIGHT = 16, STEPS_BRIEF = 100000 };
 
 static const struct document *document_of(const struct schema *s) { return (const struct document *)s; }
 
@@ -130,8 +130,8 @@ static int pass(const struct document *d, const struct schema_data *data, struct
     arena_init_with(&arena, memory, sizeof memory, DATA_MEMORY_MAX);
     int err = jvalue_parse_data((const char *)data->bytes, data->len, &arena, &value, why);
     if (!err) {
-        struct budget budget =
-            budget_of(STEPS_ALWAYS + STEPS_PER_BYTE * (int64_t)data->len + STEPS_PER_WEIGHT * d->weight);
+        int64_t steps = STEPS_ALWAYS + STEPS_PER_BYTE * (int64_t)data->len + STEPS_PER_WEIGHT * d->weight;
+        struct budget budget = budget_of(data->briefly && steps > STEPS_BRIEF ? STEPS_BRIEF : steps);
         err = node_validate(d->root, &value, &budget, why);
         budget_free(&budget);
     }

@@ -146,9 +146,9 @@ static void a_rule_is_left_out_only_if_it_says_so(void **state) {
         "{\"domainRules\":[{\"name\":\"a\",\"type\":\"CEL\",\"expr\":\"message.a > 0\",\"doc\":\"why\"}]}";
     assert_int_equal(conditions_compile(set, &r, &why), 0);
     const char *huge = "{\"a\":18446744073709551615}", *twice = "{\"a\":1,\"a\":0}", *zero = "{\"a\":0}";
-    assert_int_equal(conditions_check(r, huge, strlen(huge), &why), 0);
-    assert_int_equal(conditions_check(r, twice, strlen(twice), &why), OE_MALFORMED);
-    assert_int_equal(conditions_check(r, zero, strlen(zero), &why), OE_MALFORMED);
+    assert_int_equal(conditions_check(r, huge, strlen(huge), false, &why), 0);
+    assert_int_equal(conditions_check(r, twice, strlen(twice), false, &why), OE_MALFORMED);
+    assert_int_equal(conditions_check(r, zero, strlen(zero), false, &why), OE_MALFORMED);
     assert_string_equal(why.text, "rule a does not hold: why");
     conditions_free(r);
 }
@@ -160,7 +160,7 @@ static const char *verdict_on(const char *expression, const char *json) {
     char set[400];
     snprintf(set, sizeof set, "{\"domainRules\":[{\"type\":\"CEL\",\"expr\":\"%s\"}]}", expression);
     assert_int_equal(conditions_compile(set, &r, &why), 0);
-    int err = conditions_check(r, json, strlen(json), &why);
+    int err = conditions_check(r, json, strlen(json), false, &why);
     conditions_free(r);
     return err ? why.text : "";
 }
