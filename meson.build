@@ -35,7 +35,7 @@ cc.has_header('xxhash.h', required: true) # XXH3: the hash of a group's topics i
 
 # A fresh clone should be running within 90 s on two cores, so the compiler's effort goes where a node spends its time.
 ottla_src = [] # what runs for each request or record: fully optimized
-rare_src = [] # what runs for a change of metadata, a login or a scrape, and the simulator: optimized less
+rare_src = [] # what runs for an administrator, a change of metadata, a login or a scrape, and the simulator: optimized less
 small_src = [] # messages that few requests have: compiled for size, several files at once; see gen/api
 tools_src = [] # the commands and the console, which mostly wait for a cluster: optimized least
 generated = []

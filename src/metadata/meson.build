@@ -1,2 +1,2 @@
-ottla_src += files('acls.c', 'cluster.c', 'configs.c', 'delta.c', 'difference.c', 'image.c', 'objects.c', 'principals.c', 'record.c', 'scram.c', 'snapshot.c', 'token.c', 'topic.c', 'topic_name.c',
-  'topics.c', 'version.c')
+ottla_src += files('acls.c', 'delta.c', 'image.c', 'principals.c', 'record.c', 'topic.c', 'topic_name.c', 'topics.c')
+rare_src += files('cluster.c', 'configs.c', 'difference.c', 'objects.c', 'scram.c', 'snapshot.c', 'token.c', 'version.c')

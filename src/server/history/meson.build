@@ -1,7 +1,1 @@
-ottla_src += files(
-  'recorder.c',
-  'rings.c',
-  'row.c',
-  'sample.c',
-  'series.c',
-)
+rare_src += files('recorder.c', 'rings.c', 'row.c', 'sample.c', 'series.c')
