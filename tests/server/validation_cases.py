@@ -404,6 +404,21 @@ def without_the_registry_or_the_dead_letters_producers_try_again():
         equal(cluster.values("t.dlq"), [], "dead letters")
 
 
+@case(seconds=120, needs=("java",))
+def apache_kafka_leads_the_registry_and_the_dead_letters():
+    with Nodes(BOTH, "broker", kafka=2) as nodes:
+        cluster = Cluster(nodes[1].bootstrap)
+        cluster.begin_registry(on=[2])
+        cluster.create("t", LETTERS, on=[1])
+        cluster.create("t.dlq", on=[2])
+        good = []
+        for i in range(3):
+            good.append(order(cluster.register("t-value", {**ORDER, "doc": str(i)})))
+            passes(cluster, "t", good[-1], order(90 + i))
+        equal(cluster.values("t"), good, "the topic")
+        equal(cluster.values("t.dlq"), [order(90 + i) for i in range(3)], "the dead letters")
+
+
 @case(needs=(), seconds=180)
 def nothing_acknowledged_is_lost_when_leaders_die():
     """Each batch has a schema that was registered just before it. First the leader of the registry and the letters dies, then the topic's."""
