@@ -9,8 +9,8 @@
 
 enum {
     ALL_MAX = 1 << 30,
-    REQUEST_MAX = 768 << 20,
     RESERVE = 128 << 20,
+    REQUEST_MAX = ALL_MAX - RESERVE,
     SMALL = 4 << 20, /* a request that may use the reserve */
     LARGE = 128 << 20,
     /* What jansson and malloc take, in bytes. A name counts as a string. */
@@ -27,7 +27,7 @@ size_t budget_estimate(struct kstr text) {
 }
 
 int budget_take(struct web_budget *b, size_t bytes, size_t had) {
-    size_t most = had + bytes <= SMALL ? ALL_MAX : ALL_MAX - RESERVE, taken = atomic_load(&b->taken);
+    size_t most = had + bytes <= SMALL ? ALL_MAX : REQUEST_MAX, taken = atomic_load(&b->taken);
     if (had + bytes > REQUEST_MAX) return OE_LIMIT;
     while (taken + bytes <= most)
         if (atomic_compare_exchange_weak(&b->taken, &taken, taken + bytes)) return 0;

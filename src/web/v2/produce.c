@@ -180,7 +180,10 @@ static void produce(struct web_request *q) {
     m.topics = &topic;
     m.topics_n = 1;
     m.allow_auto_topic_creation = true;
-    if (!list || !web_call_any(q, API_METADATA, &m, &r)) return;
+    if (!list || !web_call_any(q, API_METADATA, &m, &r)) {
+        web_forget_body(q);
+        return;
+    }
     int16_t code = r.topics_n == 1 ? r.topics[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
     const struct metadata_response_metadata_response_partition *named = NULL;
     if (code && client_retriable(code) && may_appear(q, p, &r))
