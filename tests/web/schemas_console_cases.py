@@ -27,7 +27,15 @@ USER = {"type": "object", "required": ["age"], "properties": {
     "friend": {"$ref": "#"},
 }}  # fmt: skip
 CLICK = """syntax = "proto3"; package web;
-message Click { string page = 1; repeated Point path = 2; Kind kind = 3; message Point { int32 x = 1; } enum Kind { TAP = 0; HOLD = 1; } }"""
+message Click { string page = 1; repeated Point path = 2; Kind kind = 3; message Point { int32 x = 1; } enum Kind { TAP = 0; HOLD = 1; } }
+message Scroll { int32 by = 1; }"""
+BILL = {"type": "record", "name": "Bill", "fields": [
+    {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": 20, "scale": 2}},
+    {"name": "tax", "type": {"type": "fixed", "name": "Tax", "size": 2, "logicalType": "decimal", "precision": 4, "scale": 1}, "default": "\0\7"},
+    {"name": "day", "type": {"type": "int", "logicalType": "date"}},
+    {"name": "most", "type": "long", "default": 2**63 - 1},
+    {"name": "tags", "type": {"type": "array", "items": "string"}, "default": ["a"]},
+]}  # fmt: skip
 
 
 def register(door, subject, schema, kind="AVRO"):
@@ -115,16 +123,22 @@ def fifty_thousand_subjects():
 @story
 def forms():
     with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        for topic, schema, kind in [("orders", ORDER, "AVRO"), ("users", USER, "JSON"), ("clicks", CLICK, "PROTOBUF")]:
+        for topic, schema, kind in [("orders", ORDER, "AVRO"), ("users", USER, "JSON"), ("clicks", CLICK, "PROTOBUF"), ("bills", BILL, "AVRO")]:
             door.create(topic)
             register(door, f"{topic}-value", schema, kind)
         register(door, "orders-key", '"long"')
+        door.create("odd")
+        write(door, "odd", b"[" * 50000 + b"]" * 50000)
+        write(door, "odd", framed({"id": 99}, b"\2"))
+        for subject in ("%20", "%E2%80%AEa"):
+            register(door, subject, '"int"')
         door.browse("schemas", "forms")
-        written = {topic: [v and json.loads(v["decoded"]) for v in values(door, topic)] for topic in ("orders", "users", "clicks")}
+        written = {topic: [v and json.loads(v["decoded"]) for v in values(door, topic)] for topic in ("orders", "users", "clicks", "bills")}
         order = {"id": 2**63 - 1, "note": HOSTILE, "state": "PAID", "lines": [{"sku": "b"}], "before": None}
         equal(written["orders"], [order, order, None], "Avro, the same sent again, and a tombstone")
         equal(written["users"], [{"age": 36, HOSTILE: True, "labels": {"a": "b"}, "friend": {"age": 1}}, {"age": 2}], "JSON")
-        equal(written["clicks"], [{"page": "/", "path": [{"x": 3}], "kind": "HOLD"}], "Protobuf")
+        equal(written["clicks"], [{"page": "/", "path": [{"x": 3}], "kind": "HOLD"}, {"by": 4}, {"by": 5}], "Protobuf, two messages")
+        equal(written["bills"], [{"price": 12.5, "tax": 0.7, "day": "2026-01-31", "most": 2**63 - 1, "tags": ["a"]}], "logical types and defaults")
 
 
 main()

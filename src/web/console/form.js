@@ -9,10 +9,11 @@ const labelled = (f, control) => h("label", {}, h("span", { class: "caption" }, 
 const group = (f, ...content) => h("fieldset", { class: "part" }, h("legend", {}, f.name, f.about && h("small", {}, ` ${f.about}`)), content);
 
 function typed(shape, f) {
-  const usual = f.usual === undefined || f.usual === null ? "" : shape.kind === "json" ? JSON.stringify(f.usual) : String(f.usual);
+  const usual = f.usual === undefined || f.usual === null || shape.isBytes ? "" : shape.kind === "json" ? JSON.stringify(f.usual) : String(f.usual);
   const input = h("input", { value: usual, class: "mono", spellcheck: "false", placeholder: `${shape.type}${f.optional ? ", optional" : ""}`,
     required: !f.optional && shape.kind !== "string", pattern: shape.kind === "number" && "-?(0|[1-9]\\d*)(\\.\\d+)?([eE][+\\-]?\\d+)?", title: shape.kind === "number" && "a number" });
-  const text = () => (input.value === "" && (f.optional || shape.kind !== "string") ? undefined : shape.kind === "string" ? JSON.stringify(input.value) : input.value);
+  const isQuoted = () => shape.kind === "string" || (shape.kind === "time" && !/^-?(0|[1-9]\d*)$/.test(input.value));
+  const text = () => (input.value === "" && (f.optional || shape.kind !== "string") ? undefined : isQuoted() ? JSON.stringify(input.value) : input.value);
   return { element: labelled(f, input), text };
 }
 
@@ -27,7 +28,7 @@ function record(shape, f, depth, room) {
   const inside = h("div", { class: "fields" });
   const show = (on) => {
     if (on) room.fields -= shape.fields.length;
-    parts = on ? shape.fields.map((x) => [x.name, part(x.of(), x, depth + 1, room)]) : null;
+    parts = on ? shape.fields.map((x) => [x.name, part(x.of(), Object.hasOwn(f.usual ?? {}, x.name) ? { ...x, usual: f.usual[x.name] } : x, depth + 1, room)]) : null;
     inside.replaceChildren(...(parts ?? []).map(([, p]) => p.element));
   };
   const asks = f.optional || depth > OPEN_DEPTH || (depth > 0 && room.fields < 0);
@@ -36,12 +37,13 @@ function record(shape, f, depth, room) {
   return { element: group(f, toggle, inside), text: () => (parts ? objectText(parts.map(([name, p]) => [name, p.text()])) : undefined) };
 }
 
-function several(shape, f) {
+function several(shape, f, depth, room) {
   const rows = new Set();
   let made = 0;
-  const more = () => {
+  /** A row of a default takes from the form's room; one that the reader asks for has its own. */
+  const more = (key, usual, ...where) => {
     const name = `${f.name} ${++made}`;
-    const row = { key: shape.kind === "map" && typed({ kind: "string", type: "string" }, { name: `key of ${name}` }), value: part(shape.of(), { name }) };
+    const row = { key: shape.kind === "map" && typed({ kind: "string", type: "string" }, { name: `key of ${name}`, usual: key }), value: part(shape.of(), { name, usual }, ...where) };
     const drop = () => {
       rows.delete(row);
       element.remove();
@@ -50,15 +52,18 @@ function several(shape, f) {
     const element = h("div", { class: "item" }, row.key.element, row.value.element, h("button", { type: "button", class: "plain danger", "aria-label": `Remove ${name}`, onclick: drop }, "Remove"));
     rows.add(row);
     add.before(element);
-    element.querySelector("input, select, button").focus();
+    return element;
   };
-  const add = h("button", { type: "button", class: "plain", onclick: more }, `Add to ${f.name}`);
+  const add = h("button", { type: "button", class: "plain", onclick: () => more().querySelector("input, select, button").focus() }, `Add to ${f.name}`);
+  const whole = group(f, add), usual = typeof f.usual === "object" ? Object.entries(f.usual ?? {}) : [];
+  const isTooLong = usual.length > 0 && (depth > OPEN_DEPTH || (room.fields -= usual.length) < 0); // left out, it still gets its default
+  if (!isTooLong) for (const [key, value] of usual) more(key, value, depth + 1, room);
   const text = () => {
-    if (!rows.size && f.optional) return undefined;
+    if (!rows.size && (f.optional || isTooLong)) return undefined;
     const values = Array.from(rows, (r) => [r.key && JSON.parse(r.key.text()), r.value.text() ?? "null"]);
     return shape.kind === "map" ? objectText(values) : `[${values.map(([, v]) => v).join(",")}]`;
   };
-  return { element: group(f, add), text };
+  return { element: whole, text };
 }
 
 function union({ branches }, f, depth, room) {
@@ -84,9 +89,19 @@ function part(shape, f, depth = 0, room = { fields: OPEN_FIELDS }) {
     case "record": return record(shape, f, depth, room);
     case "union": return union(shape, f, depth, room);
     case "list":
-    case "map": return several(shape, f);
+    case "map": return several(shape, f, depth, room);
     default: return typed(shape, f);
   }
+}
+
+/** The text, which is about to become part of a request; throws if it is not JSON. */
+export function checked(text, name) {
+  try {
+    JSON.parse(text);
+  } catch (e) {
+    throw new Error(`${name} is not JSON: ${e.message}`, { cause: e });
+  }
+  return text;
 }
 
 /** The form for a key or value, which the reader can exchange for its JSON. text() throws if that is not JSON. */
@@ -94,19 +109,11 @@ export function formOf(shape, name) {
   const form = part(shape, { name });
   const fields = h("fieldset", { class: "part bare" }, form.element);
   const json = h("textarea", { class: "mono tall", spellcheck: "false", "aria-label": `${name} as JSON`, hidden: true });
-  const exchange = ({ target: { checked } }) => {
-    if (checked) json.value = indent(form.text() ?? "");
-    fields.hidden = fields.disabled = checked;
-    json.hidden = !checked;
+  const exchange = ({ target: { checked: on } }) => {
+    if (on) json.value = indent(form.text() ?? "");
+    fields.hidden = fields.disabled = on;
+    json.hidden = !on;
   };
-  const text = () => {
-    const result = json.hidden ? form.text() ?? "null" : json.value;
-    try {
-      JSON.parse(result);
-    } catch (e) {
-      throw new Error(`${name} is not JSON: ${e.message}`, { cause: e });
-    }
-    return result;
-  };
+  const text = () => checked(json.hidden ? form.text() ?? "null" : json.value, name);
   return { element: [fields, json, tick(`Edit the ${name.toLowerCase()} as JSON`, { onchange: exchange })], text };
 }

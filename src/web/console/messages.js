@@ -1,5 +1,5 @@
 import { keep } from "./app.js";
-import { link } from "./schemas.js";
+import { link, shown } from "./schemas.js";
 import { exportAs } from "./transfer.js";
 import { choice, count, field, h, indent, lines, note, number, time, url, utc } from "./ui.js";
 
@@ -12,16 +12,19 @@ function plain(b, most = Infinity) {
   return (b.decoded ?? b.text)?.slice(0, most) ?? atob(b.base64.slice(0, 4 * Math.ceil(most / 3))).replace(/[^\x20-\x7e]/g, "·");
 }
 
+/** The beginning, for a row of the list. */
+const glimpse = (b, most) => plain(b, most).replace(/[^\P{Cc}\s]/gu, "·");
+
 function pretty(b) {
   if (b === null) return h("p", { class: "quiet" }, "none (null)");
-  if (b.decoded) return h("pre", {}, indent(b.decoded));
-  if (b.base64 !== undefined) return h("pre", {}, hex(b.base64));
-  const looksLikeJson = /^\s*[[{]/.test(b.text);
-  return h("pre", {}, looksLikeJson ? indent(b.text) : b.text);
+  const box = (text) => h("pre", { tabindex: "0" }, text);
+  if (b.decoded) return box(indent(b.decoded));
+  if (b.base64 !== undefined) return box(hex(Uint8Array.from(atob(b.base64), (c) => c.charCodeAt(0))));
+  if (b.undecoded) return box(hex(new TextEncoder().encode(b.text))); // it is text only by chance
+  return box(/^\s*[[{]/.test(b.text) ? indent(b.text) : b.text);
 }
 
-function hex(base64) {
-  const bytes = Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
+function hex(bytes) {
   const out = [];
   for (let i = 0; i < bytes.length && i < 16384; i += 16) {
     const part = Array.from(bytes.subarray(i, i + 16));
@@ -32,15 +35,16 @@ function hex(base64) {
 
 /** A key or value under its heading, with the schema that it names. */
 function part(name, b) {
-  const schema = b?.schema && [" ", h("a", { href: link(b.schema.subject, b.schema.version) }, `${b.schema.subject}, version ${b.schema.version}`), `, schema id ${b.schema.id}`];
+  const schema = b?.schema && [" ", h("a", { href: link(b.schema.subject, b.schema.version) }, `${shown(b.schema.subject)}, version ${b.schema.version}`),
+    b.schema.message && `, message ${b.schema.message}`, `, schema id ${b.schema.id}`];
   return [h("h2", {}, name, schema && h("small", {}, schema)),
     b?.undecoded && h("p", { class: b.schema ? "warn" : "quiet" }, `${b.schema ? "It does not fit its schema" : "It seems to name a schema, but was not decoded"}: ${b.undecoded}`), pretty(b)];
 }
 
 function record(r, again, history) {
   const e = h("details", { class: "record" }, h("summary", {}, time(r.timestamp), h("span", { class: "quiet" }, r.partition), h("span", {}, number(r.offset)),
-    h("span", { class: "mono" }, r.key === null ? h("span", { class: "quiet" }, "no key") : plain(r.key, 200)),
-    h("span", { class: "mono" }, r.value === null ? h("span", { class: "tag warn", title: "A record without a value: it deletes its key" }, "tombstone") : plain(r.value, 600))));
+    h("span", { class: "mono" }, r.key === null ? h("span", { class: "quiet" }, "no key") : glimpse(r.key, 200)),
+    h("span", { class: "mono" }, r.value === null ? h("span", { class: "tag warn", title: "A record without a value: it deletes its key" }, "tombstone") : glimpse(r.value, 600))));
   e.ontoggle = () => {
     if (!e.open || e.childElementCount > 1) return;
     e.append(h("div", { class: "inside" }, part("Key", r.key), part("Value", r.value),

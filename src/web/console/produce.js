@@ -1,9 +1,9 @@
 // Writes records: one that the reader types, perhaps into the form of a schema, one that is sent again, or those of a file.
-import { formOf } from "./form.js";
-import { link, named } from "./schemas.js";
+import { checked, formOf } from "./form.js";
+import { link, named, shown } from "./schemas.js";
 import { shapeOf } from "./shapes.js";
 import { imported } from "./transfer.js";
-import { ask, bytes, choice, count, dialog, field, h, lines, meter, note, number, redraw, tick, url, v3 } from "./ui.js";
+import { ask, bytes, choice, count, dialog, field, h, indent, lines, meter, note, number, redraw, tick, url, v3 } from "./ui.js";
 
 const FILE_MOST = 256 << 20; // bytes; a file is read as a whole
 const BATCH = 1000, BATCH_TEXT = 4 << 20; // records and characters in one request
@@ -11,9 +11,9 @@ const BATCH = 1000, BATCH_TEXT = 4 << 20; // records and characters in one reque
 /** Any length; spreading all bytes over one call would break. */
 const base64 = (text) => btoa(Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join(""));
 
-/** A record (transfer.js) as REST v3 takes it. A key or value may also be {json, subject, version}; the JSON goes as it was typed. */
+/** A record (transfer.js) as REST v3 takes it. A key or value may also be {json, subject, version, message}; the JSON goes as it was typed. */
 function encode(r) {
-  const data = (b) => (b?.json ? `{"subject":${JSON.stringify(b.subject)},"schema_version":${b.version},"data":${b.json}}`
+  const data = (b) => (b?.json ? `{"subject":${JSON.stringify(b.subject)},"schema_version":${b.version},"message":${JSON.stringify(b.message ?? null)},"data":${b.json}}`
     : JSON.stringify(b && (b.base64 === undefined ? { type: "STRING", data: b.text } : { type: "BINARY", data: b.base64 })));
   const whole = (n) => (Number.isSafeInteger(n) && n >= 0 ? n : null);
   const rest = JSON.stringify({
@@ -33,11 +33,12 @@ async function send(topic, encoded) {
 // ---- one record ----
 
 function fields(from) {
-  const text = (b) => (b?.schema ? "" : b?.text ?? "");
-  const kept = (b, usual) => (b?.base64 === undefined && !b?.schema ? usual : "bytes, sent as they are");
+  const text = (b) => b?.decoded ?? (b?.schema ? "" : b?.text ?? "");
+  const kept = (b, usual) => (b?.decoded || (b?.base64 === undefined && !b?.schema) ? usual : "bytes, sent as they are");
+  const title = (name, b) => (b?.schema ? `${name}, as JSON for version ${b.schema.version} of ${shown(b.schema.subject)}` : name);
   return [
-    field("Key", { name: "key", class: "mono", value: text(from?.key), placeholder: kept(from?.key, "none") }),
-    field("Value", { name: "value", class: "mono", value: text(from?.value), placeholder: kept(from?.value) }, "textarea"),
+    field(title("Key", from?.key), { name: "key", class: "mono", value: text(from?.key), placeholder: kept(from?.key, "none") }),
+    field(title("Value", from?.value), { name: "value", class: "mono", value: from?.value?.decoded ? indent(from.value.decoded) : text(from?.value), placeholder: kept(from?.value) }, "textarea"),
     tick("A tombstone: no value; compaction then deletes the key", { name: "null", checked: from?.value === null }),
     field("Headers, a line each", { name: "headers", class: "mono short", placeholder: "name=value", value: (from?.headers ?? []).map((x) => `${x.name}=${text(x.value)}`).join("\n") }, "textarea"),
     field("Partition", { name: "partition", type: "number", min: 0, placeholder: "by the key" }),
@@ -62,12 +63,22 @@ async function write(topic, record) {
   return h("span", {}, "Written: ", h("a", { href: place }, `partition ${answer.partition_id}, offset ${number(answer.offset)}`));
 }
 
-/** What the reader leaves alone is sent byte for byte: a form knows no bytes, and has other line ends. */
+/** What the reader leaves alone is sent byte for byte: a form knows no bytes, and has other line ends. What had a schema keeps it. */
 export function sendAgain(topic, from) {
   if ([from.key, from.value, ...from.headers.map((x) => x.value)].some((b) => b?.size)) return note("Only the beginning of this record is here, so it cannot be sent again.", "error");
   const box = dialog(`Write to ${topic}`, "Write", fields(from), async (form) => {
     const record = typed(form);
-    for (const part of ["key", "value", "headers"]) if (form.get(part) === first.get(part) && (part !== "value" || (record.value && from.value))) record[part] = from[part];
+    const isKept = (part) => form.get(part) === first.get(part);
+    const asItWas = (x) => (x.value?.text === "" && from.headers.find((old) => old.name === x.name && old.value?.base64)) || x;
+    record.headers = isKept("headers") ? from.headers : record.headers.map(asItWas);
+    for (const part of ["key", "value"]) {
+      if (isKept(part) && (part === "key" || (record.value && from.value))) {
+        record[part] = from[part];
+      } else if (from[part]?.schema) {
+        record[part] &&= { ...from[part].schema, json: checked(record[part].text, `The ${part}`) };
+        record.headers = record.headers.filter((x) => x.name !== `__${part}_schema_id`); // the schema's id is now in front of the data
+      }
+    }
     note(await write(topic, record));
   });
   const first = new FormData(box.querySelector("form"));
@@ -91,22 +102,35 @@ function card(title, content, buttons, act) {
 
 // ---- by schema ----
 
+/** The form of a version. A Protobuf file with several messages gets a choice among them. */
+function versionForm(name, s) {
+  const shape = shapeOf(s), place = h("div", { class: "fields" });
+  const chooser = shape.messages?.size > 1 && choice(`${name} message`, `${name} message`, [...shape.messages.keys()].map((m) => [m, m]));
+  const message = () => (chooser ? chooser.lastChild.value : null);
+  let form;
+  const show = () => place.replaceChildren(...(form = formOf(shape.messages?.get(message()) ?? shape, name)).element);
+  if (chooser) chooser.onchange = show;
+  show();
+  return { elements: [chooser, place, h("a", { href: link(s.subject, s.version) }, `Version ${s.version} of ${shown(s.subject)}`)],
+    read: () => ({ subject: s.subject, version: s.version, message: message(), json: form.text() }) };
+}
+
 /** Puts the choice of a subject before a field; the form of its latest version then takes the field's place. read() gives null without one. */
 async function bySchema(name, plain, subjects, usual) {
-  const chooser = choice(`${name} format`, `${name} format`, [["", "text"], ...subjects.map((s) => [s, `schema of ${s}`])], usual);
+  const chooser = choice(`${name} format`, `${name} format`, [["", "text"], ...subjects.map((s) => [s, `schema of ${shown(s)}`])], usual);
   const place = h("div", { class: "fields" });
   let ready = null;
   const show = async () => {
     const subject = chooser.lastChild.value;
     plain.hidden = Boolean(subject);
     place.hidden = !subject;
-    const mine = (ready = subject ? ask(`/subjects/${named(subject)}/versions/latest?format=resolved`).then((s) => ({ s, form: formOf(shapeOf(s), name) })) : null);
-    const content = await mine?.then(({ s, form }) => [form.element, h("a", { href: link(subject, s.version) }, `Version ${s.version} of ${subject}`)], (e) => h("p", { class: "note error" }, e.message));
+    const mine = (ready = subject ? ask(`/subjects/${named(subject)}/versions/latest?format=resolved`).then((s) => versionForm(name, s)) : null);
+    const content = await mine?.then((form) => form.elements, (e) => h("p", { class: "note error" }, e.message));
     if (mine === ready) place.replaceChildren(...h("div", {}, content).childNodes);
   };
   chooser.onchange = show;
   await show();
-  return { elements: [chooser, plain, place], read: async () => ready?.then(({ s, form }) => ({ subject: s.subject, version: s.version, json: form.text() })) };
+  return { elements: [chooser, plain, place], read: async () => ready?.then((form) => form.read()) };
 }
 
 /** The card for one record. It offers the subjects whose names begin with the topic's. */

@@ -15,6 +15,8 @@ const LEVELS = {
 /** A subject in a path of the API. A browser would resolve "." and "..", so they get the name of their context. */
 export const named = (subject) => url(/^\.\.?$/.test(subject) ? `:.:${subject}` : subject);
 export const link = (subject, version) => `#/schemas/${url(subject)}${version ? `?version=${version}` : ""}`;
+/** A subject for the eye: blanks and characters that a page would hide, or that turn the text round, are spelled out. */
+export const shown = (subject) => subject.replace(/^ | $| (?= )|(?<= ) |[^\S ]|[\p{Cc}\p{Cf}]/gu, (c) => (c === " " ? "␣" : `\\u{${c.codePointAt(0).toString(16)}}`));
 export const readable = (s) => (s.schemaType === "PROTOBUF" ? s.schema.trimEnd() : indent(s.schema));
 
 /** For catch: a 404 becomes `instead`. */
@@ -29,7 +31,7 @@ export async function chooseLevel(subject) {
   const options = Object.entries(LEVELS).map(([level, means]) => [level, `${level}: ${means}`]);
   // Deleting the configuration would take the subject's other settings with it.
   if (subject && Object.keys(own).every((name) => name === "compatibilityLevel")) options.unshift(["", "as for all subjects"]);
-  dialog(subject ? `Compatibility of ${subject}` : "Compatibility of all subjects", "Set", [
+  dialog(subject ? `Compatibility of ${shown(subject)}` : "Compatibility of all subjects", "Set", [
     h("p", { class: "quiet" }, `It applies to versions that are registered from now on${subject ? "" : ", unless their subject has a level of its own"}.`),
     choice("Level", "level", options, own.compatibilityLevel ?? (options[0][0] && await levelOf(subject))),
   ], async (form) => {
@@ -58,7 +60,7 @@ function references(text) {
 export function register(from) {
   const result = h("div", { role: "status" });
   let edits = 0; // a verdict is only shown beside the text that it is about
-  const read = (form) => [form.get("subject") ?? from.subject, { schemaType: form.get("type"), schema: form.get("schema"), references: references(form.get("references")) }];
+  const read = (form) => [form.get("subject")?.trim() ?? from.subject, { schemaType: form.get("type"), schema: form.get("schema"), references: references(form.get("references")) }];
   /** Shows what speaks against the schema; gives whether it may be registered. */
   const check = async (form) => {
     const [subject, body] = read(form), asked = edits;
@@ -70,11 +72,11 @@ export function register(from) {
     if (asked !== edits) return fits;
     result.replaceChildren(h("div", {}, h("div", { class: fits ? "note good" : "note error" }, verdict, !fits && h("ul", {}, messages.map(reason))),
       latest && difference(readable(latest), readable(body))));
-    result.firstChild.firstChild.scrollIntoView({ block: "nearest" });
+    result.scrollIntoView({ block: "nearest" });
     return fits;
   };
-  const box = dialog(from ? `New version of ${from.subject}` : "Register a schema", "Register", [
-    !from && field("Subject", { name: "subject", required: true, placeholder: "orders-value, for the values of the topic orders" }),
+  const box = dialog(from ? `New version of ${shown(from.subject)}` : "Register a schema", "Register", [
+    !from && field("Subject", { name: "subject", required: true, pattern: ".*\\S.*", placeholder: "orders-value, for the values of the topic orders" }),
     choice("Format", "type", Object.entries(TYPES), from?.schemaType),
     field("Schema", { name: "schema", class: "mono tall", required: true, spellcheck: "false", value: from ? readable(from) : "" }, "textarea"),
     field("References, a line each", { name: "references", class: "mono short", spellcheck: "false", placeholder: "com.acme.Money = money 1",
@@ -83,9 +85,10 @@ export function register(from) {
   ], async (form) => {
     const [subject, body] = read(form);
     result.replaceChildren();
+    const had = await ask(`/subjects/${named(subject)}/versions`).catch(() => []);
     const made = await ask(`/subjects/${named(subject)}/versions`, "POST", body).catch(async (e) => (e.status !== 409 || (await check(form)) ? Promise.reject(e) : null));
     if (!made) return false;
-    note(`Registered with the id ${made.id}`);
+    note(had.includes(made.version) ? `Nothing new was registered: it is the same as version ${made.version}` : `Registered with the id ${made.id}`);
     if (location.hash === link(subject, made.version)) again();
     else location.hash = link(subject, made.version);
   });
@@ -108,10 +111,10 @@ export function register(from) {
  */
 export function remove(targets, gone) {
   const [{ subject, version }] = targets;
-  const what = targets.length > 1 ? count(targets.length, "subject") : version ? `version ${version} of ${subject}` : subject;
+  const what = targets.length > 1 ? count(targets.length, "subject") : version ? `version ${version} of ${shown(subject)}` : shown(subject);
   let rest = targets;
   dialog(`Delete ${what}?`, "Delete", [
-    targets.length > 1 && h("pre", { tabindex: "0" }, targets.map((t) => t.subject).join("\n")),
+    targets.length > 1 && h("pre", { tabindex: "0" }, targets.map((t) => shown(t.subject)).join("\n")),
     !targets.every((t) => t.deleted) && h("p", {}, "A deleted schema is no longer listed, but its id still works, so old records can be read."),
     tick("Delete for good: records with these ids can never be decoded again", { name: "permanent", required: targets.every((t) => t.deleted) }),
   ], async (data, form) => {
@@ -150,8 +153,8 @@ export async function subjects(query, left) {
   const level = h("button", { onclick: () => attempt(() => chooseLevel()) });
   const total = h("small");
   const list = table("Subjects", [
-    { head: every, class: "fit", cell: (s) => h("input", { type: "checkbox", "aria-label": `choose ${s.subject}`, checked: chosen.has(s.subject), onchange: (e) => choose([s], e.target.checked) }) },
-    { name: "Subject", class: "name", sort: (s) => s.subject, cell: (s) => [h("a", { href: link(s.subject) }, s.subject), s.deleted && h("span", { class: "tag warn" }, "deleted")] },
+    { head: every, class: "fit", cell: (s) => h("input", { type: "checkbox", "aria-label": `choose ${shown(s.subject)}`, checked: chosen.has(s.subject), onchange: (e) => choose([s], e.target.checked) }) },
+    { name: "Subject", class: "name", sort: (s) => s.subject, cell: (s) => [h("a", { href: link(s.subject) }, shown(s.subject)), s.deleted && h("span", { class: "tag warn" }, "deleted")] },
     { name: "Format", sort: (s) => s.type, cell: (s) => TYPES[s.type] ?? s.type },
     { name: "Version", number: true, sort: (s) => s.version, cell: (s) => s.version },
     { name: "Id", number: true, class: "wide", sort: (s) => s.id, cell: (s) => s.id },

@@ -3,17 +3,26 @@
 //   {kind: "string" | "number" | "boolean" | "null", type}     {kind: "enum", values}
 //   {kind: "list" | "map", of}                                 {kind: "record", fields}
 //   {kind: "union", branches: [{name, of, tagged}]}            {kind: "json"}: the reader types it as JSON
+//   {kind: "time", type}: a text, or its number
 //
 // and a field is {name, of, optional, about, usual}. `of` is a function that gives a shape, because types may contain themselves.
+import { parse } from "./ui.js";
 
 const JSON_TEXT = { kind: "json", type: "JSON" };
+
+/** What Avro's logical types are typed as. A decimal in quotes would be taken for its bytes. */
+function logical({ logicalType: name, type, scale }) {
+  if (/^(big-)?decimal$/.test(name) && ["bytes", "fixed"].includes(type)) return { kind: "number", type: `decimal${scale ? `, ${scale} digits after the point` : ""}`, isBytes: true };
+  const example = { date: "2026-01-31", time: "12:00:00", timestamp: "2026-01-31T12:00:00Z", local: "2026-01-31T12:00:00" }[/^(date|time|timestamp|local)(-|$)/.exec(name)?.[1]];
+  return example && ["int", "long"].includes(type) ? { kind: "time", type: `${example}, or a number (${name})` } : null;
+}
 
 function avro(schema) {
   const known = new Map();
   const fullName = (name, space) => (name.includes(".") || !space ? name : `${space}.${name}`);
   const plain = (name, type = name) => {
     const kind = { string: "string", bytes: "string", int: "number", long: "number", float: "number", double: "number", boolean: "boolean", null: "null" }[name];
-    return kind && { kind, type, name };
+    return typeof kind === "string" ? { kind, type, name } : null;
   };
   /** Walks the whole schema at once, since a name may be defined in a part that the form never shows. */
   function shape(t, space) {
@@ -23,21 +32,24 @@ function avro(schema) {
       const inner = shape(t.items ?? t.values, space);
       return { kind: t.type === "map" ? "map" : "list", name: t.type, of: () => inner };
     }
-    if (!["record", "error", "enum", "fixed"].includes(t.type)) return plain(t.type, t.logicalType) ?? shape(t.type, space);
+    if (!["record", "error", "enum", "fixed"].includes(t.type)) {
+      return logical(t) ? { ...logical(t), name: t.type } : plain(t.type, t.logicalType) ?? shape(t.type, space);
+    }
     const name = fullName(t.name, t.namespace ?? space);
-    const made = t.symbols ? { kind: "enum", values: t.symbols } : t.fields ? { kind: "record" } : { kind: "string", type: `${t.size} bytes` };
+    const made = t.symbols ? { kind: "enum", values: t.symbols } : t.fields ? { kind: "record" } : logical(t) ?? { kind: "string", type: `${t.size} bytes` };
     known.set(name, Object.assign(made, { name }));
     made.fields = t.fields?.map((f) => {
       const inner = shape(f.type, name.replace(/\.?[^.]*$/, ""));
-      return { name: f.name, of: () => inner, about: f.doc, usual: f.default };
+      const isLeftOut = inner.isBytes && f.default !== undefined; // its default is written as bytes
+      return { name: f.name, of: () => inner, about: f.doc, usual: f.default, optional: isLeftOut };
     });
     return made;
   }
-  return shape(JSON.parse(schema), "");
+  return shape(parse(schema), "");
 }
 
 function jsonSchema(schema) {
-  const root = JSON.parse(schema);
+  const root = parse(schema);
   const follow = (s) => {
     for (let steps = 0; /^#(\/|$)/.test(s?.$ref) && steps < 200; steps++) {
       s = s.$ref.split("/").slice(1).reduce((at, name) => at?.[name.replaceAll("~1", "/").replaceAll("~0", "~")], root);
@@ -58,7 +70,7 @@ function jsonSchema(schema) {
   return shape(root);
 }
 
-/** The file's first message. The text is the registry's canonical one, with a declaration on each line. */
+/** The file's first message, with all of them in `messages`, by their full names. The text is the registry's canonical one, with a declaration on each line. */
 function protobuf(schema) {
   const known = new Map(), open = [];
   const space = /^package (.*);/m.exec(schema)?.[1];
@@ -75,7 +87,7 @@ function protobuf(schema) {
     const [, what, name] = /^(message|enum|oneof) (\w+) \{/.exec(line) ?? [];
     const [, label, key, type, member] = /^(?:(optional|required|repeated) )?(?:map<(\w+), ?)?([\w.]+)>? (\w+) = \d/.exec(line) ?? [];
     if (what === "message" || what === "enum") {
-      const made = { kind: what === "enum" ? "enum" : "record", fields: [], values: [], scope: scope ? `${scope}.${name}` : name, top: !inside };
+      const made = { kind: what === "enum" ? "enum" : "record", fields: [], values: [], scope: scope ? `${scope}.${name}` : name };
       known.set(`.${made.scope}`, made);
       if (!line.endsWith("}")) open.push(made);
     } else if (line.endsWith("{")) {
@@ -89,7 +101,8 @@ function protobuf(schema) {
       inside?.fields?.push({ name: member, optional: label !== "required", of: key || label === "repeated" ? () => ({ kind: key ? "map" : "list", of }) : of });
     }
   }
-  return [...known.values()].find((m) => m.top && m.kind === "record") ?? JSON_TEXT;
+  const messages = new Map([...known.values()].filter((m) => m.kind === "record").map((m) => [m.scope, m]));
+  return { ...(messages.values().next().value ?? JSON_TEXT), messages };
 }
 
 /** version: as the registry gives it with format=resolved. */

@@ -2,7 +2,7 @@
 import { again } from "./app.js";
 import { difference } from "./diff.js";
 import { live } from "./live.js";
-import { TYPES, absent, chooseLevel, levelOf, link, named, readable, register, remove } from "./schemas.js";
+import { TYPES, absent, chooseLevel, levelOf, link, named, readable, register, remove, shown } from "./schemas.js";
 import { ask, attempt, choice, count, h, note, redraw, refusal, remember, table, tabs, time, url } from "./ui.js";
 
 const USERS_MOST = 200; // schemas that reference this one; each takes a request
@@ -24,8 +24,10 @@ function versionChoice(label, name, versions, now) {
 
 function text(s) {
   const copy = () => attempt(() => navigator.clipboard.writeText(readable(s)).then(() => note("Copied")));
-  return [h("pre", { class: "whole" }, readable(s)), h("div", { class: "bar" }, h("button", { onclick: copy }, "Copy the schema")),
-    contract(s).map(([name, part]) => [h("h2", {}, name), h("pre", { class: "whole" }, part)])];
+  const whole = (content) => h("pre", { class: "whole", tabindex: "0" }, content);
+  // A page by plain HTTP has no clipboard.
+  return [whole(readable(s)), navigator.clipboard && h("div", { class: "bar" }, h("button", { onclick: copy }, "Copy the schema")),
+    contract(s).map(([name, part]) => [h("h2", {}, name), whole(part)])];
 }
 
 async function changes(s, versions, query) {
@@ -43,7 +45,7 @@ async function relatives(s) {
   const ids = await ask(`/subjects/${named(s.subject)}/versions/${s.version}/referencedby`).catch(absent([]));
   const users = await Promise.all(ids.slice(0, USERS_MOST).map((id) => ask(`/schemas/ids/${id}/versions?subject=${url(context)}`).catch(() => [])));
   const columns = [
-    { name: "Subject", class: "name", cell: (r) => h("a", { href: link(r.subject.startsWith(":.") ? r.subject : context + r.subject, r.version) }, r.subject) },
+    { name: "Subject", class: "name", cell: (r) => h("a", { href: link(r.subject.startsWith(":.") ? r.subject : context + r.subject, r.version) }, shown(r.subject)) },
     { name: "Version", number: true, cell: (r) => r.version },
   ];
   return h("div", { class: "halves" },
@@ -67,7 +69,7 @@ export async function subject([name, part], query, left) {
   const leave = (to) => (location.hash === to ? again() : (location.hash = to));
   const removeVersion = () => remove([{ subject: name, version: s.version, deleted }], () => leave(all.length > 1 ? link(name) : "#/schemas"));
   return h("section", {},
-    h("div", { class: "bar" }, h("h1", {}, name, " ", h("small", {}, present.length ? count(present.length, "version") : "deleted")), level,
+    h("div", { class: "bar" }, h("h1", {}, shown(name), " ", h("small", {}, present.length ? count(present.length, "version") : "deleted")), level,
       h("button", { class: "danger", onclick: () => remove([{ subject: name, deleted: !present.length }], () => leave("#/schemas")) }, "Delete"),
       h("button", { class: "main", onclick: () => register({ ...s, subject: name }) }, "New version")),
     h("div", { class: "bar filters" }, versionChoice("Version", "version", versions, s.version),

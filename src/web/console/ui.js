@@ -52,7 +52,7 @@ async function reason(answer) {
 }
 
 /** JSON, in which a whole number that JavaScript cannot hold stays as it was written. */
-const parse = (text) => JSON.parse(text, (_, v, c) => (typeof v === "number" && !Number.isSafeInteger(v) && /^-?\d+$/.test(c?.source ?? "") ? c.source : v));
+export const parse = (text) => JSON.parse(text, (_, v, c) => (typeof v === "number" && !Number.isSafeInteger(v) && /^-?\d+$/.test(c?.source ?? "") ? c.source : v));
 
 /** With the first the door leaves the login to the console. */
 const headers = { "X-Requested-With": "console", "Content-Type": "application/json" };
@@ -136,6 +136,8 @@ export function time(ms) {
 
 export const count = (n, one, many = `${one}s`) => `${number(n)} ${n === 1 ? one : many}`;
 
+const INDENTED = 40; // levels; without a limit the text would grow with the square of its depth
+
 /** JSON with line breaks, and each number as it was written. */
 export function indent(text) {
   try {
@@ -144,7 +146,7 @@ export function indent(text) {
     return text;
   }
   let depth = 0;
-  const pad = () => `\n${"  ".repeat(depth)}`;
+  const pad = () => (depth > INDENTED ? "" : `\n${"  ".repeat(depth)}`);
   return text.replace(/"(?:\\.|[^"\\])*"|[[{]\s*[\]}]|[[{\]},:]|\s+/g, (t) => {
     if (/^\s/.test(t)) return "";
     if (t === ",") return `,${pad()}`;

@@ -36,7 +36,7 @@ async function register(page, subject, schema, references = "") {
 
 async function written(page, offset) {
   await press(page, "Write");
-  await page.getByRole("link", { name: `partition 0, offset ${offset}` }).waitFor();
+  await page.locator("main").getByRole("link", { name: `partition 0, offset ${offset}` }).waitFor();
 }
 
 tell({
@@ -63,6 +63,8 @@ tell({
     await text.fill(order({ name: "coupon", type: "string", default: "" }));
     await confirm(page, "Check");
     await page.getByText("It is compatible (BACKWARD).").waitFor();
+    const [diff, bar] = await Promise.all([page.getByRole("region", { name: "Difference" }), page.locator("dialog .bar")].map((e) => e.boundingBox()));
+    check(diff.y + diff.height <= bar.y + 1, "the difference is out of sight");
     await confirm(page, "Register");
     await heading(page, "2 versions");
 
@@ -179,5 +181,34 @@ tell({
     await page.keyboard.type("3");
     await page.getByLabel("kind").selectOption("HOLD");
     await written(page, 0);
+    await page.getByLabel("Value message").selectOption("web.Scroll");
+    await box("by").fill("4");
+    await written(page, 1);
+    await go(page, "#/topics/clicks/messages", "clicks");
+    await page.getByText('{"by":4}').click();
+    await page.getByText("message web.Scroll").waitFor();
+    await press(page, "Send again");
+    await box(/^Value, as JSON/).fill('{"by":5}');
+    await judge(page, "a decoded record that is edited");
+    await confirm(page, "Write");
+    await closed(page);
+
+    await go(page, "#/topics/bills/write", "bills");
+    await box("price").fill("12.50");
+    await box("day").fill("2026-01-31");
+    await written(page, 0);
+
+    await go(page, "#/topics/odd/messages", "odd");
+    await page.getByText("····c·").click();
+    await page.getByText("00 00 00 00 63 02").waitFor();
+    await page.getByText("[[[[").click();
+    await page.getByRole("button", { name: "Send again" }).nth(1).waitFor();
+    await go(page, "#/schemas", "Schemas");
+    await page.getByRole("link", { name: "\\u{202e}a" }).waitFor();
+    await press(page, "␣", "link");
+    await heading(page, "␣");
+    await press(page, "New version");
+    await confirm(page, "Register");
+    await page.getByText("Nothing new was registered").waitFor();
   },
 });
