@@ -166,6 +166,11 @@ static void survey(struct schema_reader *r, struct metadata_response *m) {
     r->surveyed_ms = clock_mono_ms();
 }
 
+static int16_t tell_unconfirmed(struct schema_reader *r, int32_t leader) {
+    return schema_fail(&r->client, KERR_NETWORK_EXCEPTION,
+                       "no other replica confirms that broker %d still leads " SCHEMAS_TOPIC, leader);
+}
+
 static bool still_leads(struct schema_reader *r) {
     struct metadata_response m;
     if (!r->is_located || r->is_unconfirmed || clock_mono_ms() > r->surveyed_ms + SURVEY_MS) return false;
@@ -228,6 +233,9 @@ static int16_t locate(struct schema_reader *r) {
     survey(r, &m);
     const partition *newest = m.topics->partitions;
     if (r->is_located && newest->leader_epoch == p->leader_epoch) return 0;
+    /* an earlier leader lacks some of what has been read */
+    if (r->is_unconfirmed && newest->leader_epoch < p->leader_epoch)
+        return tell_unconfirmed(r, newest->leader_id);
     p->leader = newest->leader_id;
     p->leader_epoch = newest->leader_epoch;
     code = p->leader < 0 ? schema_refused(&r->client, KERR_LEADER_NOT_AVAILABLE)
@@ -304,9 +312,7 @@ int16_t schema_reader_catch_up(struct schema_reader *r) {
     if (!code && r->place.exists) code = read_on(r);
     r->is_located = !code && r->place.exists;
     if (client_retriable(code)) schema_doubt(&r->client);
-    if (!code && r->is_unconfirmed)
-        schema_fail(&r->client, KERR_NETWORK_EXCEPTION,
-                    "no other replica confirms that broker %d still leads " SCHEMAS_TOPIC, r->place.leader);
+    if (!code && r->is_unconfirmed) tell_unconfirmed(r, r->place.leader);
     arena_reset(&r->client.admin.arena);
     return code;
 }

@@ -375,7 +375,8 @@ def a_leader_that_is_cut_off_is_left():
         print(f"advertised.listeners=CONTROLLER://{nodes[1].controller},CABLE://{cable.address}", file=out)
     with open(old.properties, "a", encoding="utf-8") as out:
         print(f"controller.listener.names=CABLE\ncontroller.quorum.voters=1@{cable.address}", file=out)
-    with nodes, Door(old.bootstrap) as one, Door(old.bootstrap) as two, Door(nodes[3].bootstrap) as three:
+    way, hasty = Cable(old.port), ("-X", "ottla.rest.schemas.timeout.ms=1000")
+    with nodes, Door(old.bootstrap, *hasty) as one, Door(way.address) as two, Door(nodes[3].bootstrap) as three:
         reader, writer, other = (Registry(door.address) for door in (one, two, three))
         topic = {"name": "_schemas", "numPartitions": -1, "replicationFactor": -1, "configs": [{"name": "cleanup.policy", "value": "compact"}],
                  "assignments": [{"partitionIndex": 0, "brokerIds": [2, 3, 4]}]}  # fmt: skip
@@ -389,14 +390,17 @@ def a_leader_that_is_cut_off_is_left():
         equal(settled(lambda: reader.get("/schemas/ids/2/subjects")), ["b"], "the first answer after that")
         equal(settled(lambda: writer.register("c", '"int"')), 3, "the next id")
         equal(run([ottla_binary(), "schema", "list", "-b", old.bootstrap]).split(), ["a", "b", "c"], "a command")
-        old.kill()
+        way.is_cut = True
         equal(settled(lambda: writer.register("d", '"long"')), 4, "without the only address that the door was given")
 
         leader = nodes[nodes[3].partitions("_schemas")[0]["leaderId"]]
         for node in (nodes[1], nodes[7 - leader.id]):
             node.kill()
-        check(other.get("/schemas/ids/5") in AWAY, "an id is said to be missing on the word of a leader that is alone")
+        check(reader.get("/schemas/ids/5") in AWAY, "an id is said to be missing on the word of a leader that is alone")
         equal(run([ottla_binary(), "schema", "list", "-b", leader.bootstrap]).split(), ["a", "b", "c", "d"], "a command takes what there is")
+        leader.kill()
+        wait_for(lambda: reader.get("/schemas/ids/5") in AWAY and "broker 2 still leads" in reader.own.message, "the old leader", 60)
+        equal(settled(lambda: reader.get("/schemas/ids/2/subjects")), ["b"], "what the old leader lacks")
 
 
 @case(seconds=300, needs=())
