@@ -155,6 +155,24 @@ def deletion_and_references():
 
 
 @case(needs=())
+def an_imported_protobuf_file_may_lack_an_import():
+    """Confluent's registry accepts it, so it is among those that come from there."""
+    text = 'syntax = "proto3";\n\nimport "%s";\n\nmessage M {\n  %s b = 1;\n}\n'
+    base = {"schemaType": "PROTOBUF", "references": [reference("base.proto", "base")]}
+    with registry() as (r, _):
+        equal(r.register("base", 'syntax = "proto3"; message Base {}', schemaType="PROTOBUF"), 1, "the id")
+        check(r.register("s", text % ("other.proto", "Base"), **base) == 42201 and "other.proto" in r.own.message, "a new one")
+        r.expect(
+            ("PUT /mode/s", {"mode": "IMPORT"}, {}),
+            ("POST /subjects/s/versions", body(text % ("other.proto", "Base"), id=7, **base), {"id": 7}),
+            ("PUT /mode/s", {"mode": "READWRITE"}, {}),
+            ("GET /schemas/ids/7?findTags=*", {"schema": text % ("other.proto", "Base")}),
+            ("POST /subjects/s/versions", body(text % ("base.proto", "int32"), **base), 40901),
+            ("POST /subjects/s/versions", body(text % ("base.proto", "Base"), **base), {"version": 2}),
+        )
+
+
+@case(needs=())
 def levels_and_configurations():
     """Version 1 has a as a string, and version 2 has no a: a new a of another type conflicts only with version 1."""
     with registry() as (r, _):

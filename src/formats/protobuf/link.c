@@ -82,6 +82,9 @@ static struct pb_list imported_files(struct pb_build *b, bool only_visible) {
             if ((!only_visible || !at || i->kind == PB_PUBLIC) &&
                 !hashmap_put(&seen, &i->file, sizeof(void *), i))
                 pb_push(b, &files, i->file);
+        PB_EACH (struct pb_import, i, ((struct pb_file *)files.at[at])->unimported)
+            if (!only_visible && !hashmap_put(&seen, &i->file, sizeof(void *), i))
+                pb_push(b, &files, i->file);
         if (files.count > FILES_MAX)
             pb_fail(b, OE_LIMIT, "the schema imports over %d files, directly or not", FILES_MAX);
     }

@@ -8,9 +8,13 @@
 #include "base/hashmap.h"
 #include "formats/protobuf/steps.h"
 
+#define STAND_IN "google/protobuf/empty.proto" /* for an import that is missing */
+
 static void free_file(struct schema *s) {
     struct pb_file *file = (struct pb_file *)s;
     PB_EACH (struct pb_import, i, file->imports)
+        if (i->file) schema_release(&i->file->schema);
+    PB_EACH (struct pb_import, i, file->unimported)
         if (i->file) schema_release(&i->file->schema);
     arena_free(&file->arena);
     free(file);
@@ -46,7 +50,8 @@ static void add_indirect_references(struct hashmap *files, const struct schema_s
     hashmap_free(&seen);
 }
 
-/* Gives each import its file, and drops those that repeat an earlier one. */
+/* Gives each import its file, and drops those that repeat an earlier one. Confluent's registry skips an
+ * import that is missing, and looks for types in all references. So a stored file may do both. */
 static void find_imports(struct pb_build *b, const struct schema_source *source) {
     struct hashmap files, done;
     hashmap_init(&files, (uintptr_t)b->file);
@@ -67,6 +72,7 @@ static void find_imports(struct pb_build *b, const struct schema_source *source)
             has_indirect = true;
             file = hashmap_get(&files, i->name, len);
         }
+        if (!file && err == OE_NOTFOUND && source->stored) err = pb_builtin(STAND_IN, &file, b->why);
         if (file)
             pb_push(b, &b->file->imports, i);
         else if (err == OE_NOTFOUND)
@@ -76,6 +82,15 @@ static void find_imports(struct pb_build *b, const struct schema_source *source)
         else
             b->err = err;
         if (file && !b->err) i->file = (struct pb_file *)schema_hold(&file->schema);
+    }
+    for (size_t r = 0; source->stored && r < source->reference_count && !b->err; r++) {
+        const struct schema_reference *reference = &source->references[r];
+        size_t len = strlen(reference->name);
+        if (hashmap_get(&done, reference->name, len)) continue;
+        struct pb_import *i = pb_add(b, &b->file->unimported, sizeof *i);
+        if (i && !b->err)
+            *i = (struct pb_import){pb_copy(b, reference->name, len), PB_PRIVATE,
+                                    (struct pb_file *)schema_hold(reference->schema)};
     }
     hashmap_free(&files);
     hashmap_free(&done);

@@ -85,12 +85,15 @@ static void walk_scope(struct walk *w, const struct pb_message *scope) {
 
 int pb_walk_tags(struct tagger *t, const struct schema *s, const struct strbuf *text, struct strbuf *out,
                  struct schema_problem *why) {
-    const struct pb_list *imports = &pb_file_of(s)->imports;
-    struct schema_reference *references = tagger_new(t, ((size_t)imports->count + 1) * sizeof *references);
+    const struct pb_list *imports = &pb_file_of(s)->imports, *others = &pb_file_of(s)->unimported;
+    struct schema_reference *references =
+        tagger_new(t, ((size_t)imports->count + (size_t)others->count + 1) * sizeof *references);
     struct schema_source source = {SCHEMA_PROTOBUF, strbuf_str(text), text->len, references, .stored = true};
     struct pb_file *file;
     if (!references) return 0;
     PB_EACH (const struct pb_import, i, *imports)
+        references[source.reference_count++] = (struct schema_reference){i->name, &i->file->schema};
+    PB_EACH (const struct pb_import, i, *others)
         references[source.reference_count++] = (struct schema_reference){i->name, &i->file->schema};
     int err = pb_file_make(&source, false, &file, why);
     if (err) return err;
