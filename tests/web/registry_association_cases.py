@@ -55,6 +55,8 @@ def a_topic_finds_its_subjects():
                 topic("z", link("alone"), resourceId=None), topic("z", link("alone", "key"), resourceId="id-x"),
                 topic("z", link("alone"), resourceType="table"), topic("z", link("alone\0")))),
             ("PUT /associations/resources/id-x", topic("x", link("alone")), 42212),
+            ("GET /associations/resources/id-x?lifecycle=weak", 42212),
+            ("GET /schemas?lifecycle=weak", 42212),
             ("PUT /associations/resources/other", topic("x", link("shared")), 42212),
         )  # fmt: skip
         for path, wanted in {"resources/-/a.b": [":.eu:a.b-key", "own"], "resources/eu/a.b?associationType=value": ["own"],

@@ -36,6 +36,15 @@ static bool fits(const struct association *x, const struct filter *f) {
            is_among(association_lifecycle(x), f->lifecycles);
 }
 
+/* NONE selects subjects without an association. */
+static void check_lifecycles(struct ask *k, const json_t *words) {
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        const char *word = json_string_value(json_array_get(words, i));
+        if (strcmp(word, "STRONG") != 0 && strcmp(word, "WEAK") != 0 && strcmp(word, "NONE") != 0)
+            association_refuse(&k->answer, "lifecycle", "must be STRONG or WEAK");
+    }
+}
+
 /* Those that fit and that the user may see, as registry_associations returns them. */
 static const struct association **find(struct ask *k, const struct filter *f) {
     const struct resource *r = &f->resource;
@@ -45,6 +54,7 @@ static const struct association **find(struct ask *k, const struct filter *f) {
                                           ? registry_associations(k->snapshot, BY_NOTHING, "")
                                           : registry_associations(k->snapshot, BY_RESOURCE_NAME, r->name);
     size_t n = 0, kept = 0;
+    check_lifecycles(k, f->lifecycles);
     for (size_t i = 0; list[i]; i++)
         if (fits(list[i], f)) list[n++] = list[i];
     const char **asked = xcalloc(2 * n + 1, sizeof *asked), **seen = asked + n;
@@ -115,6 +125,7 @@ bool associations_select(struct ask *k, const char *subject, struct json *member
         !call_text(q, "lifecycle", NULL))
         return true;
     json_t *lifecycles = call_values(q, "lifecycle");
+    check_lifecycles(k, lifecycles);
     const struct association **list = find_as_asked(k, (struct filter){.subject = subject}, false);
     bool is_wanted = !list[0] && json_array_size(lifecycles) && is_among("NONE", lifecycles);
     for (size_t i = 0; list[i]; i++) {
