@@ -191,7 +191,9 @@ static bool may_replace(struct run *u, const struct association_step *s, const s
                                x->resource.name);
     if (!same_subject)
         return association_refuse(u->answer, "subject", "subject of association cannot be changed");
-    return !old->is_frozen || !x->is_frozen || refuse_frozen(u, old);
+    if (old->is_frozen != x->is_frozen)
+        return association_refuse(u->answer, "frozen", "frozen attribute of association cannot be changed");
+    return !old->is_frozen || refuse_frozen(u, old);
 }
 
 static bool may_share(struct run *u, const struct association *old, const struct association *x) {
@@ -227,7 +229,7 @@ static bool associate(struct run *u, const struct association_step *s, const str
     if (!registry_has(u->fork, x.subject, false)) return association_refuse_no_version(a, x.subject);
     association_answer_add(u->result, &x,
                            s->has_draft ? registry_version(u->fork, x.subject, a->version, false) : NULL);
-    if (!old || old->is_strong != x.is_strong || old->is_frozen != x.is_frozen) association_put(a, &x, true);
+    if (!old || old->is_strong != x.is_strong) association_put(a, &x, true);
     return catch_up(u);
 }
 

@@ -2,12 +2,12 @@
  * derive it from the topic's name. Confluent calls the topic a resource. No I/O; any thread.
  *
  * Its rules differ in each of Confluent's releases. These are those of 8.2.0, which its clients' tests rely
- * on, with the defaults that later releases have added:
+ * on, with the defaults of later releases and their rule 4:
  *
  *   1. A resource's id has at most one association of each type, and that never changes its subject.
  *   2. A subject that has an association has a version that is not deleted.
  *   3. A strong association is the only one of its subject, and may take the subject along when it goes.
- *   4. A frozen one is strong, and goes only with its subject. */
+ *   4. A frozen one is strong and frozen from its creation on, and goes only with its subject. */
 #ifndef OTTLA_REGISTRY_ASSOCIATION_H
 #define OTTLA_REGISTRY_ASSOCIATION_H
 

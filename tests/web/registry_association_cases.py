@@ -6,7 +6,7 @@ from lib.broker import Broker, free_port
 from lib.case import case, equal, main, wait_for
 from lib.door import AUTHORIZER, Door, allow
 from lib.sasl import Guarded
-from lib.subjects import Registry, avro, basic, compact, read_topic, reference, registry
+from lib.subjects import Registry, avro, basic, read_topic, reference, registry
 
 ONE, TWO = avro("R", "a"), avro("R", "a", "b")
 
@@ -66,7 +66,11 @@ def a_topic_finds_its_subjects():
             equal(subjects(r, path), wanted, path)
         equal([[(s["subject"], len(s.get("associations", ()))) for s in r.get(f"/schemas?lifecycle={which}")] for which in ("WEAK", "NONE")],
               [[("shared", 2)], [("alone", 0)]], "schemas by their associations")
-        equal(outcomes(r, "batchMutate", topic("z", link("alone", opType="CREATE")), topic("w", link("own", opType="UPSERT")),
+        before, = r.get("/associations/resources/id-a.b?associationType=value")
+        r.expect(("PUT /associations/resources/id-a.b", topic("a.b", link(frozen=True)), 42212),
+                 ("PUT /associations/resources/id-a.b", topic("a.b", link(lifecycle="WEAK")), {}))
+        equal([{**a, "updateTs": 0} for a in r.get("/associations/subjects/own")], [{**before, "lifecycle": "WEAK", "updateTs": 0}], "a change")
+        equal(outcomes(r, "batchMutate", topic("z", link("alone", opType="CREATE")), topic("w", link(":.eu:a.b-key", opType="UPSERT")),
                        topic("z", link(opType="DELETE"), link("alone", "key", opType="CREATE", lifecycle="STRONG")), topic("w", link("alone"))),
               [["alone"], 40905, ["alone"], 42212], "a batch of changes")
         equal(outcomes(r, "batchGet", {"resourceId": "id-z", "associationTypes": ["key"]}, {"resourceName": "w", "resourceNamespace": "-"}, {}),
@@ -97,11 +101,10 @@ def deletion_and_the_records():
                 ("DELETE /associations/resources/id-t?cascadeLifecycle=true", 42206),
                 ("DELETE /subjects/user", [1]),
                 ("DELETE /subjects/user?permanent=true", [1]),
-                ("PUT /associations/resources/id-t", topic("t", link(frozen=False)), {"resourceName": "t"}),
+                ("PUT /associations/resources/id-t", topic("t", link(frozen=False)), 42212),
                 ("DELETE /associations/resources/id-t?cascadeLifecycle=true&dryRun=true", None),
             )
-            now, = other.get("/associations/subjects/s")
-            equal(compact({**now, "updateTs": 0}), compact({**made, "frozen": False, "updateTs": 0}), "thawed")
+            equal(other.get("/associations/subjects/s"), [made], "unchanged")
             r.expect(
                 ("PUT /mode", {"mode": "READONLY"}, {}),
                 ("DELETE /associations/resources/id-t", 42205),
