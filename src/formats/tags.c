@@ -26,7 +26,7 @@ void *tagger_new(struct tagger *t, size_t size) {
 
 static const char *copy(struct tagger *t, const char *text) {
     char *to = tagger_new(t, strlen(text) + 1);
-    return to ? memcpy(to, text, strlen(text)) : "";
+    return to ? memcpy(to, text, strlen(text) + 1) : "";
 }
 
 size_t tagger_enter(struct tagger *t, const char *step) {
@@ -57,6 +57,12 @@ static struct schema_tag **append_new(struct tagger *t, struct schema_tag **last
     return last;
 }
 
+static bool are_same(const struct schema_tag *a, const struct schema_tag *b) {
+    for (; a && b; a = a->next, b = b->next)
+        if (strcmp(a->name, b->name) != 0) return false;
+    return !a && !b;
+}
+
 /* A field's key includes the NUL after its path. */
 static size_t key_len(const char *path, bool is_field) { return strlen(path) + is_field; }
 
@@ -75,12 +81,13 @@ bool tagger_visit(struct tagger *t, unsigned place, struct schema_tag **tags) {
     last = append_new(t, last, *tags, &seen);
     for (const struct change *c = changes; c; c = c->next) last = append_new(t, last, c->tags->first, &seen);
     hashmap_free(&seen);
+    bool differ = !are_same(*tags, first);
     *tags = first;
     if (t->last && (*t->last = tagger_new(t, sizeof **t->last))) {
         **t->last = (struct schema_tags){.path = copy(t, path), .is_field = is_field, .first = first};
         t->last = &(*t->last)->next;
     }
-    return changes;
+    return changes && differ;
 }
 
 void tagger_visit_object(struct tagger *t, unsigned place, struct tree *object) {

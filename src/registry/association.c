@@ -133,13 +133,12 @@ static void index_in(struct pmap *all, enum association_index index, const char 
         item_release(set);
 }
 
+/* A removal frees x in its last step, unless a snapshot has it. */
 static void index_item(struct pmap *all, struct item *x, bool adds) {
-    item_hold(x);
     index_in(all, BY_SUBJECT, x->association.subject, x, adds);
     index_in(all, BY_RESOURCE_ID, x->association.resource.id, x, adds);
     index_in(all, BY_RESOURCE_NAME, x->association.resource.name, x, adds);
     index_in(all, BY_NOTHING, "", x, adds);
-    item_release(x);
 }
 
 static const char *text_of(const json_t *x, const char *name) {

@@ -81,6 +81,7 @@ def paths_in_json_schema_and_protobuf():
         equal(text(r, "j"), schema, "without them again")
 
         equal([r.register("p", proto, schemaType="PROTOBUF"), found(r, "p")], [3, [field("Order.Item.name", "old")]], "Protobuf")
+        equal(r.register("p", proto, schemaType="PROTOBUF", propagateSchemaTags=True), 3, "the tags that it has")
         tags = [record(".Order", "A"), field("Order.m", "B"), field("Order.Item.pay.card", "secret"), field("Order.Item.name", "new")]
         r.expect(("POST /subjects/p/versions/1/tags", {"tagsToAdd": tags}, {"version": 2}))
         tags = [record("Order", "A"), tags[1], field("Order.Item.card", "secret"), field("Order.Item.name", "old", "new")]

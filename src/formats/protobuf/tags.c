@@ -13,8 +13,9 @@ struct walk {
 /* What follows the option's name in a piece of it: "" or ".tags". NULL: it is another option. */
 static const char *piece_of(const struct pb_value *v, const char *option) {
     const char *name = v->name + 1 + (v->name[0] && v->name[1] == '.');
-    size_t len = strlen(option + 1);
-    if (*v->name != '(' || strncmp(name, option + 1, len) != 0) return NULL;
+    const char *wanted = option + 1;
+    size_t len = strlen(wanted);
+    if (*v->name != '(' || strncmp(name, wanted, len) != 0) return NULL;
     return name[len] || v->kind == PB_BRACES ? name + len : NULL;
 }
 
