@@ -221,26 +221,6 @@ const struct decoded_part *record_schemas_decode(struct record_schemas *s, const
 
 /* ---- encoding ---- */
 
-/* Looks among the messages that `at` holds, and in those, for the full name. */
-static bool find_message(const struct schema *schema, const char *name, struct message_indexes *at,
-                         struct strbuf *scratch) {
-    if (at->count == MESSAGE_INDEXES_MAX) return false;
-    for (at->at[at->count++] = 0; strbuf_reset(scratch), schema_name(schema, at, scratch);
-         at->at[at->count - 1]++) {
-        if (strncmp(name, strbuf_str(scratch), scratch->len) != 0) continue;
-        if (!name[scratch->len]) return true;
-        if (name[scratch->len] == '.' && find_message(schema, name, at, scratch)) return true;
-    }
-    at->count--;
-    return false;
-}
-
-/* Sets s->message. name: NULL for the first. */
-static bool choose_message(struct record_schemas *s, const struct schema *schema, const char *name) {
-    s->message = (struct message_indexes){!name};
-    return !name || (schema->type == SCHEMA_PROTOBUF && find_message(schema, name, &s->message, &s->scratch));
-}
-
 int record_schemas_choose(struct record_schemas *s, const char *topic, bool is_key) {
     const char *option = is_key ? "key-schema" : "value-schema", *which = cli_get(s->c, option);
     struct side *side = &s->sides[is_key];
@@ -260,7 +240,7 @@ int record_schemas_choose(struct record_schemas *s, const char *topic, bool is_k
     if (!side->schema) status = cli_fail("--%s %s: %s", option, which, schema_link_explain(&s->link, &q));
     free(subject);
     if (status) return status;
-    if (choose_message(s, side->schema, side->message)) return 0;
+    if (schema_find_message(side->schema, side->message, &s->message)) return 0;
     return cli_fail("schema %d has no Protobuf message with the full name '%s'", side->id, side->message);
 }
 
@@ -283,7 +263,8 @@ const char *record_schemas_encode(struct record_schemas *s, const struct record_
     } else {
         return NULL;
     }
-    if (!choose_message(s, schema, message)) return misfit(s, json->is_key, id, "it has no such message");
+    if (!schema_find_message(schema, message, &s->message))
+        return misfit(s, json->is_key, id, "it has no such message");
     struct schema_problem why;
     struct schema_data data = {&s->message, json->bytes, json->len, .plain = true};
     strbuf_reset(&side->bytes);

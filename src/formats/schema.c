@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "formats/avro/avro.h"
@@ -80,6 +81,26 @@ bool schema_reads(const struct schema *reader, const struct schema *writer,
 
 bool schema_name(const struct schema *s, const struct message_indexes *message, struct strbuf *out) {
     return formats[s->type]->name(s, message, out);
+}
+
+/* Goes through the messages of the file, and into each whose name begins the one that is wanted. */
+bool schema_find_message(const struct schema *s, const char *name, struct message_indexes *at) {
+    struct strbuf text;
+    bool is_found = !name;
+    *at = (struct message_indexes){1};
+    strbuf_init(&text, SCHEMA_TEXT_MAX);
+    while (!is_found && s->type == SCHEMA_PROTOBUF && schema_name(s, at, &text)) {
+        bool begins = !strncmp(name, strbuf_str(&text), text.len);
+        if (begins && !name[text.len])
+            is_found = true;
+        else if (begins && name[text.len] == '.' && at->count < MESSAGE_INDEXES_MAX)
+            at->count++;
+        else
+            at->at[at->count - 1]++;
+        strbuf_reset(&text);
+    }
+    strbuf_free(&text);
+    return is_found;
 }
 
 int schema_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why) {

@@ -91,6 +91,8 @@ struct message_indexes {
 
 /* Appends the full name of the record or message (JSON: the title). false: it has none. */
 bool schema_name(const struct schema *s, const struct message_indexes *message, struct strbuf *out);
+/* The reverse, for Protobuf. name: NULL for the first message, which any format has. false: there is none. */
+bool schema_find_message(const struct schema *s, const char *name, struct message_indexes *at);
 
 /* Data is one value in the format's encoding, without the registry's prefix (formats/framing.h). All three:
  * OE_MALFORMED if it does not fit, OE_LIMIT, OE_NOMEM. */

@@ -1,6 +1,5 @@
 #include "web/exchange.h"
 
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -61,6 +60,7 @@ void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c) {
     const struct exchange_way *way = arg;
     x->all = way->all;
     x->q.secure = way->secure;
+    x->q.budget = &x->all->budget;
     x->connection = c;
     x->fd = -1;
     x->waiter.due = on_due;
@@ -285,7 +285,7 @@ static void release(struct web_request *q) {
     return_client(x);
     web_user_release(x->all->users, q->user);
     atomic_fetch_sub(&x->all->bodies, (long long)x->body.cap);
-    json_decref(q->parsed);
+    web_forget_body(q);
     strbuf_free(&x->body);
     strbuf_free(&q->json.out);
     arena_free(&q->admin.arena);

@@ -41,6 +41,7 @@ struct exchanges {
     struct web_registry *registry;
     struct guard guard;
     struct holders holders;
+    struct web_budget budget;
     atomic_llong bodies; /* bytes that they hold */
     struct mutex gate;   /* of closing: with it, nothing is given to the workers any more */
     bool closing;

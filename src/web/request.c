@@ -9,7 +9,6 @@
 #include "base/err.h"
 #include "base/kerr.h"
 #include "web/users.h"
-#include "web/v2/instance.h"
 
 enum { SENTENCE = 2000 };
 
@@ -112,7 +111,7 @@ void web_add_header(struct web_request *q, const char *name, const char *value) 
 /* ---- the budget ---- */
 
 void web_give_back(struct web_request *q, size_t bytes) {
-    budget_give(instances_budget(q->instances), bytes);
+    budget_give(q->budget, bytes);
     q->afforded -= bytes;
 }
 
@@ -122,18 +121,10 @@ void web_forget_body(struct web_request *q) {
     web_give_back(q, q->afforded);
 }
 
-static void end_afforded(struct web_request *q) {
-    if (q->own_done) q->own_done(q);
-    web_forget_body(q);
-}
-
 int web_afford(struct web_request *q, size_t bytes) {
-    int err = budget_take(instances_budget(q->instances), bytes, q->afforded);
-    if (err) return err;
-    q->afforded += bytes;
-    if (q->done != end_afforded) q->own_done = q->done;
-    q->done = end_afforded;
-    return 0;
+    int err = budget_take(q->budget, bytes, q->afforded);
+    if (!err) q->afforded += bytes;
+    return err;
 }
 
 bool web_afford_or_refuse(struct web_request *q, size_t bytes) {

@@ -46,9 +46,9 @@ struct web_request {
     struct admin
         admin; /* asks the cluster as that user; its arena lives as long as the request, and what fails
                            becomes the answer, with status 502 */
-    struct json_t *parsed;                   /* web_body's */
-    size_t afforded;                         /* web_afford's, in bytes */
-    void (*own_done)(struct web_request *q); /* the route's `done`, which web_afford has wrapped */
+    struct json_t *parsed;     /* web_body's */
+    size_t afforded;           /* web_afford's, in bytes */
+    struct web_budget *budget; /* the door's */
 
     int status;       /* 200 */
     const char *type; /* of the answer: "application/json" */

@@ -48,27 +48,10 @@ static const char *topic_subject(struct web_request *q, struct kstr topic, bool 
     return arena_printf(&q->admin.arena, "%.*s-%s", topic.len, topic.s, is_key ? "key" : "value");
 }
 
-/* Goes through the messages of the file, and into each whose name begins the one that is wanted. */
 static int find_message(const struct schema *s, const char *name, struct message_indexes *at,
                         struct schema_problem *why) {
-    struct strbuf text;
-    bool is_found = !name;
-    *at = (struct message_indexes){1};
-    strbuf_init(&text, SCHEMA_TEXT_MAX);
-    while (!is_found && s->type == SCHEMA_PROTOBUF && schema_name(s, at, &text)) {
-        bool begins = !strncmp(name, strbuf_str(&text), text.len);
-        if (begins && !name[text.len])
-            is_found = true;
-        else if (begins && name[text.len] == '.' && at->count < MESSAGE_INDEXES_MAX)
-            at->count++;
-        else
-            at->at[at->count - 1]++;
-        strbuf_reset(&text);
-    }
-    strbuf_free(&text);
-    return is_found ? 0
-                    : refuse(why, SERDE_BAD_REQUEST,
-                             "the schema has no Protobuf message with the full name %s", name);
+    if (schema_find_message(s, name, at)) return 0;
+    return refuse(why, SERDE_BAD_REQUEST, "the schema has no Protobuf message with the full name %s", name);
 }
 
 /* For the strategies that need the record's name. */

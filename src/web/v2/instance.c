@@ -27,7 +27,6 @@ enum {
 struct instances {
     struct instances_options o;
     _Atomic int64_t bytes;
-    struct web_budget budget;
     struct mutex lock;
     struct hashmap by_key;
     bool is_ticking;
@@ -365,9 +364,6 @@ void instances_free(struct instances *all) {
     free(all);
 }
 
-struct web_budget *instances_budget(struct instances *all) {
-    return &all->budget;
-}
 struct doors *instances_doors(const struct instances *all) {
     return all->o.doors;
 }

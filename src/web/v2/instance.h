@@ -82,7 +82,6 @@ struct instances *instances_create(const struct instances_options *o);
  * allowed. */
 void instances_free(struct instances *all);
 struct doors *instances_doors(const struct instances *all);
-struct web_budget *instances_budget(struct instances *all);
 /* Do the instances' lists of topics and partitions leave room for more? */
 bool instances_have_room(struct instances *all);
 
