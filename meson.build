@@ -34,8 +34,8 @@ threads = dependency('threads')
 cc.has_header('xxhash.h', required: true) # XXH3: the hash of a group's topics in __consumer_offsets; inlined
 
 # A fresh clone should be running within 90 s on two cores, so the compiler's effort goes where a node spends its time.
-ottla_src = [] # what runs for each request or record: fully optimized
-rare_src = [] # what runs for an administrator, a change of metadata, a login or a scrape, and the simulator: optimized less
+ottla_src = [] # where Produce, Fetch and the coordinators spend their time: fully optimized
+rare_src = [] # what runs seldom or briefly (administration, changes of metadata, logins, scrapes), and the simulator: optimized less
 small_src = [] # messages that few requests have: compiled for size, several files at once; see gen/api
 tools_src = [] # the commands and the console, which mostly wait for a cluster: optimized least
 generated = []

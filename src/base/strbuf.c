@@ -106,18 +106,23 @@ size_t strbuf_add_printable(struct strbuf *b, const char *s, size_t n) {
     return i;
 }
 
+size_t strbuf_add_unicode(struct strbuf *b, const char *s, size_t n, size_t longest) {
+    const uint8_t *p = (const uint8_t *)s;
+    size_t i = 0, seq;
+    while (i < n && p[i] >= 0x80 && (seq = utf8_sequence(p + i, n - i)) && seq <= longest) i += seq;
+    strbuf_add(b, s, i);
+    return i;
+}
+
 void strbuf_add_json(struct strbuf *b, const char *s, size_t n) {
-    const unsigned char *p = (const unsigned char *)s;
     strbuf_add(b, "\"", 1);
-    for (size_t i = 0; (i += strbuf_add_printable(b, s + i, n - i)) < n;) {
-        size_t seq = p[i] >= 0x80 ? utf8_sequence(p + i, n - i) : 0;
-        if (seq)
-            strbuf_add(b, p + i, seq);
-        else if (p[i] == '\n')
+    for (size_t i = 0, taken; i < n; i += taken ? taken : 1) {
+        uint8_t c = (uint8_t)s[i];
+        taken = c < 0x80 ? strbuf_add_printable(b, s + i, n - i) : strbuf_add_unicode(b, s + i, n - i, 4);
+        if (!taken && c == '\n')
             strbuf_add(b, "\\n", 2);
-        else
-            strbuf_addf(b, "\\u%04x", p[i]);
-        i += seq ? seq : 1;
+        else if (!taken)
+            strbuf_addf(b, "\\u%04x", c);
     }
     strbuf_add(b, "\"", 1);
 }

@@ -101,7 +101,7 @@ struct schema_data {
     const uint8_t *bytes;
     size_t len;
     bool plain;   /* for schema_encode: what can be read in both styles is JSON_PLAIN */
-    bool briefly; /* OE_LIMIT rather than milliseconds of work that its size does not explain */
+    bool briefly; /* use a small budget of steps; OE_LIMIT when it runs out */
 };
 
 int schema_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why);

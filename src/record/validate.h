@@ -93,8 +93,8 @@ enum { USUAL_PREFIX = 5 };
 /* The keys or values that an inspector need not see. Null is always among them. */
 struct usual {
     enum { USUAL_NONE, USUAL_ALL, USUAL_PREFIXED, USUAL_ACCEPTED } which;
-    uint8_t prefix[USUAL_PREFIX]; /* with which the last two kinds begin */
-    /* USUAL_ACCEPTED: is given the rest of each, as long as the credit (of bytes) lasts. */
+    uint8_t prefix[USUAL_PREFIX]; /* for USUAL_PREFIXED and USUAL_ACCEPTED */
+    /* For USUAL_ACCEPTED: checks the bytes after the prefix, until `credit` bytes are used up. */
     bool (*accepts)(const void *with, const uint8_t *begin, const uint8_t *end);
     const void *with;
     int64_t credit;

@@ -31,12 +31,14 @@ static void dump_escape(const unsigned char *p, size_t n, struct strbuf *out) {
 void records_quote(const char *s, size_t len, struct strbuf *out) {
     const unsigned char *p = (const unsigned char *)s;
     strbuf_adds(out, "\"");
-    for (size_t i = 0, n; (i += strbuf_add_printable(out, s + i, len - i)) < len; i += n ? n : 1) {
-        n = p[i] < 0x80 ? 1 : utf8_sequence(p + i, len - i);
-        if (n && n < 4 && p[i] >= 0x20)
-            strbuf_add(out, s + i, n);
+    for (size_t i = 0, n; i < len; i += n ? n : 1) {
+        n = p[i] < 0x80 ? strbuf_add_printable(out, s + i, len - i)
+                        : strbuf_add_unicode(out, s + i, len - i, 3);
+        if (n) continue;
+        if (p[i] == 0x7f)
+            strbuf_add(out, s + i, 1);
         else
-            dump_escape(p + i, n, out);
+            dump_escape(p + i, n = p[i] < 0x80 ? 1 : utf8_sequence(p + i, len - i), out);
     }
     strbuf_adds(out, "\"");
 }

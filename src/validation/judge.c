@@ -6,7 +6,7 @@
  *   4. Do the schema's conditions hold?
  *
  * The records of a batch mostly claim the same few schemas, so step 2 is remembered until the batch ends.
- * Where the rest is simple, what begins with the latest id is declared usual, and does not come here. */
+ * If steps 3 and 4 are off or have a shortcut, a key or value with the previous one's id skips the judge. */
 #include "validation/judge.h"
 
 #include <stdio.h>
@@ -269,7 +269,7 @@ static int check_data(struct judge *j, const struct admitted *a, struct part *p)
     p->data.briefly = j->hurries; /* what fails in a hurry is judged again */
     if (!err) err = with_rules ? check_rules(c, p) : schema_check(c->schema, &p->data, &p->why);
     if (!err || err == OE_NOMEM) return err;
-    if (p->claim == CLAIM_NEWEST && !is_sure(j)) return OE_AGAIN;
+    if (j->hurries || (p->claim == CLAIM_NEWEST && !is_sure(j))) return OE_AGAIN;
     struct schema_problem detail = p->why;
     return schema_refuse(&p->why, INVALID, "it does not fit schema %d: %s", a->version->id, detail.text);
 }

@@ -23,7 +23,7 @@
 enum {
     CONNECTIONS = 4096,     /* a listener */
     GRACE_SECONDS = 2,      /* a stream that is idle is told so before the HTTP server closes it */
-    HEADERS_MAX = 32 << 10, /* the HTTP server clears so much for each request */
+    HEADERS_MAX = 32 << 10, /* the HTTP server clears this much for each request */
     NAME_MS = 1000,
     ADDRESS = HTTP_HOST_MAX + 32,
 };

@@ -1,4 +1,4 @@
-# On the way of a schema by id.
+# Most of the work for a schema by id.
 ottla_src += files('exchange.c', 'registry/call.c', 'route.c', 'target.c')
 tools_src += files(
   'alerts/alert.c',

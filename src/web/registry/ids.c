@@ -16,7 +16,7 @@
 enum {
     PERIOD_MS = 100,
     EXACT = 10,             /* requests for ids in each period that go to a worker */
-    AROUND = 256,           /* bytes of an answer beside its schema, mostly */
+    AROUND = 256,           /* typical size of an answer without its schema */
     AT_ONCE_MAX = 64 << 10, /* bytes of a schema that the HTTP thread writes itself */
 };
 
