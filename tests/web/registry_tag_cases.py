@@ -55,6 +55,9 @@ def tags_make_new_versions():
             ("POST /subjects/u/versions", {"schema": avro("U", o="shop.Order"), "references": [reference("shop.Order", "t")]}, {"version": 1}),
         )  # fmt: skip
         equal([found(r, "t"), found(r, "u")], [tags[1:]] * 2, "propagated, and in a reference")
+        r.expect(("POST /subjects/:.eu:far/versions", {"schema": order}, {}),
+                 ("POST /subjects/far/versions/1/tags", {"tagsToAdd": tags}, {"version": 2}))
+        equal([found(r, ":.eu:far"), r.get("/subjects?subjectPrefix=far")], [tags, []], "a subject that is found in another context")
         for _ in range(100):  # so many that the HTTP thread answers
             equal(r.get("/schemas/ids/2?findTags=A")["schemaTags"], tags[:1], "by id")
 
@@ -89,6 +92,9 @@ def paths_in_json_schema_and_protobuf():
         check(b"\x1a\x06secret" in base64.b64decode(text(r, "p", "?format=serialized")), "the descriptor has them without an import")
         r.ask("POST", "/subjects/p/versions/2/tags", {"tagsToRemove": tags})
         check("tags" not in text(r, "p") and 'doc: "d"' in text(r, "p") and "deprecated" in text(r, "p"), text(r, "p"))
+
+        odd = compact({"allOf\0": 1, "if then": 1, **thing("a")})
+        equal(r.register("odd", odd, schemaType="JSON", schemaTagsToAdd=[field("object.a", "A")]), 6, "names that are almost keywords")
 
 
 if __name__ == "__main__":

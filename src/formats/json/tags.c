@@ -56,26 +56,28 @@ static const struct {
     [STRING] = {" string ", " minLength maxLength pattern format "},
 };
 
-/* A bit for its kind, or 0. */
-static unsigned kind_of(const char *word, bool is_type) {
+/* A bit for its kind, or 0. A blank or a NUL in the word must not make it look like one of the signs. */
+static unsigned kind_of(const char *word, size_t len, bool is_type) {
     char wanted[32];
-    snprintf(wanted, sizeof wanted, " %s ", word ? word : "");
-    for (int k = 0; k < KINDS && word && strlen(word) < sizeof wanted - 2; k++)
+    if (!word || len >= sizeof wanted - 2 || strcspn(word, " ") != len) return 0;
+    snprintf(wanted, sizeof wanted, " %s ", word);
+    for (int k = 0; k < KINDS; k++)
         if (strstr((is_type ? signs[k].types : signs[k].keywords) ?: "", wanted)) return 1u << k;
     return 0;
 }
 
 static unsigned types_of(const struct tree *schema) {
     const struct tree *type = tree_get(schema, "type");
-    unsigned kinds = type ? kind_of(type->text, true) : 0;
-    for (const struct tree *x = type ? type->first : NULL; x; x = x->next) kinds |= kind_of(x->text, true);
+    unsigned kinds = type ? kind_of(type->text, type->len, true) : 0;
+    for (const struct tree *x = type ? type->first : NULL; x; x = x->next)
+        kinds |= kind_of(x->text, x->len, true);
     return kinds;
 }
 
 static unsigned parts_of(const struct tree *schema) {
     const struct tree *type = tree_get(schema, "type");
     unsigned parts = 0, types = types_of(schema);
-    for (const struct tree *x = schema->first; x; x = x->next) parts |= kind_of(x->key, false);
+    for (const struct tree *x = schema->first; x; x = x->next) parts |= kind_of(x->key, x->key_len, false);
     parts = type && type->kind == TREE_ARRAY ? (parts & ~types) | 1u << TYPES : parts | types;
     return parts ? parts : 1u << EMPTY;
 }

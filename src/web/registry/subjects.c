@@ -123,7 +123,7 @@ REGISTRY_ROUTE(sr_tag) {
     const json_t *body = v ? call_body(k) : NULL;
     struct registry_draft d;
     if (body && tagging_draft(&d, v, body, &q->admin.arena, &k->answer))
-        call_change(k, &(struct registry_change){CHANGE_REGISTER, subject_of(k), &d});
+        call_change(k, &(struct registry_change){CHANGE_REGISTER, v->subject, &d});
 }
 
 REGISTRY_ROUTE(sr_delete_version) {
