@@ -170,6 +170,27 @@ def an_imported_protobuf_file_may_lack_an_import():
             ("POST /subjects/s/versions", body(text % ("base.proto", "int32"), **base), 40901),
             ("POST /subjects/s/versions", body(text % ("base.proto", "Base"), **base), {"version": 2}),
         )
+        above = body(text % ("other.proto", "int32"), schemaType="PROTOBUF", references=[reference("s.proto", "s")])
+        r.expect(("POST /subjects/above/versions", above, 42201))
+
+
+@case(needs=())
+def a_protobuf_file_ignores_the_types_that_it_does_not_import():
+    def proto(text, **references):
+        return body(f'syntax = "proto3"; {text}', schemaType="PROTOBUF", references=[reference(*pair) for pair in references.items()])
+
+    with registry() as (r, _):
+        r.expect(
+            ("POST /subjects/inner/versions", proto("package a.b; message T { string s = 1; }"), {"id": 1}),
+            ("POST /subjects/outer/versions", proto("package a; message T { int32 n = 1; }"), {"id": 2}),
+            ("POST /subjects/between/versions", proto('import "inner";', inner="inner"), {"id": 3}),
+        )
+        for name, head, more in (("unused", "", {"inner": "inner"}), ("indirect", 'import "between";', {"between": "between"})):
+            r.expect((f"POST /subjects/clash-{name}/versions", proto(f"package a.b; {head} message T {{}}", **more), {"version": 1}))
+            check(isinstance(r.get(f"/subjects/clash-{name}/versions/1?format=serialized"), dict), f"{name}: a name that both have")
+            for version, written in enumerate(("T t = 1;", ".a.T t = 1; int32 n = 2;"), 1):
+                text = f'package a.b; import "outer"; {head} message M {{ {written} }}'
+                r.expect((f"POST /subjects/{name}/versions", proto(text, outer="outer", **more), {"version": version}))
 
 
 @case(needs=())

@@ -100,7 +100,7 @@ static void spend(struct pb_linker *l, size_t bytes) {
 
 /* Two imports may lead to different versions of one file, so a name that both have is no error. */
 static void declare_imports(struct pb_linker *l) {
-    struct pb_list files = imported_files(l->b, !l->b->file->is_stored);
+    struct pb_list files = imported_files(l->b, !l->b->file->sees_all);
     for (int32_t i = files.count - 1; i > 0 && !l->b->err; i--)
         PB_EACH (struct pb_symbol, s, ((struct pb_file *)files.at[i])->symbols) {
             size_t len = strlen(s->name);

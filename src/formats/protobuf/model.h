@@ -192,9 +192,10 @@ struct pb_file {
     enum pb_edition edition;
     bool names_syntax, from_descriptor, is_builtin;
     bool is_stored; /* a registry has accepted it, perhaps one that checks less: the rules are not applied */
+    bool sees_all;  /* it may name the types of all its references, and of all that those import */
     struct pb_message top; /* the file's types and options; its full name is the package, or "" */
     struct pb_list imports, services;
-    struct pb_list unimported; /* pb_import: references of a stored file that no import names */
+    struct pb_list unimported; /* pb_import: with sees_all, the references that no import names */
     /* linked */
     struct pb_list symbols;    /* its own, by name */
     struct pb_list reach;      /* pb_file: itself, then all that it imports, directly or not */

@@ -33,7 +33,8 @@ static void read_source(struct pb_build *b, const char *text, size_t len) {
     strbuf_free(&bytes);
 }
 
-/* As in Confluent's registry, an import may also name a reference of a reference. */
+/* As in Confluent's registry, an import may also name a reference of a reference. A built-in file is none: it
+ * may stand in for a missing one. */
 static void add_indirect_references(struct hashmap *files, const struct schema_source *source) {
     struct hashmap seen;
     hashmap_init(&seen, (uintptr_t)files);
@@ -43,7 +44,7 @@ static void add_indirect_references(struct hashmap *files, const struct schema_s
             struct pb_file *file = reach->at[at];
             if (hashmap_put(&seen, &reach->at[at], sizeof(void *), file)) continue;
             PB_EACH (struct pb_import, i, file->imports)
-                if (!hashmap_get(files, i->name, strlen(i->name)))
+                if (!i->file->is_builtin && !hashmap_get(files, i->name, strlen(i->name)))
                     hashmap_put(files, i->name, strlen(i->name), i->file);
         }
     }
@@ -83,7 +84,7 @@ static void find_imports(struct pb_build *b, const struct schema_source *source)
             b->err = err;
         if (file && !b->err) i->file = (struct pb_file *)schema_hold(&file->schema);
     }
-    for (size_t r = 0; source->stored && r < source->reference_count && !b->err; r++) {
+    for (size_t r = 0; b->file->sees_all && r < source->reference_count && !b->err; r++) {
         const struct schema_reference *reference = &source->references[r];
         size_t len = strlen(reference->name);
         if (hashmap_get(&done, reference->name, len)) continue;
@@ -96,14 +97,15 @@ static void find_imports(struct pb_build *b, const struct schema_source *source)
     hashmap_free(&done);
 }
 
-int pb_file_make(const struct schema_source *source, bool is_builtin, struct pb_file **out,
-                 struct schema_problem *why) {
+static int make(const struct schema_source *source, bool is_builtin, bool sees_all, struct pb_file **out,
+                struct schema_problem *why) {
     struct pb_file *file = malloc(sizeof *file);
     if (!file) return schema_refuse(why, OE_NOMEM, "out of memory");
     *file = (struct pb_file){.schema = {SCHEMA_PROTOBUF, 1},
                              .edition = PB_PROTO2,
                              .is_builtin = is_builtin,
                              .is_stored = source->stored,
+                             .sees_all = sees_all,
                              .top = {.name = "", .full_name = "", .file = file}};
     arena_init(&file->arena, PB_MEMORY_MAX);
     struct pb_build b = {&file->arena, file, why, 0};
@@ -115,6 +117,15 @@ int pb_file_make(const struct schema_source *source, bool is_builtin, struct pb_
     else
         *out = file;
     return b.err;
+}
+
+/* A stored file first gets only the names that a new one gets. Others could clash with its own, or hide those
+ * that it meant when it was accepted. */
+int pb_file_make(const struct schema_source *source, bool is_builtin, struct pb_file **out,
+                 struct schema_problem *why) {
+    int err = make(source, is_builtin, false, out, why);
+    if (err != OE_MALFORMED || !source->stored || !source->reference_count) return err;
+    return make(source, is_builtin, true, out, why);
 }
 
 static int parse(const struct schema_source *source, struct schema **out, struct schema_problem *why) {
