@@ -10,7 +10,11 @@
 #include "registry/state.h"
 #include "registry/subject.h"
 
-enum { RESOURCE_TEXT_MAX = 256, ASSOCIATIONS_MAX = 100000 };
+enum {
+    RESOURCE_TEXT_MAX = 256,
+    ASSOCIATIONS_MAX = 100000,
+    PER_NAME_MAX = 1000, /* so that the right on one topic is not enough to use them all up */
+};
 
 bool association_refuse(struct registry_answer *a, const char *member, const char *why) {
     return registry_refuse(a, REGISTRY_BAD_ASSOCIATION,
@@ -112,10 +116,15 @@ static bool is_strong(const struct association_step *s, const struct association
     return s->strong ? s->strong == WISH_YES : old ? old->is_strong : s->has_draft;
 }
 
+static bool has_same_name(const struct resource *a, const struct resource *b) {
+    return !strcmp(a->name, b->name) && !strcmp(a->space, b->space);
+}
+
+/* Not the subject of another topic's id, which a denial would then show. */
 const char *association_usual_subject(const struct registry *r, const struct association_request *q,
                                       const struct association_step *step, struct arena *memory) {
     const struct association *old = existing(r, &q->resource, step->type);
-    if (old) return arena_printf(memory, "%s", old->subject);
+    if (old && has_same_name(&old->resource, &q->resource)) return arena_printf(memory, "%s", old->subject);
     if (!is_strong(step, NULL)) return NULL;
     return arena_printf(memory, ":.%s:%s-%s", q->resource.space, q->resource.name, step->type);
 }
@@ -207,6 +216,15 @@ static bool may_share(struct run *u, const struct association *old, const struct
                                         "A strong association already exists for subject '%s'", x->subject);
 }
 
+static bool has_room(struct run *u, const char *name) {
+    if (registry_association_count(u->fork, BY_RESOURCE_NAME, name) >= PER_NAME_MAX)
+        return registry_refuse(u->answer, REGISTRY_TOO_MANY_ASSOCIATIONS,
+                               "A maximum of %d associations already exist for '%s'", PER_NAME_MAX, name);
+    return registry_association_count(u->fork, BY_NOTHING, "") < ASSOCIATIONS_MAX ||
+           registry_refuse(u->answer, REGISTRY_TOO_MANY_ASSOCIATIONS,
+                           "A maximum of %d associations already exist", ASSOCIATIONS_MAX);
+}
+
 static bool associate(struct run *u, const struct association_step *s, const struct association *old) {
     struct registry_answer *a = u->answer;
     char guid[GUID_TEXT];
@@ -220,10 +238,7 @@ static bool associate(struct run *u, const struct association_step *s, const str
     if (old && !may_replace(u, s, old, &x)) return false;
     if (x.is_frozen && !x.is_strong)
         return association_refuse(a, "frozen", "association with lifecycle of WEAK cannot be frozen");
-    if (!may_share(u, old, &x)) return false;
-    if (!old && registry_association_count(u->fork, BY_NOTHING, "") >= ASSOCIATIONS_MAX)
-        return registry_refuse(a, REGISTRY_TOO_MANY_ASSOCIATIONS,
-                               "A maximum of %d associations already exist", ASSOCIATIONS_MAX);
+    if (!may_share(u, old, &x) || (!old && !has_room(u, x.resource.name))) return false;
     if (s->has_draft && !change(u, &(struct registry_change){CHANGE_REGISTER, x.subject, &s->draft}))
         return false;
     if (!registry_has(u->fork, x.subject, false)) return association_refuse_no_version(a, x.subject);
@@ -243,8 +258,7 @@ static bool is_of_resource(struct run *u) {
     const struct resource *r = &u->request->resource;
     const struct association **list = registry_associations(u->fork, BY_RESOURCE_ID, r->id ?: "");
     bool ok = true;
-    for (size_t i = 0; list[i]; i++)
-        ok &= !strcmp(list[i]->resource.name, r->name) && !strcmp(list[i]->resource.space, r->space);
+    for (size_t i = 0; list[i]; i++) ok &= has_same_name(&list[i]->resource, r);
     free(list);
     return ok || association_refuse(u->answer, "resourceId", "belongs to another name or namespace");
 }

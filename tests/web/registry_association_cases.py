@@ -6,7 +6,7 @@ from lib.broker import Broker, free_port
 from lib.case import case, equal, main, wait_for
 from lib.door import AUTHORIZER, Door, allow
 from lib.sasl import Guarded
-from lib.subjects import Registry, avro, basic, read_topic, reference, registry
+from lib.subjects import Registry, avro, basic, read_topic, reference, registry, write_topic
 
 ONE, TWO = avro("R", "a"), avro("R", "a", "b")
 
@@ -77,6 +77,8 @@ def a_topic_finds_its_subjects():
               [["alone"], [], 42212], "a batch of questions")
         found = r.ask("POST", "/associations:batchGet?includeSchemas=true", {"requests": [{"resourceId": "id-x"}]})
         equal(found["results"][0]["result"]["associations"][0]["schema"]["schema"], ONE, "with its schema")
+        r.expect(("POST /associations", topic("x", link("shared"), resourceId="again"), {}))
+        equal([a["resourceId"] for a in r.get("/associations/resources/eu/x")], ["again"], "a topic that has come back")
 
 
 @case(needs=())
@@ -118,6 +120,8 @@ def deletion_and_the_records():
                 ("GET /subjects", [":.c:u"]),
             )
             equal(dict(read_topic(broker.bootstrap))[key], None, "the tombstone")
+            write_topic(broker.bootstrap, [(key.replace('"eu"', f'"{n}"'), value.replace("id-t", str(n))) for n in range(1000)])
+            equal([r.ask("POST", "/associations", topic(name, link(":.c:u"))) == 40902 for name in "tv"], [True, False], "too many of one name")
 
 
 @case(seconds=120, needs=())
@@ -128,7 +132,7 @@ def an_association_is_a_setting_of_its_topic():
         for name in ("pay", "orders"):
             admin.ask("POST", "/associations", topic(name, link(f"{name}-value", schema=ONE)))
         admin.expect(("POST /associations", topic("seen", link("secret", schema=TWO)), {}), ("POST /subjects/seen/versions", {"schema": ONE}, {}))
-        for operation, name in (("ALTER_CONFIGS", "orders"), ("WRITE", "orders"), ("READ", "seen")):
+        for operation, name in (("ALTER_CONFIGS", "orders"), ("WRITE", "orders"), ("WRITE", "fed"), ("READ", "seen")):
             equal(door.v3("acls", "POST", allow("User:alice", operation, name))[0], 201, "an ACL")
         broker.wait_for_log("console and REST on")
         wait_for(lambda: subjects(alice, "resources/-/-") == ["orders-value", "secret"], "alice's associations")
@@ -143,10 +147,17 @@ def an_association_is_a_setting_of_its_topic():
             ("POST /associations", topic("orders", link("seen", "key", TWO)), 40301),
             ("POST /associations", topic("orders", link("seen", "key", lifecycle="STRONG")), 40301),
             ("POST /associations", topic("orders", spy), 40301),
+            ("POST /associations", topic("orders", link("fed", "key", ONE, frozen=True)), 40301),
+            ("POST /associations?dryRun=true", topic("orders", link("fed", "key", ONE)), {}),
+            ("POST /associations?dryRun=true", topic("orders", link(None, "key", ONE, frozen=True)), {}),
+            ("PUT /associations/resources/id-pay", topic("orders", link(), resourceId=None), 42212),
             ("POST /associations", topic("orders", link("seen", "key")), {}),
             ("DELETE /associations/resources/id-orders?cascadeLifecycle=true", 40301),
             ("DELETE /associations/resources/id-orders?cascadeLifecycle=true&associationType=key", None),
         )
+        admin.expect(("POST /associations", topic("pay", link("seen", "key")), {}))
+        equal([(s["subject"], len(s.get("associations", ()))) for s in alice.get("/schemas?lifecycle=STRONG&lifecycle=NONE")],
+              [("orders-value", 1), ("seen", 0)], "schemas by the associations that she sees")
         equal(outcomes(alice, "batchMutate", topic("orders", link(opType="DELETE"), resourceId="id-pay")), [42212], "another topic's id")
         equal(outcomes(alice, "batchGet?includeSchemas=true", *({"resourceId": f"id-{name}"} for name in ("pay", "seen", "orders"))),
               [[], 40301, ["orders-value"]], "schemas")

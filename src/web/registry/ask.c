@@ -145,7 +145,8 @@ bool ask_check(struct ask *k, const char *subject, int32_t version, const struct
 }
 
 /* An association decides which schemas a topic's clients use, so it is a setting of that topic. A weak one
- * binds its subject no more than a reference does; a strong one keeps all other topics away from it. */
+ * binds its subject no more than a reference does; a strong one keeps all other topics away from it. A frozen
+ * one does so for good, so it is a setting of the subject, too. */
 static bool may_associate(struct ask *k, const struct association_request *q) {
     const char *own = ask_topic_subject(k, q->resource.name);
     bool ok = own && rights_need(k, own, ACL_ALTER_CONFIGS);
@@ -156,6 +157,7 @@ static bool may_associate(struct ask *k, const struct association_request *q) {
             continue;
         }
         ok = rights_need(k, s->subject, s->has_draft || s->strong == WISH_YES ? ACL_WRITE : ACL_DESCRIBE) &&
+             (s->frozen != WISH_YES || rights_need(k, s->subject, ACL_ALTER_CONFIGS)) &&
              may_refer(k, s->subject, &s->draft, true);
     }
     return ok;

@@ -119,25 +119,44 @@ REGISTRY_ROUTE(sr_associations_of_name) { answer_list(k, (struct filter){{q->arg
 
 REGISTRY_ROUTE(sr_associations_of_id) { answer_list(k, (struct filter){{.id = q->args[0].s}}); }
 
-bool associations_select(struct ask *k, const char *subject, struct json *members) {
+static int by_address(const void *a, const void *b) {
+    uintptr_t x = (uintptr_t) * (const void *const *)a, y = (uintptr_t) * (const void *const *)b;
+    return (x > y) - (x < y);
+}
+
+void associations_ask(struct ask *k, struct association_query *query) {
     const struct web_request *q = k->q;
+    *query = (struct association_query){0};
     if (!call_text(q, "resourceType", NULL) && !call_text(q, "associationType", NULL) &&
         !call_text(q, "lifecycle", NULL))
-        return true;
-    json_t *lifecycles = call_values(q, "lifecycle");
-    check_lifecycles(k, lifecycles);
-    const struct association **list = find_as_asked(k, (struct filter){.subject = subject}, false);
-    bool is_wanted = !list[0] && json_array_size(lifecycles) && is_among("NONE", lifecycles);
+        return;
+    check_lifecycles(k, query->lifecycles = call_values(q, "lifecycle"));
+    query->seen = find_as_asked(k, (struct filter){0}, false);
+    while (query->seen[query->count]) query->count++;
+    qsort(query->seen, query->count, sizeof(void *), by_address);
+}
+
+void association_query_free(struct association_query *query) {
+    json_decref(query->lifecycles);
+    free(query->seen);
+}
+
+bool associations_select(const struct ask *k, const struct association_query *query, const char *subject,
+                         struct json *members) {
+    if (!query->seen) return true;
+    const struct association **list = registry_associations(k->snapshot, BY_SUBJECT, subject);
+    bool has_any = false, is_wanted = false;
     for (size_t i = 0; list[i]; i++) {
-        if (!is_among(association_lifecycle(list[i]), lifecycles)) continue;
+        if (!bsearch(&list[i], query->seen, query->count, sizeof(void *), by_address)) continue;
+        has_any = true;
+        if (!is_among(association_lifecycle(list[i]), query->lifecycles)) continue;
         if (!is_wanted) strbuf_adds(&members->out, ",\"associations\":[");
         put_association(members, list[i]);
         is_wanted = true;
     }
-    if (is_wanted && list[0]) json_close(members, ']');
-    json_decref(lifecycles);
+    if (is_wanted) json_close(members, ']');
     free(list);
-    return is_wanted;
+    return has_any ? is_wanted : json_array_size(query->lifecycles) && is_among("NONE", query->lifecycles);
 }
 
 /* ---- changing ---- */

@@ -193,14 +193,15 @@ static bool has_rule(const struct registry_version *v, const char *type) {
     return has;
 }
 
-static void list_subject(struct ask *k, const char *subject, const json_t *aliases, struct page *page) {
+static void list_subject(struct ask *k, const char *subject, const json_t *aliases,
+                         const struct association_query *query, struct page *page) {
     const struct registry_version *const *all;
     struct json *j = &k->q->json;
     bool deleted = call_flag(k->q, "deleted");
     size_t n = registry_versions(k->snapshot, subject, &all);
     struct json associations;
     json_init(&associations);
-    if (!associations_select(k, subject, &associations)) n = 0;
+    if (!associations_select(k, query, subject, &associations)) n = 0;
     while (n && all[n - 1]->deleted && !deleted) n--;
     for (size_t i = n && call_flag(k->q, "latestOnly") ? n - 1 : 0; i < n; i++) {
         if ((all[i]->deleted && !deleted) || !has_rule(all[i], call_text(k->q, "ruleType", "")) ||
@@ -225,10 +226,13 @@ REGISTRY_ROUTE(sr_schemas) {
     json_t *aliases = call_flag(q, "aliases") ? aliases_of(k, prefix) : NULL;
     const char **names = subjects_of(k, prefix, aliases, &n);
     if (!rights_filter(k, names, &n)) n = 0;
+    struct association_query query;
+    associations_ask(k, &query);
     json_open(&q->json, '[');
     for (size_t i = 0; i < n && page.room > 0 && !k->answer.code && strbuf_ok(&q->json.out); i++)
-        list_subject(k, names[i], json_object_get(aliases, names[i]), &page);
+        list_subject(k, names[i], json_object_get(aliases, names[i]), &query, &page);
     json_close(&q->json, ']');
+    association_query_free(&query);
     free(names);
     json_decref(aliases);
 }
