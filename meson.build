@@ -23,6 +23,12 @@ if get_option('buildtype') == 'debugoptimized' and get_option('b_sanitize') == '
   add_project_arguments('-g1', language: ['c', 'cpp'])
 endif
 
+optimized = get_option('optimization') == '2'
+hasty = optimized and get_option('hasty')
+if hasty # with less optimization, GCC's warnings about values are guesses
+  add_project_arguments('-w', language: 'c')
+endif
+
 if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c') # coverage for tests/fuzz; clang only
 endif
@@ -85,16 +91,16 @@ foreach size : [13, 14]
   unity_size = small_src.length() % unity_size == 0 ? size : unity_size
 endforeach
 small = static_library('small', small_src, generated, include_directories: inc, dependencies: compile_deps,
-  c_args: ['-Os', '-g1'], override_options: ['unity=on', 'unity_size=@0@'.format(unity_size)], build_by_default: false)
-optimized = get_option('optimization') == '2'
+  c_args: [hasty ? '-Og' : '-Os', '-g1'], override_options: ['unity=on', 'unity_size=@0@'.format(unity_size)], build_by_default: false)
 # A precompiled header saves a tenth of a first build's time. ccache saves more, but cannot cache what uses one.
 prelude = cc.cmd_array()[0].endswith('ccache') or cc.get_id() != 'gcc' ? [] : ['src/base/prelude.h']
+less = hasty ? ['-Og'] : ['-O1']
 rare = static_library('rare', rare_src, generated, include_directories: inc, dependencies: compile_deps,
-  c_args: optimized ? ['-O1'] : [], c_pch: prelude, build_by_default: false)
+  c_args: optimized ? less : [], c_pch: prelude, build_by_default: false)
 tools = static_library('tools', tools_src, generated, include_directories: inc, dependencies: compile_deps,
   c_args: optimized ? ['-Og'] : [], c_pch: prelude, build_by_default: false)
 libottla = static_library('ottla', ottla_src, generated, include_directories: inc, dependencies: compile_deps,
-  c_pch: prelude, objects: [small.extract_all_objects(recursive: false), rare.extract_all_objects(recursive: false),
+  c_args: hasty ? ['-O1'] : [], c_pch: prelude, objects: [small.extract_all_objects(recursive: false), rare.extract_all_objects(recursive: false),
     tools.extract_all_objects(recursive: false)])
 own_link_args = in_itself ? cc.get_supported_link_arguments(['-static-libstdc++', '-static-libgcc']) : []
 # Fewer bytes to relocate at a start, for glibc 2.36 and later. Linkers on older systems know the option, too: it must run here.

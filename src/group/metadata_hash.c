@@ -5,6 +5,7 @@
  * (hash4j). Source: Utils.computeTopicHash, computeGroupHash. */
 #include <stdlib.h>
 
+#define XXH_NO_INLINE_HINTS 1 /* GCC cannot obey them at -Og */
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
