@@ -208,6 +208,17 @@ def a_stranger_in_the_group_of_the_doors():
             equal(both[0].ask("/api/groups")[1], [], "the console's groups")
 
 
+@case(seconds=120, needs=())
+def a_share_group_with_the_name_of_the_doors():
+    """No door can get into it. If each instance waited for that, the case would not end."""
+    with doors(1) as (door,), wire.Connection(door.bootstrap) as stranger:
+        ask(door, "/api/groups/__ottla_doors")
+        asked = {"groupId": "__ottla_doors", "memberId": "m", "subscribedTopicNames": ["t"]}
+        wait_for(lambda: not stranger.call("ShareGroupHeartbeat", 1, **asked)["errorCode"], "the stranger to join")
+        for _ in range(50):
+            Consumer(door, "g")
+
+
 @case(needs=())
 def a_door_whose_name_is_not_found_may_have_the_instance():
     """The name is too long to be sent to a name server."""

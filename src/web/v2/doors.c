@@ -123,11 +123,20 @@ static bool is_announcement(struct kstr client_id) {
 }
 
 /* A consumer that has joined first keeps all doors out, since a group has one protocol. Once a door is in, it
- * is the consumer that is refused. */
-static void remove_strangers(struct admin *a) {
+ * is the consumer that is refused. false: this does not help, so it is no use waiting to get in. */
+static bool remove_strangers(struct admin *a) {
     struct group_view g;
     bool is_missing;
-    if (group_ask(a, DOORS_GROUP, &g, &is_missing) || is_missing) return;
+    if (group_ask(a, DOORS_GROUP, &g, &is_missing)) return false;
+    if (is_missing) return true;
+    /* Neither lets others remove its members, and a share group keeps its name even when it is empty. */
+    if (kstr_is(g.type, "share") || (kstr_is(g.type, "streams") && g.members_n)) {
+        LOG_LIMITED(LOG_WARN, "web",
+                    "consumer instances are not shared with other REST servers: " DOORS_GROUP
+                    " is a %s group; stop its members and delete it",
+                    g.type.s);
+        return false;
+    }
     for (int32_t i = 0; i < g.members_n && i < DOORS_MAX; i++) {
         if (is_announcement(g.members[i].client)) continue;
         LOG_LIMITED(LOG_WARN, "web",
@@ -136,6 +145,7 @@ static void remove_strangers(struct admin *a) {
                     g.members[i].host.len, g.members[i].host.s);
         member_remove(a, DOORS_GROUP, g.members[i].id);
     }
+    return true;
 }
 
 static void read_announcement(const struct doors *d, struct kstr text, struct admin *a,
@@ -219,10 +229,8 @@ bool doors_ask(struct doors *d, struct door_list *list) {
     else
         *list = *d->known;
     mutex_unlock(&d->lock);
-    if (view.error == KERR_INCONSISTENT_GROUP_PROTOCOL)
-        remove_strangers(&a);
-    else
-        list->has_self |= view.error != 0;
+    bool may_get_in = !view.error || (view.error == KERR_INCONSISTENT_GROUP_PROTOCOL && remove_strangers(&a));
+    list->has_self |= !may_get_in;
     if (asks) login_return(d->login, &a);
     return is_told;
 }
