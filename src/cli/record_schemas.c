@@ -202,13 +202,10 @@ const struct decoded_part *record_schemas_decode(struct record_schemas *s, const
     const struct known *k = find(s, &q, part);
     if (!k) return NULL;
     struct decoded_part *d = &s->sides[part->is_key].decoded;
-    struct schema_data data;
+    struct framed f = {prefix + skipped, len - skipped, header ? part->bytes : NULL, part->len};
     struct schema_problem why;
-    strbuf_reset(&d->json);
     strbuf_reset(&d->message);
-    int err = framing_read(k->schema, prefix + skipped, len - skipped, &s->message, &data, &why);
-    if (header) data = (struct schema_data){&s->message, part->bytes, part->len};
-    if (err || schema_decode(k->schema, &data, JSON_PLAIN, &d->json, &why)) {
+    if (framing_decode(k->schema, &f, JSON_PLAIN, &s->message, &d->json, &why)) {
         if (!s->has_told_misfit && !part->is_key)
             cli_fail("%s; such records are printed as they are", misfit(s, false, k->id, why.text));
         s->has_told_misfit |= !part->is_key;

@@ -27,6 +27,27 @@ int framing_read(const struct schema *s, const uint8_t *bytes, size_t len, struc
     return 0;
 }
 
+int framing_decode(const struct schema *s, const struct framed *f, enum json_style style,
+                   struct message_indexes *message, struct strbuf *out, struct schema_problem *why) {
+    enum { FIRST_TAG = 8 }; /* no field of Protobuf begins with a lower byte */
+    struct schema_data data, bare = {NULL, f->bytes + FRAMING_ID_BYTES, f->len - FRAMING_ID_BYTES};
+    struct schema_problem other;
+    bool may_be_bare = s->type == SCHEMA_PROTOBUF && (!bare.len || (!f->apart && *bare.bytes >= FIRST_TAG));
+    int err = framing_read(s, f->bytes, f->len, message, &data, why);
+    if (f->apart) {
+        data = (struct schema_data){message, f->apart, f->apart_len};
+        bare = (struct schema_data){NULL, f->apart, f->apart_len};
+    }
+    strbuf_reset(out);
+    if (!err) err = schema_decode(s, &data, style, out, why);
+    if (!err || !may_be_bare) return err;
+    strbuf_reset(out);
+    if (schema_decode(s, &bare, style, out, &other)) return err;
+    why->text[0] = '\0';
+    *message = (struct message_indexes){1};
+    return 0;
+}
+
 static void add_varint(struct strbuf *out, int32_t v) {
     uint8_t bytes[VARLONG_MAX];
     strbuf_add(out, bytes, (size_t)put_varlong(bytes, v));

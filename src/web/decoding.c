@@ -16,7 +16,6 @@ enum {
     GUID_MAGIC = 1,
     NAME_BYTES = 1 + GUID_BYTES,
     TOPIC_BYTES = 256,
-    FIRST_TAG = 8, /* no field of Protobuf begins with a lower byte */
 };
 
 /* Topics are apart, and so are keys and values, because their subjects may be in other contexts. */
@@ -110,25 +109,8 @@ static struct kbytes guid_header(const struct record *r, bool is_key) {
 /* framed: the id and what follows it. apart: the data, if that is not there. */
 static int decode(const struct decoding *d, struct kbytes framed, struct kbytes apart, struct strbuf *text,
                   struct decoded *out) {
-    const struct schema *s = out->parsed;
-    struct schema_data data,
-        bare = {NULL, framed.p + FRAMING_ID_BYTES, (size_t)framed.len - FRAMING_ID_BYTES};
-    struct schema_problem other;
-    /* Some clients, such as the one for kafkajs, write no message indexes, and mean the first message. */
-    bool may_be_bare = s->type == SCHEMA_PROTOBUF && (!bare.len || (!apart.p && *bare.bytes >= FIRST_TAG));
-    int err = framing_read(s, framed.p, (size_t)framed.len, &out->message, &data, &out->why);
-    if (apart.p) {
-        data = (struct schema_data){&out->message, apart.p, (size_t)apart.len};
-        bare = (struct schema_data){NULL, apart.p, (size_t)apart.len};
-    }
-    strbuf_reset(text);
-    if (!err) err = schema_decode(s, &data, d->o.style, text, &out->why);
-    if (!err || !may_be_bare) return err;
-    strbuf_reset(text);
-    if (schema_decode(s, &bare, d->o.style, text, &other)) return err;
-    out->why.text[0] = '\0';
-    out->message = (struct message_indexes){1};
-    return 0;
+    struct framed f = {framed.p, (size_t)framed.len, apart.p, apart.p ? (size_t)apart.len : 0};
+    return framing_decode(out->parsed, &f, d->o.style, &out->message, text, &out->why);
 }
 
 void decoding_read(struct decoding *d, struct kstr topic, const struct record *r, bool is_key,

@@ -147,6 +147,9 @@ def records():
         ottla("produce", "copy", "-f", "json", stdin=dump)
         equal([{**r, "topic": "orders"} for r in ottla.records("copy", "--raw")], ottla.records("orders", "--raw"), "the copy")
         ottla.refused("does not give schema 99", "produce", "copy", "-f", "json", stdin='{"value":1,"valueSchemaId":99}\n')
+        n = ottla.json("schema", "register", "bare-value", stdin='syntax = "proto3"; message M { string s = 1; }')["id"]
+        ottla("produce", "bare", "-f", "json", stdin=json.dumps({"valueBase64": in_base64(n.to_bytes(5, "big") + b"\x0a\2hi")}))
+        equal(ottla("consume", "bare", "-e", "--decode"), '{"s":"hi"}\n', "Protobuf without message indexes")
 
 
 @own_broker
