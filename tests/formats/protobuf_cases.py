@@ -252,6 +252,7 @@ INVALID = [
     (P3 + "package a; package b;", "found 'package'"),
     (P3 + "message A { B b = 1; }", "in 'A.b': \"B\" is not defined"),
     (P3 + "message A {} enum A { X = 0; }", "'A' is defined twice"),
+    (P3 + "message A {} message A {} message B {}", "'A' is defined twice"),
     (P3 + "message A { int32 a = 1; int32 b = 1; }", "both have the number 1"),
     (P3 + "message A { int32 a = 1; oneof a { int32 b = 2; } }", "'a' is used twice"),
     (P3 + "message A { int32 a = 0; }", "a field number from 1 to 536870911"),

@@ -170,7 +170,7 @@ void pb_push(struct pb_build *b, struct pb_list *list, const void *item) {
 
 void *pb_add(struct pb_build *b, struct pb_list *list, size_t size) {
     void *item = pb_new(b, size);
-    if (item) pb_push(b, list, item);
+    if (!b->err) pb_push(b, list, item); /* the caller would leave it empty */
     return b->err ? NULL : item;
 }
 
