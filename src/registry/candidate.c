@@ -136,6 +136,10 @@ static bool parse_text(struct candidate *c) {
     why = c->flaw;
     if (c->is_flawed) err = parsed_draft(c->registry, c->subject, &c->schema, false, &c->parsed, &why);
     if (err == OE_NOMEM) return registry_refuse_memory(c->answer);
+    /* The lenient parse passes over a missing import, and then names only what follows from it. */
+    if (err && strcmp(why.text, c->flaw.text) != 0)
+        return registry_refuse(c->answer, REGISTRY_BAD_SCHEMA, "Invalid schema of type %s, details: %s; %s",
+                               c->schema.type, c->flaw.text, why.text);
     return !err || refuse_text(c, &why);
 }
 
