@@ -97,10 +97,11 @@ class Receiver:
         """The status of each such alert that the webhook has got."""
         return [a["status"] for m in list(self.messages) for a in m["alerts"] if fits(a, rule, labels)]
 
-    def becomes(self, status, rule, **labels):
+    def becomes(self, status, rule, meanwhile=lambda: None, **labels):
         """Waits until that is the last word that Alertmanager has of the alert. Returns its annotations."""
 
         def last():
+            meanwhile()
             mine = [a for a in list(self.posted) if fits(a, rule, labels)]
             return mine and mine[-1]["status"] == status and mine[-1]["annotations"]
 

@@ -187,8 +187,8 @@ def groups_on(kind):
                 return receiver.has("TopicSilent")
 
             wait_for(falls_silent, "the topic to fall silent", 60)
-            write(to, "orders")
-            receiver.clears("TopicSilent", topic="orders")
+            # one record is not enough: if the door has not seen the pause before it, the topic falls silent again
+            receiver.becomes("resolved", "TopicSilent", lambda: write(to, "orders"), topic="orders")
 
 
 @case(seconds=180, needs=())

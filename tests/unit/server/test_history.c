@@ -73,7 +73,7 @@ static void near(double got, double wanted) {
 }
 
 static void values_keep_three_digits(void **state) {
-    static const float all[] = {0, 0.001f, 0.37f, 1, 2047, 123456789, 9e14f};
+    static const float all[] = {0, 0.001f, 0.37f, 1, 2047, 123456789.0f, 9e14f};
     enum { N = sizeof all / sizeof *all };
     for (int i = 0; i < N; i++) add(i, all[i], 0);
     add(N, NAN, 0);
