@@ -105,7 +105,9 @@ def tidy(tree):
     def look(path):
         if time.monotonic() > end:
             return path, None
-        got = subprocess.run([tool, "--quiet", "-p", tree.build, "--extra-arg=-Wno-unknown-warning-option",
+        # GCC finds prelude.h as a precompiled header (meson.build); clang needs its source.
+        prelude = "--extra-arg=-idirafter" + os.path.join(tree.root, "src", "base")
+        got = subprocess.run([tool, "--quiet", "-p", tree.build, "--extra-arg=-Wno-unknown-warning-option", prelude,
                               os.path.join(tree.root, path)], cwd=tree.root, capture_output=True, text=True, check=False)
         found = re.findall(r"^(\S+?):(\d+):\d+: (?:error|warning): (.*)$", got.stdout, re.M)
         if got.returncode and not found:
