@@ -66,7 +66,8 @@ static int begin(void **state) {
     request_memory_init(&f->network.request_memory, 0, 0);
     f->net = net_create(&f->node, 0);
     f->network.nets = &f->net;
-    f->network.nets_n = f->network.nets_used = 1;
+    f->network.nets_n = 1;
+    f->network.nets_used = 1;
     f->network.door = f->net;
     f->network.acceptors = acceptors_create(&f->node);
     for (int i = 0; i < LISTENERS; i++)
