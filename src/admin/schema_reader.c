@@ -123,7 +123,7 @@ static int16_t describe(struct schema_reader *r, struct metadata_response *m) {
         struct metadata_response other;
         int16_t unheard = schema_describe(c, m->brokers[i].node_id, SCHEMAS_TOPIC, 0, &other);
         if (!unheard && !other.topics->error_code) *m = other;
-        silent = unheard ?: silent;
+        if (unheard) silent = unheard;
     }
     return !code && m->topics->error_code && r->place.exists ? silent : code;
 }
