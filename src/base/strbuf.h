@@ -26,7 +26,8 @@ void strbuf_add_int(struct strbuf *b, int64_t v); /* in decimal */
 /* Adds the printable ASCII that the text begins with, and a backslash before each quote and backslash.
  * Returns the bytes taken. */
 size_t strbuf_add_printable(struct strbuf *b, const char *s, size_t n);
-/* The same for well-formed characters beyond ASCII, of up to `longest` bytes. */
+/* Adds the well-formed characters beyond ASCII, of up to `longest` bytes, that the text begins with. Returns
+ * the bytes taken. */
 size_t strbuf_add_unicode(struct strbuf *b, const char *s, size_t n, size_t longest);
 /* The text as JSON between quotes, control characters and invalid UTF-8 escaped. */
 void strbuf_add_json(struct strbuf *b, const char *s, size_t n);

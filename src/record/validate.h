@@ -101,7 +101,7 @@ struct usual {
 };
 
 /* Sees the records while their batch is checked, so that nothing is read or decompressed twice. A call for
- * each would cost as much as the rest of the check, so it is spared those whose key and value are usual. */
+ * each costs more than comparing an id, so it is spared those whose key and value are usual. */
 struct inspector {
     /* The record lives until this returns. Anything but 0 ends the check. */
     int (*look)(struct inspector *i, int32_t index, const struct raw_record *r);

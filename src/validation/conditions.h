@@ -16,7 +16,7 @@ void conditions_free(struct conditions *r);         /* r may be NULL */
 size_t conditions_size(const struct conditions *r); /* roughly its bytes of memory; r may be NULL */
 
 /* message: JSON. 0, or OE_MALFORMED with the first rule that does not hold or takes too many steps. briefly:
- * with steps for a millisecond or two. */
+ * with a small part of the steps, for a network loop. */
 int conditions_check(const struct conditions *r, const char *message, size_t len, bool briefly,
                      struct schema_problem *why);
 
