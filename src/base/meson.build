@@ -13,6 +13,7 @@ ottla_src += files(
   'log.c',
   'mem.c',
   'murmur2.c',
+  'own_topics.c',
   'pmap.c',
   'random.c',
   're2.cc',
