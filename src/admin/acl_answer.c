@@ -55,7 +55,8 @@ static struct acl_answer explain(struct admin *a, const struct acl_rule *asked, 
     } else if (v.allowed) {
         w.why = "no rule covers this resource, and allow.everyone.if.no.acl.found is true";
     } else {
-        w.why = "no rule allows it";
+        w.why = v.is_reserved ? "ottla's services rely on it, so a rule must name it: * is not enough"
+                              : "no rule allows it";
         w.change = arena_printf(&a->arena, "ottla acl add %s", acl_text(asked, text));
     }
     return w;

@@ -11,10 +11,12 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "base/own_topics.h"
 #include "metadata/image.h"
 #include "security/rules.h"
 
 enum { SUBJECTS = 4, RANK_LITERAL = INT_MAX, RANK_WILDCARD = -1 };
+enum { RANK_NAMING = sizeof "__ottla" - 1 }; /* a shorter prefix was not written for ottla's own topics */
 #define WILDCARD KSTR("*")
 
 /* What the configuration says; shared by an authorizer and all that follow it. */
@@ -168,7 +170,8 @@ static unsigned allowing(enum acl_operation op) {
 /* A search, and the best rule of each permission so far. */
 struct search {
     unsigned allowing, denying;
-    bool starred; /* the name begins with a star, and has more */
+    bool starred;   /* the name begins with a star, and has more */
+    int least_rank; /* of a rule that allows */
     struct found {
         int rank; /* the length of a prefix, or RANK_…; the reference begins with the highest */
         struct acl_rule rule;
@@ -190,7 +193,7 @@ static void consider(struct search *q, const struct subject *s, const struct ent
     for (int32_t i = 0; e && i < e->n; i++) {
         const struct entry *x = &e->items[i];
         bool allow = x->permission == ACL_ALLOW;
-        if (allow && rank == RANK_WILDCARD && q->starred) continue;
+        if (allow && (rank < q->least_rank || (rank == RANK_WILDCARD && q->starred))) continue;
         if (x->operation <= 0 || x->operation >= ACL_OPERATIONS || (!allow && x->permission != ACL_DENY) ||
             !((allow ? q->allowing : q->denying) & BIT(x->operation)))
             continue;
@@ -248,9 +251,12 @@ static bool has_rules(const struct subject *everybody, struct kstr name) {
     return found;
 }
 
-struct verdict authorizer_decide(const struct authorizer *a, const struct acl_question *q) {
+/* As the reference decides, but without the rules that allow and rank lower than least_rank. */
+static struct verdict decide(const struct authorizer *a, const struct acl_question *q, int least_rank) {
     const struct subject *subjects[SUBJECTS];
-    struct search s = {.allowing = allowing(q->operation), .denying = BIT(ACL_ALL) | BIT(q->operation)};
+    struct search s = {.allowing = allowing(q->operation),
+                       .denying = BIT(ACL_ALL) | BIT(q->operation),
+                       .least_rank = least_rank};
     if (authorizer_is_super_user(a, q->who)) return (struct verdict){true, VERDICT_SUPER_USER, {0}};
     s.starred = q->name.len > 1 && *q->name.s == '*';
     int n = find_subjects(a, q, subjects);
@@ -259,6 +265,30 @@ struct verdict authorizer_decide(const struct authorizer *a, const struct acl_qu
     if (s.allow.rule.resource) return (struct verdict){true, VERDICT_RULE, s.allow.rule};
     bool allowed = a->settings->allow_if_no_rule && !has_rules(rules_everybody(&a->rules, q->type), q->name);
     return (struct verdict){allowed, VERDICT_DEFAULT, {0}};
+}
+
+/* ---- what ottla's services act on ---- */
+
+/* Would the operation change one of their topics, or one of the groups whose members they believe? */
+static bool is_reserved(const struct acl_question *q) {
+    if (q->operation == ACL_DESCRIBE || q->operation == ACL_DESCRIBE_CONFIGS) return false;
+    if (q->type == ACL_TOPIC) return q->operation != ACL_READ && topic_is_own(q->name.s, q->name.len);
+    return q->type == ACL_GROUP && (kstr_is(q->name, "__ottla_doors") || kstr_is(q->name, "schema-registry"));
+}
+
+struct verdict authorizer_decide(const struct authorizer *a, const struct acl_question *q) {
+    struct verdict usual = decide(a, q, RANK_WILDCARD);
+    if (!usual.allowed || usual.by != VERDICT_RULE || !is_reserved(q)) return usual;
+
+    struct verdict named = decide(a, q, RANK_NAMING);
+    if (named.allowed) return named;
+
+    /* Whoever may alter the cluster can add any rule, and whoever may write _schemas is a registry. */
+    struct acl_question administers = {q->who, q->host, ACL_ALTER, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)};
+    struct acl_question is_registry = {q->who, q->host, ACL_WRITE, ACL_TOPIC, KSTR("_schemas")};
+    if (decide(a, &administers, RANK_WILDCARD).allowed) return usual;
+    if (q->type == ACL_GROUP && decide(a, &is_registry, RANK_NAMING).allowed) return usual;
+    return (struct verdict){false, VERDICT_DEFAULT, .is_reserved = true};
 }
 
 /* ---- any resource ---- */

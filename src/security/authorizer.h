@@ -7,6 +7,9 @@
  *     allows DESCRIBE_CONFIGS; rules that deny imply nothing.
  *  3. Any rule that denies wins, then any that allows. If the resource has no rule at all, not even for
  *     somebody else, allow.everyone.if.no.acl.found decides; otherwise it is denied.
+ *  4. Unlike in the reference, ottla's own topics (base/own_topics.h) can be changed, and the groups of its
+ *     services be joined, only by a rule that names them. Applications often have "*", and must not be able
+ *     to forge schemas or alerts with it. "*" and short prefixes still count for administrators.
  *
  * The reference skips the LITERAL "*" for names that begin with a star, because it mistakes it for a prefix.
  * ottla does the same for rules that allow, but a rule that denies applies to these names too.
@@ -58,6 +61,7 @@ struct verdict {
     bool allowed;
     enum { VERDICT_SUPER_USER, VERDICT_RULE, VERDICT_DEFAULT } by;
     struct acl_rule rule; /* of VERDICT_RULE; its texts live as long as the authorizer */
+    bool is_reserved;     /* denied only by 4. above */
 };
 
 struct verdict authorizer_decide(const struct authorizer *a, const struct acl_question *q);

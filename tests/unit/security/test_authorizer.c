@@ -103,6 +103,53 @@ static void test_a_decision_names_its_rule(void **state) {
     authorizer_unref(a);
 }
 
+static void test_own_topics_need_a_rule_that_names_them(void **state) {
+    static const struct acl_rule rules[] = {
+        {"*", "User:*", "*", ACL_TOPIC, ACL_LITERAL, ACL_ALL, ACL_ALLOW},
+        {"*", "User:*", "*", ACL_GROUP, ACL_LITERAL, ACL_ALL, ACL_ALLOW},
+        {"_", "User:app", "*", ACL_TOPIC, ACL_PREFIXED, ACL_ALL, ACL_ALLOW},
+        {"kafka-cluster", "User:app", "*", ACL_CLUSTER, ACL_LITERAL, ACL_IDEMPOTENT_WRITE, ACL_ALLOW},
+        {"kafka-cluster", "User:admin", "*", ACL_CLUSTER, ACL_LITERAL, ACL_ALTER, ACL_ALLOW},
+        {"__ottla_alerts", "User:admin", "*", ACL_TOPIC, ACL_LITERAL, ACL_DELETE, ACL_DENY},
+        {"_schemas", "User:registry", "*", ACL_TOPIC, ACL_LITERAL, ACL_WRITE, ACL_ALLOW},
+        {"__ottla", "User:oncall", "*", ACL_TOPIC, ACL_PREFIXED, ACL_WRITE, ACL_ALLOW},
+    };
+    static const struct {
+        const char *user;
+        enum acl_operation op;
+        enum acl_resource type;
+        const char *name;
+        bool allowed;
+    } rows[] = {
+        {"app", ACL_WRITE, ACL_TOPIC, "__ottla_alerts", false},
+        {"app", ACL_WRITE, ACL_TOPIC, "_schemas", false},
+        {"app", ACL_CREATE, ACL_TOPIC, "_schemas", false},
+        {"app", ACL_DELETE, ACL_TOPIC, "_schemas", false},
+        {"app", ACL_ALTER, ACL_TOPIC, "_schemas", false},
+        {"app", ACL_ALTER_CONFIGS, ACL_TOPIC, "_schemas", false},
+        {"app", ACL_READ, ACL_TOPIC, "_schemas", true},
+        {"app", ACL_DESCRIBE_CONFIGS, ACL_TOPIC, "_schemas", true},
+        {"app", ACL_WRITE, ACL_TOPIC, "_schemas2", true},
+        {"app", ACL_READ, ACL_GROUP, "__ottla_doors", false},
+        {"app", ACL_READ, ACL_GROUP, "schema-registry", false},
+        {"app", ACL_DESCRIBE, ACL_GROUP, "schema-registry", true},
+        {"admin", ACL_WRITE, ACL_TOPIC, "_schemas", true},
+        {"admin", ACL_DELETE, ACL_TOPIC, "__ottla_alerts", false},
+        {"registry", ACL_WRITE, ACL_TOPIC, "_schemas", true},
+        {"registry", ACL_DELETE, ACL_TOPIC, "_schemas", false},
+        {"registry", ACL_WRITE, ACL_TOPIC, "__ottla_alerts", false},
+        {"registry", ACL_READ, ACL_GROUP, "__ottla_doors", true},
+        {"oncall", ACL_WRITE, ACL_TOPIC, "__ottla_alerts", true},
+        {"root", ACL_DELETE, ACL_TOPIC, "_schemas", true},
+    };
+    struct authorizer *a = authorizer_of("User:root", false, rules, sizeof rules / sizeof *rules);
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct acl_question q = ask(rows[i].user, "h", rows[i].op, rows[i].type, rows[i].name);
+        if (authorizer_decide(a, &q).allowed != rows[i].allowed) fail_msg("row %zu", i);
+    }
+    authorizer_unref(a);
+}
+
 static void test_super_users_need_a_type(void **state) {
     struct strbuf error;
     strbuf_init(&error, 4096);
@@ -298,6 +345,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_rules_decide_as_in_the_reference),
         cmocka_unit_test(test_a_decision_names_its_rule),
+        cmocka_unit_test(test_own_topics_need_a_rule_that_names_them),
         cmocka_unit_test(test_super_users_need_a_type),
         cmocka_unit_test(test_random_rules_decide_like_going_through_all),
     };
