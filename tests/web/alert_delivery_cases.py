@@ -253,6 +253,32 @@ def rights():
 
 
 @case(seconds=120, needs=())
+def an_application_cannot_forge_them():
+    """bob may produce to every topic. Even a note that is in the topic chooses no words of an alert."""
+    guard = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
+    login = ("-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=SCRAM-SHA-256", "-X", "sasl.username=bob", "-X", "sasl.password=b")
+    with Guarded(**guard).start() as broker:
+        to = broker.bootstrap
+        alert(to, *FULL_DISK)
+        run([ottla_binary(), "topic", "create", "orders", "_schemas", "-p", "1", "-b", to])
+        run([ottla_binary(), "acl", "grant", "bob", "producer", "*", "-b", to])
+        for topic, status in (("orders", 0), ("__ottla_alerts", 1), ("_schemas", 1)):
+            run([ottla_binary(), "produce", topic, "-k", ":", "-b", broker.guarded, *login], stdin=b"k:v\n", status=status)
+        said = run([ottla_binary(), "acl", "why", "bob", "write", "topic", "_schemas", "-b", to], status=1)
+        check("a rule must name it" in said, said)
+
+        with Door(to, *options()):
+            key, note = wait_for(lambda: [(k, v) for k, v in topic_of(to).items() if k.startswith("sent/") and v], "the note", 60)[0]
+        alert(to, "unset", "DiskLow")
+        alert(to, "set", "DiskLow", "threshold=0")
+        forged = json.dumps({**note, "summary": "forged", "cause": "forged", "mend": "forged"})
+        run([ottla_binary(), "produce", "__ottla_alerts", "-k", "=", "-b", to], stdin=f"{key}={forged}\n".encode())
+        (listed,) = json.loads(alert(to, "list", "--json"))["alerts"]
+        equal((listed["labels"], listed["mend"]), (note["labels"], note["mend"]), "the alert")
+        check("forged" not in json.dumps(listed), listed)
+
+
+@case(seconds=120, needs=())
 def a_secured_node_needs_no_settings():
     """Its door logs in as the node does."""
     module = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="secret" user_alice="secret";'

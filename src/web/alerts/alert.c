@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/siphash.h"
+#include "web/alerts/advice.h"
 #include "web/alerts/rules.h"
 
 const char *const severity_names[] = {"critical", "warning", "info"};
@@ -107,18 +108,22 @@ bool alert_read(struct alert *a, const json_t *object) {
     const char *id, *rule, *severity;
     json_t *labels;
     json_int_t since;
-    if (json_unpack((json_t *)object, "{ss ss ss so ss ss ss sI}", "id", &id, "rule", &rule, "severity",
-                    &severity, "labels", &labels, "summary", &read.summary, "cause", &read.cause, "mend",
-                    &read.mend, "since", &since))
+    if (json_unpack((json_t *)object, "{ss ss ss so sI}", "id", &id, "rule", &rule, "severity", &severity,
+                    "labels", &labels, "since", &since))
         return false;
+
     int level = alert_name_index(severity_names, SEVERITIES, severity);
     read.rule = rule_find(rule);
-    if (strlen(id) != ALERT_ID - 1 || strspn(id, "0123456789abcdef") != ALERT_ID - 1 || level < 0 ||
-        read.rule < 0 || since < 0 || since > TIME_MOST_MS || !subject_read(&read.subject, labels))
-        return false;
-    memcpy(read.id, id, ALERT_ID);
+    if (level < 0 || read.rule < 0 || since < 0 || since > TIME_MOST_MS) return false;
+    if (!subject_read(&read.subject, labels) || !advice_fits(read.rule, &read.subject)) return false;
+
+    /* With another alert's id, it would take that one's place. */
+    subject_id(rule, &read.subject, read.id);
+    if (strcmp(id, read.id) != 0) return false;
+
     read.severity = (enum severity)level;
     read.starts_ms = since;
     alert_copy(a, &read);
+    advice_set_texts(a);
     return true;
 }

@@ -54,7 +54,8 @@ void alert_set_texts(struct alert *a, const char *summary, const char *cause, co
 void alert_free(struct alert *a);
 /* Adds its members to the open object. */
 void alert_write(struct json *j, const struct alert *a);
-/* The reverse. false: the object is no alert of a rule that this release knows, and *a is untouched. */
+/* The reverse, but the object's texts are ignored: they are rebuilt from rule and labels (advice.h). false:
+ * the object is no alert that a rule of this release could have found, and *a is untouched. */
 bool alert_read(struct alert *a, const struct json_t *object);
 
 #endif

@@ -1,6 +1,7 @@
 /* Each function says for which subjects its rule holds now; the judge adds the time. A summary says what is
- * wrong, a cause why and what follows from it, and the last text is a command. The texts of an alert name no
- * topic or group but those in its labels, because the labels decide who may see it. */
+ * wrong, a cause why and what follows from it, and the last text is a command, or NULL for the one in
+ * rules.c. The texts of an alert name no topic or group but those in its labels, because the labels decide
+ * who may see it. */
 #include "web/alerts/checks.h"
 
 #include "admin/words.h"
@@ -23,10 +24,6 @@ static const char *sized(struct look *l, double bytes) {
 static const char *lasting(struct look *l, int64_t ms) {
     char text[DURATION_TEXT];
     return look_text(l, "%s", format_duration(text, ms));
-}
-
-static const char *word(struct look *l, const char *name) {
-    return format_shell_word(&l->texts, kstr_of(name));
 }
 
 static struct subject of_node(struct look *l, int32_t id) {
@@ -64,8 +61,7 @@ static const struct trend *follow(struct look *l, const struct subject *s, int64
 /* ---- nodes ---- */
 
 void check_unreachable(struct look *l) {
-    if (!l->pulse->reached)
-        look_found(l, &(struct subject){0}, "no broker answers", l->pulse->why, "ottla doctor");
+    if (!l->pulse->reached) look_found(l, &(struct subject){0}, "no broker answers", l->pulse->why, NULL);
 }
 
 void check_no_controller(struct look *l) {
@@ -74,7 +70,7 @@ void check_no_controller(struct look *l) {
     look_found(l, &(struct subject){0}, "no active controller answers",
                "a majority of the controllers is down or cut off, so no leader is elected and nothing can be "
                "changed",
-               "ottla server server.properties  # on each controller that is down");
+               NULL);
 }
 
 void check_two_controllers(struct look *l) {
@@ -123,7 +119,7 @@ void check_certificate(struct look *l) {
                       n->certificate_listener ? look_text(l, "from then on clients reject its listener %s",
                                                           n->certificate_listener)
                                               : "from then on clients reject the broker",
-                      "ottla secure  # or replace the file in ssl.keystore.location");
+                      NULL);
     }
 }
 
@@ -157,7 +153,7 @@ void check_under_min_isr(struct look *l) {
                              counted(l, t->refusing, "partition")),
                    look_text(l, "min.insync.replicas is %d, and the replicas on %s are not in sync",
                              t->min_isr, t->refusing_lack),
-                   look_text(l, "ottla why topic %s", word(l, t->name)));
+                   NULL);
     }
 }
 
@@ -173,15 +169,11 @@ void check_unclean(struct look *l) {
         if (t->lost)
             *p = (struct loss){l->now.mono_ms, p->records + t->lost, t->lost_partition, t->lost_leader};
         if (!p->records) continue;
-        look_found(
-            l, OF_TOPIC(t),
-            look_text(l, "%s has lost at least %s", t->name, counted(l, p->records, "record")),
-            look_text(l, "broker %d became the leader of partition %d although it was not in sync", p->leader,
-                      p->partition),
-            look_text(l,
-                      "ottla config set topic %s unclean.leader.election.enable=false  # and produce the "
-                      "records again",
-                      word(l, t->name)));
+        look_found(l, OF_TOPIC(t),
+                   look_text(l, "%s has lost at least %s", t->name, counted(l, p->records, "record")),
+                   look_text(l, "broker %d became the leader of partition %d although it was not in sync",
+                             p->leader, p->partition),
+                   NULL);
     }
 }
 
@@ -197,7 +189,7 @@ void check_invalid(struct look *l) {
         look_found(l, &s, look_text(l, "%s gets invalid records", v->topic),
                    look_text(l, "%s sent records that were %s", v->client,
                              v->dead_letters ? "moved to the dead-letter topic" : "rejected"),
-                   look_text(l, "ottla why topic %s", word(l, v->topic)));
+                   NULL);
     }
 }
 
@@ -227,7 +219,7 @@ void check_silent(struct look *l) {
             l, OF_TOPIC(t), look_text(l, "%s has had no new records for %s", t->name, lasting(l, silent_ms)),
             look_text(l, "before, it got %.0f a minute for %s: its producers have stopped, or are refused",
                       rate, lasting(l, busy_ms)),
-            look_text(l, "ottla why topic %s", word(l, t->name)));
+            NULL);
     }
 }
 
@@ -243,8 +235,7 @@ void check_under_replicated(struct look *l) {
             b->up ? "it runs, but has not caught up: its disk or network is too slow, or replication is "
                     "throttled"
                   : "it is down",
-            look_text(l, b->up ? "ottla why node %d" : "ottla server server.properties  # on node %d",
-                      b->id));
+            b->up ? NULL : look_text(l, "ottla server server.properties  # on node %d", b->id));
     }
 }
 
@@ -265,7 +256,7 @@ void check_flapping(struct look *l) {
                    look_text(l, "broker %d has left an ISR %s in %s", b->id, counted(l, times, "time"),
                              lasting(l, l->values->window_ms)),
                    "it keeps falling behind by more than replica.lag.time.max.ms: its disk or network stalls",
-                   look_text(l, "ottla why node %d", b->id));
+                   NULL);
     }
 }
 
@@ -276,7 +267,7 @@ void check_unbalanced(struct look *l) {
         found_on_node(l, b->id,
                       look_text(l, "broker %d does not lead %d of its %s", b->id, b->displaced,
                                 counted(l, b->preferred, "preferred partition")),
-                      "it is in sync again, but other brokers still do its work", "ottla cluster elect");
+                      "it is in sync again, but other brokers still do its work", NULL);
     }
 }
 
@@ -294,16 +285,12 @@ static void each_directory(struct look *l, void (*check)(struct look *l, const s
     }
 }
 
-static const char make_room[] =
-    "ottla config set topic TOPIC retention.ms=MS  # for the largest topics; or add "
-    "a disk, or move replicas: ottla reassign propose";
-
 static void judge_failure(struct look *l, const struct seen_directory *d, const struct subject *s) {
     if (!d->failure) return;
     look_found(
         l, s, look_text(l, "log directory %s of broker %d has failed", d->path, d->node),
         look_text(l, "its disk is full, broken or gone (%s), and its replicas are offline", d->failure),
-        look_text(l, "ottla server server.properties  # repair the disk, then restart node %d", d->node));
+        NULL);
 }
 
 static void judge_room(struct look *l, const struct seen_directory *d, const struct subject *s) {
@@ -313,7 +300,7 @@ static void judge_room(struct look *l, const struct seen_directory *d, const str
     look_found(l, s, look_text(l, "broker %d has %.0f %% of its disk left", d->node, percent),
                look_text(l, "%s of %s are free in %s; a log directory goes offline when it is full",
                          sized(l, (double)d->free), sized(l, (double)d->total), d->path),
-               make_room);
+               NULL);
 }
 
 /* The slower half of the window counts, so that one burst of writes predicts nothing. */
@@ -330,7 +317,7 @@ static void judge_trend(struct look *l, const struct seen_directory *d, const st
                          lasting(l, (int64_t)((double)d->free / rate))),
                look_text(l, "%s loses %s an hour, and has %s left", d->path, sized(l, rate * HOUR_MS),
                          sized(l, (double)d->free)),
-               make_room);
+               NULL);
 }
 
 void check_directory_failed(struct look *l) { each_directory(l, judge_failure); }
@@ -360,7 +347,7 @@ static void found_reader(struct look *l, const struct seen_reader *r, const stru
                r->empty   ? "no member reads the topic"
                : r->cause ? r->cause
                           : guess,
-               look_text(l, "ottla why group %s", word(l, r->group)));
+               NULL);
 }
 
 static void judge_age(struct look *l, const struct seen_reader *r, const struct subject *s) {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "web/alerts/advice.h"
 
 enum {
     MISSES = 2,      /* one good look is not enough: a value near its threshold would fire again and again */
@@ -161,7 +162,7 @@ void look_found(struct look *l, const struct subject *s, const char *summary, co
         hashmap_put(&r->alerts, a->alert.id, ALERT_ID, a);
     }
     a->alert.severity = l->values->severity;
-    alert_set_texts(&a->alert, summary, cause, mend);
+    alert_set_texts(&a->alert, summary, cause, mend ? mend : advice_command(&l->texts, l->rule, s));
     a->look = r->looks;
     a->misses = 0;
     a->found_ms = l->now.mono_ms;
@@ -195,8 +196,7 @@ static void run_rule(struct look *l) {
     if (l->left_out)
         look_found(l, &(struct subject){0},
                    look_text(l, "%s holds for %d more", alert_rules[l->rule].name, l->left_out),
-                   look_text(l, "a rule names at most %d subjects", ALERTS_OF_A_RULE),
-                   "ottla cluster health");
+                   look_text(l, "a rule names at most %d subjects", ALERTS_OF_A_RULE), NULL);
     arena_free(&l->texts);
     forget(&r->blind, r->looks, 1);
     forget(&r->pasts, r->looks, PAST_LOOKS);

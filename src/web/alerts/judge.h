@@ -82,7 +82,7 @@ struct look {
 
 /* A text that lives as long as the look. */
 const char *look_text(struct look *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* The rule holds for the subject. */
+/* The rule holds for the subject. mend NULL: the usual command of the rule. */
 void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
                 const char *mend);
 /* The rule cannot judge the subjects that have this label. */

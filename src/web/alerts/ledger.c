@@ -79,10 +79,15 @@ static void apply_note(struct ledger *o, struct judge *judge, const char *id, bo
     if (n && is_tombstone) {
         judge_doubt(judge, &n->alert, mono_ms);
         drop(o, n);
+        return;
     }
     if (!object || json_unpack(object, "{ss sI sb}", "cluster", &cluster, "ends", &ends, "told", &told) ||
         ends < 0 || ends > TIME_MOST_MS || !alert_read(&a, object))
         return;
+
+    /* What this door has found out itself says more than the texts that follow from the labels. */
+    if (n && n->alert.starts_ms == a.starts_ms)
+        alert_set_texts(&a, n->alert.summary, n->alert.cause, n->alert.mend);
     n = strcmp(a.id, id) ? NULL : put(o, &a, cluster, mono_ms);
     alert_free(&a);
     if (!n) return;

@@ -32,6 +32,9 @@ struct rule {
     void (*check)(struct look *l);
     struct rule_values standard;
     const char *what; /* when it holds, for people */
+    /* Patterns in which {node}, {topic} and so on stand for labels (advice.h). `brief` is the summary where
+     * only the labels are known, and names each label of the rule. `mend` is the usual command. */
+    const char *brief, *mend;
     unsigned flags;
     int64_t most; /* of the threshold; 0: it has none */
 };

@@ -13,6 +13,7 @@
 #include "api/offset_for_leader_epoch.h"
 #include "base/kerr.h"
 #include "base/mem.h"
+#include "base/own_topics.h"
 #include "io/clock.h"
 #include "web/alerts/alert.h"
 #include "web/alerts/store.h"
@@ -110,6 +111,8 @@ static const char *ids_text(struct admin *a, const int32_t *v, int32_t n) {
 
 /* ---- partitions ---- */
 
+static bool is_internal(const topic *t) { return t->is_internal || topic_is_own(t->name.s, t->name.len); }
+
 static struct topic_past *past_of(struct surveyor *s, const topic *t, const char *name) {
     struct topic_past *past = hashmap_get(&s->topics, name, strlen(name));
     if (!past) {
@@ -122,7 +125,7 @@ static struct topic_past *past_of(struct surveyor *s, const topic *t, const char
         past->partitions = xrealloc(past->partitions, sizeof *past->partitions * (size_t)t->partitions_n);
     while (past->n < t->partitions_n) past->partitions[past->n++] = (struct partition_past){-1, -1, -1, -1};
     past->id = t->topic_id;
-    past->internal = t->is_internal;
+    past->internal = is_internal(t);
     past->survey = s->surveys;
     return past;
 }
@@ -191,7 +194,7 @@ static int see_topics(struct taking *w) {
     for (; out->topics_n < w->meta.topics_n; out->topics_n++) {
         const topic *from = &w->meta.topics[out->topics_n];
         struct seen_topic *t = &out->topics[out->topics_n];
-        *t = (struct seen_topic){admin_cstr(w->a, from->name), from->is_internal, from->partitions_n};
+        *t = (struct seen_topic){admin_cstr(w->a, from->name), is_internal(from), from->partitions_n};
         struct topic_past *past = past_of(w->s, from, t->name);
         for (const partition *p = from->partitions; p < from->partitions + from->partitions_n; p++, end++)
             if (p->partition_index >= 0 && p->partition_index < past->n)

@@ -10,6 +10,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "web/alerts/advice.h"
 #include "web/alerts/receiver.h"
 
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DOORS = 3, RECORDS = 1 << 16, TOPICS = 150 };
@@ -102,12 +103,14 @@ static void post(const struct message_alerts *m) {
     json_t *body = json_loads(strbuf_str(&j.out), 0, NULL);
     assert_int_equal(json_array_size(body), m->n);
     for (int i = 0; i < m->n; i++) {
+        assert_true(advice_fits(m->notes[i].alert.rule, &m->notes[i].alert.subject));
         const char *rule, *summary, *cause, *mend, *ends;
         assert_int_equal(json_unpack(json_array_get(body, (size_t)i), "{s{ss} s{ss ss ss} ss}", "labels",
                                      "alertname", &rule, "annotations", "summary", &summary, "description",
                                      &cause, "mend", &mend, "endsAt", &ends),
                          0);
         assert_true(*summary && *cause && !strncmp(mend, "ottla ", 6));
+        assert_null(strstr(strbuf_str(&j.out), "forged"));
         strbuf_addf(&w.told, "%c%s ", strncmp(ends, "1970-01-01", 10) ? '+' : '-', rule);
     }
     json_decref(body);
@@ -451,6 +454,51 @@ static void test_the_first_minute(void **state) {
     AFTER(SECOND, "+NodeDown ");
 }
 
+/* ---- records that somebody else has written ---- */
+
+static void forge_note(const char *rule, struct subject subject) {
+    struct alert a = {.rule = rule_find(rule),
+                      .subject = subject,
+                      .summary = "forged",
+                      .cause = "forged",
+                      .mend = "ottla forged"};
+    struct json j;
+    subject_id(rule, &subject, a.id);
+    json_init(&j);
+    json_open(&j, '{');
+    alert_write(&j, &a);
+    json_text(&j, "cluster", "cluster");
+    json_int(&j, "ends", 0);
+    json_bool(&j, "told", false);
+    json_close(&j, '}');
+    append(json_record(&w.arena, arena_printf(&w.arena, "sent/receiver/%s", a.id), &j));
+}
+
+static void test_no_text_comes_from_the_topic(void **state) {
+    forge_note("NodeDown", (struct subject){.labels[LABEL_NODE] = "7"});
+    forge_note("NodeDown", (struct subject){.labels[LABEL_NODE] = "7; forged"});
+    forge_note("NodeDown", (struct subject){.labels = {[LABEL_NODE] = "7", [LABEL_GROUP] = "forged"}});
+    forge_note("UnderMinIsr", (struct subject){.labels[LABEL_TOPIC] = "run forged"});
+    AFTER(MINUTE, "+NodeDown -NodeDown ");
+}
+
+static void test_every_rule_has_advice(void **state) {
+    static const char *const values[LABELS] = {"1", "/my data", "orders", "it's $(mine)"};
+    for (int rule = 0; rule < RULES; rule++) {
+        struct subject s = {0};
+        for (int i = 0; i < LABELS; i++)
+            if (strstr(alert_rules[rule].brief, arena_printf(&w.arena, "{%s}", label_names[i])))
+                s.labels[i] = values[i];
+        assert_true(advice_fits(rule, &s));
+
+        const char *command = advice_command(&w.arena, rule, &s);
+        assert_memory_equal(command, "ottla ", 6);
+        assert_null(strchr(command, '{'));
+        assert_null(strstr(command, " ''"));
+        if (s.labels[LABEL_GROUP]) assert_string_equal(command, "ottla why group 'it'\\''s $(mine)'");
+    }
+}
+
 int main(void) {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, begin, end)
     const struct CMUnitTest tests[] = {
@@ -467,6 +515,8 @@ int main(void) {
         TEST(test_nothing_is_lost),
         TEST(test_silences),
         TEST(test_the_first_minute),
+        TEST(test_no_text_comes_from_the_topic),
+        TEST(test_every_rule_has_advice),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
