@@ -7,6 +7,7 @@
 #include "admin/configs.h"
 #include "admin/moves.h"
 #include "admin/quorum.h"
+#include "admin/redundancy.h"
 #include "admin/stalled.h"
 #include "admin/words.h"
 #include "api/describe_cluster.h"
@@ -39,7 +40,7 @@ struct broker {
     int32_t missing; /* partitions of which it has a replica that is not in sync */
 };
 
-/* The names of some partitions, and how many partitions there are. */
+/* The first few names of some partitions or topics, and how many there are. */
 struct names {
     char text[LINE / 2];
     size_t len;
@@ -81,10 +82,14 @@ static void say(struct health *h, enum health_severity severity, const char *for
     h->tell(h->ctx, severity, line);
 }
 
+/* partition -1: the whole topic. */
 static void names_add(struct names *v, struct kstr topic, int32_t partition) {
+    char suffix[16] = "";
+    if (partition >= 0) snprintf(suffix, sizeof suffix, ":%d", partition);
+
     if (v->n++ < NAMED && v->len < sizeof v->text)
-        v->len += (size_t)snprintf(v->text + v->len, sizeof v->text - v->len, "%s%.*s:%d", v->len ? ", " : "",
-                                   topic.len, topic.s, partition);
+        v->len += (size_t)snprintf(v->text + v->len, sizeof v->text - v->len, "%s%.*s%s", v->len ? ", " : "",
+                                   topic.len, topic.s, suffix);
     else if (v->n == NAMED + 1 && v->len < sizeof v->text)
         snprintf(v->text + v->len, sizeof v->text - v->len, ", …");
 }
@@ -371,6 +376,36 @@ static void check_partitions(struct health *h) {
     }
 }
 
+/* ---- redundancy ---- */
+
+static void add_fragile_topic(void *arg, enum redundancy_gap gap, struct kstr topic) {
+    struct names *by_gap = arg;
+    names_add(&by_gap[gap], topic, -1);
+}
+
+/* A single broker is somebody's choice, and has no better layout. No amount of waiting adds a replica, so a
+ * wait for a restart gets advice instead of a warning. */
+static void check_redundancy(struct health *h) {
+    enum health_severity severity = h->watch->waits ? HEALTH_ADVICE : HEALTH_WARNING;
+    struct names by_gap[REDUNDANCY_GAPS] = {0};
+    const struct names *alone = &by_gap[REDUNDANCY_ONE_REPLICA], *no_spare = &by_gap[REDUNDANCY_NO_SPARE];
+    char count[COUNT_TEXT];
+
+    if (h->brokers_n < 2) return;
+    redundancy_check(h->a, &h->meta, add_fragile_topic, by_gap);
+
+    if (alone->n)
+        say(h, severity,
+            "%s with only one replica would not survive the loss of a broker (ottla reassign propose -r %d "
+            "TOPIC plans more): %s",
+            format_count(count, alone->n, "topic"), h->brokers_n < 3 ? 2 : 3, alone->text);
+    if (no_spare->n)
+        say(h, severity,
+            "%s with no more replicas than min.insync.replicas would refuse writes with acks=all after the "
+            "loss of a broker (add a replica, or lower the setting): %s",
+            format_count(count, no_spare->n, "topic"), no_spare->text);
+}
+
 int health_look(struct admin *a, struct health_watch *watch, health_say *tell, void *ctx) {
     struct health_watch once = {0};
     struct health h = {.a = a, .watch = watch ? watch : &once, .tell = tell, .ctx = ctx};
@@ -381,5 +416,6 @@ int health_look(struct admin *a, struct health_watch *watch, health_say *tell, v
     check_directories(&h);
     check_certificates(&h);
     check_partitions(&h);
+    check_redundancy(&h);
     return 0;
 }

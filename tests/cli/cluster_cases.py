@@ -314,6 +314,25 @@ def configured_voters_are_set_free():
 
 
 @case(needs=())
+def health_names_topics_that_would_not_survive_a_node():
+    """They are a warning, which changes no exit status, and which nobody waits for."""
+    with Configured(BOTH, BOTH, BOTH) as nodes:
+        def ottla(*words):
+            return run([os.environ["OTTLA"], *words, "-b", nodes[1].bootstrap])
+
+        ottla("topic", "create", "safe", "-r", "3", "-c", "min.insync.replicas=2")
+        ottla("topic", "create", "pair", "-r", "2")
+        equal(ottla("cluster", "health", "--wait", "30"), "healthy\n", "health")
+
+        ottla("topic", "create", "alone", "-p", "3", "-r", "1")
+        ottla("topic", "create", "strict", "-r", "2", "-c", "min.insync.replicas=2")
+        wait_for(lambda: "strict" in ottla("cluster", "health", "--wait", "30"), "node 1 to know the topics")
+        problems = json.loads(ottla("cluster", "health", "--json"))
+        equal([(p["severity"], p["problem"].rpartition(": ")[2]) for p in problems], [("warning", "alone"), ("warning", "strict")], "problems")
+        check("healthy" not in ottla("cluster", "health") + ottla("doctor"), "it is called healthy")
+
+
+@case(needs=())
 def who_waits_for_health_waits_for_controllers():
     """A voter that has just stopped is reported at once, so that nobody stops another one and loses the
     quorum."""
