@@ -160,6 +160,7 @@ static const struct details {
     {api_test_acl, "200", NULL, "principal operation resource_type resource_name host"},
     {api_set_user, "204", "{'user':'alice','password':'secret','mechanism':'SCRAM-SHA-512'}"},
     {api_delete_user, "204"},
+    {api_delete_credential, "204"},
     {api_set_quotas, "204", "{'entity':{'user':'alice'},'quotas':{'producer_byte_rate':1048576}}"},
     {api_reset_group, "200", "{'to':'start','topic':'orders','partitions':[0],'execute':false}"},
     {api_delete_group, "204"},

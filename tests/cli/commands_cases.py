@@ -456,8 +456,8 @@ def users():
     refused("user", "add", name, status=2)  # no password
     refused("user", "add", name, "--iterations", "1", status=2, stdin=b"x\n")
     refused("user", "add", name, "-m", "MD5", status=2, stdin=b"x\n")
-    ottla("user", "delete", name)
-    equal(as_json("user", "delete", name, "-m", "SCRAM-SHA-512")["changed"], True, "deleted")
+    ottla("user", "delete", name, "-m", "SCRAM-SHA-512")
+    equal(as_json("user", "delete", name)["changed"], True, "deleted")
     wait_for(lambda: not listed(), "nobody is left")
     refused("user", "delete", name)
 

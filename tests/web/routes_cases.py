@@ -71,6 +71,7 @@ def requests(cluster, member):
         ("POST", "alerts/silences", {"rule": "all", "labels": {"topic": "orders"}, "duration": "1h"}, 201),
         ("POST", "users", {"user": "carol", "password": "c"}, 204),
         ("DELETE", "users/alice/SCRAM-SHA-512", None, 204),
+        ("DELETE", "users/carol", None, 204),
         ("POST", "quotas", {"entity": {"user": "carol"}, "quotas": {"producer_byte_rate": 1024}}, 204),
     ]
     base = f"/v3/clusters/{cluster}"

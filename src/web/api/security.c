@@ -47,46 +47,37 @@ void api_users(struct web_request *q) {
     json_close(j, ']');
 }
 
-static void alter_users(struct web_request *q, const struct alter_user_scram_credentials_request *a) {
-    struct alter_user_scram_credentials_response r;
-    if (!web_call_any(q, API_ALTER_USER_SCRAM_CREDENTIALS, a, &r)) return;
-    int16_t code = r.results_n == 1 ? r.results[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
-    if (code)
-        web_refuse_kafka(q, "user", code, r.results_n == 1 ? r.results[0].error_message : KSTR_NULL);
-    else
-        q->status = 204;
-}
-
-/* {"user":…,"password":…,"mechanism":"SCRAM-SHA-512"}: adds the user, or gives another password. */
+/* {"user":…,"password":…}: adds the user, or gives another password. With "mechanism" only for that one. */
 void api_set_user(struct web_request *q) {
-    struct alter_user_scram_credentials_request_scram_credential_upsertion u;
-    struct alter_user_scram_credentials_request a = {.upsertions = &u, .upsertions_n = 1};
-    struct kstr name = KSTR_NULL, password = KSTR_NULL, mechanism = KSTR("SCRAM-SHA-512");
-    struct user_secret secret;
+    struct kstr name = KSTR_NULL, password = KSTR_NULL, mechanism = KSTR_NULL;
     json_t *body = web_body(q);
     if (!body || !web_member_text(q, body, "user", &name) ||
         !web_member_text(q, body, "password", &password) ||
         !web_member_text(q, body, "mechanism", &mechanism))
         return;
-    int8_t code = user_mechanism_parse(mechanism.s);
-    if (name.len <= 0 || password.len <= 0 || !code)
+
+    int mechanisms = mechanism.len >= 0 ? user_mechanism_parse(mechanism.s) : 0;
+    if (name.len <= 0 || password.len <= 0 || (mechanism.len >= 0 && !mechanisms)) {
         web_refuse(q, 400, 400,
-                   "user, password, and a mechanism, SCRAM-SHA-256 or SCRAM-SHA-512, are needed");
-    else if (user_hash(name, password.s, code, USER_ITERATIONS_MIN, &secret, &u))
-        web_refuse(q, 500, 0, "the password cannot be hashed");
-    else
-        alter_users(q, &a);
-    explicit_bzero(&secret, sizeof secret);
+                   "user and password are needed; mechanism may be SCRAM-SHA-256 or SCRAM-SHA-512");
+        return;
+    }
+
+    if (!mechanisms) mechanisms = user_mechanisms_to_set(&q->admin, name);
+    if (!mechanisms) mechanisms = USER_SHA_512;
+    if (!user_set_password(&q->admin, name, password.s, mechanisms, USER_ITERATIONS_MIN)) q->status = 204;
 }
 
-/* One credential, because Kafka refuses a request that names a user twice. */
 void api_delete_user(struct web_request *q) {
-    struct alter_user_scram_credentials_request_scram_credential_deletion d = {
-        q->args[0], user_mechanism_parse(q->args[1].s)};
-    if (d.mechanism)
-        alter_users(q, &(struct alter_user_scram_credentials_request){.deletions = &d, .deletions_n = 1});
-    else
+    if (!user_delete_credentials(&q->admin, q->args[0], USER_ALL_MECHANISMS)) q->status = 204;
+}
+
+void api_delete_credential(struct web_request *q) {
+    int8_t mechanism = user_mechanism_parse(q->args[1].s);
+    if (!mechanism)
         web_refuse(q, 404, 0, "there is no mechanism %s", q->args[1].s);
+    else if (!user_delete_credentials(&q->admin, q->args[0], mechanism))
+        q->status = 204;
 }
 
 /* ---- quotas ---- */

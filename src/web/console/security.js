@@ -92,29 +92,35 @@ async function check(_left, query) {
 
 // ---- users ----
 
+/** The cluster keeps a credential for each mechanism. People think of a user with one password. */
+function byUser(credentials) {
+  const mechanisms = new Map();
+  for (const c of credentials) mechanisms.set(c.user, [...(mechanisms.get(c.user) ?? []), c.mechanism]);
+  return Array.from(mechanisms, ([user, all]) => ({ user, mechanisms: all.sort().join(", ") }));
+}
+
 function password(user) {
   dialog(user ? `New password for ${user.user}` : "Add a user", user ? "Set" : "Add", [
     user ? null : field("Name", { name: "user", required: true, autocomplete: "off" }),
     field("Password", { name: "password", type: "password", required: true, autocomplete: "new-password" }),
-    user ? null : choice("Logs in by", "mechanism", [["SCRAM-SHA-512", "SCRAM-SHA-512"], ["SCRAM-SHA-256", "SCRAM-SHA-256"]], "SCRAM-SHA-512"),
   ], async (f) => {
-    await ask("/api/users", "POST", { ...(user ? { user: user.user, mechanism: user.mechanism } : {}), ...Object.fromEntries(f) });
+    await ask("/api/users", "POST", { user: user?.user, ...Object.fromEntries(f) });
     changed(user ? `${user.user} has a new password` : `Added ${f.get("user")}`);
   });
 }
 
 async function users(left) {
-  const remove = (u) => dialog(`Delete ${u.user}?`, "Delete", [h("p", {}, `${u.user} can then no longer log in with ${u.mechanism}. Open connections and the user's ACLs stay.`)], async () => {
-    await ask(`/api/users/${url(u.user, u.mechanism)}`, "DELETE");
+  const remove = (u) => dialog(`Delete ${u.user}?`, "Delete", [h("p", {}, `${u.user} can then no longer log in with a password of the cluster. Open connections, delegation tokens and the user's ACLs stay.`)], async () => {
+    await ask(`/api/users/${url(u.user)}`, "DELETE");
     changed(`Deleted ${u.user}`);
   }, true);
   const list = table("Users", [
     { name: "User", class: "name", sort: (u) => u.user, cell: (u) => h("a", { href: `#/security/acls?${new URLSearchParams({ q: `User:${u.user}` })}` }, u.user) },
-    { name: "Logs in by", sort: (u) => u.mechanism, cell: (u) => u.mechanism },
+    { name: "Logs in by", sort: (u) => u.mechanisms, cell: (u) => u.mechanisms },
     { class: "fit", cell: (u) => h("button", { class: "plain", onclick: () => password(u), "aria-label": `new password for ${u.user}` }, "New password") },
     { class: "fit", cell: (u) => h("button", { class: "plain danger", onclick: () => remove(u), "aria-label": `delete ${u.user}` }, "Delete") },
   ], [], "The cluster keeps no passwords. Users may still log in with certificates or in other ways.");
-  await live(left, async () => list.update((await ask("/api/users")).sort((a, b) => a.user.localeCompare(b.user))), 30000);
+  await live(left, async () => list.update(byUser(await ask("/api/users")).sort((a, b) => a.user.localeCompare(b.user))), 30000);
   return [h("div", { class: "bar" }, h("span", { class: "grow" }), h("button", { class: "main", onclick: () => password() }, "Add a user")), list.box];
 }
 
