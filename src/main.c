@@ -1,6 +1,7 @@
 /* ottla: one binary. The first argument is the verb, and the verb's file in cli/ does the rest. */
 #include "cli/cli.h"
 #include "cli/names/names.h"
+#include "cli/terminal.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -49,6 +50,7 @@ int main(int argc, char **argv) {
         puts("ottla " OTTLA_VERSION);
         return CLI_DONE;
     }
+    terminal_guard(name);
     if (!strcmp(name, "install-kafka-names")) return names_install(argc - 1, argv + 1);
     for (const struct verb *v = verbs; v->name; v++)
         if (!strcmp(v->name, name)) return v->run(argc - 1, argv + 1);

@@ -8,6 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/utf8.h"
+
 enum { LINE_MAX_BYTES = 2048 };
 
 static const char *const level_names[] = {"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"};
@@ -127,6 +129,17 @@ static void write_elsewhere(enum log_level level, const char *area, const char *
     levels.divert(level, area, text);
 }
 
+/* What a client sent must not forge lines, or act on the terminal of whoever reads the log. Bytes that are
+ * not UTF-8 are masked, too: some terminals take them for C1 controls. */
+static void mask_controls(unsigned char *line, size_t len) {
+    for (size_t i = 0, n; i < len; i += n) {
+        n = line[i] < 0x80 ? 1 : utf8_sequence(line + i, len - i);
+        if (n && (line[i] == '\t' || !utf8_is_control(utf8_get(line + i, n)))) continue;
+        if (!n) n = 1;
+        memset(line + i, '?', n);
+    }
+}
+
 static void write_line(enum log_level level, const char *area, int32_t left_out, const char *format,
                        va_list args) {
     char line[LINE_MAX_BYTES];
@@ -147,9 +160,8 @@ static void write_line(enum log_level level, const char *area, int32_t left_out,
         int tail = snprintf(line + n, sizeof line - n, " (%d similar lines omitted)", left_out);
         n = n + (size_t)tail < sizeof line - 1 ? n + (size_t)tail : sizeof line - 1;
     }
-    for (size_t i = 0; i < n; i++) /* what a client sent must not forge lines */
-        if ((unsigned char)line[i] < ' ' && line[i] != '\t') line[i] = '?';
     if (n == sizeof line - 1) n--;
+    mask_controls((unsigned char *)line, n);
     line[n++] = '\n';
     put_line(level, line, n);
 }

@@ -2,6 +2,7 @@
 #ifndef OTTLA_BASE_UTF8_H
 #define OTTLA_BASE_UTF8_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* Length of the valid UTF-8 sequence at p (2..4), or 0; p[0] is not ASCII. */
@@ -16,6 +17,20 @@ static inline size_t utf8_sequence(const unsigned char *p, size_t left) {
     if (n == 3 && ((p[0] == 0xe0 && p[1] < 0xa0) || (p[0] == 0xed && p[1] >= 0xa0))) return 0;
     if (n == 4 && ((p[0] == 0xf0 && p[1] < 0x90) || (p[0] == 0xf4 && p[1] >= 0x90))) return 0;
     return n;
+}
+
+/* The code point of the valid sequence of n bytes at p (1..4). */
+static inline unsigned utf8_get(const unsigned char *p, size_t n) {
+    unsigned c = n == 1 ? p[0] : p[0] & (0xffu >> (n + 1));
+    for (size_t i = 1; i < n; i++) c = c << 6 | (p[i] & 0x3f);
+    return c;
+}
+
+/* Does the character act on a terminal instead of appearing on it? These are C0, DEL and C1, and Unicode's
+ * embeddings, overrides and isolates, which reorder the text that follows them. */
+static inline bool utf8_is_control(unsigned c) {
+    return c < 0x20 || (c >= 0x7f && c < 0xa0) || (c >= 0x202a && c <= 0x202e) ||
+           (c >= 0x2066 && c <= 0x2069);
 }
 
 /* Writes a code point; returns its length (1..4). */

@@ -16,6 +16,7 @@
 #include "web/alerts/ledger.h"
 #include "web/alerts/pulse.h"
 #include "web/alerts/survey.h"
+#include "cli/terminal.h"
 
 enum {
     FRESH_MS = 2 * 60 * 1000, /* notes whose lease is older were left by a door that no longer runs */
@@ -125,9 +126,9 @@ static void print_alert(const struct board_alert *b) {
     const struct alert *a = &b->alert;
     char time[DURATION_TEXT];
     int64_t age = clock_wall_ms() - a->starts_ms;
-    printf("%-8s  %s: %s", severity_names[a->severity], alert_rules[a->rule].name, a->summary);
+    print_escaped("%-8s  %s: %s", severity_names[a->severity], alert_rules[a->rule].name, a->summary);
     if (!strcmp(b->state, "firing")) printf(" (for %s)", format_duration(time, age > 0 ? age : 0));
-    printf("%s\n%10s%s\n%10s$ %s\n", b->silenced ? " (silenced)" : "", "", a->cause, "", a->mend);
+    print_escaped("%s\n%10s%s\n%10s$ %s\n", b->silenced ? " (silenced)" : "", "", a->cause, "", a->mend);
 }
 
 static int alert_list(struct cli *c) {

@@ -4,10 +4,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "cli/terminal.h"
+
 static void say(const char *format, va_list args) {
     fflush(stdout); /* keeps the order when both go to one terminal */
     fputs("ottla: ", stderr);
-    vfprintf(stderr, format, args);
+    vfprint_escaped(stderr, format, args);
     fputc('\n', stderr);
 }
 

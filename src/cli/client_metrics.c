@@ -11,6 +11,7 @@
 #include "cli/cli.h"
 #include "cli/config.h"
 #include "cli/output.h"
+#include "cli/terminal.h"
 
 enum { SET = 0, DELETE = 1, KEYS = 3 };
 
@@ -49,7 +50,7 @@ static int client_metrics_list(struct cli *c) {
         json_close(&j, ']');
         json_print(&j);
     }
-    for (int i = 0; i < n && !status && !c->json; i++) printf("%.*s\n", names[i].len, names[i].s);
+    for (int i = 0; i < n && !status && !c->json; i++) print_escaped("%.*s\n", names[i].len, names[i].s);
     admin_end(&a);
     return status;
 }

@@ -10,6 +10,7 @@
 #include "cli/cli.h"
 #include "cli/output.h"
 #include "cli/quorum.h"
+#include "cli/terminal.h"
 
 /* controller: the active one; -1: none answers. (What DescribeCluster calls the controller can be any broker,
  * because brokers forward requests.) */
@@ -41,7 +42,7 @@ static void show(const struct cli *c, const struct describe_cluster_response *r,
     json_close(&j, ']');
     json_close(&j, '}');
     if (!c->json) {
-        printf("cluster %.*s", r->cluster_id.len, r->cluster_id.s);
+        print_escaped("cluster %.*s", r->cluster_id.len, r->cluster_id.s);
         if (controller >= 0)
             printf(", controller %d\n", controller);
         else

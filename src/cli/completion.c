@@ -75,8 +75,8 @@ static void bash_words(enum cli_hint hint) {
     switch (hint) {
     case HINT_FILE: fputs("COMPREPLY=($(compgen -f -- \"$cur\"))", stdout); break;
     case HINT_DIR: fputs("COMPREPLY=($(compgen -d -- \"$cur\"))", stdout); break;
-    case HINT_TOPIC: fputs("words=$(_ottla_names topic)", stdout); break;
-    case HINT_GROUP: fputs("words=$(_ottla_names group)", stdout); break;
+    case HINT_TOPIC: fputs("_ottla_names topic", stdout); break;
+    case HINT_GROUP: fputs("_ottla_names group", stdout); break;
     case HINT_NONE: fputs(":", stdout); break;
     }
 }
@@ -127,13 +127,17 @@ static void bash_arguments(const struct cli_command *c, const char *path) {
 
 static int completion_bash(struct cli *c) {
     puts("# Tab completion of ottla for bash, made by `ottla completion bash`.\n"
+         "# Others choose these names, so they never pass `compgen -W`, which would run a $(command) in "
+         "them.\n"
          "_ottla_names() {\n"
-         "  local i at=()\n"
+         "  local i name at=()\n"
          "  for ((i = 1; i < COMP_CWORD; i++)); do\n"
          "    case ${COMP_WORDS[i]} in -b|--bootstrap-server) at=(-b \"${COMP_WORDS[i+1]}\") ;; esac\n"
          "  done\n"
-         "  ottla \"$1\" list --timeout-ms 1000 \"${at[@]}\" 2>/dev/null | sed 's/  .*//' | grep -v "
-         "'^GROUP$'\n"
+         "  while IFS= read -r name; do\n"
+         "    if [[ $name == \"$cur\"* ]]; then COMPREPLY+=(\"$name\"); fi\n"
+         "  done < <(ottla \"$1\" list --timeout-ms 1000 \"${at[@]}\" 2>/dev/null |\n"
+         "    sed 's/  .*//' | grep -v '^GROUP$')\n"
          "}\n"
          "_ottla() {\n"
          "  local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]} path= words= i\n"

@@ -8,6 +8,7 @@
 #include "api/list_config_resources.h"
 #include "base/kerr.h"
 #include "cli/output.h"
+#include "cli/terminal.h"
 
 enum { CONFIG_SET = 0, CONFIG_DELETE = 1, CONFIG_APPEND = 2, CONFIG_SUBTRACT = 3 };
 
@@ -135,10 +136,11 @@ static void rows_text(const struct describe_configs_response_describe_configs_re
         if (!all && !config_is_own(k->config_source)) continue;
         shown++;
         if (docs) {
-            printf("%s%.*s = %.*s  (%s, %s%s)\n", shown > 1 ? "\n" : "", k->name.len, k->name.s,
-                   k->value.len < 0 ? 0 : k->value.len, k->value.s ? k->value.s : "",
-                   value_type_name(k->config_type), config_source_name(k->config_source),
-                   k->read_only ? ", needs a restart" : "");
+            if (shown > 1) putchar('\n');
+            print_escaped("%.*s = %.*s  (%s, %s%s)\n", k->name.len, k->name.s,
+                          k->value.len < 0 ? 0 : k->value.len, k->value.s ? k->value.s : "",
+                          value_type_name(k->config_type), config_source_name(k->config_source),
+                          k->read_only ? ", needs a restart" : "");
             print_documentation(k->documentation);
             continue;
         }

@@ -9,6 +9,7 @@
 #include "api/offset_delete.h"
 #include "base/kerr.h"
 #include "cli/output.h"
+#include "cli/terminal.h"
 
 /* ---- list ---- */
 
@@ -166,10 +167,10 @@ static void view_text(const struct group_view *g) {
     int64_t total = 0;
     for (int32_t i = 0; i < g->partitions_n; i++)
         total += lag_of(&g->partitions[i]) > 0 ? lag_of(&g->partitions[i]) : 0;
-    printf("%.*s: %.*s, %.*s%s%.*s, %d member%s, lag %lld", g->name.len, g->name.s, g->state.len, g->state.s,
-           g->type.len, g->type.s, g->assignor.len > 0 ? ", assignor " : "",
-           g->assignor.len > 0 ? g->assignor.len : 0, g->assignor.s ? g->assignor.s : "", g->members_n,
-           g->members_n == 1 ? "" : "s", (long long)total);
+    print_escaped("%.*s: %.*s, %.*s%s%.*s, %d member%s, lag %lld", g->name.len, g->name.s, g->state.len,
+                  g->state.s, g->type.len, g->type.s, g->assignor.len > 0 ? ", assignor " : "",
+                  g->assignor.len > 0 ? g->assignor.len : 0, g->assignor.s ? g->assignor.s : "", g->members_n,
+                  g->members_n == 1 ? "" : "s", (long long)total);
     if (g->epoch >= 0) printf(", epoch %d (assigned %d)", g->epoch, g->assignment_epoch);
     putchar('\n');
     if (g->members_n) members_text(g);

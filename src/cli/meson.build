@@ -111,6 +111,7 @@ tools_src += files(
   'suggest.c',
   'tables.c',
   'test_server.c',
+  'terminal.c',
   'text.c',
   'topic.c',
   'topic_describe.c',

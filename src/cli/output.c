@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "io/clock.h"
+#include "cli/text.h"
 
 enum { PROGRESS_MS = 100 };
 
@@ -19,12 +20,18 @@ void table_init(struct table *t, const char *const *headings, int columns) {
     *t = (struct table){.headings = headings, .columns = columns};
 }
 
-static void add_cell(struct table *t, char *cell) {
+/* Cells are escaped as they are added, so that the columns are as wide as what is shown. */
+static void add_cell(struct table *t, const char *text, size_t n) {
+    struct strbuf cell;
+    strbuf_init(&cell, PRINTABLE_MAX);
+    add_printable(&cell, text, n, "");
+
     if (t->cells_n == t->cap) {
         t->cap = t->cap ? t->cap * 2 : 64;
         t->cells = xrealloc(t->cells, (size_t)t->cap * sizeof *t->cells);
     }
-    t->cells[t->cells_n++] = cell;
+    t->cells[t->cells_n++] = xstrdup(strbuf_str(&cell));
+    strbuf_free(&cell);
 }
 
 void table_add(struct table *t, const char *format, ...) {
@@ -33,11 +40,14 @@ void table_add(struct table *t, const char *format, ...) {
     va_start(args, format);
     int n = vasprintf(&cell, format, args);
     va_end(args);
-    add_cell(t, n < 0 ? xstrdup("") : cell);
+    if (n < 0) abort(); /* out of memory */
+    add_cell(t, cell, (size_t)n);
+    free(cell);
 }
 
 void table_adds(struct table *t, struct kstr s) {
-    add_cell(t, s.len < 0 ? xstrdup("-") : xstrndup(s.s, (size_t)s.len));
+    if (s.len < 0) s = KSTR("-");
+    add_cell(t, s.len ? s.s : "", (size_t)s.len);
 }
 
 /* The width on a terminal, estimated as the number of code points. */
@@ -105,6 +115,9 @@ static bool is_read_elsewhere(int fd) {
     return !fstat(fd, &st) && (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode));
 }
 
+/* Bypasses stderr, whose filter would escape this (cli/terminal.h). */
+static void erase_line(void) { dprintf(STDERR_FILENO, "\r\033[K"); }
+
 void progress_init(struct progress *p) {
     *p = (struct progress){.on = isatty(STDERR_FILENO) && !is_read_elsewhere(STDOUT_FILENO)};
 }
@@ -122,12 +135,13 @@ void progress_show(struct progress *p, const char *format, ...) {
     /* A line that wraps cannot be overwritten. */
     if (!ioctl(STDERR_FILENO, TIOCGWINSZ, &window) && window.ws_col && window.ws_col < sizeof line)
         line[window.ws_col - 1] = 0;
-    fprintf(stderr, "\r\033[K%s", line);
+    erase_line();
+    fputs(line, stderr);
     p->shown = true;
     p->next_ms = clock_mono_ms() + PROGRESS_MS;
 }
 
 void progress_end(struct progress *p) {
-    if (p->shown) fputs("\r\033[K", stderr);
+    if (p->shown) erase_line();
     p->shown = false;
 }

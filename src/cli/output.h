@@ -18,7 +18,7 @@ struct table {
 };
 
 void table_init(struct table *t, const char *const *headings, int columns);
-/* Adds the next cell; rows fill one after another. */
+/* Adds the next cell; rows fill one after another. Control characters are escaped. */
 void table_add(struct table *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void table_adds(struct table *t, struct kstr s);
 /* Prints to stdout and frees. */

@@ -8,6 +8,7 @@
 #include "base/kerr.h"
 #include "cli/group.h"
 #include "cli/output.h"
+#include "cli/terminal.h"
 
 /* Shorter names for generated types. */
 #define DESCRIBED_GROUP                                                                                      \
@@ -73,7 +74,8 @@ static void show(struct cli *c, const DESCRIBED_GROUP *g, struct json *j) {
             show_partition(&t, j, &g->topics[k], &g->topics[k].partitions[i]);
     json_close(j, ']');
     json_close(j, '}');
-    if (!c->json) printf("%.*s:%s\n", g->group_id.len, g->group_id.s, g->topics_n ? "" : " no offsets");
+    if (!c->json)
+        print_escaped("%.*s:%s\n", g->group_id.len, g->group_id.s, g->topics_n ? "" : " no offsets");
     if (!c->json && g->topics_n)
         table_print(&t);
     else

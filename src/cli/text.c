@@ -53,12 +53,21 @@ long unescape(char *text) {
 
 void add_printable(struct strbuf *out, const char *text, size_t len, const char *kept) {
     const unsigned char *p = (const unsigned char *)text;
-    for (size_t i = 0, n; i < len; i += n ? n : 1) {
+    size_t copied = 0;
+
+    for (size_t i = 0, n; i < len; i += n) {
         n = p[i] < 0x80 ? 1 : utf8_sequence(p + i, len - i);
-        bool control = p[i] < 0x20 || p[i] == 0x7f || (n == 2 && p[i] == 0xc2 && p[i + 1] < 0xa0);
-        if (!n || (control && !(p[i] && strchr(kept, p[i]))))
-            strbuf_addf(out, "\\x%02x", p[n == 2 ? i + 1 : i]);
+        unsigned c = n ? utf8_get(p + i, n) : 0;
+        bool is_kept = c && c < 0x20 && strchr(kept, (int)c);
+        if (is_kept || !utf8_is_control(c)) continue;
+
+        strbuf_add(out, text + copied, i - copied);
+        if (c < 0x20)
+            strbuf_addf(out, "\\x%02x", p[i]);
         else
-            strbuf_add(out, p + i, n);
+            strbuf_addf(out, "\\u%04x", c);
+        if (!n) n = 1;
+        copied = i + n;
     }
+    strbuf_add(out, text + copied, len - copied);
 }

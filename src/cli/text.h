@@ -13,7 +13,9 @@ bool utf8_is_valid(const void *bytes, size_t n);
 /* Replaces escapes, which stand for characters that are hard to type in a shell: \t
  *  \\ \0 \xHH. Works in place. Returns the length, or -1 if the text is malformed. */
 long unescape(char *text);
-/* Appends a stranger's text for a terminal: control characters become \xHH, except those in `kept`. */
+/* Appends a stranger's text for a terminal: ASCII's control characters, except those in `kept`, and bytes
+ * that are not UTF-8 become \xHH. Other control characters, which JSON allows unescaped, become \uHHHH. */
+enum { PRINTABLE_MAX = 1 << 30 }; /* a limit for `out` */
 void add_printable(struct strbuf *out, const char *text, size_t len, const char *kept);
 
 #endif

@@ -10,6 +10,7 @@
 #include "admin/offsets.h"
 #include "cli/output.h"
 #include "cli/topic.h"
+#include "cli/terminal.h"
 
 enum { PATIENCE_MS = 1000 /* for a node that may be down */ };
 
@@ -239,14 +240,15 @@ static void partitions_text(struct view *v, const struct metadata_response_metad
 static void topic_text(struct view *v, const struct metadata_response_metadata_response_topic *t,
                        const struct detail *d) {
     char id[UUID_TEXT];
-    printf("%.*s: %d partition%s, %d replica%s each, id %s%s\n", t->name.len, t->name.s, t->partitions_n,
-           t->partitions_n == 1 ? "" : "s", replication_of(t), replication_of(t) == 1 ? "" : "s",
-           uuid_format(&t->topic_id, id), t->is_internal ? ", internal" : "");
+    print_escaped("%.*s: %d partition%s, %d replica%s each, id %s%s\n", t->name.len, t->name.s,
+                  t->partitions_n, t->partitions_n == 1 ? "" : "s", replication_of(t),
+                  replication_of(t) == 1 ? "" : "s", uuid_format(&t->topic_id, id),
+                  t->is_internal ? ", internal" : "");
     const struct describe_configs_response_describe_configs_result *r = configs_of(v, t->name);
     for (int32_t i = 0; r && i < r->configs_n; i++)
         if (r->configs[i].config_source == 1)
-            printf("  %.*s=%.*s\n", r->configs[i].name.len, r->configs[i].name.s, r->configs[i].value.len,
-                   r->configs[i].value.s);
+            print_escaped("  %.*s=%.*s\n", r->configs[i].name.len, r->configs[i].name.s,
+                          r->configs[i].value.len, r->configs[i].value.s);
     partitions_text(v, t, d);
 }
 

@@ -7,6 +7,7 @@
 #include "base/kerr.h"
 #include "cli/output.h"
 #include "io/clock.h"
+#include "cli/terminal.h"
 
 enum { FILTERS_MAX = 64 };
 
@@ -151,14 +152,14 @@ static void describe_json(struct json *j, const struct describe_transactions_res
 static void describe_text(const struct describe_transactions_response_transaction_state *s) {
     char text[4096];
     int64_t start = s->transaction_start_time_ms;
-    printf("%.*s\n", s->transactional_id.len, s->transactional_id.s);
-    printf("  state     %.*s\n", s->transaction_state.len, s->transaction_state.s);
+    print_escaped("%.*s\n", s->transactional_id.len, s->transactional_id.s);
+    print_escaped("  state     %.*s\n", s->transaction_state.len, s->transaction_state.s);
     printf("  producer  %lld, epoch %d\n", (long long)s->producer_id, s->producer_epoch);
     printf("  timeout   %d ms\n", s->transaction_timeout_ms);
     if (start >= 0 && s->topics_n) printf("  open for  %lld ms\n", (long long)(clock_wall_ms() - start));
     for (int32_t i = 0; i < s->topics_n; i++)
-        printf("  writes    %.*s: %s\n", s->topics[i].topic.len, s->topics[i].topic.s,
-               format_ints(text, sizeof text, s->topics[i].partitions, s->topics[i].partitions_n));
+        print_escaped("  writes    %.*s: %s\n", s->topics[i].topic.len, s->topics[i].topic.s,
+                      format_ints(text, sizeof text, s->topics[i].partitions, s->topics[i].partitions_n));
 }
 
 static int txn_describe(struct cli *c) {

@@ -10,6 +10,7 @@
 #include "cli/names/names.h"
 #include "cli/names/tool.h"
 #include "wire/acl.h"
+#include "cli/terminal.h"
 
 enum { CALL_MS = 60000 };
 
@@ -46,7 +47,7 @@ static const char *resource_text(struct tool_run *r, const struct resource *x) {
 }
 
 static void print_entries(struct tool_run *r, const struct entry *v, int32_t n) {
-    for (int32_t i = 0; i < n; i++) printf("%s\t%s", i ? "\n" : "", entry_text(r, &v[i]));
+    for (int32_t i = 0; i < n; i++) print_escaped(i ? "\n\t%s" : "\t%s", entry_text(r, &v[i]));
 }
 
 /* ---- sets ---- */
@@ -289,7 +290,7 @@ static void print_acls(struct tool_run *r, const struct resources *all, const ch
             if (!principal || !strcmp(all->v[i].v[k].principal, principal))
                 put_entry(r, &kept, &all->v[i].v[k]);
         if (!kept.n) continue;
-        printf("Current ACLs for resource `%s`:\n", resource_text(r, &kept));
+        print_escaped("Current ACLs for resource `%s`:\n", resource_text(r, &kept));
         print_entries(r, kept.v, kept.n);
         puts("\n");
     }
@@ -338,12 +339,12 @@ static bool add_one(struct tool_run *r, struct resource *x) {
     if (!ask(r, x, &found)) return false;
     for (int32_t i = 0; i < x->n; i++)
         if (found.n && has_entry(&found.v[0], &x->v[i]))
-            printf("Acl (pattern=%s, entry=%s) already exists.\n", resource_text(r, x),
-                   entry_text(r, &x->v[i]));
+            print_escaped("Acl (pattern=%s, entry=%s) already exists.\n", resource_text(r, x),
+                          entry_text(r, &x->v[i]));
         else
             x->v[kept++] = x->v[i];
     if (!kept) return true;
-    printf("Adding ACLs for resource `%s`: \n ", resource_text(r, x));
+    print_escaped("Adding ACLs for resource `%s`: \n ", resource_text(r, x));
     print_entries(r, x->v, kept);
     puts("\n");
     return create(r, x, x->v, kept);
@@ -374,10 +375,10 @@ static bool confirmed(struct tool_run *r, const struct resource *x) {
     if (x->n) {
         fputs("Are you sure you want to remove ACLs: \n ", stdout);
         print_entries(r, x->v, x->n);
-        printf("\n from resource filter `%s`? (y/n)\n", resource_text(r, x));
+        print_escaped("\n from resource filter `%s`? (y/n)\n", resource_text(r, x));
     } else
-        printf("Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)\n",
-               resource_text(r, x));
+        print_escaped("Are you sure you want to delete all ACLs for resource filter `%s`? (y/n)\n",
+                      resource_text(r, x));
     fflush(stdout);
     return fgets(answer, sizeof answer, stdin) && (answer[0] | 0x20) == 'y' &&
            (answer[1] == '\n' || !answer[1]);
@@ -444,7 +445,7 @@ static bool act(struct tool_run *r) {
 static bool run(struct tool_run *r) {
     if (!check(r)) return false;
     if (tool_connect_either(r, CALL_MS) && act(r)) return true;
-    if (!r->status) printf("Error while executing ACL command: %s\n", tool_execution_text(r));
+    if (!r->status) print_escaped("Error while executing ACL command: %s\n", tool_execution_text(r));
     r->status = 1;
     return false;
 }

@@ -6,6 +6,7 @@
 #include "cli/names/configs.h"
 #include "cli/names/names.h"
 #include "io/clock.h"
+#include "cli/terminal.h"
 
 enum { CALL_MS = 30000 };
 
@@ -64,7 +65,7 @@ static bool remove_one(struct tool_run *r, struct changes *c) {
 
 static bool describe_one(struct tool_run *r, struct kstr name) {
     struct describe_configs_response_describe_configs_result d;
-    printf("Client metrics configs for %.*s are:\n", name.len, name.s);
+    print_escaped("Client metrics configs for %.*s are:\n", name.len, name.s);
     if (!ask(r, name, &d)) return false;
     uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)d.configs_n + 1, sizeof *hashes);
     for (int32_t i = 0; hashes && i < d.configs_n; i++) hashes[i] = tool_hash(d.configs[i].name);
@@ -73,7 +74,7 @@ static bool describe_one(struct tool_run *r, struct kstr name) {
     for (int32_t i = 0; i < d.configs_n; i++) {
         struct kstr key = d.configs[order[i]].name, value = d.configs[order[i]].value;
         if (value.len < 0) value = KSTR("null");
-        printf("  %.*s=%.*s\n", key.len, key.s, value.len, value.s);
+        print_escaped("  %.*s=%.*s\n", key.len, key.s, value.len, value.s);
     }
     return true;
 }
@@ -98,7 +99,7 @@ static bool list(struct tool_run *r) {
     struct kstr *names;
     int32_t n;
     if (!configs_names(r, CONFIG_CLIENT_METRICS, &names, &n)) return false;
-    for (int32_t i = 0; i < n; i++) printf("%.*s\n", names[i].len, names[i].s);
+    for (int32_t i = 0; i < n; i++) print_escaped("%.*s\n", names[i].len, names[i].s);
     if (!n) putchar('\n');
     return true;
 }

@@ -14,6 +14,7 @@
 #include "cli/names/topics.h"
 #include "config/properties.h"
 #include "io/file.h"
+#include "cli/terminal.h"
 
 enum { CALL_MS = 60000, OP_SET = 0, OP_DELETE = 1 };
 
@@ -187,12 +188,12 @@ static struct kstr or_null(struct kstr s) { return s.len < 0 ? KSTR("null") : s;
 
 static void print_entry(const ENTRY *k) {
     struct kstr value = or_null(k->value);
-    printf("  %.*s=%.*s sensitive=%s synonyms={", k->name.len, k->name.s, value.len, value.s,
-           k->is_sensitive ? "true" : "false");
+    print_escaped("  %.*s=%.*s sensitive=%s synonyms={", k->name.len, k->name.s, value.len, value.s,
+                  k->is_sensitive ? "true" : "false");
     for (int32_t i = 0; i < k->synonyms_n; i++) {
         value = or_null(k->synonyms[i].value);
-        printf("%s%s:%.*s=%.*s", i ? ", " : "", source_name(k->synonyms[i].source), k->synonyms[i].name.len,
-               k->synonyms[i].name.s, value.len, value.s);
+        print_escaped("%s%s:%.*s=%.*s", i ? ", " : "", source_name(k->synonyms[i].source),
+                      k->synonyms[i].name.len, k->synonyms[i].name.s, value.len, value.s);
     }
     puts("}");
 }
@@ -209,8 +210,8 @@ static bool describe_one(struct tool_run *r, const struct kind *kind, struct kst
     struct describe_configs_response a;
     bool all = tool_has(r, "all");
     if (name.len)
-        printf("%s configs for %.*s %.*s are:\n", all ? "All" : "Dynamic", singular(kind->type), kind->type,
-               name.len, name.s);
+        print_escaped("%s configs for %.*s %.*s are:\n", all ? "All" : "Dynamic", singular(kind->type),
+                      kind->type, name.len, name.s);
     else
         printf("Default configs for %s in the cluster are:\n", kind->type);
     if (!configs_ask(r, kind->resource, name, &a)) return false;

@@ -11,6 +11,7 @@
 #include "api/describe_user_scram_credentials.h"
 #include "base/kerr.h"
 #include "cli/names/configs.h"
+#include "cli/terminal.h"
 
 enum { MATCH_EXACT, MATCH_DEFAULT, MATCH_ANY, SALT = 26, HASH_MAX = 64, ITERATIONS = 4096 };
 
@@ -74,7 +75,7 @@ static void print_entry(struct tool_run *r, const struct describe_client_quotas_
             if (name.len < 0)
                 printf("%sthe default %s", first ? "" : ", ", types[t][1]);
             else
-                printf("%s%s '%.*s'", first ? "" : ", ", types[t][1], name.len, name.s);
+                print_escaped("%s%s '%.*s'", first ? "" : ", ", types[t][1], name.len, name.s);
             first = false;
         }
     fputs(" are ", stdout);
@@ -82,7 +83,7 @@ static void print_entry(struct tool_run *r, const struct describe_client_quotas_
     for (int32_t i = 0; hashes && i < e->values_n; i++) hashes[i] = tool_hash(e->values[i].key);
     const int32_t *order = hashes ? tool_hash_order(r, hashes, e->values_n, e->values_n) : NULL;
     for (int32_t i = 0; order && i < e->values_n; i++) {
-        printf("%s%.*s=", i ? ", " : "", e->values[order[i]].key.len, e->values[order[i]].key.s);
+        print_escaped("%s%.*s=", i ? ", " : "", e->values[order[i]].key.len, e->values[order[i]].key.s);
         print_double(e->values[order[i]].value);
     }
     putchar('\n');
@@ -163,8 +164,8 @@ bool configs_describe_scram(struct tool_run *r, const char *user) {
         return false;
     for (int32_t i = 0; i < a.results_n; i++) {
         if (a.results[i].error_code == KERR_RESOURCE_NOT_FOUND) continue;
-        printf("SCRAM credential configs for user-principal '%.*s' are ", a.results[i].user.len,
-               a.results[i].user.s);
+        print_escaped("SCRAM credential configs for user-principal '%.*s' are ", a.results[i].user.len,
+                      a.results[i].user.s);
         for (int32_t k = 0; k < a.results[i].credential_infos_n; k++)
             printf("%sSCRAM-SHA-%d=iterations=%d", k ? ", " : "",
                    a.results[i].credential_infos[k].mechanism == 1 ? 256 : 512,

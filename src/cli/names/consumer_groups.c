@@ -7,6 +7,7 @@
 #include "api/list_groups.h"
 #include "base/re2.h"
 #include "cli/names/names.h"
+#include "cli/terminal.h"
 
 /* ---- list ---- */
 
@@ -38,12 +39,12 @@ static bool list(struct tool_run *r) {
     }
     for (int32_t i = 0; i < kept; i++) {
         if (!type && !state) {
-            printf("%.*s\n", v[i].group_id.len, v[i].group_id.s);
+            print_escaped("%.*s\n", v[i].group_id.len, v[i].group_id.s);
             continue;
         }
-        printf("%-*.*s", width + 10, v[i].group_id.len, v[i].group_id.s);
+        print_escaped("%-*.*s", width + 10, v[i].group_id.len, v[i].group_id.s);
         if (type) print_type(v[i].group_type);
-        if (state) printf(" %-20.*s", v[i].group_state.len, v[i].group_state.s);
+        if (state) print_escaped(" %-20.*s", v[i].group_state.len, v[i].group_state.s);
         putchar('\n');
     }
     return true;

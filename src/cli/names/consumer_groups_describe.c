@@ -5,6 +5,7 @@
 #include "api/consumer_group_describe.h"
 #include "base/kerr.h"
 #include "cli/names/consumer_groups.h"
+#include "cli/terminal.h"
 
 #define WIDER(width, s) ((s).len > (width) ? (s).len : (width))
 
@@ -19,9 +20,9 @@ static bool is_there(const struct group_view *g, int32_t rows) {
     if (kstr_is(g->state, "Dead"))
         group_tool_error("Consumer group '%s' does not exist.", g->name.s);
     else if (kstr_is(g->state, "Empty"))
-        fprintf(stderr, "\nConsumer group '%s' has no active members.\n", g->name.s);
+        fprint_escaped(stderr, "\nConsumer group '%s' has no active members.\n", g->name.s);
     else if (!kstr_is(g->state, "Stable"))
-        fprintf(stderr, "\nWarning: Consumer group '%s' is rebalancing.\n", g->name.s);
+        fprint_escaped(stderr, "\nWarning: Consumer group '%s' is rebalancing.\n", g->name.s);
     return !kstr_is(g->state, "Dead") && rows > 0;
 }
 
@@ -34,10 +35,11 @@ struct widths {
 static void print_row(const struct widths *w, struct kstr group, struct kstr topic, const char *partition,
                       const char *epoch, const char *offset, const char *end, const char *lag,
                       struct kstr member, struct kstr host, struct kstr client) {
-    printf("\n%-*.*s %-*.*s %-10s ", w->group, group.len, group.s, w->topic, topic.len, topic.s, partition);
+    print_escaped("\n%-*.*s %-*.*s %-10s ", w->group, group.len, group.s, w->topic, topic.len, topic.s,
+                  partition);
     if (epoch) printf("%-15s ", epoch);
-    printf("%-15s %-15s %-15s %-*.*s %-*.*s %.*s", offset, end, lag, w->member, member.len, member.s, w->host,
-           host.len, host.s, client.len, client.s);
+    print_escaped("%-15s %-15s %-15s %-*.*s %-*.*s %.*s", offset, end, lag, w->member, member.len, member.s,
+                  w->host, host.len, host.s, client.len, client.s);
 }
 
 static void print_partition(const struct widths *w, const struct group_view *g,
@@ -136,15 +138,15 @@ static void print_member(const struct group_view *g, int32_t i, const struct mem
     const struct group_member *m = &g->members[i];
     const struct group_describe_response_described_group *d = g->described;
     char epoch[24], target[24];
-    printf("%-*s %-*.*s ", w->group, g->name.s, w->member, m->id.len, m->id.s);
+    print_escaped("%-*s %-*.*s ", w->group, g->name.s, w->member, m->id.len, m->id.s);
     if (w->instances)
-        printf("%-*.*s ", w->instance, m->instance.len < 0 ? 0 : m->instance.len,
-               m->instance.s ? m->instance.s : "");
-    printf("%-*.*s %-*.*s %-15d ", w->host, m->host.len, m->host.s, w->client, m->client.len, m->client.s,
-           m->partitions);
+        print_escaped("%-*.*s ", w->instance, m->instance.len < 0 ? 0 : m->instance.len,
+                      m->instance.s ? m->instance.s : "");
+    print_escaped("%-*.*s %-*.*s %-15d ", w->host, m->host.len, m->host.s, w->client, m->client.len,
+                  m->client.s, m->partitions);
     if (verbose) {
-        printf("%-15s %-*s %-15s %-*s", known(epoch, d ? d->members[i].member_epoch : -1), w->now, row->now,
-               known(target, d ? d->assignment_epoch : -1), w->target, row->target);
+        print_escaped("%-15s %-*s %-15s %-*s", known(epoch, d ? d->members[i].member_epoch : -1), w->now,
+                      row->now, known(target, d ? d->assignment_epoch : -1), w->target, row->target);
         if (w->mixed) printf(" %s", d->members[i].member_type == 1 ? "true" : "false");
     }
     putchar('\n');
@@ -183,8 +185,8 @@ static bool print_state(struct tool_run *r, const struct group_view *g, bool ver
     printf("\n%-*s %-*s %-20s %-20s ", group, "GROUP", width, "COORDINATOR (ID)", "ASSIGNMENT-STRATEGY",
            "STATE");
     if (verbose) printf("%-15s %-25s ", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH");
-    printf("#MEMBERS\n%-*s %-*s %-20.*s %-20.*s ", group, g->name.s, width, where, assignor.len, assignor.s,
-           g->state.len, g->state.s);
+    print_escaped("#MEMBERS\n%-*s %-*s %-20.*s %-20.*s ", group, g->name.s, width, where, assignor.len,
+                  assignor.s, g->state.len, g->state.s);
     if (verbose)
         printf("%-15s %-25s ", known(epoch, g->epoch),
                known(target, g->described ? g->described->assignment_epoch : -1));

@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "cli/names/names.h"
 #include "cli/names/tool.h"
+#include "cli/terminal.h"
 
 enum { CALL_MS = 60000, HMAC_MAX = 1 << 16, DATE = 20 };
 
@@ -74,10 +75,10 @@ static void print_tokens(struct tool_run *r, const TOKEN *v, int32_t n) {
                        &r->admin.arena, "%.*s:%.*s", v[i].token_requester_principal_type.len,
                        v[i].token_requester_principal_type.s, v[i].token_requester_principal_name.len,
                        v[i].token_requester_principal_name.s);
-        printf("\n%-15.*s %-30s %-15s %-15s %-25s %-15s %-15s %-15s\n", v[i].token_id.len, v[i].token_id.s,
-               strbuf_str(&hmac), owner, requester, principals_text(r, v[i].renewers, v[i].renewers_n),
-               date(v[i].issue_timestamp, issued), date(v[i].expiry_timestamp, expires),
-               date(v[i].max_timestamp, most));
+        print_escaped("\n%-15.*s %-30s %-15s %-15s %-25s %-15s %-15s %-15s\n", v[i].token_id.len,
+                      v[i].token_id.s, strbuf_str(&hmac), owner, requester,
+                      principals_text(r, v[i].renewers, v[i].renewers_n), date(v[i].issue_timestamp, issued),
+                      date(v[i].expiry_timestamp, expires), date(v[i].max_timestamp, most));
         strbuf_free(&hmac);
     }
 }
@@ -90,8 +91,8 @@ static bool create(struct tool_run *r) {
         return false;
     create_delegation_token_request_init(&q);
     q.max_lifetime_ms = tool_number(r, "max-life-time-period", -1);
-    printf("Calling create token operation with renewers :%s , max-life-time-period :%lld\n",
-           principals_text(r, renewers.v, renewers.n), (long long)q.max_lifetime_ms);
+    print_escaped("Calling create token operation with renewers :%s , max-life-time-period :%lld\n",
+                  principals_text(r, renewers.v, renewers.n), (long long)q.max_lifetime_ms);
     q.renewers = arena_calloc(&r->admin.arena, (size_t)renewers.n + 1, sizeof *q.renewers);
     if (!q.renewers) return tool_fail(r, "too many principals");
     for (; q.renewers_n < renewers.n; q.renewers_n++) {
@@ -102,7 +103,7 @@ static bool create(struct tool_run *r) {
     q.owner_principal_name = owners.n ? owners.v[0].principal_name : KSTR_NULL;
     if (!tool_ask(r, API_CREATE_DELEGATION_TOKEN, &q, &a) || !tool_check(r, a.error_code, KSTR_NULL))
         return false;
-    printf("Created delegation token with tokenId : %.*s\n", a.token_id.len, a.token_id.s);
+    print_escaped("Created delegation token with tokenId : %.*s\n", a.token_id.len, a.token_id.s);
     TOKEN token = {.principal_type = a.principal_type,
                    .principal_name = a.principal_name,
                    .token_requester_principal_type = a.token_requester_principal_type,
@@ -164,7 +165,8 @@ static bool describe(struct tool_run *r) {
     struct principals owners;
     if (!principals(r, "owner-principal", &owners)) return false;
     if (owners.n)
-        printf("Calling describe token operation for owners: %s\n", principals_text(r, owners.v, owners.n));
+        print_escaped("Calling describe token operation for owners: %s\n",
+                      principals_text(r, owners.v, owners.n));
     else
         puts("Calling describe token operation for current user.");
     describe_delegation_token_request_init(&q);

@@ -10,6 +10,7 @@
 #include "api/offset_delete.h"
 #include "base/kerr.h"
 #include "cli/names/topics.h"
+#include "cli/terminal.h"
 
 enum { TIMEOUT_MS = 30000 };
 
@@ -129,10 +130,10 @@ bool group_tool_list(struct tool_run *r, const struct group_kind *k) {
     if (state) printf("%-*s %s\n", width, "GROUP", "STATE");
     for (int32_t i = 0; i < n; i++)
         if (state)
-            printf("%-*.*s %.*s\n", width, v[i].group_id.len, v[i].group_id.s, v[i].group_state.len,
-                   v[i].group_state.s);
+            print_escaped("%-*.*s %.*s\n", width, v[i].group_id.len, v[i].group_id.s, v[i].group_state.len,
+                          v[i].group_state.s);
         else
-            printf("%.*s\n", v[i].group_id.len, v[i].group_id.s);
+            print_escaped("%.*s\n", v[i].group_id.len, v[i].group_id.s);
     return true;
 }
 
@@ -235,7 +236,7 @@ static void print_removed(const struct group_removal *v, const int32_t *order, i
     bool first = true;
     for (int32_t i = 0; i < n; i++) {
         if (v[order[i]].why) continue;
-        printf("%s'%s'", first ? "" : ", ", v[order[i]].name.s);
+        print_escaped("%s'%s'", first ? "" : ", ", v[order[i]].name.s);
         first = false;
     }
 }
@@ -260,7 +261,8 @@ bool group_tool_report(struct tool_run *r, const struct group_kind *k, const str
     group_tool_error("Deletion of some %s groups failed:", k->word);
     for (int32_t i = 0; i < n; i++)
         if (v[order[i]].why)
-            printf("* Group '%s' could not be deleted due to: %s\n", v[order[i]].name.s, v[order[i]].why);
+            print_escaped("* Group '%s' could not be deleted due to: %s\n", v[order[i]].name.s,
+                          v[order[i]].why);
     if (failed < n) {
         printf("\nThese %s groups were deleted successfully: ", k->word);
         print_removed(v, order, n);
@@ -373,7 +375,8 @@ static bool print_forgotten(struct tool_run *r, const struct group_view *g, cons
         snprintf(number, sizeof number, p->partition < 0 ? "-" : "%d", p->partition);
         snprintf(error, sizeof error, "Error: org.apache.kafka.common.errors.%s: %s",
                  tool_exception(code, name), kerr_message(code));
-        printf("\n%-*.*s %-10s %-15s", width, p->topic.len, p->topic.s, number, code ? error : "Successful");
+        print_escaped("\n%-*.*s %-10s %-15s", width, p->topic.len, p->topic.s, number,
+                      code ? error : "Successful");
     }
     putchar('\n');
     return true;
@@ -392,7 +395,7 @@ static bool forget_which(struct tool_run *r, const struct group_kind *k, struct 
 
 static void print_outcome(struct kstr group, int16_t code) {
     if (!code)
-        printf("Request succeeded for deleting offsets from group %s.\n", group.s);
+        print_escaped("Request succeeded for deleting offsets from group %s.\n", group.s);
     else if (code == KERR_INVALID_GROUP_ID || code == KERR_GROUP_ID_NOT_FOUND ||
              code == KERR_NON_EMPTY_GROUP || code == KERR_GROUP_AUTHORIZATION_FAILED)
         group_tool_error("%s", kerr_message(code));

@@ -10,6 +10,7 @@
 #include "cli/names/group_tool.h"
 #include "cli/names/topics.h"
 #include "io/clock.h"
+#include "cli/terminal.h"
 
 enum { CSV_MAX_BYTES = 64 << 20, QUOTE_FROM = 25, STREAMS_WIDTH = 30 };
 
@@ -226,8 +227,8 @@ static bool to_time(struct tool_run *r, struct plan *p, int64_t ms) {
         p->to[i] = q[i].offset;
         if (q[i].offset >= 0) continue;
         p->to[i] = g->partitions[i].end;
-        printf("\nWarn: Partition %d from topic %.*s is empty. Falling back to latest known offset.\n",
-               q[i].partition, q[i].topic.len, q[i].topic.s);
+        print_escaped("\nWarn: Partition %d from topic %.*s is empty. Falling back to latest known offset.\n",
+                      q[i].partition, q[i].topic.len, q[i].topic.s);
     }
     return true;
 }
@@ -350,8 +351,8 @@ static void print_plans(const struct group_kind *k, const struct plan *plans, in
     for (int32_t i = 0; i < n; i++)
         for (int32_t at = 0; at < plans[i].group.partitions_n; at++) {
             const struct group_partition *p = &plans[i].group.partitions[plans[i].order[at]];
-            printf("\n%-*s %-*.*s %-10d %-*lld", group, plans[i].group.name.s, topic, p->topic.len,
-                   p->topic.s, p->partition, offset, (long long)plans[i].to[plans[i].order[at]]);
+            print_escaped("\n%-*s %-*.*s %-10d %-*lld", group, plans[i].group.name.s, topic, p->topic.len,
+                          p->topic.s, p->partition, offset, (long long)plans[i].to[plans[i].order[at]]);
         }
     putchar('\n');
 }

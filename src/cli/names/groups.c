@@ -5,6 +5,7 @@
 #include "cli/group.h"
 #include "cli/names/names.h"
 #include "cli/names/tool.h"
+#include "cli/terminal.h"
 
 enum { CALL_MS = 30000 };
 
@@ -43,8 +44,8 @@ static bool list(struct tool_run *r) {
     printf("%-*s %-*s %-*s\n", width, "GROUP", width, "TYPE", width, "PROTOCOL");
     for (int32_t i = 0; i < n; i++)
         if (passes(r, &v[i]))
-            printf("%-*.*s %-*s %-*.*s \n", width, v[i].group_id.len, v[i].group_id.s, width,
-                   type_name(v[i].group_type), width, v[i].protocol_type.len, v[i].protocol_type.s);
+            print_escaped("%-*.*s %-*s %-*.*s \n", width, v[i].group_id.len, v[i].group_id.s, width,
+                          type_name(v[i].group_type), width, v[i].protocol_type.len, v[i].protocol_type.s);
     return true;
 }
 

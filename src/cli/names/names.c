@@ -10,6 +10,7 @@
 
 #include "cli/command.h"
 #include "cli/output.h"
+#include "cli/terminal.h"
 
 enum { PATH_MAX_BYTES = 4096 };
 
@@ -31,6 +32,7 @@ bool names_run(int argc, char **argv, int *status) {
     if (n > 3 && !strcmp(base + n - 3, ".sh")) n -= 3;
     for (const struct name *t = names; t->name; t++)
         if (strlen(t->name) == n && !memcmp(t->name, base, n)) {
+            terminal_guard(t->name);
             *status = t->run(argc, argv);
             if (fflush(stdout) && errno != EPIPE && !*status)
                 *status = cli_fail("the output cannot be written: %s", strerror(errno));

@@ -7,6 +7,7 @@
 #include "cli/names/group_tool.h"
 #include "cli/names/names.h"
 #include "cli/share.h"
+#include "cli/terminal.h"
 
 #define DESCRIBED struct group_describe_response_described_group
 #define MEMBER struct group_describe_response_member
@@ -48,7 +49,8 @@ static bool is_there(const DESCRIBED *d) {
     if (kstr_is(d->group_state, "Dead"))
         group_tool_error("Share group '%.*s' does not exist.", d->group_id.len, d->group_id.s);
     else if (kstr_is(d->group_state, "Empty"))
-        fprintf(stderr, "\nShare group '%.*s' has no active members.\n", d->group_id.len, d->group_id.s);
+        fprint_escaped(stderr, "\nShare group '%.*s' has no active members.\n", d->group_id.len,
+                       d->group_id.s);
     return !kstr_is(d->group_state, "Dead");
 }
 
@@ -98,7 +100,7 @@ static bool print_offsets(struct tool_run *r, const DESCRIBED *d) {
     struct kstr name = kstr_of(admin_cstr(&r->admin, d->group_id));
     if (!ask_offsets(r, name, &g) || !sorted(r, &g, &v, &n)) return false;
     if (!n) {
-        printf("\nShare group '%s' has no offset information.\n", name.s);
+        print_escaped("\nShare group '%s' has no offset information.\n", name.s);
         return true;
     }
     for (int32_t i = 0; i < n; i++) topic = WIDER(topic, v[i].topic);
@@ -107,8 +109,8 @@ static bool print_offsets(struct tool_run *r, const DESCRIBED *d) {
     printf("%-13s %s", "START-OFFSET", "LAG");
     for (int32_t i = 0; i < n; i++) {
         const OFFSET *p = &v[i].p;
-        printf("\n%-*s %-*.*s %-10d ", group, name.s, topic, v[i].topic.len, v[i].topic.s,
-               p->partition_index);
+        print_escaped("\n%-*s %-*.*s %-10d ", group, name.s, topic, v[i].topic.len, v[i].topic.s,
+                      p->partition_index);
         if (verbose) {
             print_known(13, p->start_offset < 0 ? -1 : p->leader_epoch);
             putchar(' ');
@@ -131,8 +133,8 @@ static bool print_state(struct tool_run *r, const DESCRIBED *d) {
     is_there(d);
     printf("\n%-*s %-*s %-15s ", group, "GROUP", width, "COORDINATOR (ID)", "STATE");
     if (verbose) printf("%-12s %-17s ", "GROUP-EPOCH", "ASSIGNMENT-EPOCH");
-    printf("#MEMBERS\n%-*.*s %-*s %-15.*s ", group, d->group_id.len, d->group_id.s, width, where,
-           d->group_state.len, d->group_state.s);
+    print_escaped("#MEMBERS\n%-*.*s %-*s %-15.*s ", group, d->group_id.len, d->group_id.s, width, where,
+                  d->group_state.len, d->group_state.s);
     if (verbose) printf("%-12d %-17d ", d->group_epoch, d->assignment_epoch);
     printf("%d\n", d->members_n);
     return true;
@@ -179,9 +181,9 @@ static bool print_members(struct tool_run *r, const DESCRIBED *d) {
         const MEMBER *m = &d->members[i];
         int32_t n;
         const char *text = assignment(r, m, &n);
-        printf("\n%-*.*s %-*.*s %-*.*s %-*.*s %-12d ", group, d->group_id.len, d->group_id.s, member,
-               m->member_id.len, m->member_id.s, host, m->client_host.len, m->client_host.s, client,
-               m->client_id.len, m->client_id.s, n);
+        print_escaped("\n%-*.*s %-*.*s %-*.*s %-*.*s %-12d ", group, d->group_id.len, d->group_id.s, member,
+                      m->member_id.len, m->member_id.s, host, m->client_host.len, m->client_host.s, client,
+                      m->client_id.len, m->client_id.s, n);
         if (verbose) printf("%-13d ", m->member_epoch);
         fputs(text, stdout);
     }
@@ -260,7 +262,7 @@ static bool forget(struct tool_run *r) {
     printf("\n%-*s STATUS", width, "TOPIC");
     for (int32_t i = 0; i < n; i++) {
         bool ok = check_topic(r, &a, topics[i]);
-        printf("\n%-*s %s%s", width, topics[i].s, ok ? "" : "Error: ", ok ? "Successful" : r->why);
+        print_escaped("\n%-*s %s%s", width, topics[i].s, ok ? "" : "Error: ", ok ? "Successful" : r->why);
     }
     putchar('\n');
     return true;

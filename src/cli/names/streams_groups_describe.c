@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/names/streams_groups.h"
+#include "cli/terminal.h"
 
 #define MEMBER struct group_describe_response_member
 #define TASKS struct group_describe_response_task_ids
@@ -27,7 +28,7 @@ static bool has_members(const STREAMS_GROUP *d) {
 static void print_tasks(const char *what, const TASKS *v, int32_t n) {
     if (n) printf("%s: ", what);
     for (int32_t i = 0; i < n; i++) {
-        printf("%.*s:[", v[i].subtopology_id.len, v[i].subtopology_id.s);
+        print_escaped("%.*s:[", v[i].subtopology_id.len, v[i].subtopology_id.s);
         for (int32_t k = 0; k < v[i].partitions_n; k++) printf("%s%d", k ? "," : "", v[i].partitions[k]);
         fputs("]; ", stdout);
     }
@@ -61,12 +62,12 @@ static void print_members(const STREAMS_GROUP *d, bool verbose) {
     printf("%-*s %-*s ASSIGNMENTS\n", process, "PROCESS", client, "CLIENT-ID");
     for (int32_t i = 0; i < d->members_n; i++) {
         const MEMBER *m = &d->members[i];
-        printf("%-*.*s ", group, d->group_id.len, d->group_id.s);
+        print_escaped("%-*.*s ", group, d->group_id.len, d->group_id.s);
         if (verbose) printf("%-25d %-15d", d->assignment_epoch, d->topology->epoch);
-        printf("%-*.*s ", member, m->member_id.len, m->member_id.s);
+        print_escaped("%-*.*s ", member, m->member_id.len, m->member_id.s);
         if (verbose) printf("%-15s %-15d ", m->is_classic ? "classic" : "streams", m->member_epoch);
-        printf("%-*.*s %-*.*s ", process, m->process_id.len, m->process_id.s, client, m->client_id.len,
-               m->client_id.s);
+        print_escaped("%-*.*s %-*.*s ", process, m->process_id.len, m->process_id.s, client, m->client_id.len,
+                      m->client_id.s);
         print_assignment(m, verbose);
     }
 }
@@ -82,8 +83,8 @@ static bool print_state(struct tool_run *r, const STREAMS_GROUP *d, bool verbose
     say_state(d);
     printf("%-*s %-*s %-25s ", group, "GROUP", width, "COORDINATOR (ID)", "STATE");
     if (verbose) printf("%-15s %-25s ", "GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH");
-    printf("#MEMBERS\n%-*.*s %-*s %-25.*s ", group, d->group_id.len, d->group_id.s, width, where,
-           d->group_state.len, d->group_state.s);
+    print_escaped("#MEMBERS\n%-*.*s %-*s %-25.*s ", group, d->group_id.len, d->group_id.s, width, where,
+                  d->group_state.len, d->group_state.s);
     if (verbose) printf("%-15d %-25d ", d->group_epoch, d->assignment_epoch);
     printf("%d\n", d->members_n);
     return true;
@@ -148,7 +149,7 @@ static bool print_offsets(struct tool_run *r, const STREAMS_GROUP *d, bool verbo
     for (int32_t i = 0; i < g.partitions_n; i++) {
         const struct group_partition *p = &g.partitions[order[i]];
         int64_t lag = p->end - (p->committed < 0 ? p->start : p->committed);
-        printf("%-*s %-*.*s %-10d ", group, g.name.s, topic, p->topic.len, p->topic.s, p->partition);
+        print_escaped("%-*s %-*.*s %-10d ", group, g.name.s, topic, p->topic.len, p->topic.s, p->partition);
         if (verbose) {
             print_known(p->committed);
             print_known(p->leader_epoch);
