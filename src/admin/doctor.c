@@ -1,8 +1,9 @@
 /* Looks at a cluster as a client on this machine meets it, in this order:
- *   1. Can each broker be reached at the address that it advertises, and is that address its own?
- *   2. Have the brokers noticed clients that never arrived?
- *   3. The cluster's health, unless an address is certainly wrong: its checks would only wait.
- *   4. Were clients refused or throttled lately? */
+ *   1. Do all bootstrap addresses lead to the same cluster?
+ *   2. Can each broker be reached at the address that it advertises, and is that address its own?
+ *   3. Have the brokers noticed clients that never arrived?
+ *   4. The cluster's health, unless an address is certainly wrong: its checks would only wait.
+ *   5. Were clients refused or throttled lately? */
 #include <stdio.h>
 
 #include "admin/configs.h"
@@ -13,7 +14,7 @@
 
 #define BROKER struct metadata_response_metadata_response_broker
 
-enum { PATIENCE_MS = 3000, LINE_MAX_BYTES = 4096 };
+enum { PATIENCE_MS = 3000, LINE_MAX_BYTES = 4096, BROKER_LIST_MAX_BYTES = 16 << 20 };
 
 struct doctor {
     struct admin *a;
@@ -125,6 +126,78 @@ static void check_address(struct doctor *d, const BROKER *b) {
         tell_wrong_address(d, b, "where a broker of another cluster answers");
 }
 
+/* ---- bootstrap addresses ---- */
+
+/* Asks that one address for its cluster's id and brokers. false after a finding that it does not answer. */
+static bool ask_address(struct doctor *d, const char *bootstrap, struct metadata_response *answer) {
+    struct admin *a = d->a;
+    struct client_options options = {.bootstrap = bootstrap,
+                                     .client_id = "ottla-cli",
+                                     .timeout_ms = a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS,
+                                     .max_response = BROKER_LIST_MAX_BYTES,
+                                     .security = a->security};
+    struct metadata_request request;
+    struct client *client = NULL;
+    metadata_request_init(&request);
+    request.allow_auto_topic_creation = false;
+
+    int err = client_create(&options, &client);
+    if (!err)
+        err = client_do(
+            client, &(struct client_call){
+                        .key = API_METADATA, .request = &request, .response = answer, .arena = &a->arena});
+    if (err)
+        explain_find(a, d->x, HEALTH_WARNING, "start that node, or correct bootstrap.servers",
+                     "the bootstrap address %s does not answer: %s", bootstrap, client_why(client));
+    client_destroy(client);
+    return !err;
+}
+
+/* Nodes that were each formatted with --standalone and the same id are separate clusters, too: they have no
+ * broker in common. A node that has just started may list none at all. */
+static bool is_same_cluster(const struct metadata_response *x, const struct metadata_response *y) {
+    if (!kstr_equal(x->cluster_id, y->cluster_id)) return false;
+    for (int32_t i = 0; i < x->brokers_n; i++)
+        for (int32_t k = 0; k < y->brokers_n; k++)
+            if (x->brokers[i].node_id == y->brokers[k].node_id) return true;
+    return !x->brokers_n || !y->brokers_n;
+}
+
+/* A client uses whichever address answers first. If they lead to different clusters, each of which may be
+ * healthy, its records go now to one and now to the other. */
+static void check_bootstrap_addresses(struct doctor *d, const char *list) {
+    static const char separators[] = ", \t\r\n";
+    bool differ = false;
+    int count = 0;
+    struct strbuf found;
+    strbuf_init(&found, LINE_MAX_BYTES);
+
+    list += strspn(list, separators);
+    for (size_t n; *list; list += n + strspn(list + n, separators)) {
+        n = strcspn(list, separators);
+        bool is_only_one = !count++ && !list[n + strspn(list + n, separators)];
+        if (is_only_one) break;
+
+        const char *bootstrap = admin_cstr(d->a, (struct kstr){list, (int32_t)n});
+        struct metadata_response answer;
+        if (!ask_address(d, bootstrap, &answer)) continue;
+
+        differ |= !is_same_cluster(&answer, &d->meta);
+        strbuf_addf(&found, "%s%s is in cluster %s with broker", found.len ? "; " : "", bootstrap,
+                    admin_cstr(d->a, answer.cluster_id));
+        for (int32_t i = 0; i < answer.brokers_n; i++)
+            strbuf_addf(&found, "%s%d", i ? "," : " ", answer.brokers[i].node_id);
+    }
+
+    if (differ)
+        explain_find(d->a, d->x, HEALTH_ERROR,
+                     "list only one cluster's nodes. If these should be one cluster, keep one of them; save "
+                     "the others' "
+                     "records, and format their nodes again with its id and --no-initial-controllers",
+                     "the bootstrap addresses lead to different clusters: %s", strbuf_str(&found));
+    strbuf_free(&found);
+}
+
 /* ---- the rest ---- */
 
 static void take_problem(void *ctx, enum health_severity severity, const char *problem) {
@@ -147,10 +220,11 @@ static void tell_refusals(struct doctor *d) {
                      event_sentence(d->a, last));
 }
 
-int explain_cluster(struct admin *a, struct explanation *x) {
+int explain_cluster(struct admin *a, const char *bootstrap, struct explanation *x) {
     struct doctor d = {.a = a, .x = x};
     *x = (struct explanation){.about = "cluster"};
     int status = admin_metadata(a, (char *const[]){NULL}, 0, &d.meta);
+    if (!status) check_bootstrap_addresses(&d, bootstrap);
     for (int32_t i = 0; !status && i < d.meta.brokers_n; i++) check_address(&d, &d.meta.brokers[i]);
     if (!status) status = explain_events(a, x, EVENTS_OF_CLIENTS, NULL, "clients that are refused");
     if (status) return status;

@@ -58,8 +58,8 @@ int explain_client(struct admin *a, const char *name, struct explanation *x);
 /* The clients that have lately not arrived at an advertised address. */
 int explain_addresses(struct admin *a, struct explanation *x);
 /* The same; whether this machine reaches each broker; the cluster's health; and recent refusals
- * (doctor.c). */
-int explain_cluster(struct admin *a, struct explanation *x);
+ * (doctor.c). bootstrap: the list that a's client was made with, each address of which is tried. */
+int explain_cluster(struct admin *a, const char *bootstrap, struct explanation *x);
 
 /* One object. Offsets are strings, because JavaScript's numbers end at 2^53. */
 void explanation_json(struct admin *a, const struct explanation *x, struct json *j);

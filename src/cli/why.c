@@ -269,7 +269,7 @@ static int doctor(struct cli *c) {
     struct explanation x;
     struct admin a;
     int status = admin_begin(c, &a);
-    if (!status) status = explain_cluster(&a, &x);
+    if (!status) status = explain_cluster(&a, admin_bootstrap(c), &x);
     if (!status) print(c, &a, &x, "This machine reaches every broker, and the cluster is healthy.");
     for (int32_t i = 0; !status && i < x.findings_n; i++)
         if (x.findings[i].severity == HEALTH_ERROR) status = CLI_FAILED;
@@ -328,8 +328,10 @@ const struct cli_command cli_doctor_command = {
     .run = doctor,
     .examples = doctor_examples,
     .details =
-        "It connects to each broker at its advertised address, asks the brokers for clients that never\n"
-        "arrived or are refused, and checks the cluster's health. It exits with 1 if it finds an error.",
+        "It checks that all bootstrap addresses lead to one cluster, connects to each broker at its "
+        "advertised\n"
+        "address, asks the brokers for clients that never arrived or are refused, and checks the cluster's\n"
+        "health. It exits with 1 if it finds an error.",
     .flags = CLI_CLIENT | CLI_JSON};
 
 int cli_why(int argc, char **argv) { return cli_run(&cli_why_command, argc, argv); }

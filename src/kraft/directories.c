@@ -257,22 +257,51 @@ static bool begins_cluster(const struct directories *d) {
 
 /* ---- may they be used? ---- */
 
+static bool is_loopback(const char *host) {
+    return !strcmp(host, "localhost") || !strncmp(host, "127.", 4) || !strcmp(host, "::1");
+}
+
+/* For a node that has never been formatted. All nodes of a cluster must have the same id, and only one may be
+ * formatted with --standalone: each that is founds a cluster of its own. So a node is told to do that only if
+ * its configuration shows no sign of another controller. */
+static void advise_first_format(const struct config_node *c, struct strbuf *b) {
+    bool is_static = c->voters_n > 0;
+    bool is_alone = c->controller && (is_static ? c->voters_n == 1 : !c->bootstrap_n);
+    /* A single bootstrap server is this node or the one to join. A loopback address suggests the former. */
+    bool seems_alone = c->controller && !is_static && c->bootstrap_n == 1 && is_loopback(c->bootstrap->host);
+
+    if (is_alone || seems_alone)
+        strbuf_addf(b, "For a new cluster: `ottla storage format %s-t $(ottla storage random-uuid)%s`",
+                    c->origin, is_static ? "" : " --standalone");
+    if (is_alone) return;
+
+    strbuf_addf(
+        b,
+        "%sTo join a cluster: `ottla storage format %s-t CLUSTER_ID%s`, with the id of the other nodes "
+        "(`ottla cluster describe` shows it)",
+        seems_alone ? ". " : "", c->origin, is_static ? "" : " --no-initial-controllers");
+    if (is_static)
+        strbuf_adds(b, ". For a new cluster, `ottla storage random-uuid` makes one");
+    else if (c->controller && !seems_alone)
+        strbuf_adds(
+            b, ". If there is no cluster yet, exactly one node founds it: see `ottla storage format --help`");
+}
+
 /* Refuses, and names the command that formats the directories. id: the cluster's, or "" if no directory has
- * one. All nodes of a cluster must have the same id, so the command makes up a new one only for a node that
- * can be alone. */
+ * one. */
 static int refuse_unformatted(const struct directories *d, const char *path, const char *id, char **why) {
     const struct config_node *c = d->config;
-    bool alone = c->controller && c->voters_n <= 1;
     struct strbuf b;
     strbuf_init(&b, 64 << 10);
     strbuf_addf(&b, "%s is not formatted. ", path);
-    if (*id) strbuf_adds(&b, "If its disk is not mounted, mount it. If it is new: ");
-    strbuf_addf(&b, "`ottla storage format %s-t ", c->origin);
-    strbuf_adds(&b, *id ? id : alone ? "$(ottla storage random-uuid)" : "CLUSTER_ID");
-    if (!c->voters_n) strbuf_adds(&b, *id || !c->controller ? " --no-initial-controllers" : " --standalone");
-    strbuf_adds(&b, *id ? " --ignore-formatted`" : "`");
-    if (!*id && !alone)
-        strbuf_adds(&b, ", with the id of the other nodes (`ottla storage random-uuid` makes one)");
+    if (*id)
+        strbuf_addf(&b,
+                    "If its disk is not mounted, mount it. If it is new: `ottla storage format %s-t %s%s "
+                    "--ignore-formatted`",
+                    c->origin, id, c->voters_n ? "" : " --no-initial-controllers");
+    else
+        advise_first_format(c, &b);
+
     int err = refuse(why, xstrdup(strbuf_str(&b)));
     strbuf_free(&b);
     return err;

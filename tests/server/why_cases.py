@@ -208,6 +208,26 @@ def static_members_and_changes():
 
 
 @case(needs=())
+def doctor_compares_the_bootstrap_addresses():
+    """Nodes that were meant as one cluster, and formatted each for itself: with another id, or with the same one."""
+    with Broker("ottla").start() as one, Broker("ottla") as other_id, Broker("ottla", extra={"node.id": 2}) as same_id:
+        run([ottla_binary(), "storage", "format", "-t", "b3RoZXItY2x1c3Rlci0wMA", "-c", other_id.properties])
+        other_id.formatted_by = "ottla"
+        with open(same_id.properties, "a", encoding="utf-8") as out:
+            out.write(f"controller.quorum.voters=2@127.0.0.1:{same_id.controller_port}\n")
+
+        def doctor(*addresses, status):
+            return run([ottla_binary(), "doctor", "-b", ",".join(addresses), "--timeout-ms", "2000"], status=status)
+
+        check("healthy" in doctor(one.bootstrap, f"localhost:{one.port}", status=0), "two addresses of one node")
+        said = doctor(one.bootstrap, other_id.bootstrap, status=0)
+        check(f"{other_id.bootstrap} does not answer" in said, said)
+        said = doctor(one.bootstrap, other_id.start().bootstrap, status=1)
+        check(f"{other_id.bootstrap} is in cluster b3RoZXItY2x1c3Rlci0wMA" in said, said)
+        check("different clusters" in doctor(one.bootstrap, same_id.start().bootstrap, status=1), "the same id, but not one cluster")
+
+
+@case(needs=())
 def names_stay_text():
     name = "it's\x1b[2J\n$(x)\x9b"
     with Broker("ottla", extra=FEW).start() as broker, wire.Connection(broker.bootstrap) as c:

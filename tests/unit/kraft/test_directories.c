@@ -174,6 +174,27 @@ static void partitions_without_their_metadata_are_left_alone(void **state) {
     assert_int_equal(look(w, "mount", "data"), 0);
 }
 
+/* Each node that is formatted with --standalone founds a cluster of its own. */
+static void a_node_with_other_controllers_is_told_to_join(void **state) {
+    struct world *w = *state;
+    const struct quorum_address three[] = {{-1, "h1", 9093}, {-1, "h2", 9093}, {-1, "h3", 9093}};
+    const struct quorum_address own = {-1, "127.0.0.1", 9093};
+    make("new");
+    w->c.voters_n = 0;
+
+    w->c.bootstrap = three;
+    for (w->c.bootstrap_n = 1; w->c.bootstrap_n <= 3; w->c.bootstrap_n++) {
+        assert_int_equal(look(w, "new", NULL), OE_INVALID);
+        assert_says(w, "`ottla storage format -c FILE -t CLUSTER_ID --no-initial-controllers`");
+        assert_null(strstr(w->why, "--standalone"));
+    }
+
+    w->c.bootstrap = &own;
+    w->c.bootstrap_n = 1;
+    assert_int_equal(look(w, "new", NULL), OE_INVALID);
+    assert_says(w, "`ottla storage format -c FILE -t $(ottla storage random-uuid) --standalone`");
+}
+
 /* An unreadable directory may have the metadata log. Here a link to itself stands for a mount that does not
  * respond. */
 static void no_cluster_begins_beside_a_directory_that_cannot_be_read(void **state) {
@@ -231,6 +252,7 @@ int main(void) {
         T(a_directory_is_named_once),
         T(a_copy_of_a_directory_is_refused),
         T(partitions_without_their_metadata_are_left_alone),
+        T(a_node_with_other_controllers_is_told_to_join),
         T(no_cluster_begins_beside_a_directory_that_cannot_be_read),
         T(who_is_not_of_this_node_is_refused),
         T(a_name_beyond_ascii_is_what_kafka_made_of_it),
