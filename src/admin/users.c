@@ -89,7 +89,7 @@ int user_mechanisms_held(struct admin *a, struct kstr user) {
 int user_mechanisms_to_set(struct admin *a, struct kstr user) {
     int offered = user_mechanisms_offered(a);
 
-    /* The right to add users does not include reading configurations, but our own login proves a mechanism. */
+    /* The right to add users does not cover configurations, but our own login proves a mechanism. */
     if (offered < 0 && a->security && a->security->mechanism)
         offered = user_mechanism_parse(a->security->mechanism->name);
 

@@ -102,6 +102,7 @@ tools_src += files(
   'schema_link_cluster.c',
   'schema_link_http.c',
   'secure.c',
+  'secure_layout.c',
   'secure_texts.c',
   'server.c',
   'share.c',

@@ -2,6 +2,7 @@
  *
  *   authority.key, authority.pem   the CA; no node needs the key
  *   admin.scram                    the administrator's password, hashed, for the first start
+ *   cluster.id                     for nodes that are added later
  *   HOST/node.pem, authority.pem   the node's key, certificate and trusted CA
  *   HOST/server.properties, admin.scram
  *   clients/                       the administrator's settings, for each kind of client
@@ -33,12 +34,18 @@
 #include "io/clock.h"
 #include "security/authority.h"
 
-enum { PATH = 4096, TEXT_MAX = 1 << 20, ROOT_DAYS = 3650, NODES_MAX = 1000, SECRET = 18, VOTERS = 3 };
+enum {
+    PATH = 4096,
+    TEXT_MAX = 1 << 20,
+    ROOT_DAYS = 3650,
+    NODES_MAX = 1000,
+    SECRET = 18,
+    TEXTS_MAX = 256 << 20
+};
 
 struct secure {
     struct cli *c;
     const char *folder;
-    const char *to; /* where a node has its files; NULL: where they are made */
     int days;
     EVP_PKEY *key; /* the authority's */
     X509 *root;
@@ -46,7 +53,8 @@ struct secure {
     char *names[NODES_MAX]; /* hosts that have a folder already */
     int names_n;
     struct strbuf scram; /* the same for all new nodes */
-    char id[UUID_TEXT];
+    struct secure_node *new_nodes;
+    int new_nodes_n;
     struct json j;
     struct table t;
 };
@@ -178,37 +186,38 @@ static int certify(struct secure *s, const char *host, const char *names) {
     return status;
 }
 
-static int add_node(struct secure *s, const char *host, bool votes) {
-    char path[PATH], folder[PATH], text[PATH];
+/* server.properties is written last: a node that has it is complete. */
+static int add_node(struct secure *s, const struct secure_node *node) {
+    char path[PATH], made_in[PATH];
+    snprintf(path, sizeof path, "%s/%s", s->folder, node->host);
+    if (!realpath(path, made_in)) return cli_fail("%s: %s", path, strerror(errno));
+
+    if (node->is_founder) {
+        int status =
+            write_file(path_of(s, path, node->host, "admin.scram"), strbuf_str(&s->scram), s->scram.len);
+        if (status) return status;
+    }
+
     struct strbuf server;
-    snprintf(path, sizeof path, "%s/%s", s->folder, host);
-    if (!s->to && !realpath(path, folder)) return cli_fail("%s: %s", path, strerror(errno));
-    struct secure_node n = {host, s->to ? s->to : folder, ++s->cluster.last_id, votes};
     strbuf_init(&server, TEXT_MAX);
-    secure_server(&s->cluster, &n, &server);
-    int status = write_secret(path_of(s, text, host, "server.properties"), &server);
-    return status || !votes
-               ? status
-               : write_file(path_of(s, text, host, "admin.scram"), strbuf_str(&s->scram), s->scram.len);
+    secure_server(&s->cluster, node, s->cluster.to ? s->cluster.to : made_in, &server);
+    return write_secret(path_of(s, path, node->host, "server.properties"), &server);
 }
 
 /* What the cluster has already, from the folders of its nodes. */
 static int look_at_node(struct secure *s, const char *host) {
     char path[PATH];
-    struct properties p;
-    struct strbuf error;
     uint8_t *text;
     size_t n;
-    int64_t id = 0;
     if (s->names_n == NODES_MAX) return cli_fail("more than %d nodes", NODES_MAX);
     s->names[s->names_n++] = xstrdup(host);
     if (input_read(path_of(s, path, host, "server.properties"), PROPERTIES_MAX_BYTES, &text, &n)) return 0;
+
+    struct properties p;
+    struct strbuf error;
     strbuf_init(&error, TEXT_MAX);
     int status = properties_parse(&p, (char *)text, n, path, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
-    const char *voters = properties_get(&p, "controller.quorum.voters"), *own = properties_get(&p, "node.id");
-    if (voters && !s->cluster.voters) s->cluster.voters = xstrdup(voters);
-    if (own && !cli_parse_number(own, 0, INT32_MAX, &id) && id > s->cluster.last_id)
-        s->cluster.last_id = (int32_t)id;
+    if (!status) secure_adopt(&s->cluster, &p, host);
     properties_free(&p);
     strbuf_free(&error);
     free(text);
@@ -239,20 +248,49 @@ static int host_of(const char *word, char host[256]) {
     return 0;
 }
 
-static int each_node(struct secure *s) {
+/* Finds the hosts of the command line that have no settings yet. */
+static int find_new_nodes(struct secure *s) {
+    s->new_nodes = arena_calloc(&s->cluster.arena, (size_t)s->c->args_n + 1, sizeof *s->new_nodes);
+
+    for (int i = 0; i < s->c->args_n; i++) {
+        char host[256], path[PATH];
+        int status = host_of(s->c->args[i], host);
+        if (status) return status;
+        for (int k = 0; k < s->new_nodes_n; k++)
+            if (!strcmp(s->new_nodes[k].host, host))
+                return cli_wrong_usage("secure: %s is named twice", host);
+        if (!is_there(path_of(s, path, host, "server.properties")))
+            s->new_nodes[s->new_nodes_n++].host = arena_printf(&s->cluster.arena, "%s", host);
+    }
+    return 0;
+}
+
+/* Plans the new nodes. The cluster's id is kept in a file. */
+static int plan_cluster(struct secure *s) {
+    char path[PATH], line[INPUT_SECRET_MAX];
+    struct uuid id;
+    bool has_id = is_there(path_of(s, path, "", "cluster.id"));
+    if (has_id) {
+        int status = input_secret_file(path, line);
+        if (status) return status;
+        if (uuid_parse(line, &id))
+            return cli_fail("%s holds no cluster id; `ottla cluster describe` shows it", path);
+        uuid_format(&id, s->cluster.id);
+    }
+
+    struct random random;
+    random_seed(&random, clock_entropy());
+    secure_plan(&s->cluster, s->new_nodes, s->new_nodes_n, &random);
+
+    if (has_id || !*s->cluster.id) return 0;
+    return write_file(path, line, (size_t)snprintf(line, sizeof line, "%s\n", s->cluster.id));
+}
+
+/* The hosts of the command line get certificates with the names given there, the others keep theirs. */
+static int certify_all(struct secure *s) {
     char host[256], path[PATH];
     int status = 0;
-    bool first = !s->cluster.voters;
-    struct strbuf voters;
-    strbuf_init(&voters, TEXT_MAX);
-    s->cluster.nodes = s->names_n + s->c->args_n;
-    int votes = s->c->args_n < VOTERS ? 1 : VOTERS;
-    for (int i = 0; i < votes && i < s->c->args_n && first && !status; i++)
-        if (!(status = host_of(s->c->args[i], host)))
-            strbuf_addf(&voters, "%s%d@%s:%d", i ? "," : "", s->cluster.last_id + i + 1, host,
-                        s->cluster.port + 2);
-    if (first) s->cluster.voters = xstrdup(strbuf_str(&voters));
-    strbuf_free(&voters);
+
     for (int i = 0; i < s->c->args_n && !status; i++) {
         status = host_of(s->c->args[i], host);
         snprintf(path, sizeof path, "%s/%s", s->folder, host);
@@ -260,9 +298,8 @@ static int each_node(struct secure *s) {
         if (!status) status = certify(s, host, s->c->args[i]);
         for (int k = 0; k < s->names_n; k++)
             if (!strcmp(s->names[k], host)) *s->names[k] = 0; /* done */
-        if (!status && !is_there(path_of(s, path, host, "server.properties")))
-            status = add_node(s, host, first && i < votes);
     }
+
     for (int i = 0; i < s->names_n && !status; i++)
         if (*s->names[i]) status = certify(s, s->names[i], NULL);
     return status;
@@ -296,11 +333,13 @@ static int make_clients(struct secure *s) {
     strbuf_init(&password, TEXT_MAX);
     strbuf_init(&clients, TEXT_MAX);
     base64_add(&password, random, SECRET);
-    for (int i = 0; i < s->c->args_n; i++)
-        strbuf_addf(&clients, "%s%.*s:%d", i ? "," : "", (int)strcspn(s->c->args[i], ","), s->c->args[i],
-                    c->port);
+    for (int i = 0; i < s->c->args_n; i++) {
+        const char *host = arena_strndup(&c->arena, s->c->args[i], strcspn(s->c->args[i], ","));
+        strbuf_addf(&clients, "%s%s", i ? "," : "", secure_address(c, host, c->client_port));
+    }
     c->password = strbuf_detach(&password);
-    c->clients = strbuf_detach(&clients);
+    c->clients = arena_printf(&c->arena, "%s", strbuf_str(&clients));
+    strbuf_free(&clients);
     secure_scram(c->password, &s->scram);
     status = write_file(path_of(s, path, "", "admin.scram"), strbuf_str(&s->scram), s->scram.len);
     if (!status && !realpath(path_of(s, path, "clients", "authority.pem"), here))
@@ -327,30 +366,20 @@ static int make_clients(struct secure *s) {
 
 /* ---- the verb ---- */
 
-static void next_steps(const struct secure *s) {
-    char host[256] = "", path[PATH];
-    if (s->c->json || !s->cluster.password || host_of(s->c->args[0], host)) return;
-    const char *at = s->to ? s->to : path;
-    snprintf(path, sizeof path, "%s/%s", s->folder, host);
-    printf("\n"
-           "The user admin has its settings in %s/clients. %s, each with its own folder:\n"
-           "  ottla storage format -t %s -c %s/server.properties --add-scram @%s/admin.scram\n"
-           "  ottla server %s/server.properties\n"
-           "Then, from anywhere:\n"
-           "  ottla cluster health --config-file %s/clients/admin.properties\n"
-           "For an existing cluster, copy the second half of server.properties, and run `ottla user add "
-           "admin -m SCRAM-SHA-512`.\n",
-           s->folder,
-           s->to ? "Copy the other folders to their nodes, and start the nodes" : "Start the nodes", s->id,
-           at, at, at, s->folder);
+/* The folder of an option, without a slash at its end; NULL if it was not given. */
+static const char *node_folder(struct secure *s, const char *option) {
+    const char *path = cli_get(s->c, option);
+    if (!path) return NULL;
+    size_t n = strlen(path);
+    while (n > 1 && path[n - 1] == '/') n--;
+    return arena_strndup(&s->cluster.arena, path, n);
 }
 
 static void end(struct secure *s) {
     for (int i = 0; i < s->names_n; i++) free(s->names[i]);
     if (s->cluster.password) explicit_bzero(s->cluster.password, strlen(s->cluster.password));
     free(s->cluster.password);
-    free(s->cluster.clients);
-    free(s->cluster.voters);
+    arena_free(&s->cluster.arena);
     strbuf_free(&s->scram);
     X509_free(s->root);
     EVP_PKEY_free(s->key);
@@ -359,27 +388,33 @@ static void end(struct secure *s) {
 static int run(struct cli *c) {
     static const char *const headings[] = {"node", "certificate", "until", "folder"};
     const char *folder = cli_get(c, "dir");
-    struct secure s = {.c = c, .folder = folder ? folder : "security", .to = cli_get(c, "to")};
-    struct random random;
+    struct secure s = {.c = c, .folder = folder ? folder : "security"};
     s.days = (int)cli_number(c, "days", 1, ROOT_DAYS / 2, 397);
-    s.cluster.port = (int)cli_number(c, "port", 1, 65533, 9092);
+    s.cluster.client_port = (int)cli_number(c, "port", 1, 65533, 0);
     if (c->failed) return c->failed;
-    random_seed(&random, clock_entropy());
-    struct uuid id = uuid_random(&random);
-    uuid_format(&id, s.id);
+
+    arena_init(&s.cluster.arena, TEXTS_MAX);
+    s.cluster.to = node_folder(&s, "to");
+    s.cluster.data = node_folder(&s, "data");
     strbuf_init(&s.scram, TEXT_MAX);
     json_init(&s.j);
     json_open(&s.j, '[');
     table_init(&s.t, headings, 4);
-    int status = make_folder(s.folder);
+
+    int status = find_new_nodes(&s);
+    if (!status) status = make_folder(s.folder);
     if (!status) status = look(&s);
     if (!status && !s.names_n && !c->args_n) status = cli_wrong_usage("secure: name the hosts of the nodes");
     if (!status) status = open_authority(&s);
+    if (!status) status = plan_cluster(&s);
     if (!status) status = make_clients(&s);
-    if (!status) status = each_node(&s);
+    if (!status) status = certify_all(&s);
+    for (int i = 0; i < s.new_nodes_n && !status; i++) status = add_node(&s, &s.new_nodes[i]);
+
     json_close(&s.j, ']');
     if (!status) output_print(c->json, &s.j, &s.t);
-    if (!status) next_steps(&s);
+    if (!status && !c->json && s.new_nodes_n)
+        secure_print_steps(&s.cluster, s.new_nodes, s.new_nodes_n, s.folder);
     end(&s);
     return status;
 }
@@ -387,15 +422,17 @@ static int run(struct cli *c) {
 static const struct cli_option options[] = {
     {'d', "dir", "DIR", "the folder for the generated files; renewals read it too (./security)", NULL,
      HINT_DIR},
-    {0, "to", "DIR", "the folder on each node that you will copy its files to"},
+    {0, "to", "DIR", "the folder on each node that you will copy its files to; /etc/ottla for the package"},
+    {0, "data", "DIR",
+     "log.dirs of each node (/var/lib/ottla with --to /etc/ottla, otherwise beside its files)"},
     {0, "days", "N", "how long certificates are valid (397)"},
-    {'p', "port", "PORT", "the client port (9092); brokers and controllers use the next two"},
+    {'p', "port", "PORT", "the client port (9092); controllers and brokers use the next two"},
     {0}};
 static const struct cli_example examples[] = {
     {"ottla secure localhost", "a node on this machine, and how to start it"},
     {"ottla secure h1,10.0.0.1 h2,10.0.0.2 h3,10.0.0.3 --to /etc/ottla", "three nodes, each with two names"},
     {"ottla secure", "later: new certificates, for the same keys"},
-    {"ottla secure h4 --to /etc/ottla", "one more node"},
+    {"ottla secure h4", "one more node, with the ports and paths of the others"},
     {0}};
 const struct cli_command cli_secure_command = {
     .name = "secure",

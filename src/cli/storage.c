@@ -98,6 +98,27 @@ static void fill_listener(const struct config *config, struct format_options *o)
     o->port = (uint16_t)(own ? own->advertised_port ? own->advertised_port : own->port : 9093);
 }
 
+static bool has_quorum_option(const struct cli *c) {
+    return cli_has(c, "standalone") || cli_has(c, "initial-controllers") ||
+           cli_has(c, "no-initial-controllers");
+}
+
+/* ottla.initial.controllers, which `ottla secure` writes, unless an option overrides it; otherwise NULL. */
+static const char *configured_controllers(const struct cli *c, const struct config *config) {
+    const struct config_node *node = config_node(config);
+    if (has_quorum_option(c) || node->voters_n || !node->controller) return NULL;
+    return config_raw(config, "ottla.initial.controllers");
+}
+
+/* Is the node in the list "1@host:port:directory-id,…"? */
+static bool is_listed(const char *controllers, int32_t id) {
+    for (const char *p = controllers; p; p = strchr(p, ',')) {
+        p += *p == ',';
+        if (strtol(p, NULL, 10) == id) return true;
+    }
+    return false;
+}
+
 static int check_quorum(struct cli *c, const struct config_node *node) {
     bool standalone = cli_has(c, "standalone"), initial = cli_has(c, "initial-controllers"),
          none = cli_has(c, "no-initial-controllers");
@@ -140,8 +161,13 @@ static int format_with(struct cli *c, const struct config *config) {
                                .ctx = c->json ? &lines : NULL};
     if (!o.cluster_id)
         return cli_wrong_usage("--cluster-id is missing; `ottla storage random-uuid` makes one");
-    int status = check_quorum(c, node), at = 0;
+
+    /* A controller that the configured list does not name joins later. */
+    const char *configured = configured_controllers(c, config);
+    if (configured && is_listed(configured, node->id)) o.initial_controllers = configured;
+    int status = configured ? 0 : check_quorum(c, node), at = 0;
     if (status) return status;
+
     random_seed(&random, clock_entropy());
     fill_listener(config, &o);
     for (const char *v; !status && o.features_n < LIST_MAX && (v = cli_next(c, "feature", &at));)
@@ -322,7 +348,9 @@ static const struct cli_option info_options[] = {CONFIG_OPTIONS, {0}};
 
 static const struct cli_example format_examples[] = {
     {"ottla storage format -t $(ottla storage random-uuid) --standalone -c server.properties",
-     "a new single-node cluster"},
+     "a single node, or the first node of a new cluster"},
+    {"ottla storage format -t ID --no-initial-controllers -c server.properties",
+     "every other node, and one whose disk was replaced: it joins the cluster that has this id"},
     {"ottla storage format -t ID -c server.properties --add-scram "
      "'SCRAM-SHA-512=[name=admin,password=secret]'",
      "with a first user"},

@@ -1,7 +1,10 @@
 """ottla secure: from nothing to a node that asks who is there, with files that clients of each kind take as they are."""
 
+import contextlib
 import glob
+import json
 import os
+import shlex
 import stat
 import subprocess
 import sys
@@ -29,6 +32,11 @@ def three_ports():
 
 def ottla(*words, **more):
     return run([os.environ["OTTLA"], *words], **more)
+
+
+def settings_of(folder, host):
+    with open(f"{folder}/{host}/server.properties", encoding="utf-8") as file:
+        return dict(line.strip().split("=", 1) for line in file if "=" in line and line[0] != "#")
 
 
 def subject_and_key(path):
@@ -83,11 +91,10 @@ def keeps():
         equal({stat.S_IMODE(os.stat(p).st_mode) for p in secrets}, {0o600}, f"modes of {len(secrets)} files")
 
         def settings(host):
-            with open(f"{folder}/{host}/server.properties", encoding="utf-8") as file:
-                return dict(line.strip().split("=", 1) for line in file if "=" in line)
+            return settings_of(folder, host)
 
-        voters = "1@h1:9094,2@h2:9094,3@h3:9094"
-        equal([settings(h)["controller.quorum.voters"] for h in ("h1", "h4")], [voters] * 2, "voters")
+        quorum, controllers = "controller.quorum.bootstrap.servers", "h1:9093,h2:9093,h3:9093"
+        equal([settings(h)[quorum] for h in ("h1", "h4")], [controllers] * 2, "controllers")
         equal([settings(h)["process.roles"] for h in ("h3", "h4")], ["broker,controller", "broker"], "roles")
         with open(f"{folder}/h1/server.properties", "a", encoding="utf-8") as out:
             out.write("num.io.threads=3\n")
@@ -100,12 +107,66 @@ def keeps():
         check(before == after, "keys, subjects and settings stay")
         with open(f"{folder}/h1/node.pem", "rb") as file:
             check(file.read() != old, "the certificate is a new one")
-        equal((settings("h5")["node.id"], settings("h5")["controller.quorum.voters"]), ("5", voters), "the fifth node")
+        equal([settings("h5")[key] for key in ("node.id", quorum, "log.dirs", "ssl.keystore.location")],
+              ["5", controllers, "/var/lib/ottla", "/etc/ottla/node.pem"], "the fifth node, which has the paths of the others")  # fmt: skip
         verified = ["openssl", "verify", "-CAfile", f"{folder}/authority.pem", "-verify_ip", "10.0.0.1", f"{folder}/h1/node.pem"]
         subprocess.run(verified, check=True, capture_output=True, timeout=30)
         os.remove(f"{folder}/authority.key")
         got = subprocess.run([os.environ["OTTLA"], "secure", "-d", folder], capture_output=True, text=True, timeout=30, check=False)
         check(got.returncode == 1 and "authority.key is missing" in got.stderr, f"without the key: {got.stderr}")
+
+
+def follow_steps(stack, folder, *words):
+    """Runs `ottla secure`, and then the commands that it prints. Its nodes share this machine, so each listens on its own address only."""
+    steps = [shlex.split(line)[1:] for line in ottla("secure", "-d", folder, *words).splitlines() if line.startswith("  ottla ")]
+    for step in steps:
+        if step[0] != "server":
+            said = ottla(*step)
+            continue
+        with open(step[1], "a", encoding="utf-8") as out:
+            out.write(f"listeners={settings_of(folder, step[1].split('/')[-2])['advertised.listeners']}\n")
+        process = stack.enter_context(bound.popen([os.environ["OTTLA"], *step], stderr=subprocess.DEVNULL))
+        stack.callback(process.kill)
+    equal(said, "healthy\n", "the last step")
+    os.environ["OTTLA_CONFIG"] = f"{folder}/clients/admin.properties"
+
+
+def voters():
+    return sorted(n["node"] for n in json.loads(ottla("cluster", "quorum", "--json"))["nodes"] if n["role"] != "observer")
+
+
+@case(seconds=120, needs=())
+def three_nodes_and_a_fourth():
+    with tempfile.TemporaryDirectory(prefix="secure-test-") as folder, contextlib.ExitStack() as stack:
+        follow_steps(stack, folder, "127.0.0.1", "127.0.0.2", "127.0.0.3", "--port", three_ports())
+        equal(voters(), [1, 2, 3], "voters")
+        follow_steps(stack, folder, "127.0.0.4")
+        wait_for(lambda: len(json.loads(ottla("cluster", "describe", "--json"))["brokers"]) == 4, "four brokers")
+
+        equal(json.loads(ottla("topic", "create", "t", "--json"))[0]["replicationFactor"], 3, "replicas")
+        configs = {c["name"]: c["value"] for c in json.loads(ottla("config", "describe", "broker", "4", "--all", "--json"))}
+        equal(configs["min.insync.replicas"], "2", "replicas in sync")
+
+
+@case(seconds=120, needs=())
+def one_node_becomes_three():
+    with tempfile.TemporaryDirectory(prefix="secure-test-") as folder, contextlib.ExitStack() as stack:
+        follow_steps(stack, folder, "127.0.0.1", "--port", three_ports())
+        follow_steps(stack, folder, "127.0.0.2", "127.0.0.3")
+        wait_for(lambda: voters() == [1, 2, 3], "the new nodes to become voters", 60)
+
+
+@case(needs=())
+def a_static_quorum_gets_a_broker():
+    """Its folder has no cluster.id, and its brokers and controllers have each other's ports."""
+    with tempfile.TemporaryDirectory(prefix="secure-test-") as folder:
+        ottla("secure", "h1", "-d", folder)
+        os.remove(f"{folder}/cluster.id")
+        with open(f"{folder}/h1/server.properties", "w", encoding="utf-8") as out:
+            out.write("node.id=1\ncontroller.quorum.voters=1@h1:9094\nlisteners=CLIENTS://:9092,BROKERS://:9093,CONTROLLER://:9094\n")
+        check("-t CLUSTER_ID" in ottla("secure", "h2", "h3", "-d", folder), "an id is made up")
+        equal([settings_of(folder, "h3")[key] for key in ("process.roles", "controller.quorum.voters", "listeners")],
+              ["broker", "1@h1:9094", "CLIENTS://:9092,BROKERS://:9093"], "the new node")  # fmt: skip
 
 
 main()
