@@ -6,7 +6,6 @@
 
 #include <stdarg.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,9 +15,11 @@
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "config/config.h"
+#include "http/framing.h"
 #include "http/health.h"
 #include "http/library.h"
 #include "http/listeners.h"
+#include "http/lobby.h"
 #include "http/scrape.h"
 #include "io/socket.h"
 #include "io/thread.h"
@@ -26,10 +27,17 @@
 
 enum { PIECE = 32 << 10, HEALTH_MAX = 1 << 20, STACK = 1 << 20 };
 
+/* The argument of a listener's callbacks. */
+struct way {
+    struct http *http;
+    struct lobby lobby;
+};
+
 struct http {
     struct node *node;
     struct microhttpd library;
     struct http_listener listeners[HTTP_LISTENERS];
+    struct way ways[HTTP_LISTENERS];
     int n;
     struct thread starter;
     struct mutex turn; /* of scrapes; it guards their memory */
@@ -46,6 +54,7 @@ static enum MHD_Result answer(struct http *h, struct MHD_Connection *c, unsigned
         h->library.create_response_from_buffer(n, (void *)(uintptr_t)text, MHD_RESPMEM_MUST_COPY);
     if (!r) return MHD_NO;
     h->library.add_response_header(r, "Content-Type", type);
+    h->library.add_response_header(r, "Cache-Control", "no-store");
     if (status == MHD_HTTP_METHOD_NOT_ALLOWED) h->library.add_response_header(r, "Allow", "GET, HEAD");
     enum MHD_Result result = h->library.queue_response(c, status, r);
     h->library.destroy_response(r);
@@ -78,6 +87,7 @@ static enum MHD_Result answer_metrics(struct http *h, struct MHD_Connection *c) 
         return MHD_NO;
     }
     h->library.add_response_header(r, "Content-Type", "text/plain; version=0.0.4; charset=utf-8");
+    h->library.add_response_header(r, "Cache-Control", "no-store");
     enum MHD_Result result = h->library.queue_response(c, MHD_HTTP_OK, r);
     h->library.destroy_response(r);
     return result;
@@ -97,14 +107,22 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *c, const cha
                                   const char *version, const char *body, size_t *body_n, void **state) {
     static const char live[] = "{\"status\":\"live\"}\n",
                       unknown[] = "not found: /metrics, /health/live, /health/ready\n",
-                      not_allowed[] = "only GET and HEAD\n";
-    struct http *h = arg;
+                      not_allowed[] = "only GET and HEAD\n", no_body[] = "a request may have no body\n";
+    struct way *way = arg;
+    struct http *h = way->http;
+
+    /* An answer to the header alone closes the connection. */
     if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
         return answer(h, c, MHD_HTTP_METHOD_NOT_ALLOWED, "text/plain", not_allowed, sizeof not_allowed - 1);
-    if (!*state) { /* the header has come; the answer goes when the request has ended */
+    if (!*state) {
+        struct http_framing framing = http_framing_of(&h->library, c, version);
+        if (framing.wrong || http_has_body(&framing))
+            return answer(h, c, MHD_HTTP_BAD_REQUEST, "text/plain", no_body, sizeof no_body - 1);
         *state = h;
         return MHD_YES;
     }
+
+    lobby_leave(&way->lobby, c);
     if (!strcmp(url, "/metrics")) return answer_metrics(h, c);
     if (!strcmp(url, "/health/ready")) return answer_ready(h, c);
     if (!strcmp(url, "/health/live"))
@@ -112,17 +130,20 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *c, const cha
     return answer(h, c, MHD_HTTP_NOT_FOUND, "text/plain", unknown, sizeof unknown - 1);
 }
 
+static void on_request_end(void *arg, struct MHD_Connection *c, void **state,
+                           enum MHD_RequestTerminationCode why) {
+    lobby_return(&((struct way *)arg)->lobby, c);
+}
+
 static void on_trouble(void *arg, const char *format, va_list args) {
-    char text[300];
-    vsnprintf(text, sizeof text, format, args);
-    text[strcspn(text, "\n")] = 0;
-    LOG_LIMITED(LOG_DEBUG, "http", "%s", text);
+    microhttpd_on_trouble("http", true, format, args);
 }
 
 /* ---- listeners ---- */
 
 static void close_all(struct http *h) {
     http_listeners_close(h->listeners, h->n);
+    for (int i = 0; i < h->n; i++) lobby_free(&h->ways[i].lobby);
     scrape_memory_free(&h->memory);
     mutex_destroy(&h->turn);
     free(h);
@@ -136,6 +157,10 @@ struct http *http_open(const struct config *c, struct strbuf *error) {
     h->aliases = true;
     if (!config_own_bool(c, "ottla.metrics.aliases", &h->aliases, error))
         h->n = http_listeners_open(list, "ottla.http.listeners", false, h->listeners, error);
+    for (int i = 0; i < h->n; i++) {
+        h->ways[i].http = h;
+        lobby_init(&h->ways[i].lobby, &h->library, HTTP_CONNECTIONS);
+    }
     if (h->n > 0) return h;
     close_all(h);
     return NULL;
@@ -146,11 +171,14 @@ struct http *http_open(const struct config *c, struct strbuf *error) {
 static bool start_one(struct http *h, struct http_listener *l) {
     unsigned flags =
         MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC | MHD_USE_ERROR_LOG;
+    struct way *way = &h->ways[l - h->listeners];
     l->daemon = h->library.start_daemon(
-        flags, 0, NULL, NULL, on_request, h, MHD_OPTION_EXTERNAL_LOGGER, on_trouble, h,
-        MHD_OPTION_LISTEN_SOCKET, l->fd, MHD_OPTION_CONNECTION_LIMIT, (unsigned)HTTP_CONNECTIONS,
-        MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)HTTP_SECONDS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-        (size_t)HTTP_HEADER + PIECE, MHD_OPTION_THREAD_STACK_SIZE, (size_t)STACK, MHD_OPTION_END);
+        flags, 0, NULL, NULL, on_request, way, MHD_OPTION_EXTERNAL_LOGGER, on_trouble, h,
+        MHD_OPTION_LISTEN_SOCKET, l->fd, MHD_OPTION_CONNECTION_LIMIT, lobby_connection_limit(&way->lobby),
+        MHD_OPTION_NOTIFY_CONNECTION, lobby_on_connection, &way->lobby, MHD_OPTION_NOTIFY_COMPLETED,
+        on_request_end, way, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)HTTP_SECONDS,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_HEADER + PIECE, MHD_OPTION_THREAD_STACK_SIZE,
+        (size_t)STACK, MHD_OPTION_END);
     if (l->daemon) l->fd = -1; /* its own now */
     return l->daemon != NULL;
 }

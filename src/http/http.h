@@ -1,8 +1,8 @@
 /* The node by HTTP: /metrics (Prometheus text), /health/live, /health/ready (JSON), for GET and HEAD. On the
  * listeners of ottla.http.listeners, with threads of their own; no network loop is involved.
  *
- * Bounded: HTTP_CONNECTIONS per listener; a connection is closed after HTTP_SECONDS of silence; a request may
- * have a few KiB of header and no body. */
+ * Bounded: HTTP_CONNECTIONS per listener (lobby.h); a connection is closed after HTTP_SECONDS of silence; a
+ * request may have a few KiB of header and no body. */
 #ifndef OTTLA_HTTP_HTTP_H
 #define OTTLA_HTTP_HTTP_H
 

@@ -4,6 +4,8 @@
 #define OTTLA_HTTP_LIBRARY_H
 
 #include <microhttpd.h>
+#include <stdarg.h>
+#include <stdbool.h>
 
 #define MICROHTTPD_FUNCTIONS(X)                                                                              \
     X(start_daemon)                                                                                          \
@@ -16,7 +18,9 @@
     X(suspend_connection)                                                                                    \
     X(resume_connection)                                                                                     \
     X(lookup_connection_value)                                                                               \
+    X(get_connection_values)                                                                                 \
     X(get_connection_info)                                                                                   \
+    X(get_reason_phrase_for)                                                                                 \
     X(add_connection)
 
 struct microhttpd {
@@ -27,5 +31,8 @@ struct microhttpd {
 
 /* Fills in all functions. NULL, or why not (a static text, or dlerror's). Never unloaded. */
 const char *microhttpd_load(struct microhttpd *l);
+/* For MHD_OPTION_EXTERNAL_LOGGER: logs one of its messages. Without descriptors it tries to accept again at
+ * once, and this is the only call in between, so it pauses here. is_threaded: with a thread a connection. */
+void microhttpd_on_trouble(const char *subsystem, bool is_threaded, const char *format, va_list args);
 
 #endif

@@ -1,8 +1,10 @@
 rare_src += files(
+  'framing.c',
   'health.c',
   'http.c',
   'library.c',
   'listeners.c',
+  'lobby.c',
   'scrape.c',
   'scrape_causes.c',
   'scrape_clients.c',

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "http/listeners.h"
 #include "io/connect.h"
+#include "io/descriptors.h"
 #include "io/machine.h"
 #include "io/resolve.h"
 #include "io/socket.h"
@@ -41,10 +41,7 @@ struct door {
 };
 
 static void on_trouble(void *arg, const char *format, va_list args) {
-    char text[300];
-    vsnprintf(text, sizeof text, format, args);
-    text[strcspn(text, "\n")] = 0;
-    LOG_LIMITED(LOG_DEBUG, "web", "%s", text);
+    microhttpd_on_trouble("web", false, format, args);
 }
 
 static bool is_everywhere(const char *host) {
@@ -99,6 +96,12 @@ static int judge(struct door *d, const struct door_options *o, struct strbuf *er
     return 0;
 }
 
+/* A request also needs a descriptor for the cluster, and with HTTPS two for the way to the HTTP server. */
+static int count_places(bool is_secure) {
+    int affordable = descriptors_limit() / (is_secure ? 5 : 2);
+    return affordable < CONNECTIONS ? affordable : CONNECTIONS;
+}
+
 /* The HTTP server's end of a connection whose TLS is spoken here. */
 static bool take(void *ctx, int listener, int fd, const struct socket_peer *client) {
     struct door *d = ctx;
@@ -113,8 +116,9 @@ static int open_https(struct door *d, const struct door_options *o, struct strbu
         struct http_listener *l = &d->listeners[i];
         if (!l->secure) continue;
         if (!d->https)
-            err = https_create(&(struct https_options){o->certificate, o->cluster.from, take, d}, &d->https,
-                               error);
+            err = https_create(
+                &(struct https_options){o->certificate, o->cluster.from, take, d, count_places(true)},
+                &d->https, error);
         if (err) break;
         https_add(d->https, i, l->fd);
         l->fd = -1;
@@ -125,6 +129,7 @@ static int open_https(struct door *d, const struct door_options *o, struct strbu
 static bool start(struct door *d, struct http_listener *l) {
     struct exchange_way *way = &d->ways[l - d->listeners];
     *way = (struct exchange_way){&d->all, l->secure};
+    lobby_init(&way->lobby, &d->all.library, count_places(l->secure));
     /* of HTTPS the connections come by `take` */
     struct MHD_OptionItem socket[] = {{l->secure ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, l->fd, NULL},
                                       {MHD_OPTION_END, 0, NULL}};
@@ -133,7 +138,8 @@ static bool start(struct door *d, struct http_listener *l) {
             (l->secure ? MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ITC : 0),
         0, NULL, NULL, exchange_step, way, MHD_OPTION_EXTERNAL_LOGGER, on_trouble, d, MHD_OPTION_ARRAY,
         socket, MHD_OPTION_URI_LOG_CALLBACK, exchange_begin, way, MHD_OPTION_NOTIFY_COMPLETED, exchange_end,
-        way, MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT,
+        way, MHD_OPTION_CONNECTION_LIMIT, lobby_connection_limit(&way->lobby), MHD_OPTION_NOTIFY_CONNECTION,
+        lobby_on_connection, &way->lobby, MHD_OPTION_CONNECTION_TIMEOUT,
         (unsigned)(d->all.settings.idle_ms / 1000 + GRACE_SECONDS), MHD_OPTION_CONNECTION_MEMORY_LIMIT,
         (size_t)HEADERS_MAX, MHD_OPTION_END);
     if (l->daemon) l->fd = -1; /* its own now */
@@ -170,9 +176,9 @@ int door_open(const struct door_options *o, struct door **out, struct strbuf *er
     mutex_init(&d->all.gate);
     mutex_init(&d->all.holders.lock);
     const char *why = microhttpd_load(&d->all.library);
-    int err = why ? OE_UNSUPPORTED : web_users_create(&o->cluster, &d->all.users, error);
+    int err = why ? OE_UNSUPPORTED : web_settings_read(&d->all.settings, &o->settings, error);
     if (why) strbuf_addf(error, "the HTTP server cannot be loaded: %s", why);
-    if (!err) err = web_settings_read(&d->all.settings, &o->settings, error);
+    if (!err) err = web_users_create(&o->cluster, &d->all.settings, &d->all.users, error);
     if (!err) err = d->n = http_listeners_open(o->listeners, "--listen", true, d->listeners, error);
     if (!err) strbuf_adds(error, "--listen: there is no address");
     if (err > 0) {
@@ -213,6 +219,7 @@ void door_close(struct door *d) {
     exchanges_close(&d->all);
     for (int i = 0; i < d->n; i++)
         if (d->listeners[i].daemon) d->all.library.stop_daemon(d->listeners[i].daemon);
+    for (int i = 0; i < d->n && d->ways[i].all; i++) lobby_free(&d->ways[i].lobby);
     duplexes_free(d->all.duplexes);
     instances_free(d->all.instances);
     doors_free(d->doors);

@@ -92,10 +92,7 @@ static void begin_answer(struct duplex *d) {
                 "HTTP/1.1 %d %s\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n"
                 "Content-Type: application/json\r\n",
                 d->status, d->status == 200 ? "OK" : "Error");
-    for (const struct web_header *h = guard_headers; h->name; h++)
-        strbuf_addf(&d->out, "%s: %s\r\n", h->name, h->value);
-    for (int i = 0; i < WEB_HEADERS && q->headers[i].name; i++)
-        strbuf_addf(&d->out, "%s: %s\r\n", q->headers[i].name, q->headers[i].value);
+    guard_write_headers(q, &d->out);
     strbuf_adds(&d->out, "\r\n");
     add_chunk(&d->out, &text);
     strbuf_free(&text);

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "http/framing.h"
 #include "io/clock.h"
 #include "io/socket.h"
 #include "web/registry/service.h"
@@ -14,6 +15,8 @@ enum {
     BODY_MAX = 1 << 20,
     LARGE_BODY_MAX = 64 << 20,
     BODIES_MAX = 512 << 20,
+    OPEN_BODIES_MAX = 16 << 20,
+    DROPPED_MAX = 2 * LARGE_BODY_MAX, /* of a body that was refused */
     ANSWER_MAX = 256 << 20,
     MEMORY_MAX = 1 << 30, /* of a request's arena: what the cluster has answered */
     PIECE = 32 << 10,
@@ -25,12 +28,14 @@ enum {
     WORKERS = 32,
 };
 
-enum state { NEW, BODY, REFUSED, WORKING, ANSWERING, DUPLEX };
+enum state { NEW, LOGIN, BODY, REFUSED, WORKING, ANSWERING, DUPLEX };
 
 struct exchange {
     struct web_request q; /* first: a request can be cast to its exchange */
     struct exchanges *all;
+    struct lobby *lobby;
     struct MHD_Connection *connection;
+    struct http_framing framing;
     const struct route *route;
     enum state state;
     struct job job;
@@ -38,8 +43,9 @@ struct exchange {
     struct holder holder;
     struct duplex *duplex;
     struct strbuf body;
-    size_t received;  /* of the body, kept or not */
-    int64_t began_ms; /* when its first bytes came */
+    atomic_llong *bodies; /* the sum in which it counts */
+    size_t received;      /* of the body, kept or not */
+    int64_t began_ms;     /* when its first bytes came, or it was refused */
     struct socket_peer peer;
     int fd;
     size_t sent; /* of the piece in q.json */
@@ -57,8 +63,10 @@ static void on_due(struct waiter *w, bool at_end);
 
 void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c) {
     struct exchange *x = xcalloc(1, sizeof *x);
-    const struct exchange_way *way = arg;
+    struct exchange_way *way = arg;
     x->all = way->all;
+    x->lobby = &way->lobby;
+    x->bodies = &x->all->bodies;
     x->q.secure = way->secure;
     x->q.budget = &x->all->budget;
     x->connection = c;
@@ -111,6 +119,44 @@ static void say_methods(struct exchange *x, unsigned methods) {
     web_add_header(&x->q, "Allow", text);
 }
 
+static bool has_value(struct exchange *x, const char *name, const char *value) {
+    const char *found = header(x, name);
+    return found && !strcasecmp(found, value);
+}
+
+static bool has_header(const struct web_request *q, const char *name) {
+    for (int i = 0; i < WEB_HEADERS && q->headers[i].name; i++)
+        if (!strcmp(q->headers[i].name, name)) return true;
+    return false;
+}
+
+/* false: it comes from a page of another site, and is refused. */
+static bool admit_page(struct exchange *x) {
+    struct guard_request r = {.host = x->q.host,
+                              .origin = header(x, "Origin"),
+                              .referer = header(x, "Referer"),
+                              .fetch_site = header(x, "Sec-Fetch-Site"),
+                              .fetch_destination = header(x, "Sec-Fetch-Dest"),
+                              .user_agent = header(x, "User-Agent"),
+                              .language = header(x, "Accept-Language"),
+                              .requested_with = header(x, "X-Requested-With")};
+    const char *why = guard_refuses_page(&r, x->q.method, x->route->flags & ROUTE_CONSUMES);
+    if (why) web_refuse(&x->q, 403, 0, "%s", why);
+    return !why;
+}
+
+static void refuse_length(struct exchange *x) {
+    web_refuse(&x->q, 413, 0, "the body has more than %zu bytes", x->body.limit);
+}
+
+/* false: the body that it announces is too long, and is refused. */
+static bool admit_length(struct exchange *x) {
+    if (x->route->flags & ROUTE_LARGE) x->body.limit = LARGE_BODY_MAX;
+    if (x->route->flags & ROUTE_OPEN) x->bodies = &x->all->open_bodies;
+    if (x->framing.length > x->body.limit) refuse_length(x);
+    return x->framing.length <= x->body.limit;
+}
+
 /* Finds the route. false: the answer is there already. */
 static bool admit(struct exchange *x, const char *method) {
     struct web_request *q = &x->q;
@@ -118,8 +164,10 @@ static bool admit(struct exchange *x, const char *method) {
     int m = web_method_parse(method);
     x->is_head = !strcmp(method, "HEAD");
     q->method = m < 0 ? WEB_METHODS : (enum web_method)m; /* no route has that one */
-    const char *why = guard_refuses(&x->all->guard, q->method, q->host, header(x, "Origin"));
-    if (x->bad_target)
+    const char *why = guard_refuses_host(&x->all->guard, q->host);
+    if (x->framing.wrong)
+        web_refuse(q, 400, 0, "%s", x->framing.wrong);
+    else if (x->bad_target)
         web_refuse(q, 400, 0, "the address cannot be read");
     else if (why)
         web_refuse(q, 403, 0, "%s", why);
@@ -127,10 +175,7 @@ static bool admit(struct exchange *x, const char *method) {
         return false;
     else
         x->route = route_find(q, &methods);
-    if (x->route) {
-        if (x->route->flags & ROUTE_LARGE) x->body.limit = LARGE_BODY_MAX;
-        return true;
-    }
+    if (x->route) return admit_page(x) && admit_length(x);
     if (q->status == 200 && methods)
         say_methods(x, methods);
     else if (q->status == 200)
@@ -138,28 +183,67 @@ static bool admit(struct exchange *x, const char *method) {
     return false;
 }
 
-/* ---- on a worker ---- */
+/* ---- logins ---- */
 
-/* false: the answer is there already. */
-static bool identify(struct exchange *x) {
-    char token[WEB_TOKEN];
-    struct strbuf why;
-    int err = 0;
-    strbuf_init(&why, WHY_MAX);
-    if (x->q.authorization && web_users_log_in(x->all->users))
-        err = web_users_by_authorization(x->all->users, x->q.authorization, x->q.client, &x->q.user, &why);
-    else
-        x->q.user = web_users_by_session(x->all->users, web_session_cookie(x->q.cookie, x->q.host, token));
-    if (err && err != OE_INVALID) {
-        web_refuse(&x->q, err == OE_LIMIT ? 429 : 502, 0, "%s", strbuf_str(&why));
-    } else if (!x->q.user) {
-        web_refuse(&x->q, 401, 40101, "%s", why.len ? strbuf_str(&why) : "log in first");
-        /* a browser would ask with a window of its own, before the console can */
-        if (!x->by_console) web_add_header(&x->q, "WWW-Authenticate", "Basic realm=\"Kafka\"");
-    }
-    strbuf_free(&why);
-    return x->q.user != NULL;
+static bool has_session(const struct exchange *x) {
+    return !x->q.authorization || !web_users_log_in(x->q.users);
 }
+
+static struct web_user *user_of_session(const struct exchange *x, enum web_proof proof) {
+    char token[WEB_TOKEN];
+    return web_users_by_session(x->q.users, web_session_cookie(x->q.cookie, x->q.host, token), proof);
+}
+
+static void refuse_login(struct exchange *x, const char *why) {
+    web_refuse(&x->q, 401, 40101, "%s", why);
+    /* a browser would ask with a window of its own, before the console can */
+    if (!x->by_console) web_add_header(&x->q, "WWW-Authenticate", "Basic realm=\"Kafka\"");
+}
+
+/* Sets q.user. false: the answer is there already, unless the proof is WEB_PROOF_AT_ONCE. */
+static bool identify(struct exchange *x, enum web_proof proof) {
+    struct web_request *q = &x->q;
+    struct strbuf why;
+    int err = OE_INVALID;
+    strbuf_init(&why, WHY_MAX);
+
+    if (has_session(x))
+        q->user = user_of_session(x, proof);
+    else
+        err = web_users_by_authorization(q->users, q->authorization, &(struct web_caller){q->client, proof},
+                                         &q->user, &why);
+
+    bool is_refused = !q->user && proof != WEB_PROOF_AT_ONCE;
+    if (is_refused && err == OE_INVALID)
+        refuse_login(x, why.len ? strbuf_str(&why) : "log in first");
+    else if (is_refused)
+        web_refuse(q, err == OE_LIMIT ? 429 : 502, 0, "%s", strbuf_str(&why));
+    strbuf_free(&why);
+    return q->user != NULL;
+}
+
+static void forget_user(struct exchange *x) {
+    web_user_release(x->q.users, x->q.user);
+    x->q.user = NULL;
+}
+
+/* Before each further turn of a request. false: it is refused. */
+static bool confirm_login(struct exchange *x) {
+    if (!web_user_confirm(x->q.users, x->q.user, WEB_PROOF_RECENT)) return true;
+    refuse_login(x, "the cluster no longer accepts this login");
+    return false;
+}
+
+/* Before each further piece of an answer, which may have no end. */
+static bool is_still_logged_in(struct exchange *x) {
+    if (!has_session(x)) return !web_user_confirm(x->q.users, x->q.user, WEB_PROOF_RECENT);
+
+    struct web_user *user = user_of_session(x, WEB_PROOF_RECENT);
+    web_user_release(x->q.users, user);
+    return user != NULL;
+}
+
+/* ---- on a worker ---- */
 
 static void answer(struct exchange *x) {
     struct web_request *q = &x->q;
@@ -172,7 +256,7 @@ static void answer(struct exchange *x) {
         x->route->answer(q);
         return;
     }
-    if (!identify(x)) return;
+    if (!identify(x, x->route->flags & ROUTE_ACCESS ? WEB_PROOF_FRESH : WEB_PROOF_RECENT)) return;
     q->admin.client = web_user_client(x->all->users, q->user);
     x->route->answer(q);
 }
@@ -203,6 +287,7 @@ static void answer_again(struct exchange *x) {
         web_refuse(&x->q, 400, 0, "the client has closed the connection");
         return;
     }
+    if (!confirm_login(x)) return;
     struct arena lasting = begin_turn(x);
     x->q.again = NULL;
     again(&x->q);
@@ -236,9 +321,13 @@ static bool make_answer(struct exchange *x) {
 
 static void work(struct job *j) {
     struct exchange *x = (struct exchange *)((char *)j - offsetof(struct exchange, job));
-    if (x->state == WORKING) {
+    if (x->state == LOGIN) {
+        if (identify(x, WEB_PROOF_RECENT)) forget_user(x);
+    } else if (x->state == WORKING) {
         if (!make_answer(x)) return;
         x->ended = !x->q.more;
+    } else if (!is_still_logged_in(x)) {
+        x->broken = true; /* the status has been sent, so only a break tells that the answer is not whole */
     } else {
         x->q.pauses = false;
         x->q.json.comma = false;
@@ -284,7 +373,7 @@ static void release(struct web_request *q) {
     if (q->done) q->done(q);
     return_client(x);
     web_user_release(x->all->users, q->user);
-    atomic_fetch_sub(&x->all->bodies, (long long)x->body.cap);
+    atomic_fetch_sub(x->bodies, (long long)x->body.cap);
     web_forget_body(q);
     strbuf_free(&x->body);
     strbuf_free(&q->json.out);
@@ -301,6 +390,7 @@ static bool take_turn(struct web_request *q, bool first) {
         return_client(x);
         return q->more != NULL;
     }
+    if (!confirm_login(x)) return false;
     struct arena lasting = begin_turn(x);
     bool goes_on = q->more(q);
     end_turn(x, &lasting);
@@ -317,15 +407,9 @@ static void resume(struct web_request *q) {
     x->all->library.resume_connection(x->connection);
 }
 
-static bool has_value(struct exchange *x, const char *name, const char *value) {
-    const char *found = header(x, name);
-    return found && !strcasecmp(found, value);
-}
-
 /* A body of a stated length is answered at its end: proxies stop sending one when the answer begins. */
 static bool is_stream(struct exchange *x, const char *version) {
-    return x->route->flags & ROUTE_STREAM && !strcmp(version, MHD_HTTP_VERSION_1_1) &&
-           has_value(x, "Transfer-Encoding", "chunked");
+    return x->route->flags & ROUTE_STREAM && !strcmp(version, MHD_HTTP_VERSION_1_1) && x->framing.is_chunked;
 }
 
 /* false: the answer is there already. */
@@ -395,7 +479,8 @@ static enum MHD_Result send_answer(struct exchange *x) {
     x->state = ANSWERING;
     l->add_response_header(r, "Content-Type", q->type);
     for (const struct web_header *h = guard_headers; h->name; h++)
-        l->add_response_header(r, h->name, h->value);
+        if (!has_header(q, h->name)) l->add_response_header(r, h->name, h->value);
+    if (x->framing.is_last) l->add_response_header(r, "Connection", "close");
     for (int i = 0; i < WEB_HEADERS && q->headers[i].name; i++)
         l->add_response_header(r, q->headers[i].name, q->headers[i].value);
     enum MHD_Result result = l->queue_response(x->connection, (unsigned)q->status, r);
@@ -405,92 +490,121 @@ static enum MHD_Result send_answer(struct exchange *x) {
 
 /* A schema by id is asked for too often for a trip to a worker. false: it needs one. */
 static bool answer_at_once(struct exchange *x) {
-    struct web_request *q = &x->q;
-    char token[WEB_TOKEN];
-    struct strbuf why;
     if (x->route->answer != sr_by_id || x->received) return false;
-    strbuf_init(&why, WHY_MAX);
-    if (q->authorization && web_users_log_in(q->users))
-        web_users_by_authorization(q->users, q->authorization, NULL, &q->user, &why);
-    else
-        q->user = web_users_by_session(q->users, web_session_cookie(q->cookie, q->host, token));
-    strbuf_free(&why);
-    x->ended = q->user && registry_by_id_at_once(q);
-    if (x->ended) return true;
-    web_user_release(q->users, q->user);
-    q->user = NULL;
-    return false;
+    x->ended = identify(x, WEB_PROOF_AT_ONCE) && registry_by_id_at_once(&x->q);
+    if (!x->ended) forget_user(x);
+    return x->ended;
 }
 
-/* Nobody has logged in yet, so the bodies of all requests share a limit. */
+/* ---- the body ---- */
+
+static void drop_body(struct exchange *x) {
+    atomic_fetch_sub(x->bodies, (long long)x->body.cap);
+    strbuf_free(&x->body);
+}
+
+/* The bodies of all users share a limit, and those without a login another. Short ones are taken even beyond
+ * it, so that uploads keep nobody from logging in or committing; the number of connections limits those. */
 static void take_body(struct exchange *x, const char *bytes, size_t n) {
     size_t before = x->body.cap;
     if (x->crowded) return;
     strbuf_add(&x->body, bytes, n);
-    long long all = atomic_fetch_add(&x->all->bodies, (long long)(x->body.cap - before));
-    x->crowded = all + (long long)(x->body.cap - before) > BODIES_MAX;
-    if (!x->crowded) return;
-    atomic_fetch_sub(&x->all->bodies, (long long)x->body.cap);
-    strbuf_free(&x->body);
+
+    long long more = (long long)(x->body.cap - before), all = atomic_fetch_add(x->bodies, more) + more;
+    x->crowded = all > (x->route->flags & ROUTE_OPEN ? OPEN_BODIES_MAX : BODIES_MAX) && x->body.len > SHORT;
+    if (x->crowded) drop_body(x);
 }
 
-/* The HTTP server answers only at the body's end, which may never come. So this goes straight to the
- * socket. */
-static void refuse_early(struct exchange *x, const char *status) {
-    const struct strbuf *body = &x->q.json.out;
-    const char *text = arena_printf(
-        &x->q.admin.arena,
-        "HTTP/1.1 %s\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
-        status, body->len, strbuf_str(body));
-    if (text) socket_send(x->fd, text, strlen(text), false);
-    atomic_fetch_sub(&x->all->bodies, (long long)x->body.cap);
-    strbuf_free(&x->body);
+/* The HTTP server would either wait for the body's end, which may never come, or close the connection, and
+ * many clients read only when they have sent all. So this goes straight to the socket. */
+static void refuse_early(struct exchange *x) {
+    struct web_request *q = &x->q;
+    struct strbuf text;
+    strbuf_init(&text, SHORT);
+    strbuf_addf(&text, "HTTP/1.1 %d %s\r\nConnection: close\r\nContent-Type: %s\r\nContent-Length: %zu\r\n",
+                q->status, x->all->library.get_reason_phrase_for((unsigned)q->status), q->type,
+                q->json.out.len);
+    guard_write_headers(q, &text);
+    strbuf_addf(&text, "\r\n%s", x->is_head ? "" : strbuf_str(&q->json.out));
+    socket_send(x->fd, text.s, text.len, false);
+    strbuf_free(&text);
+
+    /* The end of this socket would close an HTTPS connection in both directions. */
+    if (!q->secure) socket_end_sending(x->fd);
+    drop_body(x);
     x->state = REFUSED;
+    x->began_ms = clock_mono_ms();
+    lobby_return(x->lobby, x->connection);
 }
 
-/* false: the connection is to be closed. After a refusal it stays open for a while, because many clients read
- * only when they have sent all. */
-static bool may_go_on(struct exchange *x, size_t n) {
-    int64_t now = clock_mono_ms();
-    if (!x->received) x->began_ms = now;
-    x->received += n;
-    bool is_late =
-        now - x->began_ms > x->all->settings.idle_ms + (int64_t)(x->received / SLOWEST_BODY) * 1000;
-    if (x->state == BODY && x->received > x->body.limit) {
-        web_refuse(&x->q, 413, 0, "the body has more than %zu bytes", x->body.limit);
-        refuse_early(x, "413 Content Too Large");
-    } else if (x->state == BODY && is_late) {
-        web_refuse(&x->q, 408, 0, "the body arrives too slowly");
-        refuse_early(x, "408 Request Timeout");
+/* Sends the answer that the header alone has got. */
+static enum MHD_Result answer_header(struct exchange *x) {
+    bool sends_body = http_has_body(&x->framing) && !has_value(x, "Expect", "100-continue");
+    if (x->q.status >= 400 && sends_body && !x->framing.wrong && x->framing.length <= DROPPED_MAX) {
+        refuse_early(x);
+        return MHD_YES;
     }
-    return !is_late && x->received <= 2 * LARGE_BODY_MAX;
+    x->ended = true;
+    return send_answer(x);
+}
+
+/* From now on the HTTP server asks for the body. A request without a login may still lose its place. */
+static enum MHD_Result await_body(struct exchange *x, const char *version) {
+    if (!(x->route->flags & ROUTE_OPEN)) lobby_leave(x->lobby, x->connection);
+    x->state = BODY;
+    return !is_stream(x, version) || begin_stream(x) ? MHD_YES : answer_header(x);
+}
+
+static enum MHD_Result on_header(struct exchange *x, const char *method, const char *version) {
+    read_headers(x);
+    x->framing = http_framing_of(&x->all->library, x->connection, version);
+    if (!admit(x, method)) return answer_header(x);
+    if (!http_has_body(&x->framing) || x->route->flags & ROUTE_OPEN) return await_body(x, version);
+
+    /* The user is looked up again when the body is complete, which may be much later. */
+    bool is_known = identify(x, WEB_PROOF_AT_ONCE);
+    forget_user(x);
+    if (is_known) return await_body(x, version);
+    x->state = LOGIN;
+    return submit(x) ? MHD_YES : MHD_NO;
+}
+
+/* false: the connection is to be closed. */
+static bool on_body(struct exchange *x, const char *bytes, size_t n) {
+    int64_t now = clock_mono_ms(), idle_ms = x->all->settings.idle_ms;
+    if (!x->began_ms) x->began_ms = now;
+    x->received += n;
+    if (x->state == REFUSED) return now - x->began_ms <= idle_ms && x->received <= DROPPED_MAX;
+
+    bool is_late = now - x->began_ms > idle_ms + (int64_t)(x->received / SLOWEST_BODY) * 1000;
+    if (x->received > x->body.limit)
+        refuse_length(x);
+    else if (is_late)
+        web_refuse(&x->q, 408, 0, "the body arrives too slowly");
+    else
+        take_body(x, bytes, n);
+    if (x->q.status != 200) refuse_early(x);
+    return !is_late;
 }
 
 enum MHD_Result exchange_step(void *arg, struct MHD_Connection *c, const char *url, const char *method,
                               const char *version, const char *body, size_t *body_n, void **state) {
     struct exchange *x = *state;
+    size_t n = *body_n;
+    *body_n = 0;
     switch (x->state) {
-    case NEW:
-        read_headers(x);
-        x->state = BODY;
-        if (admit(x, method) && (!is_stream(x, version) || begin_stream(x))) return MHD_YES;
-        x->ended = true;
-        return send_answer(x);
+    case NEW: return on_header(x, method, version);
+    case LOGIN: return x->q.status == 200 ? await_body(x, version) : answer_header(x);
     case BODY:
     case REFUSED:
-        if (*body_n) {
-            bool goes_on = may_go_on(x, *body_n);
-            if (x->state == BODY) take_body(x, body, *body_n);
-            *body_n = 0;
-            return goes_on ? MHD_YES : MHD_NO;
-        }
+        if (n) return on_body(x, body, n) ? MHD_YES : MHD_NO;
         if (x->state == REFUSED) return MHD_NO;
         if (answer_at_once(x)) return send_answer(x);
+        lobby_leave(x->lobby, c);
         x->state = WORKING;
         return submit(x) ? MHD_YES : MHD_NO;
     case DUPLEX: {
-        enum duplex_verdict verdict = duplex_step(x->duplex, body, *body_n);
-        *body_n = 0;
+        enum duplex_verdict verdict = duplex_step(x->duplex, body, n);
         if (verdict != DUPLEX_ANSWER) return verdict == DUPLEX_GO_ON ? MHD_YES : MHD_NO;
         x->ended = true;
         return send_answer(x);
@@ -502,6 +616,7 @@ enum MHD_Result exchange_step(void *arg, struct MHD_Connection *c, const char *u
 void exchange_end(void *arg, struct MHD_Connection *c, void **state, enum MHD_RequestTerminationCode why) {
     struct exchange *x = *state;
     if (!x) return;
+    lobby_return(x->lobby, c);
     holders_note(&x->all->holders, &x->holder, x->fd, 0);
     if (x->duplex) {
         duplex_end(x->duplex);

@@ -1,8 +1,9 @@
 /* An HTTP request on its way through libmicrohttpd. Its thread, one for each listener, only moves bytes:
  *
- *   NEW      the header has come: is the request allowed at all? -> BODY, or answered at once
+ *   NEW      the header has come: is the request allowed at all? -> BODY, LOGIN, or refused at once
+ *   LOGIN    a body is announced, and a worker checks the login before any of it is read -> BODY or REFUSED
  *   BODY     collects the body -> WORKING, or ANSWERING for a schema by id that needs no waiting
- *   REFUSED  the body is too long or too slow, and has its answer; the rest of it is dropped
+ *   REFUSED  the request has its answer before its body is complete; the rest of the body is dropped
  *   WORKING  the connection is suspended, and a worker has the request, or it pauses -> ANSWERING
  *   ANSWERING  sends; when a piece of a long answer has left, the worker makes the next one, after a pause
  *              if there was nothing to tell
@@ -15,7 +16,7 @@
 
 #include <stdatomic.h>
 
-#include "http/library.h"
+#include "http/lobby.h"
 #include "io/thread.h"
 #include "io/worker.h"
 #include "web/duplex.h"
@@ -42,8 +43,8 @@ struct exchanges {
     struct guard guard;
     struct holders holders;
     struct web_budget budget;
-    atomic_llong bodies; /* bytes that they hold */
-    struct mutex gate;   /* of closing: with it, nothing is given to the workers any more */
+    atomic_llong bodies, open_bodies; /* bytes that they hold, with a login and without */
+    struct mutex gate;                /* of closing: with it, nothing is given to the workers any more */
     bool closing;
 };
 
@@ -51,6 +52,7 @@ struct exchanges {
 struct exchange_way {
     struct exchanges *all;
     bool secure; /* by HTTPS */
+    struct lobby lobby;
 };
 
 /* Makes what they need. 0 or OE_LIMIT. */

@@ -20,6 +20,8 @@ enum {
     FOLLOW_MS = 5000,
     HANDSHAKE_MS = 10000,
     REST_MS = 60000,
+    RETRY_MS = 100,        /* after running out of descriptors */
+    ACCEPTED_AT_ONCE = 64, /* then the other connections have their turn */
     SENTENCE = 8 << 10
 };
 
@@ -39,11 +41,14 @@ struct tunnel {
     int listener;
     struct pipe in, out;
     bool listens; /* the loop watches `inner` */
-    bool told;    /* the HTTP server knows that the client has closed its side */
+    bool is_evicted;
+    bool told; /* the HTTP server knows that the client has closed its side */
 };
 
 struct listening {
     struct loop_fd event;
+    struct timer retry;
+    bool is_paused; /* until `retry`; the loop does not watch it */
     struct https *https;
     int listener;
 };
@@ -56,7 +61,8 @@ struct https {
     bool runs;
     struct listening listeners[LISTENERS];
     int n;
-    struct tunnel *tunnels;
+    struct tunnel *tunnels; /* the newest first */
+    int tunnels_n;          /* without those that are evicted */
     struct timer follow;
 };
 
@@ -64,6 +70,7 @@ struct https {
 
 static void end_tunnel(struct tunnel *t) {
     struct https *h = t->https;
+    h->tunnels_n -= !t->is_evicted;
     loop_timer_cancel(h->loop, &t->patience);
     loop_remove(h->loop, &t->outer);
     stream_end(&t->stream);
@@ -182,32 +189,74 @@ static void on_patience(struct timer *timer) {
     end_tunnel((struct tunnel *)((char *)timer - offsetof(struct tunnel, patience)));
 }
 
+/* ---- new connections ---- */
+
+/* The HTTP server limits the connections that it has. Beyond them there is room for a quarter as many that
+ * are in their handshake, or take the rest of an answer; then the oldest of those gives way. */
+static bool make_room(struct https *h) {
+    if (h->tunnels_n < h->n * (h->options.places + h->options.places / 4)) return true;
+
+    struct tunnel *oldest = NULL;
+    for (struct tunnel *t = h->tunnels; t; t = t->next)
+        if (!t->listens && !t->is_evicted) oldest = t;
+    if (!oldest) return false;
+
+    /* It ends at its next event, since the loop may have one for it already. */
+    oldest->is_evicted = true;
+    h->tunnels_n--;
+    socket_break(oldest->outer.fd);
+    return true;
+}
+
+static void begin_tunnel(struct listening *l, int fd, const struct socket_peer *peer) {
+    struct https *h = l->https;
+    struct tunnel *t = xcalloc(1, sizeof *t);
+    struct tls *tls = make_room(h) ? tls_cell_accept(&h->tls, fd) : NULL;
+    *t = (struct tunnel){.https = h,
+                         .outer = {on_outer, fd},
+                         .inner = {.fd = -1},
+                         .stream = {fd, tls},
+                         .patience.on_due = on_patience,
+                         .peer = *peer,
+                         .listener = l->listener};
+    if (!tls || loop_add(h->loop, &t->outer, LOOP_READ)) {
+        stream_end(&t->stream);
+        socket_close(fd);
+        free(t);
+        return;
+    }
+
+    t->next = h->tunnels;
+    if (t->next) t->next->before = t;
+    h->tunnels = t;
+    h->tunnels_n++;
+    loop_timer_set(h->loop, &t->patience, loop_now(h->loop) + HANDSHAKE_MS);
+}
+
+static void on_retry(struct timer *timer) {
+    struct listening *l = (struct listening *)((char *)timer - offsetof(struct listening, retry));
+    struct loop *loop = l->https->loop;
+    l->is_paused = loop_add(loop, &l->event, LOOP_READ) != 0;
+    if (l->is_paused) loop_timer_set(loop, timer, loop_now(loop) + RETRY_MS);
+}
+
 static void on_accept(struct loop_fd *f, uint32_t events) {
     struct listening *l = (struct listening *)((char *)f - offsetof(struct listening, event));
-    struct https *h = l->https;
-    struct socket_peer peer;
-    int fd;
-    while ((fd = socket_accept(f->fd, &peer)) >= 0 || fd == OE_CLOSED) {
-        if (fd < 0) continue;
-        struct tunnel *t = xcalloc(1, sizeof *t);
-        struct tls *tls = tls_cell_accept(&h->tls, fd);
-        *t = (struct tunnel){.https = h,
-                             .outer = {on_outer, fd},
-                             .inner = {.fd = -1},
-                             .stream = {fd, tls},
-                             .patience.on_due = on_patience,
-                             .peer = peer,
-                             .listener = l->listener};
-        if (!tls || loop_add(h->loop, &t->outer, LOOP_READ)) {
-            stream_end(&t->stream);
-            socket_close(fd);
-            free(t);
-            continue;
-        }
-        t->next = h->tunnels;
-        if (t->next) t->next->before = t;
-        h->tunnels = t;
-        loop_timer_set(h->loop, &t->patience, loop_now(h->loop) + HANDSHAKE_MS);
+    struct loop *loop = l->https->loop;
+
+    for (int i = 0; i < ACCEPTED_AT_ONCE; i++) {
+        struct socket_peer peer;
+        int fd = socket_accept(f->fd, &peer);
+        if (fd == OE_AGAIN) return;
+        if (fd >= 0) begin_tunnel(l, fd, &peer);
+        if (fd >= 0 || fd == OE_CLOSED) continue;
+
+        /* The connection stays in the backlog, so the loop would tell of it again and again. */
+        LOG_LIMITED(LOG_WARN, "web", "HTTPS connections have to wait: %s", oerr_text(fd));
+        l->is_paused = true;
+        loop_remove(loop, f);
+        loop_timer_set(loop, &l->retry, loop_now(loop) + RETRY_MS);
+        return;
     }
 }
 
@@ -258,7 +307,7 @@ int https_create(const struct https_options *o, struct https **out, struct strbu
 
 void https_add(struct https *h, int listener, int fd) {
     struct listening *l = &h->listeners[h->n++];
-    *l = (struct listening){{on_accept, fd}, h, listener};
+    *l = (struct listening){{on_accept, fd}, {.on_due = on_retry}, .https = h, .listener = listener};
 }
 
 static void *run(void *arg) {
@@ -270,7 +319,10 @@ static void *run(void *arg) {
         next = t->next;
         end_tunnel(t);
     }
-    for (int i = 0; i < h->n; i++) loop_remove(h->loop, &h->listeners[i].event);
+    for (struct listening *l = h->listeners; l < h->listeners + h->n; l++) {
+        loop_timer_cancel(h->loop, &l->retry);
+        if (!l->is_paused) loop_remove(h->loop, &l->event);
+    }
     return NULL;
 }
 

@@ -19,6 +19,7 @@ struct https_options {
      * connection. */
     bool (*take)(void *ctx, int listener, int fd, const struct socket_peer *client);
     void *ctx;
+    int places; /* how many connections the HTTP server takes on each listener */
 };
 
 /* 0, or OE_INVALID with one line in *error: there is no certificate, or it cannot be used. */

@@ -37,6 +37,7 @@ tools_src += files(
   'guard.c',
   'holders.c',
   'https.c',
+  'lockout.c',
   'openapi.c',
   'produce.c',
   'registry/ask.c',

@@ -10,7 +10,10 @@ enum route_flags {
     /* A chunked body is answered while it arrives (web/duplex.h). The function is first called without a
      * body, to check the request; then `more` is called whenever something has come. */
     ROUTE_STREAM = 4,
+    ROUTE_CONSUMES = 8,  /* a GET that changes something */
     ROUTE_REGISTRY = 16, /* is also there under /contexts/NAME/ */
+    /* Changes who gets in, so the login is checked first: its user may have just been deleted. */
+    ROUTE_ACCESS = 32,
 };
 
 struct route {

@@ -88,9 +88,11 @@ ROUTE(DELETE, "/api/moves/{topic}/{partition}", api_cancel_move, 0, "cancel the 
 ROUTE(POST, "/api/elections", api_elect, 0, "elect the preferred leaders")
 ROUTE(GET, "/api/acl/test", api_test_acl, 0, "whether a user may do something, and why")
 ROUTE(GET, "/api/users", api_users, 0, "the users whose passwords the cluster knows")
-ROUTE(POST, "/api/users", api_set_user, 0, "add a user, or set the password")
-ROUTE(DELETE, "/api/users/{user}", api_delete_user, 0, "delete a user's password, for all mechanisms")
-ROUTE(DELETE, "/api/users/{user}/{mechanism}", api_delete_credential, 0, "delete it for one mechanism")
+ROUTE(POST, "/api/users", api_set_user, ROUTE_ACCESS, "add a user, or set the password")
+ROUTE(DELETE, "/api/users/{user}", api_delete_user, ROUTE_ACCESS,
+      "delete a user's password, for all mechanisms")
+ROUTE(DELETE, "/api/users/{user}/{mechanism}", api_delete_credential, ROUTE_ACCESS,
+      "delete it for one mechanism")
 ROUTE(GET, "/api/quotas", api_quotas, 0, "the quotas of users, clients and addresses")
 ROUTE(POST, "/api/quotas", api_set_quotas, 0, "set or remove quotas")
 ROUTE(GET, "/api/groups", api_groups, 0, "the groups of all kinds")
@@ -147,7 +149,8 @@ ROUTE(POST, "/consumers/{group}/instances/{instance}/positions/beginning", v2_se
       "go to the start of partitions")
 ROUTE(POST, "/consumers/{group}/instances/{instance}/positions/end", v2_seek_end, 0,
       "go to the end of partitions")
-ROUTE(GET, "/consumers/{group}/instances/{instance}/records", v2_records, 0, "read the next records")
+ROUTE(GET, "/consumers/{group}/instances/{instance}/records", v2_records, ROUTE_CONSUMES,
+      "read the next records")
 ROUTE(POST, "/consumers/{group}/instances/{instance}/offsets", v2_commit, 0,
       "commit offsets; without a body, those of all records read")
 ROUTE(GET, "/consumers/{group}/instances/{instance}/offsets", v2_committed, 0,
@@ -195,20 +198,20 @@ ROUTE(DELETE, "/v3/clusters/{cluster}/topics/{topic}/configs/{name}", v3_reset_t
       "set a value of a topic back to its default")
 ROUTE(GET, "/v3/clusters/{cluster}/brokers/{broker}/configs", v3_broker_configs, 0,
       "the configuration of a broker")
-ROUTE(POST, "/v3/clusters/{cluster}/brokers/{broker}/configs:alter", v3_alter_broker_configs, 0,
+ROUTE(POST, "/v3/clusters/{cluster}/brokers/{broker}/configs:alter", v3_alter_broker_configs, ROUTE_ACCESS,
       "change the configuration of a broker")
 ROUTE(GET, "/v3/clusters/{cluster}/brokers/{broker}/configs/{name}", v3_broker_config, 0,
       "a value in the configuration of a broker")
-ROUTE(PUT, "/v3/clusters/{cluster}/brokers/{broker}/configs/{name}", v3_set_broker_config, 0,
+ROUTE(PUT, "/v3/clusters/{cluster}/brokers/{broker}/configs/{name}", v3_set_broker_config, ROUTE_ACCESS,
       "set a value in the configuration of a broker")
 ROUTE(DELETE, "/v3/clusters/{cluster}/brokers/{broker}/configs/{name}", v3_reset_broker_config, 0,
       "set a value of a broker back to its default")
 ROUTE(GET, "/v3/clusters/{cluster}/broker-configs", v3_cluster_configs, 0, "the configuration of all brokers")
-ROUTE(POST, "/v3/clusters/{cluster}/broker-configs:alter", v3_alter_cluster_configs, 0,
+ROUTE(POST, "/v3/clusters/{cluster}/broker-configs:alter", v3_alter_cluster_configs, ROUTE_ACCESS,
       "change the configuration of all brokers")
 ROUTE(GET, "/v3/clusters/{cluster}/broker-configs/{name}", v3_cluster_config, 0,
       "a value in the configuration of all brokers")
-ROUTE(PUT, "/v3/clusters/{cluster}/broker-configs/{name}", v3_set_cluster_config, 0,
+ROUTE(PUT, "/v3/clusters/{cluster}/broker-configs/{name}", v3_set_cluster_config, ROUTE_ACCESS,
       "set a value in the configuration of all brokers")
 ROUTE(DELETE, "/v3/clusters/{cluster}/broker-configs/{name}", v3_reset_cluster_config, 0,
       "set a value of all brokers back to its default")
@@ -230,9 +233,10 @@ ROUTE(GET, "/v3/clusters/{cluster}/consumer-groups/{group}/lags", v3_lags, 0,
 ROUTE(GET, "/v3/clusters/{cluster}/consumer-groups/{group}/lags/{topic}/partitions/{partition}", v3_one_lag,
       0, "the lag of a group in one partition")
 ROUTE(GET, "/v3/clusters/{cluster}/acls", v3_acls, 0, "ACLs, filtered by the query")
-ROUTE(POST, "/v3/clusters/{cluster}/acls", v3_create_acl, 0, "create an ACL")
-ROUTE(POST, "/v3/clusters/{cluster}/acls:batch", v3_create_acls, 0, "create several ACLs")
-ROUTE(DELETE, "/v3/clusters/{cluster}/acls", v3_delete_acls, 0, "delete the ACLs that match the query")
+ROUTE(POST, "/v3/clusters/{cluster}/acls", v3_create_acl, ROUTE_ACCESS, "create an ACL")
+ROUTE(POST, "/v3/clusters/{cluster}/acls:batch", v3_create_acls, ROUTE_ACCESS, "create several ACLs")
+ROUTE(DELETE, "/v3/clusters/{cluster}/acls", v3_delete_acls, ROUTE_ACCESS,
+      "delete the ACLs that match the query")
 ROUTE(POST, "/v3/clusters/{cluster}/topics/{topic}/records", v3_produce, ROUTE_LARGE | ROUTE_STREAM,
       "write records: one object, or many in a row")
 ROUTE(POST, "/v3/clusters/{cluster}/topics/{topic}/records:batch", v3_produce_batch, ROUTE_LARGE,

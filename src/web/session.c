@@ -26,7 +26,8 @@ void web_log_in(struct web_request *q) {
     if (!body || !web_member_text(q, body, "user", &name) || !web_member_text(q, body, "password", &password))
         return;
     strbuf_init(&why, WHY_MAX);
-    int err = web_users_by_password(q->users, name, password, q->client, &user, &why);
+    int err = web_users_by_password(q->users, name, password,
+                                    &(struct web_caller){q->client, WEB_PROOF_FRESH}, &user, &why);
     if (err) {
         web_refuse(q, err == OE_INVALID ? 401 : err == OE_LIMIT ? 429 : 502, 0, "%s", strbuf_str(&why));
     } else {

@@ -18,6 +18,8 @@ static const struct number {
 } numbers[] = {
     {"idle.timeout.ms", offsetof(struct web_settings, idle_ms), 60000, 100, DAY_MS},
     {"schemas.timeout.ms", offsetof(struct web_settings, store_ms), 15000, 100, STORE_MOST_MS},
+    {"login.check.ms", offsetof(struct web_settings, login_check_ms), 30000, 0, 60000},
+    {"login.max.age.ms", offsetof(struct web_settings, login_age_ms), DAY_MS / 2, 100, 30LL * DAY_MS},
     {"consumer.instance.timeout.ms", offsetof(struct web_settings, instance_ms), 300000, 100, 30LL * DAY_MS},
     {"consumer.instances.max", offsetof(struct web_settings, instances_max), 1000, 0, 100000},
     {"consumer.session.timeout.ms", offsetof(struct web_settings, session_ms), 15000, 1000, DAY_MS},

@@ -8,8 +8,10 @@
 enum { DOORS_MAX = 64, DOOR_URL = 300 }; /* of the other doors */
 
 struct web_settings {
-    int64_t idle_ms;  /* how long a client may keep the door waiting */
-    int64_t store_ms; /* for a read or change of `_schemas`, with all its attempts */
+    int64_t idle_ms;        /* how long a client may keep the door waiting */
+    int64_t store_ms;       /* for a read or change of `_schemas`, with all its attempts */
+    int64_t login_check_ms; /* after this long, the cluster is asked again whether a login is valid */
+    int64_t login_age_ms;   /* a session of the console ends this long after its login */
     /* of consumer instances */
     int64_t instance_ms; /* how long one lives without a request */
     int64_t instances_max;

@@ -1,6 +1,9 @@
-/* A user is kept while a session or a request holds it, and for LOGIN_MS after a login by Authorization. Its
- * clients of the cluster are kept for the next request, IDLE_CLIENTS at most. What Authorization said is kept
- * only as a keyed hash; the password itself is needed for each new connection to the cluster. */
+/* A user is kept while a session or a request holds it, and for LOGIN_MS after the cluster has last accepted
+ * it. Its clients of the cluster are kept for the next request, IDLE_CLIENTS at most. What Authorization said
+ * is kept only as a keyed hash; the password itself is needed for each new connection to the cluster.
+ *
+ * Kafka does not end a connection when its user is deleted or gets another password. So a login that is in
+ * use is checked now and then, on a new connection. */
 #include "web/users.h"
 
 #include <inttypes.h>
@@ -19,15 +22,14 @@
 #include "client/security.h"
 #include "io/clock.h"
 #include "io/thread.h"
+#include "web/lockout.h"
+#include "web/settings.h"
 
 enum {
     LOGIN_MS = 60 * 1000,
-    RENEW_MS = 10 * 1000,             /* before its end, one request logs in again, so that not all have to */
-    SESSION_MS = 12 * 60 * 60 * 1000, /* without a request */
+    CHECK_MS = 3000, /* for the cluster's answer to a check, for which a request waits */
     SESSIONS = 10000,
-    WRONG_MAX = 10, /* logins an address and WRONG_MS */
-    WRONG_MS = 60 * 1000,
-    ADDRESSES = 10000,
+    REPETITIONS = 4,     /* at a time */
     IDLE_CLIENTS = 32,   /* one for each worker */
     IDLE_MS = 60 * 1000, /* then a client's connections are closed */
     CALL_MS = 15 * 1000,
@@ -45,29 +47,28 @@ struct web_user {
         int64_t since_ms;
     } idle[IDLE_CLIENTS]; /* the last one is taken first */
     int idle_n, held;
-    bool renewal_tried;
-    int64_t until_ms; /* in by_login; 0: it is not there */
+    int64_t checked_ms; /* when the last check began, or the login */
+    int checks;         /* that are going on */
+    bool is_revoked;    /* a check has failed, for good */
+    int64_t until_ms;   /* in by_login; 0: it is not there */
 };
 
 struct session {
     char token[WEB_TOKEN];
     struct web_user *user;
-    int64_t used_ms;
-};
-
-struct wrong {
-    char *address;
-    int n;
-    int64_t since_ms;
+    int64_t began_ms;
 };
 
 struct web_users {
     struct mutex lock; /* of all that follows, and of the users' members that change */
     struct web_cluster cluster;
+    const struct web_settings *settings;
     bool log_in;
     struct siphash_key secret;
     struct web_user *everybody; /* without a login of their own */
-    struct hashmap by_login, sessions, wrong;
+    struct hashmap by_login, sessions;
+    struct lockout lockout;
+    int repetitions; /* of logins that have failed, which the cluster is being asked about */
     int64_t look_ms; /* when to look for idle clients again */
 };
 
@@ -117,7 +118,7 @@ struct client_security *web_user_security(const struct web_user *user) {
     return user->security;
 }
 
-/* The cluster has checked the token. One without a subject stands only for itself. */
+/* Appends whose token it claims to be. One without a subject stands only for itself. */
 static void add_bearer(const char *token, struct strbuf *out) {
     const char *payload = token + strcspn(token, ".");
     struct strbuf text;
@@ -164,11 +165,11 @@ void web_user_add_authorization(const struct web_user *user, struct strbuf *out)
     explicit_bzero(pair, sizeof pair);
 }
 
-static struct client *new_client(struct web_users *u, struct web_user *user) {
+static struct client *new_client(struct web_users *u, struct web_user *user, int timeout_ms) {
     struct client *c;
     int err = client_create(&(struct client_options){.bootstrap = u->cluster.bootstrap,
                                                      .client_id = "ottla-web",
-                                                     .timeout_ms = CALL_MS,
+                                                     .timeout_ms = timeout_ms,
                                                      .max_response = RESPONSE_MAX,
                                                      .security = user->security},
                             &c);
@@ -181,7 +182,7 @@ struct client *web_user_client(struct web_users *u, struct web_user *user) {
     mutex_lock(&u->lock);
     struct client *c = user->idle_n ? user->idle[--user->idle_n].client : NULL;
     mutex_unlock(&u->lock);
-    return c ? c : new_client(u, user);
+    return c ? c : new_client(u, user, CALL_MS);
 }
 
 /* With the lock: takes clients that have been idle for long, of this user. */
@@ -215,7 +216,7 @@ static void end_idle(struct web_users *u) {
 
 void web_user_return(struct web_users *u, struct web_user *user, struct client *c) {
     mutex_lock(&u->lock);
-    bool keep = user->idle_n < IDLE_CLIENTS && client_is_reached(c);
+    bool keep = user->idle_n < IDLE_CLIENTS && !user->is_revoked && client_is_reached(c);
     if (keep) user->idle[user->idle_n++] = (struct idle){c, clock_mono_ms()};
     mutex_unlock(&u->lock);
     if (!keep) client_destroy(c);
@@ -242,31 +243,59 @@ struct web_user *web_user_hold(struct web_users *u, struct web_user *user) {
     return user;
 }
 
-/* ---- wrong passwords ---- */
+/* ---- checking a login again ---- */
 
-static struct wrong *wrong_of(struct web_users *u, const char *address) {
-    struct wrong *w = hashmap_get(&u->wrong, address, strlen(address));
-    if (w && clock_mono_ms() - w->since_ms > WRONG_MS) w->n = 0;
-    return w;
+/* With the lock. While one request checks, the others go on, so that a busy program has no pause. */
+static bool is_check_due(const struct web_users *u, const struct web_user *user, enum web_proof proof) {
+    if (!user->name || user->is_revoked) return false;
+    if (proof == WEB_PROOF_FRESH) return true;
+
+    int64_t overdue_ms = clock_mono_ms() - user->checked_ms - u->settings->login_check_ms;
+    return overdue_ms >= (user->checks ? CHECK_MS : 0);
 }
 
-/* With the lock. An attacker with very many addresses can only make us forget all of them, not exhaust the
- * memory. */
-static void count_wrong(struct web_users *u, const char *address) {
-    struct wrong *w = wrong_of(u, address);
-    if (!w) {
-        struct hashmap_entry *e;
-        for (size_t i = 0; u->wrong.count >= ADDRESSES && (e = hashmap_next(&u->wrong, &i)); i--) {
-            struct wrong *old = e->value;
-            hashmap_del(&u->wrong, old->address, strlen(old->address));
-            free(old->address);
-            free(old);
-        }
-        w = xcalloc(1, sizeof *w);
-        w->address = xstrdup(address);
-        hashmap_put(&u->wrong, w->address, strlen(w->address), w);
+/* If the cluster does not answer, the user stays logged in and can see what is wrong. But the old connections
+ * are closed then, too, so that nothing reaches the cluster without a new login. */
+static void check_login(struct web_users *u, struct web_user *user) {
+    struct client *old[IDLE_CLIENTS], *c = new_client(u, user, CHECK_MS);
+    int64_t began_ms = clock_mono_ms();
+    const int32_t *ids;
+    int brokers, old_n = 0, err = client_nodes(c, &ids, &brokers);
+    client_destroy(c);
+
+    mutex_lock(&u->lock);
+    user->checks--;
+    user->checked_ms = began_ms;
+    user->is_revoked |= err == OE_INVALID;
+    if (!err && user->until_ms) user->until_ms = began_ms + LOGIN_MS;
+    while (err && user->idle_n) old[old_n++] = user->idle[--user->idle_n].client;
+    mutex_unlock(&u->lock);
+
+    for (int i = 0; i < old_n; i++) client_destroy(old[i]);
+}
+
+int web_user_confirm(struct web_users *u, struct web_user *user, enum web_proof proof) {
+    mutex_lock(&u->lock);
+    bool is_due = is_check_due(u, user, proof);
+    if (is_due && proof != WEB_PROOF_AT_ONCE) {
+        user->checks++;
+        mutex_unlock(&u->lock);
+        check_login(u, user);
+        mutex_lock(&u->lock);
+        is_due = false;
     }
-    if (!w->n++) w->since_ms = clock_mono_ms();
+    int err = user->is_revoked ? OE_INVALID : is_due ? OE_AGAIN : 0;
+    mutex_unlock(&u->lock);
+    return err;
+}
+
+/* The same, but after an error the user is released, and *user is NULL. */
+static int confirm_or_release(struct web_users *u, struct web_user **user, enum web_proof proof) {
+    int err = web_user_confirm(u, *user, proof);
+    if (!err) return 0;
+    web_user_release(u, *user);
+    *user = NULL;
+    return err;
 }
 
 /* ---- logins ---- */
@@ -282,10 +311,10 @@ static void key_of(const struct web_users *u, struct kstr name, struct kstr pass
     strbuf_free(&both);
 }
 
-/* With the lock: forgets logins that are over. *freed gets those that nobody holds any more. */
+/* With the lock. Holds the user. */
 static struct web_user *find_login(struct web_users *u, const uint64_t key[2]) {
     struct web_user *user = hashmap_get(&u->by_login, key, sizeof user->key);
-    return user && user->until_ms > clock_mono_ms() ? hold(user) : NULL;
+    return user && !user->is_revoked && user->until_ms > clock_mono_ms() ? hold(user) : NULL;
 }
 
 static void forget_old(struct web_users *u) {
@@ -295,7 +324,7 @@ static void forget_old(struct web_users *u) {
     mutex_lock(&u->lock);
     for (size_t i = 0; n < 64 && (e = hashmap_next(&u->by_login, &i));) {
         struct web_user *user = e->value;
-        if (user->until_ms > clock_mono_ms()) continue;
+        if (user->until_ms > clock_mono_ms() && !user->is_revoked) continue;
         hashmap_del(&u->by_login, user->key, sizeof user->key);
         user->until_ms = 0;
         old[n++] = user;
@@ -311,7 +340,8 @@ static int try_login(struct web_users *u, struct kstr name, struct kstr password
     const int32_t *ids;
     int n, err = new_user(&u->cluster, name.s, password.s, out, why);
     if (err) return err;
-    struct client *c = new_client(u, *out);
+    struct client *c = new_client(u, *out, CALL_MS);
+    (*out)->checked_ms = clock_mono_ms();
     err = client_nodes(c, &ids, &n);
     if (err) strbuf_adds(why, client_why(c));
     web_user_return(u, *out, c);
@@ -326,48 +356,85 @@ static bool is_text(struct kstr s) {
     return s.len > 0 && s.len <= WEB_NAME_MAX && strlen(s.s) == (size_t)s.len;
 }
 
-/* The request goes on whatever comes of it; a login that is not renewed ends when it would have. */
-static void renew(struct web_users *u, struct web_user *user) {
-    struct web_user *trial;
-    struct strbuf why;
-    strbuf_init(&why, WEB_NAME_MAX);
-    int err = try_login(u, kstr_of(user->name), kstr_of(user->password), &trial, &why);
-    strbuf_free(&why);
-    web_user_release(u, trial);
-    mutex_lock(&u->lock);
-    if (!err && user->until_ms) user->until_ms = clock_mono_ms() + LOGIN_MS;
-    user->renewal_tried = err != 0;
-    mutex_unlock(&u->lock);
+static uint64_t digest_of(const struct web_users *u, const char *text, size_t n) {
+    uint64_t digest[2];
+    siphash128(&u->secret, text, n, digest);
+    return digest[0];
 }
 
-/* Without an address, only a login that is remembered will do. */
-static int log_in(struct web_users *u, struct kstr name, struct kstr password, const char *address,
-                  struct web_user **out, struct strbuf *why) {
+/* A token's name is the subject that it claims. key: of key_of. */
+static struct login_attempt attempt_of(const struct web_users *u, const char *address, struct kstr name,
+                                       struct kstr password, const uint64_t key[2]) {
+    struct strbuf who;
+    strbuf_init(&who, 2 * BEARER_MAX);
+    strbuf_addf(&who, "%s %d %s", address, name.len, name.s);
+    if (!name.len) add_bearer(password.s, &who);
+
+    struct login_attempt a = {digest_of(u, address, strlen(address)), digest_of(u, who.s, who.len), key[0]};
+    strbuf_free(&who);
+    return a;
+}
+
+static bool is_barred(struct web_users *u, const char *address, struct kstr name, struct kstr password,
+                      const uint64_t key[2]) {
+    mutex_lock(&u->lock);
+    bool is_suspect = lockout_suspects(&u->lockout, digest_of(u, address, strlen(address)), clock_mono_ms());
+    mutex_unlock(&u->lock);
+    if (!is_suspect) return false;
+
+    struct login_attempt attempt = attempt_of(u, address, name, password, key);
+    mutex_lock(&u->lock);
+    bool barred = lockout_bars(&u->lockout, &attempt, clock_mono_ms());
+    mutex_unlock(&u->lock);
+    return barred;
+}
+
+/* With the lock. */
+static void remember_login(struct web_users *u, struct web_user *user, const uint64_t key[2]) {
+    memcpy(user->key, key, sizeof user->key);
+    if (hashmap_get(&u->by_login, key, sizeof user->key)) return;
+    user->until_ms = clock_mono_ms() + LOGIN_MS;
+    hashmap_put(&u->by_login, user->key, sizeof user->key, hold(user));
+}
+
+static int log_in(struct web_users *u, struct kstr name, struct kstr password,
+                  const struct web_caller *caller, struct web_user **out, struct strbuf *why) {
     uint64_t key[2];
     key_of(u, name, password, key);
-    if (address) forget_old(u);
-    mutex_lock(&u->lock);
-    *out = find_login(u, key);
-    const struct wrong *w = address ? wrong_of(u, address) : NULL;
-    bool barred = !*out && w && w->n >= WRONG_MAX;
-    bool renews = *out && address && !(*out)->renewal_tried && (*out)->until_ms - clock_mono_ms() < RENEW_MS;
-    if (renews) (*out)->renewal_tried = true;
-    mutex_unlock(&u->lock);
-    if (renews) renew(u, *out);
-    if (*out || !address) return *out ? 0 : OE_AGAIN;
-    if (barred) {
+
+    /* Also for a login that is remembered: otherwise its password could be guessed without end. */
+    if (is_barred(u, caller->address, name, password, key)) {
         strbuf_adds(why, "too many wrong passwords from this address; try again in a minute");
         return OE_LIMIT;
     }
-    int err = try_login(u, name, password, out, why);
-    if (!err) memcpy((*out)->key, key, sizeof key);
+
     mutex_lock(&u->lock);
-    if (err == OE_INVALID) count_wrong(u, address);
-    if (!err && !hashmap_get(&u->by_login, key, sizeof key)) {
-        struct web_user *user = hold(*out);
-        user->until_ms = clock_mono_ms() + LOGIN_MS;
-        hashmap_put(&u->by_login, user->key, sizeof user->key, user);
+    *out = find_login(u, key);
+    mutex_unlock(&u->lock);
+    if (*out && !confirm_or_release(u, out, caller->proof)) return 0;
+    if (caller->proof == WEB_PROOF_AT_ONCE) return OE_AGAIN;
+
+    /* A password that was wrong may be right by now. But its repetitions have no limit, and the cluster
+     * delays each refusal, so they get only a few of the workers. */
+    struct login_attempt attempt = attempt_of(u, caller->address, name, password, key);
+    mutex_lock(&u->lock);
+    bool is_repeated = lockout_is_repeated(&u->lockout, &attempt, clock_mono_ms());
+    bool is_tried = !is_repeated || u->repetitions < REPETITIONS;
+    u->repetitions += is_repeated && is_tried;
+    mutex_unlock(&u->lock);
+    if (!is_tried) {
+        strbuf_adds(why, "the cluster has just refused this login");
+        return OE_INVALID;
     }
+
+    forget_old(u);
+    int err = try_login(u, name, password, out, why);
+
+    mutex_lock(&u->lock);
+    u->repetitions -= is_repeated;
+    if (err == OE_INVALID) lockout_note_failure(&u->lockout, &attempt, clock_mono_ms());
+    if (!err) lockout_note_success(&u->lockout, &attempt);
+    if (!err) remember_login(u, *out, key);
     mutex_unlock(&u->lock);
     return err;
 }
@@ -378,15 +445,15 @@ static bool checks_passwords(const struct web_cluster *c) {
     return !name || !strcasecmp(name, "PLAIN") || !strncasecmp(name, "SCRAM-", strlen("SCRAM-"));
 }
 
-int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password, const char *address,
-                          struct web_user **out, struct strbuf *why) {
+int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password,
+                          const struct web_caller *caller, struct web_user **out, struct strbuf *why) {
     *out = NULL;
     if (!checks_passwords(&u->cluster)) {
         strbuf_adds(why, "this server's sasl.mechanism takes no passwords; send a bearer token, or start it "
                          "with PLAIN or SCRAM");
         return OE_INVALID;
     }
-    if (is_text(name) && is_text(password)) return log_in(u, name, password, address, out, why);
+    if (is_text(name) && is_text(password)) return log_in(u, name, password, caller, out, why);
     strbuf_adds(why, "a name and a password are needed");
     return OE_INVALID;
 }
@@ -397,7 +464,7 @@ static bool is_token(const char *text) {
     return n && n <= BEARER_MAX && !text[n];
 }
 
-int web_users_by_authorization(struct web_users *u, const char *header, const char *address,
+int web_users_by_authorization(struct web_users *u, const char *header, const struct web_caller *caller,
                                struct web_user **out, struct strbuf *why) {
     const char *text = header + strcspn(header, " ");
     struct strbuf pair;
@@ -406,7 +473,7 @@ int web_users_by_authorization(struct web_users *u, const char *header, const ch
     *out = NULL;
     strbuf_init(&pair, 4 * WEB_NAME_MAX);
     if (!strncasecmp(header, "bearer ", strlen("bearer ")) && is_token(text)) {
-        err = log_in(u, KSTR(""), kstr_of(text), address, out, why);
+        err = log_in(u, KSTR(""), kstr_of(text), caller, out, why);
     } else if (!strncasecmp(header, "basic ", strlen("basic ")) &&
                !base64_decode(text, strlen(text), &pair) && pair.len) {
         char *colon = memchr(pair.s, ':', pair.len);
@@ -414,7 +481,7 @@ int web_users_by_authorization(struct web_users *u, const char *header, const ch
             *colon = 0;
             struct kstr name = {pair.s, (int32_t)(colon - pair.s)},
                         password = {colon + 1, (int32_t)(pair.s + pair.len - colon - 1)};
-            err = web_users_by_password(u, name, password, address, out, why);
+            err = web_users_by_password(u, name, password, caller, out, why);
         }
     }
     if (err && !why->len)
@@ -454,6 +521,10 @@ const char *web_session_cookie(const char *cookies, const char *host, char token
     return NULL;
 }
 
+static bool has_expired(const struct web_users *u, const struct session *s) {
+    return clock_mono_ms() - s->began_ms >= u->settings->login_age_ms;
+}
+
 static void drop_session(struct web_users *u, struct session *s) {
     hashmap_del(&u->sessions, s->token, WEB_TOKEN - 1);
     mutex_unlock(&u->lock);
@@ -470,10 +541,9 @@ static void drop_old_sessions(struct web_users *u) {
         oldest = NULL;
         for (size_t i = 0; (e = hashmap_next(&u->sessions, &i));) {
             struct session *s = e->value;
-            if (!oldest || s->used_ms < oldest->used_ms) oldest = s;
+            if (!oldest || s->began_ms < oldest->began_ms) oldest = s;
         }
-        bool is_over =
-            oldest && (u->sessions.count >= SESSIONS || clock_mono_ms() - oldest->used_ms > SESSION_MS);
+        bool is_over = oldest && (u->sessions.count >= SESSIONS || has_expired(u, oldest));
         if (!is_over) return;
         drop_session(u, oldest);
     } while (true);
@@ -486,7 +556,7 @@ void web_session_begin(struct web_users *u, struct web_user *user, char token[WE
         for (int k = 0; k < 16; k++, x >>= 4) s->token[i + k] = "0123456789abcdef"[x & 15];
     }
     memcpy(token, s->token, WEB_TOKEN);
-    s->used_ms = clock_mono_ms();
+    s->began_ms = clock_mono_ms();
     mutex_lock(&u->lock);
     s->user = hold(user);
     drop_old_sessions(u);
@@ -501,17 +571,15 @@ void web_session_end(struct web_users *u, const char *token) {
     mutex_unlock(&u->lock);
 }
 
-struct web_user *web_users_by_session(struct web_users *u, const char *token) {
-    struct web_user *user = u->everybody;
+struct web_user *web_users_by_session(struct web_users *u, const char *token, enum web_proof proof) {
+    if (!u->log_in) return web_user_hold(u, u->everybody);
+
     mutex_lock(&u->lock);
-    if (u->log_in) {
-        struct session *s = token ? hashmap_get(&u->sessions, token, strlen(token)) : NULL;
-        if (s && clock_mono_ms() - s->used_ms > SESSION_MS) s = NULL;
-        if (s) s->used_ms = clock_mono_ms();
-        user = s ? s->user : NULL;
-    }
-    if (user) hold(user);
+    struct session *s = token ? hashmap_get(&u->sessions, token, strlen(token)) : NULL;
+    struct web_user *user = s && !has_expired(u, s) ? hold(s->user) : NULL;
     mutex_unlock(&u->lock);
+
+    if (user) confirm_or_release(u, &user, proof);
     return user;
 }
 
@@ -525,16 +593,18 @@ static bool cluster_wants_login(const struct web_cluster *c) {
            !c->get(c->from, "sasl.jaas.config");
 }
 
-int web_users_create(const struct web_cluster *c, struct web_users **out, struct strbuf *error) {
+int web_users_create(const struct web_cluster *c, const struct web_settings *settings, struct web_users **out,
+                     struct strbuf *error) {
     struct web_users *u = xcalloc(1, sizeof *u);
     struct client *first = NULL;
     mutex_init(&u->lock);
     u->cluster = *c;
+    u->settings = settings;
     u->log_in = cluster_wants_login(c);
     u->secret = (struct siphash_key){{clock_entropy(), clock_entropy()}};
     hashmap_init(&u->by_login, clock_entropy());
     hashmap_init(&u->sessions, clock_entropy());
-    hashmap_init(&u->wrong, clock_entropy());
+    lockout_init(&u->lockout, clock_entropy());
     int err = u->log_in ? 0 : new_user(&u->cluster, NULL, NULL, &u->everybody, error);
     if (!err) {
         err = client_create(&(struct client_options){.bootstrap = c->bootstrap, .client_id = "ottla-web"},
@@ -555,14 +625,10 @@ void web_users_free(struct web_users *u) {
         free(e->value);
     }
     for (size_t i = 0; (e = hashmap_next(&u->by_login, &i));) web_user_release(u, e->value);
-    for (size_t i = 0; (e = hashmap_next(&u->wrong, &i));) {
-        free(((struct wrong *)e->value)->address);
-        free(e->value);
-    }
     web_user_release(u, u->everybody);
     hashmap_free(&u->by_login);
     hashmap_free(&u->sessions);
-    hashmap_free(&u->wrong);
+    lockout_free(&u->lockout);
     mutex_destroy(&u->lock);
     free(u);
 }

@@ -3,7 +3,7 @@
  * when the door was started with a login of its own, everybody who reaches it has the door's rights.
  *
  * A login costs the cluster milliseconds, so it is remembered: by a session, which a browser names in its
- * cookie, or for a minute by what Authorization says. Any thread. */
+ * cookie, or for a minute by what Authorization says. While it is in use, it is checked again. Any thread. */
 #ifndef OTTLA_WEB_USERS_H
 #define OTTLA_WEB_USERS_H
 
@@ -15,6 +15,7 @@
 struct client;
 struct client_security;
 struct config_outside;
+struct web_settings;
 struct web_user;
 struct web_users;
 
@@ -28,23 +29,37 @@ struct web_cluster {
 
 enum { WEB_TOKEN = 33, WEB_NAME_MAX = 256 };
 
-/* 0 with *out, or OE_INVALID with one line in *error. Borrows what the cluster points to. */
-int web_users_create(const struct web_cluster *c, struct web_users **out, struct strbuf *error);
+/* 0 with *out, or OE_INVALID with a line in *error. Borrows the settings, and what the cluster points to. */
+int web_users_create(const struct web_cluster *c, const struct web_settings *settings, struct web_users **out,
+                     struct strbuf *error);
 void web_users_free(struct web_users *u); /* nobody is held any more */
 /* Must users log in? */
 bool web_users_log_in(const struct web_users *u);
 
+/* How lately the cluster must have accepted a login. */
+enum web_proof {
+    WEB_PROOF_RECENT,  /* within ottla.rest.login.check.ms; otherwise it is asked again, which blocks */
+    WEB_PROOF_FRESH,   /* it is asked in any case */
+    WEB_PROOF_AT_ONCE, /* recent, but it never blocks: OE_AGAIN if the cluster would have to be asked */
+};
+
+struct web_caller {
+    const char *address; /* numeric */
+    enum web_proof proof;
+};
+
 /* Each of these holds the user until web_user_release. 0 or an error with one line in *why:
- * OE_INVALID: name or password is wrong; OE_LIMIT: too many wrong ones from that address, for a minute;
- * another: the cluster does not answer. */
-int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password, const char *address,
-                          struct web_user **out, struct strbuf *why);
-/* The same by the header Authorization: Basic, or a bearer token for the cluster's OAUTHBEARER. If address is
- * NULL it never waits: OE_AGAIN unless the login is remembered. */
-int web_users_by_authorization(struct web_users *u, const char *header, const char *address,
+ * OE_INVALID: name or password is wrong; OE_LIMIT: too many wrong ones (web/lockout.h); another: the cluster
+ * does not answer. */
+int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password,
+                          const struct web_caller *caller, struct web_user **out, struct strbuf *why);
+/* The same by the header Authorization: Basic, or a bearer token for the cluster's OAUTHBEARER. */
+int web_users_by_authorization(struct web_users *u, const char *header, const struct web_caller *caller,
                                struct web_user **out, struct strbuf *why);
-/* The user of a session, or without a login the one that all share. NULL: there is none. */
-struct web_user *web_users_by_session(struct web_users *u, const char *token);
+/* The user of a session, or without a login the one that all share. NULL: there is none, or no proof. */
+struct web_user *web_users_by_session(struct web_users *u, const char *token, enum web_proof proof);
+/* For a request that lasts. 0, OE_AGAIN, or OE_INVALID: the cluster no longer accepts the login. */
+int web_user_confirm(struct web_users *u, struct web_user *user, enum web_proof proof);
 struct web_user *web_user_hold(struct web_users *u, struct web_user *user); /* once more */
 void web_user_release(struct web_users *u, struct web_user *user);
 /* NULL: nobody in particular, or the bearer of a token. */

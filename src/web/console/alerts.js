@@ -17,9 +17,10 @@ function showSign(all) {
   redraw(document.getElementById("sign"), loud.length ? h("a", { class: `tag ${TONES[loud[0].severity]}`, href: "#/alerts", title: loud[0].summary }, count(loud.length, "alert")) : null);
 }
 
-/** Starts or stops the sign. If the door does not answer, it stays as it is, and the screen says why. */
+/** Starts or stops the sign. If the door does not answer, it stays as it is, and the screen says why. It also notices the end of a session. */
 export function sign(on) {
-  const look = () => document.hidden || ask("/api/alerts").then((board) => timer && showSign(board.alerts), () => {});
+  const failed = (e) => timer && e.status === 401 && document.dispatchEvent(new Event("logged-out"));
+  const look = () => document.hidden || ask("/api/alerts").then((board) => timer && showSign(board.alerts), failed);
   clearInterval(timer);
   timer = on ? setInterval(look, SIGN_PAUSE) : null;
   if (on) look();

@@ -51,8 +51,8 @@ static bool has_login(struct doors *d) {
     if (d->has_tried_login) return d->login.user != NULL;
     d->has_tried_login = true;
     strbuf_init(&why, SENTENCE);
-    if (!web_users_create(&d->o.own, &d->login.users, &why))
-        d->login.user = web_users_by_session(d->login.users, NULL);
+    if (!web_users_create(&d->o.own, d->o.settings, &d->login.users, &why))
+        d->login.user = web_users_by_session(d->login.users, NULL, WEB_PROOF_AT_ONCE);
     if (!d->login.user)
         LOG_WARN("web",
                  "consumer instances are not shared with other REST servers: %s; or set " CONFIG_REST "peers",
@@ -290,7 +290,7 @@ struct tls_cell *doors_tls(struct doors *d) {
 
 /* A digest of whose rights its visitors have. */
 static uint64_t kind_of(const struct doors_options *o) {
-    struct web_user *everybody = web_users_by_session(o->users, NULL);
+    struct web_user *everybody = web_users_by_session(o->users, NULL, WEB_PROOF_AT_ONCE);
     if (!everybody) return 0;
     const struct client_security *s = web_user_security(everybody);
     const char *name = s && s->who.user ? s->who.user : "",
