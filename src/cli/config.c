@@ -9,8 +9,9 @@
 #include "base/kerr.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
-
-enum { CONFIG_SET = 0, CONFIG_DELETE = 1, CONFIG_APPEND = 2, CONFIG_SUBTRACT = 3 };
+#include "admin/retention.h"
+#include "admin/units.h"
+#include "cli/confirm.h"
 
 static const struct {
     const char *name;
@@ -198,7 +199,7 @@ out:
 /* ---- changing ---- */
 
 /* Parses name=value, name+=value or name-=value. */
-static int parse_change(const char *text, struct incremental_alter_configs_request_alterable_config *k) {
+static int parse_change(const char *text, config_change *k) {
     incremental_alter_configs_request_alterable_config_init(k);
     if (config_split(text, &k->name, &k->value)) return cli_wrong_usage("'%s': write name=value", text);
     char last = k->name.s[k->name.len - 1];
@@ -207,8 +208,41 @@ static int parse_change(const char *text, struct incremental_alter_configs_reque
     return 0;
 }
 
+struct kstr config_resolve_units(struct admin *a, struct kstr name, struct kstr value) {
+    const char *doubt = units_doubt(&a->arena, name, value);
+    if (doubt) fprintf(stderr, "warning: %s\n", doubt);
+    return units_resolve(&a->arena, name, value);
+}
+
+/* Could retention delete more afterwards? Not if the change repairs an internal topic's settings. */
+static bool may_delete_more(enum config_type type, const config_change *change) {
+    bool keeps_all = kstr_is(change->value, "compact") || kstr_is(change->value, "-1");
+    return retention_depends_on(type, change->name) && !(change->config_operation == CONFIG_SET && keeps_all);
+}
+
+/* Shows which records the changes would delete, and asks. 0 or an exit status. */
+static int confirm_changes(struct cli *c, struct admin *a, enum config_type type, const char *name,
+                           const config_change *v, int n) {
+    bool changes_retention = false;
+    for (int i = 0; i < n; i++) changes_retention |= may_delete_more(type, &v[i]);
+    if (!changes_retention) return 0;
+
+    /* Connect first: the preview ignores failures, and would only add its timeouts to that of the change. */
+    const int32_t *brokers;
+    int brokers_n, status = admin_done(a, client_nodes(a->client, &brokers, &brokers_n));
+    if (!status && type == CONFIG_TOPIC) status = confirm_internal_topic(c, name, "changing its retention");
+    if (status) return status;
+
+    const char *loss = retention_preview(a, type, name, v, n);
+    return loss ? confirm_warning(c, loss) : 0;
+}
+
 static int send_changes(struct cli *c, struct admin *a, enum config_type type, const char *name,
-                        struct incremental_alter_configs_request_alterable_config *v, int n) {
+                        config_change *v, int n) {
+    for (int i = 0; i < n; i++) v[i].value = config_resolve_units(a, v[i].name, v[i].value);
+    int status = confirm_changes(c, a, type, name, v, n);
+    if (status) return status;
+
     struct incremental_alter_configs_request q;
     struct incremental_alter_configs_response r;
     struct incremental_alter_configs_request_alter_configs_resource resource = {
@@ -218,12 +252,12 @@ static int send_changes(struct cli *c, struct admin *a, enum config_type type, c
     q.resources_n = 1;
     q.validate_only = cli_has(c, "validate-only");
     int32_t node = config_broker(type, resource.resource_name);
-    int status = admin_call(a, &(struct client_call){.key = API_INCREMENTAL_ALTER_CONFIGS,
-                                                     .target = node >= 0 ? CLIENT_NODE : CLIENT_CONTROLLER,
-                                                     .node = node,
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena});
+    status = admin_call(a, &(struct client_call){.key = API_INCREMENTAL_ALTER_CONFIGS,
+                                                 .target = node >= 0 ? CLIENT_NODE : CLIENT_CONTROLLER,
+                                                 .node = node,
+                                                 .request = &q,
+                                                 .response = &r,
+                                                 .arena = &a->arena});
     if (status) return status;
     if (r.responses_n != 1) return cli_fail("the broker's answer does not name %s", name);
     if (r.responses[0].error_code)
@@ -234,8 +268,7 @@ static int send_changes(struct cli *c, struct admin *a, enum config_type type, c
 
 int config_alter(struct cli *c, struct admin *a, enum config_type type, const char *name, const char *set,
                  const char *unset) {
-    struct incremental_alter_configs_request_alterable_config *v =
-        arena_calloc(&a->arena, (size_t)c->settings_n + 1, sizeof *v);
+    config_change *v = arena_calloc(&a->arena, (size_t)c->settings_n + 1, sizeof *v);
     const char *text;
     int n = 0;
     for (int at = 0; (text = cli_next(c, set, &at));)
@@ -257,8 +290,7 @@ static int change(struct cli *c, bool unset) {
     const char *name = type == CONFIG_BROKER && !strcmp(c->args[1], "default") ? "" : c->args[1];
     if ((status = admin_begin(c, &a))) goto out;
     int n = c->args_n - 2;
-    struct incremental_alter_configs_request_alterable_config *v =
-        arena_calloc(&a.arena, (size_t)n + 1, sizeof *v);
+    config_change *v = arena_calloc(&a.arena, (size_t)n + 1, sizeof *v);
     for (int i = 0; i < n && !status; i++) {
         if (!unset) {
             status = parse_change(c->args[2 + i], &v[i]);
@@ -356,9 +388,10 @@ static const struct cli_example describe_examples[] = {
     {0},
 };
 static const struct cli_option change_options[] = {
-    {0, "validate-only", NULL, "validate only; change nothing"}, {0}};
+    {0, "validate-only", NULL, "validate only; change nothing"}, CONFIRM_OPTION, {0}};
 static const struct cli_example set_examples[] = {
-    {"ottla config set topic orders retention.ms=86400000 cleanup.policy=delete", "several at once"},
+    {"ottla config set topic orders retention.ms=3d retention.bytes=10g", "several at once, with units"},
+    {"ottla config set topic orders retention.ms=12h --validate-only", "how many records would go?"},
     {"ottla config set topic orders cleanup.policy+=compact", "add to a list; -= removes from it"},
     {"ottla config set broker default log.cleaner.threads=2", "for all brokers"},
     {0},

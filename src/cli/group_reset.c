@@ -2,6 +2,7 @@
  * members. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "admin/reset.h"
 #include "base/kerr.h"
@@ -15,7 +16,7 @@ const struct cli_option group_reset_options[] = {
     {'a', "all-topics", NULL, "all topics for which the group has offsets"},
     {0, "to", "WHERE", "earliest, latest or an offset"},
     {0, "to-time", "TIME",
-     "the first record since: 2026-01-31T12:00:00[Z], milliseconds, or 2h ago (s, m, h, d)"},
+     "the first record since: 2026-01-31T12:00:00 (local; UTC with Z), milliseconds, or 2h ago (s, m, h, d)"},
     {0, "shift", "N", "forward by N, or back with -N"},
     {0, "dry-run", NULL, "show the plan (this is what happens without --execute)"},
     {'x', "execute", NULL, "apply the plan"},
@@ -90,6 +91,15 @@ static int choose(struct cli *c, struct admin *a, struct group_view *g) {
     return 0;
 }
 
+/* A time without a zone is local, and a plain number counts milliseconds: show what was understood. */
+static void echo_time(int64_t ms) {
+    char utc[DATE_TEXT], local[64] = "";
+    time_t seconds = (time_t)(ms / 1000);
+    struct tm parts;
+    if (localtime_r(&seconds, &parts)) strftime(local, sizeof local, "%Y-%m-%d %H:%M:%S %z", &parts);
+    fprintf(stderr, "the first records since %s (%s)\n", local, date_utc(ms, utc));
+}
+
 static void show_plan(struct cli *c, const struct group_view *g, const struct group_reset *p, bool executed) {
     static const char *const headings[] = {"TOPIC", "-PARTITION", "-NOW", "-NEW", "-LAG"};
     struct table t;
@@ -99,6 +109,8 @@ static void show_plan(struct cli *c, const struct group_view *g, const struct gr
     json_open(&j, '{');
     json_str(&j, "group", g->name);
     json_bool(&j, "executed", executed);
+    if (p->target == RESET_TO_TIME) json_int(&j, "timestamp", p->value);
+    if (p->target == RESET_TO_TIME && !c->json) echo_time(p->value);
     json_key(&j, "partitions");
     json_open(&j, '[');
     for (int32_t i = 0; i < g->partitions_n; i++) {

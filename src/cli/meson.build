@@ -12,6 +12,7 @@ tools_src += files(
   'command.c',
   'completion.c',
   'config.c',
+  'confirm.c',
   'consume.c',
   'consume_print.c',
   'decommission.c',

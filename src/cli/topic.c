@@ -11,6 +11,8 @@
 #include "cli/config.h"
 #include "cli/output.h"
 #include "io/clock.h"
+#include "cli/confirm.h"
+#include "base/own_topics.h"
 
 enum { KNOWN_MS = 5000, KNOWN_PAUSE_MS = 10 };
 
@@ -100,6 +102,7 @@ static int fill_create(struct cli *c, struct admin *a, struct create_topics_requ
         struct create_topics_request_creatable_topic_config *k = &t.configs[t.configs_n++];
         if (config_split(setting, &k->name, &k->value))
             return cli_wrong_usage("-c %s: write name=value", setting);
+        k->value = config_resolve_units(a, k->name, k->value);
     }
     create_topics_request_init(q);
     q->timeout_ms = a->timeout_ms;
@@ -176,6 +179,10 @@ int topic_compare(const void *x, const void *y) {
     return kstr_compare(a->name, b->name);
 }
 
+bool topic_is_internal(const struct metadata_response_metadata_response_topic *t) {
+    return t->is_internal || topic_is_own(t->name.s, t->name.len);
+}
+
 static int topic_list(struct cli *c) {
     struct admin a;
     struct metadata_response r;
@@ -187,7 +194,7 @@ static int topic_list(struct cli *c) {
     json_init(&j);
     json_open(&j, '[');
     for (int32_t i = 0; i < r.topics_n; i++) {
-        if (r.topics[i].is_internal && !cli_has(c, "internal")) continue;
+        if (topic_is_internal(&r.topics[i]) && !cli_has(c, "internal")) continue;
         if (!c->json) printf("%.*s\n", r.topics[i].name.len, r.topics[i].name.s);
         json_str(&j, NULL, r.topics[i].name);
     }
@@ -250,8 +257,13 @@ static int topic_alter(struct cli *c) {
     if (cli_has(c, "assignment") && !cli_has(c, "partitions"))
         return cli_wrong_usage("--assignment needs --partitions, the new number of all partitions");
     int status = admin_begin(c, &a);
-    if (!status && cli_has(c, "partitions")) status = alter_partitions(c, &a);
+
+    /* Whatever may ask a question comes first, so that "no" changes nothing. */
+    if (!status && cli_has(c, "partitions"))
+        status = confirm_internal_topic(c, c->args[0], "adding partitions");
     if (!status && configs) status = config_alter(c, &a, CONFIG_TOPIC, c->args[0], "config", "unset");
+    if (!status && cli_has(c, "partitions")) status = alter_partitions(c, &a);
+
     if (!status && c->json) {
         struct json j;
         json_init(&j);
@@ -299,7 +311,10 @@ static int topic_delete(struct cli *c) {
     struct delete_topics_request q;
     struct delete_topics_response r;
     int status = admin_begin(c, &a);
+    for (int i = 0; i < c->args_n && !status; i++)
+        status = confirm_internal_topic(c, c->args[i], "deleting it");
     if (status) goto out;
+
     delete_topics_request_init(&q);
     q.timeout_ms = a.timeout_ms;
     q.topics = arena_calloc(&a.arena, (size_t)c->args_n, sizeof *q.topics);
@@ -364,15 +379,18 @@ static const struct cli_option alter_options[] = {
     {'c', "config", "NAME=VALUE", "set a configuration; may be repeated"},
     {0, "unset", "NAME", "back to the default; may be repeated"},
     {0, "validate-only", NULL, "validate only; change nothing"},
+    CONFIRM_OPTION,
     {0},
 };
 static const struct cli_example alter_examples[] = {
     {"ottla topic alter orders -p 12", "more partitions; keys will map to different partitions from now on"},
-    {"ottla topic alter orders -c retention.ms=86400000 --unset segment.ms", "configuration"},
+    {"ottla topic alter orders -c retention.ms=3d --unset segment.ms",
+     "configuration; times and sizes may have units"},
     {0},
 };
 static const struct cli_option delete_options[] = {
     {0, "if-exists", NULL, "succeed if there is no such topic"},
+    CONFIRM_OPTION,
     {0},
 };
 static const struct cli_example delete_examples[] = {

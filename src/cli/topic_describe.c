@@ -129,7 +129,7 @@ static int select_topics(struct view *v) {
             status = admin_refused(admin_cstr(v->a, t->name), t->error_code, KSTR_NULL);
             continue;
         }
-        if (t->is_internal && v->c->args_n == 0 && !cli_has(v->c, "internal")) continue;
+        if (topic_is_internal(t) && v->c->args_n == 0 && !cli_has(v->c, "internal")) continue;
         if (t->partitions_n > 0)
             qsort(t->partitions, (size_t)t->partitions_n, sizeof *t->partitions, compare_partitions);
         partitions += (size_t)t->partitions_n;
@@ -170,7 +170,7 @@ static void topic_json(struct view *v, struct json *j,
     json_open(j, '{');
     json_str(j, "name", t->name);
     json_text(j, "id", uuid_format(&t->topic_id, id));
-    json_bool(j, "internal", t->is_internal);
+    json_bool(j, "internal", topic_is_internal(t));
     json_int(j, "replicationFactor", replication_of(t));
     json_key(j, "configs");
     json_open(j, '{');
@@ -243,7 +243,7 @@ static void topic_text(struct view *v, const struct metadata_response_metadata_r
     print_escaped("%.*s: %d partition%s, %d replica%s each, id %s%s\n", t->name.len, t->name.s,
                   t->partitions_n, t->partitions_n == 1 ? "" : "s", replication_of(t),
                   replication_of(t) == 1 ? "" : "s", uuid_format(&t->topic_id, id),
-                  t->is_internal ? ", internal" : "");
+                  topic_is_internal(t) ? ", internal" : "");
     const struct describe_configs_response_describe_configs_result *r = configs_of(v, t->name);
     for (int32_t i = 0; r && i < r->configs_n; i++)
         if (r->configs[i].config_source == 1)

@@ -17,6 +17,7 @@ tools_src += files(
   'alerts/survey_groups.c',
   'alerts/watch.c',
   'api/alerts.c',
+  'api/configs.c',
   'api/ends.c',
   'api/groups.c',
   'api/history.c',

@@ -158,6 +158,8 @@ static const struct details {
      "null}"},
     {api_throttle_moves, "204", "{'throttle':1048576}"},
     {api_test_acl, "200", NULL, "principal operation resource_type resource_name host"},
+    {api_preview_configs, "200",
+     "{'topic':'orders','broker':null,'configs':[{'name':'retention.ms','value':'3d'}]}"},
     {api_set_user, "204", "{'user':'alice','password':'secret','mechanism':'SCRAM-SHA-512'}"},
     {api_delete_user, "204"},
     {api_delete_credential, "204"},

@@ -87,6 +87,8 @@ ROUTE(DELETE, "/api/moves", api_cancel_moves, 0, "cancel all moves")
 ROUTE(DELETE, "/api/moves/{topic}/{partition}", api_cancel_move, 0, "cancel the move of a partition")
 ROUTE(POST, "/api/elections", api_elect, 0, "elect the preferred leaders")
 ROUTE(GET, "/api/acl/test", api_test_acl, 0, "whether a user may do something, and why")
+ROUTE(POST, "/api/configs/preview", api_preview_configs, 0,
+      "convert units, and see what retention would delete")
 ROUTE(GET, "/api/users", api_users, 0, "the users whose passwords the cluster knows")
 ROUTE(POST, "/api/users", api_set_user, ROUTE_ACCESS, "add a user, or set the password")
 ROUTE(DELETE, "/api/users/{user}", api_delete_user, ROUTE_ACCESS,

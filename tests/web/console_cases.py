@@ -1,9 +1,13 @@
 """The console in a browser, as a person uses it (browser/console.js)."""
 
+import os
+
+from lib import wire
 from lib.broker import Broker, ottla_binary
 from lib.case import case, equal, main, run
 from lib.door import Door
 from lib.sasl import Guarded
+from lib.why import HOUR_MS, create, produce
 
 
 def with_records(broker):
@@ -21,6 +25,30 @@ def offsets():
         with_records(broker.start())
         with Door(broker.bootstrap) as door:
             door.browse("console", "offsets")
+
+
+def with_hourly_records(broker):
+    """24 records, from 24 hours ago to one hour ago, all of which a group has read."""
+    with wire.Connection(broker.bootstrap) as c:
+        create(c, "hourly")
+        for hours in range(24, 0, -1):
+            produce(c, "hourly", [b"x"], age_ms=hours * HOUR_MS)
+    run([ottla_binary(), "consume", "hourly", "-g", "readers", "-e", "-b", broker.bootstrap])
+
+
+@case(seconds=170, needs=("browser",))
+def a_pasted_time_is_the_readers():
+    os.environ.update(TZ="UTC", READER_ZONE="Asia/Tokyo")
+    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+        with_hourly_records(broker)
+        door.browse("console", "pasted")
+
+
+@case(seconds=170, needs=("browser",))
+def retention():
+    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+        with_hourly_records(broker)
+        door.browse("console", "retention")
 
 
 @case(seconds=170, needs=("browser",))

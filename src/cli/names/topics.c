@@ -10,6 +10,7 @@
 #include "base/uuid.h"
 #include "cli/names/names.h"
 #include "cli/names/topics.h"
+#include "base/own_topics.h"
 
 enum { CALL_MS = 60000 };
 
@@ -48,12 +49,26 @@ bool topics_select(struct tool_run *r, const char *pattern, bool no_internal, st
     return *names || tool_fail(r, "too many topics");
 }
 
+/* A pattern such as ".*" must not change the topics of ottla's services along with the others. */
+static void spare_own_topics(const char *pattern, struct kstr *names, int32_t *n) {
+    int32_t kept = 0;
+    for (int32_t i = 0; i < *n; i++)
+        if (topic_is_own(names[i].s, names[i].len) &&
+            !(pattern && memmem(pattern, strlen(pattern), names[i].s, (size_t)names[i].len)))
+            fprintf(stderr, "%.*s is an internal topic, and is left as it is unless --topic names it.\n",
+                    names[i].len, names[i].s);
+        else
+            names[kept++] = names[i];
+    *n = kept;
+}
+
 /* The topics of --topic. If there are none, that is an error, unless --if-exists is given. */
 static bool chosen(struct tool_run *r, struct kstr **names, int32_t *n) {
     const char *topic = tool_get(r, "topic");
     if (!topics_select(r, topic, tool_has(r, "exclude-internal"), names, n)) return false;
     if (*n == 0 && topic && *topic && !tool_has(r, "if-exists"))
         return tool_fail(r, "Topic '%s' does not exist as expected", topic);
+    if (tool_has(r, "delete") || tool_has(r, "alter")) spare_own_topics(topic, *names, n);
     return true;
 }
 

@@ -280,6 +280,7 @@ void api_reset_group(struct web_request *q) {
     json_open(j, '{');
     json_bool(j, "executed", execute);
     json_int(j, "members", g.members_n);
+    if (r.target == RESET_TO_TIME) json_int(j, "timestamp", r.value);
     json_key(j, "partitions");
     json_open(j, '[');
     for (int32_t i = 0; i < g.partitions_n; i++) {

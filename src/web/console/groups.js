@@ -1,7 +1,7 @@
 // Groups of all kinds: how far each is behind and why, its members and rebalances, and new offsets.
 import { history } from "./history.js";
 import { changed, live, panel } from "./live.js";
-import { ask, choice, count, dialog, field, h, note, number, redraw, search, table, tick, time, url } from "./ui.js";
+import { absolute, ask, choice, count, dialog, field, h, note, number, redraw, search, table, tick, time, url, utc, zone } from "./ui.js";
 import { duration, eventTable, mend, notes } from "./why.js";
 
 const KINDS = { classic: "classic", consumer: "consumer (KIP-848)", share: "share", streams: "streams" };
@@ -59,7 +59,7 @@ export async function groups(left) {
 function reset(g) {
   const path = `/api/groups/${url(g.name)}/reset`;
   let rows = [], turn = 0, shown = 0;
-  const summary = h("p", { role: "status" });
+  const summary = h("p", { role: "status" }), understood = h("p", { class: "quiet" });
   const isValid = (r) => /^\d{1,19}$/.test(r.new) && BigInt(r.new) >= BigInt(r.start) && BigInt(r.new) <= BigInt(r.end);
   const changes = () => rows.filter((r) => r.new !== r.now && r.new !== "");
   const lagThen = (r) => (isValid(r) ? number(BigInt(r.end) - BigInt(r.new)) : "–");
@@ -87,8 +87,8 @@ function reset(g) {
     h("fieldset", {}, h("legend", {}, "Topics"), topics.map((t) => tick(t, { name: "topic", value: t, checked: true }))),
     field("Other topics, which it has not read yet", { name: "others", placeholder: "returns, refunds" }),
     choice("Fill in", "how", [["now", "the present offsets"], ["start", "the start: read everything again"], ["end", "the end: skip all records"], ["at", "a time or an offset"], ["shift", "forward, or back with -"]], "now"),
-    field("Time, offset, or by how many", { name: "value", placeholder: "2026-01-31T12:00:00Z, 15m, 4711 or -100" }),
-    list.box, summary,
+    field("Time, offset, or by how many", { name: "value", placeholder: "2026-01-31 12:00:00, 15m, 4711 or -100" }),
+    understood, list.box, summary,
   ], async () => {
     if (shown !== turn) throw new Error("Check the new offsets, then set them.");
     const wrong = changes().find((r) => !isValid(r));
@@ -105,12 +105,15 @@ function reset(g) {
     const chosen = [...f.getAll("topic"), ...(f.get("others").match(/[^\s,]+/g) ?? [])];
     const isOpen = how === "now" || (["at", "shift"].includes(how) && !value);
     form.elements.value.parentElement.hidden = !["at", "shift"].includes(how);
-    const wish = isOpen ? { to: "end" } : how === "shift" ? { shift: /^[-+]?\d+$/.test(value) ? Number(value) : value } : { to: how === "at" ? value : how };
+    const wish = isOpen ? { to: "end" } : how === "shift" ? { shift: /^[-+]?\d+$/.test(value) ? Number(value) : value } : { to: how === "at" ? absolute(value) : how };
     const found = await ask(path, "POST", { ...wish, topics: chosen }).catch((e) => e);
     if (mine !== turn) return;
     shown = mine;
     rows = (found.partitions ?? []).map((r) => (isOpen ? { ...r, new: r.now === "-1" ? "" : r.now } : r));
     list.show(rows);
+    const isTime = found.timestamp !== undefined;
+    redraw(understood, isTime ? ["The first records since ", time(found.timestamp), ` in your time zone, ${zone}; that is ${utc(found.timestamp)}.`]
+      : how === "at" && value && found.partitions ? `Taken as an offset: ${value}.` : null);
     if (found.partitions) sum();
     else redraw(summary, h("span", { class: "bad" }, found.message));
   }

@@ -1,4 +1,5 @@
 // The list of topics, and the dialogs that create and delete them.
+import { retentionGuard } from "./configuration.js";
 import { changed, live } from "./live.js";
 import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, remember, search, table, tick, url, v3 } from "./ui.js";
 
@@ -32,19 +33,23 @@ async function known(name) {
 export async function create(like) {
   const all = like ? (await ask(await v3(`topics/${url(like.name)}/configs`))).data : [];
   const configs = all.filter((c) => c.source === "DYNAMIC_TOPIC_CONFIG" && !c.name.endsWith(".throttled.replicas"));
+  const guard = retentionGuard();
   dialog(like ? `Clone ${like.name}` : "Create a topic", "Create", [
     like ? h("p", { class: "quiet" }, "The new topic gets the same settings, but no records.") : null,
     field("Name", { name: "name", required: true, pattern: "[a-zA-Z0-9._\\-]+", maxlength: 249, title: "letters, digits, . _ and -", value: like ? `${like.name}-copy` : "" }),
     field("Partitions", { name: "partitions", type: "number", min: 1, placeholder: "the cluster's default", value: like?.partitions ?? "" }),
     field("Replicas", { name: "replicas", type: "number", min: 1, placeholder: "the cluster's default", value: like?.replicas ?? "" }),
-    field("Configuration, a line each", { name: "configs", class: "mono", placeholder: "retention.ms=86400000", value: configs.map((c) => `${c.name}=${c.value}`).join("\n") }, "textarea"),
+    field("Configuration, a line each", { name: "configs", class: "mono", placeholder: "retention.ms=3d", value: configs.map((c) => `${c.name}=${c.value}`).join("\n") }, "textarea"),
+    guard.box,
   ], async (data) => {
     const name = data.get("name"), lines = data.get("configs").split("\n").map((l) => l.trim()).filter(Boolean);
+    const resolved = await guard.check({ configs: lines.map((l) => ({ name: l.split("=")[0].trim(), value: l.slice(l.indexOf("=") + 1).trim() })) });
+    if (!resolved) return false;
     await ask(await v3("topics"), "POST", {
       topic_name: name,
       partitions_count: Number(data.get("partitions")) || null,
       replication_factor: Number(data.get("replicas")) || null,
-      configs: lines.map((l) => ({ name: l.split("=")[0].trim(), value: l.slice(l.indexOf("=") + 1).trim() })),
+      configs: resolved,
     });
     await known(name);
     note(`Created ${name}`);

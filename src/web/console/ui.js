@@ -134,6 +134,18 @@ export function time(ms) {
   return h("time", { datetime: d.toISOString(), title: d.toISOString() }, text);
 }
 
+export const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** The reader's input for the door. A time without a zone is the reader's, as time() shows it; the door would take it for its own. */
+export function absolute(at) {
+  const parts = /^(\d{4})-(\d\d?)-(\d\d?)(?:[T\s]+(\d\d?):(\d\d?)(?::(\d\d?)(\.\d+)?)?)?$/.exec(at.trim());
+  if (!parts) return at.trim();
+  const [year, month, day, hour, minute, second, fraction] = parts.slice(1).map((part) => Number(part ?? 0));
+  const local = new Date(year, month - 1, day, hour, minute, second, Math.round(fraction * 1000));
+  const exists = local.getMonth() === month - 1 && local.getDate() === day && minute < 60 && second < 60;
+  return exists ? local.toISOString() : "";
+}
+
 export const count = (n, one, many = `${one}s`) => `${number(n)} ${n === 1 ? one : many}`;
 
 const INDENTED = 40; // levels; without a limit the text would grow with the square of its depth

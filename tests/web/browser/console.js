@@ -16,6 +16,43 @@ const stories = {
     await page.getByText("100 records behind").waitFor();
   },
 
+  /** A time that is copied from the page means the record that it was copied from, wherever the door is. */
+  async pasted(page) {
+    await go(page, "#/topics/hourly/messages?from=start", "hourly");
+    const shown = await page.locator("summary time").nth(12).textContent();
+    await go(page, "#/groups/readers", "readers");
+    await page.getByRole("button", { name: "New offsets" }).click();
+    await page.locator("select[name=how]").selectOption("at");
+    await page.getByLabel("Time, offset, or by how many").fill(shown);
+    await page.getByText(`The first records since ${shown} in your time zone, Asia/Tokyo`).waitFor();
+    await page.getByText("0 records are skipped, 12 are read again").waitFor();
+  },
+
+  /** Retention takes units, and a value that deletes records is set only after a second look. */
+  async retention(page) {
+    await go(page, "#/topics/hourly/configuration?q=retention.ms", "hourly");
+    const set = async (value) => {
+      await page.getByLabel("Value", { exact: true }).fill(value);
+      await page.getByRole("button", { name: "Set", exact: true }).click();
+    };
+    const change = () => page.getByRole("button", { name: "change retention.ms", exact: true }).click();
+    await change();
+    await set("3d");
+    await page.getByText("retention.ms is now 259200000 (3 d)").waitFor();
+
+    await change();
+    await set("7");
+    await page.getByText("means 7 milliseconds").waitFor();
+    await page.getByText("deletes up to 24 of 24 records").waitFor();
+    await judge(page, "a warning of retention");
+    await page.getByLabel("I mean it").check();
+    await set("10.5h"); // what was accepted was another value
+    await page.getByText("deletes up to 14 of 24 records").waitFor();
+    await page.getByLabel("I mean it").check();
+    await set("10.5h");
+    await page.getByText(/retention.ms is now 37800000 .*it was/).waitFor();
+  },
+
   /** A record that is no text, and one with the line ends of another system, arrive again as they were. */
   async resend(page) {
     await go(page, "#/topics/bytes/messages?from=start", "bytes");

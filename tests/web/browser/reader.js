@@ -64,7 +64,7 @@ async function tell(stories) {
   const [address, story, ...words] = process.argv.slice(2);
   const errors = [];
   const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", args: ["--no-sandbox"] });
-  const context = await browser.newContext({ locale: "en-US", reducedMotion: "reduce" }); // axe would judge the colours of a fade
+  const context = await browser.newContext({ locale: "en-US", timezoneId: process.env.READER_ZONE, reducedMotion: "reduce" }); // axe would judge the colours of a fade
   await context.addInitScript(fs.readFileSync(path.join(process.env.NODE_PATH, "axe-core", "axe.min.js"), "utf8"));
   const page = await context.newPage();
   page.setDefaultTimeout(Number(process.env.PATIENCE_MS ?? 60000));

@@ -1,0 +1,21 @@
+/* Values of configurations as people write them: retention.ms=3d, segment.bytes=512m. Brokers take only plain
+ * numbers, so the commands and the console convert them. The key's ending says what it measures. Pure. */
+#ifndef OTTLA_ADMIN_UNITS_H
+#define OTTLA_ADMIN_UNITS_H
+
+#include "wire/types.h"
+
+struct arena;
+
+/* For keys that end in .ms: ms, s, m or min, h, d, w, also spelled out, as fractions and in a row ("1.5h",
+ * "3 days", "1d12h"). For .bytes: k, m, g, t and KiB, MiB … (powers of 1024), or kB, MB … (of 1000). For
+ * retention also "forever" and "unlimited".
+ *
+ * Returns the plain number, in the arena. Any other value is returned as it is, for the broker to judge. */
+struct kstr units_resolve(struct arena *arena, struct kstr key, struct kstr value);
+
+/* A remark for a retention of less than a minute that has no unit, such as retention.ms=7: days or hours were
+ * probably meant. In the arena; NULL for every other value. */
+const char *units_doubt(struct arena *arena, struct kstr key, struct kstr value);
+
+#endif

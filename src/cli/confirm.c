@@ -1,0 +1,39 @@
+#include "cli/confirm.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "base/own_topics.h"
+#include "cli/terminal.h"
+
+static bool has_terminal(void) { return isatty(STDIN_FILENO) && isatty(STDERR_FILENO); }
+
+static int ask_to_go_on(void) {
+    char answer[16] = "";
+    fputs("Go on? [y/N] ", stderr);
+    if (fgets(answer, sizeof answer, stdin)) answer[strcspn(answer, " \r\n")] = 0;
+    return !strcasecmp(answer, "y") || !strcasecmp(answer, "yes") ? 0 : cli_fail("nothing was changed");
+}
+
+int confirm_warning(const struct cli *c, const char *warning) {
+    fprint_escaped(stderr, "warning: %s\n", warning);
+    bool changes_nothing = cli_has(c, "validate-only");
+    return changes_nothing || cli_has(c, "force") || !has_terminal() ? 0 : ask_to_go_on();
+}
+
+int confirm_internal_topic(const struct cli *c, const char *topic, const char *action) {
+    int32_t len = (int32_t)strlen(topic);
+    const char *holds = internal_topic_holds(topic, len);
+    if (!holds || cli_has(c, "force") || cli_has(c, "validate-only")) return 0;
+
+    if (has_terminal()) {
+        fprint_escaped(stderr, "warning: %s is an internal topic, and holds %s; %s can lose that\n", topic,
+                       holds, action);
+        return ask_to_go_on();
+    }
+    if (!topic_is_own(topic, len)) return 0;
+    return cli_fail("%s is an internal topic, and holds %s; %s can lose that, and needs --force", topic,
+                    holds, action);
+}

@@ -1,0 +1,17 @@
+/* Questions before a command destroys something that the user may not have meant. They are asked only in a
+ * terminal, and not with --force. The command must have that option. */
+#ifndef OTTLA_CLI_CONFIRM_H
+#define OTTLA_CLI_CONFIRM_H
+
+#include "cli/command.h"
+
+#define CONFIRM_OPTION                                                                                       \
+    { 0, "force", NULL, "ask no question, and change internal topics, too" }
+
+/* Prints the warning, and asks whether to go on. A script goes on. 0, or CLI_FAILED after a line. */
+int confirm_warning(const struct cli *c, const char *warning);
+/* Call it before `action` ("deleting it") is done to a topic; it asks if that is an internal one. A script is
+ * refused for ottla's own topics, which brokers do not protect. 0, or CLI_FAILED after a line. */
+int confirm_internal_topic(const struct cli *c, const char *topic, const char *action);
+
+#endif
