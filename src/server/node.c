@@ -366,7 +366,7 @@ static void say_serves(const struct node *n) {
                  l->controller_name);
     if (n->is_broker)
         LOG_INFO("server", "The broker has been unfenced. Transitioning from RECOVERY to RUNNING.");
-    LOG_INFO("server", "Kafka Server started");
+    LOG_INFO("server", "Kafka Server started (kafka.server.KafkaRaftServer)");
     supervisor_tell("READY=1");
 }
 

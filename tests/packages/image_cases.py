@@ -8,13 +8,14 @@ import json
 import os
 import re
 import signal
+import ssl
 import subprocess
 import sys
 import tarfile
 import tempfile
 from collections.abc import Iterator
 
-from lib import bound
+from lib import bound, sasl
 from lib.case import case, check, equal, main, run, wait_for
 from shared import PACKAGING, alone, job, older, own_network, release, why_no_network
 
@@ -251,7 +252,63 @@ def variables_and_files() -> None:
                   "ssl.keystore.password=secret", "listeners=SSL://0.0.0.0:9093,B://0.0.0.0:9094", "advertised.listeners=SSL://h1:9093,B://h2:9094",
                   "ottla.http.listeners=HTTP://127.0.0.1:9644"}  # fmt: skip
         equal(set(got[2:]) - {""}, wanted, "what variables say")
-        one.inside("/etc/kafka/docker/run", "KAFKA_SSL_KEY_CREDENTIALS=missing", status=1)
+        one.inside("/etc/kafka/docker/run", "KAFKA_SSL_KEY_CREDENTIALS=missing", "KAFKA_ADVERTISED_LISTENERS=SSL://h:9093", status=1)
+
+
+@case(needs=())
+def secrets() -> None:
+    """One file may hold all passwords. Without a listener called SSL, the files only fill gaps, as apache/kafka does not read them."""
+    with container() as one:
+        one.write("/etc/kafka/secrets/word", "secret\r\n")
+        one.write("/etc/kafka/secrets/empty", "")
+
+        def passwords(**variables: str) -> dict[str, str]:
+            lines = run(one.command(["/etc/kafka/docker/settings"], variables)).split("\n")
+            return dict(line.removeprefix("ssl.").split(".password=") for line in lines if ".password=" in line)
+
+        equal(passwords(KAFKA_ADVERTISED_LISTENERS="SSL://h:9093", KAFKA_SSL_CLIENT_AUTH="required", KAFKA_SSL_KEY_CREDENTIALS="word",
+                        KAFKA_SSL_KEYSTORE_CREDENTIALS="word", KAFKA_SSL_KEYSTORE_PASSWORD="loses", KAFKA_SSL_TRUSTSTORE_CREDENTIALS="empty"),
+              {"key": "secret", "keystore": "secret", "truststore": ""}, "with a listener called SSL")  # fmt: skip
+        equal(passwords(KAFKA_ADVERTISED_LISTENERS="OUTSIDE://h:9093", KAFKA_SSL_KEY_CREDENTIALS="word", KAFKA_SSL_KEYSTORE_CREDENTIALS="word",
+                        KAFKA_SSL_KEYSTORE_PASSWORD="wins", KAFKA_SSL_TRUSTSTORE_CREDENTIALS="missing"),
+              {"key": "secret", "keystore": "wins"}, "without one")  # fmt: skip
+
+
+@case(needs=())
+def only_advertised_listeners() -> None:
+    """The variables of compose files, and the port at which a client then arrives."""
+    two = "PLAINTEXT://localhost:29093,PLAINTEXT_HOST://localhost:9092"
+    named = {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "BROKER:PLAINTEXT,OUTSIDE:PLAINTEXT", "KAFKA_INTER_BROKER_LISTENER_NAME": "BROKER"}
+    for advertises, more, port in [(two, {}, 9092), ("BROKER://localhost:9093,OUTSIDE://localhost:9094\n", named, 9094),
+                                   ("PLAINTEXT://localhost:19092", {}, 19092), ("PLAINTEXT://localhost:19092", {"KAFKA_LISTENERS": ""}, 9092),
+                                   ("PLAINTEXT://localhost:9092,BROKER://localhost:9093", ONE | WITH_CONTROLLER, 9092)]:  # fmt: skip
+        with container() as one:
+            one.start(None, KAFKA_ADVERTISED_LISTENERS=advertises, **{"KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS": "0", **more})
+            one.says(r"started \(kafka\.server\.KafkaRaftServer\)")
+            job(port)
+
+
+@case(needs=())
+def a_value_of_several_lines() -> None:
+    """A JAAS configuration as a block of YAML, with and without backslashes, under a variable's name that no shell can have."""
+    module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+    for line_end in (" \\\n  ", "\n  ", " \\\r\n"):
+        jaas = line_end.join([module, 'username="alice"', 'password="a"', 'user_alice="a";\n'])
+        with container() as one:
+            one.start(None, KAFKA_ADVERTISED_LISTENERS="PLAINTEXT://localhost:9092,OUT-1://localhost:9094", KAFKA_SASL_ENABLED_MECHANISMS="PLAIN",
+                      KAFKA_LISTENER_SECURITY_PROTOCOL_MAP="PLAINTEXT:PLAINTEXT,OUT-1:SASL_PLAINTEXT",
+                      **{"KAFKA_LISTENER_NAME_OUT-1_PLAIN_SASL_JAAS_CONFIG": jaas})  # fmt: skip
+            one.says(RUNNING)
+            with sasl.Connection("127.0.0.1:9094", "PLAIN", "alice", "a") as connection:
+                equal(len(connection.call("Metadata", 1, topics=[])["brokers"]), 1, "brokers that alice sees")
+
+
+@case(needs=())
+def public_authorities_are_trusted() -> None:
+    with container() as one:
+        trusted = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        trusted.load_verify_locations(cadata=one.inside("cat", "/etc/ssl/certs/ca-certificates.crt"))
+        check("ISRG Root X1" in str(trusted.get_ca_certs()), "the authority of Let's Encrypt is missing")
 
 
 @case(needs=())

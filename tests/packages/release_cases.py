@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import urllib.request
 from unittest import mock
@@ -185,6 +186,20 @@ def the_list_of_what_is_in_it() -> None:
     run(["sha256sum", "-c", f"{program}.sha256"], cwd=os.path.dirname(program))
     for name, package in contents(program).items():
         equal(package["versionInfo"], run(["dpkg-query", "-W", "-f", "${Version}", name]), f"the version of {name}")
+
+
+@case(needs=())
+def old_libraries_are_named() -> None:
+    """With an apt-cache that has 3.0.22 of everything but libunlisted-dev."""
+    with tempfile.TemporaryDirectory() as folder:
+        with open(os.path.join(folder, "apt-cache"), "w", encoding="ascii") as script:
+            script.write("#!/bin/sh\necho '  Candidate: 3.0.22-1+b1'\n[ $2 = libunlisted-dev ] || echo '  500 file:/ stable/main Packages'\n")
+        os.chmod(script.name, 0o755)
+        linked = {"libssl-dev": "3.0.9-1", "libsame-dev": "3.0.22-1", "libunlisted-dev": "1"}
+        said = run([sys.executable, "-B", "-c", f"from releasing import outdated; print(*outdated.warnings({linked}, ''), sep='\\n')"],
+                   cwd=os.path.join(ROOT, "tools"), env={"PATH": f"{folder}:{os.environ['PATH']}"})  # fmt: skip
+    check("libssl-dev 3.0.9-1, but the distribution has 3.0.22-1+b1" in said and "--only-upgrade libssl-dev`" in said, said)
+    check("whether libunlisted-dev are" in said and "libsame-dev" not in said, said)
 
 
 @case(seconds=300, needs=())

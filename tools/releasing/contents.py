@@ -76,8 +76,9 @@ def package(name: str, root: str) -> dict[str, object]:
     }
 
 
-def write(path: str, version: str, checksum: str, files: list[str], root: str) -> None:
-    """files: what the linker took something from. root: of the system that some of them are from, if it is not this one."""
+def write(path: str, version: str, checksum: str, files: list[str], root: str) -> dict[str, str]:
+    """files: what the linker took something from. root: of the system that some of them are from, if it is not this one.
+    Returns the versions of the packages, by name."""
     packages = [package(*which) for which in sorted({owner(f, root) for f in [*files, *(root + f for f in INLINED)]})]
     ottla = {
         "SPDXID": "SPDXRef-ottla",
@@ -107,3 +108,4 @@ def write(path: str, version: str, checksum: str, files: list[str], root: str) -
     with open(path, "w", encoding="utf-8") as f:
         json.dump(document, f, indent=1)
         f.write("\n")
+    return {str(p["name"]): str(p["versionInfo"]) for p in packages}

@@ -1,0 +1,194 @@
+# Turns the variables KAFKA_* into properties, as the image apache/kafka does, and fills in what a single node needs.
+# `all` has the properties to print, `in_file` those of the mounted file, which `settings` has printed already.
+
+function value(name) { return name in all ? all[name] : "" }
+function effective(name) { return name in all ? all[name] : name in in_file ? in_file[name] : "" }
+function standard(name, text) { if (effective(name) == "") all[name] = text }
+function take(name,  text) { text = value(name); delete all[name]; return text }
+function append(name, item) { all[name] = effective(name) == "" ? item : effective(name) "," item }
+
+function read_variables(  words, ignored, variable, name, i) {
+    split("VERSION HEAP_OPTS LOG4J_OPTS OPTS JMX_OPTS JMX_PORT JMX_HOSTNAME JVM_PERFORMANCE_OPTS GC_LOG_OPTS LOG4J_ROOT_LOGLEVEL " \
+          "LOG4J_LOGGERS TOOLS_LOG4J_LOGLEVEL ZOOKEEPER_CONNECT", words, " ")
+    for (i in words) ignored["KAFKA_" words[i]] = 1
+
+    for (variable in ENVIRON) {
+        if (variable !~ /^KAFKA_/ || variable in ignored) continue
+        name = tolower(substr(variable, 7))
+        gsub(/_/, ".", name)
+        gsub(/\.\.\./, "-", name)
+        gsub(/\.\./, "_", name)
+        all[name] = ENVIRON[variable]
+        sub(/[\r\n]+$/, "", all[name]) # a block of YAML ends with one
+    }
+
+    # Compose files that share their variables among nodes blank these out.
+    if (value("listeners") == "") delete all["listeners"]
+    if (value("advertised.listeners") == "") delete all["advertised.listeners"]
+}
+
+# Only the simple form, name=value in one line, which is enough to see what the file leaves open.
+function read_mounted_file(  line, name) {
+    while ((getline line < mounted) > 0) {
+        sub(/^[ \t]+/, "", line)
+        sub(/[ \t\r]+$/, "", line)
+        if (line == "") continue
+        has_file = 1
+        name = line
+        sub(/[ \t=:].*/, "", name)
+        sub(/^[^ \t=:]*[ \t]*[=:]?[ \t]*/, "", line)
+        in_file[name] = line
+    }
+}
+
+# ---- TLS: the variables name files in /etc/kafka/secrets ----
+
+# apache/kafka reads these variables only where it sees that they are needed; then they must be right, and win over
+# KAFKA_SSL_KEYSTORE_LOCATION and the like. Elsewhere they only fill gaps.
+function set_location(store, is_needed,  file, name) {
+    file = take("ssl." store ".filename")
+    name = "ssl." store ".location"
+    if (file != "" && (is_needed || effective(name) == "")) all[name] = "/etc/kafka/secrets/" file
+}
+
+function set_password(store, is_needed,  file, name, line, status) {
+    file = take("ssl." store ".credentials")
+    name = "ssl." store ".password"
+    if (file == "" || (!is_needed && effective(name) != "")) return
+
+    file = "/etc/kafka/secrets/" file
+    status = (getline line < file)
+    close(file) # one file often serves for all passwords
+    sub(/\r$/, "", line)
+    if (status >= 0) {
+        all[name] = line
+    } else if (is_needed) {
+        print file " cannot be read" > "/dev/stderr"
+        failed = 1
+    }
+}
+
+function set_stores(  has_tls, checks_clients) {
+    has_tls = value("advertised.listeners") ~ /SSL:\/\//
+    checks_clients = has_tls && value("ssl.client.auth") ~ /required|requested/
+    set_location("keystore", has_tls)
+    set_password("keystore", has_tls)
+    set_password("key", has_tls)
+    set_location("truststore", checks_clients)
+    set_password("truststore", checks_clients)
+}
+
+# ---- listeners ----
+
+# Splits "NAME://host:port,…" into names and ports; returns how many there are.
+function split_listeners(list, names, ports,  items, n, i) {
+    gsub(/[ \t\r\n\\]/, "", list)
+    n = split(list, items, ",")
+    for (i = 1; i <= n; i++) {
+        names[i] = ports[i] = items[i]
+        sub(/:.*/, "", names[i])
+        sub(/.*:/, "", ports[i])
+    }
+    return n
+}
+
+# The port of the listener with that name; "" if there is none.
+function port_of(name,  names, ports, i) {
+    for (i = split_listeners(effective("listeners"), names, ports); i > 0; i--)
+        if (toupper(names[i]) == toupper(name)) return ports[i]
+    return ""
+}
+
+# The advertised ports, on every interface.
+function listen_as_advertised(  names, ports, n, i) {
+    n = split_listeners(value("advertised.listeners"), names, ports)
+    all["listeners"] = ""
+    for (i = 1; i <= n; i++) append("listeners", names[i] "://0.0.0.0:" ports[i])
+}
+
+# Nobody needs to advertise a controller's listener, so it is missing from those made by listen_as_advertised.
+function add_controller_listener(  name, voters, port, i) {
+    name = effective("controller.listener.names")
+    sub(/,.*/, "", name)
+    if (effective("process.roles") !~ /controller/ || name == "" || port_of(name) != "") return
+
+    for (i = split(effective("controller.quorum.voters"), voters, / *, */); i > 0; i--)
+        if (index(voters[i], effective("node.id") "@") == 1) port = voters[i]
+    sub(/.*:/, "", port)
+    if (port != "") append("listeners", name "://0.0.0.0:" port)
+}
+
+# ---- a single node ----
+
+# A name is taken for a protocol only if it says so: a listener called SECURE must not become a plain one.
+function map_protocols(  names, ports, n, i) {
+    n = split_listeners(value("listeners"), names, ports)
+    for (i = 1; i <= n; i++)
+        if (match(names[i], /^(SASL_PLAINTEXT|SASL_SSL|PLAINTEXT|SSL)/))
+            append("listener.security.protocol.map", names[i] ":" substr(names[i], 1, RLENGTH))
+}
+
+# With only PLAINTEXT://host:19092 advertised, that port may be published as it is, or lead to the image's 9092. Serve both.
+function serve_default_port(  names, ports, address) {
+    if (split_listeners(value("advertised.listeners"), names, ports) != 1 || names[1] != "PLAINTEXT" || ports[1] == 9092) return
+    address = substr(value("advertised.listeners"), index(value("advertised.listeners"), "://"))
+    append("listeners", "PLAINTEXT_9092://:9092")
+    append("advertised.listeners", "PLAINTEXT_9092" address)
+    if (value("listener.security.protocol.map") != "") append("listener.security.protocol.map", "PLAINTEXT_9092:PLAINTEXT")
+}
+
+function stand_alone(  port) {
+    standard("node.id", value("broker.id") == "" ? 1 : value("broker.id"))
+    delete all["broker.id"]
+    all["process.roles"] = "broker,controller"
+    standard("listeners", "PLAINTEXT://:9092")
+    if (port_of("PLAINTEXT") != "") standard("advertised.listeners", "PLAINTEXT://localhost:" port_of("PLAINTEXT"))
+
+    port = port_of("CONTROLLER")
+    if (port == "") {
+        for (port = 29093; value("listeners") ~ (":" port); port++) continue
+        append("listeners", "CONTROLLER://localhost:" port)
+    }
+    all["controller.listener.names"] = "CONTROLLER"
+    all["controller.quorum.voters"] = all["node.id"] "@localhost:" port
+    if (value("listener.security.protocol.map") == "") map_protocols()
+    if (value("listener.security.protocol.map") !~ /(^|[, ])CONTROLLER:/) append("listener.security.protocol.map", "CONTROLLER:PLAINTEXT")
+
+    standard("offsets.topic.replication.factor", 1)
+    standard("transaction.state.log.replication.factor", 1)
+    standard("transaction.state.log.min.isr", 1)
+    standard("share.coordinator.state.topic.replication.factor", 1)
+    standard("share.coordinator.state.topic.min.isr", 1)
+}
+
+# ---- output ----
+
+# A value is in the syntax of a properties file, so a line that ends with a backslash continues. Other line breaks, as in a PEM
+# text, belong to the value.
+function print_property(name, text,  lines, n, i, continues) {
+    n = split(text, lines, /\r?\n/)
+    printf "%s=", name
+    for (i = 1; i <= n; i++) {
+        continues = match(lines[i], /\\+$/) && RLENGTH % 2
+        printf "%s%s", lines[i], (continues ? "\n" : i < n ? "\\n" : "")
+    }
+    print ""
+}
+
+BEGIN {
+    read_variables()
+    read_mounted_file()
+    set_stores()
+
+    is_alone = !has_file && value("process.roles") == ""
+    if (value("listeners") == "" && value("advertised.listeners") != "") {
+        listen_as_advertised()
+        add_controller_listener()
+        if (is_alone) serve_default_port()
+    }
+    if (is_alone) stand_alone()
+    if (!("ottla.http.listeners" in in_file)) standard("ottla.http.listeners", "HTTP://127.0.0.1:" health_port)
+
+    for (name in all) print_property(name, all[name])
+    exit failed
+}
