@@ -13,7 +13,10 @@ const struct librdkafka *rdk(void) {
     return &library;
 }
 
-const char *microhttpd_load(struct microhttpd *l) {
+/* Wrapped, not replaced: src/http/library.c has other functions, which the release needs. */
+const char *__wrap_microhttpd_load(struct microhttpd *l);
+
+const char *__wrap_microhttpd_load(struct microhttpd *l) {
 #define MEMBER(name) .name = MHD_##name,
     *l = (struct microhttpd){MICROHTTPD_FUNCTIONS(MEMBER)};
 #undef MEMBER

@@ -7,18 +7,31 @@ function standard(name, text) { if (effective(name) == "") all[name] = text }
 function take(name,  text) { text = value(name); delete all[name]; return text }
 function append(name, item) { all[name] = effective(name) == "" ? item : effective(name) "," item }
 
-function read_variables(  words, ignored, variable, name, i) {
+# Standard input has NAME=VALUE, each followed by the byte 1. The first of a name counts.
+function read_dropped_variables(variables,  entry, name) {
+    RS = "\001"
+    while ((getline entry) > 0) {
+        name = substr(entry, 1, index(entry, "=") - 1)
+        if (name ~ /[^A-Za-z0-9_]/ && !(name in variables)) variables[name] = substr(entry, length(name) + 2)
+    }
+    RS = "\n"
+}
+
+function read_variables(  variables, words, ignored, variable, name, i) {
     split("VERSION HEAP_OPTS LOG4J_OPTS OPTS JMX_OPTS JMX_PORT JMX_HOSTNAME JVM_PERFORMANCE_OPTS GC_LOG_OPTS LOG4J_ROOT_LOGLEVEL " \
           "LOG4J_LOGGERS TOOLS_LOG4J_LOGLEVEL ZOOKEEPER_CONNECT", words, " ")
     for (i in words) ignored["KAFKA_" words[i]] = 1
 
-    for (variable in ENVIRON) {
+    for (variable in ENVIRON) variables[variable] = ENVIRON[variable]
+    read_dropped_variables(variables)
+
+    for (variable in variables) {
         if (variable !~ /^KAFKA_/ || variable in ignored) continue
         name = tolower(substr(variable, 7))
         gsub(/_/, ".", name)
         gsub(/\.\.\./, "-", name)
         gsub(/\.\./, "_", name)
-        all[name] = ENVIRON[variable]
+        all[name] = variables[variable]
         sub(/[\r\n]+$/, "", all[name]) # a block of YAML ends with one
     }
 
