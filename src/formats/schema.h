@@ -100,8 +100,9 @@ struct schema_data {
     const struct message_indexes *message; /* NULL: the first */
     const uint8_t *bytes;
     size_t len;
-    bool plain;   /* for schema_encode: what can be read in both styles is JSON_PLAIN */
-    bool briefly; /* use a small budget of steps; OE_LIMIT when it runs out */
+    bool plain;         /* for schema_encode: what can be read in both styles is JSON_PLAIN */
+    bool briefly;       /* use a small budget of steps; OE_LIMIT when it runs out */
+    bool skips_unknown; /* for schema_encode, as Avro's JsonDecoder: fields that a record lacks are dropped */
 };
 
 int schema_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why);

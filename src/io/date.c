@@ -67,6 +67,7 @@ int date_parse(const char *text, int64_t now_ms, int64_t *ms) {
         if (*p == '.' && sscanf(p, ".%3d%n", &milli, &n) == 1) {
             for (int digits = n - 1; digits < 3; digits++) milli *= 10;
             p += n;
+            p += strspn(p, "0123456789"); /* microseconds and less */
         }
     }
     int64_t east_ms = 0;

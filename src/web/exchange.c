@@ -8,6 +8,7 @@
 #include "http/framing.h"
 #include "io/clock.h"
 #include "io/socket.h"
+#include "web/lenient.h"
 #include "web/registry/service.h"
 #include "web/route.h"
 
@@ -175,7 +176,11 @@ static bool admit(struct exchange *x, const char *method) {
         return false;
     else
         x->route = route_find(q, &methods);
-    if (x->route) return admit_page(x) && admit_length(x);
+    if (x->route) {
+        bool is_own_api = !strncmp(x->route->path, "/api/", strlen("/api/"));
+        q->is_lenient = !is_own_api && !has_value(x, "X-Requested-With", "console");
+        return admit_page(x) && admit_length(x);
+    }
     if (q->status == 200 && methods)
         say_methods(x, methods);
     else if (q->status == 200)
@@ -247,7 +252,7 @@ static bool is_still_logged_in(struct exchange *x) {
 
 static void answer(struct exchange *x) {
     struct web_request *q = &x->q;
-    q->body = (struct kstr){strbuf_str(&x->body), (int32_t)x->body.len};
+    q->body = lenient_utf8((struct kstr){strbuf_str(&x->body), (int32_t)x->body.len}, &q->admin.arena);
     if (x->crowded || !strbuf_ok(&x->body)) {
         web_refuse(q, 503, 0, "the server is busy; try again");
         return;

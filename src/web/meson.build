@@ -38,6 +38,7 @@ tools_src += files(
   'guard.c',
   'holders.c',
   'https.c',
+  'lenient.c',
   'lockout.c',
   'openapi.c',
   'produce.c',

@@ -65,6 +65,12 @@ static int build(struct batch_builder *b, struct web_record *const *v, int n, si
     return err;
 }
 
+bool web_record_is_invalid(int16_t error) {
+    /* Before Kafka 2.4, a record without a key for a compacted topic was "corrupt". */
+    return error == KERR_INVALID_RECORD || error == KERR_INVALID_TIMESTAMP || error == KERR_CORRUPT_MESSAGE ||
+           error == KERR_INVALID_TOPIC_EXCEPTION;
+}
+
 /* The partition's leader has moved: nothing was written. */
 static bool has_moved(int16_t code) {
     return code == KERR_NOT_LEADER_OR_FOLLOWER || code == KERR_LEADER_NOT_AVAILABLE ||

@@ -20,6 +20,9 @@ struct web_record {
 /* What a record takes of the door's budget besides its JSON: its place in the lists and in the answer. */
 enum { WEB_RECORD_BYTES = 160 };
 
+/* Does this error mean that the record itself is wrong, so that it will never be accepted? */
+bool web_record_is_invalid(int16_t error);
+
 /* In order within a partition. false: an error answer is set, and nothing was written. A connection that
  * breaks in the middle of a write causes a retry, so records may be stored twice. */
 bool web_produce(struct web_request *q, struct kstr topic, struct web_record *v, int n);

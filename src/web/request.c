@@ -8,6 +8,8 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/kerr.h"
+#include "io/clock.h"
+#include "web/lenient.h"
 #include "web/users.h"
 
 enum { SENTENCE = 2000 };
@@ -46,7 +48,6 @@ static int status_of(int16_t code) {
     case KERR_GROUP_AUTHORIZATION_FAILED:
     case KERR_CLUSTER_AUTHORIZATION_FAILED:
     case KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED: return 403;
-    case KERR_UNKNOWN_SERVER_ERROR: return 500;
     default: return client_retriable(code) ? 503 : 400;
     }
 }
@@ -135,11 +136,10 @@ bool web_afford_or_refuse(struct web_request *q, size_t bytes) {
 
 /* ---- the body ---- */
 
-static json_t *parse_body(struct web_request *q, size_t flags) {
+static json_t *parse_body(struct web_request *q, struct kstr text, size_t flags) {
     json_error_t why;
-    if (q->parsed) return q->parsed;
-    if (!web_afford_or_refuse(q, budget_estimate(q->body))) return NULL;
-    q->parsed = json_loadb(q->body.s, (size_t)q->body.len, flags, &why);
+    if (!web_afford_or_refuse(q, budget_estimate(text))) return NULL;
+    q->parsed = lenient_parse(text, flags, &why);
     if (json_is_object(q->parsed)) return q->parsed;
     if (q->parsed)
         web_refuse(q, 400, 400, "the body must be a JSON object");
@@ -149,8 +149,43 @@ static json_t *parse_body(struct web_request *q, size_t flags) {
     return NULL;
 }
 
-json_t *web_body(struct web_request *q) { return parse_body(q, WEB_JSON); }
-json_t *web_records_body(struct web_request *q) { return parse_body(q, WEB_RECORDS_JSON); }
+/* Would a string or a member's name not fit into a request to the cluster? */
+static bool has_long_string(json_t *x) {
+    const char *name;
+    json_t *part;
+    size_t i;
+    json_object_foreach(x, name, part) {
+        if (strlen(name) > INT16_MAX || has_long_string(part)) return true;
+    }
+    json_array_foreach(x, i, part) {
+        if (has_long_string(part)) return true;
+    }
+    return json_string_length(x) > INT16_MAX;
+}
+
+json_t *web_body(struct web_request *q) {
+    if (q->parsed) return q->parsed;
+    if (!parse_body(q, q->body, 0)) return NULL;
+    if (has_long_string(q->parsed)) {
+        web_refuse(q, 400, 400, "a string in the body has more than %d bytes", INT16_MAX);
+        return NULL;
+    }
+    if (!q->is_lenient) return q->parsed;
+
+    /* A double cannot keep the digits of "value":9223372036854775807. Now that the body is known to be JSON,
+     * it is parsed again with its numbers as strings, which are read as whatever is wanted. */
+    struct strbuf quoted;
+    strbuf_init(&quoted, INT32_MAX);
+    lenient_quote_numbers(q->body, &quoted);
+    web_forget_body(q);
+    json_t *body = parse_body(q, (struct kstr){strbuf_str(&quoted), (int32_t)quoted.len}, 0);
+    strbuf_free(&quoted);
+    return body;
+}
+
+json_t *web_records_body(struct web_request *q) {
+    return q->parsed ? q->parsed : parse_body(q, q->body, JSON_ALLOW_NUL);
+}
 
 bool web_whole(const json_t *x, int64_t *v) {
     static const double most = 9007199254740992; /* 2^53: every whole number up to here is a double */
@@ -160,14 +195,21 @@ bool web_whole(const json_t *x, int64_t *v) {
     return true;
 }
 
+bool web_read_time(const struct web_request *q, const json_t *x, int64_t *ms) {
+    if (lenient_is_absent(x)) return true;
+    if (!q->is_lenient && json_is_number(x)) return web_whole(x, ms);
+    return lenient_time(x, clock_wall_ms(), ms);
+}
+
 static bool wrong_member(struct web_request *q, const char *name, const char *what) {
     web_refuse(q, 400, 400, "%s must be %s", name, what);
     return false;
 }
 
-bool web_member_text(struct web_request *q, const json_t *object, const char *name, struct kstr *v) {
+bool web_member_long_text(struct web_request *q, const json_t *object, const char *name, struct kstr *v) {
     const json_t *x = json_object_get(object, name);
     if (!x || json_is_null(x)) return true;
+    if (q->is_lenient && lenient_text(x, &q->admin.arena, v)) return true;
     if (!json_is_string(x) || json_string_length(x) > INT32_MAX ||
         strlen(json_string_value(x)) != json_string_length(x))
         return wrong_member(q, name, "a string");
@@ -175,12 +217,18 @@ bool web_member_text(struct web_request *q, const json_t *object, const char *na
     return true;
 }
 
+bool web_member_text(struct web_request *q, const json_t *object, const char *name, struct kstr *v) {
+    if (json_string_length(json_object_get(object, name)) > INT16_MAX)
+        return wrong_member(q, name, "a string of at most 32767 bytes");
+    return web_member_long_text(q, object, name, v);
+}
+
 bool web_member_int(struct web_request *q, const json_t *object, const char *name, int64_t min, int64_t max,
                     int64_t *v) {
     const json_t *x = json_object_get(object, name);
     int64_t n;
-    if (!x || json_is_null(x)) return true;
-    if (!web_whole(x, &n) || n < min || n > max)
+    if (!x || json_is_null(x) || (q->is_lenient && lenient_is_absent(x))) return true;
+    if (!(q->is_lenient ? lenient_integer(x, &n) : web_whole(x, &n)) || n < min || n > max)
         return wrong_member(q, name,
                             arena_printf(&q->admin.arena, "a whole number from %lld to %lld", (long long)min,
                                          (long long)max));
@@ -191,6 +239,7 @@ bool web_member_int(struct web_request *q, const json_t *object, const char *nam
 bool web_member_bool(struct web_request *q, const json_t *object, const char *name, bool *v) {
     const json_t *x = json_object_get(object, name);
     if (!x || json_is_null(x)) return true;
+    if (q->is_lenient && (lenient_is_absent(x) || lenient_boolean(x, v))) return true;
     if (!json_is_boolean(x)) return wrong_member(q, name, "true or false");
     *v = json_is_true(x);
     return true;

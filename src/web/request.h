@@ -25,11 +25,14 @@ struct web_request {
     enum web_method method;
     struct target target;
     struct kstr args[WEB_ARGS]; /* what stands for the names in the route's path, in their order */
-    struct kstr body;           /* "" without one; has a NUL after it */
+    struct kstr body;           /* in UTF-8; "" without one; has a NUL after it */
     /* Of a stream: the body is what `more` has not taken yet. It sets `taken`, in bytes. What it allocates
      * from the arena lives only until it returns. */
     bool body_goes_on;
     size_t taken;
+    /* Values of another type are converted (web/lenient.h), as programs expect of Confluent's APIs. The
+     * console gets an error instead, since there a person has typed them. */
+    bool is_lenient;
     const char *host;                            /* of its own address, "localhost:8080" */
     bool secure;                                 /* by HTTPS */
     const char *client;                          /* the address it comes from, numeric */
@@ -92,18 +95,21 @@ bool web_afford_or_refuse(struct web_request *q, size_t bytes);
 void web_give_back(struct web_request *q, size_t bytes);
 /* Frees the parsed body and returns all bytes, so that a slow reader of the answer does not keep them. */
 void web_forget_body(struct web_request *q);
-/* The body as a JSON object, which lives as long as the request. NULL: an error answer is set. */
+/* The body as a JSON object, which lives as long as the request; if that is lenient, its numbers are strings.
+ * NULL: an error answer is set. */
 struct json_t *web_body(struct web_request *q);
-/* How bodies are parsed: a number of any length is allowed, because it may be a record's. */
-#define WEB_JSON (JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL)
 /* The same for a body with records, whose strings may have NULs; web_member_text refuses those. */
-#define WEB_RECORDS_JSON (WEB_JSON | JSON_ALLOW_NUL)
 struct json_t *web_records_body(struct web_request *q);
 /* false: not a whole number. */
 bool web_whole(const struct json_t *x, int64_t *v);
+/* A time, as ms since 1970. If it is absent or null, *ms stays. false: it is no time. */
+bool web_read_time(const struct web_request *q, const struct json_t *x, int64_t *ms);
 /* Its members, of the type that is wanted. Absent and null are allowed: *v stays. false: an error answer is
- * set. The text borrows from the object, and may have no NUL within. */
+ * set. The text borrows from the object, and may have no NUL within; unless it is a long one, it fits a
+ * string of Kafka's protocol. */
 bool web_member_text(struct web_request *q, const struct json_t *object, const char *name, struct kstr *v);
+bool web_member_long_text(struct web_request *q, const struct json_t *object, const char *name,
+                          struct kstr *v);
 bool web_member_int(struct web_request *q, const struct json_t *object, const char *name, int64_t min,
                     int64_t max, int64_t *v);
 bool web_member_bool(struct web_request *q, const struct json_t *object, const char *name, bool *v);

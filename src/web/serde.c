@@ -3,12 +3,12 @@
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <strings.h>
 
 #include "base/base64.h"
 #include "base/err.h"
 #include "formats/framing.h"
 #include "registry/subject.h"
+#include "web/lenient.h"
 #include "wire/json_typed.h"
 
 static const char names[][11] = {"AVRO", "JSONSCHEMA", "PROTOBUF", "BINARY", "JSON", "STRING"};
@@ -17,8 +17,7 @@ const char *web_format_name(enum web_format f) { return names[f]; }
 
 int web_format_parse(struct kstr name) {
     for (int f = 0; f <= FORMAT_STRING; f++)
-        if ((size_t)name.len == strlen(names[f]) && !strncasecmp(name.s, names[f], (size_t)name.len))
-            return f;
+        if (lenient_is_name(name, names[f])) return f;
     return FORMAT_NONE;
 }
 
@@ -136,32 +135,40 @@ int web_schema_for(struct web_request *q, struct kstr topic, bool is_key, const 
 
 /* ---- to bytes ---- */
 
+static int encode_by_schema(struct web_request *q, const struct web_choice *choice, struct kstr typed,
+                            struct strbuf *out, struct schema_problem *why) {
+    const struct web_schema *s = &choice->schema;
+    struct strbuf json;
+    strbuf_init(&json, WEB_DATA_MAX);
+    lenient_replace_surrogates(typed, &json);
+
+    struct schema_data data = {&choice->message, (const uint8_t *)strbuf_str(&json), json.len,
+                               .skips_unknown = q->is_lenient};
+    framing_write(s->parsed, s->version->id, &choice->message, out);
+    int err = schema_encode(s->parsed, &data, out, why);
+    strbuf_free(&json);
+    return err ? refuse(why, SERDE_BAD_REQUEST, "the data does not fit schema %d: %s", s->version->id,
+                        why->text)
+               : 0;
+}
+
 int web_encode(struct web_request *q, enum web_format f, const struct web_choice *choice, const json_t *data,
                struct kstr typed, struct kbytes *out, struct schema_problem *why) {
     struct strbuf b;
     int code = 0;
     strbuf_init(&b, WEB_DATA_MAX);
     if (f == FORMAT_BINARY) {
-        if (!json_is_string(data) || base64_decode(json_string_value(data), json_string_length(data), &b))
+        if (!lenient_base64(data, &b))
             code = refuse(why, SERDE_BAD_REQUEST, "the data of type BINARY must be base64");
     } else if (f == FORMAT_STRING) {
         if (json_is_string(data))
             strbuf_add(&b, json_string_value(data), json_string_length(data));
         else
             code = refuse(why, SERDE_BAD_REQUEST, "the data of type STRING must be a string");
-    } else if (typed.len < 0) {
-        code = refuse(why, SERDE_BAD_REQUEST, "write the names of the request's fields without escapes");
     } else if (f == FORMAT_JSON) {
         json_typed_add(&b, typed);
     } else {
-        const struct web_schema *s = &choice->schema;
-        framing_write(s->parsed, s->version->id, &choice->message, &b);
-        if (schema_encode(
-                s->parsed,
-                &(struct schema_data){&choice->message, (const uint8_t *)typed.s, (size_t)typed.len}, &b,
-                why))
-            code = refuse(why, SERDE_BAD_REQUEST, "the data does not fit schema %d: %s", s->version->id,
-                          why->text);
+        code = encode_by_schema(q, choice, typed, &b, why);
     }
     /* not NULL, which would be null */
     const uint8_t *bytes = b.len && !code ? arena_memdup(&q->admin.arena, b.s, b.len) : (const uint8_t *)"";
@@ -195,8 +202,7 @@ static int check_json(struct web_request *q, struct kstr text, struct schema_pro
     int err = web_afford(q, bytes);
     if (err == OE_LIMIT) return refuse(why, SERDE_BAD_DATA, "it has too many values");
     if (err) return refuse(why, SERDE_UNAVAILABLE, "%s", budget_why(err));
-    json_t *parsed = json_loadb(text.s, (size_t)text.len,
-                                JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &error);
+    json_t *parsed = lenient_parse(text, JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
     int code = parsed ? 0 : refuse(why, SERDE_BAD_DATA, "it is not JSON: %s", error.text);
     json_decref(parsed);
     web_give_back(q, bytes);

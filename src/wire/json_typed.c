@@ -1,5 +1,7 @@
 #include "wire/json_typed.h"
 
+#include <stdlib.h>
+
 static const char *skip_blanks(const char *p) { return p + strspn(p, " \t\r\n"); }
 
 /* Skips the string that begins at p. */
@@ -39,13 +41,26 @@ struct kstr json_typed_next(const char **at) {
     return value;
 }
 
+/* key: with its quotes. It may spell a letter as \u0061. */
+static bool is_named(struct kstr key, const char *name) {
+    const char *p = key.s + 1;
+    for (; *name && *p != '"'; name++, p++) {
+        long c = *p;
+        if (p[0] == '\\' && p[1] == 'u') {
+            c = strtol((char[]){p[2], p[3], p[4], p[5], 0}, NULL, 16);
+            p += 5;
+        }
+        if (c != *name) return false;
+    }
+    return !*name && *p == '"';
+}
+
 struct kstr json_typed_member(struct kstr object, const char *name) {
-    struct kstr key, value;
-    size_t n = strlen(name);
+    struct kstr key, value, found = KSTR_NULL;
     if (object.len <= 0 || object.s[0] != '{') return KSTR_NULL;
     for (const char *at = object.s + 1; next(&at, &key, &value);)
-        if ((size_t)key.len == n + 2 && !memcmp(key.s + 1, name, n)) return value;
-    return KSTR_NULL;
+        if (is_named(key, name)) found = value;
+    return found;
 }
 
 struct kstr json_typed_item(const char **at) {

@@ -9,7 +9,7 @@
 
 /* The value of the next member of an object, without the blanks around it. *at begins after the "{". */
 struct kstr json_typed_next(const char **at);
-/* The value of the member with that name, which has no escapes; null: there is none. */
+/* The value of the last member with that name, which has only letters, digits and _; null: there is none. */
 struct kstr json_typed_member(struct kstr object, const char *name);
 /* The next item of a list. *at begins after the "[". */
 struct kstr json_typed_item(const char **at);

@@ -341,14 +341,15 @@ def wrong_input():
             equal(door.ask("/api/alerts/rules/NodeDown", "PATCH", {"for": "2m"})[0], 204, "a change")
             garbage = [("rule/NodeDown/for", "never"), ("rule/Nothing/for", "1s"), ("silence/0123456789abcdef", '{"rule":7}'), ("silence/", "[")]
             for key, value in garbage:
-                door.v3("topics/__ottla_alerts/records", "POST", {"key": {"type": "STRING", "data": key}, "value": {"type": "STRING", "data": value}})
+                record = {"key": {"type": "STRING", "data": key}, "value": {"type": "STRING", "data": value}}
+                equal(door.v3("topics/__ottla_alerts/records?force=true", "POST", record)[1]["error_code"], 200, "garbage")
             alert(to, "silence", "all", "--group", "a\x1b[2Jb", "--for", "forever")
             wait_for(lambda: len(door.ask("/api/alerts")[1]["silences"]) == 1, "the one silence")
             check("\x1b" not in alert(to, "silences"), "a name reaches the terminal as it is")
             equal([r["settings"]["for"] for r in door.ask("/api/alerts/rules")[1] if r["rule"] == "NodeDown"], ["2m"], "the rule")
             equal(json.loads(alert(to, "unset", "NodeDown", "--json")), {"changed": "NodeDown"}, "what it prints")
             check(all(r["settings"] == r["defaults"] for r in json.loads(alert(to, "rules", "--json"))), "a rule has stayed changed")
-            equal(door.v3("topics/__ottla_alerts", "DELETE")[0], 204, "the topic's deletion")
+            equal(door.v3("topics/__ottla_alerts?force=true", "DELETE")[0], 204, "the topic's deletion")
             wait_for(lambda: not door.ask("/api/alerts")[1]["silences"], "the silence to go with it")
             alert(to, "silence", "NodeDown")
             wait_for(lambda: [s["rule"] for s in door.ask("/api/alerts")[1]["silences"]] == ["NodeDown"], "a silence in a new topic")

@@ -413,11 +413,13 @@ def the_rights_of_a_subject_are_those_of_its_topic():
             ("POST /subjects/orders-archive/versions", body(ONE), 40301),
             ("POST /subjects/orders-Spy/versions", body(avro("Spy", x="Pay"), references=[reference("Pay", "pay-value")]), 40301),
             ("POST /subjects/orders-Spy/versions", body(avro("Spy", x="Pay"), references=[reference("Pay", "pay-value", 2)]), 40301),
-            ("PUT /config/orders-Spy", {"alias": "pay-value"}, {}),
-            ("GET /subjects/orders-Spy/versions/1", 40301),
+            *(("PUT /config/orders-Spy", {"alias": hidden}, 40301) for hidden in ("pay-value", ":.us:pay-value", "pay-later")),
+            ("PUT /config/orders-Other", {"alias": "orders-key"}, {}),
             ("PUT /mode/orders-New", {"mode": "IMPORT"}, 40301),
             ("DELETE /subjects/orders-key", 40301),
         )
+        admin.expect(("PUT /config/orders-Spy", {"alias": "pay-value"}, {}))
+        alice.expect(("GET /subjects/orders-Spy/versions/1", 40301))
         for _ in range(100):  # so many that the HTTP thread answers, from what it remembers
             equal((alice.get("/schemas/ids/3")["version"], bob.get("/schemas/ids/3"), Registry(address).get("/schemas/ids/3")),
                   (1, 40301, 40101), "id 3")

@@ -144,7 +144,7 @@ def a_wrong_topic_is_reported_and_a_new_one_is_read():
             wait_for(lambda: r.register("s", TWO) == code and words in r.own.message, words)
 
         def delete():
-            equal(door.v3("topics/_schemas", "DELETE")[0], 204, "delete the topic")
+            equal(door.v3("topics/_schemas?force=true", "DELETE")[0], 204, "delete the topic")
             wait_for(lambda: r.get("/subjects") == [], "an empty registry")
 
         create_topic(broker.bootstrap, partitions=3)

@@ -82,7 +82,7 @@ def records_arrive_as_they_were_typed():
             stream = typed + b" " + b'{"value":{"type":"BINARY","data":"?"}}\n' + bytes_ + b'{"key":{"type":"STRING","data":"k"},"value":null}'
             with door.open(f"/v3/clusters/{door.id}/topics/t/records", "POST", stream) as answer:
                 lines = [json.loads(line) for line in answer.read().splitlines()]
-            equal([line["error_code"] for line in lines], [200, 422, 200, 200], "codes")
+            equal([line["error_code"] for line in lines], [200, 400, 200, 200], "codes")
             equal([line["offset"] for line in lines if line["error_code"] == 200], [0, 1, 2], "offsets")
             got = door.messages("t", **{"from": "start"})[:-1]
             equal(got[0]["value"], {"text": '{"n":12345678901234567890,"x":[0.1,1E2]}'}, "JSON")
@@ -92,7 +92,7 @@ def records_arrive_as_they_were_typed():
             status, answer = door.v3("topics/t/records:batch", "POST", entries)
             equal((status, [e["id"] for e in answer["successes"]], [e["id"] for e in answer["failures"]]), (207, ["a"], ["b"]), "batch")
             answer = door.v3("topics/t/records:batch", "POST", {"entries": ["text", None]})[1]
-            equal((answer["successes"], [e["error_code"] for e in answer["failures"]]), ([], [422, 422]), "entries that are no records")
+            equal((answer["successes"], [e["error_code"] for e in answer["failures"]]), ([], [400, 400]), "entries that are no records")
 
 
 @case(needs=())
@@ -111,9 +111,9 @@ def a_wrong_record_costs_only_itself():
                     return [json.loads(line) for line in answer]
 
             codes = [line["error_code"] for line in send([1000] * 20 + [9000] + [1000] * 20, str)]
-            equal(codes, [200] * 20 + [500] + [200] * 20, "one record is too large")
+            equal(codes, [200] * 20 + [413] + [200] * 20, "one record is too large")
             answers = send([10] * 6, lambda i: None if i == 2 else str(i))
-            equal([line["error_code"] for line in answers], [200, 200, 500, 200, 200, 200], "one has no key")
+            equal([line["error_code"] for line in answers], [200, 200, 400, 200, 200, 200], "one has no key")
             equal([line["offset"] for line in answers if "offset" in line], [40, 41, 42, 43, 44], "offsets")
 
 

@@ -81,7 +81,7 @@ def converse(door):
                 equal(stream.status(), 200, "status")
             equal(next(stream.lines)["offset"], offset, "offset")
         stream.send(b'{"value":{"type":"BINARY","data":"?"}}')
-        equal(next(stream.lines)["error_code"], 422, "a wrong record")
+        equal(next(stream.lines)["error_code"], 400, "a wrong record")
         tricky = '}{"\\ \u00e9'
         for byte in record(tricky):
             stream.send(bytes([byte]))

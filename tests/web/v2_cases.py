@@ -132,8 +132,8 @@ def wrong_input():
             *(("/topics/t", "POST", {**one, **how}, "avro", 42207)
               for how in ({"value_schema_id": 99}, {"value_schema_id": foreign}, {"value_schema": '"string"'})),
             ("/consumers/g", "POST", {"name": "idle"}, None, 40902),
-            ("/consumers/g", "POST", {"group.id": "x"}, None, 422),
-            *(("/consumers/g", "POST", body, None, 42204) for body in ({"format": "xml"}, {"auto.offset.reset": "x"}, {"name": "x" * 256},
+            *(("/consumers/g", "POST", body, None, 422) for body in ({"group.id": "x"}, {"format": "xml"})),
+            *(("/consumers/g", "POST", body, None, 42204) for body in ({"auto.offset.reset": "x"}, {"name": "x" * 256},
                                                                        {"auto.commit.enable": 7}, {"fetch.min.bytes": -2})),
             ("/consumers/g/instances/none/records", "GET", None, "json", 40403),
             (f"{assigned}/records", "GET", None, "binary", 40601),
@@ -230,7 +230,7 @@ def schemas_in_v3():
         wrong = [({**order, "data": {"id": "x"}}, 400), ({**order, "schema": "{"}, 42205), ({**order, "schema": '"int"'}, 42207),
                  ({**order, "schema_id": 1}, 400), ({**order, "type": "JSON"}, 400), ({"schema": AVRO}, 400), ({"schema_id": 99}, 42207),
                  ({"schema_version": 9}, 42207), ({"subject": "none"}, 42207), ({"subject_name_strategy": "RECORD_NAME"}, 400),
-                 ({"subject_name_strategy": "x"}, 400), ({"type": "PROTOBUF", "data": {}}, 42205), ({"type": "XML"}, 422)]  # fmt: skip
+                 ({"subject_name_strategy": "x"}, 400), ({"type": "PROTOBUF", "data": {}}, 42205), ({"type": "XML"}, 400)]  # fmt: skip
         equal(send("avro", *(value for value, _ in wrong), order)[:-1], [wanted for _, wanted in wrong], "codes")
 
 

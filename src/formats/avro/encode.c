@@ -1,5 +1,6 @@
 /* JSON as Avro's binary encoding. It takes the specification's JSON encoding, JSON_PLAIN, and any mixture. A
- * field that is left out gets its default; a field that the record does not have is a mistake.
+ * field that is left out gets its default; a field that the record does not have is a mistake, unless the
+ * caller says skips_unknown.
  *
  * A bare value in a union is tried on each branch that takes its kind of JSON, the most exact ones first. A
  * failed try is taken back. That can take exponential time, as can defaults within defaults, so all work is
@@ -19,7 +20,7 @@ enum { STEPS_FREE = 1 << 20, STEPS_PER_BYTE = 16, BYTES_PER_STEP = 8, STEPS_PER_
 
 struct encoder {
     struct strbuf *out;
-    bool plain, in_default;
+    bool plain, in_default, skips_unknown;
     bool judging, loosely; /* avro_judge_default */
     int64_t steps;
     int depth, defaults; /* values, and defaults, around the one at hand */
@@ -188,7 +189,7 @@ static bool encode_fields(struct encoder *e, const struct avro_type *t, const st
         const struct avro_member *field = avro_find(t, m->key, m->key_len);
         if (field) values[field - t->members] = m;
         ok = spend(e, 1 + m->key_len / BYTES_PER_STEP) &&
-             (field || e->in_default ||
+             (field || e->in_default || e->skips_unknown ||
               WRONG(e, "'%.*s' is not a field of %s", shown(m->key, m->key_len), m->key, t->name));
     }
     for (uint32_t i = 0; i < t->count && ok; i++) ok = encode_field(e, &t->members[i], values[i]);
@@ -268,8 +269,14 @@ static bool try_bare(struct encoder *e, struct tries *tries, const struct tree *
         if (!spend(e, t->count / BYTES_PER_STEP)) return true;
         for (const struct avro_member *branch = t->members; branch < t->members + t->count; branch++) {
             int r = rank(e, branch->type, json);
-            if ((e->in_default ? r < RANKS : r == pass) && try_branch(e, tries, branch, json, ok))
-                return true;
+            if (e->in_default ? r == RANKS : r != pass) continue;
+
+            /* Only its fields tell which record a bare value is, so none of them may be dropped. */
+            bool skips_unknown = e->skips_unknown;
+            e->skips_unknown = false;
+            bool is_over = try_branch(e, tries, branch, json, ok);
+            e->skips_unknown = skips_unknown;
+            if (is_over) return true;
         }
     }
     return false;
@@ -316,7 +323,7 @@ static bool encode(struct encoder *e, const struct avro_type *t, const struct tr
 
 int avro_encode(const struct schema *s, const struct schema_data *json, struct strbuf *out,
                 struct schema_problem *why) {
-    struct encoder e = {.out = out, .plain = json->plain};
+    struct encoder e = {.out = out, .plain = json->plain, .skips_unknown = json->skips_unknown};
     e.steps = STEPS_FREE + STEPS_PER_BYTE * (int64_t)json->len;
     struct arena arena;
     struct tree *value;

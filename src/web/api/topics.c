@@ -3,6 +3,7 @@
 
 #include "admin/brokers.h"
 #include "base/hashmap.h"
+#include "base/own_topics.h"
 #include "io/clock.h"
 #include "web/route.h"
 
@@ -37,7 +38,7 @@ static void add_topic(struct json *j, const topic *t, int64_t size) {
     }
     json_open(j, '{');
     json_str(j, "name", t->name);
-    json_bool(j, "internal", t->is_internal);
+    json_bool(j, "internal", t->is_internal || topic_is_own(t->name.s, t->name.len));
     json_int(j, "partitions", t->partitions_n);
     json_int(j, "replicas", t->partitions_n ? t->partitions[0].replica_nodes_n : 0);
     json_int(j, "leaderless", leaderless);

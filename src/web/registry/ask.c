@@ -1,5 +1,6 @@
 #include "web/registry/ask.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 
 #include "base/err.h"
@@ -163,6 +164,16 @@ static bool may_associate(struct ask *k, const struct association_request *q) {
     return ok;
 }
 
+/* An alias shows its target: a broker that validates the subject's topic judges by the target's schemas, and
+ * its refusals quote them. */
+static bool may_alias(struct ask *k, const struct registry_change *c) {
+    const char *alias = json_string_value(json_object_get(c->config, "alias"));
+    if (!alias || !*alias) return true;
+
+    const char *target = subject_qualify(&k->answer.arena, alias, c->subject);
+    return target ? rights_need(k, target, ACL_DESCRIBE) : registry_refuse_memory(&k->answer);
+}
+
 static bool may_change(struct ask *k, const struct registry_change *c) {
     switch (c->verb) {
     case CHANGE_REGISTER:
@@ -172,6 +183,7 @@ static bool may_change(struct ask *k, const struct registry_change *c) {
     case CHANGE_ASSOCIATE: return may_associate(k, c->associations);
     case CHANGE_DELETE_VERSION:
     case CHANGE_DELETE_SUBJECT: return rights_need(k, c->subject, ACL_DELETE);
+    case CHANGE_SET_CONFIG: return rights_need(k, c->subject, ACL_ALTER_CONFIGS) && may_alias(k, c);
     case CHANGE_SET_MODE: /* an import can use up the ids of everybody */
         if (c->mode && !strcasecmp(c->mode, "IMPORT") && !rights_need(k, "", ACL_ALTER_CONFIGS)) return false;
         break;

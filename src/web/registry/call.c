@@ -4,7 +4,6 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "base/utf8.h"
 #include "registry/records.h"
 #include "registry/subject.h"
 #include "registry/tagging.h"
@@ -127,36 +126,9 @@ bool call_version(struct ask *k, struct kstr text, int32_t *version) {
                                  text.s);
 }
 
-/* Jackson takes UTF-16, too, and PowerShell's files are. A lone surrogate becomes bytes that are no UTF-8. */
-static struct kstr from_utf16(struct kstr text, bool is_big, struct arena *memory) {
-    const unsigned char *p = (const unsigned char *)text.s;
-    char *start = arena_alloc(memory, (size_t)text.len / 2 * 3 + 1), *to = start;
-    if (!start) return text;
-    for (int32_t i = 0; i + 1 < text.len; i += 2) {
-        unsigned c = (unsigned)p[i + !is_big] << 8 | p[i + is_big];
-        unsigned low = i + 3 < text.len ? (unsigned)p[i + 2 + !is_big] << 8 | p[i + 2 + is_big] : 0;
-        if (c >> 10 == 0x36 && low >> 10 == 0x37) {
-            c = 0x10000 + ((c & 0x3ff) << 10 | (low & 0x3ff));
-            i += 2;
-        }
-        to += utf8_put(c, to);
-    }
-    return (struct kstr){start, (int32_t)(to - start)};
-}
-
-/* As UTF-8 without a byte order mark. JSON begins with an ASCII character, which shows the encoding. */
-static struct kstr text_of_body(struct web_request *q) {
-    struct kstr text = q->body;
-    bool is_big = text.len > 1 && (!text.s[0] || !memcmp(text.s, "\xfe\xff", 2));
-    if (is_big || (text.len > 1 && (!text.s[1] || !memcmp(text.s, "\xff\xfe", 2))))
-        text = from_utf16(text, is_big, &q->admin.arena);
-    return text.len > 2 && !memcmp(text.s, "\xef\xbb\xbf", 3) ? (struct kstr){text.s + 3, text.len - 3}
-                                                              : text;
-}
-
 const json_t *call_body(struct ask *k) {
     struct web_request *q = k->q;
-    struct kstr text = q->body.len > BODY_MAX ? KSTR_NULL : text_of_body(q);
+    struct kstr text = q->body.len > BODY_MAX ? KSTR_NULL : q->body;
     int err = text.len < 0 ? OE_LIMIT : web_afford(q, budget_estimate(text));
     if (!err) err = records_load(text.s, (size_t)text.len, VALUES_MAX, &q->parsed);
     if (!err) return q->parsed;

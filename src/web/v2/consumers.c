@@ -4,8 +4,6 @@
 
 #include "base/hashmap.h"
 #include "base/kerr.h"
-#include "io/clock.h"
-#include "io/date.h"
 #include "web/route.h"
 #include "web/v2/assignor.h"
 #include "web/v2/v2.h"
@@ -40,9 +38,8 @@ static bool is_topic(struct web_request *q, struct kstr name) {
 enum item { PARTITION, WITH_OFFSET, WITH_TIME };
 
 static bool read_time(struct web_request *q, const json_t *x, int64_t *ms) {
-    bool is_time =
-        json_is_string(x) ? !date_parse(json_string_value(x), clock_wall_ms(), ms) : web_whole(x, ms);
-    if (is_time && *ms >= 0) return true;
+    *ms = -1;
+    if (web_read_time(q, x, ms) && *ms >= 0) return true;
     web_refuse(q, 422, 0, "timestamp must be like 2026-01-31T12:00:00Z");
     return false;
 }

@@ -36,8 +36,10 @@ static bool read_choice(struct web_request *q, const json_t *body, const char *n
         *choice = i;
         return true;
     }
-    web_refuse(q, 422, BAD_CONFIGURATION, "Invalid consumer configuration: %s must be one of %s", name,
-               words);
+
+    /* Confluent's proxy finds a wrong format while it parses the body, and then has no code of its own. */
+    web_refuse(q, 422, strcmp(name, "format") ? BAD_CONFIGURATION : 0,
+               "Invalid consumer configuration: %s must be one of %s", name, words);
     return false;
 }
 

@@ -8,6 +8,7 @@
 #include "web/produce.h"
 #include "web/route.h"
 #include "web/v2/v2.h"
+#include "web/v3/v3.h"
 #include "wire/json_typed.h"
 
 enum { CREATION_MS = 10000, PAUSE_MS = 50, KEY_SCHEMA_MISSING = 42201, VALUE_SCHEMA_MISSING = 42202 };
@@ -35,7 +36,7 @@ static bool find_schema(struct web_request *q, struct production *p, const json_
     struct schema_problem why;
     struct kstr message = KSTR_NULL;
     int64_t id = 0;
-    if (!web_member_text(q, body, names[side].schema, &wish.text) ||
+    if (!web_member_long_text(q, body, names[side].schema, &wish.text) ||
         !web_member_text(q, body, names[side].message, &message) ||
         !v2_number(q, body, names[side].id, 1, INT32_MAX, &id))
         return false;
@@ -85,7 +86,6 @@ static bool encode_all(struct web_request *q, const struct production *p, const 
     const char *object = strchr(q->body.s, '{');
     struct kstr all =
         json_typed_member((struct kstr){object, (int32_t)(q->body.s + q->body.len - object)}, "records");
-    if (all.len < 0) return v2_missing(q, "records");
     const char *at = all.s + 1;
     for (size_t i = 0; i < json_array_size(list); i++) {
         struct kstr typed = json_typed_item(&at);
@@ -96,15 +96,20 @@ static bool encode_all(struct web_request *q, const struct production *p, const 
     return true;
 }
 
+static int code_of(int16_t error) {
+    if (error == KERR_TOPIC_AUTHORIZATION_FAILED) return 40301;
+    if (web_record_is_invalid(error)) return 40002;
+    return client_retriable(error) ? 50003 : 50002;
+}
+
 static void add_result(struct web_request *q, const struct web_record *r) {
     struct json *j = &q->json;
     json_open(j, '{');
     if (r->error) {
-        bool is_denied = r->error == KERR_TOPIC_AUTHORIZATION_FAILED;
-        if (is_denied) q->status = 403;
+        if (r->error == KERR_TOPIC_AUTHORIZATION_FAILED) q->status = 403;
         json_nil(j, "partition");
         json_nil(j, "offset");
-        json_int(j, "error_code", is_denied ? 40301 : client_retriable(r->error) ? 50003 : 50002);
+        json_int(j, "error_code", code_of(r->error));
         json_str(j, "error", r->message.len > 0 ? r->message : kstr_of(kerr_message(r->error)));
     } else {
         json_int(j, "partition", r->partition);
@@ -196,7 +201,7 @@ static void produce(struct web_request *q) {
 }
 
 static void begin(struct web_request *q, bool names_partition) {
-    if (!v2_begin(q)) return;
+    if (!v2_begin(q) || !v3_may_change(q, q->args[0])) return;
     int format = v2_body_format(q);
     struct production *p = q->state = arena_alloc(&q->admin.arena, sizeof *p);
     *p = (struct production){.format = format == FORMAT_NONE ? FORMAT_BINARY : (enum web_format)format,

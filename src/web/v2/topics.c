@@ -3,6 +3,7 @@
 
 #include "admin/configs.h"
 #include "admin/offsets.h"
+#include "base/own_topics.h"
 #include "web/route.h"
 #include "web/v2/v2.h"
 #include "web/v3/v3.h"
@@ -34,7 +35,8 @@ void v2_topics(struct web_request *q) {
     if (r.topics_n) qsort(r.topics, (size_t)r.topics_n, sizeof *r.topics, by_name);
     json_open(&q->json, '[');
     for (int32_t i = 0; i < r.topics_n; i++)
-        if (!r.topics[i].is_internal) json_str(&q->json, NULL, r.topics[i].name);
+        if (!r.topics[i].is_internal && !topic_is_own(r.topics[i].name.s, r.topics[i].name.len))
+            json_str(&q->json, NULL, r.topics[i].name);
     json_close(&q->json, ']');
 }
 

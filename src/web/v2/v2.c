@@ -3,6 +3,8 @@
 #include <jansson.h>
 #include <strings.h>
 
+#include "web/lenient.h"
+
 static const char types[][44] = {
     "application/vnd.kafka.avro.v2+json", "application/vnd.kafka.jsonschema.v2+json",
     "application/vnd.kafka.protobuf.v2+json", "application/vnd.kafka.binary.v2+json",
@@ -85,10 +87,8 @@ bool v2_number(struct web_request *q, const json_t *object, const char *name, in
                int64_t *v) {
     const json_t *x = json_object_get(object, name);
     int64_t n;
-    if (!x || json_is_null(x)) return true;
-    bool is_number = json_is_string(x)
-                         ? !number_parse(kstr_of(json_string_value(x)), INT64_MIN, INT64_MAX, &n)
-                         : web_whole(x, &n);
+    if (lenient_is_absent(x)) return true;
+    bool is_number = lenient_integer(x, &n);
     if (is_number && n >= min && n <= max) {
         *v = n;
         return true;

@@ -5,6 +5,7 @@
 #include "api/delete_acls.h"
 #include "api/describe_acls.h"
 #include "base/kerr.h"
+#include "web/lenient.h"
 #include "web/route.h"
 #include "web/v3/v3.h"
 #include "wire/acl.h"
@@ -34,7 +35,7 @@ static void add_rule(struct web_request *q, struct kstr id, const struct acl_rul
 static bool parse(struct web_request *q, const char *what, struct kstr text, const char *(*name)(int), int n,
                   int8_t *code) {
     for (int i = ACL_ANY; i < n; i++)
-        if (kstr_is(text, i == ACL_ANY ? "ANY" : name(i))) {
+        if (lenient_is_name(text, i == ACL_ANY ? "ANY" : name(i))) {
             *code = (int8_t)i;
             return true;
         }

@@ -69,16 +69,21 @@ void v3_brokers(struct web_request *q) {
     v3_close_list(q);
 }
 
-void v3_one_broker(struct web_request *q) {
+const struct metadata_response_metadata_response_broker *v3_broker(struct web_request *q) {
     struct metadata_response r;
-    struct kstr id;
-    int64_t broker;
-    if (!v3_cluster(q, &id) || !ask_brokers(q, &r)) return;
-    if (!number_parse(q->args[1], 0, INT32_MAX, &broker))
-        for (int32_t i = 0; i < r.brokers_n; i++)
-            if (r.brokers[i].node_id == broker) {
-                add_broker(q, id, &r.brokers[i]);
-                return;
-            }
+    int64_t node;
+    if (!ask_brokers(q, &r)) return NULL;
+
+    bool is_number = !number_parse(q->args[1], 0, INT32_MAX, &node);
+    for (int32_t i = 0; is_number && i < r.brokers_n; i++)
+        if (r.brokers[i].node_id == node) return &r.brokers[i];
     web_refuse(q, 404, 404, "there is no broker %s, or it is not running", q->args[1].s);
+    return NULL;
+}
+
+void v3_one_broker(struct web_request *q) {
+    struct kstr id;
+    const struct metadata_response_metadata_response_broker *broker =
+        v3_cluster(q, &id) ? v3_broker(q) : NULL;
+    if (broker) add_broker(q, id, broker);
 }

@@ -5,6 +5,7 @@
 #include "api/describe_configs.h"
 #include "api/incremental_alter_configs.h"
 #include "base/kerr.h"
+#include "web/lenient.h"
 #include "web/route.h"
 #include "web/v3/v3.h"
 
@@ -50,14 +51,10 @@ static void name_broker(struct web_request *q, struct owner *o, int32_t node) {
 }
 
 static bool of_broker(struct web_request *q, struct owner *o) {
-    int64_t node;
     if (!v3_cluster(q, &o->cluster)) return false;
-    if (number_parse(q->args[1], 0, INT32_MAX, &node)) {
-        web_refuse(q, 404, 404, "%s is not a broker", q->args[1].s);
-        return false;
-    }
-    name_broker(q, o, (int32_t)node);
-    return true;
+    const struct metadata_response_metadata_response_broker *broker = v3_broker(q);
+    if (broker) name_broker(q, o, broker->node_id);
+    return broker != NULL;
 }
 
 static bool of_all_brokers(struct web_request *q, struct owner *o) {
@@ -204,6 +201,8 @@ static void change(struct web_request *q, const struct owner *o,
     struct incremental_alter_configs_request_alter_configs_resource what;
     struct incremental_alter_configs_request a;
     struct incremental_alter_configs_response r;
+    if (o->type == RESOURCE_TOPIC && !v3_may_change(q, o->name)) return;
+
     incremental_alter_configs_request_init(&a);
     incremental_alter_configs_request_alter_configs_resource_init(&what);
     what.resource_type = o->type;
@@ -262,7 +261,13 @@ static void change_many(struct web_request *q, const struct owner *o) {
             !web_member_text(q, json_array_get(data, i), "value", &v[i].value) ||
             !web_member_text(q, json_array_get(data, i), "operation", &operation))
             return;
-        v[i].config_operation = kstr_is(operation, "DELETE") || v[i].value.len < 0 ? DELETE : SET;
+
+        bool deletes = lenient_is_name(operation, "DELETE");
+        if (!v[i].name.s || !(deletes || lenient_is_name(operation, "SET"))) {
+            web_refuse(q, 400, 400, "each change needs a name, and its operation must be SET or DELETE");
+            return;
+        }
+        v[i].config_operation = deletes || v[i].value.len < 0 ? DELETE : SET;
     }
     change(q, o, v, (int32_t)n, only_validate);
 }

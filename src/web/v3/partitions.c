@@ -37,7 +37,7 @@ static bool find_partition(struct web_request *q, struct place *p) {
         p->partition = &p->topic->partitions[i];
         if (p->partition->partition_index == n) return true;
     }
-    web_refuse(q, 404, 40402, "%s has no partition %s", q->args[1].s, q->args[2].s);
+    web_refuse(q, 404, 404, "%s has no partition %s", q->args[1].s, q->args[2].s);
     return false;
 }
 

@@ -4,19 +4,14 @@
 #include "base/kerr.h"
 #include "io/clock.h"
 #include "io/date.h"
+#include "web/lenient.h"
 #include "web/produce.h"
 #include "web/route.h"
 #include "web/serde.h"
 #include "web/v3/v3.h"
 #include "wire/json_typed.h"
 
-enum {
-    RECORDS_MAX = 1000000,
-    HEADERS_MAX = 1000,
-    WRONG = 422,
-    FOUND_MAX = 32,
-    ENTRY_BYTES = 3 * WEB_RECORD_BYTES
-};
+enum { RECORDS_MAX = 1000000, HEADERS_MAX = 1000, FOUND_MAX = 32, ENTRY_BYTES = 3 * WEB_RECORD_BYTES };
 
 /* A key or a value, as the answer describes it. */
 struct part {
@@ -58,7 +53,7 @@ static bool is_given(const json_t *x) { return x && !json_is_null(x); }
 
 static bool read_id(const json_t *x, int32_t *id) {
     int64_t n = 0;
-    bool is_valid = !is_given(x) || (web_whole(x, &n) && n > 0 && n <= INT32_MAX);
+    bool is_valid = lenient_is_absent(x) || (lenient_integer(x, &n) && n > 0 && n <= INT32_MAX);
     *id = is_valid ? (int32_t)n : 0;
     return is_valid;
 }
@@ -74,10 +69,16 @@ static struct kstr text_of(const json_t *x) {
                              : KSTR_NULL;
 }
 
+/* A string, or a number or boolean in its place. */
+static struct kstr name_of(struct web_request *q, const json_t *x) {
+    struct kstr name;
+    return lenient_text(x, &q->admin.arena, &name) ? name : text_of(x);
+}
+
 static bool read_strategy(const json_t *x, enum subject_strategy *strategy) {
     static const char names[][20] = {"TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"};
     for (*strategy = BY_TOPIC; is_given(x) && *strategy <= BY_TOPIC_AND_RECORD; ++*strategy)
-        if (kstr_is(text_of(x), names[*strategy])) return true;
+        if (lenient_is_name(text_of(x), names[*strategy])) return true;
     return !is_given(x);
 }
 
@@ -175,7 +176,21 @@ static const char *take_data(struct web_request *q, struct entries *e, bool is_k
     if (!is_given(data) ||
         !web_encode(q, format, s ? &f->choice : NULL, data, json_typed_member(typed, "data"), out, &why))
         return NULL;
-    return wrong_with(to, s ? SERDE_BAD_REQUEST : WRONG, arena_printf(&q->admin.arena, "%s", why.text));
+    return wrong_with(to, SERDE_BAD_REQUEST, arena_printf(&q->admin.arena, "%s", why.text));
+}
+
+static bool read_header_value(struct web_request *q, const json_t *x, struct kbytes *out) {
+    struct strbuf bytes;
+    *out = KBYTES_NULL;
+    if (!is_given(x)) return true;
+
+    strbuf_init(&bytes, WEB_DATA_MAX);
+    if (lenient_bytes(x, &bytes) && strbuf_ok(&bytes)) {
+        struct kstr kept = keep(q, (struct kstr){strbuf_str(&bytes), (int32_t)bytes.len});
+        *out = (struct kbytes){(const uint8_t *)kept.s, kept.len};
+    }
+    strbuf_free(&bytes);
+    return out->len >= 0;
 }
 
 static const char *take_headers(struct web_request *q, json_t *list, struct web_record *r) {
@@ -187,25 +202,12 @@ static const char *take_headers(struct web_request *q, json_t *list, struct web_
     r->headers = arena_calloc(&q->admin.arena, n + 1, sizeof *r->headers);
     if (!r->headers) return "there is no memory";
     json_array_foreach(list, i, h) {
-        const json_t *value = json_object_get(h, "value");
-        struct kstr name = keep(q, text_of(json_object_get(h, "name")));
-        struct kbytes bytes = KBYTES_NULL;
-        struct schema_problem why;
-        if (name.len < 0 ||
-            (is_given(value) && web_encode(q, FORMAT_BINARY, NULL, value, KSTR_NULL, &bytes, &why)))
-            return wrong;
+        struct kstr name = keep(q, name_of(q, json_object_get(h, "name")));
+        struct kbytes bytes;
+        if (name.len < 0 || !read_header_value(q, json_object_get(h, "value"), &bytes)) return wrong;
         r->headers[r->headers_n++] = (struct record_header){name.s, bytes.p, name.len, bytes.len};
     }
     return NULL;
-}
-
-/* "2026-01-31T12:00:00Z", or ms as a number */
-static const char *take_time(const json_t *v, int64_t *ms) {
-    if (!v || json_is_null(v)) return NULL;
-    if (web_whole(v, ms)) return NULL;
-    return json_is_string(v) && !date_parse(json_string_value(v), clock_wall_ms(), ms)
-               ? NULL
-               : "timestamp must be like 2026-01-31T12:00:00Z";
 }
 
 static struct web_record *add_entry(struct entries *e) {
@@ -219,8 +221,8 @@ static void take_record(struct web_request *q, json_t *object, struct kstr typed
     int64_t n;
     struct web_record *r = add_entry(e);
     const json_t *partition = json_object_get(object, "partition_id"), *id = json_object_get(object, "id");
-    if (json_is_string(id)) to->id = keep(q, text_of(id));
-    to->code = WRONG;
+    if (is_given(id)) to->id = keep(q, name_of(q, id));
+    to->code = SERDE_BAD_REQUEST;
     if (!json_is_object(object)) { /* it would be written as a record without key and value */
         to->wrong = "a record must be a JSON object";
         return;
@@ -231,12 +233,15 @@ static void take_record(struct web_request *q, json_t *object, struct kstr typed
         to->wrong = take_data(q, e, false, json_object_get(object, "value"),
                               json_typed_member(typed, "value"), &r->value);
     if (!to->wrong) to->wrong = take_headers(q, json_object_get(object, "headers"), r);
-    if (!to->wrong) to->wrong = take_time(json_object_get(object, "timestamp"), &r->timestamp);
-    if (to->wrong || !partition || json_is_null(partition)) return;
-    if (web_whole(partition, &n) && n >= 0 && n <= INT32_MAX)
-        r->partition = (int32_t)n;
-    else
+    if (!to->wrong && !web_read_time(q, json_object_get(object, "timestamp"), &r->timestamp))
+        to->wrong = "timestamp must be like 2026-01-31T12:00:00Z";
+    if (to->wrong || lenient_is_absent(partition)) return;
+    if (!lenient_integer(partition, &n) || n < INT32_MIN || n > INT32_MAX)
         to->wrong = "partition_id must be a whole number";
+    else if (n < 0)
+        to->wrong = wrong_with(to, 404, "there is no such partition");
+    else
+        r->partition = (int32_t)n;
 }
 
 /* Writes the valid records; the others keep their error. */
@@ -280,11 +285,19 @@ static void add_place(struct web_request *q, struct kstr id, const struct entry 
     add_part(q, "value", &e->value, r->value);
 }
 
+/* The error_code of a record that was not written. */
+static int code_of(int16_t error) {
+    switch (error) {
+    case KERR_TOPIC_AUTHORIZATION_FAILED: return 403;
+    case KERR_UNKNOWN_TOPIC_OR_PARTITION: return 404;
+    case KERR_MESSAGE_TOO_LARGE:
+    case KERR_RECORD_LIST_TOO_LARGE: return 413;
+    default: return web_record_is_invalid(error) ? 400 : client_retriable(error) ? 50003 : 50002;
+    }
+}
+
 static void add_error(struct web_request *q, const struct entry *e, const struct web_record *r) {
-    json_int(&q->json, "error_code",
-             e->wrong                                      ? e->code
-             : r->error == KERR_TOPIC_AUTHORIZATION_FAILED ? 403
-                                                           : 500);
+    json_int(&q->json, "error_code", e->wrong ? e->code : code_of(r->error));
     if (e->wrong)
         json_text(&q->json, "message", e->wrong);
     else if (r->message.len > 0)
@@ -335,7 +348,11 @@ static ssize_t scan(struct row *s, const char *text, size_t n) {
 }
 
 static size_t skip_blanks(const struct web_request *q, size_t at) {
-    return at + strspn(q->body.s + at, " \t\r\n");
+    /* Each file that is sent as a stream may begin with a byte order mark. */
+    for (;; at += 3) {
+        at += strspn(q->body.s + at, " \t\r\n");
+        if (strncmp(q->body.s + at, "\xef\xbb\xbf", 3) != 0) return at;
+    }
 }
 
 /* How many complete objects the body begins with. */
@@ -360,7 +377,7 @@ static const char *take_object(struct web_request *q, struct kstr text, struct e
         add_entry(e);
         return NULL;
     }
-    json_t *object = json_loadb(text.s, (size_t)text.len, WEB_RECORDS_JSON, &why);
+    json_t *object = lenient_parse(text, JSON_ALLOW_NUL, &why);
     bool is_json = object != NULL;
     if (is_json) take_record(q, object, text, e);
     json_decref(object);
@@ -440,7 +457,7 @@ static bool produce_more(struct web_request *q) {
 void v3_produce(struct web_request *q) {
     struct row *s = q->state = arena_calloc(&q->admin.arena, 1, sizeof *s);
     struct metadata_response topic;
-    if (!v3_cluster(q, &s->cluster)) return;
+    if (!v3_cluster(q, &s->cluster) || !v3_may_change(q, q->args[1])) return;
     if (!q->body_goes_on)
         produce_more(q);
     else if (v3_metadata(q, q->args[1], &topic))
@@ -454,10 +471,9 @@ static void produce_batch(struct web_request *q) {
     json_t *body = web_records_body(q), *list = NULL, *object;
     size_t i;
     if (!body || !web_member_list(q, body, "entries", &list) || !v3_cluster(q, &id) ||
-        !make_room(q, &e, (int)json_array_size(list)))
+        !v3_may_change(q, q->args[1]) || !make_room(q, &e, (int)json_array_size(list)))
         return;
     struct kstr typed = json_typed_member((struct kstr){strchr(q->body.s, '{'), q->body.len}, "entries");
-    if (typed.len < 0) list = NULL; /* its name has escapes */
     const char *at = list ? typed.s + 1 : NULL;
     json_array_foreach(list, i, object) { take_record(q, object, json_typed_item(&at), &e); }
     forget_schemas(&e);

@@ -5,6 +5,8 @@
 #include "api/create_topics.h"
 #include "api/delete_topics.h"
 #include "base/kerr.h"
+#include "base/own_topics.h"
+#include "web/lenient.h"
 #include "web/route.h"
 #include "web/v3/v3.h"
 
@@ -17,7 +19,7 @@ static void add_topic(struct web_request *q, struct kstr id, struct kstr name, b
     const char *path = v3_path(q, "topics/%S", &name);
     v3_open(q, "KafkaTopic", id, path, v3_path(q, "topic=%R", &name));
     json_str(&q->json, "topic_name", name);
-    json_bool(&q->json, "is_internal", internal);
+    json_bool(&q->json, "is_internal", internal || topic_is_own(name.s, name.len));
     json_int(&q->json, "replication_factor", replicas);
     json_int(&q->json, "partitions_count", partitions);
     v3_related(q, "partitions", id, v3_path(q, "%s/partitions", path));
@@ -84,7 +86,7 @@ static bool add_assignment(struct web_request *q, int64_t partition, const json_
     bool good = a->broker_ids && json_is_array(brokers) && partition >= 0 && partition <= PARTITIONS_MAX;
     for (size_t i = 0; good && i < json_array_size(brokers); i++) {
         int64_t node = -1;
-        good = web_whole(json_array_get(brokers, i), &node) && node >= 0 && node <= INT32_MAX;
+        good = lenient_integer(json_array_get(brokers, i), &node) && node >= 0 && node <= INT32_MAX;
         a->broker_ids[a->broker_ids_n++] = (int32_t)node;
     }
     return good;
@@ -105,7 +107,7 @@ static bool read_assignments(struct web_request *q, json_t *all, new_topic *t) {
                add_assignment(q, partition, one, t);
     }
     json_array_foreach(all, i, one) {
-        good = good && web_whole(json_object_get(one, "partition_id"), &partition) &&
+        good = good && lenient_integer(json_object_get(one, "partition_id"), &partition) &&
                add_assignment(q, partition, json_object_get(one, "broker_ids"), t);
     }
     if (!good) web_refuse(q, 400, 400, "replicas_assignments must name a list of brokers for each partition");
@@ -118,8 +120,8 @@ static bool read_topic(struct web_request *q, new_topic *t, bool *validate_only)
     create_topics_request_creatable_topic_init(t);
     t->name = KSTR_NULL;
     if (!body || !web_member_text(q, body, "topic_name", &t->name) ||
-        !web_member_int(q, body, "partitions_count", 1, PARTITIONS_MAX, &partitions) ||
-        !web_member_int(q, body, "replication_factor", 1, INT16_MAX, &replicas) ||
+        !web_member_int(q, body, "partitions_count", -1, PARTITIONS_MAX, &partitions) ||
+        !web_member_int(q, body, "replication_factor", -1, INT16_MAX, &replicas) ||
         !web_member_bool(q, body, "validate_only", validate_only) ||
         !web_member_list(q, body, "configs", &configs) || !read_configs(q, configs, t) ||
         !read_assignments(q, assignments, t))
@@ -180,7 +182,7 @@ void v3_change_topic(struct web_request *q) {
         web_refuse(q, 400, 400, "partitions_count is missing");
         return;
     }
-    if (!v3_cluster(q, &id)) return;
+    if (!v3_cluster(q, &id) || !v3_may_change(q, q->args[1])) return;
     create_partitions_request_init(&c);
     create_partitions_request_create_partitions_topic_init(&t);
     t.name = q->args[1];
@@ -215,7 +217,7 @@ void v3_delete_topic(struct web_request *q) {
     struct delete_topics_request d;
     struct delete_topics_response r;
     struct kstr id;
-    if (!v3_cluster(q, &id)) return;
+    if (!v3_cluster(q, &id) || !v3_may_change(q, q->args[1])) return;
     delete_topics_request_init(&d);
     delete_topics_request_delete_topic_state_init(&t);
     t.name = q->args[1];

@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/kerr.h"
+#include "base/own_topics.h"
 
 enum { PATH_MAX_BYTES = 64 << 10, PATIENCE_MS = 3000 };
 
@@ -144,5 +145,16 @@ bool v3_metadata(struct web_request *q, struct kstr topic, struct metadata_respo
     /* a topic without a leader is there all the same */
     if (!code || code == KERR_LEADER_NOT_AVAILABLE) return true;
     web_refuse_kafka(q, topic.s, code, KSTR_NULL);
+    return false;
+}
+
+bool v3_may_change(struct web_request *q, struct kstr topic) {
+    const char *holds = internal_topic_holds(topic.s, topic.len);
+    bool deletes_topic = q->method == WEB_DELETE && kstr_is(q->target.parts[q->target.parts_n - 2], "topics");
+    bool is_guarded = topic_is_own(topic.s, topic.len) || (holds && deletes_topic);
+    if (!is_guarded || kstr_is(target_value(&q->target, "force"), "true")) return true;
+
+    web_refuse(q, 409, 0, "%s is internal: it holds %s. If you are sure, repeat the request with ?force=true",
+               topic.s, holds);
     return false;
 }

@@ -10,6 +10,9 @@
  * error answer is set. */
 bool v3_cluster(struct web_request *q, struct kstr *id);
 
+/* The running broker that the route's second argument names, in the arena. NULL: an error answer is set. */
+const struct metadata_response_metadata_response_broker *v3_broker(struct web_request *q);
+
 /* Below, `path` is what follows /v3/clusters/ID/, already encoded (v3_path), and `name` what follows the
  * cluster in a resource name: "topic=orders/partition=0". "" is the cluster itself. */
 
@@ -31,6 +34,10 @@ const char *v3_path(struct web_request *q, const char *format, ...);
 bool v3_metadata(struct web_request *q, struct kstr topic, struct metadata_response *r);
 /* Of one topic, in the middle of an answer: false sets no error. */
 bool v3_try_metadata(struct web_request *q, struct kstr topic, struct arena *a, struct metadata_response *r);
+
+/* Keeps a request from changing one of ottla's own topics, or deleting one of Kafka's internal ones, unless
+ * its query says force=true. That prevents accidents; the ACLs do the rest. false: an error answer is set. */
+bool v3_may_change(struct web_request *q, struct kstr topic);
 
 void v3_sort_partitions(struct metadata_response_metadata_response_topic *t);
 /* The first offset of a partition, and the next one. false: an error answer is set. */
