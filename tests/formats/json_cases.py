@@ -74,7 +74,7 @@ def invalid_schemas_are_refused_with_their_place():
             ({"$ref": "other.json"}, "is unknown"),
             ({"$ref": "https://example.invalid/a.json"}, "never fetched"),
             ({"$ref": "#"}, "circle"),
-            ({"$defs": {"a": {"anyOf": [NULL, {"$ref": "#/$defs/b"}]}, "b": {"not": {"$ref": "#/$defs/a"}}}}, "circle"),
+            ({**DRAFT_2019, "$defs": {"a": {"anyOf": [NULL, {"$ref": "#/$defs/b"}]}, "b": {"not": {"$ref": "#/$defs/a"}}}}, "circle"),
         ]:
             says(refusal(d.parse, "JSON", schema), words)
         taken_over = d.parse("JSON", {"required": "a", "multipleOf": 0, "maximum": 1}, stored=True)
@@ -261,6 +261,46 @@ def comparing_is_not_quadratic():
         check(many.conflicts(d.parse("JSON", {"type": "string", "enum": [*range(500000), "a"]})), "values of a type that the writer lacks")
         empty = d.parse("JSON", {"allOf": [{}] * 300000, "maxLength": 0})
         check(empty.conflicts(d.parse("JSON", {"allOf": [{"maxLength": 9}] * 20000})), "two long lists")
+
+
+def entities(count, neighbours, refer, last=NUMBER, **more):
+    """Types that each have a property for the next ones, in a circle. The last has an amount."""
+    types = {f"T{i}": closed(**{f"p{k}": refer({"$ref": f"#/$defs/T{(i + k) % count}"}) for k in range(1, neighbours + 1)}) for i in range(count)}
+    types[f"T{count - 1}"]["properties"]["amount"] = last
+    return {"$ref": "#/$defs/T0", "$defs": types, **DRAFT_2020, **more}
+
+
+@case(needs=())
+def types_that_refer_to_each_other():
+    """As Pydantic writes optional fields. A long way round is no reason to give up, and hides no conflict."""
+    ways = [lambda ref: {"anyOf": [ref, NULL]}, lambda ref: {"oneOf": [NULL, ref], "default": None}, lambda ref: ref,
+            lambda ref: {"anyOf": [{"type": "array", "items": ref}, NULL]}]
+    with Driver() as d:
+        for number, refer in enumerate(ways):
+            for count, neighbours in ((14, 13), (60, 59), (1000, 2)):
+                what = f"{count} types in way {number}"
+                old = d.parse("JSON", entities(count, neighbours, refer))
+                equal(d.parse("JSON", entities(count, neighbours, refer, title="New")).conflicts(old), [], what)
+                narrow = d.parse("JSON", entities(count, neighbours, refer, INTEGER))
+                equal(old.conflicts(narrow), [], what)
+                rules = {c.rule for c in narrow.conflicts(old)}
+                check(rules and "SCHEMA_TOO_COMPLEX" not in rules, f"{what}: {rules}")
+
+
+@case(needs=())
+def definitions_under_another_drafts_name():
+    """That keyword is unknown, so it may hold anything; what a $ref finds there is a schema."""
+    with Driver() as d:
+        for draft, name in (({}, "$defs"), (DRAFT_4, "$defs"), (DRAFT_2020, "definitions")):
+            others = {"description": "words", "list": [1], "unused": {"type": "text", "$ref": "#/nowhere"}}
+            d.parse("JSON", {**draft, name: "words"})
+            by_pointer = d.parse("JSON", {**draft, name: {**others, "a": STRING}, "items": {"$ref": f"#/{name}/a"}})
+            by_id = d.parse("JSON", {**draft, name: {**others, "a": {**STRING, "id": "a.json", "$id": "a.json"}}, "items": {"$ref": "a.json"}})
+            for schema in (by_pointer, by_id):
+                says(refusal(schema.check, "[1]"), "must be of type string")
+            says(refusal(d.parse, "JSON", {**draft, name: others, "$ref": f"#/{name}/description"}), "must be an object")
+        for draft, name in (({}, "definitions"), (DRAFT_2020, "$defs")):
+            says(refusal(d.parse, "JSON", {**draft, name: {"description": "words"}}), "must be an object")
 
 
 @case(needs=())

@@ -27,6 +27,10 @@ static inline bool budget_descend(struct budget *b) {
     return --b->steps >= 0;
 }
 
+static inline bool budget_has_half_the_stack(const struct budget *b) {
+    return (uintptr_t)__builtin_frame_address(0) + BUDGET_STACK / 2 >= b->stack;
+}
+
 void budget_free(struct budget *b); /* in pattern.c */
 
 #endif

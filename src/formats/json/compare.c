@@ -3,7 +3,11 @@
  *
  * Every answer is remembered, which keeps schemas that share definitions from taking exponential time. A
  * question that comes up while it is being answered is about a smaller value, so it is assumed to hold. If it
- * then fails, all that was proven since it was asked is forgotten. */
+ * then fails, all that was proven since it was asked is forgotten.
+ *
+ * Types that refer to each other make chains of questions that no stack holds. A question that comes up too
+ * deep is assumed to hold, too, and is answered later from the top. If it fails, all that was proven is
+ * forgotten. A failure stays whatever was assumed, so each such round brings the end nearer. */
 #include "formats/json/compare.h"
 
 #include <stdarg.h>
@@ -12,11 +16,20 @@
 enum { COMPARE_STEPS = 50 * 1000 * 1000, COMPARE_MEMORY = 96 << 20, VERDICT_STEPS = 30, TOLD_MAX = 100 };
 
 enum part { PART_ALL, PART_KEYWORDS, PART_ANY_OF, PART_ONE_OF, PART_NOT, PART_IF };
-enum state { UNKNOWN, ASKED, ASSUMED, HOLDS, FAILS, TOLD };
+enum state { UNKNOWN, ASKED, ASSUMED, POSTPONED, HOLDS, FAILS, TOLD };
 
 struct verdict {
     struct verdict *older; /* among the proven */
     enum state state;
+};
+
+struct question {
+    struct question *next;
+    struct verdict *verdict;
+    const struct node *reader;
+    enum part part;
+    struct writer writer;
+    bool exact;
 };
 
 bool goes_on(struct comparison *c) {
@@ -121,12 +134,21 @@ bool equivalent(struct comparison *c, const struct node *a, const struct node *b
     return covers_exactly(c, a, b) && covers_exactly(c, b, a);
 }
 
+/* Once an alternative is chosen, a node with nothing but the choice adds nothing. Without it, all places that
+ * say anyOf[$ref, null] ask the same question about the type that they refer to. An exact comparison still
+ * needs to know of a oneOf. */
+static struct writer without_choice(const struct comparison *c, const struct writer *w) {
+    if (w->decided != 1 || !w->all.at[0]->only_chooses || c->exact) return *w;
+    return (struct writer){{w->all.at + 1, w->all.n - 1, 0}, 0, w->branch, w->types};
+}
+
 /* Searches outwards from the writer's own index. */
 static bool some_alternative_covers(struct comparison *c, const struct entries *e, const struct writer *w) {
+    struct writer chosen = without_choice(c, w);
     int64_t from = w->branch < e->n ? w->branch : e->n - 1;
     for (int64_t k = 0; k < 2 * (int64_t)e->n && --c->budget.steps >= 0; k++) {
         int64_t i = k % 2 ? from + (k + 1) / 2 : from - k / 2;
-        if (i >= 0 && i < e->n && e->at[i].node->admits & w->types && covers(c, e->at[i].node, w))
+        if (i >= 0 && i < e->n && e->at[i].node->admits & w->types && covers(c, e->at[i].node, &chosen))
             return true;
     }
     return false;
@@ -299,6 +321,23 @@ static struct verdict *verdict_of(struct comparison *c, const struct node *r, en
     return v;
 }
 
+/* Forgets what was proven after `kept`; NULL: all. */
+static void forget_proofs(struct comparison *c, const struct verdict *kept) {
+    for (; c->proven != kept; c->proven = c->proven->older) c->proven->state = UNKNOWN;
+}
+
+static void postpone(struct comparison *c, struct verdict *v, const struct node *r, enum part part,
+                     const struct writer *w) {
+    struct question *q = arena_alloc(&c->arena, sizeof *q);
+    if (!q) {
+        c->budget.steps = -1;
+        return;
+    }
+    *q = (struct question){c->postponed, v, r, part, writer_copy(w), c->exact};
+    c->postponed = q;
+    v->state = POSTPONED;
+}
+
 static void decide(struct comparison *c, struct verdict *v, const struct node *r, enum part part,
                    const struct writer *w) {
     const struct verdict *before = c->proven;
@@ -307,8 +346,7 @@ static void decide(struct comparison *c, struct verdict *v, const struct node *r
     c->loud = c->failed = false;
     answer(c, r, part, w, NULL);
     c->loud = loud;
-    for (; c->failed && v->state == ASSUMED && c->proven != before; c->proven = c->proven->older)
-        c->proven->state = UNKNOWN;
+    if (c->failed && v->state == ASSUMED) forget_proofs(c, before);
     v->state = c->failed ? FAILS : HOLDS;
     if (c->failed) return;
     v->older = c->proven;
@@ -325,6 +363,7 @@ static void ask(struct comparison *c, const struct node *r, enum part part, cons
         return;
     }
     if (v->state == ASKED) v->state = ASSUMED;
+    if (v->state == UNKNOWN && !budget_has_half_the_stack(&c->budget)) postpone(c, v, r, part, w);
     if (v->state == UNKNOWN) decide(c, v, r, part, w);
     if (v->state == FAILS && c->loud) {
         v->state = TOLD;
@@ -349,6 +388,20 @@ bool covers(struct comparison *c, const struct node *reader, const struct writer
     return ok;
 }
 
+/* Returns whether all of them hold. */
+static bool answer_postponed(struct comparison *c) {
+    bool all_hold = true;
+    while (c->postponed && c->budget.steps >= 0) {
+        const struct question *q = c->postponed;
+        c->postponed = q->next;
+        c->exact = q->exact;
+        decide(c, q->verdict, q->reader, q->part, &q->writer);
+        all_hold &= !c->failed;
+    }
+    c->exact = c->failed = false;
+    return all_hold;
+}
+
 bool document_reads(const struct document *reader, const struct document *writer,
                     const struct schema_conflicts *to) {
     struct comparison c = {.budget = budget_of(COMPARE_STEPS),
@@ -360,8 +413,13 @@ bool document_reads(const struct document *reader, const struct document *writer
     arena_init(&c.arena, COMPARE_MEMORY);
     hashmap_init(&c.verdicts, 0);
     struct writer w = writer_of(&c, writer->root);
-    compare(&c, reader->root, &w, NULL);
+    bool holds;
+    while ((holds = covers(&c, reader->root, &w)) && !answer_postponed(&c)) forget_proofs(&c, NULL);
     bool exhausted = c.budget.steps < 0;
+
+    /* The answer is known now. Its report may lie too deep, and then has no place. */
+    compare(&c, reader->root, &w, NULL);
+    c.failed = !holds;
     c.budget.steps = 0;
     if (exhausted && !c.told)
         conflict(

@@ -36,12 +36,14 @@ struct writer {
 #define WRITER_ANY ((struct writer){.types = T_ANY})
 
 struct verdict;
+struct question;
 
 struct comparison {
     struct arena arena;
     struct budget budget;
     struct hashmap verdicts;
     struct verdict *proven; /* newest first */
+    struct question *postponed;
     const struct schema_conflicts *to;
     const char *reader, *writer; /* "new" and "old", or the reverse */
     bool dynamic;                /* a dynamic reference may lead elsewhere than to its first target */

@@ -230,6 +230,36 @@ static void take_map(struct loader *l, const struct use *u) {
     if (u->slot < GROUPS && e.n) u->node->many[u->slot] = e;
 }
 
+/* Does the value, or one within it, give itself an address or an anchor? */
+static bool has_identifier(const struct jvalue *v, enum draft draft) {
+    const char *names[] = {draft == DRAFT_4 ? "id" : "$id", "$anchor", "$dynamicAnchor"};
+    for (size_t i = 0; v->kind == J_OBJECT && i < sizeof names / sizeof *names; i++) {
+        const struct jvalue *name = jvalue_get(v, names[i]);
+        if (name && name->kind == J_STRING) return true;
+    }
+
+    for (uint32_t i = 0; (v->kind == J_OBJECT || v->kind == J_ARRAY) && i < v->len; i++)
+        if (has_identifier(v->kind == J_OBJECT ? &v->members[i].value : &v->items[i], draft)) return true;
+    return false;
+}
+
+/* slot: whether it is `$defs`, which took the place of `definitions` in 2019-09. The one that the draft does
+ * not know may hold anything, but people use it for schemas all the same. A pointer loads what it leads to,
+ * so only those that a $ref may name in another way are loaded here. */
+static void take_definitions(struct loader *l, const struct use *u) {
+    enum draft draft = u->node->resource->draft;
+    if ((draft >= DRAFT_2019) == u->slot) {
+        take_map(l, &(struct use){u->node, u->value, u->place, GROUPS});
+        return;
+    }
+
+    for (uint32_t i = 0; u->value->kind == J_OBJECT && !l->error && i < u->value->len; i++) {
+        const struct jmember *m = &u->value->members[i];
+        if (m->value.kind == J_OBJECT && has_identifier(&m->value, draft))
+            loader_node(l, &m->value, u->node->resource, &(struct jplace){&u->place, .name = &m->name});
+    }
+}
+
 /* slot: whether schemas may stand beside lists of names, as in `dependencies` */
 static void take_dependencies(struct loader *l, const struct use *u) {
     if (!expect(l, u, u->value->kind == J_OBJECT, "an object")) return;
@@ -260,7 +290,7 @@ enum role { NOTES, RESTRICTS, REFERS };
 
 /* X(name, first draft, last draft, role, function, slot), sorted by name. */
 #define KEYWORDS(X)                                                                                          \
-    X("$defs", 4, 2020, NOTES, map, GROUPS)                                                                  \
+    X("$defs", 4, 2020, NOTES, definitions, true)                                                            \
     X("$dynamicRef", 2020, 2020, REFERS, reference, true)                                                    \
     X("$recursiveRef", 2019, 2019, REFERS, reference, true)                                                  \
     X("$ref", 4, 2020, REFERS, reference, false)                                                             \
@@ -271,7 +301,7 @@ enum role { NOTES, RESTRICTS, REFERS };
     X("anyOf", 4, 2020, RESTRICTS, list, ANY_OF)                                                             \
     X("const", 6, 2020, RESTRICTS, const, 0)                                                                 \
     X("contains", 6, 2020, RESTRICTS, single, CONTAINS)                                                      \
-    X("definitions", 4, 2020, NOTES, map, GROUPS)                                                            \
+    X("definitions", 4, 2020, NOTES, definitions, false)                                                     \
     X("dependencies", 4, 2020, RESTRICTS, dependencies, true)                                                \
     X("dependentRequired", 2019, 2020, RESTRICTS, dependencies, false)                                       \
     X("dependentSchemas", 2019, 2020, RESTRICTS, map, DEPENDENT)                                             \
@@ -324,21 +354,23 @@ static void take_keywords(struct loader *l, struct node *n, const struct jplace 
     const struct keyword *k = keywords, *end = k + sizeof keywords / sizeof *keywords;
     enum draft draft = n->resource->draft;
     bool ref_alone = draft <= DRAFT_7 && jvalue_get(n->source, "$ref"), refers = false;
+    int restrictions = 0;
     for (uint32_t i = 0; i < n->source->len && k < end && !l->error;) {
         const struct jmember *m = &n->source->members[i];
         struct jvalue name = jvalue_string(k->name);
         int order = jvalue_order(&m->name, &name);
         if (!order && draft >= k->first && draft <= k->last && !(ref_alone && k->role == RESTRICTS)) {
             k->take(l, &(struct use){n, &m->value, {place, .name = &m->name}, k->slot});
-            n->restricts |= k->role == RESTRICTS;
+            restrictions += k->role == RESTRICTS;
             refers |= k->role == REFERS;
         }
         i += order <= 0;
         k += order >= 0;
     }
     if (!n->one[IF]) n->one[THEN] = n->one[ELSE] = NULL;
-    n->only_refers = refers && !n->restricts;
-    n->restricts |= refers;
+    n->only_refers = refers && !restrictions;
+    n->only_chooses = !refers && restrictions == 1 && (n->many[ANY_OF].n || n->many[ONE_OF].n);
+    n->restricts = refers || restrictions;
 }
 
 struct node *loader_node(struct loader *l, const struct jvalue *json, struct resource *in,

@@ -79,13 +79,14 @@ struct entries {
 };
 
 struct node {
-    uint8_t types;    /* what `type` allows; 0: the schema is `false` */
-    uint8_t admits;   /* no value of another type fits, by any keyword */
-    uint8_t height;   /* of the longest path in place, from 1 */
-    bool linking;     /* link.c is visiting it */
-    bool restricts;   /* false: everything fits, as with `true` and {} */
-    bool combines;    /* it has edges in place */
-    bool only_refers; /* REF is its only keyword that restricts */
+    uint8_t types;     /* what `type` allows; 0: the schema is `false` */
+    uint8_t admits;    /* no value of another type fits, by any keyword */
+    uint8_t height;    /* of the longest path in place, from 1 */
+    bool linking;      /* link.c is visiting it */
+    bool restricts;    /* false: everything fits, as with `true` and {} */
+    bool combines;     /* it has edges in place */
+    bool only_refers;  /* REF is its only keyword that restricts */
+    bool only_chooses; /* likewise, anyOf or oneOf */
     bool unique_items;
     bool depends;                /* dependencies of this node have names that are required */
     bool is_const;               /* `values` comes from `const` alone */
