@@ -125,7 +125,8 @@ static void check_version(struct check *k, const char *level, const struct regis
     struct schema_problem why;
     struct schema *old;
     k->version = v->version;
-    int err = registry_parse(c->registry, v, &old, &why);
+    int err = strstr(level, "_TRANSITIVE") ? parsed_in_scan(c->registry, v, &old, &why)
+                                           : registry_parse(c->registry, v, &old, &why);
     if (err == OE_NOMEM) registry_refuse_memory(c->answer);
     if (err) {
         tell(k, &(struct schema_conflict){"OLD_SCHEMA_UNREADABLE", "/", why.text});

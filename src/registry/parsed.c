@@ -1,6 +1,10 @@
 /* Parses schemas with their references, and keeps the results: the least recently used go when the cache is
  * full. Its lock is never held while something is parsed, so two threads may parse the same schema at once.
- * One parse remembers all that it has met, so a schema that is reached by many paths is parsed once. */
+ * One parse remembers all that it has met, so a schema that is reached by many paths is parsed once.
+ *
+ * A registration goes through all versions of its subject. If these did not fit, each would push out the one
+ * that is needed next. So the digests of their meanings, which are small, are kept apart from the schemas,
+ * and such a scan keeps a schema only while there is room. */
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +19,8 @@
 
 enum {
     CACHE_BYTES = 64 << 20,
-    CHAIN_MAX = 100, /* references from one schema to the next */
+    DIGESTS_MAX = 200000, /* about 20 MiB; then they are collected again */
+    CHAIN_MAX = 100,      /* references from one schema to the next */
     MEANING_MAX = 256 << 20,
 };
 
@@ -25,6 +30,10 @@ struct parsed {
     struct schema *schema; /* held; NULL after an error, and in a walk while its references are parsed */
     int depth;             /* of the longest chain of references */
     int error;
+};
+
+struct digest {
+    struct parse_key key;
     bool has_meaning;
     uint8_t meaning[GUID_BYTES];
 };
@@ -40,6 +49,7 @@ struct parsed_cache {
     _Atomic int32_t holders;
     struct mutex lock; /* of all that follows */
     struct hashmap by_key;
+    struct hashmap digests; /* of struct digest, which it owns */
     struct cached *newest, *oldest;
     size_t size;
 };
@@ -51,6 +61,7 @@ struct parsed_cache *parsed_cache_create(void) {
     atomic_init(&c->holders, 1);
     mutex_init(&c->lock);
     hashmap_init(&c->by_key, 0);
+    hashmap_init(&c->digests, 0);
     return c;
 }
 
@@ -67,10 +78,17 @@ static void free_cached(struct cached *e) {
     }
 }
 
+static void free_digests(struct hashmap *digests) {
+    struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(digests, &i));) free(e->value);
+    hashmap_free(digests);
+}
+
 void parsed_cache_release(struct parsed_cache *c) {
     if (atomic_fetch_sub(&c->holders, 1) != 1) return;
     free_cached(c->newest);
     hashmap_free(&c->by_key);
+    free_digests(&c->digests);
     mutex_destroy(&c->lock);
     free(c);
 }
@@ -113,7 +131,7 @@ static void evict(struct parsed_cache *c, struct cached *e, struct cached **gone
     *gone = e;
 }
 
-static void cache_put(struct parsed_cache *c, const struct parsed *p, const char *why) {
+static void cache_put(struct parsed_cache *c, const struct parsed *p, const char *why, bool evicts) {
     size_t len = strlen(why) + 1;
     struct cached *gone = NULL, *e = xmalloc(sizeof *e + len);
     *e = (struct cached){*p, .size = sizeof *e + len + (p->schema ? schema_size(schema_hold(p->schema)) : 0)};
@@ -121,12 +139,39 @@ static void cache_put(struct parsed_cache *c, const struct parsed *p, const char
     mutex_lock(&c->lock);
     struct cached *old = hashmap_get(&c->by_key, &p->key, sizeof p->key);
     if (old) evict(c, old, &gone);
-    while (c->oldest && c->size + e->size > CACHE_BYTES) evict(c, c->oldest, &gone);
-    hashmap_put(&c->by_key, &e->parsed.key, sizeof e->parsed.key, e);
-    link_newest(c, e);
-    c->size += e->size;
+    if (evicts || c->size + e->size <= CACHE_BYTES) {
+        while (c->oldest && c->size + e->size > CACHE_BYTES) evict(c, c->oldest, &gone);
+        hashmap_put(&c->by_key, &e->parsed.key, sizeof e->parsed.key, e);
+        link_newest(c, e);
+        c->size += e->size;
+    } else {
+        e->older = gone;
+        gone = e;
+    }
     mutex_unlock(&c->lock);
     free_cached(gone);
+}
+
+/* Fills in *d by its key. */
+static bool digest_get(struct parsed_cache *c, struct digest *d) {
+    mutex_lock(&c->lock);
+    const struct digest *kept = hashmap_get(&c->digests, &d->key, sizeof d->key);
+    if (kept) *d = *kept;
+    mutex_unlock(&c->lock);
+    return kept != NULL;
+}
+
+static void digest_put(struct parsed_cache *c, const struct digest *d) {
+    mutex_lock(&c->lock);
+    if (c->digests.count >= DIGESTS_MAX) {
+        free_digests(&c->digests);
+        hashmap_init(&c->digests, 0);
+    }
+    if (!hashmap_get(&c->digests, &d->key, sizeof d->key)) {
+        struct digest *kept = memcpy(xmalloc(sizeof *d), d, sizeof *d);
+        hashmap_put(&c->digests, &kept->key, sizeof kept->key, kept);
+    }
+    mutex_unlock(&c->lock);
 }
 
 /* ---- one parse ---- */
@@ -165,7 +210,7 @@ static int parse_reference(struct walk *w, const struct registry_version *v, int
     if (!cache_get(registry_cache(w->registry), p, w->why)) {
         /* a failure here may depend on the level, so it is not kept */
         p->error = parse_schema(w, v->subject, v->schema, level, p);
-        if (!p->error) cache_put(registry_cache(w->registry), p, "");
+        if (!p->error) cache_put(registry_cache(w->registry), p, "", true);
     }
     if (!p->error || w->is_placed) return p->error;
     struct schema_problem inner = *w->why;
@@ -226,18 +271,25 @@ int parsed_draft(const struct registry *r, const char *subject, const struct reg
     return p.error;
 }
 
-static struct parsed parsed_of(const struct registry *r, const struct registry_version *v,
+static struct parsed parsed_of(const struct registry *r, const struct registry_version *v, bool evicts,
                                struct schema_problem *why) {
     struct parsed p = {registry_parse_key(r, v)};
     if (cache_get(registry_cache(r), &p, why)) return p;
     parse(r, v->subject, v->schema, false, &p, why);
-    if (p.error != OE_NOMEM) cache_put(registry_cache(r), &p, p.error ? why->text : "");
+    if (p.error != OE_NOMEM) cache_put(registry_cache(r), &p, p.error ? why->text : "", evicts);
     return p;
 }
 
 int registry_parse(const struct registry *r, const struct registry_version *v, struct schema **out,
                    struct schema_problem *why) {
-    struct parsed p = parsed_of(r, v, why);
+    struct parsed p = parsed_of(r, v, true, why);
+    *out = p.schema;
+    return p.error;
+}
+
+int parsed_in_scan(const struct registry *r, const struct registry_version *v, struct schema **out,
+                   struct schema_problem *why) {
+    struct parsed p = parsed_of(r, v, false, why);
     *out = p.schema;
     return p.error;
 }
@@ -255,11 +307,16 @@ bool parsed_meaning(const struct schema *s, uint8_t digest[GUID_BYTES]) {
 
 bool parsed_meaning_of(const struct registry *r, const struct registry_version *v,
                        uint8_t digest[GUID_BYTES]) {
-    struct schema_problem why;
-    struct parsed p = parsed_of(r, v, &why);
-    if (p.schema && !p.has_meaning && (p.has_meaning = parsed_meaning(p.schema, p.meaning)))
-        cache_put(registry_cache(r), &p, "");
-    memcpy(digest, p.meaning, GUID_BYTES);
-    schema_release(p.schema);
-    return p.has_meaning;
+    struct digest d = {registry_parse_key(r, v)};
+    if (!digest_get(registry_cache(r), &d)) {
+        struct schema_problem why;
+        struct parsed p = parsed_of(r, v, false, &why);
+        d.has_meaning = p.schema && parsed_meaning(p.schema, d.meaning);
+        bool lacked_memory = p.schema ? !d.has_meaning : p.error == OE_NOMEM;
+        if (!lacked_memory) digest_put(registry_cache(r), &d);
+        schema_release(p.schema);
+    }
+
+    memcpy(digest, d.meaning, GUID_BYTES);
+    return d.has_meaning;
 }

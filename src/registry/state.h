@@ -55,6 +55,9 @@ void parsed_cache_release(struct parsed_cache *c);
 /* As registry_parse, for a schema that is not registered; `subject` is where it would be. */
 int parsed_draft(const struct registry *r, const char *subject, const struct registry_schema *s, bool is_new,
                  struct schema **out, struct schema_problem *why);
+/* As registry_parse, for a caller that goes through many versions: it pushes nothing out of the cache. */
+int parsed_in_scan(const struct registry *r, const struct registry_version *v, struct schema **out,
+                   struct schema_problem *why);
 /* Digests of FORM_MEANING. false: there is none. */
 bool parsed_meaning(const struct schema *s, uint8_t digest[GUID_BYTES]);
 bool parsed_meaning_of(const struct registry *r, const struct registry_version *v,

@@ -47,6 +47,26 @@ def too_large_or_too_deep():
 
 
 @case(needs=())
+def more_versions_than_the_cache_holds():
+    """Only the first registration parses them all. Processor time shows it, whatever else the machine does."""
+    def schema(version):
+        return json.dumps({"title": f"v{version}", "properties": {f"p{i}": {} for i in range(3000)}})
+
+    with capped() as door:
+        create_topic(door.bootstrap)
+        for first in range(1, 121, 10):
+            write_topic(door.bootstrap, [version_record("s", v, v, schema(v), schemaType="JSON") for v in range(first, first + 10)])
+        r = Registry(door.address)
+        r.ask("GET", "/subjects")
+        ticks = [door.processor_ticks()]
+        for version in (121, 122):
+            equal(r.register("s", schema(version), schemaType="JSON"), version, "a new version")
+            ticks.append(door.processor_ticks())
+        check(3 * (ticks[2] - ticks[1]) < ticks[1] - ticks[0], f"ticks of the processor: {ticks}")
+        equal(r.register("s", json.dumps(json.loads(schema(1)), sort_keys=True), schemaType="JSON"), 1, "the first, spelled otherwise")
+
+
+@case(needs=())
 def references_in_circles():
     with capped() as door:
         create_topic(door.bootstrap)
