@@ -39,6 +39,8 @@ foreach name : [
     'app.js',
     'charts.js',
     'configuration.js',
+    'csv.js',
+    'decode.js',
     'diff.js',
     'form.js',
     'groups.js',
@@ -58,6 +60,7 @@ foreach name : [
     'topic.js',
     'topics.js',
     'transfer.js',
+    'typed.js',
     'ui.js',
     'why.js',
   ]

@@ -2,18 +2,16 @@
 import { checked, formOf } from "./form.js";
 import { link, named, shown } from "./schemas.js";
 import { shapeOf } from "./shapes.js";
-import { imported } from "./transfer.js";
-import { ask, bytes, choice, count, dialog, field, h, indent, lines, meter, note, number, redraw, tick, url, v3 } from "./ui.js";
+import { base64, imported } from "./transfer.js";
+import { ask, choice, count, dialog, field, h, indent, lines, meter, note, number, redraw, tick, url, v3 } from "./ui.js";
 
-const FILE_MOST = 256 << 20; // bytes; a file is read as a whole
 const BATCH = 1000, BATCH_TEXT = 4 << 20; // records and characters in one request
 
-/** Any length; spreading all bytes over one call would break. */
-const base64 = (text) => btoa(Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join(""));
-
-/** A record (transfer.js) as REST v3 takes it. A key or value may also be {json, subject, version, message}; the JSON goes as it was typed. */
+/** A record (transfer.js) as REST v3 takes it. A key or value may also be {json, message} with {subject, version} or {id}; the JSON goes
+ * as it was typed. */
 function encode(r) {
-  const data = (b) => (b?.json ? `{"subject":${JSON.stringify(b.subject)},"schema_version":${b.version},"message":${JSON.stringify(b.message ?? null)},"data":${b.json}}`
+  const schema = (b) => (b.subject === undefined ? `"schema_id":${JSON.stringify(b.id)}` : `"subject":${JSON.stringify(b.subject)},"schema_version":${b.version}`);
+  const data = (b) => (b?.json ? `{${schema(b)},"message":${JSON.stringify(b.message ?? null)},"data":${b.json}}`
     : JSON.stringify(b && (b.base64 === undefined ? { type: "STRING", data: b.text } : { type: "BINARY", data: b.base64 })));
   const whole = (n) => (Number.isSafeInteger(n) && n >= 0 ? n : null);
   const rest = JSON.stringify({
@@ -165,36 +163,46 @@ async function writeAll(topic, records, stopped, progress) {
     });
     const good = answers.filter((a) => a.error_code === 200).length, first = answers.findIndex((a) => a.error_code !== 200);
     if (good < batch.length) {
-      throw new Error(`Record ${number(written + first + 1)} was refused (${answers[first]?.message}). The import ended after ${count(written + batch.length, "record")}, of which ${number(written + good)} were written.`);
+      throw new Error(`Record ${number(written + first + 1)} was refused (line ${records[written + first]?.line}: ${answers[first]?.message}). The import ended after ${count(written + batch.length, "record")}, of which ${number(written + good)} were written.`);
     }
     progress((written += good));
   }
   return written;
 }
 
+/** Before the first record is written: can each keep its partition and its time, as far as it is to? */
+async function checkPlaces(topic, records) {
+  const unclear = records.find((r) => Number.isNaN(r.timestamp));
+  if (unclear) throw new Error(`Nothing was written: the time in line ${unclear.line} is unclear. Write 2026-01-31T12:00:00Z in CSV, milliseconds in JSON, or do not keep the times.`);
+
+  const placed = records.filter((r) => r.partition !== null && r.partition !== -1);
+  const partitions = placed.length && (await ask(await v3(`topics/${url(topic)}`))).partitions_count;
+  const stray = placed.find((r) => !(Number.isInteger(r.partition) && r.partition >= 0 && r.partition < partitions));
+  if (!stray) return;
+  throw new Error(`Nothing was written: line ${stray.line} is for ${Number.isNaN(stray.partition) ? "a partition that is no number" : `partition ${stray.partition}`}, `
+    + `but ${topic} has ${count(partitions, "partition")}. If you do not keep the partitions, they are chosen by the keys.`);
+}
+
 function importer(topic, left) {
   let reading = null, stopped = false;
   const stop = h("button", { type: "button", hidden: true, onclick: () => (stopped = true) }, "Stop");
-  const read = async (file) => {
-    if (file.size > FILE_MOST) throw new Error(`${file.name} has more than ${bytes(FILE_MOST)}; use ottla produce for it.`);
-    try {
-      return imported(new TextDecoder("utf-8", { fatal: true }).decode(await file.arrayBuffer()));
-    } catch (e) {
-      throw new Error(`${file.name} cannot be imported: ${e.message}`, { cause: e });
-    }
-  };
+  const read = (file) => imported(file).catch((e) => {
+    throw new Error(`${file.name} cannot be imported: ${e.message}`, { cause: e });
+  });
+  const preview = ({ records, notes }) => [`${count(records.length, "record")}, with ${count(records.filter((r) => !r.value).length, "tombstone")}, will be written to ${topic}.`, ...notes].join(" ");
   const chosen = ({ target: { files: [file] } }) => {
     const mine = (reading = file && read(file));
     say(null);
-    mine?.then((all) => mine === reading && say("", `${count(all.length, "record")}, with ${count(all.filter((r) => !r.value).length, "tombstone")}, will be written to ${topic}.`), (e) => say("error", e.message));
+    mine?.then((all) => mine === reading && say("", preview(all)), (e) => say("error", e.message));
   };
   const { form, say } = card("Import a file", [
-    h("p", { class: "quiet" }, "CSV or JSON, as the Messages tab exports it. A CSV file of your own needs a first row with the column value, and perhaps key."),
-    field("File", { type: "file", accept: ".csv,.json,.jsonl,.ndjson", required: true, onchange: chosen }),
+    h("p", { class: "quiet" }, "CSV or JSON, as the Messages tab exports it or ottla consume -f json prints it. A CSV file of your own needs a header with the column value, and perhaps key."),
+    field("File", { type: "file", accept: ".csv,.tsv,.txt,.json,.jsonl,.ndjson,.gz", required: true, onchange: chosen }),
     tick("Keep each record's partition", { name: "partitions" }),
     tick("Keep each record's time; retention may then delete old ones at once", { name: "times" }),
   ], [h("button", { class: "main" }, "Import"), stop], async (f) => {
-    const records = (await reading).map((r) => ({ ...r, partition: f.get("partitions") && r.partition, timestamp: f.get("times") && r.timestamp }));
+    const records = (await reading).records.map((r) => ({ ...r, partition: f.get("partitions") && r.partition, timestamp: f.get("times") && r.timestamp }));
+    await checkPlaces(topic, records);
     const progress = (n) => say("", meter(n / records.length, "written"), h("span", {}, `${number(n)} of ${count(records.length, "record")}`));
     stopped = stop.hidden = false;
     const written = await writeAll(topic, records, () => stopped || left.aborted, progress).finally(() => (stop.hidden = true));
