@@ -31,32 +31,69 @@ static bool is_aborted(aborted *v, int32_t n, const uint8_t *batch) {
     return false;
 }
 
-static void read_batch(struct admin_fetch *f, struct codec *c, const uint8_t *batch, size_t n) {
+static bool read_batch(struct admin_fetch *f, struct codec *c, const uint8_t *batch, size_t n) {
     struct record_iter it;
     struct record r;
-    int more = batch_check(batch, n);
-    if (!more) {
-        if (!(more = record_iter_start(&it, c, batch, n, PLAIN_MAX)))
-            while ((more = record_iter_next(&it, &r)) == 1)
-                if (r.offset >= f->from && r.offset < f->to) f->each(f->ctx, &r);
-        record_iter_end(&it);
+    int more = record_iter_start(&it, c, batch, n, PLAIN_MAX);
+    if (!more)
+        while ((more = record_iter_next(&it, &r)) == 1)
+            if (r.offset >= f->from && r.offset < f->to) f->each(f->ctx, &r);
+    record_iter_end(&it);
+    return more >= 0;
+}
+
+static void note_damage(struct admin_fetch *f, int64_t offset) {
+    f->unreadable = true;
+    f->damaged_offset = offset;
+}
+
+/* The CRC does not cover the base offset. One that is wrong shows if it lies before the end of the batch
+ * before it, or beyond what a consumer may read. */
+static bool has_plausible_offset(const uint8_t *batch, int64_t least, int64_t high_watermark) {
+    int64_t base = batch_base_offset(batch);
+    return base >= least && (base < high_watermark || high_watermark <= 0);
+}
+
+/* Any field of a damaged batch may be wrong. A step that is too short only fetches the batch again, while one
+ * that is too long would pass over intact records. So the smaller of its two counts is taken. */
+static void step_over(struct admin_fetch *f, const uint8_t *batch, int64_t base) {
+    int64_t count = 1;
+    if (batch_magic(batch) >= 2) {
+        int64_t span = (int64_t)batch_last_offset_delta(batch) + 1;
+        count = span < batch_count(batch) ? span : batch_count(batch);
     }
-    f->unreadable |= more < 0;
+
+    note_damage(f, base);
+    if (base > f->next) f->next = base;
+    int64_t left = count - (f->next - base);
+    if (left < 1) left = 1;
+    if (f->next <= INT64_MAX - left) f->next += left;
 }
 
 void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partition_data *p) {
     struct codec *c = p->records.len > 0 ? codec_create() : NULL;
-    int64_t n;
     int32_t aborted_n = p->aborted_transactions_n > 0 ? p->aborted_transactions_n : 0;
     if (aborted_n) qsort(p->aborted_transactions, (size_t)aborted_n, sizeof(aborted), by_first_offset);
-    for (int32_t at = 0; at < p->records.len && f->next < f->to; at += (int32_t)n) {
+    f->next = f->from;
+    f->unreadable = false;
+
+    for (int64_t at = 0, n; at < p->records.len && f->next < f->to && !f->unreadable; at += n) {
         const uint8_t *batch = p->records.p + at;
         n = batch_peek(batch, (size_t)(p->records.len - at));
-        if (n <= 0 || n > p->records.len - at) break; /* the answer ends within a batch */
+        if (n < 0) note_damage(f, f->next);
+        if (n <= 0 || n > p->records.len - at) break; /* or the answer ends within a batch */
+
+        bool is_placed = has_plausible_offset(batch, at ? f->next : 0, p->high_watermark);
+        if (!is_placed || batch_check(batch, (size_t)n)) {
+            step_over(f, batch, is_placed ? batch_base_offset(batch) : f->next);
+            break;
+        }
+
         bool is_control = batch_magic(batch) >= 2 && batch_is_control(batch);
         if (f->each_batch) f->each_batch(f->ctx, batch);
-        if (!is_aborted(p->aborted_transactions, aborted_n, batch) && !is_control)
-            read_batch(f, c, batch, (size_t)n);
+        if (!is_aborted(p->aborted_transactions, aborted_n, batch) && !is_control &&
+            !read_batch(f, c, batch, (size_t)n))
+            note_damage(f, batch_base_offset(batch));
         f->next = batch_last_offset(batch) + 1;
     }
     if (c) codec_destroy(c);
@@ -105,6 +142,10 @@ int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
         f->log_start = p->log_start_offset;
         f->last_stable = p->last_stable_offset;
         admin_fetch_read(f, p);
+        /* The first batch of an answer is whole, however large it is (KIP-74), unless its length is wrong. */
+        if (f->received && f->next == f->from && f->from < f->to &&
+            batch_peek(p->records.p, (size_t)f->received) > f->received)
+            note_damage(f, f->from);
     }
     arena_free(&memory);
     return code;

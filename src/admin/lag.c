@@ -151,7 +151,8 @@ static void fetch_next(struct admin *a, struct behind *b) {
                                                          .timeout_ms = PATIENCE_MS});
     const struct fetch_response_partition_data *p =
         !err && r.responses_n == 1 && r.responses[0].partitions_n == 1 ? r.responses[0].partitions : NULL;
-    if (p && !p->error_code && p->records.len >= BATCH_HEADER) {
+    int64_t size = p && !p->error_code && p->records.len >= BATCH_HEADER ? batch_size(p->records.p) : 0;
+    if (size > 0 && size <= p->records.len && !batch_check(p->records.p, (size_t)size)) {
         b->facts->age_ms = age_of(batch_first_time(p->records.p), clock_wall_ms());
         b->facts->is_marker = batch_magic(p->records.p) == 2 && batch_is_control(p->records.p);
         b->facts->in_transaction = p->last_stable_offset >= 0 &&

@@ -275,6 +275,16 @@ static void take_record(void *context, const struct record *record) {
                     err == OE_EXISTS ? "another schema has its id" : "it cannot be read");
 }
 
+static void pass_damage(struct schema_reader *r, const struct admin_fetch *f) {
+    struct schema_place *p = &r->place;
+    if (!p->is_damaged) {
+        p->damaged_offset = f->damaged_offset;
+        LOG_LIMITED(LOG_ERROR, "schemas", ADMIN_DAMAGED, SCHEMAS_TOPIC, 0, (long long)p->damaged_offset);
+    }
+    p->is_damaged = true;
+    p->end = f->next;
+}
+
 static int16_t read_on(struct schema_reader *r) {
     for (int64_t end = INT64_MAX; r->place.end < end || r->has_gap;) {
         if (r->has_gap) begin_again(r, 0);
@@ -292,9 +302,7 @@ static int16_t read_on(struct schema_reader *r) {
             continue;
         }
         if (code) return code;
-        r->place.is_damaged |= f.unreadable;
-        if (f.unreadable)
-            LOG_LIMITED(LOG_ERROR, "schemas", "a damaged batch of " SCHEMAS_TOPIC " is skipped");
+        if (f.unreadable) pass_damage(r, &f);
         if (r->lacks_memory) {
             begin_again(r, 0);
             return schema_fail(&r->client, KERR_UNKNOWN_SERVER_ERROR,

@@ -196,6 +196,15 @@ struct registry *schema_store_read(struct schema_store *s, struct registry_answe
     return v.snapshot;
 }
 
+bool schema_store_check_whole(struct schema_store *s, struct registry_answer *a) {
+    mutex_lock(&s->lock);
+    struct schema_place place = s->view.place;
+    mutex_unlock(&s->lock);
+    return !place.is_damaged ||
+           registry_refuse(a, REGISTRY_STORE_FAILED, ADMIN_DAMAGED ", so schemas may be missing",
+                           SCHEMAS_TOPIC, 0, (long long)place.damaged_offset);
+}
+
 struct registry *schema_store_peek(struct schema_store *s) {
     mutex_lock(&s->lock);
     struct registry *snapshot = s->view.snapshot ? registry_hold(s->view.snapshot) : NULL;
@@ -359,9 +368,9 @@ static int16_t step(struct attempt *t, bool *is_done) {
     if (!t->view.place.exists) return schema_writer_create_topic(&s->writer);
     if (t->view.place.is_damaged)
         return schema_fail(&s->writer, KERR_INVALID_RECORD,
-                           "a batch of " SCHEMAS_TOPIC
-                           " cannot be read, so a change might give its id again; make an intact replica the "
-                           "leader, and restart `ottla web`");
+                           ADMIN_DAMAGED " and cannot be read, so a change might give its id again; make an "
+                                         "intact replica the leader, and restart `ottla web`",
+                           SCHEMAS_TOPIC, 0, (long long)t->view.place.damaged_offset);
     int16_t code = check_topic(s);
     if (code) return code;
     if (t->view.place.sequence < 0 || t->losses >= LOSSES) return announce(t);

@@ -23,6 +23,8 @@ void schema_store_free(struct schema_store *s); /* s may be NULL */
  * it is empty. If the cluster does not answer, `a` is refused, and the result is what was read earlier, or
  * NULL. A store that has something to fall back on gives up early. */
 struct registry *schema_store_read(struct schema_store *s, struct registry_answer *a);
+/* false: `a` is refused, because the last read has left out a damaged batch. */
+bool schema_store_check_whole(struct schema_store *s, struct registry_answer *a);
 /* What was read last, or NULL; the caller releases it. Never waits for the cluster. */
 struct registry *schema_store_peek(struct schema_store *s);
 /* Whether that has all changes that were answered more than `ms` ago. Never waits for the cluster. */

@@ -25,11 +25,12 @@ struct schema_place {
     bool exists;
     struct uuid topic_id;
     int32_t leader, leader_epoch;
-    int64_t end;       /* the offset of the next record */
-    int32_t sequence;  /* that follows the last batch; -1 if no store has written that one */
-    int16_t epoch;     /* of SCHEMA_PRODUCER_ID in that batch */
-    bool ends_in_noop; /* a store has announced a change */
-    bool is_damaged;   /* a batch could not be read */
+    int64_t end;            /* the offset of the next record */
+    int32_t sequence;       /* that follows the last batch; -1 if no store has written that one */
+    int16_t epoch;          /* of SCHEMA_PRODUCER_ID in that batch */
+    bool ends_in_noop;      /* a store has announced a change */
+    bool is_damaged;        /* a batch could not be read */
+    int64_t damaged_offset; /* of the first such batch */
 };
 
 /* Sends a request to that node, or with -1 to any. */

@@ -331,8 +331,12 @@ static int16_t read_some(struct search *s, struct cursor *c) {
     int16_t code = admin_fetch(s->admin, &f);
     if (code == KERR_OFFSET_OUT_OF_RANGE) return relocate(s, c) ? 0 : FAILED;
     if (code) return code;
-    s->report.unreadable |= f.unreadable;
-    bool stands = f.next == f.from && !f.throttled; /* what follows belongs to an open transaction */
+    if (f.unreadable && !s->report.unreadable) {
+        s->report.unreadable = true;
+        s->report.damaged_partition = c->partition;
+        s->report.damaged_offset = f.damaged_offset;
+    }
+    bool stands = f.next == f.from && !f.throttled; /* at an open transaction, or at damage */
     if (s->back) {
         c->end = f.next;
         c->bytes += f.received;

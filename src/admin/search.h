@@ -34,11 +34,13 @@ enum search_state {
 };
 
 struct search_report {
-    int64_t shown, seen; /* records */
-    int64_t left;        /* offsets */
-    size_t held;         /* bytes of records that wait for their turn */
-    int16_t error;       /* Kafka's */
-    bool unreadable;     /* damaged batches were left out */
+    int64_t shown, seen;       /* records */
+    int64_t left;              /* offsets */
+    size_t held;               /* bytes of records that wait for their turn */
+    int16_t error;             /* Kafka's */
+    bool unreadable;           /* damaged batches were left out */
+    int32_t damaged_partition; /* of the first of them */
+    int64_t damaged_offset;
     /* with a key: */
     bool scanned;     /* much had to be read that no index covers */
     bool not_offered; /* a leader has no key indexes */

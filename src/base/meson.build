@@ -3,6 +3,7 @@ ottla_src += files(
   'assert.c',
   'base64.c',
   'bitset.c',
+  'charset.c',
   'copy.c',
   'crc32c.c',
   'hashmap.c',

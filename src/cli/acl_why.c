@@ -18,7 +18,7 @@ static int read_settings(struct admin *a, const char *path, struct acl_settings 
     struct strbuf error;
     uint8_t *text;
     size_t n;
-    if (input_read(path, PROPERTIES_MAX_BYTES, &text, &n))
+    if (input_read_text(path, PROPERTIES_MAX_BYTES, &text, &n))
         return cli_fail("%s cannot be read: %s", path, strerror(errno));
     strbuf_init(&error, SENTENCE_MAX);
     int status = properties_parse(&p, (char *)text, n, path, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;

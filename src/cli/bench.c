@@ -232,6 +232,8 @@ static int take(struct bench *b, int wait_ms, bool stamped) {
     if (m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
         ends = 1;
     } else if (m->err) {
+        char damage[KAFKA_WHY];
+        if (!b->error && kafka_is_damage(m, damage, sizeof damage)) cli_fail("%s", damage);
         if (!b->error) b->error = m->err;
     } else {
         b->ended_ns = clock_mono_ns();

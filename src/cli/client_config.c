@@ -90,7 +90,7 @@ static int add(struct client_config *f, const char *name, const char *value, boo
         client_config_set(f, name, is_none ? "" : value, from_file);
         return 0;
     }
-    if (renamed[i].is_path && input_read(value, PEM_MAX, &text, &n))
+    if (renamed[i].is_path && input_read_text(value, PEM_MAX, &text, &n))
         return cli_fail("%s=%s cannot be read: %s", name, value, strerror(errno));
     if (renamed[i].type) client_config_set(f, renamed[i].type, "PEM", from_file);
     client_config_set(f, renamed[i].ours, text ? (char *)text : value, from_file);
@@ -105,10 +105,11 @@ static int read_file(struct client_config *f, const char *path) {
     struct strbuf error;
     uint8_t *text;
     size_t n;
-    if (input_read(path, PROPERTIES_MAX_BYTES, &text, &n))
+    if (input_read_text(path, PROPERTIES_MAX_BYTES, &text, &n))
         return cli_fail("--config-file %s cannot be read: %s", path, strerror(errno));
     strbuf_init(&error, SENTENCE_MAX);
     int status = properties_parse(&p, (char *)text, n, path, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
+    if (!status) input_warn_of_utf8(&p);
     for (int32_t i = 0; i < p.n && !status; i++) status = add(f, p.items[i].name, p.items[i].value, true);
     properties_free(&p);
     strbuf_free(&error);

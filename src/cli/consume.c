@@ -247,7 +247,10 @@ static int take(struct consumer *k, const rd_kafka_message_t *m) {
                        m->err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
                        m->err == RD_KAFKA_RESP_ERR__TIMED_OUT || m->err == RD_KAFKA_RESP_ERR__RESOLVE;
         if (passing) return 0; /* librdkafka will try again */
-        if (m->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
+        char damage[KAFKA_WHY];
+        if (kafka_is_damage(m, damage, sizeof damage))
+            cli_fail("%s", damage);
+        else if (m->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
             cli_fail("you have no right to read as group '%s'; without --group you need none", k->group);
         else
             cli_fail("reading: %s", rdk()->message_errstr(m));

@@ -9,6 +9,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/strbuf.h"
 #include "cli/cli.h"
@@ -41,10 +42,20 @@ int input_read(const char *path, size_t limit, uint8_t **bytes, size_t *n) {
     return 0;
 }
 
-size_t input_mark(const char *text, size_t n) { return n >= 3 && !memcmp(text, "\xef\xbb\xbf", 3) ? 3 : 0; }
+int input_read_text(const char *path, size_t limit, uint8_t **bytes, size_t *n) {
+    int err = input_read(path, limit, bytes, n);
+    if (!err) charset_normalize((char **)bytes, n);
+    return err;
+}
 
-bool input_is_utf16(const char *text, size_t n) {
-    return n >= 2 && (!memcmp(text, "\xff\xfe", 2) || !memcmp(text, "\xfe\xff", 2));
+/* The value is not shown, because it may be a password. */
+void input_warn_of_utf8(const struct properties *p) {
+    for (int32_t i = 0; i < p->n; i++)
+        if (p->items[i].has_utf8)
+            cli_fail(
+                "warning: %s:%d: %s has characters beyond ASCII. ottla reads them as UTF-8, Apache Kafka as "
+                "ISO-8859-1; write them as \\uXXXX, which both read alike",
+                p->path, p->items[i].line, p->items[i].name);
 }
 
 struct config *input_config(const char *path, const char *const *overrides, int32_t n) {
@@ -56,11 +67,13 @@ struct config *input_config(const char *path, const char *const *overrides, int3
     strbuf_init(&error, 64 << 10);
     if (!path) {
         c = config_load(NULL, overrides, n, cli_outside(), &error);
-    } else if (input_read(path, PROPERTIES_MAX_BYTES, &text, &len)) {
+    } else if (input_read_text(path, PROPERTIES_MAX_BYTES, &text, &len)) {
         strbuf_addf(&error, "%s cannot be read: %s", path, strerror(errno));
     } else {
-        if (!properties_parse(&file, (char *)text, len, path, &error))
+        if (!properties_parse(&file, (char *)text, len, path, &error)) {
+            input_warn_of_utf8(&file);
             c = config_load(&file, overrides, n, cli_outside(), &error);
+        }
         properties_free(&file);
     }
     if (!c) cli_fail("%s", strbuf_str(&error));
@@ -81,9 +94,35 @@ static int take_line(char text[INPUT_SECRET_MAX]) {
     return *text ? 0 : cli_wrong_usage("the password is empty");
 }
 
+/* Reads up to the first line feed, so that a pipe need not end. In UTF-16 and UTF-32 that byte may be a part
+ * of any character, so these are read on. */
+static size_t read_first_line(FILE *from, char *bytes, size_t size) {
+    size_t n = 0, mark;
+
+    for (int c; n < size && (c = getc(from)) != EOF;) {
+        bytes[n++] = (char)c;
+        bool may_be_wide = memchr(bytes, 0, n) || charset_detect(bytes, n, &mark) != CHARSET_UTF8;
+        if (c == '\n' && !may_be_wide) break;
+    }
+    return n;
+}
+
 static int read_line(FILE *from, char text[INPUT_SECRET_MAX]) {
-    if (!fgets(text, INPUT_SECRET_MAX, from)) text[0] = 0;
-    return take_line(text);
+    char bytes[4 * INPUT_SECRET_MAX];
+    size_t mark, n = read_first_line(from, bytes, sizeof bytes);
+    enum charset charset = charset_detect(bytes, n, &mark);
+    if (charset == CHARSET_UTF8 && !charset_is_utf8(bytes, n)) charset = CHARSET_CP1252; /* SASL has UTF-8 */
+
+    struct strbuf line;
+    strbuf_init(&line, 3 * sizeof bytes);
+    charset_convert(charset, bytes + mark, n - mark, &line);
+    snprintf(text, INPUT_SECRET_MAX, "%s", strbuf_str(&line));
+    bool has_nul = strcspn(strbuf_str(&line), "\r\n") < line.len && !strpbrk(strbuf_str(&line), "\r\n");
+
+    explicit_bzero(bytes, sizeof bytes);
+    if (line.s) explicit_bzero(line.s, line.len);
+    strbuf_free(&line);
+    return has_nul ? cli_wrong_usage("the password has a NUL byte; save it as UTF-8 text") : take_line(text);
 }
 
 /* Ctrl-C only ends the line, like Return, so that the terminal's echo is restored before the signal takes

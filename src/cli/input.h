@@ -7,15 +7,17 @@
 #include <stdint.h>
 
 struct config;
+struct properties;
 
 /* Reads a whole file or pipe ("-": standard input). free() *bytes, which end with a NUL that *n does not
  * count. 0, or OE_NOTFOUND, OE_IO, OE_LIMIT with the reason in errno. */
 int input_read(const char *path, size_t limit, uint8_t **bytes, size_t *n);
 
-/* The length of the byte order mark that an editor has put before UTF-8: 0 or 3. */
-size_t input_mark(const char *text, size_t n);
-/* Whether it begins with that of UTF-16, as the files of Windows PowerShell do. */
-bool input_is_utf16(const char *text, size_t n);
+/* The same for text: UTF-16 and UTF-32 become UTF-8, and a byte order mark is left out. */
+int input_read_text(const char *path, size_t limit, uint8_t **bytes, size_t *n);
+
+/* Prints a warning for each property that Apache Kafka reads differently from the same file. */
+void input_warn_of_utf8(const struct properties *p);
 
 /* A node's configuration from its server.properties (NULL: none) and overrides "key=value". NULL after one
  * line on stderr. */
@@ -29,7 +31,7 @@ int input_secret(const char *of, char secret[INPUT_SECRET_MAX]);
 /* Asks for a password to log in with: once, on the terminal of this process, because standard input may be
  * records. */
 int input_secret_of_login(const char *user, char secret[INPUT_SECRET_MAX]);
-/* Reads a password from the first line of a file. */
+/* Reads a password from the first line of a file, in any encoding of base/charset.h. */
 int input_secret_file(const char *path, char secret[INPUT_SECRET_MAX]);
 
 #endif

@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
+#include "admin/fetch.h"
 #include "base/strbuf.h"
 #include "cli/admin.h"
 #include "cli/client_config.h"
@@ -31,11 +33,22 @@ void kafka_catch_signals(void) {
     sigaction(SIGTERM, &s, NULL);
 }
 
+static void on_abort(int number) {
+    static const char text[] =
+        "ottla: reading has broken off. librdkafka does that at a damaged batch whose header is zeros; "
+        "`ottla find TOPIC --where 'offset < 0'` names its partition and offset\n";
+    (void)!write(STDERR_FILENO, text, sizeof text - 1);
+    _exit(CLI_FAILED);
+}
+
+void kafka_explain_aborts(void) { sigaction(SIGABRT, &(struct sigaction){.sa_handler = on_abort}, NULL); }
+
 bool kafka_interrupted(void) { return interrupted; }
 
 /* Some of what librdkafka can, ottla's own client cannot, and then it does not know whether the cluster can
  * be reached. */
-static bool can_check(const struct client_config *f) {
+bool kafka_can_check(const struct cli *c) {
+    const struct client_config *f = c->client_config;
     struct client_security *security = NULL;
     struct strbuf error;
     const char *verifies = client_config_get(f, "enable.ssl.certificate.verification");
@@ -51,7 +64,7 @@ static int check(struct cli *c, bool every) {
     struct admin a;
     struct client_config *f;
     int status = client_config_of(c, &f);
-    if (status || !can_check(f)) return status;
+    if (status || !kafka_can_check(c)) return status;
     status = admin_begin(c, &a);
     if (!status) status = admin_done(&a, client_reach(a.client, every));
     admin_end(&a);
@@ -87,15 +100,12 @@ static void no_log(const rd_kafka_t *rk, int level, const char *facility, const 
     if (level <= 3) fprintf(stderr, "ottla: %s\n", text);
 }
 
-/* librdkafka repairs broken connections itself. An error that it cannot repair is fatal, and comes with each
- * record. */
-static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque) {
+void kafka_tell_fatal(rd_kafka_t *rk, rd_kafka_resp_err_t err) {
     char why[300];
-    if (err == RD_KAFKA_RESP_ERR__FATAL) {
-        rdk()->fatal_error(rk, why, sizeof why);
-        cli_fail("%s", why);
-    }
+    if (err == RD_KAFKA_RESP_ERR__FATAL && rdk()->fatal_error(rk, why, sizeof why)) cli_fail("%s", why);
 }
+
+static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque) { kafka_tell_fatal(rk, err); }
 
 /* A file may be another client's, too: what librdkafka does not know there is left out. */
 static int set_all(rd_kafka_conf_t *conf, const struct client_config *f) {
@@ -136,6 +146,7 @@ int kafka_conf(struct cli *c, rd_kafka_conf_t **out) {
     if (!status) status = kafka_default(c, conf, "client.id", "ottla-cli");
     if (!status) status = kafka_set(conf, "log_level", "3");
     if (!status) status = kafka_default(c, conf, "message.timeout.ms", timeout);
+    if (!status) status = kafka_set(conf, "check.crcs", "true");
     if (!status) status = set_all(conf, f);
     if (!status) status = secure(conf, f);
     if (status) {
@@ -147,6 +158,7 @@ int kafka_conf(struct cli *c, rd_kafka_conf_t **out) {
 
 rd_kafka_t *kafka_create(rd_kafka_type_t type, rd_kafka_conf_t *conf) {
     char why[300];
+    if (type == RD_KAFKA_CONSUMER) kafka_explain_aborts();
     rd_kafka_t *rk = rdk()->new (type, conf, why, sizeof why);
     if (!rk) {
         rdk()->conf_destroy(conf);
@@ -179,6 +191,17 @@ int kafka_partitions(rd_kafka_t *rk, const char *topic, int timeout_ms, bool cre
     else if (n < 0)
         cli_fail("topic '%s': %s", topic, rdk()->err2str(err));
     return n;
+}
+
+bool kafka_is_damage(const rd_kafka_message_t *m, char *why, size_t size) {
+    /* NOT_IMPLEMENTED is a magic byte that no version has. */
+    bool is_damage = m->err == RD_KAFKA_RESP_ERR__BAD_MSG || m->err == RD_KAFKA_RESP_ERR__BAD_COMPRESSION ||
+                     m->err == RD_KAFKA_RESP_ERR__NOT_IMPLEMENTED || m->err == RD_KAFKA_RESP_ERR_INVALID_MSG;
+    if (!is_damage || !m->rkt) return false;
+
+    snprintf(why, size, ADMIN_DAMAGED " (%s)", rdk()->topic_name(m->rkt), m->partition, (long long)m->offset,
+             rdk()->message_errstr(m));
+    return true;
 }
 
 static bool has_leader(const struct rd_kafka_metadata *m, const rd_kafka_topic_partition_t *p) {

@@ -22,6 +22,7 @@
     F(conf_set_connect_cb)                                                                                   \
     F(conf_set_dr_msg_cb)                                                                                    \
     F(conf_set_error_cb)                                                                                     \
+    F(conf_set_events)                                                                                       \
     F(conf_set_log_cb)                                                                                       \
     F(conf_set_opaque)                                                                                       \
     F(conf_set_rebalance_cb)                                                                                 \
@@ -35,6 +36,11 @@
     F(error_code)                                                                                            \
     F(error_destroy)                                                                                         \
     F(error_string)                                                                                          \
+    F(event_destroy)                                                                                         \
+    F(event_error)                                                                                           \
+    F(event_message_count)                                                                                   \
+    F(event_message_next)                                                                                    \
+    F(event_type)                                                                                            \
     F(fatal_error)                                                                                           \
     F(flush)                                                                                                 \
     F(header_add)                                                                                            \
@@ -63,6 +69,7 @@
     F(query_watermark_offsets)                                                                               \
     F(queue_destroy)                                                                                         \
     F(queue_get_main)                                                                                        \
+    F(queue_poll)                                                                                            \
     F(rebalance_protocol)                                                                                    \
     F(subscribe)                                                                                             \
     F(topic_destroy)                                                                                         \

@@ -14,7 +14,7 @@ static enum outside_kind kind(const char *path) {
 
 static int read_whole(const char *path, char **text, size_t *n) {
     uint8_t *bytes = NULL;
-    int err = input_read(path, OUTSIDE_MAX_BYTES, &bytes, n);
+    int err = input_read_text(path, OUTSIDE_MAX_BYTES, &bytes, n);
     *text = (char *)bytes;
     return err;
 }

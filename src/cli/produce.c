@@ -1,255 +1,304 @@
-/* ottla produce: lines of files or stdin become records, sent by librdkafka. A record that cannot be sent is
- * reported with its line number, and the others are still sent. The exit status says whether all arrived. */
+/* ottla produce: the lines, JSON values or CSV rows of files become records. A record that cannot be sent is
+ * reported with its line number, and the others are still sent. The exit status says whether all arrived.
+ *
+ * JSON and CSV are read twice. The first pass sends nothing, and finds what would leave half a dump in the
+ * topic: a partition that the topic lacks, a file that breaks off. A pipe may never end, so only its
+ * beginning is checked; if such a fault comes later, sending stops there. */
 #include "cli/produce.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "cli/input.h"
 #include "cli/kafka.h"
-#include "cli/output.h"
+#include "cli/produce_csv.h"
+#include "cli/produce_json.h"
+#include "cli/produce_sender.h"
 #include "cli/record_schemas.h"
 #include "cli/text.h"
 #include "io/clock.h"
 
-enum { ERRORS_SHOWN = 10, FLUSH_MS = 100, QUEUE_WAIT_MS = 50, LINE_BITS = 40 };
+enum { PIPE_PATIENCE_MS = 1000 }; /* how long in all the check waits for more of a dump */
 
-enum format { FORMAT_VALUE, FORMAT_JSON, FORMAT_WHOLE };
+enum format { FORMAT_VALUE, FORMAT_JSON, FORMAT_CSV, FORMAT_WHOLE };
 
 struct producer {
     struct cli *c;
-    rd_kafka_t *rk;
-    const char *topic;
     enum format format;
+    struct lines_options reading;
     char *delimiter;
     size_t delimiter_len;
     const char *key;
-    int32_t partition;
+    int32_t partition;     /* of -p; -1: none */
+    bool keeps_partitions; /* those that records name */
     bool empty_is_null;
-    bool is_json; /* the input: by its format, or because values have a schema */
+    bool has_schema; /* values are JSON, to be encoded */
     int64_t limit;
+    int timeout_ms;
+    int partitions; /* of the topic */
     struct produce_record record;
-    struct produce_header headers[PRODUCE_HEADERS_MAX]; /* from -H, for every record */
-    int headers_n;
     struct record_schemas *schemas;
-    struct progress progress;
-    int64_t place;  /* of the record: the index of its file in c->args (0: none) << LINE_BITS | its line */
-    bool timed_out; /* a record has timed out */
-    int64_t started_ms, read, sent, failed, bytes; /* records; `bytes`: of keys and values */
+    struct sender sender;
+    int64_t read; /* records, in this pass */
 };
 
-static void complain(struct producer *p, int64_t place, const char *why) {
-    int file = (int)(place >> LINE_BITS);
-    long long line = place & ((INT64_C(1) << LINE_BITS) - 1);
-    p->failed++;
-    if (p->failed <= ERRORS_SHOWN) {
-        progress_end(&p->progress);
-        if (!line)
-            cli_fail("%s: %s", file ? p->c->args[file] : "standard input", why);
-        else
-            cli_fail("%s%sline %lld: %s", file ? p->c->args[file] : "", file ? ": " : "", line, why);
-    }
-    if (p->failed == ERRORS_SHOWN) cli_fail("more errors are counted, not shown");
+/* One file. */
+struct input {
+    struct lines lines;
+    struct json_reader json;
+    struct csv_reader csv;
+    struct produce_place place; /* of the last record */
+};
+
+/* ---- reading records ---- */
+
+/* file: its index in the arguments; 0: standard input. */
+static const char *path_of(const struct producer *p, int file) { return file ? p->c->args[file] : "-"; }
+
+static bool fits_schema(struct producer *p, const char *json, size_t n) {
+    struct record_part part = {p->sender.topic, false, json, n};
+    const void *bytes;
+    size_t len;
+    return !record_schemas_encode(p->schemas, &part, 0, NULL, &bytes, &len);
 }
 
-static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque) {
-    struct producer *p = opaque;
-    if (m->err) {
-        p->timed_out |= m->err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT;
-        complain(p, (int64_t)(intptr_t)m->_private, rdk()->err2str(m->err));
-        return;
-    }
-    p->sent++;
-    p->bytes += (int64_t)(m->len + m->key_len);
+/* An array is a list of records, unless the schema takes arrays. */
+static bool schema_takes_array(void *producer, const char *line, size_t n) {
+    return fits_schema(producer, "[]", 2) || fits_schema(producer, line, n);
 }
 
-static void show(struct producer *p) {
-    char bytes[24];
-    if (!progress_due(&p->progress)) return;
-    int64_t ms = clock_mono_ms() - p->started_ms;
-    progress_show(&p->progress, "%lld records, %s, %lld a second", (long long)p->sent,
-                  format_bytes(bytes, (double)p->bytes), (long long)(p->sent * 1000 / (ms ? ms : 1)));
+static void begin_pass(struct producer *p, struct input *in) {
+    csv_reader_init(&in->csv, &in->lines);
+    json_reader_init(&in->json, &in->lines);
+    if (p->format != FORMAT_VALUE) return;
+    in->json.takes_array = schema_takes_array;
+    in->json.ctx = p;
+    in->json.gives_blank_lines = p->empty_is_null;
 }
 
-/* ---- sending ---- */
-
-static rd_kafka_headers_t *make_headers(const struct producer *p) {
-    const struct produce_record *r = &p->record;
-    if (p->headers_n + r->headers_n == 0) return NULL;
-    rd_kafka_headers_t *h = rdk()->headers_new((size_t)p->headers_n + (size_t)r->headers_n);
-    for (int i = 0; i < p->headers_n + r->headers_n; i++) {
-        const struct produce_header *k = i < p->headers_n ? &p->headers[i] : &r->headers[i - p->headers_n];
-        rdk()->header_add(h, k->name, (ssize_t)k->name_len, k->value, (ssize_t)k->value_len);
-    }
-    return h;
+static void end_pass(struct input *in) {
+    csv_reader_free(&in->csv);
+    json_reader_free(&in->json);
 }
 
-static void send_record(struct producer *p) {
-    const struct produce_record *r = &p->record;
-    int32_t partition = r->partition >= 0 ? r->partition : p->partition;
+static enum read_result read_json(struct producer *p, struct input *in) {
+    const struct json_reader *j = &in->json;
+    char why[PRODUCE_WHY];
+
     for (;;) {
-        rd_kafka_headers_t *h = make_headers(p);
-        rd_kafka_vu_t v[] = {
-            {.vtype = RD_KAFKA_VTYPE_TOPIC, .u.cstr = p->topic},
-            {.vtype = RD_KAFKA_VTYPE_PARTITION, .u.i32 = partition},
-            {.vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY},
-            {.vtype = RD_KAFKA_VTYPE_KEY, .u.mem = {(void *)r->key, r->key_len}},
-            {.vtype = RD_KAFKA_VTYPE_VALUE, .u.mem = {(void *)r->value, r->value_len}},
-            {.vtype = RD_KAFKA_VTYPE_TIMESTAMP, .u.i64 = r->timestamp},
-            {.vtype = RD_KAFKA_VTYPE_OPAQUE, .u.ptr = (void *)(intptr_t)p->place},
-            {.vtype = RD_KAFKA_VTYPE_HEADERS, .u.headers = h},
-        };
-        rd_kafka_error_t *e = rdk()->produceva(p->rk, v, sizeof v / sizeof *v - (h ? 0 : 1));
-        if (!e) return;
-        rd_kafka_resp_err_t code = rdk()->error_code(e);
-        if (h) rdk()->headers_destroy(h);
-        if (code != RD_KAFKA_RESP_ERR__QUEUE_FULL || kafka_interrupted()) {
-            complain(p, p->place, rdk()->error_string(e));
-            rdk()->error_destroy(e);
-            return;
+        enum read_result result = json_reader_next(&in->json);
+        if (result) return result;
+        in->place.is_item = j->item != 0;
+        in->place.number = (uint64_t)(j->item ? j->item : j->line);
+
+        if (p->format == FORMAT_VALUE) {
+            produce_split(&p->record, j->text, j->len, NULL, 0);
+            return READ_OK;
         }
-        rdk()->error_destroy(e);
-        rdk()->poll(p->rk, QUEUE_WAIT_MS);
-        show(p);
+        int err = produce_parse_json(&p->record, j->text, j->len, why);
+        if (err != PRODUCE_NO_RECORD) return err ? lines_reject(&in->lines, "%s", why) : READ_OK;
+        produce_record_reset(&p->record);
     }
 }
+
+static enum read_result read_line(struct producer *p, struct input *in) {
+    struct lines *l = &in->lines;
+    bool skips_blank = p->has_schema && !p->empty_is_null;
+
+    do {
+        enum read_result result = lines_next(l);
+        if (result) return result;
+    } while (skips_blank && strspn(l->text, " \t") == l->len);
+
+    in->place.number = (uint64_t)l->number;
+    produce_split(&p->record, l->text, l->len, p->delimiter, p->delimiter_len);
+    return READ_OK;
+}
+
+/* Reads the next one into p->record, and counts it. */
+static enum read_result read_record(struct producer *p, struct input *in) {
+    enum read_result result;
+    if (kafka_interrupted() || (p->limit && p->read >= p->limit)) return READ_STOPPED;
+    produce_record_reset(&p->record);
+
+    if (p->format == FORMAT_CSV) {
+        result = csv_reader_next(&in->csv, &p->record);
+        in->place.number = (uint64_t)in->csv.line;
+    } else if (p->format == FORMAT_JSON || (p->has_schema && !p->delimiter)) {
+        result = read_json(p, in);
+    } else {
+        result = read_line(p, in);
+    }
+    p->read += result <= READ_BAD_RECORD;
+    return result;
+}
+
+/* Does the topic have the partition that p->record names? 0, or an exit status after one line. */
+static int check_partition(struct producer *p, struct produce_place place) {
+    int32_t partition = p->record.partition;
+    if (!p->keeps_partitions || partition < p->partitions) return 0;
+
+    /* The topic may have grown while a pipe was read. */
+    p->partitions = kafka_partitions(p->sender.rk, p->sender.topic, p->timeout_ms, false);
+    if (p->partitions < 0) return CLI_FAILED;
+    if (partition < p->partitions) return 0;
+
+    char text[PRODUCE_PLACE_TEXT];
+    return cli_fail("%s: the record is for partition %d, but '%s' has %d partition%s; --repartition chooses "
+                    "partitions by the keys, and -p N sends all records to one",
+                    produce_place_text(p->c, place, text), partition, p->sender.topic, p->partitions,
+                    p->partitions == 1 ? "" : "s");
+}
+
+/* ---- the first pass ---- */
+
+static int check_input(struct producer *p, struct input *in) {
+    struct lines *l = &in->lines;
+    enum read_result result = READ_END;
+    int status = 0;
+    lines_look_ahead(l);
+    begin_pass(p, in);
+
+    while (!status && (result = read_record(p, in)) <= READ_BAD_RECORD) {
+        bool is_dump = !result && p->keeps_partitions && p->record.partition >= 0;
+        if (l->patience_ms < 0) l->patience_ms = is_dump ? PIPE_PATIENCE_MS : 0;
+        if (is_dump) status = check_partition(p, in->place);
+    }
+    if (result == READ_FAILED) status = cli_fail("%s: %s", l->name, l->why);
+
+    end_pass(in);
+    lines_rewind(l);
+    return status;
+}
+
+/* Checks a file after the first. A pipe is left out: the files before it should not wait for it. */
+static int check_later_file(struct producer *p, int file) {
+    const char *path = path_of(p, file);
+    struct input in = {.place.file = (uint64_t)file};
+    struct stat about;
+    if (!strcmp(path, "-") || (!stat(path, &about) && !S_ISREG(about.st_mode))) return 0;
+
+    lines_open(&in.lines, path, &p->reading);
+    int status = check_input(p, &in);
+    lines_close(&in.lines);
+    return status;
+}
+
+/* ---- the second pass ---- */
 
 /* Replaces the key or value by its encoding, if the line or an option names a schema. false: complained. */
-static bool encode(struct producer *p, bool is_key) {
+static bool encode(struct producer *p, bool is_key, struct produce_place place) {
     struct produce_record *r = &p->record;
     const struct produce_schema *s = is_key ? &r->key_schema : &r->value_schema;
     const void **bytes = is_key ? &r->key : &r->value;
     size_t *len = is_key ? &r->key_len : &r->value_len;
     if (s->is_bytes || (!*bytes && !(s->id && s->json.s))) return true;
+
     bool is_typed = s->json.s && (s->id || *bytes != p->key);
-    struct record_part part = {p->topic, is_key, is_typed ? s->json.s : *bytes,
+    struct record_part part = {p->sender.topic, is_key, is_typed ? s->json.s : *bytes,
                                is_typed ? (size_t)s->json.len : *len};
     const char *why = record_schemas_encode(p->schemas, &part, s->id, s->message, bytes, len);
-    if (why) complain(p, p->place, why);
+    if (why) sender_complain(&p->sender, place, why);
     return !why;
 }
 
-static void take_line(struct producer *p, const char *line, size_t n) {
+static void send_record(struct producer *p, struct produce_place place) {
     struct produce_record *r = &p->record;
-    char why[200];
-    produce_record_reset(r);
-    p->read++;
-    if (p->format == FORMAT_JSON) {
-        if (produce_parse_json(r, line, n, why)) {
-            complain(p, p->place, why);
-            return;
-        }
-    } else {
-        produce_split(r, line, n, p->delimiter, p->delimiter_len);
-    }
     if (p->key && !r->key) {
         r->key = p->key;
         r->key_len = strlen(p->key);
     }
     if (p->empty_is_null && r->value_len == 0) r->value = NULL;
-    if (encode(p, true) && encode(p, false)) send_record(p);
-    rdk()->poll(p->rk, 0);
-    show(p);
+    if (!p->keeps_partitions) r->partition = p->partition;
+    if (encode(p, true, place) && encode(p, false, place)) sender_send(&p->sender, r, place);
 }
 
-/* Editors may put a byte order mark before JSON, and blank lines between its records. Returns an exit status
- * if the rest of the file is of no use. */
-static int take_json(struct producer *p, const char *text, size_t n, const char *name) {
-    size_t mark = input_mark(text, n), blanks = strspn(text + mark, " \t\r");
-    if (input_is_utf16(text, n)) return cli_fail("%s is UTF-16; save it as UTF-8", name);
-    text += mark;
-    n -= mark;
-    if (p->format == FORMAT_WHOLE) {
-        take_line(p, text, n);
-    } else if (n && !p->delimiter && strchr("{[", *text) && 1 + strspn(text + 1, " \t\r") == n) {
-        return cli_fail("%s has JSON over several lines; put each record on one line, as `jq -c` does%s",
-                        name,
-                        p->format == FORMAT_VALUE ? ", or send the file as one record with -f whole" : "");
-    } else if (blanks < n || (p->empty_is_null && p->format == FORMAT_VALUE)) {
-        take_line(p, text, n - (n && text[n - 1] == '\r'));
+/* Lines are what was asked for, but perhaps not what was meant. */
+static void notice_format(const struct producer *p, const struct lines *l) {
+    if (cli_has(p->c, "format") || p->delimiter || p->has_schema || l->number != 1) return;
+    if (strcasestr(l->name, ".csv"))
+        lines_notice(l, "each line is sent as it is, also the header; -f csv reads the columns");
+    else if (!strcmp(l->text, "["))
+        lines_notice(l, "each line is sent as it is; -f json reads an array of records");
+}
+
+static int send_input(struct producer *p, struct input *in) {
+    enum read_result result = READ_END;
+    int status = 0;
+    begin_pass(p, in);
+
+    while (!status && !rdk()->fatal_error(p->sender.rk, NULL, 0) &&
+           (result = read_record(p, in)) <= READ_BAD_RECORD) {
+        notice_format(p, &in->lines);
+        if (result)
+            sender_complain(&p->sender, in->place, in->lines.why);
+        else if (!(status = check_partition(p, in->place)))
+            send_record(p, in->place);
     }
+    if (result == READ_FAILED) status = cli_fail("%s: %s", in->lines.name, in->lines.why);
+
+    end_pass(in);
+    return status;
+}
+
+static int send_whole(struct producer *p, int file) {
+    const char *path = path_of(p, file), *name = strcmp(path, "-") ? path : "standard input";
+    uint8_t *bytes;
+    size_t n;
+    if ((p->has_schema ? input_read_text : input_read)(path, PRODUCE_LINE_MAX, &bytes, &n))
+        return errno == EFBIG ? cli_fail("%s is too large for a record", name)
+                              : cli_fail("%s cannot be read: %s", name, strerror(errno));
+
+    p->read++;
+    produce_record_reset(&p->record);
+    produce_split(&p->record, (const char *)bytes, n, NULL, 0);
+    send_record(p, (struct produce_place){.file = (uint64_t)file});
+    free(bytes);
     return 0;
 }
 
-static int read_lines(struct producer *p, FILE *f, const char *name) {
-    char *line = NULL;
-    size_t cap = 0;
-    ssize_t n;
-    int status = 0;
-    while (!kafka_interrupted() && (!p->limit || p->read < p->limit) && (n = getline(&line, &cap, f)) >= 0) {
-        if (n && line[n - 1] == '\n') n--;
-        p->place++;
-        if (p->is_json)
-            status = take_json(p, line, (size_t)n, name);
-        else
-            take_line(p, line, (size_t)n);
-        if (status || rdk()->fatal_error(p->rk, NULL, 0)) break;
+static int send_files(struct producer *p) {
+    int first = p->c->args_n > 1, end = first ? p->c->args_n : 1, status = 0;
+    if (p->format == FORMAT_WHOLE) {
+        for (int file = first; file < end && !status; file++) status = send_whole(p, file);
+        return status;
     }
-    free(line);
-    return ferror(f) && !kafka_interrupted() ? cli_fail("%s cannot be read: %s", name, strerror(errno))
-                                             : status;
-}
 
-static int read_whole(struct producer *p, FILE *f, const char *name) {
-    struct strbuf all;
-    size_t n;
-    char *room;
-    strbuf_init(&all, PRODUCE_LINE_MAX);
-    while ((room = strbuf_reserve(&all, 1 << 16)) && (n = fread(room, 1, 1 << 16, f)) > 0) all.len += n;
-    int status = 0;
-    if (ferror(f))
-        status = cli_fail("%s cannot be read: %s", name, strerror(errno));
-    else if (!strbuf_ok(&all))
-        status = cli_fail("%s is too large for a record", name);
-    else if (p->is_json)
-        status = take_json(p, strbuf_str(&all), all.len, name);
-    else
-        take_line(p, strbuf_str(&all), all.len);
-    strbuf_free(&all);
-    return status;
-}
-
-/* file: its index in the arguments; 0: standard input. */
-static int read_file(struct producer *p, int file) {
-    const char *name = file ? p->c->args[file] : "-";
-    p->place = (int64_t)file << LINE_BITS;
-    bool input = !strcmp(name, "-");
-    FILE *f = input ? stdin : fopen(name, "rb");
-    if (!f) return cli_fail("%s cannot be opened: %s", name, strerror(errno));
-    if (input) name = "standard input";
-    int status = p->format == FORMAT_WHOLE ? read_whole(p, f, name) : read_lines(p, f, name);
-    if (!input) fclose(f);
-    return status;
-}
-
-/* Waits for the records in flight. librdkafka gives up each record after --timeout-ms. */
-static void finish(struct producer *p) {
-    while (rdk()->outq_len(p->rk) > 0) {
-        rdk()->flush(p->rk, FLUSH_MS);
-        show(p);
-        if (kafka_interrupted()) {
-            rdk()->purge(p->rk, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
-            rdk()->flush(p->rk, FLUSH_MS);
-            break;
-        }
+    /* The first file stays open between the passes, because it may be a pipe. */
+    struct input in = {.place.file = (uint64_t)first};
+    lines_open(&in.lines, path_of(p, first), &p->reading);
+    if (p->format != FORMAT_VALUE) {
+        status = check_input(p, &in);
+        for (int file = first + 1; file < end && !status; file++) status = check_later_file(p, file);
+        p->read = 0;
     }
-    progress_end(&p->progress);
+    if (!status) status = send_input(p, &in);
+    lines_close(&in.lines);
+
+    for (int file = first + 1; file < end && !status; file++) {
+        in = (struct input){.place.file = (uint64_t)file};
+        lines_open(&in.lines, path_of(p, file), &p->reading);
+        status = send_input(p, &in);
+        lines_close(&in.lines);
+    }
+    return status;
 }
 
 /* ---- set-up ---- */
 
-static int parse_headers(struct producer *p) {
+static int parse_headers(struct sender *s) {
     const char *text;
-    for (int at = 0; (text = cli_next(p->c, "header", &at));) {
+    for (int at = 0; (text = cli_next(s->c, "header", &at));) {
         const char *equal = strchr(text, '=');
         if (!equal || equal == text) return cli_wrong_usage("-H %s: write name=value", text);
-        if (p->headers_n == PRODUCE_HEADERS_MAX)
+        if (s->headers_n == PRODUCE_HEADERS_MAX)
             return cli_wrong_usage("more than %d headers", PRODUCE_HEADERS_MAX);
-        p->headers[p->headers_n++] = (struct produce_header){.name = text,
+        s->headers[s->headers_n++] = (struct produce_header){.name = text,
                                                              .name_len = (size_t)(equal - text),
                                                              .value = equal + 1,
                                                              .value_len = strlen(equal + 1)};
@@ -257,18 +306,38 @@ static int parse_headers(struct producer *p) {
     return 0;
 }
 
+static int parse_format(struct producer *p) {
+    static const char names[][8] = {"value", "json", "csv", "whole"};
+    const char *format = cli_get(p->c, "format"), *encoding = cli_get(p->c, "encoding");
+    struct lines_options *o = &p->reading;
+    while (format && p->format < FORMAT_WHOLE && strcmp(format, names[p->format]) != 0) p->format++;
+    if (encoding && p->format == FORMAT_WHOLE)
+        return cli_wrong_usage("--format whole converts no --encoding");
+
+    o->needs_text = p->format != FORMAT_VALUE || (p->has_schema && !cli_has(p->c, "key-delimiter"));
+    o->is_binary = encoding && !strcmp(encoding, "binary");
+    o->has_charset = encoding && !o->is_binary;
+    while (o->has_charset && o->charset < CHARSET_CP1252 &&
+           strcasecmp(encoding, charset_name(o->charset)) != 0)
+        o->charset++;
+    return 0;
+}
+
 static int parse_options(struct producer *p) {
     struct cli *c = p->c;
-    const char *format = cli_get(c, "format"), *delimiter = cli_get(c, "key-delimiter");
-    p->topic = c->args[0];
-    p->format = !format || !strcmp(format, "value") ? FORMAT_VALUE
-                : !strcmp(format, "json")           ? FORMAT_JSON
-                                                    : FORMAT_WHOLE;
-    p->is_json = p->format == FORMAT_JSON || cli_has(c, "value-schema");
+    const char *delimiter = cli_get(c, "key-delimiter");
+    p->has_schema = cli_has(c, "value-schema");
     p->key = cli_get(c, "key");
     p->empty_is_null = cli_has(c, "empty-is-null");
     p->partition = (int32_t)cli_number(c, "partition", 0, INT32_MAX, -1);
+    p->keeps_partitions = p->partition < 0 && !cli_has(c, "repartition");
     p->limit = cli_number(c, "count", 1, INT64_MAX, 0);
+    p->timeout_ms = (int)cli_number(c, "timeout-ms", 1, 3600000, 30000);
+    int status = parse_format(p);
+    if (status) return status;
+
+    if (p->partition >= 0 && cli_has(c, "repartition"))
+        return cli_wrong_usage("--partition and --repartition cannot be used together");
     if (delimiter && p->format != FORMAT_VALUE)
         return cli_wrong_usage("--key-delimiter works only with --format value");
     if (delimiter) {
@@ -277,70 +346,63 @@ static int parse_options(struct producer *p) {
         if (n < 1) return cli_wrong_usage("-k %s: write characters, \\t, \\n, \\0 or \\xHH", delimiter);
         p->delimiter_len = (size_t)n;
     }
-    int status = parse_headers(p);
+
+    status = parse_headers(&p->sender);
     return status ? status : c->failed;
 }
 
-static int start(struct producer *p) {
-    rd_kafka_conf_t *conf;
-    int status = kafka_conf(p->c, &conf);
-    if (status) return status;
-    rdk()->conf_set_opaque(conf, p);
-    rdk()->conf_set_dr_msg_cb(conf, on_delivery);
-    status = kafka_option(p->c, conf, "compression", "compression.codec", NULL);
-    if (!status) status = kafka_option(p->c, conf, "acks", "acks", NULL);
-    if (!status) status = kafka_default(p->c, conf, "partitioner", "murmur2_random"); /* as in Java */
-    if (!status && cli_has(p->c, "idempotent")) status = kafka_set(conf, "enable.idempotence", "true");
-    if (status) {
-        rdk()->conf_destroy(conf);
-        return status;
-    }
-    p->rk = kafka_create(RD_KAFKA_PRODUCER, conf);
-    return p->rk ? 0 : CLI_FAILED;
+static int find_topic(struct producer *p) {
+    const char *topic = p->sender.topic;
+    p->partitions = kafka_partitions(p->sender.rk, topic, p->timeout_ms, true);
+    if (p->partitions < 0) return CLI_FAILED;
+    if (p->partition < p->partitions) return 0;
+    return cli_fail("topic '%s' has %d partition%s; there is no partition %d", topic, p->partitions,
+                    p->partitions == 1 ? "" : "s", p->partition);
 }
 
-static void summary(struct producer *p) {
+static void print_summary(const struct sender *s) {
     struct json j;
-    if (!p->c->json) return;
     json_init(&j);
     json_open(&j, '{');
-    json_text(&j, "topic", p->topic);
-    json_int(&j, "sent", p->sent);
-    json_int(&j, "failed", p->failed);
-    json_int(&j, "bytes", p->bytes);
-    json_int(&j, "ms", clock_mono_ms() - p->started_ms);
+    json_text(&j, "topic", s->topic);
+    json_int(&j, "sent", s->sent);
+    json_int(&j, "failed", s->failed);
+    json_int(&j, "bytes", s->bytes);
+    json_int(&j, "ms", clock_mono_ms() - s->started_ms);
     json_close(&j, '}');
     json_print(&j);
 }
 
 static int produce(struct cli *c) {
-    struct producer p = {.c = c, .partition = -1, .schemas = record_schemas_create(c)};
+    struct producer p = {
+        .c = c, .schemas = record_schemas_create(c), .sender = {.c = c, .topic = c->args[0]}};
+    struct sender *s = &p.sender;
     produce_record_init(&p.record);
     int status = parse_options(&p);
     if (!status) status = kafka_check(c);
-    if (!status) status = record_schemas_choose(p.schemas, p.topic, true);
-    if (!status) status = record_schemas_choose(p.schemas, p.topic, false);
-    if (!status) status = start(&p);
+    if (!status) status = record_schemas_choose(p.schemas, s->topic, true);
+    if (!status) status = record_schemas_choose(p.schemas, s->topic, false);
+    if (!status) status = sender_start(s);
     if (status) goto out;
-    int timeout = (int)cli_number(c, "timeout-ms", 1, 3600000, 30000);
     kafka_catch_signals();
-    if (kafka_partitions(p.rk, p.topic, timeout, true) < 0) {
-        status = CLI_FAILED;
-        goto out;
-    }
-    progress_init(&p.progress);
-    p.progress.on = p.progress.on && !(c->args_n < 2 && isatty(STDIN_FILENO)); /* it would disturb typing */
-    p.started_ms = clock_mono_ms();
-    if (c->args_n < 2) status = read_file(&p, 0);
-    for (int i = 1; i < c->args_n && !status; i++) status = read_file(&p, i);
-    finish(&p);
-    summary(&p);
-    if (p.timed_out) kafka_check_every(c); /* finds out why */
-    if (p.failed && !status)
-        status = cli_fail("%lld of %lld records were not sent to '%s'", (long long)p.failed,
-                          (long long)p.read, p.topic);
+    if ((status = find_topic(&p))) goto out;
+
+    progress_init(&s->progress);
+    s->progress.on = s->progress.on && !(c->args_n < 2 && isatty(STDIN_FILENO)); /* it would disturb typing */
+    s->started_ms = clock_mono_ms();
+    status = send_files(&p);
+    sender_finish(s);
+
+    if (c->json) print_summary(s);
+    if (s->timed_out) kafka_check_every(c); /* finds out why */
+    if (status && s->sent)
+        cli_fail("stopped after %lld record%s had been sent to '%s'", (long long)s->sent,
+                 s->sent == 1 ? "" : "s", s->topic);
+    if (s->failed && !status)
+        status = cli_fail("%lld of %lld records were not sent to '%s'", (long long)s->failed,
+                          (long long)p.read, s->topic);
 out:
-    if (p.rk) rdk()->destroy(p.rk);
+    sender_free(s);
     produce_record_free(&p.record);
     record_schemas_free(p.schemas);
     free(p.delimiter);
@@ -352,8 +414,14 @@ static const struct cli_option options[] = {
      "what separates key and value in a line (\\t is a tab); a line without it has no key"},
     {0, "key", "TEXT", "the key of records that have none"},
     {'H', "header", "NAME=VALUE", "a header of every record; may be repeated"},
-    {'f', "format", "FORMAT", "what a record is (a line; a line of JSON; a whole file)", "value json whole"},
-    {'p', "partition", "N", "the partition (default: chosen from the key, as in the Java client)"},
+    {'f', "format", "FORMAT", "what a record is (a line; a JSON object; a row of CSV; a whole file)",
+     "value json csv whole"},
+    {0, "encoding", "NAME",
+     "of the input (default: detected); binary leaves all bytes as they are, also CR and gzip",
+     "utf-8 utf-16le utf-16be windows-1252 binary"},
+    {'p', "partition", "N",
+     "the partition of all records (default: a record's own, or else by its key, as in Java)"},
+    {0, "repartition", NULL, "choose partitions by the keys, although the records name theirs"},
     {'z', "compression", "CODEC", "the codec (none)", KAFKA_COMPRESSIONS},
     {'a', "acks", "ACKS", "which acknowledgements to wait for (all)", "0 1 all"},
     {'i', "idempotent", NULL, "an idempotent producer: no duplicates, in order"},
@@ -371,6 +439,9 @@ static const struct cli_example examples[] = {
     {"echo hello | ottla produce greetings", "one record per line"},
     {"ottla produce orders -k : -z zstd orders.txt", "lines like 17:{\"price\":3}; 17 is the key"},
     {"ottla produce orders -f json < dump.jsonl", "what `ottla consume orders -f json` printed"},
+    {"ottla produce smaller -f json --repartition dump.jsonl.gz",
+     "the same, into a topic with other partitions"},
+    {"ottla produce prices -f csv prices.csv", "a sheet with the columns key and value"},
     {"ottla produce orders -s latest orders.jsonl", "lines of JSON, encoded by the schema of orders-value"},
     {"ottla produce pictures -f whole -H type=png *.png", "one record per file"},
     {0},

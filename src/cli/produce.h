@@ -6,7 +6,12 @@
 #include "cli/command.h"
 #include "wire/types.h"
 
-enum { PRODUCE_HEADERS_MAX = 100, PRODUCE_LINE_MAX = 1 << 30 };
+enum { PRODUCE_HEADERS_MAX = 100, PRODUCE_LINE_MAX = 1 << 30, PRODUCE_WHY = 200 };
+/* What produce_parse_json returns for the lines between the records of /api/topics/T/messages. */
+enum { PRODUCE_NO_RECORD = 1 };
+
+#define PRODUCE_CUT                                                                                          \
+    "the console has exported only its beginning, because it is large; use `ottla consume -f json`"
 
 struct produce_header {
     const char *name;
@@ -43,12 +48,19 @@ void produce_record_free(struct produce_record *r);
 /* Parses "key<delimiter>value". Without a delimiter the whole line is the value, and the key is null. */
 void produce_split(struct produce_record *r, const char *line, size_t n, const char *delimiter,
                    size_t delimiter_len);
-/* {"key":…, "value":…, "headers":{…}, "partition":n, "timestamp":ms}; the form that `ottla consume -f json`
- * prints. Other names are ignored. keyBase64 and valueBase64 are for bytes that are not text. headers may
- * also be [[name, value], …]; a header's value may be {"base64":…}. A value that is not a string is sent as
- * JSON. keySchemaId, keyMessage and the same for the value go into key_schema and value_schema. 0 or
- * OE_MALFORMED with `why`. */
-int produce_parse_json(struct produce_record *r, const char *line, size_t n, char why[200]);
+/* {"key":…, "value":…, "headers":{…}, "partition":n, "timestamp":ms}: the form that `ottla consume -f json`
+ * prints and the console exports. Other names are ignored. keyBase64 and valueBase64 are for bytes that are
+ * not text. headers may also be [[name, value], …]; a header's value may be {"base64":…}. A value that is not
+ * a string is sent as JSON. keySchemaId, keyMessage and the same for the value go into key_schema and
+ * value_schema.
+ *
+ * A line of /api/topics/T/messages is read, too: its key and value are {"text":…} or {"base64":…}.
+ *
+ * The line has a NUL after it. 0, PRODUCE_NO_RECORD, or OE_MALFORMED with `why`. */
+int produce_parse_json(struct produce_record *r, const char *line, size_t n, char why[PRODUCE_WHY]);
+/* Completes a record from CSV: decodes the base64 of a key or value whose schema says `is_bytes`, and takes
+ * the headers from their JSON, or none from "". 0, or OE_MALFORMED with `why`. */
+int produce_decode_cells(struct produce_record *r, const char *headers, char why[PRODUCE_WHY]);
 /* Whether this JSON can be a key or value in such a line. Some valid JSON cannot: a name twice, a NUL in a
  * name, half a surrogate pair, a number beyond a double's range. */
 bool produce_can_parse(const char *json, size_t n);

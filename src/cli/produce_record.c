@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/base64.h"
 #include "base/err.h"
@@ -69,13 +70,44 @@ static int take(struct produce_record *r, json_t *v, struct kstr typed, bool bas
     return 0;
 }
 
+/* ---- the form of /api/topics/T/messages ---- */
+
+/* Is it {"text":…} or {"base64":…}, with no other members than that API adds? */
+static bool is_wrapped(const json_t *v) {
+    static const char others[][12] = {"size", "schema", "decoded", "undecoded"};
+    if (!json_is_string(json_object_get(v, "text")) && !json_is_string(json_object_get(v, "base64")))
+        return false;
+
+    size_t known = 1;
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        known += json_object_get(v, others[i]) != NULL;
+    return json_object_size(v) == known;
+}
+
+/* A value of the user's may look wrapped, so the record must show its origin in another way: only that API
+ * has the offset as a string, and headers as objects. */
+static bool is_of_api(const json_t *record) {
+    return json_is_string(json_object_get(record, "offset")) ||
+           json_is_object(json_array_get(json_object_get(record, "headers"), 0));
+}
+
+/* OE_LIMIT: it is only the beginning. */
+static int take_wrapped(struct produce_record *r, json_t *v, const void **bytes, size_t *n, long *at) {
+    json_t *base64 = json_object_get(v, "base64"), *text = json_object_get(v, "text");
+    if (json_number_value(json_object_get(v, "size")) > 0) return OE_LIMIT;
+    return take(r, json_is_string(text) ? text : base64, KSTR_NULL, !json_is_string(text), bytes, n, at);
+}
+
+/* ---- the members of a record ---- */
+
 static int take_header(struct produce_record *r, const char *name, size_t name_len, json_t *v) {
-    json_t *base64 = json_is_object(v) && json_object_size(v) == 1 ? json_object_get(v, "base64") : NULL;
-    if (r->headers_n == PRODUCE_HEADERS_MAX || (!base64 && !json_is_string(v) && !json_is_null(v)))
+    if (r->headers_n == PRODUCE_HEADERS_MAX || (!is_wrapped(v) && !json_is_string(v) && !json_is_null(v)))
         return OE_MALFORMED;
+
     struct produce_header *h = &r->headers[r->headers_n++];
     *h = (struct produce_header){.name = name, .name_len = name_len};
-    return take(r, base64 ? base64 : v, KSTR_NULL, base64 != NULL, &h->value, &h->value_len, &h->at);
+    if (is_wrapped(v)) return take_wrapped(r, v, &h->value, &h->value_len, &h->at);
+    return take(r, v, KSTR_NULL, false, &h->value, &h->value_len, &h->at);
 }
 
 static int take_headers(struct produce_record *r, json_t *headers) {
@@ -89,10 +121,12 @@ static int take_headers(struct produce_record *r, json_t *headers) {
         }
         return err;
     }
-    if (!json_is_array(headers)) return OE_MALFORMED;
+    if (!json_is_array(headers)) return json_is_null(headers) ? 0 : OE_MALFORMED;
     json_array_foreach(headers, i, v) {
-        json_t *key = json_array_get(v, 0), *value = json_array_get(v, 1);
-        if (!json_is_string(key) || !value || json_array_size(v) != 2) return OE_MALFORMED;
+        bool is_pair = json_array_size(v) == 2;
+        json_t *key = is_pair ? json_array_get(v, 0) : json_object_get(v, "name");
+        json_t *value = is_pair ? json_array_get(v, 1) : json_object_get(v, "value");
+        if (!json_is_string(key) || !value) return OE_MALFORMED;
         if (!err) err = take_header(r, json_string_value(key), json_string_length(key), value);
     }
     return err;
@@ -110,6 +144,13 @@ struct places {
     bool has_value;
 };
 
+static void point_into_buffer(struct produce_record *r, const struct places *at) {
+    if (at->key >= 0) r->key = strbuf_str(&r->bytes) + at->key;
+    if (at->value >= 0) r->value = strbuf_str(&r->bytes) + at->value;
+    for (int i = 0; i < r->headers_n; i++)
+        if (r->headers[i].at >= 0) r->headers[i].value = strbuf_str(&r->bytes) + r->headers[i].at;
+}
+
 /* suffix: of the member's name, after "key" or "value". */
 static int take_schema(struct produce_schema *s, const char *suffix, const json_t *v, struct kstr typed) {
     int64_t id;
@@ -125,6 +166,14 @@ static int take_schema(struct produce_schema *s, const char *suffix, const json_
 static int take_field(struct produce_record *r, const char *name, json_t *v, struct kstr typed,
                       struct places *at) {
     int64_t partition;
+    bool is_key = !strcmp(name, "key");
+    if ((is_key || !strcmp(name, "value")) && is_wrapped(v) && is_of_api(r->json)) {
+        at->has_value |= !is_key;
+        (is_key ? &r->key_schema : &r->value_schema)->is_bytes = true;
+        return is_key ? take_wrapped(r, v, &r->key, &r->key_len, &at->key)
+                      : take_wrapped(r, v, &r->value, &r->value_len, &at->value);
+    }
+
     if (!strncmp(name, "key", 3) && take_schema(&r->key_schema, name + 3, v, typed)) return OE_MALFORMED;
     if (!strncmp(name, "value", 5) && take_schema(&r->value_schema, name + 5, v, typed)) return OE_MALFORMED;
     /* Bytes count for more than their decoded form. */
@@ -137,6 +186,8 @@ static int take_field(struct produce_record *r, const char *name, json_t *v, str
         return take(r, v, typed, name[5] != 0, &r->value, &r->value_len, &at->value);
     }
     if (!strcmp(name, "headers")) return take_headers(r, v);
+    if (!strcmp(name, "cut")) return json_is_true(v) ? OE_LIMIT : 0;
+    if (json_is_null(v)) return 0;
     if (!strcmp(name, "timestamp")) return take_number(typed, INT64_MIN, INT64_MAX, &r->timestamp);
     if (strcmp(name, "partition") != 0) return 0;
     if (take_number(typed, -1, INT32_MAX, &partition)) return OE_MALFORMED;
@@ -151,29 +202,71 @@ bool produce_can_parse(const char *json, size_t n) {
     return can;
 }
 
-int produce_parse_json(struct produce_record *r, const char *line, size_t n, char why[200]) {
+/* Tools of Windows write "Key" and "Value". */
+static const char *usual_name(const json_t *record, const char *name) {
+    static const char names[][8] = {"key", "value", "headers"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (!strcasecmp(name, names[i]) && !json_object_get(record, names[i])) return names[i];
+    return name;
+}
+
+static int refuse(char why[PRODUCE_WHY], const char *text) {
+    snprintf(why, PRODUCE_WHY, "%s", text);
+    return OE_MALFORMED;
+}
+
+int produce_parse_json(struct produce_record *r, const char *line, size_t n, char why[PRODUCE_WHY]) {
     json_error_t error;
-    const char *name, *member = memchr(line, '{', n);
-    json_t *v, *top = json_loadb(line, n, LINE_FLAGS, &error);
+    const char *name, *member = line + strspn(line, " \t\r\n");
+    if (*member != '{')
+        return refuse(why, "it must be an object: {\"key\": …, \"value\": …}; for CSV, use -f csv");
+    json_t *v, *top = r->json = json_loadb(line, n, LINE_FLAGS, &error);
+    if (!top) return refuse(why, error.text);
+
     struct places at = {-1, -1, false};
-    r->json = top;
-    if (!top || !json_is_object(top)) {
-        snprintf(why, 200, "%s", top ? "it must be an object: {\"key\": …, \"value\": …}" : error.text);
-        return OE_MALFORMED;
-    }
     member++;
     json_object_foreach(top, name, v) { /* in the order of the line */
-        if (!take_field(r, name, v, json_typed_next(&member), &at)) continue;
-        snprintf(why, 200, "\"%s\" has the wrong type", name);
+        int err = take_field(r, usual_name(top, name), v, json_typed_next(&member), &at);
+        if (err == OE_LIMIT) return refuse(why, PRODUCE_CUT);
+        if (!err) continue;
+        snprintf(why, PRODUCE_WHY, "\"%s\" has the wrong type", name);
         return OE_MALFORMED;
     }
+
     if (!at.has_value) {
-        snprintf(why, 200, "it has no \"value\" and no \"valueBase64\"; \"value\": null makes a tombstone");
-        return OE_MALFORMED;
+        bool is_report = json_is_object(json_object_get(top, "progress")) ||
+                         (json_object_get(top, "end") && json_object_get(top, "seen"));
+        return is_report
+                   ? PRODUCE_NO_RECORD
+                   : refuse(why,
+                            "it has no \"value\" and no \"valueBase64\"; \"value\": null makes a tombstone");
     }
-    if (at.key >= 0) r->key = strbuf_str(&r->bytes) + at.key;
-    if (at.value >= 0) r->value = strbuf_str(&r->bytes) + at.value;
-    for (int i = 0; i < r->headers_n; i++)
-        if (r->headers[i].at >= 0) r->headers[i].value = strbuf_str(&r->bytes) + r->headers[i].at;
+    point_into_buffer(r, &at);
+    return 0;
+}
+
+/* ---- CSV ---- */
+
+static int decode_cell(struct produce_record *r, const void *text, size_t *n, long *at) {
+    *at = (long)r->bytes.len;
+    int err = base64_decode(text, *n, &r->bytes);
+    *n = r->bytes.len - (size_t)*at;
+    return err;
+}
+
+int produce_decode_cells(struct produce_record *r, const char *headers, char why[PRODUCE_WHY]) {
+    struct places at = {-1, -1, true};
+    if ((r->key_schema.is_bytes && decode_cell(r, r->key, &r->key_len, &at.key)) ||
+        (r->value_schema.is_bytes && decode_cell(r, r->value, &r->value_len, &at.value)))
+        return refuse(why, "a cell is not base64, although the column 'encoding' says so");
+
+    if (*headers) {
+        r->json = json_loads(headers, LINE_FLAGS, NULL);
+        int err = r->json ? take_headers(r, r->json) : OE_MALFORMED;
+        if (err)
+            return refuse(why,
+                          err == OE_LIMIT ? PRODUCE_CUT : "the headers must be JSON: {\"name\": \"value\"}");
+    }
+    point_into_buffer(r, &at);
     return 0;
 }

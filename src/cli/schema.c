@@ -211,19 +211,16 @@ static int read_draft(struct schema_link *l, json_t **draft) {
     if (lacks_subject)
         return cli_wrong_usage("%s is a file; write the subject first, as in orders-value %s", subject,
                                subject);
-    if (input_read(path, SCHEMA_TEXT_MAX, &bytes, &len))
+    if (input_read_text(path, SCHEMA_TEXT_MAX, &bytes, &len))
         return errno == EFBIG
                    ? cli_fail("%s is larger than a schema may be: %d MiB", name, SCHEMA_TEXT_MAX >> 20)
                    : cli_fail("%s cannot be read: %s", name, strerror(errno));
     const char *text = (const char *)bytes;
-    size_t mark = input_mark(text, len);
-    const char *fault = len == mark                 ? "is empty"
-                        : input_is_utf16(text, len) ? "is UTF-16; save it as UTF-8"
-                                                    : "is not UTF-8 text";
-    *draft = json_pack("{ss% ss s[]}", "schema", text + mark, len - mark, "schemaType",
-                       schema_type_name(type_of(l->c, path, text + mark)), "references");
+    *draft = json_pack("{ss% ss s[]}", "schema", text, len, "schemaType",
+                       schema_type_name(type_of(l->c, path, text)), "references");
     free(bytes);
-    if (!*draft || len == mark) return cli_fail("%s %s", name, fault);
+    if (!*draft || !len)
+        return cli_fail("%s %s", name, len ? "is not UTF-8 text; save it as UTF-8" : "is empty");
     return read_references(l, json_object_get(*draft, "references"));
 }
 

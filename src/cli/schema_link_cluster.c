@@ -94,6 +94,13 @@ json_t *schema_link_ask_cluster(struct schema_link *l, const struct schema_reque
     struct arena memory;
     arena_init(&memory, SCHEMA_TEXT_MAX);
     json_t *result = l->answer.code ? NULL : answer(l, r, q, &memory);
+
+    /* An id stands for one schema whatever else is lost; any other answer may be wrong. */
+    bool is_sure = result && (q->question == ASK_ID || q->question == ASK_GUID);
+    if (!is_sure && !schema_store_check_whole(l->store, &l->answer)) {
+        json_decref(result);
+        result = NULL;
+    }
     arena_free(&memory);
     registry_release(r);
     return result;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admin/fetch.h"
 #include "api/metadata.h"
 #include "api/share_acknowledge.h"
 #include "api/share_fetch.h"
@@ -221,6 +222,11 @@ static int keep_batch(struct share_consumer *c, const uint8_t *batch, size_t n, 
     return got < 0 ? fail(c, got, "a batch of records cannot be read") : 0;
 }
 
+static int fail_damaged(struct share_consumer *c, int32_t partition, int64_t offset) {
+    snprintf(c->why, sizeof c->why, ADMIN_DAMAGED, c->topic, partition, (long long)offset);
+    return OE_CORRUPT;
+}
+
 static int keep_partition(struct share_consumer *c, const FETCHED *p) {
     int from = c->held_n, err = 0;
     if (p->error_code) {
@@ -240,9 +246,13 @@ static int keep_partition(struct share_consumer *c, const FETCHED *p) {
         h->decisions = arena_calloc(&c->arena, (size_t)(a->last_offset - a->first_offset) + 1, 1);
         if (!h->decisions) return fail(c, OE_NOMEM, "too many records at once");
     }
+    int64_t next = p->acquired_records_n > 0 ? p->acquired_records[0].first_offset : 0;
     for (int32_t at = 0; !err && p->records.len - at >= BATCH_PREFIX;) {
         int64_t size = batch_peek(p->records.p + at, (size_t)(p->records.len - at));
-        if (size <= 0 || size > p->records.len - at) break;
+        if (size > p->records.len - at) break;
+        if (size < 0 || batch_check(p->records.p + at, (size_t)size))
+            return fail_damaged(c, p->partition_index, next);
+        next = batch_last_offset(p->records.p + at) + 1;
         err = keep_batch(c, p->records.p + at, (size_t)size, from, p);
         at += (int32_t)size;
     }

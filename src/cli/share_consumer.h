@@ -56,7 +56,8 @@ struct share_consumer {
 /* Initializes c without sending anything. Borrows client, group and topic. */
 void share_open(struct share_consumer *c, struct client *client, const char *group, const char *topic);
 /* Joins if necessary, and waits up to this long for records: c->records. All decisions about earlier records
- * must be committed before. Returns how many there are, or an error with c->why. */
+ * must be committed before. Returns how many there are, or an error with c->why: OE_CORRUPT for a damaged
+ * batch. */
 int share_poll(struct share_consumer *c, int64_t timeout_ms);
 /* Tells the brokers what was decided since the last call. 0, or an error with c->why; Kafka's errors are in
  * the records. */

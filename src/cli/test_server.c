@@ -108,7 +108,7 @@ static int read_settings(struct test *t, const char *file, const char *const *ov
     size_t len = 0;
     int status = 0;
     strbuf_init(&error, 4096);
-    if (file && input_read(file, PROPERTIES_MAX_BYTES, &text, &len))
+    if (file && input_read_text(file, PROPERTIES_MAX_BYTES, &text, &len))
         status = cli_fail("%s cannot be read: %s", file, strerror(errno));
     else if (file && properties_parse(&p, (char *)text, len, file, &error))
         status = cli_fail("%s", strbuf_str(&error));

@@ -2,25 +2,10 @@
 
 #include <string.h>
 
+#include "base/charset.h"
 #include "base/utf8.h"
 
-bool utf8_is_valid(const void *bytes, size_t n) {
-    static const uint32_t least[] = {0, 0x80, 0x800, 0x10000};
-    const uint8_t *p = bytes, *end = p + n;
-    while (p < end) {
-        uint32_t c = *p++;
-        if (c < 0x80) continue;
-        int more = c >= 0xf0 ? 3 : c >= 0xe0 ? 2 : 1;
-        if (c < 0xc2 || c > 0xf4 || end - p < more) return false;
-        c &= 0x3fu >> more;
-        for (int i = 0; i < more; i++, p++) {
-            if ((*p & 0xc0) != 0x80) return false;
-            c = c << 6 | (*p & 0x3f);
-        }
-        if (c < least[more] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000)) return false;
-    }
-    return true;
-}
+bool utf8_is_valid(const void *bytes, size_t n) { return charset_is_utf8(bytes, n); }
 
 static int hex(char c) {
     return c >= '0' && c <= '9' ? c - '0' : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10 : -1;

@@ -14,7 +14,7 @@ enum { OUTSIDE_MAX_BYTES = 1 << 20 }; /* of a file */
 
 struct config_outside {
     enum outside_kind (*kind)(const char *path);
-    /* A file's bytes with a NUL after them (free them); 0 or a negative error. */
+    /* A file's text, without a byte order mark and with a NUL after it (free it); 0 or a negative error. */
     int (*read)(const char *path, char **text, size_t *n);
     const char *(*environment)(const char *name); /* NULL: not set */
 };

@@ -3,6 +3,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/utf8.h"
 #include "base/secret.h"
@@ -11,7 +12,8 @@
 
 struct reader {
     const char *at, *end, *path;
-    int32_t line; /* of `at` */
+    int32_t line;  /* of `at` */
+    bool has_utf8; /* in the property that is being read */
     struct strbuf *error;
 };
 
@@ -30,6 +32,8 @@ static void skip_to_content(struct reader *r) {
     while (r->at < r->end) {
         if (is_space(*r->at)) {
             r->at++;
+        } else if (charset_utf8_mark(r->at, (size_t)(r->end - r->at))) { /* joined files have several */
+            r->at += 3;
         } else if (is_end_of_line(*r->at)) {
             next_line(r);
         } else if (*r->at == '\\' && r->at + 1 < r->end && is_end_of_line(r->at[1])) {
@@ -86,9 +90,21 @@ static int unicode_escape(struct reader *r, struct strbuf *to) {
     return 0;
 }
 
+/* At a byte that is not ASCII. */
+static void read_beyond_ascii(struct reader *r, struct strbuf *to) {
+    size_t n = utf8_sequence((const uint8_t *)r->at, (size_t)(r->end - r->at));
+    if (!n) {
+        add_utf8(to, (uint8_t)*r->at++); /* ISO-8859-1 */
+        return;
+    }
+    strbuf_add(to, r->at, n);
+    r->at += n;
+    r->has_utf8 = true;
+}
+
 /* After a backslash. */
 static int escape(struct reader *r, struct strbuf *to) {
-    if (r->at == r->end) return 0;
+    if (r->at == r->end || *r->at & 0x80) return 0;
     char c = *r->at;
     if (is_end_of_line(c)) { /* goes on in the next line, whose leading white space does not count */
         next_line(r);
@@ -111,6 +127,10 @@ static int read_part(struct reader *r, bool key, struct strbuf *to) {
         if (c == 0) {
             strbuf_addf(r->error, "%s:%d: a NUL byte", r->path, r->line);
             return OE_MALFORMED;
+        }
+        if (c & 0x80) {
+            read_beyond_ascii(r, to);
+            continue;
         }
         r->at++;
         int err = 0;
@@ -170,14 +190,16 @@ int properties_parse(struct properties *p, const char *text, size_t length, cons
     int32_t cap = 0;
     int err = 0;
     strbuf_init(&part, PROPERTIES_MAX_BYTES * 2);
-    strbuf_reserve(&part, length); /* all of it at once: what grows leaves copies behind */
+    strbuf_reserve(&part, 2 * length); /* all of it at once: what grows leaves copies behind */
     for (skip_to_content(&r); r.at < r.end; skip_to_content(&r)) {
         struct property item = {.line = r.line};
+        r.has_utf8 = false;
         if ((err = read_part(&r, true, &part))) goto out;
         item.name = text_copy_n(&p->arena, strbuf_str(&part), part.len);
         skip_separator(&r);
         if ((err = read_part(&r, false, &part))) goto out;
         item.value = text_copy_n(&p->arena, strbuf_str(&part), part.len);
+        item.has_utf8 = r.has_utf8;
         set(p, &cap, item);
         if (p->n > PROPERTIES_MAX_KEYS) {
             strbuf_addf(error, "%s: more than %d keys", path, PROPERTIES_MAX_KEYS);

@@ -3,11 +3,13 @@
  * Lines are `key=value`, `key: value` or `key value`; white space around the key and before the value is
  * dropped, at the end of the value it stays; a line that ends in an odd number of backslashes continues on
  * the next; # and ! begin comments; \t \n \r \f \uXXXX and backslash-anything are escapes. Of equal keys the
- * last wins. Source: java.util.Properties. One difference: bytes from 0x80 on are taken as they are (UTF-8)
- * where Java reads Latin-1. One owner. */
+ * last wins. Source: java.util.Properties, which reads ISO-8859-1. So does this, with two differences: bytes
+ * that form a character of UTF-8 are that character, and a byte order mark before a line is passed over.
+ * One owner. */
 #ifndef OTTLA_CONFIG_PROPERTIES_H
 #define OTTLA_CONFIG_PROPERTIES_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,6 +22,7 @@ enum { PROPERTIES_MAX_BYTES = 4 << 20, PROPERTIES_MAX_KEYS = 16384 }; /* of a fi
 struct property {
     const char *name, *value; /* UTF-8; value never NULL */
     int32_t line;             /* from 1; where it begins */
+    bool has_utf8;            /* Java reads other characters here */
 };
 
 struct properties {

@@ -171,12 +171,15 @@ def as_new_users_type_and_save_them():
         ottla(*send, stdin='\ufeff{"amount":1}\r\n \r\n{"amount":"2"}\r\n\r\n')
         ottla(*send, "-f", "whole", stdin='\ufeff{\n  "amount": 3\n}\n')
         ottla(*send, "--empty-is-null", stdin="\r\n")
-        ottla.refused("-f whole", *send, stdin='[\r\n{"amount":4}\r\n]')
+        ottla(*send, stdin='[\r\n{"amount":4},\r\n{\r\n"amount":5}]')
+        ottla(*send, stdin='{\n  "amount": 6\n}\n'.encode("utf-16").decode(errors="surrogateescape"))
         ottla.refused("expected a decimal", *send, stdin='{"amount":"n/a"}')
         ottla.refused("double quotes", *send, "--key-schema", "latest", "--key", "abc", stdin='{"amount":5}')
-        for command in (send, ("schema", "register", "s")):
-            ottla.refused("standard input is UTF-16", *command, stdin="{}".encode("utf-16").decode(errors="surrogateescape"))
-        equal([r["value"] for r in ottla.records("t")], [{"amount": 1}, {"amount": 2}, {"amount": 3}, None], "the records")
+        equal([r["value"] and r["value"]["amount"] for r in ottla.records("t")], [1, 2, 3, None, 4, 5, 6], "the records")
+        ottla("schema", "register", "lists-value", stdin='{"type":"array","items":"int"}'.encode("utf-16").decode(errors="surrogateescape"))
+        ottla("produce", "lists", "-s", "latest", stdin="[1,2]\n")
+        ottla.refused("-f whole", "produce", "lists", "-s", "latest", stdin="[\n1,\n2\n]")
+        equal([r["value"] for r in ottla.records("lists")], [[1, 2]], "an array as one value")
 
 
 @own_broker

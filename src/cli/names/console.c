@@ -7,6 +7,8 @@
 #include "base/mem.h"
 #include "base/regex.h"
 #include "cli/client_config.h"
+#include "cli/input.h"
+#include "cli/kafka.h"
 #include "cli/librdkafka_security.h"
 #include "config/properties.h"
 #include "io/clock.h"
@@ -81,6 +83,7 @@ bool console_configure(struct tool_run *r, rd_kafka_conf_t *conf, const char *ol
     if (!path && old_file) path = tool_get(r, old_file);
     if (path) {
         ok = tool_properties(r, path, &p);
+        input_warn_of_utf8(&p);
         for (int32_t i = 0; ok && i < p.n; i++) client_config_set(f, p.items[i].name, p.items[i].value, true);
         properties_free(&p);
     }
@@ -95,13 +98,14 @@ bool console_configure(struct tool_run *r, rd_kafka_conf_t *conf, const char *ol
 
 /* Do the command line or its file set the property? */
 static bool is_given(struct tool_run *r, const char *name) {
-    static const char *const options[] = {"command-property", "producer-property", "producer-props"},
-                             *const files[] = {"command-config", "producer.config"};
+    static const char *const options[] = {"command-property", "producer-property", "producer-props",
+                                          "consumer-property"},
+                             *const files[] = {"command-config", "producer.config", "consumer.config"};
     const char *text;
     bool found = false;
-    for (int i = 0; i < 3; i++)
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         for (int at = 0; (text = tool_next(r, options[i], &at));) found |= value_of(text, name) != NULL;
-    for (int i = 0; i < 2 && !found; i++) {
+    for (size_t i = 0; i < sizeof files / sizeof *files && !found; i++) {
         struct properties p;
         if (!(text = tool_get(r, files[i]))) continue;
         found = tool_properties(r, text, &p) && properties_get(&p, name);
@@ -130,10 +134,14 @@ static bool set_idempotence(struct tool_run *r, rd_kafka_conf_t *conf) {
 
 rd_kafka_t *console_open(struct tool_run *r, rd_kafka_type_t type, rd_kafka_conf_t *conf) {
     char why[300];
-    if (type == RD_KAFKA_PRODUCER && !set_idempotence(r, conf)) {
+    bool ok = type == RD_KAFKA_PRODUCER
+                  ? set_idempotence(r, conf)
+                  : is_given(r, "check.crcs") || console_set(r, conf, "check.crcs", "true"); /* as in Java */
+    if (!ok) {
         rdk()->conf_destroy(conf);
         return NULL;
     }
+    if (type == RD_KAFKA_CONSUMER) kafka_explain_aborts();
     rd_kafka_t *rk = rdk()->new (type, conf, why, sizeof why);
     if (!rk) {
         rdk()->conf_destroy(conf);

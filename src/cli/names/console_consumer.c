@@ -47,7 +47,7 @@ static int64_t timeout_of(const struct tool_run *r) {
     return ms < 0 ? -1 : ms;
 }
 
-/* Returns how many records were read. *ok false: a record cannot be printed; r->why. */
+/* Returns how many records were read. *ok false: a record cannot be read or printed; r->why. */
 static long consume(struct tool_run *r, struct console_topics *t, const struct console_format *f, bool *ok) {
     int64_t most = tool_number(r, "max-messages", -1), timeout = timeout_of(r), last = clock_mono_ms();
     long n = 0;
@@ -57,6 +57,8 @@ static long consume(struct tool_run *r, struct console_topics *t, const struct c
             *ok = print_message(r, f, m) || tool_has(r, "skip-message-on-error");
             n++;
             last = clock_mono_ms();
+        } else if (m && kafka_is_damage(m, r->why, sizeof r->why)) {
+            *ok = false;
         } else if (timeout >= 0 && clock_mono_ms() - last > timeout) {
             fputs("org.apache.kafka.common.errors.TimeoutException\n", stderr);
             if (m) rdk()->message_destroy(m);

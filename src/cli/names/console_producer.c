@@ -4,10 +4,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cli/lines.h"
 #include "cli/names/console.h"
 #include "cli/names/names.h"
+#include "cli/refused_batch.h"
 
-enum { POLL_MS = 100, FLUSH_MS = 1000 };
+enum { POLL_MS = 20, REASON_MS = 5000 };
 
 static const struct console_properties reader_properties = {"reader-property", "property"};
 
@@ -127,42 +129,103 @@ static bool parse(struct tool_run *r, const struct line_reader *v, const char *l
 
 /* ---- sending ---- */
 
-static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaque) {
-    if (m->err)
-        fprintf(stderr, "Error when sending message to topic %s: %s\n", rdk()->topic_name(m->rkt),
-                rdk()->err2str(m->err));
+struct producer {
+    struct tool_run *r;
+    rd_kafka_t *rk;
+    rd_kafka_queue_t *events;
+    int64_t in_flight;
+};
+
+static void tell_failure(const struct producer *p, void *line, const char *why) {
+    fprintf(stderr, "Error when sending message to topic %s: line %ld: %s\n", tool_get(p->r, "topic"),
+            (long)(intptr_t)line, why);
 }
 
-static bool send_line(struct tool_run *r, rd_kafka_t *rk, struct line *m) {
+/* NULL: ottla's own client cannot be made from the tool's file of properties. */
+static struct admin *admin_of(struct tool_run *r) {
+    const char *file = tool_get(r, "command-config") ?: tool_get(r, "producer.config");
+    if (!r->admin.client) tool_connect_with(r, tool_get(r, "bootstrap-server"), file, REASON_MS);
+    return r->admin.client ? &r->admin : NULL;
+}
+
+/* As with Java's producer, the valid records of the batch fail, too. */
+static void tell_refusal(struct producer *p, rd_kafka_event_t *report) {
+    struct refused_batch *b = refused_batch_create(report);
+    bool is_written = refused_batch_explain(b, admin_of(p->r), tool_get(p->r, "topic"));
+
+    for (int32_t i = 0; i < b->n && !is_written; i++)
+        tell_failure(p, b->records[i].opaque,
+                     b->records[i].reason ?: "another record of its batch is invalid");
+    refused_batch_free(b);
+}
+
+/* Takes all events that are there, and waits up to wait_ms for the first. */
+static void take_events(struct producer *p, int wait_ms) {
+    for (rd_kafka_event_t *e; (e = rdk()->queue_poll(p->events, wait_ms)); wait_ms = 0) {
+        size_t n = rdk()->event_type(e) == RD_KAFKA_EVENT_DR ? rdk()->event_message_count(e) : 0;
+        p->in_flight -= (int64_t)n;
+        if (n && refused_for_its_records(rdk()->event_error(e))) tell_refusal(p, e);
+        for (const rd_kafka_message_t *m; n && (m = rdk()->event_message_next(e));)
+            if (m->err) tell_failure(p, m->_private, rdk()->err2str(m->err));
+        rdk()->event_destroy(e);
+    }
+}
+
+static void wait_for_deliveries(struct producer *p) {
+    while (p->in_flight > 0) {
+        rdk()->flush(p->rk, 1); /* ends linger.ms; it takes no events */
+        take_events(p, POLL_MS);
+    }
+}
+
+static bool send_line(struct producer *p, struct line *m, long number) {
     rd_kafka_vu_t v[] = {
-        {.vtype = RD_KAFKA_VTYPE_TOPIC, .u.cstr = tool_get(r, "topic")},
+        {.vtype = RD_KAFKA_VTYPE_TOPIC, .u.cstr = tool_get(p->r, "topic")},
         {.vtype = RD_KAFKA_VTYPE_MSGFLAGS, .u.i = RD_KAFKA_MSG_F_COPY},
         {.vtype = RD_KAFKA_VTYPE_KEY, .u.mem = {(void *)m->key, m->key ? m->key_len : 0}},
         {.vtype = RD_KAFKA_VTYPE_VALUE, .u.mem = {(void *)m->value, m->value ? m->value_len : 0}},
+        {.vtype = RD_KAFKA_VTYPE_OPAQUE, .u.ptr = (void *)(intptr_t)number},
         {.vtype = RD_KAFKA_VTYPE_HEADERS, .u.headers = m->headers}};
-    if (!console_send(r, rk, v, m->headers ? 5 : 4)) return false;
-    while (tool_has(r, "sync") && rdk()->outq_len(rk) > 0) rdk()->poll(rk, POLL_MS);
+
+    for (rd_kafka_error_t *e; (e = rdk()->produceva(p->rk, v, sizeof v / sizeof *v - !m->headers));) {
+        bool is_full = rdk()->error_code(e) == RD_KAFKA_RESP_ERR__QUEUE_FULL;
+        if (!is_full) tool_fail(p->r, "%s", rdk()->error_string(e));
+        rdk()->error_destroy(e);
+        if (!is_full) {
+            if (m->headers) rdk()->headers_destroy(m->headers);
+            return false;
+        }
+        take_events(p, POLL_MS);
+    }
+
+    p->in_flight++;
+    take_events(p, 0);
+    if (tool_has(p->r, "sync")) wait_for_deliveries(p);
     return true;
 }
 
 static bool loop(struct tool_run *r, rd_kafka_t *rk, struct line_reader *v) {
     bool prompt = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO), ok = true;
-    char *line = NULL;
-    size_t cap = 0;
+    struct producer p = {r, rk, rdk()->queue_get_main(rk), 0};
+    struct lines input;
     struct line m;
+    lines_open(&input, "-", &(struct lines_options){.ends_at_any_cr = true});
+
     while (ok) {
         v->line++;
         if (prompt) {
             putchar('>');
             fflush(stdout);
         }
-        ssize_t n = getline(&line, &cap, stdin);
-        if (n < 0) break;
-        while (n > 0 && (line[n - 1] == '\n' || line[n - 1] == '\r')) line[--n] = 0;
-        ok = parse(r, v, line, (size_t)n, &m) && send_line(r, rk, &m);
+        enum read_result result = lines_next(&input);
+        if (result == READ_FAILED) ok = tool_fail(r, "%s: %s", input.name, input.why);
+        if (result) break;
+        ok = parse(r, v, input.text, input.len, &m) && send_line(&p, &m, v->line);
     }
-    free(line);
-    while (rdk()->flush(rk, FLUSH_MS) == RD_KAFKA_RESP_ERR__TIMED_OUT) continue;
+
+    lines_close(&input);
+    wait_for_deliveries(&p);
+    rdk()->queue_destroy(p.events);
     return ok;
 }
 
@@ -174,11 +237,12 @@ static bool configure(struct tool_run *r, rd_kafka_conf_t *conf) {
                                               {"batch-size", "batch.size"},
                                               {"timeout", "linger.ms"}};
     const char *codec = tool_get(r, "compression-codec");
-    rdk()->conf_set_dr_msg_cb(conf, on_delivery);
+    rdk()->conf_set_events(conf, RD_KAFKA_EVENT_DR);
     bool ok = console_set(r, conf, "client.id", "console-producer") &&
               console_set(r, conf, "log_level", "0") &&
               console_set(r, conf, "partitioner", "murmur2_random") && console_set(r, conf, "acks", "all") &&
               console_configure(r, conf, "producer-property", "producer.config") &&
+              console_set(r, conf, "delivery.report.only.error", "false") &&
               console_set(r, conf, "bootstrap.servers", tool_get(r, "bootstrap-server"));
     if (ok && tool_has(r, "compression-codec"))
         ok = console_set(r, conf, "compression.type", codec ? codec : "gzip");

@@ -2,6 +2,7 @@
  * client. Acknowledges each record after printing it. Records beyond --max-messages are released. */
 #include <stdio.h>
 
+#include "base/err.h"
 #include "cli/kafka.h"
 #include "cli/names/console_format.h"
 #include "cli/names/names.h"
@@ -58,7 +59,10 @@ static int64_t consume(struct tool_run *r, const struct console_format *f, struc
         int64_t left = timeout < 0 ? POLL_MS : last + timeout - clock_mono_ms();
         int got = share_poll(c, left < 0 ? 0 : left < POLL_MS ? left : POLL_MS);
         if (got < 0) {
-            fprintf(stderr, "%s\n", c->why);
+            if (got == OE_CORRUPT)
+                *ok = tool_fail(r, "%s", c->why);
+            else
+                fprintf(stderr, "%s\n", c->why);
             break;
         }
         if (got) {

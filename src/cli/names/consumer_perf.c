@@ -60,7 +60,8 @@ static void take(struct perf *p, const rd_kafka_message_t *m, int64_t now) {
     d->last_bytes = d->bytes;
 }
 
-static void consume(struct perf *p, struct console_topics *t) {
+/* false: a batch is damaged; r->why. */
+static bool consume(struct perf *p, struct console_topics *t) {
     int64_t now = clock_wall_ms(), last = now;
     p->read.last_ms = now;
     while (p->read.records < p->o.records && now - last <= p->o.timeout_ms && !kafka_interrupted()) {
@@ -70,9 +71,12 @@ static void consume(struct perf *p, struct console_topics *t) {
             last = now;
             take(p, m, now);
         }
+        bool is_damage = m && kafka_is_damage(m, p->r->why, sizeof p->r->why);
         if (m) rdk()->message_destroy(m);
+        if (is_damage) return false;
     }
     perf_warn(&p->o, p->read.records);
+    return true;
 }
 
 static void print_total(const struct perf *p, int64_t end) {
@@ -135,7 +139,7 @@ static bool run(struct tool_run *r) {
     p.read.start_ms = p.join_start_ms = clock_wall_ms();
     struct console_topics topics;
     ok = console_subscribe(r, &topics, rk, tool_get(r, "topic"), tool_get(r, "include"));
-    if (ok) consume(&p, &topics);
+    if (ok) ok = consume(&p, &topics);
     console_unsubscribe(&topics);
     if (ok && !p.o.details) print_total(&p, clock_wall_ms());
     fflush(stdout);

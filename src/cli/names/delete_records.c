@@ -60,7 +60,7 @@ static bool read_list(struct tool_run *r, struct cut **v, int32_t *n) {
     uint8_t *bytes = NULL;
     size_t len = 0;
     json_error_t error;
-    if (input_read(path, FILE_MAX_BYTES, &bytes, &len)) return tool_fail(r, "%s", path);
+    if (input_read_text(path, FILE_MAX_BYTES, &bytes, &len)) return tool_fail(r, "%s", path);
     json_t *root = json_loadb((char *)bytes, len, 0, &error);
     free(bytes);
     if (!root) return tool_fail(r, "The input string is not a valid JSON");

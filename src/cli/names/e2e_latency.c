@@ -7,6 +7,7 @@
 #include "base/kerr.h"
 #include "base/mem.h"
 #include "base/random.h"
+#include "cli/kafka.h"
 #include "cli/names/console.h"
 #include "cli/names/names.h"
 #include "io/clock.h"
@@ -152,7 +153,8 @@ static bool one(struct latency *l, const char *topic, int64_t *ns) {
     rd_kafka_message_t *m = rdk()->consumer_poll(l->consumer, POLL_MS);
     *ns = clock_mono_ns() - begin;
     if (!m) return tool_fail(l->r, "poll() timed out before finding a result (timeout:[%dms])", POLL_MS);
-    bool ok = m->err ? tool_fail(l->r, "%s", rdk()->message_errstr(m)) : validate(l, m);
+    bool ok = !kafka_is_damage(m, l->r->why, sizeof l->r->why) &&
+              (m->err ? tool_fail(l->r, "%s", rdk()->message_errstr(m)) : validate(l, m));
     rdk()->message_destroy(m);
     return ok;
 }

@@ -139,14 +139,16 @@ static bool read_plan(struct tool_run *r, struct group_view *g) {
     size_t len = 0;
     int at = 0, groups = 0;
     while (tool_next(r, "group", &at)) groups++;
-    if (input_read(path, CSV_MAX_BYTES, &bytes, &len))
+    if (input_read_text(path, CSV_MAX_BYTES, &bytes, &len))
         return tool_fail(r, "java.nio.file.NoSuchFileException: %s", path);
     char *text = arena_strndup(&r->admin.arena, (char *)bytes, len);
     free(bytes);
     if (!text) return tool_fail(r, "%s is too large", path);
-    int columns = groups == 1 && csv_line(text, fields) == FIELDS - 1 ? FIELDS - 1 : FIELDS;
+    int columns =
+        groups == 1 && csv_line(text + strspn(text, ", \t\r\n"), fields) == FIELDS - 1 ? FIELDS - 1 : FIELDS;
     for (const char *line = text; *line; line += strcspn(line, "\n"), line += *line == '\n') {
         int64_t partition, offset;
+        if (strspn(line, ", \t\r") >= strcspn(line, "\n")) continue; /* an empty row */
         if (csv_line(line, fields) != columns ||
             cli_parse_number(fields[columns - 2], 0, INT32_MAX, &partition) ||
             cli_parse_number(fields[columns - 1], INT64_MIN, INT64_MAX, &offset))

@@ -16,7 +16,8 @@ bool plan_file(struct tool_run *r, const char *option, const char *name, json_t 
     uint8_t *bytes = NULL;
     size_t n = 0;
     json_error_t error;
-    if (input_read(path, FILE_MAX_BYTES, &bytes, &n)) return tool_fail(r, "Unable to read file %s", path);
+    if (input_read_text(path, FILE_MAX_BYTES, &bytes, &n))
+        return tool_fail(r, "Unable to read file %s", path);
     *root = json_loadb((char *)bytes, n, 0, &error);
     free(bytes);
     if (!*root) return tool_fail(r, "The input string is not a valid JSON");

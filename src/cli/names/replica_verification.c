@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "admin/fetch.h"
 #include "api/fetch.h"
 #include "base/kerr.h"
 #include "base/regex.h"
@@ -166,7 +167,10 @@ static bool compare_batch(struct verification *v, struct part *p, bool *more) {
     for (int32_t i = 0; i < p->replicas_n; i++) {
         struct replica *one = &p->replicas[i];
         int64_t size = one->left >= BATCH_PREFIX ? batch_peek(one->at, (size_t)one->left) : 0;
-        if (size <= 0 || size > one->left || batch_last_offset(one->at) >= one->watermark) {
+        if (size < 0 || (size && size <= one->left && batch_check(one->at, (size_t)size)))
+            return tool_fail(v->r, ADMIN_DAMAGED " on broker %d", admin_cstr(&v->r->admin, p->topic),
+                             p->partition, (long long)p->offset, one->broker);
+        if (!size || size > one->left || batch_last_offset(one->at) >= one->watermark) {
             *more = false;
             continue;
         }

@@ -148,13 +148,14 @@ static bool to_plan(struct tool_run *r, struct half *h) {
     struct group_view plan = {0};
     uint8_t *bytes = NULL;
     size_t len = 0;
-    if (input_read(path, FILE_MAX, &bytes, &len))
+    if (input_read_text(path, FILE_MAX, &bytes, &len))
         return tool_fail(r, "java.nio.file.NoSuchFileException: %s", path);
     char *text = arena_strndup(&r->admin.arena, (char *)bytes, len);
     free(bytes);
     for (char *line = text; line && *line; line += strcspn(line, "\n"), line += *line == '\n') {
         int topic = 0, partition, end = 0;
         long long offset;
+        if (strspn(line, ", \t\r") >= strcspn(line, "\n")) continue; /* an empty row */
         if (sscanf(line, "%*[^,\n]%n,%d,%lld%n", &topic, &partition, &offset, &end) != 2 || !end)
             return tool_fail(r, "Reset plan CSV file is not following the format `TOPIC,PARTITION,OFFSET`.");
         struct group_partition *p = group_partition(&r->admin, &plan, (struct kstr){line, topic}, partition);

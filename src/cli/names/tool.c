@@ -316,7 +316,7 @@ bool tool_properties(struct tool_run *r, const char *path, struct properties *p)
     size_t len = 0;
     bool ok = true;
     strbuf_init(&error, 64 << 10);
-    int err = input_read(path, PROPERTIES_MAX_BYTES, &text, &len), reason = errno;
+    int err = input_read_text(path, PROPERTIES_MAX_BYTES, &text, &len), reason = errno;
     if (properties_parse(p, err ? "" : (char *)text, err ? 0 : len, path, &error))
         ok = tool_fail(r, "%s", strbuf_str(&error));
     if (err) ok = tool_fail(r, "%s (%s)", path, strerror(reason));
@@ -346,6 +346,7 @@ bool tool_connect_with(struct tool_run *r, const char *bootstrap, const char *pa
     bool ok = true;
     if (path) {
         ok = tool_properties(r, path, &p) && secure(r, &p);
+        input_warn_of_utf8(&p);
         if (ok && !bootstrap && (given = properties_get(&p, "bootstrap.servers")))
             bootstrap = arena_strndup(&r->admin.arena, given, strlen(given));
         properties_free(&p);

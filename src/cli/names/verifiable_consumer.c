@@ -125,22 +125,26 @@ static void commit(struct consumer *c) {
     rdk()->topic_partition_list_destroy(list);
 }
 
-static void consume(struct consumer *c) {
-    while ((c->most < 0 || c->consumed < c->most) && !kafka_interrupted()) {
+/* false: a batch is damaged; r->why. */
+static bool consume(struct consumer *c) {
+    bool is_damage = false;
+    while (!is_damage && (c->most < 0 || c->consumed < c->most) && !kafka_interrupted()) {
         rd_kafka_message_t *m = rdk()->consumer_poll(c->rk, POLL_MS);
         int64_t count = 0;
         c->parts_n = 0;
-        for (; m && count < POLL_RECORDS; m = count < POLL_RECORDS ? rdk()->consumer_poll(c->rk, 0) : NULL) {
+        for (; m; m = count < POLL_RECORDS && !is_damage ? rdk()->consumer_poll(c->rk, 0) : NULL) {
             if (!m->err) {
                 take(c, m);
                 count++;
             }
+            is_damage = kafka_is_damage(m, c->r->why, sizeof c->r->why);
             rdk()->message_destroy(m);
         }
         if (!count) continue;
         put_consumed(c, count);
         if (!tool_has(c->r, "enable-autocommit")) commit(c);
     }
+    return !is_damage;
 }
 
 /* ---- the tool ---- */
@@ -196,7 +200,7 @@ static bool run(struct tool_run *r) {
     struct console_topics topics;
     bool ok = console_subscribe(r, &topics, c->rk, tool_get(r, "topic"), NULL);
     console_unsubscribe(&topics);
-    if (ok) consume(c);
+    if (ok) ok = consume(c);
     bool asked = kafka_interrupted();
     if (asked) verifiable_event("shutdown_requested");
     rdk()->consumer_close(c->rk);

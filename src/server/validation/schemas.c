@@ -134,7 +134,12 @@ static int replay_batch(struct schemas *s, const uint8_t *batch, size_t len) {
 static int16_t replay(struct schemas *s, const uint8_t *at, size_t len) {
     for (int64_t size; (size = batch_peek(at, len)) && size <= (int64_t)len;
          at += size, len -= (size_t)size) {
-        if (size < 0 || batch_check(at, (size_t)size)) return KERR_CORRUPT_MESSAGE;
+        if (size < 0 || batch_check(at, (size_t)size)) {
+            LOG_LIMITED(LOG_ERROR, "validation",
+                        "topic '" SCHEMAS_TOPIC "', partition 0: the batch at offset %lld is damaged",
+                        (long long)s->next);
+            return KERR_CORRUPT_MESSAGE;
+        }
         bool is_marker = batch_magic(at) == 2 && batch_is_control(at);
         if (!is_marker && replay_batch(s, at, (size_t)size)) return KERR_CORRUPT_MESSAGE;
         if (batch_last_offset(at) >= s->next) s->next = batch_last_offset(at) + 1;

@@ -6,6 +6,7 @@
 #include "api/describe_cluster.h"
 #include "api/produce.h"
 #include "base/kerr.h"
+#include "base/log.h"
 #include "io/clock.h"
 
 enum {
@@ -86,6 +87,9 @@ static int16_t fetch_all(struct store *s, struct admin_fetch *f) {
     for (int64_t end = INT64_MAX; f->from < end; f->from = f->next) {
         int16_t code = admin_fetch(s->admin, f);
         if (code || to->is_full) return code ? code : KERR_MESSAGE_TOO_LARGE;
+        if (f->unreadable)
+            LOG_LIMITED(LOG_ERROR, "alerts", ADMIN_DAMAGED ", and is left out", ALERTS_TOPIC, 0,
+                        (long long)f->damaged_offset);
         if (f->throttled && f->next == f->from) return KERR_THROTTLING_QUOTA_EXCEEDED;
         if (end == INT64_MAX) end = f->last_stable;
         if (f->next == f->from) break;

@@ -20,6 +20,7 @@
 
 #include "admin/search.h"
 #include "base/base64.h"
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/kerr.h"
 #include "base/mem.h"
@@ -47,21 +48,6 @@ struct messages {
 };
 
 /* ---- a line ---- */
-
-static bool is_utf8(const uint8_t *s, int32_t n) {
-    for (int32_t i = 0; i < n;) {
-        int more = s[i] < 0x80                   ? 0
-                   : s[i] >= 0xc2 && s[i] < 0xe0 ? 1
-                   : (s[i] & 0xf0) == 0xe0       ? 2
-                   : s[i] >= 0xf0 && s[i] < 0xf5 ? 3
-                                                 : -1;
-        if (more < 0 || i + more >= n + (more == 0)) return false;
-        for (int k = 1; k <= more; k++)
-            if ((s[i + k] & 0xc0) != 0x80) return false;
-        i += more + 1;
-    }
-    return true;
-}
 
 static void add_message(struct json *j, const struct decoded *d) {
     struct strbuf name;
@@ -98,7 +84,7 @@ static void add_bytes(struct json *j, const char *name, const uint8_t *bytes, in
     }
     json_key(j, name);
     json_open(j, '{');
-    if (is_utf8(bytes, n)) {
+    if (charset_is_utf8(bytes, (size_t)n)) {
         while (shown < n && (bytes[shown] & 0xc0) == 0x80) shown--;
         json_str(j, "text", (struct kstr){(const char *)bytes, shown});
     } else {
@@ -194,6 +180,16 @@ static void add_index(struct json *j, const struct messages *m, const struct sea
         json_text(j, "index", r->not_offered ? "none" : r->scanned ? "incomplete" : "used");
 }
 
+/* The first damaged batch. A live search has no end, so its progress tells, too. */
+static void add_damage(struct json *j, const struct search_report *r) {
+    if (!r->unreadable) return;
+    json_key(j, "damaged_at");
+    json_open(j, '{');
+    json_int(j, "partition", r->damaged_partition);
+    add_offset(j, "offset", r->damaged_offset);
+    json_close(j, '}');
+}
+
 static void add_progress(struct json *j, const struct messages *m) {
     struct search_report r = search_report(m->search);
     json_open(j, '{');
@@ -202,6 +198,7 @@ static void add_progress(struct json *j, const struct messages *m) {
     json_int(j, "seen", r.seen);
     json_int(j, "left", r.left);
     add_index(j, m, &r);
+    add_damage(j, &r);
     json_close(j, '}');
     end_line(j);
 }
@@ -220,6 +217,7 @@ static void add_end(struct json *j, const struct messages *m, enum search_state 
     json_int(j, "seen", r.seen);
     add_index(j, m, &r);
     if (r.unreadable) json_bool(j, "damaged", true);
+    add_damage(j, &r);
     if (missing >= 0) {
         json_key(j, "missing");
         json_open(j, '[');

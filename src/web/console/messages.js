@@ -65,6 +65,9 @@ function absolute(at) {
 /** Why a search by key reads so much. */
 const SLOW = { none: "this broker has no key index", incomplete: "the key index is being built" };
 
+/** The warning for a line of progress, or the last line, that tells of a damaged batch. */
+const damage = (topic, { damaged_at: at }) => at && h("p", { class: "note error" }, `The batch at offset ${at.offset} of ${topic}, partition ${at.partition}, is damaged. What cannot be read is left out.`);
+
 /** What the records of a key do not show: `end` is the last line of the answer. */
 function verdict(q, found, end) {
   const inOrder = q.from === "end" && (q.newest || end.index === "used") && !end.missing && !end.damaged && !(q.partition || q.find || q.value || q.header || q.where);
@@ -132,12 +135,13 @@ export async function messages(topic, query, left, again) {
     let total = 0;
     const say = (text) => (state.textContent = text);
     const progress = (p) => {
+      if (p.damaged_at && !notes.firstChild) notes.append(damage(topic, p));
       total = Math.max(total, p.left + p.seen);
       Object.assign(meter, { hidden: live || !p.left, max: total, value: total - p.left });
       say(`${count(found.length, "record")}; ${number(p.seen)} read${p.left ? `, at most ${number(p.left)} left` : ""}${SLOW[p.index] ? `: ${SLOW[p.index]}` : ""}`);
     };
     const end = (l) => {
-      notes.replaceChildren(...verdict(q, found, l));
+      notes.replaceChildren(...[damage(topic, l), ...verdict(q, found, l)].filter(Boolean));
       const why = l.end === "all" || l.end === "limit" ? "" : `: ${l.end}`;
       const missing = l.missing ? `; partitions without a leader were left out: ${l.missing.join(", ")}` : "";
       const more = !live && found.length > SHOWN ? `; the first ${number(SHOWN)} are shown, an export has all` : "";

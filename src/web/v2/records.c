@@ -133,11 +133,14 @@ static bool read_partition(struct poll *p, struct position *at,
     p->fetch = (struct admin_fetch){.from = at->taken, .to = INT64_MAX, .each = add_record, .ctx = p};
     admin_fetch_read(&p->fetch, data);
     int64_t next = p->fetch.next < p->fetch.to ? p->fetch.next : p->fetch.to;
-    if (p->fetch.unreadable) {
+    if (p->fetch.unreadable && !p->is_full) {
         open_record(p);
         json_nil(&p->q->json, "key");
         json_nil(&p->q->json, "value");
-        close_record(p, next - 1, "a damaged batch of records up to this offset was left out");
+        close_record(p, next - 1,
+                     arena_printf(&p->q->admin.arena, ADMIN_DAMAGED ", and was left out",
+                                  admin_cstr(&p->q->admin, at->topic), at->partition,
+                                  (long long)p->fetch.damaged_offset));
     }
     if (next <= at->taken) return false;
     at->taken = next;

@@ -1,0 +1,68 @@
+"""The same records in files as people save them, for `ottla produce` and the console's import, which must agree."""
+import gzip
+import json
+
+RECORDS = [("a", "Zürich €"), ("b", 'x;y,"z"'), ("c", None), (None, "two\nlines"), ("e", "=1+1")]
+
+
+def csv(separator=",", header=("key", "value"), before="", more="", end="\r\n"):
+    """before: lines above the header. more: follows each record in its line."""
+    def cell(text):
+        if text is None:
+            return ""
+        return '"' + text.replace('"', '""') + '"' if set(text) & set(',;"\n') else text.replace("=", "'=")
+
+    rows = [separator.join(map(cell, record)) + more for record in RECORDS]
+    return before + end.join([separator.join(header), *rows]) + end
+
+
+CSV_FILES = {name: data if isinstance(data, bytes) else data.encode() for name, data in {
+    "plain": csv(end="\n"),
+    "capitals": csv(header=("Key", "VALUE")),
+    "semicolons": csv(";").encode("utf-8-sig"),
+    "excel-unicode": csv("\t").encode("utf-16"),
+    "sep": csv("|", before="sep=|\r\n"),
+    "title": csv(";", before='Prices of the 5" disks;\r\n;\r\n'),
+    "empty-rows": csv().replace("\r\n", "\r\n,\r\n\r\n"),
+    "spaces": csv(", "),
+    "empty-columns": csv(header=("key", "value", "", ""), more=",,"),
+    "other-column": csv(header=("key", "value", "Comment"), more=",fine"),
+    "joined": csv().replace("\r\nc,", "\r\nkey,value\r\nc,"),
+    "cp1252": csv(";").encode("cp1252"),
+    "packed": gzip.compress(csv().encode()),
+}.items()}
+
+OBJECTS = [{"key": key, "value": value} for key, value in RECORDS]
+LINES = "".join(json.dumps(x, ensure_ascii=False) + "\r\n" for x in OBJECTS)
+# As /api/topics/T/messages gives them, and as a console of version 0.1.0 exports them.
+OF_API = [json.dumps({"partition": 0, "offset": str(i), "key": key and {"text": key}, "value": value and {"text": value}, "headers": []})
+          for i, (key, value) in enumerate(RECORDS)]
+
+JSON_FILES = {name: data if isinstance(data, bytes) else data.encode() for name, data in {
+    "lines": LINES,
+    "array": json.dumps(OBJECTS),
+    "indented-array": json.dumps(OBJECTS, indent=2),
+    "jq": "\n".join(json.dumps(x, indent=2) for x in OBJECTS),
+    "powershell": json.dumps([{"Key": key, "Value": value} for key, value in RECORDS], indent=4).replace("\n", "\r\n").encode("utf-16"),
+    "cp1252": LINES.encode("cp1252"),
+    "packed": gzip.compress(LINES.encode("utf-8-sig")),
+    "old-export": "[\n" + ",\n".join(OF_API) + "\n]\n",
+    "api": "\n".join(['{"progress":{"seen":0,"left":5}}', *OF_API, '{"end":"all","seen":5}']),
+}.items()}
+
+# Format, bytes, and words that both say. Nothing of these is written.
+REFUSED_FILES = [
+    ("csv", b"a,1\nb,value\nc,3\n", "no header with a column"),
+    ("csv", b"key,value,Value\na,1,2\n", "twice"),
+    ("csv", b'key,value\na,1\nb,"2\nc,3\n', "line 3: a quote is not closed"),
+    ("csv", b"key,value\na\n", "line 2: it has 1 cell, and the header 2"),
+    ("csv", b"key,value\na,1,5\n", "line 2: it has 3 cells"),
+    ("csv", b"value,encoding\nabc,value=cut\n", "large"),
+    ("csv", b"value\n\xc3\xa4\n\xe4\n", "save all of it as UTF-8"),
+    ("csv", b"PK\3\4" + bytes(40), "save the sheet as CSV"),
+    ("json", b'[{"value":1},\n{"value":2}', "ends within"),
+    ("json", b'{"value":"ab","cut":true}', "large"),
+    ("json", b'{"offset":"1","value":{"text":"ab","size":9},"headers":[]}', "large"),
+    ("json", gzip.compress(LINES.encode())[:-9], "ends too early"),
+    ("json", LINES.encode("utf-16")[:-1], "not valid UTF-16LE"),
+]
