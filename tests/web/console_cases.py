@@ -52,6 +52,13 @@ def retention():
 
 
 @case(seconds=170, needs=("browser",))
+def own_topics_are_guarded():
+    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+        run([ottla_binary(), "topic", "create", "orders", "_schemas", "-c", "cleanup.policy=compact", "-b", broker.bootstrap])
+        door.browse("console", "internal")
+
+
+@case(seconds=170, needs=("browser",))
 def sent_again():
     with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
         door.v3("topics", "POST", {"topic_name": "bytes", "partitions_count": 1})

@@ -4,6 +4,7 @@
 #include "admin/retention.h"
 #include "admin/units.h"
 #include "web/route.h"
+#include "base/own_topics.h"
 
 static void add_warning(struct json *j, const char *warning) {
     if (warning) json_text(j, NULL, warning);
@@ -49,6 +50,9 @@ void api_preview_configs(struct web_request *q) {
         add_warning(j, units_doubt(&q->admin.arena, changes[i].name, changes[i].value));
         changes[i].value = units_resolve(&q->admin.arena, changes[i].name, changes[i].value);
     }
+    if (topic_is_own(topic.s, topic.len))
+        add_warning(j, arena_printf(&q->admin.arena, "%s is an internal topic, and holds %s", topic.s,
+                                    internal_topic_holds(topic.s, topic.len)));
     if (topic.len >= 0)
         add_warning(j, retention_preview(&q->admin, CONFIG_TOPIC, topic.s, changes, n));
     else if (broker.len >= 0)

@@ -59,7 +59,8 @@ export async function configuration(resource, own, left) {
       const configs = c.is_sensitive ? [typed] : await guard.check({ ...owner, configs: [typed] });
       if (!configs) return false;
       const { value } = configs[0], words = inUnits(c.name, value);
-      await ask(`${path}/${url(c.name)}`, reset ? "DELETE" : "PUT", reset ? undefined : { value });
+      const force = owner.topic && !c.is_sensitive ? "?force=true" : ""; // the preview has warned if the topic is one of ottla's own
+      await ask(`${path}/${url(c.name)}${force}`, reset ? "DELETE" : "PUT", reset ? undefined : { value });
       changed(reset ? `${c.name} is back to its default` : c.is_sensitive ? `${c.name} is set`
         : `${c.name} is now ${value}${words ? ` (${words})` : ""}; it was ${c.value ?? "not set"}`);
     });

@@ -6,7 +6,7 @@ import { messages } from "./messages.js";
 import { moveOne } from "./moves.js";
 import { produce, sendAgain } from "./produce.js";
 import { acls } from "./security.js";
-import { create, remove } from "./topics.js";
+import { INTERNAL, create, remove } from "./topics.js";
 import { ask, attempt, bytes, count, dialog, field, h, number, redraw, refusal, table, tabs, url, v3 } from "./ui.js";
 import { why } from "./why.js";
 
@@ -65,15 +65,17 @@ const parts = [
 export async function topic([name, part], query, left) {
   const [title, , content] = parts.find((p) => p[1] === part) ?? parts[0];
   const about = h("small");
-  let like;
+  let like, internal;
   await live(left, async () => {
     const one = await ask(await v3(`topics/${url(name)}`));
+    internal = one.is_internal;
     like = { name, partitions: one.partitions_count, replicas: one.replication_factor };
     redraw(about, `${count(like.partitions, "partition")}, ${count(like.replicas, "replica")}`);
   }, 30000);
   return h("section", {}, h("div", { class: "bar" }, h("h1", {}, name, " ", about),
     h("button", { onclick: () => attempt(() => create(like)) }, "Clone"),
-    h("button", { class: "danger", onclick: () => remove([name], () => (location.hash = "#/topics")) }, "Delete")),
+    h("button", { class: "danger", onclick: () => remove([name], () => (location.hash = "#/topics"), internal) }, "Delete")),
+    internal && h("p", { class: "note" }, INTERNAL),
     tabs(parts.map(([text, at]) => [text, `#/topics/${url(name)}/${at}`]), title),
     await content(name, query, left).catch(refusal));
 }

@@ -3,6 +3,8 @@ import { retentionGuard } from "./configuration.js";
 import { changed, live } from "./live.js";
 import { ask, attempt, bytes, count, dialog, field, h, note, number, redraw, remember, search, table, tick, url, v3 } from "./ui.js";
 
+export const INTERNAL = "This is an internal topic: the cluster keeps its own state in it, such as schemas, alerts or committed offsets.";
+
 /** Records a second, from the growth of the end offsets. measure() gives them by topic, the first time null. */
 export function meterOfRates() {
   let before = null, rates = null, tries = 0;
@@ -57,12 +59,13 @@ export async function create(like) {
   });
 }
 
-/** Asks whether to delete these topics; gone(name) is called for each that was. One that is refused does not stop the others. */
-export function remove(names, gone) {
+/** Asks whether to delete these topics; gone(name) is called for each that was. One that is refused does not stop the others. internal: it is one internal topic. */
+export function remove(names, gone, internal = false) {
   const what = names.length > 1 ? count(names.length, "topic") : names[0];
   const word = names.length > 1 ? "delete" : names[0];
   let rest = names;
   dialog(`Delete ${what}?`, "Delete for good", [
+    internal && h("p", { class: "note error" }, INTERNAL, " Deleting it breaks what depends on it, for all users of the cluster."),
     h("p", {}, "All records are lost. If the cluster creates topics automatically, a producer may create an empty one again."),
     names.length > 1 ? h("pre", { tabindex: "0" }, names.join("\n")) : null,
     field(`Type ${word} to go on`, { name: "sure", required: true, autocomplete: "off" }),
@@ -73,7 +76,7 @@ export function remove(names, gone) {
     for (const name of rest) {
       if (!form.isConnected) break; // the reader has cancelled
       try {
-        await ask(await v3(`topics/${url(name)}`), "DELETE");
+        await ask(await v3(`topics/${url(name)}${internal ? "?force=true" : ""}`), "DELETE");
         deleted++;
         gone(name);
       } catch (e) {
@@ -89,8 +92,10 @@ export function remove(names, gone) {
 export async function topics(query, left) {
   const chosen = new Set();
   let all = [], fit = [], rates = null;
+  // An internal topic is deleted only on its own page, never along with others.
+  const ordinary = (some) => some.filter((t) => !t.internal);
   const choose = (some, yes) => {
-    for (const t of some) chosen[yes ? "add" : "delete"](t.name);
+    for (const t of ordinary(some)) chosen[yes ? "add" : "delete"](t.name);
     draw();
   };
   const gone = h("button", { class: "danger", onclick: () => remove([...chosen], (name) => chosen.delete(name)) });
@@ -102,8 +107,8 @@ export async function topics(query, left) {
   } });
   const state = (t) => (t.leaderless ? h("span", { class: "tag bad" }, "no leader") : t.behind ? h("span", { class: "tag warn" }, "under-replicated") : null);
   const list = table("Topics", [
-    { head: every, class: "fit", cell: (t) => h("input", { type: "checkbox", "aria-label": `choose ${t.name}`, checked: chosen.has(t.name), onchange: (e) => choose([t], e.target.checked) }) },
-    { name: "Topic", class: "name", sort: (t) => t.name, cell: (t) => [h("a", { href: `#/topics/${url(t.name)}` }, t.name), state(t)] },
+    { head: every, class: "fit", cell: (t) => !t.internal && h("input", { type: "checkbox", "aria-label": `choose ${t.name}`, checked: chosen.has(t.name), onchange: (e) => choose([t], e.target.checked) }) },
+    { name: "Topic", class: "name", sort: (t) => t.name, cell: (t) => [h("a", { href: `#/topics/${url(t.name)}` }, t.name), t.internal && h("span", { class: "tag" }, "internal"), state(t)] },
     { name: "Partitions", number: true, class: "wide", sort: (t) => t.partitions, cell: (t) => number(t.partitions) },
     { name: "Replicas", number: true, class: "wide", sort: (t) => t.replicas, cell: (t) => number(t.replicas) },
     { name: "Records/s", number: true, sort: (t) => rates?.get(t.name) ?? -1, cell: (t) => rate(rates?.get(t.name)) },
@@ -117,7 +122,7 @@ export async function topics(query, left) {
     redraw(total, count(fit.length, "topic"));
     redraw(gone, `Delete ${count(chosen.size, "topic")}`);
     gone.hidden = !chosen.size;
-    every.checked = fit.length > 0 && fit.every((t) => chosen.has(t.name));
+    every.checked = ordinary(fit).length > 0 && ordinary(fit).every((t) => chosen.has(t.name));
     list.update(fit);
   }
 

@@ -53,6 +53,35 @@ const stories = {
     await page.getByText(/retention.ms is now 37800000 .*it was/).waitFor();
   },
 
+  /** "Choose all, Delete" spares ottla's own topics. On its own page one can be changed and deleted, after a warning. */
+  async internal(page) {
+    const button = (name) => page.getByRole("button", { name, exact: true }).click();
+    const confirm = async (word) => {
+      await page.getByLabel(`Type ${word} to go on`).fill(word);
+      await button("Delete for good");
+      await page.getByText(`Deleted ${word}`).waitFor();
+    };
+    await go(page, "#/topics?internal=1", "Topics");
+    await page.getByRole("row").filter({ hasText: "_schemas" }).getByText("internal", { exact: true }).waitFor();
+    await page.getByLabel("choose all that match").check();
+    await button("Delete 1 topic");
+    await confirm("orders");
+
+    await go(page, "#/topics/_schemas/configuration?q=max.message.bytes", "_schemas");
+    await button("change max.message.bytes");
+    await page.getByLabel("Value", { exact: true }).fill("4m");
+    await button("Set");
+    await page.getByText("holds all schemas").waitFor();
+    await page.getByLabel("I mean it").check();
+    await button("Set");
+    await page.getByText("max.message.bytes is now 4194304").waitFor();
+
+    await button("Delete");
+    await page.getByText("Deleting it breaks what depends on it").waitFor();
+    await judge(page, "the deletion of an internal topic");
+    await confirm("_schemas");
+  },
+
   /** A record that is no text, and one with the line ends of another system, arrive again as they were. */
   async resend(page) {
     await go(page, "#/topics/bytes/messages?from=start", "bytes");
