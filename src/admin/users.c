@@ -14,13 +14,13 @@
 
 enum { SALT_BYTES = 24, HASH_BYTES_MAX = 64, CONFIG_TIMEOUT_MS = 3000 };
 
-const char *user_mechanism(int8_t code) {
+const char *user_mechanism(int code) {
     if (code == USER_SHA_256) return "SCRAM-SHA-256";
     return code == USER_SHA_512 ? "SCRAM-SHA-512" : NULL;
 }
 
-int8_t user_mechanism_parse(const char *name) {
-    for (int8_t code = USER_SHA_256; code <= USER_SHA_512; code++)
+int user_mechanism_parse(const char *name) {
+    for (int code = USER_SHA_256; code <= USER_SHA_512; code++)
         if (!strcmp(name, user_mechanism(code))) return code;
     return 0;
 }
@@ -66,7 +66,7 @@ int user_mechanisms_offered(struct admin *a) {
     for (int32_t i = 0; i < answer.results->configs_n; i++) {
         if (!lists_mechanisms(admin_cstr(a, answer.results->configs[i].name))) continue;
         const char *list = admin_cstr(a, answer.results->configs[i].value);
-        for (int8_t code = USER_SHA_256; code <= USER_SHA_512; code++)
+        for (int code = USER_SHA_256; code <= USER_SHA_512; code++)
             if (strstr(list, user_mechanism(code))) offered |= code;
     }
     return offered;
@@ -124,7 +124,7 @@ static int alter(struct admin *a, struct kstr user,
     return admin_reject(a, admin_cstr(a, user), code, answer.results->error_message);
 }
 
-static int set_credential(struct admin *a, struct kstr user, const char *password, int8_t mechanism,
+static int set_credential(struct admin *a, struct kstr user, const char *password, int mechanism,
                           int iterations) {
     const EVP_MD *hash = mechanism == USER_SHA_256 ? EVP_sha256() : EVP_sha512();
     int hash_bytes = EVP_MD_get_size(hash);
@@ -135,7 +135,7 @@ static int set_credential(struct admin *a, struct kstr user, const char *passwor
         return admin_fail(a, "the password cannot be hashed");
 
     struct alter_user_scram_credentials_request_scram_credential_upsertion upsertion = {
-        user, mechanism, iterations, {salt, SALT_BYTES}, {salted, hash_bytes}};
+        user, (int8_t)mechanism, iterations, {salt, SALT_BYTES}, {salted, hash_bytes}};
     struct alter_user_scram_credentials_request request = {.upsertions = &upsertion, .upsertions_n = 1};
     int status = alter(a, user, &request, NULL);
     explicit_bzero(salted, sizeof salted);
@@ -145,7 +145,7 @@ static int set_credential(struct admin *a, struct kstr user, const char *passwor
 int user_set_password(struct admin *a, struct kstr user, const char *password, int mechanisms,
                       int iterations) {
     int status = 0;
-    for (int8_t code = USER_SHA_256; code <= USER_SHA_512 && !status; code++)
+    for (int code = USER_SHA_256; code <= USER_SHA_512 && !status; code++)
         if (mechanisms & code) status = set_credential(a, user, password, code, iterations);
     return status;
 }
@@ -154,9 +154,9 @@ int user_set_password(struct admin *a, struct kstr user, const char *password, i
 int user_delete_credentials(struct admin *a, struct kstr user, int mechanisms) {
     bool deleted_any = false;
 
-    for (int8_t code = USER_SHA_256; code <= USER_SHA_512; code++) {
+    for (int code = USER_SHA_256; code <= USER_SHA_512; code++) {
         if (!(mechanisms & code)) continue;
-        struct alter_user_scram_credentials_request_scram_credential_deletion deletion = {user, code};
+        struct alter_user_scram_credentials_request_scram_credential_deletion deletion = {user, (int8_t)code};
         struct alter_user_scram_credentials_request request = {.deletions = &deletion, .deletions_n = 1};
         bool found = false;
         int status = alter(a, user, &request, &found);

@@ -12,9 +12,9 @@ enum { USER_ITERATIONS_MIN = 4096, USER_ITERATIONS_MAX = 16384 };
 enum { USER_SHA_256 = 1, USER_SHA_512 = 2, USER_ALL_MECHANISMS = USER_SHA_256 | USER_SHA_512 };
 
 /* "SCRAM-SHA-256"; NULL: there is no such mechanism. */
-const char *user_mechanism(int8_t code);
+const char *user_mechanism(int code);
 /* 0: there is none of that name. */
-int8_t user_mechanism_parse(const char *name);
+int user_mechanism_parse(const char *name);
 
 /* The mechanisms that a broker's listeners offer. -1: no broker shows its configuration to this client. */
 int user_mechanisms_offered(struct admin *a);

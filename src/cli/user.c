@@ -14,7 +14,7 @@
 #include "cli/output.h"
 
 /* *m 0: --mechanism was not given. */
-static int parse_mechanism(const struct cli *c, int8_t *m) {
+static int parse_mechanism(const struct cli *c, int *m) {
     const char *name = cli_get(c, "mechanism");
     *m = name ? user_mechanism_parse(name) : 0;
     return *m || !name ? 0
@@ -84,12 +84,12 @@ static void print_changed(const struct cli *c) {
 }
 
 /* The mechanism besides `named` for which the user has a credential; NULL: none. */
-static const char *other_mechanism(struct admin *a, const char *user, int8_t named) {
-    return user_mechanism((int8_t)(user_mechanisms_held(a, kstr_of(user)) & ~named));
+static const char *other_mechanism(struct admin *a, const char *user, int named) {
+    return user_mechanism(user_mechanisms_held(a, kstr_of(user)) & ~named);
 }
 
 /* A single mechanism is what a migration needs, and otherwise often a mistake. */
-static void warn_of_single_mechanism(struct admin *a, const char *user, int8_t named) {
+static void warn_of_single_mechanism(struct admin *a, const char *user, int named) {
     int offered = user_mechanisms_offered(a);
     const char *other = other_mechanism(a, user, named);
 
@@ -103,7 +103,7 @@ static int user_add(struct cli *c) {
     struct admin a;
     char password[INPUT_SECRET_MAX];
     const char *user = c->args[0], *path = cli_get(c, "password-file");
-    int8_t named;
+    int named;
     int iterations =
         (int)cli_number(c, "iterations", USER_ITERATIONS_MIN, USER_ITERATIONS_MAX, USER_ITERATIONS_MIN);
     int status = c->failed ? c->failed : parse_mechanism(c, &named);
@@ -128,7 +128,7 @@ static int user_add(struct cli *c) {
     return status;
 }
 
-static void warn_of_other_logins(struct admin *a, const char *user, int8_t named) {
+static void warn_of_other_logins(struct admin *a, const char *user, int named) {
     const char *other = named ? other_mechanism(a, user, named) : NULL;
     int32_t tokens = user_count_tokens(a, kstr_of(user));
     char count[COUNT_TEXT];
@@ -141,7 +141,7 @@ static void warn_of_other_logins(struct admin *a, const char *user, int8_t named
 
 static int user_delete(struct cli *c) {
     struct admin a;
-    int8_t named;
+    int named;
     int status = parse_mechanism(c, &named);
     if (status) return status;
 

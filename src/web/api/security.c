@@ -73,7 +73,7 @@ void api_delete_user(struct web_request *q) {
 }
 
 void api_delete_credential(struct web_request *q) {
-    int8_t mechanism = user_mechanism_parse(q->args[1].s);
+    int mechanism = user_mechanism_parse(q->args[1].s);
     if (!mechanism)
         web_refuse(q, 404, 0, "there is no mechanism %s", q->args[1].s);
     else if (!user_delete_credentials(&q->admin, q->args[0], mechanism))
