@@ -273,18 +273,19 @@ static void advise_first_format(const struct config_node *c, struct strbuf *b) {
     if (is_alone || seems_alone)
         strbuf_addf(b, "For a new cluster: `ottla storage format %s-t $(ottla storage random-uuid)%s`",
                     c->origin, is_static ? "" : " --standalone");
-    if (is_alone) return;
+    if (seems_alone) strbuf_adds(b, ". To join a cluster instead, use its id and --no-initial-controllers");
+    if (is_alone || seems_alone) return;
 
     strbuf_addf(
         b,
-        "%sTo join a cluster: `ottla storage format %s-t CLUSTER_ID%s`, with the id of the other nodes "
-        "(`ottla cluster describe` shows it)",
-        seems_alone ? ". " : "", c->origin, is_static ? "" : " --no-initial-controllers");
+        "To join the cluster: `ottla storage format %s-t CLUSTER_ID%s`, with the id of the other nodes "
+        "(ottla cluster describe shows it)",
+        c->origin, is_static ? "" : " --no-initial-controllers");
     if (is_static)
-        strbuf_adds(b, ". For a new cluster, `ottla storage random-uuid` makes one");
-    else if (c->controller && !seems_alone)
+        strbuf_adds(b, ". For a new cluster, ottla storage random-uuid makes one");
+    else if (c->controller)
         strbuf_adds(
-            b, ". If there is no cluster yet, exactly one node founds it: see `ottla storage format --help`");
+            b, ". If there is no cluster yet, exactly one node founds it: see ottla storage format --help");
 }
 
 /* Refuses, and names the command that formats the directories. id: the cluster's, or "" if no directory has
