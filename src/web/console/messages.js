@@ -1,7 +1,7 @@
 import { keep } from "./app.js";
 import { link, shown } from "./schemas.js";
 import { exportAs } from "./transfer.js";
-import { choice, count, field, h, indent, lines, note, number, time, url, utc } from "./ui.js";
+import { absolute, choice, count, field, h, indent, lines, note, number, time, url, zone } from "./ui.js";
 
 const SHOWN = 5000; // more are not drawn; a live view forgets the oldest
 const KEPT = 256 << 20; // characters that a page holds
@@ -56,10 +56,9 @@ function record(r, again, history) {
   return e;
 }
 
-/** A time without a zone is the reader's, not the door's. */
-function absolute(at) {
-  const parts = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?$/.exec(at.trim());
-  return parts ? utc(new Date(`${parts[1]}T${parts[2] ?? "00:00"}`).getTime()) : at.trim();
+/** The times in a condition are the reader's, too. */
+function withZones(where) {
+  return where.replace(/(\btimestamp\s*[<>=!]+\s*)'([^']*)'/gi, (_, comparison, at) => `${comparison}'${absolute(at)}'`);
 }
 
 /** Why a search by key reads so much. */
@@ -121,7 +120,7 @@ export async function messages(topic, query, left, again) {
     const f = Object.fromEntries(new FormData(form));
     const live = f.from === "live";
     const q = { from: f.from === "at" ? absolute(f.at) : f.from === "start" ? "start" : "end", live: live ? "true" : "", newest: f.from === "newest" ? "true" : "",
-      partition: f.partition, [keyName]: f.key, [f.within]: f.find, header: f.header, where: f.where, limit: live ? 1000000 : f.limit };
+      partition: f.partition, [keyName]: f.key, [f.within]: f.find, header: f.header, where: withZones(f.where), limit: live ? 1000000 : f.limit };
     keep(q);
     search?.abort();
     const mine = (search = new AbortController());
@@ -186,6 +185,6 @@ export async function messages(topic, query, left, again) {
     run();
   };
   run();
-  const heads = [`Time, ${Intl.DateTimeFormat().resolvedOptions().timeZone}`, "Partition", "Offset", "Key", "Value"].map((name) => h("span", {}, name));
+  const heads = [`Time, ${zone}`, "Partition", "Offset", "Key", "Value"].map((name) => h("span", {}, name));
   return h("div", {}, form, tools, notes, h("div", { class: "record-heads" }, heads), list);
 }

@@ -20,6 +20,10 @@ const stories = {
   async pasted(page) {
     await go(page, "#/topics/hourly/messages?from=start", "hourly");
     const shown = await page.locator("summary time").nth(12).textContent();
+    await page.getByLabel("Where").fill(`timestamp < '${shown}'`);
+    await page.keyboard.press("Enter");
+    await page.getByText(/^12 records; \d+ read$/).waitFor();
+
     await go(page, "#/groups/readers", "readers");
     await page.getByRole("button", { name: "New offsets" }).click();
     await page.locator("select[name=how]").selectOption("at");
