@@ -63,6 +63,7 @@
     F(outq_len)                                                                                              \
     F(poll)                                                                                                  \
     F(poll_set_consumer)                                                                                     \
+    F(position)                                                                                              \
     F(produce)                                                                                               \
     F(produceva)                                                                                             \
     F(purge)                                                                                                 \

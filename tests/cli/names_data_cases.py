@@ -5,10 +5,11 @@ import itertools
 import os
 import re
 import shutil
+import subprocess
 import sys
 
 from lib.broker import Broker
-from lib.case import ROOT, bootstrap, case, main, run
+from lib.case import ROOT, bootstrap, case, equal, main, run, unique
 from sides import AT, Sides
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "compat"))
@@ -266,6 +267,26 @@ def performance():
         ):
             latency(*wrong, words_of_error=[said])
         both.end()
+
+
+@case(seconds=60)
+def include_finds_later_topics():
+    """The second topic is created only after the consumer has printed the record of the first."""
+    ottla, prefix = os.environ["OTTLA"], unique("later")
+
+    def fill(name):
+        run([ottla, "topic", "create", f"{prefix}.{name}", "-b", bootstrap()])
+        run([ottla, "produce", f"{prefix}.{name}", "-b", bootstrap()], stdin=name.encode())
+
+    fill("first")
+    words = ["--bootstrap-server", bootstrap(), "--include", rf"{prefix}[\w-.]+", "--from-beginning", "--max-messages", "2"]
+    with subprocess.Popen(["kafka-console-consumer", *words], executable=ottla, stdout=subprocess.PIPE, text=True) as consumer:
+        try:
+            equal(consumer.stdout.readline(), "first\n", "the first record")
+            fill("second")
+            equal(consumer.stdout.readline(), "second\n", "the record of the later topic")
+        finally:
+            consumer.kill()
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@
 #include "config/properties.h"
 #include "io/clock.h"
 
-enum { POLL_MS = 100, LOOK_MS = 5000, LOOK_AGAIN_MS = 1000, METADATA_MAX_AGE_MS = 300000 /* Java's */ };
+enum { POLL_MS = 100, LOOK_TIMEOUT_MS = 5000, LOOK_EVERY_MS = 1000, LOOK_PAUSE_FACTOR = 20 };
 
 bool console_is_true(const char *text) {
     while (isspace((unsigned char)*text)) text++;
@@ -189,12 +189,19 @@ static bool has_new(const rd_kafka_topic_partition_list_t *before,
     return false;
 }
 
-/* Finds the topics that match. librdkafka could do that, but its patterns differ from Java's. */
+/* Finds the topics that match. librdkafka could do that, but its patterns differ from Java's. Java's consumer
+ * looks only every five minutes; this one does each second, or less often if listing them is slow. */
 static void look(struct console_topics *t) {
     const struct rd_kafka_metadata *m;
-    bool failed = rdk()->metadata(t->rk, 1, NULL, &m, LOOK_MS) != 0;
-    t->look_ms = clock_mono_ms() + (failed ? LOOK_AGAIN_MS : METADATA_MAX_AGE_MS);
+    int64_t began_ms = clock_mono_ms();
+    bool failed = rdk()->metadata(t->rk, 1, NULL, &m, LOOK_TIMEOUT_MS) != 0;
+
+    int64_t now_ms = clock_mono_ms();
+    t->look_ms = now_ms + LOOK_EVERY_MS;
     if (failed) return;
+    if (t->listed) t->look_ms += LOOK_PAUSE_FACTOR * (now_ms - began_ms);
+    t->listed = true;
+
     rd_kafka_topic_partition_list_t *now = matching(t, m);
     rdk()->metadata_destroy(m);
     if (has_new(t->found, now)) rdk()->subscribe(t->rk, now);
@@ -204,7 +211,7 @@ static void look(struct console_topics *t) {
 
 bool console_subscribe(struct tool_run *r, struct console_topics *t, rd_kafka_t *rk, const char *topic,
                        const char *include) {
-    char why[REGEX_WHY] = "too long";
+    char why[REGEX_WHY];
     *t = (struct console_topics){.rk = rk, .found = rdk()->topic_partition_list_new(1)};
     if (include) {
         if (regex_compile(REGEX_JAVA, include, strlen(include), &t->include, why))
@@ -227,15 +234,41 @@ rd_kafka_message_t *console_poll(struct console_topics *t, int timeout_ms) {
     return rdk()->consumer_poll(t->rk, timeout_ms);
 }
 
-static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *list,
-                         void *opaque) {
-    struct console_rebalance *b = opaque;
-    bool add = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+static void change_assignment(rd_kafka_t *rk, bool add, rd_kafka_topic_partition_list_t *list) {
     if (!strcmp(rdk()->rebalance_protocol(rk), "COOPERATIVE"))
         rdk()->error_destroy(add ? rdk()->incremental_assign(rk, list)
                                  : rdk()->incremental_unassign(rk, list));
     else
         rdk()->assign(rk, add ? list : NULL);
+}
+
+/* positions: where the consumer was in each partition that it has given up. */
+static void on_rebalance_alone(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *list,
+                               void *positions) {
+    bool add = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+    if (!add) rdk()->position(rk, list);
+
+    for (rd_kafka_topic_partition_t *p = list->elems; p < list->elems + list->cnt; p++) {
+        rd_kafka_topic_partition_t *kept =
+            rdk()->topic_partition_list_find(positions, p->topic, p->partition);
+        if (add && kept) p->offset = kept->offset;
+        if (add || p->offset < 0) continue;
+        if (!kept) kept = rdk()->topic_partition_list_add(positions, p->topic, p->partition);
+        kept->offset = p->offset;
+    }
+    change_assignment(rk, add, list);
+}
+
+void console_keep_positions(rd_kafka_conf_t *conf, rd_kafka_topic_partition_list_t *positions) {
+    rdk()->conf_set_opaque(conf, positions);
+    rdk()->conf_set_rebalance_cb(conf, on_rebalance_alone);
+}
+
+static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t err, rd_kafka_topic_partition_list_t *list,
+                         void *opaque) {
+    struct console_rebalance *b = opaque;
+    bool add = err == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+    change_assignment(rk, add, list);
     if (add)
         b->assigned(b->ctx, list);
     else

@@ -34,6 +34,7 @@ struct console_topics {
     rd_kafka_t *rk;
     struct regex *include; /* NULL: one topic */
     rd_kafka_topic_partition_list_t *found;
+    bool listed;     /* once already: the first time includes connecting, and says nothing about the cost */
     int64_t look_ms; /* when to look for new topics */
 };
 /* Subscribes. Call console_unsubscribe in either case. false: r->why. */
@@ -50,6 +51,10 @@ struct console_rebalance {
 };
 /* b must live as long as the consumer. Replaces the opaque of conf. */
 void console_rebalances(rd_kafka_conf_t *conf, struct console_rebalance *b);
+/* For a consumer that is alone in its group and commits nothing: after a rebalance, as when a new topic
+ * matches, it goes on where it was. positions: an empty list that lives as long as the consumer. Replaces the
+ * opaque of conf. */
+void console_keep_positions(rd_kafka_conf_t *conf, rd_kafka_topic_partition_list_t *positions);
 /* Is it "true", ignoring case and surrounding spaces? */
 bool console_is_true(const char *text);
 

@@ -104,7 +104,7 @@ static bool choose(struct tool_run *r, rd_kafka_t *rk, struct console_topics *t)
     return !err || tool_fail(r, "%s", rdk()->err2str(err));
 }
 
-static bool configure(struct tool_run *r, rd_kafka_conf_t *conf) {
+static bool configure(struct tool_run *r, rd_kafka_conf_t *conf, rd_kafka_topic_partition_list_t *positions) {
     struct random random;
     const char *group = tool_get(r, "group"), *given = console_property(r, &consumer, "group.id");
     const char *reset = console_property(r, &consumer, "auto.offset.reset");
@@ -133,15 +133,18 @@ static bool configure(struct tool_run *r, rd_kafka_conf_t *conf) {
         console_configure(r, conf, "consumer-property", "consumer.config") &&
         console_set(r, conf, "bootstrap.servers", tool_get(r, "bootstrap-server"));
     if (ok && isolation) ok = console_set(r, conf, "isolation.level", isolation);
-    if (!group)
+    if (!group) {
         group =
             arena_printf(&r->admin.arena, "console-consumer-%u", (unsigned)(random_u64(&random) % 100000));
+        console_keep_positions(conf, positions);
+    }
     return ok && console_set(r, conf, "group.id", group);
 }
 
-static bool read_all(struct tool_run *r, const struct console_format *f) {
+static bool read_all(struct tool_run *r, const struct console_format *f,
+                     rd_kafka_topic_partition_list_t *positions) {
     rd_kafka_conf_t *conf = rdk()->conf_new();
-    if (!configure(r, conf)) {
+    if (!configure(r, conf, positions)) {
         rdk()->conf_destroy(conf);
         return false;
     }
@@ -179,7 +182,9 @@ static bool check(struct tool_run *r) {
 static bool run(struct tool_run *r) {
     struct console_format f = {0};
     if (!check(r)) return false;
-    bool ok = console_format_begin(r, &f) && read_all(r, &f);
+    rd_kafka_topic_partition_list_t *positions = rdk()->topic_partition_list_new(1);
+    bool ok = console_format_begin(r, &f) && read_all(r, &f, positions);
+    rdk()->topic_partition_list_destroy(positions);
     console_format_end(&f);
     if (tool_has(r, "enable-systest-events")) puts("shutdown_complete");
     return ok;
