@@ -35,6 +35,12 @@ static uint32_t code_point(const uint8_t *s, size_t n, size_t *used, bool *ok) {
     return *ok ? c : 0xfffd;
 }
 
+int32_t jstring_decode(const char *s, size_t n, size_t *used) {
+    bool ok;
+    uint32_t c = code_point((const uint8_t *)s, n, used, &ok);
+    return ok ? (int32_t)c : -1;
+}
+
 int64_t jstring_length(const char *s, size_t n) {
     int64_t units = 0;
     bool ok;

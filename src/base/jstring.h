@@ -9,6 +9,8 @@
 
 #include "base/strbuf.h"
 
+/* The first code point of the n > 0 bytes, or -1 if they begin with invalid UTF-8. *used: its bytes. */
+int32_t jstring_decode(const char *s, size_t n, size_t *used);
 /* String.length(). */
 int64_t jstring_length(const char *s, size_t n);
 /* The string as Java writes it again: invalid bytes as U+FFFD. */

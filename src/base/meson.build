@@ -24,3 +24,4 @@ ottla_src += files(
   'strbuf.c',
   'uuid.c',
 )
+rare_src += files('java_case.c', 'java_pattern.c', 'java_sets.c')

@@ -4,15 +4,25 @@
 #include <pcre2.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/java_pattern.h"
+#include "base/mem.h"
 #include "base/strbuf.h"
 
 /* Steps of a match; stack is not used, memory in KiB. */
 enum { MOST_STEPS = 1000000, MOST_DEPTH = 10000, MOST_KIB = 4096 };
 
-/* Behind "(?": what neither knows, and what RE2 does not. */
+struct regex {
+    pcre2_code *code;
+    struct java_pattern java; /* its groups; empty for RE2 */
+};
+
+/* ---- RE2's syntax: PCRE2's, without what RE2 lacks ---- */
+
+/* After "(?". */
 static const char *const foreign_groups[] = {"R", "&", "P>", "P=", "+", "|", "C", "(", "0",
                                              "1", "2", "3",  "4",  "5", "6", "7", "8", "9"};
 static const char *const around_groups[] = {"=", "!", "<=", "<!", ">"};
@@ -31,23 +41,6 @@ static bool is_possessive(const char *s, size_t at, size_t n) {
     return at + 1 < n && strchr("+*?}", s[at]) && s[at + 1] == '+';
 }
 
-/* The escape at s[at] = '\\': does the syntax know it? */
-static bool escape_is_known(enum regex_syntax syntax, char c) {
-    if (strchr("gK", c)) return false; /* references by number in PCRE2's way; the match begins here */
-    return syntax == REGEX_JAVA || !strchr("123456789kGRXZ", c);
-}
-
-/* s[at] = '{': does it repeat what stands before it? Java knows no other use of it, PCRE2 takes it literally.
- */
-static bool is_repetition(const char *s, size_t at, size_t n) {
-    size_t i = at + 1, first = i;
-    while (i < n && s[i] >= '0' && s[i] <= '9') i++;
-    if (at == 0 || i == first) return false;
-    if (i < n && s[i] == ',')
-        for (i++; i < n && s[i] >= '0' && s[i] <= '9';) i++;
-    return i < n && s[i] == '}';
-}
-
 /* Where the escape at s[at] = '\\' ends: \p{…} and its like, or one character. */
 static size_t escape_end(const char *s, size_t at, size_t n) {
     if (at + 2 >= n || s[at + 2] != '{' || !strchr("pPxNko", s[at + 1])) return at + 1;
@@ -55,7 +48,7 @@ static size_t escape_end(const char *s, size_t at, size_t n) {
     return close ? (size_t)(close - s) : at + 1;
 }
 
-static const char *why_foreign(enum regex_syntax syntax, const char *s, size_t n) {
+static const char *why_not_re2(const char *s, size_t n) {
     bool in_class = false;
     for (size_t i = 0; i < n; i++) {
         if (s[i] == '\\' && i + 1 < n && s[i + 1] == 'Q') { /* literal up to \E */
@@ -63,7 +56,7 @@ static const char *why_foreign(enum regex_syntax syntax, const char *s, size_t n
             if (!end) return NULL;
             i = (size_t)(end - s) + 1;
         } else if (s[i] == '\\') {
-            if (i + 1 < n && !in_class && !escape_is_known(syntax, s[i + 1])) return "an unknown escape";
+            if (i + 1 < n && !in_class && strchr("123456789gkGKRXZ", s[i + 1])) return "an unknown escape";
             i = escape_end(s, i, n);
         } else if (in_class) {
             in_class = s[i] != ']';
@@ -74,40 +67,63 @@ static const char *why_foreign(enum regex_syntax syntax, const char *s, size_t n
         } else if (s[i] == '(' && i + 1 < n && s[i + 1] == '*') {
             return "a quantifier without anything before it";
         } else if (s[i] == '(' && i + 2 < n && s[i + 1] == '?') {
-            if (ONE_OF(s + i + 2, n - i - 2, foreign_groups) || (syntax == REGEX_JAVA && s[i + 2] == 'P') ||
+            if (ONE_OF(s + i + 2, n - i - 2, foreign_groups) ||
                 (s[i + 2] == '-' && i + 3 < n && s[i + 3] >= '0' && s[i + 3] <= '9'))
                 return "an unknown group";
-            if (syntax == REGEX_RE2 && ONE_OF(s + i + 2, n - i - 2, around_groups)) return "looking around";
-        } else if (syntax == REGEX_JAVA && s[i] == '{' && !is_repetition(s, i, n)) {
-            return "an invalid repetition";
-        } else if (syntax == REGEX_RE2 && is_possessive(s, i, n)) {
+            if (ONE_OF(s + i + 2, n - i - 2, around_groups)) return "looking around";
+        } else if (is_possessive(s, i, n)) {
             return "a possessive quantifier";
         }
     }
     return NULL;
 }
 
+/* ---- compiling and matching ---- */
+
 int regex_compile(enum regex_syntax syntax, const char *pattern, size_t n, struct regex **out,
                   char why[REGEX_WHY]) {
+    char unused[REGEX_WHY];
+    if (!why) why = unused;
     *out = NULL;
-    if (why) why[0] = 0;
+    snprintf(why, REGEX_WHY, "%s", n > REGEX_LONGEST ? "it is too long" : "");
     if (n > REGEX_LONGEST) return OE_LIMIT;
-    const char *foreign = why_foreign(syntax, pattern, n);
-    if (foreign) {
-        if (why) snprintf(why, REGEX_WHY, "%s", foreign);
+
+    struct regex *r = xcalloc(1, sizeof *r);
+    const char *refusal;
+    if (syntax == REGEX_JAVA) {
+        refusal = java_pattern_translate(pattern, n, &r->java);
+        pattern = strbuf_str(&r->java.pcre);
+        n = r->java.pcre.len;
+    } else {
+        refusal = why_not_re2(pattern, n);
+    }
+
+    if (refusal) {
+        snprintf(why, REGEX_WHY, "%s", refusal);
+    } else {
+        int error;
+        PCRE2_SIZE at;
+        /* In PCRE2 10.42, these two optimizations lose some matches with lookaheads and atomic groups. */
+        uint32_t options =
+            PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C | PCRE2_NO_START_OPTIMIZE | PCRE2_NO_AUTO_POSSESS;
+        r->code = pcre2_compile((PCRE2_SPTR)pattern, n, options, &error, &at, NULL);
+        if (!r->code) pcre2_get_error_message(error, (PCRE2_UCHAR *)why, REGEX_WHY);
+    }
+    strbuf_free(&r->java.pcre);
+
+    if (!r->code) {
+        regex_free(r);
         return OE_INVALID;
     }
-    int error;
-    PCRE2_SIZE at;
-    pcre2_code *code =
-        pcre2_compile((PCRE2_SPTR)pattern, n, PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C, &error, &at, NULL);
-    *out = (struct regex *)code;
-    if (!code && why) pcre2_get_error_message(error, (PCRE2_UCHAR *)why, REGEX_WHY);
-    return code ? 0 : OE_INVALID;
+    *out = r;
+    return 0;
 }
 
-/* From `at` on; whole: nothing but the pattern may be there. What PCRE2 answers. */
-static int find(const pcre2_code *code, const char *s, size_t n, size_t at, bool whole,
+/* The match has reached a place where Java's answer is not known (base/java_pattern.h). */
+static int give_up(pcre2_callout_block *place, void *unused) { return PCRE2_ERROR_CALLOUT; }
+
+/* Searches from `at` on; whole: the pattern must match all of the rest. As regex_match. */
+static int find(const struct regex *r, const char *s, size_t n, size_t at, bool whole,
                 pcre2_match_data *found) {
     pcre2_match_context *limits = pcre2_match_context_create(NULL);
     int got = PCRE2_ERROR_NOMEMORY;
@@ -115,38 +131,78 @@ static int find(const pcre2_code *code, const char *s, size_t n, size_t at, bool
         pcre2_set_match_limit(limits, MOST_STEPS);
         pcre2_set_depth_limit(limits, MOST_DEPTH);
         pcre2_set_heap_limit(limits, MOST_KIB);
+        pcre2_set_callout(limits, give_up, NULL);
         uint32_t options = whole ? PCRE2_ANCHORED | PCRE2_ENDANCHORED : 0;
-        got = pcre2_match(code, (PCRE2_SPTR)s, n, at, options, found, limits);
+        /* The first search has checked the whole text. Another check would also keep nested lookbehinds from
+         * seeing all that precedes `at`. */
+        if (at) options |= PCRE2_NO_UTF_CHECK;
+        got = pcre2_match(r->code, (PCRE2_SPTR)s, n, at, options, found, limits);
     }
     pcre2_match_context_free(limits);
-    return got;
+
+    if (got >= 0) return 0;
+    return got == PCRE2_ERROR_NOMATCH ? OE_NOTFOUND : OE_LIMIT;
 }
 
-bool regex_matches(const struct regex *r, const char *s, size_t n) {
+int regex_match(const struct regex *r, const char *s, size_t n) {
     pcre2_match_data *found = pcre2_match_data_create(1, NULL);
-    int got = find((const pcre2_code *)r, s, n, 0, true, found);
+    int err = find(r, s, n, 0, true, found);
     pcre2_match_data_free(found);
-    return got >= 0;
+    return err;
 }
 
-/* The group that the digits at *at name, as many of them as make one that exists; -1: none does. */
-static int group_at(const char **at, uint32_t groups) {
+bool regex_matches(const struct regex *r, const char *s, size_t n) { return !regex_match(r, s, n); }
+
+int regex_groups(const struct regex *r) { return r->java.groups_n; }
+
+void regex_free(struct regex *r) {
+    if (!r) return;
+    pcre2_code_free(r->code);
+    java_pattern_free(&r->java);
+    free(r);
+}
+
+/* ---- replacements ---- */
+
+/* Reads what follows a $: {name}, or as many digits as make the number of a group. -1: it names no group. */
+static int read_reference(const struct regex *r, const char **at) {
     const char *p = *at;
-    if (*p < '0' || *p > '9') return -1;
-    uint32_t group = (uint32_t)(*p++ - '0');
-    if (group > groups) return -1;
-    while (*p >= '0' && *p <= '9' && group * 10 + (uint32_t)(*p - '0') <= groups)
-        group = group * 10 + (uint32_t)(*p++ - '0');
+    if (*p == '{') {
+        size_t n = strcspn(++p, "}");
+        int group = p[n] ? java_pattern_group(&r->java, p, n) : 0;
+        if (!group) return -1;
+        *at = p + n + 1;
+        return group;
+    }
+
+    if (*p < '0' || *p > '9' || *p - '0' > regex_groups(r)) return -1;
+    int group = *p++ - '0';
+    while (*p >= '0' && *p <= '9' && group * 10 + *p - '0' <= regex_groups(r))
+        group = group * 10 + *p++ - '0';
     *at = p;
-    return (int)group;
+    return group;
 }
 
-static void put_replacement(const char *with, const char *s, pcre2_match_data *found, struct strbuf *out) {
-    const PCRE2_SIZE *ends = pcre2_get_ovector_pointer(found);
+const char *regex_check_replacement(const struct regex *r, const char *with) {
     while (*with) {
         char c = *with++;
-        int group = c == '$' ? group_at(&with, pcre2_get_ovector_count(found) - 1) : -1;
-        if (c == '\\' && *with) c = *with++;
+        if (c == '\\' && !*with++) return "the replacement ends with a backslash";
+        if (c != '$') continue;
+
+        int group = read_reference(r, &with);
+        if (group < 0)
+            return "a $ in the replacement names no group of the pattern (write \\$ for a dollar sign)";
+        if (group > 0 && r->java.groups[group - 1].differs) return JAVA_GROUP_DIFFERS;
+    }
+    return NULL;
+}
+
+static void add_replacement(const struct regex *r, const char *with, const char *s, const PCRE2_SIZE *ends,
+                            struct strbuf *out) {
+    while (*with) {
+        char c = *with++;
+        int group = c == '$' ? read_reference(r, &with) : -1;
+        if (c == '\\') c = *with++;
         if (group < 0)
             strbuf_add(out, &c, 1);
         else if (ends[2 * group] != PCRE2_UNSET)
@@ -154,22 +210,26 @@ static void put_replacement(const char *with, const char *s, pcre2_match_data *f
     }
 }
 
-void regex_replace(const struct regex *r, const char *s, size_t n, const char *with, bool all,
-                   struct strbuf *out) {
-    const pcre2_code *code = (const pcre2_code *)r;
-    pcre2_match_data *found = pcre2_match_data_create_from_pattern(code, NULL);
+int regex_replace(const struct regex *r, const char *s, size_t n, const char *with, bool all,
+                  struct strbuf *out) {
+    if (regex_check_replacement(r, with)) return OE_INVALID;
+    pcre2_match_data *found = pcre2_match_data_create_from_pattern(r->code, NULL);
     size_t at = 0, copied = 0;
-    while (at <= n && find(code, s, n, at, false, found) > 0) {
+    int err = 0;
+
+    while (at <= n && !(err = find(r, s, n, at, false, found))) {
         const PCRE2_SIZE *ends = pcre2_get_ovector_pointer(found);
         strbuf_add(out, s + copied, ends[0] - copied);
-        put_replacement(with, s, found, out);
+        add_replacement(r, with, s, ends, out);
         copied = ends[1];
-        at = ends[1] > ends[0] ? ends[1] : ends[1] + 1; /* nothing, once at a place */
-        while (at < n && (s[at] & 0xc0) == 0x80) at++;
         if (!all) break;
+
+        /* After an empty match, the next search begins one character further on. */
+        at = ends[1] > ends[0] ? ends[1] : ends[1] + 1;
+        while (at < n && (s[at] & 0xc0) == 0x80) at++;
     }
+
     strbuf_add(out, s + copied, n - copied);
     pcre2_match_data_free(found);
+    return err == OE_LIMIT || !strbuf_ok(out) ? OE_LIMIT : 0;
 }
-
-void regex_free(struct regex *r) { pcre2_code_free((pcre2_code *)r); }

@@ -163,11 +163,12 @@ static int set_allowed(struct providers *all, struct provider *p, const char *pa
 }
 
 static int set_pattern(struct providers *all, struct provider *p, const char *pattern) {
-    if (!pattern || !regex_compile(REGEX_JAVA, pattern, strlen(pattern), &p->pattern, NULL)) return 0;
+    char why[REGEX_WHY];
+    if (!pattern || !regex_compile(REGEX_JAVA, pattern, strlen(pattern), &p->pattern, why)) return 0;
     strbuf_addf(all->error,
                 "Invalid value %s for configuration config.providers.%s.param.allowlist.pattern: "
-                "it is no regular expression",
-                pattern, p->name);
+                "%s",
+                pattern, p->name, why);
     return OE_INVALID;
 }
 

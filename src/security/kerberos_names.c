@@ -1,10 +1,12 @@
 #include "security/kerberos_names.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/java_case.h"
 #include "base/mem.h"
 #include "base/regex.h"
 #include "base/strbuf.h"
@@ -39,30 +41,38 @@ static char *take(const char **at, char end) {
     return text;
 }
 
-static bool compile(char *pattern, struct regex **out) {
-    char why[REGEX_WHY];
+/* Frees the pattern. */
+static bool compile(char *pattern, struct regex **out, char why[REGEX_WHY]) {
     bool good = pattern && !regex_compile(REGEX_JAVA, pattern, strlen(pattern), out, why);
     free(pattern);
     return good;
 }
 
-/* After "RULE:[": n:format](match)s/from/to/g/L. Everything after the bracket is optional. */
-static bool parse_rule(const char *p, struct rule *r) {
+/* After "RULE:[": n:format](match)s/from/to/g/L. Everything after the bracket is optional. `why` is set if a
+ * pattern or the replacement is at fault. */
+static bool parse_rule(const char *p, struct rule *r, char why[REGEX_WHY]) {
     char *end;
     r->components = (int)strtol(p, &end, 10);
-    if (end == p || *end != ':') return false;
+    if (!isdigit((unsigned char)*p) || *end != ':') return false;
     p = end + 1;
     r->format = take(&p, ']');
     if (!r->format) return false;
-    if (*p == '(' && (p++, !compile(take(&p, ')'), &r->match))) return false;
+    if (*p == '(' && (p++, !compile(take(&p, ')'), &r->match, why))) return false;
+
     if (!strncmp(p, "s/", 2)) {
         p += 2;
-        if (!compile(take(&p, '/'), &r->from)) return false;
+        if (!compile(take(&p, '/'), &r->from, why)) return false;
         r->to = take(&p, '/');
         if (!r->to) return false;
+        const char *refusal = regex_check_replacement(r->from, r->to);
+        if (refusal) {
+            snprintf(why, REGEX_WHY, "%s", refusal);
+            return false;
+        }
         r->all = *p == 'g';
         p += r->all;
     }
+
     if (*p == '/') p++;
     if (*p == 'L' || *p == 'U') r->letters = *p++;
     return !*p;
@@ -76,9 +86,10 @@ int kerberos_names_parse(struct config_list rules, const char *realm, struct ker
     for (int32_t i = 0; i < rules.n; i++) {
         const char *text = rules.items[i];
         struct rule *r = &k->rules[k->n++];
+        char why[REGEX_WHY] = "";
         r->is_default = !strcmp(text, "DEFAULT");
-        if (r->is_default || (!strncmp(text, "RULE:[", 6) && parse_rule(text + 6, r))) continue;
-        strbuf_addf(error, "Invalid rule: %s", text);
+        if (r->is_default || (!strncmp(text, "RULE:[", 6) && parse_rule(text + 6, r, why))) continue;
+        strbuf_addf(error, "Invalid rule: %s%s%s", text, *why ? ": " : "", why);
         kerberos_names_free(k);
         *out = NULL;
         return OE_INVALID;
@@ -118,53 +129,57 @@ static bool split(const char *principal, struct name *name) {
     return true;
 }
 
+/* false: a $ is not followed by the number of a part that the name has. */
 static bool fill_in(const char *format, const struct name *name, struct strbuf *out) {
-    while (*format) {
+    for (;;) {
         size_t plain = strcspn(format, "$");
         strbuf_add(out, format, plain);
         format += plain;
-        if (!*format) break;
-        int which = format[1] - '0';
-        if (which < 0 || which > name->n) return false;
+        if (!*format++) return strbuf_ok(out);
+
+        char *end;
+        long which = strtol(format, &end, 10);
+        if (!isdigit((unsigned char)*format) || which > name->n) return false;
         strbuf_adds(out, name->part[which]);
-        format += 2;
+        format = end;
     }
-    return true;
 }
 
-static bool apply(const struct kerberos_names *k, const struct rule *r, const struct name *name,
-                  struct strbuf *out) {
-    struct strbuf base;
+/* 0; OE_NOTFOUND: the rule is not for this name. After any other error no later rule may name the user. */
+static int apply(const struct kerberos_names *k, const struct rule *r, const struct name *name,
+                 struct strbuf *out) {
     if (r->is_default) {
-        if (strcmp(k->realm, name->part[0]) != 0) return false;
+        if (strcmp(k->realm, name->part[0]) != 0) return OE_NOTFOUND;
         strbuf_adds(out, name->part[1]);
-        return true;
+        return 0;
     }
-    if (r->components != name->n) return false;
+    if (r->components != name->n) return OE_NOTFOUND;
+
+    struct strbuf base, replaced;
     strbuf_init(&base, NAME_MAX_BYTES);
-    bool fits = fill_in(r->format, name, &base) &&
-                (!r->match || regex_matches(r->match, strbuf_str(&base), base.len));
-    if (fits && r->from)
-        regex_replace(r->from, strbuf_str(&base), base.len, r->to, r->all, out);
-    else if (fits)
-        strbuf_add(out, base.s, base.len);
+    strbuf_init(&replaced, NAME_MAX_BYTES);
+    const struct strbuf *user = r->from ? &replaced : &base;
+
+    int err = fill_in(r->format, name, &base) ? 0 : OE_INVALID;
+    if (!err && r->match) err = regex_match(r->match, strbuf_str(&base), base.len);
+    if (!err && r->from) err = regex_replace(r->from, strbuf_str(&base), base.len, r->to, r->all, &replaced);
+    if (!err) err = java_case_add(out, strbuf_str(user), user->len, r->letters);
+
     strbuf_free(&base);
-    return fits;
+    strbuf_free(&replaced);
+    return err;
 }
 
 bool kerberos_user(const struct kerberos_names *k, const char *principal, struct strbuf *out) {
     struct name name;
-    bool found = false;
     if (!strchr(principal, '@')) {
         strbuf_adds(out, principal);
         return true;
     }
     if (!split(principal, &name)) return false;
-    for (int i = 0; i < k->n && !found; i++) {
-        found = apply(k, &k->rules[i], &name, out);
-        for (char *c = out->s; found && k->rules[i].letters && c && *c; c++)
-            *c = (char)(k->rules[i].letters == 'L' ? tolower((unsigned char)*c) : toupper((unsigned char)*c));
-    }
+
+    int err = OE_NOTFOUND;
+    for (int i = 0; i < k->n && err == OE_NOTFOUND; i++) err = apply(k, &k->rules[i], &name, out);
     for (int i = 0; i < COMPONENTS; i++) free(name.part[i]);
-    return found && strbuf_ok(out) && out->len && !strpbrk(out->s, "/@"); /* a rule must make a simple name */
+    return !err && strbuf_ok(out) && out->len && !strpbrk(out->s, "/@"); /* a rule must make a simple name */
 }

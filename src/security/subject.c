@@ -1,15 +1,13 @@
 #include "security/subject.h"
 
 #include <ctype.h>
-#include <limits.h>
-#include <locale.h>
 #include <openssl/x509.h>
 #include <stdlib.h>
 #include <string.h>
-#include <wchar.h>
-#include <wctype.h>
 
 #include "base/err.h"
+#include "base/java_case.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/regex.h"
 #include "base/strbuf.h"
@@ -115,6 +113,27 @@ static int refuse(const char *rule, const char *why, struct strbuf *error) {
     return OE_INVALID;
 }
 
+/* In a rule with groups, Apache Kafka takes a $8 for plain text if there is no eighth group. Returns the
+ * replacement with a backslash before each of these, and frees the old one. */
+static char *escape_missing_groups(char *replacement, int groups) {
+    char *escaped = xmalloc(2 * strlen(replacement) + 1), *to = escaped;
+    for (const char *p = replacement; *p; p++) {
+        if (*p == '\\' && p[1]) {
+            *to++ = *p++;
+        } else if (*p == '$' && groups && isdigit((uint8_t)p[1]) && p[1] - '0' > groups) {
+            LOG_WARN("server",
+                     "ssl.principal.mapping.rules: the pattern has no group %c, so $%c in `%s` is the same "
+                     "text for every client",
+                     p[1], p[1], replacement);
+            *to++ = '\\';
+        }
+        *to++ = *p;
+    }
+    *to = 0;
+    free(replacement);
+    return escaped;
+}
+
 /* RULE:pattern/replacement/[LU], after the colon. */
 static int parse_rule(const char **at, struct rule *r, struct strbuf *error) {
     const char *rule = *at;
@@ -125,9 +144,14 @@ static int parse_rule(const char **at, struct rule *r, struct strbuf *error) {
         return refuse(rule, "a / is missing", error);
     }
     if (**at == 'L' || **at == 'U') r->letters = *(*at)++;
+
     int err = regex_compile(REGEX_JAVA, pattern, strlen(pattern), &r->pattern, why);
     free(pattern);
-    return err ? refuse(rule, why, error) : 0;
+    if (err) return refuse(rule, why, error);
+
+    r->replacement = escape_missing_groups(r->replacement, regex_groups(r->pattern));
+    const char *refusal = regex_check_replacement(r->pattern, r->replacement);
+    return refusal ? refuse(rule, refusal, error) : 0;
 }
 
 static int parse_all(const char *p, struct subject_rules *rules, struct strbuf *error) {
@@ -172,25 +196,6 @@ void subject_rules_free(struct subject_rules *r) {
     free(r);
 }
 
-/* Appends the n bytes as `change` (towlower, towupper) has their letters. */
-static void add_changed(const char *from, size_t n, wint_t (*change)(wint_t), struct strbuf *out) {
-    locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL);
-    locale_t before = uselocale(utf8 ? utf8 : LC_GLOBAL_LOCALE);
-    mbstate_t read = {0}, write = {0};
-    char letter[MB_LEN_MAX];
-    while (n) {
-        wchar_t c;
-        size_t used = mbrtowc(&c, from, n, &read);
-        if (used == 0 || used > n) break; /* no UTF-8: regex_matches has refused it */
-        size_t made = wcrtomb(letter, (wchar_t)change((wint_t)c), &write);
-        if (made <= sizeof letter) strbuf_add(out, letter, made);
-        from += used;
-        n -= used;
-    }
-    uselocale(before);
-    if (utf8) freelocale(utf8);
-}
-
 bool subject_user(const struct subject_rules *rules, const char *subject, struct strbuf *out) {
     size_t n = strlen(subject);
     for (int i = 0; i < rules->n; i++) {
@@ -199,17 +204,17 @@ bool subject_user(const struct subject_rules *rules, const char *subject, struct
             strbuf_add(out, subject, n);
             return true;
         }
-        if (!regex_matches(r->pattern, subject, n)) continue;
+
+        /* If it is not known whether this rule matches, no later one may name the user. */
+        int err = regex_match(r->pattern, subject, n);
+        if (err == OE_NOTFOUND) continue;
+
         struct strbuf name;
         strbuf_init(&name, NAME_MAX_BYTES);
-        regex_replace(r->pattern, subject, n, r->replacement, true, &name);
-        if (r->letters)
-            add_changed(strbuf_str(&name), name.len, r->letters == 'L' ? towlower : towupper, out);
-        else
-            strbuf_add(out, strbuf_str(&name), name.len);
-        bool whole = strbuf_ok(&name);
+        if (!err) err = regex_replace(r->pattern, subject, n, r->replacement, true, &name);
+        if (!err) err = java_case_add(out, strbuf_str(&name), name.len, r->letters);
         strbuf_free(&name);
-        return whole;
+        return !err;
     }
     return false;
 }

@@ -15,7 +15,7 @@ void subject_text(const struct x509_st *certificate, struct strbuf *out);
 /* 0, or OE_INVALID with a sentence. What is parsed does not change: any thread may use it. */
 int subject_rules_parse(const char *text, struct subject_rules **out, struct strbuf *error);
 void subject_rules_free(struct subject_rules *r); /* NULL is allowed */
-/* The user name given by the first rule that matches; false: none does. */
+/* The user name given by the first rule that matches; false: none does, or one cannot be applied. */
 bool subject_user(const struct subject_rules *r, const char *subject, struct strbuf *out);
 
 #endif

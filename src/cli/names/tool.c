@@ -457,8 +457,11 @@ struct regex *tool_topic_pattern(struct tool_run *r, const char *text) {
     *to = 0;
     while (*from == '"' || *from == '\'') from++;
     while (to > from && (to[-1] == '"' || to[-1] == '\'')) *--to = 0;
-    if (regex_compile(REGEX_JAVA, from, strlen(from), &compiled, NULL))
+    char why[REGEX_WHY];
+    if (regex_compile(REGEX_JAVA, from, strlen(from), &compiled, why)) {
+        fprintf(stderr, "%s: %s\n", from, why); /* Kafka's sentence does not say why */
         tool_fail(r, "%s is an invalid regex.", from);
+    }
     free(regex);
     return compiled;
 }

@@ -13,6 +13,7 @@
 #include "base/hashmap.h"
 #include "base/jstring.h"
 #include "base/kerr.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/random.h"
 #include "base/strbuf.h"
@@ -139,7 +140,10 @@ static void subscription_init(struct subscription *s, const struct config_set *s
     client_metrics_resolve(pairs, set->n, &a, &c);
     *s = (struct subscription){.name = xstrdup(set->resource), .interval_ms = c.interval_ms};
     const char *illegal;
-    client_match_compile(c.match, &s->match, &illegal);
+    if (client_match_compile(c.match, &s->match, &illegal))
+        LOG_WARN("server",
+                 "the client metrics subscription %s applies to no client: the pattern %s is not supported",
+                 s->name, illegal);
     s->metrics = xcalloc((size_t)c.metrics.n + 1, sizeof *s->metrics);
     for (int32_t i = 0; i < c.metrics.n; i++)
         if (!has(s->metrics, s->metrics_n, c.metrics.items[i]))

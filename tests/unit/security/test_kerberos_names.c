@@ -36,6 +36,9 @@ static void test_the_first_rule_that_fits_names_the_user(void **state) {
         {{"RULE:[1:$1]s/a/b/g"}, "aaa@X", "bbb"},
         {{"RULE:[1:$1@$0]"}, "user@X", NULL}, /* not a simple name */
         {{"RULE:[1:$2]"}, "user@X", NULL},
+        {{"RULE:[1:$10]", "DEFAULT"}, "user@REALM.COM", NULL},
+        {{"RULE:[1:$1]([\\w-.]+)s/(?<name>[a-z]+)-.*/${name}/"}, "app-1.2@X", "app"},
+        {{"RULE:[1:$1]/L"}, "\xc3\x84RGER@X", "\xc3\xa4rger"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct kerberos_names *k;
@@ -51,9 +54,17 @@ static void test_the_first_rule_that_fits_names_the_user(void **state) {
 }
 
 static void test_a_rule_that_is_none_is_refused(void **state) {
-    static const char *const rows[][RULES] = {{"default"},          {"DEFAUL"},        {"DEFAULT/L"},
-                                              {"RULE:[:$1]"},       {"RULE:[1:$1"},    {"RULE:[1:$1]x"},
-                                              {"RULE:[1:$1]s/a/b"}, {"RULE:[1:$1](a"}, {"RULE:[1:$1]/L/g"}};
+    static const char *const rows[][RULES] = {{"default"},
+                                              {"DEFAUL"},
+                                              {"DEFAULT/L"},
+                                              {"RULE:[:$1]"},
+                                              {"RULE:[1:$1"},
+                                              {"RULE:[1:$1]x"},
+                                              {"RULE:[1:$1]s/a/b"},
+                                              {"RULE:[1:$1](a"},
+                                              {"RULE:[1:$1]/L/g"},
+                                              {"RULE:[1:$1]s/(a)/$2/"},
+                                              {"RULE:[1:$1]s/a/${b}/"}};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct kerberos_names *k;
         struct strbuf error;

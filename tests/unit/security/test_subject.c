@@ -56,6 +56,13 @@ static void test_the_first_rule_that_matches_names_the_user(void **state) {
         {"RULE:^CN=(.*?),O=(.*)$/$2-$12-$9/", "CN=a,O=b", "b-a2-$9"},
         {"RULE:CN=a\\/b/c\\/d/", "CN=a/b", "c/d"},
         {"RULE:.*/x/", "CN=a", "xx"}, /* Java replaces the nothing at the end, too */
+        {"RULE:^CN=(?<user>[^,]+).*$/${user}/", "CN=alice,O=b", "alice"},
+        {"RULE:^CN=([\\w-.]+),.*$/$1/", "CN=a-b.c,O=b", "a-b.c"},
+        {"RULE:^CN=([a-z&&[^x]]+)$/$1/,DEFAULT", "CN=max", "CN=max"},
+        {"RULE:(?i)^cn=\xc3\xa4(.*)$/$1/,DEFAULT", "CN=\xc3\x84x", "CN=\xc3\x84x"},
+        {"RULE:^CN=(.*)$/$1/U", "CN=stra\xc3\x9f", "STRASS"},
+        /* Too much work to tell whether the first rule matches: the second must not name the user. */
+        {"RULE:^CN=(?:(a+)+b|.*)$/x/,DEFAULT", "CN=aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", NULL},
         {" , RULE:a/b/ ,, DEFAULT ", "c", "c"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -72,9 +79,17 @@ static void test_the_first_rule_that_matches_names_the_user(void **state) {
 }
 
 static void test_what_is_no_rule_is_refused(void **state) {
-    static const char *const rules[] = {"default",     "DEFAULT/L", "RULE:CN=(.*?),OU=ServiceUsers.*/$1",
-                                        "RULE:a/b/Lx", "RULE:(/b/", "ULE:a/b/",
-                                        "DEFAULT x"};
+    static const char *const rules[] = {"default",
+                                        "DEFAULT/L",
+                                        "RULE:CN=(.*?),OU=ServiceUsers.*/$1",
+                                        "RULE:a/b/Lx",
+                                        "RULE:(/b/",
+                                        "ULE:a/b/",
+                                        "DEFAULT x",
+                                        "RULE:(?<a>.*)/${b}/",
+                                        "RULE:(.*)/$x/",
+                                        "RULE:.*/$1/",
+                                        "RULE:\\p{InGreek}+/x/"};
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
         struct strbuf why;
         struct subject_rules *r;
