@@ -1,8 +1,10 @@
 /* ottla: one binary. The first argument is the verb, and the verb's file in cli/ does the rest. */
 #include "cli/cli.h"
 #include "cli/names/names.h"
+#include "cli/outside.h"
 #include "cli/terminal.h"
 
+#include <openssl/crypto.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,8 +31,11 @@ static void print_help(FILE *to) {
 int main(int argc, char **argv) {
     signal(SIGPIPE,
            SIG_IGN); /* a closed pipe or connection is an error of the write, not the end of the process */
+    /* Threads that nobody joins may still be using OpenSSL when the process ends. */
+    OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
     int status;
     cli_hide_secrets(argc, argv);
+    cli_follow_jvm_options();
     if (argc > 0 && names_run(argc, argv, &status)) return status;
     if (argc < 2) {
         print_help(stderr);

@@ -155,13 +155,16 @@ static int set_sasl(struct securing *s) {
     return err;
 }
 
-/* Does ottla's own client log in instead? */
+/* Does ottla's own client connect instead? */
 static bool is_carried(struct securing *s) {
     struct client_security *security = NULL;
     struct strbuf why; /* what ours cannot do, librdkafka may */
     strbuf_init(&why, SENTENCE_MAX);
     client_security_read(&security, s->get, s->from, cli_outside(), &why);
     strbuf_free(&why);
+    /* Only librdkafka can do without verifying. */
+    const char *verifies = s->get(s->from, "enable.ssl.certificate.verification");
+    if (security && verifies && !strcasecmp(verifies, "false")) security->tls.now.beyond_openssl = false;
     bool is = carrier_is_needed(security);
     if (is)
         carrier_use(s->conf, security);
@@ -181,7 +184,7 @@ int rdk_secure(rd_kafka_conf_t *conf, const char *(*get)(const void *from, const
         return OE_INVALID;
     }
     bool has_sasl = protocol == PROTOCOL_SASL_PLAINTEXT || protocol == PROTOCOL_SASL_SSL;
-    if (has_sasl && is_carried(&s)) return 0;
+    if (protocol != PROTOCOL_PLAINTEXT && is_carried(&s)) return 0;
     int err = set(&s, "security.protocol", security_protocol_name((enum security_protocol)protocol));
     if (!err && (protocol == PROTOCOL_SSL || protocol == PROTOCOL_SASL_SSL)) err = set_tls(&s);
     if (!err && has_sasl) err = set_sasl(&s);

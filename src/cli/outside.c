@@ -3,8 +3,13 @@
 #include <stdint.h>
 #include <stdlib.h>
 
+#include "base/strbuf.h"
+#include "cli/cli.h"
 #include "cli/input.h"
 #include "io/file.h"
+#include "security/jvm.h"
+
+enum { SENTENCE_MAX = 8 << 10 };
 
 static enum outside_kind kind(const char *path) {
     struct fs_stat st;
@@ -24,4 +29,19 @@ static const char *environment(const char *name) { return getenv(name); }
 const struct config_outside *cli_outside(void) {
     static const struct config_outside outside = {kind, read_whole, environment};
     return &outside;
+}
+
+void cli_follow_jvm_options(void) { jvm_export_kerberos_file(); }
+
+int cli_check_jvm_options(bool node) {
+    if (node) {
+        jvm_add_server_options();
+        jvm_export_kerberos_file();
+    }
+
+    struct strbuf error;
+    strbuf_init(&error, SENTENCE_MAX);
+    int status = jvm_check(&error) ? cli_fail("%s", strbuf_str(&error)) : 0;
+    strbuf_free(&error);
+    return status;
 }

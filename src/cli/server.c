@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/strbuf.h"
 #include "cli/input.h"
+#include "cli/outside.h"
 #include "cli/test_server.h"
 #include "cli/web_keeper.h"
 #include "config/config.h"
@@ -94,6 +95,7 @@ static int run(struct cli *c) {
     if (cli_has(c, "test")) return test_server(path, overrides, n, nodes);
     if (cli_has(c, "nodes"))
         return cli_wrong_usage("--nodes needs --test; `make cluster` starts a cluster that keeps its data");
+    if (cli_check_jvm_options(true)) return CLI_FAILED;
     struct config *config = input_config(path, overrides, n);
     return config ? serve(config, path != NULL) : CLI_FAILED;
 }

@@ -70,7 +70,8 @@ static const char *certificate(const void *from, const char *name) {
 static int run(struct cli *c) {
     struct client_config *f;
     const char *listen = cli_get(c, "listen");
-    int status = client_config_of(c, &f);
+    int status = cli_check_jvm_options(false);
+    if (!status) status = client_config_of(c, &f);
     if (status) return status;
     const char *file = cli_get(c, "certificate");
     if (file) client_config_set(f, "https.ssl.keystore.type", "PEM", false);

@@ -67,7 +67,7 @@ static int open_tls(struct bearer *b, const struct jaas *jaas, struct strbuf *er
     struct tls_settings settings;
     struct tls_context context = {0};
     bool https = b->url && !strncasecmp(b->url, "https:", 6);
-    tls_settings_read(&settings, option_of, jaas);
+    tls_settings_of_https(&settings, option_of, jaas);
     int err = https ? tls_context_open(&settings, TLS_CLIENT, &context, error) : 0;
     tls_settings_free(&settings);
     tls_cell_init(&b->tls, &context);
@@ -274,7 +274,8 @@ static int ask_provider(struct bearer *b, struct strbuf *out, struct strbuf *err
                              .form = strbuf_str(&form),
                              .connect_ms = b->connect_ms,
                              .timeout_ms = b->connect_ms + b->read_ms,
-                             .status = &status};
+                             .status = &status,
+                             .as_java = true};
     if (!err && web_ask(&q, &answer, error)) err = OE_AGAIN;
     if (!err) err = take_answer(b->url, status, &answer, out, error);
     wipe(&basic);

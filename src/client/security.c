@@ -12,6 +12,7 @@
 #include "client/bearer.h"
 #include "config/config.h"
 #include "security/jaas_source.h"
+#include "security/jvm.h"
 #include "security/kerberos.h"
 
 enum { SENTENCE_MAX = 8 << 10 };
@@ -94,6 +95,15 @@ static int read_login(struct client_security *s, const char *(*get)(const void *
     return OE_INVALID;
 }
 
+/* A node refuses to start with such options; a command only says so, because they may be meant for other
+ * programs in the same shell. */
+static void warn_of_jvm_options(void) {
+    struct strbuf why;
+    strbuf_init(&why, SENTENCE_MAX);
+    if (jvm_check(&why)) LOG_LIMITED(LOG_WARN, "client", "%s", strbuf_str(&why));
+    strbuf_free(&why);
+}
+
 int client_security_read(struct client_security **out, const char *(*get)(const void *from, const char *name),
                          const void *from, const struct config_outside *outside, struct strbuf *error) {
     const char *name = get(from, "security.protocol");
@@ -106,6 +116,7 @@ int client_security_read(struct client_security **out, const char *(*get)(const 
         return OE_INVALID;
     }
     if (protocol == PROTOCOL_PLAINTEXT) return 0;
+    if (outside) warn_of_jvm_options();
     tls_settings_read(&tls, get, from);
     int err = create(out, (enum security_protocol)protocol, &tls, error);
     tls_settings_free(&tls);

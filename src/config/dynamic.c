@@ -11,6 +11,7 @@
 #include "base/strbuf.h"
 #include "config/internal.h"
 #include "config/providers.h"
+#include "config/jvm_options.h"
 #include "config/text.h"
 
 /* Keys that may change at run time only with a listener's prefix. */
@@ -65,7 +66,7 @@ static int check_source(const struct config_outside *outside, struct config_pair
         arena_init(&a, SIZE_MAX);
         const char *property =
                        text_format(&a, "org.apache.kafka.sasl.oauthbearer.allowed.%s", sources[i].list),
-                   *allowed = outside_property(outside, &a, property);
+                   *allowed = jvm_options_property(outside, &a, property);
         if (!allowed || !text_list_has(text_list(&a, allowed), text_trim(&a, p.value))) {
             strbuf_addf(error, "%s can be set at run time only to a value that -D%s in KAFKA_OPTS lists",
                         p.name, property);

@@ -11,7 +11,7 @@ rare_src += files(
   'listeners.c',
   'missing.c',
   'node.c',
-  'outside.c',
+  'jvm_options.c',
   'properties.c',
   'providers.c',
   'quorum.c',

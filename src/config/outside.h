@@ -7,8 +7,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct arena;
-
 enum outside_kind { OUTSIDE_NOTHING, OUTSIDE_FILE, OUTSIDE_DIRECTORY };
 enum { OUTSIDE_MAX_BYTES = 1 << 20 }; /* of a file */
 
@@ -18,9 +16,5 @@ struct config_outside {
     int (*read)(const char *path, char **text, size_t *n);
     const char *(*environment)(const char *name); /* NULL: not set */
 };
-
-/* A system property of Java, as KAFKA_OPTS sets it with -DNAME=VALUE; NULL: it is not set, or outside is
- * NULL. In the arena. */
-const char *outside_property(const struct config_outside *outside, struct arena *a, const char *name);
 
 #endif

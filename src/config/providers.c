@@ -12,6 +12,7 @@
 #include "base/strbuf.h"
 #include "config/internal.h"
 #include "config/properties.h"
+#include "config/jvm_options.h"
 #include "config/text.h"
 
 enum provider_kind { PROVIDER_FILE, PROVIDER_DIRECTORY, PROVIDER_ENVIRONMENT, PROVIDER_KINDS };
@@ -175,7 +176,7 @@ static int set_pattern(struct providers *all, struct provider *p, const char *pa
 /* An operator may allow only some classes, or `none`. */
 static int check_class(struct providers *all, const char *class) {
     static const char property[] = "org.apache.kafka.automatic.config.providers";
-    const char *allowed = outside_property(all->outside, all->arena, property);
+    const char *allowed = jvm_options_property(all->outside, all->arena, property);
     if (!allowed || text_list_has(text_list(all->arena, allowed), class)) return 0;
     strbuf_addf(all->error, "%s is not allowed: -D%s in KAFKA_OPTS does not list it", class, property);
     return OE_INVALID;

@@ -291,6 +291,12 @@ int jaas_parse_file(const char *text, const char *const *names, struct jaas **ou
 
 const char *jaas_class(const struct jaas *j) { return j->modules ? j->modules->class : ""; }
 
+const char *jaas_class_at(const struct jaas *j, int index) {
+    const struct module *m = j->modules;
+    for (; m && index > 0; index--) m = m->next;
+    return m ? m->class : NULL;
+}
+
 const char *jaas_option(const struct jaas *j, const char *class, const char *name) {
     for (const struct module *m = j->modules; m; m = m->next) {
         if (class && strcmp(m->class, class) != 0) continue;

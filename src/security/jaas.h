@@ -21,6 +21,8 @@ void jaas_free(struct jaas *j); /* NULL is allowed */
 
 /* The class of the first module. */
 const char *jaas_class(const struct jaas *j);
+/* The class of the module with this index; NULL: there are fewer. */
+const char *jaas_class_at(const struct jaas *j, int index);
 /* An option of the modules of that class (NULL: of any), from the first that has it; or NULL. */
 const char *jaas_option(const struct jaas *j, const char *class, const char *name);
 /* Adds a value for sasl.jaas.config with which a client logs in as these modules do. It leaves out the

@@ -8,17 +8,42 @@
 #include "base/err.h"
 #include "base/strbuf.h"
 #include "config/config.h"
+#include "config/jvm_options.h"
 #include "config/outside.h"
 #include "config/text.h"
 
 enum { SENTENCE_MAX = 8 << 10 };
 
+/* Apache Kafka lets an operator list the login modules that may be used, or those that may not. */
+static int check_modules(const struct config_outside *outside, const struct jaas *jaas, struct strbuf *why) {
+    static const char allowing[] = "org.apache.kafka.allowed.login.modules";
+    static const char forbidding[] = "org.apache.kafka.disallowed.login.modules";
+    struct arena a;
+    arena_init(&a, SIZE_MAX);
+    const char *allowed = jvm_options_property(outside, &a, allowing);
+    const char *listed = allowed ? allowed : jvm_options_property(outside, &a, forbidding);
+
+    int err = 0;
+    const char *class;
+    for (int i = 0; listed && !err && (class = jaas_class_at(jaas, i)); i++) {
+        if (text_list_has(text_list(&a, listed), class) == (allowed != NULL)) continue;
+        strbuf_addf(why, "%s is not allowed by -D%s", class, allowed ? allowing : forbidding);
+        err = OE_INVALID;
+    }
+    arena_free(&a);
+    return err;
+}
+
 /* A text is a file with these sections, or without them the value of a key. */
-static int read_text(const char *text, const char *const *sections, const char *from, struct jaas **out,
-                     struct strbuf *error) {
+static int read_text(const struct config_outside *outside, const char *text, const char *const *sections,
+                     const char *from, struct jaas **out, struct strbuf *error) {
     struct strbuf why;
     strbuf_init(&why, SENTENCE_MAX);
     int err = sections ? jaas_parse_file(text, sections, out, &why) : jaas_parse(text, out, &why);
+    if (!err && *out && (err = check_modules(outside, *out, &why))) {
+        jaas_free(*out);
+        *out = NULL;
+    }
     if (err) strbuf_addf(error, "%s: %s", from, strbuf_str(&why));
     strbuf_free(&why);
     return err;
@@ -31,13 +56,12 @@ static int read_file(const struct config_outside *outside, const char *const *se
     size_t n = 0;
     int err = 0;
     arena_init(&a, SIZE_MAX);
-    const char *path = outside_property(outside, &a, "java.security.auth.login.config");
-    if (path && *path == '=') path++; /* Java: this file alone */
+    const char *path = jvm_options_path(jvm_options_property(outside, &a, "java.security.auth.login.config"));
     if (path && outside->read(path, &text, &n)) {
-        strbuf_addf(error, "java.security.auth.login.config=%s in KAFKA_OPTS cannot be read", path);
+        strbuf_addf(error, "-Djava.security.auth.login.config=%s cannot be read", path);
         err = OE_INVALID;
     } else if (path) {
-        err = read_text(text, sections, path, out, error);
+        err = read_text(outside, text, sections, path, out, error);
         OPENSSL_cleanse(text, n);
     }
     free(text);
@@ -55,8 +79,8 @@ int jaas_of_listener(const struct config *c, const char *listener, const char *m
     const char *const sections[] = {text_format(&a, "%s.KafkaServer", lower), "KafkaServer", NULL};
     const char *text = config_raw(c, key);
     *out = NULL;
-    int err =
-        text ? read_text(text, NULL, key, out, error) : read_file(config_outside(c), sections, out, error);
+    int err = text ? read_text(config_outside(c), text, NULL, key, out, error)
+                   : read_file(config_outside(c), sections, out, error);
     arena_free(&a);
     return err;
 }
@@ -65,6 +89,6 @@ int jaas_of_client(const char *text, const struct config_outside *outside, struc
                    struct strbuf *error) {
     static const char *const sections[] = {"KafkaClient", NULL};
     *out = NULL;
-    return text ? read_text(text, NULL, "sasl.jaas.config", out, error)
+    return text ? read_text(outside, text, NULL, "sasl.jaas.config", out, error)
                 : read_file(outside, sections, out, error);
 }

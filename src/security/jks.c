@@ -9,7 +9,9 @@
  *
  * Texts are a u16 length and that many bytes. A key is an EncryptedPrivateKeyInfo with an algorithm of Sun's:
  * 20 bytes of salt; the key, combined with a stream of SHA-1 digests that begins with the salt; SHA-1 of the
- * password and the key. Passwords count as UTF-16. */
+ * password and the key. Passwords count as UTF-16.
+ *
+ * JCEKS begins with CECECECE, encrypts its keys by triple DES, and is otherwise the same. */
 #include "security/jks.h"
 
 #include <openssl/crypto.h>
@@ -21,6 +23,7 @@
 #include "wire/reader.h"
 
 #define MAGIC 0xfeedfeedU
+#define JCEKS_MAGIC 0xcecececeU
 
 enum { DIGEST = 20, KEY = 1, CERTIFICATE = 2, LEAST_ENTRY = 4 + 2 + 8 };
 
@@ -63,7 +66,9 @@ static bool digest(const char *password, const void *a, size_t a_n, const void *
 
 /* ---- the store ---- */
 
-bool jks_is(const uint8_t *bytes, size_t n) { return n >= 4 && get_u32(bytes) == MAGIC; }
+bool jks_is(const uint8_t *bytes, size_t n) {
+    return n >= 4 && (get_u32(bytes) == MAGIC || get_u32(bytes) == JCEKS_MAGIC);
+}
 
 static const char *read_text(struct reader *r, struct arena *a) {
     size_t n = read_u16(r);
@@ -146,8 +151,58 @@ static int unlock(const uint8_t *key, size_t n, const char *password, uint8_t **
     return done ? OE_INVALID : OE_NOMEM;
 }
 
+/* Sun's PBEWithMD5AndTripleDES: each half of the salt is hashed with the password again and again, and the
+ * two digests are the key and the IV. */
+static bool derive_jceks_key(const PBEPARAM *parameters, const char *password, uint8_t key_and_iv[32]) {
+    enum { HALF = 4, MD5_BYTES = 16, ROUNDS_MAX = 5000000 };
+    long rounds = ASN1_INTEGER_get(parameters->iter);
+    EVP_MD *md5 = EVP_MD_fetch(NULL, "MD5", NULL);
+    EVP_MD_CTX *c = EVP_MD_CTX_new();
+    bool done =
+        md5 && c && ASN1_STRING_length(parameters->salt) == 2 * HALF && rounds > 0 && rounds <= ROUNDS_MAX;
+
+    for (size_t half = 0; half < 2 && done; half++) {
+        uint8_t *sum = key_and_iv + half * MD5_BYTES;
+        memcpy(sum, ASN1_STRING_get0_data(parameters->salt) + half * HALF, HALF);
+        for (long i = 0; i < rounds && done; i++)
+            done = EVP_DigestInit_ex(c, md5, NULL) && EVP_DigestUpdate(c, sum, i ? MD5_BYTES : HALF) &&
+                   EVP_DigestUpdate(c, password, strlen(password)) && EVP_DigestFinal_ex(c, sum, NULL);
+    }
+    EVP_MD_CTX_free(c);
+    EVP_MD_free(md5);
+    return done;
+}
+
+static int unlock_jceks(const X509_ALGOR *algorithm, const ASN1_OCTET_STRING *key, const char *password,
+                        uint8_t **der, size_t *der_n) {
+    enum { KEY_BYTES = 24, BLOCK = 8 };
+    uint8_t key_and_iv[KEY_BYTES + BLOCK];
+    PBEPARAM *parameters = ASN1_TYPE_unpack_sequence(ASN1_ITEM_rptr(PBEPARAM), algorithm->parameter);
+    bool derived = parameters && derive_jceks_key(parameters, password, key_and_iv);
+    PBEPARAM_free(parameters);
+    if (!derived) return OE_MALFORMED;
+
+    int n = ASN1_STRING_length(key), most = 0, rest = 0;
+    uint8_t *to = OPENSSL_malloc((size_t)n + BLOCK);
+    EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
+    bool done = to && c &&
+                EVP_DecryptInit_ex(c, EVP_des_ede3_cbc(), NULL, key_and_iv, key_and_iv + KEY_BYTES) &&
+                EVP_DecryptUpdate(c, to, &most, ASN1_STRING_get0_data(key), n) &&
+                EVP_DecryptFinal_ex(c, to + most, &rest);
+    EVP_CIPHER_CTX_free(c);
+    OPENSSL_cleanse(key_and_iv, sizeof key_and_iv);
+    if (!done) {
+        OPENSSL_clear_free(to, (size_t)n + BLOCK);
+        return OE_INVALID;
+    }
+
+    *der = to;
+    *der_n = (size_t)most + (size_t)rest;
+    return 0;
+}
+
 int jks_unlock(struct kbytes key, const char *password, uint8_t **der, size_t *n) {
-    static const char sun[] = "1.3.6.1.4.1.42.2.17.1.1";
+    static const char sun[] = "1.3.6.1.4.1.42.2.17.1.1", jceks[] = "1.3.6.1.4.1.42.2.19.1";
     const uint8_t *p = key.p;
     const X509_ALGOR *algorithm;
     const ASN1_OCTET_STRING *bytes;
@@ -161,6 +216,7 @@ int jks_unlock(struct kbytes key, const char *password, uint8_t **der, size_t *n
     OBJ_obj2txt(name, sizeof name, id, 1);
     if (!strcmp(name, sun) && ASN1_STRING_length(bytes) >= 2 * DIGEST)
         err = unlock(ASN1_STRING_get0_data(bytes), (size_t)ASN1_STRING_length(bytes), password, der, n);
+    if (!strcmp(name, jceks)) err = unlock_jceks(algorithm, bytes, password, der, n);
     X509_SIG_free(info);
     return err;
 }

@@ -1,5 +1,5 @@
-/* Java's own format of key stores (JKS), which keytool wrote until Java 9: bytes in, private keys and
- * certificates out. No I/O. Source: sun.security.provider.JavaKeyStore and KeyProtector. */
+/* Java's own format of key stores (JKS), which keytool wrote until Java 9, and its variant JCEKS: bytes in,
+ * private keys and certificates out. No I/O. Source: JavaKeyStore, JceKeyStore and their KeyProtectors. */
 #ifndef OTTLA_SECURITY_JKS_H
 #define OTTLA_SECURITY_JKS_H
 

@@ -10,13 +10,7 @@
 
 #include "base/strbuf.h"
 #include "config/def.h"
-
-/* A set of public keys (JWKS, RFC 7517). Does not change; each owner has a reference; any thread. */
-struct jwks;
-/* 0, or OE_MALFORMED with a sentence. Keys for unsupported algorithms are skipped. */
-int jwks_parse(const char *text, size_t n, struct jwks **out, struct strbuf *error);
-struct jwks *jwks_ref(struct jwks *k);
-void jwks_unref(struct jwks *k); /* NULL is allowed */
+#include "security/jwks.h"
 
 struct jwt_rules {
     bool is_unsigned;                        /* accept only unsigned tokens */

@@ -2,19 +2,21 @@
  */
 #include "security/keystore.h"
 
+#include <ctype.h>
 #include <openssl/err.h>
-#include <openssl/pkcs12.h>
-#include <openssl/x509.h>
+#include <openssl/x509v3.h>
 #include <stdarg.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/jstring.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "io/file.h"
 #include "security/jks.h"
 #include "security/pem.h"
+#include "security/pkcs8.h"
 
 enum { FILE_MAX = 16 << 20 };
 
@@ -35,12 +37,41 @@ static int refuse(struct opening *o, const char *format, ...) {
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
+    if (o->s->jvm_property)
+        strbuf_addf(o->error, "-D%s, which stands in for ssl.%s.…: ", o->s->jvm_property, o->kind);
     strbuf_adds(o->error, text);
     ERR_clear_error();
     return OE_INVALID;
 }
 
 static bool has_pem_type(const struct opening *o) { return o->s->type && !strcmp(o->s->type, "PEM"); }
+
+/* ---- content ---- */
+
+struct keystore *keystore_content_add(struct keystore_content *c, const char *alias, EVP_PKEY *key) {
+    struct keystore **last = &c->keys;
+    int n = 0;
+    for (; *last; last = &(*last)->next) n++;
+    if (n == KEYSTORE_KEYS_MAX) {
+        EVP_PKEY_free(key);
+        return NULL;
+    }
+
+    *last = xcalloc(1, sizeof **last);
+    **last = (struct keystore){.alias = alias ? xstrdup(alias) : NULL, .key = key, .refs = 1};
+    return *last;
+}
+
+static void content_free(struct keystore_content *c) {
+    keystore_free(c->keys);
+    sk_X509_pop_free(c->chain, X509_free);
+    sk_X509_pop_free(c->trusted, X509_free);
+}
+
+void keystore_content_reset(struct keystore_content *c) {
+    content_free(c);
+    *c = (struct keystore_content){.chain = sk_X509_new_null(), .trusted = sk_X509_new_null()};
+}
 
 /* ---- PEM ---- */
 
@@ -49,30 +80,40 @@ static bool ends_with(const char *s, const char *end) {
     return n >= len && !strcmp(s + n - len, end);
 }
 
-static EVP_PKEY *encrypted_key(const struct pem_block *b, const char *password) {
+static int decrypt_pem_key(struct opening *o, const char *name, const struct pem_block *b, EVP_PKEY **key) {
+    if (!o->s->key_password)
+        return refuse(o, "ssl.key.password is missing, and the private key of %s is encrypted", name);
+
     const uint8_t *p = b->der;
-    X509_SIG *sealed = d2i_X509_SIG(NULL, &p, (long)b->n);
-    PKCS8_PRIV_KEY_INFO *info = sealed ? PKCS8_decrypt(sealed, password, -1) : NULL;
-    EVP_PKEY *key = info ? EVP_PKCS82PKEY(info) : NULL;
-    PKCS8_PRIV_KEY_INFO_free(info);
-    X509_SIG_free(sealed);
-    return key;
+    X509_SIG *encrypted = d2i_X509_SIG(NULL, &p, (long)b->n);
+    int err = encrypted ? pkcs8_decrypt(encrypted, o->s->key_password, key) : OE_MALFORMED;
+    X509_SIG_free(encrypted);
+    if (err == OE_INVALID) return refuse(o, "ssl.key.password does not open the private key of %s", name);
+    if (err)
+        return refuse(o,
+                      "%s: the encryption of its private key is not supported; convert it with `openssl "
+                      "pkcs8 -topk8 -v2 aes256`",
+                      name);
+    return 0;
 }
 
 static int take_pem_key(struct opening *o, const char *name, const struct pem_block *b) {
+    if (o->c.keys) return refuse(o, "%s holds more than one private key; keep only this node's key", name);
+
     const uint8_t *p = b->der;
-    bool sealed = !strcmp(b->name, "ENCRYPTED PRIVATE KEY");
-    if (o->c.key) return refuse(o, "%s holds more than one private key; keep only this node's key", name);
-    if (sealed && !o->s->key_password)
-        return refuse(o, "ssl.key.password is missing, and the private key of %s is encrypted", name);
-    o->c.key = sealed ? encrypted_key(b, o->s->key_password) : d2i_AutoPrivateKey(NULL, &p, (long)b->n);
-    if (o->c.key) return 0;
-    if (sealed) return refuse(o, "ssl.key.password does not open the private key of %s", name);
-    return refuse(o, "%s: its private key cannot be read; convert it with `openssl pkcs8 -topk8`", name);
+    EVP_PKEY *key = NULL;
+    int err = 0;
+    if (!strcmp(b->name, "ENCRYPTED PRIVATE KEY"))
+        err = decrypt_pem_key(o, name, b, &key);
+    else if (!(key = d2i_AutoPrivateKey(NULL, &p, (long)b->n)))
+        err = refuse(o, "%s: its private key cannot be read; convert it with `openssl pkcs8 -topk8`", name);
+    if (!err) keystore_content_add(&o->c, NULL, key);
+    return err;
 }
 
 /* The keys or the certificates of a text; others are passed over. */
 static int take_pem(struct opening *o, const char *name, const char *text, bool keys) {
+    const char *whole = text;
     struct pem_block b;
     int err, found = 0;
     while (!(err = pem_next(&text, &b))) {
@@ -81,8 +122,8 @@ static int take_pem(struct opening *o, const char *name, const char *text, bool 
         if (is_key && keys) {
             err = take_pem_key(o, name, &b);
             found++;
-        } else if (!strcmp(b.name, "CERTIFICATE") && !keys) {
-            X509 *one = d2i_X509(NULL, &p, (long)b.n);
+        } else if (ends_with(b.name, "CERTIFICATE") && !keys) {
+            X509 *one = d2i_X509_AUX(NULL, &p, (long)b.n);
             if (!one || !sk_X509_push(o->c.chain, one))
                 err = refuse(o, "%s: certificate %d cannot be read", name, found + 1);
             found++;
@@ -90,6 +131,11 @@ static int take_pem(struct opening *o, const char *name, const char *text, bool 
         OPENSSL_clear_free(b.der, b.n);
         if (err) return err;
     }
+    if (err == OE_MALFORMED && strstr(whole, "Proc-Type: 4,ENCRYPTED"))
+        return refuse(o,
+                      "%s: its private key is encrypted in OpenSSL's old format; convert it with `openssl "
+                      "pkcs8 -topk8`",
+                      name);
     if (err == OE_MALFORMED) return refuse(o, "%s: the PEM block after %d others is broken", name, found);
     if (!found) return refuse(o, "%s holds no %s in PEM", name, keys ? "private key" : "certificate");
     return 0;
@@ -97,28 +143,32 @@ static int take_pem(struct opening *o, const char *name, const char *text, bool 
 
 /* ---- JKS ---- */
 
-static int take_jks_entry(struct opening *o, const struct jks_entry *e) {
-    const char *password = o->s->key_password ? o->s->key_password : o->s->password;
-    uint8_t *der = NULL;
-    size_t n = 0;
-    if (e->key.p && o->keys && (o->c.key || !password)) return 0;
-    if (e->key.p && o->keys) {
-        int err = jks_unlock(e->key, password, &der, &n);
-        const uint8_t *p = der;
-        if (err) return err;
-        o->c.key = d2i_AutoPrivateKey(NULL, &p, (long)n);
-        OPENSSL_clear_free(der, n);
-        if (!o->c.key) return OE_MALFORMED;
-        o->c.alias = OPENSSL_strdup(e->alias);
-    }
-    int32_t n_wanted =
-        o->keys || !e->n ? e->n : 1; /* a key's own certificate is trusted, not those above it */
-    for (int32_t i = 0; i < n_wanted; i++) {
+static int add_jks_certificates(const struct jks_entry *e, int32_t n, STACK_OF(X509) * to) {
+    for (int32_t i = 0; i < n; i++) {
         const uint8_t *p = e->certificates[i].p;
         X509 *one = d2i_X509(NULL, &p, e->certificates[i].len);
-        if (!one || !sk_X509_push(e->key.p && o->keys ? o->c.chain : o->c.trusted, one)) return OE_MALFORMED;
+        if (!one || !sk_X509_push(to, one)) return OE_MALFORMED;
     }
     return 0;
+}
+
+static int take_jks_entry(struct opening *o, const struct jks_entry *e) {
+    /* In a trust store, a key's own certificate is trusted, not those above it. */
+    if (!e->key.p || !o->keys) return add_jks_certificates(e, e->n ? 1 : 0, o->c.trusted);
+
+    uint8_t *der;
+    size_t n;
+    int err = jks_unlock(e->key, o->s->key_password ? o->s->key_password : o->s->password, &der, &n);
+    if (err) return o->c.keys ? 0 : err; /* a further key may have a password of its own */
+    const uint8_t *p = der;
+    EVP_PKEY *key = d2i_AutoPrivateKey(NULL, &p, (long)n);
+    OPENSSL_clear_free(der, n);
+    if (!key) return o->c.keys ? 0 : OE_MALFORMED;
+
+    struct keystore *k = keystore_content_add(&o->c, e->alias, key);
+    if (!k) return 0;
+    k->chain = sk_X509_new_null();
+    return add_jks_certificates(e, e->n, k->chain);
 }
 
 static int take_jks(struct opening *o, const uint8_t *bytes, size_t n) {
@@ -175,8 +225,10 @@ static int take_file(struct opening *o) {
 
 static int check_type(struct opening *o) {
     const char *type = o->s->type;
-    if (!type || has_pem_type(o) || !strcasecmp(type, "JKS") || !strcasecmp(type, "PKCS12")) return 0;
-    return refuse(o, "ssl.%s.type=%s is not supported: use PEM, PKCS12 or JKS", o->kind, type);
+    if (!type || has_pem_type(o) || !strcasecmp(type, "JKS") || !strcasecmp(type, "PKCS12") ||
+        !strcasecmp(type, "JCEKS"))
+        return 0;
+    return refuse(o, "ssl.%s.type=%s is not supported: use PEM, PKCS12, JKS or JCEKS", o->kind, type);
 }
 
 static int check_text(struct opening *o, const char *name) {
@@ -206,35 +258,81 @@ static int check_file(struct opening *o) {
 
 /* ---- what was asked for ---- */
 
-static void content_free(struct keystore_content *c) {
-    OPENSSL_free(c->alias);
-    EVP_PKEY_free(c->key);
-    sk_X509_pop_free(c->chain, X509_free);
-    sk_X509_pop_free(c->trusted, X509_free);
-}
-
 static struct opening begin(const struct keystore_settings *s, bool keys, struct strbuf *error) {
     struct opening o = {.s = s, .keys = keys, .kind = keys ? "keystore" : "truststore", .error = error};
-    o.c.chain = sk_X509_new_null();
-    o.c.trusted = sk_X509_new_null();
+    keystore_content_reset(&o.c);
     return o;
 }
 
-/* Moves the key's certificate to the front; false: there is none. */
-static bool own_first(struct keystore_content *c) {
-    for (int i = 0; i < sk_X509_num(c->chain); i++) {
-        if (!X509_check_private_key(sk_X509_value(c->chain, i), c->key)) continue;
-        X509 *own = sk_X509_delete(c->chain, i);
-        return sk_X509_insert(c->chain, own, 0) > 0;
+/* The key's own certificate, or NULL. A renewed one may have the same key, so its alias decides. */
+static X509 *find_own(const struct keystore *k, const STACK_OF(X509) * certificates) {
+    X509 *first = NULL;
+    for (int i = 0; i < sk_X509_num(certificates); i++) {
+        X509 *one = sk_X509_value(certificates, i);
+        if (!X509_check_private_key(one, k->key)) continue;
+        const char *alias = (const char *)X509_alias_get0(one, NULL);
+        if (alias && k->alias && !strcmp(alias, k->alias)) return one;
+        if (!first) first = one;
     }
-    return false;
+    return first;
 }
 
-static struct keystore *keep(struct keystore_content *c) {
-    struct keystore *k = xcalloc(1, sizeof *k);
-    *k = (struct keystore){.alias = c->alias, .key = c->key, .chain = c->chain, .trusted = c->trusted};
-    *c = (struct keystore_content){0};
-    return k;
+static X509 *find_issuer(X509 *of, const STACK_OF(X509) * certificates) {
+    for (int i = 0; i < sk_X509_num(certificates); i++) {
+        X509 *one = sk_X509_value(certificates, i);
+        if (X509_check_issued(one, of) == X509_V_OK && X509_verify(of, X509_get0_pubkey(one)) > 0) return one;
+    }
+    return NULL;
+}
+
+/* Gives the key its chain: its own certificate, then each one's issuer. A store's only key also gets the
+ * certificates that are left, such as cross-signed ones. false: no certificate belongs to the key. */
+static bool build_chain(struct keystore *k, const struct keystore_content *c) {
+    enum { ONCE = X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP };
+    STACK_OF(X509) *given = k->chain, *certificates = given ? given : c->chain;
+    k->chain = sk_X509_new_null();
+
+    X509 *one = find_own(k, certificates);
+    for (int n = 0; one && n == sk_X509_num(k->chain); n++) { /* ends at one that is there already */
+        X509_add_cert(k->chain, one, ONCE);
+        one = find_issuer(one, certificates);
+    }
+
+    bool found = sk_X509_num(k->chain) > 0;
+    if (found && (given || !c->keys->next)) X509_add_certs(k->chain, certificates, ONCE);
+    sk_X509_pop_free(given, X509_free);
+    return found;
+}
+
+/* Java keeps the keys in a HashMap by their aliases in lower case, and takes the first that fits. */
+static uint32_t java_bucket(const struct keystore *k, uint32_t buckets) {
+    char *alias = xstrdup(k->alias ? k->alias : "");
+    for (char *p = alias; *p; p++) *p = (char)tolower((uint8_t)*p);
+    uint32_t hash = (uint32_t)jstring_hash(alias, strlen(alias));
+    free(alias);
+    return (hash ^ hash >> 16) & (buckets - 1);
+}
+
+/* Takes the keys that have a certificate out of the content, in Java's order. NULL: none has. */
+static struct keystore *take_keys(struct keystore_content *c) {
+    uint32_t n = 0, buckets = 16;
+    for (struct keystore *k = c->keys; k; k = k->next) n += build_chain(k, c);
+    while (n > buckets / 4 * 3) buckets *= 2;
+
+    struct keystore *sorted = NULL;
+    while (c->keys) {
+        struct keystore *k = c->keys, **at = &sorted;
+        c->keys = k->next;
+        k->next = NULL;
+        if (!sk_X509_num(k->chain)) {
+            keystore_free(k);
+            continue;
+        }
+        while (*at && java_bucket(*at, buckets) <= java_bucket(k, buckets)) at = &(*at)->next;
+        k->next = *at;
+        *at = k;
+    }
+    return sorted;
 }
 
 /* OpenSSL then keeps private keys in memory that is not swapped out, nor written to core dumps. That also has
@@ -262,10 +360,9 @@ int keystore_open_keys(const struct keystore_settings *s, struct keystore **out,
     }
     bool any = s->key || s->location;
     const char *name = s->key ? chain : s->location;
-    if (!err && any && !o.c.key) err = refuse(&o, "ssl.keystore.location=%s holds no private key", name);
-    if (!err && any && !own_first(&o.c))
+    if (!err && any && !o.c.keys) err = refuse(&o, "ssl.keystore.location=%s holds no private key", name);
+    if (!err && any && !(*out = take_keys(&o.c)))
         err = refuse(&o, "%s: no certificate belongs to the private key", name);
-    if (!err && any) *out = keep(&o.c);
     content_free(&o.c);
     ERR_clear_error();
     return err;
@@ -273,19 +370,20 @@ int keystore_open_keys(const struct keystore_settings *s, struct keystore **out,
 
 /* As Java: the certificates that are marked so, and a key's own. Other tools mark none, and then a store
  * without a key is one of trusted certificates. */
-static int trust(struct opening *o) {
+static int trust(struct opening *o, struct keystore **out) {
     struct keystore_content *c = &o->c;
-    bool all = !c->key && !sk_X509_num(c->trusted);
-    for (int i = 0; i < sk_X509_num(c->chain); i++) {
-        X509 *one = sk_X509_value(c->chain, i);
-        if (!all && (!c->key || !X509_check_private_key(one, c->key))) continue;
-        if (X509_up_ref(one) && !sk_X509_push(c->trusted, one)) X509_free(one);
+    if (!c->keys && !sk_X509_num(c->trusted)) X509_add_certs(c->trusted, c->chain, X509_ADD_FLAG_UP_REF);
+    for (const struct keystore *k = c->keys; k; k = k->next) {
+        X509 *own = find_own(k, c->chain);
+        if (own) X509_add_cert(c->trusted, own, X509_ADD_FLAG_UP_REF);
     }
-    sk_X509_pop_free(c->chain, X509_free);
-    EVP_PKEY_free(c->key);
-    c->chain = NULL;
-    c->key = NULL;
-    if (sk_X509_num(c->trusted)) return 0;
+
+    if (sk_X509_num(c->trusted)) {
+        *out = xcalloc(1, sizeof **out);
+        **out = (struct keystore){.trusted = c->trusted, .refs = 1};
+        c->trusted = NULL;
+        return 0;
+    }
     return refuse(o, "ssl.truststore.location=%s holds no certificate%s", o->s->location,
                   o->s->password ? "" : " that can be read without ssl.truststore.password");
 }
@@ -301,15 +399,23 @@ int keystore_open_trusted(const struct keystore_settings *s, struct keystore **o
         err = take_pem(&o, text, s->certificates, false);
     else if (!err && s->location)
         err = take_file(&o);
-    if (!err && any) err = trust(&o);
-    if (!err && any) *out = keep(&o.c);
+    if (!err && any) err = trust(&o, out);
     content_free(&o.c);
     ERR_clear_error();
     return err;
 }
 
+struct keystore *keystore_ref(struct keystore *k) {
+    atomic_fetch_add(&k->refs, 1);
+    return k;
+}
+
 void keystore_free(struct keystore *k) {
-    if (!k) return;
-    content_free(&(struct keystore_content){k->alias, k->key, k->chain, k->trusted});
+    if (!k || atomic_fetch_sub(&k->refs, 1) != 1) return;
+    keystore_free(k->next);
+    free(k->alias);
+    EVP_PKEY_free(k->key);
+    sk_X509_pop_free(k->chain, X509_free);
+    sk_X509_pop_free(k->trusted, X509_free);
     free(k);
 }

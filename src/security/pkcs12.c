@@ -1,15 +1,15 @@
-/* A PKCS #12 store: bags with a key, and with certificates, which Java marks with an attribute when they are
- * trusted. Stores that were written before about 2021 protect their certificates by RC2, which only OpenSSL's
- * legacy provider knows; it is loaded when it is needed. */
+/* A PKCS #12 store: bags with keys, and with certificates, which Java marks with an attribute when they are
+ * trusted. Old stores protect their certificates by RC2, and are read a second time with OpenSSL's legacy
+ * provider. */
 #include <openssl/err.h>
 #include <openssl/pkcs12.h>
-#include <openssl/provider.h>
 #include <openssl/x509.h>
 #include <stdbool.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "security/keystore.h"
+#include "security/pkcs8.h"
 
 struct reading {
     OSSL_LIB_CTX *library; /* NULL: the usual one */
@@ -29,24 +29,32 @@ static bool is_trusted(const PKCS12_SAFEBAG *bag) {
 }
 
 static int take_key(PKCS12_SAFEBAG *bag, const struct reading *r) {
-    struct keystore_content *c = r->content;
-    bool open = PKCS12_SAFEBAG_get_nid(bag) == NID_keyBag;
-    if (c->key || (!open && !r->key_password)) return 0; /* the first; a trust store needs none */
-    PKCS8_PRIV_KEY_INFO *mine =
-        open ? NULL : PKCS12_decrypt_skey_ex(bag, r->key_password, -1, r->library, NULL);
-    const PKCS8_PRIV_KEY_INFO *info = open ? PKCS12_SAFEBAG_get0_p8inf(bag) : mine;
-    if (!info) return OE_INVALID;
-    c->key = EVP_PKCS82PKEY(info);
-    c->alias = PKCS12_get_friendlyname(bag);
-    PKCS8_PRIV_KEY_INFO_free(mine);
-    return c->key ? 0 : OE_UNSUPPORTED;
+    EVP_PKEY *key = NULL;
+    int err = 0;
+    if (PKCS12_SAFEBAG_get_nid(bag) == NID_keyBag) {
+        key = EVP_PKCS82PKEY(PKCS12_SAFEBAG_get0_p8inf(bag));
+        if (!key) err = OE_UNSUPPORTED;
+    } else if (r->key_password) { /* a trust store needs none */
+        err = pkcs8_decrypt(PKCS12_SAFEBAG_get0_pkcs8(bag), r->key_password, &key);
+    }
+    if (!key) return r->content->keys ? 0 : err; /* a further key may have a password of its own */
+
+    char *alias = PKCS12_get_friendlyname(bag);
+    keystore_content_add(r->content, alias, key);
+    OPENSSL_free(alias);
+    return 0;
 }
 
 static int take_bag(PKCS12_SAFEBAG *bag, const struct reading *r) {
     int nid = PKCS12_SAFEBAG_get_nid(bag);
     if (nid == NID_keyBag || nid == NID_pkcs8ShroudedKeyBag) return take_key(bag, r);
     X509 *one = nid == NID_certBag ? PKCS12_SAFEBAG_get1_cert(bag) : NULL;
-    if (one && !sk_X509_push(is_trusted(bag) ? r->content->trusted : r->content->chain, one)) X509_free(one);
+    if (!one) return 0;
+
+    char *alias = PKCS12_get_friendlyname(bag);
+    if (alias) X509_alias_set1(one, (const uint8_t *)alias, -1);
+    OPENSSL_free(alias);
+    if (!sk_X509_push(is_trusted(bag) ? r->content->trusted : r->content->chain, one)) X509_free(one);
     return 0;
 }
 
@@ -80,21 +88,18 @@ static int read_store(const uint8_t *bytes, size_t n, struct reading *r) {
     return err;
 }
 
-/* In a library context of its own, so that everything else keeps the algorithms that it has. */
-static int read_old_store(const uint8_t *bytes, size_t n, struct reading *r) {
-    OSSL_LIB_CTX *library = r->library = OSSL_LIB_CTX_new();
-    OSSL_PROVIDER *usual = OSSL_PROVIDER_load(library, "default"),
-                  *old = OSSL_PROVIDER_load(library, "legacy");
-    int err = usual && old ? read_store(bytes, n, r) : OE_UNSUPPORTED;
-    if (old) OSSL_PROVIDER_unload(old);
-    if (usual) OSSL_PROVIDER_unload(usual);
-    OSSL_LIB_CTX_free(library);
-    return err;
-}
-
 int pkcs12_read(const uint8_t *bytes, size_t n, const char *password, const char *key_password,
                 struct keystore_content *c) {
     struct reading r = {.password = password, .key_password = key_password, .content = c};
     int err = read_store(bytes, n, &r);
-    return err == OE_UNSUPPORTED ? read_old_store(bytes, n, &r) : err;
+    if (err != OE_UNSUPPORTED) return err;
+
+    struct legacy_library legacy;
+    if (legacy_library_open(&legacy)) {
+        keystore_content_reset(c);
+        r.library = legacy.context;
+        err = read_store(bytes, n, &r);
+    }
+    legacy_library_close(&legacy);
+    return err;
 }

@@ -95,6 +95,22 @@ static int check_names(const struct keystore *now, const struct keystore *next, 
     return err;
 }
 
+/* Each of the old certificates needs a successor. The error compares it with the first new one. */
+static int check_all_names(const struct keystore *now, const struct keystore *next, bool other_dn,
+                           bool other_names, struct strbuf *error) {
+    struct strbuf unused;
+    strbuf_init(&unused, NAMES_MAX);
+    int err = 0;
+    for (; now && !err; now = now->next) {
+        const struct keystore *successor = next;
+        while (successor && check_names(now, successor, other_dn, other_names, &unused))
+            successor = successor->next;
+        if (!successor) err = check_names(now, next, other_dn, other_names, error);
+    }
+    strbuf_free(&unused);
+    return err;
+}
+
 int tls_context_may_follow(const struct tls_context *now, const struct tls_context *next, bool other_dn,
                            bool other_names, struct strbuf *error) {
     const char *why = NULL;
@@ -103,7 +119,7 @@ int tls_context_may_follow(const struct tls_context *now, const struct tls_conte
     else if (now->keys && !next->keys)
         why = "Cannot remove the SSL keystore from an existing listener for which a keystore was configured.";
     if (!why && now->keys) {
-        int err = check_names(now->keys, next->keys, other_dn, other_names, error);
+        int err = check_all_names(now->keys, next->keys, other_dn, other_names, error);
         if (err) return err;
     }
     if (!why && !now->trusted && next->trusted)

@@ -14,7 +14,8 @@
 #include "config/text.h"
 #include "io/file.h"
 #include "io/tls.h"
-#include "security/subject.h"
+#include "security/jvm.h"
+#include "security/tls_parts.h"
 
 /* ---- settings ---- */
 
@@ -41,6 +42,19 @@ static const struct {
 #undef FIELD
 };
 
+/* Fills in a store that the settings do not name from the JVM's options; property:
+ * "javax.net.ssl.keyStore". */
+static void take_jvm_store(struct tls_settings *s, struct keystore_settings *store, const char *property) {
+    if (store->location || store->certificates) return;
+    const char *location = jvm_property(&s->memory, property);
+    if (!location || !*location || !strcmp(location, "NONE")) return;
+
+    const char *type = jvm_property(&s->memory, text_format(&s->memory, "%sType", property));
+    const char *password = jvm_property(&s->memory, text_format(&s->memory, "%sPassword", property));
+    *store = (struct keystore_settings){
+        .type = type ? type : "PKCS12", .location = location, .password = password, .jvm_property = property};
+}
+
 void tls_settings_read(struct tls_settings *s, const char *(*get)(const void *from, const char *name),
                        const void *from) {
     *s = (struct tls_settings){0};
@@ -52,6 +66,18 @@ void tls_settings_read(struct tls_settings *s, const char *(*get)(const void *fr
         *(const char **)((char *)s + fields[i].at) =
             value ? text_trim(&s->memory, text_copy(&s->memory, value)) : NULL;
     }
+
+    const char *lists = get(from, "ssl.crl.location");
+    s->revocation_file = lists && *lists ? text_copy(&s->memory, lists) : NULL;
+    s->checks_revocation = jvm_flag("com.sun.net.ssl.checkRevocation");
+    s->asks_distribution_points = jvm_flag("com.sun.security.enableCRLDP");
+    take_jvm_store(s, &s->truststore, "javax.net.ssl.trustStore");
+}
+
+void tls_settings_of_https(struct tls_settings *s, const char *(*get)(const void *from, const char *name),
+                           const void *from) {
+    tls_settings_read(s, get, from);
+    take_jvm_store(s, &s->keystore, "javax.net.ssl.keyStore");
 }
 
 struct listener_values {
@@ -61,7 +87,8 @@ struct listener_values {
 
 static const char *of_listener(const void *from, const char *name) {
     const struct listener_values *v = from;
-    return config_for_listener(v->config, v->listener, NULL, (enum cfg_id)config_find(name));
+    int id = config_find(name);
+    return id < 0 ? NULL : config_for_listener(v->config, v->listener, NULL, (enum cfg_id)id);
 }
 
 void tls_settings_of_listener(struct tls_settings *s, const struct config *c, const char *listener,
@@ -109,6 +136,18 @@ static int set_protocols(SSL_CTX *c, const char *text, struct strbuf *error) {
     return err;
 }
 
+#define SECURITY_LEVEL "@SECLEVEL="
+
+/* An item @SECLEVEL=n among the suites sets the least strength of keys and signatures, as in OpenSSL. */
+static bool take_security_level(SSL_CTX *c, const char *item) {
+    enum { LEVEL_MAX = 5 };
+    int64_t level;
+    size_t n = strlen(SECURITY_LEVEL);
+    if (strncmp(item, SECURITY_LEVEL, n) != 0 || !text_integer(item + n, 0, LEVEL_MAX, &level)) return false;
+    SSL_CTX_set_security_level(c, (int)level);
+    return true;
+}
+
 /* The names of TLS 1.3's suites are one list, those of older versions another, which OpenSSL names in its
  * own way. */
 static int set_ciphers(SSL_CTX *c, const char *text, struct strbuf *error) {
@@ -120,6 +159,7 @@ static int set_ciphers(SSL_CTX *c, const char *text, struct strbuf *error) {
     strbuf_init(&new, 64 << 10);
     struct config_list names = text_list(&scratch, text);
     for (int32_t i = 0; i < names.n && !err; i++) {
+        if (take_security_level(c, names.items[i])) continue;
         const char *name = names.items[i], *theirs = OPENSSL_cipher_name(name);
         bool is_new = !strncmp(name, "TLS_", 4) && !strstr(name, "_WITH_");
         if (!strcmp(theirs, "(NONE)")) theirs = name;
@@ -132,7 +172,7 @@ static int set_ciphers(SSL_CTX *c, const char *text, struct strbuf *error) {
                 name);
         SSL_CTX_free(trial);
     }
-    if (!err && names.n) {
+    if (!err && (old.len || new.len)) {
         SSL_CTX_set_ciphersuites(c, strbuf_str(&new));
         if (old.len)
             SSL_CTX_set_cipher_list(c, strbuf_str(&old));
@@ -146,43 +186,29 @@ static int set_ciphers(SSL_CTX *c, const char *text, struct strbuf *error) {
     return err;
 }
 
-static int set_keys(SSL_CTX *c, const struct keystore *k, struct strbuf *error) {
-    X509 *own = sk_X509_value(k->chain, 0);
-    STACK_OF(X509) *above = sk_X509_dup(k->chain);
-    sk_X509_shift(above);
-    bool done = SSL_CTX_use_cert_and_key(c, own, k->key, above, 1);
-    sk_X509_free(above);
-    if (done) return 0;
-    const char *why = ERR_reason_error_string(ERR_peek_last_error());
-    return refuse(error, "the certificate of the keystore cannot be used: %s", why ? why : "unknown error");
+/* OpenSSL frees a store's lookups with the context, so one that looks nothing up can own the data. The usual
+ * way, an index of ex_data, would be a global. */
+struct kept {
+    X509_LOOKUP_METHOD *method;
+    void *data;
+    void (*release)(void *data);
+};
+
+static void release_kept(X509_LOOKUP *lookup) {
+    struct kept *kept = X509_LOOKUP_get_method_data(lookup);
+    kept->release(kept->data);
+    X509_LOOKUP_meth_free(kept->method);
+    free(kept);
 }
 
-/* The authorities of the system, wherever it keeps them. */
-static void trust_system(SSL_CTX *c) {
-    static const char *const files[] = {"/etc/ssl/certs/ca-certificates.crt",
-                                        "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem",
-                                        "/etc/ssl/cert.pem"};
-    struct fs_stat st;
-    SSL_CTX_set_default_verify_paths(c);
-    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-        if (fs_stat(fs_real(), files[i], &st)) continue;
-        SSL_CTX_load_verify_file(c, files[i]);
-        return;
-    }
-}
-
-/* A certificate in the trust store is the end of a chain, whoever signed it. */
-static void set_trusted(SSL_CTX *c, const struct keystore *trusted) {
-    X509_STORE *store = SSL_CTX_get_cert_store(c);
-    if (!trusted) {
-        trust_system(c);
-        return;
-    }
-    X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
-    for (int i = 0; i < sk_X509_num(trusted->trusted); i++) {
-        X509_STORE_add_cert(store, sk_X509_value(trusted->trusted, i));
-        SSL_CTX_add_client_CA(c, sk_X509_value(trusted->trusted, i));
-    }
+void tls_keep_with(SSL_CTX *side, void *data, void (*release)(void *data)) {
+    struct kept *kept = xmalloc(sizeof *kept);
+    *kept = (struct kept){X509_LOOKUP_meth_new("kept"), data, release};
+    X509_LOOKUP *lookup =
+        kept->method ? X509_STORE_add_lookup(SSL_CTX_get_cert_store(side), kept->method) : NULL;
+    if (!lookup) abort();
+    X509_LOOKUP_meth_set_free(kept->method, release_kept);
+    X509_LOOKUP_set_method_data(lookup, kept);
 }
 
 /* Apache Kafka takes an unknown word behind a listener's prefix for `none`, and lets everybody in. */
@@ -207,14 +233,14 @@ static SSL_TICKET_RETURN judge_ticket(SSL *ssl, SSL_SESSION *session, const unsi
 }
 
 /* What both sides have. */
-static int open_side(const struct tls_settings *s, const struct tls_context *c, bool server, SSL_CTX **out,
+static int open_side(const struct tls_settings *s, struct tls_context *c, bool server, SSL_CTX **out,
                      struct strbuf *error) {
     static const uint8_t name[] = "ottla"; /* sessions of clients with certificates need one */
     SSL_CTX *side = *out = SSL_CTX_new(server ? TLS_server_method() : TLS_client_method());
     if (!side) abort();
     int err = s->protocols ? set_protocols(side, s->protocols, error) : 0;
     if (!err && s->ciphers) err = set_ciphers(side, s->ciphers, error);
-    if (!err && c->keys) err = set_keys(side, c->keys, error);
+    if (!err && c->keys) err = tls_keys_install(side, c->keys, error);
     if (!err && server) err = set_client_auth(side, s->client_auth, error);
     if (err) return err;
     if (server) {
@@ -227,8 +253,16 @@ static int open_side(const struct tls_settings *s, const struct tls_context *c, 
     } else {
         SSL_CTX_set_verify(side, SSL_VERIFY_PEER, NULL);
     }
-    if (SSL_CTX_get_verify_mode(side) != SSL_VERIFY_NONE) set_trusted(side, c->trusted);
-    return 0;
+    c->beyond_openssl |= (c->keys && c->keys->next) || (s->ciphers && strstr(s->ciphers, SECURITY_LEVEL));
+    return SSL_CTX_get_verify_mode(side) == SSL_VERIFY_NONE ? 0
+                                                            : tls_trust_install(side, server, s, c, error);
+}
+
+static void digest_value(EVP_MD_CTX *d, const char *value, bool is_file) {
+    struct fs_stat st = {0};
+    if (value && is_file && fs_stat(fs_real(), value, &st)) st.mtime_ms = -1;
+    EVP_DigestUpdate(d, value ? value : "-", value ? strlen(value) + 1 : 1);
+    EVP_DigestUpdate(d, &st.mtime_ms, sizeof st.mtime_ms);
 }
 
 void tls_settings_digest(const struct tls_settings *s, uint8_t digest[32]) {
@@ -236,12 +270,9 @@ void tls_settings_digest(const struct tls_settings *s, uint8_t digest[32]) {
     if (!d || !EVP_DigestInit_ex(d, EVP_sha256(), NULL)) abort();
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
         const char *value = *(const char *const *)((const char *)s + fields[i].at);
-        struct fs_stat st = {0};
-        bool is_file = value && (value == s->keystore.location || value == s->truststore.location);
-        if (is_file && fs_stat(fs_real(), value, &st)) st.mtime_ms = -1;
-        EVP_DigestUpdate(d, value ? value : "-", value ? strlen(value) + 1 : 1);
-        EVP_DigestUpdate(d, &st.mtime_ms, sizeof st.mtime_ms);
+        digest_value(d, value, value == s->keystore.location || value == s->truststore.location);
     }
+    digest_value(d, s->revocation_file, true);
     EVP_DigestFinal_ex(d, digest, NULL);
     EVP_MD_CTX_free(d);
 }
@@ -293,7 +324,12 @@ void tls_cell_free(struct tls_cell *cell) {
 
 bool tls_cell_end(struct tls_cell *cell, char day[AUTHORITY_DATE], int *days_left) {
     mutex_lock(&cell->lock);
-    const X509 *x = cell->now.keys ? sk_X509_value(cell->now.keys->chain, 0) : NULL;
+    const X509 *x = NULL;
+    for (const struct keystore *k = cell->now.keys; k; k = k->next) {
+        const X509 *own = sk_X509_value(k->chain, 0);
+        int left = authority_days_left(own);
+        if (!x || authority_days_left(x) < 0 || (left >= 0 && left < authority_days_left(x))) x = own;
+    }
     if (x) {
         authority_end(x, day);
         *days_left = authority_days_left(x);

@@ -22,10 +22,13 @@ struct strbuf;
 struct tls_settings {
     struct arena memory; /* where they are */
     struct keystore_settings keystore, truststore;
-    const char *protocols;      /* ssl.enabled.protocols, "TLSv1.2,TLSv1.3" */
-    const char *ciphers;        /* ssl.cipher.suites: names of Java's or OpenSSL's */
-    const char *client_auth;    /* ssl.client.auth: "none", "requested", "required" */
-    const char *identification; /* ssl.endpoint.identification.algorithm: "https", or "" */
+    const char *protocols;       /* ssl.enabled.protocols, "TLSv1.2,TLSv1.3" */
+    const char *ciphers;         /* ssl.cipher.suites: names of Java's or OpenSSL's */
+    const char *client_auth;     /* ssl.client.auth: "none", "requested", "required" */
+    const char *identification;  /* ssl.endpoint.identification.algorithm: "https", or "" */
+    const char *revocation_file; /* ssl.crl.location, a client's setting in librdkafka */
+    /* The JVM's com.sun.net.ssl.checkRevocation and com.sun.security.enableCRLDP. */
+    bool checks_revocation, asks_distribution_points;
 };
 
 enum tls_sides { TLS_SERVER = 1, TLS_CLIENT = 2 };
@@ -34,14 +37,19 @@ enum tls_sides { TLS_SERVER = 1, TLS_CLIENT = 2 };
 struct tls_context {
     struct ssl_ctx_st *server, *client; /* NULL: was not asked for */
     bool checks_names;                  /* of a client: the server's certificate must be valid for its host */
-    struct keystore *keys, *trusted;    /* NULL: not configured */
-    uint8_t made_from[32]; /* a digest of the settings, and of when the files were changed last */
+    bool beyond_openssl; /* OpenSSL alone, as librdkafka uses it, would not act as this context does */
+    struct keystore *keys, *trusted; /* NULL: not configured */
+    uint8_t made_from[32];           /* a digest of the settings, and of when the files were changed last */
 };
 
 /* Reads the settings by their names, ssl.keystore.type and so on; get answers NULL for what is not set,
- * which is then the reference's default. Give them back with tls_settings_free. */
+ * which is then the reference's default, or the JVM's trust store (security/jvm.h). Give them back with
+ * tls_settings_free. */
 void tls_settings_read(struct tls_settings *s, const char *(*get)(const void *from, const char *name),
                        const void *from);
+/* The same for requests to an identity provider, for which the JVM's key store counts too. */
+void tls_settings_of_https(struct tls_settings *s, const char *(*get)(const void *from, const char *name),
+                           const void *from);
 /* Those of a listener: listener.name.<listener>.ssl.… before ssl.…; sasl: ssl.client.auth counts only with
  * that prefix. */
 void tls_settings_of_listener(struct tls_settings *s, const struct config *c, const char *listener,
@@ -71,7 +79,7 @@ struct tls_cell {
 void tls_cell_init(struct tls_cell *cell, struct tls_context *c);
 void tls_cell_set(struct tls_cell *cell, struct tls_context *next);
 void tls_cell_free(struct tls_cell *cell);
-/* When its certificate expires, as authority.h has it. False: it has none. */
+/* When its certificate expires, as authority.h has it; of several, the next to expire. False: it has none. */
 bool tls_cell_end(struct tls_cell *cell, char day[AUTHORITY_DATE], int *days_left);
 /* One side of a new connection (io/tls.h); NULL: no memory. */
 struct tls *tls_cell_accept(struct tls_cell *cell, int fd);

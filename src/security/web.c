@@ -6,12 +6,15 @@
 
 #include "base/err.h"
 #include "base/host_port.h"
+#include "base/mem.h"
 #include "io/clock.h"
 #include "io/connect.h"
+#include "io/file.h"
 #include "io/stream.h"
+#include "security/jvm.h"
 #include "security/tls_context.h"
 
-enum { HOST_MAX = 256, PIECE = 16 << 10, ANSWER_MAX = 1 << 20, HTTP = 80, HTTPS = 443 };
+enum { HOST_MAX = 256, PIECE = 16 << 10, ANSWER_MAX = 1 << 20, HTTP = 80, HTTPS = 443, REDIRECTS_MAX = 5 };
 
 struct target {
     char host[HOST_MAX];
@@ -20,6 +23,7 @@ struct target {
     const char *named; /* host and port as they stand in the address */
     size_t named_n;
     const char *path;
+    bool by_proxy; /* without a tunnel: the request must name the whole URL */
 };
 
 /* What is in the middle of an answer. */
@@ -28,6 +32,7 @@ struct asking {
     struct stream stream;
     int64_t deadline_ms;
     struct strbuf *error;
+    char **moved_to; /* gets the Location of a redirect; NULL: a redirect is an error */
 };
 
 static int refuse(struct strbuf *error, const char *url, const char *what) {
@@ -86,11 +91,10 @@ static int say(struct asking *a, const struct target *t) {
     const char *body = q->form ? q->form : q->json;
     struct strbuf out;
     strbuf_init(&out, q->most ?: ANSWER_MAX);
-    strbuf_addf(&out, "%s %s%s HTTP/1.1\r\nHost: %.*s\r\nConnection: close\r\nAccept: application/json\r\n",
-                q->method
-                    ?: body ? "POST"
-                            : "GET",
-                *t->path == '/' ? "" : "/", t->path, (int)t->named_n, t->named);
+    strbuf_addf(&out, "%s ", q->method ?: body ? "POST" : "GET");
+    if (t->by_proxy) strbuf_addf(&out, "http://%.*s", (int)t->named_n, t->named);
+    strbuf_addf(&out, "%s%s HTTP/1.1\r\nHost: %.*s\r\nConnection: close\r\nAccept: application/json%s\r\n",
+                *t->path == '/' ? "" : "/", t->path, (int)t->named_n, t->named, a->moved_to ? ", */*" : "");
     if (q->authorization) strbuf_addf(&out, "Authorization: %s\r\n", q->authorization);
     if (body)
         strbuf_addf(&out, "Content-Type: application/%s\r\nContent-Length: %zu\r\n",
@@ -102,21 +106,6 @@ static int say(struct asking *a, const struct target *t) {
     return err;
 }
 
-/* Until the server ends the connection, as it was asked to. */
-static int hear(struct asking *a, struct strbuf *in) {
-    for (;;) {
-        char *room = strbuf_reserve(in, PIECE);
-        if (!room) return refuse(a->error, a->q->url, "sends too large an answer");
-        ssize_t n = stream_recv(&a->stream, room, PIECE);
-        if (n == 0 || n == OE_CLOSED) break;
-        int err = n > 0 ? 0 : n == OE_AGAIN ? wait_for(a, false) : (int)n;
-        if (err) return refuse(a->error, a->q->url, "does not answer in time");
-        if (n > 0) in->len += (size_t)n;
-    }
-    strbuf_add(in, "", 0);
-    return 0;
-}
-
 const char *web_header_value(const char *head, const char *name) {
     for (const char *line = strstr(head, "\r\n"); line; line = strstr(line + 2, "\r\n")) {
         if (strncasecmp(line + 2, name, strlen(name)) != 0) continue;
@@ -126,7 +115,7 @@ const char *web_header_value(const char *head, const char *name) {
     return NULL;
 }
 
-/* Chunks, each preceded by its size in hexadecimal digits; the last one is empty. */
+/* Chunks, each preceded by its size in hexadecimal digits; the last one is empty. out may be NULL. */
 static bool join_pieces(const char *at, const char *end, struct strbuf *out) {
     for (;;) {
         char *digits_end;
@@ -136,8 +125,39 @@ static bool join_pieces(const char *at, const char *end, struct strbuf *out) {
         if (!n) return true;
         at = line_end + 2;
         if (n > (size_t)(end - at) || end - at - n < 2) return false;
-        strbuf_add(out, at, n);
+        if (out) strbuf_add(out, at, n);
         at += n + 2;
+    }
+}
+
+/* Is the answer whole by its own word? Some servers keep the connection open although they were asked not
+ * to. */
+static bool is_complete(struct strbuf *in, bool head_only) {
+    char *head_end = strstr(in->s, "\r\n\r\n");
+    if (!head_end || head_only) return head_end != NULL;
+    const char *body = head_end + 4, *end = in->s + in->len;
+
+    *head_end = 0;
+    const char *length = web_header_value(in->s, "content-length:");
+    bool chunked = web_header_value(in->s, "transfer-encoding:") != NULL;
+    *head_end = '\r';
+    if (chunked) return join_pieces(body, end, NULL);
+    return length && strtoull(length, NULL, 10) <= (size_t)(end - body);
+}
+
+/* Reads until the answer is complete, or the server ends the connection. */
+static int hear(struct asking *a, bool head_only, struct strbuf *in) {
+    for (;;) {
+        char *room = strbuf_reserve(in, PIECE);
+        if (!room) return refuse(a->error, a->q->url, "sends too large an answer");
+        ssize_t n = stream_recv(&a->stream, room, PIECE);
+        if (n > 0) in->len += (size_t)n;
+        strbuf_add(in, "", 0); /* the NUL */
+        if (n == 0 || n == OE_CLOSED || (n > 0 && is_complete(in, head_only))) return 0;
+
+        int err = n == OE_AGAIN ? wait_for(a, false) : n < 0;
+        if (err || clock_mono_ms() > a->deadline_ms)
+            return refuse(a->error, a->q->url, "does not answer in time");
     }
 }
 
@@ -151,6 +171,12 @@ static int read_answer(const struct asking *a, struct strbuf *in, struct strbuf 
     const char *status = in->s + strcspn(in->s, " "), *length = web_header_value(in->s, "content-length:"),
                *coding = web_header_value(in->s, "transfer-encoding:");
     if (a->q->status) *a->q->status = (int)strtol(status, NULL, 10);
+
+    const char *location = web_header_value(in->s, "location:");
+    if (a->moved_to && location && !strncmp(status, " 30", 3)) {
+        *a->moved_to = xstrndup(location, strcspn(location, " \r\n"));
+        return 0;
+    }
     if (!a->q->status && strncmp(status, " 200", 4) != 0) {
         strbuf_addf(a->error, "%s answers%.*s", a->q->url, (int)strcspn(status, "\r\n"), status);
         return OE_CLOSED;
@@ -171,33 +197,130 @@ static void hang_up(struct asking *a) {
     a->stream.fd = -1;
 }
 
+/* Asks the proxy for a connection to the target (RFC 9110, 9.3.6). */
+static int open_tunnel(struct asking *a, const struct target *t) {
+    struct strbuf request, answer;
+    char *to = xasprintf(strchr(t->host, ':') ? "[%s]:%d" : "%s:%d", t->host, t->port);
+    strbuf_init(&request, ANSWER_MAX);
+    strbuf_init(&answer, ANSWER_MAX);
+    strbuf_addf(&request, "CONNECT %s HTTP/1.1\r\nHost: %s\r\n\r\n", to, to);
+
+    int err = send_all(a, &request);
+    if (!err) err = hear(a, true, &answer);
+    const char *status = strbuf_str(&answer) + strcspn(strbuf_str(&answer), " ");
+    if (!err && strncmp(status, " 2", 2) != 0) {
+        strbuf_addf(a->error, "%s: the proxy answers%.*s", a->q->url, (int)strcspn(status, "\r\n"), status);
+        err = OE_CLOSED;
+    }
+
+    strbuf_free(&request);
+    strbuf_free(&answer);
+    free(to);
+    return err;
+}
+
 /* OE_NOTFOUND: nothing listens there. */
 static int call(struct asking *a, struct target *t) {
     const struct web_question *q = a->q;
-    const char *why = "";
     a->stream.fd = -1;
     a->deadline_ms = clock_mono_ms() + q->timeout_ms;
     if (!read_url(q->url, t)) return refuse(a->error, q->url, "is not a valid URL");
-    int fd = a->stream.fd = connect_to(t->host, t->port, q->connect_ms ? q->connect_ms : q->timeout_ms, &why);
-    if (fd >= 0) return t->tls ? shake_hands(a, t) : 0;
-    refuse(a->error, q->url, *why ? why : "cannot be reached");
-    return fd == OE_CLOSED ? OE_NOTFOUND : OE_CLOSED; /* a name that is not found says nothing of the port */
+
+    struct jvm_proxy proxy;
+    const char *why = "";
+    bool proxied = q->as_java && jvm_proxy_for(t->host, t->tls, &proxy);
+    int fd = a->stream.fd = connect_to(proxied ? proxy.host : t->host, proxied ? proxy.port : t->port,
+                                       q->connect_ms ? q->connect_ms : q->timeout_ms, &why);
+    if (fd < 0) {
+        if (proxied) strbuf_addf(a->error, "the proxy %s:%d for ", proxy.host, proxy.port);
+        refuse(a->error, q->url, *why ? why : "cannot be reached");
+        return fd == OE_CLOSED ? OE_NOTFOUND
+                               : OE_CLOSED; /* a name that is not found says nothing of the port */
+    }
+
+    t->by_proxy = proxied && !t->tls;
+    if (!t->tls) return 0;
+    int err = proxied ? open_tunnel(a, t) : 0;
+    return err ? err : shake_hands(a, t);
 }
 
-int web_ask(const struct web_question *q, struct strbuf *out, struct strbuf *error) {
+static int ask(struct asking *a, struct strbuf *out) {
     struct target t;
     struct strbuf in;
-    struct asking a = {.q = q, .error = error};
-    strbuf_init(&in, q->most ?: ANSWER_MAX);
-    int err = call(&a, &t);
-    if (!err) err = say(&a, &t);
-    if (!err) err = hear(&a, &in);
-    if (!err) err = read_answer(&a, &in, out);
-    hang_up(&a);
+    strbuf_init(&in, a->q->most ?: ANSWER_MAX);
+    int err = call(a, &t);
+    if (!err) err = say(a, &t);
+    if (!err) err = hear(a, false, &in);
+    if (!err) err = read_answer(a, &in, out);
+    hang_up(a);
     if (in.s) explicit_bzero(in.s, in.len);
     strbuf_free(&in);
     return err ? OE_CLOSED : 0;
 }
+
+int web_ask(const struct web_question *q, struct strbuf *out, struct strbuf *error) {
+    return ask(&(struct asking){.q = q, .error = error}, out);
+}
+
+/* ---- documents ---- */
+
+bool web_is_file(const char *url) { return !strncasecmp(url, "file:", 5); }
+
+static int read_file(const struct web_question *q, struct strbuf *out, struct strbuf *error) {
+    const char *path = q->url + strlen("file:");
+    while (!strncmp(path, "//", 2)) path++;
+
+    uint8_t *bytes;
+    size_t n;
+    int err = fs_read_all(fs_real(), path, q->most ?: ANSWER_MAX, &bytes, &n);
+    if (err) {
+        strbuf_addf(error, "%s cannot be read: %s", path, oerr_text(err));
+        return OE_CLOSED;
+    }
+    strbuf_add(out, bytes, n);
+    explicit_bzero(bytes, n);
+    free(bytes);
+    return 0;
+}
+
+/* Where a redirect from this URL leads; the caller frees it. NULL: to another scheme. */
+static char *resolve_location(const char *url, const char *location) {
+    int scheme_n = (int)strcspn(url, ":") + 1;
+    int origin_n = scheme_n + 2 + (int)strcspn(url + scheme_n + 2, "/?#");
+    if (location[strcspn(location, ":/?#")] == ':')
+        return strncasecmp(url, location, (size_t)scheme_n) != 0 ? NULL : xstrdup(location);
+    if (location[0] == '/')
+        return xasprintf("%.*s%s", location[1] == '/' ? scheme_n : origin_n, url, location);
+
+    int folder_n = origin_n + (int)strcspn(url + origin_n, "?#");
+    while (folder_n > origin_n && url[--folder_n] != '/') continue;
+    return xasprintf("%.*s/%s", folder_n, url, location);
+}
+
+int web_fetch(const struct web_question *q, struct strbuf *out, struct strbuf *error) {
+    if (web_is_file(q->url)) return read_file(q, out, error);
+
+    struct web_question next = *q;
+    char *url = xstrdup(q->url);
+    for (int redirects = 0; url && redirects <= REDIRECTS_MAX; redirects++) {
+        char *location = NULL;
+        next.url = url;
+        int err = ask(&(struct asking){.q = &next, .error = error, .moved_to = &location}, out);
+        if (!location) {
+            free(url);
+            return err;
+        }
+
+        char *moved = resolve_location(url, location);
+        free(location);
+        free(url);
+        url = moved;
+    }
+    free(url);
+    return refuse(error, q->url, "redirects too often, or between http and https");
+}
+
+/* ---- requests of the caller's own ---- */
 
 int web_send(const struct web_question *q, const struct strbuf *request, struct stream *to,
              struct strbuf *error) {

@@ -3,6 +3,8 @@
 #ifndef OTTLA_SECURITY_WEB_H
 #define OTTLA_SECURITY_WEB_H
 
+#include <stdbool.h>
+
 #include "base/strbuf.h"
 
 struct stream;
@@ -19,10 +21,15 @@ struct web_question {
     int *status;               /* to tell the status; NULL: all but 200 are errors */
     const char *method;        /* NULL: as above */
     size_t most;               /* bytes of the request, and of the answer; 0: 1 MiB */
+    bool as_java; /* Apache Kafka makes this request too: the JVM's options may name a proxy for it */
 };
 
 /* Appends the body of the answer to *out. 0, or OE_CLOSED with one line in *error. */
 int web_ask(const struct web_question *q, struct strbuf *out, struct strbuf *error);
+/* The same for a document that needs no credentials. Follows redirects, but not from https to http, and also
+ * reads a file: URL. q->status is not used. */
+int web_fetch(const struct web_question *q, struct strbuf *out, struct strbuf *error);
+bool web_is_file(const char *url);
 
 /* For callers that write their own request, and wait for the answer without a worker: connects and sends.
  * Only url, tls and the times of q count. 0 with *to, which the caller ends and closes. Otherwise to->fd is

@@ -1,11 +1,13 @@
 """Logins with SASL, right and wrong, step by step: the answers and the closed connections of both brokers."""
 
+import base64
+import hashlib
 import tempfile
 import time
 
 from lib import sasl, wire
 from lib.case import case, equal, main
-from lib.identity import Provider, text, unsigned
+from lib.identity import NULL, Provider, text, unsigned
 from lib.sasl import MECHANISMS, Guarded
 
 LIFETIME = 3_600_000
@@ -204,12 +206,49 @@ def first_messages(broker, token):
 OAUTH = "org.apache.kafka.common.security.oauthbearer"
 
 
+KINDS_OF_KEYS = {"ed25519": "Ed25519", "ed448": "Ed448", "p521": "ES512", "hs256": "HS256", "hs384": "HS384", "too_short": "HS512"}
+KINDS_OF_KEYS |= dict.fromkeys(["verifies", "encrypts", "certified", "also_certified", "miscertified", "other_alphabet"], "ES256")
+
+
+def describe_keys(provider):
+    def chain(kid):
+        return {"x5c": [base64.b64encode(provider.certificate(kid)).decode()]}
+
+    point = provider.published("other_alphabet")
+    provider.members = {
+        "pss": {"alg": "RS256"},
+        "verifies": {"key_ops": ["verify"]},
+        "encrypts": {"key_ops": ["encrypt"]},
+        "certified": {"kid": "twice", **chain("certified")},
+        "also_certified": {"kid": "twice", **chain("also_certified")},
+        "miscertified": chain("certified"),
+        "other_alphabet": {name: base64.b64encode(base64.urlsafe_b64decode(point[name] + "=")).decode() for name in "xy"},
+    }
+
+
+def rarer_tokens(provider):
+    for kid in KINDS_OF_KEYS:
+        yield f"the key {kid}", provider.token(kid)
+        yield f"the key {kid}, for another text", provider.token(kid, signed="other")
+    for name, digest in (("x5t", hashlib.sha1), ("x5t#S256", hashlib.sha256)):
+        for kid in ("certified", "also_certified"):
+            thumbprint = text(digest(provider.certificate("also_certified")).digest())
+            yield f"{name} of the second key, signed by {kid}", provider.token(kid, {"kid": "twice", name: thumbprint})
+    yield "a secret that names a public key", provider.token("hs256", {"kid": "rsa"})
+    for header in ({"kid": None}, {"kid": NULL}, {"kid": 7}, {"crit": []}, {"crit": ["b64"], "b64": True}, {"b64": False}, {"cty": "JWT"}):
+        yield f"the header {header}", provider.token("ed25519", header)
+    for claims in ({"nbf": NULL}, {"nbf": -5}, {"iat": -5}, {"aud": ["kafka", 1]}, {"aud": [None, "kafka"]}, {"jti": 1},
+                   {"large": 10**30}, {"name": "a\0b"}, {"aud": "kafka\0"}, {"scope": NULL}):  # fmt: skip
+        yield f"the claims {claims}", provider.token("ed25519", **claims)
+
+
 @case(seconds=150, needs=("java",))
 def bearer_tokens():
     """Signed ones, by keys in a file; and those of a listener that takes unsigned ones."""
     with tempfile.TemporaryDirectory() as folder:
-        provider = Provider(folder, rsa="RS256", ec="ES256", rsa512="RS512", pss="PS256", secret="RS256")
-        keys = provider.publish("rsa", "ec", "rsa512", "pss")
+        provider = Provider(folder, rsa="RS256", ec="ES256", rsa512="RS512", pss="PS256", secret="RS256", **KINDS_OF_KEYS)
+        describe_keys(provider)
+        keys = provider.publish("rsa", "ec", "rsa512", "pss", *KINDS_OF_KEYS)
         module = {"listener.name.guarded.oauthbearer.sasl.jaas.config": f"{OAUTH}.OAuthBearerLoginModule required;"}
         signed = {
             "listener.name.guarded.oauthbearer.sasl.server.callback.handler.class": f"{OAUTH}.OAuthBearerValidatorCallbackHandler",
@@ -228,7 +267,7 @@ def bearer_tokens():
             "signed": provider.token("rsa"),
             "no token": "x",
         }
-        for settings, every, good in ((signed, list(tokens(provider)), provider.token("ec")), ({}, plain.items(), unsigned())):
+        for settings, every, good in ((signed, [*tokens(provider), *rarer_tokens(provider)], provider.token("ec")), ({}, plain.items(), unsigned())):
             settings = {"sasl.enabled.mechanisms": "OAUTHBEARER", **module, **settings}
             with Guarded("kafka", options=allowed, **settings) as kafka, Guarded("ottla", **settings) as ottla:
                 kafka.start()

@@ -31,12 +31,12 @@ class Authority:
     def path(self, name):
         return os.path.join(self.folder, name)
 
-    def sign(self, subject, hosts=("DNS:localhost", "IP:127.0.0.1"), to=None, days=30):
+    def sign(self, subject, hosts=("DNS:localhost", "IP:127.0.0.1"), to=None, days=30, extensions=""):
         """Makes one PEM file with a private key and its certificate, as a whole if there was one, and gives its path."""
         base = self.path(subject.strip("/").replace("/", "-")[:100])
         openssl("req", *CURVE, "-subj", subject, "-keyout", f"{base}.key", "-out", f"{base}.request")
         with open(f"{base}.names", "w", encoding="ascii") as names:
-            names.write(f"subjectAltName={','.join(hosts)}\n")
+            names.write(f"subjectAltName={','.join(hosts)}\n{extensions}\n")
         signer = ["-CA", self.certificate, "-CAkey", self.key, "-days", str(days), "-set_serial", str(secrets.randbits(120) + 1)]
         openssl("x509", "-req", "-in", f"{base}.request", *signer, "-extfile", f"{base}.names", "-out", f"{base}.crt")
         to = to or f"{base}.pem"
@@ -46,6 +46,18 @@ class Authority:
                     out.write(file.read())
         os.rename(f"{to}.new", to)
         return to
+
+    def revocation_list(self, *stores):
+        """A list in PEM that revokes the certificates in these files."""
+        config, index, made = self.path("revoking.conf"), self.path("revoking.index"), self.path("revoking.crl")
+        with open(config, "w", encoding="utf-8") as out, open(index, "w", encoding="ascii"):
+            out.write(f"[ca]\ndefault_ca=it\n[it]\ndatabase={index}\ndefault_md=sha256\nunique_subject=no\n")
+        signer = ["ca", "-config", config, "-cert", self.certificate, "-keyfile", self.key]
+        for store in stores:
+            openssl(*signer, "-revoke", store)
+        openssl(*signer, "-gencrl", "-crldays", "1", "-out", made)
+        with open(made, encoding="ascii") as file:
+            return file.read()
 
     def settings(self, store, **more):
         """Keys of a configuration, for a server or a client."""

@@ -3,6 +3,8 @@ others. Keys are in a folder of the caller's."""
 
 import base64
 import contextlib
+import hashlib
+import hmac
 import http.server
 import json
 import os
@@ -13,7 +15,9 @@ import urllib.parse
 
 from lib.certificates import openssl
 
-CURVES = {"ES256": ("P-256", "prime256v1", 32), "ES384": ("P-384", "secp384r1", 48)}
+CURVES = {"ES256": ("P-256", "prime256v1", 32), "ES384": ("P-384", "secp384r1", 48), "ES512": ("P-521", "secp521r1", 66)}
+EDWARDS = {"Ed25519": 32, "Ed448": 57}
+NULL = object()  # of a claim that is there, as null
 
 
 def text(data):
@@ -27,20 +31,35 @@ def output(*words, stdin=None):
 
 
 class Provider:
-    """keys: {kid: algorithm}."""
+    """keys: {kid: algorithm}; for EdDSA the curve. members: {kid: further members of that key, as it is published}."""
 
     def __init__(self, folder, **keys):
-        self.folder, self.keys = folder, keys
+        self.folder, self.keys, self.members = folder, keys, {}
         for kid, algorithm in keys.items():
-            curve = ["-newkey", "ec", "-pkeyopt", f"ec_paramgen_curve:{CURVES[algorithm][1]}"] if algorithm in CURVES else []
-            openssl("req", "-x509", *(curve or ["-newkey", "rsa:2048"]), "-nodes", "-subj", "/CN=x", "-keyout", self.path(kid),
-                    "-out", "/dev/null")  # fmt: skip
+            kind = [algorithm] if algorithm in EDWARDS else ["rsa:2048"]
+            if algorithm in CURVES or algorithm.startswith("HS"):  # a secret is the digest of a key's file
+                kind = ["ec", "-pkeyopt", f"ec_paramgen_curve:{CURVES.get(algorithm, CURVES['ES256'])[1]}"]
+            openssl("req", "-x509", "-newkey", *kind, "-nodes", "-subj", "/CN=x", "-keyout", self.path(kid),
+                    "-outform", "DER", "-out", self.path(f"{kid}.der"))  # fmt: skip
+
+    def certificate(self, kid):
+        with open(self.path(f"{kid}.der"), "rb") as file:
+            return file.read()
+
+    def secret(self, kid):
+        with open(self.path(kid), "rb") as file:
+            return hashlib.sha384(file.read()).digest()
 
     def path(self, name):
         return os.path.join(self.folder, name)
 
     def published(self, kid):
         algorithm = self.keys[kid]
+        if algorithm.startswith("HS"):
+            return {"kty": "oct", "kid": kid, "k": text(self.secret(kid))}
+        if algorithm in EDWARDS:
+            point = output("pkey", "-in", self.path(kid), "-pubout", "-outform", "DER")[-EDWARDS[algorithm] :]
+            return {"kty": "OKP", "crv": algorithm, "kid": kid, "x": text(point)}
         if algorithm in CURVES:
             name, _, size = CURVES[algorithm]
             point = output("pkey", "-in", self.path(kid), "-pubout", "-outform", "DER")[-2 * size :]
@@ -52,12 +71,18 @@ class Provider:
         """What is at sasl.oauthbearer.jwks.endpoint.url, as a file; its path. Replaced as a whole."""
         path = self.path("keys.json")
         with open(f"{path}.new", "w", encoding="ascii") as out:
-            json.dump({"keys": [self.published(kid) for kid in kids]}, out)
+            json.dump({"keys": [{**self.published(kid), **self.members.get(kid, {})} for kid in kids]}, out)
         os.rename(f"{path}.new", path)
         return path
 
     def sign(self, kid, said):
         algorithm = self.keys[kid]
+        if algorithm.startswith("HS"):
+            return hmac.digest(self.secret(kid), said, f"sha{algorithm[2:]}")
+        if algorithm in EDWARDS:
+            with open(self.path("said"), "wb") as out:
+                out.write(said)
+            return output("pkeyutl", "-sign", "-rawin", "-inkey", self.path(kid), "-in", self.path("said"))
         words = ["dgst", f"-sha{algorithm[2:]}", "-sign", self.path(kid)]
         if algorithm.startswith("PS"):
             words += ["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:digest"]
@@ -68,8 +93,8 @@ class Provider:
         """A claim of None is left out. signed: what is signed instead."""
         now = int(time.time())
         said = {"sub": "alice", "iat": now, "exp": now + 600, "aud": "kafka", "iss": "https://id.example", **claims}
-        head = {"alg": self.keys[kid], "kid": kid, **(header or {})}
-        parts = [text({k: v for k, v in part.items() if v is not None}) for part in (head, said)]
+        head = {"alg": "EdDSA" if self.keys[kid] in EDWARDS else self.keys[kid], "kid": kid, **(header or {})}
+        parts = [text({k: None if v is NULL else v for k, v in part.items() if v is not None}) for part in (head, said)]
         whole = ".".join(parts)
         return f"{whole}.{text(self.sign(kid, (signed or whole).encode()))}"
 
@@ -117,7 +142,7 @@ def token_endpoint(provider, kid, client):
 
 def raw(der, size):
     """The two numbers of an elliptic signature, without ASN.1."""
-    at, halves = der.index(b"\x02"), b""
+    at, halves = 3 if der[1] & 0x80 else 2, b""
     for _ in range(2):
         length = der[at + 1]
         halves += der[at + 2 : at + 2 + length].lstrip(b"\0").rjust(size, b"\0")

@@ -2,15 +2,19 @@
 ours that ask it for tokens."""
 
 import base64
+import contextlib
 import http.server
 import json
 import os
+import select
+import socket
 import ssl
 import subprocess
 import tempfile
 import threading
 import time
 import urllib.parse
+from unittest import mock
 
 from lib import sasl
 from lib.broker import ottla_binary
@@ -25,11 +29,14 @@ MODULE = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
 
 class Web:
     """Serves the provider's keys at /keys, and at /token tokens for the client `app` with the secret `s e/cret`, but not at the
-    first `busy` times; who shows an assertion gets it back. seconds: how long a token is good."""
+    first `busy` times; who shows an assertion gets it back. seconds: how long a token is good. /moved leads to /keys.
+    Requests for the keys wait while `answers` is not set."""
 
     def __init__(self, folder, provider):
         self.authority, self.provider, self.asked = Authority(folder), provider, []
         self.busy, self.seconds = 0, 600
+        self.answers = threading.Event()
+        self.answers.set()
         web = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -44,6 +51,14 @@ class Web:
 
             def do_GET(self):
                 web.asked.append(self.path)
+                web.answers.wait()
+                if self.path == "/moved":
+                    self.send_response(302)
+                    self.send_header("Location", "keys")
+                    self.send_header("Content-Length", "0")
+                    self.end_headers()
+                    self.close_connection = False  # although the client has asked for that
+                    return
                 with open(web.provider.path("keys.json"), "rb") as keys:
                     self.reply(keys.read())
 
@@ -116,6 +131,69 @@ def keys_change():
             web.server.shutdown()
             web.server.server_close()
             check(lets_in(broker, provider.token("rsa")), "without the provider nobody gets in")
+
+
+@case(seconds=60, needs=())
+def keys_are_reloaded_in_the_background():
+    """Without any login. While the provider hangs, a known key gets in before that request has ended."""
+    with tempfile.TemporaryDirectory() as folder:
+        provider = Provider(folder, old="ES256", new="Ed25519")
+        provider.publish("old")
+        web = Web(folder, provider)
+        settings = {"sasl.oauthbearer.jwks.endpoint.url": web.url("/moved"), "sasl.oauthbearer.jwks.endpoint.refresh.ms": 100}
+        with Guarded(**{**web.settings(), **settings}).start() as broker:
+            wait_for(lambda: web.asked.count("/keys") >= 3, "reloads without a login")
+            web.answers.clear()
+            for _ in range(5):
+                check(lets_in(broker, provider.token("old")), "a known key is refused")
+            check("could not be reloaded" not in broker.log_tail(1000), "the logins have waited until the reload failed")
+
+            provider.publish("new")
+            web.answers.set()
+            wait_for(lambda: not lets_in(broker, provider.token("old")), "the end of a key that was withdrawn")
+            check(lets_in(broker, provider.token("new")), "the new key is refused")
+
+
+@contextlib.contextmanager
+def proxy_to(port):
+    """An HTTP proxy that knows only this port of this machine. Yields its own port, and the requests that it has had."""
+    asked = []
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_CONNECT(self):
+            asked.append(self.path)
+            with socket.create_connection(("127.0.0.1", port)) as far, contextlib.suppress(OSError):
+                self.send_response(200)
+                self.end_headers()
+                other = {far: self.connection, self.connection: far}
+                while data := (end := select.select(list(other), [], [])[0][0]).recv(65536):
+                    other[end].sendall(data)
+
+        def log_message(self, *_):
+            pass
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield server.server_port, asked
+        finally:
+            server.shutdown()
+
+
+@case(seconds=60, needs=())
+def the_jvms_proxy_and_trust_store_count():
+    with tempfile.TemporaryDirectory() as folder:
+        provider = Provider(folder, rsa="RS256")
+        provider.publish("rsa")
+        web = Web(folder, provider)
+        settings = {**web.settings(), "listener.name.guarded.oauthbearer.sasl.jaas.config": f"{MODULE} required;"}
+        trust = f"-Djavax.net.ssl.trustStore={web.authority.certificate} -Djavax.net.ssl.trustStoreType=PEM"
+        for direct, proxied in (("", True), ("*.example|other", False)):  # any list includes this machine
+            with proxy_to(web.server.server_port) as (port, asked):
+                options = f"{trust} -Dhttps.proxyHost=127.0.0.1 -Dhttps.proxyPort={port} -Dhttp.nonProxyHosts={direct}"
+                with mock.patch.dict(os.environ, KAFKA_OPTS=options), Guarded(**settings).start() as broker:
+                    check(lets_in(broker, provider.token("rsa")), lambda: f"the keys were not loaded: {broker.log_tail()}")
+                equal(asked, [f"127.0.0.1:{web.server.server_port}"] * proxied, "what the proxy was asked")
 
 
 @case(seconds=60, needs=())

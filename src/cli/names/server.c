@@ -18,6 +18,7 @@
 #include "cli/cli.h"
 #include "cli/names/names.h"
 #include "cli/names/tool.h"
+#include "cli/outside.h"
 #include "config/properties.h"
 #include "io/file.h"
 
@@ -71,6 +72,7 @@ int names_server_start(int argc, char **argv) {
         fputs("USAGE: java [options] kafka.Kafka server.properties [--override property=value]*\n", stderr);
         return 1;
     }
+    if (cli_check_jvm_options(true)) return 1; /* while the caller can still see the status */
     int status = background ? detach(command) : 0;
     if (status) return status;
     dup2(STDOUT_FILENO, STDERR_FILENO);     /* as in Kafka: scripts look for log lines on standard output */

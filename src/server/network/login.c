@@ -195,8 +195,10 @@ static int take_step(const struct step *s, struct strbuf *out) {
     struct kbytes token = s->token;
     struct image *image = users_of(s->node);
     struct jwks *keys = way->keys ? jwks_source_keys(way->keys) : NULL;
-    struct sasl_tokens tokens = {
-        .rules = way->tokens, .keys = keys, .now_ms = clock_wall_ms(), .may_be_older = keys && !s->newest};
+    struct sasl_tokens tokens = {.rules = way->tokens,
+                                 .keys = keys,
+                                 .now_ms = clock_wall_ms(),
+                                 .may_be_older = way->keys && !s->newest};
     struct scram_users scram = {.image = image, .tokens = s->listener->tokens};
     struct sasl_users users = {.jaas = way->jaas,
                                .scram = find_scram,
@@ -357,13 +359,13 @@ bool login_handshake(struct request *r, const struct sasl_handshake_request *in)
 
 /* ---- SaslAuthenticate ---- */
 
-/* A request that waits until a worker has asked for the identity provider's keys. */
+/* A request that waits until the identity provider's keys have been reloaded. */
 struct key_wait {
     struct job job;
     struct request *request;
     const struct sasl_authenticate_request *in;
     struct jwks_source *keys;
-    bool missing;
+    int64_t asked_ms;
 };
 
 static void authenticate(struct login *l, struct request *r, const struct sasl_authenticate_request *in,
@@ -371,7 +373,7 @@ static void authenticate(struct login *l, struct request *r, const struct sasl_a
 
 static void ask_for_keys(struct job *j) { /* worker */
     struct key_wait *w = (struct key_wait *)j;
-    jwks_source_ask(w->keys, w->missing);
+    jwks_source_wait(w->keys, w->asked_ms);
     jwks_source_unref(w->keys);
 }
 
@@ -384,15 +386,14 @@ static void keys_asked(struct mail *m) {
         request_finish_silent(r);
 }
 
-static void wait_for_keys(struct login *l, struct request *r, const struct sasl_authenticate_request *in,
-                          bool missing) {
+static void wait_for_keys(struct login *l, struct request *r, const struct sasl_authenticate_request *in) {
     struct key_wait *w = request_alloc(r, sizeof *w);
     *w = (struct key_wait){
         .job = {.work = ask_for_keys, .reply_to = r->net->loop, .mail.deliver = keys_asked, .lane = l->way},
         .request = r,
         .in = in,
         .keys = jwks_source_ref(l->way->keys),
-        .missing = missing};
+        .asked_ms = clock_mono_ms()};
     workers_submit(r->node->workers, &w->job);
 }
 
@@ -417,10 +418,12 @@ static void answer_token(struct login *l, struct request *r, int err, const stru
 
 static void stepped(struct login *l, struct request *r, const struct sasl_authenticate_request *in, int err,
                     const struct strbuf *answer) {
-    if (err == OE_NOTFOUND)
-        wait_for_keys(l, r, in, true);
-    else
+    if (err != OE_NOTFOUND)
         answer_token(l, r, err, answer);
+    else if (jwks_source_request(l->way->keys))
+        wait_for_keys(l, r, in);
+    else
+        authenticate(l, r, in, true);
 }
 
 /* A step that takes milliseconds. The worker owns the exchange meanwhile, so a closing connection must not
@@ -481,15 +484,10 @@ static void begin_long_step(struct login *l, struct request *r, const struct sas
     workers_submit(r->node->network->greeters, &s->job);
 }
 
-/* Tokens are verified with fresh keys, or with the old ones if no fresh ones can be fetched. */
+/* A token is verified with the keys that are there. Only if none of them fits does it wait for newer ones. */
 static void authenticate(struct login *l, struct request *r, const struct sasl_authenticate_request *in,
                          bool newest) {
     struct strbuf answer;
-    if (!newest && l->way->keys && jwks_source_is_due(l->way->keys, false)) {
-        wait_for_keys(l, r, in, false);
-        return;
-    }
-    newest |= l->way->keys && !jwks_source_is_due(l->way->keys, true);
     if (takes_long(l, in->auth_bytes)) {
         begin_long_step(l, r, in, newest);
         return;

@@ -2,3 +2,6 @@ unit_tests += files('test_authorizer.c', 'test_jaas.c', 'test_jwt.c', 'test_kerb
 exe = executable('test_stores', 'test_stores.c', generated, include_directories: inc, link_with: libottla,
   dependencies: deps + [cmocka])
 test('stores', exe, suite: 'unit', timeout: 120, args: [meson.current_source_dir() / 'stores'])
+exe = executable('test_store_matrix', 'test_store_matrix.c', generated, include_directories: inc, link_with: libottla,
+  dependencies: deps + [cmocka])
+test('store_matrix', exe, suite: 'unit', timeout: 120, args: [meson.current_source_dir() / 'matrix'])

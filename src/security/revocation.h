@@ -1,0 +1,24 @@
+/* The revocation lists (CRLs) that certificates name as their distribution points, by http, https or file. A
+ * list is fetched when it is first needed, and from then on refreshed in the background. If that fails, the
+ * old one stays; whoever uses a list checks its signature and its end. Any thread. Source: Java's
+ * DistributionPointFetcher and URICertStore. */
+#ifndef OTTLA_SECURITY_REVOCATION_H
+#define OTTLA_SECURITY_REVOCATION_H
+
+#include <openssl/x509.h>
+
+struct revocation;
+
+struct revocation *revocation_create(void);
+void revocation_free(struct revocation *r); /* NULL is allowed */
+
+/* Adds the certificate's lists to *lists, each with a reference. Blocks for a few seconds at most, and only
+ * while a list is being fetched for the first time. lists NULL: only begins to fetch them.
+ *
+ * The certificate chooses what is fetched, so its signature must have been verified before. */
+void revocation_lists_of(struct revocation *r, const X509 *certificate, STACK_OF(X509_CRL) * lists);
+
+/* Adds the lists in n bytes with a NUL after them: one in DER, or any number in PEM. Returns how many. */
+int revocation_parse(const char *bytes, size_t n, STACK_OF(X509_CRL) * lists);
+
+#endif
