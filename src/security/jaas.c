@@ -8,6 +8,7 @@
 #include <ctype.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -285,6 +286,43 @@ int jaas_parse_file(const char *text, const char *const *names, struct jaas **ou
         *out = NULL;
     }
     return err;
+}
+
+/* Java leaves ${{…}} as it is, and a ${ that is not closed. */
+static int expand_option(struct option *o, const char *(*lookup)(void *ctx, const char *name), void *ctx) {
+    for (size_t done = 0;;) {
+        char *open = strstr(o->value + done, "${");
+        bool doubled = open && open[2] == '{';
+        char *close = open ? strstr(open, doubled ? "}}" : "}") : NULL;
+        if (!close) return 0;
+        done = (size_t)(close - o->value);
+        if (doubled) continue;
+
+        *close = 0;
+        const char *value = lookup(ctx, open + 2);
+        if (!value) return OE_INVALID;
+
+        *open = 0;
+        done = strlen(o->value) + strlen(value);
+        size_t size = done + strlen(close + 1) + 1;
+        char *expanded = secret_alloc(size);
+        if (!expanded) abort();
+        snprintf(expanded, size, "%s%s%s", o->value, value, close + 1);
+        secret_free(o->value);
+        o->value = expanded;
+    }
+}
+
+int jaas_expand(struct jaas *j, const char *(*lookup)(void *ctx, const char *name), void *ctx,
+                struct strbuf *error) {
+    for (struct module *m = j->modules; m; m = m->next)
+        for (struct option *o = m->options; o; o = o->next) {
+            if (!expand_option(o, lookup, ctx)) continue;
+            /* The name is not shown: it may be a part of a password. */
+            strbuf_addf(error, "the option %s has a ${name} that no JVM option -Dname=… sets", o->name);
+            return OE_INVALID;
+        }
+    return 0;
 }
 
 /* ---- reading ---- */

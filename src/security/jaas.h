@@ -17,6 +17,10 @@ int jaas_parse(const char *text, struct jaas **out, struct strbuf *error);
 /* The modules of a file's section; names has those to look for, by preference, and ends with NULL. 0 with
  * *out NULL: none of them is there; or OE_INVALID with a sentence. */
 int jaas_parse_file(const char *text, const char *const *names, struct jaas **out, struct strbuf *error);
+/* Before it is shared: replaces each ${name} in the options' values, as Java does in a file. lookup returns
+ * NULL for a name that it does not know. 0, or OE_INVALID with a sentence. */
+int jaas_expand(struct jaas *j, const char *(*lookup)(void *ctx, const char *name), void *ctx,
+                struct strbuf *error);
 void jaas_free(struct jaas *j); /* NULL is allowed */
 
 /* The class of the first module. */

@@ -6,6 +6,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "base/secret.h"
 #include "base/strbuf.h"
 #include "config/config.h"
 #include "config/jvm_options.h"
@@ -34,17 +35,44 @@ static int check_modules(const struct config_outside *outside, const struct jaas
     return err;
 }
 
+struct properties_lookup {
+    const struct config_outside *outside;
+    struct arena arena;
+};
+
+/* A system property: one that an option sets, or one of the few built-in ones that such files use. */
+static const char *look_up_property(void *ctx, const char *name) {
+    struct properties_lookup *l = ctx;
+    const char *value = jvm_options_property(l->outside, &l->arena, name);
+    if (value) return value;
+    if (!strcmp(name, "user.home")) return l->outside->environment("HOME");
+    if (!strcmp(name, "user.name")) return l->outside->environment("USER");
+    return !strcmp(name, "/") || !strcmp(name, "file.separator") ? "/" : NULL;
+}
+
+/* Unexpanded, password="${secret}" would be a password that everybody who has seen the file knows. */
+static int expand_properties(const struct config_outside *outside, struct jaas *jaas, struct strbuf *why) {
+    struct properties_lookup lookup = {.outside = outside};
+    secret_arena_init(&lookup.arena);
+    int err = jaas_expand(jaas, look_up_property, &lookup, why);
+    secret_arena_free(&lookup.arena);
+    return err;
+}
+
 /* A text is a file with these sections, or without them the value of a key. */
 static int read_text(const struct config_outside *outside, const char *text, const char *const *sections,
                      const char *from, struct jaas **out, struct strbuf *error) {
     struct strbuf why;
     strbuf_init(&why, SENTENCE_MAX);
     int err = sections ? jaas_parse_file(text, sections, out, &why) : jaas_parse(text, out, &why);
-    if (!err && *out && (err = check_modules(outside, *out, &why))) {
+    if (!err && *out) err = check_modules(outside, *out, &why);
+    if (!err && *out && sections) err = expand_properties(outside, *out, &why);
+
+    if (err) {
+        strbuf_addf(error, "%s: %s", from, strbuf_str(&why));
         jaas_free(*out);
         *out = NULL;
     }
-    if (err) strbuf_addf(error, "%s: %s", from, strbuf_str(&why));
     strbuf_free(&why);
     return err;
 }

@@ -39,6 +39,14 @@ def refusal(broker, **environment):
     return got.stderr
 
 
+def without_plain_users():
+    """A node that has to find the users of PLAIN in a JAAS file."""
+    broker = Guarded()
+    lines = read(broker.properties).splitlines(keepends=True)
+    write(broker.properties, "".join(line for line in lines if "plain.sasl.jaas.config" not in line))
+    return broker
+
+
 @case(needs=())
 def a_jaas_file_is_found_wherever_java_would():
     with tempfile.TemporaryDirectory() as folder:
@@ -53,10 +61,18 @@ def a_jaas_file_is_found_wherever_java_would():
             {"EXTRA_ARGS": f"-name kafkaServer {option}{plain}", "KAFKA_OPTS": f"{option}/none"},
             {"_JAVA_OPTIONS": f"{option}={plain}", "EXTRA_ARGS": f"{option}/none"},
         ):
-            with mock.patch.dict(os.environ, environment), Guarded() as broker:
-                lines = read(broker.properties).splitlines(keepends=True)
-                write(broker.properties, "".join(line for line in lines if "plain.sasl.jaas.config" not in line))
+            with mock.patch.dict(os.environ, environment), without_plain_users() as broker:
                 sasl.Connection(broker.start().guarded, "PLAIN", "carol", "c").close()
+
+
+@case(needs=())
+def a_jaas_file_may_name_properties():
+    with tempfile.TemporaryDirectory() as folder, without_plain_users() as broker:
+        jaas = write(os.path.join(folder, "jaas.conf"), f"KafkaServer {{ {MODULE} " + 'required user_carol="a${word}${/}${{b}}${"; };')
+        option = f"-Djava.security.auth.login.config={jaas}"
+        check("user_carol has a ${name}" in refusal(broker, KAFKA_OPTS=option), "the name of a property has become a password")
+        with mock.patch.dict(os.environ, KAFKA_OPTS=f"{option} -Dword=${{x}}"):
+            sasl.Connection(broker.start().guarded, "PLAIN", "carol", "a${x}/${{b}}${").close()
 
 
 @case(needs=())
