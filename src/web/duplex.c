@@ -59,9 +59,8 @@ struct duplex {
     struct timer patience;
     struct holder holder;
     struct strbuf out;
-    size_t sent;    /* of `out` */
-    size_t counted; /* in o.bodies */
-    size_t held;    /* what o.holders was told */
+    size_t sent; /* of `out` */
+    size_t held; /* what o.holders was told */
     int64_t since_ms;
     int status;
     bool is_checked, is_working, is_watched;
@@ -154,12 +153,8 @@ static void work(struct job *j) {
     d->goes_on = d->all->o.turn(d->q, !d->is_checked);
 }
 
-/* false: all bodies together are too large. */
-static bool count_unread(struct duplex *d) {
-    long long more = (long long)d->unread.cap - (long long)d->counted;
-    d->counted = d->unread.cap;
-    return atomic_fetch_add(d->all->o.bodies, more) + more <= d->all->o.bodies_max || more <= 0;
-}
+/* false: there is no room for it. */
+static bool count_unread(struct duplex *d) { return body_account_hold(&d->q->account, d->unread.cap); }
 
 static void on_worked(struct mail *m) {
     struct duplex *d = (struct duplex *)((char *)m - offsetof(struct duplex, job.mail));

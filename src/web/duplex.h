@@ -7,8 +7,6 @@
 #ifndef OTTLA_WEB_DUPLEX_H
 #define OTTLA_WEB_DUPLEX_H
 
-#include <stdatomic.h>
-
 #include "io/worker.h"
 #include "web/holders.h"
 #include "web/request.h"
@@ -20,8 +18,6 @@ struct duplexes;
 struct duplexes_options {
     struct workers *workers;
     struct holders *holders;
-    atomic_llong *bodies; /* the bytes that the bodies of all requests hold */
-    long long bodies_max;
     size_t unread_max; /* bytes that a route may leave untaken */
     int64_t idle_ms;
     /* On a worker: lets the route check the request (first), or take from q->body. false: the answer ends. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/hashmap.h"
 #include "base/mem.h"
 #include "http/framing.h"
 #include "io/clock.h"
@@ -15,8 +16,6 @@
 enum {
     BODY_MAX = 1 << 20,
     LARGE_BODY_MAX = 64 << 20,
-    BODIES_MAX = 512 << 20,
-    OPEN_BODIES_MAX = 16 << 20,
     DROPPED_MAX = 2 * LARGE_BODY_MAX, /* of a body that was refused */
     ANSWER_MAX = 256 << 20,
     MEMORY_MAX = 1 << 30, /* of a request's arena: what the cluster has answered */
@@ -44,9 +43,8 @@ struct exchange {
     struct holder holder;
     struct duplex *duplex;
     struct strbuf body;
-    atomic_llong *bodies; /* the sum in which it counts */
-    size_t received;      /* of the body, kept or not */
-    int64_t began_ms;     /* when its first bytes came, or it was refused */
+    size_t received;  /* of the body, kept or not */
+    int64_t began_ms; /* when its first bytes came, or it was refused */
     struct socket_peer peer;
     int fd;
     size_t sent; /* of the piece in q.json */
@@ -67,7 +65,7 @@ void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c) {
     struct exchange_way *way = arg;
     x->all = way->all;
     x->lobby = &way->lobby;
-    x->bodies = &x->all->bodies;
+    x->q.account = body_account_of_everybody(&x->all->bodies);
     x->q.secure = way->secure;
     x->q.budget = &x->all->budget;
     x->connection = c;
@@ -153,7 +151,7 @@ static void refuse_length(struct exchange *x) {
 /* false: the body that it announces is too long, and is refused. */
 static bool admit_length(struct exchange *x) {
     if (x->route->flags & ROUTE_LARGE) x->body.limit = LARGE_BODY_MAX;
-    if (x->route->flags & ROUTE_OPEN) x->bodies = &x->all->open_bodies;
+    if (x->route->flags & ROUTE_OPEN) x->q.account = body_account_of_stranger(&x->all->bodies);
     if (x->framing.length > x->body.limit) refuse_length(x);
     return x->framing.length <= x->body.limit;
 }
@@ -230,6 +228,18 @@ static bool identify(struct exchange *x, enum web_proof proof) {
 static void forget_user(struct exchange *x) {
     web_user_release(x->q.users, x->q.user);
     x->q.user = NULL;
+}
+
+/* Checks the login before the body is read, like identify. The user is looked up again when the body is
+ * complete, which may be much later. */
+static bool admit_body(struct exchange *x, enum web_proof proof) {
+    char owner[WEB_OWNER];
+    if (!identify(x, proof)) return false;
+
+    if (*web_user_owner(x->q.users, x->q.user, owner))
+        x->q.account = body_account_of_user(&x->all->bodies, hash_bytes(owner, strlen(owner), 0));
+    forget_user(x);
+    return true;
 }
 
 /* Before each further turn of a request. false: it is refused. */
@@ -327,7 +337,7 @@ static bool make_answer(struct exchange *x) {
 static void work(struct job *j) {
     struct exchange *x = (struct exchange *)((char *)j - offsetof(struct exchange, job));
     if (x->state == LOGIN) {
-        if (identify(x, WEB_PROOF_RECENT)) forget_user(x);
+        admit_body(x, WEB_PROOF_RECENT);
     } else if (x->state == WORKING) {
         if (!make_answer(x)) return;
         x->ended = !x->q.more;
@@ -378,7 +388,7 @@ static void release(struct web_request *q) {
     if (q->done) q->done(q);
     return_client(x);
     web_user_release(x->all->users, q->user);
-    atomic_fetch_sub(x->bodies, (long long)x->body.cap);
+    body_account_hold(&x->q.account, 0);
     web_forget_body(q);
     strbuf_free(&x->body);
     strbuf_free(&q->json.out);
@@ -431,8 +441,6 @@ int exchanges_open(struct exchanges *all) {
     all->workers = workers_create(WORKERS);
     all->duplexes = duplexes_create(&(struct duplexes_options){.workers = all->workers,
                                                                .holders = &all->holders,
-                                                               .bodies = &all->bodies,
-                                                               .bodies_max = BODIES_MAX,
                                                                .unread_max = LARGE_BODY_MAX,
                                                                .idle_ms = all->settings.idle_ms,
                                                                .turn = take_turn,
@@ -504,19 +512,14 @@ static bool answer_at_once(struct exchange *x) {
 /* ---- the body ---- */
 
 static void drop_body(struct exchange *x) {
-    atomic_fetch_sub(x->bodies, (long long)x->body.cap);
+    body_account_hold(&x->q.account, 0);
     strbuf_free(&x->body);
 }
 
-/* The bodies of all users share a limit, and those without a login another. Short ones are taken even beyond
- * it, so that uploads keep nobody from logging in or committing; the number of connections limits those. */
 static void take_body(struct exchange *x, const char *bytes, size_t n) {
-    size_t before = x->body.cap;
     if (x->crowded) return;
     strbuf_add(&x->body, bytes, n);
-
-    long long more = (long long)(x->body.cap - before), all = atomic_fetch_add(x->bodies, more) + more;
-    x->crowded = all > (x->route->flags & ROUTE_OPEN ? OPEN_BODIES_MAX : BODIES_MAX) && x->body.len > SHORT;
+    x->crowded = !body_account_hold(&x->q.account, x->body.cap);
     if (x->crowded) drop_body(x);
 }
 
@@ -565,11 +568,7 @@ static enum MHD_Result on_header(struct exchange *x, const char *method, const c
     x->framing = http_framing_of(&x->all->library, x->connection, version);
     if (!admit(x, method)) return answer_header(x);
     if (!http_has_body(&x->framing) || x->route->flags & ROUTE_OPEN) return await_body(x, version);
-
-    /* The user is looked up again when the body is complete, which may be much later. */
-    bool is_known = identify(x, WEB_PROOF_AT_ONCE);
-    forget_user(x);
-    if (is_known) return await_body(x, version);
+    if (admit_body(x, WEB_PROOF_AT_ONCE)) return await_body(x, version);
     x->state = LOGIN;
     return submit(x) ? MHD_YES : MHD_NO;
 }

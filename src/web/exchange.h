@@ -14,8 +14,6 @@
 #ifndef OTTLA_WEB_EXCHANGE_H
 #define OTTLA_WEB_EXCHANGE_H
 
-#include <stdatomic.h>
-
 #include "http/lobby.h"
 #include "io/thread.h"
 #include "io/worker.h"
@@ -43,8 +41,8 @@ struct exchanges {
     struct guard guard;
     struct holders holders;
     struct web_budget budget;
-    atomic_llong bodies, open_bodies; /* bytes that they hold, with a login and without */
-    struct mutex gate;                /* of closing: with it, nothing is given to the workers any more */
+    struct bodies bodies;
+    struct mutex gate; /* of closing: with it, nothing is given to the workers any more */
     bool closing;
 };
 

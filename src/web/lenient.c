@@ -116,6 +116,12 @@ static void cap_number(struct kstr number, struct strbuf *out) {
 }
 
 json_t *lenient_parse(struct kstr text, size_t flags, json_error_t *why) {
+    /* jansson passes over a NUL after a number, but the text that is stored would end there. */
+    if (memchr(text.s, 0, (size_t)text.len)) {
+        *why = (json_error_t){.line = 1, .text = "it has a NUL byte"};
+        return NULL;
+    }
+
     flags |= JSON_DECODE_INT_AS_REAL;
     json_t *parsed = json_loadb(text.s, (size_t)text.len, flags, why);
     if (parsed) return parsed;

@@ -30,6 +30,7 @@ tools_src += files(
   'api/topic.c',
   'api/topics.c',
   'api/why.c',
+  'bodies.c',
   'budget.c',
   'decoding.c',
   'door.c',

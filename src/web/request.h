@@ -4,6 +4,7 @@
 #define OTTLA_WEB_REQUEST_H
 
 #include "admin/admin.h"
+#include "web/bodies.h"
 #include "web/budget.h"
 #include "web/target.h"
 #include "web/waiting.h"
@@ -52,6 +53,7 @@ struct web_request {
     struct json_t *parsed;     /* web_body's */
     size_t afforded;           /* web_afford's, in bytes */
     struct web_budget *budget; /* the door's */
+    struct body_account account;
 
     int status;       /* 200 */
     const char *type; /* of the answer: "application/json" */

@@ -45,7 +45,7 @@ struct kstr json_typed_next(const char **at) {
 static bool is_named(struct kstr key, const char *name) {
     const char *p = key.s + 1;
     for (; *name && *p != '"'; name++, p++) {
-        long c = *p;
+        long c = (unsigned char)*p;
         if (p[0] == '\\' && p[1] == 'u') {
             c = strtol((char[]){p[2], p[3], p[4], p[5], 0}, NULL, 16);
             p += 5;

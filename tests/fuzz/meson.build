@@ -16,6 +16,7 @@ fuzz_targets = {
   'json_schema': files(),
   'protobuf': files(),
   'cel': files(),
+  'lenient': files('../../src/web/lenient.c'),
   'validation': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]

@@ -148,6 +148,9 @@ def login_and_length_are_judged_at_the_header():
         uploads = [send(port, "POST /topics/t", alice, large, body=b" " * (7 << 20)) for _ in range(80)]
         uploads += [send(port, "POST /api/session", "Content-Length: 1000000", body=b" " * 900000) for _ in range(30)]
         equal(try_password(door, "bob", "b"), 200, "a login while uploads take all memory")
+        more = ("/topics/t", "POST", b"{}".ljust(30 << 20), {"Authorization": basic("alice", "secret")})
+        wait_for(lambda: door.ask(*more)[0] == 503, "the end of her share")
+        equal(door.ask(*more[:3], {"Authorization": basic("bob", "b")})[0], 415, "another user's upload, which lacks only its type")
         for s in uploads:
             s.close()
 

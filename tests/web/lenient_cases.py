@@ -1,5 +1,6 @@
 """REST takes what Confluent's proxy takes, with Jackson 2.21, Guava 32 and Avro 1.12; and what it refuses is the client's fault."""
 
+import http.client
 import json
 import re
 
@@ -80,6 +81,7 @@ def records():
                              (rb'{"value":{"type":"JSON","data":["x\ud83d",1e999]}}', r'["x\ud83d",1e999]'),
                              (rb'{"value":1,"value":{"type":"JSON","data":1,"d\u0061ta":2}}', "2")):  # fmt: skip
             equal(stored(door, "t", body)["value"], {"text": wanted}, f"{body}")
+        equal(stored(door, "t", b'{"value":{"type":"JSON","data":[1\0]}}'), 400, "a NUL")
 
         door.create("u")
         equal(code(ask(door, "/topics/u", "POST", rb'{"records":[1,2],"r\u0065cords":[{"value":"x\ud83d"}]}', "json")), 200, "v2")
@@ -133,16 +135,19 @@ def bad_input_is_never_the_servers_fault():
     with Broker("ottla", extra={**AUTHORIZER, **QUICK}).start() as broker, Door(broker.bootstrap) as door:
         door.create("orders")
         names = {"cluster": door.id, "broker": "1", "partition": "0", "name": "log.retention.ms", "version": "1", "rule": "NodeDown"}
-        names["instance"] = Consumer(door, "orders").assign("orders", 0).path.rsplit("/", 1)[1]
-        faults, tried = [], 0
+        faults, tried, connection = [], 0, http.client.HTTPConnection(door.address.removeprefix("http://"), timeout=30)
         for path, methods in door.ask("/openapi.json")[1]["paths"].items():
             for method, operation in methods.items():
                 for kind, content in list(operation.get("requestBody", {}).get("content", {}).items())[:1]:
+                    if "{instance}" in path:  # a new one, since an old one may wait for a topic that it was assigned
+                        names["instance"] = Consumer(door, "orders").assign("orders", 0).path.rsplit("/", 1)[1]
                     asked = re.sub(r"\{(\w+)\}", lambda m: names.get(m[1], "orders"), path)
                     for body in mutations(content.get("example")):
-                        status, answer = door.ask(asked, method.upper(), body, {"Content-Type": media("json") if "v2" in kind else kind})
+                        connection.request(method.upper(), asked, json.dumps(body), {"Content-Type": media("json") if "v2" in kind else kind})
+                        response = connection.getresponse()
+                        status, answer = response.status, response.read().decode()
                         tried += 1
-                        if status >= 500 or ("/v3/" in path and re.search(r"error_code\W+5", str(answer))):
+                        if status >= 500 or ("/v3/" in path and re.search(r"error_code\W+5", answer)):
                             faults.append(f"{method} {path} {re.sub('x{9,}', 'x…', json.dumps(body))}: {answer!r:.150}")
         check(tried > 1000, f"only {tried} bodies")
         check(not faults, "\n".join(faults))
