@@ -9,6 +9,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/arena.h"
 #include "base/err.h"
 #include "base/jstring.h"
 #include "base/mem.h"
@@ -339,8 +340,10 @@ static struct keystore *take_keys(struct keystore_content *c) {
  * the key that each connection made for its handshake, 64 bytes, and without room for one no client gets in.
  * What is not used costs addresses only. */
 static void protect_keys(void) {
+#ifndef ARENA_WATCHED /* AddressSanitizer cannot see into it, and would report leaks at the exit */
     enum { SIZE = 1 << 23, LEAST = 32 };
     if (!CRYPTO_secure_malloc_initialized()) CRYPTO_secure_malloc_init(SIZE, LEAST);
+#endif
 }
 
 int keystore_open_keys(const struct keystore_settings *s, struct keystore **out, struct strbuf *error) {
