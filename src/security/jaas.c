@@ -266,6 +266,8 @@ int jaas_parse_file(const char *text, const char *const *names, struct jaas **ou
     size_t best = SIZE_MAX;
     int err = 0;
     *out = NULL;
+    if (!strncmp(text, "\xef\xbb\xbf", 3))
+        text += 3; /* a BOM would become part of the first section's name */
     tokens_init(&t, text, "*", error);
     while (!err && next(&t) != END) {
         size_t rank = 0;

@@ -50,7 +50,7 @@ def without_plain_users():
 @case(needs=())
 def a_jaas_file_is_found_wherever_java_would():
     with tempfile.TemporaryDirectory() as folder:
-        login = f'KafkaServer {{ {MODULE} required user_carol="c"; }};'
+        login = f'\ufeffKafkaServer {{\r\n {MODULE} required user_carol="c";\r\n}};'  # as Windows saves it
         option = "-Djava.security.auth.login.config="
         plain, spaced = (write(os.path.join(folder, name), login) for name in ("jaas.conf", "my jaas.conf"))
         arguments = write(os.path.join(folder, "arguments"), f'# not {option}/none\n"{option}{spaced}"\r\n')
