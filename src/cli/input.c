@@ -42,10 +42,20 @@ int input_read(const char *path, size_t limit, uint8_t **bytes, size_t *n) {
     return 0;
 }
 
+/* A parser would take a file from an old Mac for one line, and perhaps for one comment. */
+static void replace_lone_crs(char *text, size_t n) {
+    bool has_cr_lines = n && memchr(text, '\r', n - 1) && !memchr(text, '\n', n);
+    for (size_t i = 0; has_cr_lines && i < n; i++)
+        if (text[i] == '\r') text[i] = '\n';
+}
+
 int input_read_text(const char *path, size_t limit, uint8_t **bytes, size_t *n) {
     int err = input_read(path, limit, bytes, n);
-    if (!err) charset_normalize((char **)bytes, n);
-    return err;
+    if (err) return err;
+
+    charset_normalize((char **)bytes, n);
+    replace_lone_crs((char *)*bytes, *n);
+    return 0;
 }
 
 /* The value is not shown, because it may be a password. */

@@ -13,7 +13,8 @@ struct properties;
  * count. 0, or OE_NOTFOUND, OE_IO, OE_LIMIT with the reason in errno. */
 int input_read(const char *path, size_t limit, uint8_t **bytes, size_t *n);
 
-/* The same for text: UTF-16 and UTF-32 become UTF-8, and a byte order mark is left out. */
+/* The same for text: UTF-16 and UTF-32 become UTF-8, a byte order mark is left out, and in a file without LF
+ * each CR becomes one. */
 int input_read_text(const char *path, size_t limit, uint8_t **bytes, size_t *n);
 
 /* Prints a warning for each property that Apache Kafka reads differently from the same file. */

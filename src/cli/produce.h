@@ -61,6 +61,9 @@ int produce_parse_json(struct produce_record *r, const char *line, size_t n, cha
 /* Completes a record from CSV: decodes the base64 of a key or value whose schema says `is_bytes`, and takes
  * the headers from their JSON, or none from "". 0, or OE_MALFORMED with `why`. */
 int produce_decode_cells(struct produce_record *r, const char *headers, char why[PRODUCE_WHY]);
+/* A whole number in [min, max], also as pandas and spreadsheets write it: 3.0. 0, OE_MALFORMED or
+ * OE_RANGE. */
+int produce_parse_number(struct kstr text, int64_t min, int64_t max, int64_t *v);
 /* Whether this JSON can be a key or value in such a line. Some valid JSON cannot: a name twice, a NUL in a
  * name, half a surrogate pair, a number beyond a double's range. */
 bool produce_can_parse(const char *json, size_t n);

@@ -9,7 +9,6 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "cli/values.h"
 #include "io/date.h"
 
 enum { TITLE_LINES_MAX = 20, CELLS_MAX = 1 << 16, SHOWN = 60 /* bytes of a cell in a message */ };
@@ -218,14 +217,15 @@ static enum read_result take_place(struct csv_reader *c, struct produce_record *
     const char *partition = word_of(c, CSV_PARTITION), *time = word_of(c, CSV_TIME);
     int64_t number = -1;
 
-    if (*partition && cli_parse_number(partition, -1, INT32_MAX, &number))
+    if (*partition && produce_parse_number(kstr_of(partition), -1, INT32_MAX, &number))
         return lines_reject(c->lines, "the partition '%.*s' is not a whole number", SHOWN, partition);
     r->partition = (int32_t)number;
 
+    if (!*time || !produce_parse_number(kstr_of(time), 0, INT64_MAX, &r->timestamp)) return READ_OK;
+
     /* date_parse also takes "5m" for a time ago, and the year 1 from 01-02-03. */
     size_t digits = strspn(time, "0123456789");
-    bool is_absolute = !time[digits] || (digits == 4 && time[digits] == '-');
-    if (*time && (!is_absolute || date_parse(time, 0, &r->timestamp)))
+    if (digits != 4 || time[digits] != '-' || date_parse(time, 0, &r->timestamp))
         return lines_reject(
             c->lines, "the time '%.*s' is unclear; write 2026-01-31T12:00:00Z, or milliseconds", SHOWN, time);
     return READ_OK;
@@ -248,6 +248,12 @@ static enum read_result take_record(struct csv_reader *c, struct produce_record 
 
     char why[PRODUCE_WHY];
     if (produce_decode_cells(r, word_of(c, CSV_HEADERS), why)) return lines_reject(c->lines, "%s", why);
+
+    if (!r->value && !c->has_tombstones)
+        lines_notice(c->lines,
+                     "line %lld has no value; such rows are sent as tombstones, and \"\" is an empty text",
+                     (long long)c->line);
+    c->has_tombstones |= !r->value;
     return READ_OK;
 }
 

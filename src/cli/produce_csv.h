@@ -22,6 +22,7 @@ struct csv_cell;
 struct csv_reader {
     struct lines *lines; /* borrowed */
     int64_t line;        /* where the last row begins */
+    bool has_tombstones;
 
     /* From the header: */
     char separator;           /* 0: it has not been read */

@@ -126,6 +126,6 @@ enum read_result json_reader_next(struct json_reader *j) {
         return lines_fail(
             l, "it has an array over several lines, which may be one value or many; put each value "
                "on one line, as `jq -c` does, or send the file as one record with -f whole");
-    j->has_values_by_line = true;
+    j->has_values_by_line |= *j->at == '{' || j->takes_array; /* not for a title or a comment */
     return take_line(j);
 }

@@ -132,10 +132,14 @@ static int take_headers(struct produce_record *r, json_t *headers) {
     return err;
 }
 
-static int take_number(struct kstr typed, int64_t min, int64_t max, int64_t *v) {
-    char text[24];
-    snprintf(text, sizeof text, "%.*s", (int)typed.len, typed.s);
-    return (size_t)typed.len < sizeof text ? cli_parse_number(text, min, max, v) : OE_RANGE;
+int produce_parse_number(struct kstr text, int64_t min, int64_t max, int64_t *v) {
+    char digits[32];
+    if ((size_t)text.len >= sizeof digits) return OE_RANGE;
+    snprintf(digits, sizeof digits, "%.*s", (int)text.len, text.s);
+
+    char *point = strchr(digits, '.');
+    if (point && point[1] && !point[1 + strspn(point + 1, "0")]) *point = 0;
+    return cli_parse_number(digits, min, max, v);
 }
 
 /* Where decoded bytes are in the buffer, until the whole line is parsed; -1: not in there. */
@@ -158,7 +162,7 @@ static int take_schema(struct produce_schema *s, const char *suffix, const json_
     if (!strcmp(suffix, "Base64")) s->is_bytes = true;
     if (!strcmp(suffix, "Message")) s->message = json_string_value(v);
     if (strcmp(suffix, "SchemaId") != 0 || json_is_null(v)) return 0;
-    if (take_number(typed, 1, INT32_MAX, &id)) return OE_MALFORMED;
+    if (produce_parse_number(typed, 1, INT32_MAX, &id)) return OE_MALFORMED;
     s->id = (int32_t)id;
     return 0;
 }
@@ -188,9 +192,9 @@ static int take_field(struct produce_record *r, const char *name, json_t *v, str
     if (!strcmp(name, "headers")) return take_headers(r, v);
     if (!strcmp(name, "cut")) return json_is_true(v) ? OE_LIMIT : 0;
     if (json_is_null(v)) return 0;
-    if (!strcmp(name, "timestamp")) return take_number(typed, INT64_MIN, INT64_MAX, &r->timestamp);
+    if (!strcmp(name, "timestamp")) return produce_parse_number(typed, INT64_MIN, INT64_MAX, &r->timestamp);
     if (strcmp(name, "partition") != 0) return 0;
-    if (take_number(typed, -1, INT32_MAX, &partition)) return OE_MALFORMED;
+    if (produce_parse_number(typed, -1, INT32_MAX, &partition)) return OE_MALFORMED;
     r->partition = (int32_t)partition;
     return 0;
 }

@@ -211,7 +211,8 @@ static int look_at_node(struct secure *s, const char *host) {
     size_t n;
     if (s->names_n == NODES_MAX) return cli_fail("more than %d nodes", NODES_MAX);
     s->names[s->names_n++] = xstrdup(host);
-    if (input_read(path_of(s, path, host, "server.properties"), PROPERTIES_MAX_BYTES, &text, &n)) return 0;
+    if (input_read_text(path_of(s, path, host, "server.properties"), PROPERTIES_MAX_BYTES, &text, &n))
+        return 0;
 
     struct properties p;
     struct strbuf error;

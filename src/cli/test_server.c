@@ -112,6 +112,7 @@ static int read_settings(struct test *t, const char *file, const char *const *ov
         status = cli_fail("%s cannot be read: %s", file, strerror(errno));
     else if (file && properties_parse(&p, (char *)text, len, file, &error))
         status = cli_fail("%s", strbuf_str(&error));
+    input_warn_of_utf8(&p);
     t->settings = xcalloc((size_t)p.n + (size_t)n + 1, sizeof *t->settings);
     for (int32_t i = 0; i < p.n; i++)
         t->settings[t->settings_n++] = xasprintf("%s=%s", p.items[i].name, p.items[i].value);

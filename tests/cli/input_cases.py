@@ -94,7 +94,8 @@ def a_line_is_sent_before_the_next_is_typed():
 @case()
 def csv_as_spreadsheets_save_it():
     said = each_gives(RECORDS, CSV_FILES, "-f", "csv")
-    for words in ["cp1252: line 2 is not UTF-8, so the file is read as windows-1252", "the header is line 3", "the column 'Comment' is not sent"]:
+    for words in ["cp1252: line 2 is not UTF-8, so the file is read as windows-1252", "the header is line 3", "plain: line 4 has no value",
+                  "the column 'Comment' is not sent"]:
         check(words in said, f"{words}: {said}")
 
 
@@ -227,7 +228,7 @@ def a_nodes_files():
 
 
 @case(needs=())
-def plans_of_kafkas_tools():
+def plans_and_schemas():
     with Broker("ottla") as broker, tempfile.TemporaryDirectory() as folder:
         to = broker.start().bootstrap
         run([os.environ["OTTLA"], "install-kafka-names", folder])
@@ -243,6 +244,8 @@ def plans_of_kafkas_tools():
         check('"topic":"t"' in said, said)
         said = tool("consumer-groups", "t,0,2\r\n\r\n", "--group", "g", "--reset-offsets", "--execute", "--export", "--from-file")
         equal(said.split(), ["t,0,2"], "reset")
+        ottla("schema", "register", "s", "-b", to, stdin=b'syntax = "proto3";\r// from an old Mac\rmessage Kept {}\r')
+        check("message Kept" in ottla("schema", "get", "s", "-b", to), "what follows a comment")
         run([f"{folder}/kafka-console-producer.sh", "--bootstrap-server", to, "--topic", "u"], stdin="a\r\nb\rc\r\r\n".encode("utf-16"))
         equal(run([os.environ["OTTLA"], "consume", "u", "-e", "-b", to]), "a\nb\nc\n\n", "lines as Java reads them")
 

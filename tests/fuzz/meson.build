@@ -18,6 +18,7 @@ fuzz_targets = {
   'cel': files(),
   'lenient': files('../../src/web/lenient.c'),
   'validation': files(),
+  'produce_input': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets

@@ -10,6 +10,7 @@
 #include "api/list_groups.h"
 #include "base/kerr.h"
 #include "cli/group.h"
+#include "cli/input.h"
 #include "cli/names/names.h"
 #include "cli/names/topics.h"
 #include "config/properties.h"
@@ -350,6 +351,7 @@ static bool read_added(struct tool_run *r, struct changes *c) {
         properties_free(&p);
         return false;
     }
+    input_warn_of_utf8(&p);
     for (int32_t i = 0; i < p.n && ok; i++)
         ok = add_change(r, c, cleaned(r, p.items[i].name, strlen(p.items[i].name), false),
                         cleaned(r, p.items[i].value, strlen(p.items[i].value), false));

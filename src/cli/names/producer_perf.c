@@ -112,7 +112,7 @@ static bool read_payloads(struct perf *p) {
     size_t n = 0, cap = 0, between = strlen(delimiter);
     if (!path) return true;
     printf("Reading payloads from: %s\n", tool_absolute(p->r, path));
-    if (input_read(path, PAYLOADS_MAX, &p->payloads, &n) || !n)
+    if (input_read_text(path, PAYLOADS_MAX, &p->payloads, &n) || !n)
         return tool_fail(p->r, "File does not exist or empty file provided.");
     for (const uint8_t *at = p->payloads, *end = at + n, *stop; at < end; at = stop + between) {
         stop = memmem(at, (size_t)(end - at), delimiter, between);

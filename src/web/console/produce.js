@@ -177,9 +177,9 @@ async function checkPlaces(topic, records) {
 
   const placed = records.filter((r) => r.partition !== null && r.partition !== -1);
   const partitions = placed.length && (await ask(await v3(`topics/${url(topic)}`))).partitions_count;
-  const stray = placed.find((r) => !(Number.isInteger(r.partition) && r.partition >= 0 && r.partition < partitions));
+  const stray = placed.find((r) => r.partition < 0 || r.partition >= partitions);
   if (!stray) return;
-  throw new Error(`Nothing was written: line ${stray.line} is for ${Number.isNaN(stray.partition) ? "a partition that is no number" : `partition ${stray.partition}`}, `
+  throw new Error(`Nothing was written: line ${stray.line} is for partition ${stray.partition}, `
     + `but ${topic} has ${count(partitions, "partition")}. If you do not keep the partitions, they are chosen by the keys.`);
 }
 

@@ -85,7 +85,7 @@ function headersOf(json) {
 
 /** NaN: it is not clear which time is meant, as with 01/02/2026. One without a zone is the reader's. */
 function timeOf(text) {
-  if (/^\d+$/.test(text)) return Number(text);
+  if (/^\d+(\.0+)?$/.test(text)) return Number(text);
   const parts = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:?\d\d)?)?$/.exec(text);
   return parts ? Date.parse(`${parts[1]}T${parts[2] ?? "00:00"}${parts[3] ?? ""}`) : NaN;
 }
@@ -127,18 +127,23 @@ function fromJson(json, notes) {
   return { timestamp: number(r.timestamp), partition: number(r.partition), key: part("key"), value: part("value"), headers: headersOf(typed("headers") ?? "null") };
 }
 
-/** All records of a file, each with its `line`, and sentences about how it was read. A time or partition that is unclear is NaN.
+/** All records of a file, each with its `line`, and sentences about how it was read. A time that is unclear is NaN.
  * Throws an Error that says what is wrong with the file, so that nothing of a wrong file is written. */
 export async function imported(file) {
   const notes = [], records = [], text = await textOf(file, notes);
   const isJson = /^\s*(\{|\[\s*[{\]])/.test(text);
+  let unclear;
   for (const [line, item] of isJson ? values(text) : csvRows(text, notes)) {
     try {
       const record = isJson ? fromJson(item, notes) : fromRow(item);
-      if (record) records.push({ ...record, line });
+      if (!record) continue;
+      if (!Number.isInteger(record.partition ?? 0)) throw new Error("its partition is not a whole number");
+      if (Number.isNaN(record.timestamp)) unclear ??= line;
+      records.push({ ...record, line });
     } catch (e) {
       throw new Error(`line ${line}: ${e.message}`, { cause: e });
     }
   }
+  if (unclear) notes.push(`The time in line ${unclear} is unclear, so the times cannot be kept.`);
   return { records, notes: [...new Set(notes)].slice(0, 10) };
 }
