@@ -86,6 +86,20 @@ static void end_pass(struct input *in) {
     json_reader_free(&in->json);
 }
 
+/* The highest number after a "partition" anywhere in the JSON; -1: there is none. Parsing takes most of the
+ * command's time, and this spares the first pass nearly all of it. */
+static int64_t highest_partition_named(const char *json) {
+    static const char name[] = "\"partition\"";
+    int64_t highest = -1;
+
+    for (const char *at = json; (at = strstr(at, name));) {
+        at += sizeof name - 1;
+        int64_t number = strtoll(at + strspn(at, " \t\r\n:"), NULL, 10);
+        if (number > highest) highest = number;
+    }
+    return highest;
+}
+
 static enum read_result read_json(struct producer *p, struct input *in) {
     const struct json_reader *j = &in->json;
     char why[PRODUCE_WHY];
@@ -100,6 +114,14 @@ static enum read_result read_json(struct producer *p, struct input *in) {
             produce_split(&p->record, j->text, j->len, NULL, 0);
             return READ_OK;
         }
+        if (in->lines.is_looking_ahead) {
+            int64_t highest = p->keeps_partitions ? highest_partition_named(j->text) : -1;
+            if (highest < p->partitions) {
+                p->record.partition = (int32_t)highest;
+                return READ_OK;
+            }
+        }
+
         int err = produce_parse_json(&p->record, j->text, j->len, why);
         if (err != PRODUCE_NO_RECORD) return err ? lines_reject(&in->lines, "%s", why) : READ_OK;
         produce_record_reset(&p->record);

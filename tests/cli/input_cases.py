@@ -138,7 +138,8 @@ def a_dump_into_fewer_partitions():
     equal(*[{r["key"]: r["partition"] for r in records(t.name)} for t in (topic, by_key)], "the partitions of the keys")
     one = Topic(partitions=2)
     one.produce(dump, "-f", "json", "-p", "1")
-    equal([r["partition"] for r in records(one.name)], [1] * 30, "-p")
+    one.produce(b'{"value":{"partition":9},"partition":1}', "-f", "json")
+    equal([r["partition"] for r in records(one.name)], [1] * 31, "-p, and a value that has a partition")
 
 
 @case()
