@@ -13,6 +13,7 @@
 #include <strings.h>
 
 #include "base/base64.h"
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/secret.h"
@@ -92,6 +93,7 @@ static int read_file(const char *path, struct strbuf *out, struct strbuf *error)
         strbuf_addf(error, "%s cannot be read: %s", path, oerr_text(err));
         return OE_INVALID;
     }
+    charset_normalize((char **)&text, &n);
     while (n && isspace(text[n - 1])) n--;
     while (from < n && isspace(text[from])) from++;
     strbuf_add(out, text + from, n - from);

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/base64.h"
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -175,6 +176,7 @@ static int take_file(const char *path, struct strbuf *out, struct strbuf *error)
         strbuf_addf(error, "the token in %s cannot be read: %s", path, oerr_text(err));
         return err;
     }
+    charset_normalize((char **)&text, &n);
     while (n && isspace(text[n - 1])) n--;
     while (from < n && isspace(text[from])) from++;
     strbuf_add(out, text + from, n - from);

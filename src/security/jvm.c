@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/secret.h"
@@ -20,7 +21,9 @@
 /* ---- this process's options ---- */
 
 static int read_whole(const char *path, char **text, size_t *n) {
-    return fs_read_all(fs_real(), path, OUTSIDE_MAX_BYTES, (uint8_t **)text, n);
+    int err = fs_read_all(fs_real(), path, OUTSIDE_MAX_BYTES, (uint8_t **)text, n);
+    if (!err) charset_normalize(text, n);
+    return err;
 }
 
 static const char *environment(const char *name) { return getenv(name); }

@@ -10,6 +10,7 @@
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/jstring.h"
 #include "base/mem.h"
@@ -214,6 +215,7 @@ static int take_file(struct opening *o) {
     if (!has_pem_type(o)) {
         err = take_store(o, bytes, n);
     } else {
+        charset_normalize((char **)&bytes, &n);
         err = take_pem(o, name, (const char *)bytes, false);
         if (!err && o->keys) err = take_pem(o, name, (const char *)bytes, true);
     }

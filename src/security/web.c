@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/host_port.h"
 #include "base/mem.h"
@@ -277,6 +278,7 @@ static int read_file(const struct web_question *q, struct strbuf *out, struct st
         strbuf_addf(error, "%s cannot be read: %s", path, oerr_text(err));
         return OE_CLOSED;
     }
+    charset_normalize((char **)&bytes, &n);
     strbuf_add(out, bytes, n);
     explicit_bzero(bytes, n);
     free(bytes);

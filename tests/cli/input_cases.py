@@ -10,6 +10,8 @@ import time
 from commands_cases import ottla, records
 from lib.broker import Broker
 from lib.case import bootstrap, case, check, equal, main, run, unique, wait_for
+from lib.certificates import Secured
+from lib.identity import Provider
 from lib.saved import CSV_FILES, JSON_FILES, REFUSED_FILES, RECORDS
 from lib.sasl import Connection, Guarded
 
@@ -226,6 +228,33 @@ def a_nodes_files():
         broker.start()
         Connection(broker.guarded, "PLAIN", "ann", "pässwort").close()
         broker.wait_for_log(f"{file}:{len(others) + 2}: broker.rack has characters beyond ASCII")
+
+
+def save_again(path, encoding):
+    """As Windows saves it; returns the path."""
+    file = pathlib.Path(path)
+    file.write_bytes(file.read_text(encoding="ascii").replace("\n", "\r\n").encode(encoding))
+    return path
+
+
+@case(needs=())
+def certificates_keys_and_tokens():
+    """`>` of Windows PowerShell writes UTF-16."""
+    with Secured() as broker:
+        save_again(broker.store, "utf-16")
+        ottla("topic", "list", "-b", broker.start().secure, "--ca", save_again(broker.authority.certificate, "utf-16"))
+
+    oauth = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;"
+    with tempfile.TemporaryDirectory() as folder:
+        provider, token = Provider(folder, key="ES256"), pathlib.Path(folder, "token")
+        settings = {"sasl.enabled.mechanisms": "OAUTHBEARER", "listener.name.guarded.oauthbearer.sasl.jaas.config": oauth,
+                    "sasl.oauthbearer.expected.audience": "kafka", "sasl.oauthbearer.expected.issuer": "https://id.example",
+                    "sasl.oauthbearer.jwks.endpoint.url": f"file://{save_again(provider.publish('key'), 'utf-16')}"}
+        with Guarded(**settings).start() as broker:
+            for encoding in ("utf-8-sig", "utf-16"):
+                token.write_bytes(f"{provider.token('key')}\r\n".encode(encoding))
+                ottla("topic", "list", "-b", broker.guarded, "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=OAUTHBEARER",
+                      "-X", f"sasl.oauthbearer.token.endpoint.url=file://{token}")
 
 
 @case(needs=())
