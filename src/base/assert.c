@@ -36,6 +36,7 @@ const char *oerr_text(int err) {
     case OE_NOT_LEADER: return "another node leads";
     case OE_TOO_FEW: return "too few replicas are in sync";
     case OE_DESCRIPTORS: return "out of file descriptors (ulimit -n)";
+    case OE_UNVERIFIED: return "not verified yet";
     default: return "unknown error";
     }
 }

@@ -26,6 +26,7 @@ enum oerr {
     /* No file descriptor is free: it says nothing about the disk, and the same call may succeed later
      * (io/descriptors.h). */
     OE_DESCRIPTORS = -19,
+    OE_UNVERIFIED = -20, /* old records must be verified before they are sent (storage/damage.h) */
 };
 
 /* A short text for a log line; never NULL. */

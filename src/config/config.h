@@ -133,6 +133,10 @@ struct config_layer config_layer(const struct config *c, enum config_source sour
 int64_t config_group_patience_ms(const struct config *c);
 /* ottla.arrival.timeout.ms: how long a client may take to arrive at an advertised address; 0: forever. */
 int64_t config_arrival_timeout_ms(const struct config *c);
+/* ottla.scrub.interval.ms: every byte of the logs is read within this time; 0: only on request. */
+int64_t config_scrub_interval_ms(const struct config *c);
+/* ottla.scrub.max.bytes.per.second, for each log directory. */
+int64_t config_scrub_max_rate(const struct config *c);
 /* The value of a name in a layer, or NULL. */
 const char *config_layer_get(struct config_layer layer, const char *name);
 /* The base key of "listener.name.x.key" (or "listener.name.x.mechanism.key"), NULL for other names. */

@@ -44,7 +44,7 @@ static ssize_t pread_cached(int fd, void *to, size_t n, int64_t at) {
 static bool real_is_cached(struct file *f, int64_t at, size_t n) {
     char byte;
     int64_t ends[] = {at, at + (int64_t)n - 1};
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < (n > 1 ? 2 : 1); i++) {
         struct iovec v = {&byte, 1};
         if (preadv2(f->fd, &v, 1, ends[i], RWF_NOWAIT) < 0 && errno == EAGAIN) return false;
     }
@@ -107,19 +107,54 @@ static int64_t real_size(struct file *f) {
 static void real_forget(struct file *f) { posix_fadvise(f->fd, 0, 0, POSIX_FADV_DONTNEED); }
 
 static void real_close(struct file *f) {
-    close(f->fd);
+    if (close(f->fd) && errno != EINTR) {
+        int err = fs_error("closing", "a file");
+        if (f->close_failed) f->close_failed(f->disk, err);
+    }
     free(f);
 }
 
-static const struct file_ops real_file_ops = {real_pread,     real_pwritev,  real_datasync,
-                                              real_truncate,  real_allocate, real_size,
-                                              real_is_cached, real_forget,   real_close};
+static int real_sync_fs(struct file *f) {
+    return !fleeting && syncfs(f->fd) ? fs_error("syncing", "a file system") : 0;
+}
+
+static const struct file_ops real_file_ops = {real_pread,    real_pwritev, real_datasync,  real_truncate,
+                                              real_allocate, real_size,    real_is_cached, real_forget,
+                                              real_close,    real_sync_fs};
+
+/* O_DIRECT reads only whole blocks, into memory that is aligned like them. */
+static int64_t direct_pread(struct file *f, void *to, size_t n, int64_t at) {
+    enum { BLOCK = 4096 };
+    size_t before = (size_t)(at % BLOCK), whole = (before + n + BLOCK - 1) / BLOCK * BLOCK, done = 0;
+    char *blocks = aligned_alloc(BLOCK, whole);
+    if (!blocks) return OE_NOMEM;
+
+    int err = 0;
+    while (done < whole && done % BLOCK == 0) { /* a part of a block is the end of the file */
+        ssize_t k = pread(f->fd, blocks + done, whole - done, at - (int64_t)before + (int64_t)done);
+        if (k < 0 && errno == EINTR) continue;
+        /* The disk has larger blocks, or the file system refuses only now: go through the cache. */
+        int flags = k < 0 && errno == EINVAL ? fcntl(f->fd, F_GETFL) : 0;
+        if (flags > 0 && flags & O_DIRECT && !fcntl(f->fd, F_SETFL, flags & ~O_DIRECT)) continue;
+        if (k < 0) err = fs_error("reading", "a file");
+        if (k <= 0) break;
+        done += (size_t)k;
+    }
+
+    size_t got = done > before ? done - before : 0;
+    if (got > n) got = n;
+    memcpy(to, blocks + before, got);
+    free(blocks);
+    return err ? err : (int64_t)got;
+}
+
+static const struct file_ops direct_file_ops = {
+    .pread = direct_pread, .size = real_size, .close = real_close};
 
 static struct file *real_file(int fd) {
-    struct file *f = xmalloc(sizeof *f);
+    struct file *f = xcalloc(1, sizeof *f);
     f->ops = &real_file_ops;
     f->fd = fd;
-    f->disk = NULL;
     atomic_init(&f->refs, 1);
     return f;
 }
@@ -138,6 +173,7 @@ static int real_open(struct fs *fs, const char *path, unsigned flags, struct fil
     int fd = thread_hurries ? open_cached(path, how) : open(path, how, 0644);
     if (fd < 0) return fs_error("opening", path);
     *f = real_file(fd);
+    if (flags & FS_DIRECT && !fcntl(fd, F_SETFL, O_DIRECT)) (*f)->ops = &direct_file_ops;
     return 0;
 }
 
@@ -190,9 +226,10 @@ static int real_list(struct fs *fs, const char *path, void (*each)(void *to, con
     if (!d) return fs_error("listing", path);
     for (struct dirent *e; (errno = 0, e = readdir(d));) {
         if (!strcmp(e->d_name, ".") || !strcmp(e->d_name, "..")) continue;
-        struct fs_entry entry = {e->d_name, e->d_ino, e->d_type == DT_DIR};
+        struct fs_entry entry = {e->d_name, e->d_ino, e->d_type == DT_DIR, false};
         if (e->d_type == DT_UNKNOWN || e->d_type == DT_LNK) {
             struct stat st;
+            entry.is_link = !fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) && S_ISLNK(st.st_mode);
             entry.is_dir = !fstatat(dirfd(d), e->d_name, &st, 0) && S_ISDIR(st.st_mode);
             entry.inode = 0;
         }
@@ -307,10 +344,11 @@ int fs_list(struct fs *fs, const char *path, void (*each)(void *to, const char *
     return fs_list_entries(fs, path, see_entry, &(struct plain_names){each, to});
 }
 
-int fs_read_all(struct fs *fs, const char *path, size_t limit, uint8_t **bytes, size_t *n) {
+static int read_all(struct fs *fs, const char *path, unsigned flags, size_t limit, uint8_t **bytes,
+                    size_t *n) {
     struct file *f = NULL;
     uint8_t *p = NULL;
-    int err = fs_open(fs, path, FS_READ, &f);
+    int err = fs_open(fs, path, flags, &f);
     if (err) return err;
     int64_t size = file_size(f), got = 0;
     if (size < 0)
@@ -330,6 +368,14 @@ int fs_read_all(struct fs *fs, const char *path, size_t limit, uint8_t **bytes, 
     *bytes = p;
     *n = (size_t)got;
     return 0;
+}
+
+int fs_read_all(struct fs *fs, const char *path, size_t limit, uint8_t **bytes, size_t *n) {
+    return read_all(fs, path, FS_READ, limit, bytes, n);
+}
+
+int fs_read_all_direct(struct fs *fs, const char *path, size_t limit, uint8_t **bytes, size_t *n) {
+    return read_all(fs, path, FS_DIRECT, limit, bytes, n);
 }
 
 static int replace(struct fs *fs, const char *path, const void *bytes, size_t n, bool sync) {
@@ -366,25 +412,44 @@ int fs_sync_file(struct fs *fs, const char *path) {
     return err;
 }
 
-struct names {
+struct removal {
     struct fs *fs;
     const char *dir;
     int err;
 };
 
-static void remove_one(void *to, const char *name, bool is_dir) {
-    struct names *n = to;
-    char *path = xasprintf("%s/%s", n->dir, name);
-    int err = is_dir ? OE_EXISTS : fs_unlink(n->fs, path);
-    if (err && err != OE_NOTFOUND && !n->err) n->err = err;
+static void remove_file(void *to, const struct fs_entry *e) {
+    struct removal *r = to;
+    if (e->is_dir && !e->is_link) return;
+
+    char *path = xasprintf("%s/%s", r->dir, e->name);
+    int err = fs_unlink(r->fs, path);
+    if (err && err != OE_NOTFOUND && !r->err) r->err = err;
+    free(path);
+}
+
+/* Somebody else has made it, so a failure says nothing about the disk: it shows when the parent stays. */
+static void remove_subdirectory(void *to, const struct fs_entry *e) {
+    const struct removal *r = to;
+    struct fs_stat parent, child;
+    if (!e->is_dir || e->is_link) return;
+
+    char *path = xasprintf("%s/%s", r->dir, e->name);
+    if (!fs_stat(r->fs, r->dir, &parent) && !fs_stat(r->fs, path, &child) && parent.device == child.device)
+        fs_remove_tree(r->fs, path);
     free(path);
 }
 
 int fs_remove_tree(struct fs *fs, const char *path) {
-    struct names n = {fs, path, 0};
-    int err = fs_list(fs, path, remove_one, &n);
-    if (err) return err == OE_NOTFOUND ? 0 : err;
-    if (n.err) return n.err;
-    err = fs_rmdir(fs, path);
+    struct removal r = {fs, path, 0};
+    int err = fs_list_entries(fs, path, remove_file, &r);
+    if (!err) err = r.err;
+    if (!err) err = fs_rmdir(fs, path);
+
+    /* Only a real directory is still there now; a link is gone. */
+    if (err == OE_EXISTS) {
+        err = fs_list_entries(fs, path, remove_subdirectory, &r);
+        if (!err) err = fs_rmdir(fs, path);
+    }
     return err == OE_NOTFOUND ? 0 : err;
 }

@@ -21,7 +21,15 @@ struct fs;
 struct file;
 struct lasting_ops;
 
-enum fs_open_flags { FS_READ = 0, FS_WRITE = 1, FS_CREATE = 2, FS_EXCL = 4, FS_TRUNC = 8 };
+enum fs_open_flags {
+    FS_READ = 0,
+    FS_WRITE = 1,
+    FS_CREATE = 2,
+    FS_EXCL = 4,
+    FS_TRUNC = 8,
+    FS_DIRECT =
+        16 /* only for reading: from the disk, past the page cache, where the file system can do that */
+};
 
 struct fs_stat {
     int64_t size, mtime_ms;
@@ -33,7 +41,7 @@ struct fs_stat {
 struct fs_entry {
     const char *name;
     uint64_t inode;
-    bool is_dir;
+    bool is_dir, is_link; /* is_dir: of a link's target */
 };
 
 enum { FS_MOUNT_ID = 128 }; /* bytes of a mount's id, with the NUL */
@@ -48,6 +56,7 @@ struct file_ops {
     bool (*is_cached)(struct file *f, int64_t at, size_t n);
     void (*forget)(struct file *f);
     void (*close)(struct file *f); /* frees f */
+    int (*sync_fs)(struct file *f);
 };
 
 struct fs_ops {
@@ -80,8 +89,11 @@ struct fs {
 struct file {
     const struct file_ops *ops;
     _Atomic int refs;
-    int fd;           /* -1 when simulated */
-    const void *disk; /* the lane of jobs that read it (io/worker.h); NULL: its owner has not said */
+    int fd;     /* -1 when simulated */
+    void *disk; /* the lane of jobs that read it (io/worker.h); NULL: its owner has not said */
+    /* Some file systems report a failed write only when the file is closed. Called with `disk`, on the thread
+     * that gives up the last reference; may be NULL. */
+    void (*close_failed)(void *disk, int err);
 };
 
 /* Closes some files that can be opened again, to make room for a more important one; false: none was open. */
@@ -136,6 +148,8 @@ static inline int fs_set_mtime(struct fs *fs, const char *path, int64_t mtime_ms
 /* Reads the whole file; the caller frees *bytes (NUL-ended beyond *n). OE_LIMIT when it is larger than
  * limit. */
 int fs_read_all(struct fs *fs, const char *path, size_t limit, uint8_t **bytes, size_t *n);
+/* The same with FS_DIRECT. */
+int fs_read_all_direct(struct fs *fs, const char *path, size_t limit, uint8_t **bytes, size_t *n);
 /* Replaces the whole content durably: writes path.tmp, syncs it, renames it, and syncs the directory. */
 int fs_write_atomic(struct fs *fs, const char *path, const void *bytes, size_t n);
 /* The same without the syncs, for content that may be lost: readers see the old or the new content, but after
@@ -143,8 +157,9 @@ int fs_write_atomic(struct fs *fs, const char *path, const void *bytes, size_t n
 int fs_replace(struct fs *fs, const char *path, const void *bytes, size_t n);
 /* Makes the file's content durable; for its name, see fs_sync_dir. */
 int fs_sync_file(struct fs *fs, const char *path);
-/* Deletes a directory and the files in it, but no subdirectories. If path is a link to a directory, deletes
- * the files and the link. */
+/* Deletes a directory and everything in it, without following the links in it or entering other file systems.
+ * If path itself is a link, deletes only the files in its target, and the link. OE_EXISTS: a subdirectory
+ * could not be deleted. */
 int fs_remove_tree(struct fs *fs, const char *path);
 
 static inline struct file *file_ref(struct file *f) {
@@ -179,6 +194,10 @@ static inline int file_pwrite(struct file *f, const void *bytes, size_t n, int64
     return f->ops->pwritev(f, &v, 1, at);
 }
 static inline int file_datasync(struct file *f) { return f->ops->datasync(f); }
+/* Syncs the file's whole file system. Fails if any write to it has failed since the file was opened, or
+ * earlier without anybody having been told (Linux 5.8 and later). file_datasync forgets a failed write once
+ * its file has been closed and has left the cache; this does not. */
+static inline int file_sync_fs(struct file *f) { return f->ops->sync_fs(f); }
 static inline int file_truncate(struct file *f, int64_t size) { return f->ops->truncate(f, size); }
 /* Reserves space. The file grows to at least `size` bytes, with zeros. */
 static inline int file_allocate(struct file *f, int64_t size) { return f->ops->allocate(f, size); }

@@ -28,6 +28,7 @@ struct sim_disk {
     int boot, mount, life;
     int files, files_max; /* open files since the last restart; files_max 0: no limit */
     int64_t opened, refuse_at;
+    int failed_writes, failed_writes_told; /* in the background; how many a sync of everything has reported */
     struct node *locked;
     struct sim_disk_machine machine; /* all NULL: no simulated machine */
 };
@@ -37,6 +38,7 @@ struct sim_file {
     struct node *node;
     int life; /* the disk's life when the file was opened */
     bool writable;
+    int failed_writes; /* of the disk, that file_sync_fs need not report */
 };
 
 /* ---- nodes ---- */
@@ -185,6 +187,8 @@ static int sim_datasync(struct file *file) {
     size_t size = n->size, from = n->dirty_from, to = n->dirty_to;
     takes(f->disk, true);
     int err = sync_step(f->disk);
+    if (n->failed) err = OE_IO;
+    n->failed = false;
     if (size > n->size) size = n->size;
     if (to > size) to = size;
     if (!err && !f->disk->lies) node_set_durable(n, from < to ? n->now + from : NULL, from, to, size);
@@ -215,10 +219,8 @@ static int64_t sim_size(struct file *file) {
 }
 
 /* After a failed sync, restores what the disk has; beyond the disk's content there are zeros. */
-static void sim_forget(struct file *file) {
-    struct sim_file *f = (struct sim_file *)file;
-    struct node *n = f->node;
-    if (stale(f) || !n->lost) return;
+static void drop_cached(struct node *n) {
+    if (!n->lost) return;
     for (size_t i = 0; i < n->size; i++) {
         if (i == n->dirty_from && n->dirty_from < n->dirty_to) i = n->dirty_to;
         if (i < n->size) n->now[i] = i < n->durable_size ? n->durable[i] : 0;
@@ -226,16 +228,54 @@ static void sim_forget(struct file *file) {
     n->lost = false;
 }
 
+static void sim_forget(struct file *file) {
+    struct sim_file *f = (struct sim_file *)file;
+    if (!stale(f)) drop_cached(f->node);
+}
+
+/* A file that nobody has open leaves the cache, and its error with it. */
+static void evict_if_failed(struct node *n) {
+    if (n->open || !n->failed) return;
+    drop_cached(n);
+    n->failed = false;
+}
+
+static int sync_everything(struct sim_disk *d) {
+    takes(d, true);
+    int err = sync_step(d);
+    for (struct node *n = d->nodes; n && !err && !d->lies; n = n->next) {
+        if (n->is_dir)
+            node_sync_names(n);
+        else
+            node_sync_bytes(n);
+    }
+    if (d->failed_writes_told != d->failed_writes) err = OE_IO;
+    d->failed_writes_told = d->failed_writes;
+    return err;
+}
+
+static int sim_sync_fs(struct file *file) {
+    struct sim_file *f = (struct sim_file *)file;
+    if (stale(f)) return OE_IO;
+
+    int err = sync_everything(f->disk);
+    if (f->failed_writes != f->disk->failed_writes) err = OE_IO;
+    f->failed_writes = f->disk->failed_writes;
+    return err;
+}
+
 static void sim_close(struct file *file) {
     struct sim_file *f = (struct sim_file *)file;
+    f->node->open -= f->life == f->disk->life;
+    evict_if_failed(f->node);
     f->disk->files -= f->life == f->disk->life;
     if (f->disk->locked == f->node && f->life == f->disk->life) f->disk->locked = NULL;
     free(f);
 }
 
-static const struct file_ops sim_file_ops = {sim_pread,     sim_pwritev,  sim_datasync,
-                                             sim_truncate,  sim_allocate, sim_size,
-                                             sim_is_cached, sim_forget,   sim_close};
+static const struct file_ops sim_file_ops = {sim_pread,    sim_pwritev, sim_datasync,  sim_truncate,
+                                             sim_allocate, sim_size,    sim_is_cached, sim_forget,
+                                             sim_close,    sim_sync_fs};
 
 static bool has_descriptor(struct sim_disk *d) {
     if (d->refuse_at && !--d->refuse_at) {
@@ -257,6 +297,8 @@ static struct file *open_node(struct sim_disk *d, struct node *n, bool writable)
     f->node = n;
     f->life = d->life;
     f->writable = writable;
+    f->failed_writes = d->failed_writes_told;
+    n->open++;
     return &f->file;
 }
 
@@ -346,15 +388,7 @@ static int sim_sync_dir(struct fs *fs, const char *path) {
 static int sim_sync_all(struct fs *fs, const char *path) {
     struct sim_disk *d = (struct sim_disk *)fs;
     if (!d->dead && !has_descriptor(d)) return OE_DESCRIPTORS;
-    takes(d, true);
-    int err = sync_step(d);
-    for (struct node *n = d->nodes; n && !err && !d->lies; n = n->next) {
-        if (n->is_dir)
-            node_sync_names(n);
-        else
-            node_sync_bytes(n);
-    }
-    return err;
+    return sync_everything(d);
 }
 
 static int sim_list(struct fs *fs, const char *path, void (*each)(void *to, const struct fs_entry *e),
@@ -368,7 +402,7 @@ static int sim_list(struct fs *fs, const char *path, void (*each)(void *to, cons
         node_names_set(&copy, dir->names.at[i].s, dir->names.at[i].node);
     for (int i = 0; i < copy.count; i++) {
         const struct node *n = copy.at[i].node;
-        each(to, &(struct fs_entry){copy.at[i].s, n->inode, n->is_dir});
+        each(to, &(struct fs_entry){copy.at[i].s, n->inode, n->is_dir, false});
     }
     node_names_free(&copy);
     return 0;
@@ -390,6 +424,7 @@ static int sim_lock(struct fs *fs, const char *path, struct file **lock) {
     struct node *n = ((struct sim_file *)*lock)->node;
     if (d->locked == n) {
         d->files--;
+        n->open--;
         free(*lock);
         return OE_AGAIN;
     }
@@ -473,6 +508,11 @@ void sim_disk_restart(struct sim_disk *d) {
         }
         d->boot += d->cut;
         d->mount += d->unplugged;
+        d->failed_writes_told = d->failed_writes;
+    }
+    for (struct node *n = d->nodes; n; n = n->next) {
+        n->open = 0;
+        evict_if_failed(n);
     }
     sim_lasting_restart(&d->lasting, d->cut);
     d->dead = d->cut = d->unplugged = false;
@@ -497,6 +537,17 @@ void sim_disk_flip(struct sim_disk *d, const char *path, size_t byte, int bit) {
     ASSERT(f && byte < f->size && bit < 8);
     f->now[byte] ^= (uint8_t)(1 << bit);
     if (byte < f->durable_size) f->durable[byte] ^= (uint8_t)(1 << bit);
+}
+
+bool sim_disk_fail_writeback(struct sim_disk *d, const char *path) {
+    struct node *n = lookup(d, path);
+    if (d->dead || !n || n->dirty_from == n->dirty_to) return false;
+
+    n->dirty_from = n->dirty_to = 0;
+    n->lost = n->failed = d->faulted = true;
+    d->failed_writes++;
+    evict_if_failed(n);
+    return true;
 }
 
 void sim_disk_remove(struct sim_disk *d, const char *path) {

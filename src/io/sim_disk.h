@@ -51,6 +51,10 @@ int64_t sim_disk_opened(const struct sim_disk *d);
 const uint8_t *sim_disk_bytes(struct sim_disk *d, const char *path, size_t *n);
 /* Flips one bit of the file, in the page cache and on the disk. */
 void sim_disk_flip(struct sim_disk *d, const char *path, size_t byte, int bit);
+/* The background write of the file's unsynced bytes fails, as on Linux: they stay in the page cache, and are
+ * never written. The file's next sync fails. But when the file is closed it leaves the cache, and then only
+ * file_sync_fs knows. False: it has no such bytes. */
+bool sim_disk_fail_writeback(struct sim_disk *d, const char *path);
 /* Deletes a directory and everything in it, durably, as an administrator would. */
 void sim_disk_remove(struct sim_disk *d, const char *path);
 /* The first saves what is durable now of a directory and everything in it. The second restores that, either

@@ -35,7 +35,9 @@ struct node {
     size_t size, cap, durable_size, durable_cap;
     size_t dirty_from, dirty_to; /* written since the last sync; equal: nothing */
     uint64_t writes;
-    bool lost; /* a sync has failed and dropped what it should have written */
+    bool lost;   /* a sync or a background write has failed, and dropped what it should have written */
+    bool failed; /* a background write has, and no sync of the file has reported that yet */
+    int open;    /* files */
     struct names names, durable_names;
     struct change *changes;
     int change_count, change_cap;

@@ -241,8 +241,7 @@ static int read_piece(struct kraft *k, const struct raft_response *p, int32_t ma
 }
 
 /* If other nodes cannot fetch from this leader, it must make way for another one. So the node ends if its
- * disk fails, and resigns if its log is damaged. It does not end then, because the next start would take the
- * damage for an incomplete write. */
+ * disk fails, and resigns if its log is damaged. It does not end then: its image is what repairs the log. */
 static void cannot_read(struct kraft *k, int64_t offset, int err, struct following *f) {
     if (err != OE_CORRUPT) {
         kraft_fail(k, err, "%s cannot be read at offset %lld: %s", k->dir, (long long)offset, oerr_text(err));

@@ -103,9 +103,12 @@ int kraft_read(struct kraft *k, int64_t offset, int64_t end, int32_t max_bytes, 
     *len = 0;
     if (offset >= end || offset < k->start) return 0;
     uint32_t most = max_bytes < 1 ? 1 : max_bytes > READ_MAX ? READ_MAX : (uint32_t)max_bytes;
-    log_lock(k->log);
-    int err = log_read(k->log, offset, most, end, true, NULL, &s);
-    log_unlock(k->log);
+    int err;
+    do {
+        log_lock(k->log);
+        err = log_read_verified(k->log, offset, most, end, true, NULL, &s);
+        log_unlock(k->log);
+    } while (err == OE_UNVERIFIED && !(err = log_verify_slice(k->log, s.offset, most)));
     if (err || !s.file) return err;
     size_t n = s.len > s.first_batch_len ? s.len : s.first_batch_len, whole = 0;
     *bytes = xmalloc(n);
@@ -118,6 +121,11 @@ int kraft_read(struct kraft *k, int64_t offset, int64_t end, int32_t max_bytes, 
         whole += (size_t)size;
     }
     *len = whole;
+    if (got >= 0 && !whole) {
+        log_lock(k->log);
+        log_suspect(k->log, offset);
+        log_unlock(k->log);
+    }
     return got < 0 ? (int)got : whole ? 0 : OE_CORRUPT;
 }
 
@@ -251,7 +259,8 @@ static int open_log(struct kraft *k, struct snapshot_id snapshot, char **why) {
     int64_t start = err ? 0 : log_start_offset(k->log), end = err ? 0 : log_end_offset(k->log);
     bool older = !err && start < end && log_latest_epoch(k->log) < snapshot.epoch;
     /* If an operator has deleted a damaged log, the checkpoints still say where that one began. */
-    bool none = !err && !log_segment_count(k->log) && start > snapshot.offset;
+    bool none =
+        !err && !log_size(k->log) && start > snapshot.offset && (start < end || !log_segment_count(k->log));
     if (!err && (end < snapshot.offset || older || none)) {
         LOG_WARN("kraft", "%s does not continue the newest snapshot: the log starts over at offset %lld",
                  k->dir, (long long)snapshot.offset);
@@ -286,7 +295,7 @@ int kraft_load(struct kraft *k, char **why) {
     if (err) return err;
     if (k->image) from = k->snapshots[k->snapshots_n - 1];
     if (!k->image) k->image = image_empty();
-    if ((err = open_log(k, from, why))) return err;
+    if ((err = open_log(k, from, why)) || (err = kraft_find_damage(k, from.offset, why))) return err;
     drop_covered(k);
     if (k->committed < from.offset) k->committed = from.offset;
     k->replayed = k->committed;

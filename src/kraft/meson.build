@@ -1,1 +1,2 @@
-rare_src += files('apply.c', 'batches.c', 'directories.c', 'drive.c', 'format.c', 'install.c', 'load.c', 'node.c', 'retain.c', 'scram_argument.c', 'snapshot_file.c')
+rare_src += files('apply.c', 'batches.c', 'directories.c', 'drive.c', 'format.c', 'install.c', 'load.c', 'node.c', 'repair.c', 'retain.c',
+  'scram_argument.c', 'snapshot_file.c')

@@ -146,7 +146,7 @@ static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
 int64_t kraft_due_ms(const struct kraft *k) {
     if (k->failed) return INT64_MAX;
     if (k->flush_wanted >= 0) return k->core_ms;
-    return least(raft_due_ms(k->raft), kraft_snapshot_due_ms(k));
+    return least(raft_due_ms(k->raft), least(kraft_snapshot_due_ms(k), kraft_repair_due_ms(k)));
 }
 
 void kraft_tick(struct kraft *k) {
@@ -155,6 +155,7 @@ void kraft_tick(struct kraft *k) {
     kraft_flush(k);
     if (now >= raft_due_ms(k->raft)) kraft_step(k, &(struct raft_event){.kind = RAFT_ON_TICK});
     if (!k->failed && now >= kraft_snapshot_due_ms(k)) kraft_snapshot(k);
+    if (!k->failed && now >= kraft_repair_due_ms(k)) kraft_repair(k);
     kraft_apply(k);
 }
 
@@ -248,6 +249,7 @@ static void configure(const struct kraft *k, struct raft_config *c) {
     c->retry_backoff_ms = k->o.retry_backoff_ms;
     c->fetch_max_bytes = k->o.fetch_max_bytes;
     c->snapshot_max_bytes = k->o.snapshot_max_bytes;
+    c->reached = k->reached;
     c->seed = k->o.seed;
 }
 
@@ -395,6 +397,7 @@ int kraft_open(const struct kraft_options *o, struct kraft **out, char **why) {
     if (!err) err = kraft_load(k, why);
     if (!err && o->controller && k->image->metadata_version == 0) err = kraft_load_bootstrap(k, why);
     if (!err) err = check_voters(k, why);
+    if (!err) err = kraft_cut_damage(k, is_only_voter(k), why);
     if (!err) err = join_quorum(k, why);
     if (!err && !o->settle_later) err = kraft_settle(k, why);
     if (err) {

@@ -185,6 +185,8 @@ int kraft_append(struct kraft *k, const struct record_list *records, struct kraf
 void kraft_raise_version(struct kraft *k, int16_t version);
 /* This node should not lead any longer in this epoch. */
 void kraft_resign(struct kraft *k);
+/* A file of a snapshot is damaged: a new snapshot replaces all of them soon. */
+void kraft_renew_snapshot(struct kraft *k);
 
 /* ---- what the owner's loop brings ---- */
 

@@ -15,7 +15,7 @@
 #include "kraft/node.h"
 #include "kraft/snapshot_file.h"
 #include "raft/raft.h"
-#include "storage/log.h"
+#include "storage/damage.h"
 #include "storage/logdir.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
@@ -52,6 +52,12 @@ struct kraft {
     struct raft_election saved;
     int16_t saved_version; /* version of quorum-state on disk; −1: unknown */
     struct file *piece;    /* a snapshot that is being received, or NULL */
+
+    /* repair.c */
+    struct damaged_range damage; /* while loading: the first one after the snapshot; to 0: none */
+    struct raft_end reached;     /* of struct raft_config */
+    bool renews;                 /* a snapshot is damaged */
+    int64_t repair_ms;           /* no attempt before then; monotonic */
 
     /* Committed state. image ≤ replayed ≤ committed. Between the first two there is an open metadata
      * transaction, which is replayed from its beginning when it continues. */
@@ -134,6 +140,14 @@ int kraft_take_piece(struct kraft *k, const struct raft_action *a);
  * kraft.version and voters (free() them); n: how many. */
 int kraft_install(struct kraft *k, struct raft_end *id, struct raft_change changes[2], int32_t *n);
 
+/* repair.c. At a start: verifies the log from this offset on, and makes k->end the first damaged offset. */
+int kraft_find_damage(struct kraft *k, int64_t from, char **why);
+/* When the voters are known: cuts the log there, or refuses to start. */
+int kraft_cut_damage(struct kraft *k, bool alone, char **why);
+/* When kraft_repair is due, in monotonic ms; INT64_MAX: nothing is damaged. */
+int64_t kraft_repair_due_ms(const struct kraft *k);
+void kraft_repair(struct kraft *k);
+
 /* retain.c */
 char *kraft_snapshot_path(const struct kraft *k, struct snapshot_id id);
 /* When the next snapshot is due, in monotonic ms; INT64_MAX: never. */
@@ -141,6 +155,8 @@ int64_t kraft_snapshot_due_ms(const struct kraft *k);
 /* Writes a snapshot of the image. Deletes old snapshots, and the log that they cover, as the retention
  * settings say. */
 int kraft_snapshot(struct kraft *k);
+/* Writes a snapshot of the image, and deletes all others and the log below it. */
+int kraft_replace_snapshots(struct kraft *k);
 /* Checks a snapshot before other nodes fetch it. If it is damaged and the newest, it is replaced by a new
  * one. */
 bool kraft_check_snapshot(struct kraft *k, struct snapshot_id id);

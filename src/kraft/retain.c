@@ -66,10 +66,9 @@ void kraft_drop_snapshots(struct kraft *k, int32_t n) {
     if (n) memmove(k->snapshots, k->snapshots + n, (size_t)k->snapshots_n * sizeof *k->snapshots);
 }
 
-/* Deletes the oldest snapshot, and the log up to the end of the next one. */
-static int drop_oldest(struct kraft *k) {
-    ASSERT(k->snapshots_n >= 2);
-    int64_t now = kraft_wall_ms(k), start = k->snapshots[1].offset;
+/* Deletes the log up to the end of a snapshot. */
+static int move_start(struct kraft *k, int64_t start) {
+    int64_t now = kraft_wall_ms(k);
     log_lock(k->log);
     int err = log_open(k->log, now); /* the log may have been closed because it was idle */
     if (!err && start > log_start_offset(k->log)) err = log_delete_records(k->log, start);
@@ -78,9 +77,15 @@ static int drop_oldest(struct kraft *k) {
         while (err > 0);
     if (err >= 0) k->start = log_start_offset(k->log);
     log_unlock(k->log);
-    if (err < 0) return err;
-    kraft_drop_snapshots(k, 1);
-    return 0;
+    return err < 0 ? err : 0;
+}
+
+/* Deletes the oldest snapshot, and the log up to the end of the next one. */
+static int drop_oldest(struct kraft *k) {
+    ASSERT(k->snapshots_n >= 2);
+    int err = move_start(k, k->snapshots[1].offset);
+    if (!err) kraft_drop_snapshots(k, 1);
+    return err;
 }
 
 static int clean(struct kraft *k) {
@@ -142,6 +147,24 @@ static int replace_newest(struct kraft *k) {
     fs_unlink(k->o.fs, path); /* if this fails, the next start puts the file aside */
     free(path);
     return 0;
+}
+
+int kraft_replace_snapshots(struct kraft *k) {
+    struct snapshot_id id = {image_end(k->image), k->image->epoch};
+    int err = write_image(k, id);
+    if (!err && (!k->snapshots_n || k->snapshots[k->snapshots_n - 1].offset < id.offset)) {
+        k->snapshots = xrealloc(k->snapshots, (size_t)(k->snapshots_n + 1) * sizeof *k->snapshots);
+        k->snapshots[k->snapshots_n++] = id;
+    }
+    if (!err) err = move_start(k, id.offset);
+    if (err) {
+        LOG_LIMITED(LOG_ERROR, "kraft", "a snapshot of the metadata failed: %s", oerr_text(err));
+        return err;
+    }
+
+    kraft_drop_snapshots(k, k->snapshots_n - 1);
+    k->bytes_since_snapshot = 0;
+    return kraft_step(k, &(struct raft_event){.kind = RAFT_ON_TRIMMED, .end = id.offset});
 }
 
 /* Reads the whole snapshot, because no node could follow with a damaged one, and Apache Kafka's nodes would

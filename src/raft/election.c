@@ -39,14 +39,15 @@ static bool would_vote(const struct raft *r, const struct raft_request *q, bool 
 }
 
 static bool grants(const struct raft *r, const struct raft_request *q) {
-    bool new_enough = raft_end_compare(q->last, raft_log_end(r)) >= 0; /* */
+    bool new_enough = raft_end_compare(q->last, raft_log_end(r)) >= 0 && /* */
+                      raft_end_compare(q->last, r->o.reached) >= 0;      /* */
     if (r->o.self.id < 0 || (q->from.id == r->o.self.id && !q->pre_vote)) return false;
     switch (r->state) {
     case RAFT_UNATTACHED:
     case RAFT_PROSPECTIVE: return would_vote(r, q, new_enough);
     case RAFT_CANDIDATE:
     case RAFT_RESIGNED: return q->pre_vote && new_enough;
-    case RAFT_FOLLOWER: return q->pre_vote && new_enough && !r->has_fetched;
+    case RAFT_FOLLOWER: return q->pre_vote && new_enough && (!r->has_fetched || r->now_ms >= r->fetch_ms);
     case RAFT_LEADER: return false;
     }
     return false;

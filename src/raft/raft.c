@@ -45,6 +45,7 @@ bool raft_is_voter(const struct raft *r) {
 bool raft_may_stand(const struct raft *r) {
     const struct voters_entry *e = raft_history_entry(&r->history);
     if (!r->o.may_vote) return false; /* without the controller role it cannot lead */
+    if (r->o.reached.offset && raft_end_compare(raft_log_end(r), r->o.reached) < 0) return false; /* */
     if (raft_is_voter(r)) return true;
     if (!e || r->o.self.id < 0 || r->history.voters_n < 2 || e->offset < r->committed) return false;
     return voters_find_key(r->history.voters[r->history.voters_n - 2].voters, raft_self(r)) !=

@@ -54,6 +54,8 @@ struct raft_config {
     bool auto_join; /* controller.quorum.auto.join.enable */
     int32_t election_timeout_ms, fetch_timeout_ms, backoff_max_ms, request_timeout_ms, retry_backoff_ms;
     int32_t fetch_max_bytes, snapshot_max_bytes;
+    /* How far the log had come before damage took a part of it; zero: it has lost nothing. */
+    struct raft_end reached;
     uint64_t seed;
 };
 /* The reference's defaults (QuorumConfig). The caller must still set the node's own identity. */

@@ -17,6 +17,7 @@
 #include "record/batch.h"
 #include "replica/fetching.h"
 #include "replica/internal.h"
+#include "storage/aside.h"
 #include "storage/log.h"
 #include "storage/logdir.h"
 
@@ -130,10 +131,13 @@ static int open_log(struct follow *f, int64_t now_ms) {
     if (!err && log_lacks_files(log)) {
         LOG_WARN("replica", "%s: files were removed after a crash: rebuilding the log from broker %d",
                  log_name(log), f->link->leader);
+        log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
         err = log_truncate_fully(log, 0, now_ms);
     }
-    if (!err && log_latest_epoch(log) < 0 && log_end_offset(log) > log_high_watermark(log))
+    if (!err && log_latest_epoch(log) < 0 && log_end_offset(log) > log_high_watermark(log)) {
+        log_put_aside(log, log_high_watermark(log), now_ms, "the log has no leader epochs");
         err = log_truncate_to(log, log_high_watermark(log), now_ms);
+    }
     return err;
 }
 
@@ -183,7 +187,12 @@ static int truncate(struct follow *f, int64_t to, const char *why) {
     if (to < log_end_offset(log))
         LOG_INFO("replica", "%s: truncated from offset %lld to %lld: %s", log_name(log),
                  (long long)log_end_offset(log), (long long)to, why);
-    return log_truncate_to(log, to, loop_wall(f->fetcher->loop));
+
+    /* A producer with acks=1 was told that they are safe. After an unclean election, so was any other. */
+    int64_t now_ms = loop_wall(f->fetcher->loop);
+    int err = log_open(log, now_ms);
+    if (!err) log_put_aside(log, to, now_ms, why);
+    return err ? err : log_truncate_to(log, to, now_ms);
 }
 
 /* ---- records ---- */
@@ -318,6 +327,21 @@ void follow_take(struct follow *f, const struct fetch_response_partition_data *r
 
 /* ---- R-223 ---- */
 
+/* With the log's lock held. No checksum covers a batch's leader epoch, and after a power cut nothing else tells
+ * the last batch's. Returns where that batch begins, if no leader can have written it; otherwise -1. */
+static int64_t find_impossible_batch(const struct follow *f, int64_t now_ms) {
+    struct log *log = f->replica->log;
+    struct log_slice last;
+    int32_t epoch;
+    int64_t from, end = log_end_offset(log);
+    if (log_latest_epoch(log) <= f->epoch || replica_open(f->replica, now_ms)) return -1;
+    if (log_read(log, end - 1, 1, end, true, NULL, &last)) return -1;
+
+    file_unref(last.file);
+    log_epoch_end(log, f->epoch, &epoch, &from);
+    return last.file && log_epoch_for_offset(log, last.offset - 1) <= f->epoch ? from : -1;
+}
+
 void follow_reset(struct follow *f) {
     struct replica *p = f->replica;
     int64_t now_ms = loop_wall(f->fetcher->loop);
@@ -330,8 +354,10 @@ void follow_reset(struct follow *f) {
     log_lock(p->log);
     log_await_flush(p->log);
     bool follows = still_follows(f);
-    int64_t end = log_end_offset(p->log);
-    if (follows && f->leader_end < end)
+    int64_t end = log_end_offset(p->log), impossible = follows ? find_impossible_batch(f, now_ms) : -1;
+    if (impossible >= 0)
+        err = truncate(f, impossible, "its leader epoch is damaged");
+    else if (follows && f->leader_end < end)
         err = truncate(f, f->leader_end, "the leader's log ends there");
     else if (follows && f->leader_start > end) {
         LOG_INFO("replica", "%s: starts over at offset %lld, where the leader's log starts", log_name(p->log),

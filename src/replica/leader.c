@@ -16,6 +16,7 @@
 #include "metadata/image.h"
 #include "replica/internal.h"
 #include "replica/isr.h"
+#include "storage/damage.h"
 #include "storage/log.h"
 #include "wire/acl.h"
 
@@ -307,6 +308,7 @@ bool leading_look_for_laggards(struct replica *p, int64_t now_ms) {
     int64_t end = log_end_offset(p->log);
     int32_t behind = 0, leaving = 0;
     if (!l) return false;
+    if (log_is_incomplete(p->log)) return true; /* it answers no fetch, which is not the followers' fault */
     /* Time, or a fence, may have ended the wait for a follower that is not in sync, and no other event may
      * ever report that. */
     if (log_is_open(p->log) && p->begun) replica_move_mark(p);

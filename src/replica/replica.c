@@ -11,10 +11,12 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/kerr.h"
+#include "base/mem.h"
 #include "io/clock.h"
 #include "metadata/image.h"
 #include "replica/internal.h"
 #include "replica/leader.h"
+#include "storage/damage.h"
 #include "storage/log.h"
 #include "storage/logdir.h"
 
@@ -72,6 +74,8 @@ int16_t replica_check_leader(const struct replica *p, int32_t epoch) {
 int replica_open(struct replica *p, int64_t now_ms) {
     bool was_open = log_is_open(p->log);
     int err = !was_open ? log_open(p->log, now_ms) : log_is_offline(p->log) ? OE_OFFLINE : 0;
+    if (!err && p->leads && log_is_incomplete(p->log)) return OE_NOT_LEADER;
+
     /* Retention and others open logs, too, and know no high watermark but that of the file. */
     bool known = (was_open && p->opened);
     /* An epoch without records is lost when an idle log is closed, whichever caller opens it again. */
@@ -87,6 +91,7 @@ int replica_open(struct replica *p, int64_t now_ms) {
 
 int replica_open_for_end(struct replica *p, int64_t now_ms) {
     ASSERT(log_is_locked(p->log));
+    if (log_needs_repair(p->log)) return replica_open(p, now_ms);
     if (p->opened && p->begun && !log_is_offline(p->log)) return 0;
     bool alone = p->leads && !p->leading;
     if (!alone || log_is_open(p->log) || log_is_offline(p->log) || !log_knows_end(p->log))
@@ -163,6 +168,48 @@ static void wake(struct waiter *first) {
 void replica_wake(struct replica *p) {
     wake(p->waiters);
     wake(p->end_waiters);
+}
+
+struct verification_job {
+    struct job job; /* first */
+    struct replica *replica;
+    int64_t offset;
+    uint32_t max_bytes;
+};
+
+static void run_verification(struct job *j) { /* on a worker */
+    struct verification_job *v = (struct verification_job *)j;
+    struct replica *p = v->replica;
+    int err = log_verify_slice(p->log, v->offset, v->max_bytes);
+
+    /* Readers would only ask for the same at once. They look again when their wait is over. */
+    log_lock(p->log);
+    p->verifying = false;
+    if (!err) replica_wake(p);
+    log_unlock(p->log);
+    replica_unref(p);
+    free(v);
+}
+
+int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
+                 struct arena *aborted_to, struct log_slice *s) {
+    int err = log_read_verified(p->log, offset, max_bytes, bound, min_one, aborted_to, s);
+    if (err == OE_UNVERIFIED && !p->verifying) {
+        struct verification_job *v = xmalloc(sizeof *v);
+        *v = (struct verification_job){
+            {.work = run_verification, .lane = log_dir(p->log)}, replica_ref(p), s->offset, max_bytes};
+        p->verifying = true;
+        workers_submit(p->all->workers, &v->job);
+    }
+    return err == OE_UNVERIFIED || err == OE_CORRUPT ? 0 : err;
+}
+
+void replica_fail_commits(struct replica *p) { waits_fail(&p->commits, OE_NOT_LEADER); }
+
+void replica_repaired(struct replica *p, int64_t now_ms) {
+    if (p->deleted || replica_open(p, now_ms)) return;
+    if (p->leads) replica_move_mark(p);
+    replica_wake(p);
 }
 
 /* ---- those who wait until it is safe ---- */
@@ -258,6 +305,7 @@ bool replica_enough_in_sync(const struct replica *p) { return p->isr_n >= least_
 void replica_move_mark(struct replica *p) {
     struct log *log = p->log;
     int64_t to = log_end_offset(log);
+    if (log_is_incomplete(log)) return;
     if (log_flush_needed(log)) {
         to = log_flushed_offset(log);
         want_flush(p);

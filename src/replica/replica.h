@@ -20,7 +20,9 @@
 #include "metrics/counter.h"
 
 struct leading;
+struct arena;
 struct log;
+struct log_slice;
 struct replica;
 struct replica_topic;
 struct replicas;
@@ -67,6 +69,7 @@ struct replica {
     bool opened;                          /* by replica_open, since the node started */
     bool begun;                           /* the same since it has its role */
     bool flushing;                        /* a flush job is running */
+    bool verifying;                       /* a job verifies old records for a reader */
     bool watched;                         /* its followers are checked from time to time */
     struct leading *leading;              /* its followers; NULL: there are none, or it does not lead */
     struct counter bytes_in, messages_in; /* bytes written while the node measures */
@@ -87,6 +90,8 @@ struct replica {
     struct topic *later;          /* control thread: the role to take once the log is recovered */
     int fetcher;                  /* control thread: which one follows it, or -1 */
     bool removed;                 /* control thread: it is in no table any more, and will be deleted */
+    bool steps_aside;             /* control thread: it is damaged, and the controller must not let it lead */
+    int64_t stepped_aside_ms;     /* control thread: when it last did so; monotonic, 0: never */
     struct replica *next_deleted; /* deletion.c */
 };
 
@@ -121,12 +126,22 @@ int16_t replica_refusal(const struct replica *p);
 int16_t replica_check_epoch(const struct replica *p, int32_t epoch);
 int16_t replica_check_leader(const struct replica *p, int32_t epoch);
 /* Opens the log if it is not open, and begins the replica's role in it: a leader's epoch starts at the log
- * end (R-210), which is also the high watermark if there are no followers. 0, or the error of log_open. Call
- * this before using any offset of the log. */
+ * end (R-210), which is also the high watermark if there are no followers. 0; the error of log_open; or
+ * OE_NOT_LEADER: it should lead, but its log is incomplete (R-249). Call this before using any offset of the
+ * log. */
 int replica_open(struct replica *p, int64_t now_ms);
 /* The same for callers that need only the log's end and high watermark: a log that is closed, and whose end
  * is known, stays closed. */
 int replica_open_for_end(struct replica *p, int64_t now_ms);
+
+/* log_read for a reader that waits for the replica and must not block. Records that have to be verified or
+ * repaired first are not there yet: the slice is empty, and waiters are woken when that is done. */
+int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
+                 struct arena *aborted_to, struct log_slice *s);
+/* Records that are not committed are about to be given up: whatever waits for a commit is told OE_NOT_LEADER. */
+void replica_fail_commits(struct replica *p);
+/* Some of its log has been repaired: it takes up its role, if it can now, and readers look again. */
+void replica_repaired(struct replica *p, int64_t now_ms);
 
 void replica_wait(struct replica *p, struct waiter *w);
 void replica_unwait(struct replica *p, struct waiter *w);

@@ -124,6 +124,7 @@ static void take_role(struct replicas *rs, struct replica *p, const struct parti
         set_leader(p, now->leader, now->leader_epoch);
         p->partition_epoch = now->partition_epoch;
         p->replicas_n = now->replicas_n;
+        log_set_replicated(p->log, now->replicas_n > 1);
         if (leads)
             lead(p, now, again);
         else

@@ -13,7 +13,7 @@ static int16_t error_of(int err) {
     switch (err) {
     case 0: return KERR_NONE;
     case OE_RANGE: return KERR_OFFSET_OUT_OF_RANGE;
-    case OE_CORRUPT: return KERR_CORRUPT_MESSAGE;
+    case OE_NOT_LEADER: return KERR_NOT_LEADER_OR_FOLLOWER;
     case OE_LIMIT:
     case OE_NOMEM: return KERR_UNKNOWN_SERVER_ERROR;
     default: return KERR_KAFKA_STORAGE_ERROR;
@@ -73,7 +73,7 @@ static int16_t serve(struct replica *p, const struct serve_request *q, struct se
     }
     a->more = offset < end;
     if (a->more && is_held_back(p, q)) return KERR_NONE;
-    return a->more ? error_of(log_read(log, offset, q->max_bytes, end, q->min_one, NULL, &a->slice))
+    return a->more ? error_of(replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice))
                    : KERR_NONE;
 }
 

@@ -10,6 +10,7 @@
 #include "server/partitions/housekeeping.h"
 #include "server/partitions/mover.h"
 #include "server/partitions/partitions.h"
+#include "server/partitions/repairer.h"
 #include "server/shares/shares.h"
 #include "server/telemetry/client_metrics.h"
 
@@ -27,6 +28,10 @@ void above_flush_due(struct node *n, int64_t at) {
 
 void above_led_late(struct node *n, const struct replica *p) {
     if (n->coordinators) coordinators_led_late(n->coordinators, p);
+}
+
+void above_log_damaged(struct node *n) {
+    if (n->partitions->repairer) repairer_wake(n->partitions->repairer);
 }
 
 void above_directories_changed(struct node *n) {

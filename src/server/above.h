@@ -20,6 +20,8 @@ void above_flush_due(struct node *n, int64_t at);
 /* Control thread: this broker begins to lead the partition later than the metadata says, because its log had
  * to be recovered first. */
 void above_led_late(struct node *n, const struct replica *p);
+/* Any thread, with the log's lock: it needs a repair. */
+void above_log_damaged(struct node *n);
 /* Control thread: a log directory may have failed, or is cordoned. */
 void above_directories_changed(struct node *n);
 

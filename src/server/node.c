@@ -82,6 +82,8 @@
 #include "server/partitions/mover.h"
 #include "server/partitions/node_replicas.h"
 #include "server/partitions/partitions.h"
+#include "server/partitions/repairer.h"
+#include "server/partitions/scrubber.h"
 #include "server/shares/shares.h"
 #include "server/stop_guard.h"
 #include "server/telemetry/client_metrics.h"
@@ -424,10 +426,18 @@ static void make_parts(struct node *n) {
     n->shares = shares_create(n);
     n->validator = validator_create(n);
     n->control = control_create(n);
+    n->partitions->repairer = repairer_create(n);
     n->producer_ids = producer_ids_create(n);
     n->topic_errors = topic_errors_create(n->seed + 4);
     make_nets(n);
     throttle_init(n);
+}
+
+/* In a log that was opened before there were replicas. */
+static bool has_found_damage(const struct node *n) {
+    for (int i = 0; i < n->dirs->logdirs_n; i++)
+        if (logdir_damage_found(n->dirs->logdirs[i])) return true;
+    return false;
 }
 
 /* What works on replicas, by itself and for clients. */
@@ -438,6 +448,7 @@ static void open_services(struct node *n) {
     n->partitions->cleaners = cleaners_start(n);
     n->coordinators = coordinators_start(n, n->image);
     n->partitions->open = true;
+    if (has_found_damage(n)) repairer_wake(n->partitions->repairer);
 }
 
 void node_open_broker(struct node *n) {
@@ -499,6 +510,8 @@ static void free_parts(struct node *n, bool stopped, struct stop_guard *g) {
     if (n->partitions->replicas) replicas_settle(n->partitions->replicas);
     if (n->partitions->housekeeping) housekeeping_destroy(n->partitions->housekeeping);
     key_indexer_destroy(n->partitions->key_indexer);
+    scrubber_destroy(n->partitions->scrubber);
+    repairer_stop(n->partitions->repairer); /* logs that are opened to be closed may still find damage */
     for (int i = 0; i < n->network->nets_n; i++) net_destroy(n->network->nets[i]);
     relay_watch_destroy(n->network->relays);
     free(n->network->nets);
@@ -517,6 +530,7 @@ static void free_parts(struct node *n, bool stopped, struct stop_guard *g) {
         stop_guard_done(g, STOP_DIRECTORY_0 + i);
     }
     stop_guard_end(g);
+    repairer_destroy(n->partitions->repairer);
     open_files_free(n->dirs->open_files);
     if (n->partitions->replicas)
         replicas_destroy(n->partitions->replicas); /* and with it what the logs' configurations were in */
@@ -567,6 +581,7 @@ struct node *node_start(struct config *config, struct strbuf *error) {
     }
     acceptors_start(n->network->acceptors, API_CONTROLLER);
     node_dirs_watch(n);
+    n->partitions->scrubber = scrubber_start(n);
     n->network->stores = stores_watch_start(n);
     control_start(n->control);
     for (int i = 0; i < n->network->nets_n; i++) net_start(n->network->nets[i]);
@@ -610,6 +625,8 @@ void node_stop(struct node *n) {
     control_stop(n->control);
     stop_guard_done(g, STOP_CONTROL);
     node_dirs_unwatch(n);
+    scrubber_stop(n->partitions->scrubber);
+    repairer_stop(n->partitions->repairer);
     stores_watch_stop(n->network->stores);
     if (n->partitions->replicas) replicas_stop(n->partitions->replicas);
     if (n->partitions->mover) mover_stop(n->partitions->mover);

@@ -111,20 +111,6 @@ bool cluster_does_without(const struct member *m) {
     return i && i->offset >= m->cluster->watch.newest && every(i, does_without, m);
 }
 
-int cluster_others_in_sync(const struct cluster *c, const struct member *m, int32_t partition, bool *in) {
-    const struct image *i = newest_image(c);
-    const struct partition *p =
-        i ? image_partition(i, CLUSTER_TOPIC, sizeof CLUSTER_TOPIC - 1, partition) : NULL;
-    bool known = p && i->offset >= c->watch.newest;
-    int others = 0;
-    *in = !known;
-    for (int32_t k = 0; known && k < p->isr_n; k++) {
-        *in |= p->isr[k] == m->id;
-        others += p->isr[k] != m->id;
-    }
-    return others;
-}
-
 bool cluster_is_aware(const struct cluster *c, int member, const char *topic) {
     const struct image *newest = newest_image(c),
                        *own = c->members[member].node ? c->members[member].node->image : NULL;
@@ -141,10 +127,12 @@ bool member_disk_failed(const struct member *m) { return m->fault && sim_disk_fa
 /* Checks the node until it is asked to stop. */
 static void watch(struct member *m) {
     struct watch_place *at = xcalloc(1, sizeof *at);
+    int spots = 0;
     for (int64_t next = 0; !m->stop; clock_sleep_ms(LOOK_MS)) {
         if (m->cluster->members_n == 1) continue;
         watch_quorum(m);
         if (clock_mono_ms() < next) continue;
+        damage_watch_scrub(m, &spots);
         watch_look(m, at);
         next = clock_mono_ms() + WATCH_MS;
     }
@@ -194,5 +182,6 @@ void member_stop(struct member *m) {
 
 void member_cut(struct member *m) {
     sim_host_power_off(m->host);
+    m->forgot = true;
     history_power_cut(&m->cluster->history);
 }

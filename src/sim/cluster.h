@@ -39,12 +39,14 @@ struct member {
     int id;
     struct uuid directory; /* of the metadata log, if voters are dynamic */
     bool stop;             /* asks its first task to stop */
+    bool scrubs;           /* asks it for a pass of the scrubber */
     int starts, clean_stops;
     int node_from;        /* the value of `starts` when `node` was made */
     enum sim_fault fault; /* the fault that its disk will meet */
     int64_t full_until;   /* when it has space again, by clock_mono_ms of the trouble task; 0: not full */
     /* When it starts again, by clock_mono_ms of the trouble task; 0: not decided. */
     int64_t start_at;
+    bool forgot;          /* it has had a power cut or a fault of its disk */
     bool few_descriptors; /* its host has a low limit on descriptors */
     bool spare;           /* the others have all its data, so it may lose some before it starts */
     bool killed;          /* its process was killed, but its machine did not lose power */
@@ -95,9 +97,6 @@ bool cluster_in_sync(const struct cluster *c);
 /* According to the newest metadata, are other replicas in sync with each of this member's partitions, and is
  * the member itself in no ISR? */
 bool cluster_does_without(const struct member *m);
-/* How many other members are in the ISR of a partition of CLUSTER_TOPIC? *in: is this member in it? Unknown
- * while no running node has the newest metadata: returns 0, and *in is true. */
-int cluster_others_in_sync(const struct cluster *c, const struct member *m, int32_t partition, bool *in);
 /* Does the member know the newest leaders of the topic? */
 bool cluster_is_aware(const struct cluster *c, int member, const char *topic);
 /* Has its disk met the fault that was set? */

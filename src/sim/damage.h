@@ -1,11 +1,13 @@
-/* Damages a replica by flipping one bit of it. This must then be true:
- *  - Every reader of the batch, client or follower, notices the damage by the checksum.
- *  - Committed records are still on the other replicas. This replica gets them from there after a start that
- *    finds the damage, or after an operator has deleted the damaged log.
+/* Damages replicas: flips bits, zeroes blocks, and lets background writes fail, in running nodes and in those that
+ * were killed or stopped. The promise: a record is lost only if every copy of it was damaged. Only committed
+ * batches are damaged, and each on one node at most, so every other promise (history.h, watch.h) must still hold.
+ * And:
  *
- * Only one bit is flipped at a time, and only while all replicas have the batch, because Kafka promises no
- * more. Headers of batches are never damaged: Kafka finds batches by their headers before it checks a
- * checksum, so it would not notice. */
+ *  D1. A node sends no damaged batch that was damaged before its process started.
+ *  D2. When the faults have ended, a pass of the scrubber leaves no damage.
+ *
+ * A running node trusts what it has written or verified. So only the records of a batch are damaged there, which
+ * any reader notices by the checksum; otherwise any byte is. */
 #ifndef OTTLA_SIM_DAMAGE_H
 #define OTTLA_SIM_DAMAGE_H
 
@@ -16,23 +18,39 @@ struct cluster;
 struct member;
 struct random;
 
-struct damage {
-    struct member *at; /* the member that was damaged last, or NULL */
-    bool there;        /* the damage has not been repaired */
-    int32_t partition; /* of CLUSTER_TOPIC */
-    int64_t offset;    /* of the batch */
-    int64_t found;     /* how often the damage was noticed */
-    int64_t mend_at;   /* when to repair it, by clock_mono_ms of the trouble task */
-    int64_t again_at;  /* no attempt before this time, because the last one failed */
+enum { DAMAGE_SPOTS = 64 };
+
+struct damage_spot {
+    const struct member *at;
+    int topic; /* in watch_topics; WATCH_TOPICS: the metadata log */
+    int32_t partition;
+    int64_t from, to; /* offsets */
+    bool running;     /* it was made under a running process */
+    bool looks_torn;  /* zeros, or the last batch: after a power cut, it is taken for an unfinished write */
+    bool repaired;    /* a pass of the scrubber has ended since, and left nothing to repair */
 };
 
-/* Flips a bit of a committed batch, if that is allowed now. */
-bool damage_do(struct member *m, struct random *r);
-/* Call this when a batch from this member has a wrong checksum. false: it is not the batch that is, or was,
- * damaged. */
+struct damage {
+    struct damage_spot spots[DAMAGE_SPOTS];
+    int spots_n;
+    int64_t found; /* how often a client got a damaged batch */
+};
+
+/* Each damages one of the member's logs; false: there was nothing that may be damaged. The caller knows that no
+ * other node is about to lose the records. */
+bool damage_bytes(struct member *m, struct random *r);
+bool damage_writeback(struct member *m, struct random *r);
+
+/* A client has got a batch of CLUSTER_TOPIC with a wrong checksum from this member. False: that breaks D1. */
 bool damage_found(struct cluster *c, const struct member *m, int32_t partition);
-/* Repairs the replica if it is time and the other replicas have everything: stops the node, deletes the log,
- * and starts the node. */
-void damage_mend(struct cluster *c, bool now);
+/* May this replica be damaged now? topic -1: any of the member's. */
+bool damage_remains(const struct member *m, int topic, int32_t partition);
+/* Would the member cut off whole batches, or the damaged one, if it lost power now? */
+bool damage_looks_torn(const struct member *m);
+/* The first offset of the newest damage in a partition of CLUSTER_TOPIC; -1: there is none. */
+int64_t damage_offset(const struct cluster *c, int32_t partition);
+/* On the member's own host, from time to time: runs the pass that member.scrubs asks for, and notes its result.
+ * *spots: 0 when the process starts. */
+void damage_watch_scrub(struct member *m, int *spots);
 
 #endif

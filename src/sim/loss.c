@@ -85,6 +85,6 @@ static bool lose_partition(struct member *m, struct random *random) {
 }
 
 bool loss_do(struct member *m, struct random *random) {
-    if (m->fault || m->cluster->damage.there) return false;
+    if (m->fault) return false;
     return (below(random, 3) == 0 && lose_directory(m, random)) || lose_partition(m, random);
 }

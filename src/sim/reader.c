@@ -57,7 +57,7 @@ static void take_records(struct cluster *c, const struct member *from, struct as
     for (int64_t size; n >= BATCH_HEADER && (size = batch_peek(p, n)) > 0 && (size_t)size <= n;) {
         if (batch_check(p, (size_t)size)) {
             if (!damage_found(c, from, q->partition))
-                history_broken(h, "H5: partition %d has a batch with a wrong checksum at offset %lld",
+                history_broken(h, "D1: partition %d has a batch with a wrong checksum at offset %lld",
                                q->partition, (long long)batch_base_offset(p));
             return;
         }
@@ -143,10 +143,10 @@ bool sim_read(struct sim_client *c, int32_t partition, int64_t *offset) {
     return true;
 }
 
-/* A random offset; if a replica is damaged, often the damaged one, so that the damage is found soon. */
+/* A random offset; if a replica is damaged, sometimes the damaged one. */
 static int64_t where_to_look(struct sim_client *c, int32_t partition) {
-    const struct damage *d = &c->cluster->damage;
-    if (d->there && d->partition == partition && sim_client_below(c, 2)) return d->offset;
+    int64_t damaged = damage_offset(c->cluster, partition);
+    if (damaged >= 0 && !sim_client_below(c, 4)) return damaged;
     return (int64_t)sim_client_below(c, (uint64_t)c->cluster->history.partitions[partition].end + 1);
 }
 

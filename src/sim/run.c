@@ -204,14 +204,14 @@ static void describe(const struct run *r, char line[SIM_LINE]) {
              "times, %lld transactions, %lld shared, %lld operations; %d kills, %d cuts, %d stops, %d kills "
              "and %d cuts by the disk, %d disk errors, %d starts; %d pauses, %d jumps, %d resets, %d blocks, "
              "%d slow nets; %d slow and %d full disks, %d limits of descriptors, %d losses, %d flipped bits, "
-             "found %lld times; "
+             "found %lld times, %d failed background writes; "
              "%llu switches, hash %016llx",
              (unsigned long long)r->options->seed, why ? "BROKEN: " : "ok", why ? why : "",
              (double)sim_now_ns(r->sim) / 1e9, (long long)acknowledged, (long long)read, (long long)commits,
              (long long)topics, (long long)transactions, (long long)shared, (long long)operations, t->kills,
              t->cuts, t->stops, t->disk_kills, t->disk_cuts, t->disk_errors, t->starts, t->pauses, t->jumps,
              t->resets, t->blocks, t->slow, t->slow_disks, t->full_disks, t->few_descriptors, t->lost,
-             t->flips, (long long)found, (unsigned long long)sim_switches(r->sim),
+             t->flips, (long long)found, t->failed_writes, (unsigned long long)sim_switches(r->sim),
              (unsigned long long)sim_hash(r->sim));
 }
 

@@ -127,6 +127,7 @@ void member_configure(struct member *m, struct random *r) {
     /* So that a node that was away for some seconds may have to catch up with a snapshot. */
     override(m, "metadata.log.max.record.bytes.between.snapshots=%d", 512 << random_below(r, 11));
     override(m, "metadata.max.retention.bytes=%d", 1024 << random_below(r, 11));
+    override(m, "ottla.scrub.interval.ms=%d", 20000 << random_below(r, 6));
     if (m->cluster->members_n > 1) {
         configure_cluster(m);
         return;

@@ -19,7 +19,8 @@ enum {
     AWAY_MOST_MS = 40000,
     SPARE_MOST_MS = 6000,
     FULL_MOST_MS = 12000,
-    MEND_MS = 120000,
+    MEND_MS = 300000,
+    HEAD_START_MS = 8000,
     GOOD_DELAY_NS = 600000
 };
 
@@ -41,7 +42,7 @@ static void good_network(struct trouble *t) {
  * does. */
 static bool may_forget(const struct member *m) {
     const struct cluster *c = m->cluster;
-    if (c->flushes) return true;
+    if (c->flushes) return !damage_looks_torn(m);
     for (int i = 0; i < c->members_n; i++)
         if (c->members[i].fault && c->members[i].fault != SIM_KILL) return false;
     return cluster_in_sync(c);
@@ -49,26 +50,19 @@ static bool may_forget(const struct member *m) {
 
 /* ---- what can happen ---- */
 
-/* When a node with a damaged replica starts, it truncates the replica at the damage, and must get the rest
- * from the others. So no node may end before the one that ended last is in sync again. */
-static bool may_end(const struct member *m) {
-    return !m->cluster->damage.there || cluster_in_sync(m->cluster);
-}
-
 /* Do the other nodes have everything that this one has? */
 static bool is_spare(struct trouble *t, const struct member *m) {
     return m->cluster->brokers_n > 2 && cluster_in_sync(m->cluster) && below(t, 4);
 }
 
 static void kill_it(struct trouble *t, struct member *m) {
-    if (!may_end(m)) return;
     m->spare = m->killed = is_spare(t, m);
     sim_host_kill(m->host);
     t->counts.kills++;
 }
 
 static void cut_it(struct trouble *t, struct member *m) {
-    if (!may_forget(m) || !may_end(m)) return;
+    if (!may_forget(m)) return;
     m->spare = is_spare(t, m);
     m->killed = false;
     member_cut(m);
@@ -77,7 +71,7 @@ static void cut_it(struct trouble *t, struct member *m) {
 
 /* Its disk drops out, and the process ends, but the machine runs on. */
 static void unplug_it(struct trouble *t, struct member *m) {
-    if (!may_forget(m) || !may_end(m) || !sim_host_runs(m->host) || m->fault) return;
+    if (!may_forget(m) || !sim_host_runs(m->host) || m->fault) return;
     m->fault = SIM_UNPLUG;
     sim_disk_fault_at(m->disk, 1, SIM_UNPLUG);
 }
@@ -92,7 +86,6 @@ static void stop_it(struct trouble *t, struct member *m) {
 static void end_all(struct trouble *t, struct member *m) {
     struct cluster *c = m->cluster;
     bool asked = !below(t, 3);
-    if (c->damage.there) return;
     for (int i = 0; i < c->members_n; i++) c->members[i].stop = asked;
     for (int i = 0, first = (int)(m - c->members); i < c->members_n; i++) {
         struct member *o = &c->members[(first + i) % c->members_n];
@@ -150,7 +143,7 @@ static void disk_fault(struct trouble *t, struct member *m) {
                                             SIM_NOSPC, SIM_SHORT_WRITE, SIM_UNPLUG, SIM_UNPLUG};
     enum sim_fault fault = faults[below(t, sizeof faults / sizeof *faults)];
     if (!may_forget(m)) fault = SIM_KILL;
-    if (!sim_host_runs(m->host) || m->fault || m->cluster->damage.there) return;
+    if (!sim_host_runs(m->host) || m->fault) return;
     m->fault = fault;
     sim_disk_fault_at(m->disk, 1 + (int64_t)below(t, below(t, 2) ? 10 : 300), fault);
 }
@@ -161,7 +154,7 @@ static void slow_disk(struct trouble *t, struct member *m) {
 }
 
 static void fill_disk(struct trouble *t, struct member *m) {
-    if (!may_forget(m) || !sim_host_runs(m->host) || m->fault || m->cluster->damage.there) return;
+    if (!may_forget(m) || !sim_host_runs(m->host) || m->fault) return;
     m->fault = SIM_NOSPC;
     m->full_until = clock_mono_ms() + 1 + (int64_t)below(t, FULL_MOST_MS);
     sim_disk_fault_at(m->disk, 0, SIM_NONE);
@@ -181,19 +174,64 @@ static void copy_disk(struct trouble *t, struct member *m) {
     for (int dir = 0; dir < m->cluster->dirs_n; dir++) sim_disk_remember(m->disk, member_dir(dir));
 }
 
-static void flip_bit(struct trouble *t, struct member *m) {
-    for (int i = 0; i < m->cluster->members_n; i++)
-        if (m->cluster->members[i].fault) return; /* that node may end at any time */
-    t->counts.flips += damage_do(m, &t->random);
+static void rot(struct trouble *t, struct member *m) {
+    if (may_forget(m)) t->counts.flips += damage_bytes(m, &t->random);
 }
+
+/* All nodes are killed or stopped, and some are damaged. One of those comes back before the others. */
+static void rot_while_down(struct trouble *t, struct member *m) {
+    struct cluster *c = m->cluster;
+    bool asked = !below(t, 3);
+    if (c->members_n == 1 || !may_forget(m)) return;
+    for (int i = 0; i < c->members_n; i++) c->members[i].stop = asked;
+    for (int i = 0; i < c->members_n; i++) {
+        struct member *o = &c->members[i];
+        (asked ? stop_it : kill_it)(t, o);
+        o->spare = false;
+        o->start_at = clock_mono_ms() + (o == m || i >= c->brokers_n ? 0 : (int64_t)below(t, HEAD_START_MS));
+    }
+
+    t->counts.flips += damage_bytes(m, &t->random);
+    for (uint64_t more = below(t, 6); more; more--)
+        t->counts.flips += damage_bytes(&c->members[below(t, (uint64_t)c->members_n)], &t->random);
+}
+
+/* Like any other error of its disk, this may end the node. It takes a moment when all is committed. */
+static void fail_writeback(struct trouble *t, struct member *m) {
+    for (int tries = 0;; tries++) {
+        if (tries == 40 || !may_forget(m) || m->fault) return;
+        if (damage_writeback(m, &t->random)) break;
+        clock_sleep_ms(5);
+    }
+    m->fault = SIM_EIO;
+    t->counts.failed_writes++;
+}
+
+static void scrub_it(struct trouble *t, struct member *m) { m->scrubs = true; }
 
 static const struct {
     void (*happen)(struct trouble *t, struct member *m);
     int weight;
-} kinds[] = {{kill_it, 6},    {cut_it, 3},         {stop_it, 2},      {pause_it, 2},     {jump_it, 1},
-             {reset_some, 3}, {block_it, 3},       {slow_network, 2}, {mend_network, 4}, {disk_fault, 5},
-             {slow_disk, 1},  {fill_disk, 1},      {flip_bit, 4},     {end_all, 1},      {copy_disk, 2},
-             {unplug_it, 3},  {few_descriptors, 2}};
+} kinds[] = {{kill_it, 6},
+             {cut_it, 3},
+             {stop_it, 2},
+             {pause_it, 2},
+             {jump_it, 1},
+             {reset_some, 3},
+             {block_it, 3},
+             {slow_network, 2},
+             {mend_network, 4},
+             {disk_fault, 5},
+             {slow_disk, 1},
+             {fill_disk, 1},
+             {rot, 4},
+             {end_all, 1},
+             {copy_disk, 2},
+             {unplug_it, 3},
+             {few_descriptors, 2},
+             {rot_while_down, 2},
+             {fail_writeback, 3},
+             {scrub_it, 1}};
 
 static void something(struct trouble *t) {
     int all = 0;
@@ -238,6 +276,7 @@ static void keep_running(struct trouble *t, struct member *m, bool at_once) {
     if (!sim_host_runs(m->host) && !m->start_at && sim_host_status(m->host) > 0 && !member_disk_failed(m))
         history_broken(&m->cluster->history, "%s ended by itself with status %d", m->name,
                        sim_host_status(m->host));
+    m->forgot |= m->fault && m->fault != SIM_KILL;
     look_at_fault(t, m);
     if (sim_host_runs(m->host)) return;
     if (!m->full_until) m->fault = SIM_NONE;
@@ -245,10 +284,12 @@ static void keep_running(struct trouble *t, struct member *m, bool at_once) {
     if (!m->start_at) /* sometimes so late that the others have moved on */
         m->start_at = now + (int64_t)below(t, below(t, 12) ? RESTART_MOST_MS : AWAY_MOST_MS);
     if (!at_once && m->start_at > now) return;
-    if (m->spare && cluster_does_without(m))
+    if (m->spare && cluster_does_without(m)) {
         t->counts.lost += loss_do(m, &t->random);
-    else if (m->spare && !at_once && now < m->start_at + SPARE_MOST_MS)
+        m->forgot = true;
+    } else if (m->spare && !at_once && now < m->start_at + SPARE_MOST_MS) {
         return;
+    }
     m->spare = false;
     m->start_at = 0;
     if (m->starts) t->counts.starts++;
@@ -257,22 +298,20 @@ static void keep_running(struct trouble *t, struct member *m, bool at_once) {
 }
 
 static void round_of(struct trouble *t, bool at_once) {
-    for (int i = 0; i < t->clusters_n; i++) {
+    for (int i = 0; i < t->clusters_n; i++)
         for (int k = 0; k < t->clusters[i].members_n; k++)
             keep_running(t, &t->clusters[i].members[k], at_once);
-        damage_mend(&t->clusters[i], false);
-    }
 }
 
-static void mend_damage(struct trouble *t, struct cluster *c) {
+static void await_repairs(struct trouble *t, struct member *m) {
     int64_t until = clock_mono_ms() + MEND_MS;
-    while (c->damage.there && clock_mono_ms() < until) {
-        damage_mend(c, true);
+    while (damage_remains(m, -1, 0) && clock_mono_ms() < until) {
+        m->scrubs = true;
         clock_sleep_ms(ROUND_MS);
         round_of(t, true);
     }
-    if (c->damage.there)
-        history_broken(&c->history, "a damaged replica cannot be replaced after %d s without trouble",
+    if (damage_remains(m, -1, 0))
+        history_broken(&m->cluster->history, "D2: %s is still damaged after %d s without trouble", m->name,
                        MEND_MS / 1000);
 }
 
@@ -296,7 +335,8 @@ static void mend(struct trouble *t) {
             m->fault = SIM_NONE;
         }
     round_of(t, true);
-    for (int i = 0; i < t->clusters_n; i++) mend_damage(t, &t->clusters[i]);
+    for (int i = 0; i < t->clusters_n; i++)
+        for (int k = 0; k < t->clusters[i].members_n; k++) await_repairs(t, &t->clusters[i].members[k]);
 }
 
 void trouble_until(struct trouble *t, int64_t ms) {

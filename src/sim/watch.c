@@ -19,9 +19,9 @@
 
 enum { LEADER_UNKNOWN = -2, CHUNK = 64 << 10 };
 
-static const char *const topics[WATCH_TOPICS] = {CLUSTER_TOPIC, CLUSTER_TRANSACTIONS, "__consumer_offsets",
-                                                 "__transaction_state", "__share_group_state"};
-static const bool is_compacted[WATCH_TOPICS] = {[2] = true, [3] = true};
+const char *const watch_topics[WATCH_TOPICS] = {CLUSTER_TOPIC, CLUSTER_TRANSACTIONS, "__consumer_offsets",
+                                                "__transaction_state", "__share_group_state"};
+const bool watch_is_compacted[WATCH_TOPICS] = {[2] = true, [3] = true};
 
 void watch_free(struct watch *w) {
     for (int t = 0; t < WATCH_TOPICS; t++)
@@ -73,7 +73,7 @@ static void check_leader(const struct look *l, int t, int32_t index, const struc
     int32_t *leader = &known->leaders[p->leader_epoch];
     if (*leader != LEADER_UNKNOWN && *leader != p->leader)
         history_broken(l->h, "C1: epoch %d of %s-%d is led by %d, node %d says by %d", p->leader_epoch,
-                       topics[t], index, *leader, l->n->id, p->leader);
+                       watch_topics[t], index, *leader, l->n->id, p->leader);
     *leader = p->leader;
 }
 
@@ -84,7 +84,7 @@ static void check_fenced(const struct look *l, int t, int32_t index, const struc
         if (b && !b->fenced) continue;
         if (p->leader == p->isr[i] || p->isr_n > 1)
             history_broken(l->h, "C6: broker %d is fenced, and %s %s-%d in epoch %d", p->isr[i],
-                           p->leader == p->isr[i] ? "leads" : "in the ISR of", topics[t], index,
+                           p->leader == p->isr[i] ? "leads" : "in the ISR of", watch_topics[t], index,
                            p->leader_epoch);
     }
 }
@@ -116,7 +116,7 @@ static void check_image(const struct look *l) {
                        (long long)i->offset);
     *known = is;
     for (int t = 0; t < WATCH_TOPICS; t++) {
-        const struct topic *topic = image_topic_by_name(i, topics[t], strlen(topics[t]));
+        const struct topic *topic = image_topic_by_name(i, watch_topics[t], strlen(watch_topics[t]));
         for (int32_t p = 0; topic && p < topic->partitions_n && p < HISTORY_PARTITIONS; p++) {
             check_leader(l, t, p, topic->partitions[p]);
             check_fenced(l, t, p, topic->partitions[p]);
@@ -167,7 +167,7 @@ static void check_same(const struct look *l, int t, int32_t index, int64_t offse
     l->w->batches_n += *known != 0;
     if (*known && *known != is)
         history_broken(l->h, "C3: offset %lld of %s-%d was committed as another one than node %d has",
-                       (long long)offset, topics[t], index, l->n->id);
+                       (long long)offset, watch_topics[t], index, l->n->id);
     *known = is;
 }
 
@@ -185,10 +185,8 @@ static void check_records(const struct look *l, int t, int32_t index, const uint
 }
 
 static void check_batch(const struct look *l, int t, int32_t index, const uint8_t *batch, size_t size) {
-    const struct damage *d = &l->c->damage;
-    if (!t && d->there && d->at == l->m && batch_check(batch, size) && damage_found(l->c, l->m, index))
-        return;
-    if (is_compacted[t])
+    if (damage_remains(l->m, t, index)) return; /* it may have been done during the read */
+    if (watch_is_compacted[t])
         check_records(l, t, index, batch, size);
     else
         check_same(l, t, index, batch_base_offset(batch), hash_bytes(batch, size, 0));
@@ -199,7 +197,7 @@ static void check_batch(const struct look *l, int t, int32_t index, const uint8_
 /* According to the newest metadata, is the node in the partition's ISR, and registered as this process rather
  * than an earlier one? */
 static bool must_have_all(const struct look *l, int t, int32_t index) {
-    const struct partition *p = image_partition(l->image, topics[t], strlen(topics[t]), index);
+    const struct partition *p = image_partition(l->image, watch_topics[t], strlen(watch_topics[t]), index);
     const struct broker *b = image_broker(l->image, l->n->id);
     watch_note(l->c);
     if (l->image->offset != l->w->newest || !p || !b || b->epoch != l->n->broker_epoch) return false;
@@ -211,10 +209,10 @@ static bool must_have_all(const struct look *l, int t, int32_t index) {
 /* C4 in the middle of a log: a replica with a gap must start over before it joins the ISR. true: there is a
  * gap, and the caller checks this place again later. */
 static bool has_gap(const struct look *l, int t, int32_t index, int64_t due, int64_t next) {
-    if (next <= due || is_compacted[t]) return false;
+    if (next <= due || watch_is_compacted[t]) return false;
     if (must_have_all(l, t, index))
         history_broken(l->h, "C4: node %d is in the ISR of %s-%d, and has nothing from offset %lld to %lld",
-                       l->n->id, topics[t], index, (long long)due, (long long)next);
+                       l->n->id, watch_topics[t], index, (long long)due, (long long)next);
     return true;
 }
 
@@ -245,8 +243,9 @@ static void check_log(const struct look *l, int t, int32_t index, struct log *lo
     int64_t *compared = &l->at->compared[t][index], mark = log_high_watermark(log), end = log_end_offset(log);
     if (must_have_all(l, t, index) && end < p->end)
         history_broken(l->h, "C4: node %d is in the ISR of %s-%d and ends at %lld; committed is up to %lld",
-                       l->n->id, topics[t], index, (long long)end, (long long)p->end);
+                       l->n->id, watch_topics[t], index, (long long)end, (long long)p->end);
     if (mark > p->end) p->end = mark;
+    if (damage_remains(l->m, t, index)) return; /* what the repair has written is compared afterwards */
     /* Nobody deletes records of the first topic, so a later start is a gap, too. */
     if (!t && has_gap(l, t, index, *compared, log_start_offset(log))) return;
     if (*compared < log_start_offset(log)) *compared = log_start_offset(log);
@@ -263,7 +262,8 @@ void watch_look(struct member *m, struct watch_place *at) {
     check_image(&l);
     for (int t = 0; m->node->is_broker && t < WATCH_TOPICS; t++)
         for (int32_t p = 0; p < HISTORY_PARTITIONS; p++) {
-            struct replica *r = replicas_get(l.n->partitions->replicas, topics[t], strlen(topics[t]), p);
+            struct replica *r =
+                replicas_get(l.n->partitions->replicas, watch_topics[t], strlen(watch_topics[t]), p);
             if (!r) continue;
             log_lock(r->log);
             if (log_is_open(r->log) && !log_is_offline(r->log)) check_log(&l, t, p, r->log);

@@ -24,6 +24,9 @@ struct member;
 
 enum { WATCH_TOPICS = 5, WATCH_NODES = 6 };
 
+extern const char *const watch_topics[WATCH_TOPICS]; /* CLUSTER_TOPIC is the first */
+extern const bool watch_is_compacted[WATCH_TOPICS];
+
 struct watch_partition {
     uint64_t *batches; /* hashes of batches (or records) by first offset; 0: none, or unknown */
     size_t cap;

@@ -6,7 +6,7 @@
  * follows a write:
  *   1. the batches are in the .log
  *   2. aborted transactions are in the .txnindex
- *   3. epochs are in a file, at some time (epochs.h)
+ *   3. epochs are in a file (epochs.h); those of a log with other replicas even before the write
  *   4. entries of the time index, then of the offset index, are in their files
  *   5. perhaps there is a producer snapshot
  *
@@ -26,6 +26,7 @@
 #include "base/mem.h"
 #include "record/batch.h"
 #include "record/control.h"
+#include "storage/damage.h"
 #include "storage/key_internal.h"
 #include "storage/log_internal.h"
 #include "storage/logdir.h"
@@ -201,7 +202,8 @@ static int make_room(struct log *l, const uint8_t *b, size_t n, int64_t first, i
 
 static void note_recent(struct log_open *o, const uint8_t *b, uint32_t position, uint32_t size) {
     struct batch_place *p = &o->recent[o->recent_next++ % RECENT_BATCHES];
-    *p = (struct batch_place){batch_base_offset(b), batch_last_offset(b), position, size, batch_magic(b)};
+    *p = (struct batch_place){batch_base_offset(b), batch_last_offset(b), position, size, position,
+                              batch_magic(b)};
 }
 
 static void note_all(struct log *l, struct segment *s, const uint8_t *b, size_t n) {
@@ -274,7 +276,7 @@ static int write_queue(struct log *l) {
     for (int i = 0; i < o->queued; i++) note_all(l, s, o->queue[i].iov_base, o->queue[i].iov_len);
     ASSERT(s->size == before + bytes && o->next_offset > l->end);
     l->size += bytes;
-    l->end = o->next_offset;
+    l->end = s->files->written = o->next_offset;
     o->producers.end_offset = l->end;
     witness_note(l);
     log_drop_queue(l);
@@ -293,6 +295,11 @@ int log_write_queue(struct log *l, int64_t now_ms) {
     logdir_flush_at(l, log_flush_due(l));
     log_check(l);
     return 0;
+}
+
+/* log_set_replicated: the records below `end` are about to be queued. */
+static int note_new_epoch(struct log *l, int64_t end) {
+    return epochs_are_noted(&l->open->epochs, end) || !l->replicated ? 0 : log_flush_index(l, NULL);
 }
 
 /* ---- append as leader ---- */
@@ -387,6 +394,7 @@ int log_append(struct log *l, const struct log_append_args *a, struct log_append
     if (logdir_is_full(l->dir)) return refuse(r, FAULT_IO, "the disk is full");
     int err = log_prepare(l, a->now_ms);
     if (err) return io_fault(l, r, err, "opening");
+    if (log_is_incomplete(l)) return refuse(r, FAULT_IO, "the log is damaged, and waits for its repair");
     struct log_open *o = l->open;
     struct validation v;
     r->log_start = l->start;
@@ -411,6 +419,7 @@ int log_append(struct log *l, const struct log_append_args *a, struct log_append
         return io_fault(l, r, err, "rolling");
     ASSERT(v.offset == o->next_offset && v.next_offset > v.offset);
     epochs_assign(&o->epochs, a->leader_epoch, v.offset);
+    if ((err = note_new_epoch(l, v.next_offset))) return io_fault(l, r, err, "noting epochs");
     if (producer) {
         struct txn_end end;
         producers_apply(&o->producers, v.bytes, &change, &end);
@@ -450,7 +459,7 @@ static int take_epoch(struct log *l, const uint8_t *b) {
     int32_t before = epochs_latest(&o->epochs);
     if (batch_leader_epoch(b) >= 0) epochs_assign(&o->epochs, batch_leader_epoch(b), o->next_offset);
     bool in_gap = batch_base_offset(b) > o->next_offset && epochs_latest(&o->epochs) != before;
-    return o->epochs.taken || in_gap ? log_flush_index(l, NULL) : 0;
+    return o->epochs.taken || in_gap ? log_flush_index(l, NULL) : note_new_epoch(l, batch_last_offset(b) + 1);
 }
 
 static int append_given(struct log *l, const struct log_append_args *a, uint8_t *b, size_t n,

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "io/thread.h"
+#include "storage/damage_internal.h"
 #include "storage/key_internal.h"
 #include "storage/log_internal.h"
 #include "storage/logdir.h"
@@ -39,6 +40,7 @@ int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapsho
         if (!err) producers_forget_snapshot(&l->open->producers, s->base);
     }
     if (err) return err;
+    damage_remove_segment(l, s->base);
     log_file_path(l, s->base, "", stem);
     int64_t due;
     if (__builtin_add_overflow(now_ms, l->config->file_delete_delay_ms, &due)) due = INT64_MAX;
@@ -58,6 +60,7 @@ int log_remove_segments(struct log *l, int from, int count, int64_t now_ms) {
         struct segment *s = &o->segments[from + done];
         if ((err = log_set_aside(l, s, now_ms, true))) break;
         l->size -= s->size;
+        segment_forget_verified(l, s, 0);
         segment_close(s);
     }
     if (!from) {
@@ -80,7 +83,6 @@ static void move_start(struct log *l, int64_t start) {
     ASSERT(start <= l->high_watermark); /* what is not committed may have to be cut */
     if (start <= l->start) return;
     l->start = start;
-    if (l->recovery_point < start) l->recovery_point = start;
     epochs_truncate_start(&o->epochs, start);
     producers_high_watermark(&o->producers, l->high_watermark);
 }
@@ -205,7 +207,8 @@ int log_retention(struct log *l, int64_t now_ms) {
         err = retain(l, TOO_MUCH, now_ms);
         if (err > 0) total += err;
     }
-    if (err >= 0 && c->cleanup_delete && c->retention_ms >= 0) {
+    /* The batches that an incomplete log lacks may be younger than those that it has. */
+    if (err >= 0 && c->cleanup_delete && c->retention_ms >= 0 && !log_is_incomplete(l)) {
         err = retain(l, TOO_OLD, now_ms);
         if (err > 0) total += err;
     }
@@ -247,6 +250,7 @@ static int announce_cut(struct log *l, int64_t offset) {
     if (l->clean_point > offset) logdir_set_clean_point(l, offset);
     l->cuts++;
     l->truncations++;
+    l->edits++;
     if (l->keys) key_index_revisit(l->keys, offset);
     l->oldest = -1;
     if (!l->on_disk) return 0;
@@ -342,6 +346,7 @@ int log_truncate_fully(struct log *l, int64_t new_start, int64_t now_ms) {
     if (!err) err = announce_cut(l, 0);
     if (!err) err = truncate_fully(l, new_start, now_ms);
     if (!err) witness_forget_lack(l);
+    if (!err) err = damage_make_complete(l);
     if (err) return log_failed(l, err, "truncating");
     witness_note(l);
     log_check(l);
@@ -371,7 +376,8 @@ static int truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
     if ((err = log_persist(l, false))) return err;
     err = recover_producers(l, offset, now_ms, false);
     producers_high_watermark(&o->producers, l->high_watermark); /* which may stay where it is for long */
-    return err;
+    if (!err) err = log_seal_damaged_tail(l, now_ms);
+    return err ? err : damage_save(l);
 }
 
 int log_truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
@@ -385,6 +391,7 @@ int log_truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
     }
     if (!l->open->count || l->open->segments[0].base > offset) return log_truncate_fully(l, offset, now_ms);
     err = logdir_begin_changes(l->dir);
+    if (!err) err = segment_verify_up_to(l, log_floor(l, offset), offset); /* the cut is found by headers */
     if (!err) err = announce_cut(l, offset);
     if (!err) err = truncate_to(l, offset, now_ms);
     if (err) return log_failed(l, err, "truncating");

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "storage/clean_internal.h"
+#include "storage/damage_internal.h"
 #include "storage/logdir.h"
 
 /* ---- between two steps ---- */
@@ -224,15 +225,27 @@ static int make_durable(struct cleaning *c) {
     return err ? err : check(c);
 }
 
+/* A damaged offset passes the CRC, and in a cleaned segment nobody could tell it from a gap any more. */
+static int verify_sources(struct cleaning *c, bool again) {
+    int err = 0;
+    for (int i = 0; i < c->count && !err; i++) {
+        err = log_verify_segment(c->log, c->sources[i].base, again);
+        if (!err) err = check(c);
+    }
+    return !err && log_needs_repair(c->log) ? OE_AGAIN : err;
+}
+
 static int clean(struct cleaning *c) {
     const struct clean_options *o = c->options;
     int err = begin(c);
+    if (!err) err = verify_sources(c, false);
     if (err) return err;
     int64_t dirty = c->first_uncleanable - c->first_dirty;
     err = offset_map_init(&c->map, o->map_bytes, o->load_factor, dirty > 0 ? dirty : 0, o->seed);
     if (!err) err = clean_map_build(c);
     if (!err) err = make_durable(c);
     if (!err) err = clean_groups(c);
+    if (err == OE_CORRUPT && verify_sources(c, true) == OE_AGAIN) err = OE_AGAIN; /* after the repair */
     c->stats->to = c->map.latest + 1;
     c->stats->map_use = c->map.limit ? (double)c->map.count / (double)c->map.limit : 0;
     return err;

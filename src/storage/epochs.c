@@ -93,10 +93,31 @@ void epochs_end_of(const struct epochs *e, int32_t epoch, int64_t log_end, int32
     *end = e->at[higher].offset;
 }
 
+/* How many entries begin at or below the offset. */
+static int count_begun(const struct epochs *e, int64_t offset) {
+    int lo = 0, hi = e->count;
+    while (lo < hi) {
+        int mid = lo + (hi - lo) / 2;
+        if (e->at[mid].offset <= offset)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return lo;
+}
+
 int32_t epochs_for_offset(const struct epochs *e, int64_t offset) {
-    int32_t epoch = -1;
-    for (int i = 0; i < e->count && e->at[i].offset <= offset; i++) epoch = e->at[i].epoch;
-    return epoch;
+    int n = count_begun(e, offset);
+    return n ? e->at[n - 1].epoch : -1;
+}
+
+void epochs_copy(struct epochs *copy, const struct epochs *e, int64_t from, int64_t to) {
+    int first = count_begun(e, from), after = count_begun(e, to);
+    if (first) first--;
+
+    *copy = (struct epochs){.count = after - first, .cap = after - first};
+    copy->at = xcalloc((size_t)copy->count + 1, sizeof *copy->at);
+    if (copy->count) memcpy(copy->at, e->at + first, (size_t)copy->count * sizeof *copy->at);
 }
 
 /* The checkpoint has all. A note that stays does no harm. */

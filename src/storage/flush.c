@@ -5,7 +5,10 @@
  * A flush covers, in this order: the .log of every segment that reaches above the recovery point; the indexes
  * and snapshots of segments that are no longer active; epochs; and the names in the directory. Then the
  * recovery point moves. After a power cut everything below it can be trusted, indexes included, except in the
- * segment with the record before it; that segment and later ones are read (recover.c). */
+ * segment with the record before it; that segment and later ones are read (recover.c).
+ *
+ * If one of these files was closed since it was written, the flush also syncs the whole file system
+ * (logdir_sync). That is not needed for indexes and snapshots, which are checked when they are used. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +22,7 @@
 #include "storage/logdir.h"
 
 /* A file of a segment that is not written any more. It is opened when its turn comes: there may be thousands
- * of them, and Linux reports a failed write to the next sync of the file, on any descriptor. */
+ * of them. */
 struct part {
     int64_t base;
     const char *suffix;
@@ -32,6 +35,7 @@ struct work {
     int64_t target;
     char *epochs; /* NULL: they are durable */
     bool dir, metadata;
+    bool closed_aborts; /* among the parts is the transaction index of a finished segment */
     struct uuid topic;
     int64_t missing; /* base of a segment without a .log; −1: none */
     char path[LOG_PATH];
@@ -57,6 +61,7 @@ static int collect(struct log *l, struct work *w) {
         if (s->base > l->recovery_point && producers_has_snapshot(&o->producers, s->base))
             add(w, s->base, ".snapshot");
         if (s == log_active(l)) break;
+        w->closed_aborts |= s->has_aborts;
         add(w, s->base, ".log");
         add(w, s->base, ".index");
         add(w, s->base, ".timeindex");
@@ -105,6 +110,20 @@ static int check_missing(struct log *l, const struct work *w) {
     return fs_stat(log_fs(l), path, &st);
 }
 
+/* With the lock, which it releases while it waits. After the files' own syncs, because one of them may be closed
+ * until then. */
+static int sync_closed_files(struct log *l, const struct work *w) {
+    struct logdir *d = l->dir;
+    int64_t closed = l->closed_unsynced, sync = w->closed_aborts ? logdir_next_sync(d) : closed;
+    if (!sync) return 0;
+
+    log_unlock(l);
+    int err = logdir_sync(d, sync);
+    log_lock(l);
+    if (!err && l->closed_unsynced == closed) l->closed_unsynced = 0;
+    return err;
+}
+
 static int run_flush(struct log *l, int64_t now_ms) {
     struct log_open *o = l->open;
     struct work w = {.target = l->end, .missing = -1};
@@ -120,6 +139,7 @@ static int run_flush(struct log *l, int64_t now_ms) {
         log_unlock(l);
         err = sync_all(log_fs(l), logdir_path(l->dir), &w);
         log_lock(l);
+        if (!err) err = sync_closed_files(l, &w);
         if (!err) err = check_missing(l, &w);
         if (w.epochs) epochs_end(&o->epochs, log_fs(l), w.path, err);
     }

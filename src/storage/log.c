@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "io/clock.h"
 #include "io/thread.h"
+#include "storage/damage_internal.h"
 #include "storage/key_internal.h"
 #include "storage/log_internal.h"
 #include "storage/logdir.h"
@@ -100,6 +101,7 @@ void log_free_open(struct log *l) {
     epochs_free(&o->epochs);
     cond_destroy(&o->flushed);
     if (o->segments) free(o->segments - o->gone);
+    free(o->verified);
     free(o->queue);
     free(o->aborts);
     file_unref(o->txn_index);
@@ -112,6 +114,7 @@ void log_free(struct log *l) {
     log_lock(l); /* open_files.c may be at it */
     log_free_open(l);
     logdir_flush_never(l);
+    damage_clear(l);
     log_unlock(l);
     mutex_destroy(&l->lock);
     free(l->keys);
@@ -137,6 +140,7 @@ bool log_is_offline(const struct log *l) { return logdir_is_offline(l->dir); }
 bool log_is_future(const struct log *l) { return l->future; }
 bool log_must_be_read(const struct log *l) { return l->must_be_read; }
 bool log_lacks_files(const struct log *l) { return l->lacks_files; }
+void log_set_replicated(struct log *l, bool replicated) { l->replicated = replicated; }
 bool log_is_open(const struct log *l) { return l->open != NULL; }
 bool log_knows_end(struct log *l) {
     bool unseen = l->end_known && !l->known && !l->metadata && !uuid_is_zero(&l->topic_id);
@@ -176,7 +180,9 @@ int log_failed(struct log *l, int err, const char *doing) {
 
 int log_read_failed(struct log *l, int64_t offset, int err, const char *doing) {
     if (err == OE_LIMIT || err == OE_UNSUPPORTED || err == OE_AGAIN) return err;
-    return err == OE_CORRUPT ? say_damaged(l, offset) : log_failed(l, err, doing);
+    if (err != OE_CORRUPT) return log_failed(l, err, doing);
+    log_suspect(l, offset);
+    return say_damaged(l, offset);
 }
 
 void log_check(const struct log *l) {
@@ -237,6 +243,7 @@ int log_open(struct log *l, int64_t now_ms) {
     l->trust = TRUST_ALL;
     l->unverified = l->must_be_read = l->noted = false;
     l->known = true;
+    l->written = 0;
     l->latest_epoch = epochs_latest(&o->epochs);
     witness_note(l);
     log_check(l);
@@ -268,6 +275,8 @@ int log_close_idle(struct log *l, int64_t now_ms) {
     if (!err) log_check(l);
     l->latest_epoch = epochs_latest(&o->epochs);
     l->noted = o->epochs.dirty && o->epochs.noted;
+    l->written = l->end;
+    l->epochs_noted = true;
     l->unsynced = o->dir_unsynced || o->epochs.unsynced;
     log_free_open(l);
     return offline ? OE_OFFLINE : err;

@@ -2,9 +2,10 @@
  *   log.c        open, close, offsets            append.c     validate, queue, write, roll
  *   flush.c      group commit                    read.c       slices
  *   lookup.c     times                           change.c     truncate, retain
- *   recover.c    from files to a log             segment.c    one segment
+ *   recover*.c   from files to a log             segment.c    one segment
  *   identity.c   which topic it is of
  *   open_files.c how many of them are open
+ *   damage.c     what is damaged: verify.c, verified.c, repair.c, aside.c, scrub.c
  *   index.c      producers.c      epochs.c       logdir*.c    checkpoint.c     witness.c
  *   key_index.c  where keys are: key_file.c, key_notes.c, key_search.c
  *   clean.c      what is compacted: clean_range.c, clean_map.c, clean_batch.c, clean_segment.c, swap.c
@@ -40,8 +41,10 @@ enum { RECENT_BATCHES = 8 }; /* a power of two */
 struct batch_place {
     int64_t base_offset, last_offset;
     uint32_t position, size; /* size 0: no batch */
+    uint32_t walked_from;    /* it was found by the headers from this position on */
     int8_t magic;
-    bool recent; /* written a moment ago: it need not come from the disk */
+    bool recent;  /* written a moment ago: it need not come from the disk */
+    bool damaged; /* it is no batch, but a damaged range */
 };
 #define CUT_FILE ".ottla-cut"     /* change.c */
 #define LACKS_FILE ".ottla-lacks" /* witness.c */
@@ -54,6 +57,7 @@ struct segment {
     int64_t max_timestamp;        /* NOT_KNOWN; −1: no records */
     int64_t first_timestamp;      /* of its first batch; NOT_KNOWN; −1: none */
     uint32_t size;                /* bytes */
+    uint32_t unverified;          /* the bytes from here on were written or verified by this process */
     int32_t max_timestamp_offset; /* relative to base; −1: no records */
     bool has_aborts;              /* there is a .txnindex */
 };
@@ -85,6 +89,10 @@ struct log_open {
     struct batch_place
         recent[RECENT_BATCHES]; /* of the active segment, the last written: consumers read at the end */
     unsigned recent_next;
+    struct verified *verified; /* verified.c; NULL: nothing */
+    int64_t read_offset;       /* of the last read of old records, */
+    unsigned read_again;       /* how often in a row it was repeated, */
+    int64_t suspect_at_ms;     /* and when that becomes suspicious; monotonic */
     struct cond flushed;
     int flush_waiters;
     bool flushing, dir_unsynced, rolled;
@@ -99,8 +107,11 @@ struct log {
     struct log_open *open;                   /* NULL: closed */
     struct witness_entry *entry;             /* what a next process may rely on; NULL: nothing */
     struct key_index *_Atomic keys;          /* changes with the lock; NULL: it has no key index */
+    struct log_damage *damage;               /* NULL: none is known or suspected */
     struct uuid topic_id;
     int64_t start, end, high_watermark, recovery_point, last_used, size;
+    int64_t written;             /* until it is opened: the end that it certainly had; 0: not known */
+    int64_t closed_unsynced;     /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */
     int64_t cut_offset;          /* of the .ottla-cut file; −1: there is none */
     _Atomic int64_t clean_point; /* below it the log is compacted; −1: nothing is known */
     struct heap_node flush_at;   /* logdir_work.c; with the directory's lock */
@@ -111,6 +122,7 @@ struct log {
     int32_t partition, latest_epoch;
     uint32_t cuts;        /* how often segments were taken away other than by cleaning */
     uint32_t truncations; /* how often its end was cut; what a future log has copied may be of before */
+    uint32_t edits;       /* how often bytes in its segments were cut or overwritten */
     uint32_t followed;    /* of a future log: the truncations that the first log had then */
     bool resumed;         /* of a future log: an earlier run began it, and nothing was compared yet */
     int copied;           /* moves that copy it: it is not cleaned meanwhile */
@@ -118,6 +130,7 @@ struct log {
     uint8_t trust;             /* enum log_trust, of what is on disk, until it has been opened */
     bool on_disk;              /* its directory exists */
     bool lacks_files;          /* log_lacks_files */
+    bool epochs_noted;         /* the files have the epochs of all records below `written` */
     bool has_gaps;             /* log_keep_gaps */
     bool metadata;             /* partition.metadata is known to be there */
     bool future, known;        /* known: end and start are right though it is closed */
@@ -128,6 +141,8 @@ struct log {
     bool cut_known;            /* a recovery point since the cut is being written */
     bool unsynced;             /* closed, and names in its directory may not be on the disk */
     bool noted;                /* closed, and epochs.h's note has what the checkpoint lacks */
+    _Atomic bool replicated;   /* log_set_replicated */
+    _Atomic bool needs_repair; /* `damage` is there; for those without the lock */
     _Atomic bool deleted;      /* renamed to -delete, or about to be, set with the lock; only pins keep it */
     _Atomic bool unverified;   /* a crash left it, and it has not been opened since */
     _Atomic bool must_be_read; /* the crash was a power cut */
@@ -144,7 +159,7 @@ void log_check(const struct log *l);
 /* Takes the directory offline for an error of the disk; returns err. Damage to one log's files (OE_CORRUPT)
  * does not count: the other logs continue. */
 int log_failed(struct log *l, int err, const char *doing);
-/* The same, and names the offset after which the log is damaged. */
+/* The same; damage is looked for from that offset on. */
 int log_read_failed(struct log *l, int64_t offset, int err, const char *doing);
 struct log *log_new(struct logdir *d, const char *name, const struct log_config *c);
 void log_free(struct log *l); /* closes without writing */
@@ -183,7 +198,8 @@ void segment_rest_index(struct segment *s);         /* closes their files until 
 int segment_trim(struct log *l, struct segment *s); /* gives back what was preallocated */
 int segment_reset_index(struct log *l, struct segment *s);
 int segment_rebuild_index(struct log *l, struct segment *s);
-int segment_create(struct log *l, struct segment *s); /* a new file for it */
+int segment_drop_index(struct log *l, struct segment *s); /* they are rebuilt when they are needed */
+int segment_create(struct log *l, struct segment *s);     /* a new file for it */
 /* interval: index.interval.bytes */
 void segment_note(uint32_t interval, struct segment *s, const uint8_t *batch, uint32_t position,
                   uint32_t size);
@@ -195,11 +211,13 @@ void segment_close(struct segment *s);
 int64_t segment_max_timestamp(struct log *l, struct segment *s, int *err);
 int64_t segment_largest_timestamp(struct log *l, struct segment *s, int *err); /* or its file's time */
 int64_t segment_first_timestamp(struct log *l, struct segment *s, int *err);
-/* The first batch at or after `from` whose last offset is ≥ offset. 1 and its place, 0 when there is none, or
- * an error. */
+/* The first batch or damaged range at or after `from` whose last offset is ≥ offset. 1 and its place, 0 when
+ * there is none, or an error. walked_from is set in any case. */
 int segment_find(struct log *l, struct segment *s, int64_t offset, uint32_t from, struct batch_place *p);
 /* Where to begin to look for the offset. */
 int segment_position(struct log *l, struct segment *s, int64_t offset, uint32_t *position);
+/* The same, from an index entry that the headers confirm; *next: the first offset there. */
+int segment_anchor(struct log *l, struct segment *s, int64_t offset, uint32_t *position, int64_t *next);
 int segment_translate(struct log *l, struct segment *s, int64_t offset,
                       struct batch_place *p); /* with the index */
 int segment_truncate(struct log *l, struct segment *s, int64_t offset, int64_t now_ms);
@@ -235,6 +253,8 @@ int log_roll_at(struct log *l, int64_t base, int64_t now_ms);
 int log_flush_index(struct log *l, struct segment *s); /* epochs first; s may be NULL */
 int log_persist(struct log *l, bool snapshot);
 void log_drop_queue(struct log *l);
+/* recover_files.c: lists the segments. *incomplete: the log was left so (damage.h). */
+int recover_files(struct log *l, bool *incomplete);
 /* recover.c */
 int recover_log(struct log *l, int64_t now_ms);
 int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts);
@@ -254,6 +274,22 @@ int log_begin_anew(struct log *l);
 int log_remove_segments(struct log *l, int from, int count, int64_t now_ms);
 /* Renames the segment's files to .deleted, to be deleted later; snapshot: the producers' at its base, too. */
 int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapshot);
+
+/* aside.c; with the log's lock */
+struct aside_bytes {
+    struct file *file;
+    int64_t position, size;
+};
+/* Keeps the damaged bytes of the offsets [from, to), which are about to be given up. 0 or an error. */
+int aside_keep_lost(struct log *l, const struct aside_bytes *bytes, int64_t from, int64_t to, int64_t now_ms);
+/* Everything from a position in one segment to the end of another. */
+struct aside_cut {
+    struct segment *first, *last;
+    uint32_t position;
+    int64_t from, to; /* its offsets, as far as they are known */
+};
+/* Keeps what is about to be cut off, unless it is only zeros. A failure is logged. */
+void aside_keep_cut(struct log *l, const struct aside_cut *cut, int64_t now_ms, const char *why);
 
 /* logdir*.c */
 struct fs *logdir_fs(const struct logdir *d);
@@ -275,6 +311,16 @@ void logdir_flush_at(struct log *l, int64_t at_ms);
 void logdir_flush_never(struct log *l);
 /* Is there time to verify what a crash left? A stop has little. Any thread. */
 bool logdir_verifies(const struct logdir *d);
+/* Linux remembers a failed background write only while the file is open or cached. So the sync of a file that
+ * was closed in between proves nothing, and that of the whole file system must stand in for it. The first
+ * names the next such sync. The second returns when it has succeeded; callers share it. 0 or an error; blocks. */
+int64_t logdir_next_sync(const struct logdir *d);
+int logdir_sync(struct logdir *d, int64_t sync);
+/* A log needs a repair: tells the owner. With that log's lock. The second counts a new damaged range. */
+void logdir_tell_damage(struct logdir *d);
+void logdir_count_damage(struct logdir *d);
+/* For file.close_failed. */
+void logdir_close_failed(void *d, int err);
 /* Before anything in the directory is changed in this run. */
 int logdir_begin_changes(struct logdir *d);
 /* Deletes <stem>.<ext>.deleted for all extensions at due_ms. */

@@ -82,6 +82,34 @@ void logdir_fail(struct logdir *d, int err) {
     if (d->on_offline) d->on_offline(d->owner, d, err);
 }
 
+void logdir_tell_damage(struct logdir *d) {
+    if (d->on_damage) d->on_damage(d->owner, d);
+}
+void logdir_count_damage(struct logdir *d) { atomic_fetch_add(&d->damage_found, 1); }
+int64_t logdir_damage_found(const struct logdir *d) { return atomic_load(&d->damage_found); }
+int64_t logdir_bytes_repaired(const struct logdir *d) { return atomic_load(&d->bytes_repaired); }
+
+void logdir_close_failed(void *d, int err) { logdir_fail(d, err); }
+
+int64_t logdir_next_sync(const struct logdir *d) { return atomic_load(&d->syncs_begun) + 1; }
+
+int logdir_sync(struct logdir *d, int64_t sync) {
+    mutex_lock(&d->syncing);
+    int err = logdir_is_offline(d) ? OE_OFFLINE : 0;
+    if (!err && d->syncs_done < sync) {
+        int64_t number = atomic_fetch_add(&d->syncs_begun, 1) + 1;
+        /* The lock file has been open since the start, so it also hears of errors that others were told. */
+        err = fs_sync_all(d->fs, d->path);
+        if (!err) err = file_sync_fs(d->lock_file);
+        if (err)
+            logdir_fail(d, err); /* before the next caller, who would not be told again */
+        else
+            d->syncs_done = number;
+    }
+    mutex_unlock(&d->syncing);
+    return err;
+}
+
 const struct log_config *logdir_config(const struct logdir *d) { return d->config; }
 
 uint64_t logdir_random(struct logdir *d) {
@@ -100,6 +128,14 @@ struct log *logdir_get(struct logdir *d, const char *name) {
 struct log *logdir_find(struct logdir *d, const char *name) {
     mutex_lock(&d->lock);
     struct log *l = logdir_get(d, name);
+    mutex_unlock(&d->lock);
+    return l;
+}
+
+struct log *logdir_find_held(struct logdir *d, const char *name) {
+    mutex_lock(&d->lock);
+    struct log *l = logdir_get(d, name);
+    if (l) atomic_fetch_add(&l->pins, 1);
     mutex_unlock(&d->lock);
     return l;
 }
@@ -209,6 +245,7 @@ static struct logdir *new_logdir(const struct logdir_options *o) {
     mutex_init(&d->lock);
     mutex_init(&d->clean_points);
     mutex_init(&d->first_change);
+    mutex_init(&d->syncing);
     cond_init(&d->name_freed);
     d->fs = o->fs;
     d->path = xstrdup(o->path);
@@ -216,6 +253,7 @@ static struct logdir *new_logdir(const struct logdir_options *o) {
     d->own_files = o->files ? NULL : open_files_create(o->fs, 0);
     d->files = o->files ? o->files : d->own_files;
     d->on_offline = o->on_offline;
+    d->on_damage = o->on_damage;
     d->owner = o->owner;
     hashmap_init(&d->logs, 0x6c6f67646972);
     hashmap_init(&d->taken, 0x74616b656e);
@@ -241,7 +279,7 @@ int logdir_open(const struct logdir_options *o, struct logdir **out) {
     if (!err) err = fs_lock(d->fs, lock, &d->lock_file);
     if (!err) err = fs_stat(d->fs, lock, &d->lock_stat);
     if (!err) reserve_open(d);
-    if (!err) err = logdir_load(d, o->now_ms);
+    if (!err) err = logdir_load(d, o);
     if (err) {
         logdir_abandon(d);
         return err;
@@ -263,6 +301,7 @@ static void free_all(struct logdir *d, bool stopped) {
     logdir_free_gone(&d->gone_before);
     logdir_free_names(d);
     logdir_free_strays(d);
+    aside_free(d);
     for (int i = 0; i < d->doomed_count; i++) free(d->doomed[i].path);
     free(d->doomed);
     file_unref(d->lock_file);
@@ -270,6 +309,7 @@ static void free_all(struct logdir *d, bool stopped) {
     mutex_destroy(&d->lock);
     mutex_destroy(&d->clean_points);
     mutex_destroy(&d->first_change);
+    mutex_destroy(&d->syncing);
     cond_destroy(&d->name_freed);
     free(d->path);
     free(d);
@@ -331,7 +371,7 @@ static int file_notes(struct logdir *d, const struct pinned *p) {
         l->noted = false;
         any = true;
     }
-    return any ? fs_sync_all(d->fs, d->path) : 0;
+    return any ? logdir_sync(d, logdir_next_sync(d)) : 0;
 }
 
 /* left: logs that are not verified yet; there is no marker then. */
@@ -348,7 +388,7 @@ static int stop_all(struct logdir *d, const struct pinned *p, int64_t now_ms, in
                    : write_marker(d);
     if (err) return err;
     if ((err = logdir_begin_changes(d))) return err;
-    if ((err = fs_sync_all(d->fs, d->path)) || (err = file_notes(d, p))) return err;
+    if ((err = logdir_sync(d, logdir_next_sync(d))) || (err = file_notes(d, p))) return err;
     for (size_t i = 0; i < p->count; i++)
         if (p->logs[i]->known) p->logs[i]->recovery_point = p->logs[i]->end;
     if ((err = logdir_checkpoint(d)) || (err = logdir_write_oldest_times(d, p))) return err;

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "storage/damage_internal.h"
 #include "storage/logdir_internal.h"
 #include "storage/move.h"
 
@@ -85,7 +86,10 @@ int64_t logdir_delete_due(struct logdir *d, int64_t now_ms) {
     for (int i = 0; i < count; i++) {
         const struct doomed *x = &due[i];
         if (!err) err = x->directory ? fs_remove_tree(d->fs, x->path) : delete_segment_files(d, x->path);
-        if (err == OE_EXISTS) err = 0;
+        if (err == OE_EXISTS) {
+            LOG_WARN("storage", "%s holds a folder that cannot be deleted: delete it by hand", x->path);
+            err = 0;
+        }
         free(x->path);
     }
     free(due);
@@ -285,7 +289,11 @@ static void take_over(struct log *l, struct log *f) {
     l->entry = f->entry;
     f->entry = NULL;
     l->start = f->start;
-    l->end = f->end;
+    l->end = l->written = f->end;
+    l->epochs_noted = true;
+    l->closed_unsynced = f->closed_unsynced;
+    l->edits++;
+    damage_clear(l);
     l->high_watermark = f->high_watermark;
     l->recovery_point = f->recovery_point;
     l->size = f->size;
@@ -424,7 +432,8 @@ int logdir_shed_former(struct log *l) {
     logdir_add_gone(d, l->name);
     mutex_unlock(&d->lock);
     l->on_disk = l->start_inside = l->lacks_files = l->has_gaps = false;
-    l->start = l->end = l->high_watermark = l->recovery_point = l->size = 0;
+    l->start = l->end = l->written = l->high_watermark = l->recovery_point = l->size = 0;
+    damage_clear(l);
     l->oldest = -1;
     logdir_set_clean_point(l, -1);
     return 0;

@@ -6,6 +6,7 @@
  *   logdir_delete.c      logs that are deleted, put aside or replaced
  *   strays.c             logs that an earlier run has put aside
  *   logdir_watch.c       whether the files are still there
+ *   aside.c              bytes that were taken out of logs
  *   reserve.c            some room for the time when the disk is full */
 #ifndef OTTLA_STORAGE_LOGDIR_INTERNAL_H
 #define OTTLA_STORAGE_LOGDIR_INTERNAL_H
@@ -37,7 +38,11 @@ struct logdir {
     struct open_files *files, *own_files; /* own: NULL when the owner has handed some over */
     const struct log_config *config;
     void (*on_offline)(void *owner, struct logdir *d, int err);
+    void (*on_damage)(void *owner, struct logdir *d);
     void *owner;
+    _Atomic int64_t damage_found, bytes_repaired;
+    struct aside_file *aside;
+    int aside_count;
     struct hashmap logs; /* by directory name */
     struct heap flushes; /* of logs that want one, by time */
     int64_t idle_seen;   /* when all logs were looked at for idle ones, wall clock */
@@ -68,6 +73,9 @@ struct logdir {
     _Atomic bool clean_points_changed; /* since they were written */
     struct mutex first_change;         /* logdir_begin_changes, which may wait for the disk */
     struct mutex clean_points;         /* one writer of the file at a time */
+    struct mutex syncing;              /* logdir_sync_since: one at a time */
+    _Atomic int64_t syncs_begun;       /* of the whole file system, in this run */
+    int64_t syncs_done;                /* with `syncing` */
     /* logdir_delete.c */
     struct hashmap taken; /* names of logs that were given up, until the disk has forgotten them */
     struct cond name_freed;
@@ -86,6 +94,9 @@ struct log *logdir_add(struct logdir *d, const char *name, const struct log_conf
 void logdir_add_gone(struct logdir *d, const char *name);
 void logdir_free_gone(struct hashmap *gone);
 
+/* logdir_find, and the log is held (logdir_release). */
+struct log *logdir_find_held(struct logdir *d, const char *name);
+
 /* All logs as they are now; their memory stays until they are unpinned. */
 struct pinned {
     struct log **logs;
@@ -98,7 +109,7 @@ void logdir_unpin_all(struct pinned *p);
 int logdir_write_oldest_times(struct logdir *d, const struct pinned *p);
 
 /* Checkpoints, names and the marker of a clean stop, into a new d. */
-int logdir_load(struct logdir *d, int64_t now_ms);
+int logdir_load(struct logdir *d, const struct logdir_options *options);
 
 /* Are the files of a log that was used since then (wall clock) still there? Else the directory goes offline.
  * Without its lock. */
@@ -110,6 +121,12 @@ void logdir_free_strays(struct logdir *d);
 /* Before the first file is written; from time to time, on a worker. */
 void reserve_open(struct logdir *d);
 void reserve_keep(struct logdir *d);
+
+/* Notes a file of the directory, if it is one that was put aside. Before anybody else knows the directory. */
+void aside_found(struct logdir *d, const char *name);
+/* Deletes those that are too old or too many. */
+void aside_trim(struct logdir *d, int64_t now_ms);
+void aside_free(struct logdir *d);
 
 void logdir_free_names(struct logdir *d);
 

@@ -39,7 +39,10 @@ static enum log_trust find_trust(struct opening *o, struct log *l, uint64_t inod
 static void see_directory(void *to, const struct fs_entry *e) {
     struct opening *o = to;
     const char *name = e->name;
-    if (!e->is_dir) return;
+    if (!e->is_dir) {
+        aside_found(o->d, name);
+        return;
+    }
     if (has_suffix(name, "-delete")) {
         int64_t due = o->now_ms + o->d->config->file_delete_delay_ms;
         logdir_doom(o->d, xasprintf("%s/%s", o->d->path, name), due, true);
@@ -131,7 +134,7 @@ static void forget_former_logs(struct logdir *d) {
         if (l->trust == TRUST_ALL || (!l->start && !l->recovery_point && !l->high_watermark)) continue;
         snprintf(path, sizeof path, "%s/%s/partition.metadata", d->path, l->name);
         if (fs_stat(d->fs, path, &made) || made.mtime_ms <= written.mtime_ms) continue;
-        l->start = l->end = l->recovery_point = l->high_watermark = 0;
+        l->start = l->end = l->written = l->recovery_point = l->high_watermark = 0;
         l->start_inside = false;
     }
 }
@@ -182,10 +185,22 @@ static void say_what_is_missing(struct logdir *d, const struct opening *o, int g
     d->clean_epoch = -1;
 }
 
+/* A write that the process before has completed may still have failed in the background. */
+static void distrust_failed_writes(struct logdir *d, struct witness_past *past, bool *writes_failed) {
+    bool failed = file_sync_fs(d->lock_file) != 0;
+    if (writes_failed) failed = *writes_failed |= failed;
+    if (!failed) return;
+
+    LOG_WARN("storage",
+             "%s: some writes to its disk have failed: the logs are recovered as after a power cut", d->path);
+    past->failed = true;
+    past->epoch = -1;
+}
+
 static int list_logs(struct logdir *d, struct opening *o) {
     witness_make(d);
     witness_set_unmarked(d, !d->was_clean);
-    d->whole = d->was_clean || o->past.holds;
+    d->whole = d->was_clean || (o->past.holds && !o->past.failed);
     d->asking = o->past.asking;
     /* A run that has changed nothing here and was killed has left the marker of the one before. */
     if (!d->was_clean || o->past.epoch > d->clean_epoch) d->clean_epoch = o->past.epoch;
@@ -198,14 +213,15 @@ static int list_logs(struct logdir *d, struct opening *o) {
     return err;
 }
 
-int logdir_load(struct logdir *d, int64_t now_ms) {
-    struct opening o = {.d = d, .now_ms = now_ms};
+int logdir_load(struct logdir *d, const struct logdir_options *options) {
+    struct opening o = {.d = d, .now_ms = options->now_ms};
     struct fs_stat st;
     char path[LOG_PATH];
     snprintf(path, sizeof path, "%s/" CLEAN_MARKER, d->path);
     witness_look(d, &o.past);
     d->was_clean = !fs_stat(d->fs, path, &st) && !o.past.unmarked;
     d->clean_epoch = d->marked_epoch = d->was_clean ? read_clean_epoch(d, path) : -1;
+    if (!d->was_clean && o.past.holds) distrust_failed_writes(d, &o.past, options->writes_failed);
     int err = list_logs(d, &o);
     if (err) return err;
     if ((err = read_checkpoint(d, RECOVERY_POINTS, see_recovery_point))) return err;
@@ -220,7 +236,12 @@ int logdir_load(struct logdir *d, int64_t now_ms) {
     d->broker_epoch = d->clean_epoch;                 /* it may be stopped before it is registered again */
     witness_set_epoch(d, d->clean_epoch, &d->asking); /* or killed */
     bool fresh = d->logs.count == 1 && logdir_find(d, METADATA_LOG); /* formatted, or nothing but that */
-    if (d->logs.count && !(fresh && !d->was_clean && !o.past.holds))
-        LOG_INFO("storage", "%s: %zu partitions, %s", d->path, d->logs.count, describe(d, &o));
+    bool unknown = !d->was_clean && !o.past.holds;
+    if (!d->logs.count || (fresh && unknown)) return 0;
+    LOG_INFO("storage", "%s: %zu partitions, %s", d->path, d->logs.count, describe(d, &o));
+
+    /* The machine may have run on, so recovery would read bytes that are only in the page cache. It is told by
+     * the disk what has failed until now, and must not hear of that at a later sync. */
+    if (unknown) fs_sync_all(d->fs, d->path);
     return 0;
 }

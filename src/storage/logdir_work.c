@@ -96,6 +96,7 @@ int64_t logdir_tick(struct logdir *d, int64_t now_ms, int64_t idle_before) {
     if (now_ms - d->idle_seen >= IDLE_EVERY_MS || now_ms < d->idle_seen) {
         d->idle_seen = now_ms;
         close_idle(d, now_ms, idle_before);
+        aside_trim(d, now_ms);
     }
     return flush < next ? flush : next;
 }

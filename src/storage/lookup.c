@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "record/record.h"
+#include "storage/damage.h"
 #include "storage/log_internal.h"
 
 enum { PLAIN_LIMIT = 256 << 20, FILES_AT_ONCE = 256 /* that are read for their last timestamp */ };
@@ -11,7 +12,8 @@ enum { PLAIN_LIMIT = 256 << 20, FILES_AT_ONCE = 256 /* that are read for their l
 /* What to look for in a batch. */
 struct wanted {
     int64_t timestamp, from;
-    bool exact; /* this timestamp, else this or later */
+    int64_t near; /* the offset at which the search begins */
+    bool exact;   /* this timestamp, else this or later */
 };
 
 static bool suits(const struct wanted *w, int64_t timestamp) {
@@ -39,15 +41,19 @@ static int search_segment(struct log *l, struct segment *s, uint32_t position, c
     struct scan c;
     const uint8_t *b;
     uint32_t size, at;
+    int64_t passed = w->near;
     int err = segment_open(l, s, false), more;
     if (err) return err;
     scan_start(&c, s->files->data, s->base, position, s->size, true);
-    while ((more = scan_next(&c, &b, &size, &at)) > 0) {
+    for (; (more = scan_next(&c, &b, &size, &at)) > 0; passed = batch_last_offset(b) + 1) {
         int64_t max = batch_max_timestamp(b);
+        /* A damaged time would give a wrong offset, and a consumer that goes there would skip records. */
+        if ((more = batch_check(b, size))) break;
         if (!suits(w, max) || batch_last_offset(b) < w->from) continue;
         if ((more = search_batch(b, size, w, codec, p))) break;
     }
     scan_end(&c);
+    if (more == OE_CORRUPT) log_suspect(l, passed);
     return more;
 }
 
@@ -61,7 +67,7 @@ static int search_by_time(struct log *l, struct segment *s, int64_t ts, struct c
     int64_t from = found ? s->base + e.offset : s->base;
     if (from < l->start) from = l->start;
     if ((err = segment_position(l, s, from, &position))) return err;
-    return search_segment(l, s, position, &(struct wanted){ts, l->start, false}, codec, p);
+    return search_segment(l, s, position, &(struct wanted){ts, l->start, from, false}, codec, p);
 }
 
 int log_offset_for_timestamp(struct log *l, int64_t ts, struct codec *codec, struct log_position *p) {
@@ -116,7 +122,8 @@ int log_max_timestamp(struct log *l, struct codec *codec, struct log_position *p
     }
     uint32_t position;
     if (!best) return 0;
-    err = segment_position(l, best, best->base + best->max_timestamp_offset, &position);
-    if (!err) err = search_segment(l, best, position, &(struct wanted){max, 0, true}, codec, p);
+    int64_t near = best->base + best->max_timestamp_offset;
+    err = segment_position(l, best, near, &position);
+    if (!err) err = search_segment(l, best, position, &(struct wanted){max, 0, near, true}, codec, p);
     return err < 0 ? log_read_failed(l, best->base, err, "looking up the latest record") : 0;
 }

@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "record/batch.h"
+#include "storage/damage.h"
 #include "storage/log_internal.h"
 #include "storage/logdir.h"
 
@@ -120,9 +121,12 @@ int log_move_some(struct log *l, struct log *f, uint32_t max_bytes, struct codec
     /* A follower has cut it: what was copied may be of another history. */
     bool restarts = truncations != followed || (!err && resumed && !agrees(l, from, epoch));
     if (restarts) from = l->start;
-    if (!err) err = log_read(l, from < l->start ? l->start : from, max_bytes, l->end, true, NULL, &s);
+    if (!err)
+        err = log_read_verified(l, from < l->start ? l->start : from, max_bytes, l->end, true, NULL, &s);
     int64_t start = l->start, high = l->high_watermark;
     log_unlock(l);
+    if (err == OE_UNVERIFIED && !(err = log_verify_slice(l, s.offset, max_bytes)))
+        return log_move_some(l, f, max_bytes, codec, now_ms, moved);
     if (!err) err = read_slice(&s, &bytes);
     log_lock(f);
     if (!err && f->deleted) err = OE_OFFLINE;
@@ -153,6 +157,7 @@ static int ready(struct log *l, struct log *f, int64_t now_ms) {
     int err = !logdir_is_offline(l->dir) ? log_open(l, now_ms) : l->known ? 0 : OE_OFFLINE;
     if (!err) err = log_open(f, now_ms);
     if (err) return err;
+    if (log_is_incomplete(l)) return OE_CORRUPT;
     if (is_busy(l) || l->end != f->end || f->recovery_point < l->recovery_point) return OE_AGAIN;
     if (l->truncations != f->followed || f->resumed) return OE_AGAIN;
     if (logdir_has_taken(f->dir, l->name)) return OE_AGAIN;

@@ -156,11 +156,27 @@ static const uint8_t *read_earlier(struct producer *e, const uint8_t *b, const u
     return b;
 }
 
-static int parse(struct producers *p, const uint8_t *b, size_t n, int64_t now_ms, int64_t expiration_ms) {
-    if (n < HEADER || get_i16(b) != 1) return OE_CORRUPT;
+static bool is_whole(const uint8_t *b, size_t n) {
+    if (n < HEADER || get_i16(b) != 1) return false;
     int32_t count = get_i32(b + AT_ENTRIES);
-    if (count < 0 || (n - HEADER) / ENTRY < (size_t)count) return OE_CORRUPT;
-    if (crc32c(0, b + AT_ENTRIES, n - AT_ENTRIES) != get_u32(b + AT_CRC)) return OE_CORRUPT;
+    if (count < 0 || (n - HEADER) / ENTRY < (size_t)count) return false;
+    return crc32c(0, b + AT_ENTRIES, n - AT_ENTRIES) == get_u32(b + AT_CRC);
+}
+
+int producers_check_snapshot(struct fs *fs, const char *dir, int64_t offset) {
+    uint8_t *bytes = NULL;
+    size_t n = 0;
+    char *path = path_of(dir, offset);
+    int err = fs_read_all_direct(fs, path, FILE_LIMIT, &bytes, &n);
+    if (err == OE_IO || (!err && !is_whole(bytes, n))) err = OE_CORRUPT;
+    free(path);
+    free(bytes);
+    return err;
+}
+
+static int parse(struct producers *p, const uint8_t *b, size_t n, int64_t now_ms, int64_t expiration_ms) {
+    if (!is_whole(b, n)) return OE_CORRUPT;
+    int32_t count = get_i32(b + AT_ENTRIES);
     const uint8_t *earlier = b + HEADER + (size_t)count * ENTRY, *end = b + n;
     for (int32_t i = 0; i < count; i++) {
         struct producer *e = read_entry(p, b + HEADER + (size_t)i * ENTRY);

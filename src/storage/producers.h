@@ -137,6 +137,8 @@ int producers_snapshot_some(struct producers *p, struct fs *fs, const char *dir)
 /* 0, also if there is none; or the error. A file left beyond a truncation would later describe another
  * history, so the truncation must fail. Any other is found as a stray at the next start. */
 int producers_delete_snapshot(struct producers *p, struct fs *fs, const char *dir, int64_t offset);
+/* Reads it from the disk itself. 0, OE_CORRUPT, or another error that says nothing about the file. */
+int producers_check_snapshot(struct fs *fs, const char *dir, int64_t offset);
 bool producers_has_snapshot(const struct producers *p, int64_t offset);
 void producers_forget_snapshot(struct producers *p, int64_t offset);
 

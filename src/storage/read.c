@@ -3,14 +3,17 @@
  * The offset index and the headers after its entry give the position. A slice ends at max_bytes or at the
  * bound, perhaps within a batch, as in the reference: clients drop a batch that is cut off. It never ends
  * within the first batch: a consumer that gets bytes but no whole batch gives up (KIP-74), so it gets
- * nothing. */
+ * nothing. Nor does it reach into damage. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "io/clock.h"
 #include "record/batch.h"
-#include "storage/log_internal.h"
+#include "storage/damage_internal.h"
+
+enum { SUSPICIOUS_READS = 3, SUSPICIOUS_MS = 500, SUSPECT_AGAIN_MS = 60000 }; /* of the same old records */
 
 /* Bytes of the segment that lie below the bound. */
 static int bytes_below(struct log *l, struct segment *s, int64_t bound, uint32_t *bytes) {
@@ -25,6 +28,7 @@ static int bytes_below(struct log *l, struct segment *s, int64_t bound, uint32_t
     }
     struct batch_place p;
     int found = segment_translate(l, s, bound, &p);
+    if (found == OE_CORRUPT) log_suspect(l, bound);
     if (found < 0) return found;
     *bytes = found ? p.position : s->size;
     ASSERT(*bytes <= s->size);
@@ -88,6 +92,11 @@ static int fill(struct log *l, struct segment *s, const struct batch_place *p, u
     uint32_t below;
     int err = bytes_below(l, s, bound, &below);
     if (err) return err;
+    const struct damaged_range *damage = l->damage ? damage_from(l, s, p->position + 1) : NULL;
+    if (damage && damage->position < below) {
+        below = damage->position;
+        out->segment_ends = true;
+    }
     out->offset = p->base_offset;
     if (p->position >= below) return 0;
     uint32_t len = below - p->position;
@@ -106,31 +115,97 @@ static int fill(struct log *l, struct segment *s, const struct batch_place *p, u
     return 0;
 }
 
-int log_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
-             struct arena *aborted_to, struct log_slice *out) {
+/* Finds the first batch whose last offset is ≥ offset, from *s on: 1, its segment and its place; 0; or an error.
+ * verified: the headers that it passes must be. */
+static int find_batch(struct log *l, int64_t offset, bool verified, struct segment **s,
+                      struct batch_place *p) {
+    for (;; ++*s) {
+        int found = segment_translate(l, *s, offset, p);
+        if (found == OE_AGAIN && verified && segment_is_verified(l, *s, 0, (*s)->size))
+            segment_distrust(l, *s);
+
+        /* A header that was damaged after it was verified may hide its batch. */
+        if (found > 0 && verified && p->base_offset > offset && !log_may_have_gap(l, p->base_offset)) {
+            int err = segment_verify_up_to(l, *s, offset);
+            found = err ? err : segment_translate(l, *s, offset, p);
+        }
+        if (found) return found;
+        if (verified && !segment_is_verified(l, *s, p->walked_from, (*s)->size)) return OE_UNVERIFIED;
+        if (*s == log_active(l)) return 0;
+        if (!verified || log_may_have_gap(l, (*s)[1].base)) continue;
+        log_suspect(l, offset > (*s)->base ? offset : (*s)->base); /* its file ends too early */
+        return OE_CORRUPT;
+    }
+}
+
+/* Bytes may rot after they were written or verified. A reader that notices asks for them again and again. Many
+ * readers of the same records look alike, but only for a moment. */
+static void notice_repeated_reads(struct log *l, int64_t offset) {
+    struct log_open *o = l->open;
+    o->read_again = offset == o->read_offset ? o->read_again + 1 : 0;
+    o->read_offset = offset;
+    if (o->read_again < SUSPICIOUS_READS) return;
+
+    int64_t now = clock_mono_ms();
+    if (o->read_again == SUSPICIOUS_READS) o->suspect_at_ms = now + SUSPICIOUS_MS;
+    if (now < o->suspect_at_ms) return;
+    o->suspect_at_ms = now + SUSPECT_AGAIN_MS;
+    log_suspect(l, offset);
+}
+
+/* Even without bytes to send, the answer rests on the header that was found. */
+static int check_verified(struct log *l, struct segment *s, const struct batch_place *p,
+                          const struct log_slice *slice) {
+    uint32_t end = p->position + (slice->len ? slice->len : p->size);
+    if (!segment_is_verified(l, s, p->walked_from, end)) return OE_UNVERIFIED;
+    if (!slice->len || file_is_cached(slice->file, end - 1, 1)) return 0;
+
+    segment_distrust(l, s);
+    return OE_UNVERIFIED;
+}
+
+static int read_slice(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
+                      bool verified, struct arena *aborted_to, struct log_slice *out) {
     *out = (struct log_slice){.offset = offset};
     int err = log_open(l, l->last_used);
     if (err) return err;
     if (offset < l->start || offset > l->end) return OE_RANGE;
     if (bound > l->end) bound = l->end;
     if (offset >= bound) return 0;
-    struct log_open *o = l->open;
     struct segment *s = log_floor(l, offset);
     if (!s) return OE_RANGE;
+
     struct batch_place p;
-    int found = 0;
-    for (; s < o->segments + o->count; s++)
-        if ((found = segment_translate(l, s, offset, &p))) break;
-    if (found < 0) return log_read_failed(l, offset, found, "reading");
-    if (!found) return 0;
+    int found = find_batch(l, offset, verified, &s, &p);
+    if (found == OE_UNVERIFIED && s->base > offset) out->offset = s->base;
+    if (found == OE_UNVERIFIED || !found) return found;
+    if (found < 0) return log_read_failed(l, s->base > offset ? s->base : offset, found, "reading");
+    if (p.damaged) return OE_CORRUPT;
     ASSERT(p.last_offset >= offset && p.position < s->size);
+
     out->segment_ends = s != log_active(l) && bound >= s[1].base;
     err = fill(l, s, &p, max_bytes, bound, min_one, out);
+
+    if (!err && verified && !p.recent && max_bytes + (uint64_t)out->len > 0) {
+        err = check_verified(l, s, &p, out);
+        if (!err && out->len) notice_repeated_reads(l, offset);
+    }
     if (!err && aborted_to && out->len) err = collect_aborted(l, s, offset, out, aborted_to);
     if (!err) return 0;
+
     file_unref(out->file);
-    out->file = NULL;
-    return log_read_failed(l, offset, err, "reading");
+    *out = (struct log_slice){.offset = s->base > offset ? s->base : offset};
+    return err == OE_UNVERIFIED ? err : log_read_failed(l, offset, err, "reading");
+}
+
+int log_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
+             struct arena *aborted_to, struct log_slice *out) {
+    return read_slice(l, offset, max_bytes, bound, min_one, false, aborted_to, out);
+}
+
+int log_read_verified(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
+                      struct arena *aborted_to, struct log_slice *out) {
+    return read_slice(l, offset, max_bytes, bound, min_one, true, aborted_to, out);
 }
 
 /* Position of an offset among all bytes of the log. */

@@ -13,9 +13,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "record/batch.h"
-#include "storage/log_internal.h"
+#include "storage/damage_internal.h"
 
 enum { SCAN_CHUNK = 256 << 10, FIND_CHUNK = 4096, ABORT_ENTRY = 34, ABORTS_LIMIT = 256 << 20 };
+enum { ANCHOR_TRIES = 8, ANCHOR_BATCHES = 4096 }; /* index entries; batches that one entry may stand for */
 
 /* ---- scanning ---- */
 
@@ -102,8 +103,15 @@ static int open_file(struct log *l, struct segment *s, const char *suffix, unsig
     char path[LOG_PATH];
     log_file_path(l, s->base, suffix, path);
     int err = open_files_open(files_of(l, s), path, flags, f);
-    if (!err) (*f)->disk = l->dir;
-    return err;
+    if (err) return err;
+    (*f)->disk = l->dir;
+    (*f)->close_failed = logdir_close_failed;
+    return 0;
+}
+
+/* The segment's .log is being closed. */
+static void note_if_unsynced(struct log *l, const struct segment *s) {
+    if (s->files->written > l->recovery_point) l->closed_unsynced = logdir_next_sync(l->dir);
 }
 
 int segment_open(struct log *l, struct segment *s, bool writable) {
@@ -156,6 +164,7 @@ int segment_create(struct log *l, struct segment *s) {
 void segment_close(struct segment *s) {
     struct segment_files *f = s->files;
     if (!f) return;
+    if (f->data) note_if_unsynced(f->log, s);
     open_files_leave(f);
     file_unref(f->data);
     index_close(&f->offsets);
@@ -167,6 +176,7 @@ void segment_close(struct segment *s) {
 void segment_was_closed(struct log *l, struct segment_files *f) {
     struct segment *s = log_floor(l, f->base);
     ASSERT(s && s->files == f && !f->data);
+    note_if_unsynced(l, s);
     bool written = f->offsets.count == f->offsets.on_disk && f->times.count == f->times.on_disk;
     if (!written || s == log_active(l)) return;
     f->in = NULL; /* whose lock is held */
@@ -335,21 +345,47 @@ int segment_reset_index(struct log *l, struct segment *s) {
     return 0;
 }
 
-/* From the headers of all batches; the segment's size is right. */
+/* From all whole batches; the segment's size is right. */
 int segment_rebuild_index(struct log *l, struct segment *s) {
     int err = segment_open(l, s, false);
     if (!err) err = segment_reset_index(l, s);
     if (err) return err;
-    struct scan c;
-    const uint8_t *b;
-    uint32_t size, at;
-    scan_start(&c, s->files->data, s->base, 0, s->size, false);
-    while ((err = scan_next(&c, &b, &size, &at)) > 0) {
-        if (index_tail_full(&s->files->offsets) && (err = segment_flush_index(l, s))) break;
-        segment_note((uint32_t)l->config->index_interval_bytes, s, b, at, size);
+
+    struct verify_limits limits = segment_limits(l, s);
+    struct verifier v;
+    struct stretch found;
+    int step;
+    verifier_start(&v, s->files->data, &limits, 0, s->base);
+    while (!err && (step = verifier_next(&v, &found)) != VERIFY_END) {
+        if (step < 0)
+            err = step;
+        else if (step != VERIFY_BATCH)
+            damage_add(l, s, &found);
+        else if (!index_tail_full(&s->files->offsets) || !(err = segment_flush_index(l, s)))
+            segment_note((uint32_t)l->config->index_interval_bytes, s, found.head, found.position,
+                         found.size);
     }
-    scan_end(&c);
+    verifier_end(&v);
     return err ? err : segment_finish(l, s);
+}
+
+int segment_drop_index(struct log *l, struct segment *s) {
+    static const char *const suffixes[] = {".index", ".timeindex"};
+    char path[LOG_PATH];
+    int err = logdir_begin_changes(l->dir);
+    for (int i = 0; i < 2 && (!err || err == OE_NOTFOUND); i++) {
+        log_file_path(l, s->base, suffixes[i], path);
+        err = fs_unlink(log_fs(l), path);
+    }
+
+    if (s->files) {
+        index_close(&s->files->offsets);
+        index_close(&s->files->times);
+        s->files->indexed = false;
+    }
+    s->max_timestamp = s->first_timestamp = NOT_KNOWN;
+    l->open->dir_unsynced = true;
+    return err == OE_NOTFOUND ? 0 : err;
 }
 
 /* ---- what a segment says about itself ---- */
@@ -416,30 +452,99 @@ int64_t segment_first_timestamp(struct log *l, struct segment *s, int *err) {
 
 /* ---- from offset to position ---- */
 
-int segment_find(struct log *l, struct segment *s, int64_t offset, uint32_t from, struct batch_place *p) {
+/* Reads headers, a few at a time. */
+struct header_reader {
+    struct segment *segment;
+    int64_t at, have;
     uint8_t chunk[FIND_CHUNK];
-    int64_t chunk_at = 0, have = 0;
+};
+
+/* The place of the batch at this position. 0, OE_CORRUPT, or the error of the file. */
+static int read_place(struct header_reader *r, uint32_t position, struct batch_place *p) {
+    uint32_t left = r->segment->size - position;
+    int64_t need = left < BATCH_HEADER ? left : BATCH_HEADER;
+    if (position < r->at || position + need > r->at + r->have) {
+        size_t n = left < sizeof r->chunk ? left : sizeof r->chunk;
+        r->at = position;
+        r->have = file_pread(r->segment->files->data, r->chunk, n, position);
+        if (r->have < need) return r->have < 0 ? (int)r->have : OE_CORRUPT;
+    }
+
+    const uint8_t *b = r->chunk + (position - r->at);
+    int64_t size = batch_peek(b, (size_t)need), base = r->segment->base;
+    if (size <= 0 || size > left || batch_base_offset(b) < base || batch_base_offset(b) - base > INT32_MAX)
+        return OE_CORRUPT;
+    *p = (struct batch_place){batch_base_offset(b), batch_last_offset(b), position,
+                              (uint32_t)size,       p->walked_from,       batch_magic(b)};
+    return 0;
+}
+
+int segment_find(struct log *l, struct segment *s, int64_t offset, uint32_t from, struct batch_place *p) {
+    struct header_reader r;
+    r.segment = s;
+    r.at = r.have = 0;
+    p->walked_from = from;
     int err = segment_open(l, s, false);
     if (err) return err;
-    for (uint32_t at = from; at < s->size;) {
-        int64_t need = s->size - at < BATCH_HEADER ? s->size - at : BATCH_HEADER;
-        if (at < chunk_at || at + need > chunk_at + have) {
-            have = file_pread(s->files->data, chunk,
-                              s->size - at < sizeof chunk ? s->size - at : sizeof chunk, at);
-            if (have < need) return have < 0 ? (int)have : OE_CORRUPT;
-            chunk_at = at;
+
+    const struct damaged_range *damage = l->damage ? damage_from(l, s, 0) : NULL;
+    for (uint32_t at = from;; at = p->position + p->size) {
+        while (damage && damage->position < at && damage->position + damage->size <= at)
+            damage = damage_from(l, s, damage->position + 1);
+
+        if (damage && damage->position <= at) {
+            *p = (struct batch_place){damage->from, damage->to - 1, damage->position,
+                                      damage->size, from,           .damaged = true};
+            damage = damage_from(l, s, damage->position + 1);
+            if (p->last_offset < p->base_offset) continue;
+        } else if (at >= s->size) {
+            return 0;
+        } else if ((err = read_place(&r, at, p))) {
+            return err;
         }
-        const uint8_t *b = chunk + (at - chunk_at);
-        int64_t size = batch_peek(b, (size_t)need);
-        if (size <= 0 || size > s->size - at) return OE_CORRUPT;
-        if (batch_last_offset(b) >= offset) {
-            *p = (struct batch_place){batch_base_offset(b), batch_last_offset(b), at, (uint32_t)size,
-                                      batch_magic(b)};
-            return 1;
-        }
-        at += (uint32_t)size;
+        if (p->last_offset >= offset) return 1;
+    }
+}
+
+/* An entry names the last offset of its batch. Kafka has also written that of a later batch of the same append.
+ * 1: the headers agree, and *first is the first offset at the entry's position. */
+static int confirm_entry(struct segment *s, const struct index_entry *e, int64_t *first) {
+    struct header_reader r = {.segment = s};
+    struct batch_place p = {.position = e->position};
+    for (int i = 0; i < ANCHOR_BATCHES && p.position + (uint64_t)p.size < s->size; i++) {
+        int64_t due = p.last_offset + 1;
+        int err = read_place(&r, p.position + p.size, &p);
+        if (err) return err == OE_CORRUPT ? 0 : err;
+
+        if (!i) *first = p.base_offset;
+        if (i && p.magic >= 2 && p.base_offset != due) return 0;
+        if (p.last_offset >= s->base + e->offset) return p.last_offset == s->base + e->offset;
     }
     return 0;
+}
+
+int segment_anchor(struct log *l, struct segment *s, int64_t offset, uint32_t *position, int64_t *next) {
+    struct index_entry e;
+    uint32_t n = 0;
+    int err = segment_offsets(l, s);
+    if (!err) err = segment_open(l, s, false);
+    int found = err ? err : index_floor(&s->files->offsets, BY_OFFSET, offset - s->base, &e, &n);
+
+    for (int tries = 0; found > 0 && tries < ANCHOR_TRIES; tries++) {
+        const struct damaged_range *damage = damage_from(l, s, 0);
+        while (damage && damage->position + damage->size <= e.position)
+            damage = damage_from(l, s, damage->position + 1);
+        bool usable = s->base + e.offset <= offset && (!damage || damage->position > e.position);
+
+        int confirmed = usable ? confirm_entry(s, &e, next) : 0;
+        *position = e.position;
+        if (confirmed) return confirmed < 0 ? confirmed : 0;
+        if (!n) break;
+        if ((err = index_get(&s->files->offsets, --n, &e))) return err;
+    }
+    *position = 0;
+    *next = s->base;
+    return found < 0 ? found : 0;
 }
 
 /* Among the last batches written. Their offsets are ascending, so the one that holds the offset is it. */
@@ -470,6 +575,13 @@ int segment_translate(struct log *l, struct segment *s, int64_t offset, struct b
     uint32_t from;
     if (find_recent(l, s, offset, p)) return p->recent = true;
     int err = segment_position(l, s, offset, &from);
+    int found = err ? err : segment_find(l, s, offset, from, p);
+
+    /* An index has no checksum. A damaged entry leads to no batch, or to one beyond the offset. */
+    bool beyond = found > 0 && p->position <= from && p->base_offset > offset;
+    if (err || !from || (found != OE_CORRUPT && !beyond)) return found;
+    int64_t next;
+    err = segment_anchor(l, s, offset, &from, &next);
     return err ? err : segment_find(l, s, offset, from, p);
 }
 
@@ -519,6 +631,8 @@ int segment_open_aborts(struct log *l, struct segment *s, struct file **f) {
     log_file_path(l, s->base, ".txnindex", path);
     int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, f);
     if (err) return err;
+    (*f)->disk = l->dir;
+    (*f)->close_failed = logdir_close_failed;
     if (!s->has_aborts) l->open->dir_unsynced = true;
     segment_note_aborts(l, s);
     return 0;
@@ -575,18 +689,37 @@ static int find_max_timestamp(struct log *l, struct segment *s) {
     if (f->times.count && (err = index_get(&f->times, f->times.count - 1, &e))) return err;
     f->last_time_entry = s->max_timestamp = e.timestamp;
     s->max_timestamp_offset = f->times.count ? (int32_t)e.offset : -1;
-    if ((err = segment_position(l, s, s->base + e.offset, &from))) return err;
-    struct scan c;
-    const uint8_t *b;
-    uint32_t size, at;
-    scan_start(&c, f->data, s->base, from, s->size, false);
-    while ((err = scan_next(&c, &b, &size, &at)) > 0) {
-        if (batch_max_timestamp(b) <= s->max_timestamp) continue;
-        s->max_timestamp = batch_max_timestamp(b);
-        s->max_timestamp_offset = (int32_t)(batch_last_offset(b) - s->base);
+    int64_t next;
+    if ((err = segment_anchor(l, s, s->base + e.offset, &from, &next))) return err;
+
+    struct verify_limits limits = {.base = s->base, .size = s->size, .end = INT64_MAX, .in_order = true};
+    struct verifier v;
+    struct stretch found;
+    int step;
+    verifier_start(&v, f->data, &limits, from, next);
+    while ((step = verifier_next(&v, &found)) > VERIFY_END) {
+        if (step != VERIFY_BATCH || batch_max_timestamp(found.head) <= s->max_timestamp) continue;
+        s->max_timestamp = batch_max_timestamp(found.head);
+        s->max_timestamp_offset = (int32_t)(found.to - 1 - s->base);
     }
-    scan_end(&c);
-    return err;
+    verifier_end(&v);
+    return step;
+}
+
+/* A damaged range that begins below the offset stays, with all its bytes: nobody can tell which of them belong to
+ * the records that stay. Returns the position to cut at. */
+static uint32_t truncate_damage(struct log *l, const struct segment *s, int64_t offset, uint32_t position) {
+    for (int i = l->damage ? l->damage->count - 1 : -1; i >= 0; i--) {
+        struct damaged_range *r = &l->damage->ranges[i];
+        if (r->segment != s->base || r->position < position) continue;
+        if (r->from >= offset) {
+            damage_remove(l, i);
+            continue;
+        }
+        if (r->to > offset) r->to = offset;
+        return r->position + r->size;
+    }
+    return position;
 }
 
 int segment_truncate(struct log *l, struct segment *s, int64_t offset, int64_t now_ms) {
@@ -596,12 +729,15 @@ int segment_truncate(struct log *l, struct segment *s, int64_t offset, int64_t n
     int err = segment_open(l, s, true);
     int found = err ? err : segment_translate(l, s, offset, &p);
     if (found < 0) return found;
+
     memset(l->open->recent, 0, sizeof l->open->recent);
     if ((err = truncate_indexes(l, s, offset)) || (err = segment_truncate_aborts(l, s, offset))) return err;
+    witness_expect_less(l);
     if (found) {
-        witness_expect_less(l);
-        if ((err = file_truncate(s->files->data, p.position))) return err;
-        s->size = p.position;
+        uint32_t size = truncate_damage(l, s, offset, p.position);
+        if ((err = file_truncate(s->files->data, size))) return err;
+        s->size = size;
+        segment_forget_verified(l, s, size);
     }
     s->files->since_entry = 0;
     s->first_timestamp = s->size ? s->first_timestamp : -1;

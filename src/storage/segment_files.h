@@ -30,6 +30,7 @@ struct segment_files {
     struct file *data; /* .log */
     struct index offsets, times;
     int64_t last_time_entry; /* timestamp of the last entry in times; −1: none */
+    int64_t written;         /* the log's end after the last write to data; 0: none */
     uint32_t since_entry;    /* bytes since the last index entry */
     bool indexed;            /* the indexes are loaded */
     bool writable;           /* data */

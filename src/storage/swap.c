@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "storage/clean_internal.h"
+#include "storage/damage_internal.h"
 #include "storage/key_internal.h"
 #include "storage/logdir.h"
 
@@ -66,6 +67,7 @@ static int swap(struct cleaning *c, int at, int count, struct segment *s, int64_
     if (err) return err;
     for (int i = 0; i < count; i++) {
         l->size -= o->segments[at + i].size;
+        segment_forget_verified(l, &o->segments[at + i], 0);
         segment_close(&o->segments[at + i]);
     }
     l->size += s->size;

@@ -57,7 +57,8 @@ struct witness_entry {
     _Atomic uint32_t lacks_files; /* log_lacks_files */
     uint32_t seen;                /* of a copy */
     _Atomic int64_t behind_end; /* the log's end offset + 1, if the active segment is as large as this says */
-    uint8_t room[8];
+    uint32_t name;              /* a hash of the log's, because an inode may be used again; 0: not noted */
+    _Atomic uint32_t epochs_noted; /* struct log has the same */
 };
 _Static_assert(sizeof(struct witness_entry) == 64, "a cache line: loops write to their logs' entries");
 _Static_assert(sizeof(struct header) <= HEADER, "the header fits");
@@ -241,9 +242,15 @@ static struct witness_entry *new_entry(struct logdir *d) {
     return entry_at(w->memory.at, h->entries++);
 }
 
-static void fill(struct witness_entry *e, uint64_t inode, enum state state,
-                 const struct witness_entry *from) {
+static uint32_t hash_name(const struct log *l) {
+    return (uint32_t)hash_bytes(l->name, l->topic_len, (uint64_t)l->partition) | 1;
+}
+
+static void fill(struct log *l, uint64_t inode, enum state state, const struct witness_entry *from) {
+    struct witness_entry *e = l->entry;
     e->inode = inode;
+    e->name = hash_name(l);
+    SET(e->epochs_noted, from && GET(from->epochs_noted));
     SET(e->active, from ? GET(from->active) : 0);
     SET(e->below_bytes, from ? GET(from->below_bytes) : 0);
     SET(e->below, from ? GET(from->below) : 0);
@@ -274,19 +281,31 @@ static void add_segment(void *to, const struct fs_entry *e) {
     b->count++;
 }
 
-static bool is_whole(struct log *l, const struct witness_entry *e) {
-    struct fs_stat st;
+static bool has_older_segments(const struct log *l, const struct witness_entry *e) {
     char path[LOG_PATH];
     struct below b = {.fs = log_fs(l), .dir = path, .active = e->active};
-    if (e->active_bytes) {
-        log_file_path(l, e->active, ".log", path);
-        if (fs_stat(b.fs, path, &st) || st.size < e->active_bytes) return false;
-        l->end_known = e->behind_end && st.size == e->active_bytes;
-        if (l->end_known) l->end = e->behind_end - 1;
-    }
     if (!e->below) return true;
     log_path(l, path);
     return !fs_list_entries(b.fs, path, add_segment, &b) && b.count >= e->below && b.bytes >= e->below_bytes;
+}
+
+static bool is_whole(struct log *l, const struct witness_entry *e) {
+    struct fs_stat st;
+    char path[LOG_PATH];
+    if (e->active_bytes) {
+        log_file_path(l, e->active, ".log", path);
+        if (fs_stat(log_fs(l), path, &st) || st.size < e->active_bytes) return false;
+        l->end_known = e->behind_end && st.size == e->active_bytes;
+        if (l->end_known) l->end = e->behind_end - 1;
+    }
+    return has_older_segments(l, e);
+}
+
+/* Does the entry say where this log ended? While files are being removed, it has no sizes, and its end may be
+ * out of date. */
+static bool tells_end(const struct log *l, const struct witness_entry *e, enum witness_found found) {
+    bool same_log = e->name ? e->name == hash_name(l) : found == WITNESS_WHOLE;
+    return same_log && e->behind_end && (e->active_bytes || e->below);
 }
 
 enum witness_found witness_enter(struct log *l, uint64_t inode, bool clean, struct witness_past *p) {
@@ -302,18 +321,24 @@ enum witness_found witness_enter(struct log *l, uint64_t inode, bool clean, stru
                 : before->state == RESTS ? WITNESS_RESTS
                                          : WITNESS_WHOLE;
     }
-    if (found == WITNESS_LESS) {
-        l->end_known = false;
-        witness_keep_lack(l);
+    if (p->failed && found == WITNESS_WHOLE) found = WITNESS_UNREAD;
+    if (found == WITNESS_LESS || found == WITNESS_UNREAD) l->end_known = false;
+    if (before && tells_end(l, before, found)) {
+        l->written = before->behind_end - 1;
+        /* Files that are shorter may be an older copy, and so may those of the epochs. */
+        l->epochs_noted = found == WITNESS_WHOLE && before->epochs_noted;
     }
+    /* A missing tail is damage that a repair can name. What else is missing, the log cannot tell. */
+    if (found == WITNESS_LESS && (!l->written || !has_older_segments(l, before))) witness_keep_lack(l);
+
     l->entry = new_entry(l->dir);
     if (!l->entry) return found;
     if (clean)
-        fill(l->entry, inode, RESTS, NULL);
+        fill(l, inode, RESTS, NULL);
     else if (found == WITNESS_WHOLE || found == WITNESS_RESTS)
-        fill(l->entry, inode, (enum state)before->state, before);
+        fill(l, inode, (enum state)before->state, before);
     else
-        fill(l->entry, inode, UNREAD, NULL);
+        fill(l, inode, UNREAD, l->written ? before : NULL);
     SET(l->entry->lacks_files, l->lacks_files);
     return found;
 }
@@ -402,7 +427,7 @@ int witness_add(struct log *l) {
     mutex_lock(&d->lock);
     l->entry = new_entry(d);
     mutex_unlock(&d->lock);
-    if (l->entry) fill(l->entry, inode, l->unverified ? UNREAD : KNOWN, NULL);
+    if (l->entry) fill(l, inode, l->unverified ? UNREAD : KNOWN, NULL);
     return 0;
 }
 
@@ -433,6 +458,7 @@ void witness_note(struct log *l) {
             SET(e->active_bytes, 0);
             SET(e->active, s->base);
         }
+        SET(e->epochs_noted, epochs_are_noted(&o->epochs, l->end));
         SET(e->behind_end, l->end + 1);
         SET(e->active_bytes, s->size);
         SET(e->below_bytes, l->size - s->size);

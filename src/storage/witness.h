@@ -9,11 +9,14 @@
  *   - the directory is the one that the memory was made for, and names it (.ottla-boot), and its recovery
  *     points are those that this process wrote. This excludes a copy, and a directory that another broker has
  *     used in between;
- *   - nothing failed: a failure voids the memory, because the disk may not take a mark any more;
+ *   - nothing failed: a failure voids the memory, because the disk may not take a mark any more. A sync of the
+ *     file system at the start tells of writes that have failed in the background;
  *   - and, for each log: its directory is the same one, and its files are at least as large as noted.
  *
  * Otherwise the log is recovered from its recovery point, and the broker counts as one that has lost data, as
  * in the reference (CleanShutdownFileHandler, KIP-966).
+ *
+ * It also notes where each log ends. Recovery treats what it does not find below that as damage (damage.h).
  *
  * The memory notes the least that must be there: before something is removed it notes less, and after
  * something was written it notes more. So it is right whenever the process is killed. */
@@ -44,6 +47,7 @@ struct witness {
 /* What the previous process left. All zero: nothing that can be relied on. */
 struct witness_past {
     bool holds;
+    bool failed;        /* writes have failed: it says only where the logs ended */
     bool unmarked;      /* it had left no marker of a clean stop */
     bool older;         /* the last run used an older format of marks */
     int64_t epoch;      /* of the broker; -1: none */

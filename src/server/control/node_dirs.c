@@ -21,6 +21,7 @@
 #include "kraft/directories.h"
 #include "kraft/format.h"
 #include "kraft/node.h"
+#include "server/above.h"
 #include "server/control/broker_life.h"
 #include "server/control/control.h"
 #include "server/control/topic_settings.h"
@@ -48,6 +49,8 @@ static void dir_offline(void *owner, struct logdir *d, int err) {
     end_without_directories(n);
     broker_life_directories(n->control->life);
 }
+
+static void log_damaged(void *owner, struct logdir *d) { above_log_damaged(owner); }
 
 /* ---- the first start ---- */
 
@@ -102,7 +105,9 @@ static int open_one(struct node *n, const struct directory *x, bool metadata, ch
                                      .config = n->dirs->default_settings,
                                      .now_ms = clock_wall_ms(),
                                      .files = n->dirs->open_files,
+                                     .writes_failed = &n->dirs->writes_failed,
                                      .on_offline = dir_offline,
+                                     .on_damage = log_damaged,
                                      .owner = n};
     struct logdir **d = &n->dirs->logdirs[n->dirs->logdirs_n];
     int err = x->err ? x->err : logdir_open(&o, d);

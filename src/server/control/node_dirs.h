@@ -21,6 +21,7 @@ struct node_dirs {
     struct uuid *directory_ids;          /* one a logdir */
     struct log_config *default_settings; /* of logs before their topic is known */
     struct dirs_watch *watch;            /* of all of them */
+    bool writes_failed;                  /* before this process started (struct logdir_options) */
     bool has_new_dir;                    /* logs that were lost with another directory may start over */
 };
 

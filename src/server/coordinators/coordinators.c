@@ -39,6 +39,7 @@
 #include "server/partitions/partitions.h"
 #include "server/telemetry/journal.h"
 #include "share/state.h"
+#include "storage/damage.h"
 #include "storage/log.h"
 #include "txn/shard.h"
 
@@ -176,7 +177,8 @@ static int find_slice(const struct coordinator *k, struct replica *p, int64_t of
     int64_t start = log_start_offset(p->log), end = log_end_offset(p->log);
     if (offset < start) offset = start;
     if (offset >= end) return 0;
-    return log_read(p->log, offset, k->load_buffer, end, true, NULL, slice);
+    err = log_read_verified(p->log, offset, k->load_buffer, end, true, NULL, slice);
+    return err == OE_CORRUPT ? OE_NOT_LEADER : err; /* the load begins again, and finds it repaired */
 }
 
 /* Whole batches only: the slice may end within one. */
@@ -203,9 +205,13 @@ static int read_log(void *arg, int32_t partition, int64_t offset, struct strbuf 
     struct log_slice slice;
     struct replica *p = replica_of(k, partition);
     if (!p) return OE_NOTFOUND;
-    log_lock(p->log);
-    int err = find_slice(k, p, offset, &slice);
-    log_unlock(p->log);
+
+    int err;
+    do {
+        log_lock(p->log);
+        err = find_slice(k, p, offset, &slice);
+        log_unlock(p->log);
+    } while (err == OE_UNVERIFIED && !(err = log_verify_slice(p->log, slice.offset, k->load_buffer)));
     if (!err && slice.file) err = read_slice(&slice, to);
     file_unref(slice.file);
     replica_unref(p);

@@ -10,8 +10,8 @@
  * States: read → enough data, an error, or no time to wait: answered; otherwise waiting → (an append, a
  * deletion, the time limit) → read. Each look reads all partitions again: the data that was not enough is a
  * prefix of what is there now. Slices hold references to their files; those of a look that did not lead to an
- * answer are given back. The first look reads only what is in the page cache. If that is not enough, a worker
- * looks.
+ * answer are given back. The first look reads only what is in the page cache and verified. If that is not enough,
+ * a worker looks.
  *
  * Called by server/network/dispatch; uses server/partitions/fetch_session and fetch_read.
  * server/network/connection sends the slices. */
@@ -239,8 +239,9 @@ static bool fill(struct fetch *f, struct fetch_response *out) {
 /* Clients' quotas are not followers'. */
 static bool quotas_hold(struct fetch *f) {
     if (!throttle_on(f->request->node)) return false;
-    f->request->charged |= f->read.replica_id >= 0; /* nor is its time counted */
-    return f->read.replica_id < 0;
+    bool broker = f->read.replica_id >= 0 || f->read.for_repair;
+    f->request->charged |= broker; /* nor is its time counted */
+    return !broker;
 }
 
 static void end(struct fetch *f) {
@@ -334,7 +335,9 @@ static void decide(struct fetch *f) {
 static void look_slowly(struct job *j) { /* on a thread for reading */
     struct fetch *f = (struct fetch *)j;
     f->read.waits_for = f->disks++ < MOST_DISKS ? j->lane : NULL;
+    f->read.on_worker = true;
     fetch_read(&f->read);
+    f->read.on_worker = false;
     f->read.heard |= !f->read.cold;
 }
 
@@ -384,6 +387,7 @@ static void send_to_disk(struct fetch *f) {
 /* For the partitions from this one on, as far as they are of its topic; 0: they may be read. */
 static int16_t check_topic(struct fetch *f, const struct fetch_item *first) {
     int32_t n = 0;
+    if (f->read.for_repair) return KERR_NONE;
     if (f->read.replica_id >= 0) return f->stranger ? KERR_TOPIC_AUTHORIZATION_FAILED : KERR_NONE;
     for (const struct fetch_item *i = first; i && same_topic(f, first, i); i = i->next) n++;
     return rights_on_topic(f->request, ACL_READ, f->by_id ? &first->topic_id : NULL, first->topic, n);
@@ -471,6 +475,7 @@ static void begin(struct fetch *f, const struct fetch_request *in) {
     read->read_committed = in->isolation_level == READ_COMMITTED;
     read->replica_id = r->version >= 15 ? in->replica_state.replica_id : in->replica_id;
     read->replica_epoch = r->version >= 15 ? in->replica_state.replica_epoch : -1;
+    read->for_repair = read->replica_id == FETCH_FOR_REPAIR && access_cluster(r, ACL_CLUSTER_ACTION);
     read->only_leader =
         read->replica_id >= 0 || (read->replica_id == CONSUMER && r->version < FIRST_VERSION_WITH_RACKS);
     if (read->replica_id < 0 && r->version >= FIRST_VERSION_WITH_RACKS && own->rack_aware) {

@@ -42,6 +42,7 @@
 #include "server/partitions/lookup.h"
 #include "server/partitions/redirect.h"
 #include "server/validation/screening.h"
+#include "storage/damage.h"
 #include "storage/log.h"
 
 enum {
@@ -277,6 +278,10 @@ static bool append(struct append_task *t) {
     if (r->net->measures) counter_add(&replica->produced, 1);
     if (!replica_leads(replica)) {
         refuse(p, a, replica_refusal(replica));
+        return false;
+    }
+    if (log_is_incomplete(replica->log)) {
+        fail(a, KERR_NOT_LEADER_OR_FOLLOWER);
         return false;
     }
     if (p->acks == -1 && !replica_enough_in_sync(replica)) {

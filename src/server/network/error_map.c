@@ -30,7 +30,6 @@ int16_t kerr_of_fault(enum append_fault fault) {
 
 int16_t kerr_of_commit(int err) {
     switch (err) {
-    case OE_NOT_LEADER: return KERR_NOT_LEADER_OR_FOLLOWER;
     case OE_NOTFOUND: return KERR_UNKNOWN_TOPIC_OR_PARTITION;
     case OE_TOO_FEW: return KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
     case OE_TIMEOUT: return KERR_REQUEST_TIMED_OUT;
@@ -42,6 +41,7 @@ int16_t kerr_of_storage(int err) {
     switch (err) {
     case OE_OK: return KERR_NONE;
     case OE_RANGE: return KERR_OFFSET_OUT_OF_RANGE;
+    case OE_NOT_LEADER: return KERR_NOT_LEADER_OR_FOLLOWER;
     case OE_OFFLINE:
     case OE_IO:
     case OE_DESCRIPTORS:

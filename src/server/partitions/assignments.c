@@ -76,7 +76,25 @@ static void look(struct assignments *a, const struct topic *t, int32_t index) {
     if (!p || place == p->replicas_n) return;
     struct replica *r = replicas_find_by_id(a->node->partitions->replicas, &t->id, index, &why);
     const struct uuid *dir = r && !r->moving ? directory_of(a->node, r->log) : NULL;
+    if (dir && r->steps_aside) dir = &directory_lost;
     if (dir && !uuid_is_zero(dir) && !uuid_equal(dir, &p->directories[place])) add(a, t, index, dir);
+}
+
+/* Apache Kafka's controller elects a replica whose directory is back only when it is told so a second time. */
+static void repeat_if_leaderless(struct assignments *a, const struct topic *before, const struct topic *t,
+                                 int32_t index) {
+    const struct partition *was = before->partitions[index], *is = t->partitions[index];
+    if (!was || !is || is->leader != NO_LEADER || was->replicas_n != is->replicas_n) return;
+    for (int32_t i = 0; i < is->replicas_n; i++)
+        if (is->replicas[i] == a->node->id && uuid_equal(&was->directories[i], &directory_lost) &&
+            !directory_is_reserved(&is->directories[i]))
+            add(a, t, index, &is->directories[i]);
+}
+
+void assignments_look(struct assignments *a, const struct topic *t, int32_t index) {
+    if (a->node->image->metadata_version < MV_3_7_IV2) return;
+    look(a, t, index);
+    ask_in(a, 0);
 }
 
 void assignments_load(struct assignments *a, const struct image *image) {
@@ -92,9 +110,12 @@ void assignments_apply(struct assignments *a, const struct image_delta *delta) {
     if (delta->after->metadata_version < MV_3_7_IV2) return;
     for (int32_t i = 0; i < delta->topics_n; i++) {
         const struct topic *before = delta->topics[i].before, *after = delta->topics[i].after;
-        for (int32_t k = 0; after && k < after->partitions_n; k++)
-            if (!before || k >= before->partitions_n || before->partitions[k] != after->partitions[k])
-                look(a, after, k);
+        for (int32_t k = 0; after && k < after->partitions_n; k++) {
+            bool existed = before && k < before->partitions_n;
+            if (existed && before->partitions[k] == after->partitions[k]) continue;
+            look(a, after, k);
+            if (existed) repeat_if_leaderless(a, before, after, k);
+        }
     }
     ask_in(a, 0);
 }
@@ -125,7 +146,7 @@ static void fill(struct assignments *a) {
     assign_replicas_to_dirs_request_init(r);
     r->broker_id = a->node->id;
     r->broker_epoch = a->node->broker_epoch;
-    r->directories = arena_calloc(m, (size_t)a->node->dirs->logdirs_n, sizeof *r->directories);
+    r->directories = arena_calloc(m, (size_t)a->node->dirs->logdirs_n + 1, sizeof *r->directories); /* LOST */
     qsort(a->waiting, a->n, sizeof *a->waiting, by_place);
     for (size_t i = 0; i < a->n; i++) {
         const struct one *x = &a->waiting[i];

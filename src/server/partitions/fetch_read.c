@@ -13,6 +13,7 @@
 #include "server/network/net.h"
 #include "server/network/request.h"
 #include "server/partitions/fetch_session.h"
+#include "storage/damage.h"
 
 enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a disk */
 
@@ -74,14 +75,50 @@ static bool is_near(void *arg, int32_t broker) {
     return b && !b->fenced && b->rack && kstr_is(f->rack, b->rack) && broker_endpoint(b, f->listener);
 }
 
+static bool is_damaged(const struct log *log, int64_t offset) {
+    int count;
+    const struct damaged_range *ranges = log_damaged_ranges(log, &count);
+    for (int i = 0; i < count; i++)
+        if (ranges[i].from <= offset && offset < ranges[i].to) return true;
+    return false;
+}
+
+/* Old records are verified on a worker before they are sent. The first look takes the request there; a look of a
+ * request that waits has the replica do it. */
+static int16_t read_verified(struct fetch_read *f, struct fetched *p, uint32_t limit, int64_t bound,
+                             bool min_one) {
+    struct log *log = p->replica->log;
+    struct arena *aborted_to = f->read_committed ? &f->request->arena : NULL;
+    int64_t offset = p->item->fetch_offset;
+    if (offset >= bound) return KERR_NONE;
+    if (!thread_hurries && !f->on_worker)
+        return kerr_of_storage(
+            replica_read(p->replica, offset, limit, bound, min_one, aborted_to, &p->slice));
+
+    int err = log_read_verified(log, offset, limit, bound, min_one, aborted_to, &p->slice);
+    if (err == OE_AGAIN || (err == OE_UNVERIFIED && thread_hurries)) f->cold = log_dir(log);
+    p->unverified = err == OE_UNVERIFIED;
+    if (err != OE_CORRUPT) return p->unverified ? KERR_NONE : kerr_of_storage(err);
+
+    /* A consumer waits for the repair. Another replica must know for certain whether this one has a copy. */
+    if (!f->for_repair) return KERR_NONE;
+    return is_damaged(log, offset) ? KERR_CORRUPT_MESSAGE : KERR_KAFKA_STORAGE_ERROR;
+}
+
+static int open_log(struct fetch_read *f, struct replica *r) {
+    int err = replica_open(r, loop_wall(f->request->net->loop));
+    if (err == OE_AGAIN) f->cold = log_dir(r->log);
+    if (f->for_repair) return err == OE_NOT_LEADER ? 0 : err;
+    return !err && log_is_incomplete(r->log) ? OE_NOT_LEADER : err;
+}
+
 /* With the log's lock held. */
 static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t limit, bool min_one) {
     struct log *log = p->replica->log;
     if (f->replica_id >= 0) return read_for_follower(f, p, limit, min_one);
     int16_t error = check_role(f, p);
     if (error) return error;
-    int err = replica_open(p->replica, loop_wall(f->request->net->loop));
-    if (err == OE_AGAIN) f->cold = log_dir(log);
+    int err = open_log(f, p->replica);
     if (err) return kerr_of_storage(err);
     p->high_watermark = log_high_watermark(log);
     p->last_stable = log_last_stable_offset(log);
@@ -93,11 +130,7 @@ static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t lim
     if (p->item->fetch_offset > log_end_offset(log) || p->item->fetch_offset < p->log_start)
         return KERR_OFFSET_OUT_OF_RANGE;
     int64_t bound = f->read_committed ? p->last_stable : p->high_watermark;
-    struct arena *aborted_to = f->read_committed ? &f->request->arena : NULL;
-    if (p->item->fetch_offset >= bound) return 0;
-    err = log_read(log, p->item->fetch_offset, limit, bound, min_one, aborted_to, &p->slice);
-    if (err == OE_AGAIN) f->cold = log_dir(log);
-    return kerr_of_storage(err);
+    return read_verified(f, p, limit, f->for_repair ? log_end_offset(log) : bound, min_one);
 }
 
 /* False: another thread keeps the lock, perhaps because its disk hangs, and this one must not wait for it. */
@@ -121,9 +154,13 @@ static void read_part(struct fetch_read *f, struct fetched *p, int64_t *left, bo
     }
     int64_t limit = p->item->max_bytes < *left ? p->item->max_bytes : *left;
     if (limit < 0) limit = 0;
-    if (lock(f, p->replica->log)) {
+    while (lock(f, p->replica->log)) {
+        p->unverified = false;
         p->error = read_locked(f, p, (uint32_t)limit, *min_one);
         log_unlock(p->replica->log);
+        if (!p->unverified || f->cold) break;
+        if ((p->error = kerr_of_storage(log_verify_slice(p->replica->log, p->slice.offset, (uint32_t)limit))))
+            break;
     }
     if (f->waits_for) thread_hurries = false;
     if (f->cold) {

@@ -14,6 +14,10 @@ struct fetch_item;
 struct replica;
 struct request;
 
+/* The replica id of a fetch for a repair. Apache Kafka uses it when it moves a log between directories, and
+ * answers it from any replica, up to the log end. */
+enum { FETCH_FOR_REPAIR = -3 };
+
 /* One partition. */
 struct fetched {
     struct fetch_item *item;
@@ -25,6 +29,7 @@ struct fetched {
     int64_t high_watermark, last_stable, log_start;
     int32_t diverging_epoch; /* −1: it does not diverge */
     int64_t diverging_end;
+    bool unverified;   /* the records at slice.offset must be verified first */
     int32_t preferred; /* the replica to read from instead; −1: this one */
 };
 
@@ -40,6 +45,9 @@ struct fetch_read {
     const char *listener;
     bool read_committed;
     bool only_leader; /* may serve it */
+    bool
+        for_repair; /* another replica wants a copy of what it has lost: any replica serves all that it has */
+    bool on_worker; /* it may verify old records itself */
     /* The only disk that may be waited for; NULL: any, unless the thread hurries. */
     const struct logdir *waits_for;
     bool heard; /* what the follower's request says is known to the leader */

@@ -14,7 +14,9 @@ struct follower_sessions;
 struct housekeeping;
 struct key_indexer;
 struct mover;
+struct repairer;
 struct replicas;
+struct scrubber;
 
 struct partitions {
     struct replicas *replicas;
@@ -25,7 +27,9 @@ struct partitions {
     struct cleaners *cleaners; /* NULL: log.cleaner.enable=false */
     struct key_indexer *key_indexer;
     struct mover *mover;
-    bool rack_aware; /* replica.selector.class sends consumers to a replica in their rack */
+    struct repairer *repairer;
+    struct scrubber *scrubber; /* a controller has this one, too: for its metadata */
+    bool rack_aware;           /* replica.selector.class sends consumers to a replica in their rack */
     int32_t fetch_max_bytes;
     /* The replicas exist, and so do the parts that work on them; for threads that node_open_broker does not
      * know. */

@@ -95,8 +95,8 @@ static int16_t read_locked(struct share_take *t, struct share_part *p, uint32_t 
     /* An administrator may have set the group's offset beyond the end of the log: then the fetch waits. (The
      * reference sends an empty response at once, so the client asks again at once.) */
     if (p->offset >= bound) return 0;
-    return kerr_of_storage(
-        log_read(log, p->offset, limit, bound, min_one, committed ? &t->request->arena : NULL, &p->slice));
+    return kerr_of_storage(replica_read(replica, p->offset, limit, bound, min_one,
+                                        committed ? &t->request->arena : NULL, &p->slice));
 }
 
 static void read_part(struct share_take *t, struct share_part *p, uint32_t limit, bool min_one) {

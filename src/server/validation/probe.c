@@ -15,6 +15,7 @@
 #include "server/node.h"
 #include "server/partitions/partitions.h"
 #include "server/validation/validator.h"
+#include "storage/damage.h"
 #include "storage/log.h"
 
 enum {
@@ -117,7 +118,7 @@ static void stop_listening(struct probe *p) {
     p->listens_to = NULL;
 }
 
-/* With the log's lock held. */
+/* With the log's lock held; it is released while old records are verified. */
 static int16_t look(struct probe *p, struct replica *r, struct log_slice *slice) {
     if (!replica_leads(r)) return replica_refusal(r);
     int err = replica_open(r, clock_wall_ms());
@@ -126,7 +127,14 @@ static int16_t look(struct probe *p, struct replica *r, struct log_slice *slice)
     if (p->kind == PROBE_END && !leading_is_settled(r)) return KERR_OFFSET_NOT_AVAILABLE;
     if (p->kind != PROBE_READ) return KERR_NONE;
     if (!p->listens_to) replica_wait(p->listens_to = replica_ref(r), &p->waiter);
-    return kerr_of_storage(log_read(r->log, p->from, READ_BYTES, p->answer.offset, true, NULL, slice));
+
+    err = log_read_verified(r->log, p->from, READ_BYTES, p->answer.offset, true, NULL, slice);
+    if (err == OE_CORRUPT) return KERR_KAFKA_STORAGE_ERROR; /* until it is repaired */
+    if (err != OE_UNVERIFIED) return kerr_of_storage(err);
+    log_unlock(r->log);
+    err = log_verify_slice(r->log, slice->offset, READ_BYTES);
+    log_lock(r->log);
+    return err ? kerr_of_storage(err) : look(p, r, slice);
 }
 
 static int16_t load(struct probe *p, const struct log_slice *slice) {

@@ -17,6 +17,7 @@
 #include "record/control.h"
 #include "record/record.h"
 #include "storage/cleaner.h"
+#include "storage/damage.h"
 #include "storage/log_internal.h"
 #include "storage/logdir.h"
 #include "storage/move.h"
@@ -653,7 +654,7 @@ static void old_messages_become_batches(void **state) {
 
 /* ---- what goes wrong ---- */
 
-static void a_damaged_batch_makes_it_uncleanable(void **state) {
+static void a_damaged_batch_waits_for_its_repair(void **state) {
     struct env *e = *state;
     put(e, "a=1");
     put(e, "a=2");
@@ -662,8 +663,8 @@ static void a_damaged_batch_makes_it_uncleanable(void **state) {
     assert_int_equal(fs_open(sim_disk_fs(e->disk), "/d/t-0/00000000000000000000.log", FS_WRITE, &f), 0);
     assert_int_equal(file_pwrite(f, "?", 1, BATCH_HEADER + 5), 0);
     file_unref(f);
-    assert_int_equal(clean(e), OE_CORRUPT);
-    assert_int_equal(logdir_uncleanable(e->d), 1);
+    assert_int_equal(clean(e), OE_AGAIN);
+    assert_true(log_needs_repair(e->l));
     assert_int_equal(clean(e), 1);
     assert_false(logdir_is_offline(e->d));
     assert_int_equal(log_end_offset(e->l), 2);
@@ -681,7 +682,8 @@ static void an_offset_of_a_later_segment(void **state) {
     assert_int_equal(fs_open(sim_disk_fs(e->disk), "/d/t-0/00000000000000000000.log", FS_WRITE, &f), 0);
     assert_int_equal(file_pwrite(f, "\5", 1, 7), 0);
     file_unref(f);
-    assert_int_equal(clean(e), OE_CORRUPT);
+    assert_int_equal(clean(e), OE_AGAIN);
+    assert_true(log_needs_repair(e->l));
     struct log_slice s;
     assert_int_equal(log_read(e->l, 1, 1 << 20, 2, true, NULL, &s), 0);
     assert_int_equal(s.offset, 1); /* a=2 is there */
@@ -953,7 +955,7 @@ int main(void) {
         T(segments_are_grouped),
         T(offsets_that_are_far_apart),
         T(old_messages_become_batches),
-        T(a_damaged_batch_makes_it_uncleanable),
+        T(a_damaged_batch_waits_for_its_repair),
         T(an_offset_of_a_later_segment),
         T(cut_before_it_begins),
         T(what_changes_meanwhile),

@@ -16,6 +16,7 @@
 #include "io/sim_disk.h"
 #include "record/control.h"
 #include "record/record.h"
+#include "storage/damage.h"
 #include "storage/index.h"
 #include "storage/log_internal.h"
 #include "storage/checkpoint.h"
@@ -140,6 +141,16 @@ static int64_t read_all(struct env *e, int64_t from) {
     return at - from;
 }
 
+/* These offsets, and no others. test_damage.c has what follows from that. */
+static void assert_damaged(struct env *e, int64_t from, int64_t to) {
+    int count;
+    const struct damaged_range *ranges = log_damaged_ranges(e->l, &count);
+    assert_int_equal(count, 1);
+    assert_int_equal(ranges->from, from);
+    assert_int_equal(ranges->to, to);
+    assert_false(logdir_is_offline(e->d));
+}
+
 static void append_and_read(void **state) {
     struct env *e = *state;
     fill(e, 10, 5, 100);
@@ -244,11 +255,10 @@ static void a_log_that_was_removed_is_no_clean_stop(void **state) {
 
 static void torn_tail(void **state) {
     struct env *e = *state;
-    fill(e, 100, 1, 1000);
-    int64_t size = log_size(e->l);
-    char path[128];
-    snprintf(path, sizeof path, "%s/t-0/00000000000000000000.log", e->path);
-    assert_int_equal(truncate(path, size - 7), 0);
+    fill(e, 99, 1, 1000);
+    char command[200]; /* the process is killed in the middle of its next write */
+    snprintf(command, sizeof command, "cd %s/t-0 && head -c 500 *.log > ../x && cat ../x >> $(ls *.log)", e->path);
+    assert_int_equal(system(command), 0);
     restart(e, false);
     assert_int_equal(log_open(e->l, now), 0);
     assert_int_equal(log_end_offset(e->l), 99);
@@ -983,13 +993,13 @@ static void offset_below_its_segment(void **state) {
     fill(e, 2, 1, 100);
     assert_int_equal(log_roll(e->l, now), 0);
     fill(e, 1, 1, 100);
-    int64_t end = log_end_offset(e->l), size = log_active(e->l)->size;
+    int64_t size = log_active(e->l)->size;
     fill(e, 1, 1, 100);
     restart(e, true);
     overwrite(e, "00000000000000000002.log", (uint8_t[8]){0}, 8, size);
     assert_int_equal(log_open(e->l, now), 0);
-    assert_int_equal(log_end_offset(e->l), end);
-    assert_int_equal(read_all(e, 0), end);
+    assert_int_equal(log_end_offset(e->l), 4);
+    assert_damaged(e, 3, 4);
 }
 
 /* An index entry leads out of the segment: what it stands for is found all the same. */
@@ -1226,8 +1236,7 @@ static void a_damaged_header_is_the_log_s_own(void **state) {
 
 /* The same for records that cannot be decompressed: followers accept what their leader has if the checksum is
  * right. */
-/* A killed process has left a damaged record, and nothing after it was read since. The log ends there, and
- * the others are served. */
+/* A killed process has left a damaged record among those that recovery reads. The log keeps its end. */
 static void row_16_damaged_before_the_tail(void **state) {
     struct env *e = *state;
     char command[160];
@@ -1235,8 +1244,11 @@ static void row_16_damaged_before_the_tail(void **state) {
     snprintf(command, sizeof command,
              "printf '\\377\\377' | dd of=00000000000000000000.log bs=1 seek=%d conv=notrunc status=none",
              (int)e->l->size / 2 + 8);
-    damage(e, false, command, 0, 50);
-    assert_false(logdir_is_offline(e->d));
+    shell(e, command);
+    restart(e, false);
+    assert_int_equal(log_open(e->l, now), 0);
+    assert_int_equal(log_end_offset(e->l), 100);
+    assert_damaged(e, 50, 51);
 }
 
 static void records_that_nobody_can_read_are_the_log_s_own(void **state) {
@@ -1282,8 +1294,9 @@ static void row_5_clean_but_torn(void **state) {
 static void row_7_and_13_no_segment(void **state) {
     struct env *e = *state;
     fill(e, 10, 1, 1000);
-    damage(e, true, "rm *.log && touch 00000000000000000007.index", 0, 0);
-    damage(e, true, "touch 00000000000000000007.index", 0, 1);
+    assert_int_equal(log_delete_records(e->l, 10), 0);
+    damage(e, true, "rm *.log && touch 00000000000000000007.index", 10, 10);
+    damage(e, true, "touch 00000000000000000007.index", 10, 11);
     shell(e, "test ! -e 00000000000000000007.index");
 }
 
@@ -1291,7 +1304,9 @@ static void row_8_end_below_start(void **state) {
     struct env *e = *state;
     fill(e, 100, 1, 1000);
     assert_int_equal(log_delete_records(e->l, 50), 0);
-    damage(e, true, "truncate -s 10640 00000000000000000000.log && rm *.index *.timeindex", 50, 50);
+    assert_int_equal(logdir_checkpoint(e->d), 0);
+    damage(e, false, "truncate -s 10640 *.log && rm -f *index ../.ottla-boot ../recovery-point*", 50,
+           50);
 }
 
 static void row_9_epochs(void **state) {

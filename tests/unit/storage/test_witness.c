@@ -12,6 +12,7 @@
 #include "base/arena.h"
 #include "io/lasting.h"
 #include "record/batch.h"
+#include "storage/damage.h"
 #include "storage/logdir.h"
 
 enum { EPOCH = 7, RECORDS = 40 };
@@ -231,8 +232,8 @@ static void the_files_are_others(void **state) {
         {"cp -r t-0 x && rm -r t-0 && mv x t-0", RECORDS},
         {"rm t-0/00000000000000000000.log", RECORDS},
         {"truncate -s -1 t-0/00000000000000000000.log", -2},       /* an earlier segment */
-        {"truncate -s -1 $(ls t-0/*.log | tail -1)", RECORDS - 1}, /* the last segment */
-        {"rm $(ls t-0/*.log | tail -1)", -2},
+        {"truncate -s -1 $(ls t-0/*.log | tail -1)", RECORDS}, /* the last segment */
+        {"rm $(ls t-0/*.log | tail -1)", RECORDS},
         {"cp -p recovery-point-offset-checkpoint x && sleep 0.02 && touch x && mv x "
          "recovery-point-offset-checkpoint",
          RECORDS}, /* another broker */
@@ -264,7 +265,8 @@ static void a_backup_is_put_back(void **state) {
         assert_int_equal(logdir_clean_epoch(e->d), -1);
         kill_and(e, "true");
     }
-    assert_int_equal(end_of(e, "t-1"), 1);
+    assert_int_equal(end_of(e, "t-1"), 2);
+    assert_true(log_is_incomplete(logdir_find(e->d, "t-1")));
 }
 
 /* The first offset that a reader gets if it reads from there on. */

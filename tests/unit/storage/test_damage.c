@@ -1,0 +1,330 @@
+/* A damaged log keeps its end, sends no damaged byte, and is repaired from another copy; without one it loses
+ * the damaged batches and no others. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "appending.h"
+#include "base/err.h"
+#include "copies.h"
+#include "io/sim_disk.h"
+#include "record/batch.h"
+#include "storage/aside.h"
+#include "storage/logdir.h"
+
+enum { SEGMENT = 20, BATCHES = 50 }; /* so the segments begin at 0, 20 and 40 */
+#define ALL "0-49"
+
+static struct copy *filled(void) {
+    struct copy *c = copy_create(SEGMENT);
+    copy_append(c, 3, 25);
+    copy_append(c, 4, BATCHES - 25);
+    assert_int_equal(log_size(c->l), BATCHES * BATCH_BYTES);
+    return c;
+}
+
+static void flip(struct copy *c, int offset, int byte, int bit) {
+    size_t position = (size_t)(offset % SEGMENT) * BATCH_BYTES + (size_t)byte;
+    sim_disk_flip(c->disk, copy_path(offset - offset % SEGMENT, ".log"), position, bit);
+}
+
+static void assert_same_segment(struct copy *a, struct copy *b, int64_t base) {
+    size_t a_size = 0, b_size = 0;
+    const uint8_t *a_bytes = sim_disk_bytes(a->disk, copy_path(base, ".log"), &a_size);
+    const uint8_t *b_bytes = sim_disk_bytes(b->disk, copy_path(base, ".log"), &b_size);
+    assert_int_equal(a_size, b_size);
+    assert_memory_equal(a_bytes, b_bytes, a_size);
+}
+
+/* What copy_read gives if the batch is refused, or if it has become a hole. */
+static const char *all_but(int offset, bool refused) {
+    static char text[64];
+    int n = offset ? sprintf(text, "0-%d ", offset - 1) : 0;
+    if (refused) n += sprintf(text + n, "!%d ", offset);
+    if (offset + 1 < BATCHES) n += sprintf(text + n, "%d-%d ", offset + 1, BATCHES - 1);
+    text[n - 1] = 0;
+    return text;
+}
+
+/* ---- one bit ---- */
+
+static const int places[] = {0, 11, 19, 25, 40, 41, 45, 49}; /* the edges of segments, of epochs, of the log */
+
+static void any_bit_is_repaired_from_another_copy(void **state) {
+    struct copy *whole = filled();
+    for (enum stop how = STOP_CLEAN; how <= STOP_KILL; how++)
+        for (size_t i = 0; i < sizeof places / sizeof *places; i++)
+            for (int byte = 0; byte < BATCH_BYTES; byte += byte < BATCH_HEADER ? 1 : 17) {
+                struct copy *c = filled();
+                copy_stop(c, how);
+                flip(c, places[i], byte, (byte + (int)i) % 8);
+                copy_start(c);
+                assert_int_equal(log_end_offset(c->l), BATCHES);
+                assert_string_equal(copy_read(c), all_but(places[i], true));
+
+                copy_repair(c, whole);
+                assert_string_equal(copy_read(c), ALL);
+                assert_string_equal(copy_losses(c), "");
+                assert_same_segment(c, whole, places[i] - places[i] % SEGMENT);
+                copy_destroy(c);
+            }
+    copy_destroy(whole);
+}
+
+static void without_another_copy_only_that_batch_is_lost(void **state) {
+    static const int bytes[] = {0, 7, 8, 11, 16, 18, 36, 100};
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++)
+        for (size_t i = 0; i < sizeof places / sizeof *places; i++)
+            for (size_t k = 0; k < sizeof bytes / sizeof *bytes; k++) {
+                struct copy *c = filled();
+                char lost[16];
+                int64_t kept;
+                copy_stop(c, how);
+                flip(c, places[i], bytes[k], 5);
+                copy_start(c);
+                assert_string_equal(copy_read(c), all_but(places[i], true));
+
+                copy_repair(c, NULL);
+                copy_stop(c, STOP_KILL);
+                copy_start(c);
+                assert_string_equal(copy_read(c), all_but(places[i], false));
+                sprintf(lost, "%d-%d", places[i], places[i]);
+                assert_string_equal(copy_losses(c), lost);
+                assert_int_equal(copy_count_files(c, ".ottla-lost-", &kept), 1);
+                assert_int_equal(kept, BATCH_BYTES);
+
+                copy_append(c, 4, 1);
+                assert_int_equal(log_end_offset(c->l), BATCHES + 1);
+                copy_destroy(c);
+            }
+}
+
+/* The checksum does not cover the leader epoch, so it vouches for the records. */
+static void a_damaged_epoch_costs_no_record(void **state) {
+    struct copy *c = filled(), *whole = filled();
+    copy_stop(c, STOP_KILL);
+    flip(c, 11, 13, 2);
+    copy_start(c);
+    assert_string_equal(copy_read(c), all_but(11, true));
+
+    copy_repair(c, NULL);
+    assert_string_equal(copy_losses(c), "");
+    assert_same_segment(c, whole, 0);
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
+/* ---- recovery ---- */
+
+static void a_log_with_a_damaged_tail_takes_no_records_until_it_is_repaired(void **state) {
+    struct copy *c = filled(), *whole = filled();
+    copy_stop(c, STOP_KILL);
+    flip(c, 49, 100, 0);
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) { /* however often it starts meanwhile */
+        copy_start(c);
+        assert_true(log_is_incomplete(c->l));
+        assert_int_equal(log_end_offset(c->l), BATCHES);
+        assert_int_not_equal(append_record(c->l, c->codec, 5, COPY_NOW, 1), 0);
+        copy_stop(c, how);
+    }
+
+    copy_start(c);
+    copy_repair(c, whole);
+    copy_append(c, 5, 1);
+    assert_string_equal(copy_read(c), "0-50");
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
+static void zeros_and_missing_bytes_are_damage(void **state) {
+    static const uint8_t zeros[3 * BATCH_BYTES];
+    static const struct {
+        int64_t segment, position;
+        size_t zeros; /* 0: the file ends there */
+        const char *read, *lost;
+    } cases[] = {
+        {0, 17 * BATCH_BYTES, sizeof zeros, "0-16 !17 !18 !19 20-49", "17-19"},
+        {40, 7 * BATCH_BYTES, sizeof zeros, "0-46 !47 !48 !49", "47-49"},
+        {40, 2 * BATCH_BYTES + 90, BATCH_BYTES, "0-41 !42 !43 44-49", "42-43"},
+        {20, 18 * BATCH_BYTES, 0, "0-37 !38 !39 40-49", "38-39"},
+        {40, 8 * BATCH_BYTES, 0, "0-47 !48 !49", "48-49"},
+        {40, 10 * BATCH_BYTES - 1, 0, "0-48 !49", "49-49"},
+    };
+    struct copy *whole = filled();
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        for (int variant = 0; variant < 4; variant++) {
+            struct copy *c = filled(), *other = variant & 1 ? whole : NULL;
+            copy_stop(c, variant & 2 ? STOP_KILL : STOP_CLEAN);
+            copy_overwrite(c, cases[i].segment, cases[i].zeros ? zeros : NULL, cases[i].zeros, cases[i].position);
+            copy_start(c);
+            assert_string_equal(copy_read(c), cases[i].read);
+
+            copy_repair(c, other);
+            assert_string_equal(copy_losses(c), other ? "" : cases[i].lost);
+            if (other) assert_string_equal(copy_read(c), ALL);
+            copy_destroy(c);
+        }
+    copy_destroy(whole);
+}
+
+static void a_removed_segment_is_fetched_again(void **state) {
+    struct copy *whole = filled();
+    for (int64_t base = 20; base <= 40; base += 20) {
+        struct copy *c = filled();
+        copy_stop(c, STOP_CLEAN);
+        assert_int_equal(fs_unlink(sim_disk_fs(c->disk), copy_path(base, ".log")), 0);
+        copy_start(c);
+        assert_int_equal(log_end_offset(c->l), BATCHES);
+        assert_non_null(strchr(copy_read(c), '!'));
+
+        copy_repair(c, whole);
+        assert_string_equal(copy_read(c), ALL);
+        copy_destroy(c);
+    }
+    copy_destroy(whole);
+}
+
+/* A power cut leaves sectors unwritten. What follows them was never flushed, and must not outlive them. */
+static void a_torn_tail_is_cut_and_put_aside(void **state) {
+    static const uint8_t zeros[512];
+    struct copy *c = filled();
+    int64_t kept;
+    copy_stop(c, STOP_POWER_CUT);
+    copy_overwrite(c, 40, zeros, sizeof zeros, 512);
+    copy_start(c);
+
+    assert_string_equal(copy_read(c), "0-42");
+    assert_false(log_needs_repair(c->l));
+    assert_int_equal(copy_count_files(c, ".ottla-cut-", &kept), 1);
+    assert_int_equal(kept, 7 * BATCH_BYTES);
+    copy_destroy(c);
+}
+
+/* After a power cut the batches are the only source of the epochs. */
+static void an_epoch_that_stands_out_is_not_believed(void **state) {
+    struct copy *c = filled(), *whole = filled();
+    copy_stop(c, STOP_POWER_CUT);
+    flip(c, 45, 13, 2);
+    copy_start(c);
+    assert_int_equal(log_latest_epoch(c->l), 4);
+
+    copy_repair(c, whole);
+    assert_same_segment(c, whole, 40);
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
+/* ---- several copies ---- */
+
+static void copies_that_are_damaged_at_different_places_repair_each_other(void **state) {
+    struct copy *a = filled(), *b = filled();
+    copy_stop(a, STOP_KILL);
+    copy_stop(b, STOP_KILL);
+    flip(a, 10, 9, 0);
+    flip(a, 11, 100, 0);
+    flip(b, 11, 9, 0);
+    flip(b, 12, 100, 0);
+    copy_start(a);
+    copy_start(b);
+    assert_string_equal(copy_read(a), "0-9 !10 !11 12-49");
+
+    copy_repair(a, b);
+    copy_repair(b, a);
+    assert_string_equal(copy_read(a), all_but(11, false));
+    assert_string_equal(copy_read(b), all_but(11, false));
+    assert_string_equal(copy_losses(a), "11-11");
+    assert_string_equal(copy_losses(b), "11-11");
+    copy_destroy(a);
+    copy_destroy(b);
+}
+
+static void records_of_another_leader_are_no_copy(void **state) {
+    struct copy *c = filled(), *other = copy_create(SEGMENT);
+    copy_append(other, 3, BATCHES);
+    copy_stop(c, STOP_KILL);
+    flip(c, 30, 100, 0);
+    copy_start(c);
+    copy_read(c);
+
+    copy_repair(c, other);
+    assert_string_equal(copy_losses(c), "30-30");
+    copy_destroy(c);
+    copy_destroy(other);
+}
+
+/* ---- failed writes ---- */
+
+/* Linux forgets the error when the closed file leaves its cache. */
+static void a_write_that_failed_in_the_background_is_not_forgotten(void **state) {
+    struct copy *c = copy_create(1000);
+    copy_append(c, 3, 10);
+    assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+    copy_append(c, 3, 10);
+    assert_true(sim_disk_fail_writeback(c->disk, copy_path(0, ".log")));
+    log_lock(c->l);
+    log_close_idle(c->l, COPY_NOW);
+    log_unlock(c->l);
+
+    int err = append_record(c->l, c->codec, 3, COPY_NOW, VALUE_BYTES);
+    assert_true(err || log_flush(c->l, COPY_NOW));
+    assert_int_equal(log_flushed_offset(c->l), 10);
+    copy_destroy(c);
+}
+
+static void after_a_kill_failed_writes_are_not_trusted(void **state) {
+    struct copy *c = filled(), *whole = filled();
+    assert_true(sim_disk_fail_writeback(c->disk, copy_path(40, ".log")));
+    copy_stop(c, STOP_KILL);
+    copy_start(c);
+    assert_int_equal(logdir_clean_epoch(c->d), -1);
+    assert_true(log_is_incomplete(c->l));
+
+    copy_repair(c, whole); /* which syncs: the old error is not told again */
+    assert_string_equal(copy_read(c), ALL);
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
+/* ---- what is cut ---- */
+
+static void what_a_truncation_cuts_is_kept_for_two_weeks(void **state) {
+    const int64_t day = 86400000;
+    struct copy *c = filled();
+    int64_t kept;
+    log_lock(c->l);
+    log_put_aside(c->l, 35, COPY_NOW, "a test");
+    assert_int_equal(log_truncate_to(c->l, 35, COPY_NOW), 0);
+    log_unlock(c->l);
+
+    copy_stop(c, STOP_KILL);
+    copy_start(c);
+    logdir_tick(c->d, COPY_NOW + 13 * day, 0);
+    assert_int_equal(copy_count_files(c, ".ottla-cut-", &kept), 1);
+    assert_int_equal(kept, 15 * BATCH_BYTES);
+    logdir_tick(c->d, COPY_NOW + 15 * day, 0);
+    assert_int_equal(copy_count_files(c, ".ottla-cut-", &kept), 0);
+    copy_destroy(c);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_bit_is_repaired_from_another_copy),
+        cmocka_unit_test(without_another_copy_only_that_batch_is_lost),
+        cmocka_unit_test(a_damaged_epoch_costs_no_record),
+        cmocka_unit_test(a_log_with_a_damaged_tail_takes_no_records_until_it_is_repaired),
+        cmocka_unit_test(zeros_and_missing_bytes_are_damage),
+        cmocka_unit_test(a_removed_segment_is_fetched_again),
+        cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
+        cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
+        cmocka_unit_test(copies_that_are_damaged_at_different_places_repair_each_other),
+        cmocka_unit_test(records_of_another_leader_are_no_copy),
+        cmocka_unit_test(a_write_that_failed_in_the_background_is_not_forgotten),
+        cmocka_unit_test(after_a_kill_failed_writes_are_not_trusted),
+        cmocka_unit_test(what_a_truncation_cuts_is_kept_for_two_weeks),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
