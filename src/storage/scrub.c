@@ -121,23 +121,38 @@ static void save_state(struct scrub *s, int64_t now_ms) {
     s->saved_ms = now_ms;
 }
 
-struct scrub *scrub_open(struct logdir *d) {
-    struct scrub *s = xcalloc(1, sizeof *s);
-    char path[LOG_PATH], name[NAME];
+/* Leaves the status as it is if there is no such file, or it is damaged. */
+static void read_state(struct logdir *d, struct scrub_status *status, int64_t *base, char name[NAME]) {
+    char path[LOG_PATH];
     uint8_t *text;
     size_t n;
-    int64_t began, ended, base;
-    s->dir = d;
+    int64_t began, ended;
     snprintf(path, sizeof path, "%s/" STATE_FILE, d->path);
-    if (fs_read_all(d->fs, path, 2 * NAME, &text, &n)) return s;
+    if (fs_read_all(d->fs, path, 2 * NAME, &text, &n)) return;
     int fields =
-        sscanf((char *)text, "%18" SCNd64 " %18" SCNd64 " %18" SCNd64 " %255s", &began, &ended, &base, name);
+        sscanf((char *)text, "%18" SCNd64 " %18" SCNd64 " %18" SCNd64 " %255s", &began, &ended, base, name);
     free(text);
-    if (fields != 4) return s;
+    if (fields != 4) return;
 
-    s->status.began_ms = began;
-    s->status.ended_ms = ended;
-    s->status.running = strcmp(name, "-") != 0;
+    status->began_ms = began;
+    status->ended_ms = ended;
+    status->running = strcmp(name, "-") != 0;
+}
+
+int64_t scrub_last_ended_ms(struct logdir *d) {
+    struct scrub_status status = {0};
+    char name[NAME];
+    int64_t base;
+    if (!logdir_is_offline(d)) read_state(d, &status, &base, name);
+    return status.ended_ms;
+}
+
+struct scrub *scrub_open(struct logdir *d) {
+    struct scrub *s = xcalloc(1, sizeof *s);
+    char name[NAME];
+    int64_t base = 0;
+    s->dir = d;
+    read_state(d, &s->status, &base, name);
     if (!s->status.running) return s;
     list_logs(s);
     while (s->at < s->count && strcmp(s->logs[s->at].name, name) < 0) next_log(s);

@@ -180,6 +180,7 @@ static void add_directory(struct scrubber *s, struct logdir *dir) {
     d->timer.on_due = on_timer;
     d->all = s;
     d->dir = dir;
+    d->status.ended_ms = scrub_last_ended_ms(dir);
 
     int64_t first = s->interval_ms / 2 < FIRST_MS ? s->interval_ms / 2 : FIRST_MS;
     if (s->interval_ms) loop_timer_set(loop, &d->timer, clock_mono_ms() + first);
