@@ -26,7 +26,7 @@ names = [
 # ottla's own (src/wire/api.h)
 names += 'locate_key'
 names += ['describe_history', 'measure_lags']
-names += 'describe_causes'
+names += ['describe_causes', 'scrub_logs']
 shapes = ['group_describe', 'share_group_state'] # like= in schema/api: structs that several APIs share
 inputs = []
 headers = ['keys.h']

@@ -9,6 +9,7 @@ rare_src += files(
   'scrape_causes.c',
   'scrape_clients.c',
   'scrape_coordinators.c',
+  'scrape_damage.c',
   'scrape_groups.c',
   'scrape_journal.c',
   'scrape_node.c',

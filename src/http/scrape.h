@@ -101,6 +101,7 @@ bool scrape_replicas(struct scrape *s);
 bool scrape_following(struct scrape *s);
 bool scrape_logs(struct scrape *s);
 bool scrape_directories(struct scrape *s);
+bool scrape_damage(struct scrape *s);
 bool scrape_cluster(struct scrape *s);
 bool scrape_groups(struct scrape *s);
 bool scrape_coordinators(struct scrape *s);

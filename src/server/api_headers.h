@@ -58,6 +58,7 @@
 #include "api/renew_delegation_token.h"
 #include "api/sasl_authenticate.h"
 #include "api/sasl_handshake.h"
+#include "api/scrub_logs.h"
 #include "api/share_acknowledge.h"
 #include "api/share_fetch.h"
 #include "api/share_group_heartbeat.h"

@@ -88,6 +88,7 @@ API(LOCATE_KEY, locate_key, 0)
 API(DESCRIBE_CAUSES, describe_causes, 0)
 API(DESCRIBE_HISTORY, describe_history, API_EVERYWHERE)
 API(MEASURE_LAGS, measure_lags, 0)
+API(SCRUB_LOGS, scrub_logs, API_EVERYWHERE)
 
 API(ENVELOPE, envelope, API_ON_CONTROLLERS)
 CONTROLLER(FETCH, ask_quorum)

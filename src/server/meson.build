@@ -85,6 +85,7 @@ foreach api : [
     'renew_delegation_token',
     'sasl_authenticate',
     'sasl_handshake',
+    'scrub_logs',
   ]
   rare_src += files('handlers' / api + '.c')
 endforeach

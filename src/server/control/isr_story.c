@@ -35,7 +35,7 @@ static const struct {
     [FENCED] = {"fenced", "was fenced: its process ended, or it lost touch with the controller"},
     [RESTARTED] = {"restarted", "was started again, and may have lost records"},
     [UNREGISTERED] = {"unregistered", "was unregistered"},
-    [DISK_FAILED] = {"disk-failed", "has lost a log directory"},
+    [DISK_FAILED] = {"disk-failed", "has lost a log directory, or has stepped aside for a repair"},
     [UNCLEAN] = {"unclean-election", "was passed over by an unclean election"},
     [ELECTED] = {"in-sync", "was elected, because it has all committed records"},
     [FORCED] = {"in-sync", "won an unclean election, and may lack committed records"},

@@ -12,6 +12,7 @@ rare_src += files(
   'node_dirs.c',
   'parcel.c',
   'producer_ids.c',
+  'pure_controllers.c',
   'quorum.c',
   'registration.c',
   'roll_call.c',

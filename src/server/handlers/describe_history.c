@@ -7,29 +7,26 @@
  * among those that the sender may describe. It needs no right on the
  * cluster: without that, the answer has this list and CLUSTER_AUTHORIZATION_FAILED.
  *
- * Clients cannot reach nodes that are only controllers. So a broker lists them in `controllers`, and passes
- * on a request that names one in controllerId. The work is done on a worker, because it waits for the disk or
- * for that node. */
+ * controllerId names a node that is only a controller (server/control/pure_controllers.h). The work is done
+ * on a worker, because it waits for the disk or for that node. */
 #include "server/handlers/handlers.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/describe_history.h"
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
-#include "client/connection.h"
 #include "io/clock.h"
 #include "io/worker.h"
+#include "server/control/pure_controllers.h"
 #include "server/history/recorder.h"
 #include "server/history/series.h"
 #include "server/network/access.h"
-#include "server/network/network.h"
 #include "server/node.h"
 
-enum { POINTS_MAX = 2000, TOP_MAX = 100, CONTROLLER_MS = 1500, RESPONSE_MAX = 1 << 20 };
+enum { POINTS_MAX = 2000, TOP_MAX = 100 };
 #define TIME_MAX (INT64_C(1) << 50)
 
 struct describe {
@@ -141,46 +138,17 @@ static void read_history(struct describe *d) {
 
 /* ---- nodes that are only controllers ---- */
 
-static void list_controllers(struct describe *d) {
-    d->out.controllers = array(d, (size_t)image_controllers_n(d->image) + 1, sizeof *d->out.controllers);
-    for (int32_t i = 0; d->out.controllers && i < image_controllers_n(d->image); i++) {
-        int32_t id = image_controller_at(d->image, i)->id;
-        if (!image_broker(d->image, id) && id != d->request->node->id)
-            d->out.controllers[d->out.controllers_n++] = id;
-    }
-}
-
-static bool find_controller(const struct describe *d, struct client_address *at) {
-    const char *listener = config_listeners(d->request->node->config)->controller_name;
-    const struct controller_node *c = image_controller(d->image, d->in->controller_id);
-    for (int32_t i = 0; c && listener && i < c->endpoints_n; i++) {
-        if (strcmp(c->endpoints[i].listener, listener) != 0) continue;
-        snprintf(at->host, sizeof at->host, "%s", c->endpoints[i].host);
-        at->port = c->endpoints[i].port;
-        return true;
-    }
-    return false;
-}
-
 /* The controller sees the broker as the sender, so it is asked for nothing that has a name. */
 static void ask_controller_node(struct describe *d) {
     struct describe_history_request in = *d->in;
-    struct client_address at;
-    struct client_connection *c = xmalloc(sizeof *c);
-    int64_t deadline = clock_mono_ms() + CONTROLLER_MS;
     in.controller_id = -1;
     in.top = 0;
-    client_connection_init(c, "history", RESPONSE_MAX, d->request->node->network->to_controllers);
-    int err = find_controller(d, &at) ? client_connection_open(c, &at, deadline) : OE_NOTFOUND;
-    int version = err ? err : client_version(c, API_DESCRIBE_HISTORY, -1);
-    err = version < 0 ? version
-                      : client_exchange(c, API_DESCRIBE_HISTORY, (int16_t)version, &in, &d->out,
-                                        &d->request->arena, deadline);
-    client_connection_close(c);
-    free(c);
-    if (!err) return;
+
+    int16_t code = pure_controller_ask(d->request, d->image,
+                                       &(struct passed_request){d->in->controller_id, &in, &d->out});
+    if (!code) return;
     describe_history_response_init(&d->out);
-    d->out.error_code = err == OE_UNSUPPORTED ? KERR_UNSUPPORTED_VERSION : KERR_BROKER_NOT_AVAILABLE;
+    d->out.error_code = code;
 }
 
 /* ---- the request ---- */
@@ -229,7 +197,10 @@ static int16_t check(struct describe *d) {
     /* The second is the right of a broker that passes the request on. */
     bool may = access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)) ||
                access_allowed_quietly(r, ACL_CLUSTER_ACTION, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
-    if (may && in->controller_id < 0) list_controllers(d);
+    if (may && in->controller_id < 0) {
+        d->out.controllers = pure_controllers_list(r, d->image, &d->out.controllers_n);
+        d->no_memory |= !d->out.controllers;
+    }
     return may ? 0 : KERR_CLUSTER_AUTHORIZATION_FAILED;
 }
 
