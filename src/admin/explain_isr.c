@@ -1,7 +1,9 @@
 /* Explains topics and nodes: which replicas are out of their ISRs, and why. The metadata says which. The
- * cause is the newest event of that replica, or else what the metadata shows of its broker. */
+ * cause is damage to its log or its leader's, or else the newest event of that replica, or else what the
+ * metadata shows of its broker. */
 #include <stdio.h>
 
+#include "admin/damage.h"
 #include "admin/explain.h"
 #include "admin/words.h"
 #include "base/kerr.h"
@@ -11,7 +13,7 @@
 #define TOPIC struct metadata_response_metadata_response_topic
 #define PARTITION struct metadata_response_metadata_response_partition
 
-enum { NAMED = 5, NAMES_TEXT = 1400, ALL_BROKERS = -1 };
+enum { NAMED = 5, RANGES_NAMED = 10, NAMES_TEXT = 1400, ALL_BROKERS = -1 };
 
 static const struct {
     const char *cause, *text;
@@ -23,7 +25,9 @@ static const struct {
     {"fenced", "it was fenced, because its process ended or it lost touch with the controller"},
     {"restarted", "it was started again"},
     {"unregistered", "it was unregistered"},
-    {"disk-failed", "its log directory failed"},
+    {"disk-failed", "its log directory failed, or it stepped aside for a repair of its log"},
+    {"damaged", "its log is damaged, and waits for a repair"},
+    {"leader-damaged", "the leader's log is damaged, and nobody can fetch past that until it is repaired"},
     {"unclean-election", "an unclean election passed it over"},
     {"down", "it is not running, or has lost touch with the controller"},
 };
@@ -63,8 +67,23 @@ static void find_cause(const struct events *all, const struct metadata_response 
     r->cause = !up ? KSTR("down") : is_offline ? KSTR("disk-failed") : KSTR("unknown");
 }
 
+/* A replica that steps aside for a repair looks as if its directory had failed. False: damage is not the
+ * cause. */
+static bool blame_damage(const struct cluster_damage *damage, const struct metadata_response *m,
+                         const PARTITION *p, struct absent_replica *r) {
+    bool can_fetch = is_up(m, r->broker) && !contains(p->offline_replicas, p->offline_replicas_n, r->broker);
+    if (damage_unrepaired(damage, r->broker, r->topic, r->partition))
+        r->cause = KSTR("damaged");
+    else if (can_fetch && damage_unrepaired(damage, p->leader_id, r->topic, r->partition))
+        r->cause = KSTR("leader-damaged");
+    else
+        return false;
+    return true;
+}
+
 /* Counts them, and writes them if x->absent is set. */
-static void list_absent(struct explanation *x, const struct metadata_response *m, int32_t broker) {
+static void list_absent(struct explanation *x, const struct metadata_response *m,
+                        const struct cluster_damage *damage, int32_t broker) {
     x->absent_n = 0;
     for (const TOPIC *t = m->topics; t != m->topics + m->topics_n; t++)
         for (const PARTITION *p = t->partitions; p != t->partitions + t->partitions_n; p++)
@@ -74,7 +93,7 @@ static void list_absent(struct explanation *x, const struct metadata_response *m
                     continue;
                 struct absent_replica r = {
                     .topic = t->name, .partition = p->partition_index, .broker = id, .left_ms = -1};
-                if (x->absent) find_cause(&x->events, m, p, &r);
+                if (x->absent && !blame_damage(damage, m, p, &r)) find_cause(&x->events, m, p, &r);
                 if (x->absent) x->absent[x->absent_n] = r;
                 x->absent_n++;
             }
@@ -138,13 +157,57 @@ static void tell_leaderless(struct admin *a, struct explanation *x, const struct
                      "%s without a leader: %s", format_count(count, n, "partition"), names);
 }
 
+/* Of the brokers that have told their events: the others would only be waited for again. */
+static int ask_damage(struct admin *a, const struct explanation *x, const struct metadata_response *m,
+                      struct cluster_damage *damage) {
+    int32_t *ids = arena_calloc(&a->arena, (size_t)m->brokers_n + 1, sizeof *ids), n = 0;
+    if (!ids) return admin_fail(a, "too many brokers");
+    for (int32_t i = 0; x->events.offered && i < m->brokers_n; i++)
+        if (!contains(x->events.silent, x->events.silent_n, m->brokers[i].node_id))
+            ids[n++] = m->brokers[i].node_id;
+    return damage_ask(a, ids, n, false, damage);
+}
+
+static bool waits_for_leader(const struct explanation *x, const struct scrub_logs_response_range *range) {
+    for (const struct absent_replica *r = x->absent; r != x->absent + x->absent_n; r++)
+        if (kstr_is(r->cause, "leader-damaged") && r->partition == range->partition &&
+            kstr_equal(r->topic, range->topic))
+            return true;
+    return false;
+}
+
+/* The ranges of the topic; or those of the broker, and those at which it waits. */
+static void tell_damage(struct admin *a, struct explanation *x, const struct cluster_damage *damage,
+                        int32_t broker) {
+    int32_t told = 0;
+    for (const struct node_damage *node = damage->nodes; node != damage->nodes + damage->count; node++)
+        for (int32_t i = 0; i < node->answer.ranges_n && told <= RANGES_NAMED; i++) {
+            const struct scrub_logs_response_range *range = &node->answer.ranges[i];
+            bool belongs = broker == ALL_BROKERS ? kstr_is(range->topic, x->name)
+                                                 : node->id == broker || waits_for_leader(x, range);
+            if (!belongs) continue;
+            if (told++ < RANGES_NAMED)
+                explain_find(a, x, damage_severity(range), damage_next_step(a, range), "%s",
+                             damage_sentence(a, node, range));
+            else
+                explain_find(a, x, HEALTH_ERROR, "`ottla log scrub --status` lists them",
+                             "more records are damaged or lost");
+        }
+}
+
 static int tell_replicas(struct admin *a, struct explanation *x, const struct metadata_response *m,
                          int32_t broker) {
-    list_absent(x, m, broker);
+    struct cluster_damage damage = {0};
+    int status = ask_damage(a, x, m, &damage);
+    if (status) return status;
+
+    list_absent(x, m, &damage, broker);
     bool *told = arena_calloc(&a->arena, (size_t)x->absent_n + 1, sizeof *told);
     x->absent = arena_calloc(&a->arena, (size_t)x->absent_n + 1, sizeof *x->absent);
     if (!told || !x->absent) return admin_fail(a, "too many partitions");
-    list_absent(x, m, broker);
+    list_absent(x, m, &damage, broker);
+
+    tell_damage(a, x, &damage, broker);
     tell_leaderless(a, x, m, broker);
     for (int32_t i = 0; i < x->absent_n && x->findings_n < FINDINGS_MAX; i++)
         if (!told[i]) tell_alike(a, x, m, i, told);

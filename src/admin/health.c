@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "admin/configs.h"
+#include "admin/damage.h"
 #include "admin/moves.h"
 #include "admin/quorum.h"
 #include "admin/redundancy.h"
@@ -26,6 +27,7 @@ enum {
     LINE = 2000,
     PATIENCE_MS = 3000,
     PAUSE_MS = 500,
+    RANGES_NAMED = 10, /* of damaged records */
     WAITING = 8,
     WAITING_TEXT = 64,
     ENDS_SOON = 30, /* days */
@@ -38,6 +40,7 @@ struct broker {
     int32_t id;
     bool up;
     int32_t missing; /* partitions of which it has a replica that is not in sync */
+    bool answers;
 };
 
 /* The first few names of some partitions or topics, and how many there are. */
@@ -66,6 +69,8 @@ struct health {
     int32_t waiting_n;
     /* refusing: partitions that refuse writes; astray: those with a replica on an unknown broker */
     struct names refusing, astray;
+    struct names unrepaired; /* without a leader, and a replica waits for a repair */
+    struct cluster_damage damage;
     bool quorum; /* the quorum answers */
 };
 
@@ -151,6 +156,7 @@ static void check_directories(struct health *h) {
                 client_why(h->a->client));
             continue;
         }
+        h->brokers[i].answers = true;
         for (int32_t d = 0; d < r.results_n; d++) {
             const struct describe_log_dirs_response_describe_log_dirs_result *dir = &r.results[d];
             if (dir->error_code)
@@ -161,6 +167,48 @@ static void check_directories(struct health *h) {
                     h->brokers[i].id, dir->log_dir.len, dir->log_dir.s);
         }
     }
+}
+
+/* ---- damaged records ---- */
+
+/* A controller that does not answer is left to check_quorum, and so is the lack of the right to ask. */
+static int check_damage(struct health *h) {
+    int32_t *ids = arena_calloc(&h->a->arena, (size_t)h->brokers_n + 1, sizeof *ids), n = 0;
+    if (!ids) return admin_fail(h->a, "too many brokers");
+    for (int32_t i = 0; i < h->brokers_n; i++)
+        if (h->brokers[i].answers) ids[n++] = h->brokers[i].id;
+    int status = damage_ask(h->a, ids, n, true, &h->damage);
+
+    int64_t ranges = 0, unnamed = 0;
+    for (int32_t i = 0; i < h->damage.count; i++) {
+        const struct node_damage *node = &h->damage.nodes[i];
+        if (node->reply == DAMAGE_SILENT && node->via == node->id)
+            say(h, HEALTH_WARNING, "broker %d does not say whether its logs are damaged: %s", node->id,
+                node->why);
+
+        unnamed += node->answer.ranges_left_out;
+        for (int32_t k = 0; k < node->answer.ranges_n; k++) {
+            const struct scrub_logs_response_range *range = &node->answer.ranges[k];
+            if (ranges++ < RANGES_NAMED)
+                say(h, damage_severity(range), "%s; %s", damage_sentence(h->a, node, range),
+                    damage_next_step(h->a, range));
+            else
+                unnamed++;
+        }
+    }
+
+    char count[COUNT_TEXT];
+    if (unnamed > 0)
+        say(h, HEALTH_ERROR, "%s of damaged or lost records: ottla log scrub --status",
+            format_count(count, unnamed, "more range"));
+    return status;
+}
+
+static bool has_unrepaired(const struct health *h, struct kstr topic, int32_t partition,
+                           const int32_t *brokers, int32_t n) {
+    for (int32_t i = 0; i < n; i++)
+        if (damage_unrepaired(&h->damage, brokers[i], topic, partition)) return true;
+    return false;
 }
 
 /* ---- the quorum ---- */
@@ -222,6 +270,11 @@ static void add_waiting(struct health *h, struct kstr topic, const LEADERLESS *p
                 : p->eligible_leader_replicas_n > 0 ? p->eligible_leader_replicas_n
                                                     : p->last_known_elr_n,
             i = 0;
+    if (has_unrepaired(h, topic, p->partition_index, wanted, n)) {
+        names_add(&h->unrepaired, topic, p->partition_index);
+        return;
+    }
+
     bool up = n > 0;
     for (int32_t k = 0; k < n; k++) {
         const struct broker *b = broker_of(h, wanted[k]);
@@ -261,6 +314,10 @@ static void ask_leaderless(struct health *h, struct kstr topic) {
 
 static void say_leaderless(struct health *h) {
     char text[COUNT_TEXT];
+    if (h->unrepaired.n)
+        say(h, HEALTH_ERROR, "%s without a leader until damaged records are repaired or given up: %s",
+            format_count(text, h->unrepaired.n, "partition"), h->unrepaired.text);
+
     for (int32_t i = 0; i < h->waiting_n; i++) {
         const struct waiting *w = &h->waiting[i];
         format_count(text, w->names.n, "partition");
@@ -300,7 +357,12 @@ static void check_topic(struct health *h, const struct metadata_response_metadat
         for (int32_t k = 0; k < p->replica_nodes_n; k++) {
             struct broker *b = broker_of(h, p->replica_nodes[k]);
             astray |= !b;
-            if (b && !in(p->isr_nodes, p->isr_nodes_n, b->id)) b->missing++;
+            if (!b || in(p->isr_nodes, p->isr_nodes_n, b->id)) continue;
+
+            /* It is not behind for a reason of its own, and check_damage has named the cause. */
+            bool waits_for_repair =
+                b->up && has_unrepaired(h, t->name, p->partition_index, (int32_t[]){b->id, p->leader_id}, 2);
+            b->missing += !waits_for_repair;
         }
         if (astray) names_add(&h->astray, t->name, p->partition_index);
         if (p->leader_id < 0 || p->isr_nodes_n >= p->replica_nodes_n) continue;
@@ -414,6 +476,8 @@ int health_look(struct admin *a, struct health_watch *watch, health_say *tell, v
     if (status) return status;
     check_quorum(&h);
     check_directories(&h);
+    status = check_damage(&h);
+    if (status) return status;
     check_certificates(&h);
     check_partitions(&h);
     check_redundancy(&h);

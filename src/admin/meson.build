@@ -1,5 +1,5 @@
-tools_src += files('admin.c', 'configs.c', 'fetch.c', 'groups.c', 'groups_streams.c', 'health.c', 'moves.c', 'offsets.c', 'quorum.c',
-  'redundancy.c', 'reset.c', 'stalled.c', 'users.c', 'words.c')
+tools_src += files('admin.c', 'configs.c', 'damage.c', 'fetch.c', 'groups.c', 'groups_streams.c', 'health.c', 'moves.c', 'offsets.c',
+  'quorum.c', 'redundancy.c', 'reset.c', 'stalled.c', 'users.c', 'words.c')
 tools_src += files('acl_answer.c', 'acls.c', 'brokers.c', 'moves_begin.c', 'moves_plan.c', 'moves_progress.c', 'spread.c')
 tools_src += files('retention.c', 'units.c')
 tools_src += files('filter.c', 'locate.c', 'search.c', 'where.c')

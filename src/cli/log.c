@@ -1,4 +1,4 @@
-/* ottla log dump|verify: the tables. */
+/* ottla log dump|verify|scrub: the tables. */
 #include "cli/log.h"
 
 static const struct cli_option dump_options[] = {
@@ -31,6 +31,25 @@ static const struct cli_example verify_examples[] = {
     {"ottla log verify --json data | jq .problems", "as JSON"},
     {0},
 };
+static const struct cli_option scrub_options[] = {
+    {0, "node", "ID", "only this broker or controller"},
+    {0, "status", NULL, "start nothing: show the last pass, and what is damaged or lost"},
+    {0, "no-wait", NULL, "start the pass, but do not wait for its end"},
+    {0},
+};
+static const struct cli_example scrub_examples[] = {
+    {"ottla log scrub", "read all logs of all nodes now"},
+    {"ottla log scrub --node 2 --no-wait", "after errors of that node's disk"},
+    {"ottla log scrub --status", "what is known to be damaged or lost"},
+    {0},
+};
+static const char scrub_details[] = "Running nodes read all their logs from the disk, and repair damage from "
+                                    "other replicas. Each directory is\n"
+                                    "read at ottla.scrub.max.bytes.per.second, and the pass goes on if this "
+                                    "command is stopped. It needs Alter\n"
+                                    "on the cluster; --status needs Describe. It exits with 1 if a node or a "
+                                    "directory is left out, or if any\n"
+                                    "records remain damaged or lost.";
 static const char dump_details[] =
     "FILE may be .log, .checkpoint, .index, .timeindex, .txnindex, .snapshot, a checkpoint file, "
     "meta.properties,\n"
@@ -46,6 +65,8 @@ static const struct cli_command commands[] = {
      dump_examples, dump_details, CLI_JSON, HINT_FILE, 1, -1},
     {"verify", "PATH...", "check files, partitions or log directories", log_verify, NULL, verify_options,
      verify_examples, verify_details, CLI_JSON, HINT_FILE, 1, -1},
+    {"scrub", NULL, "have running nodes check and repair their logs now", log_scrub, NULL, scrub_options,
+     scrub_examples, scrub_details, CLI_CLIENT | CLI_JSON},
     {0},
 };
 const struct cli_command cli_log_command = {"log", .summary = "read and check the files of a log directory",

@@ -37,6 +37,7 @@ tools_src += files(
   'log_decode.c',
   'log_dump.c',
   'log_files.c',
+  'log_scrub.c',
   'log_verify.c',
   'moves.c',
   'moves_watch.c',
