@@ -5,12 +5,14 @@
 
 #include <stdlib.h>
 
+#include "admin/damage.h"
 #include "api/fetch.h"
 #include "base/err.h"
 #include "base/kerr.h"
 #include "record/control.h"
+#include "record/hole.h"
 
-enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20 };
+enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20, REPAIR_MS = 2000 };
 
 typedef struct fetch_response_aborted_transaction aborted;
 
@@ -75,7 +77,7 @@ void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partiti
     int32_t aborted_n = p->aborted_transactions_n > 0 ? p->aborted_transactions_n : 0;
     if (aborted_n) qsort(p->aborted_transactions, (size_t)aborted_n, sizeof(aborted), by_first_offset);
     f->next = f->from;
-    f->unreadable = false;
+    f->unreadable = f->withheld = false;
 
     for (int64_t at = 0, n; at < p->records.len && f->next < f->to && !f->unreadable; at += n) {
         const uint8_t *batch = p->records.p + at;
@@ -94,12 +96,14 @@ void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partiti
         if (!is_aborted(p->aborted_transactions, aborted_n, batch) && !is_control &&
             !read_batch(f, c, batch, (size_t)n))
             note_damage(f, batch_base_offset(batch));
+        if (batch_is_hole(batch) && !f->passes_holes && batch_base_offset(batch) < f->to)
+            note_damage(f, batch_base_offset(batch));
         f->next = batch_last_offset(batch) + 1;
     }
     if (c) codec_destroy(c);
 }
 
-int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
+static int16_t fetch_once(struct admin *a, struct admin_fetch *f, int wait_ms) {
     struct fetch_request_fetch_partition partition;
     struct fetch_request_fetch_topic topic;
     struct fetch_request request;
@@ -119,7 +123,7 @@ int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
     request.topics = &topic;
     topic.partitions_n = request.topics_n = 1;
     request.min_bytes = 1;
-    request.max_wait_ms = f->wait_ms;
+    request.max_wait_ms = wait_ms;
     request.isolation_level = 1;
     f->next = f->from;
     arena_init(&memory, MEMORY_MAX);
@@ -149,4 +153,31 @@ int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
     }
     arena_free(&memory);
     return code;
+}
+
+/* Has the answer no records, although the partition has some there? */
+static bool is_empty_too_early(const struct admin_fetch *f) {
+    return !f->received && !f->throttled && f->from < f->to && f->from < f->last_stable;
+}
+
+static bool leader_repairs(const struct admin *a, int32_t leader) {
+    struct admin brief = *a;
+    struct node_damage node = {.id = leader, .via = leader};
+    arena_init(&brief.arena, MEMORY_MAX);
+    damage_ask_node(&brief, &node, false);
+    arena_free(&brief.arena);
+    return node.reply != DAMAGE_NOT_OFFERED;
+}
+
+/* ottla lets a consumer wait at a damaged batch, which must not pass for the end of the log. From Apache
+ * Kafka the same answer means that compaction has left no batch there. */
+int16_t admin_fetch(struct admin *a, struct admin_fetch *f) {
+    int16_t code = fetch_once(a, f, f->wait_ms);
+    if (code || !is_empty_too_early(f) || !leader_repairs(a, f->leader)) return code;
+
+    code = fetch_once(a, f, a->timeout_ms / 2 < REPAIR_MS ? a->timeout_ms / 2 : REPAIR_MS);
+    if (code || !is_empty_too_early(f)) return code;
+    note_damage(f, f->from);
+    f->withheld = true;
+    return 0;
 }

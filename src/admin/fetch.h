@@ -20,6 +20,8 @@ struct admin_fetch {
     /* Unless the id is zero, a broker refuses if it has another topic of that name, or another epoch. */
     struct uuid topic_id;
     int32_t leader_epoch;
+    /* In silence, as consumers do. Otherwise lost records (record/hole.h) count as damage. */
+    bool passes_holes;
     /* the result */
     int64_t next;     /* where to go on */
     int32_t received; /* bytes */
@@ -27,11 +29,14 @@ struct admin_fetch {
      * be read. */
     bool unreadable;
     int64_t damaged_offset; /* where that batch begins, or as near before it as is known */
-    bool throttled;         /* by a quota: an answer without records does not mean that there are none */
+    /* Of unreadable: the node sends nothing there until it has repaired the batch, and `next` is `from`. */
+    bool withheld;
+    bool throttled; /* by a quota: an answer without records does not mean that there are none */
     int64_t log_start, last_stable; /* offsets of the partition */
 };
 
-/* One request. 0, or Kafka's error code; a node that does not answer is KERR_NETWORK_EXCEPTION. */
+/* One Fetch, or two if the records wait for a repair. 0, or Kafka's error code; a node that does not answer
+ * is KERR_NETWORK_EXCEPTION. */
 int16_t admin_fetch(struct admin *a, struct admin_fetch *f);
 /* For callers that fetch by themselves: reads a partition's answer, and sets `next` and the damage. `each`
  * may lower `to`; `next` may then lie beyond it. */

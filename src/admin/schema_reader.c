@@ -98,6 +98,10 @@ int16_t schema_fetch(struct schema_client *c, const struct schema_place *p, stru
     f->leader = p->leader;
     f->leader_epoch = p->leader_epoch;
     int16_t code = admin_fetch(&c->admin, f);
+    if (!code && f->withheld)
+        return schema_fail(c, KERR_KAFKA_STORAGE_ERROR, ADMIN_DAMAGED ", and waits for a repair",
+                           SCHEMAS_TOPIC, 0, (long long)f->damaged_offset);
+
     bool is_held_back = !code && f->next == f->from && f->from < f->last_stable && f->throttled;
     return schema_refused(c, is_held_back ? KERR_THROTTLING_QUOTA_EXCEEDED : code);
 }

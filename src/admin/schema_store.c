@@ -367,10 +367,12 @@ static int16_t step(struct attempt *t, bool *is_done) {
     if ((*is_done = !decide(t))) return 0;
     if (!t->view.place.exists) return schema_writer_create_topic(&s->writer);
     if (t->view.place.is_damaged)
-        return schema_fail(&s->writer, KERR_INVALID_RECORD,
-                           ADMIN_DAMAGED " and cannot be read, so a change might give its id again; make an "
-                                         "intact replica the leader, and restart `ottla web`",
-                           SCHEMAS_TOPIC, 0, (long long)t->view.place.damaged_offset);
+        return schema_fail(
+            &s->writer, KERR_INVALID_RECORD,
+            ADMIN_DAMAGED
+            " and cannot be read, so a change might give its id again; make an "
+            "intact replica the leader, or restore the topic if there is none, and restart `ottla web`",
+            SCHEMAS_TOPIC, 0, (long long)t->view.place.damaged_offset);
     int16_t code = check_topic(s);
     if (code) return code;
     if (t->view.place.sequence < 0 || t->losses >= LOSSES) return announce(t);

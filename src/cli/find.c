@@ -162,8 +162,9 @@ static int conclude(const struct cli *c, struct search *s, enum search_state sta
         status = cli_fail("%s:%d was not searched: its leader does not answer (ottla cluster health)",
                           c->args[0], p);
     if (r.unreadable)
-        status = cli_fail(ADMIN_DAMAGED "; what cannot be read was left out (ottla log verify)", c->args[0],
-                          r.damaged_partition, (long long)r.damaged_offset);
+        status = cli_fail(ADMIN_DAMAGED
+                          "; what cannot be read was left out (ottla cluster health, ottla log verify)",
+                          c->args[0], r.damaged_partition, (long long)r.damaged_offset);
     if (r.not_offered) cli_fail("the broker has no key index, so the topic was scanned");
     struct search_losses l;
     bool only_key = state == SEARCH_ALL && search_losses(s, &l);

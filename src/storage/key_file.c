@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "record/hole.h"
 #include "record/key_hash.h"
 #include "record/record.h"
 #include "storage/log_internal.h"
@@ -110,7 +111,8 @@ int key_draft_read(struct key_draft *d, struct file *data, uint32_t limit, struc
     scan_start(&c, data, d->base, d->span.to, limit, true);
     while (!key_draft_is_full(d) && (more = scan_next(&c, &b, &size, &at)) > 0)
         end_batch(d, b, size,
-                  d->plain >= DRAFT_PLAIN || batch_check(b, size) || hash_keys(d, b, size, codec));
+                  d->plain >= DRAFT_PLAIN || batch_check(b, size) || batch_is_hole(b) ||
+                      hash_keys(d, b, size, codec));
     scan_end(&c);
     return more < 0 ? more : 0;
 }

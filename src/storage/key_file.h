@@ -43,7 +43,7 @@ enum {
 struct key_block {
     uint32_t end_offset; /* relative to the segment's base */
     uint32_t end;        /* position */
-    bool opaque;         /* a batch of it could not be read: any key may be in it */
+    bool opaque;         /* a batch of it could not be read, or is lost: any key may be in it */
 };
 
 /* The batches that a piece covers. */

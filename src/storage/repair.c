@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "record/control.h"
+#include "record/hole.h"
 #include "storage/damage_internal.h"
 #include "storage/key_internal.h"
 #include "storage/logdir_internal.h"
@@ -81,11 +82,6 @@ static size_t whole_batch(const uint8_t *b, size_t n) {
     return whole && batch_base_offset(b) >= 0 && batch_base_offset(b) < INT64_MAX / 2 ? (size_t)size : 0;
 }
 
-static bool stands_for_a_hole(const uint8_t *b) {
-    return batch_magic(b) == 2 && !batch_count(b) && batch_producer_id(b) == NO_PRODUCER_ID &&
-           batch_max_timestamp(b) == NO_TIMESTAMP;
-}
-
 /* Is this whole batch a copy of the log's own, somewhere in the range? */
 static enum repair_verdict judge_batch(const struct repair *r, const uint8_t *b, int64_t high_watermark) {
     int64_t first = batch_base_offset(b), last = batch_last_offset(b);
@@ -95,7 +91,7 @@ static enum repair_verdict judge_batch(const struct repair *r, const uint8_t *b,
     if (own < 0 && (last >= high_watermark || last >= r->high_watermark)) return REPAIR_OTHER_HISTORY;
     if (own >= 0 && its != own) return its > own ? REPAIR_OTHER_HISTORY : REPAIR_USELESS;
     bool inside = first >= r->range.from && last >= first && last < r->range.to;
-    return inside && !stands_for_a_hole(b) ? REPAIR_USEFUL : REPAIR_USELESS;
+    return inside && !batch_is_hole(b) ? REPAIR_USEFUL : REPAIR_USELESS;
 }
 
 /* gaps: offsets that the batches leave out have been compacted away. */

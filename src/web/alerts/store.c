@@ -87,6 +87,7 @@ static int16_t fetch_all(struct store *s, struct admin_fetch *f) {
     for (int64_t end = INT64_MAX; f->from < end; f->from = f->next) {
         int16_t code = admin_fetch(s->admin, f);
         if (code || to->is_full) return code ? code : KERR_MESSAGE_TOO_LARGE;
+        if (f->withheld) return KERR_KAFKA_STORAGE_ERROR;
         if (f->unreadable)
             LOG_LIMITED(LOG_ERROR, "alerts", ADMIN_DAMAGED ", and is left out", ALERTS_TOPIC, 0,
                         (long long)f->damaged_offset);

@@ -130,7 +130,8 @@ static bool read_partition(struct poll *p, struct position *at,
         return false;
     }
     p->position = at;
-    p->fetch = (struct admin_fetch){.from = at->taken, .to = INT64_MAX, .each = add_record, .ctx = p};
+    p->fetch = (struct admin_fetch){
+        .from = at->taken, .to = INT64_MAX, .each = add_record, .ctx = p, .passes_holes = true};
     admin_fetch_read(&p->fetch, data);
     int64_t next = p->fetch.next < p->fetch.to ? p->fetch.next : p->fetch.to;
     if (p->fetch.unreadable && !p->is_full) {
