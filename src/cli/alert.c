@@ -267,8 +267,8 @@ static int alert_unsilence(struct cli *c) {
 }
 
 static int alert_silences(struct cli *c) {
-    static const char *const headings[] = {"RULE",  "NODE",  "DIRECTORY", "TOPIC",
-                                           "GROUP", "UNTIL", "BY",        "REASON"};
+    static const char *const headings[] = {"RULE",      "NODE",    "DIRECTORY", "TOPIC", "GROUP",
+                                           "PARTITION", "OFFSETS", "UNTIL",     "BY",    "REASON"};
     struct session s;
     struct board b = {&s.admin, .is_own = true};
     struct table t;
@@ -306,7 +306,9 @@ static int alert_silences(struct cli *c) {
     {0, "node", "ID", "only alerts about this node"}, \
     {0, "directory", "PATH", "only alerts about this log directory"}, \
     {0, "topic", "TOPIC", "only alerts about this topic; a final * makes it a prefix", NULL, HINT_TOPIC}, \
-    {0, "group", "GROUP", "only alerts about this group; likewise", NULL, HINT_GROUP}
+    {0, "group", "GROUP", "only alerts about this group; likewise", NULL, HINT_GROUP}, \
+    {0, "partition", "N", "only alerts about damage in this partition"}, \
+    {0, "offsets", "FIRST-LAST", "only alerts about damage at exactly these offsets"}
 /* clang-format on */
 
 static const struct cli_option silence_options[] = {

@@ -36,12 +36,22 @@ static bool is_overflow(int rule, const struct subject *s) {
     return !labels_of_subject(s) && labels_of_pattern(alert_rules[rule].brief);
 }
 
+static bool is_offset_range(const char *text) {
+    const char *dash = strchr(text, '-');
+    int64_t first, last;
+    return dash && !number_parse((struct kstr){text, (int32_t)(dash - text)}, 0, INT64_MAX, &first) &&
+           !number_parse(kstr_of(dash + 1), first, INT64_MAX, &last);
+}
+
 bool advice_fits(int rule, const struct subject *s) {
     static const char legal[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
     const char *node = s->labels[LABEL_NODE], *topic = s->labels[LABEL_TOPIC];
+    const char *partition = s->labels[LABEL_PARTITION], *offsets = s->labels[LABEL_OFFSETS];
     int64_t id;
 
     if (node && number_parse(kstr_of(node), 0, INT32_MAX, &id)) return false;
+    if (partition && number_parse(kstr_of(partition), 0, INT32_MAX, &id)) return false;
+    if (offsets && !is_offset_range(offsets)) return false;
     if (topic && (topic[strspn(topic, legal)] || strlen(topic) > TOPIC_MAX)) return false;
     return is_overflow(rule, s) || labels_of_subject(s) == labels_of_pattern(alert_rules[rule].brief);
 }

@@ -6,8 +6,8 @@
 #include "base/arena.h"
 #include "web/alerts/alert.h"
 
-/* Could the rule have found this subject? It has exactly the rule's labels, or none; a node is a number, and
- * a topic has a legal name. */
+/* Could the rule have found this subject? It has exactly the rule's labels, or none; nodes, partitions and
+ * offsets are numbers, and a topic has a legal name. */
 bool advice_fits(int rule, const struct subject *s);
 /* The rule's command for the subject, with each label as one word of a shell. In the arena, or constant. */
 const char *advice_command(struct arena *a, int rule, const struct subject *s);

@@ -11,7 +11,7 @@
 #include "web/alerts/rules.h"
 
 const char *const severity_names[] = {"critical", "warning", "info"};
-const char *const label_names[] = {"node", "directory", "topic", "group"};
+const char *const label_names[] = {"node", "directory", "topic", "group", "partition", "offsets"};
 
 int alert_name_index(const char *const *names, int n, const char *name) {
     for (int i = 0; name && i < n; i++)

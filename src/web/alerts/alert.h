@@ -9,7 +9,15 @@ struct json_t; /* of jansson */
 enum severity { SEVERITY_CRITICAL, SEVERITY_WARNING, SEVERITY_INFO, SEVERITIES };
 extern const char *const severity_names[]; /* "critical", "warning", "info" */
 
-enum label { LABEL_NODE, LABEL_DIRECTORY, LABEL_TOPIC, LABEL_GROUP, LABELS };
+enum label {
+    LABEL_NODE,
+    LABEL_DIRECTORY,
+    LABEL_TOPIC,
+    LABEL_GROUP,
+    LABEL_PARTITION,
+    LABEL_OFFSETS, /* the first and the last: "10-19" */
+    LABELS
+};
 extern const char *const label_names[]; /* "node", … */
 
 enum { ALERT_ID = 17, LABEL_MAX = 1000, ALERT_TEXT_MAX = 2000 };

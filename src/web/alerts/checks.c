@@ -324,6 +324,37 @@ void check_directory_failed(struct look *l) { each_directory(l, judge_failure); 
 void check_disk_low(struct look *l) { each_directory(l, judge_room); }
 void check_disk_filling(struct look *l) { each_directory(l, judge_trend); }
 
+/* ---- damaged records: one alert for each range, so that its labels name the offsets ---- */
+
+static void find_ranges(struct look *l, bool lost, const char *cause) {
+    for (int i = 0; i < l->survey->brokers_n; i++)
+        if (!l->survey->brokers[i].has_told_damage) blind_to_node(l, l->survey->brokers[i].id);
+
+    for (int i = 0; i < l->survey->damage_n; i++) {
+        const struct seen_damage *d = &l->survey->damage[i];
+        if (d->lost != lost) continue;
+
+        struct subject s = of_node(l, d->node);
+        s.labels[LABEL_TOPIC] = d->topic;
+        s.labels[LABEL_PARTITION] = look_text(l, "%d", d->partition);
+        s.labels[LABEL_OFFSETS] = look_text(l, "%lld-%lld", (long long)d->first, (long long)d->last);
+        look_found(l, &s,
+                   look_text(l, "offsets %s of %s:%d are %s on broker %d", s.labels[LABEL_OFFSETS], d->topic,
+                             d->partition, lost ? "lost" : "damaged", d->node),
+                   cause, NULL);
+    }
+}
+
+void check_damaged(struct look *l) {
+    find_ranges(l, false,
+                "the repair waits for another replica, which may have a whole copy but does not give it");
+}
+
+void check_lost(struct look *l) {
+    find_ranges(l, true,
+                "they were damaged on the disk, and no replica had a whole copy; consumers pass them");
+}
+
 /* ---- groups ---- */
 
 /* A group without members raises no alert, but it does not resolve one by losing its last member. */

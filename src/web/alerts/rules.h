@@ -5,7 +5,7 @@
 
 #include "web/alerts/alert.h"
 
-enum { RULES = 19, SETTING_TEXT = 24 };
+enum { RULES = 21, SETTING_TEXT = 24 };
 
 enum rule_source { FROM_PULSE, FROM_SURVEY };
 

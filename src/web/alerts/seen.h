@@ -41,7 +41,7 @@ struct pulse {
 struct seen_broker {
     int32_t id;
     bool up;
-    bool has_told_directories;
+    bool has_told_directories, has_told_damage;
     int32_t behind;    /* it is not in their ISR, and is not being added to them */
     int32_t dropped;   /* it has left their ISR since the last survey, although it is up */
     int32_t preferred; /* it is their first replica, */
@@ -92,6 +92,15 @@ struct seen_invalid {
     bool dead_letters; /* else they were rejected */
 };
 
+/* Records of one replica that are damaged. */
+struct seen_damage {
+    int32_t node;
+    const char *topic;
+    int32_t partition;
+    int64_t first, last; /* offsets */
+    bool lost;           /* else they wait for a repair */
+};
+
 struct survey {
     struct seen_broker *brokers;
     struct seen_directory *directories;
@@ -101,6 +110,8 @@ struct survey {
     bool has_all_groups; /* false: a coordinator has not answered */
     struct seen_invalid *invalid;
     int invalid_n;
+    struct seen_damage *damage;
+    int damage_n;
 };
 
 #endif

@@ -11,12 +11,14 @@
 #include "api/describe_causes.h"
 #include "api/describe_log_dirs.h"
 #include "api/offset_for_leader_epoch.h"
+#include "api/scrub_logs.h"
 #include "base/kerr.h"
 #include "base/mem.h"
 #include "base/own_topics.h"
 #include "io/clock.h"
 #include "web/alerts/alert.h"
 #include "web/alerts/store.h"
+#include "wire/damage_state.h"
 #include "wire/event.h"
 
 enum { PATIENCE_MS = 2000, REPLICAS_MAX = 32 /* the bits of in_sync */, IDS_TEXT = 80 };
@@ -358,6 +360,35 @@ static void see_directories(struct taking *w, struct seen_broker *b) {
     }
 }
 
+/* Apache Kafka does not tell. */
+static void see_damage(struct taking *w, struct seen_broker *b) {
+    struct survey *out = w->out;
+    struct scrub_logs_request q;
+    struct scrub_logs_response r;
+    scrub_logs_request_init(&q);
+    if (!b->up || !survey_ask(w->s, w->a, b->id, API_SCRUB_LOGS, 0, &q, &r) || r.error_code) return;
+
+    struct seen_damage *all =
+        arena_calloc(&w->a->arena, (size_t)out->damage_n + (size_t)r.ranges_n + 1, sizeof *all);
+    if (!all) return;
+    if (out->damage_n) memcpy(all, out->damage, sizeof *all * (size_t)out->damage_n);
+    out->damage = all;
+
+    b->has_told_damage = !r.ranges_left_out;
+    for (int32_t i = 0; i < r.ranges_n; i++) {
+        const struct scrub_logs_response_range *range = &r.ranges[i];
+        if (range->state == DAMAGE_UNKNOWN) b->has_told_damage = false;
+        if (range->from_offset >= range->to_offset || range->topic.len <= 0 || range->topic.len > LABEL_MAX)
+            continue;
+        all[out->damage_n++] = (struct seen_damage){.node = b->id,
+                                                    .topic = admin_cstr(w->a, range->topic),
+                                                    .partition = range->partition,
+                                                    .first = range->from_offset,
+                                                    .last = range->to_offset - 1,
+                                                    .lost = range->state == DAMAGE_LOST};
+    }
+}
+
 /* ---- invalid records ---- */
 
 /* From the broker's journal; Apache Kafka has none. */
@@ -418,6 +449,7 @@ int survey_take(struct surveyor *s, struct admin *a, const struct seen_node *nod
     see_policy(&w);
     excuse_moves(&w);
     for (int i = 0; i < out->brokers_n; i++) see_directories(&w, &out->brokers[i]);
+    for (int i = 0; i < out->brokers_n; i++) see_damage(&w, &out->brokers[i]);
     for (int i = 0; i < out->brokers_n; i++) see_invalid(&w, &out->brokers[i]);
     if (groups->any) survey_groups(s, a, groups, out);
     return 0;

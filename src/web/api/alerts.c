@@ -59,7 +59,8 @@ void api_silence(struct web_request *q) {
         !web_member_text(q, body, "duration", &duration) || !web_member_text(q, body, "reason", &reason))
         return;
     const char *wrong = !subject_read(&s.subject, json_object_get(body, "labels"))
-                            ? "labels must be an object with a node, directory, topic or group, each a name"
+                            ? "labels must be an object with a node, directory, topic, group, partition or "
+                              "offsets, each a text"
                         : reason.len > ALERT_TEXT_MAX
                             ? "the reason is too long"
                             : silence_prepare(&s, rule.s, duration.s, clock_wall_ms());

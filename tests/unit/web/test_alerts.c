@@ -479,11 +479,13 @@ static void test_no_text_comes_from_the_topic(void **state) {
     forge_note("NodeDown", (struct subject){.labels[LABEL_NODE] = "7; forged"});
     forge_note("NodeDown", (struct subject){.labels = {[LABEL_NODE] = "7", [LABEL_GROUP] = "forged"}});
     forge_note("UnderMinIsr", (struct subject){.labels[LABEL_TOPIC] = "run forged"});
+    forge_note("RecordsLost", (struct subject){{"7", NULL, "t", NULL, "forged", "10-19"}});
+    forge_note("RecordsLost", (struct subject){{"7", NULL, "t", NULL, "0", "10-19 forged"}});
     AFTER(MINUTE, "+NodeDown -NodeDown ");
 }
 
 static void test_every_rule_has_advice(void **state) {
-    static const char *const values[LABELS] = {"1", "/my data", "orders", "it's $(mine)"};
+    static const char *const values[LABELS] = {"1", "/my data", "orders", "it's $(mine)", "3", "10-19"};
     for (int rule = 0; rule < RULES; rule++) {
         struct subject s = {0};
         for (int i = 0; i < LABELS; i++)
