@@ -75,7 +75,8 @@ static ssize_t filter_write(void *cookie, const char *bytes, size_t n) {
 
 /* buffering: as for setvbuf. The stream lives as long as the process, and exit() flushes it. */
 static FILE *filter_open(FILE *original, int buffering) {
-    struct filter *filter = xcalloc(1, sizeof *filter);
+    static struct filter filters[2]; /* they last as long as the process */
+    struct filter *filter = &filters[original == stderr];
     *filter = (struct filter){.fd = fileno(original), .is_buffered = buffering != _IONBF};
 
     FILE *stream = fopencookie(filter, "w", (cookie_io_functions_t){.write = filter_write});

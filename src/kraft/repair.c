@@ -1,5 +1,5 @@
-/* Damage to the metadata log (R-93, R-94). No record of it may be passed over, and none has to be fetched for a
- * repair: a running node has the image, and a starting one follows the leader.
+/* Damage to the metadata log (R-93, R-94). No record of it may be passed over, and none has to be fetched for
+ * a repair: a running node has the image, and a starting one follows the leader.
  *
  *   when        | the damage lies                     | done
  *   ------------+-------------------------------------+-------------------------------------------------------

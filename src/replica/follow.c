@@ -327,8 +327,8 @@ void follow_take(struct follow *f, const struct fetch_response_partition_data *r
 
 /* ---- R-223 ---- */
 
-/* With the log's lock held. No checksum covers a batch's leader epoch, and after a power cut nothing else tells
- * the last batch's. Returns where that batch begins, if no leader can have written it; otherwise -1. */
+/* With the log's lock held. No checksum covers a batch's leader epoch, and after a power cut nothing else
+ * tells the last batch's. Returns where that batch begins, if no leader can have written it; otherwise -1. */
 static int64_t find_impossible_batch(const struct follow *f, int64_t now_ms) {
     struct log *log = f->replica->log;
     struct log_slice last;

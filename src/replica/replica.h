@@ -138,7 +138,8 @@ int replica_open_for_end(struct replica *p, int64_t now_ms);
  * repaired first are not there yet: the slice is empty, and waiters are woken when that is done. */
 int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
                  struct arena *aborted_to, struct log_slice *s);
-/* Records that are not committed are about to be given up: whatever waits for a commit is told OE_NOT_LEADER. */
+/* Records that are not committed are about to be given up: whatever waits for a commit is told
+ * OE_NOT_LEADER. */
 void replica_fail_commits(struct replica *p);
 /* Some of its log has been repaired: it takes up its role, if it can now, and readers look again. */
 void replica_repaired(struct replica *p, int64_t now_ms);

@@ -20,7 +20,8 @@ enum { PATH = 160, OFFSET_BYTES = 8, ZEROS_MOST = 4096 };
 
 /* ---- choosing a batch ---- */
 
-/* Chooses one of a log's committed batches, each with the same chance; or the last one, which a start reads. */
+/* Chooses one of a log's committed batches, each with the same chance; or the last one, which a start
+ * reads. */
 struct choice {
     struct member *m;
     struct random *random;
@@ -60,8 +61,8 @@ static void look_at_file(void *to, const char *name, bool is_dir) {
     }
 }
 
-/* Topics other than the first may have only two replicas, of which a power cut must not take the other. Voters that
- * come and go may be as few. */
+/* Topics other than the first may have only two replicas, of which a power cut must not take the other.
+ * Voters that come and go may be as few. */
 static void choose_log(struct choice *c) {
     const struct cluster *cluster = c->m->cluster;
     struct damage_spot *s = &c->spot;
@@ -156,7 +157,8 @@ bool damage_bytes(struct member *m, struct random *r) {
     return true;
 }
 
-/* Only a file that has nothing but committed records. The last of them are the ones that are not on the disk. */
+/* Only a file that has nothing but committed records. The last of them are the ones that are not on the
+ * disk. */
 bool damage_writeback(struct member *m, struct random *r) {
     struct choice c = {.m = m, .random = r, .last = true};
     size_t n;

@@ -1,13 +1,13 @@
-/* Damages replicas: flips bits, zeroes blocks, and lets background writes fail, in running nodes and in those that
- * were killed or stopped. The promise: a record is lost only if every copy of it was damaged. Only committed
- * batches are damaged, and each on one node at most, so every other promise (history.h, watch.h) must still hold.
- * And:
+/* Damages replicas: flips bits, zeroes blocks, and lets background writes fail, in running nodes and in those
+ * that were killed or stopped. The promise: a record is lost only if every copy of it was damaged. Only
+ * committed batches are damaged, and each on one node at most, so every other promise (history.h, watch.h)
+ * must still hold. And:
  *
  *  D1. A node sends no damaged batch that was damaged before its process started.
  *  D2. When the faults have ended, a pass of the scrubber leaves no damage.
  *
- * A running node trusts what it has written or verified. So only the records of a batch are damaged there, which
- * any reader notices by the checksum; otherwise any byte is. */
+ * A running node trusts what it has written or verified. So only the records of a batch are damaged there,
+ * which any reader notices by the checksum; otherwise any byte is. */
 #ifndef OTTLA_SIM_DAMAGE_H
 #define OTTLA_SIM_DAMAGE_H
 
@@ -36,8 +36,8 @@ struct damage {
     int64_t found; /* how often a client got a damaged batch */
 };
 
-/* Each damages one of the member's logs; false: there was nothing that may be damaged. The caller knows that no
- * other node is about to lose the records. */
+/* Each damages one of the member's logs; false: there was nothing that may be damaged. The caller knows that
+ * no other node is about to lose the records. */
 bool damage_bytes(struct member *m, struct random *r);
 bool damage_writeback(struct member *m, struct random *r);
 
@@ -49,8 +49,8 @@ bool damage_remains(const struct member *m, int topic, int32_t partition);
 bool damage_looks_torn(const struct member *m);
 /* The first offset of the newest damage in a partition of CLUSTER_TOPIC; -1: there is none. */
 int64_t damage_offset(const struct cluster *c, int32_t partition);
-/* On the member's own host, from time to time: runs the pass that member.scrubs asks for, and notes its result.
- * *spots: 0 when the process starts. */
+/* On the member's own host, from time to time: runs the pass that member.scrubs asks for, and notes its
+ * result. *spots: 0 when the process starts. */
 void damage_watch_scrub(struct member *m, int *spots);
 
 #endif

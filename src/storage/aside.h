@@ -2,11 +2,11 @@
  * directory, which `ottla log dump` reads. Kafka ignores such files.
  *
  *   .ottla-cut-<time>-<from>-<to>-<topic id>-<partition>-<topic>.log    cut off by recovery or a truncation
- *   .ottla-lost-…                                                       damaged, and no replica had a whole copy
+ *   .ottla-lost-…                                                       damaged, and no replica had a copy
  *
- * <time> is in milliseconds since 1970; <from> and <to> are the first and the last offset. All are deleted after
- * two weeks. Cut bytes also go, the oldest first, when a directory has more than 1 GiB or 10,000 files of them,
- * and take at most a quarter of the free space.
+ * <time> is in milliseconds since 1970; <from> and <to> are the first and the last offset. All are deleted
+ * after two weeks. Cut bytes also go, the oldest first, when a directory has more than 1 GiB or 10,000 files
+ * of them, and take at most a quarter of the free space.
  *
  * A file of lost bytes is also the record of the loss: it is reported as long as the file exists. */
 #ifndef OTTLA_STORAGE_ASIDE_H
@@ -17,8 +17,8 @@
 #include "base/uuid.h"
 #include "storage/damage.h"
 
-/* Puts aside the records from this offset on, because the log is about to be truncated there. `why` is for the
- * node's log. A failure is logged, and stops nothing. [locked], and the log is open. */
+/* Puts aside the records from this offset on, because the log is about to be truncated there. `why` is for
+ * the node's log. A failure is logged, and stops nothing. [locked], and the log is open. */
 void log_put_aside(struct log *l, int64_t offset, int64_t now_ms, const char *why);
 
 /* Keeps the bytes of a range that is about to be given up, and reports the loss. 0 or an error. [locked] */

@@ -1,7 +1,7 @@
 /* The list of a log's damaged ranges (damage.h). It stays in memory while the log is closed. After a restart
  * readers and the scrubber find them again, so only an incomplete log saves anything:
  *
- *   .ottla-incomplete   the offset from which the log must be recovered again | "from to" of each range, a line
+ *   .ottla-incomplete   the offset from which to recover the log again | "from to" of each range, a line
  *                       each
  *
  * The ranges are there for compacted logs, in which missing batches look like any other gap. */

@@ -11,8 +11,8 @@
  *                                         |             | replicas. It must not lead or serve consumers
  *
  * The difference: recovery derives producers, transactions and indexes from the batches, and has had to do
- * without some. So an incomplete log is recovered again after the repair. A file in its directory says so until
- * then.
+ * without some. So an incomplete log is recovered again after the repair. A file in its directory says so
+ * until then.
  *
  * Marks are those of log.h. The directory's owner hears of damage by logdir_options.on_damage. */
 #ifndef OTTLA_STORAGE_DAMAGE_H
@@ -40,8 +40,8 @@ const struct damaged_range *log_damaged_ranges(const struct log *l, int *count);
 void log_suspect(struct log *l, int64_t offset);
 
 /* As log_read, for records that leave the node. Two more errors:
- *   OE_UNVERIFIED  this process has neither written nor verified them: call log_verify_slice with s->offset, and read
- *                  again
+ *   OE_UNVERIFIED  this process has neither written nor verified them: call log_verify_slice with
+ *                  s->offset, and read again
  *   OE_CORRUPT     they are damaged, or seem to be: read again after the repair
  * [locked] */
 int log_read_verified(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,

@@ -42,8 +42,8 @@ bool damage_blocks_recovery(const struct log *l);
 /* The log has been recovered again, and is whole, or has no records any more. Waits for the disk. */
 int damage_make_complete(struct log *l);
 
-/* If the log's last records are damaged, begins a new segment: its name says where the log ends, and the repair
- * may change the size of the one before. */
+/* If the log's last records are damaged, begins a new segment: its name says where the log ends, and the
+ * repair may change the size of the one before. */
 int log_seal_damaged_tail(struct log *l, int64_t now_ms);
 
 /* ---- verified.c ---- */
@@ -59,8 +59,8 @@ void segment_distrust(struct log *l, struct segment *s);
 /* The segment's bytes are others now, from this position on. */
 void segment_forget_verified(struct log *l, struct segment *s, uint32_t position);
 
-/* Verifies the batches from the index entry before the offset to the one that holds it, whoever wrote them. It
- * keeps the lock. */
+/* Verifies the batches from the index entry before the offset to the one that holds it, whoever wrote them.
+ * It keeps the lock. */
 int segment_verify_up_to(struct log *l, struct segment *s, int64_t offset);
 
 /* Verifies a whole segment. again: also the bytes that are verified, or that this process wrote. [free] */

@@ -110,8 +110,8 @@ static int check_missing(struct log *l, const struct work *w) {
     return fs_stat(log_fs(l), path, &st);
 }
 
-/* With the lock, which it releases while it waits. After the files' own syncs, because one of them may be closed
- * until then. */
+/* With the lock, which it releases while it waits. After the files' own syncs, because one of them may be
+ * closed until then. */
 static int sync_closed_files(struct log *l, const struct work *w) {
     struct logdir *d = l->dir;
     int64_t closed = l->closed_unsynced, sync = w->closed_aborts ? logdir_next_sync(d) : closed;

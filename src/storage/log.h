@@ -60,8 +60,8 @@ bool log_set_config(struct log *l, const struct log_config *c);
 /* Sets the topic id from the metadata, before the log is opened. If its files belong to another topic,
  * they are put aside, and the log starts over. */
 void log_set_topic_id(struct log *l, const struct uuid *id);
-/* Says whether other replicas exist. If so, the log saves a new leader epoch before its first record, because a
- * repair must tell copies of its own records from those of another history. [free] */
+/* Says whether other replicas exist. If so, the log saves a new leader epoch before its first record, because
+ * a repair must tell copies of its own records from those of another history. [free] */
 void log_set_replicated(struct log *l, bool replicated);
 /* The log is about to be deleted: a recovery that reads it ends soon (OE_OFFLINE), and another log of its
  * name may be created at once. Waits neither for the lock nor for the disk. [free] */
@@ -176,7 +176,8 @@ struct log_slice {
 /* Reads from one segment: from the batch that holds `offset`, at most max_bytes (at least one batch when
  * min_one; else nothing when the first is larger), nothing at or above `bound` (high watermark, last stable
  * offset or log end). aborted_to: arena for the aborted transactions (read_committed) or NULL. 0, OE_RANGE,
- * OE_CORRUPT. The slice ends before known damage, but only log_read_verified looks for it (damage.h). [locked] */
+ * OE_CORRUPT. The slice ends before known damage, but only log_read_verified looks for it (damage.h).
+ * [locked] */
 int log_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
              struct arena *aborted_to, struct log_slice *s);
 /* Bytes between two offsets, as far as the index knows them without reading; for "is there enough yet".

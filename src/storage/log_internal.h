@@ -313,7 +313,8 @@ void logdir_flush_never(struct log *l);
 bool logdir_verifies(const struct logdir *d);
 /* Linux remembers a failed background write only while the file is open or cached. So the sync of a file that
  * was closed in between proves nothing, and that of the whole file system must stand in for it. The first
- * names the next such sync. The second returns when it has succeeded; callers share it. 0 or an error; blocks. */
+ * names the next such sync. The second returns when it has succeeded; callers share it. 0 or an error;
+ * blocks. */
 int64_t logdir_next_sync(const struct logdir *d);
 int logdir_sync(struct logdir *d, int64_t sync);
 /* A log needs a repair: tells the owner. With that log's lock. The second counts a new damaged range. */

@@ -34,13 +34,14 @@ struct logdir_options {
     const struct log_config *config; /* of logs until log_set_config; borrowed */
     int64_t now_ms;
     struct open_files *files; /* shared by the directories of a node (storage/open_files.h); NULL: its own */
-    /* Shared by the directories of a node while they are opened, one after the other; may be NULL. They may be
-     * on one file system, which tells only the first of them that writes have failed. */
+    /* Shared by the directories of a node while they are opened, one after the other; may be NULL. They may
+     * be on one file system, which tells only the first of them that writes have failed. */
     bool *writes_failed;
     void (*on_offline)(void *owner, struct logdir *d,
                        int err); /* once, on the thread that met the error; no locks of ours may
                                     be taken in it: post a message */
-    /* A log needs a repair (storage/damage.h). Any thread, with that log's lock: post a message. May be NULL. */
+    /* A log needs a repair (storage/damage.h). Any thread, with that log's lock: post a message. May be
+     * NULL. */
     void (*on_damage)(void *owner, struct logdir *d);
     void *owner;
 };

@@ -240,8 +240,8 @@ int logdir_load(struct logdir *d, const struct logdir_options *options) {
     if (!d->logs.count || (fresh && unknown)) return 0;
     LOG_INFO("storage", "%s: %zu partitions, %s", d->path, d->logs.count, describe(d, &o));
 
-    /* The machine may have run on, so recovery would read bytes that are only in the page cache. It is told by
-     * the disk what has failed until now, and must not hear of that at a later sync. */
-    if (unknown) fs_sync_all(d->fs, d->path);
+    /* The machine may have run on, so recovery would read bytes that are only in the page cache. It is told
+     * by the disk what has failed until now, and must not hear of that at a later sync. */
+    if (unknown && file_sync_fs(d->lock_file) && options->writes_failed) *options->writes_failed = true;
     return 0;
 }

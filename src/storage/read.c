@@ -115,8 +115,8 @@ static int fill(struct log *l, struct segment *s, const struct batch_place *p, u
     return 0;
 }
 
-/* Finds the first batch whose last offset is ≥ offset, from *s on: 1, its segment and its place; 0; or an error.
- * verified: the headers that it passes must be. */
+/* Finds the first batch whose last offset is ≥ offset, from *s on: 1, its segment and its place; 0; or an
+ * error. verified: the headers that it passes must be. */
 static int find_batch(struct log *l, int64_t offset, bool verified, struct segment **s,
                       struct batch_place *p) {
     for (;; ++*s) {
@@ -138,8 +138,8 @@ static int find_batch(struct log *l, int64_t offset, bool verified, struct segme
     }
 }
 
-/* Bytes may rot after they were written or verified. A reader that notices asks for them again and again. Many
- * readers of the same records look alike, but only for a moment. */
+/* Bytes may rot after they were written or verified. A reader that notices asks for them again and again.
+ * Many readers of the same records look alike, but only for a moment. */
 static void notice_repeated_reads(struct log *l, int64_t offset) {
     struct log_open *o = l->open;
     o->read_again = offset == o->read_offset ? o->read_again + 1 : 0;

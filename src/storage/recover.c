@@ -6,10 +6,10 @@
  *   TRUST_FLUSHED  the machine may have lost power, or the disk had failed: only what lies below the recovery
  *                  point is there
  *
- * Whatever the trust, recovery knows an offset that the log had reached: the recovery point, and after a kill the
- * end that the process noted. Bad or missing bytes below it are damage (row 16), and nothing is cut. So are bad
- * bytes beyond it that no power cut can have made (verify.c). Others are a torn tail, which is cut and put aside
- * (aside.h).
+ * Whatever the trust, recovery knows an offset that the log had reached: the recovery point, and after a kill
+ * the end that the process noted. Bad or missing bytes below it are damage (row 16), and nothing is cut. So
+ * are bad bytes beyond it that no power cut can have made (verify.c). Others are a torn tail, which is cut
+ * and put aside (aside.h).
  *
  *  row | found                               | done
  *  ----+-------------------------------------+---------------------------------------------------------
@@ -67,8 +67,8 @@ struct recovery {
     int saved_count;
 };
 
-/* verifier_next, unless the log is about to be deleted, so that its content is not needed, or the node stops, and
- * its next start goes on. */
+/* verifier_next, unless the log is about to be deleted, so that its content is not needed, or the node stops,
+ * and its next start goes on. */
 static int next_stretch(const struct log *l, struct verifier *v, struct stretch *found) {
     return l->given_up || !logdir_verifies(l->dir) ? OE_OFFLINE : verifier_next(v, found);
 }
@@ -138,8 +138,8 @@ static int take_batch(struct log *l, struct segment *s, const struct stretch *ba
     return end.happened && end.aborted ? segment_add_aborts(l, s, &end, 1) : 0;
 }
 
-/* Reads from a batch's position, where the offset `next` begins, to the segment's end. The indexes hold what lies
- * before it. */
+/* Reads from a batch's position, where the offset `next` begins, to the segment's end. The indexes hold what
+ * lies before it. */
 static int read_batches(const struct recovery *c, struct segment *s, uint32_t position, int64_t next,
                         struct reading *r) {
     struct log *l = c->log;

@@ -1,5 +1,6 @@
-/* The first step of a recovery: from the names in a log's directory to its list of segments. It finishes or drops
- * what deletion, compaction and truncation left half done. The rows are those of the table in recover.c. */
+/* The first step of a recovery: from the names in a log's directory to its list of segments. It finishes or
+ * drops what deletion, compaction and truncation left half done. The rows are those of the table in
+ * recover.c. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,14 +1,14 @@
 /* See repair.h.
  *
- * Whose batch is a copy? Two batches with the same offset and leader epoch are the same (R-201), and the log still
- * has the epochs of its damaged records. Where it has lost those, too, it takes only what both replicas know to be
- * committed.
+ * Whose batch is a copy? Two batches with the same offset and leader epoch are the same (R-201), and the log
+ * still has the epochs of its damaged records. Where it has lost those, too, it takes only what both replicas
+ * know to be committed.
  *
  * How the batches get into the segment:
  *
  *   they are as large as the damage, or a part of it | overwritten in place
- *   the damage ends the segment                      | the same, and the file grows or shrinks; a segment that is
- *                                                    | full is followed by a new one
+ *   the damage ends the segment                      | the same, and the file grows or shrinks; a segment
+ *                                                    | that is full is followed by a new one
  *   otherwise (a hole, or another replica has        | the segment is copied around the damage, and renamed
  *   compacted it differently)                        |
  *
@@ -152,8 +152,8 @@ static void add_empty_batch(struct repair *r, int64_t to) {
     add_batch(r, empty, sizeof empty);
 }
 
-/* A consumer drops an aborted producer's batches until it sees the marker. Without it, it would drop committed
- * ones, too. */
+/* A consumer drops an aborted producer's batches until it sees the marker. Without it, it would drop
+ * committed ones, too. */
 static void add_abort_marker(struct repair *r, const struct abort_entry *aborted) {
     uint8_t marker[MARKER_ROOM];
     struct batch_options options = BATCH_OPTIONS_NONE;
@@ -297,7 +297,7 @@ static void note_repaired(struct repair *r, int index, struct segment *s, uint32
     if (l->keys) key_index_drop(l, s->base);
     if (l->keys) key_index_revisit(l->keys, s->base);
     witness_note(l);
-    atomic_fetch_add(&l->dir->bytes_repaired, (int64_t)r->batches.len);
+    if (r->has_records) atomic_fetch_add(&l->dir->bytes_repaired, (int64_t)r->batches.len);
 }
 
 static int overwrite(struct repair *r, int index, struct segment *s) {

@@ -1,7 +1,8 @@
-/* See scrub.h. A log's lock is held only to begin and to end a segment, and to note damage. In between the segment
- * is read through a file of its own; if the log has changed it meanwhile, what was found does not count.
+/* See scrub.h. A log's lock is held only to begin and to end a segment, and to note damage. In between the
+ * segment is read through a file of its own; if the log has changed it meanwhile, what was found does not
+ * count.
  *
- * .ottla-scrub is one line: began | ended | base offset of the next segment | its log, or "-" between passes. */
+ * .ottla-scrub is one line: began | ended | base of the next segment | its log, or "-" between passes. */
 #include "storage/scrub.h"
 
 #include <inttypes.h>
@@ -116,8 +117,8 @@ static void save_state(struct scrub *s, int64_t now_ms) {
     snprintf(path, sizeof path, "%s/" STATE_FILE, s->dir->path);
     int n = snprintf(text, sizeof text, "%" PRId64 " %" PRId64 " %" PRId64 " %s\n", s->status.began_ms,
                      s->status.ended_ms, s->next_base, s->at < s->count ? s->logs[s->at].name : "-");
-    if (!s->damage_remains)
-        fs_replace(s->dir->fs, path, text, (size_t)n); /* without it, a pass begins early */
+    /* If this fails, the next process only begins its pass early. */
+    if (!s->damage_remains) fs_replace(s->dir->fs, path, text, (size_t)n);
     s->saved_ms = now_ms;
 }
 
@@ -264,6 +265,7 @@ static bool open_next_segment(struct scrub *s, struct log *l) {
     s->next_base = log_segment_end(l, next);
     if (err) {
         LOG_WARN("storage", "%s cannot be scrubbed: %s", l->name, oerr_text(err));
+        log_suspect(l, next->base); /* the repairer reads it, and fails the directory if it cannot either */
         index_check_end(&s->indexes);
         segment_view_close(&s->view);
         return false;

@@ -1,5 +1,5 @@
-/* Reads everything in a log directory from the disk itself, past the page cache, so that damage is found while
- * other copies exist. A *pass* goes through the logs in the order of their names, a step at a time.
+/* Reads everything in a log directory from the disk itself, past the page cache, so that damage is found
+ * while other copies exist. A *pass* goes through the logs in the order of their names, a step at a time.
  *
  *   found in                          | done
  *   ----------------------------------+------------------------------------------------------------------
@@ -9,8 +9,8 @@
  *   a producer snapshot               | it is deleted: recovery can do without
  *   a snapshot of the metadata        | the caller is told
  *
- * .ottla-scrub has when the last passes began and ended, and where the present one is; a restart goes on with that
- * segment. The caller sets the pace. One owner; every function may wait for the disk. */
+ * .ottla-scrub has when the last passes began and ended, and where the present one is; a restart goes on with
+ * that segment. The caller sets the pace. One owner; every function may wait for the disk. */
 #ifndef OTTLA_STORAGE_SCRUB_H
 #define OTTLA_STORAGE_SCRUB_H
 

@@ -1,5 +1,6 @@
-/* See scrub_indexes.h. Kafka and ottla make entries at different places, so an index cannot be compared with one
- * that is built anew. Instead each entry must say something true, and each aborted transaction must have one. */
+/* See scrub_indexes.h. Kafka and ottla make entries at different places, so an index cannot be compared with
+ * one that is rebuilt. Instead each entry must say something true, and each aborted transaction must have
+ * one. */
 #include "storage/scrub_indexes.h"
 
 #include <stdlib.h>

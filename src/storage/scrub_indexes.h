@@ -1,5 +1,5 @@
-/* Private to storage/: compares a segment's indexes, which have no checksums, with its batches as the scrubber
- * passes them. One owner. */
+/* Private to storage/: compares a segment's indexes, which have no checksums, with its batches as the
+ * scrubber passes them. One owner. */
 #ifndef OTTLA_STORAGE_SCRUB_INDEXES_H
 #define OTTLA_STORAGE_SCRUB_INDEXES_H
 

@@ -506,8 +506,8 @@ int segment_find(struct log *l, struct segment *s, int64_t offset, uint32_t from
     }
 }
 
-/* An entry names the last offset of its batch. Kafka has also written that of a later batch of the same append.
- * 1: the headers agree, and *first is the first offset at the entry's position. */
+/* An entry names the last offset of its batch. Kafka has also written that of a later batch of the same
+ * append. 1: the headers agree, and *first is the first offset at the entry's position. */
 static int confirm_entry(struct segment *s, const struct index_entry *e, int64_t *first) {
     struct header_reader r = {.segment = s};
     struct batch_place p = {.position = e->position};
@@ -706,8 +706,8 @@ static int find_max_timestamp(struct log *l, struct segment *s) {
     return step;
 }
 
-/* A damaged range that begins below the offset stays, with all its bytes: nobody can tell which of them belong to
- * the records that stay. Returns the position to cut at. */
+/* A damaged range that begins below the offset stays, with all its bytes: nobody can tell which of them
+ * belong to the records that stay. Returns the position to cut at. */
 static uint32_t truncate_damage(struct log *l, const struct segment *s, int64_t offset, uint32_t position) {
     for (int i = l->damage ? l->damage->count - 1 : -1; i >= 0; i--) {
         struct damaged_range *r = &l->damage->ranges[i];

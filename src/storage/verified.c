@@ -1,8 +1,8 @@
 /* Which bytes of a log this process has written or verified, and the verification of others (damage.h).
  *
- * A segment's bytes from `unverified` on were written since the log was opened, so a read of fresh records costs
- * one comparison. For those below, the log remembers a few spans: a reader that goes through old records makes
- * its own span grow. A span that reaches `unverified` lowers it, and is forgotten.
+ * A segment's bytes from `unverified` on were written since the log was opened, so a read of fresh records
+ * costs one comparison. For those below, the log remembers a few spans: a reader that goes through old
+ * records makes its own span grow. A span that reaches `unverified` lowers it, and is forgotten.
  *
  * Both hold for the bytes in the page cache. When a read finds that some have left it, the segment counts as
  * unverified again. */

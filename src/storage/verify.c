@@ -14,9 +14,9 @@
 #include "record/batch.h"
 
 enum {
-    WINDOW = 128 << 10, /* small enough to stay in the processor's cache between the read and the CRC */
-    BLOCK = 4096,       /* what a disk reads, or fails to */
-    SECTOR = 512,       /* what it writes whole, or not at all */
+    WINDOW = 128 << 10,  /* small enough to stay in the processor's cache between the read and the CRC */
+    BLOCK = 4096,        /* what a disk reads, or fails to */
+    SECTOR = 512,        /* what it writes whole, or not at all */
     ROT_MOST = 32 << 20, /* bytes of damage that are told from a torn write */
     LEGACY_AT_CRC = 12,
     LEGACY_AT_MAGIC = 16
@@ -52,8 +52,8 @@ static int64_t read_around_errors(struct verifier *v, uint32_t at, uint32_t n) {
     return n;
 }
 
-/* Points *bytes at the file's bytes from `at` on. Returns how many there are: at least `wanted`, which must lie
- * within the segment's size. Or an error. */
+/* Points *bytes at the file's bytes from `at` on. Returns how many there are: at least `wanted`, which must
+ * lie within the segment's size. Or an error. */
 static int64_t view(struct verifier *v, uint32_t at, uint32_t wanted, const uint8_t **bytes) {
     ASSERT(wanted > 0 && wanted <= v->limits.size - at && wanted <= v->window_cap);
 
@@ -122,8 +122,8 @@ static int read_successor(struct verifier *v, const struct candidate *c, struct 
     return found > 0 && successor->legacy ? 0 : found;
 }
 
-/* A gap before a batch is usual after compaction, but a damaged offset makes one, too. *resume: where to search
- * for the next whole batch, if this one does not fit. */
+/* A gap before a batch is usual after compaction, but a damaged offset makes one, too. *resume: where to
+ * search for the next whole batch, if this one does not fit. */
 static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_t *resume) {
     struct candidate successor;
     if (v->next < v->limits.written && c->last >= v->limits.written) return 0; /* a batch had ended there */
@@ -133,7 +133,8 @@ static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_
     found = has_right_crc(v, &successor);
     if (found <= 0) return found < 0 ? found : 1;
 
-    /* The two overlap. It is this one's fault if they would fit without the gap. Otherwise it may be either's. */
+    /* The two overlap. It is this one's fault if they would fit without the gap. Otherwise it may be
+     * either's. */
     if (successor.first != v->next + (c->last - c->first) + 1) *resume = successor.position + successor.size;
     return 0;
 }
@@ -157,8 +158,8 @@ static int is_epoch_spike(struct verifier *v, const struct candidate *c) {
     return after >= 0 && before <= after && after < own ? has_right_crc(v, &successor) : 0;
 }
 
-/* The log's epochs come from a file without a checksum. So a batch is blamed only if its neighbours agree with
- * them. */
+/* The log's epochs come from a file without a checksum. So a batch is blamed only if its neighbours agree
+ * with them. */
 static int has_credible_epoch(struct verifier *v, const struct candidate *c) {
     if (!v->limits.epochs) return 1;
     if (!c->legacy && c->first >= v->limits.epochs_end) {
@@ -237,8 +238,8 @@ static int64_t find_unwritten(struct verifier *v) {
     return end;
 }
 
-/* Are the bytes from the verifier's position to the file's end one batch, though a damaged one? `head` is its header.
- * Then c says where the next one would begin. */
+/* Are the bytes from the verifier's position to the file's end one batch, though a damaged one? `head` is its
+ * header. Then c says where the next one would begin. */
 static int is_last_batch(struct verifier *v, const uint8_t *head, struct candidate *c) {
     *c = (struct candidate){.position = v->position, .size = v->limits.size - v->position};
     memcpy(c->head, head, BATCH_HEADER);
@@ -251,9 +252,9 @@ static int is_last_batch(struct verifier *v, const uint8_t *head, struct candida
     return c->first > v->next && (right || v->limits.end < INT64_MAX || offsets == batch_count(head));
 }
 
-/* A power cut has left bad bytes beyond what is known to be on the disk. A torn write shows as sectors of zeros,
- * or as a file that ends within a batch. Other bytes were written whole, and damaged later: perhaps days ago,
- * because the recovery point moves only when the log is flushed. */
+/* A power cut has left bad bytes beyond what is known to be on the disk. A torn write shows as sectors of
+ * zeros, or as a file that ends within a batch. Other bytes were written whole, and damaged later: perhaps
+ * days ago, because the recovery point moves only when the log is flushed. */
 static int find_continuation_after_rot(struct verifier *v, const struct candidate *bad, uint32_t resume,
                                        struct candidate *c) {
     uint8_t head[BATCH_HEADER];
@@ -269,10 +270,8 @@ static int find_continuation_after_rot(struct verifier *v, const struct candidat
     if (!found) return unwritten == v->limits.size ? is_last_batch(v, head, c) : 0;
 
     /* If the file ends within the batch, what was found may be the value of one of its records. */
-    bool unfinished = batch_base_offset(head) == v->next &&
-                      batch_peek(head, BATCH_HEADER) > v->limits.size - v->position;
-    return !unfinished || c->first == batch_last_offset(head) + 1;
-}
+    bool unfinished =
+        batch_base_offset(head) == v->next && batch_peek(head, BATCH_HEADER) > v->limits.size - v->position;
     return !unfinished || c->first == batch_last_offset(head) + 1;
 }
 

@@ -28,7 +28,7 @@ struct verify_limits {
     int64_t written; /* the log had reached this offset */
     /* No crash can have torn a write and kept a later one: whole batches count beyond `written`, too. */
     bool in_order;
-    bool after_power_cut; /* `written` may lie far behind: damage beyond it is told by its looks */
+    bool after_power_cut;        /* `written` may lie far behind: damage beyond it is told by its looks */
     bool gaps;                   /* the segment may end before `end` and `written`, as after compaction */
     const struct epochs *epochs; /* borrowed; NULL: they are not checked */
     int64_t epochs_end;          /* they are right below this offset */

@@ -9,7 +9,7 @@
  *   - the directory is the one that the memory was made for, and names it (.ottla-boot), and its recovery
  *     points are those that this process wrote. This excludes a copy, and a directory that another broker has
  *     used in between;
- *   - nothing failed: a failure voids the memory, because the disk may not take a mark any more. A sync of the
+ *   - nothing failed: a failure voids the memory, as the disk may not take a mark any more. A sync of the
  *     file system at the start tells of writes that have failed in the background;
  *   - and, for each log: its directory is the same one, and its files are at least as large as noted.
  *

@@ -10,8 +10,8 @@
  * States: read → enough data, an error, or no time to wait: answered; otherwise waiting → (an append, a
  * deletion, the time limit) → read. Each look reads all partitions again: the data that was not enough is a
  * prefix of what is there now. Slices hold references to their files; those of a look that did not lead to an
- * answer are given back. The first look reads only what is in the page cache and verified. If that is not enough,
- * a worker looks.
+ * answer are given back. The first look reads only what is in the page cache and verified. If that is not
+ * enough, a worker looks.
  *
  * Called by server/network/dispatch; uses server/partitions/fetch_session and fetch_read.
  * server/network/connection sends the slices. */

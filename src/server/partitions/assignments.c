@@ -80,7 +80,8 @@ static void look(struct assignments *a, const struct topic *t, int32_t index) {
     if (dir && !uuid_is_zero(dir) && !uuid_equal(dir, &p->directories[place])) add(a, t, index, dir);
 }
 
-/* Apache Kafka's controller elects a replica whose directory is back only when it is told so a second time. */
+/* Apache Kafka's controller elects a replica whose directory is back only when it is told so a second
+ * time. */
 static void repeat_if_leaderless(struct assignments *a, const struct topic *before, const struct topic *t,
                                  int32_t index) {
     const struct partition *was = before->partitions[index], *is = t->partitions[index];

@@ -20,8 +20,8 @@ void assignments_destroy(struct assignments *a);
  * loop. */
 void assignments_load(struct assignments *a, const struct image *image);
 void assignments_apply(struct assignments *a, const struct image_delta *delta);
-/* The same for one replica, whose steps_aside has changed. Such a replica is reported to be in a lost directory:
- * that is the one way to give up a single leadership that Apache Kafka's controller knows, too. */
+/* The same for one replica, whose steps_aside has changed. Such a replica is reported to be in a lost
+ * directory: that is the one way to give up a single leadership that Apache Kafka's controller knows, too. */
 void assignments_look(struct assignments *a, const struct topic *t, int32_t index);
 /* Tells the controller the new directory of a replica that is being moved (replica.moving). */
 void assignments_tell(struct assignments *a, const struct topic *t, int32_t index, const struct uuid *dir);

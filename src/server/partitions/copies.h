@@ -1,6 +1,6 @@
 /* Fetches records from the other replicas of a partition for a repair, from leaders and followers, ottla's or
- * Apache Kafka's. It keeps a connection to each broker that it has asked, and asks none again that did not answer.
- * Blocks; one owner. */
+ * Apache Kafka's. It keeps a connection to each broker that it has asked, and asks none again that did not
+ * answer. Blocks; one owner. */
 #ifndef OTTLA_SERVER_COPIES_H
 #define OTTLA_SERVER_COPIES_H
 

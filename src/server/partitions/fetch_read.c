@@ -83,8 +83,8 @@ static bool is_damaged(const struct log *log, int64_t offset) {
     return false;
 }
 
-/* Old records are verified on a worker before they are sent. The first look takes the request there; a look of a
- * request that waits has the replica do it. */
+/* Old records are verified on a worker before they are sent. The first look takes the request there; a look
+ * of a request that waits has the replica do it. */
 static int16_t read_verified(struct fetch_read *f, struct fetched *p, uint32_t limit, int64_t bound,
                              bool min_one) {
     struct log *log = p->replica->log;

@@ -1,6 +1,6 @@
-/* See repairer.h. Each log directory has one job at a time, which goes through its damaged replicas: a disk that
- * hangs holds up only its own. While damage remains, a timer on the control loop repeats that, and looks at who
- * should lead. */
+/* See repairer.h. Each log directory has one job at a time, which goes through its damaged replicas: a disk
+ * that hangs holds up only its own. While damage remains, a timer on the control loop repeats that, and looks
+ * at who should lead. */
 #include "server/partitions/repairer.h"
 
 #include <stdlib.h>
@@ -57,8 +57,8 @@ static bool has_damaged_records(const struct log *log) {
     return false;
 }
 
-/* With the log's lock. Once another replica leads, this one comes back as a follower: it still holds new records as
- * well as any other. */
+/* With the log's lock. Once another replica leads, this one comes back as a follower: it still holds new
+ * records as well as any other. */
 static bool must_step_aside(const struct replica *p, const struct partition *now, int32_t self, bool tried) {
     bool incomplete = log_is_incomplete(p->log) && now->replicas_n > 1;
     if (now->leader != self) return p->steps_aside && incomplete && now->leader == NO_LEADER;

@@ -1,5 +1,5 @@
-/* Has the damaged replicas of this broker repaired (replica_repair.h), and makes those hand over their leadership
- * that cannot be repaired at once (R-249, R-252). It does nothing until a log reports damage. */
+/* Has the damaged replicas of this broker repaired (replica_repair.h), and makes those hand over their
+ * leadership that cannot be repaired at once (R-249, R-252). It does nothing until a log reports damage. */
 #ifndef OTTLA_SERVER_REPAIRER_H
 #define OTTLA_SERVER_REPAIRER_H
 

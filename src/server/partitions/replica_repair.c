@@ -1,8 +1,9 @@
-/* See replica_repair.h. For the first offset that a range still needs, every other replica is asked. Different
- * parts may come from different ones, so replicas that are damaged at different places repair each other.
+/* See replica_repair.h. For the first offset that a range still needs, every other replica is asked.
+ * Different parts may come from different ones, so replicas that are damaged at different places repair each
+ * other.
  *
- * Records are given up only when each of the others has said that it has no whole copy. One that does not answer
- * is waited for, until the operator unregisters its broker. */
+ * Records are given up only when each of the others has said that it has no whole copy. One that does not
+ * answer is waited for, until the operator unregisters its broker. */
 #include "server/partitions/replica_repair.h"
 
 #include <stdio.h>
@@ -26,9 +27,11 @@ struct attempt {
     struct replica *replica;
     const struct partition *partition;
     struct repair *repair;
-    /* The replica cannot lead, and its topic prefers losing records to that (unclean.leader.election.enable). */
+    /* The replica cannot lead, and its topic prefers losing records to that
+     * (unclean.leader.election.enable). */
     bool impatient;
-    /* It follows, and has not heard yet whether its log matches the leader's: the range may be about to be cut. */
+    /* It follows, and has not heard yet whether its log matches the leader's: the range may be about to be
+     * cut. */
     bool unmatched;
     char source[TEXT];   /* where the last batches came from */
     char obstacle[TEXT]; /* why nothing may be given up; "": it may */
@@ -81,8 +84,8 @@ static int64_t probe(struct attempt *a, int32_t id, int64_t offset, bool *out_of
     return answer == COPY_GIVEN ? repair_first_offered(a->repair, &copy) : -1;
 }
 
-/* The broker has no copy of the next record. Returns the lowest offset below `to` from which it has some, or `to`.
- * *deleted: that is where its log begins. */
+/* The broker has no copy of the next record. Returns the lowest offset below `to` from which it has some, or
+ * `to`. *deleted: that is where its log begins. */
 static int64_t find_resumption(struct attempt *a, int32_t id, int64_t to, bool *deleted) {
     int64_t next = repair_next(a->repair), stride = (to - next + PROBES - 1) / PROBES, first = -1;
     for (int64_t offset = next + stride; first <= next && !a->obstacle[0]; offset += stride) {

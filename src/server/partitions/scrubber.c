@@ -1,5 +1,5 @@
-/* See scrubber.h. Each directory has a timer on the control loop, and one job at a time that takes a step. Between
- * passes nothing runs. */
+/* See scrubber.h. Each directory has a timer on the control loop, and one job at a time that takes a step.
+ * Between passes nothing runs. */
 #include "server/partitions/scrubber.h"
 
 #include <stdlib.h>

@@ -1,6 +1,7 @@
-/* Runs the passes of storage/scrub.h for each directory of the node, that of the metadata included, and sets their
- * pace. A pass begins every half of ottla.scrub.interval.ms and is spread over a quarter of it, so every byte is
- * read within the interval. One that an operator asks for runs at ottla.scrub.max.bytes.per.second. */
+/* Runs the passes of storage/scrub.h for each directory of the node, that of the metadata included, and sets
+ * their pace. A pass begins every half of ottla.scrub.interval.ms and is spread over a quarter of it, so
+ * every byte is read within the interval. One that an operator asks for runs at
+ * ottla.scrub.max.bytes.per.second. */
 #ifndef OTTLA_SERVER_SCRUBBER_H
 #define OTTLA_SERVER_SCRUBBER_H
 

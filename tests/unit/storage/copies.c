@@ -51,7 +51,8 @@ void copy_destroy(struct copy *c) {
 
 void copy_append(struct copy *c, int32_t epoch, int batches) {
     for (int i = 0; i < batches; i++)
-        assert_int_equal(append_record(c->l, c->codec, epoch, COPY_NOW + log_end_offset(c->l), VALUE_BYTES), 0);
+        assert_int_equal(append_record(c->l, c->codec, epoch, COPY_NOW + log_end_offset(c->l), VALUE_BYTES),
+                         0);
     log_set_high_watermark(c->l, log_end_offset(c->l));
 }
 
@@ -173,7 +174,8 @@ const char *copy_read(struct copy *c) {
     for (int64_t offset = log_start_offset(c->l); offset < log_end_offset(c->l);) {
         int n = fetch(c, offset, bytes);
         if (n == OE_CORRUPT) add_offset(&o, offset++, true);
-        for (int64_t at = 0, size; n - at >= BATCH_HEADER && (size = batch_peek(bytes + at, (size_t)(n - at))) <= n - at;
+        for (int64_t at = 0, size;
+             n - at >= BATCH_HEADER && (size = batch_peek(bytes + at, (size_t)(n - at))) <= n - at;
              at += size) {
             const uint8_t *b = bytes + at;
             assert_int_equal(batch_check(b, (size_t)size), 0);

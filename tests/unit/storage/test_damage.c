@@ -52,7 +52,8 @@ static const char *all_but(int offset, bool refused) {
 
 /* ---- one bit ---- */
 
-static const int places[] = {0, 11, 19, 25, 40, 41, 45, 49}; /* the edges of segments, of epochs, of the log */
+static const int places[] = {0,  11, 19, 25,
+                             40, 41, 45, 49}; /* the edges of segments, of epochs, of the log */
 
 static void any_bit_is_repaired_from_another_copy(void **state) {
     struct copy *whole = filled();
@@ -159,7 +160,8 @@ static void zeros_and_missing_bytes_are_damage(void **state) {
         for (int variant = 0; variant < 4; variant++) {
             struct copy *c = filled(), *other = variant & 1 ? whole : NULL;
             copy_stop(c, variant & 2 ? STOP_KILL : STOP_CLEAN);
-            copy_overwrite(c, cases[i].segment, cases[i].zeros ? zeros : NULL, cases[i].zeros, cases[i].position);
+            copy_overwrite(c, cases[i].segment, cases[i].zeros ? zeros : NULL, cases[i].zeros,
+                           cases[i].position);
             copy_start(c);
             assert_string_equal(copy_read(c), cases[i].read);
 

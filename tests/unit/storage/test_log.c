@@ -257,7 +257,8 @@ static void torn_tail(void **state) {
     struct env *e = *state;
     fill(e, 99, 1, 1000);
     char command[200]; /* the process is killed in the middle of its next write */
-    snprintf(command, sizeof command, "cd %s/t-0 && head -c 500 *.log > ../x && cat ../x >> $(ls *.log)", e->path);
+    snprintf(command, sizeof command, "cd %s/t-0 && head -c 500 *.log > ../x && cat ../x >> $(ls *.log)",
+             e->path);
     assert_int_equal(system(command), 0);
     restart(e, false);
     assert_int_equal(log_open(e->l, now), 0);
@@ -1305,8 +1306,7 @@ static void row_8_end_below_start(void **state) {
     fill(e, 100, 1, 1000);
     assert_int_equal(log_delete_records(e->l, 50), 0);
     assert_int_equal(logdir_checkpoint(e->d), 0);
-    damage(e, false, "truncate -s 10640 *.log && rm -f *index ../.ottla-boot ../recovery-point*", 50,
-           50);
+    damage(e, false, "truncate -s 10640 *.log && rm -f *index ../.ottla-boot ../recovery-point*", 50, 50);
 }
 
 static void row_9_epochs(void **state) {

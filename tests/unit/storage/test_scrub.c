@@ -14,7 +14,7 @@
 #include "storage/logdir.h"
 #include "storage/scrub.h"
 
-enum { SEGMENT = 20, BATCHES = 70 };
+enum { SEGMENT = 20, BATCHES = 70, MINUTE = 60000 };
 
 static struct copy *filled(void) {
     struct copy *c = copy_create(SEGMENT);
@@ -93,7 +93,8 @@ static void a_pass_goes_on_after_a_restart(void **state) {
     struct copy *c = filled();
     struct scrub *s = scrub_open(c->d);
     scrub_begin(s, COPY_NOW);
-    while (scrub_status(s).bytes_read < 45 * BATCH_BYTES) scrub_step(s, BATCH_BYTES, COPY_NOW);
+    for (int64_t now = COPY_NOW; scrub_status(s).bytes_read < 45 * BATCH_BYTES; now += MINUTE)
+        scrub_step(s, BATCH_BYTES, now);
     scrub_close(s);
     copy_stop(c, STOP_CLEAN);
     sim_disk_flip(c->disk, copy_path(40, ".log"), 19 * BATCH_BYTES + 100, 0);

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "base/arena.h"
+#include "base/err.h"
 #include "io/lasting.h"
 #include "record/batch.h"
 #include "storage/damage.h"
@@ -231,7 +232,7 @@ static void the_files_are_others(void **state) {
         {"rm -r t-0", -1},
         {"cp -r t-0 x && rm -r t-0 && mv x t-0", RECORDS},
         {"rm t-0/00000000000000000000.log", RECORDS},
-        {"truncate -s -1 t-0/00000000000000000000.log", -2},       /* an earlier segment */
+        {"truncate -s -1 t-0/00000000000000000000.log", -2},   /* an earlier segment */
         {"truncate -s -1 $(ls t-0/*.log | tail -1)", RECORDS}, /* the last segment */
         {"rm $(ls t-0/*.log | tail -1)", RECORDS},
         {"cp -p recovery-point-offset-checkpoint x && sleep 0.02 && touch x && mv x "
@@ -269,28 +270,26 @@ static void a_backup_is_put_back(void **state) {
     assert_true(log_is_incomplete(logdir_find(e->d, "t-1")));
 }
 
-/* The first offset that a reader gets if it reads from there on. */
-static int64_t read_from(struct env *e, const char *name, int64_t offset) {
+/* What a reader is told who reads from there on. */
+static int read_from(struct env *e, const char *name, int64_t offset) {
     struct log *l = logdir_find(e->d, name);
-    struct log_slice s;
+    struct log_slice s = {0};
     log_lock(l);
-    assert_int_equal(log_read(l, offset, 1 << 20, log_end_offset(l), true, NULL, &s), 0);
+    int err = log_read(l, offset, 1 << 20, log_end_offset(l), true, NULL, &s);
     log_unlock(l);
-    assert_non_null(s.file);
     file_unref(s.file);
-    return s.offset;
+    return err;
 }
 
-/* A segment in the middle is removed. The records after it stay, and reads skip the gap. */
+/* A segment in the middle is removed. The records after it stay, and its own wait for a repair. */
 static void a_segment_in_the_middle_is_taken_away(void **state) {
     struct env *e = *state;
     kill_and(e, "rm $(ls t-0/*.log | sed -n 2p)");
     assert_int_equal(logdir_clean_epoch(e->d), -1);
     assert_int_equal(end_of(e, "t-0"), RECORDS);
     assert_true(log_lacks_files(logdir_find(e->d, "t-0")));
-    int64_t behind = read_from(e, "t-0", 15);
-    assert_true(behind > 15 && behind < RECORDS);
-    assert_int_equal(read_from(e, "t-0", behind), behind);
+    assert_int_equal(read_from(e, "t-0", 15), OE_CORRUPT);
+    assert_int_equal(read_from(e, "t-0", 25), 0);
 }
 
 /* A leader has gone on with the gap, and then the power is cut, which may have made a gap of its own. */
