@@ -1,15 +1,15 @@
 /* Damage to the metadata log (R-93, R-94). No record of it may be passed over, and none has to be fetched for
  * a repair: a running node has the image, and a starting one follows the leader.
  *
- *   when        | the damage lies                     | done
- *   ------------+-------------------------------------+-------------------------------------------------------
- *   running     | anywhere, or in a snapshot          | a new snapshot replaces the others and the log below it
- *   at a start  | below the newest snapshot           | the same
- *               | after it, and there are other       | the log is cut there. .ottla-reached says how far it had
- *               | voters                              | come: until it is there again, the node does not stand for
- *               |                                     | election, and votes as if it had everything
- *               | at its end, on the only voter       | the same cut, and the records are reported as lost
- *               | before whole records, on that voter | the node does not start */
+ *   when       | the damage lies                | done
+ *   -----------+--------------------------------+------------------------------------------------------------
+ *   running    | anywhere, or in a snapshot     | a new snapshot replaces the others and the log below it
+ *   at a start | below the newest snapshot      | the same
+ *              | after it, and there are other  | the log is cut there. .ottla-reached says how far it had
+ *              | voters                         | come: until it is there again, the node does not stand for
+ *              |                                | election, and votes as if it had everything
+ *              | at its end, on the only voter  | the same cut, and the records are reported as lost
+ *              | before whole records, likewise | the node does not start */
 #include "kraft/node_internal.h"
 
 #include <inttypes.h>

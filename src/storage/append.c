@@ -469,6 +469,7 @@ static int append_given(struct log *l, const struct log_append_args *a, uint8_t 
     int64_t first = batch_magic(b) >= 2 ? batch_base_offset(b) : last > INT32_MAX ? last - INT32_MAX : 0;
     if (first < o->next_offset) first = o->next_offset;
     ASSERT(last >= first);
+    if (first > o->next_offset && batch_magic(b) >= 2 && !l->config->cleanup_compact) witness_keep_gap(l);
     int err = make_room(l, b, n, first, last, a->now_ms);
     if (err) return io_fault(l, r, err, "rolling");
     if (batch_magic(b) >= 2) {

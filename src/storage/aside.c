@@ -22,6 +22,7 @@ enum {
     CUT_FILES = 10000,
     KEPT_MS = 14 * 24 * 60 * 60 * 1000,
     TOPIC_CHARACTERS = 120, /* in a file's name, which has 255 at most */
+    BLOCK = 4096,
     CHUNK = 256 << 10
 };
 
@@ -115,7 +116,15 @@ static int copy_bytes(const struct aside_bytes *from, struct file *to, int64_t m
     for (int64_t done = 0, n; !err && done < from->size && *size < most; done += n) {
         n = from->size - done < CHUNK ? from->size - done : CHUNK;
         if (n > most - *size) n = most - *size;
-        n = file_pread(from->file, chunk, (size_t)n, from->position + done);
+        int64_t at = from->position + done, wanted = n;
+        n = file_pread(from->file, chunk, (size_t)wanted, at);
+
+        /* Zeros stand in for a block that cannot be read. */
+        if (n == OE_IO) {
+            if (wanted > BLOCK - at % BLOCK) wanted = BLOCK - at % BLOCK;
+            n = file_pread(from->file, chunk, (size_t)wanted, at);
+        }
+        if (n == OE_IO) memset(chunk, 0, (size_t)(n = wanted));
         if (n <= 0) {
             err = (int)n;
             break;

@@ -112,16 +112,20 @@ struct retention {
     int err;
 };
 
+static bool is_too_old(struct retention *r, struct segment *s) {
+    return r->now_ms - segment_largest_timestamp(r->l, s, &r->err) > r->l->config->retention_ms && !r->err;
+}
+
 static bool expendable(struct retention *r, struct segment *s, bool last) {
     struct log *l = r->l;
-    int64_t retention_ms = l->config->retention_ms;
     switch (r->reason) {
     case BELOW_START: return !last && s[1].base <= l->start;
     case TOO_MUCH:
         if (r->excess < (int64_t)s->size) return false;
         r->excess -= s->size;
         return true;
-    case TOO_OLD: return r->now_ms - segment_largest_timestamp(l, s, &r->err) > retention_ms;
+    case TOO_OLD:
+        return is_too_old(r, s) && !(r->err = segment_confirm_max_timestamp(l, s)) && is_too_old(r, s);
     }
     return false;
 }

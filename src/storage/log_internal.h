@@ -131,7 +131,7 @@ struct log {
     bool on_disk;              /* its directory exists */
     bool lacks_files;          /* log_lacks_files */
     bool epochs_noted;         /* the files have the epochs of all records below `written` */
-    bool has_gaps;             /* log_keep_gaps */
+    bool has_gaps;             /* log_keep_gaps, witness_keep_gap */
     bool metadata;             /* partition.metadata is known to be there */
     bool future, known;        /* known: end and start are right though it is closed */
     bool end_known;            /* the end is, though an earlier run has closed it */
@@ -210,6 +210,9 @@ int segment_finish(struct log *l, struct segment *s); /* the last time entry, an
 void segment_close(struct segment *s);
 int64_t segment_max_timestamp(struct log *l, struct segment *s, int *err);
 int64_t segment_largest_timestamp(struct log *l, struct segment *s, int *err); /* or its file's time */
+/* Before records are deleted for their age: the time index has no checksum, so it is rebuilt unless the batch
+ * that it names has that time. */
+int segment_confirm_max_timestamp(struct log *l, struct segment *s);
 int64_t segment_first_timestamp(struct log *l, struct segment *s, int *err);
 /* The first batch or damaged range at or after `from` whose last offset is ≥ offset. 1 and its place, 0 when
  * there is none, or an error. walked_from is set in any case. */

@@ -25,7 +25,8 @@
  *      | segment begins after a gap          | missing; not where gaps are usual (compacted, now or below
  *      |                                     | the clean point), nor where files were taken away
  *   7  | no segment                          | an empty log at the log start, unless row 16 holds
- *   8  | end below the log start             | all segments are deleted, an empty log at the log start
+ *   8  | end below the log start             | 3: all segments are deleted, an empty log at the log
+ *      |                                     | start. Otherwise the log starts with its first segment
  *   9  | epochs unreadable                   | rebuilt from all headers
  *  10  | producer snapshot not usable        | the one before it, and the headers from there on
  *  11  | .deleted, .cleaned                  | deleted; so is a .swap at or above a .cleaned
@@ -53,7 +54,7 @@
 #include "base/mem.h"
 #include "record/batch.h"
 #include "storage/damage_internal.h"
-#include "storage/logdir.h"
+#include "storage/logdir_internal.h"
 
 struct recovery {
     struct log *log;
@@ -108,6 +109,7 @@ static struct verify_limits limits_of(const struct recovery *c, const struct seg
                                    .gaps = c->written <= l->start,
                                    .epochs = &l->open->epochs,
                                    .epochs_end = c->epochs_end};
+    limits.written_in_gap = !l->written && l->trust != TRUST_ALL && log_may_have_gap(l, c->written);
     if (s == log_active(l)) return limits;
 
     /* An empty segment may be what a failed roll has left, in the middle of this one's offsets. */
@@ -449,6 +451,15 @@ static int empty_log(struct log *l, int64_t now_ms) {
     return producers_load(&o->producers, log_fs(l), dir, l->start, l->start, now_ms, 0);
 }
 
+/* Row 8. Every write is there, so the checkpoint is wrong. Followers would delete their records, too. */
+static void disbelieve_start(struct log *l) {
+    LOG_ERROR("storage", "%s: log-start-offset-checkpoint is damaged: it names offset %lld, beyond the end",
+              l->name, (long long)l->start);
+    l->start = l->open->segments[0].base;
+    l->start_inside = false;
+    l->dir->stale = true;
+}
+
 /* All segments are gone, but there were records: an empty segment holds the place of the missing ones. */
 static int stand_in_for_segments(struct log *l) {
     l->end = l->start;
@@ -483,6 +494,7 @@ static int recover_segments(const struct recovery *c) {
     int64_t from = unreliable_from(c);
     int err = !o->count && c->written > l->start ? stand_in_for_segments(l) : 0;
     if (!err && o->count) err = from == INT64_MAX ? recover_active(c) : recover_from(c, from);
+    if (!err && o->count && l->end < l->start && l->trust != TRUST_FLUSHED) disbelieve_start(l);
     if (!err && (!o->count || l->end < l->start)) err = empty_log(l, c->now_ms);
     if (!err && c->rebuild_epochs) err = epochs_from_batches(l);
     if (err) return err;

@@ -89,7 +89,9 @@ static enum repair_verdict judge_batch(const struct repair *r, const uint8_t *b,
     int32_t its = batch_magic(b) == 2 ? batch_leader_epoch(b) : own;
 
     if (own < 0 && (last >= high_watermark || last >= r->high_watermark)) return REPAIR_OTHER_HISTORY;
-    if (own >= 0 && its != own) return its > own ? REPAIR_OTHER_HISTORY : REPAIR_USELESS;
+    /* What the other has committed is never given up: the log's list of epochs may be what is wrong. */
+    if (own >= 0 && its != own)
+        return its > own || last < high_watermark ? REPAIR_OTHER_HISTORY : REPAIR_USELESS;
     bool inside = first >= r->range.from && last >= first && last < r->range.to;
     return inside && !batch_is_hole(b) ? REPAIR_USEFUL : REPAIR_USELESS;
 }
@@ -210,7 +212,7 @@ static int look_at_range(struct repair *r, int n) {
     r->range = l->damage->ranges[n];
     r->start = l->start;
     r->high_watermark = l->high_watermark;
-    r->compacted = l->config->cleanup_compact || r->range.from < l->clean_point;
+    r->compacted = l->config->cleanup_compact || l->has_gaps || r->range.from < l->clean_point;
     struct segment *s = log_floor(l, r->range.segment);
     err = segment_read_aborts(l, s, &r->aborts, &r->abort_count);
     if (!err) err = segment_view_open(l, s, FS_READ, &r->view);

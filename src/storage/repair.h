@@ -37,7 +37,7 @@ struct repair_copy {
 enum repair_verdict {
     REPAIR_USEFUL,
     REPAIR_USELESS,      /* it has no whole copy of these records */
-    REPAIR_OTHER_HISTORY /* it has records of a later leader there: this log's may not be committed */
+    REPAIR_OTHER_HISTORY /* it has records of another leader there: this log's may not be committed */
 };
 /* Takes the batches that continue what the repair has. The copy was fetched from repair_next. */
 enum repair_verdict repair_offer(struct repair *r, const struct repair_copy *copy);

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "record/control.h"
+#include "record/hole.h"
 
 enum { INDEX_LIMIT = 1 << 30 };
 
@@ -92,6 +93,10 @@ static bool has_abort_entry(struct index_check *c, const struct transaction *t, 
 static void check_aborts(struct index_check *c, const struct stretch *batch) {
     const uint8_t *b = batch->head;
     struct control_record marker;
+    struct hashmap_entry *e;
+    if (batch_is_hole(b)) /* any open transaction may have ended there */
+        for (size_t i = 0; (e = hashmap_next(&c->producers, &i));)
+            ((struct transaction *)e->value)->first_offset = -1;
     if (batch_magic(b) < 2 || !batch_is_transactional(b) || !batch_count(b)) return;
 
     struct transaction *t = transaction_of(c, batch_producer_id(b));

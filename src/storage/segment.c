@@ -425,6 +425,22 @@ int64_t segment_max_timestamp(struct log *l, struct segment *s, int *err) {
     return s->max_timestamp;
 }
 
+int segment_confirm_max_timestamp(struct log *l, struct segment *s) {
+    struct batch_place place;
+    uint8_t header[BATCH_HEADER];
+    if (!s->unverified || s->max_timestamp < 0) return 0;
+
+    int err = segment_open(l, s, false);
+    int found = err ? err : segment_translate(l, s, s->base + s->max_timestamp_offset, &place);
+    if (found < 0 && found != OE_CORRUPT) return found;
+    bool named =
+        found > 0 && file_pread(s->files->data, header, sizeof header, place.position) == sizeof header;
+    if (named && batch_max_timestamp(header) == s->max_timestamp) return 0;
+
+    err = segment_drop_index(l, s);
+    return err ? err : segment_index(l, s);
+}
+
 int64_t segment_largest_timestamp(struct log *l, struct segment *s, int *err) {
     int64_t ts = segment_max_timestamp(l, s, err);
     if (*err || ts >= 0) return ts;

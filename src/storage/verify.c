@@ -126,7 +126,8 @@ static int read_successor(struct verifier *v, const struct candidate *c, struct 
  * search for the next whole batch, if this one does not fit. */
 static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_t *resume) {
     struct candidate successor;
-    if (v->next < v->limits.written && c->last >= v->limits.written) return 0; /* a batch had ended there */
+    bool spans_written = v->next < v->limits.written && c->last >= v->limits.written;
+    if (spans_written && !v->limits.written_in_gap) return 0; /* a batch had ended there */
 
     int found = read_successor(v, c, &successor);
     if (found <= 0 || successor.first > c->last) return found < 0 ? found : 1;
@@ -137,6 +138,17 @@ static int fits_after_gap(struct verifier *v, const struct candidate *c, uint32_
      * either's. */
     if (successor.first != v->next + (c->last - c->first) + 1) *resume = successor.position + successor.size;
     return 0;
+}
+
+/* A message of an old format names only its last offset, so a gap before it says nothing. */
+static int precedes_successor(struct verifier *v, const struct candidate *c) {
+    struct candidate successor;
+    int found = read_header(v, c->position + c->size, &successor);
+    if (found > 0 && successor.first >= v->next && successor.first <= c->last)
+        found = has_right_crc(v, &successor);
+    else if (found > 0)
+        found = 0;
+    return found < 0 ? found : !found;
 }
 
 static bool has_expected_epoch(const struct verifier *v, const struct candidate *c) {
@@ -180,7 +192,8 @@ static int has_credible_epoch(struct verifier *v, const struct candidate *c) {
 static int is_whole(struct verifier *v, const struct candidate *c, uint32_t *resume) {
     if (c->first < v->next || c->last >= v->limits.end) return 0;
     int whole = has_right_crc(v, c);
-    if (whole > 0 && !c->legacy && c->first > v->next) whole = fits_after_gap(v, c, resume);
+    if (whole > 0 && c->first > v->next)
+        whole = c->legacy ? precedes_successor(v, c) : fits_after_gap(v, c, resume);
     return whole > 0 ? has_credible_epoch(v, c) : whole;
 }
 

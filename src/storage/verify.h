@@ -23,9 +23,10 @@ enum { VERIFY_HEAD = 128 }; /* bytes of a batch that are kept: its header, or a 
 /* What is known of the segment from elsewhere than its file. */
 struct verify_limits {
     int64_t base;
-    uint32_t size;   /* bytes */
-    int64_t end;     /* no batch reaches this offset; INT64_MAX: not known */
-    int64_t written; /* the log had reached this offset */
+    uint32_t size;       /* bytes */
+    int64_t end;         /* no batch reaches this offset; INT64_MAX: not known */
+    int64_t written;     /* the log had reached this offset */
+    bool written_in_gap; /* compaction may have removed the batch that ended there */
     /* No crash can have torn a write and kept a later one: whole batches count beyond `written`, too. */
     bool in_order;
     bool after_power_cut;        /* `written` may lie far behind: damage beyond it is told by its looks */

@@ -482,17 +482,25 @@ static void mark_path(const struct log *l, const char *name, char path[LOG_PATH 
 
 /* A file of the log says so, too: a power cut may come before the log starts over. Where it cannot be
  * written, nothing else can. */
-void witness_keep_lack(struct log *l) {
+static void make_mark(struct log *l, const char *name) {
     char path[LOG_PATH + 32];
     struct file *f = NULL;
-    if (l->entry) SET(l->entry->lacks_files, 1);
-    if (l->lacks_files) return;
-    l->lacks_files = true;
-    mark_path(l, LACKS_FILE, path);
+    mark_path(l, name, path);
     int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, &f);
     file_unref(f);
     log_path(l, path);
     if (!err) fs_sync_dir(log_fs(l), path);
+}
+
+void witness_keep_lack(struct log *l) {
+    if (l->entry) SET(l->entry->lacks_files, 1);
+    if (!l->lacks_files) make_mark(l, LACKS_FILE);
+    l->lacks_files = true;
+}
+
+void witness_keep_gap(struct log *l) {
+    if (!l->has_gaps) make_mark(l, GAPS_FILE);
+    l->has_gaps = true;
 }
 
 void witness_forget_lack(struct log *l) {

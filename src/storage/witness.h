@@ -99,6 +99,8 @@ void witness_note(struct log *l);
 void witness_expect_less(struct log *l);
 /* log_lacks_files is true from now on, also for the next process. */
 void witness_keep_lack(struct log *l);
+/* The log copies a gap from one that was compacted once. From now on, its gaps are no damage. */
+void witness_keep_gap(struct log *l);
 /* The log has started over: it lacks nothing, and has no gaps. */
 void witness_forget_lack(struct log *l);
 

@@ -70,7 +70,7 @@ static bool take_from_peers(struct attempt *a) {
         }
         if (verdict == REPAIR_OTHER_HISTORY && !a->impatient)
             snprintf(a->obstacle, sizeof a->obstacle,
-                     "broker %d has other records there, of a later leader; an election must decide", id);
+                     "broker %d has records of another leader there; an election must decide", id);
     }
     return false;
 }
@@ -88,15 +88,26 @@ static int64_t probe(struct attempt *a, int32_t id, int64_t offset, bool *out_of
  * `to`. *deleted: that is where its log begins. */
 static int64_t find_resumption(struct attempt *a, int32_t id, int64_t to, bool *deleted) {
     int64_t next = repair_next(a->repair), stride = (to - next + PROBES - 1) / PROBES, first = -1;
-    for (int64_t offset = next + stride; first <= next && !a->obstacle[0]; offset += stride) {
-        if (offset >= to - 1 + stride) return to;
-        first = probe(a, id, offset < to ? offset : to - 1, deleted);
+    int64_t without = next, with = next; /* offsets at which it has no batch, and has one */
+    while (first <= next) {
+        if (with == to - 1 || a->obstacle[0]) return to;
+        without = with;
+        with = with + stride < to ? with + stride : to - 1;
+        first = probe(a, id, with, deleted);
     }
 
-    /* Back, a batch at a time, to where its damage ends. */
-    for (int64_t earlier;
-         first > next && (earlier = probe(a, id, first - 1, deleted)) > next && earlier < first;)
-        first = earlier;
+    /* Where between the two does its damage end? */
+    while (with - without > 1) {
+        bool out_of_range;
+        int64_t middle = without + (with - without) / 2, found = probe(a, id, middle, &out_of_range);
+        if (found > next) {
+            with = middle;
+            first = found;
+        } else {
+            without = middle;
+        }
+    }
+    probe(a, id, without, deleted);
     return first > next && first < to ? first : to;
 }
 

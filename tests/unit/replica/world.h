@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/kerr.h"
 #include "base/mem.h"
+#include "io/clock.h"
 #include "io/sim_disk.h"
 #include "metadata/delta.h"
 #include "metadata/record.h"
@@ -419,6 +420,14 @@ HELPER bool fetch_by(struct world *w, int32_t id, struct serve_answer *a) {
     replicas_broker_fetches(w->peers[f->link->leader - 1].rs, id, w->now_ms);
     log_lock(leader->log);
     serve_follower(leader, &q, a);
+    if (leader->verifying && a->more && !a->slice.len) { /* a fetch waits for that, and is served again */
+        while (leader->verifying) {
+            log_unlock(leader->log);
+            clock_sleep_ms(1);
+            log_lock(leader->log);
+        }
+        serve_follower(leader, &q, a);
+    }
     log_unlock(leader->log);
     take_served(w, f, a);
     return true;

@@ -220,6 +220,37 @@ static void an_epoch_that_stands_out_is_not_believed(void **state) {
     copy_destroy(whole);
 }
 
+/* ---- files without a checksum ---- */
+
+static void a_log_start_beyond_the_end_deletes_nothing(void **state) {
+    static const char checkpoint[] = "0\n1\nt 0 90\n";
+    struct copy *c = filled();
+    copy_stop(c, STOP_CLEAN);
+    assert_int_equal(
+        fs_replace(sim_disk_fs(c->disk), "/d/log-start-offset-checkpoint", checkpoint, sizeof checkpoint - 1),
+        0);
+    copy_start(c);
+    assert_string_equal(copy_read(c), ALL);
+    copy_destroy(c);
+}
+
+static void a_damaged_time_index_does_not_make_records_old(void **state) {
+    struct copy *c = filled();
+    size_t size;
+    assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+    copy_stop(c, STOP_KILL);
+    sim_disk_bytes(c->disk, copy_path(0, ".timeindex"), &size);
+    for (size_t entry = 0; entry < size; entry += 12)
+        sim_disk_flip(c->disk, copy_path(0, ".timeindex"), entry + 2, 0);
+    copy_start(c);
+
+    log_lock(c->l);
+    assert_int_equal(log_retention(c->l, COPY_NOW + BATCHES), 0);
+    log_unlock(c->l);
+    assert_string_equal(copy_read(c), ALL);
+    copy_destroy(c);
+}
+
 /* ---- several copies ---- */
 
 static void copies_that_are_damaged_at_different_places_repair_each_other(void **state) {
@@ -322,6 +353,8 @@ int main(void) {
         cmocka_unit_test(a_removed_segment_is_fetched_again),
         cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
         cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
+        cmocka_unit_test(a_log_start_beyond_the_end_deletes_nothing),
+        cmocka_unit_test(a_damaged_time_index_does_not_make_records_old),
         cmocka_unit_test(copies_that_are_damaged_at_different_places_repair_each_other),
         cmocka_unit_test(records_of_another_leader_are_no_copy),
         cmocka_unit_test(a_write_that_failed_in_the_background_is_not_forgotten),

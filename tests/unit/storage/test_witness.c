@@ -314,11 +314,11 @@ static void a_hole_is_found_without_the_memory(void **state) {
     assert_int_equal(log_flush(logdir_find(e->d, "t-0"), now), 0);
     assert_int_equal(logdir_checkpoint(e->d), 0);
     kill_and(e, "rm .ottla-boot $(ls t-0/*.log | sed -n 2p)");
-    assert_false(log_lacks_files(logdir_find(e->d, "t-0")));
+    assert_false(log_needs_repair(logdir_find(e->d, "t-0")));
     assert_int_equal(end_of(e, "t-0"), RECORDS);
-    assert_true(log_lacks_files(logdir_find(e->d, "t-0")));
+    assert_true(log_needs_repair(logdir_find(e->d, "t-0")));
     assert_int_equal(end_of(e, "t-1"), 1);
-    assert_false(log_lacks_files(logdir_find(e->d, "t-1")));
+    assert_false(log_needs_repair(logdir_find(e->d, "t-1")));
 }
 
 /* It cannot be written to any more, not even that it has failed. */
