@@ -28,6 +28,7 @@ struct sim_disk {
     int boot, mount, life;
     int files, files_max; /* open files since the last restart; files_max 0: no limit */
     int64_t opened, refuse_at;
+    int64_t full_syncs;                    /* of everything, that have ended */
     int failed_writes, failed_writes_told; /* in the background; how many a sync of everything has reported */
     struct node *locked;
     struct sim_disk_machine machine; /* all NULL: no simulated machine */
@@ -184,6 +185,7 @@ static int sim_datasync(struct file *file) {
     struct node *n = f->node;
     if (stale(f)) return OE_IO;
     uint64_t writes = n->writes;
+    int64_t full_syncs = f->disk->full_syncs;
     size_t size = n->size, from = n->dirty_from, to = n->dirty_to;
     takes(f->disk, true);
     int err = sync_step(f->disk);
@@ -191,7 +193,10 @@ static int sim_datasync(struct file *file) {
     n->failed = false;
     if (size > n->size) size = n->size;
     if (to > size) to = size;
-    if (!err && !f->disk->lies) node_set_durable(n, from < to ? n->now + from : NULL, from, to, size);
+
+    /* A sync of everything that has overtaken this one has made more durable. */
+    bool done = f->disk->lies || f->disk->full_syncs != full_syncs;
+    if (!err && !done) node_set_durable(n, from < to ? n->now + from : NULL, from, to, size);
     if (err && f->disk->forgets) n->lost = true;
     if ((!err || n->lost) && n->writes == writes) n->dirty_from = n->dirty_to = 0;
     return err;
@@ -249,6 +254,7 @@ static int sync_everything(struct sim_disk *d) {
         else
             node_sync_bytes(n);
     }
+    d->full_syncs += !err;
     if (d->failed_writes_told != d->failed_writes) err = OE_IO;
     d->failed_writes_told = d->failed_writes;
     return err;
