@@ -33,7 +33,7 @@ PLANTED = {
     "the cleaner drops the newest record of a key, too": (
         "src/storage/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
     "what a failed sync gave up is read from the cache": (
-        "src/storage/recover.c", "    if (!err) file_forget(s->files->data);", "", "H"),
+        "src/storage/recover.c", "    if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);", "", "H"),
     "a disk that has failed is trusted after a restart": (
         "src/storage/logdir.c", "    witness_void(d);\n    LOG_ERROR", "    LOG_ERROR", "H"),
 }
