@@ -69,6 +69,8 @@ CLUSTER = {
         "src/share/acknowledge.c", "[SHARE_ACCEPT] = RECORD_ACKNOWLEDGED", "[SHARE_ACCEPT] = RECORD_AVAILABLE", "S3"),
     "nobody misses files that were removed": (
         "src/storage/witness.c", "!is_whole(l, before)", "0", ""),
+    "recovery cuts a log at its damage": (
+        "src/storage/recover.c", "    err = read_epochs(&c);", "    c.written = 0;\n    c.in_order = false;\n    err = read_epochs(&c);", "C"),
     "a follower goes on with what has gaps": (
         "src/replica/follow.c", "if (!err && log_lacks_files(log)) {", "if (0) {", ""),
     "an open connection keeps the rights that it had": (
