@@ -1,0 +1,171 @@
+"""Damaged replicas in a cluster of real nodes: while another copy exists, no record is lost, and the damaged bytes are
+replaced. tests/cli/scrub_cases.py has what people are told, and single nodes."""
+
+import pathlib
+import shutil
+import signal
+
+from lib import wire
+from lib.broker import ottla_binary
+from lib.case import case, check, equal, main, run, wait_for
+from lib.nodes import BOTH, Nodes
+from lib.records import CRC_FROM, batch, crc32c, headers_of, records_of
+
+BATCHES, RECORDS = 120, 10  # records in each batch
+VALUES = [(b"<%d>" % n).ljust(2000, b".") for n in range(BATCHES * RECORDS)]
+ONE_SEGMENT, THREE_SEGMENTS = 1 << 30, 1 << 20
+# Bytes of a batch. The checksum covers only the last of them.
+IN_OFFSET, IN_LENGTH, IN_RECORDS = 7, 9, 100
+
+
+def cluster(segment_bytes):
+    """The controller is apart, so that a broker that returns alone can be elected."""
+    settings = {"min_insync_replicas": 2, "broker_session_timeout_ms": 3000, "broker_heartbeat_interval_ms": 200}
+    return Nodes("broker", "broker", "broker", "controller", log_segment_bytes=segment_bytes, **settings)
+
+
+def segments(node):
+    return sorted(pathlib.Path(node.data, "t-0").glob("*.log"))
+
+
+def stored(node):
+    """The bytes of all its segments; None: one was replaced meanwhile."""
+    try:
+        return b"".join(path.read_bytes() for path in segments(node))
+    except FileNotFoundError:
+        return None
+
+
+def fill(nodes, replicas=(1, 2, 3)):
+    """Writes VALUES to the topic t, which broker 1 leads. Returns the bytes that each replica has then."""
+    placed = {"name": "t", "numPartitions": -1, "replicationFactor": -1, "assignments": [{"brokerIds": list(replicas)}]}
+    equal(wire.errors_in(nodes[1].ask("CreateTopics", 7, topics=[placed], timeoutMs=10000)), {0}, "the creation")
+    equal(nodes.in_sync(nodes[1], "t", len(replicas))[0]["leaderId"], 1, "the leader")
+
+    with wire.Connection(nodes[1].bootstrap) as c:
+        for first in range(0, len(VALUES), RECORDS):
+            data = [{"name": "t", "partitionData": [{"index": 0, "records": batch(VALUES[first : first + RECORDS])}]}]
+            equal(wire.errors_in(c.call("Produce", 9, acks=-1, timeoutMs=10000, topicData=data)), {0}, "produce")
+
+    whole = stored(nodes[1])
+    wait_until_stored(nodes, whole, replicas)
+    return whole
+
+
+def flip_bit(node, number, byte):
+    """In a byte of the batch with this number, which counts from 0. Returns the path of its segment."""
+    for path in segments(node):
+        position = 0
+        for fields, raw in headers_of(path.read_bytes()):
+            if fields["baseOffset"] == number * RECORDS:
+                with open(path, "r+b") as segment:
+                    segment.seek(position + byte)
+                    segment.write(bytes([raw[byte] ^ 0x40]))
+                return path
+            position += len(raw)
+    raise LookupError(f"broker {node.id} has no batch {number}")
+
+
+def stop(node):
+    node.signal(signal.SIGTERM)
+    equal(node.ended(), 0, f"the status of broker {node.id}")
+
+
+def fetch(nodes, offset):
+    """From the leader, as broker 1 knows it; nothing if there is an error."""
+    partitions = nodes[1].partitions("t")
+    if not partitions or partitions[0]["leaderId"] < 0:
+        return b""
+    asked = [{"topic": "t", "partitions": [{"partition": 0, "fetchOffset": offset, "partitionMaxBytes": 1 << 20}]}]
+    answer = nodes[partitions[0]["leaderId"]].ask("Fetch", 12, replicaId=-1, topics=asked)
+    return (answer and answer["responses"] and answer["responses"][0]["partitions"][0]["records"]) or b""
+
+
+def read_all(nodes):
+    """Like a consumer that checks CRCs, and asks again after an error. It must get VALUES, at their offsets."""
+    offset = 0
+    while offset < len(VALUES):
+        batches = wait_for(lambda at=offset: list(headers_of(fetch(nodes, at))), f"the record at offset {offset}", 40)
+        for fields, raw in batches:
+            equal(crc32c(raw[CRC_FROM:]), fields["crc"], f"the CRC of the batch at offset {offset}")
+            got = [(at, value) for at, _, value, _ in records_of(raw)]
+            equal(got, list(enumerate(VALUES[offset : offset + RECORDS], offset)), "the records")
+            offset += RECORDS
+
+
+def wait_until_stored(nodes, whole, replicas=(1, 2, 3)):
+    for number in replicas:
+        wait_for(lambda n=number: stored(nodes[n]) == whole, f"broker {number} to have the bytes that were written", 40)
+
+
+def damaged_leader_returns_first(number, byte):
+    with cluster(ONE_SEGMENT) as nodes:
+        whole = fill(nodes)
+        for broker in (2, 3, 1):
+            nodes[broker].kill()
+        flip_bit(nodes[1], number, byte)
+
+        nodes[1].start()
+        nodes.complete()
+        nodes[2].start()
+        nodes[3].start()
+        read_all(nodes)
+        nodes.in_sync(nodes[1], "t", 3)
+        wait_until_stored(nodes, whole)
+
+
+@case(seconds=120, needs=())
+def a_wrong_length_makes_nobody_cut():
+    damaged_leader_returns_first(10, IN_LENGTH)
+
+
+@case(seconds=120, needs=())
+def a_damaged_last_batch_is_no_torn_write():
+    damaged_leader_returns_first(BATCHES - 1, IN_RECORDS)
+
+
+@case(seconds=120, needs=())
+def replicas_that_are_all_damaged_repair_each_other():
+    """The batches are neighbours, so that no replica has the whole stretch."""
+    with cluster(ONE_SEGMENT) as nodes:
+        whole = fill(nodes)
+        for broker in (2, 3, 1):
+            nodes[broker].kill()
+        for broker, byte in ((1, IN_LENGTH), (2, IN_RECORDS), (3, IN_OFFSET)):
+            flip_bit(nodes[broker], 50 + broker, byte)
+            nodes[broker].start()
+
+        read_all(nodes)
+        nodes.in_sync(nodes[1], "t", 3)
+        wait_until_stored(nodes, whole)
+
+
+@case(seconds=120, needs=())
+def a_follower_is_rebuilt_from_a_damaged_leader():
+    """Nothing but the follower's fetch reads the old segment. Broker 2 has the only whole copy."""
+    with cluster(THREE_SEGMENTS) as nodes:
+        whole = fill(nodes)
+        stop(nodes[3])
+        shutil.rmtree(pathlib.Path(nodes[3].data, "t-0"))
+        equal(nodes.in_sync(nodes[1], "t", 2)[0]["leaderId"], 1, "the leader")
+        check(flip_bit(nodes[1], 10, IN_RECORDS) != segments(nodes[1])[-1], "the damaged segment is the active one")
+
+        nodes[3].start()
+        wait_until_stored(nodes, whole, (3, 2, 1))
+        nodes.in_sync(nodes[1], "t", 3)
+        read_all(nodes)
+
+
+@case(seconds=180, needs=("java",))
+def apache_kafka_has_the_only_whole_copy():
+    with Nodes(BOTH, "broker", kafka=2, log_segment_bytes=THREE_SEGMENTS) as nodes:
+        whole = fill(nodes, (1, 2))
+        flip_bit(nodes[1], 10, IN_RECORDS)
+        run([ottla_binary(), "log", "scrub", "--node", "1", "-b", nodes[1].bootstrap], status=None)
+
+        wait_until_stored(nodes, whole, (1, 2))
+        wait_for(lambda: nodes[1].says("offsets 100 to 109 are repaired from broker 2"), "the log to name the repair")
+        read_all(nodes)
+
+
+main()
