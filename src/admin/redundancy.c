@@ -27,11 +27,11 @@ static void ask_min_isr(struct admin *a, const topic_metadata *topics, int32_t n
     *answer = (struct describe_configs_response){0};
     if (!request.resources) return;
     for (int32_t i = 0; i < n; i++)
-        request.resources[i] = (struct describe_configs_request_describe_configs_resource){
-            .resource_type = CONFIG_TOPIC,
-            .resource_name = topics[i].name,
-            .configuration_keys = &key,
-            .configuration_keys_n = 1};
+        request.resources[i] =
+            (struct describe_configs_request_describe_configs_resource){.resource_type = CONFIG_TOPIC,
+                                                                        .resource_name = topics[i].name,
+                                                                        .configuration_keys = &key,
+                                                                        .configuration_keys_n = 1};
 
     if (client_do(a->client, &(struct client_call){.key = API_DESCRIBE_CONFIGS,
                                                    .request = &request,

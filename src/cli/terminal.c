@@ -74,12 +74,17 @@ static ssize_t filter_write(void *cookie, const char *bytes, size_t n) {
 }
 
 /* buffering: as for setvbuf. The stream lives as long as the process, and exit() flushes it. */
+static int filter_close(void *cookie) {
+    free(cookie);
+    return 0;
+}
+
 static FILE *filter_open(FILE *original, int buffering) {
-    static struct filter filters[2]; /* they last as long as the process */
-    struct filter *filter = &filters[original == stderr];
+    struct filter *filter = xcalloc(1, sizeof *filter);
     *filter = (struct filter){.fd = fileno(original), .is_buffered = buffering != _IONBF};
 
-    FILE *stream = fopencookie(filter, "w", (cookie_io_functions_t){.write = filter_write});
+    cookie_io_functions_t functions = {.write = filter_write, .close = filter_close};
+    FILE *stream = fopencookie(filter, "w", functions);
     if (!stream) abort(); /* out of memory */
     setvbuf(stream, NULL, buffering, 0);
     return stream;
