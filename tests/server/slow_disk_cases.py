@@ -445,7 +445,7 @@ ssize_t pread64(int fd, void *to, size_t n, off_t at) {
     if (!real) real = (ssize_t(*)(int, void *, size_t, off_t))dlsym(RTLD_NEXT, "pread64");
     char thread[16] = "";
     prctl(PR_GET_NAME, thread);
-    while (!strcmp(thread, "worker") && hangs(fd)) usleep(10000);
+    while (!strcmp(thread, "worker") && n > 16384 /* no lookup */ && hangs(fd)) usleep(10000);
     return real(fd, to, n, at);
 }
 
