@@ -402,6 +402,9 @@ static int verify_path(struct verify *v, const char *path, int depth, int64_t *l
     if (fs_stat(fs_real(), path, &st)) return cli_fail("%s: there is no such file", path);
     show(v);
     if (st.is_dir) return verify_dir(v, path, depth);
+    /* Bytes that were put aside (storage/aside.h) belong to no log, and may be torn or damaged. */
+    if (depth && kind == LOG_SEGMENT && !strncmp(strrchr(path, '/') + 1, ".ottla-", strlen(".ottla-")))
+        return 0;
     if (kind == LOG_UNKNOWN) return cli_fail("%s: this is not the name of a log's file", path);
     bool counts = last && kind == LOG_SEGMENT && !strcmp(path + strlen(path) - 4, ".log");
     return kind <= LOG_KRAFT_SNAPSHOT ? verify_batches(v, path, kind, counts ? last : &none)
