@@ -136,6 +136,17 @@ static void every_length(void **state) {
     }
 }
 
+static void bytes_that_were_put_aside(void **state) {
+    char text[8192], path[512];
+    snprintf(path, sizeof path, "%s/.ottla-cut-1-2-3-id-0-t.log", here.dir);
+    put_file(".log", here.bytes, here.size);
+    assert_int_equal(fs_replace(fs_real(), path, here.bytes, here.size - 1), 0);
+
+    assert_int_equal(run_on("verify", NULL, here.dir, text), 0);
+    assert_int_equal(run_on("verify", NULL, path, text), CLI_FAILED);
+    assert_int_equal(fs_unlink(fs_real(), path), 0);
+}
+
 static void order(void **state) {
     char text[8192];
     put_i64(here.bytes + here.at[1], FIRST + 1); /* the CRC does not cover the base offset */
@@ -261,6 +272,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(clean, set_up, tear_down),
         cmocka_unit_test_setup_teardown(every_byte_under_the_crc, set_up, tear_down),
         cmocka_unit_test_setup_teardown(every_length, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(bytes_that_were_put_aside, set_up, tear_down),
         cmocka_unit_test_setup_teardown(order, set_up, tear_down),
         cmocka_unit_test_setup_teardown(reserved_space, set_up, tear_down),
         cmocka_unit_test_setup_teardown(indexes, set_up, tear_down),
