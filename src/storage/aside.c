@@ -232,6 +232,16 @@ static int64_t room_for_cut(const struct logdir *d) {
     return disk_space(d->path, &total, &usable) || usable / 4 > CUT_BYTES ? CUT_BYTES : usable / 4;
 }
 
+int aside_keep_stray(struct log *l, const struct aside_bytes *bytes, int64_t offset, int64_t now_ms) {
+    if (!size_without_zeros(bytes)) return 0;
+
+    struct aside_file f = {.records = {.from = offset, .to = offset + 1, .time_ms = now_ms}};
+    struct file *file = NULL;
+    int err = begin_file(l, &f, &file);
+    if (!err) err = copy_bytes(bytes, file, room_for_cut(l->dir), &f.size);
+    return end_file(l, &f, file, err);
+}
+
 void aside_keep_cut(struct log *l, const struct aside_cut *cut, int64_t now_ms, const char *why) {
     struct segment *s = cut->first, *last = cut->last;
     uint32_t position = cut->position;

@@ -13,6 +13,7 @@
 #define LOG_STARTS "log-start-offset-checkpoint"
 #define HIGH_WATERMARKS "replication-offset-checkpoint"
 #define OLDEST_TIMES ".ottla-oldest-times" /* struct log, oldest; by a clean stop */
+#define STARTS_SUM ".ottla-log-starts"     /* vouches for LOG_STARTS (logdir_checkpoint.c) */
 #define CLEAN_POINTS "cleaner-offset-checkpoint"
 
 /* Calls `each` for the entries ("topic-0" and the offset); a missing or empty file has none. OE_CORRUPT: the

@@ -285,6 +285,8 @@ struct aside_bytes {
 };
 /* Keeps the damaged bytes of the offsets [from, to), which are about to be given up. 0 or an error. */
 int aside_keep_lost(struct log *l, const struct aside_bytes *bytes, int64_t from, int64_t to, int64_t now_ms);
+/* Keeps bytes that lie before the batch at this offset, and are about to be removed. 0 or an error. */
+int aside_keep_stray(struct log *l, const struct aside_bytes *bytes, int64_t offset, int64_t now_ms);
 /* Everything from a position in one segment to the end of another. */
 struct aside_cut {
     struct segment *first, *last;

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/bytes.h"
+#include "base/crc32c.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "io/clock.h"
@@ -100,6 +102,68 @@ static int write_recovery_points(struct logdir *d, const struct lines *x) {
     int err = checkpoint_prepare(d->fs, d->path, RECOVERY_POINTS, x->point_count, &x->points);
     if (!err) err = witness_checkpoints(d);
     return err ? err : checkpoint_commit(d->fs, d->path, RECOVERY_POINTS);
+}
+
+/* ---- the checksum of the starts ---- */
+
+/* A start that is too high deletes records on all replicas, and Kafka's file has no checksum. So STARTS_SUM
+ * has one, and the time of the recovery points, which every broker that runs here writes again:
+ *
+ *   time in ms | CRC-32C of the starts | CRC-32C of these two
+ *
+ * It is absent while they are being written. So it needs no sync. */
+enum { SUM_BYTES = 16, STARTS_LIMIT = 256 << 20 };
+
+static int compute_starts_sum(struct logdir *d, uint8_t sum[SUM_BYTES]) {
+    char path[LOG_PATH + 40];
+    struct fs_stat st;
+    uint8_t *starts;
+    size_t n;
+    snprintf(path, sizeof path, "%s/" RECOVERY_POINTS, d->path);
+    int err = fs_stat(d->fs, path, &st);
+    snprintf(path, sizeof path, "%s/" LOG_STARTS, d->path);
+    if (!err) err = fs_read_all(d->fs, path, STARTS_LIMIT, &starts, &n);
+    if (err) return err;
+
+    put_i64(sum, st.mtime_ms);
+    put_u32(sum + 8, crc32c(0, starts, n));
+    put_u32(sum + 12, crc32c(0, sum, 12));
+    free(starts);
+    return 0;
+}
+
+static int remove_starts_sum(struct logdir *d) {
+    char path[LOG_PATH + 40];
+    snprintf(path, sizeof path, "%s/" STARTS_SUM, d->path);
+    int err = d->has_starts_sum ? fs_unlink(d->fs, path) : 0;
+    if (err && err != OE_NOTFOUND) return err;
+    d->has_starts_sum = false;
+    return 0;
+}
+
+static int write_starts_sum(struct logdir *d) {
+    char path[LOG_PATH + 40];
+    uint8_t sum[SUM_BYTES];
+    snprintf(path, sizeof path, "%s/" STARTS_SUM, d->path);
+    d->has_starts_sum = true;
+    int err = compute_starts_sum(d, sum);
+    return err ? err : fs_replace(d->fs, path, sum, sizeof sum);
+}
+
+bool logdir_starts_are_damaged(struct logdir *d) {
+    char path[LOG_PATH + 40];
+    uint8_t now[SUM_BYTES], *then;
+    size_t n;
+    snprintf(path, sizeof path, "%s/" STARTS_SUM, d->path);
+    int err = fs_read_all(d->fs, path, SUM_BYTES + 1, &then, &n);
+    d->has_starts_sum = err != OE_NOTFOUND;
+    if (err) return false;
+
+    bool whole = n == SUM_BYTES && get_u32(then + 12) == crc32c(0, then, 12);
+    bool damaged = whole && !compute_starts_sum(d, now) && get_i64(now) == get_i64(then) &&
+                   get_u32(now + 8) != get_u32(then + 8);
+    free(then);
+    return damaged;
 }
 
 /* ---- high watermarks ---- */
@@ -214,8 +278,10 @@ int logdir_checkpoint(struct logdir *d) {
     /* Starts first: a start that is too low only shows what was deleted, a recovery point above lost data
      * would hide the loss. */
     err = logdir_begin_changes(d);
+    if (!err) err = remove_starts_sum(d);
     if (!err) err = checkpoint_write(d->fs, d->path, LOG_STARTS, x.start_count, &x.starts);
     if (!err) err = write_recovery_points(d, &x);
+    if (!err && x.start_count) err = write_starts_sum(d);
     if (!err) err = write_marks(d, true);
     if (!err) err = logdir_write_clean_points(d); /* before a cut's mark goes */
     mutex_lock(&d->lock);

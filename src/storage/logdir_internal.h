@@ -65,6 +65,7 @@ struct logdir {
     _Atomic bool offline, changing;
     _Atomic bool left;            /* logdir_leave has begun */
     _Atomic int64_t verify_until; /* monotonic, of a stop; 0: it runs */
+    bool has_starts_sum;          /* there may be such a file */
     _Atomic bool stale;           /* checkpoints are missing, damaged, or name logs that were not found */
     _Atomic bool full;            /* reserve.c: only what helps against it is written */
     bool reserved;
@@ -106,6 +107,9 @@ struct pinned logdir_pin_all(struct logdir *d);
 void logdir_unpin_all(struct pinned *p);
 
 /* For the retention of the next run. Call it when all logs are closed. */
+/* Has the checkpoint of the log starts changed since ottla wrote it, although no other broker has run
+ * here? */
+bool logdir_starts_are_damaged(struct logdir *d);
 int logdir_write_oldest_times(struct logdir *d, const struct pinned *p);
 
 /* Checkpoints, names and the marker of a clean stop, into a new d. */

@@ -120,6 +120,17 @@ static int read_checkpoint(struct logdir *d, const char *file,
     return 0;
 }
 
+static int read_starts(struct logdir *d) {
+    if (!logdir_starts_are_damaged(d)) return read_checkpoint(d, LOG_STARTS, see_start);
+
+    d->stale = true;
+    LOG_ERROR("storage",
+              "%s/" LOG_STARTS
+              " is damaged: each log starts with its first segment, so deleted records may be read again",
+              d->path);
+    return 0;
+}
+
 /* A directory whose .ottla-boot names a boot was written by a version that does not mark restarted logs
  * (log_begin_anew). What its checkpoints say may be about a deleted log of the same name: they are older than
  * this one then. */
@@ -225,7 +236,7 @@ int logdir_load(struct logdir *d, const struct logdir_options *options) {
     int err = list_logs(d, &o);
     if (err) return err;
     if ((err = read_checkpoint(d, RECOVERY_POINTS, see_recovery_point))) return err;
-    if ((err = read_checkpoint(d, LOG_STARTS, see_start))) return err;
+    if ((err = read_starts(d))) return err;
     if ((err = read_checkpoint(d, HIGH_WATERMARKS, see_high_watermark))) return err;
     if ((err = read_checkpoint(d, CLEAN_POINTS, see_clean_point))) return err;
     if (d->was_clean) read_oldest_times(d);

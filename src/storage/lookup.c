@@ -70,7 +70,7 @@ static int search_by_time(struct log *l, struct segment *s, int64_t ts, struct c
     return search_segment(l, s, position, &(struct wanted){ts, l->start, from, false}, codec, p);
 }
 
-int log_offset_for_timestamp(struct log *l, int64_t ts, struct codec *codec, struct log_position *p) {
+static int search_segments(struct log *l, int64_t ts, struct codec *codec, struct log_position *p) {
     *p = (struct log_position){-1, -1, -1};
     int err = log_open(l, l->last_used), files = 0;
     if (err) return err;
@@ -84,6 +84,18 @@ int log_offset_for_timestamp(struct log *l, int64_t ts, struct codec *codec, str
         int found = search_by_time(l, s, ts, codec, p);
         return found < 0 ? log_read_failed(l, s->base, found, "looking up a time") : 0;
     }
+    return 0;
+}
+
+int log_offset_for_timestamp(struct log *l, int64_t ts, struct codec *codec, struct log_position *p) {
+    int count, err = search_segments(l, ts, codec, p);
+    if (err || !log_needs_repair(l)) return err;
+
+    /* The answer may be among records that wait for their repair, and a consumer would skip them. */
+    const struct damaged_range *r = log_damaged_ranges(l, &count);
+    for (int i = 0; i < count; i++)
+        if (r[i].from < r[i].to && r[i].to > l->start && (p->offset < 0 || r[i].from < p->offset))
+            return OE_CORRUPT;
     return 0;
 }
 

@@ -27,7 +27,7 @@
  *   7  | no segment                          | an empty log at the log start, unless row 16 holds
  *   8  | end below the log start             | 3: all segments are deleted, an empty log at the log
  *      |                                     | start. Otherwise the log starts with its first segment
- *   9  | epochs unreadable                   | rebuilt from all headers
+ *   9  | epochs unreadable or contradicted   | rebuilt from all headers
  *  10  | producer snapshot not usable        | the one before it, and the headers from there on
  *  11  | .deleted, .cleaned                  | deleted; so is a .swap at or above a .cleaned
  *  12  | .swap                               | what it replaces is deleted, then it gets its name
@@ -53,6 +53,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "record/batch.h"
+#include "record/hole.h"
 #include "storage/damage_internal.h"
 #include "storage/logdir_internal.h"
 
@@ -85,11 +86,14 @@ static int note_damage(struct log *l, const struct segment *s, const struct stre
 /* ---- reading batches of one segment ---- */
 
 struct reading {
-    bool producers; /* update them, and the aborted transactions */
-    int64_t behind; /* the end of what lies before the next batch; -1: not known */
-    int64_t end;    /* out: after the last batch or damaged range */
-    uint32_t size;  /* out: bytes before the torn tail */
-    bool torn;      /* out */
+    bool producers;             /* update them, and the aborted transactions */
+    int64_t behind;             /* the end of what lies before the next batch; -1: not known */
+    int64_t end;                /* out: after the last batch or damaged range */
+    uint32_t size;              /* out: bytes before the torn tail */
+    bool torn;                  /* out */
+    bool past_hole;             /* it has passed damage, or records that were given up */
+    struct abort_entry *aborts; /* what the segment's transaction index had, before it was emptied */
+    int abort_count;
 };
 
 static bool was_saved_as_damaged(const struct recovery *c, int64_t offset) {
@@ -121,6 +125,31 @@ static struct verify_limits limits_of(const struct recovery *c, const struct seg
     return limits;
 }
 
+/* The old index knows of markers that are damaged or lost. Without them, a producer's transactions would be
+ * taken for one, and end as the last of them did. */
+static int add_abort_as_before(struct log *l, struct segment *s, struct txn_end *end,
+                               const struct reading *r) {
+    for (int i = 0; r->past_hole && i < r->abort_count; i++) {
+        const struct abort_entry *e = &r->aborts[i];
+        bool same = e->last_offset == end->last_offset && e->producer_id == end->producer_id;
+        if (same && e->first_offset > end->first_offset && e->first_offset < e->last_offset)
+            end->first_offset = e->first_offset;
+    }
+    return segment_add_aborts(l, s, end, 1);
+}
+
+static int keep_damaged_aborts(struct log *l, struct segment *s, const struct stretch *damage,
+                               const struct reading *r) {
+    int err = 0;
+    for (int i = 0; i < r->abort_count && !err; i++) {
+        const struct abort_entry *e = &r->aborts[i];
+        struct txn_end end = {e->producer_id, e->first_offset, e->last_offset, e->last_stable, true, true};
+        if (damage->from <= e->last_offset && e->last_offset < damage->to)
+            err = segment_add_aborts(l, s, &end, 1);
+    }
+    return err;
+}
+
 static int take_batch(struct log *l, struct segment *s, const struct stretch *batch,
                       const struct reading *r) {
     struct log_open *o = l->open;
@@ -137,12 +166,12 @@ static int take_batch(struct log *l, struct segment *s, const struct stretch *ba
     struct txn_end end;
     producers_replay(&o->producers, b, batch->head_size, &end);
     o->producers.end_offset = batch->to;
-    return end.happened && end.aborted ? segment_add_aborts(l, s, &end, 1) : 0;
+    return end.happened && end.aborted ? add_abort_as_before(l, s, &end, r) : 0;
 }
 
 /* Reads from a batch's position, where the offset `next` begins, to the segment's end. The indexes hold what
  * lies before it. */
-static int read_batches(const struct recovery *c, struct segment *s, uint32_t position, int64_t next,
+static int read_batches(struct recovery *c, struct segment *s, uint32_t position, int64_t next,
                         struct reading *r) {
     struct log *l = c->log;
     int err = segment_open(l, s, false), step;
@@ -162,10 +191,13 @@ static int read_batches(const struct recovery *c, struct segment *s, uint32_t po
             r->size = found.position;
         } else {
             err = step == VERIFY_BATCH ? take_batch(l, s, &found, r) : note_damage(l, s, &found);
+            if (!err && step != VERIFY_BATCH) err = keep_damaged_aborts(l, s, &found, r);
+            r->past_hole |= step != VERIFY_BATCH || batch_is_hole(found.head);
             r->behind = found.to;
         }
     }
     r->end = v.next;
+    c->rebuild_epochs |= s == log_active(l) && !v.epoch_agreed; /* the last batches contradict the list */
     verifier_end(&v);
     ASSERT(r->size >= position && r->size <= s->size && r->end >= s->base);
     return err;
@@ -189,7 +221,7 @@ static int cut_tail(const struct recovery *c, struct segment *s, const struct re
 
 /* ---- rows 1, 2, 4, 5: the active segment ---- */
 
-static int rebuild_active(const struct recovery *c, struct segment *s, struct reading *r) {
+static int rebuild_active(struct recovery *c, struct segment *s, struct reading *r) {
     struct log *l = c->log;
     int err = logdir_begin_changes(l->dir);
     if (!err) err = segment_reset_index(l, s);
@@ -200,7 +232,7 @@ static int rebuild_active(const struct recovery *c, struct segment *s, struct re
 }
 
 /* Reads from the last index entry on. OE_CORRUPT: the index is of no use. */
-static int read_tail(const struct recovery *c, struct segment *s, struct reading *r) {
+static int read_tail(struct recovery *c, struct segment *s, struct reading *r) {
     struct log *l = c->log;
     struct index_entry last = {.position = 0};
     uint32_t position;
@@ -220,7 +252,7 @@ static int read_tail(const struct recovery *c, struct segment *s, struct reading
     return r->torn ? cut_tail(c, s, r) : 0;
 }
 
-static int recover_active(const struct recovery *c) {
+static int recover_active(struct recovery *c) {
     struct log *l = c->log;
     struct segment *s = log_active(l);
     struct reading r = {.producers = false};
@@ -234,14 +266,19 @@ static int recover_active(const struct recovery *c) {
 
 /* ---- rows 3 and 17: whole segments ---- */
 
-static int recover_one(const struct recovery *c, struct segment *s, struct reading *r) {
+static int recover_one(struct recovery *c, struct segment *s, struct reading *r) {
     struct log *l = c->log;
     damage_remove_segment(l, s->base); /* what is still there is found again */
     int err = segment_open(l, s, false);
     if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);
     if (!err) err = segment_reset_index(l, s);
+    if (!err && s->has_aborts) err = segment_read_aborts(l, s, &r->aborts, &r->abort_count);
     if (!err && s->has_aborts) err = segment_truncate_aborts(l, s, INT64_MIN);
     if (!err) err = read_batches(c, s, 0, s->base, r);
+    free(r->aborts);
+    r->aborts = NULL;
+    r->abort_count = 0;
+
     if (!err && r->torn) err = cut_tail(c, s, r);
     if (!err) err = log_flush_index(l, s);
     return err ? err : segment_finish(l, s);
@@ -288,7 +325,7 @@ static int look_for_holes(struct log *l, int segments) {
 }
 
 /* Reads all segments from the one with this offset on. */
-static int recover_from(const struct recovery *c, int64_t offset) {
+static int recover_from(struct recovery *c, int64_t offset) {
     struct log *l = c->log;
     struct log_open *o = l->open;
     struct segment *first = log_floor(l, offset);
@@ -488,7 +525,7 @@ static int64_t unreliable_from(const struct recovery *c) {
 }
 
 /* Finds the log's end, and everything else that its segments say. */
-static int recover_segments(const struct recovery *c) {
+static int recover_segments(struct recovery *c) {
     struct log *l = c->log;
     struct log_open *o = l->open;
     int64_t from = unreliable_from(c);

@@ -143,6 +143,35 @@ static bool salvage_epoch(struct repair *r) {
     return take_batches(r, &(struct repair_copy){r->own, r->range.size, INT64_MAX}, false) == REPAIR_USEFUL;
 }
 
+/* Tries every value of every byte from the checksum on. For so few bytes, a match is no accident. */
+static bool correct_one_byte(uint8_t *b, size_t size) {
+    if (!batch_check(b, size)) return true;
+    for (size_t at = BATCH_AT_CRC; at < size; at++)
+        for (int change = 1; change < 256; change++) {
+            b[at] ^= (uint8_t)change;
+            if (!batch_check(b, size)) return true;
+            b[at] ^= (uint8_t)change;
+        }
+    return false;
+}
+
+/* A transaction marker decides about records that are whole, so it is restored if its checksum allows
+ * that. */
+static bool salvage_marker(struct repair *r) {
+    uint8_t b[MARKER_ROOM];
+    struct batch_options options = BATCH_OPTIONS_NONE;
+    options.base_offset = r->next;
+    options.leader_epoch = epochs_for_offset(&r->view.epochs, r->next);
+    options.producer_id = options.producer_epoch = 0;
+    options.transactional = true;
+    size_t size = marker_batch_write(b, &options, true, 0, 0);
+    if (!r->own || r->range.size != size || r->range.to - r->range.from != 1) return false;
+
+    memcpy(b + BATCH_AT_CRC, r->own + BATCH_AT_CRC, size - BATCH_AT_CRC);
+    if (!correct_one_byte(b, size) || !batch_is_control(b)) return false;
+    return take_batches(r, &(struct repair_copy){b, size, INT64_MAX}, false) == REPAIR_USEFUL;
+}
+
 /* Keeps the offsets up to `to` in the log, so that readers and followers pass them. */
 static void add_empty_batch(struct repair *r, int64_t to) {
     uint8_t header[BATCH_HEADER] = {[16] = 2}, empty[BATCH_HEADER];
@@ -188,7 +217,7 @@ static void fill_hole(struct repair *r, int64_t to) {
 void repair_give_up(struct repair *r, int64_t to, bool deleted) {
     int64_t from = r->next;
     ASSERT(from < to && to <= r->range.to);
-    if (salvage_epoch(r)) return;
+    if (salvage_epoch(r) || salvage_marker(r)) return;
 
     while (r->next < to && !repair_is_full(r)) fill_hole(r, to);
     if (deleted) return;
@@ -471,7 +500,7 @@ static int sync_piece(const struct repair *r) {
 
 static int put_lost_aside(const struct repair *r, int64_t now_ms) {
     struct aside_bytes bytes = {r->view.file, r->range.position, r->range.size};
-    int err = 0;
+    int err = r->range.from == r->range.to ? aside_keep_stray(r->log, &bytes, r->range.from, now_ms) : 0;
     for (int i = 0; i < r->lost_count && !err; i++) {
         err = aside_keep_lost(r->log, &bytes, r->lost[i].from, r->lost[i].to, now_ms);
         bytes.size = 0; /* nobody can tell which of them belong to which loss: the first file has all */

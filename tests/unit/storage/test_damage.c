@@ -9,10 +9,12 @@
 #include <cmocka.h>
 
 #include "appending.h"
+#include "base/arena.h"
 #include "base/err.h"
 #include "copies.h"
 #include "io/sim_disk.h"
 #include "record/batch.h"
+#include "record/control.h"
 #include "storage/aside.h"
 #include "storage/logdir.h"
 
@@ -234,6 +236,30 @@ static void a_log_start_beyond_the_end_deletes_nothing(void **state) {
     copy_destroy(c);
 }
 
+static void a_damaged_log_start_hides_no_record(void **state) {
+    struct copy *c = filled();
+    assert_int_equal(log_delete_records(c->l, 12), 0);
+    copy_stop(c, STOP_CLEAN);
+    copy_start(c);
+    assert_string_equal(copy_read(c), "12-49");
+
+    copy_stop(c, STOP_CLEAN);
+    sim_disk_flip(c->disk, "/d/log-start-offset-checkpoint", strlen("0\n1\nt 0 "), 1); /* 32 */
+    copy_start(c);
+    assert_string_equal(copy_read(c), ALL);
+    copy_destroy(c);
+}
+
+static void epochs_that_the_last_batches_contradict_are_rebuilt(void **state) {
+    struct copy *c = filled();
+    copy_stop(c, STOP_CLEAN);
+    sim_disk_flip(c->disk, "/d/t-0/leader-epoch-checkpoint", strlen("0\n2\n3 0\n"), 1); /* 4 becomes 6 */
+    copy_start(c);
+    assert_int_equal(log_latest_epoch(c->l), 4);
+    assert_string_equal(copy_read(c), ALL);
+    copy_destroy(c);
+}
+
 static void a_damaged_time_index_does_not_make_records_old(void **state) {
     struct copy *c = filled();
     size_t size;
@@ -249,6 +275,95 @@ static void a_damaged_time_index_does_not_make_records_old(void **state) {
     log_unlock(c->l);
     assert_string_equal(copy_read(c), ALL);
     copy_destroy(c);
+}
+
+static void a_look_up_by_time_does_not_pass_missing_records(void **state) {
+    struct copy *c = filled();
+    struct log_position found;
+    copy_stop(c, STOP_CLEAN);
+    copy_overwrite(c, 20, NULL, 0, 18 * BATCH_BYTES);
+    copy_start(c);
+    copy_read(c);
+
+    log_lock(c->l);
+    assert_int_equal(log_offset_for_timestamp(c->l, COPY_NOW + 38, c->codec, &found), OE_CORRUPT);
+    assert_int_equal(log_offset_for_timestamp(c->l, COPY_NOW + 5, c->codec, &found), 0);
+    assert_int_equal(found.offset, 5);
+    log_unlock(c->l);
+    copy_destroy(c);
+}
+
+static void bytes_that_are_no_batch_are_put_aside(void **state) {
+    struct copy *c = filled();
+    int64_t kept;
+    copy_stop(c, STOP_CLEAN);
+    copy_overwrite(c, 0, "something else", 14, SEGMENT * BATCH_BYTES);
+    copy_start(c);
+    assert_string_equal(copy_read(c), ALL);
+
+    copy_repair(c, NULL);
+    assert_int_equal(copy_count_files(c, ".ottla-cut-", &kept), 1);
+    assert_int_equal(kept, 14);
+    copy_destroy(c);
+}
+
+/* ---- transaction markers ---- */
+
+/* Appends a record of producer 7 and its marker. Returns the marker's position. */
+static int64_t append_transaction(struct copy *c, int32_t sequence, bool commit) {
+    struct batch_options o = BATCH_OPTIONS_NONE;
+    struct batch_builder builder;
+    struct log_append_result result;
+    struct log_append_args a = {.leader_epoch = 3, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};
+    uint8_t marker[128];
+    o.producer_id = 7;
+    o.producer_epoch = 0;
+    o.base_sequence = sequence;
+    o.transactional = true;
+    o.leader_epoch = 3;
+    o.base_offset = log_end_offset(c->l);
+    batch_builder_init(&builder, &o, 1024);
+    assert_int_equal(batch_builder_add(&builder, COPY_NOW + o.base_offset, "k", 1, "v", 1), 0);
+    assert_int_equal(batch_builder_finish(&builder, c->codec, &a.bytes, &a.len), 0);
+    assert_int_equal(log_append_follower(c->l, &a, &result), 0);
+    assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
+    batch_builder_free(&builder);
+
+    int64_t position = log_size(c->l);
+    o.base_offset++;
+    o.base_sequence = -1;
+    a.bytes = marker;
+    a.len = marker_batch_write(marker, &o, commit, 0, COPY_NOW + o.base_offset);
+    assert_int_equal(log_append_follower(c->l, &a, &result), 0);
+    assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
+    return position;
+}
+
+/* Two transactions, of which one is aborted. The first one's marker is damaged on the only copy. */
+static void a_damaged_marker_does_not_join_two_transactions(void **state) {
+    for (int variant = 0; variant < 4; variant++) {
+        bool first_commits = variant & 1, one_byte = variant & 2;
+        struct copy *c = copy_create(SEGMENT);
+        struct log_slice slice;
+        struct arena arena;
+        int64_t marker = append_transaction(c, 0, first_commits);
+        append_transaction(c, 1, !first_commits);
+        copy_stop(c, STOP_POWER_CUT);
+        copy_overwrite(c, 0, "damage", one_byte ? 1 : 6, marker + 45);
+        copy_start(c);
+        copy_repair(c, NULL);
+        assert_string_equal(copy_losses(c), one_byte ? "" : "1-1");
+
+        arena_init(&arena, 4096);
+        log_lock(c->l);
+        assert_int_equal(log_read(c->l, 0, 4096, 4, true, &arena, &slice), 0);
+        log_unlock(c->l);
+        assert_int_equal(slice.aborted_count, 1);
+        assert_int_equal(slice.aborted[0].first_offset, first_commits ? 2 : 0);
+        file_unref(slice.file);
+        arena_free(&arena);
+        copy_destroy(c);
+    }
 }
 
 /* ---- several copies ---- */
@@ -355,6 +470,11 @@ int main(void) {
         cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
         cmocka_unit_test(a_log_start_beyond_the_end_deletes_nothing),
         cmocka_unit_test(a_damaged_time_index_does_not_make_records_old),
+        cmocka_unit_test(a_damaged_log_start_hides_no_record),
+        cmocka_unit_test(epochs_that_the_last_batches_contradict_are_rebuilt),
+        cmocka_unit_test(a_look_up_by_time_does_not_pass_missing_records),
+        cmocka_unit_test(bytes_that_are_no_batch_are_put_aside),
+        cmocka_unit_test(a_damaged_marker_does_not_join_two_transactions),
         cmocka_unit_test(copies_that_are_damaged_at_different_places_repair_each_other),
         cmocka_unit_test(records_of_another_leader_are_no_copy),
         cmocka_unit_test(a_write_that_failed_in_the_background_is_not_forgotten),
