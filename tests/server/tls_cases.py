@@ -248,7 +248,8 @@ def librdkafka_gets_in_and_knows_strangers():
         lines = b"".join(b"%d\n" % i for i in range(5000))
         run([*kcat, *trusted, "-P", "-t", "t"], stdin=lines)
         equal(run([*kcat, *trusted, "-C", "-t", "t", "-e", "-q"]), lines.decode(), "the lines")
-        run([*kcat, *other, "-L", "-m", "3"], status=1)
+        # Not -L or -C: they give up just when the next handshake begins, and kcat may crash in its exit.
+        run([*kcat, *other, "-P", "-t", "t", "-X", "message.timeout.ms=3000"], stdin=b"x\n", status=1)
 
 
 @case(seconds=120, needs=("java",))
