@@ -76,7 +76,7 @@ const struct metadata_response_metadata_response_broker *v3_broker(struct web_re
 
     bool is_number = !number_parse(q->args[1], 0, INT32_MAX, &node);
     for (int32_t i = 0; is_number && i < r.brokers_n; i++)
-        if (r.brokers[i].node_id == node) return &r.brokers[i];
+        if (r.brokers[i].node_id == node) return r.brokers + i; /* in the arena of the request */
     web_refuse(q, 404, 404, "there is no broker %s, or it is not running", q->args[1].s);
     return NULL;
 }
