@@ -165,8 +165,9 @@ def progress_and_records():
 
     equal(on_terminal(subprocess.PIPE), (b"a\n", b"."), "with a pipe")
     with open(os.devnull, "wb") as nowhere:
-        check(b"1 records, 1 B" in on_terminal(nowhere)[1], "with a file")
-        check(b"\033[K1 records\r" in on_terminal(nowhere, columns=10)[1], "in a narrow terminal")
+        # Progress may be shown before the record has arrived, and the command may end before it is shown again.
+        check(re.search(rb"\033\[K([01]) records, \1 B", on_terminal(nowhere)[1]), "with a file")
+        check(re.search(rb"\033\[K[01] records\r", on_terminal(nowhere, columns=10)[1]), "in a narrow terminal")
 
 
 @case()
