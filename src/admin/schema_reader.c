@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "io/clock.h"
 #include "record/batch.h"
+#include "record/hole.h"
 #include "registry/records.h"
 
 enum {
@@ -249,6 +250,15 @@ static int16_t locate(struct schema_reader *r) {
 
 /* ---- the records ---- */
 
+/* No replica had these records whole. They will not come back, so the registry goes on without them. */
+static void pass_hole(struct schema_reader *r, const uint8_t *hole) {
+    LOG_LIMITED(LOG_ERROR, "schemas",
+                "offsets %lld to %lld of " SCHEMAS_TOPIC " are lost: schemas may be missing",
+                (long long)batch_base_offset(hole), (long long)batch_last_offset(hole));
+    registry_replay_loss(r->registry, (int64_t)batch_last_offset_delta(hole) + 1);
+    r->changes++;
+}
+
 static void take_batch(void *context, const uint8_t *batch) {
     struct schema_reader *r = context;
     struct schema_place *p = &r->place;
@@ -257,6 +267,7 @@ static void take_batch(void *context, const uint8_t *batch) {
     if (r->is_whole && is_modern)
         r->has_gap |=
             batch_base_offset(batch) != p->end || batch_count(batch) != batch_last_offset_delta(batch) + 1;
+    if (batch_is_hole(batch)) pass_hole(r, batch);
     r->last_batch = batch_base_offset(batch);
     r->last_crc = batch_crc(batch);
     p->end = batch_last_offset(batch) + 1;
@@ -297,7 +308,8 @@ static int16_t read_on(struct schema_reader *r) {
                                 .bytes = FETCH_BYTES,
                                 .each = take_record,
                                 .ctx = r,
-                                .each_batch = take_batch};
+                                .each_batch = take_batch,
+                                .passes_holes = true};
         int64_t start;
         int16_t code = schema_fetch(&r->client, &r->place, &f);
         if (code == KERR_OFFSET_OUT_OF_RANGE && !(code = ask_offset(r, OFFSET_EARLIEST, &start))) {

@@ -70,11 +70,11 @@ static bool choose_id(struct candidate *c, const struct registry_draft *d, struc
                                d->id);
     }
     const struct registry_version *twin = registry_by_schema(r, c->subject, &c->schema);
-    int32_t last = registry_max_id(r, c->subject);
-    if (!twin && last == INT32_MAX)
+    int64_t next = registry_next_id(r, c->subject);
+    if (!twin && next > INT32_MAX)
         return registry_refuse(c->answer, REGISTRY_STORE_FAILED,
                                "The context has no ids left; use another context");
-    v->id = twin ? twin->id : last + 1;
+    v->id = twin ? twin->id : (int32_t)next;
     return true;
 }
 

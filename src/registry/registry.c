@@ -58,6 +58,7 @@ struct entry {
     struct version **versions;
     uint32_t count, cap, live; /* of versions; live: not deleted */
     int32_t max_id;
+    int64_t lost_before; /* of the lost records, so many cannot have given an id above max_id */
     bool is_listed;
     char *text;
     char key[]; /* with a NUL after it */
@@ -68,6 +69,7 @@ struct registry {
     uint64_t generation;
     uint64_t references; /* changes when a reference may resolve to something else */
     size_t count, live;  /* of all versions */
+    int64_t lost;        /* records */
     struct pmap maps[MAPS];
     struct parsed_cache *cache;
 };
@@ -136,8 +138,13 @@ struct registry *registry_create(void) {
 
 static struct registry *share(const struct registry *r, uint64_t generation) {
     struct registry *s = xmalloc(sizeof *s);
-    *s = (struct registry){1,        generation, r->references,
-                           r->count, r->live,    .cache = parsed_cache_hold(r->cache)};
+    *s = (struct registry){.holders = 1,
+                           .generation = generation,
+                           .references = r->references,
+                           .count = r->count,
+                           .live = r->live,
+                           .lost = r->lost,
+                           .cache = parsed_cache_hold(r->cache)};
     for (int i = 0; i < MAPS; i++) s->maps[i] = pmap_share(&r->maps[i]);
     return s;
 }
@@ -342,6 +349,13 @@ int32_t registry_max_id(const struct registry *r, const char *subject) {
     return e ? e->max_id : 0;
 }
 
+int64_t registry_next_id(const struct registry *r, const char *subject) {
+    const struct entry *e = context_of(r, subject);
+    return (e ? e->max_id - e->lost_before : 0) + r->lost + 1;
+}
+
+void registry_replay_loss(struct registry *r, int64_t records) { r->lost += records; }
+
 bool registry_lists_context(const struct registry *r, const char *subject) {
     const struct entry *e = context_of(r, subject);
     return e && e->is_listed;
@@ -448,6 +462,15 @@ static uint64_t next_serial(void) {
     return atomic_fetch_add(&last, 1) + 1;
 }
 
+static void raise_max_id(const struct registry *r, struct entry *context, int32_t id) {
+    if (id <= context->max_id) return;
+
+    /* A record that repeats an earlier one, or an import, may name an id below those that are skipped. */
+    int64_t unknown = r->lost - context->lost_before, passed = (int64_t)id - context->max_id;
+    context->lost_before += passed < unknown ? passed : unknown;
+    context->max_id = id;
+}
+
 /* The entry, which may be changed until the next snapshot. It is made if it is missing. */
 static struct entry *edit(struct registry *r, enum map map, const void *key, size_t len) {
     struct entry *old = pmap_get(&r->maps[map], key, len);
@@ -459,6 +482,7 @@ static struct entry *edit(struct registry *r, enum map map, const void *key, siz
                             .count = old->count,
                             .live = old->live,
                             .max_id = old->max_id,
+                            .lost_before = old->lost_before,
                             .is_listed = old->is_listed};
         if (old->versions) e->versions = xmalloc((e->cap = e->count + 1) * sizeof(void *));
         for (uint32_t i = 0; old->versions && i < e->count; i++)
@@ -496,7 +520,7 @@ static void index_version(struct registry *r, struct entry *subject, struct vers
     context->count += (uint32_t)step;
     context->live += (uint32_t)live;
     subject->live += (uint32_t)live;
-    if (v->v.id > context->max_id) context->max_id = v->v.id;
+    raise_max_id(r, context, v->v.id);
     index_in(r, IDS, key_in_context(&k, v->subject, &v->v.id, sizeof v->v.id), v, adds);
     index_in(r, GUIDS, key_in_context(&k, v->subject, s->guid, GUID_BYTES), v, adds);
     for (size_t i = 0; i < s->reference_count; i++) {
@@ -693,8 +717,8 @@ static int replay_context(struct replay *p) {
 static int replay_noop(struct replay *p) {
     struct entry *context = p->value ? edit_context(p) : NULL;
     int32_t id = 0;
-    if (context && records_read_int(json_object_get(p->value, "maxId"), &id) && id > context->max_id)
-        context->max_id = id;
+    if (context && records_read_int(json_object_get(p->value, "maxId"), &id))
+        raise_max_id(p->registry, context, id);
     return 0;
 }
 

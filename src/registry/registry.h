@@ -81,6 +81,10 @@ size_t registry_versions(const struct registry *r, const char *subject,
 bool registry_has(const struct registry *r, const char *subject, bool deleted);
 /* The highest id that was ever given in the subject's context; 0: none. */
 int32_t registry_max_id(const struct registry *r, const char *subject);
+/* The id for a new schema there. It skips one for each lost record that may have given one. */
+int64_t registry_next_id(const struct registry *r, const char *subject);
+/* Replays a hole: this many records are lost here (record/hole.h). */
+void registry_replay_loss(struct registry *r, int64_t records);
 
 /* Calls `visit` in no particular order, deleted versions included, until it returns false. Returns whether it
  * came to the end. */

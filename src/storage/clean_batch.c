@@ -20,6 +20,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "record/hole.h"
 #include "record/record.h"
 
 enum { PLAIN_LIMIT = 256 << 20, LEGACY_ATTRIBUTES = 17 };
@@ -78,6 +79,7 @@ static int judge(struct clean_filter *f, const uint8_t *b, size_t n, struct verd
     v->empty_marker = control && discard;
     v->keep_empty =
         batch_magic(b) >= 2 && (is_last_of_producer(f, b) || batch_last_offset(b) + 1 == f->round_end);
+    v->keep_empty |= batch_is_hole(b); /* whoever replays the log must learn that records are lost */
     return 0;
 }
 

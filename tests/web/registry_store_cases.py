@@ -196,6 +196,34 @@ def the_id_in_a_damaged_batch_is_not_given_again():
             check("cannot be read" in r.own.message, r.own.message)
 
 
+@case(seconds=120, needs=())
+def lost_records_free_no_id():
+    """The only copy of the newest schema is given up. The registry goes on, also after a compaction."""
+    with Broker("ottla", extra={"log.cleaner.backoff.ms": "20"}) as broker:
+        create_topic(broker.start().bootstrap, "segment.ms=1", "min.cleanable.dirty.ratio=0", "min.compaction.lag.ms=9999999999999")
+        for number, schema in ((1, ONE), (2, TWO)):
+            write_topic(broker.bootstrap, [version_record("s", number, number, schema)])
+        broker.stop()
+        with open(max(pathlib.Path(broker.properties).parent.rglob("_schemas-0/*.log")), "r+b") as log:
+            log.seek(log.read().rindex(b"deleted"))
+            log.write(b"D")
+        broker.start().wait_for_log("offsets 1 to 1 are lost")
+
+        with Door(broker.bootstrap) as door:
+            levels = itertools.cycle(["FULL", "NONE"])
+            wait_for(lambda: Registry(door.address).get("/subjects") == ["s"], "the registry")
+            run([ottla_binary(), "config", "set", "topic", "_schemas", "min.compaction.lag.ms=0", "--force", "-b", broker.bootstrap])
+
+            def is_compacted(changes=itertools.count(1)):
+                Registry(door.address).expect(("PUT /config", {"compatibility": next(levels)}, {}))
+                return sum('"CONFIG"' in key for key, _ in read_topic(broker.bootstrap)) < next(changes)
+
+            wait_for(is_compacted, "compaction", 50)
+        with Door(broker.bootstrap) as fresh:
+            r = Registry(fresh.address)
+            equal([r.register("s", ONE), r.register("new", '"int"'), r.register("newer", '"long"')], [1, 3, 4], "the ids")
+
+
 @case(needs=())
 def a_door_that_only_decodes_learns_that_an_id_has_changed():
     with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
