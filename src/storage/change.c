@@ -254,6 +254,7 @@ static int announce_cut(struct log *l, int64_t offset) {
     if (l->clean_point > offset) logdir_set_clean_point(l, offset);
     l->cuts++;
     l->truncations++;
+    l->decided = 0; /* a marker may be cut off */
     l->edits++;
     if (l->keys) key_index_revisit(l->keys, offset);
     l->oldest = -1;

@@ -111,6 +111,7 @@ struct log {
     struct uuid topic_id;
     int64_t start, end, high_watermark, recovery_point, last_used, size;
     int64_t written;             /* until it is opened: the end that it certainly had; 0: not known */
+    int64_t decided;             /* a killed process had no transaction open that began below it; or 0 */
     int64_t closed_unsynced;     /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */
     int64_t cut_offset;          /* of the .ottla-cut file; −1: there is none */
     _Atomic int64_t clean_point; /* below it the log is compacted; −1: nothing is known */

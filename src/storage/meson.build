@@ -3,5 +3,5 @@ ottla_src += files('append.c', 'checkpoint.c', 'clean.c', 'clean_batch.c', 'clea
   'logdir.c', 'logdir_checkpoint.c', 'logdir_load.c', 'logdir_work.c', 'lookup.c', 'offset_map.c', 'open_files.c',
   'producer_snapshot.c', 'producers.c', 'read.c', 'recover.c', 'recover_files.c', 'reserve.c', 'segment.c', 'verified.c', 'verify.c',
   'witness.c')
-rare_src += files('aside.c', 'change.c', 'identity.c', 'logdir_delete.c', 'logdir_watch.c', 'meta_properties.c', 'move.c', 'repair.c',
+rare_src += files('aside.c', 'change.c', 'identity.c', 'logdir_delete.c', 'logdir_watch.c', 'lost_markers.c', 'meta_properties.c', 'move.c', 'repair.c',
   'scrub.c', 'scrub_indexes.c', 'strays.c', 'swap.c')

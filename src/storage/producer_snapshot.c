@@ -174,6 +174,11 @@ int producers_check_snapshot(struct fs *fs, const char *dir, int64_t offset) {
     return err;
 }
 
+static int by_first_offset(const void *a, const void *b) {
+    int64_t x = ((const struct txn *)a)->first_offset, y = ((const struct txn *)b)->first_offset;
+    return (x > y) - (x < y);
+}
+
 static int parse(struct producers *p, const uint8_t *b, size_t n, int64_t now_ms, int64_t expiration_ms) {
     if (!is_whole(b, n)) return OE_CORRUPT;
     int32_t count = get_i32(b + AT_ENTRIES);
@@ -197,12 +202,19 @@ static int parse(struct producers *p, const uint8_t *b, size_t n, int64_t now_ms
         }
         p->ongoing[p->ongoing_count++] = (struct txn){e->txn_first_offset, -1, e->id};
     }
+    if (p->ongoing_count) qsort(p->ongoing, (size_t)p->ongoing_count, sizeof *p->ongoing, by_first_offset);
     return 0;
 }
 
-static int by_first_offset(const void *a, const void *b) {
-    int64_t x = ((const struct txn *)a)->first_offset, y = ((const struct txn *)b)->first_offset;
-    return (x > y) - (x < y);
+int producers_read_snapshot(struct producers *p, struct fs *fs, const char *dir, int64_t offset) {
+    uint8_t *bytes = NULL;
+    size_t n = 0;
+    char *path = path_of(dir, offset);
+    int err = fs_read_all(fs, path, FILE_LIMIT, &bytes, &n);
+    if (!err) err = parse(p, bytes, n, 0, INT64_MAX);
+    free(path);
+    free(bytes);
+    return err;
 }
 
 int producers_load(struct producers *p, struct fs *fs, const char *dir, int64_t start, int64_t end,
@@ -226,8 +238,6 @@ int producers_load(struct producers *p, struct fs *fs, const char *dir, int64_t 
         if (!err) err = parse(p, bytes, n, now_ms, expiration_ms);
         free(bytes);
         if (!err) {
-            if (p->ongoing_count)
-                qsort(p->ongoing, (size_t)p->ongoing_count, sizeof *p->ongoing, by_first_offset);
             p->end_offset = p->snapshot_at = offset;
             return 0;
         }

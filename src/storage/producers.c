@@ -111,12 +111,12 @@ void producers_free(struct producers *p) {
     *p = (struct producers){.extra = -1};
 }
 
-static struct producer *find(const struct producers *p, int64_t id) {
+struct producer *producers_find(const struct producers *p, int64_t id) {
     return hashmap_get(&p->map, &id, sizeof id);
 }
 
 static void drop(struct producers *p, struct producer *e) {
-    ASSERT(find(p, e->id) == e);
+    ASSERT(producers_find(p, e->id) == e);
     ASSERT((e->before ? e->before->next : p->first) == e && (!e->next || e->next->before == e));
     producers_save_first(p, e);
     if (p->to_expire == e) p->to_expire = e->next;
@@ -129,7 +129,7 @@ static void drop(struct producers *p, struct producer *e) {
 
 void producers_put(struct producers *p, struct producer *e) {
     ASSERT(e->id >= 0 && e->count <= PRODUCER_BATCHES);
-    struct producer *before = find(p, e->id);
+    struct producer *before = producers_find(p, e->id);
     if (before) drop(p, before);
     hashmap_put(&p->map, &e->id, sizeof e->id, e);
     e->saving = p->savings;
@@ -234,7 +234,7 @@ static void end_verification(struct producers *p, int64_t id) {
 
 bool producers_verify(struct producers *p, int64_t id, int16_t epoch, int32_t sequence, bool bumps,
                       int64_t now_ms, uint64_t *guard) {
-    const struct producer *e = find(p, id);
+    const struct producer *e = producers_find(p, id);
     *guard = 0;
     if (e && epoch < e->epoch) return false;
     if (producers_in_txn(p, id, epoch)) return true;
@@ -303,7 +303,7 @@ static enum append_fault check_marker(const struct producer *e, const uint8_t *b
 enum append_fault producers_check(struct producers *p, const uint8_t *b, size_t n,
                                   const struct producer_check *how, struct producer_change *c) {
     ASSERT(n >= BATCH_HEADER && batch_magic(b) == 2 && batch_producer_id(b) >= 0);
-    *c = (struct producer_change){.entry = find(p, batch_producer_id(b))};
+    *c = (struct producer_change){.entry = producers_find(p, batch_producer_id(b))};
     if (batch_is_control(b)) {
         struct control_record r;
         if (batch_count(b) == 0) return FAULT_NONE;
@@ -412,6 +412,6 @@ bool producers_expire(struct producers *p, int64_t now_ms, int64_t expiration_ms
 }
 
 bool producers_in_txn(const struct producers *p, int64_t id, int16_t epoch) {
-    const struct producer *e = find(p, id);
+    const struct producer *e = producers_find(p, id);
     return e && e->txn_first_offset >= 0 && e->epoch == epoch;
 }

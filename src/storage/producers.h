@@ -110,6 +110,8 @@ void producers_apply(struct producers *p, const uint8_t *batch, const struct pro
 /* Both for a batch that is in the log already. A fault is ignored as the reference does for replication. */
 void producers_replay(struct producers *p, const uint8_t *batch, size_t n, struct txn_end *end);
 
+/* NULL: it is not known. */
+struct producer *producers_find(const struct producers *p, int64_t id);
 /* −1: no unstable offset. */
 int64_t producers_first_unstable(const struct producers *p);
 void producers_high_watermark(struct producers *p, int64_t offset);
@@ -126,6 +128,8 @@ void producers_drop_strays(struct producers *p, struct fs *fs, const char *dir, 
 /* Drops snapshots > end or ≤ start, loads the newest good one. end_offset says from where to replay. */
 int producers_load(struct producers *p, struct fs *fs, const char *dir, int64_t start, int64_t end,
                    int64_t now_ms, int64_t expiration_ms);
+/* Reads one snapshot into an empty state, and changes no file. After an error, clear the state. */
+int producers_read_snapshot(struct producers *p, struct fs *fs, const char *dir, int64_t offset);
 /* Writes the state at end_offset unless that was done. extra: between segments, replaces the last extra one.
  */
 int producers_snapshot(struct producers *p, struct fs *fs, const char *dir, bool extra);

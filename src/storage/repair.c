@@ -28,6 +28,7 @@
 #include "storage/damage_internal.h"
 #include "storage/key_internal.h"
 #include "storage/logdir_internal.h"
+#include "storage/lost_markers.h"
 
 enum {
     PIECE_BYTES = 16 << 20,  /* that are gathered, and written with the lock held */
@@ -46,8 +47,6 @@ struct repair {
     struct segment_view view;
     int64_t start, high_watermark; /* of the log */
     bool compacted;
-    struct abort_entry *aborts; /* of the segment */
-    int abort_count;
     uint8_t *own; /* the range's bytes as they are read now; NULL: there are none, or too many */
 
     struct strbuf batches;
@@ -56,6 +55,7 @@ struct repair {
     bool has_records;      /* not only empty batches */
     struct lost_range *lost;
     int lost_count;
+    bool lacks_markers; /* those of a hole could not be found out: nothing may be written */
 };
 
 int64_t repair_next(const struct repair *r) { return r->next; }
@@ -183,35 +183,40 @@ static void add_empty_batch(struct repair *r, int64_t to) {
     add_batch(r, empty, sizeof empty);
 }
 
-/* A consumer drops an aborted producer's batches until it sees the marker. Without it, it would drop
- * committed ones, too. */
-static void add_abort_marker(struct repair *r, const struct abort_entry *aborted) {
+/* Takes marker i from the list, and writes it at the next offset. */
+static void add_marker(struct repair *r, struct lost_markers *markers, int i) {
+    struct lost_marker lost = markers->at[i];
+    markers->at[i] = markers->at[--markers->count];
+
     uint8_t marker[MARKER_ROOM];
     struct batch_options options = BATCH_OPTIONS_NONE;
     options.base_offset = r->next;
     options.leader_epoch = epochs_for_offset(&r->view.epochs, r->next);
-    options.producer_id = aborted->producer_id;
-    options.producer_epoch = 0;
+    options.producer_id = lost.producer_id;
+    options.producer_epoch = lost.epoch;
     options.transactional = true;
-    add_batch(r, marker, marker_batch_write(marker, &options, false, 0, 0));
+    add_batch(r, marker, marker_batch_write(marker, &options, lost.offset < 0, 0, lost.timestamp));
 }
 
 /* Fills the next offsets with one batch, up to `to` at most. */
-static void fill_hole(struct repair *r, int64_t to) {
+static void fill_hole(struct repair *r, int64_t to, struct lost_markers *markers) {
     const struct epochs *epochs = &r->view.epochs;
     if (to - r->next > PIECE_OFFSETS) to = r->next + PIECE_OFFSETS;
     for (int i = 0; i < epochs->count; i++)
         if (epochs->at[i].offset > r->next && epochs->at[i].offset < to) to = epochs->at[i].offset;
 
-    for (int i = 0; i < r->abort_count; i++) {
-        int64_t marker = r->aborts[i].last_offset;
-        if (marker == r->next) {
-            add_abort_marker(r, &r->aborts[i]);
-            return;
-        }
-        if (marker > r->next && marker < to) to = marker;
+    /* An abort keeps its offset. Commits come first otherwise: their producers may abort a later transaction
+     * within the hole. */
+    int due = -1;
+    for (int i = 0; i < markers->count; i++) {
+        int64_t offset = markers->at[i].offset;
+        if (offset == r->next || (offset < 0 && due < 0)) due = i;
+        if (offset > r->next && offset < to) to = offset;
     }
-    add_empty_batch(r, to);
+    if (due >= 0)
+        add_marker(r, markers, due);
+    else
+        add_empty_batch(r, to);
 }
 
 void repair_give_up(struct repair *r, int64_t to, bool deleted) {
@@ -219,7 +224,12 @@ void repair_give_up(struct repair *r, int64_t to, bool deleted) {
     ASSERT(from < to && to <= r->range.to);
     if (salvage_epoch(r) || salvage_marker(r)) return;
 
-    while (r->next < to && !repair_is_full(r)) fill_hole(r, to);
+    struct lost_markers markers = {0};
+    struct lost_part part = {&r->view, &r->range, &r->batches, from, to};
+    r->lacks_markers |= !strbuf_ok(&r->batches) || lost_markers_find(r->log, &part, &markers);
+    while (r->next < to && !repair_is_full(r)) fill_hole(r, to, &markers);
+    free(markers.at);
+
     if (deleted) return;
     r->lost = xrealloc(r->lost, ((size_t)r->lost_count + 1) * sizeof *r->lost);
     r->lost[r->lost_count++] = (struct lost_range){from, r->next};
@@ -243,8 +253,7 @@ static int look_at_range(struct repair *r, int n) {
     r->high_watermark = l->high_watermark;
     r->compacted = l->config->cleanup_compact || l->has_gaps || r->range.from < l->clean_point;
     struct segment *s = log_floor(l, r->range.segment);
-    err = segment_read_aborts(l, s, &r->aborts, &r->abort_count);
-    if (!err) err = segment_view_open(l, s, FS_READ, &r->view);
+    err = segment_view_open(l, s, FS_READ, &r->view);
     return err ? log_failed(l, err, "repairing") : 0;
 }
 
@@ -281,7 +290,6 @@ struct repair *repair_begin(struct log *l, int n) {
 void repair_end(struct repair *r) {
     segment_view_close(&r->view);
     strbuf_free(&r->batches);
-    free(r->aborts);
     free(r->own);
     free(r->lost);
     free(r);
@@ -514,6 +522,7 @@ static int put_lost_aside(const struct repair *r, int64_t now_ms) {
 int repair_apply(struct repair *r, int64_t now_ms, const char *source) {
     struct log *l = r->log;
     if ((!r->batches.len && !is_last_piece(r)) || !strbuf_ok(&r->batches)) return OE_AGAIN;
+    if (r->lacks_markers) return OE_AGAIN;
 
     log_lock(l);
     int err = find_range(r) < 0 || put_lost_aside(r, now_ms) ? OE_AGAIN : write_piece(r, now_ms);

@@ -21,6 +21,7 @@
 #define BOUND_BY ".ottla-boot"
 #define EPOCH_NAME ".ottla-epoch"                     /* of the program that this one replaces */
 enum { HEADER = 4096, PAGE = 4096, LIMIT = 1 << 26 }; /* LIMIT: of the memory, for a million logs */
+enum { DECIDED_REACH = 1 << 30 };
 
 struct checkpoint_id {
     uint64_t inode; /* 0: there is no file */
@@ -56,6 +57,7 @@ struct witness_entry {
     _Atomic uint32_t state;
     _Atomic uint32_t lacks_files; /* log_lacks_files */
     uint32_t seen;                /* of a copy */
+    _Atomic uint32_t decided;     /* pack_decided */
     _Atomic int64_t behind_end; /* the log's end offset + 1, if the active segment is as large as this says */
     uint32_t name;              /* a hash of the log's, because an inode may be used again; 0: not noted */
     _Atomic uint32_t epochs_noted; /* struct log has the same */
@@ -246,6 +248,21 @@ static uint32_t hash_name(const struct log *l) {
     return (uint32_t)hash_bytes(l->name, l->topic_len, (uint64_t)l->partition) | 1;
 }
 
+/* The offset below which no open transaction begins. There is room for its low 31 bits and a mark, and the
+ * log's end tells the rest. 0: not known. */
+static uint32_t pack_decided(const struct log *l) {
+    const struct producers *p = &l->open->producers;
+    int64_t offset = p->ongoing_count ? p->ongoing[0].first_offset : l->end;
+    if (offset < l->decided) offset = l->decided;
+    if (offset > l->end) offset = l->end;
+    return l->end - offset < DECIDED_REACH ? (uint32_t)offset << 1 | 1 : 0;
+}
+
+static int64_t unpack_decided(uint32_t packed, int64_t end) {
+    int64_t behind = (end - (packed >> 1)) & INT32_MAX;
+    return packed && behind < DECIDED_REACH ? end - behind : 0;
+}
+
 static void fill(struct log *l, uint64_t inode, enum state state, const struct witness_entry *from) {
     struct witness_entry *e = l->entry;
     e->inode = inode;
@@ -256,6 +273,7 @@ static void fill(struct log *l, uint64_t inode, enum state state, const struct w
     SET(e->below, from ? GET(from->below) : 0);
     SET(e->active_bytes, from ? GET(from->active_bytes) : 0);
     SET(e->behind_end, from ? GET(from->behind_end) : 0);
+    SET(e->decided, from ? GET(from->decided) : 0);
     SET(e->lacks_files, 0);
     SET(e->state, state);
 }
@@ -325,6 +343,7 @@ enum witness_found witness_enter(struct log *l, uint64_t inode, bool clean, stru
     if (found == WITNESS_LESS || found == WITNESS_UNREAD) l->end_known = false;
     if (before && tells_end(l, before, found)) {
         l->written = before->behind_end - 1;
+        if (found == WITNESS_WHOLE) l->decided = unpack_decided(before->decided, l->written);
         /* Files that are shorter may be an older copy, and so may those of the epochs. */
         l->epochs_noted = found == WITNESS_WHOLE && before->epochs_noted;
     }
@@ -339,6 +358,7 @@ enum witness_found witness_enter(struct log *l, uint64_t inode, bool clean, stru
         fill(l, inode, (enum state)before->state, before);
     else
         fill(l, inode, UNREAD, l->written ? before : NULL);
+    if (!l->decided) SET(l->entry->decided, 0);
     SET(l->entry->lacks_files, l->lacks_files);
     return found;
 }
@@ -460,6 +480,7 @@ void witness_note(struct log *l) {
         }
         SET(e->epochs_noted, epochs_are_noted(&o->epochs, l->end));
         SET(e->behind_end, l->end + 1);
+        SET(e->decided, o->next_offset == l->end ? pack_decided(l) : 0); /* or a marker may be queued */
         SET(e->active_bytes, s->size);
         SET(e->below_bytes, l->size - s->size);
         SET(e->below, (uint32_t)o->count - 1);
@@ -470,6 +491,7 @@ void witness_note(struct log *l) {
 void witness_expect_less(struct log *l) {
     ASSERT(log_is_locked(l));
     if (!l->entry) return;
+    SET(l->entry->decided, 0);
     SET(l->entry->below, 0);
     SET(l->entry->active_bytes, 0);
 }

@@ -16,7 +16,8 @@
  * Otherwise the log is recovered from its recovery point, and the broker counts as one that has lost data, as
  * in the reference (CleanShutdownFileHandler, KIP-966).
  *
- * It also notes where each log ends. Recovery treats what it does not find below that as damage (damage.h).
+ * It also notes where each log ends, and where its oldest open transaction begins. Recovery treats what it
+ * does not find below the end as damage (damage.h).
  *
  * The memory notes the least that must be there: before something is removed it notes less, and after
  * something was written it notes more. So it is right whenever the process is killed. */

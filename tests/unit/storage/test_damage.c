@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include <cmocka.h>
+#include <isa-l/crc.h>
 
 #include "appending.h"
 #include "base/arena.h"
@@ -307,36 +308,201 @@ static void bytes_that_are_no_batch_are_put_aside(void **state) {
     copy_destroy(c);
 }
 
+/* ---- other kinds of log ---- */
+
+/* As a follower does. */
+static void append_batch(struct copy *c, const uint8_t *bytes, size_t len) {
+    struct log_append_result result;
+    struct log_append_args a = {.leader_epoch = 4, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};
+    a.bytes = (uint8_t *)bytes;
+    a.len = len;
+    assert_int_equal(log_append_follower(c->l, &a, &result), 0);
+    assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
+    log_set_high_watermark(c->l, log_end_offset(c->l));
+}
+
+/* A message of format 1 names only its last offset, so any higher one might end a compressed message. */
+static void a_raised_offset_of_an_old_message_does_not_condemn_the_next(void **state) {
+    enum { SIZE = 34, COUNT = 12 };
+    uint8_t messages[COUNT][SIZE] = {0};
+    for (int i = 0; i < COUNT; i++) {
+        put_i64(messages[i], i);
+        put_i32(messages[i] + 8, SIZE - 12);
+        messages[i][16] = 1;
+        put_i32(messages[i] + 12, (int32_t)crc32_gzip_refl(0, messages[i] + 16, SIZE - 16));
+    }
+    struct copy *c = copy_create(SEGMENT);
+    append_batch(c, messages[0], sizeof messages);
+    copy_stop(c, STOP_KILL);
+    sim_disk_flip(c->disk, copy_path(0, ".log"), 2 * SIZE + 7, 3); /* 2 becomes 10 */
+    copy_start(c);
+
+    assert_int_equal(log_verify_from(c->l, 0), 0);
+    copy_repair(c, NULL);
+    assert_string_equal(copy_losses(c), "2-2");
+    copy_destroy(c);
+}
+
+/* Its topic was compacted once. The gap came from the leader, and lies between two segments. */
+static void a_gap_that_a_follower_has_copied_is_no_damage(void **state) {
+    struct copy *leader = filled();
+    size_t size;
+    uint8_t batch[BATCH_BYTES];
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+        struct copy *c = copy_create(SEGMENT);
+        copy_append(c, 3, SEGMENT);
+        append_batch(c,
+                     memcpy(batch, sim_disk_bytes(leader->disk, copy_path(40, ".log"), &size), sizeof batch),
+                     sizeof batch);
+        copy_stop(c, how);
+        copy_start(c);
+        assert_int_equal(log_verify_from(c->l, 0), 0);
+        assert_false(log_needs_repair(c->l));
+        assert_int_equal(log_end_offset(c->l), 41);
+        copy_destroy(c);
+    }
+    copy_destroy(leader);
+}
+
 /* ---- transaction markers ---- */
 
-/* Appends a record of producer 7 and its marker. Returns the marker's position. */
-static int64_t append_transaction(struct copy *c, int32_t sequence, bool commit) {
+static struct batch_options transactional(struct copy *c, int producer, int epoch) {
     struct batch_options o = BATCH_OPTIONS_NONE;
-    struct batch_builder builder;
-    struct log_append_result result;
-    struct log_append_args a = {.leader_epoch = 3, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};
-    uint8_t marker[128];
-    o.producer_id = 7;
-    o.producer_epoch = 0;
-    o.base_sequence = sequence;
+    o.producer_id = producer;
+    o.producer_epoch = (int16_t)epoch;
     o.transactional = true;
     o.leader_epoch = 3;
     o.base_offset = log_end_offset(c->l);
+    return o;
+}
+
+/* This and the next return the position of their batch. */
+static int64_t append_in_transaction(struct copy *c, int producer, int epoch) {
+    struct batch_options o = transactional(c, producer, epoch);
+    struct batch_builder builder;
+    int64_t position = log_size(c->l);
+    uint8_t *bytes;
+    size_t len;
+    o.base_sequence = (int32_t)o.base_offset;
     batch_builder_init(&builder, &o, 1024);
     assert_int_equal(batch_builder_add(&builder, COPY_NOW + o.base_offset, "k", 1, "v", 1), 0);
-    assert_int_equal(batch_builder_finish(&builder, c->codec, &a.bytes, &a.len), 0);
-    assert_int_equal(log_append_follower(c->l, &a, &result), 0);
-    assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
+    assert_int_equal(batch_builder_finish(&builder, c->codec, &bytes, &len), 0);
+    append_batch(c, bytes, len);
     batch_builder_free(&builder);
-
-    int64_t position = log_size(c->l);
-    o.base_offset++;
-    o.base_sequence = -1;
-    a.bytes = marker;
-    a.len = marker_batch_write(marker, &o, commit, 0, COPY_NOW + o.base_offset);
-    assert_int_equal(log_append_follower(c->l, &a, &result), 0);
-    assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
     return position;
+}
+
+static int64_t append_marker(struct copy *c, int producer, int epoch, bool commit) {
+    struct batch_options o = transactional(c, producer, epoch);
+    int64_t position = log_size(c->l);
+    uint8_t marker[128];
+    append_batch(c, marker, marker_batch_write(marker, &o, commit, 0, COPY_NOW + o.base_offset));
+    return position;
+}
+
+/* A record of producer 7 and its marker. Returns the marker's position. */
+static int64_t append_transaction(struct copy *c, bool commit) {
+    append_in_transaction(c, 7, 0);
+    return append_marker(c, 7, 0, commit);
+}
+
+/* Stops, destroys the batch at that position of the first segment, starts, and gives it up. */
+static void lose_batch(struct copy *c, int64_t position, enum stop how) {
+    copy_stop(c, how);
+    copy_overwrite(c, 0, "damage", 6, position + 45);
+    copy_start(c);
+    assert_int_equal(log_verify_from(c->l, 0), 0);
+    copy_repair(c, NULL);
+}
+
+/* What a new replica would conclude from the batches: one letter for each. A record is c(ommitted), a(borted)
+ * or o(pen); | is a marker, _ a hole. */
+static const char *outcomes(struct copy *c) {
+    static char text[32];
+    int64_t producers[sizeof text];
+    uint8_t b[256];
+    memset(text, 0, sizeof text);
+
+    for (int offset = 0; offset < log_end_offset(c->l); offset++) {
+        struct log_slice s;
+        struct control_record marker;
+        log_lock(c->l);
+        assert_int_equal(log_read(c->l, offset, 1, log_end_offset(c->l), true, NULL, &s), 0);
+        log_unlock(c->l);
+        assert_int_equal(file_pread(s.file, b, s.len, s.position), s.len);
+        file_unref(s.file);
+
+        producers[offset] = batch_producer_id(b);
+        text[offset] = (char)(batch_is_control(b) ? '|' : batch_count(b) ? 'o' : '_');
+        if (text[offset] != '|') continue;
+        assert_int_equal(control_read(b, s.len, &marker), 0);
+        for (int i = 0; i < offset; i++)
+            if (text[i] == 'o' && producers[i] == producers[offset])
+                text[i] = marker.type == CONTROL_COMMIT ? 'c' : 'a';
+    }
+    return text;
+}
+
+static void a_destroyed_marker_is_written_again(void **state) {
+    for (int variant = 0; variant < 6; variant++) {
+        bool first_commits = variant & 1;
+        struct copy *c = copy_create(SEGMENT);
+        int64_t marker = append_transaction(c, first_commits);
+        append_transaction(c, !first_commits);
+        lose_batch(c, marker, (enum stop)(variant / 2));
+        assert_string_equal(outcomes(c), first_commits ? "c|a|" : "a|c|");
+        copy_destroy(c);
+    }
+}
+
+static void the_last_transaction_stays_committed_without_its_marker(void **state) {
+    for (enum stop how = STOP_CLEAN; how <= STOP_KILL; how++) {
+        struct copy *c = copy_create(SEGMENT);
+        int64_t marker = append_transaction(c, true);
+        append_in_transaction(c, 7, 0);
+        lose_batch(c, marker, how);
+        assert_string_equal(outcomes(c), "c|o");
+        assert_int_equal(log_last_stable_offset(c->l), 2);
+        copy_destroy(c);
+    }
+}
+
+static void after_a_power_cut_a_later_epoch_shows_the_commit(void **state) {
+    struct copy *c = copy_create(SEGMENT);
+    append_in_transaction(c, 7, 0);
+    int64_t marker = append_marker(c, 7, 1, true);
+    append_in_transaction(c, 7, 1);
+    lose_batch(c, marker, STOP_POWER_CUT);
+    assert_string_equal(outcomes(c), "c|o");
+    copy_destroy(c);
+}
+
+/* Three transactions span the hole, and must not take the place of the one marker that was there. */
+static void a_transaction_that_spans_a_hole_ends_as_it_did(void **state) {
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+        struct copy *c = copy_create(SEGMENT * 2);
+        for (int producer = 1; producer <= 3; producer++) append_in_transaction(c, producer, 0);
+        int64_t marker = append_transaction(c, true);
+        append_marker(c, 1, 0, true);
+        append_marker(c, 2, 0, false);
+        append_transaction(c, false);
+        lose_batch(c, marker, how);
+        assert_string_equal(outcomes(c), "caoc|||a|");
+        copy_destroy(c);
+    }
+}
+
+static void a_lost_record_does_not_end_its_transaction(void **state) {
+    for (int variant = 0; variant < 6; variant++) {
+        struct copy *c = copy_create(SEGMENT);
+        append_in_transaction(c, 7, 0);
+        int64_t record = append_in_transaction(c, 7, 0);
+        append_in_transaction(c, 7, 0);
+        if (variant & 1) append_marker(c, 7, 0, false);
+        lose_batch(c, record, (enum stop)(variant / 2));
+        assert_string_equal(outcomes(c), variant & 1 ? "a_a|" : "o_o");
+        copy_destroy(c);
+    }
 }
 
 /* Two transactions, of which one is aborted. The first one's marker is damaged on the only copy. */
@@ -346,8 +512,8 @@ static void a_damaged_marker_does_not_join_two_transactions(void **state) {
         struct copy *c = copy_create(SEGMENT);
         struct log_slice slice;
         struct arena arena;
-        int64_t marker = append_transaction(c, 0, first_commits);
-        append_transaction(c, 1, !first_commits);
+        int64_t marker = append_transaction(c, first_commits);
+        append_transaction(c, !first_commits);
         copy_stop(c, STOP_POWER_CUT);
         copy_overwrite(c, 0, "damage", one_byte ? 1 : 6, marker + 45);
         copy_start(c);
@@ -474,7 +640,14 @@ int main(void) {
         cmocka_unit_test(epochs_that_the_last_batches_contradict_are_rebuilt),
         cmocka_unit_test(a_look_up_by_time_does_not_pass_missing_records),
         cmocka_unit_test(bytes_that_are_no_batch_are_put_aside),
+        cmocka_unit_test(a_raised_offset_of_an_old_message_does_not_condemn_the_next),
+        cmocka_unit_test(a_gap_that_a_follower_has_copied_is_no_damage),
         cmocka_unit_test(a_damaged_marker_does_not_join_two_transactions),
+        cmocka_unit_test(a_destroyed_marker_is_written_again),
+        cmocka_unit_test(the_last_transaction_stays_committed_without_its_marker),
+        cmocka_unit_test(after_a_power_cut_a_later_epoch_shows_the_commit),
+        cmocka_unit_test(a_transaction_that_spans_a_hole_ends_as_it_did),
+        cmocka_unit_test(a_lost_record_does_not_end_its_transaction),
         cmocka_unit_test(copies_that_are_damaged_at_different_places_repair_each_other),
         cmocka_unit_test(records_of_another_leader_are_no_copy),
         cmocka_unit_test(a_write_that_failed_in_the_background_is_not_forgotten),

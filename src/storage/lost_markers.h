@@ -1,0 +1,40 @@
+/* Private to storage/: the transaction markers among records that are given up (repair.h).
+ *
+ * A marker decides about records that may be whole. Without it their transaction would stay open, and end as
+ * the producer's next one does. So a repair writes the marker again wherever the log knows what it said:
+ *
+ *   abort    the transaction index names its offset
+ *   commit   the transaction was open before the damage, the index does not list it, and it has ended: the
+ *            log no longer has it open, or the producer has a later epoch, or the process that was killed had
+ *            noted that (log.decided)
+ *
+ * One owner. */
+#ifndef OTTLA_STORAGE_LOST_MARKERS_H
+#define OTTLA_STORAGE_LOST_MARKERS_H
+
+#include "storage/damage_internal.h"
+
+struct lost_marker {
+    int64_t producer_id;
+    int64_t last_record; /* the offset of the producer's last whole record before it */
+    int64_t offset;      /* of an abort marker; -1: it commits, and nobody knows where it was */
+    int64_t timestamp;
+    int16_t epoch;
+};
+struct lost_markers {
+    struct lost_marker *at; /* the caller frees it */
+    int count;
+};
+
+/* Offsets that are about to be given up. */
+struct lost_part {
+    const struct segment_view *view;
+    const struct damaged_range *range; /* in which they lie */
+    const struct strbuf *before;       /* the batches that replace the range up to `from` */
+    int64_t from, to;
+};
+
+/* Reads the whole segment. 0; OE_AGAIN: the log has changed; or an error of the disk. [free] */
+int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_markers *found);
+
+#endif
