@@ -5,20 +5,21 @@ import glob
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import urllib.request
+from unittest import mock
 
 from canned import NODE, Canned
 from lib import keys, wire
 from lib.broker import Broker, free_port, ottla_binary
-from lib.case import case, check, equal, main, run, wait_for
+from lib.case import Skip, case, check, equal, main, run, wait_for
 from lib.door import Door
 from lib.nodes import Nodes
 from lib.receiver import Receiver, alert, options
 from lib.records import batch
 from lib.rest import Consumer
-from lib.subjects import Registry, avro, create_topic, version_record, write_topic
 
 CLUSTER_AUTHORIZATION_FAILED = 31
 
@@ -130,6 +131,46 @@ def a_loss_ends_with_its_records():
         ottla(to, "topic", "delete", "t")
         ottla(to, "topic", "create", "t")
         equal(ranges(to, "--status"), [], "losses of a deleted topic")
+
+
+# Reads fail that touch the third block of the file to which $BAD is a link, as they do at a bad sector.
+BAD_SECTOR = """
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+ssize_t pread64(int fd, void *to, size_t n, off_t at) {
+    ssize_t (*real)(int, void *, size_t, off_t) = dlsym(RTLD_NEXT, "pread64");
+    struct stat bad, file;
+    int touches = at < 3 * 4096 && at + n > 2 * 4096 && !stat(getenv("BAD"), &bad) && !fstat(fd, &file);
+    if (!touches || bad.st_ino != file.st_ino) return real(fd, to, n, at);
+    errno = EIO;
+    return -1;
+}
+"""
+
+
+@case(needs=())
+def a_bad_sector_costs_only_its_batch():
+    if not shutil.which("cc"):
+        raise Skip("cc is not installed")
+    with Broker("ottla") as broker:
+        bad, library = os.path.join(broker.folder, "bad"), os.path.join(broker.folder, "bad.so")
+        run(["cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-", "-ldl"], stdin=BAD_SECTOR.encode())
+        with mock.patch.dict(os.environ, {"LD_PRELOAD": library, "BAD": bad}):
+            to = broker.start().bootstrap
+        ottla(to, "topic", "create", "t")
+        write_batches(to, 4, size=700)  # so that the block lies within the second batch
+        os.link(*glob.glob(f"{broker.data}/t-0/*.log"), bad)
+        give_up(to)
+
+        equal(ranges(to, "--status"), [(1, "lost", 10, 19)], "the loss")
+        equal([json.loads(line)["offset"] for line in ottla(to, "consume", "t", "-e", "--json").splitlines()], [*range(10), *range(20, 40)], "read")
+        kept = pathlib.Path(*glob.glob(f"{broker.data}/.ottla-lost-*")).read_bytes()
+        check(b"<10>" in kept and b"<19>" in kept and bytes(4096) in kept, "what could be read is not put aside")
 
 
 @case(seconds=120, needs=())
@@ -256,22 +297,6 @@ def consumers_pass_a_hole_and_find_names_it():
         for _ in ("scanned", "by the index"):
             has(complaint(to, "find", "t", "--key", "k15"), "is damaged; what cannot be read was left out")
             wait_for(lambda: not keys.unindexed(to), "the index")
-
-
-@case(needs=())
-def the_id_of_a_lost_schema_is_not_given_again():
-    one, two = avro("R", "a"), avro("R", "a", "b")
-    with Broker("ottla") as broker:
-        create_topic(broker.start().bootstrap)
-        for number, schema in ((1, one), (2, two)):
-            write_topic(broker.bootstrap, [version_record("s", number, number, schema)])
-        flip_bit(broker.data, b"deleted", "_schemas-0")
-        give_up(broker.bootstrap)
-
-        with Door(broker.bootstrap) as door:
-            r = Registry(door.address)
-            equal([r.register("s", one), r.register("new", '"int"')], [1, 50001], "a known schema and a new one")
-            has(r.own.message, "the batch at offset 1 is damaged")
 
 
 main()

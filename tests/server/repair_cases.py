@@ -141,6 +141,28 @@ def replicas_that_are_all_damaged_repair_each_other():
 
 
 @case(seconds=120, needs=())
+def only_what_every_replica_lacks_is_lost():
+    """The damaged stretches overlap in the batches 48 to 50."""
+    with cluster(ONE_SEGMENT) as nodes:
+        whole = [raw for _, raw in headers_of(fill(nodes))]
+        for broker in (2, 3, 1):
+            nodes[broker].kill()
+        for broker, (first, last) in {1: (30, 70), 2: (20, 50), 3: (48, 90)}.items():
+            with open(segments(nodes[broker])[0], "r+b") as segment:
+                segment.seek(sum(map(len, whole[:first])))
+                segment.write(bytes(sum(map(len, whole[first : last + 1]))))
+            nodes[broker].start()
+
+        def with_records(broker):
+            data = stored(nodes[broker]) or b""
+            return data.startswith(b"".join(whole[:48])) and data.endswith(b"".join(whole[51:])) and len(data) < sum(map(len, whole))
+
+        for broker in (1, 2, 3):
+            wait_for(lambda n=broker: with_records(n), f"broker {broker} to have all the other batches", 60)
+        nodes.in_sync(nodes[1], "t", 3)
+
+
+@case(seconds=120, needs=())
 def a_follower_is_rebuilt_from_a_damaged_leader():
     """Nothing but the follower's fetch reads the old segment. Broker 2 has the only whole copy."""
     with cluster(THREE_SEGMENTS) as nodes:
@@ -166,6 +188,57 @@ def apache_kafka_has_the_only_whole_copy():
         wait_until_stored(nodes, whole, (1, 2))
         wait_for(lambda: nodes[1].says("offsets 100 to 109 are repaired from broker 2"), "the log to name the repair")
         read_all(nodes)
+
+
+# ---- the metadata log ----
+
+
+def damage_metadata(node, text):
+    (path,) = pathlib.Path(node.data, "__cluster_metadata-0").glob("*.log")
+    with open(path, "r+b") as segment:
+        segment.seek(segment.read().index(text))
+        segment.write(b"?")
+
+
+def with_topics(nodes):
+    names = ["before", "damaged", "after"]
+    for name in names:
+        equal(nodes.create(nodes[1], name, 1, 1), 0, f"the creation of {name}")
+    for node in nodes.all:
+        wait_for(lambda n=node: n.partitions("after"), f"node {node.id} to know the topics")
+    return names
+
+
+@case(seconds=120, needs=())
+def a_controller_fetches_damaged_metadata_again():
+    """It returns first, and must not make the others forget what lies behind the damage."""
+    with Nodes(BOTH, BOTH, BOTH) as nodes:
+        names = with_topics(nodes)
+        for node in nodes.all:
+            node.kill()
+        damage_metadata(nodes[1], b"damaged")
+
+        nodes[1].start()
+        wait_for(lambda: nodes[1].says_since_start("cannot lead until it has fetched the metadata"), "the damage to be found")
+        nodes[2].start()
+        nodes[3].start()
+        nodes.complete()
+        for node in nodes.all:
+            equal([name for name in names if node.partitions(name)], names, f"the topics of node {node.id}")
+
+
+@case(seconds=120, needs=())
+def the_only_controller_repairs_its_metadata_while_it_runs():
+    with Nodes(BOTH) as nodes:
+        names = with_topics(nodes)
+        damage_metadata(nodes[1], b"damaged")
+        run([ottla_binary(), "log", "scrub", "-b", nodes[1].bootstrap], status=None)
+        wait_for(lambda: nodes[1].says("is repaired: a new snapshot"), "the repair")
+
+        nodes[1].kill()
+        nodes[1].start()
+        nodes.complete()
+        equal([name for name in names if nodes[1].partitions(name)], names, "the topics")
 
 
 main()
