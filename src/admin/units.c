@@ -75,6 +75,8 @@ static int64_t parse_terms(const char *text, const struct unit *units) {
     return sum < 0x1p63 ? (int64_t)(sum + 0.5) : -1;
 }
 
+int64_t units_duration_ms(const char *text) { return parse_terms(text, time_units); }
+
 /* Copies the value without the spaces around it. false: it is null, or too long to be a quantity. */
 static bool copy_trimmed(struct kstr value, char text[TEXT_MAX]) {
     while (value.len > 0 && value.s[0] == ' ') value = (struct kstr){value.s + 1, value.len - 1};

@@ -14,6 +14,9 @@ struct arena;
  * Returns the plain number, in the arena. Any other value is returned as it is, for the broker to judge. */
 struct kstr units_resolve(struct arena *arena, struct kstr key, struct kstr value);
 
+/* A duration with the units of a key that ends in .ms; -1: the text is none. */
+int64_t units_duration_ms(const char *text);
+
 /* A remark for a retention of less than a minute that has no unit, such as retention.ms=7: days or hours were
  * probably meant. In the arena; NULL for every other value. */
 const char *units_doubt(struct arena *arena, struct kstr key, struct kstr value);

@@ -16,9 +16,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "admin/times.h"
 #include "base/arena.h"
 #include "base/mem.h"
-#include "io/date.h"
 
 enum { TEXT_MOST = 2048, DEPTH_MOST = 32, PATTERN_MOST = 256, JSON_MOST = 16 << 20, NUMBER_TEXT = 48 };
 
@@ -144,7 +144,7 @@ static bool parse_literal(struct parser *p, struct term *t) {
     if (l->text.len >= 0 && t->source < PARTITION) return true;
     if (l->text.len >= 0) {
         if (t->source != TIMESTAMP) return expected(p, "a number, not a text");
-        if (date_parse(l->text.s, p->now_ms, &ms))
+        if (times_parse(l->text.s, p->now_ms, &ms))
             return expected(p, "a time like '2026-01-31T12:00:00Z' or '15m'");
         *l = (struct scalar){NUMBER, .number = ms};
         return true;

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "admin/times.h"
 #include "base/mem.h"
 #include "cli/client_config.h"
 #include "cli/consume_print.h"
@@ -18,7 +19,6 @@
 #include "cli/output.h"
 #include "cli/text.h"
 #include "io/clock.h"
-#include "io/date.h"
 
 enum { POLL_MS = 100, METADATA_MS = 1000, LEADERS_MS = 3000, WRITE_AT = 1 << 16, BUFFER_MAX = 1 << 30 };
 
@@ -94,7 +94,7 @@ static int parse_from(struct consumer *k) {
     int64_t v;
     k->from_time = -1;
     if (from && time) return cli_wrong_usage("--from and --from-time cannot be used together");
-    if (time && date_parse(time, clock_wall_ms(), &k->from_time))
+    if (time && times_parse_since(time, clock_wall_ms(), &k->from_time))
         return cli_wrong_usage("--from-time %s: write 2026-01-31T12:00:00, milliseconds since 1970, or 2h",
                                time);
     if (!from) {

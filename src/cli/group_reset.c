@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "admin/reset.h"
+#include "admin/times.h"
 #include "base/kerr.h"
 #include "cli/group.h"
 #include "cli/output.h"
@@ -36,7 +37,7 @@ static int parse_target(struct cli *c, struct group_reset *p) {
                                          : RESET_TO_OFFSET;
     } else if (time) {
         p->target = RESET_TO_TIME;
-        if (date_parse(time, clock_wall_ms(), &p->value))
+        if (times_parse_since(time, clock_wall_ms(), &p->value))
             return cli_wrong_usage("--to-time %s: write 2026-01-31T12:00:00, milliseconds since 1970, or 2h",
                                    time);
     } else {

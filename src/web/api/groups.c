@@ -4,11 +4,11 @@
 #include "admin/explain.h"
 #include "admin/reset.h"
 #include "admin/shares.h"
+#include "admin/times.h"
 #include "api/delete_groups.h"
 #include "api/list_groups.h"
 #include "base/kerr.h"
 #include "io/clock.h"
-#include "io/date.h"
 #include "web/route.h"
 #include "web/v2/doors.h"
 
@@ -131,7 +131,7 @@ static bool read_reset(struct web_request *q, json_t *body, struct group_reset *
                                      : RESET_TO_OFFSET;
     if (r->target != RESET_TO_OFFSET || !number_parse(to, 0, INT64_MAX, &r->value)) return true;
     r->target = RESET_TO_TIME;
-    if (to.len > 0 && !date_parse(to.s, clock_wall_ms(), &r->value)) return true;
+    if (to.len > 0 && !times_parse_since(to.s, clock_wall_ms(), &r->value)) return true;
     web_refuse(q, 400, 0,
                "to must be start, end, an offset, or a time like 2026-01-31T12:00:00Z; or give shift");
     return false;

@@ -19,13 +19,13 @@
 #include <stdlib.h>
 
 #include "admin/search.h"
+#include "admin/times.h"
 #include "base/base64.h"
 #include "base/charset.h"
 #include "base/err.h"
 #include "base/kerr.h"
 #include "base/mem.h"
 #include "io/clock.h"
-#include "io/date.h"
 #include "web/decoding.h"
 #include "web/route.h"
 #include "web/v3/v3.h"
@@ -275,7 +275,7 @@ static bool read_place(struct web_request *q, struct search_options *o) {
               : kstr_is(from, "start")                    ? SEARCH_START
               : !number_parse(from, 0, INT64_MAX, &o->at) ? SEARCH_OFFSET
                                                           : SEARCH_TIME;
-    if (o->from == SEARCH_TIME && (date_parse(from.s, clock_wall_ms(), &o->at) || o->at < 0))
+    if (o->from == SEARCH_TIME && times_parse_since(from.s, clock_wall_ms(), &o->at))
         web_refuse(q, 400, 0, "from=%s: write start, end, an offset, or a time like 2026-01-31T12:00:00Z",
                    from.s);
     else if (o->newest && (o->live || o->from != SEARCH_END))

@@ -138,7 +138,7 @@ export const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
 /** The reader's input for the door. A time without a zone is the reader's, as time() shows it; the door would take it for its own. */
 export function absolute(at) {
-  const parts = /^(\d{4})-(\d\d?)-(\d\d?)(?:[T\s]+(\d\d?):(\d\d?)(?::(\d\d?)(\.\d+)?)?)?$/.exec(at.trim());
+  const parts = /^(\d{4})-(\d\d?)-(\d\d?)(?:[Tt\s]+(\d\d?):(\d\d?)(?::(\d\d?)(\.\d+)?)?)?$/.exec(at.trim().replace(",", "."));
   if (!parts) return at.trim();
   const [year, month, day, hour, minute, second, fraction] = parts.slice(1).map((part) => Number(part ?? 0));
   const local = new Date(year, month - 1, day, hour, minute, second, Math.round(fraction * 1000));

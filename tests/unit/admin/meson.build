@@ -1,4 +1,5 @@
 unit_tests += files('test_spread.c')
+unit_tests += files('test_times.c')
 unit_tests += files('test_units.c')
 unit_tests += files('test_where.c')
 unit_tests += files('test_cause.c')

@@ -30,6 +30,9 @@ const stories = {
     await page.getByLabel("Time, offset, or by how many").fill(shown);
     await page.getByText(`The first records since ${shown} in your time zone, Asia/Tokyo`).waitFor();
     await page.getByText("0 records are skipped, 12 are read again").waitFor();
+
+    await page.getByLabel("Time, offset, or by how many").fill("2026-01-31 12:00:00,250"); // as Kafka's log has it
+    await page.getByText("The first records since 2026-01-31 12:00:00.250 in your time zone").waitFor();
   },
 
   /** Retention takes units, and a value that deletes records is set only after a second look. */
