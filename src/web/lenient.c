@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "admin/times.h"
 #include "base/base64.h"
 #include "base/utf8.h"
-#include "io/date.h"
 #include "web/target.h"
 
-enum { ESCAPE = sizeof "\\u0000" - 1, WORD_MAX = 64 };
+enum { ESCAPE = sizeof "\\u0000" - 1, RESEMBLANCE_MIN = 3 /* letters */ };
 
 static const char blanks[] = " \t\r\n";
 
@@ -214,13 +214,8 @@ bool lenient_time(const json_t *x, int64_t now_ms, int64_t *ms) {
         return true;
     }
 
-    struct kstr text = trimmed_string(x);
-    char date[WORD_MAX] = {0};
-    if (text.len <= 0 || text.len >= WORD_MAX || memchr(text.s, 0, (size_t)text.len)) return false;
-    for (int32_t i = 0; i < text.len; i++)
-        date[i] = strchr("tz", text.s[i]) ? (char)toupper(text.s[i]) : text.s[i];
-    if (text.len > 3 && !strcmp(date + text.len - 3, "+00")) memcpy(date + text.len - 3, "Z", 2);
-    return !date_parse(date, now_ms, ms);
+    const char *text = json_string_value(x);
+    return text && strlen(text) == json_string_length(x) && !times_parse(text, now_ms, ms);
 }
 
 /* ---- bytes ---- */
@@ -263,4 +258,42 @@ bool lenient_bytes(const json_t *x, struct strbuf *out) {
         p += n;
     }
     return true;
+}
+
+/* ---- members ---- */
+
+/* Does one name begin with the other, but for case and punctuation? Keys and key, schemaId and schema_id. */
+static bool resembles(const char *name, struct kstr known) {
+    const char *other = known.s, *end = known.s + known.len;
+
+    for (int letters = 0;; letters++, name++, other++) {
+        name += strspn(name, "_-. ");
+        while (other < end && *other == '_') other++;
+        if (!*name || other == end) return letters >= RESEMBLANCE_MIN;
+        if (tolower((unsigned char)*name) != *other) return false;
+    }
+}
+
+/* Takes the next name off a list. Its length is 0 at the end. */
+static struct kstr next_name(const char **list) {
+    struct kstr name = {*list, (int32_t)strcspn(*list, " ")};
+    *list += name.len + (name.s[name.len] == ' ');
+    return name;
+}
+
+const char *lenient_stray_member(json_t *object, const char *known) {
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(object, name, value) {
+        bool is_known = false, may_stand_in = false;
+        const char *list = known;
+        for (struct kstr one; (one = next_name(&list)).len;) {
+            bool is_wanted = one.s == known || resembles(name, one);
+            is_known |= kstr_is(one, name);
+            may_stand_in |= is_wanted && !json_object_getn(object, one.s, (size_t)one.len);
+        }
+        if (!is_known && may_stand_in) return name;
+    }
+    return NULL;
 }

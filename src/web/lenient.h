@@ -36,7 +36,7 @@ bool lenient_integer(const json_t *x, int64_t *v);
 bool lenient_boolean(const json_t *x, bool *v);
 /* A boolean or a whole number as text, constant or in the arena. */
 bool lenient_text(const json_t *x, struct arena *a, struct kstr *v);
-/* A time of date_parse, as ms since 1970. Jackson takes a number for seconds, and ottla's own clients mean
+/* A time of times_parse, as ms since 1970. Jackson takes a number for seconds, and ottla's own clients mean
  * ms. So one with a fraction, or with ten digits, is seconds: as ms, it would lie in the spring of 1970. */
 bool lenient_time(const json_t *x, int64_t now_ms, int64_t *ms);
 /* Appends a record's data, in base64 with any number of "=" at its end (Guava). */
@@ -46,5 +46,14 @@ bool lenient_bytes(const json_t *x, struct strbuf *out);
 
 /* Is the text that constant's name, whatever its case and the blanks around it? */
 bool lenient_is_name(struct kstr text, const char *name);
+
+/* ---- members ---- */
+
+/* The name of an unknown member that may have been meant for a missing one; NULL: there is none. A missing
+ * value deletes a key or resets a configuration, so such a member must not be passed over, as others are.
+ *
+ * known: the members' names, separated by spaces. Any name may have been meant for the first, and a similar
+ * one for each of the others. */
+const char *lenient_stray_member(json_t *object, const char *known);
 
 #endif

@@ -8,7 +8,7 @@
 
 enum { MEMORY = 16 << 20 };
 
-static void convert(const json_t *x, struct arena *a) {
+static void convert(json_t *x, struct arena *a) {
     struct strbuf bytes;
     struct kstr text;
     int64_t number;
@@ -21,6 +21,7 @@ static void convert(const json_t *x, struct arena *a) {
     lenient_time(x, 0, &number);
     lenient_base64(x, &bytes);
     lenient_bytes(x, &bytes);
+    lenient_stray_member(x, "value key partition_id");
     strbuf_free(&bytes);
 }
 
@@ -54,7 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct kstr body = lenient_utf8((struct kstr){copy, (int32_t)size}, &a);
     json_t *parsed = lenient_parse(body, JSON_ALLOW_NUL, &why);
     if (json_is_object(parsed)) {
-        const json_t *member = json_object_get(parsed, "data");
+        json_t *member = json_object_get(parsed, "data");
         convert(member, &a);
         compare_with_text(member, json_typed_member((struct kstr){strchr(body.s, '{'), body.len}, "data"));
         quote_numbers(body);

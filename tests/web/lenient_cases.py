@@ -89,6 +89,30 @@ def records():
 
 
 @case(needs=())
+def a_mistyped_field_deletes_nothing():
+    """Without its value a record is a tombstone, and a configuration goes back to its default."""
+    data = {"type": "STRING", "data": "a"}
+    with Broker("ottla").start() as broker, Door(broker.bootstrap) as door:
+        door.create("t", configs=[{"name": "retention.ms", "value": "-1"}])
+        rows = [{"records": [{"value": 1}]}, {"key": data, "vaule": data}, {"key": data, "value": {"price": 1}}, {"Key": data, "value": data},
+                {"value": data, "partition": 0}, {"value": {"data": 1, "schemaId": 1}}, {"value": data, "headers": [{"name": "h", "data": "YQ"}]},
+                {"value": data, "timestamp": "2026-02-31T00:00:00Z"}]  # fmt: skip
+        equal([record(door, "t", body)["error_code"] for body in rows], [400] * len(rows), "a stream")
+        equal(door.v3("topics/t/records:batch", "POST", {"entries": [{"id": "1", **rows[0]}]})[1]["successes"], [], "a batch")
+        check('Unrecognized field "records"' in record(door, "t", rows[0])["message"], "the field is not named")
+        equal(record(door, "t", {"value": {**data, "size": 1}, "comment": "x"})["offset"], 0, "the first record, whose other fields do no harm")
+
+        change = {"name": "retention.ms", "value": "1"}
+        for path, method, body in [("topics/t/configs/retention.ms", "PUT", {"retention.ms": "-1"}),
+                                   ("topics/t/configs:alter", "POST", {"data": [{"name": "retention.ms", "Value": "-1"}]}),
+                                   ("topics/t/configs:alter", "POST", {"data": [change], "validateOnly": True}),
+                                   ("topics", "POST", {"topic_name": "u", "config": [change]}),
+                                   ("topics", "POST", {"topic_name": "u", "partitions": 3})]:  # fmt: skip
+            equal(code(door.v3(path, method, body)), 422, f"{body}")
+        equal(door.v3("topics/t/configs/retention.ms")[1]["value"], "-1", "the retention")
+
+
+@case(needs=())
 def fields_that_the_avro_schema_lacks():
     def of(name, **fields):
         return {"type": "record", "name": name, "fields": [{"name": k, "type": v} for k, v in fields.items()]}

@@ -234,7 +234,8 @@ static void change_one(struct web_request *q, const struct owner *o, int8_t oper
     c.value = KSTR_NULL;
     if (operation == SET) {
         json_t *body = web_body(q);
-        if (!body || !web_member_text(q, body, "value", &c.value)) return;
+        if (!body || !v3_check_members(q, body, "value") || !web_member_text(q, body, "value", &c.value))
+            return;
         if (c.value.len < 0) c.config_operation = DELETE;
     }
     change(q, o, &c, 1, false);
@@ -244,7 +245,8 @@ static void change_one(struct web_request *q, const struct owner *o, int8_t oper
 static void change_many(struct web_request *q, const struct owner *o) {
     json_t *body = web_body(q), *data = NULL;
     bool only_validate = false;
-    if (!body || !web_member_list(q, body, "data", &data) ||
+    if (!body || !v3_check_members(q, body, "data validate_only") ||
+        !web_member_list(q, body, "data", &data) ||
         !web_member_bool(q, body, "validate_only", &only_validate))
         return;
     size_t n = json_array_size(data);
@@ -257,7 +259,8 @@ static void change_many(struct web_request *q, const struct owner *o) {
     for (size_t i = 0; i < n; i++) {
         struct kstr operation = KSTR("SET");
         v[i].value = KSTR_NULL;
-        if (!web_member_text(q, json_array_get(data, i), "name", &v[i].name) ||
+        if (!v3_check_members(q, json_array_get(data, i), "value name operation") ||
+            !web_member_text(q, json_array_get(data, i), "name", &v[i].name) ||
             !web_member_text(q, json_array_get(data, i), "value", &v[i].value) ||
             !web_member_text(q, json_array_get(data, i), "operation", &operation))
             return;

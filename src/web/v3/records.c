@@ -147,8 +147,10 @@ static const char *wrong_with(struct entry *to, int code, const char *why) {
 
 /* {"type":…,"data":…,"schema":…}; typed: the same as text. Without a type or a word about schemas, the data
  * is for the latest schema of the topic's subject, or plain JSON if there is none. */
-static const char *take_data(struct web_request *q, struct entries *e, bool is_key, const json_t *part,
+static const char *take_data(struct web_request *q, struct entries *e, bool is_key, json_t *part,
                              struct kstr typed, struct kbytes *out) {
+    static const char known[] =
+        "data type schema schema_id schema_version subject subject_name_strategy message";
     const json_t *data = json_object_get(part, "data"), *named = json_object_get(part, "type");
     struct entry *to = &e->v[e->n - 1];
     struct part *told = is_key ? &to->key : &to->value;
@@ -161,7 +163,7 @@ static const char *take_data(struct web_request *q, struct entries *e, bool is_k
     if (!json_is_object(part)) return "key and value must be objects with type and data";
     if (is_given(named) && wish.format == FORMAT_NONE)
         return "the type must be BINARY, STRING, JSON, AVRO, JSONSCHEMA or PROTOBUF";
-    const char *wrong = read_wish(part, &wish, &names_schema);
+    const char *wrong = v3_why_stray(q, part, known) ?: read_wish(part, &wish, &names_schema);
     if (wrong) return wrong_with(to, SERDE_BAD_REQUEST, wrong);
     wish.is_optional = wish.format == FORMAT_NONE && !names_schema;
     if (wish.format == FORMAT_NONE || web_format_has_schema(wish.format))
@@ -202,6 +204,7 @@ static const char *take_headers(struct web_request *q, json_t *list, struct web_
     r->headers = arena_calloc(&q->admin.arena, n + 1, sizeof *r->headers);
     if (!r->headers) return "there is no memory";
     json_array_foreach(list, i, h) {
+        if (lenient_stray_member(h, "value name")) return wrong;
         struct kstr name = keep(q, name_of(q, json_object_get(h, "name")));
         struct kbytes bytes;
         if (name.len < 0 || !read_header_value(q, json_object_get(h, "value"), &bytes)) return wrong;
@@ -227,8 +230,10 @@ static void take_record(struct web_request *q, json_t *object, struct kstr typed
         to->wrong = "a record must be a JSON object";
         return;
     }
-    to->wrong =
-        take_data(q, e, true, json_object_get(object, "key"), json_typed_member(typed, "key"), &r->key);
+    to->wrong = v3_why_stray(q, object, "value key headers timestamp partition_id id");
+    if (!to->wrong)
+        to->wrong =
+            take_data(q, e, true, json_object_get(object, "key"), json_typed_member(typed, "key"), &r->key);
     if (!to->wrong)
         to->wrong = take_data(q, e, false, json_object_get(object, "value"),
                               json_typed_member(typed, "value"), &r->value);

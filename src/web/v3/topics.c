@@ -115,11 +115,13 @@ static bool read_assignments(struct web_request *q, json_t *all, new_topic *t) {
 }
 
 static bool read_topic(struct web_request *q, new_topic *t, bool *validate_only) {
+    static const char known[] =
+        "topic_name partitions_count replication_factor replicas_assignments configs validate_only";
     json_t *body = web_body(q), *configs = NULL, *assignments = json_object_get(body, "replicas_assignments");
     int64_t partitions = -1, replicas = -1;
     create_topics_request_creatable_topic_init(t);
     t->name = KSTR_NULL;
-    if (!body || !web_member_text(q, body, "topic_name", &t->name) ||
+    if (!body || !v3_check_members(q, body, known) || !web_member_text(q, body, "topic_name", &t->name) ||
         !web_member_int(q, body, "partitions_count", -1, PARTITIONS_MAX, &partitions) ||
         !web_member_int(q, body, "replication_factor", -1, INT16_MAX, &replicas) ||
         !web_member_bool(q, body, "validate_only", validate_only) ||

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/kerr.h"
 #include "base/own_topics.h"
+#include "web/lenient.h"
 
 enum { PATH_MAX_BYTES = 64 << 10, PATIENCE_MS = 3000 };
 
@@ -146,6 +147,19 @@ bool v3_metadata(struct web_request *q, struct kstr topic, struct metadata_respo
     if (!code || code == KERR_LEADER_NOT_AVAILABLE) return true;
     web_refuse_kafka(q, topic.s, code, KSTR_NULL);
     return false;
+}
+
+const char *v3_why_stray(struct web_request *q, json_t *object, const char *known) {
+    const char *name = lenient_stray_member(object, known);
+    if (!name) return NULL;
+    return arena_printf(&q->admin.arena, "Unrecognized field \"%.200s\" (known: %s)", name, known)
+               ?: "Unrecognized field";
+}
+
+bool v3_check_members(struct web_request *q, json_t *object, const char *known) {
+    const char *why = v3_why_stray(q, object, known);
+    if (why) web_refuse(q, 422, 0, "%s", why);
+    return !why;
 }
 
 bool v3_may_change(struct web_request *q, struct kstr topic) {

@@ -39,6 +39,11 @@ bool v3_try_metadata(struct web_request *q, struct kstr topic, struct arena *a, 
  * its query says force=true. That prevents accidents; the ACLs do the rest. false: an error answer is set. */
 bool v3_may_change(struct web_request *q, struct kstr topic);
 
+/* Refuses an object with a stray member (lenient_stray_member). false: an error answer is set. */
+bool v3_check_members(struct web_request *q, struct json_t *object, const char *known);
+/* Why such an object is refused, in the arena; NULL: it is not. */
+const char *v3_why_stray(struct web_request *q, struct json_t *object, const char *known);
+
 void v3_sort_partitions(struct metadata_response_metadata_response_topic *t);
 /* The first offset of a partition, and the next one. false: an error answer is set. */
 bool v3_offsets(struct web_request *q, struct kstr topic,
