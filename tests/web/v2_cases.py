@@ -102,6 +102,20 @@ def a_day_with_apache_kafka():
     a_day("kafka")
 
 
+@case(needs=())
+def the_end_of_a_partition_that_does_not_exist_yet():
+    """There is no leader to wait for, and all that will be written lies behind that end."""
+    with Broker("ottla", extra=QUICK) as broker, Door(broker.start().bootstrap) as door:
+        door.create("t")
+        later = {"partitions": [{"topic": "later", "partition": 0}, {"topic": "t", "partition": 1}]}
+        consumer = Consumer(door, "g").do("/assignments", later).do("/positions/end", later)
+        consumer.do("/positions", {"timestamps": [{"topic": "t", "partition": 1, "timestamp": "2001-01-01T00:00:00Z"}]})
+
+        door.create("later")
+        produce(door, "later", [1])
+        equal(consumer.values(1), [1], "what was written after the request")
+
+
 @case(seconds=120, needs=())
 def wrong_input():
     one, here = {"records": [{"value": 1}]}, places("t", 0)

@@ -211,6 +211,17 @@ static bool are_assigned(struct web_request *q, struct instance *in, const struc
     return true;
 }
 
+/* Does the cluster say that there is no such partition? Waiting for its leader would be in vain. */
+static bool is_missing(const struct metadata_response *r, const struct position *p) {
+    for (int32_t t = 0; t < r->topics_n; t++) {
+        const struct metadata_response_metadata_response_topic *topic = &r->topics[t];
+        if (!kstr_equal(topic->name, p->topic)) continue;
+        return topic->error_code ? topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION
+                                 : p->partition >= topic->partitions_n;
+    }
+    return false;
+}
+
 static int16_t ask_offsets(struct admin *a, struct position *v, int32_t n) {
     struct metadata_response r;
     struct offset_at *asked = arena_calloc(&a->arena, (size_t)n, sizeof *asked);
@@ -219,7 +230,7 @@ static int16_t ask_offsets(struct admin *a, struct position *v, int32_t n) {
         asked[i] = (struct offset_at){v[i].topic, v[i].partition, v[i].leader, v[i].offset};
     if (!code && offsets_try(a, asked, n)) code = KERR_UNKNOWN_SERVER_ERROR;
     for (int32_t i = 0; i < n && !code; i++) {
-        code = asked[i].error;
+        code = asked[i].error && !is_missing(&r, &v[i]) ? asked[i].error : 0;
         v[i].offset = asked[i].offset < 0 ? OFFSET_LATEST : asked[i].offset;
     }
     return code;
@@ -240,21 +251,32 @@ static void move(struct instance *in, const struct position *v, int32_t n) {
                        v[i].offset);
 }
 
-static bool lacks_end(const struct positions *p) {
-    for (int32_t i = 0; i < p->n; i++)
-        if (p->v[i].offset == OFFSET_LATEST) return true;
+static bool lacks_end(struct positions *p, const struct position *v, int32_t n) {
+    for (int32_t i = 0; i < n; i++)
+        if (positions_find(p->v, p->n, v[i].topic, v[i].partition)->offset == OFFSET_LATEST) return true;
     return false;
 }
 
-/* The end is looked up now if possible, so that what is written after this request is read. */
-static void end_seeking(struct web_request *q, struct instance *in) {
+/* A partition that does not exist yet ends where it will begin. */
+static int16_t find_ends(struct admin *a, struct instance *in) {
     struct positions *p = &in->positions;
     struct metadata_response r;
-    int16_t code = lacks_end(p) ? positions_ask_leaders(&q->admin, p->v, p->n, &r) : 0;
-    if (!code && lacks_end(p)) code = positions_resolve(p, &q->admin, in->group, in->o.reset);
+    int16_t code = positions_ask_leaders(a, p->v, p->n, &r);
+    if (code) return code;
+
+    for (int32_t i = 0; i < p->n; i++)
+        if (p->v[i].offset == OFFSET_LATEST && is_missing(&r, &p->v[i]))
+            positions_seek(p, &p->v[i], OFFSET_EARLIEST);
+    return positions_resolve(p, a, in->group, in->o.reset);
+}
+
+/* The ends of the partitions in the list are looked up now if possible, so that what is written after this
+ * request is read. The request does not wait for the instance's other partitions. */
+static void end_seeking(struct web_request *q, struct instance *in, const struct position *v, int32_t n) {
+    int16_t code = lacks_end(&in->positions, v, n) ? find_ends(&q->admin, in) : 0;
     if (code && !client_retriable(code))
         web_refuse_kafka(q, "offsets", code, KSTR_NULL);
-    else if (!lacks_end(p) || !visit_again(q, FOR_BROKER))
+    else if (!lacks_end(&in->positions, v, n) || !visit_again(q, FOR_BROKER))
         q->status = 204;
 }
 
@@ -268,7 +290,7 @@ static void seek(struct web_request *q, struct instance *in) {
         return;
     move(in, offsets, offsets_n);
     move(in, times, times_n);
-    end_seeking(q, in);
+    end_seeking(q, in, times, times_n);
 }
 
 /* An empty list stands for all its partitions. */
@@ -276,11 +298,14 @@ static void seek_edge(struct web_request *q, struct instance *in, int64_t edge) 
     int32_t n;
     struct position *v = read_partitions(q, &n);
     if (!v || !are_assigned(q, in, v, n)) return;
+    if (!n) {
+        v = in->positions.v;
+        n = in->positions.n;
+    }
+
     for (int32_t i = 0; i < n; i++) v[i].offset = edge;
     move(in, v, n);
-    for (int32_t i = 0; !n && i < in->positions.n; i++)
-        positions_seek(&in->positions, &in->positions.v[i], edge);
-    end_seeking(q, in);
+    end_seeking(q, in, v, n);
 }
 
 static void seek_beginning(struct web_request *q, struct instance *in) { seek_edge(q, in, OFFSET_EARLIEST); }
