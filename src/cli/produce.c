@@ -24,6 +24,7 @@
 #include "io/clock.h"
 
 enum { PIPE_PATIENCE_MS = 1000 }; /* how long in all the check waits for more of a dump */
+static const int64_t end_of_1970_ms = INT64_C(365) * 86400000;
 
 enum format { FORMAT_VALUE, FORMAT_JSON, FORMAT_CSV, FORMAT_WHOLE };
 
@@ -45,6 +46,7 @@ struct producer {
     struct record_schemas *schemas;
     struct sender sender;
     int64_t read; /* records, in this pass */
+    bool has_noticed_time;
 };
 
 /* One file. */
@@ -92,9 +94,9 @@ static int64_t highest_partition_named(const char *json) {
     static const char name[] = "\"partition\"";
     int64_t highest = -1;
 
-    for (const char *at = json; (at = strstr(at, name));) {
+    for (const char *at = json; (at = strcasestr(at, name));) {
         at += sizeof name - 1;
-        int64_t number = strtoll(at + strspn(at, " \t\r\n:"), NULL, 10);
+        int64_t number = strtoll(at + strspn(at, " \t\r\n:\""), NULL, 10);
         if (number > highest) highest = number;
     }
     return highest;
@@ -142,10 +144,14 @@ static enum read_result read_line(struct producer *p, struct input *in) {
     return READ_OK;
 }
 
+static bool is_at_end(const struct producer *p) {
+    return kafka_interrupted() || (p->limit && p->read >= p->limit);
+}
+
 /* Reads the next one into p->record, and counts it. */
 static enum read_result read_record(struct producer *p, struct input *in) {
     enum read_result result;
-    if (kafka_interrupted() || (p->limit && p->read >= p->limit)) return READ_STOPPED;
+    if (is_at_end(p)) return READ_STOPPED;
     produce_record_reset(&p->record);
 
     if (p->format == FORMAT_CSV) {
@@ -249,6 +255,18 @@ static void notice_format(const struct producer *p, const struct lines *l) {
         lines_notice(l, "each line is sent as it is; -f json reads an array of records");
 }
 
+/* Seconds since 1970, and the days that spreadsheets count, look like milliseconds. */
+static void notice_time(struct producer *p, const struct input *in) {
+    int64_t ms = p->record.timestamp;
+    if (ms <= 0 || ms >= end_of_1970_ms || p->has_noticed_time) return;
+
+    p->has_noticed_time = true;
+    lines_notice(&in->lines,
+                 "the time %lld lies in 1970, as a number counts milliseconds; retention may delete such "
+                 "records at once",
+                 (long long)ms);
+}
+
 static int send_input(struct producer *p, struct input *in) {
     enum read_result result = READ_END;
     int status = 0;
@@ -257,6 +275,7 @@ static int send_input(struct producer *p, struct input *in) {
     while (!status && !rdk()->fatal_error(p->sender.rk, NULL, 0) &&
            (result = read_record(p, in)) <= READ_BAD_RECORD) {
         notice_format(p, &in->lines);
+        if (!result) notice_time(p, in);
         if (result)
             sender_complain(&p->sender, in->place, in->lines.why);
         else if (!(status = check_partition(p, in->place)))
@@ -284,10 +303,24 @@ static int send_whole(struct producer *p, int file) {
     return 0;
 }
 
+/* A mistyped name among several must not leave the files before it sent. */
+static int check_names(const struct producer *p) {
+    for (int file = 1; file < p->c->args_n; file++) {
+        const char *path = path_of(p, file);
+        struct stat about;
+        if (!strcmp(path, "-")) continue;
+        if (access(path, R_OK) || stat(path, &about))
+            return cli_fail("%s cannot be read: %s", path, strerror(errno));
+        if (S_ISDIR(about.st_mode)) return cli_fail("%s cannot be read: %s", path, strerror(EISDIR));
+    }
+    return 0;
+}
+
 static int send_files(struct producer *p) {
-    int first = p->c->args_n > 1, end = first ? p->c->args_n : 1, status = 0;
+    int first = p->c->args_n > 1, end = first ? p->c->args_n : 1, status = check_names(p);
+    if (status) return status;
     if (p->format == FORMAT_WHOLE) {
-        for (int file = first; file < end && !status; file++) status = send_whole(p, file);
+        for (int file = first; file < end && !status && !is_at_end(p); file++) status = send_whole(p, file);
         return status;
     }
 

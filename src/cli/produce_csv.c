@@ -9,7 +9,6 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "io/date.h"
 
 enum { TITLE_LINES_MAX = 20, CELLS_MAX = 1 << 16, SHOWN = 60 /* bytes of a cell in a message */ };
 
@@ -221,11 +220,7 @@ static enum read_result take_place(struct csv_reader *c, struct produce_record *
         return lines_reject(c->lines, "the partition '%.*s' is not a whole number", SHOWN, partition);
     r->partition = (int32_t)number;
 
-    if (!*time || !produce_parse_number(kstr_of(time), 0, INT64_MAX, &r->timestamp)) return READ_OK;
-
-    /* date_parse also takes "5m" for a time ago, and the year 1 from 01-02-03. */
-    size_t digits = strspn(time, "0123456789");
-    if (digits != 4 || time[digits] != '-' || date_parse(time, 0, &r->timestamp))
+    if (*time && produce_parse_time(time, &r->timestamp))
         return lines_reject(
             c->lines, "the time '%.*s' is unclear; write 2026-01-31T12:00:00Z, or milliseconds", SHOWN, time);
     return READ_OK;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "admin/times.h"
 #include "base/base64.h"
 #include "base/err.h"
 #include "cli/produce.h"
@@ -142,6 +143,14 @@ int produce_parse_number(struct kstr text, int64_t min, int64_t max, int64_t *v)
     return cli_parse_number(digits, min, max, v);
 }
 
+int produce_parse_time(const char *text, int64_t *ms) {
+    if (!produce_parse_number(kstr_of(text), 0, INT64_MAX, ms)) return 0;
+
+    /* times_parse also takes "5m" for a time ago. */
+    bool is_date = strspn(text, "0123456789") == 4 && text[4] == '-';
+    return is_date ? times_parse(text, 0, ms) : OE_MALFORMED;
+}
+
 /* Where decoded bytes are in the buffer, until the whole line is parsed; -1: not in there. */
 struct places {
     long key, value;
@@ -192,9 +201,14 @@ static int take_field(struct produce_record *r, const char *name, json_t *v, str
     if (!strcmp(name, "headers")) return take_headers(r, v);
     if (!strcmp(name, "cut")) return json_is_true(v) ? OE_LIMIT : 0;
     if (json_is_null(v)) return 0;
-    if (!strcmp(name, "timestamp")) return produce_parse_number(typed, INT64_MIN, INT64_MAX, &r->timestamp);
+
+    /* What was CSV before has its numbers in quotes. */
+    const char *text = json_string_value(v);
+    if (!strcmp(name, "timestamp"))
+        return text ? produce_parse_time(text, &r->timestamp)
+                    : produce_parse_number(typed, INT64_MIN, INT64_MAX, &r->timestamp);
     if (strcmp(name, "partition") != 0) return 0;
-    if (produce_parse_number(typed, -1, INT32_MAX, &partition)) return OE_MALFORMED;
+    if (produce_parse_number(text ? kstr_of(text) : typed, -1, INT32_MAX, &partition)) return OE_MALFORMED;
     r->partition = (int32_t)partition;
     return 0;
 }
@@ -208,7 +222,7 @@ bool produce_can_parse(const char *json, size_t n) {
 
 /* Tools of Windows write "Key" and "Value". */
 static const char *usual_name(const json_t *record, const char *name) {
-    static const char names[][8] = {"key", "value", "headers"};
+    static const char names[][12] = {"key", "value", "headers", "partition", "timestamp"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (!strcasecmp(name, names[i]) && !json_object_get(record, names[i])) return names[i];
     return name;

@@ -145,6 +145,30 @@ def a_dump_into_fewer_partitions():
 
 
 @case()
+def times_and_partitions_as_other_tools_write_them():
+    topic = Topic(partitions=2)
+    topic.produce(b'{"Value":"a","Partition":1,"Timestamp":1769860800000}', "-f", "json")
+    topic.produce(b'{"value":"b","partition":"1","timestamp":"2026-01-31T12:00:00Z"}', "-f", "json")
+    topic.produce(b'value;partition;time\nc;1;2026-01-31 13:00:00,000 +01\n', "-f", "csv")
+    said = topic.produce(b'{"value":"d"}\n{"value":"e","Partition":"2"}', "-f", "json", status=1)
+    check("line 2: the record is for partition 2" in said, said)
+    check("is unclear" in topic.produce(b"value,time\nf,2026-02-31\n", "-f", "csv", status=1), "a day that does not exist")
+    equal([(r["value"], r["partition"], r["timestamp"]) for r in records(topic.name)], [(value, 1, 1769860800000) for value in "abc"], "records")
+    equal(Topic().produce(b"value,time\na,1769860800\nb,46053\n", "-f", "csv").count("lies in 1970"), 1, "notes about seconds and days")
+
+
+@case()
+def several_files():
+    topic = Topic()
+    with tempfile.TemporaryDirectory() as folder:
+        pathlib.Path(folder, "a").write_bytes(b"a")
+        for form, wrong in (("value", f"{folder}/b"), ("whole", folder)):
+            check("cannot be read" in topic.produce(b"", "-f", form, f"{folder}/a", wrong, status=1), form)
+        topic.produce(b"", "-f", "whole", "-n", "1", f"{folder}/a", f"{folder}/a")
+    equal(topic.pairs(), [(None, "a")], "nothing before a wrong name, and no more than -n")
+
+
+@case()
 def the_brokers_reason_and_the_line():
     """The others of the batch are sent, once and in their order."""
     for more in ([], ["-i", "-z", "zstd"]):
@@ -170,6 +194,8 @@ def the_console_producer_gives_the_reason_too():
         command = [f"{folder}/kafka-console-producer.sh", "--bootstrap-server", bootstrap(), "--topic", topic.name, "--timeout", "10000",
                    "--reader-property", "parse.key=true", "--reader-property", "ignore.error=true"]
         said = subprocess.run(command, input=b"a\t1\nno key\n", capture_output=True, timeout=60, check=False).stderr.decode().splitlines()
+        one_by_one = subprocess.run([*command, "--sync"], input=b"no key\nb\t2\n", capture_output=True, timeout=60, check=False)
+    equal(one_by_one.returncode, 1, "status with --sync, which stops at the refused record")
     check(len(said) == 2 and "line 1: " in said[0] and "line 2: " in said[1] and "compacted topic" in said[1].lower(), said)
     equal(topic.pairs(), [], "as with Kafka's tool, the batch is not sent again")
 

@@ -134,9 +134,11 @@ struct producer {
     rd_kafka_t *rk;
     rd_kafka_queue_t *events;
     int64_t in_flight;
+    bool has_failed; /* some record */
 };
 
-static void tell_failure(const struct producer *p, void *line, const char *why) {
+static void tell_failure(struct producer *p, void *line, const char *why) {
+    p->has_failed = true;
     fprintf(stderr, "Error when sending message to topic %s: line %ld: %s\n", tool_get(p->r, "topic"),
             (long)(intptr_t)line, why);
 }
@@ -200,13 +202,16 @@ static bool send_line(struct producer *p, struct line *m, long number) {
 
     p->in_flight++;
     take_events(p, 0);
-    if (tool_has(p->r, "sync")) wait_for_deliveries(p);
-    return true;
+    if (!tool_has(p->r, "sync")) return true;
+
+    /* As with Kafka's tool, a refused record ends the run, and shows in the exit status, only with --sync. */
+    wait_for_deliveries(p);
+    return !p->has_failed;
 }
 
 static bool loop(struct tool_run *r, rd_kafka_t *rk, struct line_reader *v) {
     bool prompt = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO), ok = true;
-    struct producer p = {r, rk, rdk()->queue_get_main(rk), 0};
+    struct producer p = {r, rk, rdk()->queue_get_main(rk)};
     struct lines input;
     struct line m;
     lines_open(&input, "-", &(struct lines_options){.ends_at_any_cr = true});

@@ -173,7 +173,7 @@ async function writeAll(topic, records, stopped, progress) {
 /** Before the first record is written: can each keep its partition and its time, as far as it is to? */
 async function checkPlaces(topic, records) {
   const unclear = records.find((r) => Number.isNaN(r.timestamp));
-  if (unclear) throw new Error(`Nothing was written: the time in line ${unclear.line} is unclear. Write 2026-01-31T12:00:00Z in CSV, milliseconds in JSON, or do not keep the times.`);
+  if (unclear) throw new Error(`Nothing was written: the time in line ${unclear.line} is unclear. Write 2026-01-31T12:00:00Z or milliseconds, or do not keep the times.`);
 
   const placed = records.filter((r) => r.partition !== null && r.partition !== -1);
   const partitions = placed.length && (await ask(await v3(`topics/${url(topic)}`))).partitions_count;

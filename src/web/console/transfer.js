@@ -6,7 +6,7 @@
 import { csvRows, csvText } from "./csv.js";
 import { textOf } from "./decode.js";
 import { compact, members, values } from "./typed.js";
-import { h, utc } from "./ui.js";
+import { absolute, h, utc } from "./ui.js";
 
 const COLUMNS = ["time", "partition", "offset", "key", "value", "headers", "encoding"];
 
@@ -55,6 +55,7 @@ export function exportAs(topic, records, kind) {
 
 // ---- import ----
 
+const END_OF_1970 = Date.UTC(1971, 0);
 const CUT = "it was exported only in part, because it is too large";
 const OF_WRAPPER = ["text", "base64", "size", "schema", "decoded", "undecoded"];
 
@@ -86,8 +87,10 @@ function headersOf(json) {
 /** NaN: it is not clear which time is meant, as with 01/02/2026. One without a zone is the reader's. */
 function timeOf(text) {
   if (/^\d+(\.0+)?$/.test(text)) return Number(text);
-  const parts = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:?\d\d)?)?$/.exec(text);
-  return parts ? Date.parse(`${parts[1]}T${parts[2] ?? "00:00"}${parts[3] ?? ""}`) : NaN;
+  const parts = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)?)?$/.exec(text);
+  if (!parts || !absolute(parts[1])) return NaN; // Date.parse makes March of February 31
+  const [, day, time = "00:00", zone = ""] = parts;
+  return Date.parse(`${day}T${time.replace(",", ".")}${zone.replace(/UTC|GMT/, "Z").replace(/^[+-]\d\d$/, "$&:00")}`);
 }
 
 function fromRow(cells) {
@@ -123,8 +126,11 @@ function fromJson(json, notes) {
     if (isWrapped(v)) notes.push(`A ${name} like {"text": …} or {"base64": …} is written as that JSON; plain text is a string, and bytes go into ${name}Base64.`);
     return v === null ? null : { text: typeof v === "string" ? v : compact(text) };
   };
-  const number = (v) => (v === undefined || v === null ? null : typeof v === "number" ? v : NaN);
-  return { timestamp: number(r.timestamp), partition: number(r.partition), key: part("key"), value: part("value"), headers: headersOf(typed("headers") ?? "null") };
+  const number = (name, fromText) => {
+    const v = JSON.parse(typed(name) ?? "null");
+    return v === null || typeof v === "number" ? v : typeof v === "string" && v ? fromText(v) : NaN;
+  };
+  return { timestamp: number("timestamp", timeOf), partition: number("partition", Number), key: part("key"), value: part("value"), headers: headersOf(typed("headers") ?? "null") };
 }
 
 /** All records of a file, each with its `line`, and sentences about how it was read. A time that is unclear is NaN.
@@ -132,18 +138,20 @@ function fromJson(json, notes) {
 export async function imported(file) {
   const notes = [], records = [], text = await textOf(file, notes);
   const isJson = /^\s*(\{|\[\s*[{\]])/.test(text);
-  let unclear;
+  let unclear, early;
   for (const [line, item] of isJson ? values(text) : csvRows(text, notes)) {
     try {
       const record = isJson ? fromJson(item, notes) : fromRow(item);
       if (!record) continue;
       if (!Number.isInteger(record.partition ?? 0)) throw new Error("its partition is not a whole number");
       if (Number.isNaN(record.timestamp)) unclear ??= line;
+      if (record.timestamp > 0 && record.timestamp < END_OF_1970) early ??= line;
       records.push({ ...record, line });
     } catch (e) {
       throw new Error(`line ${line}: ${e.message}`, { cause: e });
     }
   }
   if (unclear) notes.push(`The time in line ${unclear} is unclear, so the times cannot be kept.`);
+  if (early) notes.push(`The time in line ${early} lies in 1970, as a number counts milliseconds.`);
   return { records, notes: [...new Set(notes)].slice(0, 10) };
 }

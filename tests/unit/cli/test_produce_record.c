@@ -106,7 +106,7 @@ static void json_refused(void **state) {
                                         "{}",
                                         "{\"key\":\"k\",\"val\":1}",
                                         "{\"value\":1,\"partition\":-2}",
-                                        "{\"value\":1,\"partition\":\"1\"}",
+                                        "{\"value\":1,\"partition\":\"one\"}",
                                         "{\"value\":1,\"partition\":1.5}",
                                         "{\"value\":1,\"headers\":[[\"a\"]]}",
                                         "{\"value\":1,\"headers\":{\"a\":{\"base64\":\"!\"}}}",
