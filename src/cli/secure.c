@@ -12,6 +12,7 @@
  * atomically, and only its owner may read it. */
 #include "cli/secure.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -246,7 +248,24 @@ static int host_of(const char *word, char host[256]) {
         return cli_wrong_usage("secure: the folder name clients is reserved; use the host's full name");
     memcpy(host, word, n);
     host[n] = 0;
+
+    /* An IPv6 address has two colons at least, and gets its brackets where it needs them. */
+    const char *colon = strchr(host, ':');
+    if ((colon && !strchr(colon + 1, ':')) || strpbrk(host, "[]"))
+        return cli_wrong_usage(
+            "secure: '%s' is not a host name: leave out port and brackets; --port sets the port", host);
     return 0;
+}
+
+/* "h1,h2,h3" looks like a list of nodes, but is one node with three names. */
+static void notice_list_of_hosts(const char *word) {
+    size_t stem = strcspn(word, "0123456789,:");
+    const char *second = strchr(word, ',');
+    if (!stem || !second || !isdigit((unsigned char)word[stem])) return;
+
+    if (!strncmp(second + 1, word, stem) &&
+        strtol(word + stem, NULL, 10) != strtol(second + 1 + stem, NULL, 10))
+        cli_fail("note: %s is one node with several names; separate nodes by spaces", word);
 }
 
 /* Finds the hosts of the command line that have no settings yet. */
@@ -257,8 +276,9 @@ static int find_new_nodes(struct secure *s) {
         char host[256], path[PATH];
         int status = host_of(s->c->args[i], host);
         if (status) return status;
+        notice_list_of_hosts(s->c->args[i]);
         for (int k = 0; k < s->new_nodes_n; k++)
-            if (!strcmp(s->new_nodes[k].host, host))
+            if (!strcasecmp(s->new_nodes[k].host, host))
                 return cli_wrong_usage("secure: %s is named twice", host);
         if (!is_there(path_of(s, path, host, "server.properties")))
             s->new_nodes[s->new_nodes_n++].host = arena_printf(&s->cluster.arena, "%s", host);

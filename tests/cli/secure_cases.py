@@ -116,6 +116,15 @@ def keeps():
         check(got.returncode == 1 and "authority.key is missing" in got.stderr, f"without the key: {got.stderr}")
 
 
+@case(needs=())
+def mistaken_hosts():
+    with tempfile.TemporaryDirectory(prefix="secure-test-") as folder:
+        for hosts, status, words in [(["h1:9092"], 2, "--port"), (["[::1]"], 2, "brackets"), (["h1", "H1"], 2, "twice"),
+                                     (["h1,h2,h3"], 0, "separate nodes by spaces"), (["h1,h1.example.org", "::1"], 0, "")]:  # fmt: skip
+            got = subprocess.run([os.environ["OTTLA"], "secure", *hosts, "-d", folder], capture_output=True, text=True, timeout=30, check=False)
+            check(got.returncode == status and (words in got.stderr if words else not got.stderr), f"{hosts}: {got}")
+
+
 def follow_steps(stack, folder, *words):
     """Runs `ottla secure`, and then the commands that it prints. Its nodes share this machine, so each listens on its own address only."""
     steps = [shlex.split(line)[1:] for line in ottla("secure", "-d", folder, *words).splitlines() if line.startswith("  ottla ")]
