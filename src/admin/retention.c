@@ -9,6 +9,7 @@
 #include "admin/offsets.h"
 #include "admin/words.h"
 #include "base/kerr.h"
+#include "base/own_topics.h"
 #include "io/clock.h"
 
 typedef struct describe_configs_response_describe_configs_resource_result config_entry;
@@ -22,11 +23,13 @@ static const char *const topic_keys[KEYS] = {"retention.ms", "retention.bytes", 
 static const char *const broker_keys[KEYS] = {"log.retention.ms", "log.retention.bytes",
                                               "log.cleanup.policy"};
 
-/* A topic's value for each key; that of KEY_POLICY is 1 if it includes "delete", otherwise 0. */
+enum { DELETES = 1, COMPACTS = 2 };
+
+/* A topic's value for each key; that of KEY_POLICY has the flags above. */
 struct policy {
     int64_t of[KEYS];
 };
-static const struct policy kafkas_default = {{INT64_C(7) * 86400000, UNLIMITED, 1}};
+static const struct policy kafkas_default = {{INT64_C(7) * 86400000, UNLIMITED, DELETES}};
 
 struct preview {
     struct admin *a;
@@ -39,6 +42,7 @@ struct preview {
     struct strbuf names;
     int64_t records, records_in_all, bytes;
     int64_t ms, bytes_limit; /* the new limits by which they lose it */
+    bool compacts;           /* some begin to be compacted */
 };
 
 static int key_of(enum config_type type, struct kstr name) {
@@ -54,7 +58,8 @@ bool retention_depends_on(enum config_type type, struct kstr key) { return key_o
 /* What is not a number counts as no limit: the broker refuses it. */
 static int64_t parse_value(struct admin *a, enum key key, struct kstr value) {
     const char *text = admin_cstr(a, value);
-    if (key == KEY_POLICY) return strstr(text, "delete") != NULL;
+    if (key == KEY_POLICY)
+        return (strstr(text, "delete") ? DELETES : 0) | (strstr(text, "compact") ? COMPACTS : 0);
 
     char *end;
     int64_t number = strtoll(text, &end, 10);
@@ -105,16 +110,16 @@ static int64_t value_after(struct preview *p, enum key key, const config_entry *
     switch (change->config_operation) {
     case CONFIG_DELETE:
         return entry->config_source == (int8_t)p->source ? inherited_value(p, key, entry) : before;
-    case CONFIG_APPEND: return key == KEY_POLICY ? before || given : before;
-    case CONFIG_SUBTRACT: return key == KEY_POLICY ? before && !given : before;
+    case CONFIG_APPEND: return key == KEY_POLICY ? before | given : before;
+    case CONFIG_SUBTRACT: return key == KEY_POLICY ? before & ~given : before;
     default: return given;
     }
 }
 
 /* The new limit for this key if it is stricter than the one in effect; otherwise UNLIMITED. */
 static int64_t stricter_limit(const struct policy *before, const struct policy *after, enum key key) {
-    if (!after->of[KEY_POLICY]) return UNLIMITED;
-    bool had_limit = before->of[KEY_POLICY] && before->of[key] != UNLIMITED;
+    if (!(after->of[KEY_POLICY] & DELETES)) return UNLIMITED;
+    bool had_limit = (before->of[KEY_POLICY] & DELETES) && before->of[key] != UNLIMITED;
     return had_limit && after->of[key] >= before->of[key] ? UNLIMITED : after->of[key];
 }
 
@@ -200,6 +205,17 @@ static bool ask_policies(struct preview *p, struct kstr topic, struct policy *be
     return true;
 }
 
+/* Internal topics are meant to be compacted. */
+static bool begins_compaction(struct preview *p, topic_metadata *topic, const struct policy *before,
+                              const struct policy *after) {
+    bool is_new = after->of[KEY_POLICY] & ~before->of[KEY_POLICY] & COMPACTS;
+    if (!is_new || internal_topic_holds(topic->name.s, topic->name.len)) return false;
+
+    int64_t all = 0;
+    count_older(p, topic, 0, &all);
+    return all > 0;
+}
+
 static void preview_topic(struct preview *p, const struct metadata_response *meta, topic_metadata *topic) {
     struct policy before, after;
     if (topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION) return;
@@ -212,8 +228,10 @@ static void preview_topic(struct preview *p, const struct metadata_response *met
     int64_t all = 0, records = ms == UNLIMITED ? 0 : count_older(p, topic, ms, &all), bytes = 0;
     for (int32_t i = 0; limit != UNLIMITED && i < meta->brokers_n; i++)
         bytes += count_excess(p, topic, meta->brokers[i].node_id, limit);
-    if (!records && !bytes) return;
+    bool compacts = begins_compaction(p, topic, &before, &after);
+    if (!records && !bytes && !compacts) return;
 
+    p->compacts |= compacts;
     if (records) p->ms = ms;
     if (bytes) p->bytes_limit = limit;
     p->records += records;
@@ -232,7 +250,7 @@ static const char *describe_loss(struct preview *p) {
     strbuf_init(&text, SENTENCE_MAX);
     strbuf_addf(&text, "from %s", strbuf_str(&p->names));
     if (p->topics > TOPICS_NAMED) strbuf_addf(&text, " and %d more", p->topics - TOPICS_NAMED);
-    strbuf_adds(&text, " this deletes up to ");
+    strbuf_adds(&text, p->records || p->bytes ? " this deletes up to " : " this deletes ");
     if (p->records)
         strbuf_addf(&text, "%lld of %s (those older than %s)", (long long)p->records,
                     format_count(count, p->records_in_all, "record"), format_duration(duration, p->ms));
@@ -240,6 +258,9 @@ static const char *describe_loss(struct preview *p) {
         strbuf_addf(&text, "%s%s (the oldest records beyond %s in each partition)",
                     p->records ? ", and " : "", format_bytes(bytes, (double)p->bytes),
                     format_bytes(limit, (double)p->bytes_limit));
+    if (p->compacts)
+        strbuf_addf(&text, "%sall but the newest record of each key, and the records without a key",
+                    p->records || p->bytes ? ", and " : "");
     if (p->is_unknown) strbuf_adds(&text, "; more in partitions that cannot be asked");
 
     const char *sentence = admin_cstr(p->a, kstr_of(strbuf_str(&text)));

@@ -1,4 +1,4 @@
-/* What a change of configuration would let retention delete, so that people can be asked first. */
+/* What retention or compaction would delete after a change of configuration, so that people can be asked. */
 #ifndef OTTLA_ADMIN_RETENTION_H
 #define OTTLA_ADMIN_RETENTION_H
 

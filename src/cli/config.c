@@ -223,14 +223,18 @@ static bool may_delete_more(enum config_type type, const config_change *change) 
 /* Shows which records the changes would delete, and asks. 0 or an exit status. */
 static int confirm_changes(struct cli *c, struct admin *a, enum config_type type, const char *name,
                            const config_change *v, int n) {
-    bool changes_retention = false;
-    for (int i = 0; i < n; i++) changes_retention |= may_delete_more(type, &v[i]);
+    bool changes_retention = false, is_stricter = false;
+    for (int i = 0; i < n; i++) {
+        changes_retention |= retention_depends_on(type, v[i].name);
+        is_stricter |= may_delete_more(type, &v[i]);
+    }
     if (!changes_retention) return 0;
 
     /* Connect first: the preview ignores failures, and would only add its timeouts to that of the change. */
     const int32_t *brokers;
     int brokers_n, status = admin_done(a, client_nodes(a->client, &brokers, &brokers_n));
-    if (!status && type == CONFIG_TOPIC) status = confirm_internal_topic(c, name, "changing its retention");
+    if (!status && is_stricter && type == CONFIG_TOPIC)
+        status = confirm_internal_topic(c, name, "changing its retention");
     if (status) return status;
 
     const char *loss = retention_preview(a, type, name, v, n);

@@ -77,7 +77,9 @@ def every_way_to_lose_records_is_previewed():
                               (("set", "broker", "default", "log.retention.ms=90m"), "from plain this deletes up to 23 of 24")]:  # fmt: skip
             check(wanted in preview(*words), lambda w=words: f"{w}: {preview(*w)}")
         equal(preview("set", "topic", "plain", "retention.ms=13h"), "", "a longer retention")
-        equal(preview("set", "topic", "kept", "retention.ms=1h", "cleanup.policy=compact"), "", "with a policy that deletes nothing")
+        compaction = "warning: from kept this deletes all but the newest record of each key, and the records without a key\n"
+        equal(preview("set", "topic", "kept", "retention.ms=1h", "cleanup.policy=compact"), compaction, "with a policy that ignores retention")
+        equal(preview("set", "topic", "kept", "cleanup.policy=compact"), compaction, "compaction alone")
 
         ottla(broker, "config", "set", "topic", "plain", "cleanup.policy=compact")
         wait_for(lambda: "up to 13 of 24" in preview("set", "topic", "plain", "cleanup.policy+=delete"), "the policy to be previewed")
@@ -114,6 +116,13 @@ def a_reset_echoes_its_time():
         ottla(broker, "topic", "create", "t")
         said = ottla(broker, "group", "reset", "g", "-t", "t", "--to-time", "2026-01-31 12:00")[1]
         check("2026-01-31 12:00:00 +0900 (2026-01-31T03:00:00.000Z)" in said, said)
+        equal(ottla(broker, "group", "reset", "g", "-t", "t", "--to-time", "2026-01-31 12:00:00 +0900")[1], said, "the echo, pasted")
+        ottla(broker, "group", "reset", "g", "-t", "t", "--to-time", "2026-02-31", status=2)
+
+        # East of Greenwich, this is a negative number of milliseconds.
+        hourly(broker, "old")
+        ottla(broker, "group", "reset", "g", "-t", "old", "--to-time", "1970-01-01")
+        equal(len(ottla(broker, "consume", "old", "--from-time", "1970-01-01", "-n", "24")[0].split()), 24, "the records since 1970")
 
 
 main()
