@@ -256,10 +256,28 @@ def variables_and_files() -> None:
 
 
 @case(needs=())
+def the_files_that_people_edit() -> None:
+    """Scripts change the default file, or format and start with the distribution's. Volumes are mounted where its data is."""
+    default = "/etc/kafka/docker/server.properties"
+
+    def log_dirs(one: Container) -> str:
+        return re.findall(r"^log\.dirs=(.*)", one.inside("/etc/kafka/docker/settings"), re.M)[-1]
+
+    with container() as one:
+        equal(log_dirs(one), "/tmp/kraft-combined-logs", "the data")
+        one.inside("kafka-storage.sh", "format", "--standalone", "-t", CLUSTER, "-c", "/opt/kafka/config/server.properties")
+        one.inside("mkdir", "/tmp/kafka-logs")
+        equal(log_dirs(one), "/tmp/kafka-logs", "the data beside a volume")
+        one.start(["sh", "-c", f"sed -i 's/:9092/:19092/' {default} && exec /etc/kafka/docker/run"])
+        one.says(RUNNING)
+        check("localhost:19092" in one.inside("ottla", "cluster", "describe", "-b", "localhost:19092"), "the edited address is not advertised")
+
+
+@case(needs=())
 def secrets() -> None:
     """One file may hold all passwords. Without a listener called SSL, the files only fill gaps, as apache/kafka does not read them."""
     with container() as one:
-        one.write("/etc/kafka/secrets/word", "secret\r\n")
+        one.write("/etc/kafka/secrets/word", "\ufeffsecret\r\n")
         one.write("/etc/kafka/secrets/empty", "")
 
         def passwords(**variables: str) -> dict[str, str]:

@@ -1,5 +1,5 @@
 # Turns the variables KAFKA_* into properties, as the image apache/kafka does, and fills in what a single node needs.
-# `all` has the properties to print, `in_file` those of the mounted file, which `settings` has printed already.
+# `all` has the properties to print, `in_file` those of the mounted or the default file, which is printed already.
 
 function value(name) { return name in all ? all[name] : "" }
 function effective(name) { return name in all ? all[name] : name in in_file ? in_file[name] : "" }
@@ -41,8 +41,9 @@ function read_variables(  variables, words, ignored, variable, name, i) {
 }
 
 # Only the simple form, name=value in one line, which is enough to see what the file leaves open.
-function read_mounted_file(  line, name) {
-    while ((getline line < mounted) > 0) {
+function read_file(path,  line, name) {
+    while ((getline line < path) > 0) {
+        sub(/^\357\273\277/, "", line) # a byte order mark
         sub(/^[ \t]+/, "", line)
         sub(/[ \t\r]+$/, "", line)
         if (line == "") continue
@@ -52,6 +53,21 @@ function read_mounted_file(  line, name) {
         sub(/^[^ \t=:]*[ \t]*[=:]?[ \t]*/, "", line)
         in_file[name] = line
     }
+}
+
+function has_variables(  name) {
+    for (name in all) return 1
+    return 0
+}
+
+function use_default_file(  path, line) {
+    path = "/etc/kafka/docker/server.properties"
+    while ((getline line < path) > 0) print line
+    print "" # in case its last line ends with a backslash
+    close(path)
+
+    read_file(path)
+    if (kept_data != "" && effective("log.dirs") == "/tmp/kraft-combined-logs") all["log.dirs"] = kept_data
 }
 
 # ---- TLS: the variables name files in /etc/kafka/secrets ----
@@ -73,6 +89,7 @@ function set_password(store, is_needed,  file, name, line, status) {
     status = (getline line < file)
     close(file) # one file often serves for all passwords
     sub(/\r$/, "", line)
+    sub(/^\357\273\277/, "", line)
     if (status >= 0) {
         all[name] = line
     } else if (is_needed) {
@@ -190,7 +207,8 @@ function print_property(name, text,  lines, n, i, continues) {
 
 BEGIN {
     read_variables()
-    read_mounted_file()
+    read_file(mounted)
+    if (!has_file && !has_variables()) use_default_file()
     set_stores()
 
     is_alone = !has_file && value("process.roles") == ""
