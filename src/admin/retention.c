@@ -63,7 +63,9 @@ static int64_t parse_value(struct admin *a, enum key key, struct kstr value) {
 
     char *end;
     int64_t number = strtoll(text, &end, 10);
-    return end == text || end[strspn(end, " ")] || number < 0 ? UNLIMITED : number;
+    if (end == text) return UNLIMITED;
+    while (*end && (unsigned char)*end <= ' ') end++; /* brokers trim these */
+    return *end || number < 0 ? UNLIMITED : number;
 }
 
 /* The brokers' log.retention.minutes or log.retention.hours, which the synonyms of retention.ms leave out. */

@@ -8,7 +8,7 @@
 
 #define DIGITS "0123456789"
 
-enum { TEXT_MAX = 64, MINUTE_MS = 60000 };
+enum { TEXT_MAX = 64, MINUTE_MS = 60000, FEW_BYTES = 10000 };
 
 struct unit {
     const char *names; /* separated by spaces */
@@ -77,10 +77,13 @@ static int64_t parse_terms(const char *text, const struct unit *units) {
 
 int64_t units_duration_ms(const char *text) { return parse_terms(text, time_units); }
 
-/* Copies the value without the spaces around it. false: it is null, or too long to be a quantity. */
+/* As for Java's String.trim, and so for brokers: also the CR that a script with CRLF passes on. */
+static bool is_blank(char c) { return (unsigned char)c <= ' '; }
+
+/* Copies the value without the blanks around it. false: it is null, or too long to be a quantity. */
 static bool copy_trimmed(struct kstr value, char text[TEXT_MAX]) {
-    while (value.len > 0 && value.s[0] == ' ') value = (struct kstr){value.s + 1, value.len - 1};
-    while (value.len > 0 && value.s[value.len - 1] == ' ') value.len--;
+    while (value.len > 0 && is_blank(value.s[0])) value = (struct kstr){value.s + 1, value.len - 1};
+    while (value.len > 0 && is_blank(value.s[value.len - 1])) value.len--;
     if (value.len <= 0 || value.len >= TEXT_MAX) return false;
 
     memcpy(text, value.s, (size_t)value.len);
@@ -103,11 +106,15 @@ struct kstr units_resolve(struct arena *arena, struct kstr key, struct kstr valu
 
 const char *units_doubt(struct arena *arena, struct kstr key, struct kstr value) {
     char text[TEXT_MAX];
-    if (!kstr_is(key, "retention.ms") && !kstr_is(key, "log.retention.ms")) return NULL;
-    if (!copy_trimmed(value, text) || text[strspn(text, DIGITS)]) return NULL;
+    bool is_time = kstr_is(key, "retention.ms") || kstr_is(key, "log.retention.ms");
+    bool is_size = kstr_is(key, "retention.bytes") || kstr_is(key, "log.retention.bytes");
+    if (!(is_time || is_size) || !copy_trimmed(value, text) || text[strspn(text, DIGITS)]) return NULL;
 
-    long long ms = strtoll(text, NULL, 10);
-    if (!ms || ms >= MINUTE_MS) return NULL;
+    long long n = strtoll(text, NULL, 10);
+    if (!n || n >= (is_time ? MINUTE_MS : FEW_BYTES)) return NULL;
+    if (is_size)
+        return arena_printf(arena, "%.*s=%lld means %lld bytes; for GiB or MiB write %lldg or %lldm", key.len,
+                            key.s, n, n, n, n);
     return arena_printf(arena, "%.*s=%lld means %lld milliseconds; for days or hours write %lldd or %lldh",
-                        key.len, key.s, ms, ms, ms, ms);
+                        key.len, key.s, n, n, n, n);
 }

@@ -17,8 +17,8 @@ struct kstr units_resolve(struct arena *arena, struct kstr key, struct kstr valu
 /* A duration with the units of a key that ends in .ms; -1: the text is none. */
 int64_t units_duration_ms(const char *text);
 
-/* A remark for a retention of less than a minute that has no unit, such as retention.ms=7: days or hours were
- * probably meant. In the arena; NULL for every other value. */
+/* A remark for a retention without a unit that is less than a minute or 10,000 bytes, such as retention.ms=7:
+ * a larger unit was probably meant. In the arena; NULL for every other value. */
 const char *units_doubt(struct arena *arena, struct kstr key, struct kstr value);
 
 #endif

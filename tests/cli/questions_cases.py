@@ -73,6 +73,9 @@ def every_way_to_lose_records_is_previewed():
 
         for words, wanted in [(("set", "topic", "kept", "retention.ms=10.5h"), "from kept this deletes up to 14 of 24 records"),
                               (("set", "topic", "kept", "retention.bytes=1k"), "beyond 1.0 KiB in each partition"),
+                              (("set", "topic", "kept", "retention.bytes=7"), "means 7 bytes"),
+                              (("set", "topic", "kept", "retention.ms=7\r"), "up to 24 of 24 records"),
+                              (("set", "topic", "kept", "retention.ms=10.5h\r"), "up to 14 of 24 records"),
                               (("unset", "topic", "kept", "retention.ms"), "up to 13 of 24 records (those older than 12 h)"),
                               (("set", "broker", "default", "log.retention.ms=90m"), "from plain this deletes up to 23 of 24")]:  # fmt: skip
             check(wanted in preview(*words), lambda w=words: f"{w}: {preview(*w)}")
