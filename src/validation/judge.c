@@ -5,6 +5,10 @@
  *   3. Does the data fit the schema?
  *   4. Do the schema's conditions hold?
  *
+ * A producer chooses the schema that it claims, and the reason for a refusal may quote that schema: its
+ * record's name, its fields, its rules. So a producer that could not read the schema in the registry is told
+ * only the cause.
+ *
  * The records of a batch mostly claim the same few schemas, so step 2 is remembered until the batch ends.
  * If steps 3 and 4 are off or have a shortcut, a key or value with the previous one's id skips the judge. */
 #include "validation/judge.h"
@@ -31,6 +35,7 @@ enum {
     TURN_NS = 100000000,
     /* Work is counted in bytes of Avro. */
     WORK_OF_A_VALUE = 32,
+    WORK_OF_A_RIGHT = 256,         /* one question to the authorizer */
     WORK_OF_JSON = 16,             /* for each byte, also where rules apply */
     WORK_BETWEEN_LOOKS = 32 << 10, /* at the clock */
     HURRIED_WORK_MAX = 1 << 20,    /* of one value */
@@ -49,6 +54,7 @@ struct part {
     struct schema_data data;
     enum cause cause;
     struct schema_problem why;
+    const struct registry_version *quoted; /* the schema that `why` may quote; NULL: none */
 };
 
 _Static_assert((int)USUAL_PREFIX == FRAMING_ID_BYTES, "what is usual is known by its id");
@@ -140,6 +146,7 @@ static const struct registry_version *in_subject_or_alias(const struct judge *j,
 }
 
 static int take_contract(struct judge *j, struct part *p, struct admitted *a) {
+    p->quoted = a->version;
     if (!a->contract) a->contract = contracts_find(j->contracts, a->version);
     if (!a->contract && j->hurries) return OE_AGAIN;
     if (!a->contract) a->contract = contracts_make(j->contracts, j->registry, a->version);
@@ -271,12 +278,49 @@ static int check_data(struct judge *j, const struct admitted *a, struct part *p)
     if (!err || err == OE_NOMEM) return err;
     if (j->hurries || (p->claim == CLAIM_NEWEST && !is_sure(j))) return OE_AGAIN;
     struct schema_problem detail = p->why;
+    p->quoted = a->version;
     return schema_refuse(&p->why, INVALID, "it does not fit schema %d: %s", a->version->id, detail.text);
+}
+
+/* ---- what the producer may learn ---- */
+
+/* These two are visits of the registry, and end at a version that the producer may read. */
+static bool is_unreadable(void *judge, const struct registry_version *v) {
+    struct judge *j = judge;
+    j->work += WORK_OF_A_RIGHT;
+    return !j->may_read(j->producer, v->subject);
+}
+
+static bool is_unreadable_with_dependents(void *judge, const struct registry_version *v) {
+    const struct judge *j = judge;
+    return is_unreadable(judge, v) && registry_each_dependent(j->registry, v, is_unreadable, judge);
+}
+
+/* As in the registry, it is enough to read one subject that has the id, or that refers to it. */
+static bool may_quote(struct judge *j, const struct registry_version *v) {
+    if (!j->may_read) return true;
+
+    if (v != j->last_quoted.version) {
+        j->last_quoted.version = v;
+        j->last_quoted.is_readable = !registry_each_with_id(j->registry, v, is_unreadable_with_dependents, j);
+    }
+    return j->last_quoted.is_readable;
+}
+
+/* Replaces the reason by one that says nothing about the schema. */
+static void withhold_reason(struct part *p) {
+    const char *fault = "it does not fit";
+    if (p->cause == CAUSE_WRONG_SUBJECT) fault = "the topic's subject name strategy does not admit";
+    if (p->cause == CAUSE_BROKEN_RULE) fault = "it breaks a rule of";
+    if (p->cause == CAUSE_UNUSABLE_SCHEMA) fault = "the broker cannot use";
+
+    schema_refuse(&p->why, INVALID, "%s schema %d; the details need the right to read that schema", fault,
+                  p->quoted->id);
 }
 
 /* ---- records ---- */
 
-static int note(struct judge *j, int32_t index, const struct part *p) {
+static int note(struct judge *j, int32_t index, struct part *p) {
     int32_t n = j->finding_count;
     if (j->hurries) return OE_AGAIN;
     if (n == FINDINGS_MAX) return OE_LIMIT;
@@ -286,6 +330,8 @@ static int note(struct judge *j, int32_t index, const struct part *p) {
         if (n) memcpy(more, j->findings, (size_t)n * sizeof *more);
         j->findings = more;
     }
+
+    if (p->quoted && !may_quote(j, p->quoted)) withhold_reason(p);
     const char *text = arena_printf(j->arena, "invalid %s: %s", part_names[p->which], p->why.text);
     if (!text) return OE_LIMIT;
     j->findings[j->finding_count++] = (struct finding){index, p->which, p->cause, text};
@@ -312,6 +358,7 @@ static struct usual usual_after(struct judge *j, const struct part *p) {
 static int examine(struct judge *j, int32_t index, const struct raw_record *r, enum record_part which) {
     struct part p; /* large, and filled step by step */
     p.which = which;
+    p.quoted = NULL;
     p.bytes = which == PART_KEY ? r->key : r->value;
     p.len = (size_t)(which == PART_KEY ? r->key_len : r->value_len);
     struct usual *usual = which == PART_KEY ? &j->inspector.key : &j->inspector.value;
@@ -350,5 +397,6 @@ int judge_batch(struct judge *j, struct validation *v) {
     for (int i = 0; i < RECORD_PARTS; i++)
         for (int k = 0; k < JUDGE_REMEMBERS; k++) contract_release(j->admitted[i][k].contract);
     memset(j->admitted, 0, sizeof j->admitted);
+    j->last_quoted.version = NULL;
     return err == OE_LIMIT && j->hurries ? OE_AGAIN : err;
 }

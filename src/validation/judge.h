@@ -51,6 +51,9 @@ struct judge {
     bool hurries;
     int64_t *until;      /* when its turn ends (clock_mono_ns); if that is 0, it sets it when work begins */
     struct arena *arena; /* of the findings */
+    /* May the producer read the subject's schemas? NULL: it may read all. Never called in a hurry. */
+    bool (*may_read)(void *producer, const char *subject);
+    void *producer;
     /* The outcome. */
     struct finding *findings; /* in the order of the records */
     int32_t finding_count;
@@ -64,6 +67,10 @@ struct judge {
         int64_t claim;                          /* the id, or CLAIM_… */
         bool by_message;                        /* each message of a Protobuf file has its own subject */
     } admitted[RECORD_PARTS][JUDGE_REMEMBERS];  /* the latest first */
+    struct {
+        const struct registry_version *version;
+        bool is_readable;
+    } last_quoted;
 };
 
 /* Goes on judging. 0: all records are judged. OE_AGAIN: it has stopped. OE_INVALID: record_check refuses the

@@ -17,7 +17,7 @@ from lib.nodes import BOTH, Nodes
 from lib.receiver import Receiver, alert, options
 from lib.records import CODECS, batch, headers_of, record, varint
 from lib.sasl import Connection, Guarded
-from lib.validation import COUNTED, INVALID_RECORD, NOT_ENOUGH_REPLICAS, ORDER, OUT_OF_ORDER, Cluster
+from lib.validation import COUNTED, INVALID_RECORD, NO_LEADER_YET, NOT_ENOUGH_REPLICAS, ORDER, OUT_OF_ORDER, Cluster
 from lib.validation import conditions, framed, order, outcome, reasons, request
 
 IDS, SCHEMA, RULES = ({"ottla.value.validation": level} for level in ("id", "schema", "rules"))
@@ -337,6 +337,44 @@ def a_producer_needs_no_right_on_schemas_or_dead_letters():
         equal(send("bob", "b", b"of bob"), TOPIC_AUTHORIZATION_FAILED, "the answer to a stranger")
         equal(send("alice", "secret", order(n), b"of alice"), 0, "the answer")
         equal((cluster.values("t")[-1], cluster.values("t.dlq")), (order(n), [b"of alice"]), "the topic and its dead letters")
+
+
+@case(needs=())
+def a_reason_quotes_only_a_schema_that_the_producer_may_read():
+    """A producer can claim any id. Each of these reasons would have the word "hidden" from its schema."""
+    schema = {"type": "record", "name": "Hidden", "fields": [{"name": "hidden", "type": "int"}]}
+    by_record, by_both = ({**RULES, "confluent.value.subject.name.strategy": f"{name}NameStrategy"} for name in ("Record", "TopicRecord"))
+    with Guarded(**AUTHORIZER).start() as broker, Door(broker.bootstrap) as door:
+        cluster = Cluster(broker.bootstrap)
+        cluster.begin_registry()
+        for topic, configs in {"r": by_record, "tr": by_both, "alias": RULES}.items():
+            cluster.create(topic, configs)
+            equal(door.v3("acls", "POST", allow("User:*", "WRITE", topic))[0], 201, "an ACL")
+        ruled = cluster.register("Hidden", schema, ruleSet=conditions(positive="message.hidden > 0"))
+        unusable = cluster.register("Hidden", schema, ruleSet=conditions(hidden="("))
+        cluster.write({"keytype": "CONFIG", "subject": "alias-value", "magic": 0}, {"subject": "alias-value", "alias": "Hidden"})
+        equal(door.v3("acls", "POST", allow("User:bob", "DESCRIBE", "Hidden"))[0], 201, "the last ACL")
+
+        def reason(user, password, topic, value):
+            def ask(_):
+                with Connection(broker.guarded, "PLAIN", user, password) as c:
+                    return outcome(c.call("Produce", 9, **request(topic, batch([value]))))
+
+            answer = cluster.at_leader(topic, ask, again=(*NO_LEADER_YET, NOT_ENOUGH_REPLICAS, TOPIC_AUTHORIZATION_FAILED))
+            return f"{answer['errorMessage']} {reasons(answer)}".lower()
+
+        wait_for(lambda: "hidden" in reason("bob", "b", "tr", framed(ruled, b"\2")), "the last ACL to count")
+        equal(reason("alice", "secret", "r", framed(ruled, b"\2")), "none {}", "the answer to a valid record")
+        for topic, value, cause in (
+            ("tr", framed(ruled, b"\2"), f"does not admit schema {ruled};"),
+            ("r", framed(ruled, b""), f"it does not fit schema {ruled};"),
+            ("r", framed(ruled, b"\0"), f"it breaks a rule of schema {ruled};"),
+            ("r", framed(unusable, b"\2"), f"cannot use schema {unusable};"),
+            ("alias", framed(ruled, b""), f"it does not fit schema {ruled};"),
+        ):
+            told = reason("alice", "secret", topic, value)
+            check(cause in told and "hidden" not in told, f"alice is told: {told}")
+            check("hidden" in reason("bob", "b", topic, value), f"bob is not told why {topic} refuses {value}")
 
 
 @case(needs=())

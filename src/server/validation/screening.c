@@ -21,8 +21,10 @@
 #include "base/log.h"
 #include "io/clock.h"
 #include "io/worker.h"
+#include "registry/subject.h"
 #include "replica/replica.h"
 #include "replica/replicas.h"
+#include "server/network/access.h"
 #include "server/network/complaints.h"
 #include "server/network/net.h"
 #include "server/node.h"
@@ -145,6 +147,13 @@ static void decide(struct held *h, int err) {
     }
 }
 
+/* A subject has the ACLs of its topic. */
+static bool may_read_subject(void *request, const char *subject) {
+    size_t len;
+    const char *topic = subject_topic(subject, &len);
+    return access_check(request, ACL_DESCRIBE, ACL_TOPIC, (struct kstr){topic, (int32_t)len}, 1, ACCESS_LOOK);
+}
+
 static void judge_some(struct job *job) {
     struct screening *s = SCREENING_OF(job, job);
     struct validator *validator = s->request->node->validator;
@@ -161,6 +170,8 @@ static void judge_some(struct job *job) {
         h->judge.registry = registry;
         h->judge.freshness = freshness;
         h->judge.until = &until;
+        h->judge.may_read = access_on(s->request->node) ? may_read_subject : NULL;
+        h->judge.producer = s->request;
         h->checked->codec = codec;
         int err = judge_batch(&h->judge, h->checked);
         if (err != OE_AGAIN) decide(h, err);
@@ -275,6 +286,7 @@ void screening_await(struct screening *s, int32_t timeout_ms, void (*done)(struc
     s->deadline_ms = loop_now(s->request->net->loop) + timeout_ms;
     s->done = done;
     request_run_alone(s->request);
+    request_keep_host(s->request); /* workers ask the authorizer */
     proceed(s);
 }
 
