@@ -9,6 +9,7 @@
 #include "api/create_topics.h"
 #include "base/assert.h"
 #include "base/hashmap.h"
+#include "base/own_topics.h"
 #include "controller/placement.h"
 #include "controller/state.h"
 #include "metadata/version.h"
@@ -327,8 +328,11 @@ static struct api_error gate(const struct controller_context *x, struct kstr nam
     if (kstr_is(name, metadata_topic))
         return (struct api_error){KERR_INVALID_REQUEST,
                                   "Creation of internal topic __cluster_metadata is prohibited."};
-    if (!context_may_quietly(x, ACL_CREATE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)) &&
-        !context_may(x, ACL_CREATE, ACL_TOPIC, name))
+
+    /* For ottla's own topics the authorizer itself weighs the right on the cluster. */
+    bool by_cluster = !topic_is_own(name.s, name.len) &&
+                      context_may_quietly(x, ACL_CREATE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
+    if (!by_cluster && !context_may(x, ACL_CREATE, ACL_TOPIC, name))
         return (struct api_error){KERR_TOPIC_AUTHORIZATION_FAILED, "Authorization failed."};
     return API_OK;
 }

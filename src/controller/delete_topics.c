@@ -4,6 +4,7 @@
 #include "api/delete_topics.h"
 #include "base/assert.h"
 #include "base/hashmap.h"
+#include "base/own_topics.h"
 #include "controller/state.h"
 #include "records/metadata.h"
 
@@ -47,7 +48,9 @@ static struct api_error remove_topic(struct work *w, const struct topic *t) {
 }
 
 static bool may(const struct work *w, enum acl_operation op, struct kstr topic) {
-    return w->all || context_may(w->x, op, ACL_TOPIC, topic);
+    /* For ottla's own topics the authorizer itself weighs the right on the cluster. */
+    bool by_cluster = w->all && (op != ACL_DELETE || !topic_is_own(topic.s, topic.len));
+    return by_cluster || context_may(w->x, op, ACL_TOPIC, topic);
 }
 
 static void delete_by_id(struct work *w, const struct wanted *q) {

@@ -276,19 +276,35 @@ static bool is_reserved(const struct acl_question *q) {
     return q->type == ACL_GROUP && (kstr_is(q->name, "__ottla_doors") || kstr_is(q->name, "schema-registry"));
 }
 
+/* The same question about another right. */
+static struct verdict decide_other(const struct authorizer *a, const struct acl_question *q,
+                                   enum acl_operation op, enum acl_resource type, struct kstr name) {
+    struct acl_question other = {q->who, q->host, op, type, name};
+    return decide(a, &other, type == ACL_CLUSTER ? RANK_WILDCARD : RANK_NAMING);
+}
+
+/* May the user's general rights count for this reserved resource, too? */
+static bool is_trusted(const struct authorizer *a, const struct acl_question *q) {
+    /* Whoever may alter the cluster can add any rule. */
+    if (decide_other(a, q, ACL_ALTER, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)).allowed) return true;
+
+    /* Whoever may write _schemas is a registry. Confluent's has only the cluster's Create to make it. */
+    if (q->type == ACL_GROUP) return decide_other(a, q, ACL_WRITE, ACL_TOPIC, KSTR("_schemas")).allowed;
+    return q->operation == ACL_CREATE && decide_other(a, q, ACL_WRITE, ACL_TOPIC, q->name).allowed;
+}
+
 struct verdict authorizer_decide(const struct authorizer *a, const struct acl_question *q) {
-    struct verdict usual = decide(a, q, RANK_WILDCARD);
-    if (!usual.allowed || usual.by != VERDICT_RULE || !is_reserved(q)) return usual;
+    struct verdict general = decide(a, q, RANK_WILDCARD);
+    if (!is_reserved(q)) return general;
+
+    bool is_undecided = !general.allowed && general.by == VERDICT_DEFAULT;
+    if (is_undecided && q->type == ACL_TOPIC && (q->operation == ACL_CREATE || q->operation == ACL_DELETE))
+        general = decide_other(a, q, q->operation, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
+    if (!general.allowed) return general;
 
     struct verdict named = decide(a, q, RANK_NAMING);
     if (named.allowed) return named;
-
-    /* Whoever may alter the cluster can add any rule, and whoever may write _schemas is a registry. */
-    struct acl_question administers = {q->who, q->host, ACL_ALTER, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)};
-    struct acl_question is_registry = {q->who, q->host, ACL_WRITE, ACL_TOPIC, KSTR("_schemas")};
-    if (decide(a, &administers, RANK_WILDCARD).allowed) return usual;
-    if (q->type == ACL_GROUP && decide(a, &is_registry, RANK_NAMING).allowed) return usual;
-    return (struct verdict){false, VERDICT_DEFAULT, .is_reserved = true};
+    return is_trusted(a, q) ? general : (struct verdict){false, VERDICT_DEFAULT, .is_reserved = true};
 }
 
 /* ---- any resource ---- */

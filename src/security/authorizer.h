@@ -10,6 +10,9 @@
  *  4. Unlike in the reference, ottla's own topics (base/own_topics.h) can be changed, and the groups of its
  *     services be joined, only by a rule that names them. Applications often have "*", and must not be able
  *     to forge schemas or alerts with it. "*" and short prefixes still count for administrators.
+ *     The same goes for Create and Delete on the cluster, which otherwise cover every topic: for these topics
+ *     a handler must ask about the topic alone. Any right to create counts for a user who may write the
+ *     topic.
  *
  * The reference skips the LITERAL "*" for names that begin with a star, because it mistakes it for a prefix.
  * ottla does the same for rules that allow, but a rule that denies applies to these names too.

@@ -94,6 +94,42 @@ def a_name_counts_as_a_whole():
 
 
 @case(needs=())
+def rights_on_the_cluster_do_not_reach_ottlas_own_topics():
+    """Alice is an application. Bob has what Confluent's registry is given, and restores `_schemas` without creating it first."""
+    write, create, delete, describe = 4, 5, 6, 8
+    on_cluster = {"resourceType": 4, "resourceName": "kafka-cluster", "principal": "User:*"}
+    rights = [{**on_cluster, "operation": create}, {**on_cluster, "operation": delete}, {"resourceName": "*", "operation": write},
+              {"resourceName": "_schemas", "principal": "User:bob", "operation": write},
+              {"principal": "User:bob", "operation": describe}]  # fmt: skip
+    settings = {**AUTHORIZER, "super.users": "User:ANONYMOUS", "num.partitions": 3, "auto.create.topics.enable": "true"}
+
+    def look(c, topic):
+        return c.call("Metadata", 9, topics=[{"name": topic}], allowAutoTopicCreation=True)["topics"][0]
+
+    def created(c, topic):
+        topics = [{"name": topic, "numPartitions": 1, "replicationFactor": 1}]
+        return c.call("CreateTopics", 7, topics=topics, timeoutMs=20000)["topics"][0]["errorCode"]
+
+    def deleted(c, topic):
+        return c.call("DeleteTopics", 5, topicNames=[topic], timeoutMs=20000)["responses"][0]["errorCode"]
+
+    with sasl.Guarded(**settings).start() as broker, wire.Connection(broker.bootstrap) as admin:
+        equal(wire.errors_in(admin.call("CreateAcls", 3, creations=[{**RIGHT, **right} for right in rights])), {0}, "the errors")
+        with sasl.Connection(broker.guarded, "PLAIN", "alice", "secret") as alice, sasl.Connection(broker.guarded, "PLAIN", "bob", "b") as bob:
+            wait_for(lambda: look(bob, "secret")["errorCode"] != TOPIC_AUTHORIZATION_FAILED, "the rules to count")
+            equal((created(alice, "orders"), deleted(alice, "orders")), (0, 0), "the answers about an ordinary topic")
+            for topic in ("_schemas", "__ottla_alerts"):
+                equal((created(alice, topic), look(alice, topic)["errorCode"]), (TOPIC_AUTHORIZATION_FAILED,) * 2, f"the answers about {topic}")
+            equal(created(bob, "__ottla_alerts"), TOPIC_AUTHORIZATION_FAILED, "the answer about a topic that the registry may not write")
+
+            equal(len(wait_for(lambda: look(bob, "_schemas")["partitions"], "_schemas")), 1, "its partitions")
+            asked = [{"resourceType": 2, "resourceName": "_schemas", "configurationKeys": ["cleanup.policy"]}]
+            equal(admin.call("DescribeConfigs", 4, resources=asked)["results"][0]["configs"][0]["value"], "compact", "its policy")
+            equal((deleted(alice, "_schemas"), deleted(bob, "_schemas")), (TOPIC_AUTHORIZATION_FAILED,) * 2, "the answers to its deletion")
+            equal((deleted(admin, "_schemas"), created(bob, "_schemas")), (0, 0), "the answers when the registry creates it itself")
+
+
+@case(needs=())
 def super_users_without_a_type_are_refused():
     with Broker("ottla", extra={**AUTHORIZER, "super.users": "User:a;bob"}) as broker:
         broker.format()

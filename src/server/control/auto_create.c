@@ -149,7 +149,7 @@ void auto_create_add_topic(struct auto_create *c, const struct create_topics_req
     struct create_topics_request_creatable_topic *t = add_name(c, topic->name);
     c->keep_ms = keep_ms;
     if (!t) {
-        topic_errors_end(c->node->topic_errors, topic->name, NULL, 0);
+        if (keep_ms) topic_errors_end(c->node->topic_errors, topic->name, NULL, 0);
         return;
     }
     t->num_partitions = topic->num_partitions;

@@ -23,7 +23,7 @@ struct auto_create *auto_create_begin(struct request *r);
 struct auto_create *auto_create_begin_own(struct node *n);
 void auto_create_add(struct auto_create *c, struct kstr name);
 /* Creates the topic with the settings that it names. Errors are kept for keep_ms in the node's topic_errors,
- * whose topic_errors_begin has let the topic through. */
+ * whose topic_errors_begin has let the topic through; with 0 they are only logged. */
 void auto_create_add_topic(struct auto_create *c, const struct create_topics_request_creatable_topic *topic,
                            int64_t keep_ms);
 void auto_create_submit(struct auto_create *c);

@@ -6,8 +6,10 @@
 
 #include <string.h>
 
+#include "api/create_topics.h"
 #include "api/metadata.h"
 #include "base/hashmap.h"
+#include "base/own_topics.h"
 #include "metadata/topic_name.h"
 #include "server/control/auto_create.h"
 #include "server/network/arrivals.h"
@@ -16,6 +18,7 @@
 #include "server/node.h"
 
 enum { FIRST_VERSION_WITH_IDS = 12, FIRST_VERSION_WITH_LISTENER_ERROR = 6, FIRST_VERSION_WITH_ERROR = 13 };
+enum { OWN_TOPIC_REPLICAS = 3 };
 
 struct query {
     struct request *request;
@@ -114,15 +117,28 @@ static void answer_missing(struct query *q, struct kstr name, const struct uuid 
         o->topic_authorized_operations = access_operations(q->request, ACL_TOPIC, name);
 }
 
-static bool may_create(struct request *r, struct kstr name) {
-    return access_allowed_quietly(r, ACL_CREATE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)) ||
-           access_allowed(r, ACL_CREATE, ACL_TOPIC, name);
+/* With the defaults for topics, a restore of _schemas would lose its records to retention, and a client that
+ * merely looks at the topic could leave it with one replica. */
+static void create_own_topic(struct query *q, struct kstr name) {
+    int32_t brokers = image_brokers_n(q->image);
+    struct create_topics_request_creatable_topic_config compacted = {KSTR("cleanup.policy"), KSTR("compact")};
+    struct create_topics_request_creatable_topic topic = {
+        .name = name,
+        .num_partitions = 1,
+        .replication_factor = (int16_t)(brokers < OWN_TOPIC_REPLICAS ? brokers : OWN_TOPIC_REPLICAS),
+        .configs = &compacted,
+        .configs_n = 1};
+    auto_create_add_topic(q->create, &topic, 0);
 }
 
 static int16_t missing_error(struct query *q, struct kstr name) {
-    if (q->create && !may_create(q->request, name)) return KERR_TOPIC_AUTHORIZATION_FAILED;
+    if (q->create && !access_may_create_topic(q->request, name)) return KERR_TOPIC_AUTHORIZATION_FAILED;
     if (!topic_name_valid(name.s, (size_t)name.len)) return KERR_INVALID_TOPIC_EXCEPTION;
-    if (q->create) auto_create_add(q->create, name);
+
+    if (q->create && topic_is_own(name.s, name.len))
+        create_own_topic(q, name);
+    else if (q->create)
+        auto_create_add(q->create, name);
     return KERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 

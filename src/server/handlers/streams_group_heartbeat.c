@@ -126,12 +126,10 @@ static void add_errors(struct request *r, struct streams_heartbeat_result *resul
 static bool may_create(struct request *r, struct streams_heartbeat_result *result) {
     struct streams_group_heartbeat_response_status *status = missing_status(result);
     struct strbuf b;
-    if (access_allowed_quietly(r, ACL_CREATE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME))) return true;
     strbuf_init(&b, TEXT_MAX);
     for (int32_t i = 0; i < result->topics_n; i++) {
         struct kstr name = result->topics[i].name;
-        if (!access_allowed(r, ACL_CREATE, ACL_TOPIC, name))
-            strbuf_addf(&b, "%s%.*s", b.len ? ", " : "", name.len, name.s);
+        if (!access_may_create_topic(r, name)) strbuf_addf(&b, "%s%.*s", b.len ? ", " : "", name.len, name.s);
     }
     bool all = !b.len;
     const char *detail =

@@ -11,6 +11,7 @@
 #include "base/hashmap.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/own_topics.h"
 #include "config/config.h"
 #include "io/clock.h"
 #include "io/socket.h"
@@ -236,6 +237,13 @@ bool access_check(struct request *r, enum acl_operation op, enum acl_resource ty
         memcpy(slot->key, key, n);
     }
     return true;
+}
+
+bool access_may_create_topic(struct request *r, struct kstr topic) {
+    /* For ottla's own topics the authorizer itself weighs the right on the cluster. */
+    bool by_cluster = !topic_is_own(topic.s, topic.len) &&
+                      access_allowed_quietly(r, ACL_CREATE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
+    return by_cluster || access_allowed(r, ACL_CREATE, ACL_TOPIC, topic);
 }
 
 bool access_any(struct request *r, enum acl_operation op, enum acl_resource type) {

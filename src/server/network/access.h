@@ -48,6 +48,9 @@ static inline bool access_cluster(struct request *r, enum acl_operation op) {
     return access_allowed(r, op, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
 }
 
+/* By Create on the cluster, or on the topic. */
+bool access_may_create_topic(struct request *r, struct kstr topic);
+
 /* On any resource of that type at all (authorizeByResourceType)? */
 bool access_any(struct request *r, enum acl_operation op, enum acl_resource type);
 
