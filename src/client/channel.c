@@ -35,6 +35,7 @@
 #include "client/security.h"
 #include "io/connect.h"
 #include "io/stream.h"
+#include "io/thread.h"
 #include "io/worker.h"
 
 enum {
@@ -44,7 +45,8 @@ enum {
     TRUSTED_FRAME = 16 << 20, /* gets its memory when its size is told; a larger one as it comes */
     AGAIN_BEFORE = 8, /* in the last eighth of a session, as the reference does in its last seventh or so */
     VERSIONS_MAX = 1 << 20, /* bytes of the first answer; another kind of server may send any length */
-    FRAME_HEAD = 4
+    FRAME_HEAD = 4,
+    RESUME_MS = 20, /* a handshake that needs a revocation list looks for it this often */
 };
 
 enum channel_state {
@@ -92,6 +94,7 @@ struct channel {
     int64_t armed_ms; /* when it is due, INT64_MAX: never; it may be early */
     bool tell_lost;
     int64_t attempt_ends_ms, not_before_ms;
+    int64_t resume_ms; /* when a paused handshake goes on; 0: none is paused */
     int backoff_ms;
     unsigned turn; /* which of the host's addresses: after one that did not answer comes the next */
     int32_t next_correlation;
@@ -165,6 +168,7 @@ static void arm(struct channel *c) {
     if (c->state == CHANNEL_CLOSED && c->waiting.first && c->not_before_ms < at) at = c->not_before_ms;
     if (c->state != CHANNEL_CLOSED && c->state != CHANNEL_READY && c->attempt_ends_ms < at)
         at = c->attempt_ends_ms;
+    if (c->resume_ms && c->resume_ms < at) at = c->resume_ms;
     arm_at(c, at);
 }
 
@@ -209,6 +213,7 @@ static void end(struct channel *c, const char *what) {
     close_fd(c);
     c->state = CHANNEL_CLOSED;
     c->entering = false;
+    c->resume_ms = 0;
     c->again_ms = INT64_MAX;
     end_entry(c);
     drop_ghosts(&c->sent);
@@ -561,9 +566,17 @@ static void speak(struct channel *c) {
 
 static void shake_hands(struct channel *c) {
     char what[TLS_WHY + 8];
+    c->resume_ms = 0;
+    thread_hurries = true;
     int err = tls_handshake(c->stream.tls);
+    thread_hurries = false;
+
     if (!err) {
         speak(c);
+    } else if (err == OE_NOTFOUND) {
+        c->resume_ms = loop_now(c->o.loop) + RESUME_MS;
+        watch(c, 0);
+        arm(c);
     } else if (err == OE_AGAIN) {
         watch(c, tls_waits_to_write(c->stream.tls) ? LOOP_WRITE : LOOP_READ);
     } else if (err == OE_INVALID) {
@@ -600,7 +613,10 @@ static void on_events(struct loop_fd *f, uint32_t events) {
         return;
     }
     if (c->state == CHANNEL_SHAKING) {
-        shake_hands(c);
+        if (c->resume_ms && events & LOOP_HANGUP)
+            end(c, "the node closed the connection while a revocation list was being loaded");
+        else
+            shake_hands(c);
         return;
     }
     if (events & (LOOP_READ | LOOP_HANGUP)) receive(c);
@@ -699,7 +715,10 @@ static void on_due(struct timer *t) {
     if (c->state == CHANNEL_CLOSED) {
         if (c->waiting.first && c->not_before_ms <= now) attempt(c);
     } else if (c->state != CHANNEL_READY) {
-        if (c->attempt_ends_ms <= now) end(c, "no connection in time");
+        if (c->attempt_ends_ms <= now)
+            end(c, c->resume_ms ? "TLS: the revocation list is still being loaded" : "no connection in time");
+        else if (c->resume_ms && c->resume_ms <= now)
+            shake_hands(c);
     } else if (late_at(c) <= now) {
         unanswered(c, now);
     }

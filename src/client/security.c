@@ -106,6 +106,12 @@ static void warn_of_jvm_options(void) {
 
 int client_security_read(struct client_security **out, const char *(*get)(const void *from, const char *name),
                          const void *from, const struct config_outside *outside, struct strbuf *error) {
+    return client_security_read_sharing(out, get, from, outside, NULL, error);
+}
+
+int client_security_read_sharing(struct client_security **out, getter *get, const void *from,
+                                 const struct config_outside *outside, struct revocation *points,
+                                 struct strbuf *error) {
     const char *name = get(from, "security.protocol");
     int protocol = name ? security_protocol_parse(name) : PROTOCOL_PLAINTEXT;
     struct tls_settings tls;
@@ -118,6 +124,7 @@ int client_security_read(struct client_security **out, const char *(*get)(const 
     if (protocol == PROTOCOL_PLAINTEXT) return 0;
     if (outside) warn_of_jvm_options();
     tls_settings_read(&tls, get, from);
+    tls.points = points;
     int err = create(out, (enum security_protocol)protocol, &tls, error);
     tls_settings_free(&tls);
     if (!err && has_sasl((enum security_protocol)protocol)) err = read_login(*out, get, from, outside, error);
@@ -178,6 +185,7 @@ static void renew(struct client_security *s, struct tls_settings *settings, cons
     if (memcmp(digest, s->tls.now.made_from, sizeof digest) != 0 &&
         memcmp(digest, s->refused, sizeof digest) != 0) {
         strbuf_init(&why, SENTENCE_MAX);
+        settings->points = s->tls.now.points;
         if (tls_context_open(settings, TLS_CLIENT, &next, &why)) {
             memcpy(s->refused, digest, sizeof digest);
             LOG_ERROR("server", "%s%s keep using the previous key and trust stores: %s", whose, name,

@@ -29,6 +29,11 @@ struct client_security {
  * *out (NULL: PLAINTEXT), or OE_INVALID with one line in *error that names the key. */
 int client_security_read(struct client_security **out, const char *(*get)(const void *from, const char *name),
                          const void *from, const struct config_outside *outside, struct strbuf *error);
+/* The same for one of many, which fetch each revocation list only once (security/revocation.h). */
+int client_security_read_sharing(struct client_security **out,
+                                 const char *(*get)(const void *from, const char *name), const void *from,
+                                 const struct config_outside *outside, struct revocation *points,
+                                 struct strbuf *error);
 /* For a node's connections to other nodes' listeners of that name; uses that listener's settings. */
 int client_security_of_listener(struct client_security **out, const struct config *c, const char *listener,
                                 enum security_protocol protocol, struct strbuf *error);

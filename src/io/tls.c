@@ -199,6 +199,7 @@ int tls_handshake(struct tls *t) {
     int r = SSL_do_handshake(t->ssl);
     int error = r == 1 ? SSL_ERROR_NONE : SSL_get_error(t->ssl, r);
     if (error == SSL_ERROR_SSL && failed(t)) return t->left ? OE_CLOSED : OE_INVALID;
+    if (error == SSL_ERROR_WANT_RETRY_VERIFY) return OE_NOTFOUND;
     if (error != SSL_ERROR_NONE && error != SSL_ERROR_WANT_READ) return OE_CLOSED;
     int err = flush(t, false);
     if (err || error) return err ? err : OE_AGAIN;

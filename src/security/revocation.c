@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -34,14 +35,16 @@ struct point {
     char *url;
     int64_t first_by_ms;         /* monotonic: until when a handshake waits for the first list */
     struct refresher *refresher; /* frees the point */
+    int users;                   /* with the lock of all points; it is not evicted while it has any */
 
     struct mutex lock;
     X509_CRL *list; /* NULL: none could be had yet */
 };
 
 struct revocation {
+    atomic_int refs;
     struct mutex lock;
-    struct point *points; /* none is removed before the end */
+    struct point *points; /* the most recently used first */
     int n;
 };
 
@@ -136,6 +139,10 @@ static struct point *point_start(const char *url) {
     return NULL;
 }
 
+static bool point_is_awaited(struct point *p) {
+    return clock_mono_ms() < p->first_by_ms && refresher_is_pending(p->refresher);
+}
+
 static void point_add_list(struct point *p, STACK_OF(X509_CRL) * lists) {
     refresher_wait(p->refresher,
                    (int)(p->first_by_ms > clock_mono_ms() ? p->first_by_ms - clock_mono_ms() : 0));
@@ -148,12 +155,18 @@ static void point_add_list(struct point *p, STACK_OF(X509_CRL) * lists) {
 
 struct revocation *revocation_create(void) {
     struct revocation *r = xcalloc(1, sizeof *r);
+    atomic_init(&r->refs, 1);
     mutex_init(&r->lock);
     return r;
 }
 
-void revocation_free(struct revocation *r) {
-    if (!r) return;
+struct revocation *revocation_ref(struct revocation *r) {
+    atomic_fetch_add(&r->refs, 1);
+    return r;
+}
+
+void revocation_unref(struct revocation *r) {
+    if (!r || atomic_fetch_sub(&r->refs, 1) != 1) return;
     for (struct point *p = r->points, *next; p; p = next) {
         next = p->next;
         refresher_stop(p->refresher);
@@ -162,8 +175,24 @@ void revocation_free(struct revocation *r) {
     free(r);
 }
 
-/* Starts the point if it is new. NULL: it cannot be used. */
-static struct point *find_point(struct revocation *r, const GENERAL_NAME *name) {
+/* With the lock. Authorities change their addresses over the years, so the least recently used one goes. */
+static bool make_room(struct revocation *r) {
+    if (r->n < POINTS_MAX) return true;
+
+    struct point **oldest = NULL;
+    for (struct point **at = &r->points; *at; at = &(*at)->next)
+        if (!(*at)->users) oldest = at;
+    if (!oldest) return false;
+
+    struct point *evicted = *oldest;
+    *oldest = evicted->next;
+    r->n--;
+    refresher_stop(evicted->refresher);
+    return true;
+}
+
+/* Starts the point if it is new. Give it back with release_point. NULL: it cannot be used. */
+static struct point *take_point(struct revocation *r, const GENERAL_NAME *name) {
     if (name->type != GEN_URI) return NULL;
     const char *url = (const char *)ASN1_STRING_get0_data(name->d.uniformResourceIdentifier);
     for (const char *c = url; *c; c++)
@@ -171,12 +200,18 @@ static struct point *find_point(struct revocation *r, const GENERAL_NAME *name) 
     if (strncasecmp(url, "http", 4) != 0 && !web_is_file(url)) return NULL; /* ldap */
 
     mutex_lock(&r->lock);
-    struct point *p = r->points;
-    while (p && strcmp(p->url, url) != 0) p = p->next;
-    if (!p && r->n < POINTS_MAX && (p = point_start(url))) {
+    struct point **at = &r->points;
+    while (*at && strcmp((*at)->url, url) != 0) at = &(*at)->next;
+    struct point *p = *at;
+    if (p)
+        *at = p->next;
+    else if (make_room(r) && (p = point_start(url)))
+        r->n++;
+
+    if (p) {
+        p->users++;
         p->next = r->points;
         r->points = p;
-        r->n++;
     }
     mutex_unlock(&r->lock);
 
@@ -184,16 +219,36 @@ static struct point *find_point(struct revocation *r, const GENERAL_NAME *name) 
     return p;
 }
 
-void revocation_lists_of(struct revocation *r, const X509 *certificate, STACK_OF(X509_CRL) * lists) {
+static void release_point(struct revocation *r, struct point *p) {
+    mutex_lock(&r->lock);
+    p->users--;
+    mutex_unlock(&r->lock);
+}
+
+/* lists NULL: it does not wait. Returns as revocation_prepare does. */
+static bool visit_points(struct revocation *r, const X509 *certificate, STACK_OF(X509_CRL) * lists) {
+    bool is_ready = true;
     CRL_DIST_POINTS *named = X509_get_ext_d2i(certificate, NID_crl_distribution_points, NULL, NULL);
     for (int i = 0; i < sk_DIST_POINT_num(named); i++) {
         const DIST_POINT_NAME *point = sk_DIST_POINT_value(named, i)->distpoint;
         const GENERAL_NAMES *names = point && point->type == 0 ? point->name.fullname : NULL;
 
         for (int k = 0; k < sk_GENERAL_NAME_num(names); k++) {
-            struct point *p = find_point(r, sk_GENERAL_NAME_value(names, k));
-            if (p && lists) point_add_list(p, lists);
+            struct point *p = take_point(r, sk_GENERAL_NAME_value(names, k));
+            if (!p) continue;
+            if (lists) point_add_list(p, lists);
+            is_ready &= !point_is_awaited(p);
+            release_point(r, p);
         }
     }
     CRL_DIST_POINTS_free(named);
+    return is_ready;
+}
+
+bool revocation_prepare(struct revocation *r, const X509 *certificate) {
+    return visit_points(r, certificate, NULL);
+}
+
+void revocation_lists_of(struct revocation *r, const X509 *certificate, STACK_OF(X509_CRL) * lists) {
+    visit_points(r, certificate, lists);
 }

@@ -6,16 +6,21 @@
 #define OTTLA_SECURITY_REVOCATION_H
 
 #include <openssl/x509.h>
+#include <stdbool.h>
 
 struct revocation;
 
+/* Counts its references, so that contexts can share the lists. It costs nothing until it is used. */
 struct revocation *revocation_create(void);
-void revocation_free(struct revocation *r); /* NULL is allowed */
+struct revocation *revocation_ref(struct revocation *r);
+void revocation_unref(struct revocation *r); /* NULL is allowed */
 
-/* Adds the certificate's lists to *lists, each with a reference. Blocks for a few seconds at most, and only
- * while a list is being fetched for the first time. lists NULL: only begins to fetch them.
+/* Begins to fetch the certificate's lists. false: one of them is being fetched for the first time, and
+ * revocation_lists_of would wait for it.
  *
  * The certificate chooses what is fetched, so its signature must have been verified before. */
+bool revocation_prepare(struct revocation *r, const X509 *certificate);
+/* The same, but it waits, for a few seconds at most, and adds the lists to *lists, each with a reference. */
 void revocation_lists_of(struct revocation *r, const X509 *certificate, STACK_OF(X509_CRL) * lists);
 
 /* Adds the lists in n bytes with a NUL after them: one in DER, or any number in PEM. Returns how many. */

@@ -15,6 +15,7 @@
 #include "io/file.h"
 #include "io/tls.h"
 #include "security/jvm.h"
+#include "security/revocation.h"
 #include "security/tls_parts.h"
 
 /* ---- settings ---- */
@@ -281,6 +282,9 @@ int tls_context_open(const struct tls_settings *s, unsigned sides, struct tls_co
                      struct strbuf *error) {
     *c = (struct tls_context){.checks_names = !s->identification || *s->identification};
     tls_settings_digest(s, c->made_from); /* before the files are read: a change in between is seen later */
+    if (s->checks_revocation && s->asks_distribution_points)
+        c->points = s->points ? revocation_ref(s->points) : revocation_create();
+
     int err = keystore_open_keys(&s->keystore, &c->keys, error);
     if (!err) err = keystore_open_trusted(&s->truststore, &c->trusted, error);
     if (!err && sides & TLS_SERVER && !c->keys)
@@ -297,6 +301,7 @@ void tls_context_close(struct tls_context *c) {
     SSL_CTX_free(c->client);
     keystore_free(c->keys);
     keystore_free(c->trusted);
+    revocation_unref(c->points);
     *c = (struct tls_context){0};
 }
 

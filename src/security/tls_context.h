@@ -15,6 +15,7 @@
 #include "security/keystore.h"
 
 struct config;
+struct revocation;
 struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 struct strbuf;
 
@@ -29,6 +30,9 @@ struct tls_settings {
     const char *revocation_file; /* ssl.crl.location, a client's setting in librdkafka */
     /* The JVM's com.sun.net.ssl.checkRevocation and com.sun.security.enableCRLDP. */
     bool checks_revocation, asks_distribution_points;
+    /* The caller may set this to the points of another context, such as the one that is being replaced. The
+     * new one then has their lists at once, even if their servers are down. Borrowed. */
+    struct revocation *points;
 };
 
 enum tls_sides { TLS_SERVER = 1, TLS_CLIENT = 2 };
@@ -39,6 +43,7 @@ struct tls_context {
     bool checks_names;                  /* of a client: the server's certificate must be valid for its host */
     bool beyond_openssl; /* OpenSSL alone, as librdkafka uses it, would not act as this context does */
     struct keystore *keys, *trusted; /* NULL: not configured */
+    struct revocation *points;       /* NULL: distribution points are not asked, and no handshake waits */
     uint8_t made_from[32];           /* a digest of the settings, and of when the files were changed last */
 };
 

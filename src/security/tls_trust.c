@@ -7,17 +7,21 @@
  * 3. anyExtendedKeyUsage allows every purpose.
  * 4. With revocation, each certificate below the anchor needs a current list that does not name it. That is
  *    checked in a second pass, because a certificate says where its list is, and a stranger's must not make
- *    this process fetch anything. */
+ *    this process fetch anything. A handshake waits for a list that is fetched for the first time. A client
+ *    on a loop says so with thread_hurries, and its handshake pauses instead. OpenSSL cannot pause a
+ *    server's handshake, so those run on workers. */
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "io/file.h"
+#include "io/thread.h"
 #include "security/revocation.h"
 #include "security/subject.h"
 #include "security/tls_parts.h"
@@ -114,6 +118,17 @@ out:
 
 /* ---- a handshake ---- */
 
+/* Begins to fetch all lists of the chain together. true: the handshake has been paused for one of them. */
+static bool pause_for_lists(struct trust *trust, X509_STORE_CTX *shown, STACK_OF(X509) * chain) {
+    bool is_ready = true;
+    for (int i = 0; trust->points && i < sk_X509_num(chain) - 1; i++)
+        is_ready &= revocation_prepare(trust->points, sk_X509_value(chain, i));
+    if (is_ready || trust->is_server || !thread_hurries) return false;
+
+    SSL *connection = X509_STORE_CTX_get_ex_data(shown, SSL_get_ex_data_X509_STORE_CTX_idx());
+    return SSL_set_retry_verify(connection);
+}
+
 static int check_revocation(struct trust *trust, X509_STORE_CTX *shown, X509 *anchor,
                             STACK_OF(X509) * chain) {
     STACK_OF(X509_CRL) *lists = sk_X509_CRL_dup(trust->lists);
@@ -140,7 +155,9 @@ static int verify_peer(X509_STORE_CTX *shown, void *arg) {
         if (attempt_verify(trust, shown, anchor, NULL, &chain) == X509_V_OK) result = X509_V_OK;
     }
     if (result == X509_V_OK && !chain) result = X509_V_ERR_OUT_OF_MEM;
-    if (result == X509_V_OK && trust->revocation_flags)
+
+    /* After a pause, OpenSSL calls this function again. */
+    if (result == X509_V_OK && trust->revocation_flags && !pause_for_lists(trust, shown, chain))
         result = check_revocation(trust, shown, anchor, chain);
 
     if (result == X509_V_OK) {
@@ -203,13 +220,14 @@ static int read_lists(struct trust *trust, const char *path) {
     uint8_t *bytes;
     size_t n;
     if (fs_read_all(fs_real(), path, LIST_FILE_MAX, &bytes, &n)) return 0;
+    charset_normalize((char **)&bytes, &n);
     int found = revocation_parse((const char *)bytes, n, trust->lists);
     OPENSSL_cleanse(bytes, n); /* a trust store may be a key store, too */
     free(bytes);
     return found;
 }
 
-static int set_revocation(struct trust *trust, const struct tls_settings *s, const struct keystore *keys,
+static int set_revocation(struct trust *trust, const struct tls_settings *s, const struct tls_context *c,
                           struct strbuf *error) {
     if (s->revocation_file) { /* librdkafka checks only the peer's own certificate */
         trust->revocation_flags = X509_V_FLAG_CRL_CHECK;
@@ -226,11 +244,11 @@ static int set_revocation(struct trust *trust, const struct tls_settings *s, con
     if (text) revocation_parse(text, strlen(text), trust->lists);
     if (s->truststore.location) read_lists(trust, s->truststore.location);
 
-    if (s->asks_distribution_points) {
-        /* Peers mostly have this side's authority, and a loop's handshake should not wait for its list. */
-        trust->points = revocation_create();
-        for (int i = 0; keys && i < sk_X509_num(keys->chain); i++)
-            revocation_lists_of(trust->points, sk_X509_value(keys->chain, i), NULL);
+    if (c->points) {
+        /* Peers mostly have this side's authority, and the first of them should not wait for its list. */
+        trust->points = revocation_ref(c->points);
+        for (int i = 0; c->keys && i < sk_X509_num(c->keys->chain); i++)
+            revocation_prepare(trust->points, sk_X509_value(c->keys->chain, i));
     } else if (!sk_X509_CRL_num(trust->lists)) {
         strbuf_adds(error,
                     "-Dcom.sun.net.ssl.checkRevocation=true would refuse every certificate, because there "
@@ -245,7 +263,7 @@ static void trust_free(void *arg) {
     struct trust *trust = arg;
     sk_X509_pop_free(trust->namesakes, X509_free);
     sk_X509_CRL_pop_free(trust->lists, X509_CRL_free);
-    revocation_free(trust->points);
+    revocation_unref(trust->points);
     free(trust);
 }
 
@@ -265,7 +283,7 @@ int tls_trust_install(SSL_CTX *side, bool server, const struct tls_settings *s, 
         trust_system(side);
     c->beyond_openssl |= sk_X509_num(trust->namesakes) > 0 || s->checks_revocation;
 
-    int err = set_revocation(trust, s, c->keys, error);
+    int err = set_revocation(trust, s, c, error);
     if (trust->revocation_flags) { /* a resumed session would not be checked again */
         SSL_CTX_set_options(side, SSL_OP_NO_TICKET);
         SSL_CTX_set_num_tickets(side, 0);

@@ -22,6 +22,7 @@
 #include "client/security.h"
 #include "io/clock.h"
 #include "io/thread.h"
+#include "security/revocation.h"
 #include "web/lockout.h"
 #include "web/settings.h"
 
@@ -65,6 +66,7 @@ struct web_users {
     const struct web_settings *settings;
     bool log_in;
     struct siphash_key secret;
+    struct revocation *points;  /* of the brokers' certificates; otherwise each login would fetch the lists */
     struct web_user *everybody; /* without a login of their own */
     struct hashmap by_login, sessions;
     struct lockout lockout;
@@ -97,14 +99,14 @@ static void free_user(struct web_user *u) {
 }
 
 /* name and password NULL: the door's own login. */
-static int new_user(const struct web_cluster *c, const char *name, const char *password,
+static int new_user(const struct web_users *all, const char *name, const char *password,
                     struct web_user **out, struct strbuf *why) {
     struct web_user *u = xcalloc(1, sizeof *u);
-    u->cluster = c;
+    u->cluster = &all->cluster;
     u->name = name ? xstrdup(name) : NULL;
     u->password = name ? xstrdup(password) : NULL;
     u->held = 1;
-    int err = client_security_read(&u->security, setting, u, c->outside, why);
+    int err = client_security_read_sharing(&u->security, setting, u, all->cluster.outside, all->points, why);
     *out = err ? NULL : u;
     if (err) free_user(u);
     return err;
@@ -338,7 +340,7 @@ static void forget_old(struct web_users *u) {
 static int try_login(struct web_users *u, struct kstr name, struct kstr password, struct web_user **out,
                      struct strbuf *why) {
     const int32_t *ids;
-    int n, err = new_user(&u->cluster, name.s, password.s, out, why);
+    int n, err = new_user(u, name.s, password.s, out, why);
     if (err) return err;
     struct client *c = new_client(u, *out, CALL_MS);
     (*out)->checked_ms = clock_mono_ms();
@@ -602,10 +604,11 @@ int web_users_create(const struct web_cluster *c, const struct web_settings *set
     u->settings = settings;
     u->log_in = cluster_wants_login(c);
     u->secret = (struct siphash_key){{clock_entropy(), clock_entropy()}};
+    u->points = revocation_create();
     hashmap_init(&u->by_login, clock_entropy());
     hashmap_init(&u->sessions, clock_entropy());
     lockout_init(&u->lockout, clock_entropy());
-    int err = u->log_in ? 0 : new_user(&u->cluster, NULL, NULL, &u->everybody, error);
+    int err = u->log_in ? 0 : new_user(u, NULL, NULL, &u->everybody, error);
     if (!err) {
         err = client_create(&(struct client_options){.bootstrap = c->bootstrap, .client_id = "ottla-web"},
                             &first);
@@ -629,6 +632,7 @@ void web_users_free(struct web_users *u) {
     hashmap_free(&u->by_login);
     hashmap_free(&u->sessions);
     lockout_free(&u->lockout);
+    revocation_unref(u->points);
     mutex_destroy(&u->lock);
     free(u);
 }

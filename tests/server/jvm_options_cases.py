@@ -3,6 +3,7 @@
 import contextlib
 import http.server
 import os
+import socket
 import subprocess
 import tempfile
 import threading
@@ -12,6 +13,8 @@ from lib import sasl, wire
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, wait_for
 from lib.certificates import Authority, Secured
+from lib.door import Door
+from lib.nodes import Nodes
 from lib.sasl import MODULE, Guarded
 
 REVOCATION = "-Dcom.sun.net.ssl.checkRevocation=true"
@@ -27,7 +30,7 @@ def write(path, text):
 
 
 def read(path):
-    with open(path, encoding="ascii") as file:
+    with open(path, encoding="utf-8") as file:
         return file.read()
 
 
@@ -122,13 +125,15 @@ def revocation_lists_in_the_trust_store():
 
 
 @contextlib.contextmanager
-def serving(documents):
-    """Yields the URL of a server of {path: text}, and the paths that it was asked for."""
+def serving(documents, gates=None):
+    """Yields the URL of a server of {path: text}, and the paths that it was asked for. gates: {path: an event that its answer waits for}."""
     asked = []
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             asked.append(self.path)
+            if gates and self.path in gates:
+                gates[self.path].wait(60)
             self.send_response(200 if self.path in documents else 404)
             self.end_headers()
             self.wfile.write(documents.get(self.path, "").encode())
@@ -141,6 +146,8 @@ def serving(documents):
         try:
             yield f"http://127.0.0.1:{server.server_port}", asked
         finally:
+            for gate in (gates or {}).values():
+                gate.set()
             server.shutdown()
 
 
@@ -179,6 +186,73 @@ def revocation_lists_at_distribution_points():
             check(not connection.socket.session.has_ticket, "the client could resume its session")
         write(file, authority.revocation_list(by_file))
         wait_for(lambda: not gets_in(broker, by_file), "the new list")
+
+
+def reaches(port):
+    with socket.socket() as s:
+        return s.connect_ex(("127.0.0.1", port)) == 0
+
+
+def checking_points():
+    return mock.patch.dict(os.environ, KAFKA_OPTS=f"{REVOCATION} {POINTS}")
+
+
+def with_point(authority, name, point, **more):
+    return authority.sign(f"/CN={name}", extensions=f"crlDistributionPoints=URI:{point}", **more)
+
+
+@case(needs=())
+def a_list_outlasts_the_renewal_of_a_certificate():
+    documents = {}
+    with serving(documents) as (url, _), Secured(ssl_client_auth="required") as broker:
+        alice = with_point(broker.authority, "alice", f"{url}/list")
+        documents["/list"] = broker.authority.revocation_list()
+        with checking_points():
+            broker.start()
+        wait_for(lambda: gets_in(broker, alice), "the list")
+
+        documents.clear()
+        broker.authority.sign("/O=Tests/CN=broker", to=broker.store)
+        broker.wait_for_log("has loaded new key and trust stores")
+        check(gets_in(broker, alice), "the list is forgotten while its server is down")
+
+
+@case(needs=())
+def all_logins_of_a_door_share_the_lists():
+    documents = {}
+    with serving(documents) as (url, _), Secured() as broker:
+        with_point(broker.authority, "broker", f"{url}/list", to=broker.store)
+        documents["/list"] = broker.authority.revocation_list()
+        broker.configure({"listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SECURE:SASL_SSL",
+                          "sasl.enabled.mechanisms": "PLAIN",
+                          "listener.name.secure.plain.sasl.jaas.config": f'{MODULE} required user_alice="a" user_bob="b";'})  # fmt: skip
+        broker.start()
+        settings = ("security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", f"ssl.ca.location={broker.authority.certificate}")
+        with checking_points(), Door(broker.secure, *(f"-X{s}" for s in settings)) as door:
+            wait_for(lambda: door.ask("/api/session", "POST", {"user": "alice", "password": "a"})[0] == 200, "the list")
+            documents.clear()
+            equal(door.ask("/api/session", "POST", {"user": "bob", "password": "b"})[0], 200, "a login while the list's server is down")
+
+
+@case(needs=())
+def a_nodes_loop_goes_on_while_a_handshake_waits_for_a_list():
+    """The broker's question to the controller has a shorter time limit than the wait for a list. A loop that is blocked would miss it."""
+    documents, gates = {}, {"/list": threading.Event()}
+    with serving(documents, gates) as (url, asked), tempfile.TemporaryDirectory() as folder:
+        authority = Authority(folder)
+        documents["/list"] = authority.revocation_list()
+        stores = (with_point(authority, "controller", f"{url}/list"), authority.sign("/CN=broker"))
+        settings = {**authority.settings(stores), "listener.security.protocol.map": "CONTROLLER:SSL,PLAINTEXT:PLAINTEXT"}
+        with Nodes("controller", "broker", later=2, **settings) as nodes:
+            wait_for(lambda: reaches(nodes[1].controller_port), "the controller")
+            with checking_points():
+                nodes[2].start()
+            wait_for(lambda: asked and nodes[2].says("no controller answers"), "the time limit")
+            first = next(line for line in read(nodes[2].log).splitlines() if "no controller answers" in line)
+            check("unable to get certificate CRL" not in first, f"the loop has waited for the list: {first}")
+
+            gates["/list"].set()
+            nodes.complete()
 
 
 @case(needs=())

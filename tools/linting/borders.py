@@ -58,6 +58,7 @@ WIDER = {
     "src/web/exchange.c": {"http"},               # the HTTP server's library
     "src/web/door.c": {"http"},                   # its listeners
     "src/web/https.c": {"security"},              # speaks TLS as the listeners of a node
+    "src/web/users.c": {"security"},              # lets all logins share the revocation lists
     "src/web/alerts/pulse.c": {"security"},       # reads the brokers' certificates
     "src/web/alerts/options.c": {"security"},     # opens trust stores
     "src/web/alerts/receiver.c": {"security"},    # posts with its HTTP client

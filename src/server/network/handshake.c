@@ -151,7 +151,9 @@ static void on_events(struct loop_fd *f, uint32_t events) {
         return;
     }
     h->computes = true;
-    h->job = (struct job){.work = compute, .reply_to = n->loop, .mail.deliver = computed};
+    /* A lane of its own, because it may wait for a revocation list. */
+    h->job =
+        (struct job){.work = compute, .reply_to = n->loop, .mail.deliver = computed, .lane = h->listener};
     workers_submit(n->node->network->greeters, &h->job);
 }
 

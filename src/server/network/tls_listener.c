@@ -27,9 +27,10 @@ static int open_context(const struct tls_listener *l, const struct tls_settings 
 }
 
 /* The same for a replacement: during the change, old and new settings must accept each other too. */
-static int open_next(const struct tls_listener *l, const struct config *config, const struct tls_settings *s,
+static int open_next(const struct tls_listener *l, const struct config *config, struct tls_settings *s,
                      struct tls_context *c, struct strbuf *error) {
     const struct tls_context *now = &l->cell.now;
+    s->points = now->points;
     int err = tls_context_open(s, sides(l), c, error);
     if (!err)
         err = tls_context_may_follow(now, c, config_bool(config, CFG_SSL_ALLOW_DN_CHANGES),

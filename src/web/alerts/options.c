@@ -154,6 +154,7 @@ void alerts_options_follow(struct alerts_options *o) {
     if (!client_security_has_tls(o->security)) return;
     strbuf_init(&why, SENTENCE_MAX);
     tls_settings_read(&settings, of_client, o->cluster);
+    settings.points = o->security->tls.now.points;
     tls_settings_digest(&settings, digest);
     bool has_changed = memcmp(digest, o->tls_digest, sizeof digest) != 0;
     memcpy(o->tls_digest, digest, sizeof digest);
