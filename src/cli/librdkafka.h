@@ -26,6 +26,7 @@
     F(conf_set_log_cb)                                                                                       \
     F(conf_set_opaque)                                                                                       \
     F(conf_set_rebalance_cb)                                                                                 \
+    F(conf_set_ssl_cert_verify_cb)                                                                           \
     F(consume_queue)                                                                                         \
     F(consume_start_queue)                                                                                   \
     F(consume_stop)                                                                                          \

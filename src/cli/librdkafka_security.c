@@ -53,6 +53,12 @@ static int set(struct securing *s, const char *name, const char *value) {
 
 /* ---- TLS ---- */
 
+/* Only librdkafka can do without verifying. */
+static bool verifies(const struct securing *s) {
+    const char *value = s->get(s->from, "enable.ssl.certificate.verification");
+    return !value || strcasecmp(value, "false") != 0;
+}
+
 /* key NULL: the certificates. */
 static int set_pem(struct securing *s, const char *name, EVP_PKEY *key, const STACK_OF(X509) * certificates) {
     char path[40];
@@ -88,6 +94,19 @@ static int set_ciphers(struct securing *s, const char *names) {
     return err;
 }
 
+/* librdkafka calls this for each certificate of a broker's chain, with OpenSSL's verdict in *fault. */
+static int accept_any_purpose(rd_kafka_t *client, const char *broker, int32_t id, int *fault, int depth,
+                              const char *der, size_t n, char *why, size_t why_size, void *opaque) {
+    if (*fault == X509_V_ERR_INVALID_PURPOSE) {
+        X509 *certificate = d2i_X509(NULL, (const uint8_t **)&der, (long)n);
+        if (certificate && tls_allows_any_purpose(certificate, depth == 0)) *fault = X509_V_OK;
+        X509_free(certificate);
+    }
+
+    if (*fault != X509_V_OK) snprintf(why, why_size, "%s", X509_verify_cert_error_string(*fault));
+    return *fault == X509_V_OK;
+}
+
 static int set_tls(struct securing *s) {
     struct tls_settings t;
     struct keystore *keys = NULL, *trusted = NULL;
@@ -98,6 +117,7 @@ static int set_tls(struct securing *s) {
     if (!err && keys) err = set_pem(s, "ssl.certificate.location", NULL, keys->chain);
     if (!err && trusted) err = set_pem(s, "ssl.ca.location", NULL, trusted->trusted);
     if (!err) err = set_ciphers(s, t.ciphers);
+    if (verifies(s)) rdk()->conf_set_ssl_cert_verify_cb(s->conf, accept_any_purpose);
     if (!err)
         err = set(s, "ssl.endpoint.identification.algorithm",
                   t.identification && *t.identification ? t.identification : "none");
@@ -162,9 +182,7 @@ static bool is_carried(struct securing *s) {
     strbuf_init(&why, SENTENCE_MAX);
     client_security_read(&security, s->get, s->from, cli_outside(), &why);
     strbuf_free(&why);
-    /* Only librdkafka can do without verifying. */
-    const char *verifies = s->get(s->from, "enable.ssl.certificate.verification");
-    if (security && verifies && !strcasecmp(verifies, "false")) security->tls.now.beyond_openssl = false;
+    if (security && !verifies(s)) security->tls.now.beyond_openssl = false;
     bool is = carrier_is_needed(security);
     if (is)
         carrier_use(s->conf, security);

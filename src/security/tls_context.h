@@ -18,6 +18,7 @@ struct config;
 struct revocation;
 struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 struct strbuf;
+struct x509_st; /* OpenSSL's X509 */
 
 /* Values of the keys; NULL where there is none. */
 struct tls_settings {
@@ -74,6 +75,10 @@ int tls_context_may_follow(const struct tls_context *now, const struct tls_conte
 /* Can a client with the one connect to a server with the other? For the listener of the brokers among
  * themselves. 0, or OE_INVALID with the reason. */
 int tls_context_try(const struct tls_context *client, const struct tls_context *server, struct strbuf *error);
+
+/* Does anyExtendedKeyUsage let the certificate serve for TLS? Java says so, and OpenSSL alone does not.
+ * is_peer: it is the peer's own, not an authority's. */
+bool tls_allows_any_purpose(struct x509_st *certificate, bool is_peer);
 
 /* The newest context of a listener or a client, for connections that begin on any thread. */
 struct tls_cell {

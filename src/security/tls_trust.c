@@ -58,7 +58,7 @@ static void warn_of_anchor(const X509 *anchor) {
 
 /* ---- one attempt ---- */
 
-static bool allows_any_purpose(X509 *certificate, bool is_peer) {
+bool tls_allows_any_purpose(X509 *certificate, bool is_peer) {
     uint32_t extensions = X509_get_extension_flags(certificate);
     return (extensions & EXFLAG_XKUSAGE) && (X509_get_extended_key_usage(certificate) & XKU_ANYEKU) &&
            !(extensions & EXFLAG_NSCERT) &&
@@ -71,7 +71,7 @@ static int is_forgiven(int good, X509_STORE_CTX *attempt) {
     const struct trust *trust = X509_STORE_CTX_get_app_data(attempt);
     int fault = X509_STORE_CTX_get_error(attempt), depth = X509_STORE_CTX_get_error_depth(attempt);
     if (fault == X509_V_ERR_INVALID_PURPOSE)
-        return allows_any_purpose(X509_STORE_CTX_get_current_cert(attempt), depth == 0);
+        return tls_allows_any_purpose(X509_STORE_CTX_get_current_cert(attempt), depth == 0);
 
     /* In the second pass, whatever is wrong with an anchor is about a list. */
     bool is_anchor = depth >= X509_STORE_CTX_get_num_untrusted(attempt);
@@ -198,10 +198,18 @@ static bool has_namesake(const STACK_OF(X509) * anchors, const X509 *anchor) {
     return false;
 }
 
-/* Returns whether one of them has expired. */
+/* Is it a root, or is its issuer an anchor, too? */
+static bool has_issuer(const STACK_OF(X509) * anchors, X509 *anchor) {
+    if (X509_self_signed(anchor, false) == 1) return true;
+    for (int i = 0; i < sk_X509_num(anchors); i++)
+        if (X509_check_issued(sk_X509_value(anchors, i), anchor) == X509_V_OK) return true;
+    return false;
+}
+
+/* Returns whether one of them is trusted only by rule 1. */
 static bool add_anchors(SSL_CTX *side, struct trust *trust, const STACK_OF(X509) * anchors) {
     X509_STORE *store = SSL_CTX_get_cert_store(side);
-    bool any_expired = false;
+    bool any_unusual = false;
     X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
 
     for (int i = 0; i < sk_X509_num(anchors); i++) {
@@ -210,9 +218,9 @@ static bool add_anchors(SSL_CTX *side, struct trust *trust, const STACK_OF(X509)
         SSL_CTX_add_client_CA(side, anchor);
         if (has_namesake(anchors, anchor)) X509_add_cert(trust->namesakes, anchor, X509_ADD_FLAG_UP_REF);
         if (trust->is_server && has_expired(anchor)) warn_of_anchor(anchor);
-        any_expired |= has_expired(anchor);
+        any_unusual |= has_expired(anchor) || !has_issuer(anchors, anchor);
     }
-    return any_expired;
+    return any_unusual;
 }
 
 /* Adds the lists in the file; they are read again with the stores, when it changes. */

@@ -2,6 +2,7 @@
 replaced while the node runs. Authorities and certificates are made for each case."""
 
 import contextlib
+import copy
 import fcntl
 import functools
 import os
@@ -250,6 +251,29 @@ def librdkafka_gets_in_and_knows_strangers():
         equal(run([*kcat, *trusted, "-C", "-t", "t", "-e", "-q"]), lines.decode(), "the lines")
         # Not -L or -C: they give up just when the next handshake begins, and kcat may crash in its exit.
         run([*kcat, *other, "-P", "-t", "t", "-X", "message.timeout.ms=3000"], stdin=b"x\n", status=1)
+
+
+@case(needs=())
+def produce_takes_the_stores_that_other_commands_take():
+    """It leaves TLS to librdkafka, whose OpenSSL wants a root as the anchor, and does not know anyExtendedKeyUsage."""
+
+    def produce_trusting(anchor):
+        settings = ("security.protocol=SSL", "ssl.truststore.type=PEM", f"ssl.truststore.location={anchor}")
+        run([ottla_binary(), "produce", "t", "-b", broker.secure, *(f"-X{setting}" for setting in settings)], stdin=b"a\n")
+
+    with Secured() as broker:
+        root = broker.authority
+        root.sign("/CN=broker", to=broker.store, extensions="extendedKeyUsage=anyExtendedKeyUsage")
+        broker.start()
+        produce_trusting(root.certificate)
+
+    with Secured() as broker:
+        issuing = copy.copy(broker.authority)
+        issuing.certificate = issuing.key = broker.authority.sign("/CN=issuing", extensions="basicConstraints=critical,CA:true")
+        issuing.sign("/CN=broker", to=broker.store)
+        broker.start()
+        produce_trusting(issuing.certificate)
+        produce_trusting(broker.store)
 
 
 @case(seconds=120, needs=("java",))
