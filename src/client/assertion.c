@@ -19,6 +19,7 @@
 #include "base/secret.h"
 #include "io/clock.h"
 #include "io/file.h"
+#include "security/pkcs8.h"
 
 enum { FILE_MAX = 1 << 20, HALF = 32, EXP_SECONDS = 300, NBF_SECONDS = 60 };
 
@@ -158,6 +159,17 @@ static void add_json(struct strbuf *out, const json_t *value) {
 
 /* ---- its signature ---- */
 
+/* OpenSSL alone does not know the old algorithms that may protect a key. NULL: it cannot be opened. */
+static EVP_PKEY *decrypt_key(const char *text, const char *passphrase) {
+    BIO *from = BIO_new_mem_buf(text, -1);
+    X509_SIG *encrypted = from ? PEM_read_bio_PKCS8(from, NULL, NULL, NULL) : NULL;
+    EVP_PKEY *key = NULL;
+    if (encrypted && pkcs8_decrypt(encrypted, passphrase, &key)) key = NULL;
+    X509_SIG_free(encrypted);
+    BIO_free(from);
+    return key;
+}
+
 static EVP_PKEY *read_key(const struct assertion *a, struct strbuf *error) {
     struct strbuf text;
     strbuf_init(&text, FILE_MAX);
@@ -167,6 +179,7 @@ static EVP_PKEY *read_key(const struct assertion *a, struct strbuf *error) {
         char *with = a->passphrase ? a->passphrase : (char *)(uintptr_t) "";
         if (from) key = PEM_read_bio_PrivateKey(from, NULL, NULL, with);
         BIO_free(from);
+        if (!key && a->passphrase) key = decrypt_key(strbuf_str(&text), a->passphrase);
         if (!key) strbuf_addf(error, "%s has no private key that can be read", a->key_file);
     }
     if (text.s) explicit_bzero(text.s, text.len);

@@ -182,7 +182,9 @@ static int take_file(const char *path, struct strbuf *out, struct strbuf *error)
     strbuf_add(out, text + from, n - from);
     explicit_bzero(text, n);
     free(text);
-    return 0;
+
+    if (from == n) strbuf_addf(error, "%s is empty, and should hold a token", path);
+    return from == n ? OE_INVALID : 0;
 }
 
 /* ---- a provider ---- */

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/base64.h"
+#include "base/charset.h"
 #include "base/err.h"
 #include "base/mem.h"
 
@@ -83,7 +84,7 @@ struct jwk {
 
 struct jwks {
     atomic_int refs;
-    size_t n;
+    size_t n, unusable;
     struct jwk keys[];
 };
 
@@ -234,7 +235,6 @@ static void jwk_free(struct jwk *k) {
 
 static bool read_jwk(const json_t *object, struct jwk *k) {
     const char *type = text_of(object, "kty");
-    if (!is_for_signatures(object)) return false;
     *k = (struct jwk){.id = copy(text_of(object, "kid")),
                       .algorithm = copy(text_of(object, "alg")),
                       .curve = copy(text_of(object, "crv")),
@@ -261,10 +261,38 @@ static bool read_jwk(const json_t *object, struct jwk *k) {
     return good;
 }
 
+/* jose4j takes a comma before } or ]. One stays behind when somebody deletes a file's last key, and that key
+ * must not remain valid because the file is refused. */
+static void blank_trailing_commas(char *text, size_t n) {
+    char *comma = NULL; /* with nothing but blanks after it so far */
+    bool in_string = false;
+    for (size_t i = 0; i < n; i++) {
+        char c = text[i];
+        if (in_string) {
+            i += c == '\\';
+            in_string = c != '"';
+        } else if ((uint8_t)c > ' ') {
+            if (comma && (c == '}' || c == ']')) *comma = ' ';
+            comma = c == ',' ? &text[i] : NULL;
+            in_string = c == '"';
+        }
+    }
+}
+
+static json_t *load_json(const char *text, size_t n, json_error_t *why) {
+    char *own = memcpy(xmalloc(n + 1), text, n);
+    size_t mark = charset_utf8_mark(own, n);
+    blank_trailing_commas(own, n);
+    json_t *root = json_loadb(own + mark, n - mark, JSON_DECODE_INT_AS_REAL, why);
+
+    OPENSSL_cleanse(own, n); /* it may have shared secrets */
+    free(own);
+    return root;
+}
+
 int jwks_parse(const char *text, size_t n, struct jwks **out, struct strbuf *error) {
-    size_t bom = n >= 3 && !memcmp(text, "\xef\xbb\xbf", 3) ? 3 : 0;
     json_error_t why;
-    json_t *root = json_loadb(text + bom, n - bom, JSON_DECODE_INT_AS_REAL, &why);
+    json_t *root = load_json(text, n, &why);
     const json_t *keys = json_object_get(root, "keys");
     *out = NULL;
     if (!json_is_array(keys)) {
@@ -275,8 +303,14 @@ int jwks_parse(const char *text, size_t n, struct jwks **out, struct strbuf *err
 
     struct jwks *k = xcalloc(1, sizeof *k + json_array_size(keys) * sizeof *k->keys);
     atomic_init(&k->refs, 1);
-    for (size_t i = 0; i < json_array_size(keys); i++)
-        k->n += read_jwk(json_array_get(keys, i), &k->keys[k->n]);
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        const json_t *key = json_array_get(keys, i);
+        if (!is_for_signatures(key)) continue;
+        if (read_jwk(key, &k->keys[k->n]))
+            k->n++;
+        else
+            k->unusable++;
+    }
     json_decref(root);
     *out = k;
     return 0;
@@ -292,6 +326,10 @@ void jwks_unref(struct jwks *k) {
     for (size_t i = 0; i < k->n; i++) jwk_free(&k->keys[i]);
     free(k);
 }
+
+size_t jwks_usable(const struct jwks *k) { return k->n; }
+
+size_t jwks_unusable(const struct jwks *k) { return k->unusable; }
 
 bool jwks_has_secret(const struct jwks *k) {
     for (size_t i = 0; i < k->n; i++)

@@ -17,6 +17,9 @@ struct jwks;
 int jwks_parse(const char *text, size_t n, struct jwks **out, struct strbuf *error);
 struct jwks *jwks_ref(struct jwks *k);
 void jwks_unref(struct jwks *k); /* NULL is allowed */
+/* How many keys for signatures it has, and how many were skipped. */
+size_t jwks_usable(const struct jwks *k);
+size_t jwks_unusable(const struct jwks *k);
 /* Is one of the keys a shared secret, with which tokens can be signed too? */
 bool jwks_has_secret(const struct jwks *k);
 

@@ -52,6 +52,21 @@ static int open_tls(struct jwks_source *s, const struct jaas *jaas, struct strbu
     return err;
 }
 
+/* Otherwise the only sign would be that tokens are refused. It is said once for each change. */
+static void warn_of_missing_keys(const struct jwks_source *s, const struct jwks *keys) {
+    size_t usable = jwks_usable(keys), unusable = jwks_unusable(keys);
+    if (s->keys && usable == jwks_usable(s->keys) && unusable == jwks_unusable(s->keys)) return;
+
+    if (unusable)
+        LOG_WARN(
+            "server",
+            "%s: %zu of %zu keys cannot be used: a key needs kty RSA (2048 bits or more), EC, OKP or oct, "
+            "the members of that type, and an x5c only if that is its own certificate",
+            s->url, unusable, usable + unusable);
+    else if (!usable)
+        LOG_WARN("server", "%s has no key for signatures, so every token is refused", s->url);
+}
+
 static int load_keys(struct jwks_source *s, struct strbuf *error) {
     struct web_question q = {.url = s->url, .tls = &s->tls, .timeout_ms = TIMEOUT_MS, .as_java = true};
     struct strbuf text, why;
@@ -69,6 +84,7 @@ static int load_keys(struct jwks_source *s, struct strbuf *error) {
     strbuf_free(&why);
     if (err) return err;
 
+    warn_of_missing_keys(s, keys);
     if (jwks_has_secret(keys) && !web_is_file(s->url))
         LOG_WARN("server",
                  "%s has a shared secret (kty oct): whoever can read it there can log in as any user",

@@ -1,5 +1,4 @@
-/* Encrypted private keys (PKCS #8), and the old algorithms that they and PKCS #12 stores may use. Private to
- * the readers of key stores. */
+/* Encrypted private keys (PKCS #8), and the old algorithms that they and PKCS #12 stores may use. */
 #ifndef OTTLA_SECURITY_PKCS8_H
 #define OTTLA_SECURITY_PKCS8_H
 

@@ -19,12 +19,13 @@ from unittest import mock
 from lib import sasl
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, wait_for
-from lib.certificates import Authority
+from lib.certificates import Authority, openssl
 from lib.identity import Provider
 from lib.nodes import BOTH, Nodes
 from lib.sasl import Guarded, Refused
 
 MODULE = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
+LEGACY = ("-provider", "default", "-provider", "legacy")
 
 
 class Web:
@@ -228,6 +229,29 @@ def topics_as(folder, bootstrap, **settings):
     return got.returncode, got.stdout + got.stderr
 
 
+@case(needs=())
+def files_of_keys_and_tokens_as_people_edit_them():
+    """Apache Kafka takes the commas that stay behind. What cannot be used is named."""
+    with tempfile.TemporaryDirectory() as folder:
+        provider = Provider(folder, kept="ES256", removed="ES256")
+        keys = provider.publish("kept", "removed")
+        settings = {"sasl.enabled.mechanisms": "OAUTHBEARER", "listener.name.guarded.oauthbearer.sasl.jaas.config": f"{MODULE} required;",
+                    "sasl.oauthbearer.jwks.endpoint.url": f"file:{keys}", "sasl.oauthbearer.expected.audience": "kafka"}  # fmt: skip
+        with Guarded(**settings).start() as broker:
+            kept, broken = json.dumps({**provider.published("kept"), "kid": '",]'}), '{"kty": "RSA", "kid": "broken",}'
+            with open(keys, "w", encoding="ascii") as out:
+                out.write(f'{{"keys": [\n{kept},\n{broken},\n]}}')
+            broker.wait_for_log("1 of 2 keys cannot be used")
+            wait_for(lambda: not lets_in(broker, provider.token("removed")), "the removal")
+            check(lets_in(broker, provider.token("kept", {"kid": '",]'})), "the key that was kept is refused")
+
+            with open(provider.path("token"), "w", encoding="ascii") as out:
+                out.write("\n")
+            _, words = topics_as(folder, broker.guarded, sasl_jaas_config=f"{MODULE} required;",
+                                 sasl_oauthbearer_token_endpoint_url=f"file:{provider.path('token')}")  # fmt: skip
+            check("token is empty" in words, f"about an empty file: {words}")
+
+
 @case(seconds=90, needs=())
 def commands_sign_assertions():
     """In place of a secret, or as a grant of its own; and a provider that is busy is asked again."""
@@ -240,11 +264,13 @@ def commands_sign_assertions():
             for kid, algorithm, grant in (("rsa", "RS256", "client_credentials"), ("ec", "ES256", "jwt-bearer")):
                 with open(provider.path("template"), "w", encoding="ascii") as out:
                     json.dump({"header": {"kid": kid}, "payload": {"aud": "kafka", "exp": 1}}, out)
+                old = provider.path("encrypted")  # as OpenSSL encrypted keys before release 1.1
+                openssl("pkcs8", "-topk8", "-v1", "PBE-MD5-DES", *LEGACY, "-in", provider.path(kid), "-passout", "pass:word", "-out", old)
                 said = {
                     "claim_iss": "app",
                     "claim_sub": "app",
                     "algorithm": algorithm,
-                    "private_key_file": provider.path(kid),
+                    **({"private_key_file": old, "private_key_passphrase": "word"} if kid == "rsa" else {"private_key_file": provider.path(kid)}),
                     "template_file": provider.path("template"),
                 }
                 more = {"sasl_oauthbearer_jwt_retriever_class": retriever} if grant == "jwt-bearer" else {}
