@@ -17,12 +17,13 @@ enum syntax { BY_SHELL, BY_JVM, IN_FILE };
 static const struct {
     const char *name;
     enum syntax syntax;
+    const char *only_with; /* a variable that must have a value */
 } variables[] = {
     {"JAVA_TOOL_OPTIONS", BY_JVM},   {"JDK_JAVA_OPTIONS", BY_JVM},
     {"KAFKA_HEAP_OPTS", BY_SHELL},   {"KAFKA_JVM_PERFORMANCE_OPTS", BY_SHELL},
     {"KAFKA_GC_LOG_OPTS", BY_SHELL}, {"KAFKA_JMX_OPTS", BY_SHELL},
-    {"KAFKA_LOG4J_OPTS", BY_SHELL},  {"KAFKA_OPTS", BY_SHELL},
-    {"_JAVA_OPTIONS", BY_JVM},
+    {"KAFKA_LOG4J_OPTS", BY_SHELL},  {"JAVA_DEBUG_OPTS", BY_SHELL, "KAFKA_DEBUG"},
+    {"KAFKA_OPTS", BY_SHELL},        {"_JAVA_OPTIONS", BY_JVM},
 };
 
 struct reading {
@@ -104,7 +105,8 @@ struct jvm_options jvm_options_read(const struct config_outside *outside, struct
     struct reading r = {.outside = outside, .arena = a};
     for (size_t i = 0; outside && i < sizeof variables / sizeof *variables; i++) {
         const char *text = outside->environment(variables[i].name);
-        if (text) read_words(&r, text, variables[i].syntax, variables[i].name);
+        const char *condition = variables[i].only_with ? outside->environment(variables[i].only_with) : text;
+        if (text && condition && *condition) read_words(&r, text, variables[i].syntax, variables[i].name);
     }
     return r.options;
 }

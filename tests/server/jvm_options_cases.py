@@ -63,6 +63,8 @@ def a_jaas_file_is_found_wherever_java_would():
             {"KAFKA_JMX_OPTS": f"{option}file://{plain}", "JAVA_TOOL_OPTIONS": f"{option}/none"},
             {"EXTRA_ARGS": f"-name kafkaServer {option}{plain}", "KAFKA_OPTS": f"{option}/none"},
             {"_JAVA_OPTIONS": f"{option}={plain}", "EXTRA_ARGS": f"{option}/none"},
+            {"JAVA_DEBUG_OPTS": f"{option}{plain}", "KAFKA_DEBUG": "y"},
+            {"JAVA_DEBUG_OPTS": f"{option}/none", "KAFKA_HEAP_OPTS": f"{option}{plain}"},
         ):
             with mock.patch.dict(os.environ, environment), without_plain_users() as broker:
                 sasl.Connection(broker.start().guarded, "PLAIN", "carol", "c").close()
