@@ -206,7 +206,7 @@ ROUTE(GET, "/v3/clusters/{cluster}/brokers/{broker}/configs/{name}", v3_broker_c
       "a value in the configuration of a broker")
 ROUTE(PUT, "/v3/clusters/{cluster}/brokers/{broker}/configs/{name}", v3_set_broker_config, ROUTE_ACCESS,
       "set a value in the configuration of a broker")
-ROUTE(DELETE, "/v3/clusters/{cluster}/brokers/{broker}/configs/{name}", v3_reset_broker_config, 0,
+ROUTE(DELETE, "/v3/clusters/{cluster}/brokers/{broker}/configs/{name}", v3_reset_broker_config, ROUTE_ACCESS,
       "set a value of a broker back to its default")
 ROUTE(GET, "/v3/clusters/{cluster}/broker-configs", v3_cluster_configs, 0, "the configuration of all brokers")
 ROUTE(POST, "/v3/clusters/{cluster}/broker-configs:alter", v3_alter_cluster_configs, ROUTE_ACCESS,
@@ -215,7 +215,7 @@ ROUTE(GET, "/v3/clusters/{cluster}/broker-configs/{name}", v3_cluster_config, 0,
       "a value in the configuration of all brokers")
 ROUTE(PUT, "/v3/clusters/{cluster}/broker-configs/{name}", v3_set_cluster_config, ROUTE_ACCESS,
       "set a value in the configuration of all brokers")
-ROUTE(DELETE, "/v3/clusters/{cluster}/broker-configs/{name}", v3_reset_cluster_config, 0,
+ROUTE(DELETE, "/v3/clusters/{cluster}/broker-configs/{name}", v3_reset_cluster_config, ROUTE_ACCESS,
       "set a value of all brokers back to its default")
 ROUTE(GET, "/v3/clusters/{cluster}/consumer-groups", v3_groups, 0, "the consumer groups")
 ROUTE(GET, "/v3/clusters/{cluster}/consumer-groups/{group}", v3_one_group, 0, "a consumer group")

@@ -89,14 +89,18 @@ def logins_end_with_their_password():
 def a_deleted_user_cannot_come_back():
     """Not even before the next check is due."""
     with Guarded().start() as broker, Door(broker.bootstrap) as admin, Door(broker.guarded, *SCRAM) as door:
-        for way in (log_in, lambda _: {"Authorization": basic("alice", "secret")}):
+        cluster = f"/v3/clusters/{admin.ask('/v3/clusters')[1]['data'][0]['cluster_id']}"
+        add_account = ("/api/users", "POST", NEW_PASSWORD)
+        resets = [(f"{cluster}/{scope}/ssl.client.auth", "DELETE", None) for scope in ("broker-configs", "brokers/1/configs")]
+        by_password = (lambda _: {"Authorization": basic("alice", "secret")}, add_account)
+        for way, change in (by_password, *((log_in, change) for change in (add_account, *resets))):
             equal(admin.ask("/api/users", "POST", {**NEW_PASSWORD, "password": "secret"})[0], 204, "the user")
             wait_for(lambda: not is_refused(broker, "alice", "secret"), "the user")
             login = way(door)
             equal(door.ask("/api/users", headers=login)[0], 200, "before")
             equal(admin.ask("/api/users/alice/SCRAM-SHA-256", "DELETE")[0], 204, "the deletion")
             wait_for(lambda: is_refused(broker, "alice", "secret"), "the deletion")
-            equal(door.ask("/api/users", "POST", NEW_PASSWORD, login)[0], 401, "adding the account again")
+            equal(door.ask(*change, login)[0], 401, f"{change[1]} {change[0]}")
 
 
 @case(needs=())
