@@ -11,6 +11,7 @@ import signal
 import socket
 import ssl
 import struct
+import subprocess
 import tempfile
 import termios
 
@@ -22,6 +23,7 @@ from lib.load import Load
 from lib.nodes import BOTH, Nodes
 from lib.records import batch, records_of
 from lib.tools import tool
+from lib.validation import Cluster
 
 NOW = 1_700_000_000_000
 
@@ -274,6 +276,32 @@ def produce_takes_the_stores_that_other_commands_take():
         broker.start()
         produce_trusting(issuing.certificate)
         produce_trusting(broker.store)
+
+
+@case(seconds=90, needs=())
+def a_running_producer_refuses_a_wrong_certificate():
+    """A command checks the brokers at its start. Later connections are librdkafka's alone."""
+    with Secured().start() as broker:
+        root, stranger = broker.authority, Authority(broker.work, "stranger")
+        any_purpose = "extendedKeyUsage=anyExtendedKeyUsage"
+        wrong = {"issuer": (stranger, {"extensions": any_purpose}), "host": (root, {"extensions": any_purpose, "hosts": ["DNS:other"]}),
+                 "purpose": (root, {"extensions": "extendedKeyUsage=clientAuth"})}  # fmt: skip
+        for topic, (signer, how) in wrong.items():
+            words = [ottla_binary(), "produce", topic, "-b", broker.secure, "--ca", root.certificate]
+            with subprocess.Popen(words, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as producer:
+                try:
+                    print("first", file=producer.stdin, flush=True)
+                    wait_for(functools.partial(Cluster(broker.bootstrap).values, topic), "its first record")
+                    broker.stop()
+                    signer.sign("/CN=broker", to=broker.store, **how)
+                    broker.start()
+                    print("second", file=producer.stdin, flush=True)
+                    check(any("verify failed" in line for line in producer.stderr), f"a certificate with the wrong {topic} is accepted")
+                finally:
+                    producer.kill()
+            broker.stop()
+            root.sign("/CN=broker", to=broker.store)
+            broker.start()
 
 
 @case(seconds=120, needs=("java",))
