@@ -13,5 +13,8 @@ int confirm_warning(const struct cli *c, const char *warning);
 /* Call it before `action` ("deleting it") is done to a topic; it asks if that is an internal one. A script is
  * refused for ottla's own topics, which brokers do not protect. 0, or CLI_FAILED after a line. */
 int confirm_internal_topic(const struct cli *c, const char *topic, const char *action);
+/* Call it before records are written to a topic; it warns and asks if that is one of ottla's own. A script
+ * goes on, because that is how such a topic is restored. 0, or CLI_FAILED after a line. */
+int confirm_records(const struct cli *c, const char *topic);
 
 #endif

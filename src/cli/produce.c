@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "cli/input.h"
+#include "cli/confirm.h"
 #include "cli/kafka.h"
 #include "cli/produce_csv.h"
 #include "cli/produce_json.h"
@@ -434,6 +435,7 @@ static int produce(struct cli *c) {
     struct sender *s = &p.sender;
     produce_record_init(&p.record);
     int status = parse_options(&p);
+    if (!status) status = confirm_records(c, s->topic);
     if (!status) status = kafka_check(c);
     if (!status) status = record_schemas_choose(p.schemas, s->topic, true);
     if (!status) status = record_schemas_choose(p.schemas, s->topic, false);
@@ -488,6 +490,7 @@ static const struct cli_option options[] = {
     {0, "value-message", "NAME", "which message of the values' Protobuf schema (the first)"},
     {0, "key-message", "NAME", "the same for keys"},
     SCHEMA_REGISTRY_OPTION,
+    CONFIRM_OPTION,
     {0},
 };
 static const struct cli_example examples[] = {

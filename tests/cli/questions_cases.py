@@ -102,6 +102,10 @@ def own_topics_are_internal():
         equal(ottla(broker, "topic", "list")[0], "orders\n", "what was named beside it")
         ottla(broker, "config", "set", "topic", "_schemas", "cleanup.policy=compact", "retention.ms=forever", "max.message.bytes=4m")
 
+        equal(answered(broker, "n", "produce", "_schemas", os.devnull), 1, "produce after n")
+        equal(answered(broker, "n", "produce", "_schemas", os.devnull, "--force"), 0, "produce with --force")
+        check("is an internal topic" in ottla(broker, "produce", "_schemas")[1], "a script that produces is not warned")
+
         def wait_until_left(*names):
             wait_for(lambda: ottla(broker, "topic", "list", "--internal")[0].split() == list(names), f"{names} to be left")
 
