@@ -60,7 +60,7 @@ void decide_refuse_referenced(const struct registry_version *v, struct registry_
 /* ---- deletions ---- */
 
 void decide_drop(const struct registry *r, const struct registry_version *v, struct registry_answer *a) {
-    if (v->id == registry_max_id(r, v->subject)) records_put_max_id(a, v->subject, v->id);
+    if (v->id == registry_max_id(r, v->subject)) records_put_max_id(a, r, v->subject);
     records_drop_version(a, v);
 }
 

@@ -164,7 +164,9 @@ void records_put_context(struct registry_answer *a, const char *subject, bool ex
                 !exists);
 }
 
-void records_put_max_id(struct registry_answer *a, const char *subject, int32_t id) {
+void records_put_max_id(struct registry_answer *a, const struct registry *r, const char *subject) {
+    int64_t next = registry_next_id(r, subject);
+    int id = next > INT32_MAX ? INT32_MAX : (int)(next - 1);
     records_put(a, json_pack("{sssiso}", "keytype", "NOOP", "magic", 0, "context", context_of(subject)),
                 json_pack("{si}", "maxId", id), false);
 }

@@ -32,7 +32,8 @@ void records_put_of_subject(struct registry_answer *a, const char *keytype, cons
                             json_t *members);
 /* Of the subject's context. */
 void records_put_context(struct registry_answer *a, const char *subject, bool exists);
-void records_put_max_id(struct registry_answer *a, const char *subject, int32_t id);
+/* The highest id that may have been given there, also by a lost record. */
+void records_put_max_id(struct registry_answer *a, const struct registry *r, const char *subject);
 
 /* The value of its record, which the caller releases. NULL: no memory. */
 json_t *records_version(const struct registry_version *v);

@@ -93,7 +93,7 @@ static bool replace(struct candidate *c, const struct registry_version *old) {
                                "version %d of subject '%s'",
                                c->schema.type, old->version, old->subject);
     if (old->id == registry_max_id(c->registry, c->subject))
-        records_put_max_id(c->answer, c->subject, old->id);
+        records_put_max_id(c->answer, c->registry, c->subject);
     return true;
 }
 
@@ -102,6 +102,9 @@ static void write_version(struct candidate *c, const struct registry_version *v)
     const struct registry_version *const *all;
     if (subject_context_len(c->subject) && !registry_lists_context(r, c->subject))
         records_put_context(c->answer, c->subject, true);
+    /* Or every new id would skip those of the lost records again. */
+    if (registry_next_id(r, c->subject) - 1 > registry_max_id(r, c->subject))
+        records_put_max_id(c->answer, r, c->subject);
     /* a schema that comes back replaces its deleted version */
     for (size_t i = 0, n = registry_versions(r, c->subject, &all); i < n && all[i]->version < v->version; i++)
         if (all[i]->deleted && all[i]->id == v->id && !decide_is_referenced(r, all[i], true, NULL) &&

@@ -58,7 +58,7 @@ struct entry {
     struct version **versions;
     uint32_t count, cap, live; /* of versions; live: not deleted */
     int32_t max_id;
-    int64_t lost_before; /* of the lost records, so many cannot have given an id above max_id */
+    int64_t lost_before; /* lost records whose ids max_id includes */
     bool is_listed;
     char *text;
     char key[]; /* with a NUL after it */
@@ -462,15 +462,6 @@ static uint64_t next_serial(void) {
     return atomic_fetch_add(&last, 1) + 1;
 }
 
-static void raise_max_id(const struct registry *r, struct entry *context, int32_t id) {
-    if (id <= context->max_id) return;
-
-    /* A record that repeats an earlier one, or an import, may name an id below those that are skipped. */
-    int64_t unknown = r->lost - context->lost_before, passed = (int64_t)id - context->max_id;
-    context->lost_before += passed < unknown ? passed : unknown;
-    context->max_id = id;
-}
-
 /* The entry, which may be changed until the next snapshot. It is made if it is missing. */
 static struct entry *edit(struct registry *r, enum map map, const void *key, size_t len) {
     struct entry *old = pmap_get(&r->maps[map], key, len);
@@ -520,7 +511,7 @@ static void index_version(struct registry *r, struct entry *subject, struct vers
     context->count += (uint32_t)step;
     context->live += (uint32_t)live;
     subject->live += (uint32_t)live;
-    raise_max_id(r, context, v->v.id);
+    if (v->v.id > context->max_id) context->max_id = v->v.id;
     index_in(r, IDS, key_in_context(&k, v->subject, &v->v.id, sizeof v->v.id), v, adds);
     index_in(r, GUIDS, key_in_context(&k, v->subject, s->guid, GUID_BYTES), v, adds);
     for (size_t i = 0; i < s->reference_count; i++) {
@@ -717,8 +708,10 @@ static int replay_context(struct replay *p) {
 static int replay_noop(struct replay *p) {
     struct entry *context = p->value ? edit_context(p) : NULL;
     int32_t id = 0;
-    if (context && records_read_int(json_object_get(p->value, "maxId"), &id))
-        raise_max_id(p->registry, context, id);
+    if (!context || !records_read_int(json_object_get(p->value, "maxId"), &id)) return 0;
+
+    if (id > context->max_id) context->max_id = id;
+    context->lost_before = p->registry->lost; /* its writer has counted them in */
     return 0;
 }
 

@@ -225,6 +225,22 @@ def lost_records_free_no_id():
 
 
 @case(needs=())
+def a_record_behind_a_hole_does_not_account_for_it():
+    """Id 3 is lost. The record of id 2 comes later, as after its soft deletion and a compaction."""
+    with Broker("ottla") as broker:
+        create_topic(broker.start().bootstrap)
+        for subject, number, schema in (("a", 1, ONE), ("lost", 3, '"int"'), ("b", 2, TWO)):
+            write_topic(broker.bootstrap, [version_record(subject, 1, number, schema)])
+        with open(next(pathlib.Path(broker.data).glob("_schemas-0/*.log")), "r+b") as log:
+            log.seek(log.read().rindex(b"lost"))
+            log.write(b"L")
+        run([ottla_binary(), "log", "scrub", "-b", broker.bootstrap], status=1)
+        broker.wait_for_log("offsets 1 to 1 are lost")
+        with Door(broker.bootstrap) as door:
+            equal(settled(lambda: Registry(door.address).register("new", '"long"')), 4, "the next id")
+
+
+@case(needs=())
 def a_door_that_only_decodes_learns_that_an_id_has_changed():
     with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
 
