@@ -14,6 +14,8 @@ struct log_damage {
     int count;
     int64_t suspect;    /* an offset; -1: none */
     int64_t incomplete; /* the offset from which the log must be recovered again; -1: it is complete */
+    /* Offsets between which records have been repaired since then: the producers' state lacks them. */
+    int64_t unseen_from, unseen_to;
 };
 
 /* ---- damage.c ---- */

@@ -227,6 +227,8 @@ int segment_translate(struct log *l, struct segment *s, int64_t offset,
 int segment_truncate(struct log *l, struct segment *s, int64_t offset, int64_t now_ms);
 int segment_open_aborts(struct log *l, struct segment *s, struct file **f); /* makes it if it is missing */
 int segment_add_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n);
+/* After a crash the index has the old entries or the new ones. */
+int segment_replace_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n);
 int segment_truncate_aborts(struct log *l, struct segment *s, int64_t offset);
 struct abort_entry {
     int64_t producer_id, first_offset, last_offset, last_stable;

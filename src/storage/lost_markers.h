@@ -8,6 +8,10 @@
  *            log no longer has it open, or the producer has a later epoch, or the process that was killed had
  *            noted that (log.decided)
  *
+ * A wrong commit would show aborted records, so none is written in doubt: if other damage lies between the
+ * producer's last record and the hole, if recovery has not seen that record, or if a file is missing whose
+ * index might have listed the abort.
+ *
  * One owner. */
 #ifndef OTTLA_STORAGE_LOST_MARKERS_H
 #define OTTLA_STORAGE_LOST_MARKERS_H
@@ -34,7 +38,11 @@ struct lost_part {
     int64_t from, to;
 };
 
-/* Reads the whole segment. 0; OE_AGAIN: the log has changed; or an error of the disk. [free] */
+/* Reads the whole segment, and perhaps later ones. 0; OE_AGAIN: the log has changed; or an error of the disk.
+ * [free] */
 int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_markers *found);
+/* The index of the marker to write at this offset. If there is none: -1, and *until is lowered to the next
+ * one's offset. */
+int lost_markers_due(const struct lost_markers *m, int64_t offset, int64_t *until);
 
 #endif

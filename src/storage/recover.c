@@ -92,8 +92,10 @@ struct reading {
     uint32_t size;              /* out: bytes before the torn tail */
     bool torn;                  /* out */
     bool past_hole;             /* it has passed damage, or records that were given up */
-    struct abort_entry *aborts; /* what the segment's transaction index had, before it was emptied */
+    struct abort_entry *aborts; /* what the segment's transaction index has */
     int abort_count;
+    struct txn_end *rebuilt; /* out: what it is to have */
+    int rebuilt_count, rebuilt_cap;
 };
 
 static bool was_saved_as_damaged(const struct recovery *c, int64_t offset) {
@@ -125,33 +127,35 @@ static struct verify_limits limits_of(const struct recovery *c, const struct seg
     return limits;
 }
 
+static void add_rebuilt_abort(struct reading *r, const struct txn_end *end) {
+    if (r->rebuilt_count == r->rebuilt_cap) {
+        r->rebuilt_cap = r->rebuilt_cap ? 2 * r->rebuilt_cap : 16;
+        r->rebuilt = xrealloc(r->rebuilt, (size_t)r->rebuilt_cap * sizeof *r->rebuilt);
+    }
+    r->rebuilt[r->rebuilt_count++] = *end;
+}
+
 /* The old index knows of markers that are damaged or lost. Without them, a producer's transactions would be
  * taken for one, and end as the last of them did. */
-static int add_abort_as_before(struct log *l, struct segment *s, struct txn_end *end,
-                               const struct reading *r) {
+static void add_abort_as_before(struct reading *r, struct txn_end *end) {
     for (int i = 0; r->past_hole && i < r->abort_count; i++) {
         const struct abort_entry *e = &r->aborts[i];
         bool same = e->last_offset == end->last_offset && e->producer_id == end->producer_id;
         if (same && e->first_offset > end->first_offset && e->first_offset < e->last_offset)
             end->first_offset = e->first_offset;
     }
-    return segment_add_aborts(l, s, end, 1);
+    add_rebuilt_abort(r, end);
 }
 
-static int keep_damaged_aborts(struct log *l, struct segment *s, const struct stretch *damage,
-                               const struct reading *r) {
-    int err = 0;
-    for (int i = 0; i < r->abort_count && !err; i++) {
+static void keep_damaged_aborts(struct reading *r, const struct stretch *damage) {
+    for (int i = 0; i < r->abort_count; i++) {
         const struct abort_entry *e = &r->aborts[i];
         struct txn_end end = {e->producer_id, e->first_offset, e->last_offset, e->last_stable, true, true};
-        if (damage->from <= e->last_offset && e->last_offset < damage->to)
-            err = segment_add_aborts(l, s, &end, 1);
+        if (damage->from <= e->last_offset && e->last_offset < damage->to) add_rebuilt_abort(r, &end);
     }
-    return err;
 }
 
-static int take_batch(struct log *l, struct segment *s, const struct stretch *batch,
-                      const struct reading *r) {
+static int take_batch(struct log *l, struct segment *s, const struct stretch *batch, struct reading *r) {
     struct log_open *o = l->open;
     const uint8_t *b = batch->head;
     int err = index_tail_full(&s->files->offsets) ? log_flush_index(l, s) : 0;
@@ -166,7 +170,8 @@ static int take_batch(struct log *l, struct segment *s, const struct stretch *ba
     struct txn_end end;
     producers_replay(&o->producers, b, batch->head_size, &end);
     o->producers.end_offset = batch->to;
-    return end.happened && end.aborted ? add_abort_as_before(l, s, &end, r) : 0;
+    if (end.happened && end.aborted) add_abort_as_before(r, &end);
+    return 0;
 }
 
 /* Reads from a batch's position, where the offset `next` begins, to the segment's end. The indexes hold what
@@ -191,7 +196,7 @@ static int read_batches(struct recovery *c, struct segment *s, uint32_t position
             r->size = found.position;
         } else {
             err = step == VERIFY_BATCH ? take_batch(l, s, &found, r) : note_damage(l, s, &found);
-            if (!err && step != VERIFY_BATCH) err = keep_damaged_aborts(l, s, &found, r);
+            if (step != VERIFY_BATCH) keep_damaged_aborts(r, &found);
             r->past_hole |= step != VERIFY_BATCH || batch_is_hole(found.head);
             r->behind = found.to;
         }
@@ -272,12 +277,16 @@ static int recover_one(struct recovery *c, struct segment *s, struct reading *r)
     int err = segment_open(l, s, false);
     if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);
     if (!err) err = segment_reset_index(l, s);
-    if (!err && s->has_aborts) err = segment_read_aborts(l, s, &r->aborts, &r->abort_count);
-    if (!err && s->has_aborts) err = segment_truncate_aborts(l, s, INT64_MIN);
+
+    /* The old transaction index stays until the end: it may be all that knows of a damaged marker. */
+    if (!err) err = segment_read_aborts(l, s, &r->aborts, &r->abort_count);
     if (!err) err = read_batches(c, s, 0, s->base, r);
+    if (!err) err = segment_replace_aborts(l, s, r->rebuilt, r->rebuilt_count);
     free(r->aborts);
+    free(r->rebuilt);
     r->aborts = NULL;
-    r->abort_count = 0;
+    r->rebuilt = NULL;
+    r->abort_count = r->rebuilt_count = r->rebuilt_cap = 0;
 
     if (!err && r->torn) err = cut_tail(c, s, r);
     if (!err) err = log_flush_index(l, s);

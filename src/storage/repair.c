@@ -205,14 +205,7 @@ static void fill_hole(struct repair *r, int64_t to, struct lost_markers *markers
     for (int i = 0; i < epochs->count; i++)
         if (epochs->at[i].offset > r->next && epochs->at[i].offset < to) to = epochs->at[i].offset;
 
-    /* An abort keeps its offset. Commits come first otherwise: their producers may abort a later transaction
-     * within the hole. */
-    int due = -1;
-    for (int i = 0; i < markers->count; i++) {
-        int64_t offset = markers->at[i].offset;
-        if (offset == r->next || (offset < 0 && due < 0)) due = i;
-        if (offset > r->next && offset < to) to = offset;
-    }
+    int due = lost_markers_due(markers, r->next, &to);
     if (due >= 0)
         add_marker(r, markers, due);
     else
@@ -226,7 +219,12 @@ void repair_give_up(struct repair *r, int64_t to, bool deleted) {
 
     struct lost_markers markers = {0};
     struct lost_part part = {&r->view, &r->range, &r->batches, from, to};
-    r->lacks_markers |= !strbuf_ok(&r->batches) || lost_markers_find(r->log, &part, &markers);
+    int err = strbuf_ok(&r->batches) ? lost_markers_find(r->log, &part, &markers) : OE_NOMEM;
+    r->lacks_markers |= err != 0;
+    if (err && err != OE_AGAIN)
+        LOG_LIMITED(LOG_ERROR, "storage",
+                    "%s: offsets %lld to %lld cannot be given up: their transactions cannot be read: %s",
+                    r->log->name, (long long)from, (long long)to - 1, oerr_text(err));
     while (r->next < to && !repair_is_full(r)) fill_hole(r, to, &markers);
     free(markers.at);
 
@@ -324,6 +322,10 @@ static void note_repaired(struct repair *r, int index, struct segment *s, uint32
         d->ranges[i].position = (uint32_t)(d->ranges[i].position + shift);
     d->ranges[index] =
         (struct damaged_range){r->next, r->range.to, s->base, position + (uint32_t)r->batches.len, left};
+    if (r->has_records && log_is_incomplete(l)) {
+        if (!d->unseen_to || r->first < d->unseen_from) d->unseen_from = r->first;
+        if (r->next > d->unseen_to) d->unseen_to = r->next;
+    }
     if (is_last_piece(r)) damage_remove(l, index);
 
     s->size = (uint32_t)(s->size + shift);

@@ -625,10 +625,9 @@ int segment_read_aborts(struct log *l, struct segment *s, struct abort_entry **e
     return 0;
 }
 
-int aborts_append(struct file *f, const struct txn_end *t, int n) {
-    int64_t size = file_size(f);
-    size_t bytes = (size_t)n * ABORT_ENTRY;
-    uint8_t *b = xmalloc(bytes + 1);
+/* The caller frees the result. */
+static uint8_t *encode_aborts(const struct txn_end *t, int n) {
+    uint8_t *b = xmalloc((size_t)n * ABORT_ENTRY + 1);
     for (int i = 0; i < n; i++) {
         uint8_t *p = b + (size_t)i * ABORT_ENTRY;
         put_i16(p, 0);
@@ -637,7 +636,13 @@ int aborts_append(struct file *f, const struct txn_end *t, int n) {
         put_i64(p + 18, t[i].last_offset);
         put_i64(p + 26, t[i].last_stable);
     }
-    int err = size < 0 ? (int)size : file_pwrite(f, b, bytes, size - size % ABORT_ENTRY);
+    return b;
+}
+
+int aborts_append(struct file *f, const struct txn_end *t, int n) {
+    int64_t size = file_size(f);
+    uint8_t *b = encode_aborts(t, n);
+    int err = size < 0 ? (int)size : file_pwrite(f, b, (size_t)n * ABORT_ENTRY, size - size % ABORT_ENTRY);
     free(b);
     return err;
 }
@@ -652,6 +657,31 @@ int segment_open_aborts(struct log *l, struct segment *s, struct file **f) {
     if (!s->has_aborts) l->open->dir_unsynced = true;
     segment_note_aborts(l, s);
     return 0;
+}
+
+int segment_replace_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n) {
+    char path[LOG_PATH];
+    struct file *f = NULL;
+    uint8_t *old = NULL;
+    size_t old_len = 0, len = (size_t)n * ABORT_ENTRY;
+    if (!n && !s->has_aborts) return 0;
+
+    uint8_t *bytes = encode_aborts(t, n);
+    log_file_path(l, s->base, ".txnindex", path);
+    int err = segment_open_aborts(l, s, &f);
+    if (!err) err = fs_read_all(log_fs(l), path, ABORTS_LIMIT, &old, &old_len);
+
+    /* Mostly one is the beginning of the other. Then no crash can harm what both have. */
+    if (!err && memcmp(old, bytes, len < old_len ? len : old_len) != 0) {
+        err = fs_write_atomic(log_fs(l), path, bytes, len);
+    } else if (!err) {
+        if (len) err = file_pwrite(f, bytes, len, 0);
+        if (!err && len < old_len) err = file_truncate(f, (int64_t)len);
+    }
+    file_unref(f);
+    free(old);
+    free(bytes);
+    return err;
 }
 
 int segment_add_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n) {

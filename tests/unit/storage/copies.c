@@ -81,6 +81,25 @@ void copy_start(struct copy *c) {
     log_unlock(c->l);
 }
 
+bool copy_start_until_killed(struct copy *c, int n) {
+    struct logdir_options o = {
+        .fs = sim_disk_fs(c->disk), .path = "/d", .config = &c->config, .now_ms = COPY_NOW};
+    struct logdir *d = NULL;
+    sim_disk_fault_at(c->disk, n, SIM_KILL);
+    struct log *l = logdir_open(&o, &d) ? NULL : logdir_find(d, "t-0");
+    if (l) {
+        log_lock(l);
+        log_open(l, COPY_NOW);
+        log_unlock(l);
+    }
+
+    bool killed = sim_disk_faulted(c->disk);
+    sim_disk_fault_at(c->disk, 0, SIM_NONE);
+    if (d) logdir_abandon(d);
+    if (killed) sim_disk_restart(c->disk);
+    return killed;
+}
+
 /* ---- files ---- */
 
 const char *copy_path(int64_t base, const char *suffix) {

@@ -29,6 +29,9 @@ void copy_append(struct copy *c, int32_t epoch, int batches);
 void copy_stop(struct copy *c, enum stop how);
 /* Opens the directory and the log. */
 void copy_start(struct copy *c);
+/* Begins to do that, and is killed at the n-th operation of the disk. False: it had fewer, and is killed
+ * afterwards. */
+bool copy_start_until_killed(struct copy *c, int n);
 
 /* The path of a segment's file; valid until the next call. */
 const char *copy_path(int64_t base, const char *suffix);

@@ -505,6 +505,75 @@ static void a_lost_record_does_not_end_its_transaction(void **state) {
     }
 }
 
+/* Nothing in the first segment shows that producer 1 needs no marker. */
+static void a_transaction_that_commits_in_a_later_segment_takes_no_place(void **state) {
+    struct copy *c = copy_create(2);
+    append_in_transaction(c, 1, 0);
+    int64_t marker = append_transaction(c, true);
+    append_marker(c, 1, 0, true);
+    append_transaction(c, false);
+    assert_true(copy_has_file(c, copy_path(3, ".log")));
+    lose_batch(c, marker, STOP_CLEAN);
+    assert_string_equal(outcomes(c), "cc||a|");
+    copy_destroy(c);
+}
+
+static void a_commit_stays_before_its_producers_abort(void **state) {
+    static const uint8_t zeros[1024];
+    struct copy *c = copy_create(SEGMENT);
+    append_in_transaction(c, 1, 0);
+    append_in_transaction(c, 2, 0);
+    int64_t from = append_transaction(c, true);
+    append_transaction(c, false);
+    append_marker(c, 1, 0, true);
+    append_marker(c, 2, 0, true);
+    int64_t to = append_in_transaction(c, 3, 0);
+
+    copy_overwrite(c, 0, zeros, (size_t)(to - from), from);
+    lose_batch(c, from, STOP_KILL);
+    assert_memory_equal(outcomes(c), "ccc", 3);
+    copy_destroy(c);
+}
+
+/* The other copy has the transaction's first record, which recovery has not seen, but not its second. */
+static void a_repaired_record_does_not_make_its_transaction_look_ended(void **state) {
+    struct copy *copies[2];
+    int64_t first = 0, second = 0;
+    for (int i = 0; i < 2; i++) {
+        struct copy *c = copies[i] = copy_create(SEGMENT);
+        append_in_transaction(c, 1, 0);
+        first = append_in_transaction(c, 7, 0);
+        second = append_in_transaction(c, 7, 0);
+        append_transaction(c, false);
+        copy_stop(c, STOP_POWER_CUT);
+        copy_overwrite(c, 0, "damage", 6, second + 45);
+    }
+    copy_overwrite(copies[0], 0, "damage", 6, first + 45);
+    for (int i = 0; i < 2; i++) copy_start(copies[i]);
+
+    copy_repair(copies[0], copies[1]);
+    assert_string_equal(outcomes(copies[0]), "oa_a|");
+    for (int i = 0; i < 2; i++) copy_destroy(copies[i]);
+}
+
+/* A later epoch shows that the transaction has ended, and only the index that it was aborted. */
+static void an_interrupted_recovery_forgets_no_abort(void **state) {
+    for (int operation = 1, killed = true; killed; operation++) {
+        struct copy *c = copy_create(SEGMENT);
+        append_in_transaction(c, 7, 0);
+        int64_t marker = append_marker(c, 7, 1, false);
+        append_in_transaction(c, 7, 1);
+        copy_stop(c, STOP_POWER_CUT);
+        copy_overwrite(c, 0, "damage", 6, marker + 45);
+
+        killed = copy_start_until_killed(c, operation);
+        copy_start(c);
+        copy_repair(c, NULL);
+        assert_string_equal(outcomes(c), "a|o");
+        copy_destroy(c);
+    }
+}
+
 /* Two transactions, of which one is aborted. The first one's marker is damaged on the only copy. */
 static void a_damaged_marker_does_not_join_two_transactions(void **state) {
     for (int variant = 0; variant < 4; variant++) {
@@ -642,6 +711,10 @@ int main(void) {
         cmocka_unit_test(bytes_that_are_no_batch_are_put_aside),
         cmocka_unit_test(a_raised_offset_of_an_old_message_does_not_condemn_the_next),
         cmocka_unit_test(a_gap_that_a_follower_has_copied_is_no_damage),
+        cmocka_unit_test(a_transaction_that_commits_in_a_later_segment_takes_no_place),
+        cmocka_unit_test(a_commit_stays_before_its_producers_abort),
+        cmocka_unit_test(a_repaired_record_does_not_make_its_transaction_look_ended),
+        cmocka_unit_test(an_interrupted_recovery_forgets_no_abort),
         cmocka_unit_test(a_damaged_marker_does_not_join_two_transactions),
         cmocka_unit_test(a_destroyed_marker_is_written_again),
         cmocka_unit_test(the_last_transaction_stays_committed_without_its_marker),
