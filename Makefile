@@ -59,7 +59,9 @@ else
 CC_SETUP := CC="$(CC)"
 endif
 ifneq ($(SAN),)
-SAN_ENV := SLOWER=10 ASAN_OPTIONS=abort_on_error=1:detect_leaks=1 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 TSAN_OPTIONS=halt_on_error=1
+SAN_ENV := SLOWER=10 ASAN_OPTIONS=abort_on_error=1:detect_leaks=1 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1
+# `ottla server --test` exits without joining its threads, to be gone at once.
+SAN_ENV += TSAN_OPTIONS=halt_on_error=1:report_thread_leaks=0
 TESTS := $(or $(TESTS),unit wire crash sim fuzz)
 endif
 

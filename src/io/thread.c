@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "io/clock.h"
 
 enum { GIVING_WAY = 10 }; /* nice: about a tenth of what others get */
 
@@ -75,8 +76,15 @@ int64_t thread_cpu_ns(const struct thread *t) {
 
 bool mutex_lock_until(struct mutex *m, int64_t mono_ns) {
     if (simulated()) return sim_mutex_lock_until(&m->sim, mono_ns);
+#if defined(__SANITIZE_THREAD__)
+    /* GCC's ThreadSanitizer does not know pthread_mutex_clocklock, and would miss the lock. */
+    int64_t wall_ns = clock_wall_ms() * 1000000 + (mono_ns - clock_mono_ns());
+    struct timespec t = {wall_ns / 1000000000, wall_ns % 1000000000};
+    return pthread_mutex_timedlock(&m->os, &t) == 0;
+#else
     struct timespec t = {mono_ns / 1000000000, mono_ns % 1000000000};
     return pthread_mutex_clocklock(&m->os, CLOCK_MONOTONIC, &t) == 0;
+#endif
 }
 
 void cond_init(struct cond *c) {
