@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#if defined __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
 
 #include "base/mem.h"
 #include "cli/text.h"
@@ -73,15 +76,18 @@ static ssize_t filter_write(void *cookie, const char *bytes, size_t n) {
     return ok ? (ssize_t)n : 0;
 }
 
-/* buffering: as for setvbuf. The stream lives as long as the process, and exit() flushes it. */
 static int filter_close(void *cookie) {
     free(cookie);
     return 0;
 }
 
+/* buffering: as for setvbuf. The stream lives as long as the process, and exit() flushes it. */
 static FILE *filter_open(FILE *original, int buffering) {
     struct filter *filter = xcalloc(1, sizeof *filter);
     *filter = (struct filter){.fd = fileno(original), .is_buffered = buffering != _IONBF};
+#if defined __SANITIZE_ADDRESS__
+    __lsan_ignore_object(filter); /* the sanitizer hides the stream's pointer to it from itself */
+#endif
 
     cookie_io_functions_t functions = {.write = filter_write, .close = filter_close};
     FILE *stream = fopencookie(filter, "w", functions);
