@@ -20,6 +20,7 @@
 #include "base/assert.h"
 #include "base/kerr.h"
 #include "base/mem.h"
+#include "client/known_brokers.h"
 #include "io/clock.h"
 
 enum {
@@ -50,7 +51,8 @@ struct client {
     struct node *nodes;             /* by id */
     int nodes_n;
     bool is_stale;   /* nodes: look again before they are used */
-    bool is_reached; /* one of the bootstrap list has answered */
+    bool has_asked;  /* for the nodes; otherwise they are borrowed, if there are any */
+    bool is_reached; /* a server has answered */
     int32_t *ids;
     int32_t controller;  /* -1: not known */
     int32_t coordinator; /* of coordinator_for; -1: not known */
@@ -202,23 +204,51 @@ static int open_bootstrap(struct client *c, int64_t deadline) {
     return err;
 }
 
-/* Leaves c->why alone: the user knows the bootstrap list, not these addresses. */
-static bool open_next_node(struct client *c, int64_t deadline) {
+/* For a client that has never reached the cluster itself. */
+static void borrow_nodes(struct client *c) {
+    struct known_broker brokers[KNOWN_BROKERS_MAX];
+    int count = known_brokers_get(c->options.known, brokers);
+    drop_nodes(c);
+    c->nodes = xcalloc((size_t)count + 1, sizeof *c->nodes);
+    c->nodes_n = count;
+    c->is_stale = true;
+
+    for (int i = 0; i < count; i++) {
+        struct node *n = &c->nodes[i];
+        n->id = brokers[i].id;
+        n->address = brokers[i].address;
+        client_connection_init(&n->connection, c->client_id, c->options.max_response, c->options.security);
+    }
+}
+
+/* 0; OE_INVALID: a node has refused the login; or OE_CLOSED, and then it leaves c->why alone: the user knows
+ * the bootstrap list, not these addresses. */
+static int open_next_node(struct client *c, int64_t deadline) {
+    int result = OE_CLOSED;
+    if (!c->nodes_n && c->options.known) borrow_nodes(c);
+
     for (int i = 0; c->nodes_n > 1 && i < c->nodes_n && i < GLANCES && clock_mono_ms() < deadline; i++) {
         c->node_at = (c->node_at + 1) % c->nodes_n;
-        if (!client_connection_open(&c->first, &c->nodes[c->node_at].address,
-                                    sooner(deadline, clock_mono_ms() + GLANCE_MS)))
-            return true;
+        int err = client_connection_open(&c->first, &c->nodes[c->node_at].address,
+                                         sooner(deadline, clock_mono_ms() + GLANCE_MS));
+        c->is_reached |= !err;
+        if (!err) return 0;
+        if (err != OE_INVALID) continue;
+        snprintf(c->why, sizeof c->why, "%s", c->first.why);
+        result = err;
     }
-    return false;
+    return result;
 }
 
 /* Either list may use up all the time, so the one that has failed comes second in the next attempt. */
 static int open_first(struct client *c, int64_t deadline) {
-    if (client_connection_is_open(&c->first) || (c->prefers_nodes && open_next_node(c, deadline))) return 0;
+    if (client_connection_is_open(&c->first) || (c->prefers_nodes && !open_next_node(c, deadline))) return 0;
     int err = open_bootstrap(c, deadline);
     c->prefers_nodes = !c->prefers_nodes && (err == OE_CLOSED || err == OE_TIMEOUT || err == OE_NOTFOUND);
-    return c->prefers_nodes && open_next_node(c, deadline) ? 0 : err;
+    if (!c->prefers_nodes) return err;
+
+    int from_nodes = open_next_node(c, deadline);
+    return from_nodes == OE_CLOSED ? err : from_nodes;
 }
 
 void client_move_on(struct client *c) {
@@ -277,6 +307,13 @@ static void add_node(struct client *c, struct found_nodes *f, int32_t id, struct
     }
 }
 
+static void share_nodes(const struct client *c) {
+    struct known_broker brokers[KNOWN_BROKERS_MAX];
+    int count = c->nodes_n < KNOWN_BROKERS_MAX ? c->nodes_n : KNOWN_BROKERS_MAX;
+    for (int i = 0; i < count; i++) brokers[i] = (struct known_broker){c->nodes[i].id, c->nodes[i].address};
+    known_brokers_put(c->options.known, brokers, count);
+}
+
 static void keep_nodes(struct client *c, struct found_nodes *f, int32_t controller) {
     drop_nodes(c);
     qsort(f->v, (size_t)f->n, sizeof *f->v, compare_nodes);
@@ -284,6 +321,8 @@ static void keep_nodes(struct client *c, struct found_nodes *f, int32_t controll
     c->nodes_n = f->n;
     c->is_stale = false;
     c->controller = controller;
+    c->has_asked = true;
+    if (c->options.known) share_nodes(c);
 }
 
 static int ask_brokers(struct client *c, struct arena *a, int64_t deadline) {
@@ -335,7 +374,7 @@ static int refresh(struct client *c, int64_t deadline) {
 }
 
 int client_nodes(struct client *c, const int32_t **ids, int *n) {
-    int err = c->nodes_n ? 0 : refresh(c, clock_mono_ms() + c->options.timeout_ms);
+    int err = c->nodes_n && c->has_asked ? 0 : refresh(c, clock_mono_ms() + c->options.timeout_ms);
     if (err) return err;
     c->ids = xrealloc(c->ids, sizeof *c->ids * (size_t)(c->nodes_n + 1));
     for (int i = 0; i < c->nodes_n; i++) c->ids[i] = c->nodes[i].id;
@@ -414,7 +453,9 @@ static int choose(struct client *c, const struct client_call *call, int64_t dead
     if (target == CLIENT_ANY && c->options.controllers) target = CLIENT_CONTROLLER; /* the others refuse */
     *k = &c->first;
     switch (target) {
-    case CLIENT_ANY: return open_first(c, deadline);
+    case CLIENT_ANY:
+        if (c->options.known && known_brokers_are_old(c->options.known)) return refresh(c, deadline);
+        return open_first(c, deadline);
     case CLIENT_CONTROLLER:
         if (c->controller < 0 || c->is_stale) err = refresh(c, deadline);
         id = c->controller;

@@ -7,6 +7,7 @@
 #include "client/connection.h"
 
 struct client;
+struct known_brokers;
 
 struct client_options {
     const char *bootstrap; /* "host:port, host:port", as client_address_parse reads them */
@@ -15,6 +16,7 @@ struct client_options {
     size_t max_response;
     bool controllers; /* bootstrap lists controllers, and the nodes are those of the quorum (KIP-919) */
     struct client_security *security; /* borrowed; NULL: in the clear */
+    struct known_brokers *known;      /* borrowed; shared with other clients of the cluster, or NULL */
 };
 
 /* Which node a request goes to. */
@@ -44,7 +46,7 @@ const char *client_why(const struct client *c);
 /* Kafka's error code if the last call failed because a broker refused to name its coordinator; otherwise
  * 0. */
 int16_t client_refusal(const struct client *c);
-/* Has any bootstrap address ever answered? If so, a failed call is not due to a wrong bootstrap list. */
+/* Has the cluster ever answered? If so, a failed call is not due to a wrong bootstrap list. */
 bool client_is_reached(const struct client *c);
 
 /* 0 when there is a response, which may hold an error that retries did not resolve. OE_CLOSED, OE_TIMEOUT,

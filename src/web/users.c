@@ -19,6 +19,7 @@
 #include "base/siphash.h"
 #include "client/bearer.h"
 #include "client/client.h"
+#include "client/known_brokers.h"
 #include "client/security.h"
 #include "io/clock.h"
 #include "io/thread.h"
@@ -66,7 +67,8 @@ struct web_users {
     const struct web_settings *settings;
     bool log_in;
     struct siphash_key secret;
-    struct revocation *points;  /* of the brokers' certificates; otherwise each login would fetch the lists */
+    struct revocation *points; /* of the brokers' certificates; otherwise each login would fetch the lists */
+    struct known_brokers brokers;
     struct web_user *everybody; /* without a login of their own */
     struct hashmap by_login, sessions;
     struct lockout lockout;
@@ -173,7 +175,8 @@ static struct client *new_client(struct web_users *u, struct web_user *user, int
                                                      .client_id = "ottla-web",
                                                      .timeout_ms = timeout_ms,
                                                      .max_response = RESPONSE_MAX,
-                                                     .security = user->security},
+                                                     .security = user->security,
+                                                     .known = &u->brokers},
                             &c);
     if (!err) return c;
     client_destroy(c);
@@ -605,6 +608,7 @@ int web_users_create(const struct web_cluster *c, const struct web_settings *set
     u->log_in = cluster_wants_login(c);
     u->secret = (struct siphash_key){{clock_entropy(), clock_entropy()}};
     u->points = revocation_create();
+    known_brokers_init(&u->brokers);
     hashmap_init(&u->by_login, clock_entropy());
     hashmap_init(&u->sessions, clock_entropy());
     lockout_init(&u->lockout, clock_entropy());
@@ -633,6 +637,7 @@ void web_users_free(struct web_users *u) {
     hashmap_free(&u->sessions);
     lockout_free(&u->lockout);
     revocation_unref(u->points);
+    known_brokers_destroy(&u->brokers);
     mutex_destroy(&u->lock);
     free(u);
 }

@@ -16,6 +16,7 @@ from lib import sasl, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import Skip, case, check, equal, main, run, wait_for
 from lib.certificates import Authority
+from lib.door import Door
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from lib.sasl import Guarded, Refused
@@ -133,6 +134,20 @@ def inside(mechanism):
 
 def log_in(mechanism, bootstrap, **more):
     return sasl.Connection(bootstrap, mechanism, "alice", "secret", **more)
+
+
+@case(needs=())
+def a_door_outlives_its_bootstrap_server():
+    """Each login makes a new client, which has never reached the cluster."""
+    with Nodes(BOTH, "broker", connect=functools.partial(log_in, "PLAIN"), **inside("PLAIN")) as nodes:
+        with Door(nodes[2].bootstrap, "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=PLAIN") as door:
+
+            def status(user, password):
+                return door.ask("/api/session", "POST", {"user": user, "password": password})[0]
+
+            equal(status("alice", "secret"), 200, "before")
+            nodes[2].kill()
+            equal([status("admin", "wrong"), status("admin", "adm;in=")], [401, 200], "a wrong password and the right one")
 
 
 @case(seconds=120, needs=())
