@@ -126,7 +126,8 @@ static const struct file_ops real_file_ops = {real_pread,    real_pwritev, real_
 static int64_t direct_pread(struct file *f, void *to, size_t n, int64_t at) {
     enum { BLOCK = 4096 };
     size_t before = (size_t)(at % BLOCK), whole = (before + n + BLOCK - 1) / BLOCK * BLOCK, done = 0;
-    char *blocks = aligned_alloc(BLOCK, whole);
+    bool is_aligned = whole == n && (uintptr_t)to % BLOCK == 0;
+    char *blocks = is_aligned ? to : aligned_alloc(BLOCK, whole);
     if (!blocks) return OE_NOMEM;
 
     int err = 0;
@@ -143,8 +144,10 @@ static int64_t direct_pread(struct file *f, void *to, size_t n, int64_t at) {
 
     size_t got = done > before ? done - before : 0;
     if (got > n) got = n;
-    memcpy(to, blocks + before, got);
-    free(blocks);
+    if (!is_aligned) {
+        memcpy(to, blocks + before, got);
+        free(blocks);
+    }
     return err ? err : (int64_t)got;
 }
 

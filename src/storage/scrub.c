@@ -273,6 +273,7 @@ static bool open_next_segment(struct scrub *s, struct log *l) {
 
     verifier_start(&s->verifier, s->view.file, &s->view.limits, 0, next->base);
     s->verifier.tolerant = true;
+    verifier_read_blocks(&s->verifier);
     s->damaged = false;
     logdir_hold(s->log = l);
     return true;

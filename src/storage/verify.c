@@ -14,10 +14,11 @@
 #include "record/batch.h"
 
 enum {
-    WINDOW = 128 << 10,  /* small enough to stay in the processor's cache between the read and the CRC */
-    BLOCK = 4096,        /* what a disk reads, or fails to */
-    SECTOR = 512,        /* what it writes whole, or not at all */
-    ROT_MOST = 32 << 20, /* bytes of damage that are told from a torn write */
+    WINDOW = 128 << 10,    /* small enough to stay in the processor's cache between the read and the CRC */
+    DISK_WINDOW = 1 << 20, /* each request to a disk costs an interrupt and a wake-up */
+    BLOCK = 4096,          /* what a disk reads, or fails to */
+    SECTOR = 512,          /* what it writes whole, or not at all */
+    ROT_MOST = 32 << 20,   /* bytes of damage that are told from a torn write */
     LEGACY_AT_CRC = 12,
     LEGACY_AT_MAGIC = 16
 };
@@ -31,6 +32,15 @@ void verifier_start(struct verifier *v, struct file *file, const struct verify_l
         .limits = *limits, .file = file_ref(file), .position = position, .next = next, .epoch_agreed = true};
     v->window_cap = (uint32_t)least(WINDOW, limits->size - position);
     v->window = xmalloc(v->window_cap + 1);
+}
+
+void verifier_read_blocks(struct verifier *v) {
+    ASSERT(!v->window_size);
+    free(v->window);
+    v->window_cap = (uint32_t)least(DISK_WINDOW, (v->limits.size / BLOCK + INT64_C(1)) * BLOCK);
+    v->window = aligned_alloc(BLOCK, v->window_cap);
+    if (!v->window) abort(); /* as xmalloc does */
+    v->in_blocks = true;
 }
 
 void verifier_end(struct verifier *v) {
@@ -58,14 +68,15 @@ static int64_t view(struct verifier *v, uint32_t at, uint32_t wanted, const uint
     ASSERT(wanted > 0 && wanted <= v->limits.size - at && wanted <= v->window_cap);
 
     if (at < v->window_at || at + wanted > v->window_at + v->window_size) {
-        uint32_t n = (uint32_t)least(v->window_cap, v->limits.size - at);
+        uint32_t from = v->in_blocks ? at - at % BLOCK : at;
+        uint32_t n = (uint32_t)least(v->window_cap, v->limits.size - from);
         v->window_size = 0;
-        int64_t got = file_pread(v->file, v->window, n, at);
-        if (got == OE_IO && v->tolerant) got = read_around_errors(v, at, n);
+        int64_t got = file_pread(v->file, v->window, n, from);
+        if (got == OE_IO && v->tolerant) got = read_around_errors(v, from, n);
         if (got < 0) return got;
 
         memset(v->window + got, 0, n - (size_t)got); /* somebody has shortened the file */
-        v->window_at = at;
+        v->window_at = from;
         v->window_size = n;
     }
     *bytes = v->window + (at - v->window_at);

@@ -55,12 +55,16 @@ struct verifier {
     bool epoch_agreed; /* the batch before had the epoch that was expected */
     uint8_t *window;
     uint32_t window_at, window_size, window_cap;
+    bool in_blocks; /* verifier_read_blocks */
     uint8_t head[VERIFY_HEAD];
 };
 
 /* A batch begins at `position`, and those before it end at the offset `next`. */
 void verifier_start(struct verifier *v, struct file *file, const struct verify_limits *limits,
                     uint32_t position, int64_t next);
+/* For a file that is opened with FS_DIRECT: reads large pieces, aligned so that they need no copy. Call it
+ * before the first step. */
+void verifier_read_blocks(struct verifier *v);
 /* An enum verify_step, or the error of the file. After VERIFY_TORN, whose stretch is the rest of the file,
  * comes VERIFY_END. */
 int verifier_next(struct verifier *v, struct stretch *s);
