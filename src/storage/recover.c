@@ -163,7 +163,8 @@ static int take_batch(struct log *l, struct segment *s, const struct stretch *ba
     segment_note((uint32_t)l->config->index_interval_bytes, s, b, batch->position, batch->size);
     if (batch_magic(b) < 2) return 0;
 
-    if (batch_leader_epoch(b) > epochs_latest(&o->epochs))
+    /* The list begins with the log start, so nothing has checked the epoch of a batch below that. */
+    if (batch->to > l->start && batch_leader_epoch(b) > epochs_latest(&o->epochs))
         epochs_assign(&o->epochs, batch_leader_epoch(b), r->behind < 0 ? batch->from : r->behind);
     if (!r->producers) return 0;
 
@@ -448,7 +449,7 @@ static int epochs_from_batches(struct log *l) {
         verifier_start(&v, s->files->data, &limits, 0, s->base);
         while ((step = next_stretch(l, &v, &found)) > VERIFY_END) {
             const uint8_t *b = found.head;
-            if (step == VERIFY_BATCH && batch_magic(b) >= 2 &&
+            if (step == VERIFY_BATCH && found.to > l->start && batch_magic(b) >= 2 &&
                 batch_leader_epoch(b) > epochs_latest(&o->epochs))
                 epochs_assign(&o->epochs, batch_leader_epoch(b), behind);
             behind = found.to;

@@ -168,7 +168,7 @@ static bool has_expected_epoch(const struct verifier *v, const struct candidate 
     return expected < 0 || batch_leader_epoch(c->head) == expected;
 }
 
-/* Where the log does not know its epochs yet, recovery takes them from the batches. One that is higher than
+/* Where the list has no epoch, recovery takes them from the batches. One that is higher than
  * those on both sides must not be taken: no leader would know it. */
 static int is_epoch_spike(struct verifier *v, const struct candidate *c) {
     struct candidate successor;
@@ -185,7 +185,8 @@ static int is_epoch_spike(struct verifier *v, const struct candidate *c) {
  * with them. */
 static int has_credible_epoch(struct verifier *v, const struct candidate *c) {
     if (!v->limits.epochs) return 1;
-    if (!c->legacy && c->first >= v->limits.epochs_end) {
+    bool is_listed = c->first < v->limits.epochs_end && epochs_for_offset(v->limits.epochs, c->first) >= 0;
+    if (!c->legacy && !is_listed) {
         int spike = is_epoch_spike(v, c);
         return spike < 0 ? spike : !spike;
     }

@@ -223,6 +223,30 @@ static void an_epoch_that_stands_out_is_not_believed(void **state) {
     copy_destroy(whole);
 }
 
+/* The list of epochs begins with the log start, so it cannot contradict such a batch. */
+static void an_epoch_below_the_log_start_is_not_believed(void **state) {
+    static const int offsets[] = {27, 39, 41, 46};
+    for (int variant = 0; variant < 8; variant++) {
+        struct copy *c = copy_create(SEGMENT);
+        copy_append(c, 3, 30);
+        assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+        copy_stop(c, STOP_CLEAN);
+        copy_start(c);
+        copy_append(c, 4, BATCHES - 30);
+        assert_int_equal(log_delete_records(c->l, 47), 0);
+        if (variant & 1) assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+        assert_int_equal(logdir_checkpoint(c->d), 0);
+        copy_stop(c, STOP_POWER_CUT);
+        flip(c, offsets[variant / 2], 13, 2);
+
+        copy_start(c);
+        assert_int_equal(log_latest_epoch(c->l), 4);
+        copy_repair(c, NULL);
+        assert_string_equal(copy_read(c), "47-49");
+        copy_destroy(c);
+    }
+}
+
 /* ---- files without a checksum ---- */
 
 static void a_log_start_beyond_the_end_deletes_nothing(void **state) {
@@ -715,6 +739,7 @@ int main(void) {
         cmocka_unit_test(a_commit_stays_before_its_producers_abort),
         cmocka_unit_test(a_repaired_record_does_not_make_its_transaction_look_ended),
         cmocka_unit_test(an_interrupted_recovery_forgets_no_abort),
+        cmocka_unit_test(an_epoch_below_the_log_start_is_not_believed),
         cmocka_unit_test(a_damaged_marker_does_not_join_two_transactions),
         cmocka_unit_test(a_destroyed_marker_is_written_again),
         cmocka_unit_test(the_last_transaction_stays_committed_without_its_marker),
