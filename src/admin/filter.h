@@ -11,7 +11,7 @@
 #define OTTLA_ADMIN_FILTER_H
 
 #include "record/record.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct where;
 

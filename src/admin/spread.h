@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct spread_broker {
     int32_t id;

@@ -3,7 +3,7 @@
 #ifndef OTTLA_ADMIN_UNITS_H
 #define OTTLA_ADMIN_UNITS_H
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct arena;
 

@@ -15,7 +15,7 @@
 
 #include "base/arena.h"
 #include "base/bytes.h"
-#include "base/kerr.h"
+#include "base/kstr.h"
 #include "base/strbuf.h"
 
 #endif

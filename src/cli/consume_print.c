@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "cli/produce.h"
 #include "cli/text.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 static void add_base64(struct strbuf *out, const char *name, const void *bytes, size_t n) {
     strbuf_addf(out, "\"%sBase64\":\"", name);

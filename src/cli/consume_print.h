@@ -7,7 +7,7 @@
 #include "base/strbuf.h"
 #include "cli/record_schemas.h"
 #include "record/record.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 enum consume_format { CONSUME_VALUE, CONSUME_KEY_VALUE, CONSUME_JSON };
 

@@ -8,7 +8,7 @@
 #include "admin/words.h"
 #include "base/strbuf.h"
 #include "wire/json.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 /* Rows of text cells below headings. Each column is as wide as its widest cell. */
 struct table {

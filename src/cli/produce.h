@@ -4,7 +4,7 @@
 
 #include "base/strbuf.h"
 #include "cli/command.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 enum { PRODUCE_HEADERS_MAX = 100, PRODUCE_LINE_MAX = 1 << 30, PRODUCE_WHY = 200 };
 /* What produce_parse_json returns for the lines between the records of /api/topics/T/messages. */

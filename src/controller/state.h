@@ -6,7 +6,7 @@
 #include "controller/controller.h"
 #include "controller/isr_index.h"
 #include "controller/token_index.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 /* What the controller knows of a broker that is not in the log (BrokerHeartbeatManager,
  * BrokerHeartbeatTracker). */

@@ -5,7 +5,7 @@
 
 #include "base/hashmap.h"
 #include "metadata/image.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct token_index {
     char *secret_key;   /* NULL: there are no tokens, and the index is empty */

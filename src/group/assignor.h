@@ -7,7 +7,7 @@
 
 #include "base/arena.h"
 #include "group/assigned.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct assign_topic {
     struct uuid id;

@@ -6,7 +6,7 @@
 
 #include "base/hashmap.h"
 #include "group/timer.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct group;
 struct group_shard;

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct arena;
 

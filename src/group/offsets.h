@@ -12,7 +12,7 @@
 
 #include "base/hashmap.h"
 #include "base/uuid.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct committed {
     int64_t offset, commit_ms, expire_ms; /* expire_ms -1: the broker's retention applies */

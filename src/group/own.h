@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 static inline bool kstr_null(struct kstr a) { return a.len < 0; }
 static inline struct kstr kstr_own(struct kstr a) {

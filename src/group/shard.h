@@ -34,7 +34,7 @@
 #include "group/counters.h"
 #include "record/shard.h"
 #include "wire/event.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct arena;
 struct group_shard;

@@ -3,7 +3,7 @@
 #ifndef OTTLA_GROUP_STORY_H
 #define OTTLA_GROUP_STORY_H
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct group;
 struct group_shard;

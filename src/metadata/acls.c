@@ -125,3 +125,9 @@ const struct acl **acls_find(const struct image *i, const struct acl_filter *f, 
     if (found && *n) look(i, f, found);
     return found;
 }
+
+struct acl_rule image_acl_rule(const void *acl) {
+    const struct acl *a = acl;
+    return (struct acl_rule){a->resource,     a->principal, a->host,      a->resource_type,
+                             a->pattern_type, a->operation, a->permission};
+}

@@ -3,7 +3,7 @@
 #define OTTLA_METADATA_ACLS_H
 
 #include "metadata/image.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -11,7 +11,7 @@
 #include "metadata/objects.h"
 #include "metadata/record.h"
 #include "records/metadata.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct replay {
     struct image *image; /* may be changed */

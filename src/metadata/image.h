@@ -11,6 +11,7 @@
 
 #include "base/pmap.h"
 #include "base/uuid.h"
+#include "wire/acl.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -156,6 +157,9 @@ struct acl {
     const void *key; /* private */
     size_t key_len;
 };
+
+/* The rule of a struct acl; it borrows the texts. */
+struct acl_rule image_acl_rule(const void *acl);
 
 struct delegation_token {
     atomic_uint refs;

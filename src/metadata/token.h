@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct delegation_token;
 struct record_list;

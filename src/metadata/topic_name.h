@@ -7,7 +7,7 @@
 #include <stddef.h>
 
 #include "base/arena.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 enum { TOPIC_NAME_MAX = 249 };
 

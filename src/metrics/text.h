@@ -7,7 +7,7 @@
 
 #include "base/strbuf.h"
 #include "metrics/histogram.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 enum metric_id {
 #define METRIC(id, ...) METRIC_##id,

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 /* Timers run on the monotonic clock, records carry the wall clock. Both in ms. */
 struct shard_now {

@@ -6,7 +6,7 @@
 
 #include "base/hashmap.h"
 #include "base/uuid.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct shard_topic {
     struct kstr name;

@@ -12,7 +12,7 @@
 
 #include "base/mem.h"
 #include "base/own_topics.h"
-#include "metadata/image.h"
+#include "base/pmap.h"
 #include "security/rules.h"
 
 enum { SUBJECTS = 4, RANK_LITERAL = INT_MAX, RANK_WILDCARD = -1 };
@@ -31,7 +31,7 @@ struct settings {
 struct authorizer {
     atomic_uint refs;
     struct settings *settings;
-    struct pmap acls; /* struct acl: those that the index has; without a kind before the first */
+    struct pmap acls; /* those that the index has; without a kind before the first */
     struct rules rules;
 };
 
@@ -113,26 +113,35 @@ struct authorizer *authorizer_of(const char *super_users, bool allow_if_no_rule,
     return a;
 }
 
-static struct acl_rule rule_of(const struct acl *a) {
-    return (struct acl_rule){a->resource,     a->principal, a->host,      a->resource_type,
-                             a->pattern_type, a->operation, a->permission};
+struct update {
+    struct rules *rules;
+    acl_rule_fn *rule_of;
+};
+
+static void apply_change(void *ctx, void *before, void *after) {
+    const struct update *update = ctx;
+    if (before) {
+        struct acl_rule rule = update->rule_of(before);
+        rules_remove(update->rules, &rule);
+    }
+    if (after) {
+        struct acl_rule rule = update->rule_of(after);
+        rules_add(update->rules, &rule);
+    }
 }
 
-static void on_change(void *ctx, void *before, void *after) {
-    struct acl_rule rule;
-    if (before) rule = rule_of(before), rules_remove(ctx, &rule);
-    if (after) rule = rule_of(after), rules_add(ctx, &rule);
-}
-
-struct authorizer *authorizer_follow(const struct authorizer *from, const struct pmap *acls) {
+struct authorizer *authorizer_follow(const struct authorizer *from, const struct pmap *acls,
+                                     acl_rule_fn *rule_of) {
     struct authorizer *a = xcalloc(1, sizeof *a);
     atomic_init(&a->refs, 1);
     a->settings = from->settings;
     atomic_fetch_add_explicit(&a->settings->refs, 1, memory_order_relaxed);
     a->acls = pmap_share(acls);
     a->rules = rules_share(&from->rules);
+
     struct pmap none = {.kind = acls->kind};
-    pmap_diff(from->acls.kind ? &from->acls : &none, acls, on_change, &a->rules);
+    struct update update = {&a->rules, rule_of};
+    pmap_diff(from->acls.kind ? &from->acls : &none, acls, apply_change, &update);
     return a;
 }
 

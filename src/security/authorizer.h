@@ -29,7 +29,7 @@
 #include "base/strbuf.h"
 #include "security/principal.h"
 #include "wire/acl.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct authorizer;
 struct pmap;
@@ -43,8 +43,10 @@ bool authorizer_allows_everyone(const char *value);
 
 /* Without rules. */
 struct authorizer *authorizer_create(const char *super_users, bool allow_if_no_rule);
-/* The next one, with exactly the rules of `acls` (struct acl: those of an image). */
-struct authorizer *authorizer_follow(const struct authorizer *a, const struct pmap *acls);
+/* The next one, with exactly the rules of `acls`, such as an image's. rule_of reads a value of that map. */
+typedef struct acl_rule acl_rule_fn(const void *value);
+struct authorizer *authorizer_follow(const struct authorizer *a, const struct pmap *acls,
+                                     acl_rule_fn *rule_of);
 /* For a list of rules that does not change. */
 struct authorizer *authorizer_of(const char *super_users, bool allow_if_no_rule, const struct acl_rule *rules,
                                  int32_t n);

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 enum { JKS_CERTIFICATES_MAX = 4096 }; /* of an entry */
 

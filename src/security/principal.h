@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct principal {
     struct kstr type, name;

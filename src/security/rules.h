@@ -14,7 +14,7 @@
 
 #include "base/pmap.h"
 #include "wire/acl.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 /* What a subject may and may not do with the resources of one pattern. */
 struct entries {

@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 #include "base/strbuf.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct jaas;
 struct jwks;

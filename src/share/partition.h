@@ -23,7 +23,7 @@
 #include <stdint.h>
 
 #include "share/state_batch.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct share_partition;
 

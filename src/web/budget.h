@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 /* Of all requests. Begins as zeros. */
 struct web_budget {

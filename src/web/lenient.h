@@ -7,7 +7,7 @@
 
 #include "base/arena.h"
 #include "base/strbuf.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 /* ---- texts ---- */
 

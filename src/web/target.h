@@ -5,7 +5,7 @@
 #define OTTLA_WEB_TARGET_H
 
 #include "base/arena.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 enum { TARGET_PARTS = 16, TARGET_VALUES = 32 };
 

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 #include "base/strbuf.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct client;
 struct client_security;

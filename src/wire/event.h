@@ -4,7 +4,7 @@
 #ifndef OTTLA_WIRE_EVENT_H
 #define OTTLA_WIRE_EVENT_H
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 /* The numbers are part of DescribeCauses. */
 enum event_chapter {

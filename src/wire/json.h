@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "base/strbuf.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 /* Adds commas where they belong. */
 struct json {

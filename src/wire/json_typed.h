@@ -5,7 +5,7 @@
 #define OTTLA_WIRE_JSON_TYPED_H
 
 #include "base/strbuf.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 /* The value of the next member of an object, without the blanks around it. *at begins after the "{". */
 struct kstr json_typed_next(const char **at);

@@ -24,7 +24,7 @@
 #include "base/random.h"
 #include "io/loop.h"
 #include "io/worker.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 enum { SIM_LINES = 400, SIM_LINE = 240 };
 

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct hashmap;
 struct request;

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct auto_create;
 struct create_topics_request_creatable_topic;

@@ -3,7 +3,7 @@
 #ifndef OTTLA_SERVER_NODE_DIRS_H
 #define OTTLA_SERVER_NODE_DIRS_H
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 #include <stdbool.h>
 

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct coord;
 struct coord_asks;

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "base/uuid.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct request;
 

@@ -7,7 +7,7 @@
 
 #include "base/uuid.h"
 #include "server/history/row.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 #define RINGS_FILE ".ottla-history"
 

@@ -84,7 +84,8 @@ void access_free(struct access *a) {
 }
 
 void access_follow(struct access *a, const struct image *image) {
-    struct authorizer *before = a->authorizer, *next = authorizer_follow(before, &image->acls);
+    struct authorizer *before = a->authorizer;
+    struct authorizer *next = authorizer_follow(before, &image->acls, image_acl_rule);
     mutex_lock(&a->lock);
     a->authorizer = next;
     a->version++;

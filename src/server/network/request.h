@@ -28,7 +28,7 @@
 #include "base/kerr.h"
 #include "io/loop.h"
 #include "wire/api.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct connection;
 struct identity;

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct config;
 struct jaas;

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "base/uuid.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct asked_partition {
     struct kstr topic;

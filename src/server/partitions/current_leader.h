@@ -8,7 +8,7 @@
 
 #include "base/kerr.h"
 #include "base/uuid.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct request;
 

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "storage/log.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct fetch_item;
 struct replica;

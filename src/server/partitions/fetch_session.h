@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 #include "base/uuid.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct arena;
 struct fetch_request;

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "base/uuid.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct node;
 struct replica;

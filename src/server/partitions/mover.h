@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct config;
 struct log;

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct request;
 struct share_acks;

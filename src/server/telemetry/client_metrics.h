@@ -18,7 +18,7 @@
 #include "base/arena.h"
 #include "base/uuid.h"
 #include "server/telemetry/otlp.h"
-#include "wire/types.h"
+#include "base/kstr.h"
 
 struct client_metrics;
 struct image;

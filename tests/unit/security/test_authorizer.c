@@ -317,7 +317,7 @@ static void test_random_rules_decide_like_going_through_all(void **state) {
         pmap_init(&acls, &acl_kind);
         for (int i = 0; i < STEPS; i++) {
             change_some(&r, &all, &acls);
-            struct authorizer *next = authorizer_follow(a, &acls);
+            struct authorizer *next = authorizer_follow(a, &acls, image_acl_rule);
             authorizer_unref(a);
             a = next;
             assert_int_equal(authorizer_rules_n(a), all.n);
