@@ -50,7 +50,6 @@ SEEDS ?= 1000
 ifneq ($(filter-out address undefined thread,$(SAN)),)
 $(error SAN is address, undefined or thread)
 endif
-HASTY := false
 B := build$(addprefix -,$(SAN))
 SETUP := --buildtype=debugoptimized --prefix=$(PREFIX) -Dwerror=$(WERROR) $(if $(SAN),-Db_sanitize=$(SAN) -Db_lundef=false)
 ifeq ($(origin CC),default)
@@ -76,8 +75,7 @@ endif
 
 # Symbols for a debugger go to build/ottla.debug, which gdb finds by itself.
 program: deps-build
-	@test -f $(B)/build.ninja || { $(CC_SETUP) meson setup $(B) $(SETUP) -Dhasty=$(HASTY) && { ! $(HASTY) || touch $(B)/hasty; }; }
-	@$(HASTY) || test ! -f $(B)/hasty || { meson configure $(B) -Dhasty=false && rm $(B)/hasty; }
+	@test -f $(B)/build.ninja || $(CC_SETUP) meson setup $(B) $(SETUP)
 	@ninja -C $(B) ottla
 ifeq ($(SAN),)
 	@tools/split-debug $(B)/ottla
@@ -98,8 +96,6 @@ image: release
 packages: release
 	@packages/build $(B)/release/ottla-$$(uname -m) $(B)/packages
 
-# A first build for `make run` is optimized less, so that the node is there sooner. Every other target makes up for that.
-run: HASTY := $(if $(filter-out run,$(MAKECMDGOALS)),false,true)
 run: program
 	@tools/run $(B)/ottla
 

@@ -23,12 +23,6 @@ if get_option('buildtype') == 'debugoptimized' and get_option('b_sanitize') == '
   add_project_arguments('-g1', language: ['c', 'cpp'])
 endif
 
-optimized = get_option('optimization') == '2'
-hasty = optimized and get_option('hasty')
-if hasty # with less optimization, GCC's warnings about values are guesses
-  add_project_arguments('-w', language: 'c')
-endif
-
 if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c') # coverage for tests/fuzz; clang only
 endif
@@ -39,11 +33,7 @@ threads = dependency('threads')
 
 cc.has_header('xxhash.h', required: true) # XXH3: the hash of a group's topics in __consumer_offsets; inlined
 
-# A fresh clone should be running within 90 s on two cores, so the compiler's effort goes where a node spends its time.
-ottla_src = [] # where Produce, Fetch and the coordinators spend their time: fully optimized
-rare_src = [] # what runs seldom or briefly (administration, changes of metadata, logins, scrapes), and the simulator: optimized less
-small_src = [] # messages that few requests have: compiled for size, several files at once; see gen/api
-tools_src = [] # the commands and the console, which mostly wait for a cluster: optimized least
+sources = [] # all of the program but main.c
 generated = []
 # Each library with the reason why it is here.
 libraries = [
@@ -77,31 +67,13 @@ more_deps = [
   cc.find_library('dl', required: false)] # a part of libc since glibc 2.34
 deps += more_deps
 own_deps += more_deps
-compile_deps = []
-foreach d : deps
-  compile_deps += d.partial_dependency(compile_args: true, includes: true)
-endforeach
 
 subdir('gen')
 subdir('src')
 
-# Meson 1.0 expects one object too many if the size divides the number of files.
-unity_size = 12
-foreach size : [13, 14]
-  unity_size = small_src.length() % unity_size == 0 ? size : unity_size
-endforeach
-small = static_library('small', small_src, generated, include_directories: inc, dependencies: compile_deps,
-  c_args: [hasty ? '-Og' : '-Os', '-g1'], override_options: ['unity=on', 'unity_size=@0@'.format(unity_size)], build_by_default: false)
 # A precompiled header saves a tenth of a first build's time. ccache saves more, but cannot cache what uses one.
 prelude = cc.cmd_array()[0].endswith('ccache') or cc.get_id() != 'gcc' ? [] : ['src/base/prelude.h']
-less = hasty ? ['-Og'] : ['-O1']
-rare = static_library('rare', rare_src, generated, include_directories: inc, dependencies: compile_deps,
-  c_args: optimized ? less : [], c_pch: prelude, build_by_default: false)
-tools = static_library('tools', tools_src, generated, include_directories: inc, dependencies: compile_deps,
-  c_args: optimized ? ['-Og'] : [], c_pch: prelude, build_by_default: false)
-libottla = static_library('ottla', ottla_src, generated, include_directories: inc, dependencies: compile_deps,
-  c_args: hasty ? ['-O1'] : [], c_pch: prelude, objects: [small.extract_all_objects(recursive: false), rare.extract_all_objects(recursive: false),
-    tools.extract_all_objects(recursive: false)])
+libottla = static_library('ottla', sources, generated, include_directories: inc, dependencies: deps, c_pch: prelude)
 own_link_args = in_itself ? cc.get_supported_link_arguments(['-static-libstdc++', '-static-libgcc']) : []
 # Fewer bytes to relocate at a start, for glibc 2.36 and later. Linkers on older systems know the option, too: it must run here.
 packed = '-Wl,-z,pack-relative-relocs'

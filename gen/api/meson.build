@@ -30,29 +30,23 @@ names += ['describe_causes', 'scrub_logs']
 shapes = ['group_describe', 'share_group_state'] # like= in schema/api: structs that several APIs share
 inputs = []
 headers = ['keys.h']
-sources = ['table.c']
+codecs = ['table.c']
 foreach name : names
   inputs += files('../../schema' / 'api' / name)
   headers += name + '.h'
-  sources += name + '.c'
+  codecs += name + '.c'
 endforeach
 foreach name : shapes
   headers += name + '.h'
-  sources += name + '.c'
+  codecs += name + '.c'
 endforeach
 api_gen = custom_target('api',
   input: inputs,
-  output: headers + sources,
+  output: headers + codecs,
   depend_files: message_gen,
   command: [python, message_gen[0], 'api', meson.project_source_root() / 'schema' / 'api', '@OUTDIR@'])
 generated += api_gen[0] # any header: all come from one run
-# Every request has some of these, or every commit; the others are not worth their inlined copies, which take long to compile.
-hot = ['fetch.c', 'header.c', 'metadata.c', 'offset_commit.c', 'produce.c']
-foreach i : range(headers.length(), headers.length() + sources.length())
-  if sources[i - headers.length()] in hot
-    ottla_src += api_gen[i]
-  else
-    small_src += api_gen[i]
-  endif
+foreach i : range(headers.length(), headers.length() + codecs.length())
+  sources += api_gen[i]
 endforeach
 api_inputs = inputs

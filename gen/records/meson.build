@@ -4,18 +4,18 @@ names = [
   'remote_log', 'share', 'streams', 'txn']
 inputs = []
 headers = []
-sources = ['table.c']
+codecs = ['table.c']
 foreach name : names
   inputs += files('../../schema' / 'records' / name)
   headers += name + '.h'
-  sources += name + '.c'
+  codecs += name + '.c'
 endforeach
 records_gen = custom_target('records',
   input: inputs,
-  output: headers + sources,
+  output: headers + codecs,
   depend_files: message_gen + api_inputs,
   command: [python, message_gen[0], 'records', meson.project_source_root() / 'schema/records', '@OUTDIR@'])
 generated += records_gen[0] # any header: all come from one run
-foreach i : range(headers.length(), headers.length() + sources.length())
-  small_src += records_gen[i]
+foreach i : range(headers.length(), headers.length() + codecs.length())
+  sources += records_gen[i]
 endforeach

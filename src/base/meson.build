@@ -1,4 +1,4 @@
-ottla_src += files(
+sources += files(
   'arena.c',
   'assert.c',
   'base64.c',
@@ -24,4 +24,4 @@ ottla_src += files(
   'strbuf.c',
   'uuid.c',
 )
-rare_src += files('java_case.c', 'java_pattern.c', 'java_sets.c')
+sources += files('java_case.c', 'java_pattern.c', 'java_sets.c')

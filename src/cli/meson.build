@@ -1,4 +1,4 @@
-tools_src += files(
+sources += files(
   'acl.c',
   'acl_why.c',
   'acl_words.c',

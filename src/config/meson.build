@@ -1,4 +1,4 @@
-rare_src += files(
+sources += files(
   'cell.c',
   'check.c',
   'client_match.c',

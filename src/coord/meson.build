@@ -1,1 +1,1 @@
-ottla_src += files('coord.c', 'group_kind.c', 'job.c', 'load.c', 'measures.c', 'partition.c', 'share_kind.c', 'submit.c', 'txn_kind.c', 'write.c')
+sources += files('coord.c', 'group_kind.c', 'job.c', 'load.c', 'measures.c', 'partition.c', 'share_kind.c', 'submit.c', 'txn_kind.c', 'write.c')

@@ -1,5 +1,5 @@
 subdir('avro')
-rare_src += files('framing.c', 'schema.c')
-tools_src += files('tags.c')
+sources += files('framing.c', 'schema.c')
+sources += files('tags.c')
 subdir('json')
 subdir('protobuf')

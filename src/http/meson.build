@@ -1,4 +1,4 @@
-rare_src += files(
+sources += files(
   'framing.c',
   'health.c',
   'http.c',

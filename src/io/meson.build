@@ -1,4 +1,4 @@
-ottla_src += files(
+sources += files(
   'cgroup.c',
   'clock.c',
   'connect.c',

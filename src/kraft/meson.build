@@ -1,2 +1,2 @@
-rare_src += files('apply.c', 'batches.c', 'directories.c', 'drive.c', 'format.c', 'install.c', 'load.c', 'node.c', 'repair.c', 'retain.c',
+sources += files('apply.c', 'batches.c', 'directories.c', 'drive.c', 'format.c', 'install.c', 'load.c', 'node.c', 'repair.c', 'retain.c',
   'scram_argument.c', 'snapshot_file.c')

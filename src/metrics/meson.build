@@ -1,1 +1,1 @@
-ottla_src += files('histogram.c', 'text.c')
+sources += files('histogram.c', 'text.c')

@@ -1,1 +1,1 @@
-ottla_src += files('bucket.c', 'connections.c', 'limits.c', 'pace.c', 'quotas.c', 'rate.c')
+sources += files('bucket.c', 'connections.c', 'limits.c', 'pace.c', 'quotas.c', 'rate.c')

@@ -1,4 +1,4 @@
-rare_src += files(
+sources += files(
   'action.c',
   'connection.c',
   'convert_request.c',

@@ -1,1 +1,1 @@
-ottla_src += files('batch.c', 'compress.c', 'control.c', 'legacy.c', 'record.c', 'shard_topics.c', 'validate.c')
+sources += files('batch.c', 'compress.c', 'control.c', 'legacy.c', 'record.c', 'shard_topics.c', 'validate.c')

@@ -1,4 +1,4 @@
-rare_src += files(
+sources += files(
   'answer.c',
   'associate.c',
   'association.c',

@@ -1,4 +1,4 @@
-ottla_src += files(
+sources += files(
   'brokers.c',
   'deletion.c',
   'fetcher.c',

@@ -1,4 +1,4 @@
-rare_src += files(
+sources += files(
   'authority.c',
   'authorizer.c',
   'gssapi.c',

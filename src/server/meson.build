@@ -1,4 +1,4 @@
-ottla_src += files(
+sources += files(
   'above.c',
   'advance.c',
   'handlers.c',
@@ -42,7 +42,7 @@ foreach api : [
     'txn_offset_commit',
     'write_txn_markers',
   ]
-  ottla_src += files('handlers' / api + '.c')
+  sources += files('handlers' / api + '.c')
 endforeach
 
 # Those of administrators, and of logins.
@@ -87,5 +87,5 @@ foreach api : [
     'sasl_handshake',
     'scrub_logs',
   ]
-  rare_src += files('handlers' / api + '.c')
+  sources += files('handlers' / api + '.c')
 endforeach

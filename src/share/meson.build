@@ -1,1 +1,1 @@
-ottla_src += files('acknowledge.c', 'acquire.c', 'delivery.c', 'in_flight.c', 'partition.c', 'state.c', 'state_batch.c')
+sources += files('acknowledge.c', 'acquire.c', 'delivery.c', 'in_flight.c', 'partition.c', 'state.c', 'state_batch.c')

@@ -1,4 +1,4 @@
-rare_src += files(
+sources += files(
   'admin.c',
   'auditor.c',
   'classic.c',

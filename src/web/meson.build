@@ -1,6 +1,6 @@
 # Most of the work for a schema by id.
-ottla_src += files('exchange.c', 'registry/call.c', 'route.c', 'target.c')
-tools_src += files(
+sources += files('exchange.c', 'registry/call.c', 'route.c', 'target.c')
+sources += files(
   'alerts/advice.c',
   'alerts/alert.c',
   'alerts/board.c',

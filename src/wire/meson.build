@@ -1,1 +1,1 @@
-ottla_src += files('acl.c', 'api.c', 'json.c', 'json_typed.c', 'message.c', 'message_json.c', 'protobuf.c', 'reader.c', 'writer.c')
+sources += files('acl.c', 'api.c', 'json.c', 'json_typed.c', 'message.c', 'message_json.c', 'protobuf.c', 'reader.c', 'writer.c')

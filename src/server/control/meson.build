@@ -1,4 +1,4 @@
-rare_src += files(
+sources += files(
   'alter.c',
   'ask_controller.c',
   'ask_quorum.c',

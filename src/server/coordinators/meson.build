@@ -1,4 +1,4 @@
-ottla_src += files(
+sources += files(
   'absentees.c',
   'coord_asks.c',
   'coord_call.c',

@@ -1,1 +1,1 @@
-rare_src += files('recorder.c', 'rings.c', 'row.c', 'sample.c', 'series.c')
+sources += files('recorder.c', 'rings.c', 'row.c', 'sample.c', 'series.c')

@@ -1,4 +1,4 @@
-ottla_src += files(
+sources += files(
   'share_ack.c',
   'share_asks.c',
   'share_persist.c',

@@ -1,4 +1,4 @@
-rare_src += files(
+sources += files(
   'client_metrics.c',
   'journal.c',
   'otlp.c',

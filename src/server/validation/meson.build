@@ -1,2 +1,2 @@
-ottla_src += files('screening.c')
-rare_src += files('dead_letters.c', 'probe.c', 'schemas.c', 'validator.c')
+sources += files('screening.c')
+sources += files('dead_letters.c', 'probe.c', 'schemas.c', 'validator.c')
