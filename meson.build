@@ -60,9 +60,9 @@ foreach l : libraries
   own_deps += own.found() ? own : cc.find_library(l, static: in_itself)
 endforeach
 more_deps = [
-  # The CLI's produce, consume and bench: the client that others trust. Its header only: src/cli/librdkafka.c loads it.
+  # The CLI's produce, consume and bench: the client that others trust. Its header only: src/cli/records/librdkafka.c loads it.
   dependency('rdkafka').partial_dependency(compile_args: true, includes: true),
-  # Metrics and health by HTTP. Its header only, too: src/http/library.c loads it when there is a listener.
+  # Metrics and health by HTTP. Its header only, too: src/base/http/library.c loads it when there is a listener.
   dependency('libmicrohttpd').partial_dependency(compile_args: true, includes: true),
   cc.find_library('dl', required: false)] # a part of libc since glibc 2.34
 deps += more_deps

@@ -9,11 +9,11 @@
 #include "api/keys.h"
 #include "api/offset_commit.h"
 #include "api/sync_group.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "bench/coordinate.h"
 #include "bench/figures.h"
-#include "io/clock.h"
+#include "kafka/wire/kerr.h"
 
 enum { HEARTBEAT_EVERY_S = 3, MISSING_S = 30, JOINING_MAX = 50 };
 

@@ -36,8 +36,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/io/clock.h"
 #include "bench/figures.h"
-#include "io/clock.h"
 
 struct cost cost_begin(int pid) {
     return (struct cost){clock_mono_ns(), process_cpu_s(pid), own_cpu_s()};

@@ -9,10 +9,10 @@
 
 #include "api/find_coordinator.h"
 #include "api/keys.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "bench/figures.h"
 #include "bench/target.h"
-#include "io/clock.h"
 
 enum { EVENTS = 256, READ_STEP = 64 << 10, POLL_NS = 50000000, ANSWER_MAX = 64 << 20, COORDINATOR_S = 60 };
 

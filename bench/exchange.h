@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
-#include "wire/message.h"
+#include "kafka/wire/message.h"
 
 enum { LINK_IN_FLIGHT_MAX = 64, KEYS_MAX = 128 };
 

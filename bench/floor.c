@@ -45,12 +45,12 @@
 #include "api/metadata.h"
 #include "base/bytes.h"
 #include "base/crc32c.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "bench/seal.h"
-#include "io/clock.h"
-#include "record/batch.h"
-#include "wire/writer.h"
+#include "kafka/record/batch.h"
+#include "kafka/wire/kerr.h"
+#include "kafka/wire/writer.h"
 
 enum {
     BUFFER = 4 << 20,

@@ -45,13 +45,13 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "bench/figures.h"
 #include "bench/storm.h"
 #include "bench/target.h"
-#include "io/clock.h"
-#include "record/batch.h"
-#include "wire/writer.h"
+#include "kafka/record/batch.h"
+#include "kafka/wire/writer.h"
 
 enum {
     CONNECTIONS_MAX = 20000,

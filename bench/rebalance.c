@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/io/clock.h"
 #include "base/mem.h"
-#include "io/clock.h"
 
 enum { STABLE_S = 60, PAUSE_MS = 30 };
 

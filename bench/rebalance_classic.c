@@ -7,9 +7,9 @@
 #include "api/keys.h"
 #include "api/leave_group.h"
 #include "api/sync_group.h"
-#include "base/kerr.h"
 #include "base/mem.h"
 #include "bench/rebalance.h"
+#include "kafka/wire/kerr.h"
 
 static const uint8_t METADATA[] = {0, 0, 0, 0, 0, 1, 0, 1, 't', 0, 0, 0, 0}; /* version, topics, user data */
 

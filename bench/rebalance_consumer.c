@@ -6,10 +6,10 @@
 #include "api/consumer_group_heartbeat.h"
 #include "api/keys.h"
 #include "api/metadata.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "bench/rebalance.h"
-#include "io/clock.h"
+#include "kafka/wire/kerr.h"
 
 struct consumers {
     struct rebalance frame; /* must be first: members have a pointer to it */

@@ -24,12 +24,12 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/connect.h"
+#include "base/io/thread.h"
 #include "base/mem.h"
 #include "client/connection.h"
 #include "client/security.h"
-#include "io/clock.h"
-#include "io/connect.h"
-#include "io/thread.h"
 
 enum { EVENTS = 256, ANSWER_MAX = 8192, TIMEOUT_MS = 300000, IDLE_MS = 5000, KEY = 32, TEXT = 256 };
 enum { ATTEMPTS = 10 }; /* for each client, on average */

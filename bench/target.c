@@ -15,10 +15,10 @@
 #include "api/keys.h"
 #include "api/list_offsets.h"
 #include "api/metadata.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "bench/figures.h"
-#include "io/clock.h"
+#include "kafka/wire/kerr.h"
 
 enum { TIMEOUT_MS = 60000, LEADERS_MS = 300000, RESPONSE_MAX = 256 << 20, RULES = 1000, NAME = 300 };
 

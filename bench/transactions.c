@@ -11,12 +11,12 @@
 #include "api/init_producer_id.h"
 #include "api/keys.h"
 #include "api/produce.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "bench/coordinate.h"
 #include "bench/figures.h"
-#include "io/clock.h"
-#include "record/batch.h"
+#include "kafka/record/batch.h"
+#include "kafka/wire/kerr.h"
 
 enum { VALUE_BYTES = 100, RETRY_NS = 20000000, MISSING_S = 30 };
 

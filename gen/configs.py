@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""schema/configs/{broker,topic,group,client-metrics} -> ids and tables of config/, and configuration.md.
+"""spec/configs/{broker,topic,group,client-metrics} -> ids and tables of config/, and configuration.md.
 
-usage: configs.py ids  SOURCE... TARGET    enum cfg_id, tcfg_id, gcfg_id, mcfg_id (config/def.h)
-       configs.py rows SOURCE... TARGET    the tables of struct config_def (config/def.c)
+usage: configs.py ids  SOURCE... TARGET    enum cfg_id, tcfg_id, gcfg_id, mcfg_id (kafka/config/def.h)
+       configs.py rows SOURCE... TARGET    the tables of struct config_def (kafka/config/def.c)
        configs.py docs SOURCE... TARGET    one Markdown page for users
 
-The notation is described at the top of schema/configs/broker. The order of names is the order of ids.
+The notation is described at the top of spec/configs/broker. The order of names is the order of ids.
 """
 import os
 import re
@@ -98,7 +98,7 @@ def c_text(s):
 
 
 def write_ids(sections, out):
-    out.write("/* From schema/configs by gen/configs.py. */\n")
+    out.write("/* From spec/configs by gen/configs.py. */\n")
     for section, keys in sections.items():
         p = PREFIX[section]
         out.write(f"enum {p.lower()}_id {{\n")
@@ -108,7 +108,7 @@ def write_ids(sections, out):
 
 
 def write_rows(sections, out):
-    out.write("/* From schema/configs by gen/configs.py. */\n")
+    out.write("/* From spec/configs by gen/configs.py. */\n")
     broker = {key.name: key for key in sections["broker"]}
     for section, keys in sections.items():
         p = PREFIX[section].lower()
@@ -147,7 +147,7 @@ MODE_TEXT = {"read-only": "restart", "cluster": "at run time, for all brokers or
              "broker": "at run time, one broker"}
 INTRO = """# Configuration
 
-Made from `schema/configs` by `gen/configs.py`; do not edit. Names, types and defaults are those of
+Made from `spec/configs` by `gen/configs.py`; do not edit. Names, types and defaults are those of
 Apache Kafka 4.3.1. A broker key goes into `server.properties` or `--override key=value`; `ottla config` shows all
 and changes what can change at run time.
 """
@@ -217,8 +217,8 @@ def loaded(kind, key):
 def write_structs(path, target):
     """The structs, and the functions that fill them from a snapshot of the configuration."""
     with open(target, "w", encoding="utf-8") as out:
-        out.write("/* From schema/configs/structs by gen/configs.py. */\n#ifndef OTTLA_CONFIG_STRUCTS_H\n")
-        out.write('#define OTTLA_CONFIG_STRUCTS_H\n\n#include "config/config.h"\n\n')
+        out.write("/* From spec/configs/structs by gen/configs.py. */\n#ifndef OTTLA_CONFIG_STRUCTS_H\n")
+        out.write('#define OTTLA_CONFIG_STRUCTS_H\n\n#include "kafka/config/config.h"\n\n')
         out.write("/* A value that a group may set for itself, within the broker's limits. */\n")
         out.write("struct group_setting {\n    int32_t value, min, max;\n};\n")
         for name, purpose, fields in read_structs(path):

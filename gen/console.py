@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The files of src/web/console/ -> console_files.h: each compressed, with its type and an ETag, as an entry of a table."""
+"""The files of src/services/console/pages/ -> console_files.h: each compressed, with its type and an ETag, as an entry of a table."""
 
 import gzip
 import hashlib
@@ -29,7 +29,7 @@ def main(output: str, *sources: str) -> None:
         kind = TYPES[os.path.splitext(name)[1]]
         rows.append(f'    {{"{path}", "{kind}", "\\"{etag}\\"", file_{number}, sizeof file_{number}}},\n')
     with open(output, "w", encoding="utf-8") as f:
-        f.write("/* From src/web/console/ by gen/console.py. */\n")
+        f.write("/* From src/services/console/pages/ by gen/console.py. */\n")
         f.writelines(arrays)
         f.write("static const struct file_in_program files[] = {\n")
         f.writelines(rows)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""schema/errors -> kerr_list.h: X(name, code, retriable, message) for each error code, in the order of the codes."""
+"""spec/errors -> kerr_list.h: X(name, code, retriable, message) for each error code, in the order of the codes."""
 import sys
 
 
@@ -14,7 +14,7 @@ def main(source, target):
                 sys.exit(f"{source}:{number}: code {code} is out of order: {len(rows) - 1} comes here")
             rows.append(f'X({name}, {code}, {retriable}, "{message[0] if message else ""}")')
     with open(target, "w", encoding="utf-8") as f:
-        f.write("/* From schema/errors by gen/errors.py. */\n" + "\n".join(rows) + "\n")
+        f.write("/* From spec/errors by gen/errors.py. */\n" + "\n".join(rows) + "\n")
 
 
 main(*sys.argv[1:])

@@ -1,11 +1,11 @@
-# Each generator reads schema/ and writes C into the build folder; its output is never edited and never committed.
+# Each generator reads spec/ and writes C into the build folder; its output is never edited and never committed.
 errors_gen = custom_target('errors',
-  input: ['errors.py', '../schema/errors'],
+  input: ['errors.py', '../spec/errors'],
   output: ['kerr_list.h'],
   command: [python, '@INPUT0@', '@INPUT1@', '@OUTPUT0@'])
 generated += errors_gen
-config_sources = files('../schema/configs/broker', '../schema/configs/topic', '../schema/configs/group',
-  '../schema/configs/client-metrics')
+config_sources = files('../spec/configs/broker', '../spec/configs/topic', '../spec/configs/group',
+  '../spec/configs/client-metrics')
 foreach what : ['ids', 'rows']
   generated += custom_target('config_' + what,
     input: config_sources,
@@ -14,7 +14,7 @@ foreach what : ['ids', 'rows']
     command: [python, meson.current_source_dir() / 'configs.py', what, '@INPUT@', '@OUTPUT@'])
 endforeach
 generated += custom_target('config_structs',
-  input: ['configs.py', '../schema/configs/structs'],
+  input: ['configs.py', '../spec/configs/structs'],
   output: ['config_structs.h'],
   command: [python, '@INPUT0@', 'structs', '@INPUT1@', '@OUTPUT@'])
 custom_target('config_docs',
@@ -24,11 +24,11 @@ custom_target('config_docs',
   command: [python, meson.current_source_dir() / 'configs.py', 'docs', '@INPUT@', '@OUTPUT@'],
   build_by_default: false)
 generated += custom_target('metric_list',
-  input: ['metrics.py', '../schema/metrics'],
+  input: ['metrics.py', '../spec/metrics'],
   output: ['metric_list.h'],
   command: [python, '@INPUT0@', 'list', '@INPUT1@', '@OUTPUT@'])
 custom_target('metric_docs',
-  input: ['metrics.py', '../schema/metrics', '../schema/metrics-absent'],
+  input: ['metrics.py', '../spec/metrics', '../spec/metrics-absent'],
   output: ['metrics.md'],
   command: [python, '@INPUT0@', 'docs', '@INPUT1@', '@OUTPUT@', '@INPUT2@'],
   build_by_default: false)
@@ -64,7 +64,7 @@ foreach name : [
     'ui.js',
     'why.js',
   ]
-  console_files += files('../src/web/console' / name)
+  console_files += files('../src/services/console/pages' / name)
 endforeach
 generated += custom_target('console',
   input: ['console.py'] + console_files,

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""schema/api or schema/records -> C: a header and a source file for each schema file; the tables of src/wire.
+"""spec/api or spec/records -> C: a header and a source file for each schema file; the tables of src/kafka/wire.
 
     messages.py api|records SCHEMA_FOLDER OUTPUT_FOLDER
 
-What the functions promise is in src/wire/message.h. One C struct serves all versions of a message; `version`
+What the functions promise is in src/kafka/wire/message.h. One C struct serves all versions of a message; `version`
 is compared where versions differ and nowhere else. Neighbouring fields of fixed size that the same versions
 have share one bounds check. Output files change only when their text does, so a change in one schema file
 recompiles one source file.
@@ -15,7 +15,7 @@ import sys
 import schema
 from schema import FIXED, LAST, NONE, meet
 
-RUN_MAX = 128  # bytes of one bounds check: READER_RUN_MAX and WRITER_RUN_MAX of src/wire
+RUN_MAX = 128  # bytes of one bounds check: READER_RUN_MAX and WRITER_RUN_MAX of src/kafka/wire
 WIDTH = 110
 C_TYPES = {
     **{f"{sign}int{bits}": f"{sign}int{bits}_t" for sign in ("", "u") for bits in (8, 16, 32, 64)},
@@ -186,11 +186,11 @@ def header(stem, messages):
     guard = f"OTTLA_{stem.upper().replace('/', '_')}_GENERATED_H"
     numbered = [m for m in messages if m.kind in ("record", "key")]
     out = f"""\
-/* From schema/{stem} by gen/messages.py. The functions' contract is in wire/message.h. */
+/* From spec/{stem} by gen/messages.py. The functions' contract is in kafka/wire/message.h. */
 #ifndef {guard}
 #define {guard}
 
-#include "{shape_header(messages) or "wire/message.h"}"
+#include "{shape_header(messages) or "kafka/wire/message.h"}"
 """.split("\n")
     if numbered:
         family = os.path.basename(stem)
@@ -619,16 +619,16 @@ def shapes(files):
 def write_shape(output, name, messages):
     """The structs without the functions that only one API has."""
     guard = f"OTTLA_API_{name.upper()}_GENERATED_H"
-    top = ["/* The APIs with like= in schema/api share these structs. By gen/messages.py. */"]
+    top = ["/* The APIs with like= in spec/api share these structs. By gen/messages.py. */"]
     declared = [line for m in messages for line in [*declare_structs(m), ""]]
-    head = [*top, f"#ifndef {guard}", f"#define {guard}", "", '#include "wire/message.h"', ""]
+    head = [*top, f"#ifndef {guard}", f"#define {guard}", "", '#include "kafka/wire/message.h"', ""]
     write(output, f"{name}.h", [*head, *declared, "#endif"])
     inits = [line for m in messages for line in init_functions(m)]
     write(output, f"{name}.c", [*top, f'#include "api/{name}.h"', "", *inits])
 
 
 def source(stem, messages):
-    out = [f"/* From schema/{stem} by gen/messages.py. */", f'#include "{stem}.h"', ""]
+    out = [f"/* From spec/{stem} by gen/messages.py. */", f'#include "{stem}.h"', ""]
     for m in messages:
         structs = [*m.structs, m]
         out += [] if shared(m) else init_functions(m)
@@ -647,13 +647,13 @@ def api_tables(files):
     apis = [found[key] for key in sorted(found)]
     keys = [f"    API_{schema.snake(a.name).upper()} = {a.key}," for a in apis]
     keys_h = [
-        "/* From schema/api by gen/messages.py. */",
+        "/* From spec/api by gen/messages.py. */",
         "#ifndef OTTLA_API_KEYS_H",
         "#define OTTLA_API_KEYS_H",
         "",
     ]
     keys_h += ["enum api_key {", *keys, f"    API_KEY_LAST = {apis[-1].key}", "};", "", "#endif"]
-    table = ["/* From schema/api by gen/messages.py. */", '#include "wire/api.h"']
+    table = ["/* From spec/api by gen/messages.py. */", '#include "kafka/wire/api.h"']
     table += [f'#include "api/{f}.h"' for f in files] + ["", "const struct api apis[] = {"]
     return keys_h, [*table, *map(api_row, apis), "};", f"const int apis_n = {len(apis)};"]
 
@@ -669,7 +669,7 @@ def api_row(api):
 
 
 def message_table(folder):
-    """All messages of both folders; folder is schema/."""
+    """All messages of both folders; folder is spec/."""
     kinds = ["request", "response", "header", "data", "record", "key", "value"]
 
     def order(m):
@@ -680,7 +680,7 @@ def message_table(folder):
 
     found = [m for part in ("api", "records") for m in schema.load(os.path.join(folder, part))]
     names = [f"{struct_name(m, m)}_message" for m in sorted(found, key=order) if m.versions != NONE]
-    out = ["/* From schema/ by gen/messages.py. */", '#include "wire/message.h"', ""]
+    out = ["/* From spec/ by gen/messages.py. */", '#include "kafka/wire/message.h"', ""]
     out += [f"extern const struct message {n};" for n in names]
     out += ["", "const struct message *const messages[] = {", *[f"    &{n}," for n in names], "};"]
     return out + [f"const int messages_n = {len(names)};"]

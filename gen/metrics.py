@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""schema/metrics -> metric_list.h: METRIC(id, type, help, name, alias...) for each family, in order; or metrics.md, for people
-(with schema/metrics-absent)."""
+"""spec/metrics -> metric_list.h: METRIC(id, type, help, name, alias...) for each family, in order; or metrics.md, for people
+(with spec/metrics-absent)."""
 import re
 import sys
 
@@ -49,17 +49,17 @@ def header(found):
     for f in found:
         texts = ", ".join(f'"{text}"' for text in (f["type"], f["help"], f["name"], *f["aliases"]))
         rows.append(f"METRIC({f['id']}, {texts})")
-    return "\n".join(["/* From schema/metrics by gen/metrics.py. */", *rows]) + "\n"
+    return "\n".join(["/* From spec/metrics by gen/metrics.py. */", *rows]) + "\n"
 
 
 def absent(source):
-    """schema/metrics-absent: {MBean or pattern: why}."""
+    """spec/metrics-absent: {MBean or pattern: why}."""
     with open(source, encoding="utf-8") as f:
         return dict(line.rstrip("\n").split(None, 1) for line in f if line.strip() and not line.startswith("#"))
 
 
 def document(found, missing):
-    out = ["# Metrics", "", "Made from schema/metrics, which says how the names follow from Apache Kafka's MBeans.", ""]
+    out = ["# Metrics", "", "Made from spec/metrics, which says how the names follow from Apache Kafka's MBeans.", ""]
     out += ["| name | type | labels | Apache Kafka | what |", "|---|---|---|---|---|"]
     for f in found:
         mbean = f"`{f['mbean']}`" if f["mbean"].startswith("kafka") else ""

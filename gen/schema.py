@@ -1,4 +1,4 @@
-"""Reads schema/api and schema/records into Python objects. The notation, one thing a line:
+"""Reads spec/api and spec/records into Python objects. The notation, one thing a line:
 
     api KEY NAME [listeners=a,b] [unstable] [like=NAME]
                                                 the request and response below belong to this API; `unstable`:
@@ -24,7 +24,7 @@ import re
 
 LAST = 32767  # the largest version: what `3+` ends with
 NONE = (0, -1)
-OWN = 120  # the first key of ottla's own APIs: API_OWN of src/wire/api.h
+OWN = 120  # the first key of ottla's own APIs: API_OWN of src/kafka/wire/api.h
 FIXED = {
     "bool": 1,
     "int8": 1,
@@ -231,7 +231,7 @@ class Parser:
 
 
 def load(folder):
-    """Every message of a folder (schema/api or schema/records), in the order of the files' names."""
+    """Every message of a folder (spec/api or spec/records), in the order of the files' names."""
     files = sorted(os.listdir(folder))
     return [m for f in files for m in Parser(os.path.join(folder, f)).parse()]
 

@@ -1,4 +1,4 @@
-# One header and one source file for each API: #include "api/produce.h". A new file of schema/api is added here.
+# One header and one source file for each API: #include "api/produce.h". A new file of spec/api is added here.
 names = [
   'add_offsets_to_txn', 'add_partitions_to_txn', 'add_raft_voter', 'allocate_producer_ids',
   'alter_client_quotas', 'alter_configs', 'alter_partition', 'alter_partition_reassignments',
@@ -23,16 +23,16 @@ names = [
   'share_group_heartbeat', 'stop_replica', 'streams_group_describe', 'streams_group_heartbeat',
   'sync_group', 'txn_offset_commit', 'unregister_broker', 'update_features', 'update_metadata',
   'update_raft_voter', 'vote', 'write_share_group_state', 'write_txn_markers']
-# ottla's own (src/wire/api.h)
+# ottla's own (src/kafka/wire/api.h)
 names += 'locate_key'
 names += ['describe_history', 'measure_lags']
 names += ['describe_causes', 'scrub_logs']
-shapes = ['group_describe', 'share_group_state'] # like= in schema/api: structs that several APIs share
+shapes = ['group_describe', 'share_group_state'] # like= in spec/api: structs that several APIs share
 inputs = []
 headers = ['keys.h']
 codecs = ['table.c']
 foreach name : names
-  inputs += files('../../schema' / 'api' / name)
+  inputs += files('../../spec' / 'api' / name)
   headers += name + '.h'
   codecs += name + '.c'
 endforeach
@@ -44,7 +44,7 @@ api_gen = custom_target('api',
   input: inputs,
   output: headers + codecs,
   depend_files: message_gen,
-  command: [python, message_gen[0], 'api', meson.project_source_root() / 'schema' / 'api', '@OUTDIR@'])
+  command: [python, message_gen[0], 'api', meson.project_source_root() / 'spec' / 'api', '@OUTDIR@'])
 generated += api_gen[0] # any header: all come from one run
 foreach i : range(headers.length(), headers.length() + codecs.length())
   sources += api_gen[i]

@@ -1,5 +1,5 @@
 /* The one list of internal errors. A function that can fail returns 0 or one of these (negative).
- * A code exists only when a caller acts on it; Kafka's own error codes are in base/kerr.h. */
+ * A code exists only when a caller acts on it; Kafka's own error codes are in kafka/wire/kerr.h. */
 #ifndef OTTLA_BASE_ERR_H
 #define OTTLA_BASE_ERR_H
 
@@ -24,9 +24,9 @@ enum oerr {
     OE_NOT_LEADER = -17, /* another node leads the partition */
     OE_TOO_FEW = -18,    /* replicas in sync, after something was appended */
     /* No file descriptor is free: it says nothing about the disk, and the same call may succeed later
-     * (io/descriptors.h). */
+     * (base/io/descriptors.h). */
     OE_DESCRIPTORS = -19,
-    OE_UNVERIFIED = -20, /* old records must be verified before they are sent (storage/damage.h) */
+    OE_UNVERIFIED = -20, /* old records must be verified before they are sent (node/storage/damage.h) */
 };
 
 /* A short text for a log line; never NULL. */

@@ -1,27 +1,10 @@
 sources += files(
-  'arena.c',
-  'assert.c',
-  'base64.c',
-  'bitset.c',
-  'charset.c',
-  'copy.c',
-  'crc32c.c',
-  'hashmap.c',
-  'heap.c',
-  'host_port.c',
-  'jstring.c',
-  'kerr.c',
-  'log.c',
-  'mem.c',
-  'murmur2.c',
-  'own_topics.c',
-  'pmap.c',
-  'random.c',
-  're2.cc',
-  'regex.c',
-  'secret.c',
-  'siphash.c',
-  'strbuf.c',
+  'arena.c', 'assert.c', 'base64.c', 'bitset.c', 'charset.c', 'copy.c', 'crc32c.c', 'hashmap.c', 'heap.c',
+  'host_port.c', 'log.c', 'mem.c', 'pmap.c', 'protobuf.c', 'random.c', 're2.cc', 'secret.c', 'siphash.c', 'strbuf.c',
   'uuid.c',
 )
-sources += files('java_case.c', 'java_pattern.c', 'java_sets.c')
+subdir('http')
+subdir('io')
+subdir('java')
+subdir('json')
+subdir('metrics')

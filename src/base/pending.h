@@ -1,6 +1,6 @@
 /* How many parts of some work are not settled yet. The thread that settles the last one ends the work. */
-#ifndef OTTLA_PENDING_H
-#define OTTLA_PENDING_H
+#ifndef OTTLA_BASE_PENDING_H
+#define OTTLA_BASE_PENDING_H
 
 #include <stdatomic.h>
 #include <stdbool.h>

@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 
-#include "base/kerr.h"
 #include "base/mem.h"
 #include "cli/client_config.h"
 #include "cli/outside.h"
 #include "client/security.h"
+#include "kafka/wire/kerr.h"
 
 enum { RESPONSE_MAX = 256 << 20, SENTENCE_MAX = 8 << 10 };
 

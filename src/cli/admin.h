@@ -3,8 +3,8 @@
 #ifndef OTTLA_CLI_ADMIN_H
 #define OTTLA_CLI_ADMIN_H
 
-#include "admin/admin.h"
 #include "cli/command.h"
+#include "client/admin/admin.h"
 
 /* The addresses from --bootstrap-server, the client's settings once they are read, $OTTLA_BOOTSTRAP or the
  * default. */

@@ -9,9 +9,9 @@
 #include "cli/command.h"
 #include "cli/input.h"
 #include "cli/login.h"
-#include "config/alerts.h"
-#include "config/rest.h"
-#include "config/properties.h"
+#include "kafka/config/alerts.h"
+#include "kafka/config/properties.h"
+#include "kafka/config/rest.h"
 
 enum { PEM_MAX = 1 << 20, SENTENCE_MAX = 64 << 10 };
 

@@ -5,8 +5,8 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/own_topics.h"
 #include "cli/terminal.h"
+#include "kafka/record/own_topics.h"
 
 static bool has_terminal(void) { return isatty(STDIN_FILENO) && isatty(STDERR_FILENO); }
 

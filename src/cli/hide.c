@@ -1,9 +1,9 @@
 /* Overwrites passwords in argv, so that other users cannot read them with ps. */
 #include <string.h>
 
+#include "base/io/pages.h"
 #include "base/secret.h"
 #include "cli/cli.h"
-#include "io/pages.h"
 
 /* Where the secret in an argument begins; NULL: it has none. */
 static char *find_secret(char *argument, const char *previous) {

@@ -14,8 +14,8 @@
 #include "base/strbuf.h"
 #include "cli/cli.h"
 #include "cli/outside.h"
-#include "config/config.h"
-#include "config/properties.h"
+#include "kafka/config/config.h"
+#include "kafka/config/properties.h"
 
 enum { PIECE = 64 << 10 };
 

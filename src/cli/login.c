@@ -8,13 +8,13 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/io/clock.h"
 #include "base/strbuf.h"
 #include "cli/admin.h"
 #include "cli/client_config.h"
 #include "cli/input.h"
 #include "cli/outside.h"
 #include "client/security.h"
-#include "io/clock.h"
 
 enum { CONNECT_MS = 5000, ANSWER_MAX = 1 << 20 };
 

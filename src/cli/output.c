@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
-#include "io/clock.h"
 #include "cli/text.h"
 
 enum { PROGRESS_MS = 100 };

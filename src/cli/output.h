@@ -5,10 +5,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "admin/words.h"
-#include "base/strbuf.h"
-#include "wire/json.h"
+#include "base/json/json.h"
 #include "base/kstr.h"
+#include "base/strbuf.h"
+#include "client/admin/words.h"
 
 /* Rows of text cells below headings. Each column is as wide as its widest cell. */
 struct table {

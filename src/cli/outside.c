@@ -3,11 +3,11 @@
 #include <stdint.h>
 #include <stdlib.h>
 
+#include "base/io/file.h"
 #include "base/strbuf.h"
 #include "cli/cli.h"
 #include "cli/input.h"
-#include "io/file.h"
-#include "security/jvm.h"
+#include "kafka/security/jvm.h"
 
 enum { SENTENCE_MAX = 8 << 10 };
 

@@ -2,7 +2,7 @@
 #ifndef OTTLA_CLI_OUTSIDE_H
 #define OTTLA_CLI_OUTSIDE_H
 
-#include "config/outside.h"
+#include "kafka/config/outside.h"
 
 const struct config_outside *cli_outside(void);
 

@@ -15,11 +15,11 @@
 #include "base/base64.h"
 #include "base/charset.h"
 #include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/file.h"
 #include "base/mem.h"
 #include "base/secret.h"
-#include "io/clock.h"
-#include "io/file.h"
-#include "security/pkcs8.h"
+#include "kafka/security/pkcs8.h"
 
 enum { FILE_MAX = 1 << 20, HALF = 32, EXP_SECONDS = 300, NBF_SECONDS = 60 };
 

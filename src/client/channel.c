@@ -29,14 +29,14 @@
 #include "api/header.h"
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/kerr.h"
+#include "base/io/connect.h"
+#include "base/io/stream.h"
+#include "base/io/thread.h"
+#include "base/io/worker.h"
 #include "base/mem.h"
 #include "client/login.h"
 #include "client/security.h"
-#include "io/connect.h"
-#include "io/stream.h"
-#include "io/thread.h"
-#include "io/worker.h"
+#include "kafka/wire/kerr.h"
 
 enum {
     FIRST_BUFFER = 16 << 10,

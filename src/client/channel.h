@@ -10,10 +10,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/io/loop.h"
+#include "base/metrics/counter.h"
 #include "client/connection.h"
-#include "io/loop.h"
-#include "metrics/counter.h"
-#include "wire/reader.h"
+#include "kafka/wire/reader.h"
 
 struct channel;
 struct workers;

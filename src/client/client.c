@@ -18,10 +18,10 @@
 #include "api/find_coordinator.h"
 #include "api/metadata.h"
 #include "base/assert.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/known_brokers.h"
-#include "io/clock.h"
+#include "kafka/wire/kerr.h"
 
 enum {
     NODES_MAX = 4096, /* of a cluster's answer */

@@ -13,11 +13,11 @@
 #include "api/header.h"
 #include "base/assert.h"
 #include "base/host_port.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
+#include "base/io/connect.h"
 #include "client/login.h"
 #include "client/security.h"
-#include "io/clock.h"
-#include "io/connect.h"
+#include "kafka/wire/kerr.h"
 
 enum { REQUEST_MAX = 1 << 30, FRAME_FIRST = 4096 };
 

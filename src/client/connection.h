@@ -3,7 +3,7 @@
  * a connect's OE_TIMEOUT, the connection is closed and `why` says what happened; the owner decides whether to
  * connect again (client/client.h does).
  *
- * Deadlines are monotonic milliseconds (io/clock.h). One owner, one thread. */
+ * Deadlines are monotonic milliseconds (base/io/clock.h). One owner, one thread. */
 #ifndef OTTLA_CLIENT_CONNECTION_H
 #define OTTLA_CLIENT_CONNECTION_H
 
@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 #include "base/arena.h"
-#include "io/stream.h"
-#include "wire/api.h"
+#include "base/io/stream.h"
+#include "kafka/wire/api.h"
 
 enum { CLIENT_HOST_MAX = 256, CLIENT_WHY_MAX = 400, CLIENT_IN_FLIGHT_MAX = 64 };
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "io/clock.h"
+#include "base/io/clock.h"
 
 enum { FRESH_MS = 60 * 1000 };
 

@@ -3,8 +3,8 @@
 #ifndef OTTLA_CLIENT_KNOWN_BROKERS_H
 #define OTTLA_CLIENT_KNOWN_BROKERS_H
 
+#include "base/io/thread.h"
 #include "client/connection.h"
-#include "io/thread.h"
 
 enum { KNOWN_BROKERS_MAX = 16 }; /* enough for one of them to be running */
 

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "client/bearer.h"
 #include "client/security.h"
-#include "io/clock.h"
-#include "wire/api.h"
+#include "kafka/wire/api.h"
+#include "kafka/wire/kerr.h"
 
 __attribute__((format(printf, 2, 3))) static int refuse(struct client_login *l, const char *format, ...) {
     va_list args;

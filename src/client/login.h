@@ -10,9 +10,9 @@
 
 #include "api/sasl_authenticate.h"
 #include "api/sasl_handshake.h"
+#include "base/io/connect.h"
 #include "base/strbuf.h"
-#include "io/connect.h"
-#include "security/sasl.h"
+#include "kafka/security/sasl.h"
 
 struct client_security;
 

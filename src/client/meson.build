@@ -1,1 +1,6 @@
-sources += files('assertion.c', 'bearer.c', 'channel.c', 'client.c', 'known_brokers.c', 'connection.c', 'login.c', 'security.c')
+sources += files(
+  'assertion.c', 'bearer.c', 'channel.c', 'client.c', 'connection.c', 'known_brokers.c', 'login.c', 'security.c',
+)
+subdir('admin')
+subdir('scan')
+subdir('schemas')

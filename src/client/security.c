@@ -10,10 +10,10 @@
 #include "base/secret.h"
 #include "base/strbuf.h"
 #include "client/bearer.h"
-#include "config/config.h"
-#include "security/jaas_source.h"
-#include "security/jvm.h"
-#include "security/kerberos.h"
+#include "kafka/config/config.h"
+#include "kafka/security/jaas_source.h"
+#include "kafka/security/jvm.h"
+#include "kafka/security/kerberos.h"
 
 enum { SENTENCE_MAX = 8 << 10 };
 

@@ -3,9 +3,9 @@
 #ifndef OTTLA_CLIENT_SECURITY_H
 #define OTTLA_CLIENT_SECURITY_H
 
-#include "config/listeners.h"
-#include "security/sasl.h"
-#include "security/tls_context.h"
+#include "kafka/config/listeners.h"
+#include "kafka/security/sasl.h"
+#include "kafka/security/tls_context.h"
 
 struct bearer;
 struct config_outside;
@@ -29,7 +29,7 @@ struct client_security {
  * *out (NULL: PLAINTEXT), or OE_INVALID with one line in *error that names the key. */
 int client_security_read(struct client_security **out, const char *(*get)(const void *from, const char *name),
                          const void *from, const struct config_outside *outside, struct strbuf *error);
-/* The same for one of many, which fetch each revocation list only once (security/revocation.h). */
+/* The same for one of many, which fetch each revocation list only once (kafka/security/revocation.h). */
 int client_security_read_sharing(struct client_security **out,
                                  const char *(*get)(const void *from, const char *name), const void *from,
                                  const struct config_outside *outside, struct revocation *points,

@@ -7,8 +7,8 @@
 #include "api/delete_topics.h"
 #include "api/metadata.h"
 #include "base/assert.h"
-#include "base/kerr.h"
-#include "io/clock.h"
+#include "base/io/clock.h"
+#include "kafka/wire/kerr.h"
 #include "sim/client.h"
 
 enum {

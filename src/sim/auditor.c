@@ -7,10 +7,10 @@
 #include "api/delete_records.h"
 #include "api/fetch.h"
 #include "base/assert.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/log.h"
-#include "io/clock.h"
-#include "record/record.h"
+#include "kafka/record/record.h"
+#include "kafka/wire/kerr.h"
 #include "sim/client.h"
 
 enum { ANSWER_MS = 6000, PAUSE_MS = 300, LIMIT = 64 << 20, END_MS = 180000, ABORTED_MAX = 64 };

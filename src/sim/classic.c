@@ -8,9 +8,9 @@
 #include "api/join_group.h"
 #include "api/leave_group.h"
 #include "api/sync_group.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/log.h"
-#include "io/clock.h"
+#include "kafka/wire/kerr.h"
 #include "sim/client.h"
 
 enum {

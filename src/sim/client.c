@@ -9,10 +9,10 @@
 #include "api/metadata.h"
 #include "api/offset_commit.h"
 #include "api/offset_fetch.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
+#include "base/io/sim/sim_host.h"
 #include "base/log.h"
-#include "io/clock.h"
-#include "io/sim_host.h"
+#include "kafka/wire/kerr.h"
 
 enum { CONNECT_MS = 3000, MAX_RESPONSE = 64 << 20, RETRY_MS = 300 };
 

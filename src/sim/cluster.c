@@ -5,15 +5,15 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/io/clock.h"
+#include "base/io/sim/sim.h"
+#include "base/io/sim/sim_disk.h"
+#include "base/io/sim/sim_host.h"
 #include "base/mem.h"
 #include "base/random.h"
 #include "base/strbuf.h"
-#include "io/clock.h"
-#include "io/sim.h"
-#include "io/sim_disk.h"
-#include "io/sim_host.h"
-#include "metadata/image.h"
-#include "server/node.h"
+#include "node/cluster/image/image.h"
+#include "node/server/node.h"
 #include "sim/settings.h"
 
 enum { LOOK_MS = 20, WATCH_MS = 500, STOP_MS = 120000, EXIT_NO_START = 3 };

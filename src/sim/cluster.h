@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/io/sim/sim_disk.h"
 #include "base/uuid.h"
-#include "io/sim_disk.h"
 #include "sim/classic.h"
 #include "sim/damage.h"
 #include "sim/history.h"

@@ -2,7 +2,7 @@
  * before. */
 #include <stdio.h>
 
-#include "io/clock.h"
+#include "base/io/clock.h"
 #include "sim/client.h"
 
 enum { ANSWER_MS = 6000, PAUSE_MS = 300, CHECK_MS = 120000 };

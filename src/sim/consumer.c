@@ -8,9 +8,9 @@
 
 #include "api/consumer_group_heartbeat.h"
 #include "api/offset_fetch.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/log.h"
-#include "io/clock.h"
+#include "kafka/wire/kerr.h"
 #include "sim/client.h"
 
 enum { ANSWER_MS = 4000, PAUSE_MS = 150, HEARTBEAT_MS = 700, LIMIT = 4 << 20 };

@@ -3,18 +3,18 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/io/sim/sim_disk.h"
+#include "base/io/sim/sim_host.h"
 #include "base/log.h"
 #include "base/random.h"
-#include "io/sim_disk.h"
-#include "io/sim_host.h"
-#include "record/batch.h"
-#include "server/node.h"
-#include "server/partitions/partitions.h"
-#include "server/partitions/scrubber.h"
+#include "kafka/record/batch.h"
+#include "node/server/node.h"
+#include "node/server/partitions/partitions.h"
+#include "node/server/partitions/scrubber.h"
+#include "node/storage/damage.h"
+#include "node/storage/logdir.h"
 #include "sim/cluster.h"
 #include "sim/settings.h"
-#include "storage/damage.h"
-#include "storage/logdir.h"
 
 enum { PATH = 160, OFFSET_BYTES = 8, ZEROS_MOST = 4096 };
 

@@ -8,10 +8,10 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/hashmap.h"
+#include "base/io/sim/sim.h"
+#include "base/io/sim/sim_host.h"
 #include "base/mem.h"
 #include "base/random.h"
-#include "io/sim.h"
-#include "io/sim_host.h"
 
 enum { VALUE_LEAST = 8 };
 

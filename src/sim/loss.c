@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/io/file.h"
+#include "base/io/sim/sim_disk.h"
 #include "base/random.h"
-#include "io/file.h"
-#include "io/sim_disk.h"
 #include "sim/cluster.h"
 #include "sim/settings.h"
 

@@ -14,9 +14,9 @@
 #include "api/elect_leaders.h"
 #include "api/incremental_alter_configs.h"
 #include "api/remove_raft_voter.h"
-#include "base/kerr.h"
 #include "base/log.h"
-#include "metadata/image.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/image.h"
 #include "sim/client.h"
 #include "sim/settings.h"
 

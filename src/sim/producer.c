@@ -13,12 +13,12 @@
 #include "api/produce.h"
 #include "base/assert.h"
 #include "base/crc32c.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/client.h"
-#include "io/clock.h"
-#include "record/batch.h"
+#include "kafka/record/batch.h"
+#include "kafka/wire/kerr.h"
 #include "sim/client.h"
 
 enum {

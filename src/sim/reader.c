@@ -1,10 +1,10 @@
 /* Readers that fetch at random offsets of the topic until the cluster finishes, and one that reads it
  * whole. */
 #include "api/fetch.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/log.h"
-#include "io/clock.h"
-#include "record/record.h"
+#include "kafka/record/record.h"
+#include "kafka/wire/kerr.h"
 #include "sim/client.h"
 
 enum {

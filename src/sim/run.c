@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/io/clock.h"
+#include "base/io/sim/sim.h"
+#include "base/io/sim/sim_disk.h"
+#include "base/io/sim/sim_host.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "io/clock.h"
-#include "io/sim.h"
-#include "io/sim_disk.h"
-#include "io/sim_host.h"
 #include "sim/client.h"
 #include "sim/trouble.h"
 

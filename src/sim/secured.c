@@ -9,11 +9,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/io/sim/sim.h"
+#include "base/io/sim/sim_host.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "client/security.h"
-#include "io/sim.h"
-#include "io/sim_host.h"
 #include "sim/cluster.h"
 
 enum { SENTENCE_MAX = 4096 };

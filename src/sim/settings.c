@@ -7,12 +7,12 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/io/clock.h"
+#include "base/io/file.h"
 #include "base/random.h"
 #include "base/strbuf.h"
-#include "config/config.h"
-#include "io/clock.h"
-#include "io/file.h"
-#include "kraft/format.h"
+#include "kafka/config/config.h"
+#include "node/cluster/log/format.h"
 #include "sim/cluster.h"
 
 enum { VOTERS_TEXT = 400 };

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/io/sim/sim.h"
+#include "base/io/sim/sim_host.h"
 #include "base/mem.h"
-#include "io/sim.h"
-#include "io/sim_host.h"
-#include "metadata/image.h"
-#include "server/node.h"
+#include "node/cluster/image/image.h"
+#include "node/server/node.h"
 #include "sim/cluster.h"
 
 void sharing_free(struct sharing *s) {

@@ -14,10 +14,10 @@
 #include "api/produce.h"
 #include "api/txn_offset_commit.h"
 #include "base/assert.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
 #include "base/log.h"
-#include "io/clock.h"
-#include "record/batch.h"
+#include "kafka/record/batch.h"
+#include "kafka/wire/kerr.h"
 #include "sim/client.h"
 
 enum { ANSWER_MS = 6000, PAUSE_MS = 300, RARE_MS = 15000, PATIENCE = 20, LIMIT = 1 << 20 };

@@ -14,15 +14,15 @@
 #include "api/delete_acls.h"
 #include "api/metadata.h"
 #include "base/err.h"
-#include "base/kerr.h"
+#include "base/io/clock.h"
+#include "base/io/sim/sim_host.h"
 #include "client/security.h"
-#include "io/clock.h"
-#include "io/sim_host.h"
-#include "metadata/image.h"
-#include "metadata/scram.h"
-#include "server/node.h"
+#include "kafka/wire/acl.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/image.h"
+#include "node/cluster/image/scram.h"
+#include "node/server/node.h"
 #include "sim/client.h"
-#include "wire/acl.h"
 
 enum { ANSWER_MS = 8000, PAUSE_MS = 700, LIMIT = 16 << 20, LOOKS = 3, HASH = 32 };
 enum answer { NO, YES, NONE };

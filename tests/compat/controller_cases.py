@@ -1,4 +1,4 @@
-"""What controllers decide, in lives of a cluster made by chance: stories as those of tests/unit/controller/traces, which the
+"""What controllers decide, in lives of a cluster made by chance: stories as those of tests/unit/node/cluster/controller/traces, which the
 reference's controller plays first and ours after it, and the records must be the same. SEED and SEEDS as in twins.py.
 
 What ours does otherwise on purpose is left out of the lives, and stands in traces/stricter: a story reassigns partitions, or

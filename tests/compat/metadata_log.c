@@ -6,12 +6,12 @@
 #include "api/broker_registration.h"
 #include "api/create_topics.h"
 #include "base/err.h"
-#include "controller/controller.h"
-#include "io/clock.h"
-#include "io/file.h"
-#include "kraft/node.h"
-#include "metadata/version.h"
-#include "storage/logdir.h"
+#include "base/io/clock.h"
+#include "base/io/file.h"
+#include "kafka/features/version.h"
+#include "node/cluster/controller/controller.h"
+#include "node/cluster/log/node.h"
+#include "node/storage/logdir.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
-"""The names of /metrics against the MBeans of a running reference: what schema/metrics says that Apache Kafka has, it has;
-what it has besides stands in schema/metrics-absent, with a reason."""
+"""The names of /metrics against the MBeans of a running reference: what spec/metrics says that Apache Kafka has, it has;
+what it has besides stands in spec/metrics-absent, with a reason."""
 
 import fnmatch
 import os
@@ -109,13 +109,13 @@ class Samples:
 
 @case(seconds=240, needs=["java"])
 def names():
-    ours = metrics.families(os.path.join(ROOT, "schema", "metrics"))
-    absent = metrics.absent(os.path.join(ROOT, "schema", "metrics-absent"))
+    ours = metrics.families(os.path.join(ROOT, "spec", "metrics"))
+    absent = metrics.absent(os.path.join(ROOT, "spec", "metrics-absent"))
     jmx, http = free_port(), free_port()
     with Broker("ottla", extra={"ottla.http.listeners": f"HTTP://127.0.0.1:{http}", **AUTHORIZER}) as broker:
         work(Peer("ottla", broker.start().bootstrap, "metrics"))
         shown = wait_for(lambda: scraped(http), "the HTTP listener")
-        equal(shown, {name for f in ours for name in (f["name"], *f["aliases"])}, "families that are shown, and those of schema/metrics")
+        equal(shown, {name for f in ours for name in (f["name"], *f["aliases"])}, "families that are shown, and those of spec/metrics")
     with Broker("kafka", extra=AUTHORIZER) as broker:
         os.environ["JAVA_TOOL_OPTIONS"] = JMX.format(jmx)
         try:
@@ -130,9 +130,9 @@ def names():
     check(not missing, "the reference has none of these:\n" + "\n".join(sorted(missing)))
     rest = {f for f in found if f not in families and re.sub(WINDOWED, "", f) not in families}
     unsaid = [f for f in rest if not any(fnmatch.fnmatchcase(f, pattern) for pattern in absent)]
-    check(not unsaid, "neither in schema/metrics nor in schema/metrics-absent:\n" + "\n".join(sorted(unsaid)))
+    check(not unsaid, "neither in spec/metrics nor in spec/metrics-absent:\n" + "\n".join(sorted(unsaid)))
     unused = [p for p in absent if not fnmatch.filter(found, p)]
-    check(not unused, "in schema/metrics-absent and nowhere else:\n" + "\n".join(sorted(unused)))
+    check(not unused, "in spec/metrics-absent and nowhere else:\n" + "\n".join(sorted(unused)))
     print(f"{len(families)} families, {len(found)} MBeans, {len(rest)} of them not served")
 
 

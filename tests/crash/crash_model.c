@@ -4,8 +4,8 @@
 
 #include "base/err.h"
 #include "base/mem.h"
-#include "record/batch.h"
-#include "record/control.h"
+#include "kafka/record/batch.h"
+#include "kafka/record/control.h"
 
 char crash_context[256];
 

@@ -18,9 +18,9 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "crash_model.h"
-#include "io/sim_disk.h"
-#include "io/thread.h"
-#include "record/control.h"
+#include "base/io/sim/sim_disk.h"
+#include "base/io/thread.h"
+#include "kafka/record/control.h"
 
 enum { LOGS = 2, STEPS = 130, PRODUCERS_USED = 3, EPOCH = 7 };
 

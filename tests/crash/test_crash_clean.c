@@ -15,10 +15,10 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "crash_model.h"
-#include "io/sim_disk.h"
-#include "record/control.h"
-#include "record/record.h"
-#include "storage/cleaner.h"
+#include "base/io/sim/sim_disk.h"
+#include "kafka/record/control.h"
+#include "kafka/record/record.h"
+#include "node/storage/cleaner.h"
 
 enum { STEPS = 90, MORE_STEPS = 25, PRODUCERS_USED = 3, KEYS = 8, OFFSETS = 2048, RETENTION = 2000 };
 

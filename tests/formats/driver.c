@@ -1,4 +1,4 @@
-/* formats/schema.h for tests in other languages: a request is a line of JSON on stdin, its answer a line on
+/* data/formats/schema.h for tests in other languages: a request is a line of JSON on stdin, its answer a line on
  * stdout. driver.py shows the requests. A schema is named by the id that `parse` gave it; texts and data
  * travel in base64, so that they can hold any bytes. */
 #include <jansson.h>
@@ -10,7 +10,7 @@
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "formats/format.h"
+#include "data/formats/format.h"
 
 enum { BYTES_MAX = 1 << 30 };
 

@@ -1,4 +1,4 @@
-"""src/formats/schema.h from Python, through the program driver.c.
+"""src/data/formats/schema.h from Python, through the program driver.c.
 
     with Driver() as driver:
         schema = driver.parse("AVRO", '"int"')

@@ -39,7 +39,7 @@ def value(r, depth=2):
 
 
 class Maker:
-    """sound: without what the deviations in src/formats/json/compare.h are about."""
+    """sound: without what the deviations in src/data/formats/json/compare.h are about."""
 
     def __init__(self, seed, sound):
         self.r, self.sound = random.Random(seed), sound

@@ -172,7 +172,7 @@ def every_construct_is_read_as_protoc_reads_it():
 @case(needs=("python",))
 def built_in_files_are_the_official_ones():
     """Clients may also register them, so the official descriptors must parse, too."""
-    with open(os.path.join(ROOT, "src", "formats", "protobuf", "builtin.c"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "src", "data", "formats", "protobuf", "builtin.c"), encoding="utf-8") as f:
         paths = re.findall(r'"(google/[\w/]+\.proto)\\0"', f.read())
     check(len(paths) > 25, f"too few paths: {paths}")
     imports = "".join(f'import "{path}";' for path in paths)

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "formats/avro/types.h"
+#include "data/formats/avro/types.h"
 #include "fuzz.h"
 
 enum { OUT_MAX = 1 << 20 };

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "formats/json/value.h"
-#include "validation/cel.h"
+#include "data/formats/json/value.h"
+#include "data/cel/cel.h"
 #include "fuzz.h"
 
 enum { STEPS = 20000, MEMORY = 16 << 20 };

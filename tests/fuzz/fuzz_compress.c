@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "record/compress.h"
+#include "kafka/record/compress.h"
 #include "fuzz.h"
 
 enum { OUTPUT = 4 << 20 };

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
-#include "security/jaas.h"
+#include "kafka/security/jaas.h"
 #include "fuzz.h"
 
 static const char *look_up(void *ctx, const char *name) { return strlen(name) % 2 ? "${x}" : NULL; }

@@ -3,7 +3,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "security/jks.h"
+#include "kafka/security/jks.h"
 #include "fuzz.h"
 
 enum { MEMORY = 1 << 20 };

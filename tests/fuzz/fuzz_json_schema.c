@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "formats/schema.h"
+#include "data/formats/schema.h"
 #include "fuzz.h"
 
 static struct schema_data next_line(const uint8_t **at, const uint8_t *end) {

@@ -4,8 +4,8 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "security/jwt.h"
-#include "security/sasl.h"
+#include "kafka/security/jwt.h"
+#include "kafka/security/sasl.h"
 #include "fuzz.h"
 
 static void judge(const struct jwt_rules *rules, const struct jwks *keys, const uint8_t *in, size_t n) {

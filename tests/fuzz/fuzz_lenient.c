@@ -3,8 +3,8 @@
 
 #include "base/assert.h"
 #include "fuzz.h"
-#include "web/lenient.h"
-#include "wire/json_typed.h"
+#include "services/rest/lenient.h"
+#include "base/json/json_typed.h"
 
 enum { MEMORY = 16 << 20 };
 

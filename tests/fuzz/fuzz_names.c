@@ -4,9 +4,9 @@
 
 #include "base/arena.h"
 #include "base/strbuf.h"
-#include "config/text.h"
-#include "security/kerberos_names.h"
-#include "security/subject.h"
+#include "kafka/config/text.h"
+#include "kafka/security/kerberos_names.h"
+#include "kafka/security/subject.h"
 #include "fuzz.h"
 
 enum { TEXT_MAX = 32 << 10 };

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "server/telemetry/otlp.h"
+#include "node/server/observe/telemetry/otlp.h"
 #include "fuzz.h"
 
 enum { MEMORY = 1 << 20 };

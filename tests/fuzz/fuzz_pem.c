@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "security/pem.h"
+#include "kafka/security/pem.h"
 #include "fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {

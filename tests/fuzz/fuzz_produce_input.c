@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "cli/produce_csv.h"
-#include "cli/produce_json.h"
+#include "cli/records/produce_csv.h"
+#include "cli/records/produce_json.h"
 #include "fuzz.h"
 
 enum { RECORDS_MAX = 1000 }; /* gzip makes many of little */

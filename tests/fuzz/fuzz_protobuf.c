@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/base64.h"
 #include "base/err.h"
-#include "formats/schema.h"
+#include "data/formats/schema.h"
 #include "fuzz.h"
 
 enum { OUTPUT_MAX = 16 << 20 };

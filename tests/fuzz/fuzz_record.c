@@ -6,9 +6,9 @@
 
 #include "base/assert.h"
 #include "base/crc32c.h"
-#include "record/control.h"
-#include "record/record.h"
-#include "record/validate.h"
+#include "kafka/record/control.h"
+#include "kafka/record/record.h"
+#include "kafka/record/validate.h"
 #include "fuzz.h"
 
 enum { PLAIN = 1 << 20, MEMORY = 4 << 20 };

@@ -9,12 +9,12 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "formats/tags.h"
+#include "data/formats/tags.h"
 #include "fuzz.h"
-#include "record/record.h"
-#include "registry/association.h"
-#include "registry/records.h"
-#include "registry/subject.h"
+#include "kafka/record/record.h"
+#include "data/subjects/association.h"
+#include "data/subjects/records.h"
+#include "data/subjects/subject.h"
 
 enum { VALUES_MAX = 1000 };
 

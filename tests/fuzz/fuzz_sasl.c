@@ -2,7 +2,7 @@
  * side, then messages, each behind its length in two bytes. Nobody gets in. */
 #include "base/assert.h"
 #include "base/err.h"
-#include "security/sasl.h"
+#include "kafka/security/sasl.h"
 #include "fuzz.h"
 
 static bool look_up(void *ctx, int8_t mechanism, struct kstr user, bool token, struct sasl_scram_key *k) {

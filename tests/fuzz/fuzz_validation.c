@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "record/record.h"
-#include "validation/split.h"
+#include "kafka/record/record.h"
+#include "data/contracts/split.h"
 #include "fuzz.h"
 
 enum { PLAIN = 1 << 20, MEMORY = 16 << 20 };

@@ -1,5 +1,5 @@
 """Sends any request of any version to a broker, and returns the response as a dict. The schema is the
-project's own (schema/api, read by gen/schema.py); fields have its names, structs are dicts, arrays lists,
+project's own (spec/api, read by gen/schema.py); fields have its names, structs are dicts, arrays lists,
 uuids hexadecimal text, records and bytes are bytes.
 
 A field that is left out has its default; one that the version does not have is not sent.
@@ -34,7 +34,7 @@ class Malformed(Exception):
 
 
 def load():
-    messages = schema.load(os.path.join(ROOT, "schema", "api"))
+    messages = schema.load(os.path.join(ROOT, "spec", "api"))
     apis = {m.api.name: m.api for m in messages if m.api}
     headers = {m.name: m for m in messages if m.kind == "header"}
     return apis, headers
@@ -54,9 +54,9 @@ def versions(name):
 
 
 def errors():
-    """Names of the error codes, from schema/errors."""
+    """Names of the error codes, from spec/errors."""
     names = {}
-    with open(os.path.join(ROOT, "schema", "errors"), encoding="utf-8") as f:
+    with open(os.path.join(ROOT, "spec", "errors"), encoding="utf-8") as f:
         for line in f:
             words = line.split()
             for word in words[:2]:

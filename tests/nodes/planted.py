@@ -15,71 +15,71 @@ SEEDS, SECONDS = 300, 30
 # bug breaks, and more changes; for single nodes
 PLANTED = {
     "acknowledged before it is on the disk": (
-        "src/storage/flush.c", "return l->open && l->end - l->recovery_point >=", "return 0 && l->end - l->recovery_point >=", "H"),
+        "src/node/storage/flush.c", "return l->open && l->end - l->recovery_point >=", "return 0 && l->end - l->recovery_point >=", "H"),
     "an offset's commit is answered before it is on the disk": (
-        "src/server/partitions/own_append.c", "*waits = !replica_has_committed(p, *next);", "*waits = false;", "H7"),
+        "src/node/server/partitions/own_append.c", "*waits = !replica_has_committed(p, *next);", "*waits = false;", "H7"),
     "the names of new segments are not synced": (
-        "src/storage/flush.c", "w->dir = o->dir_unsynced;", "w->dir = false;", "H"),
+        "src/node/storage/flush.c", "w->dir = o->dir_unsynced;", "w->dir = false;", "H"),
     "a batch that comes again is not known": (
-        "src/storage/producers.c", "    if (batch_producer_epoch(b) != e->epoch) return NULL;", "    if (b) return NULL;", "H8"),
+        "src/node/storage/producers.c", "    if (batch_producer_epoch(b) != e->epoch) return NULL;", "    if (b) return NULL;", "H8"),
     "the metadata is not synced": (
-        "src/kraft/drive.c", "int err = k->settled ? log_flush(k->log, kraft_wall_ms(k)) : 0;", "int err = 0;", ""),
+        "src/node/cluster/log/drive.c", "int err = k->settled ? log_flush(k->log, kraft_wall_ms(k)) : 0;", "int err = 0;", ""),
     "a reader is not told what is aborted": (
-        "src/server/handlers/fetch.c", "    if (!p->slice.aborted_count) return;", "    if (p) return;", "H10"),
+        "src/node/server/handlers/fetch.c", "    if (!p->slice.aborted_count) return;", "    if (p) return;", "H10"),
     "a transaction's offsets are in force before its end": (
-        "src/group/record.c", "    if (producer_id >= 0) {", "    if (!k) {", "H10"),
+        "src/node/coordinator/group/record.c", "    if (producer_id >= 0) {", "    if (!k) {", "H10"),
     "a reader of committed records is given those of open transactions": (
-        "src/server/partitions/fetch_read.c", "bound = f->read_committed ? p->last_stable : p->high_watermark;", "bound = p->high_watermark;", "H10"),
+        "src/node/server/partitions/fetch_read.c", "bound = f->read_committed ? p->last_stable : p->high_watermark;", "bound = p->high_watermark;", "H10"),
     "the cleaner drops the newest record of a key, too": (
-        "src/storage/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
+        "src/node/storage/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
     "what a failed sync gave up is read from the cache": (
-        "src/storage/recover.c", "    if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);", "", "H"),
+        "src/node/storage/recover.c", "    if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);", "", "H"),
     "a disk that has failed is trusted after a restart": (
-        "src/storage/logdir.c", "    witness_void(d);\n    LOG_ERROR", "    LOG_ERROR", "H"),
+        "src/node/storage/logdir.c", "    witness_void(d);\n    LOG_ERROR", "    LOG_ERROR", "H"),
 }
 
 # the same for clusters of three nodes; after the word there may be a second change
 CLUSTER = {
     "a follower truncates to its high watermark": (
-        "src/replica/follow.c", "if (!err && log_latest_epoch(log) < 0 && log_end_offset", "if (!err && log_end_offset", ""),
+        "src/node/replica/follow.c", "if (!err && log_latest_epoch(log) < 0 && log_end_offset", "if (!err && log_end_offset", ""),
     "the leader does not look at the epoch that a follower has": (
-        "src/replica/serve.c", "    if (epoch >= q->last_epoch && end >= q->from.offset) return KERR_NONE;", "    if (q) return KERR_NONE;", "C"),
+        "src/node/replica/serve.c", "    if (epoch >= q->last_epoch && end >= q->from.offset) return KERR_NONE;", "    if (q) return KERR_NONE;", "C"),
     "those that are not in sync are counted, too": (
-        "src/replica/replica.c", "{ return p->isr_n >= least_isr(p); }", "{ return p->replicas_n >= least_isr(p); }", ""),
+        "src/node/replica/replica.c", "{ return p->isr_n >= least_isr(p); }", "{ return p->replicas_n >= least_isr(p); }", ""),
     "acknowledged before the others have it": (
-        "src/server/handlers/produce.c", "    if (all ? replica_has_committed(replica, end) :", "    if (all ||", ""),
+        "src/node/server/handlers/produce.c", "    if (all ? replica_has_committed(replica, end) :", "    if (all ||", ""),
     "a follower says that it has what is not on its disk": (
-        "src/replica/follow.c", "    if (replica_has_flushed(p, end)) return false;", "    if (p) return false;", ""),
+        "src/node/replica/follow.c", "    if (replica_has_flushed(p, end)) return false;", "    if (p) return false;", ""),
     "a follower gives consumers what is not committed": (
-        "src/server/partitions/fetch_read.c", "    p->high_watermark = log_high_watermark(log);",
+        "src/node/server/partitions/fetch_read.c", "    p->high_watermark = log_high_watermark(log);",
         "    p->high_watermark = p->replica->leads ? log_high_watermark(log) : log_end_offset(log);", "H"),
     "a fetch that names an older leader epoch is served": (
-        "src/replica/replica.c", "return epoch < p->leader_epoch ? KERR_FENCED_LEADER_EPOCH :", "return epoch < p->leader_epoch ? KERR_NONE :",
+        "src/node/replica/replica.c", "return epoch < p->leader_epoch ? KERR_FENCED_LEADER_EPOCH :", "return epoch < p->leader_epoch ? KERR_NONE :",
         "H14"),
     "a fenced replica is counted": (
-        "src/controller/alter_partition.c", "if (!b || b->fenced ||", "if (!b ||", "C6",
-        "src/replica/leader.c", "    int64_t epoch = atomic_load(&f->broker->epoch);\n    if (epoch < 0 ||",
+        "src/node/cluster/controller/alter_partition.c", "if (!b || b->fenced ||", "if (!b ||", "C6",
+        "src/node/replica/leader.c", "    int64_t epoch = atomic_load(&f->broker->epoch);\n    if (epoch < 0 ||",
         "    if (f) return true;\n    int64_t epoch = 0;\n    if ("),
     "a vote is given before it is on the disk": (
-        "src/kraft/drive.c", "RAFT_DO_PERSIST: return k->settled ? kraft_save_state(k, &a->election) : 0;", "RAFT_DO_PERSIST: return 0;",
+        "src/node/cluster/log/drive.c", "RAFT_DO_PERSIST: return k->settled ? kraft_save_state(k, &a->election) : 0;", "RAFT_DO_PERSIST: return 0;",
         "C5"),
     "who has a record has it for no time": (
-        "src/share/acquire.c", ".until = now_ms + l->lock_duration_ms}", ".until = now_ms}", "S2"),
+        "src/node/coordinator/share/acquire.c", ".until = now_ms + l->lock_duration_ms}", ".until = now_ms}", "S2"),
     "a record that is accepted is given once more": (
-        "src/share/acknowledge.c", "[SHARE_ACCEPT] = RECORD_ACKNOWLEDGED", "[SHARE_ACCEPT] = RECORD_AVAILABLE", "S3"),
+        "src/node/coordinator/share/acknowledge.c", "[SHARE_ACCEPT] = RECORD_ACKNOWLEDGED", "[SHARE_ACCEPT] = RECORD_AVAILABLE", "S3"),
     "nobody misses files that were removed": (
-        "src/storage/witness.c", "!is_whole(l, before)", "0", ""),
+        "src/node/storage/witness.c", "!is_whole(l, before)", "0", ""),
     "recovery cuts a log at its damage": (
-        "src/storage/recover.c", "    err = read_epochs(&c);", "    c.written = 0;\n    c.in_order = false;\n    err = read_epochs(&c);", "C"),
+        "src/node/storage/recover.c", "    err = read_epochs(&c);", "    c.written = 0;\n    c.in_order = false;\n    err = read_epochs(&c);", "C"),
     "a follower goes on with what has gaps": (
-        "src/replica/follow.c", "if (!err && log_lacks_files(log)) {", "if (0) {", ""),
+        "src/node/replica/follow.c", "if (!err && log_lacks_files(log)) {", "if (0) {", ""),
     "an open connection keeps the rights that it had": (
-        "src/server/network/access.c", "if (c->version != atomic_load_explicit(&a->version, memory_order_acquire)) {", "if (!c->version) {",
+        "src/node/server/network/access.c", "if (c->version != atomic_load_explicit(&a->version, memory_order_acquire)) {", "if (!c->version) {",
         "H15"),
     "a user that is deleted stays": (
-        "src/metadata/principals.c", "    pmap_del(&r->image->scram, c->key, c->key_len);", "", "H16"),
+        "src/node/cluster/image/principals.c", "    pmap_del(&r->image->scram, c->key, c->key_len);", "", "H16"),
     "all members of a classic group get the first one's partitions": (
-        "src/group/session.c", "kbytes_own(q->assignments[i].assignment)", "kbytes_own(q->assignments[0].assignment)", "G1"),
+        "src/node/coordinator/group/session.c", "kbytes_own(q->assignments[i].assignment)", "kbytes_own(q->assignments[0].assignment)", "G1"),
 }
 
 
@@ -87,8 +87,8 @@ CLUSTER = {
 # this one; why is not known.
 STORAGE = {
     "a disk that was mounted again is believed": (
-        "src/io/sim_disk.c", '"%d %d", d->boot, d->mount', '"%d", d->boot', "logdir_clean_epoch",
-        "src/storage/witness.c", "st.size < e->active_bytes", "0"),
+        "src/base/io/sim/sim_disk.c", '"%d %d", d->boot, d->mount', '"%d", d->boot', "logdir_clean_epoch",
+        "src/node/storage/witness.c", "st.size < e->active_bytes", "0"),
 }
 
 EVERY = PLANTED | CLUSTER | STORAGE

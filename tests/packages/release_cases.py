@@ -112,7 +112,7 @@ def the_oldest_glibc() -> None:
 @case(seconds=300, needs=())
 def keystores_of_old_tools() -> None:
     """Their algorithms are in a module of OpenSSL."""
-    stores, settings = os.path.join(ROOT, "tests/unit/security/stores"), []
+    stores, settings = os.path.join(ROOT, "tests/unit/kafka/security/stores"), []
     secured, plain = (f"127.0.0.1:{free_port()}" for _ in range(2))
     with tempfile.TemporaryDirectory() as root:
         before = enter(bare(root))

@@ -150,7 +150,7 @@ def transactions_need_their_right() -> None:
 HARNESS = """
 #include <sanitizer/msan_interface.h>
 #include <string.h>
-#include "security/sasl.h"
+#include "kafka/security/sasl.h"
 int main(void) {
     for (const char **given = (const char *[]){"secret", "sexxet", "", "secrets", NULL}; *given; given++) {
         char copy[9] = {0};
@@ -178,7 +178,7 @@ def comparisons_tell_nothing_by_their_time() -> None:
             f.write(HARNESS)
         words = ["clang", "-std=gnu17", "-O1", "-fsanitize=memory", "-ffunction-sections", "-Wl,--gc-sections", "-Wl,-z,undefs"]
         words += ["-I", os.path.join(ROOT, "src"), "-I", os.path.join(ROOT, "build", "gen")]
-        run([*words, source, os.path.join(ROOT, "src", "security", "sasl.c"), "-o", program])
+        run([*words, source, os.path.join(ROOT, "src", "kafka", "security", "sasl.c"), "-o", program])
         run([program])
 
 

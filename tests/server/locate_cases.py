@@ -1,4 +1,4 @@
-"""LocateKey, and the key index behind it, on a running node. tests/unit/storage/test_keys.c has the index alone."""
+"""LocateKey, and the key index behind it, on a running node. tests/unit/node/storage/test_keys.c has the index alone."""
 
 import glob
 import os

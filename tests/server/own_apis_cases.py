@@ -1,4 +1,4 @@
-"""What holds for every request of ottla's own (src/wire/api.h): who is told of it, and who may send it."""
+"""What holds for every request of ottla's own (src/kafka/wire/api.h): who is told of it, and who may send it."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""Topics that keep bad records out, by raw requests. tests/clients/validation has real clients, and tests/unit/validation the rules' language."""
+"""Topics that keep bad records out, by raw requests. tests/clients/validation has real clients, and tests/unit/data/contracts the rules' language."""
 
 import contextlib
 import gzip

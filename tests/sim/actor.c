@@ -4,7 +4,7 @@
 
 #include "api/offset_commit.h"
 #include "api/offset_fetch.h"
-#include "base/kerr.h"
+#include "kafka/wire/kerr.h"
 #include "group_world.h"
 
 enum {

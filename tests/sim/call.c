@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "base/kerr.h"
 #include "base/mem.h"
+#include "kafka/wire/kerr.h"
 
 enum { ARENA = 16 << 20 };
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "kafka/wire/reader.h"
 #include "records/group.h"
-#include "wire/reader.h"
 
 const char *const check_topics[CHECK_TOPICS] = {"t", "u"};
 

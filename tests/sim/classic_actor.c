@@ -12,9 +12,9 @@
 #include "api/leave_group.h"
 #include "api/sync_group.h"
 #include "base/bytes.h"
-#include "base/kerr.h"
+#include "kafka/wire/kerr.h"
 #include "group_world.h"
-#include "wire/reader.h"
+#include "kafka/wire/reader.h"
 
 enum { VERSION_JOIN = 9, VERSION_SYNC = 5, SUBSCRIPTION = 3, BYTES = 2048 };
 

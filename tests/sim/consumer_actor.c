@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "api/consumer_group_heartbeat.h"
-#include "base/kerr.h"
+#include "kafka/wire/kerr.h"
 #include "group_world.h"
 
 static void read_goal(const struct consumer_group_heartbeat_response_assignment *from, struct part_set *to) {

@@ -8,8 +8,8 @@
 #include "api/describe_groups.h"
 #include "api/share_group_describe.h"
 #include "api/streams_group_describe.h"
-#include "base/kerr.h"
 #include "base/mem.h"
+#include "kafka/wire/kerr.h"
 
 enum { CALM_MS = 90000, CHANGE_MS = 20000, MOST_PARTITIONS = 8, HOUR_MS = 3600000 };
 

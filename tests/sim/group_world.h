@@ -11,7 +11,7 @@
 #include "check_group.h"
 #include "check_offsets.h"
 #include "base/strbuf.h"
-#include "group/shard.h"
+#include "node/coordinator/group/shard.h"
 
 enum { ACTORS = 100, SESSION_MS = 6000, REBALANCE_MS = 5000, BEAT_MS = 1000, CALL_MS = 2500 };
 

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/kerr.h"
 #include "base/mem.h"
-#include "metadata/delta.h"
-#include "metadata/image.h"
-#include "metadata/record.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/delta.h"
+#include "node/cluster/image/image.h"
+#include "node/cluster/image/record.h"
 
 enum { WRITE_TIMEOUT_MS = 5000, MAX_BATCH = 1 << 20 };
 

@@ -1,5 +1,5 @@
 /* A coordinator of one kind, as its clients see it: the node that leads the only partition of the internal
- * topic. It runs the real runtime (src/coord) on its own loop, and crashes or resigns. Then another node
+ * topic. It runs the real runtime (src/node/coordinator/runtime) on its own loop, and crashes or resigns. Then another node
  * loads the log and continues. After a resignation, that may be a node that has led before and still has its
  * old state.
  *

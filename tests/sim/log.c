@@ -6,10 +6,10 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/hashmap.h"
-#include "base/kerr.h"
 #include "base/mem.h"
-#include "record/control.h"
-#include "record/record.h"
+#include "kafka/record/control.h"
+#include "kafka/record/record.h"
+#include "kafka/wire/kerr.h"
 
 enum { READ_BYTES = 1 << 14, LIMIT = 64 << 20, TOMBSTONE_GONE = 500 };
 

@@ -7,7 +7,7 @@
 #define OTTLA_TESTS_SIM_LOG_H
 
 #include "base/strbuf.h"
-#include "coord/coord.h"
+#include "node/coordinator/runtime/coord.h"
 #include "sim.h"
 
 struct sim_record {

@@ -2,10 +2,10 @@
 
 #include "api/consumer_group_heartbeat.h"
 #include "api/streams_group_heartbeat.h"
-#include "base/kerr.h"
-#include "group/streams_result.h"
+#include "kafka/wire/kerr.h"
+#include "kafka/wire/reader.h"
+#include "node/coordinator/group/streams_result.h"
 #include "records/group.h"
-#include "wire/reader.h"
 
 /* ---- cores ---- */
 

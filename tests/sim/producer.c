@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "api/init_producer_id.h"
-#include "base/kerr.h"
+#include "kafka/wire/kerr.h"
 #include "base/mem.h"
 #include "txn_world.h"
 

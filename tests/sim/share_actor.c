@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "api/share_group_heartbeat.h"
-#include "base/kerr.h"
-#include "group/share_answer.h"
+#include "kafka/wire/kerr.h"
+#include "node/coordinator/group/share_answer.h"
 #include "group_world.h"
 
 static void on_initialized(void *owner, struct sim_call *c, const void *response) {}

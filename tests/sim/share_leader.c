@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "base/kerr.h"
 #include "base/mem.h"
+#include "kafka/wire/kerr.h"
 
 enum { STATE_MS = 4000, AGAIN_MS = 200, GIVE_UP_MS = 30000, FETCH_BATCHES = 6, FETCH_RECORDS = 12 };
 

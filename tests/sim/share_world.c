@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/kerr.h"
+#include "kafka/wire/kerr.h"
 #include "base/mem.h"
 #include "share_leader.h"
 

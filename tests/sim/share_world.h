@@ -1,14 +1,14 @@
 /* One share partition (KIP-932). Its leader uses the real share_partition; it fails, and another one takes
  * over. The real share coordinator has the partition's state, and crashes, too. Consumers fetch records,
- * accept, release, reject, renew or forget them, and fail. Like server/shares/share_persist.c, the leader has
+ * accept, release, reject, renew or forget them, and fail. Like node/server/share_fetch/share_persist.c, the leader has
  * only one write in flight, and repeats it while the coordinator is not there. */
 #ifndef OTTLA_TESTS_SIM_SHARE_WORLD_H
 #define OTTLA_TESTS_SIM_SHARE_WORLD_H
 
 #include "call.h"
 #include "check_share.h"
-#include "share/partition.h"
-#include "share/state.h"
+#include "node/coordinator/share/partition.h"
+#include "node/coordinator/share/state.h"
 
 enum { SHARERS = 4, HELD = 64, BATCH_OFFSETS = 5 };
 

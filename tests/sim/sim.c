@@ -144,7 +144,7 @@ void sim_print(const struct sim *s) {
            s->rule ? ": " : "", s->what);
 }
 
-/* ---- io/loop.h ---- */
+/* ---- base/io/loop.h ---- */
 
 int64_t loop_now(const struct loop *l) { return l->sim->now; }
 int64_t loop_wall(const struct loop *l) { return sim_wall(l->sim); }
@@ -194,7 +194,7 @@ void sim_loop_destroy(struct loop *l) {
     free(l);
 }
 
-/* ---- io/worker.h ---- */
+/* ---- base/io/worker.h ---- */
 
 static void run_job(struct sim_event *e) {
     struct sim_job *j = (struct sim_job *)e;

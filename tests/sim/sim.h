@@ -1,9 +1,9 @@
 /* A simulated world: one thread, virtual time, one seeded random generator. It is deterministic: a seed
  * replays exactly, to the last line of its trace.
  *
- *   sim.c      time, events, and what io/ gives to coord/ (loop, timers, mail, workers), simulated
+ *   sim.c      time, events, and what io/ gives to coordinator/runtime/ (loop, timers, mail, workers), simulated
  *   log.c      a partition of an internal topic: appended, committed, lost at a change of leaders, compacted
- *   host.c     a coordinator: the real runtime (src/coord) with a real shard on such a log; it can crash at
+ *   host.c     a coordinator: the real runtime (src/node/coordinator/runtime) with a real shard on such a log; it can crash at
  *              every point between a request and its answer
  *   call.c     a client's request and its answer on a network that delays, loses, repeats and reorders
  *   check_*.c  what must hold, told by clients of what they saw: no knowledge of any core
@@ -21,10 +21,10 @@
 #include <stdint.h>
 
 #include "base/heap.h"
-#include "base/random.h"
-#include "io/loop.h"
-#include "io/worker.h"
+#include "base/io/loop.h"
+#include "base/io/worker.h"
 #include "base/kstr.h"
+#include "base/random.h"
 
 enum { SIM_LINES = 400, SIM_LINE = 240 };
 
@@ -84,7 +84,7 @@ void sim_violation(struct sim *s, const char *rule, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void sim_print(const struct sim *s); /* the end of the trace, and the broken rule */
 
-/* A thread of a node, with the contract of io/loop.h. */
+/* A thread of a node, with the contract of base/io/loop.h. */
 struct loop *sim_loop_create(struct sim *s);
 void sim_loop_destroy(struct loop *l); /* mail must have been delivered; drops timers */
 bool sim_loop_deliver(struct loop *l); /* false: there was no mail */

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "api/streams_group_heartbeat.h"
-#include "base/kerr.h"
-#include "group/streams_result.h"
+#include "kafka/wire/kerr.h"
+#include "node/coordinator/group/streams_result.h"
 #include "group_world.h"
 
 static struct part_set tasks_of(const struct streams_group_heartbeat_response_task_ids *ids, int32_t n) {

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/kerr.h"
+#include "kafka/wire/kerr.h"
 #include "base/mem.h"
 #include "txn_world.h"
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "api/describe_transactions.h"
-#include "base/kerr.h"
 #include "base/mem.h"
+#include "kafka/wire/kerr.h"
 
 enum { CALM_MS = 90000, CALL_MS = 2500, HOUR_MS = 3600000 };
 

@@ -10,7 +10,7 @@
 
 #include "call.h"
 #include "check_txn.h"
-#include "txn/shard.h"
+#include "node/coordinator/txn/shard.h"
 
 enum { PRODUCERS = 6, PRODUCER_IDS = 4096, OPEN_TOKENS = 64 };
 

@@ -1,5 +1,5 @@
 """Each rule fires and clears, in a real cluster and at a stand-in for Alertmanager. NoController is in alert_delivery_cases.py.
-tests/unit/web/test_alerts.c has the rules' default times and thresholds."""
+tests/unit/services/test_alerts.c has the rules' default times and thresholds."""
 
 import json
 import os

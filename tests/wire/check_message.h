@@ -3,7 +3,7 @@
 #ifndef OTTLA_TESTS_CHECK_MESSAGE_H
 #define OTTLA_TESTS_CHECK_MESSAGE_H
 
-#include "wire/message.h"
+#include "kafka/wire/message.h"
 
 /* Decodes n bytes with at most `memory` bytes of arena. If that succeeds, the message must encode, and the
  * result must decode and encode to itself. Aborts if not. Returns the result of decoding. */

@@ -3,7 +3,7 @@
 #ifndef OTTLA_TESTS_GOLDEN_H
 #define OTTLA_TESTS_GOLDEN_H
 
-#include "wire/message.h"
+#include "kafka/wire/message.h"
 
 struct golden_sample {
     const struct message *message;

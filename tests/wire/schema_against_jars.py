@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Compares schema/ with the reference's jars, field by field: messages, error codes, header versions.
+"""Compares spec/ with the reference's jars, field by field: messages, error codes, header versions.
 
 The jars are in $KAFKA_REF_HOME/libs or ~/.cache/kafka-reference/libs; without them the test is skipped. With
-a new release of Kafka there, what this prints is the list of changes to make in schema/."""
+a new release of Kafka there, what this prints is the list of changes to make in spec/."""
 
 import glob
 import json
@@ -112,7 +112,7 @@ def compare_messages(diff, ours, jars):
 
 
 def our_errors():
-    with open(os.path.join(root, "schema/errors"), encoding="utf-8") as f:
+    with open(os.path.join(root, "spec/errors"), encoding="utf-8") as f:
         for line in f:
             if line.strip() and not line.startswith("#"):
                 code, name, retriable, *message = line.rstrip("\n").split(" ", 3)
@@ -143,7 +143,7 @@ def compare_facts(diff, ours, jars):
             flexible = schema.within(apis[key].flexible, version)
             expected = [2 if flexible else 1, 1 if flexible and apis[key].api.name != "ApiVersions" else 0]
             diff.compare(apis[key].name, f"headers of version {version}", expected, headers)
-    diff.compare("schema/errors", "the list of codes", sorted(errors), sorted(seen))
+    diff.compare("spec/errors", "the list of codes", sorted(errors), sorted(seen))
 
 
 def main():
@@ -152,7 +152,7 @@ def main():
     if not jars:
         print(f"skipped: {home}/libs has no jars of the reference")
         return SKIPPED
-    ours = {m.name: m for part in ("api", "records") for m in schema.load(os.path.join(root, "schema", part))}
+    ours = {m.name: m for part in ("api", "records") for m in schema.load(os.path.join(root, "spec", part))}
     ours = {name: m for name, m in ours.items() if not (m.api and m.api.own)}
     diff = Differences()
     count = compare_messages(diff, ours, [j for j in jars if os.path.basename(j).startswith("kafka-")])

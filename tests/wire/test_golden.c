@@ -6,7 +6,7 @@
 
 #include "base/crc32c.h"
 #include "golden.h"
-#include "wire/message.h"
+#include "kafka/wire/message.h"
 
 enum { MEMORY = 16 << 20, MOST_FAILURES = 10, SAMPLES_OF_VERSION = 7 };
 

@@ -48,28 +48,28 @@ NARROW = {"formats": {"base", "wire"}, "registry": PURE | {"formats", "io"},
           "admin": CLIENT_SIDE | {"security"}, "web": CLIENT_SIDE, "cli": CLIENT_SIDE | {"security"}, "main": {"base", "cli"}}
 
 # What all folders of server/ may see: who the node is, with a pointer to each part, and what they tell those above them.
-SEEN_FROM_BELOW = {"server/node.h", "server/above.h"}
+SEEN_FROM_BELOW = {"node/server/node.h", "node/server/above.h"}
 
 # Files that may reach further than their folder.
 WIDER = {
-    "src/cli/server.c": {"server", "http"},       # starts the server
-    "src/cli/test_server.c": {"server", "kraft", "metadata"},  # starts servers for tests
-    "src/cli/web.c": {"web"},                     # opens the door
-    "src/web/exchange.c": {"http"},               # the HTTP server's library
-    "src/web/door.c": {"http"},                   # its listeners
-    "src/web/https.c": {"security"},              # speaks TLS as the listeners of a node
-    "src/web/users.c": {"security"},              # lets all logins share the revocation lists
-    "src/web/alerts/pulse.c": {"security"},       # reads the brokers' certificates
-    "src/web/alerts/options.c": {"security"},     # opens trust stores
-    "src/web/alerts/receiver.c": {"security"},    # posts with its HTTP client
-    "src/web/v2/doors.c": {"security"},           # opens trust stores for other doors
-    "src/web/v2/forward.c": {"security"},         # asks them with the HTTP client
-    "src/cli/alert.c": {"web"},                   # judges by the door's rules
-    "src/cli/sim.c": {"sim"},                     # runs the simulator
-    "src/cli/log.c": {"storage", "metadata"},     # reads segments and the metadata log
-    "src/cli/feature.c": {"metadata"},            # knows the levels of features of this release
-    "src/cli/names/features.c": {"metadata"},
-    "src/cli/storage.c": {"storage", "metadata", "kraft"},  # formats a data directory
+    "src/cli/run/server.c": {"server", "http"},       # starts the server
+    "src/cli/run/test_server.c": {"server", "kraft", "metadata"},  # starts servers for tests
+    "src/cli/run/web.c": {"web"},                     # opens the door
+    "src/services/host/exchange.c": {"http"},               # the HTTP server's library
+    "src/services/host/door.c": {"http"},                   # its listeners
+    "src/services/host/https.c": {"security"},              # speaks TLS as the listeners of a node
+    "src/services/host/users.c": {"security"},              # lets all logins share the revocation lists
+    "src/services/alerts/pulse.c": {"security"},       # reads the brokers' certificates
+    "src/services/alerts/options.c": {"security"},     # opens trust stores
+    "src/services/alerts/receiver.c": {"security"},    # posts with its HTTP client
+    "src/services/rest/v2/doors.c": {"security"},           # opens trust stores for other doors
+    "src/services/rest/v2/forward.c": {"security"},         # asks them with the HTTP client
+    "src/cli/manage/alert.c": {"web"},                   # judges by the door's rules
+    "src/cli/run/sim.c": {"sim"},                     # runs the simulator
+    "src/cli/disk/log.c": {"storage", "metadata"},     # reads segments and the metadata log
+    "src/cli/manage/feature.c": {"metadata"},            # knows the levels of features of this release
+    "src/cli/kafka_tools/features.c": {"metadata"},
+    "src/cli/disk/storage.c": {"storage", "metadata", "kraft"},  # formats a data directory
 }
 
 # Headers that the build makes, and the folder that they belong to.
@@ -87,7 +87,7 @@ NO_KERR = {"io", "record", "storage", "metrics"}
 
 
 def folder_of(path):
-    """src/storage/log.c → storage; src/main.c → main; src/server/network/net.c → server/network; src/server/handlers/produce.c → server"""
+    """src/node/storage/log.c → storage; src/main.c → main; src/node/server/network/net.c → server/network; src/node/server/handlers/produce.c → server"""
     parts = path.split("/")
     inner = "/".join(parts[1:3])
     if len(parts) > 3 and inner in LEVEL:
@@ -142,9 +142,9 @@ def borders(tree):
             if name in SEEN_FROM_BELOW and folder.startswith("server/"):
                 continue
             why = judge(path, folder, other) if other in LEVEL else f"folder {other}/ is not in the table"
-            if not why and name == "base/kerr.h" and folder in NO_KERR:
+            if not why and name == "kafka/wire/kerr.h" and folder in NO_KERR:
                 why = f"{folder}/ returns enum oerr; Kafka's error codes are made above it"
-            if not why and path.startswith("src/server/handlers/") and re.match(r"server/handlers/\w+\.h", name) \
+            if not why and path.startswith("src/node/server/handlers/") and re.match(r"server/handlers/\w+\.h", name) \
                     and not name.endswith(("/" + os.path.basename(path)[:-1] + "h", "/handlers.h")):
                 why = "a handler includes no other handler"
             if why and not tree.excepted("borders", f"{path}:{name}"):

@@ -24,7 +24,7 @@ BAD = [
     ("borders", {"src/cli/b.c": '#include "storage/c.h"\n', "src/storage/c.h": ""}, "cli/ may include"),
     ("borders", {"src/raft/b.c": '#include "base/gone.h"\n'}, "neither in src/"),
     ("borders", {"src/storage/b.c": '#include "metadata/c.h"\n', "src/metadata/c.h": ""}, "on one level"),
-    ("borders", {"src/storage/b.c": '#include "base/kerr.h"\n', "src/base/kerr.h": ""}, "returns enum oerr"),
+    ("borders", {"src/storage/b.c": '#include "kafka/wire/kerr.h"\n', "src/kafka/wire/kerr.h": ""}, "returns enum oerr"),
     ("borders", {"src/storage/b.c": "#include <unistd.h>\n"}, "only io/"),
     ("borders", {"src/odd/b.c": "int x;\n"}, "not in the table"),
     ("borders", {"src/server/handlers/b.c": '#include "server/handlers/c.h"\n', "src/server/handlers/c.h": ""}, "no other handler"),

@@ -1,7 +1,7 @@
 /* The release has in itself what build/ottla loads: librdkafka and libmicrohttpd, in the place of
- * src/cli/librdkafka.c and src/http/library.c, and OpenSSL's module with old algorithms. */
-#include "cli/librdkafka.h"
-#include "http/library.h"
+ * src/cli/records/librdkafka.c and src/base/http/library.c, and OpenSSL's module with old algorithms. */
+#include "base/http/library.h"
+#include "cli/records/librdkafka.h"
 
 #include <openssl/provider.h>
 #include <string.h>
@@ -13,7 +13,7 @@ const struct librdkafka *rdk(void) {
     return &library;
 }
 
-/* Wrapped, not replaced: src/http/library.c has other functions, which the release needs. */
+/* Wrapped, not replaced: src/base/http/library.c has other functions, which the release needs. */
 const char *__wrap_microhttpd_load(struct microhttpd *l);
 
 const char *__wrap_microhttpd_load(struct microhttpd *l) {

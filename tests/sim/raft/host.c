@@ -6,9 +6,9 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "record/control.h"
+#include "kafka/record/control.h"
+#include "kafka/wire/writer.h"
 #include "records/control.h"
-#include "wire/writer.h"
 
 #include <stdlib.h>
 #include <string.h>

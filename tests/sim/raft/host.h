@@ -4,7 +4,7 @@
 #ifndef OTTLA_TESTS_SIM_RAFT_HOST_H
 #define OTTLA_TESTS_SIM_RAFT_HOST_H
 
-#include "raft/raft.h"
+#include "node/cluster/raft/raft.h"
 
 enum { RECORD_BYTES = 320, SNAPSHOT_PIECE = 200 };
 

@@ -1,7 +1,7 @@
 /* See trace.h. Absent offsets and errors are left out. */
 #include "trace.h"
 
-#include "base/kerr.h"
+#include "kafka/wire/kerr.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #define OTTLA_TESTS_SIM_RAFT_TRACE_H
 
 #include "base/strbuf.h"
-#include "raft/raft.h"
+#include "node/cluster/raft/raft.h"
 
 void trace_action(const struct raft_action *a, struct strbuf *out);
 /* "follower 3 of 2": state, epoch, leader. */

@@ -4,7 +4,7 @@
 #include "world.h"
 
 #include "base/assert.h"
-#include "base/kerr.h"
+#include "kafka/wire/kerr.h"
 #include "base/mem.h"
 #include "check.h"
 #include "trace.h"

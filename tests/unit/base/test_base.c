@@ -15,11 +15,11 @@
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/heap.h"
-#include "base/kerr.h"
-#include "base/murmur2.h"
 #include "base/random.h"
 #include "base/strbuf.h"
 #include "base/uuid.h"
+#include "kafka/record/murmur2.h"
+#include "kafka/wire/kerr.h"
 
 static void arena_bounds(void **state) {
     uint64_t memory[16];

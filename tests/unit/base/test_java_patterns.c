@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "base/regex.h"
+#include "base/java/regex.h"
 #include "base/strbuf.h"
 
 struct tally {

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "base/err.h"
-#include "base/regex.h"
+#include "base/java/regex.h"
 
 static bool matches(enum regex_syntax syntax, const char *pattern, const char *s) {
     struct regex *r;

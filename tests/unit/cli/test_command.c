@@ -6,9 +6,9 @@
 #include <cmocka.h>
 
 #include "base/err.h"
+#include "base/io/date.h"
 #include "cli/command.h"
 #include "cli/suggest.h"
-#include "io/date.h"
 
 static int ran; /* the status that run() was told to return last */
 

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "cli/histogram.h"
+#include "cli/records/histogram.h"
 
 static struct histogram h;
 

@@ -12,7 +12,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
-#include "cli/log.h"
+#include "cli/disk/log.h"
 
 enum { RECORDS = 4, BATCHES = 6, CLEANED = -1 };
 

@@ -13,7 +13,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
-#include "cli/log.h"
+#include "cli/disk/log.h"
 
 #define SEGMENT "00000000000000000100"
 

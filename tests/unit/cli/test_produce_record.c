@@ -9,7 +9,7 @@
 
 #include "base/base64.h"
 #include "base/err.h"
-#include "cli/produce.h"
+#include "cli/records/produce.h"
 #include "cli/text.h"
 
 static void same(const void *got, size_t n, const char *wanted) {

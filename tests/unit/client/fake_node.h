@@ -11,11 +11,11 @@
 #include "api/find_coordinator.h"
 #include "api/header.h"
 #include "api/metadata.h"
-#include "base/kerr.h"
-#include "io/clock.h"
-#include "io/connect.h"
-#include "io/socket.h"
-#include "wire/api.h"
+#include "base/io/clock.h"
+#include "base/io/connect.h"
+#include "base/io/socket.h"
+#include "kafka/wire/api.h"
+#include "kafka/wire/kerr.h"
 
 enum manner {
     POLITE,

@@ -12,8 +12,8 @@
 
 #include "client/channel.h"
 #include "fake_node.h"
-#include "io/clock.h"
-#include "io/worker.h"
+#include "base/io/clock.h"
+#include "base/io/worker.h"
 
 enum { CALLS = 5 };
 

@@ -10,7 +10,7 @@
 
 #include "client/client.h"
 #include "fake_node.h"
-#include "io/clock.h"
+#include "base/io/clock.h"
 
 /* ---- the pure part ---- */
 

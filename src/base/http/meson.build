@@ -1,0 +1,1 @@
+sources += files('framing.c', 'library.c', 'listeners.c', 'lobby.c')

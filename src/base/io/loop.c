@@ -1,0 +1,306 @@
+/* Descriptors by epoll, level-triggered. The mailbox is a lock-free stack: senders push to it, and the loop
+ * takes the whole stack and reverses it. Only a push onto an empty stack writes to the eventfd, so a burst of
+ * mail wakes the loop once.
+ *
+ * Other threads may take turns at a loop (base/io/relay.h). So all pending work is in the struct, not on a
+ * thread's stack: events of the last epoll_wait(), mail that was taken, timers. After a callback, the thread
+ * that has the loop by then continues with it.
+ *
+ * Descriptors that yield are in a second epoll, which is itself a descriptor of the first one. After it was
+ * ready, each iteration takes YIELDING events from it, until it has fewer.
+ *
+ * A descriptor may be removed while its event of the same epoll_wait() is still to be handled: loop_remove()
+ * blanks it. In a simulation a sim_poll stands for all three descriptors, and nothing yields. */
+#include "base/io/loop.h"
+
+#include <errno.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/descriptors.h"
+#include "base/io/relay.h"
+#include "base/io/sim/sim.h"
+#include "base/io/sim/sim_net.h"
+#include "base/log.h"
+#include "base/mem.h"
+
+enum { EVENTS = 256, YIELDING = 32 };
+
+_Static_assert(LOOP_READ == (int)EPOLLIN && LOOP_WRITE == (int)EPOLLOUT, "epoll's bits");
+_Static_assert(LOOP_HANGUP == ((int)EPOLLERR | (int)EPOLLHUP), "epoll's bits");
+
+struct loop {
+    struct sim_poll *sim; /* NULL: the machine is real */
+    int epoll_fd;
+    struct loop_fd wake;     /* the eventfd */
+    struct loop_fd yielding; /* their epoll; -1 until the first one is added */
+    bool yielding_ready;
+    struct heap timers;
+    _Atomic int64_t now, wall; /* a thread that has left the loop may read them */
+    struct epoll_event events[EVENTS + YIELDING];
+    int event_count, event_at; /* of the last epoll_wait */
+    _Atomic(struct mail *) mailbox;
+    struct mail *taken; /* taken from the mailbox, oldest first */
+    struct relay relay; /* if `shared` */
+    bool shared;
+    _Atomic bool stopping;
+    void (*end)(void *arg);
+    void *end_arg;
+};
+
+static void on_wake(struct loop_fd *f, uint32_t events) {
+    uint64_t count;
+    ssize_t n = read(f->fd, &count, sizeof count);
+    (void)n;
+}
+
+static void on_yielding(struct loop_fd *f, uint32_t events) {
+    struct loop *l = (struct loop *)((char *)f - offsetof(struct loop, yielding));
+    l->yielding_ready = true;
+}
+
+static void read_clocks(struct loop *l) {
+    atomic_store_explicit(&l->now, clock_mono_ms(), memory_order_relaxed);
+    atomic_store_explicit(&l->wall, clock_wall_ms(), memory_order_relaxed);
+}
+
+struct loop *loop_create(void) {
+    struct loop *l = xcalloc(1, sizeof *l);
+    read_clocks(l);
+    l->yielding = (struct loop_fd){.on_events = on_yielding, .fd = -1};
+    if (simulated()) {
+        l->sim = sim_poll_create();
+        return l;
+    }
+    do l->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+    while (l->epoll_fd < 0 && descriptors_are_out(errno) && descriptors_wait());
+    l->wake.on_events = on_wake;
+    do l->wake.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    while (l->wake.fd < 0 && descriptors_are_out(errno) && descriptors_wait());
+    ASSERT(l->epoll_fd >= 0 && l->wake.fd >= 0);
+    int err = loop_add(l, &l->wake, LOOP_READ);
+    ASSERT(err == 0);
+    return l;
+}
+
+void loop_destroy(struct loop *l) {
+    if (l->shared) relay_free(&l->relay);
+    if (l->sim)
+        sim_poll_destroy(l->sim);
+    else {
+        close(l->wake.fd);
+        close(l->epoll_fd);
+        if (l->yielding.fd >= 0) close(l->yielding.fd);
+    }
+    heap_free(&l->timers);
+    free(l);
+}
+
+void loop_at_end(struct loop *l, void (*end)(void *arg), void *arg) {
+    l->end = end;
+    l->end_arg = arg;
+}
+
+int64_t loop_now(const struct loop *l) { return atomic_load_explicit(&l->now, memory_order_relaxed); }
+int64_t loop_wall(const struct loop *l) { return atomic_load_explicit(&l->wall, memory_order_relaxed); }
+
+static int control(struct loop *l, int op, struct loop_fd *f, uint32_t events) {
+    struct epoll_event e = {.events = events, .data.ptr = f};
+    if (l->sim) return sim_poll_control(l->sim, op, f->fd, &e);
+    return epoll_ctl(f->yields ? l->yielding.fd : l->epoll_fd, op, f->fd, &e);
+}
+
+/* Makes the second epoll if there is none yet. False if it cannot be had, for lack of a descriptor. */
+static bool can_yield(struct loop *l) {
+    if (l->sim) return false;
+    if (l->yielding.fd >= 0) return true;
+    l->yielding.fd = epoll_create1(EPOLL_CLOEXEC);
+    if (l->yielding.fd >= 0 && control(l, EPOLL_CTL_ADD, &l->yielding, LOOP_READ)) {
+        close(l->yielding.fd);
+        l->yielding.fd = -1;
+    }
+    return l->yielding.fd >= 0;
+}
+
+int loop_add(struct loop *l, struct loop_fd *f, uint32_t events) {
+    if (f->yields && !can_yield(l)) f->yields = false;
+    if (control(l, EPOLL_CTL_ADD, f, events) == 0) return 0;
+    LOG_LIMITED(LOG_ERROR, "io", "epoll_ctl add: %s", strerror(errno));
+    return OE_IO;
+}
+
+void loop_change(struct loop *l, struct loop_fd *f, uint32_t events) {
+    int n = control(l, EPOLL_CTL_MOD, f, events);
+    ASSERT(n == 0);
+}
+
+void loop_remove(struct loop *l, struct loop_fd *f) {
+    control(l, EPOLL_CTL_DEL, f, 0);
+    for (int i = l->event_at; i < l->event_count; i++)
+        if (l->events[i].data.ptr == f) l->events[i].data.ptr = NULL;
+}
+
+void loop_timer_set(struct loop *l, struct timer *t, int64_t at) {
+    if (heap_has(&t->node)) heap_remove(&l->timers, &t->node);
+    t->node.key = at;
+    heap_insert(&l->timers, &t->node);
+}
+
+void loop_timer_cancel(struct loop *l, struct timer *t) {
+    if (heap_has(&t->node)) heap_remove(&l->timers, &t->node);
+}
+
+static void wake(struct loop *l) {
+    uint64_t one = 1;
+    if (l->sim) {
+        sim_poll_wake(l->sim);
+        return;
+    }
+    ssize_t n = write(l->wake.fd, &one, sizeof one);
+    (void)n;
+}
+
+void loop_post(struct loop *l, struct mail *m) {
+    struct mail *first = atomic_load_explicit(&l->mailbox, memory_order_relaxed);
+    do m->next = first;
+    while (!atomic_compare_exchange_weak_explicit(&l->mailbox, &first, m, memory_order_release,
+                                                  memory_order_relaxed));
+    if (!first) wake(l);
+}
+
+void loop_stop(struct loop *l) {
+    atomic_store(&l->stopping, true);
+    wake(l);
+}
+
+static void take_mail(struct loop *l) {
+    struct mail *m = atomic_exchange_explicit(&l->mailbox, NULL, memory_order_acquire);
+    while (m) { /* newest first: reverse it */
+        struct mail *next = m->next;
+        m->next = l->taken;
+        l->taken = m;
+        m = next;
+    }
+}
+
+bool loop_deliver(struct loop *l) {
+    if (!l->taken && !atomic_load_explicit(&l->mailbox, memory_order_relaxed)) return false;
+    if (!l->taken) take_mail(l);
+    for (struct mail *m; (m = l->taken);) {
+        l->taken = m->next;
+        m->deliver(m);
+    }
+    return true;
+}
+
+static int wait_ms(const struct loop *l) {
+    if (l->taken || atomic_load_explicit(&l->mailbox, memory_order_relaxed)) return 0;
+    const struct heap_node *n = heap_min(&l->timers);
+    if (!n) return -1;
+    int64_t left = n->key - clock_mono_ms();
+    return left <= 0 ? 0 : left > 3600000 ? 3600000 : (int)left;
+}
+
+static void wait_for_events(struct loop *l) {
+    int n = l->sim ? sim_poll_wait(l->sim, l->events, EVENTS, wait_ms(l))
+                   : epoll_wait(l->epoll_fd, l->events, EVENTS, wait_ms(l));
+    ASSERT(n >= 0 || errno == EINTR);
+    read_clocks(l);
+    l->event_at = 0;
+    l->event_count = n > 0 ? n : 0;
+    if (!l->yielding_ready) return;
+    n = epoll_wait(l->yielding.fd, l->events + l->event_count, YIELDING, 0);
+    l->event_count += n > 0 ? n : 0;
+    l->yielding_ready = n == YIELDING;
+}
+
+/* Call this after each callback. False: another thread continues with the loop. */
+static bool keep(struct loop *l, bool first) {
+    if (!l->shared || !atomic_load_explicit(&l->relay.wanted, memory_order_relaxed)) return true;
+    return relay_pass(&l->relay, first);
+}
+
+static bool handle_events(struct loop *l, bool first) {
+    while (l->event_at < l->event_count) {
+        struct epoll_event *e = &l->events[l->event_at++];
+        struct loop_fd *f = e->data.ptr;
+        if (f) f->on_events(f, e->events);
+        if (!keep(l, first)) return false;
+    }
+    return true;
+}
+
+static bool fire_timers(struct loop *l, bool first) {
+    for (struct heap_node *n; (n = heap_min(&l->timers)) && n->key <= loop_now(l);) {
+        heap_remove(&l->timers, n);
+        struct timer *t = (struct timer *)((char *)n - offsetof(struct timer, node));
+        t->on_due(t);
+        if (!keep(l, first)) return false;
+    }
+    return true;
+}
+
+static bool read_mail(struct loop *l, bool first) {
+    if (!l->taken && atomic_load_explicit(&l->mailbox, memory_order_relaxed)) take_mail(l);
+    for (struct mail *m; (m = l->taken);) {
+        l->taken = m->next;
+        m->deliver(m);
+        if (!keep(l, first)) return false;
+    }
+    return true;
+}
+
+static bool at_end(struct loop *l, bool first) {
+    if (l->end) l->end(l->end_arg);
+    return keep(l, first);
+}
+
+/* Runs until the loop is stopped or another thread continues with it. */
+static void run(struct loop *l, bool first) {
+    while (!atomic_load_explicit(&l->stopping, memory_order_relaxed)) {
+        wait_for_events(l);
+        if (!handle_events(l, first) || !fire_timers(l, first) || !read_mail(l, first) || !at_end(l, first))
+            return;
+    }
+    if (!first) relay_pass(&l->relay, false);
+}
+
+void loop_run(struct loop *l) {
+    run(l, true);
+    if (l->shared) relay_end(&l->relay);
+    atomic_store(&l->stopping, false);
+    loop_deliver(l);
+}
+
+/* ---- other threads ---- */
+
+static void wake_whoever(void *arg) { wake(arg); }
+
+void loop_share(struct loop *l, struct relay_watch *watch, int (*help)(void *arg), void *arg) {
+    relay_init(&l->relay,
+               &(struct relay_ops){.help = help, .help_arg = arg, .wake = wake_whoever, .wake_arg = l},
+               watch);
+    l->shared = true;
+}
+
+void loop_help(struct loop *l) {
+    /* The thread that left the loop may have gathered work for the end of its iteration, so do that first. */
+    if (relay_join(&l->relay) && at_end(l, false)) run(l, false);
+}
+
+void loop_helped(struct loop *l) { relay_gone(&l->relay); }
+
+uint32_t loop_leave(struct loop *l) { return l->shared ? relay_leave(&l->relay) : 0; }
+
+void loop_return(struct loop *l, uint32_t left) {
+    if (l->shared) relay_return(&l->relay, left);
+}
+
+bool loop_is_shared(const struct loop *l) { return l->shared && relay_is_shared(&l->relay); }

@@ -1,0 +1,42 @@
+#include "base/io/machine.h"
+
+#include <pthread.h>
+#include <sched.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/io/cgroup.h"
+#include "base/io/sim/sim.h"
+
+enum { SIM_CORES = 2, SIM_MEMORY = 1 << 30 };
+
+static struct cgroup_limits limits;
+static void read_limits(void) { cgroup_read("", &limits); }
+
+/* As they were when first asked for: it takes dozens of files, and a start asks several times. */
+static const struct cgroup_limits *our_limits(void) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, read_limits);
+    return &limits;
+}
+
+int64_t machine_memory(void) {
+    if (simulated()) return SIM_MEMORY;
+    int64_t pages = sysconf(_SC_PHYS_PAGES), page = sysconf(_SC_PAGESIZE);
+    int64_t all = pages > 0 && page > 0 ? pages * page : 0;
+    int64_t ours = our_limits()->memory;
+    return ours < INT64_MAX && (!all || ours < all) ? ours : all;
+}
+
+int machine_cores(void) {
+    if (simulated()) return SIM_CORES;
+    cpu_set_t mine; /* respects cpusets and taskset */
+    long n = sched_getaffinity(0, sizeof mine, &mine) ? sysconf(_SC_NPROCESSORS_ONLN) : CPU_COUNT(&mine);
+    if (n > our_limits()->cores) n = our_limits()->cores;
+    return n > 1 ? (int)n : 1;
+}
+
+void machine_name(char name[MACHINE_NAME]) {
+    memcpy(name, "localhost", sizeof "localhost");
+    if (!simulated()) gethostname(name, MACHINE_NAME - 1);
+}

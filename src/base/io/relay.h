@@ -1,0 +1,94 @@
+/* Threads that take turns at one loop, so that a disk that hangs holds up only the requests that need it.
+ *
+ * One thread at a time has the loop. Before a call that may take long, because it needs a disk or a lock that
+ * may be held for one, the thread leaves the loop; after the call it returns to it. If it is not back after
+ * one or two times RELAY_MS, another thread takes the loop and goes on with it. The first thread then waits
+ * until the loop is free: between two callbacks, or when the other thread leaves it. Then it continues where
+ * it was.
+ *
+ *     has the loop → has left it → has it again                             (in time: two atomic operations)
+ *     has the loop → has left it → lost it → waits for it → has it again    (late)
+ *
+ * Between leave and return, other callbacks of the loop may run. Therefore the code in between
+ *  1. touches nothing that belongs to the loop, unless no other callback can touch it meanwhile;
+ *  2. releases every lock that it takes: a thread that waits for the loop holds no lock that the thread with
+ *     the loop may need.
+ *
+ * A loop always keeps its first thread. Up to RELAY_MOST others come when they are needed, and end when the
+ * first one is back. One more thread, the watch, looks after several loops. It sleeps while all of them
+ * sleep. */
+#ifndef OTTLA_BASE_IO_RELAY_H
+#define OTTLA_BASE_IO_RELAY_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/io/thread.h"
+
+enum { RELAY_MS = 10, RELAY_MOST = 32 };
+
+struct relay_watch;
+
+/* What a relay needs from its loop. */
+struct relay_ops {
+    int (*help)(void *arg); /* starts a thread that calls relay_join and finally relay_gone; 0 or an error */
+    void *help_arg;
+    void (*wake)(void *arg); /* wakes the thread that has the loop, which must then call relay_pass */
+    void *wake_arg;
+};
+
+struct relay {
+    _Atomic uint32_t turns;     /* odd: the thread that has the loop has left it */
+    _Atomic int wanted;         /* threads that wait for it */
+    const _Atomic bool *unseen; /* the watch sleeps */
+    struct relay_watch *watch;
+    struct relay_ops ops;
+    struct mutex lock; /* protects what follows */
+    struct cond changed;
+    bool free;        /* nobody has the loop */
+    _Atomic int away; /* threads that lost the loop in the middle of a callback */
+    int returning;    /* those of them that are waiting for it now; they go first */
+    int others;       /* all threads but the first */
+    struct relay *next;
+    uint32_t seen; /* turns when the watch last looked */
+};
+
+/* The first thread has the loop. `watch` is borrowed. Call relay_free after that has stopped. */
+void relay_init(struct relay *r, const struct relay_ops *ops, struct relay_watch *watch);
+void relay_free(struct relay *r);
+
+struct relay_watch *relay_watch_create(void);
+void relay_watch_start(struct relay_watch *w);
+/* Ends its thread; loops are taken over no more. */
+void relay_watch_stop(struct relay_watch *w);
+void relay_watch_destroy(struct relay_watch *w);
+
+/* The slow paths of the two functions below. */
+void relay_rouse(struct relay *r);
+void relay_take_back(struct relay *r);
+
+/* The thread that has the loop. Pass what relay_leave returns to relay_return. */
+static inline uint32_t relay_leave(struct relay *r) {
+    uint32_t left = atomic_load_explicit(&r->turns, memory_order_relaxed) + 1;
+    atomic_store(&r->turns, left);
+    if (atomic_load(r->unseen) || simulated()) relay_rouse(r);
+    return left;
+}
+static inline void relay_return(struct relay *r, uint32_t left) {
+    if (!atomic_compare_exchange_strong(&r->turns, &left, left + 1)) relay_take_back(r);
+}
+
+/* Call between two callbacks when `wanted` is set: gives the loop to a thread that waits for it. The first
+ * thread has it again when this returns. Any other thread gets false, and ends. */
+bool relay_pass(struct relay *r, bool first);
+/* A new thread. False: the loop is not free any more, and the thread ends. */
+bool relay_join(struct relay *r);
+/* The last call of such a thread. */
+void relay_gone(struct relay *r);
+/* The first thread, when the loop has stopped: waits until all others have gone. */
+void relay_end(struct relay *r);
+/* Any thread: has one lost the loop in the middle of a callback? */
+static inline bool relay_is_shared(const struct relay *r) { return atomic_load(&r->away) > 0; }
+
+#endif

@@ -1,0 +1,77 @@
+#undef _FORTIFY_SOURCE /* its longjmp does not leave the stack */
+#include "base/io/sim/fiber.h"
+
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+
+#if defined(__SANITIZE_ADDRESS__)
+#define ASAN 1
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define ASAN 1
+#endif
+#endif
+
+#ifdef ASAN
+#include <sanitizer/asan_interface.h>
+#include <sanitizer/common_interface_defs.h>
+#endif
+
+static size_t page(void) { return (size_t)sysconf(_SC_PAGESIZE); }
+
+void fiber_init(struct fiber *f, size_t stack, void (*entry)(void)) {
+    size_t guard = page(), size = (stack + guard - 1) / guard * guard;
+    char *p =
+        mmap(NULL, guard + size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    ASSERT(p != MAP_FAILED);
+    int err = mprotect(p, guard, PROT_NONE);
+    ASSERT(!err);
+    err = getcontext(&f->context);
+    ASSERT(!err);
+    f->stack = p + guard;
+    f->size = f->bottom_size = size;
+    f->bottom = f->stack;
+    f->fake = NULL;
+    f->begun = false;
+    f->context.uc_stack.ss_sp = f->stack;
+    f->context.uc_stack.ss_size = size;
+    f->context.uc_link = NULL;
+    makecontext(&f->context, entry, 0);
+}
+
+void fiber_free(struct fiber *f) {
+    if (!f->stack) return;
+#ifdef ASAN
+    __asan_unpoison_memory_region(f->stack, f->size); /* for the next mapping at these addresses */
+#endif
+    int err = munmap((char *)f->stack - page(), f->size + page());
+    ASSERT(!err);
+    f->stack = NULL;
+}
+
+static _Noreturn void go_on(struct fiber *f) {
+    if (f->begun) _longjmp(f->at, 1);
+    f->begun = true;
+    setcontext(&f->context);
+    abort();
+}
+
+void fiber_switch(struct fiber *from, struct fiber *to) {
+#ifdef ASAN
+    __sanitizer_start_switch_fiber(&from->fake, to->bottom, to->bottom_size);
+#endif
+    from->begun = true;
+    if (!_setjmp(from->at)) go_on(to);
+#ifdef ASAN
+    __sanitizer_finish_switch_fiber(from->fake, NULL, NULL);
+#endif
+}
+
+void fiber_entered(struct fiber *from) {
+#ifdef ASAN
+    __sanitizer_finish_switch_fiber(NULL, &from->bottom, &from->bottom_size);
+#endif
+}

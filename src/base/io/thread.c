@@ -1,0 +1,106 @@
+#include "base/io/thread.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <time.h>
+
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/mem.h"
+
+enum { GIVING_WAY = 10 }; /* nice: about a tenth of what others get */
+
+_Thread_local void *thread_own;
+_Thread_local bool thread_hurries;
+
+struct beginning {
+    void *(*run)(void *arg);
+    void *arg;
+    char name[16];
+};
+
+/* A thread sets its own name, because its starter may not know whether it still runs. */
+static void *begin(void *arg) {
+    struct beginning b = *(struct beginning *)arg;
+    free(arg);
+    pthread_setname_np(pthread_self(), b.name);
+    return b.run(b.arg);
+}
+
+static int start(pthread_t *t, int state, const char *name, size_t stack, void *(*run)(void *arg),
+                 void *arg) {
+    struct beginning *b = xmalloc(sizeof *b);
+    pthread_attr_t attr;
+    *b = (struct beginning){.run = run, .arg = arg};
+    snprintf(b->name, sizeof b->name, "%s", name);
+    pthread_attr_init(&attr);
+    pthread_attr_setdetachstate(&attr, state);
+    if (stack) pthread_attr_setstacksize(&attr, stack);
+    int e = pthread_create(t, &attr, begin, b);
+    pthread_attr_destroy(&attr);
+    if (e) free(b);
+    return e ? OE_LIMIT : 0;
+}
+
+int thread_start(struct thread *t, const char *name, size_t stack, void *(*run)(void *arg), void *arg) {
+    if (!simulated()) return start(&t->os, PTHREAD_CREATE_JOINABLE, name, stack, run, arg);
+    t->sim = sim_task_start(name, stack, run, arg);
+    return 0;
+}
+
+int thread_start_detached(const char *name, size_t stack, void *(*run)(void *arg), void *arg) {
+    pthread_t t;
+    if (!simulated()) return start(&t, PTHREAD_CREATE_DETACHED, name, stack, run, arg);
+    sim_task_detach(sim_task_start(name, stack, run, arg));
+    return 0;
+}
+
+void thread_give_way(void) {
+    if (!simulated()) setpriority(PRIO_PROCESS, 0, GIVING_WAY); /* of the thread, on Linux */
+}
+
+void thread_join(struct thread *t) {
+    if (simulated())
+        sim_task_join(t->sim);
+    else
+        pthread_join(t->os, NULL);
+}
+
+int64_t thread_cpu_ns(const struct thread *t) {
+    clockid_t clock;
+    struct timespec at;
+    if (simulated() || pthread_getcpuclockid(t->os, &clock) || clock_gettime(clock, &at)) return 0;
+    return (int64_t)at.tv_sec * 1000000000 + at.tv_nsec;
+}
+
+bool mutex_lock_until(struct mutex *m, int64_t mono_ns) {
+    if (simulated()) return sim_mutex_lock_until(&m->sim, mono_ns);
+#if defined(__SANITIZE_THREAD__)
+    /* GCC's ThreadSanitizer does not know pthread_mutex_clocklock, and would miss the lock. */
+    int64_t wall_ns = clock_wall_ms() * 1000000 + (mono_ns - clock_mono_ns());
+    struct timespec t = {wall_ns / 1000000000, wall_ns % 1000000000};
+    return pthread_mutex_timedlock(&m->os, &t) == 0;
+#else
+    struct timespec t = {mono_ns / 1000000000, mono_ns % 1000000000};
+    return pthread_mutex_clocklock(&m->os, CLOCK_MONOTONIC, &t) == 0;
+#endif
+}
+
+void cond_init(struct cond *c) {
+    pthread_condattr_t attr;
+    if (simulated()) {
+        c->sim = (struct sim_queue){0};
+        return;
+    }
+    pthread_condattr_init(&attr);
+    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+    pthread_cond_init(&c->os, &attr);
+    pthread_condattr_destroy(&attr);
+}
+
+bool cond_wait_until(struct cond *c, struct mutex *m, int64_t mono_ns) {
+    if (simulated()) return sim_cond_wait(&c->sim, &m->sim, mono_ns);
+    struct timespec t = {mono_ns / 1000000000, mono_ns % 1000000000};
+    return pthread_cond_timedwait(&c->os, &m->os, &t) == 0;
+}

@@ -1,0 +1,160 @@
+#include "base/io/worker.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/io/clock.h"
+#include "base/io/thread.h"
+#include "base/mem.h"
+
+enum { IDLE_SECONDS = 10, STACK = 512 << 10, LANES = 8 /* that may have all of their threads at once */ };
+
+struct lane {
+    struct lane *next;
+    const void *of;
+    struct job *first, **last;
+    int queued, running;
+};
+
+struct workers {
+    struct mutex lock;
+    struct cond wake, ended;
+    struct lane *first, **last; /* a few; they take turns */
+    int threads, running, max;
+    bool stopping, quiet;
+};
+
+struct workers *workers_create(int max_threads) {
+    struct workers *w = xcalloc(1, sizeof *w);
+    mutex_init(&w->lock);
+    cond_init(&w->wake);
+    cond_init(&w->ended);
+    w->last = &w->first;
+    w->max = max_threads;
+    return w;
+}
+
+struct workers *workers_create_quiet(int max_threads) {
+    struct workers *w = workers_create(max_threads);
+    w->quiet = true;
+    return w;
+}
+
+/* ---- with the lock held ---- */
+
+static int least(int a, int b) { return a < b ? a : b; }
+
+/* How many of its jobs may begin now. When threads get few, a lane leaves as many as it has. */
+static int startable(const struct workers *w, const struct lane *l) {
+    int left = LANES * w->max - w->running;
+    int share = left > l->running ? (left - l->running + 1) / 2 : 0;
+    return least(l->queued, least(w->max - l->running, share));
+}
+
+static void add_lane(struct workers *w, struct lane *l) {
+    l->next = NULL;
+    *w->last = l;
+    w->last = &l->next;
+}
+
+static struct lane *lane_of(struct workers *w, const void *of) {
+    struct lane *l = w->first;
+    while (l && l->of != of) l = l->next;
+    if (l) return l;
+    l = xcalloc(1, sizeof *l);
+    l->of = of;
+    l->last = &l->first;
+    add_lane(w, l);
+    return l;
+}
+
+/* The next lane with something to do, which is the last one then; NULL: there is none. */
+static struct lane *next_lane(struct workers *w) {
+    struct lane **at = &w->first;
+    while (*at && !startable(w, *at)) at = &(*at)->next;
+    struct lane *l = *at;
+    if (!l || !l->next) return l;
+    *at = l->next;
+    add_lane(w, l);
+    return l;
+}
+
+/* NULL when this thread should end. */
+static struct lane *await_lane(struct workers *w) {
+    for (struct lane *l;;) {
+        if ((l = next_lane(w)) || w->stopping) return l;
+        int64_t until = w->threads == 1 ? INT64_MAX : clock_mono_ns() + IDLE_SECONDS * INT64_C(1000000000);
+        bool in_time = cond_wait_until(&w->wake, &w->lock, until);
+        if (!in_time && w->threads > 1) return next_lane(w);
+    }
+}
+
+static struct job *take_job(struct lane *l) {
+    struct job *j = l->first;
+    l->first = j->next;
+    if (!l->first) l->last = &l->first;
+    l->queued--;
+    return j;
+}
+
+/* ---- the threads ---- */
+
+static void *run(void *arg) {
+    struct workers *w = arg;
+    if (w->quiet) thread_give_way();
+    mutex_lock(&w->lock);
+    for (struct lane *l; (l = await_lane(w));) {
+        struct job *j = take_job(l);
+        l->running++;
+        w->running++;
+        mutex_unlock(&w->lock);
+        struct loop *reply_to = j->reply_to;
+        j->work(j);
+        if (reply_to) loop_post(reply_to, &j->mail);
+        mutex_lock(&w->lock);
+        l->running--;
+        w->running--;
+    }
+    w->threads--;
+    cond_signal(&w->ended);
+    mutex_unlock(&w->lock);
+    return NULL;
+}
+
+static void start_thread(struct workers *w) {
+    if (!thread_start_detached("worker", STACK, run, w)) w->threads++;
+    ASSERT(w->threads > 0);
+}
+
+void workers_submit(struct workers *w, struct job *j) {
+    int wanted = 0;
+    mutex_lock(&w->lock);
+    ASSERT(!w->stopping || w->running); /* at the end only a running job may, and its thread sees to it */
+    struct lane *own = lane_of(w, j->lane);
+    j->next = NULL;
+    *own->last = j;
+    own->last = &j->next;
+    own->queued++;
+    for (struct lane *l = w->first; l; l = l->next) wanted += startable(w, l);
+    if (wanted > w->threads - w->running && w->threads < LANES * w->max)
+        start_thread(w);
+    else
+        cond_signal(&w->wake);
+    mutex_unlock(&w->lock);
+}
+
+void workers_destroy(struct workers *w) {
+    mutex_lock(&w->lock);
+    w->stopping = true;
+    cond_broadcast(&w->wake);
+    while (w->threads) cond_wait(&w->ended, &w->lock);
+    mutex_unlock(&w->lock);
+    for (struct lane *l = w->first, *next; l; l = next) {
+        next = l->next;
+        free(l);
+    }
+    mutex_destroy(&w->lock);
+    cond_destroy(&w->wake);
+    cond_destroy(&w->ended);
+    free(w);
+}

@@ -1,0 +1,1 @@
+sources += files('java_case.c', 'java_pattern.c', 'java_sets.c', 'jstring.c', 'regex.c')

@@ -1,0 +1,43 @@
+/* Regular expressions that users write, over PCRE2: a pattern is one of Java's (java.util.regex) or of RE2's,
+ * and matches a whole text. Java's are translated (base/java/java_pattern.h): a pattern means what it means in
+ * Java, or it is refused. Of RE2's, those are refused that use what only PCRE2 has.
+ *
+ * Patterns and texts are UTF-8. A compiled pattern does not change: any thread may use it. */
+#ifndef OTTLA_BASE_JAVA_REGEX_H
+#define OTTLA_BASE_JAVA_REGEX_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct regex;
+struct strbuf;
+
+enum regex_syntax { REGEX_JAVA, REGEX_RE2 };
+enum { REGEX_WHY = 160 };
+
+/* 0 and *out (regex_free); OE_INVALID with the reason in `why` (may be NULL); or OE_LIMIT: longer than
+ * REGEX_LONGEST bytes. */
+enum { REGEX_LONGEST = 16 << 10 };
+int regex_compile(enum regex_syntax syntax, const char *pattern, size_t n, struct regex **out,
+                  char why[REGEX_WHY]);
+void regex_free(struct regex *r); /* NULL: nothing */
+
+/* 0: it matches; OE_NOTFOUND: it does not; OE_LIMIT: the answer is not known, because the text is not UTF-8
+ * or the match takes too much work. */
+int regex_match(const struct regex *r, const char *s, size_t n);
+/* For callers to whom "not known" is as good as "no". */
+bool regex_matches(const struct regex *r, const char *s, size_t n);
+
+/* ---- only for Java's patterns ---- */
+
+/* The number of capturing groups. */
+int regex_groups(const struct regex *r);
+/* In a replacement, $1 or ${name} stands for a group, $0 for the match, and \x for x. NULL, or why this one
+ * is refused (a static text). */
+const char *regex_check_replacement(const struct regex *r, const char *with);
+/* String.replaceAll, or replaceFirst: appends the text with its matches replaced. 0; OE_INVALID: the
+ * replacement is refused; OE_LIMIT: as for regex_match, or *out is full. */
+int regex_replace(const struct regex *r, const char *s, size_t n, const char *with, bool all,
+                  struct strbuf *out);
+
+#endif

@@ -1,0 +1,1 @@
+sources += files('json.c', 'json_typed.c')

@@ -1,0 +1,104 @@
+/* Private to the log verb: reads the files of a log directory one after another, and trusts nothing in
+ * them. */
+#ifndef OTTLA_CLI_DISK_LOG_H
+#define OTTLA_CLI_DISK_LOG_H
+
+#include "base/io/file.h"
+#include "cli/command.h"
+#include "kafka/record/batch.h"
+#include "kafka/record/record.h"
+#include "kafka/wire/message.h"
+
+enum log_kind {
+    LOG_SEGMENT,        /* .log */
+    LOG_KRAFT_SNAPSHOT, /* .checkpoint: batches, as in a segment */
+    LOG_OFFSET_INDEX,
+    LOG_TIME_INDEX,
+    LOG_TXN_INDEX,
+    LOG_PRODUCERS,       /* .snapshot */
+    LOG_CHECKPOINT_TEXT, /* <x>-offset-checkpoint, leader-epoch-checkpoint */
+    LOG_TEXT,            /* meta.properties, partition.metadata, quorum-state */
+    LOG_UNKNOWN,
+};
+
+enum {
+    INDEX_ENTRY = 8,       /* relative offset 4, position 4 */
+    TIME_INDEX_ENTRY = 12, /* timestamp 8, relative offset 4 */
+    TXN_INDEX_ENTRY = 34,  /* version 2, producer id 8, first offset 8, last offset 8, last stable offset 8 */
+    SNAPSHOT_HEADER = 10,  /* version 2, CRC-32C 4 (of what follows), entries 4 */
+    SNAPSHOT_ENTRY = 46,
+    SNAPSHOT_EARLIER = 24,
+    LOG_SMALL_MAX = 1 << 28, /* files that must be read whole may not be larger, in bytes */
+    LOG_PLAIN_MAX = 1 << 30, /* the same for a batch's decompressed records */
+};
+
+const char *log_base_name(const char *path);
+enum log_kind log_kind_of(const char *path);
+/* The offset in the file name of a segment, or -1. */
+int64_t log_name_offset(const char *path);
+
+/* Reads the batches of a file one after another. */
+struct log_batches {
+    struct file *file;
+    int64_t size;     /* of the file when it was opened */
+    int64_t at;       /* where the current batch begins; after an end or an error, where that happened */
+    int64_t next;     /* where the next one begins */
+    uint8_t *buffer;  /* bytes of the file from buffer_at */
+    size_t cap, have; /* of buffer */
+    int64_t buffer_at;
+};
+
+/* 0, or an exit status after one line. */
+int log_batches_open(struct log_batches *b, const char *path);
+/* Returns 1 with a batch, which is valid until the next call and may have a wrong CRC; 0 at the end;
+ * OE_SHORT: the file ends inside a batch; OE_CORRUPT: no batch can begin here; OE_IO; OE_NOMEM. */
+int log_batches_next(struct log_batches *b, const uint8_t **batch, size_t *n);
+/* Is everything from `at` to the end of the file zero? That is reserved space. */
+bool log_batches_zeros(struct log_batches *b);
+void log_batches_close(struct log_batches *b);
+
+/* Reads the whole file, which the caller must free. 0, or an exit status after one line. */
+int log_read_small(const char *path, uint8_t **bytes, size_t *n);
+/* The number of entries of `size` bytes, without the zeros of reserved space at the end of an index. */
+size_t log_index_entries(const uint8_t *bytes, size_t n, size_t size);
+
+/* How to decode records, which depends on the topic. */
+enum log_decode { DECODE_NONE, DECODE_METADATA, DECODE_OFFSETS, DECODE_TRANSACTIONS, DECODE_SHARE };
+/* Finds that by the name of the directory in the path. */
+enum log_decode log_decode_of(const char *path);
+/* Appends the decoded record as JSON members, `"key":{…},"value":{…}` or `"payload":{…}`. false: it cannot be
+ * decoded, and nothing is appended. */
+bool log_decode_record(enum log_decode how, const struct record *r, struct strbuf *out);
+/* Appends a record's value from the metadata log as {"type":…,"version":…,"data":{…}}. 0, or an error with
+ * nothing appended. */
+int log_decode_metadata(const uint8_t *bytes, int32_t len, struct strbuf *out);
+/* Appends a key as {"type":…,"data":{…}} and sets *type, or a value of that type as {"version":…,"data":{…}}.
+ * The type or version is a string. `how` must be a coordinator's topic. 0, or an error with nothing appended:
+ * OE_SHORT (no bytes, or too few for the number), OE_NOTFOUND (unknown type), OE_UNSUPPORTED (version), or
+ * the decoder's error. */
+int log_decode_part(enum log_decode how, enum message_kind kind, int16_t *type, const uint8_t *bytes,
+                    int32_t n, const char *quote, struct strbuf *out);
+/* Like log_decode_record, for a control batch: appends the name of its type and the value. */
+bool log_decode_control(const struct record *r, struct strbuf *out, const char **type);
+
+/* The state of `ottla log verify`. */
+struct verify;
+/* Reports a problem of a file. Only the first ones of each file are shown. */
+void log_problem(struct verify *v, const char *path, int64_t byte, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+void log_next_file(struct verify *v); /* later problems are in another file */
+struct log_compared {
+    int64_t partitions, batches; /* that both have */
+    int64_t shorter;             /* partitions that end earlier in one of them */
+};
+/* Compares partitions with the same name in two log directories, or two directories of partitions. Adds to
+ * *sum. 0, or an exit status after one line. */
+int log_compare(struct verify *v, struct codec *codec, const char *path, const char *other,
+                struct log_compared *sum);
+
+int log_dump(struct cli *c);
+int log_verify(struct cli *c);
+int log_scrub(struct cli *c); /* asks running nodes, and reads no file itself */
+extern const struct cli_command cli_log_command;
+
+#endif

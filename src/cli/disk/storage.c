@@ -1,0 +1,388 @@
+/* ottla storage: does what kafka-storage.sh does. format writes meta.properties, bootstrap.checkpoint and,
+ * for a dynamic quorum, its first snapshot. info shows what is in the log directories. random-uuid prints a
+ * new cluster id. */
+#include "cli/disk/storage.h"
+
+#include "cli/command.h"
+
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/file.h"
+#include "base/mem.h"
+#include "base/random.h"
+#include "base/strbuf.h"
+#include "base/uuid.h"
+#include "cli/input.h"
+#include "cli/output.h"
+#include "kafka/config/config.h"
+#include "node/cluster/log/directories.h"
+#include "node/cluster/log/format.h"
+#include "node/storage/logdir.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { LIST_MAX = 1000 };
+
+/* ---- the configuration ---- */
+
+/* NULL after a line on stderr. */
+static struct config *load(struct cli *c) {
+    const char *overrides[LIST_MAX], *v;
+    int at = 0, n = 0;
+    while (n < LIST_MAX && (v = cli_next(c, "override", &at))) overrides[n++] = v;
+    return input_config(cli_get(c, "config"), overrides, n);
+}
+
+static int by_name(const void *a, const void *b) {
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* The directories that exist, sorted by name; free the array. */
+static const char **directories(const struct directories *d) {
+    const char **dirs = xcalloc((size_t)d->n + 1, sizeof *dirs);
+    for (int32_t i = 0; i < d->n; i++) dirs[i] = d->all[i].path;
+    qsort(dirs, (size_t)d->n, sizeof *dirs, by_name);
+    return dirs;
+}
+
+/* ---- format ---- */
+
+/* ctx: a JSON list, or NULL. */
+static void print_line(void *ctx, const char *line) {
+    if (ctx)
+        json_text(ctx, NULL, line);
+    else
+        puts(line);
+}
+
+/* If --add-scram has no password, asks for it on the terminal; "@FILE" is what that file says. NULL after a
+ * line on stderr; free the result. */
+static char *scram_user(const char *text) {
+    char secret[INPUT_SECRET_MAX];
+    if (*text == '@') return input_secret_file(text + 1, secret) ? NULL : xstrdup(secret);
+    const char *name = strstr(text, "name="), *end = strrchr(text, ']');
+    if (!name || !end || strstr(text, "password=") || !isatty(STDIN_FILENO)) return xstrdup(text);
+    name += 5;
+    char *user = xstrndup(name, strcspn(name, ",]")), *whole = NULL;
+    int status = input_secret(user, secret);
+    if (!status && strchr(secret, ','))
+        cli_wrong_usage("a password with a comma cannot be given here; `ottla user add %s` accepts it", user);
+    else if (!status)
+        whole = xasprintf("%.*s,password=\"%s\"]", (int)(end - text), text, secret);
+    explicit_bzero(secret, sizeof secret);
+    free(user);
+    return whole;
+}
+
+/* Parses the "name=level" of --feature. */
+static int parse_feature(const char *text, struct format_feature *f) {
+    const char *eq = strchr(text, '=');
+    int64_t level;
+    if (!eq || eq == text || cli_parse_number(eq + 1, 0, INT16_MAX, &level))
+        return cli_wrong_usage("--feature %s: expected a name and a level, as in group.version=1", text);
+    *f = (struct format_feature){xstrndup(text, (size_t)(eq - text)), (int16_t)level};
+    return 0;
+}
+
+/* Finds the controller listener: its name, and where a standalone controller can be reached. */
+static void fill_listener(const struct config *config, struct format_options *o) {
+    const struct listeners *l = config_listeners(config);
+    const struct listener *own = l->controller_name ? listeners_find(l, l->controller_name) : NULL;
+    o->controller_listener = l->controller_name ? l->controller_name : "CONTROLLER";
+    o->host = own && own->advertised_host[0] ? own->advertised_host
+              : own && own->host[0]          ? own->host
+                                             : "localhost";
+    o->port = (uint16_t)(own ? own->advertised_port ? own->advertised_port : own->port : 9093);
+}
+
+static bool has_quorum_option(const struct cli *c) {
+    return cli_has(c, "standalone") || cli_has(c, "initial-controllers") ||
+           cli_has(c, "no-initial-controllers");
+}
+
+/* ottla.initial.controllers, which `ottla secure` writes, unless an option overrides it; otherwise NULL. */
+static const char *configured_controllers(const struct cli *c, const struct config *config) {
+    const struct config_node *node = config_node(config);
+    if (has_quorum_option(c) || node->voters_n || !node->controller) return NULL;
+    return config_raw(config, "ottla.initial.controllers");
+}
+
+/* Is the node in the list "1@host:port:directory-id,…"? */
+static bool is_listed(const char *controllers, int32_t id) {
+    for (const char *p = controllers; p; p = strchr(p, ',')) {
+        p += *p == ',';
+        if (strtol(p, NULL, 10) == id) return true;
+    }
+    return false;
+}
+
+static int check_quorum(struct cli *c, const struct config_node *node) {
+    bool standalone = cli_has(c, "standalone"), initial = cli_has(c, "initial-controllers"),
+         none = cli_has(c, "no-initial-controllers");
+    if (standalone + initial + none > 1)
+        return cli_wrong_usage(
+            "--standalone, --initial-controllers and --no-initial-controllers exclude each other");
+    if (node->voters_n > 0 && (standalone || initial))
+        return cli_fail(
+            "You cannot specify controller.quorum.voters and format the node with --initial-controllers or "
+            "--standalone. If you want to use dynamic quorum, please remove controller.quorum.voters and "
+            "specify controller.quorum.bootstrap.servers instead.");
+    if (standalone && !node->controller) return cli_fail("You can only use --standalone on a controller.");
+    if (!none && node->controller && node->voters_n == 0 && !standalone && !initial)
+        return cli_fail(
+            "Because controller.quorum.voters is not set on this controller, you must specify one of the "
+            "following: --standalone, --initial-controllers, or --no-initial-controllers.");
+    return 0;
+}
+
+static int format_with(struct cli *c, const struct config *config) {
+    const struct config_node *node = config_node(config);
+    struct format_feature features[LIST_MAX];
+    char *scram[LIST_MAX];
+    struct random random;
+    struct json lines;
+    struct format_options o = {.fs = fs_real(),
+                               .cluster_id = cli_get(c, "cluster-id"),
+                               .node_id = node->id,
+                               .release_version = cli_get(c, "release-version"),
+                               .features = features,
+                               .scram = (const char *const *)scram,
+                               .unstable_features = config_bool(config, CFG_UNSTABLE_FEATURE_VERSIONS_ENABLE),
+                               .ignore_formatted = cli_has(c, "ignore-formatted"),
+                               .dynamic_quorum = node->voters_n == 0,
+                               .initial_controllers = cli_get(c, "initial-controllers"),
+                               .standalone = cli_has(c, "standalone"),
+                               .now_ms = clock_wall_ms(),
+                               .random = &random,
+                               .say = print_line,
+                               .ctx = c->json ? &lines : NULL};
+    if (!o.cluster_id)
+        return cli_wrong_usage("--cluster-id is missing; `ottla storage random-uuid` makes one");
+
+    /* A controller that the configured list does not name joins later. */
+    const char *configured = configured_controllers(c, config);
+    if (configured && is_listed(configured, node->id)) o.initial_controllers = configured;
+    int status = configured ? 0 : check_quorum(c, node), at = 0;
+    if (status) return status;
+
+    random_seed(&random, clock_entropy());
+    fill_listener(config, &o);
+    for (const char *v; !status && o.features_n < LIST_MAX && (v = cli_next(c, "feature", &at));)
+        if (!(status = parse_feature(v, &features[o.features_n]))) o.features_n++;
+    at = 0;
+    for (const char *v; !status && o.scram_n < LIST_MAX && (v = cli_next(c, "add-scram", &at));)
+        if ((scram[o.scram_n] = scram_user(v)))
+            o.scram_n++;
+        else
+            status = CLI_USAGE;
+    json_init(&lines);
+    json_open(&lines, '[');
+    char *why = NULL;
+    struct directories found;
+    int err = directories_look(&found, fs_real(), node, &why);
+    const char **dirs = directories(&found);
+    o.dirs = dirs;
+    o.dirs_n = found.n;
+    o.metadata_dir = found.all[found.metadata].path;
+    if (!status && (err || format_run(&o, &why))) status = cli_fail("%s", why ? why : "formatting failed");
+    json_close(&lines, ']');
+    if (c->json && !status) json_print(&lines);
+    strbuf_free(&lines.out);
+    directories_free(&found);
+    for (int32_t i = 0; i < o.features_n; i++) free((char *)features[i].name);
+    for (int32_t i = 0; i < o.scram_n; i++) free(scram[i]);
+    free(why);
+    free(dirs);
+    return status;
+}
+
+static int run_format(struct cli *c) {
+    struct config *config = load(c);
+    if (!config) return CLI_FAILED;
+    int status = format_with(c, config);
+    config_unref(config);
+    return status;
+}
+
+/* ---- info ---- */
+
+/* Adds a line to `problems` for each problem of the directory. first: the first formatted directory, or
+ * NULL. */
+static void add_problems(const struct directory *d, const struct directory *first, struct strbuf *problems) {
+    struct fs_stat st;
+    if (fs_stat(fs_real(), d->path, &st))
+        strbuf_addf(problems, "%s does not exist\n", d->path);
+    else if (!st.is_dir)
+        strbuf_addf(problems, "%s is not a directory\n", d->path);
+    else if (d->err == OE_NOTFOUND)
+        strbuf_addf(problems, "%s is not formatted.\n", d->path);
+    else if (d->err)
+        strbuf_addf(problems, "Error loading %s/meta.properties: %s\n", d->path, oerr_text(d->err));
+    if (d->err || !first) return;
+    if (strcmp(d->identity.cluster_id, first->identity.cluster_id) != 0)
+        strbuf_adds(problems, "Mismatched cluster IDs between storage directories.\n");
+    else if (d->identity.node_id != first->identity.node_id)
+        strbuf_adds(problems, "Mismatched node IDs between storage directories.\n");
+}
+
+static void print_json(const struct directories *d, const struct strbuf *problems) {
+    struct strbuf b;
+    char id[UUID_TEXT];
+    strbuf_init(&b, 16 << 20);
+    strbuf_adds(&b, "{\"directories\":[");
+    for (int32_t i = 0; i < d->n; i++) {
+        const struct directory *x = &d->all[i];
+        strbuf_adds(&b, i ? ",{\"path\":" : "{\"path\":");
+        strbuf_add_json(&b, x->path, strlen(x->path));
+        strbuf_addf(&b, ",\"formatted\":%s", !x->err ? "true" : "false");
+        if (!x->err) {
+            strbuf_adds(&b, ",\"cluster.id\":");
+            strbuf_add_json(&b, x->identity.cluster_id, strlen(x->identity.cluster_id));
+            strbuf_addf(&b, ",\"node.id\":%d,\"version\":%d,\"directory.id\":\"%s\"", x->identity.node_id,
+                        x->identity.version, uuid_format(&x->identity.directory_id, id));
+        }
+        strbuf_adds(&b, "}");
+    }
+    strbuf_adds(&b, "],\"problems\":[");
+    const char *p = strbuf_str(problems);
+    for (size_t len; *p; p += len + 1) {
+        len = strcspn(p, "\n");
+        if (p != strbuf_str(problems)) strbuf_adds(&b, ",");
+        strbuf_add_json(&b, p, len);
+    }
+    strbuf_adds(&b, "]}");
+    puts(strbuf_ok(&b) ? strbuf_str(&b) : "");
+    strbuf_free(&b);
+}
+
+static void print_text(const struct directories *d, const struct directory *first,
+                       const struct strbuf *problems) {
+    char id[UUID_TEXT];
+    puts("Log directories:");
+    for (int32_t i = 0; i < d->n; i++)
+        printf("  %s%s%s\n", d->all[i].path, !d->all[i].err ? " directory.id=" : " (not formatted)",
+               !d->all[i].err ? uuid_format(&d->all[i].identity.directory_id, id) : "");
+    if (first)
+        printf("\ncluster.id=%s\nnode.id=%d\nversion=%d\n", first->identity.cluster_id,
+               first->identity.node_id, first->identity.version);
+    if (problems->len) printf("\nProblems:\n%s", strbuf_str(problems));
+}
+
+static int by_path(const void *a, const void *b) {
+    return strcmp(((const struct directory *)a)->path, ((const struct directory *)b)->path);
+}
+
+/* Returns 0 if a node can start with the directories. */
+static int run_info(struct cli *c) {
+    struct config *config = load(c);
+    if (!config) return CLI_FAILED;
+    struct directories found;
+    const struct directory *first = NULL;
+    char *why = NULL;
+    struct strbuf problems;
+    strbuf_init(&problems, 1 << 20);
+    if (config_check_served(config, &problems)) strbuf_adds(&problems, "\n");
+    size_t before = problems.len;
+    if (!directories_look(&found, fs_real(), config_node(config), &why)) directories_check(&found, &why);
+    qsort(found.all, (size_t)found.n, sizeof *found.all, by_path);
+    for (int32_t i = 0; i < found.n; i++) {
+        add_problems(&found.all[i], first, &problems);
+        if (!found.all[i].err && !first) first = &found.all[i];
+    }
+    if (why && problems.len == before) strbuf_addf(&problems, "%s\n", why);
+    if (c->json)
+        print_json(&found, &problems);
+    else
+        print_text(&found, first, &problems);
+    int status = problems.len ? CLI_FAILED : CLI_DONE;
+    strbuf_free(&problems);
+    free(why);
+    directories_free(&found);
+    config_unref(config);
+    return status;
+}
+
+static int run_random_uuid(struct cli *c) {
+    struct random random;
+    char text[UUID_TEXT];
+    random_seed(&random, clock_entropy());
+    struct uuid id = uuid_random(&random);
+    uuid_format(&id, text);
+    if (c->json)
+        printf("\"%s\"\n", text);
+    else
+        puts(text);
+    return CLI_DONE;
+}
+
+/* ---- the tables ---- */
+
+#define CONFIG_OPTIONS                                                                                       \
+    {                                                                                                        \
+        'c',    "config",                                                                                    \
+        "FILE", "the node's server.properties; without it a single node with its data in ./data",            \
+        NULL,   HINT_FILE},                                                                                  \
+    {                                                                                                        \
+        'e', "override", "KEY=VALUE", "override a setting of the file; may be repeated", NULL, HINT_NONE     \
+    }
+
+static const struct cli_option format_options[] = {
+    CONFIG_OPTIONS,
+    {'t', "cluster-id", "ID", "the cluster's id, as random-uuid prints one", NULL, HINT_NONE},
+    {'r', "release-version", "VERSION", "the release whose features the cluster starts with (4.3-IV0)", NULL,
+     HINT_NONE},
+    {'f', "feature", "NAME=LEVEL", "the level of one feature; may be repeated", NULL, HINT_NONE},
+    {'S', "add-scram", "USER",
+     "a user: 'SCRAM-SHA-256=[name=alice]', whose password is asked for, or @FILE; may be repeated", NULL,
+     HINT_NONE},
+    {'s', "standalone", NULL, "this controller is the only voter of a dynamic quorum", NULL, HINT_NONE},
+    {'N', "no-initial-controllers", NULL, "a dynamic quorum that this node joins later", NULL, HINT_NONE},
+    {'I', "initial-controllers", "LIST", "the voters of a dynamic quorum: id@host:port:directory-id,...",
+     NULL, HINT_NONE},
+    {'g', "ignore-formatted", NULL, "skip directories that are already formatted", NULL, HINT_NONE},
+    {0}};
+static const struct cli_option info_options[] = {CONFIG_OPTIONS, {0}};
+
+static const struct cli_example format_examples[] = {
+    {"ottla storage format -t $(ottla storage random-uuid) --standalone -c server.properties",
+     "a single node, or the first node of a new cluster"},
+    {"ottla storage format -t ID --no-initial-controllers -c server.properties",
+     "every other node, and one whose disk was replaced: it joins the cluster that has this id"},
+    {"ottla storage format -t ID -c server.properties --add-scram "
+     "'SCRAM-SHA-512=[name=admin,password=secret]'",
+     "with a first user"},
+    {0}};
+static const struct cli_example info_examples[] = {
+    {"ottla storage info -c server.properties",
+     "show the directories, and check that ottla can start with this file"},
+    {0}};
+
+static const struct cli_example uuid_examples[] = {
+    {"ottla storage format -t $(ottla storage random-uuid) --standalone", "for a new cluster"}, {0}};
+
+static const struct cli_command commands[] = {{.name = "format",
+                                               .summary = "prepare the log directories of a new node",
+                                               .run = run_format,
+                                               .options = format_options,
+                                               .examples = format_examples,
+                                               .flags = CLI_JSON},
+                                              {.name = "info",
+                                               .summary = "show what is in the log directories",
+                                               .run = run_info,
+                                               .options = info_options,
+                                               .examples = info_examples,
+                                               .flags = CLI_JSON},
+                                              {.name = "random-uuid",
+                                               .summary = "print a new id for a cluster",
+                                               .run = run_random_uuid,
+                                               .examples = uuid_examples,
+                                               .flags = CLI_JSON},
+                                              {0}};
+
+const struct cli_command cli_storage_command = {
+    .name = "storage", .summary = "prepare and inspect log directories", .commands = commands};
+
+int cli_storage(int argc, char **argv) { return cli_run(&cli_storage_command, argc, argv); }

@@ -1,0 +1,432 @@
+/* Shared by the tools for groups. group_tool_reset.c has --reset-offsets. */
+#include "cli/kafka_tools/group_tool.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api/delete_groups.h"
+#include "api/list_groups.h"
+#include "api/offset_delete.h"
+#include "cli/kafka_tools/topics.h"
+#include "cli/terminal.h"
+#include "kafka/wire/kerr.h"
+
+enum { TIMEOUT_MS = 30000 };
+
+#define GROUP struct list_groups_response_listed_group
+
+void group_tool_error(const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    fputs("\nError: ", stdout);
+    vprintf(format, args);
+    putchar('\n');
+    va_end(args);
+}
+
+bool group_tool_failed(struct tool_run *r) { return tool_fail(r, "%s", client_why(r->admin.client)); }
+
+bool group_tool_exception(struct tool_run *r) { return tool_fail(r, "%s", tool_execution_text(r)); }
+
+bool group_tool_ask(struct tool_run *r, const char *group, int16_t key, const void *request, void *response,
+                    int16_t (*code)(const void *response)) {
+    return tool_call(r, &(struct client_call){.key = key,
+                                              .target = CLIENT_GROUP,
+                                              .name = group,
+                                              .request = request,
+                                              .response = response,
+                                              .arena = &r->admin.arena,
+                                              .error = code});
+}
+
+bool group_tool_act(struct tool_run *r, const struct group_kind *k, bool (*act)(struct tool_run *r)) {
+    int64_t timeout = tool_number(r, "timeout", TIMEOUT_MS);
+    if (!tool_connect(r, tool_get(r, "bootstrap-server"), (int)timeout)) return false;
+    if (act(r)) return true;
+    if (r->status) return false;
+    group_tool_error("Executing %s group command failed due to %s", k->word, r->why);
+    r->status = k->streams;
+    return !k->streams;
+}
+
+const int32_t *group_tool_order(struct tool_run *r, const struct group_view *g, int32_t room) {
+    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *hashes);
+    for (int32_t i = 0; hashes && i < g->partitions_n; i++)
+        hashes[i] = tool_hash_partition(g->partitions[i].topic, g->partitions[i].partition);
+    const int32_t *order = hashes ? tool_hash_order(r, hashes, g->partitions_n, room) : NULL;
+    if (!order) tool_fail(r, "too many partitions");
+    return order;
+}
+
+bool group_tool_check(struct tool_run *r) {
+    bool describes = tool_has(r, "describe"), lists = tool_has(r, "list");
+    int parts = tool_has(r, "members") + tool_has(r, "offsets") + tool_has(r, "state");
+    if ((!describes && (tool_has(r, "members") || tool_has(r, "verbose") || tool_has(r, "offsets"))) ||
+        (!describes && !lists && tool_has(r, "state")) || (!lists && tool_has(r, "type")))
+        return tool_usage(r, "Option(s) are unavailable given other options on the command line");
+    if (!tool_has(r, "validate-regex") && !tool_required(r, "bootstrap-server")) return false;
+    if (!describes) return true;
+    if (!tool_has(r, "group") && !tool_has(r, "all-groups"))
+        return tool_usage(r, "Option [describe] takes one of these options: [group], [all-groups]");
+    if (parts > 1)
+        return tool_usage(
+            r, "Option [describe] takes at most one of these options: [members], [offsets], [state]");
+    return !tool_get(r, "state") || tool_usage(r, "Option [describe] does not take a value for [state]");
+}
+
+/* ---- list ---- */
+
+bool group_tool_is_among(struct kstr text, const char *words) {
+    if (!words || !*words) return true;
+    for (const char *p = words; *p; p += *p == ',') {
+        while (*p == ' ') p++;
+        size_t n = strcspn(p, ","), len = n;
+        while (len && p[len - 1] == ' ') len--;
+        if ((size_t)text.len == len && !strncasecmp(text.s, p, len)) return true;
+        p += n;
+    }
+    return false;
+}
+
+bool group_tool_words_are(const char *words, const char *valid) {
+    for (const char *p = words; *p; p += *p == ',') {
+        while (*p == ' ') p++;
+        size_t n = strcspn(p, ","), len = n;
+        while (len && p[len - 1] == ' ') len--;
+        if (!group_tool_is_among((struct kstr){p, (int32_t)len}, valid)) return false;
+        p += n;
+    }
+    return true;
+}
+
+static bool is_of(const struct group_kind *k, const GROUP *g) {
+    if (k->type) return kstr_is(g->group_type, k->type);
+    return kstr_is(g->group_type, "consumer") ||
+           (kstr_is(g->group_type, "classic") &&
+            (g->protocol_type.len <= 0 || kstr_is(g->protocol_type, "consumer")));
+}
+
+bool group_tool_ask_list(struct tool_run *r, const struct group_kind *k, GROUP **v, int32_t *n) {
+    const char *states = tool_has(r, "list") ? tool_get(r, "state") : NULL;
+    int32_t all;
+    if (states && !group_tool_words_are(states, k->states))
+        return tool_usage(r, "Invalid state list '%s'. Valid states are: %s", states, k->states);
+    if (group_ask_list(&r->admin, v, &all)) return group_tool_failed(r);
+    *n = 0;
+    for (int32_t i = 0; i < all; i++)
+        if (is_of(k, &(*v)[i]) && group_tool_is_among((*v)[i].group_state, states)) (*v)[(*n)++] = (*v)[i];
+    return true;
+}
+
+bool group_tool_list(struct tool_run *r, const struct group_kind *k) {
+    bool state = tool_has(r, "state");
+    GROUP *v;
+    int32_t n;
+    int width = 15;
+    if (!group_tool_ask_list(r, k, &v, &n)) return false;
+    for (int32_t i = 0; i < n; i++)
+        if (v[i].group_id.len > width) width = v[i].group_id.len;
+    if (state) printf("%-*s %s\n", width, "GROUP", "STATE");
+    for (int32_t i = 0; i < n; i++)
+        if (state)
+            print_escaped("%-*.*s %.*s\n", width, v[i].group_id.len, v[i].group_id.s, v[i].group_state.len,
+                          v[i].group_state.s);
+        else
+            print_escaped("%.*s\n", v[i].group_id.len, v[i].group_id.s);
+    return true;
+}
+
+bool group_tool_named(struct tool_run *r, const struct group_kind *k, struct kstr **names, int32_t *n) {
+    GROUP *v = NULL;
+    const char *name;
+    int32_t count = r->settings_n;
+    bool all = tool_has(r, "all-groups");
+    if (all && !group_tool_ask_list(r, k, &v, &count)) return false;
+    *n = 0;
+    *names = arena_calloc(&r->admin.arena, (size_t)count + 1, sizeof **names);
+    if (!*names) return tool_fail(r, "too many groups");
+    for (int32_t i = 0; all && i < count; i++)
+        (*names)[(*n)++] = kstr_of(admin_cstr(&r->admin, v[i].group_id));
+    for (int at = 0; !all && (name = tool_next(r, "group", &at));) (*names)[(*n)++] = kstr_of(name);
+    return true;
+}
+
+const char *group_tool_assignment(struct tool_run *r, const struct group_view *g, int32_t member) {
+    struct strbuf b;
+    struct kstr topic = KSTR_NULL;
+    strbuf_init(&b, 1 << 24);
+    for (int32_t i = 0; i < g->partitions_n; i++) {
+        const struct group_partition *p = &g->partitions[i];
+        if (p->member != member) continue;
+        if (kstr_equal(p->topic, topic))
+            strbuf_addf(&b, ",%d", p->partition);
+        else
+            strbuf_addf(&b, "%s%.*s:%d", b.len ? ";" : "", p->topic.len, p->topic.s, p->partition);
+        topic = p->topic;
+    }
+    const char *text = arena_strndup(&r->admin.arena, b.len ? strbuf_str(&b) : "-", b.len ? b.len : 1);
+    strbuf_free(&b);
+    return text ? text : "-";
+}
+
+/* ---- delete ---- */
+
+/* Why the group is not even asked to be deleted; NULL: it can be. */
+static const char *refusal(struct tool_run *r, const struct group_kind *k, const GROUP *v, int32_t n,
+                           struct kstr name) {
+    struct arena *a = &r->admin.arena;
+    char word[20];
+    snprintf(word, sizeof word, "%s", k->word);
+    word[0] = (char)(word[0] & ~0x20);
+    for (int32_t i = 0; i < n; i++) {
+        if (!kstr_equal(v[i].group_id, name)) continue;
+        if (kstr_is(v[i].group_state, "Dead"))
+            return arena_printf(a, "java.lang.IllegalStateException: %s group '%s' group state is DEAD.",
+                                word, name.s);
+        if (kstr_is(v[i].group_state, "Empty")) return NULL;
+        return arena_printf(
+            a, "org.apache.kafka.common.errors.GroupNotEmptyException: %s group '%s' is not EMPTY.", word,
+            name.s);
+    }
+    return arena_printf(a, "java.lang.IllegalArgumentException: Group '%s' %sis not a %s group.", name.s,
+                        k->streams ? "does not exist or " : "", k->word);
+}
+
+bool group_tool_removable(struct tool_run *r, const struct group_kind *k, struct group_removal **v,
+                          int32_t *n) {
+    struct kstr *names;
+    GROUP *groups = NULL;
+    int32_t given, groups_n = 0;
+    if (!group_tool_named(r, k, &names, &given) ||
+        (k->type && !group_tool_ask_list(r, k, &groups, &groups_n)))
+        return false;
+    *v = arena_calloc(&r->admin.arena, (size_t)given + 1, sizeof **v);
+    if (!*v) return tool_fail(r, "too many groups");
+    *n = 0;
+    for (int32_t i = 0; i < given; i++) {
+        int32_t at = 0;
+        while (at < *n && !kstr_equal((*v)[at].name, names[i])) at++;
+        if (at < *n) continue;
+        const char *why = k->type ? refusal(r, k, groups, groups_n, names[i]) : NULL;
+        (*v)[(*n)++] = (struct group_removal){names[i], why};
+    }
+    return true;
+}
+
+static int16_t delete_code(const void *response) {
+    const struct delete_groups_response *r = response;
+    return r->results_n == 1 ? r->results[0].error_code : 0;
+}
+
+/* Deletes a group. *code: its error, or 0. */
+static bool delete_one(struct tool_run *r, struct kstr group, int16_t *code) {
+    struct delete_groups_request q;
+    struct delete_groups_response a;
+    delete_groups_request_init(&q);
+    q.groups_names = &group;
+    q.groups_names_n = 1;
+    if (!group_tool_ask(r, group.s, API_DELETE_GROUPS, &q, &a, delete_code)) return false;
+    *code = delete_code(&a);
+    return true;
+}
+
+/* Prints the deleted groups in quotes. */
+static void print_removed(const struct group_removal *v, const int32_t *order, int32_t n) {
+    bool first = true;
+    for (int32_t i = 0; i < n; i++) {
+        if (v[order[i]].why) continue;
+        print_escaped("%s'%s'", first ? "" : ", ", v[order[i]].name.s);
+        first = false;
+    }
+}
+
+/* Prints which groups were deleted and which were not, in the order of the tools' maps. */
+bool group_tool_report(struct tool_run *r, const struct group_kind *k, const struct group_removal *v,
+                       int32_t n) {
+    int32_t failed = 0;
+    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *hashes);
+    for (int32_t i = 0; hashes && i < n; i++) {
+        hashes[i] = tool_hash(v[i].name);
+        failed += v[i].why != NULL;
+    }
+    const int32_t *order = hashes ? tool_hash_order(r, hashes, n, 0) : NULL;
+    if (!order) return tool_fail(r, "too many groups");
+    if (!failed) {
+        printf("Deletion of requested %s groups (%s", k->word, k->streams && !n ? "''" : "");
+        print_removed(v, order, n);
+        puts(") was successful.");
+        return true;
+    }
+    group_tool_error("Deletion of some %s groups failed:", k->word);
+    for (int32_t i = 0; i < n; i++)
+        if (v[order[i]].why)
+            print_escaped("* Group '%s' could not be deleted due to: %s\n", v[order[i]].name.s,
+                          v[order[i]].why);
+    if (failed < n) {
+        printf("\nThese %s groups were deleted successfully: ", k->word);
+        print_removed(v, order, n);
+        puts(k->streams ? "." : "");
+    }
+    return true;
+}
+
+bool group_tool_remove(struct tool_run *r, struct group_removal *v, int32_t n) {
+    char text[100];
+    int16_t code;
+    for (int32_t i = 0; i < n; i++) {
+        if (v[i].why) continue;
+        if (!delete_one(r, v[i].name, &code)) return false;
+        if (code)
+            v[i].why = arena_printf(&r->admin.arena, "org.apache.kafka.common.errors.%s: %s",
+                                    tool_exception(code, text), kerr_message(code));
+    }
+    return true;
+}
+
+bool group_tool_delete(struct tool_run *r, const struct group_kind *k) {
+    struct group_removal *v;
+    int32_t n;
+    return group_tool_removable(r, k, &v, &n) && group_tool_remove(r, v, n) && group_tool_report(r, k, v, n);
+}
+
+/* ---- offsets of topics ---- */
+
+bool group_tool_partitions(struct tool_run *r, const char *text, struct group_view *g) {
+    const char *colon = strchr(text, ':');
+    struct topics_view v;
+    int32_t *ids = NULL, n = -1;
+    struct kstr topic = {text, (int32_t)(colon ? colon - text : (long)strlen(text))};
+    if (colon && (!colon[1] || strchr(colon + 1, ':')))
+        return tool_usage(r, "Invalid topic arg '%s', expected topic name and partitions", text);
+    if (colon && tool_parse_ints(r, colon + 1, &ids, &n))
+        return tool_usage(r, "Invalid partition specified in topic arg '%s'", text);
+    if (!colon) {
+        if (!topics_ask(r, &topic, 1, 0, &v)) return false;
+        n = v.topics_n == 1 ? v.topics[0].partitions_n : 0;
+    }
+    for (int32_t i = 0; i < n; i++)
+        if (!group_partition(&r->admin, g, topic, colon ? ids[i] : v.topics[0].partitions[i].partition_index))
+            return tool_fail(r, "too many partitions");
+    return true;
+}
+
+static int16_t forget_code(const void *response) {
+    return ((const struct offset_delete_response *)response)->error_code;
+}
+
+static bool fill_forget(struct tool_run *r, struct group_view *g, struct offset_delete_request *q) {
+    struct offset_delete_request_offset_delete_request_topic *t = NULL;
+    offset_delete_request_init(q);
+    q->group_id = g->name;
+    q->topics = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *q->topics);
+    __typeof__(t->partitions) p = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *p);
+    if (!q->topics || !p) return tool_fail(r, "too many partitions");
+    for (int32_t i = 0; i < g->partitions_n; i++, p++) {
+        if (g->partitions[i].partition < 0) continue;
+        if (!t || !kstr_equal(t->name, g->partitions[i].topic)) {
+            t = &q->topics[q->topics_n++];
+            t->name = g->partitions[i].topic;
+            t->partitions = p;
+        }
+        p->partition_index = g->partitions[i].partition;
+        t->partitions_n++;
+    }
+    return true;
+}
+
+/* The error of a partition in the response. */
+static int16_t forgotten(const struct offset_delete_response *a, const struct group_partition *p) {
+    for (int32_t t = 0; t < a->topics_n; t++)
+        for (int32_t i = 0; i < a->topics[t].partitions_n; i++)
+            if (a->topics[t].partitions[i].partition_index == p->partition &&
+                kstr_equal(a->topics[t].name, p->topic))
+                return a->topics[t].partitions[i].error_code;
+    return 0;
+}
+
+struct labelled {
+    const char *label;
+    int32_t index;
+};
+
+static int by_label(const void *x, const void *y) {
+    return strcmp(((const struct labelled *)x)->label, ((const struct labelled *)y)->label);
+}
+
+/* Sorts by "topic-partition" as text, so 10 comes before 2. */
+static bool print_forgotten(struct tool_run *r, const struct group_view *g, const int16_t *codes) {
+    int width = 15;
+    char name[100], number[24], error[600];
+    struct labelled *order = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *order);
+    if (!order) return tool_fail(r, "too many partitions");
+    for (int32_t i = 0; i < g->partitions_n; i++) {
+        const struct group_partition *p = &g->partitions[i];
+        if (p->topic.len > width) width = p->topic.len;
+        order[i].label = arena_printf(&r->admin.arena, "%.*s%d", p->topic.len, p->topic.s, p->partition);
+        order[i].index = i;
+        if (!order[i].label) return tool_fail(r, "too many partitions");
+    }
+    if (g->partitions_n) qsort(order, (size_t)g->partitions_n, sizeof *order, by_label);
+    printf("\n%-*s %-10s %-15s", width, "TOPIC", "PARTITION", "STATUS");
+    for (int32_t i = 0; i < g->partitions_n; i++) {
+        const struct group_partition *p = &g->partitions[order[i].index];
+        int16_t code = codes[order[i].index];
+        snprintf(number, sizeof number, p->partition < 0 ? "-" : "%d", p->partition);
+        snprintf(error, sizeof error, "Error: org.apache.kafka.common.errors.%s: %s",
+                 tool_exception(code, name), kerr_message(code));
+        print_escaped("\n%-*.*s %-10s %-15s", width, p->topic.len, p->topic.s, number,
+                      code ? error : "Successful");
+    }
+    putchar('\n');
+    return true;
+}
+
+/* The partitions of --topic. A topic that does not exist is included as partition -1. */
+static bool forget_which(struct tool_run *r, const struct group_kind *k, struct group_view *g) {
+    const char *text;
+    for (int at = 0; (text = tool_next(r, k->topic, &at));) {
+        if (group_tool_partitions(r, text, g)) continue;
+        if (r->code != KERR_UNKNOWN_TOPIC_OR_PARTITION) return false;
+        if (!group_partition(&r->admin, g, kstr_of(text), -1)) return tool_fail(r, "too many partitions");
+    }
+    return true;
+}
+
+static void print_outcome(struct kstr group, int16_t code) {
+    if (!code)
+        print_escaped("Request succeeded for deleting offsets from group %s.\n", group.s);
+    else if (code == KERR_INVALID_GROUP_ID || code == KERR_GROUP_ID_NOT_FOUND ||
+             code == KERR_NON_EMPTY_GROUP || code == KERR_GROUP_AUTHORIZATION_FAILED)
+        group_tool_error("%s", kerr_message(code));
+    else if (code == KERR_GROUP_SUBSCRIBED_TO_TOPIC || code == KERR_TOPIC_AUTHORIZATION_FAILED ||
+             code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+        group_tool_error("Encountered some partition-level error, see the follow-up details.");
+    else
+        group_tool_error("Encountered some unknown error: %s", kerr_name(code));
+}
+
+bool group_tool_forget(struct tool_run *r, const struct group_kind *k, struct group_view *all) {
+    struct group_view g = {.name = kstr_of(tool_get(r, "group"))};
+    struct offset_delete_request q;
+    struct offset_delete_response a;
+    if (all)
+        g = *all;
+    else if (!forget_which(r, k, &g))
+        return false;
+    group_sort(&g);
+    if (!fill_forget(r, &g, &q) || !group_tool_ask(r, g.name.s, API_OFFSET_DELETE, &q, &a, forget_code))
+        return false;
+    int16_t *codes = arena_calloc(&r->admin.arena, (size_t)g.partitions_n + 1, sizeof *codes),
+            first = a.error_code;
+    if (!codes) return tool_fail(r, "too many partitions");
+    for (int32_t i = 0; i < g.partitions_n; i++) {
+        bool unknown = g.partitions[i].partition < 0;
+        codes[i] = unknown        ? KERR_UNKNOWN_TOPIC_OR_PARTITION
+                   : a.error_code ? a.error_code
+                                  : forgotten(&a, &g.partitions[i]);
+        if (!first && !unknown) first = codes[i];
+    }
+    print_outcome(g.name, first);
+    return print_forgotten(r, &g, codes);
+}

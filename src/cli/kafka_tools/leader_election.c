@@ -1,0 +1,178 @@
+/* kafka-leader-election: org.apache.kafka.tools.LeaderElectionCommand. */
+#include <jansson.h>
+#include <stdio.h>
+
+#include "api/elect_leaders.h"
+#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/reassign.h"
+#include "kafka/wire/kerr.h"
+
+#define RESULT struct elect_leaders_response_partition_result
+
+enum { CALL_MS = 30000 };
+enum outcome { OUTCOME_ELECTED, OUTCOME_NOT_NEEDED, OUTCOME_FAILED };
+
+/* The result for one partition. */
+struct election {
+    struct kstr topic;
+    const RESULT *result;
+};
+
+static enum outcome outcome_of(const struct election *e) {
+    if (!e->result->error_code) return OUTCOME_ELECTED;
+    return e->result->error_code == KERR_ELECTION_NOT_NEEDED ? OUTCOME_NOT_NEEDED : OUTCOME_FAILED;
+}
+
+/* ---- what to elect ---- */
+
+/* The partitions from the command line or the file; *n -1: all. */
+static bool partitions(struct tool_run *r, struct plan *p) {
+    json_t *root = NULL, *list = NULL;
+    struct plan_part *one = arena_calloc(&r->admin.arena, 1, sizeof *one);
+    *p = (struct plan){one, tool_has(r, "topic") ? 1 : -1};
+    if (!one) return tool_fail(r, "too many partitions");
+    if (tool_has(r, "topic"))
+        *one = (struct plan_part){kstr_of(tool_get(r, "topic")), (int32_t)tool_number(r, "partition", 0)};
+    if (!tool_has(r, "path-to-json-file")) return true;
+    bool ok = plan_file(r, "path-to-json-file", "partitions", &root, &list);
+    if (ok && !json_is_array(list))
+        ok = tool_fail(r, "Replica election data is missing \"partitions\" field");
+    p->n = ok ? (int32_t)json_array_size(list) : 0;
+    p->parts = arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *p->parts);
+    for (int32_t i = 0; i < p->n && ok; i++)
+        ok = plan_place(r, json_array_get(list, (size_t)i), &p->parts[i]);
+    json_decref(root);
+    int32_t n = p->n;
+    plan_sort(p);
+    return ok && (n == p->n || tool_fail(r, "Replica election data contains duplicate partitions"));
+}
+
+static int16_t code_of(const void *a) { return ((const struct elect_leaders_response *)a)->error_code; }
+
+static bool ask(struct tool_run *r, const struct plan *p, bool unclean, struct elect_leaders_response *a) {
+    struct elect_leaders_request q;
+    elect_leaders_request_init(&q);
+    q.election_type = unclean;
+    q.timeout_ms = CALL_MS / 2;
+    q.topic_partitions_n = p->n;
+    if (p->n >= 0)
+        q.topic_partitions = arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *q.topic_partitions);
+    for (int32_t i = 0; i < p->n; i++) {
+        q.topic_partitions[i].topic = p->parts[i].topic;
+        q.topic_partitions[i].partitions = &p->parts[i].partition;
+        q.topic_partitions[i].partitions_n = 1;
+    }
+    return tool_call(r, &(struct client_call){.key = API_ELECT_LEADERS,
+                                              .target = CLIENT_CONTROLLER,
+                                              .request = &q,
+                                              .response = a,
+                                              .arena = &r->admin.arena,
+                                              .error = code_of}) &&
+           tool_check(r, a->error_code, KSTR_NULL);
+}
+
+/* ---- what came of it ---- */
+
+/* The partitions with one result, in the order of Java's hash maps. */
+static int32_t select_outcome(struct tool_run *r, const struct elect_leaders_response *a,
+                              enum outcome outcome, struct election **v) {
+    int32_t most = 0, n = 0;
+    for (int32_t t = 0; t < a->replica_election_results_n; t++)
+        most += a->replica_election_results[t].partition_result_n;
+    struct election *found = arena_calloc(&r->admin.arena, (size_t)most + 1, sizeof *found);
+    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)most + 1, sizeof *hashes);
+    *v = arena_calloc(&r->admin.arena, (size_t)most + 1, sizeof **v);
+    for (int32_t t = 0; found && hashes && *v && t < a->replica_election_results_n; t++)
+        for (int32_t i = 0; i < a->replica_election_results[t].partition_result_n; i++) {
+            struct election e = {a->replica_election_results[t].topic,
+                                 &a->replica_election_results[t].partition_result[i]};
+            if (outcome_of(&e) != outcome) continue;
+            hashes[n] = tool_hash_partition(e.topic, e.result->partition_id);
+            found[n++] = e;
+        }
+    const int32_t *order = tool_hash_order(r, hashes, n, 0);
+    for (int32_t i = 0; i < n; i++) (*v)[i] = found[order[i]];
+    return n;
+}
+
+static void print_names(const struct election *v, int32_t n) {
+    for (int32_t i = 0; i < n; i++)
+        printf("%s%.*s-%d", i ? ", " : "", v[i].topic.len, v[i].topic.s, v[i].result->partition_id);
+    putchar('\n');
+}
+
+static bool show(struct tool_run *r, const struct elect_leaders_response *a, const char *type) {
+    struct election *v;
+    char name[100];
+    int32_t n = select_outcome(r, a, OUTCOME_ELECTED, &v);
+    if (n) {
+        printf("Successfully completed leader election (%s) for partitions ", type);
+        print_names(v, n);
+    }
+    n = select_outcome(r, a, OUTCOME_NOT_NEEDED, &v);
+    if (n) {
+        fputs("Valid replica already elected for partitions ", stdout);
+        print_names(v, n);
+    }
+    n = select_outcome(r, a, OUTCOME_FAILED, &v);
+    for (int32_t i = 0; i < n; i++)
+        printf("Error completing leader election (%s) for partition: %.*s-%d: "
+               "org.apache.kafka.common.errors.%s: "
+               "%s\n",
+               type, v[i].topic.len, v[i].topic.s, v[i].result->partition_id,
+               tool_exception(v[i].result->error_code, name),
+               admin_error_text(&r->admin, v[i].result->error_code, v[i].result->error_message));
+    return !n || tool_fail(r, "%d replica(s) could not be elected", n);
+}
+
+/* ---- the tool ---- */
+
+static bool check(struct tool_run *r) {
+    bool server = tool_has(r, "bootstrap-server"), type = tool_has(r, "election-type");
+    if (!server || !type)
+        return tool_fail(r, "Missing required option(s): %s%s%s", server ? "" : "bootstrap-server",
+                         server || type ? "" : ", ", type ? "" : "election-type");
+    if (!tool_excludes(r, "admin.config", "command-config")) return false;
+    if (tool_has(r, "topic") + tool_has(r, "all-topic-partitions") + tool_has(r, "path-to-json-file") != 1)
+        return tool_fail(
+            r, "One and only one of the following options is required: topic, all-topic-partitions, "
+               "path-to-json-file");
+    if (tool_has(r, "topic") && !tool_has(r, "partition"))
+        return tool_fail(r, "Missing required option(s): partition");
+    return tool_has(r, "topic") || !tool_has(r, "partition") ||
+           tool_fail(r, "Option partition is only allowed if topic is used");
+}
+
+static bool run(struct tool_run *r) {
+    struct elect_leaders_response a;
+    struct plan p;
+    const char *type = tool_get(r, "election-type"), *old = tool_get(r, "admin.config");
+    bool unclean = type && !strcasecmp(type, "unclean");
+    if (type && !unclean && strcasecmp(type, "preferred") != 0)
+        return tool_fail(r, "Cannot parse argument '%s' of option election-type", type);
+    if (!check(r) || !partitions(r, &p)) return false;
+    if (old)
+        puts("Option --admin.config has been deprecated and will be removed in a future version. Use "
+             "--command-config instead.");
+    return tool_connect_with(r, tool_get(r, "bootstrap-server"), old ? old : tool_get(r, "command-config"),
+                             CALL_MS) &&
+           ask(r, &p, unclean, &a) && show(r, &a, unclean ? "UNCLEAN" : "PREFERRED");
+}
+
+static const struct tool_option options[] = {
+    TOOL_CONNECTION,
+    {"admin.config", TOOL_TEXT, "file", "the old name of --command-config"},
+    {"election-type", TOOL_TEXT, "type", "preferred or unclean"},
+    {"topic", TOOL_TEXT, "topic", "a topic, with --partition"},
+    {"partition", TOOL_INT, "partition", "a partition of --topic"},
+    {"all-topic-partitions", TOOL_FLAG, NULL, "every partition that can have an election"},
+    {"path-to-json-file", TOOL_TEXT, "file", "{\"partitions\":[{\"topic\":\"foo\",\"partition\":1}]}"},
+    {0},
+};
+static const struct tool tool = {"kafka-leader-election",
+                                 "This tool attempts to elect a new leader for a set of topic partitions. "
+                                 "The type of elections supported are "
+                                 "preferred replicas and unclean replicas.",
+                                 options};
+
+int names_leader_election(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -1,0 +1,207 @@
+/* ottla acl: who may do what. Rules are written as "alice read topic orders", roles are several rules at
+ * once. acl_words.c reads and writes these words, acl_why.c explains decisions. */
+#include "cli/manage/acl.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api/create_acls.h"
+#include "api/delete_acls.h"
+#include "cli/output.h"
+
+/* ---- showing ---- */
+
+static int by_user(const void *x, const void *y) {
+    const struct acl_rule *a = x, *b = y;
+    int n = strcmp(a->principal, b->principal);
+    if (!n) n = a->type - b->type;
+    if (!n) n = strcmp(a->resource, b->resource);
+    if (!n) n = a->pattern - b->pattern;
+    if (!n) n = a->operation - b->operation;
+    if (!n) n = strcmp(a->host, b->host);
+    return n ? n : a->permission - b->permission;
+}
+
+static void show(const struct cli *c, struct acl_rule *v, int32_t n) {
+    static const char *const headings[] = {"user", "may", "operation", "resource", "name", "from"};
+    struct json j;
+    struct table t;
+    if (n) qsort(v, (size_t)n, sizeof *v, by_user);
+    json_init(&j);
+    json_open(&j, '[');
+    table_init(&t, headings, 6);
+    for (int32_t i = 0; i < n; i++) {
+        bool is_user = !strncmp(v[i].principal, "User:", 5), allows = v[i].permission == ACL_ALLOW;
+        json_open(&j, '{');
+        json_text(&j, "principal", v[i].principal);
+        json_text(&j, "permission", acl_permission_name(v[i].permission));
+        json_text(&j, "operation", acl_operation_name(v[i].operation));
+        json_text(&j, "type", acl_resource_name(v[i].type));
+        json_text(&j, "pattern", acl_pattern_name(v[i].pattern));
+        json_text(&j, "name", v[i].resource);
+        json_text(&j, "host", v[i].host);
+        json_close(&j, '}');
+        table_add(&t, "%s", v[i].principal + (is_user ? 5 : 0));
+        table_add(&t, "%s", allows ? "yes" : "no");
+        table_add(&t, "%s", acl_operation_name(v[i].operation));
+        table_add(&t, "%s", acl_resource_name(v[i].type));
+        table_add(&t, "%s%s", v[i].resource, v[i].pattern == ACL_PREFIXED ? "*" : "");
+        table_add(&t, "%s", v[i].host);
+    }
+    json_close(&j, ']');
+    output_print(c->json, &j, &t);
+}
+
+static int acl_list(struct cli *c) {
+    struct admin a;
+    struct acl_rule *v,
+        filter = {.type = ACL_ANY, .pattern = ACL_ANY, .operation = ACL_ANY, .permission = ACL_ANY};
+    const char *topic = cli_get(c, "topic"), *group = cli_get(c, "group");
+    int32_t n = 0;
+    if (topic && group) return cli_wrong_usage("acl list: --topic or --group, not both");
+    int status = admin_begin(c, &a);
+    if (c->args_n) filter.principal = acl_principal(&a, c->args[0]);
+    if (topic || group) {
+        filter.type = topic ? ACL_TOPIC : ACL_GROUP;
+        filter.resource = topic ? topic : group;
+        filter.pattern = ACL_MATCH; /* also the rules about its beginning, and about all */
+    }
+    if (!status) status = acl_ask(&a, &filter, &v, &n);
+    if (!status) show(c, v, n);
+    admin_end(&a);
+    return status;
+}
+
+/* ---- changing ---- */
+
+static int create(struct admin *a, const struct acl_rules *rules) {
+    struct create_acls_request_acl_creation v[ACL_RULES_MAX];
+    struct create_acls_request q = {.creations = v, .creations_n = rules->n};
+    struct create_acls_response r = {0};
+    for (int32_t i = 0; i < rules->n; i++) {
+        const struct acl_rule *x = &rules->v[i];
+        v[i] = (struct create_acls_request_acl_creation){.resource_type = x->type,
+                                                         .resource_name = kstr_of(x->resource),
+                                                         .resource_pattern_type = x->pattern,
+                                                         .principal = kstr_of(x->principal),
+                                                         .host = kstr_of(x->host),
+                                                         .operation = x->operation,
+                                                         .permission_type = x->permission};
+    }
+    int status = admin_ask(a, API_CREATE_ACLS, &q, &r);
+    for (int32_t i = 0; i < r.results_n && !status; i++)
+        if (r.results[i].error_code)
+            status = admin_refused("acl", r.results[i].error_code, r.results[i].error_message);
+    return status;
+}
+
+/* removed: has room for all that match; sets *n. */
+static int delete (struct admin *a, const struct acl_rules *rules, int32_t *n) {
+    struct delete_acls_request_delete_acls_filter v[ACL_RULES_MAX];
+    struct delete_acls_request q = {.filters = v, .filters_n = rules->n};
+    struct delete_acls_response r = {0};
+    for (int32_t i = 0; i < rules->n; i++) {
+        const struct acl_rule *x = &rules->v[i];
+        v[i] = (struct delete_acls_request_delete_acls_filter){.resource_type_filter = x->type,
+                                                               .resource_name_filter = kstr_of(x->resource),
+                                                               .pattern_type_filter = x->pattern,
+                                                               .principal_filter = kstr_of(x->principal),
+                                                               .host_filter = kstr_of(x->host),
+                                                               .operation = x->operation,
+                                                               .permission_type = x->permission};
+    }
+    int status = admin_ask(a, API_DELETE_ACLS, &q, &r);
+    for (int32_t i = 0; i < r.filter_results_n && !status; i++) {
+        if (r.filter_results[i].error_code)
+            status = admin_refused("acl", r.filter_results[i].error_code, r.filter_results[i].error_message);
+        *n += r.filter_results[i].matching_acls_n;
+    }
+    return status;
+}
+
+/* The command's words → rules, which are then created or deleted. */
+static int change(struct cli *c, bool by_role, bool adds) {
+    struct admin a;
+    struct acl_rules rules = {0};
+    int32_t removed = 0;
+    int status = admin_begin(c, &a);
+    if (!status && !adds && !by_role && c->args_n == 1)
+        rules = (struct acl_rules){{{.type = ACL_ANY,
+                                     .pattern = ACL_ANY,
+                                     .operation = ACL_ANY,
+                                     .permission = ACL_ANY,
+                                     .principal = acl_principal(&a, c->args[0])}},
+                                   1};
+    else if (!status)
+        status = by_role ? acl_role(c, &a, c->args[0], c->args[1], c->args[2], &rules)
+                         : acl_words(c, &a, c->args[0], c->args + 1, c->args_n - 1, &rules);
+    for (int32_t i = 0; i < rules.n && !by_role && cli_has(c, "deny"); i++) rules.v[i].permission = ACL_DENY;
+    if (!status) status = adds ? create(&a, &rules) : delete (&a, &rules, &removed);
+    if (!status && !adds && !removed)
+        status = cli_fail("%s: there is no such rule; see `ottla acl list`", c->path);
+    if (!status && (adds || c->args_n > 1)) show(c, rules.v, rules.n);
+    admin_end(&a);
+    return status;
+}
+
+static int acl_add(struct cli *c) { return change(c, false, true); }
+static int acl_remove(struct cli *c) { return change(c, false, false); }
+static int acl_grant(struct cli *c) { return change(c, true, true); }
+static int acl_revoke(struct cli *c) { return change(c, true, false); }
+
+/* ---- tables ---- */
+
+#define HOST                                                                                                 \
+    { 0, "host", "ADDRESS", "only from this address (default: any)" }
+static const struct cli_option list_options[] = {
+    {0, "topic", "TOPIC", "the rules for this topic", NULL, HINT_TOPIC},
+    {0, "group", "GROUP", "the rules for this group", NULL, HINT_GROUP},
+    {0}};
+static const struct cli_option rule_options[] = {
+    {0, "deny", NULL, "deny instead of allow; this overrides every rule that allows"}, HOST, {0}};
+static const struct cli_option role_options[] = {
+    {0, "group", "GROUP", "for a consumer: its groups (default: all)", NULL, HINT_GROUP},
+    {0, "transactional-id", "ID", "for a producer: also allow transactions with this id"},
+    HOST,
+    {0}};
+static const struct cli_option why_options[] = {
+    HOST,
+    {0, "node-config", "FILE",
+     "a broker's server.properties, to read super.users, which brokers do not reveal", NULL, HINT_FILE},
+    {0}};
+static const struct cli_example examples[] = {
+    {"ottla acl grant alice producer orders", "alice may create the topic and write to it"},
+    {"ottla acl grant bob consumer 'orders-*' --group billing", "bob may read these topics, in one group"},
+    {"ottla acl grant carol admin 'orders-*'",
+     "full access to topics, groups and transactions with this prefix"},
+    {"ottla acl add alice read,describe-configs topic orders", "individual operations"},
+    {"ottla acl why alice read topic orders", "show the deciding rule; status 1 if access is denied"},
+    {"ottla acl list alice", "all rules for alice"},
+    {"ottla acl remove alice", "remove all rules for alice"},
+    {0},
+};
+static const char details[] =
+    "A name that ends with * is a prefix; * alone matches every name. USER may have a type, as in\n"
+    "User:alice; * is everybody. RESOURCE is topic, group, transactional-id, delegation-token or user with\n"
+    "a NAME, or cluster.";
+#define COMMAND(name, arguments, summary, run, options, n, m)                                                \
+    {                                                                                                        \
+        name, arguments, summary, run, NULL, options, examples, details, CLI_CLIENT | CLI_JSON, .least = n,  \
+                                                                                                .most = m    \
+    }
+static const struct cli_command commands[] = {
+    COMMAND("list", "[USER]", "show rules", acl_list, list_options, 0, 1),
+    COMMAND("why", "USER OPERATION RESOURCE [NAME]", "explain why a user is allowed or denied an operation",
+            acl_why, why_options, 3, 4),
+    COMMAND("grant", "USER ROLE NAME", "let a user be a producer, a consumer or an admin", acl_grant,
+            role_options, 3, 3),
+    COMMAND("revoke", "USER ROLE NAME", "undo a grant", acl_revoke, role_options, 3, 3),
+    COMMAND("add", "USER OPERATION,... RESOURCE [NAME]", "add rules", acl_add, rule_options, 3, 4),
+    COMMAND("remove", "USER [OPERATION,... RESOURCE [NAME]]", "remove rules, or all of a user's rules",
+            acl_remove, rule_options, 1, 4),
+    {0},
+};
+const struct cli_command cli_acl_command = {"acl", .summary = "show and change access rules (ACLs)",
+                                            .commands = commands};
+
+int cli_acl(int argc, char **argv) { return cli_run(&cli_acl_command, argc, argv); }

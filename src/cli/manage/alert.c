@@ -1,0 +1,362 @@
+/* ottla alert list|rules|set|unset|silence|silences|unsilence. None of them needs `ottla web`: rules and
+ * silences are in the cluster's topic, and `list` looks at the cluster itself. One look cannot judge rules
+ * that need a history, so it adds what the doors have noted in the topic. */
+#include "cli/manage/alert.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/io/clock.h"
+#include "base/io/date.h"
+#include "cli/admin.h"
+#include "cli/output.h"
+#include "cli/terminal.h"
+#include "client/security.h"
+#include "kafka/wire/kerr.h"
+#include "services/alerts/board.h"
+#include "services/alerts/ledger.h"
+#include "services/alerts/pulse.h"
+#include "services/alerts/survey.h"
+
+enum {
+    FRESH_MS = 2 * 60 * 1000, /* notes whose lease is older were left by a door that no longer runs */
+    PAUSE_MS = 100,
+    PATIENCE_MS = 3000,
+};
+
+/* A command's connection, and what the topic holds. */
+struct session {
+    struct admin admin;
+    struct book book;
+    struct store_record *records;
+    int records_n;
+    const char *unread; /* why the topic cannot be read; NULL: it can, or there is none */
+};
+
+static int begin(struct cli *c, struct session *s) {
+    const int32_t *ids;
+    int brokers;
+    bool is_new;
+    int16_t code;
+    *s = (struct session){0};
+    book_init(&s->book, clock_entropy());
+    struct store store = {&s->admin};
+    int status = admin_begin(c, &s->admin);
+    if (!status) status = admin_done(&s->admin, client_nodes(s->admin.client, &ids, &brokers));
+    if (status) return status;
+    for (int64_t end = clock_mono_ms() + PATIENCE_MS;; clock_sleep_ms(PAUSE_MS)) {
+        code = store_read(&store, &s->records, &s->records_n, &is_new);
+        if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) code = 0;
+        if (!code || !client_retriable(code) || clock_mono_ms() >= end) break;
+    }
+    s->unread = code ? store_why(&store, code) : NULL;
+    for (int i = 0; i < s->records_n; i++) book_apply(&s->book, &s->records[i], clock_wall_ms());
+    return 0;
+}
+
+/* For commands that have nothing to show without the topic. */
+static int begin_reading(struct cli *c, struct session *s) {
+    int status = begin(c, s);
+    return status || !s->unread ? status : cli_fail(ALERTS_TOPIC " cannot be read: %s", s->unread);
+}
+
+static int end(struct session *s, int status) {
+    book_free(&s->book);
+    admin_end(&s->admin);
+    return status;
+}
+
+/* ---- list ---- */
+
+static void keep_quiet(struct admin *a, const char *line) {}
+
+static int look(struct cli *c, struct session *s, struct judge *j, const char **notice) {
+    struct pulser *pulser = pulser_create(admin_bootstrap(c), s->admin.security, PATIENCE_MS);
+    const struct pulse *p = pulse_take(pulser, 0);
+    struct moment now = {clock_mono_ms(), clock_wall_ms()};
+    struct group_choice groups = {.any = true};
+    struct surveyor surveyor;
+    struct survey seen;
+    void (*tell)(struct admin * a, const char *line) = s->admin.fail;
+    for (int i = 0; i < RULES; i++) {
+        j->values[i] = s->book.values[i];
+        groups.all |= (alert_rules[i].flags & RULE_GROUPS) && j->values[i].all;
+    }
+    judge_pulse(j, p, now);
+    surveyor_init(&surveyor);
+    s->admin.fail = keep_quiet; /* about single groups */
+    bool failed = p->reached && survey_take(&surveyor, &s->admin, p->nodes, p->nodes_n, &groups, &seen);
+    s->admin.fail = tell;
+    if (p->reached && !failed) judge_survey(j, &seen, now);
+    *notice = surveyor_notice(&surveyor);
+    surveyor_free(&surveyor);
+    pulser_free(pulser);
+    return failed ? cli_fail("the topics cannot be listed: %s", client_why(s->admin.client)) : 0;
+}
+
+/* Adds the open notes of each receiver that a door has served lately. */
+static void add_notes(struct session *s, struct judge *j, struct board *b) {
+    struct hashmap served;
+    int64_t now = clock_wall_ms();
+    hashmap_init(&served, clock_entropy());
+    for (int i = 0; i < s->records_n && served.count < 100; i++) {
+        const char *receiver = key_after(s->records[i].key, "sender/");
+        const struct hashmap_entry *e;
+        struct ledger o;
+        if (!receiver || s->records[i].timestamp < now - FRESH_MS ||
+            hashmap_put(&served, receiver, strlen(receiver), s))
+            continue;
+        ledger_init(&o, receiver, "", clock_entropy());
+        for (int k = 0; k < s->records_n; k++) ledger_apply(&o, j, &s->records[k], 0);
+        for (size_t at = 0; (e = hashmap_next(&o.notes, &at));) {
+            const struct note *n = e->value;
+            struct board_alert *same = b->alerts;
+            while (same < b->alerts + b->alerts_n && strcmp(same->alert.id, n->alert.id) != 0) same++;
+            if (n->ends_ms) continue;
+            if (same == b->alerts + b->alerts_n) board_add(b, &n->alert, "firing", &s->book, now);
+            same->state = "firing";
+            if (n->alert.starts_ms < same->alert.starts_ms) same->alert.starts_ms = n->alert.starts_ms;
+        }
+        ledger_free(&o);
+    }
+    hashmap_free(&served);
+}
+
+static void print_alert(const struct board_alert *b) {
+    const struct alert *a = &b->alert;
+    char time[DURATION_TEXT];
+    int64_t age = clock_wall_ms() - a->starts_ms;
+    print_escaped("%-8s  %s: %s", severity_names[a->severity], alert_rules[a->rule].name, a->summary);
+    if (!strcmp(b->state, "firing")) printf(" (for %s)", format_duration(time, age > 0 ? age : 0));
+    print_escaped("%s\n%10s%s\n%10s$ %s\n", b->silenced ? " (silenced)" : "", "", a->cause, "", a->mend);
+}
+
+static int alert_list(struct cli *c) {
+    struct session s;
+    struct judge j;
+    struct judge_cursor at = {0};
+    struct board b = {&s.admin, .is_own = true};
+    judge_init(&j, clock_entropy());
+    int status = begin(c, &s);
+    if (!status) status = look(c, &s, &j, &b.notice);
+    if (!status && !board_begin(&b, RULES * (ALERTS_OF_A_RULE + 1) + s.records_n, &s.book, clock_wall_ms()))
+        status = cli_fail("there are too many alerts");
+    for (const struct judged *a; !status && (a = judge_next(&j, &at));)
+        board_add(&b, &a->alert, "found", &s.book, clock_wall_ms());
+    if (!status) {
+        add_notes(&s, &j, &b);
+        board_finish(&b);
+        b.trouble = s.unread;
+    }
+    if (!status && c->json) {
+        struct json out;
+        json_init(&out);
+        board_write(&out, &b);
+        json_print(&out);
+    } else if (!status) {
+        for (int i = 0; i < b.alerts_n; i++) print_alert(&b.alerts[i]);
+        if (!b.alerts_n) printf("no alerts\n");
+        if (b.notice) fprintf(stderr, "%s\n", b.notice);
+        if (s.unread)
+            fprintf(stderr, "silences and changed rules are left out: " ALERTS_TOPIC " cannot be read: %s\n",
+                    s.unread);
+    }
+    judge_free(&j);
+    return end(&s, status);
+}
+
+/* ---- rules ---- */
+
+static int alert_show_rules(struct cli *c) {
+    static const char *const headings[] = {"RULE",   "ENABLED",   "SEVERITY", "FOR",
+                                           "WINDOW", "THRESHOLD", "ALL",      "WHEN"};
+    struct session s;
+    struct table t;
+    struct json j;
+    char text[SETTING_TEXT];
+    int status = begin_reading(c, &s);
+    if (status) return end(&s, status);
+    table_init(&t, headings, RULE_SETTINGS + 2);
+    json_init(&j);
+    rules_write(&j, s.book.values);
+    for (int i = 0; i < RULES; i++) {
+        table_add(&t, "%s", alert_rules[i].name);
+        for (enum rule_setting k = 0; k < RULE_SETTINGS; k++)
+            table_add(&t, "%s", rule_has(&alert_rules[i], k) ? rule_get(&s.book.values[i], k, text) : "-");
+        table_add(&t, "%s", alert_rules[i].what);
+    }
+    output_print(c->json, &j, &t);
+    return end(&s, 0);
+}
+
+/* The arguments after the rule are NAME=VALUE, or to unset, NAME; none: all. */
+static int change_rule(struct cli *c, bool sets) {
+    struct store_record records[RULE_SETTINGS];
+    struct admin a;
+    int rule = rule_find(c->args[0]), n = 0;
+    if (rule < 0) return cli_wrong_usage("there is no rule %s; `ottla alert rules` lists them", c->args[0]);
+    int status = admin_begin(c, &a);
+    for (; !status && c->args_n == 1 && n < RULE_SETTINGS; n++)
+        records[n] = setting_record(&a.arena, rule, rule_setting_names[n], NULL);
+    for (int i = 1; !status && i < c->args_n; i++) {
+        struct rule_values values = alert_rules[rule].standard;
+        const char *equals = sets ? strchr(c->args[i], '=') : NULL, *value = equals ? equals + 1 : NULL;
+        const char *name =
+            equals ? admin_cstr(&a, (struct kstr){c->args[i], (int32_t)(equals - c->args[i])}) : c->args[i];
+        const char *wrong =
+            sets && !equals ? "write SETTING=VALUE" : rule_set(&alert_rules[rule], &values, name, value);
+        if (wrong) status = cli_wrong_usage("%s: %s", c->args[i], wrong);
+        records[n++] = setting_record(&a.arena, rule, name, value);
+    }
+    if (!status) status = store_change(&a, records, n);
+    if (!status) printf(c->json ? "{\"changed\":\"%s\"}\n" : "changed %s\n", alert_rules[rule].name);
+    admin_end(&a);
+    return status;
+}
+
+static int alert_set(struct cli *c) { return change_rule(c, true); }
+static int alert_unset(struct cli *c) { return change_rule(c, false); }
+
+/* ---- silences ---- */
+
+static int read_silence(struct cli *c, const char *duration, struct silence *s) {
+    *s = (struct silence){0};
+    for (int i = 0; i < LABELS; i++) s->subject.labels[i] = cli_get(c, label_names[i]);
+    const char *wrong = silence_prepare(s, c->args[0], duration, clock_wall_ms());
+    return wrong ? cli_wrong_usage("%s", wrong) : 0;
+}
+
+static const char *end_of(const struct silence *s, char text[DATE_TEXT]) {
+    return s->until_ms ? date_utc(s->until_ms, text) : "it is removed";
+}
+
+static int alert_silence(struct cli *c) {
+    struct session s;
+    struct silence wanted;
+    char date[DATE_TEXT];
+    int status = read_silence(c, cli_has(c, "for") ? cli_get(c, "for") : "1h", &wanted);
+    if (status) return status;
+    status = begin(c, &s);
+    if (!status && !book_has_room(&s.book, &wanted, clock_wall_ms()))
+        status = cli_fail("there are too many silences; remove some");
+    if (status) return end(&s, status);
+    wanted.by = s.admin.security && s.admin.security->who.user ? s.admin.security->who.user : getenv("USER");
+    wanted.reason = cli_get(c, "reason");
+    struct store_record r = silence_record(&s.admin.arena, wanted.id, &wanted);
+    status = store_change(&s.admin, &r, 1);
+    if (!status)
+        printf("%s\n",
+               c->json ? r.value : arena_printf(&s.admin.arena, "silenced until %s", end_of(&wanted, date)));
+    return end(&s, status);
+}
+
+static int alert_unsilence(struct cli *c) {
+    struct session s;
+    struct silence named;
+    int status = read_silence(c, "forever", &named);
+    if (status) return status;
+    status = begin(c, &s);
+    if (!status && !s.unread && !hashmap_get(&s.book.silences, named.id, ALERT_ID))
+        status = cli_fail(
+            "there is no silence with exactly this rule and these names; `ottla alert silences` lists them");
+    if (status) return end(&s, status);
+    struct store_record r = silence_record(&s.admin.arena, named.id, NULL);
+    status = store_change(&s.admin, &r, 1);
+    if (!status) printf(c->json ? "{\"removed\":\"%s\"}\n" : "removed the silence %s\n", named.id);
+    return end(&s, status);
+}
+
+static int alert_silences(struct cli *c) {
+    static const char *const headings[] = {"RULE",      "NODE",    "DIRECTORY", "TOPIC", "GROUP",
+                                           "PARTITION", "OFFSETS", "UNTIL",     "BY",    "REASON"};
+    struct session s;
+    struct board b = {&s.admin, .is_own = true};
+    struct table t;
+    struct json j;
+    char date[DATE_TEXT];
+    int status = begin_reading(c, &s);
+    if (!status && !board_begin(&b, 0, &s.book, clock_wall_ms()))
+        status = cli_fail("there are too many silences");
+    if (status) return end(&s, status);
+    board_finish(&b);
+    table_init(&t, headings, LABELS + 4);
+    json_init(&j);
+    json_open(&j, '[');
+    for (const struct silence *one = b.silences; one < b.silences + b.silences_n; one++) {
+        silence_write(&j, one);
+        table_add(&t, "%s", one->rule < 0 ? "all" : alert_rules[one->rule].name);
+        for (int i = 0; i < LABELS; i++) {
+            char *name = alert_text(one->subject.labels[i] ? one->subject.labels[i] : "-");
+            table_add(&t, "%s", name);
+            free(name);
+        }
+        table_add(&t, "%s", end_of(one, date));
+        table_add(&t, "%s", *one->by ? one->by : "-");
+        table_add(&t, "%s", *one->reason ? one->reason : "-");
+    }
+    json_close(&j, ']');
+    output_print(c->json, &j, &t);
+    return end(&s, 0);
+}
+
+/* ---- the table ---- */
+
+/* clang-format off */
+#define SUBJECT_OPTIONS \
+    {0, "node", "ID", "only alerts about this node"}, \
+    {0, "directory", "PATH", "only alerts about this log directory"}, \
+    {0, "topic", "TOPIC", "only alerts about this topic; a final * makes it a prefix", NULL, HINT_TOPIC}, \
+    {0, "group", "GROUP", "only alerts about this group; likewise", NULL, HINT_GROUP}, \
+    {0, "partition", "N", "only alerts about damage in this partition"}, \
+    {0, "offsets", "FIRST-LAST", "only alerts about damage at exactly these offsets"}
+/* clang-format on */
+
+static const struct cli_option silence_options[] = {
+    SUBJECT_OPTIONS,
+    {0, "for", "DURATION", "such as 30m, 2h, 7d, or forever (default: 1h)"},
+    {0, "reason", "TEXT", "a note for the other operators"},
+    {0}};
+static const struct cli_option unsilence_options[] = {SUBJECT_OPTIONS, {0}};
+static const struct cli_example list_examples[] = {
+    {"ottla alert list", "what is wrong now, why, and the command that mends it"}, {0}};
+static const struct cli_example rules_examples[] = {{"ottla alert rules", "the rules and their settings"},
+                                                    {0}};
+static const struct cli_example set_examples[] = {
+    {"ottla alert set NodeDown for=2m", "allow two minutes for a restart"},
+    {"ottla alert set GroupBehind threshold=60 severity=critical", "several at once"},
+    {"ottla alert set TopicSilent enabled=false", "switch a rule off"},
+    {0}};
+static const struct cli_example unset_examples[] = {
+    {"ottla alert unset NodeDown for", "one setting"}, {"ottla alert unset NodeDown", "all of them"}, {0}};
+static const struct cli_example silence_examples[] = {
+    {"ottla alert silence all --node 2 --for 2h --reason 'new disk'", "everything about one node"},
+    {"ottla alert silence GroupBehind --group 'batch-*' --for forever", "one rule, for some groups"},
+    {0}};
+static const struct cli_example silences_examples[] = {{"ottla alert silences", "those that have not ended"},
+                                                       {0}};
+static const struct cli_example unsilence_examples[] = {
+    {"ottla alert unsilence all --node 2", "name it as it was made"}, {0}};
+static const char change_details[] = "Needs the right to write to the topic " ALERTS_TOPIC ".";
+
+static const struct cli_command commands[] = {
+    {"list", "", "show what the rules find now", alert_list, NULL, NULL, list_examples,
+     "Rules that have a window are judged only while `ottla web` runs, which also sends the alerts.",
+     CLI_CLIENT | CLI_JSON},
+    {"rules", "", "show the rules", alert_show_rules, NULL, NULL, rules_examples, NULL,
+     CLI_CLIENT | CLI_JSON},
+    {"set", "RULE SETTING=VALUE...", "change a rule", alert_set, NULL, NULL, set_examples, change_details,
+     CLI_CLIENT | CLI_JSON, .least = 2, .most = 1 + RULE_SETTINGS},
+    {"unset", "RULE [SETTING]...", "set a rule back to its defaults", alert_unset, NULL, NULL, unset_examples,
+     change_details, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1 + RULE_SETTINGS},
+    {"silence", "RULE", "keep alerts of a rule, or of all, from being sent", alert_silence, NULL,
+     silence_options, silence_examples, change_details, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
+    {"silences", "", "show the silences", alert_silences, NULL, NULL, silences_examples, NULL,
+     CLI_CLIENT | CLI_JSON},
+    {"unsilence", "RULE", "remove a silence", alert_unsilence, NULL, unsilence_options, unsilence_examples,
+     change_details, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
+    {0},
+};
+const struct cli_command cli_alert_command = {
+    "alert", .summary = "show alerts, change their rules, silence them", .commands = commands};
+
+int cli_alert(int argc, char **argv) { return cli_run(&cli_alert_command, argc, argv); }

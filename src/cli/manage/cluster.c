@@ -1,0 +1,136 @@
+/* ottla cluster. This file has describe and unregister; quorum.c, leaders.c, health.c and decommission.c have
+ * the other commands. */
+#include "cli/manage/cluster.h"
+
+#include <stdio.h>
+
+#include "api/describe_cluster.h"
+#include "cli/admin.h"
+#include "cli/cli.h"
+#include "cli/manage/quorum.h"
+#include "cli/output.h"
+#include "cli/terminal.h"
+#include "client/admin/brokers.h"
+
+/* controller: the active one; -1: none answers. (What DescribeCluster calls the controller can be any broker,
+ * because brokers forward requests.) */
+static void show(const struct cli *c, const struct describe_cluster_response *r, int32_t controller) {
+    static const char *const headings[] = {"-broker", "address", "rack", "state"};
+    struct json j;
+    struct table t;
+    json_init(&j);
+    json_open(&j, '{');
+    json_str(&j, "cluster", r->cluster_id);
+    json_int(&j, "controller", controller);
+    json_key(&j, "brokers");
+    json_open(&j, '[');
+    table_init(&t, headings, 4);
+    for (int32_t i = 0; i < r->brokers_n; i++) {
+        const struct describe_cluster_response_describe_cluster_broker *b = &r->brokers[i];
+        json_open(&j, '{');
+        json_int(&j, "id", b->broker_id);
+        json_str(&j, "host", b->host);
+        json_int(&j, "port", b->port);
+        json_str(&j, "rack", b->rack);
+        json_bool(&j, "fenced", b->is_fenced);
+        json_close(&j, '}');
+        table_add(&t, "%d", b->broker_id);
+        table_add(&t, "%.*s:%d", b->host.len, b->host.s, b->port);
+        table_adds(&t, b->rack.len > 0 ? b->rack : KSTR("-"));
+        table_add(&t, "%s", b->is_fenced ? "fenced" : "active");
+    }
+    json_close(&j, ']');
+    json_close(&j, '}');
+    if (!c->json) {
+        print_escaped("cluster %.*s", r->cluster_id.len, r->cluster_id.s);
+        if (controller >= 0)
+            printf(", controller %d\n", controller);
+        else
+            puts(", no controller answers");
+    }
+    output_print(c->json, &j, &t);
+}
+
+static int cluster_describe(struct cli *c) {
+    struct admin a;
+    struct quorum_view q;
+    struct describe_cluster_request request;
+    struct describe_cluster_response r = {0};
+    describe_cluster_request_init(&request);
+    request.include_fenced_brokers = true;
+    int status = admin_begin(c, &a);
+    if (!status) status = admin_ask(&a, API_DESCRIBE_CLUSTER, &request, &r);
+    if (!status && r.error_code) status = admin_refused("cluster describe", r.error_code, r.error_message);
+    if (!status) show(c, &r, quorum_try(&a, &q) ? q.metadata->leader_id : -1);
+    admin_end(&a);
+    return status;
+}
+
+static int cluster_unregister(struct cli *c) {
+    struct admin a;
+    int64_t id;
+    if (cli_parse_number(c->args[0], 0, INT32_MAX, &id))
+        return cli_wrong_usage("'%s' is not a broker id", c->args[0]);
+    int status = admin_begin(c, &a);
+    if (!status) status = broker_unregister(&a, (int32_t)id);
+    if (!status && c->json) {
+        struct json j;
+        json_init(&j);
+        json_open(&j, '{');
+        json_int(&j, "unregistered", id);
+        json_close(&j, '}');
+        json_print(&j);
+    }
+    admin_end(&a);
+    return status;
+}
+
+static const struct cli_option health_options[] = {
+    {0, "wait", "SECONDS", "wait up to this long for the cluster to be healthy; status 1 if it is not"}, {0}};
+static const struct cli_option voter_options[] = {
+    {0, "listener", "NAME", "the name of the node's listener (default: the same as on the other voters)"},
+    {0}};
+static const struct cli_option elect_options[] = {
+    {0, "unclean", NULL, "elect any replica, even if that loses records"}, {0}};
+static const struct cli_option decommission_options[] = {
+    {0, "throttle", "BYTES", "the limit in bytes per second for each broker (k, m, g)"},
+    {0, "dry-run", NULL, "print what would move, in the format of ottla reassign apply"},
+    {0}};
+static const struct cli_example examples[] = {
+    {"ottla cluster describe", "its nodes, and which of them is the controller"},
+    {"ottla cluster health", "list problems and their causes; status 1 if there are errors"},
+    {"ottla cluster health --wait 600", "after restarting one node, before restarting the next"},
+    {"ottla cluster quorum", "its controllers and their lag"},
+    {"ottla cluster add-voter 4 host4:9093", "turn node 4 from an observer into a voter"},
+    {"ottla cluster leaders", "how leaders and replicas are distributed"},
+    {"ottla cluster elect", "back to the preferred leaders"},
+    {"ottla cluster elect --unclean orders:3", "a leader at any price: records may be lost"},
+    {"ottla cluster decommission 4 --throttle 100m", "move everything off broker 4"},
+    {"ottla cluster unregister 4", "node 4 has gone for good"},
+    {0},
+};
+#define COMMAND(name, arguments, summary, run, options, n, m)                                                \
+    {                                                                                                        \
+        name, arguments, summary, run, NULL, options, examples, NULL, CLI_CLIENT | CLI_JSON, .least = n,     \
+                                                                                             .most = m       \
+    }
+static const struct cli_command commands[] = {
+    COMMAND("describe", "", "show the cluster's id and nodes", cluster_describe, NULL, 0, 0),
+    COMMAND("health", "", "list problems and their causes", cluster_health, health_options, 0, 0),
+    COMMAND("quorum", "", "show the quorum's voters and observers", cluster_quorum, NULL, 0, 0),
+    COMMAND("add-voter", "NODE HOST:PORT", "add a controller to the voters", cluster_add_voter, voter_options,
+            2, 2),
+    COMMAND("remove-voter", "NODE", "remove a controller from the voters", cluster_remove_voter, NULL, 1, 1),
+    COMMAND("leaders", "", "count the partitions that each broker leads", cluster_leaders, NULL, 0, 0),
+    COMMAND("elect", "[TOPIC:PARTITION]...", "elect the preferred leaders", cluster_elect, elect_options, 0,
+            -1),
+    COMMAND("decommission", "BROKER", "move a broker's replicas to the others", cluster_decommission,
+            decommission_options, 1, 1),
+    COMMAND("unregister", "BROKER", "forget a broker that will not come back", cluster_unregister, NULL, 1,
+            1),
+    {0},
+};
+const struct cli_command cli_cluster_command = {"cluster", .summary = "check a cluster and manage its nodes",
+                                                .commands = commands};
+
+int cli_cluster(int argc, char **argv) { return cli_run(&cli_cluster_command, argc, argv); }

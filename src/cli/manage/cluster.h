@@ -1,0 +1,14 @@
+/* ottla cluster. */
+#ifndef OTTLA_CLI_MANAGE_CLUSTER_H
+#define OTTLA_CLI_MANAGE_CLUSTER_H
+
+#include "cli/command.h"
+
+extern const struct cli_command cli_cluster_command;
+
+int cluster_health(struct cli *c);
+int cluster_leaders(struct cli *c);
+int cluster_elect(struct cli *c);
+int cluster_decommission(struct cli *c);
+
+#endif

@@ -1,0 +1,120 @@
+/* ottla cluster leaders|elect: how many partitions each broker leads, and leader elections (KIP-460). */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/manage/cluster.h"
+#include "cli/manage/moves.h"
+#include "cli/output.h"
+#include "client/admin/brokers.h"
+
+enum { NOBODY = -1 };
+
+/* ---- leaders ---- */
+
+struct share {
+    int32_t id; /* NOBODY: for partitions without a leader */
+    int32_t leads, preferred, replicas;
+};
+
+struct shares {
+    struct share *v;
+    int32_t n;
+};
+
+static struct share *share_of(struct shares *s, int32_t id) {
+    for (int32_t i = 0; i < s->n; i++)
+        if (s->v[i].id == id) return &s->v[i];
+    s->v[s->n] = (struct share){.id = id};
+    return &s->v[s->n++];
+}
+
+static int by_id(const void *x, const void *y) {
+    const struct share *a = x, *b = y;
+    return (a->id > b->id) - (a->id < b->id);
+}
+
+static void show_shares(const struct cli *c, const struct shares *s) {
+    static const char *const headings[] = {"-broker", "-leads", "-preferred", "-replicas"};
+    struct json j;
+    struct table t;
+    json_init(&j);
+    json_open(&j, '[');
+    table_init(&t, headings, 4);
+    for (int32_t i = 0; i < s->n; i++) {
+        const struct share *one = &s->v[i];
+        json_open(&j, '{');
+        json_int(&j, "broker", one->id);
+        json_int(&j, "leads", one->leads);
+        json_int(&j, "preferred", one->preferred);
+        json_int(&j, "replicas", one->replicas);
+        json_close(&j, '}');
+        if (one->id == NOBODY)
+            table_add(&t, "none");
+        else
+            table_add(&t, "%d", one->id);
+        table_add(&t, "%d", one->leads);
+        table_add(&t, "%d", one->preferred);
+        table_add(&t, "%d", one->replicas);
+    }
+    json_close(&j, ']');
+    output_print(c->json, &j, &t);
+}
+
+int cluster_leaders(struct cli *c) {
+    struct admin a;
+    struct metadata_response r;
+    struct shares s = {0};
+    int status = admin_begin(c, &a);
+    if (!status) status = admin_metadata(&a, NULL, 0, &r);
+    size_t most = status ? 0 : (size_t)r.brokers_n + 1;
+    for (int32_t t = 0; !status && t < r.topics_n; t++)
+        for (int32_t p = 0; p < r.topics[t].partitions_n; p++)
+            most +=
+                (size_t)r.topics[t].partitions[p].replica_nodes_n; /* r.brokers lacks brokers that are down */
+    if (!status) s.v = arena_calloc(&a.arena, most + 1, sizeof *s.v);
+    if (!status && !s.v) status = cli_fail("too many partitions");
+    for (int32_t i = 0; !status && i < r.brokers_n; i++) share_of(&s, r.brokers[i].node_id);
+    for (int32_t t = 0; !status && t < r.topics_n; t++)
+        for (int32_t k = 0; k < r.topics[t].partitions_n; k++) {
+            const struct metadata_response_metadata_response_partition *p = &r.topics[t].partitions[k];
+            share_of(&s, p->leader_id < 0 ? NOBODY : p->leader_id)->leads++;
+            for (int32_t i = 0; i < p->replica_nodes_n; i++) share_of(&s, p->replica_nodes[i])->replicas++;
+            if (p->replica_nodes_n > 0) share_of(&s, p->replica_nodes[0])->preferred++;
+        }
+    if (!status) {
+        qsort(s.v, (size_t)s.n, sizeof *s.v, by_id);
+        show_shares(c, &s);
+    }
+    admin_end(&a);
+    return status;
+}
+
+/* ---- elect ---- */
+
+static void show_elected(const struct cli *c, int64_t elected) {
+    struct json j;
+    if (!c->json) {
+        printf("%lld leader%s elected\n", (long long)elected, elected == 1 ? "" : "s");
+        return;
+    }
+    json_init(&j);
+    json_open(&j, '{');
+    json_int(&j, "elected", elected);
+    json_close(&j, '}');
+    json_print(&j);
+}
+
+int cluster_elect(struct cli *c) {
+    struct admin a;
+    int64_t elected = -1;
+    bool unclean = cli_has(c, "unclean");
+    if (unclean && c->args_n == 0) return cli_wrong_usage("--unclean may lose records: name the partitions");
+    int status = admin_begin(c, &a);
+    struct move_to *v = arena_calloc(&a.arena, (size_t)c->args_n + 1, sizeof *v);
+    if (!status && !v) status = cli_fail("too many partitions");
+    for (int i = 0; i < c->args_n && !status; i++) status = move_parse(&a, c->args[i], false, &v[i]);
+    if (!status) status = brokers_elect(&a, unclean, v, c->args_n, &elected);
+    if (elected >= 0) show_elected(c, elected);
+    admin_end(&a);
+    return status;
+}

@@ -1,0 +1,274 @@
+/* ottla reassign propose|apply|watch|throttle|verify|cancel|list: which brokers hold the replicas of
+ * partitions. apply and verify accept what propose prints: TOPIC:PARTITION=BROKER,BROKER,… */
+#include "cli/manage/reassign.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/manage/moves.h"
+#include "cli/output.h"
+
+enum { LINE = 1024 };
+
+static int parse_all(struct cli *c, struct admin *a, bool replicas, struct move_to **v) {
+    *v = arena_calloc(&a->arena, (size_t)c->args_n + 1, sizeof **v);
+    if (!*v) return cli_fail("too many partitions");
+    for (int i = 0; i < c->args_n; i++) {
+        int status = move_parse(a, c->args[i], replicas, &(*v)[i]);
+        if (status) return status;
+    }
+    return 0;
+}
+
+/* ---- apply, watch, throttle, cancel ---- */
+
+static void print_count(const struct cli *c, const char *what, const char *text, int64_t n) {
+    struct json j;
+    if (!c->json) {
+        printf(text, (long long)n, n == 1 ? "" : "s");
+        return;
+    }
+    json_init(&j);
+    json_open(&j, '{');
+    json_int(&j, what, n);
+    json_close(&j, '}');
+    json_print(&j);
+}
+
+/* Parses a rate; "off" is 0. 0 or an exit status. */
+static int parse_rate(struct cli *c, const char *text, int64_t *bytes) {
+    *bytes = 0;
+    if (!strcmp(text, "off")) return 0;
+    return cli_parse_size(text, 1, INT64_MAX, bytes)
+               ? cli_wrong_usage("'%s' is neither a number of bytes a second nor `off`", text)
+               : c->failed;
+}
+
+static int reassign_apply(struct cli *c) {
+    struct admin a;
+    struct move_to *v = NULL;
+    int64_t bytes = 0;
+    int32_t moved;
+    const char *rate = cli_get(c, "throttle");
+    int status = admin_begin(c, &a);
+    if (!status && rate) status = parse_rate(c, rate, &bytes);
+    if (!status) status = parse_all(c, &a, true, &v);
+    if (!status) status = moves_begin(&a, v, c->args_n, cli_has(c, "same-factor"), bytes);
+    if (!status && rate && !bytes) status = moves_limit(&a, 0);
+    if (!status && cli_has(c, "watch")) {
+        status = moves_watch(&a, v, c->args_n, &moved);
+        if (!status && bytes > 0) status = moves_limit(&a, 0);
+    }
+    if (!status && c->json) print_count(c, "begun", "", c->args_n);
+    admin_end(&a);
+    return status;
+}
+
+static int reassign_cancel(struct cli *c) {
+    struct admin a;
+    struct move_to *v = NULL;
+    int status = admin_begin(c, &a);
+    if (!status) status = parse_all(c, &a, false, &v);
+    if (!status) status = moves_begin(&a, v, c->args_n, false, 0);
+    if (!status && c->json) print_count(c, "cancelled", "", c->args_n);
+    admin_end(&a);
+    return status;
+}
+
+static int reassign_watch(struct cli *c) {
+    struct admin a;
+    int32_t moved = 0;
+    int status = admin_begin(c, &a);
+    if (!status) status = moves_watch(&a, NULL, -1, &moved);
+    if (!status && moved)
+        print_count(c, "moved", "%lld partition%s moved\n", moved);
+    else if (!status)
+        print_count(c, "moved", "nothing is moving\n", 0);
+    admin_end(&a);
+    return status;
+}
+
+static int reassign_throttle(struct cli *c) {
+    struct admin a;
+    struct list_partition_reassignments_response going = {0};
+    int64_t bytes = 0;
+    int status = admin_begin(c, &a);
+    if (!status) status = parse_rate(c, c->args[0], &bytes);
+    if (!status) status = moves_ask(&a, &going);
+    if (!status && bytes > 0 && !going.topics_n)
+        status = cli_fail(
+            "nothing is moving; a new move gets its limit when it starts: ottla reassign apply --throttle");
+    if (!status) status = moves_limit(&a, bytes);
+    if (!status && c->json) print_count(c, "bytesPerSecond", "", bytes);
+    admin_end(&a);
+    return status;
+}
+
+/* ---- list ---- */
+
+static void show_list(const struct cli *c, const struct list_partition_reassignments_response *r) {
+    static const char *const headings[] = {"topic", "-partition", "replicas", "adding", "removing"};
+    struct json j;
+    struct table t;
+    char text[LINE];
+    json_init(&j);
+    json_open(&j, '[');
+    table_init(&t, headings, 5);
+    for (int32_t i = 0; i < r->topics_n; i++)
+        for (int32_t k = 0; k < r->topics[i].partitions_n; k++) {
+            const struct list_partition_reassignments_response_ongoing_partition_reassignment *p =
+                &r->topics[i].partitions[k];
+            json_open(&j, '{');
+            json_str(&j, "topic", r->topics[i].name);
+            json_int(&j, "partition", p->partition_index);
+            json_ints(&j, "replicas", p->replicas, p->replicas_n);
+            json_ints(&j, "adding", p->adding_replicas, p->adding_replicas_n);
+            json_ints(&j, "removing", p->removing_replicas, p->removing_replicas_n);
+            json_close(&j, '}');
+            table_adds(&t, r->topics[i].name);
+            table_add(&t, "%d", p->partition_index);
+            table_add(&t, "%s", format_ints(text, sizeof text, p->replicas, p->replicas_n));
+            table_add(&t, "%s", format_ints(text, sizeof text, p->adding_replicas, p->adding_replicas_n));
+            table_add(&t, "%s", format_ints(text, sizeof text, p->removing_replicas, p->removing_replicas_n));
+        }
+    json_close(&j, ']');
+    output_print(c->json, &j, &t);
+}
+
+static int reassign_list(struct cli *c) {
+    struct admin a;
+    struct list_partition_reassignments_response r = {0};
+    int status = admin_begin(c, &a);
+    if (!status) status = moves_ask(&a, &r);
+    if (!status) show_list(c, &r);
+    admin_end(&a);
+    return status;
+}
+
+/* ---- verify ---- */
+
+static bool is_moving(const struct list_partition_reassignments_response *r, struct kstr topic,
+                      int32_t partition) {
+    for (int32_t i = 0; i < r->topics_n; i++)
+        for (int32_t k = 0; kstr_equal(r->topics[i].name, topic) && k < r->topics[i].partitions_n; k++)
+            if (r->topics[i].partitions[k].partition_index == partition) return true;
+    return false;
+}
+
+/* Does the partition have exactly the requested replicas, in any order? */
+static bool reached(const struct metadata_response *r, const struct move_to *to) {
+    for (int32_t i = 0; i < r->topics_n; i++)
+        for (int32_t k = 0; kstr_equal(r->topics[i].name, to->topic) && k < r->topics[i].partitions_n; k++) {
+            const struct metadata_response_metadata_response_partition *p = &r->topics[i].partitions[k];
+            if (p->partition_index != to->partition) continue;
+            int32_t there = 0;
+            for (int32_t x = 0; x < to->replicas_n; x++)
+                for (int32_t y = 0; y < p->replica_nodes_n; y++)
+                    there += p->replica_nodes[y] == to->replicas[x];
+            return there == to->replicas_n && p->replica_nodes_n == to->replicas_n;
+        }
+    return false;
+}
+
+static int reassign_verify(struct cli *c) {
+    static const char *const headings[] = {"partition", "state"};
+    struct admin a;
+    struct list_partition_reassignments_response going = {0};
+    struct metadata_response now = {0};
+    struct move_to *v = NULL;
+    struct json j;
+    struct table t;
+    int status = admin_begin(c, &a), unreached = 0;
+    if (!status) status = parse_all(c, &a, true, &v);
+    if (!status) status = moves_ask(&a, &going);
+    if (!status) status = admin_metadata(&a, NULL, 0, &now);
+    if (status) goto out;
+    json_init(&j);
+    json_open(&j, '{');
+    table_init(&t, headings, 2);
+    for (int i = 0; i < c->args_n; i++) {
+        const char *state = is_moving(&going, v[i].topic, v[i].partition) ? "in progress"
+                            : reached(&now, &v[i])                        ? "done"
+                                                                          : "not done";
+        unreached += strcmp(state, "done") != 0;
+        const char *name = arena_printf(&a.arena, "%.*s:%d", v[i].topic.len, v[i].topic.s, v[i].partition);
+        json_text(&j, name, state);
+        table_add(&t, "%s", name);
+        table_add(&t, "%s", state);
+    }
+    json_close(&j, '}');
+    output_print(c->json, &j, &t);
+out:
+    admin_end(&a);
+    return status ? status : unreached ? CLI_FAILED : CLI_DONE;
+}
+
+/* ---- propose ---- */
+
+static int reassign_propose(struct cli *c) {
+    struct admin a;
+    struct move_to *moves;
+    int32_t *brokers = NULL, n = 0;
+    const char *list = cli_get(c, "brokers");
+    int64_t factor = cli_number(c, "replication-factor", 1, INT16_MAX, 0);
+    int status = admin_begin(c, &a);
+    if (!status && list && (admin_parse_ints(&a, list, strlen(list), ',', &brokers, &n) || n == 0))
+        status = cli_wrong_usage("'%s' is not a list of brokers", list);
+    const struct plan_wish wish = {.gone = -1,
+                                   .brokers = brokers,
+                                   .brokers_n = n,
+                                   .topics = c->args,
+                                   .topics_n = c->args_n,
+                                   .factor = (int32_t)factor,
+                                   .even = true};
+    if (!status) status = moves_none(&a);
+    if (!status) status = moves_plan(&a, &wish, &moves, &n);
+    if (!status) moves_show(c, moves, n);
+    if (!status && n == 0) fputs("nothing needs to move\n", stderr);
+    admin_end(&a);
+    return status;
+}
+
+/* ---- tables ---- */
+
+static const struct cli_option propose_options[] = {
+    {0, "brokers", "ID,...", "use only these brokers (default: all)"},
+    {'r', "replication-factor", "N", "replicas per partition (default: unchanged)"},
+    {0}};
+static const struct cli_option apply_options[] = {
+    {0, "throttle", "BYTES", "the limit in bytes per second for each broker (k, m, g)"},
+    {'w', "watch", NULL, "wait until the moves are done, then remove the throttle"},
+    {0, "same-factor", NULL, "refuse to change the number of replicas"},
+    {0}};
+static const struct cli_example examples[] = {
+    {"ottla reassign propose >plan", "plan moves that balance the brokers"},
+    {"ottla reassign propose -r 3 orders >plan", "three replicas of a topic instead of one"},
+    {"ottla reassign apply --throttle 50m --watch $(cat plan)", "apply the plan, with limited bandwidth"},
+    {"ottla reassign throttle 200m", "raise the limit while replicas move; off removes it"},
+    {"ottla reassign watch", "follow the progress"},
+    {"ottla reassign verify $(cat plan)", "status 0 if all moves are done"},
+    {"ottla reassign cancel orders:0", "return to the previous replicas"},
+    {0},
+};
+static const struct cli_command commands[] = {
+    {"propose", "[TOPIC]...", "plan moves that spread replicas and leaders evenly", reassign_propose, NULL,
+     propose_options, examples, NULL, CLI_CLIENT | CLI_JSON, HINT_TOPIC, .most = -1},
+    {"apply", "TOPIC:PARTITION=BROKER,...", "begin", reassign_apply, NULL, apply_options, examples, NULL,
+     CLI_CLIENT | CLI_JSON, .least = 1, .most = -1},
+    {"watch", "", "wait until nothing moves", reassign_watch, NULL, NULL, examples, NULL,
+     CLI_CLIENT | CLI_JSON},
+    {"throttle", "BYTES|off", "limit moves, in bytes per second for each broker", reassign_throttle, NULL,
+     NULL, examples, NULL, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
+    {"verify", "TOPIC:PARTITION=BROKER,...", "check whether a plan is complete", reassign_verify, NULL, NULL,
+     examples, NULL, CLI_CLIENT | CLI_JSON, .least = 1, .most = -1},
+    {"cancel", "TOPIC:PARTITION...", "return to the previous replicas", reassign_cancel, NULL, NULL, examples,
+     NULL, CLI_CLIENT | CLI_JSON, .least = 1, .most = -1},
+    {"list", "", "list the moves in progress", reassign_list, NULL, NULL, examples, NULL,
+     CLI_CLIENT | CLI_JSON},
+    {0},
+};
+const struct cli_command cli_reassign_command = {"reassign", .summary = "move replicas between brokers",
+                                                 .commands = commands};
+
+int cli_reassign(int argc, char **argv) { return cli_run(&cli_reassign_command, argc, argv); }

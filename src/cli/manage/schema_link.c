@@ -1,0 +1,163 @@
+/* Chooses the way to the registry, and parses its schemas with all that they refer to. */
+#include "cli/manage/schema_link.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "cli/text.h"
+#include "client/schemas/schema_store.h"
+#include "data/subjects/records.h"
+#include "data/subjects/subject.h"
+#include "kafka/security/tls_context.h"
+
+enum { LEVELS_MAX = 100, REFERENCED_MAX = 10000, WHY_MAX = 2000 };
+
+struct referenced {
+    struct schema *schema;
+    char place[]; /* "version subject" */
+};
+
+int schema_link_open(struct schema_link *l, struct cli *c) {
+    const char *env = getenv("OTTLA_REGISTRY");
+    *l = (struct schema_link){c, cli_get(c, "registry") ?: env && *env ? env : NULL};
+    hashmap_init(&l->parsed, clock_entropy());
+    registry_answer_init(&l->answer);
+    int status = admin_begin(c, &l->admin);
+    if (status) return status;
+    if (l->url) return schema_link_open_http(l);
+    l->store = schema_store_create(&(struct schema_store_options){
+        admin_bootstrap(c), l->admin.security, l->admin.timeout_ms, .trusts_leader = true});
+    return 0;
+}
+
+void schema_link_close(struct schema_link *l) {
+    struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(&l->parsed, &i));) {
+        schema_release(((struct referenced *)e->value)->schema);
+        free(e->value);
+    }
+    hashmap_free(&l->parsed);
+    registry_answer_free(&l->answer);
+    schema_store_free(l->store);
+    if (l->tls) tls_cell_free(l->tls);
+    free(l->tls);
+    if (l->authorization) explicit_bzero(l->authorization, strlen(l->authorization));
+    free(l->authorization);
+    admin_end(&l->admin);
+}
+
+json_t *schema_link_ask(struct schema_link *l, const struct schema_request *q) {
+    registry_answer_free(&l->answer);
+    registry_answer_init(&l->answer);
+    json_t *result = l->url ? schema_link_ask_http(l, q) : schema_link_ask_cluster(l, q);
+    if (!result && !l->answer.code) registry_refuse_memory(&l->answer);
+    return result;
+}
+
+bool schema_link_lacks(const struct schema_link *l) {
+    return l->answer.code >= REGISTRY_NO_SUBJECT && l->answer.code <= REGISTRY_NO_SCHEMA;
+}
+
+const char *schema_link_why(struct schema_link *l) {
+    struct strbuf why;
+    strbuf_init(&why, SIZE_MAX / 2);
+    add_printable(&why, l->answer.message, strnlen(l->answer.message, WHY_MAX), "");
+    if (!l->url && l->answer.code == REGISTRY_STORE_FAILED)
+        strbuf_adds(&why, "; with --registry URL you need no rights on " SCHEMAS_TOPIC);
+    const char *kept = arena_printf(&l->answer.arena, "%s", strbuf_str(&why));
+    strbuf_free(&why);
+    return kept ?: "the registry has refused";
+}
+
+const char *schema_link_explain(struct schema_link *l, const struct schema_request *q) {
+    struct arena *memory = &l->admin.arena;
+    const char *why = arena_printf(memory, "%s", schema_link_why(l)) ?: "the registry has refused";
+    if (l->answer.code != REGISTRY_NO_SUBJECT || !q->subject) return why;
+    const char *advice = "`ottla schema list` shows the subjects.";
+    json_t *versions = schema_link_ask(
+        l, &(struct schema_request){ASK_VERSIONS, arena_printf(memory, "%s-value", q->subject) ?: ""});
+    if (versions)
+        advice = "That is a topic's name; add -value for the subject of its values.";
+    else if (!access(q->subject, R_OK) && strchr(q->subject, '.'))
+        advice = "That is a file; `ottla schema register SUBJECT FILE` registers it.";
+    json_decref(versions);
+    return arena_printf(memory, "%s %s", why, advice) ?: why;
+}
+
+void schema_link_place(struct schema_link *l, const char *text, struct schema_request *q) {
+    const char *at = strrchr(text, '@');
+    int64_t version = VERSION_LATEST;
+    bool has_version = at && (!strcmp(at, "@latest") || !cli_parse_number(at + 1, 1, INT32_MAX, &version));
+    q->subject = has_version ? arena_strndup(&l->admin.arena, text, (size_t)(at - text)) : text;
+    q->number = has_version ? (int32_t)version : VERSION_LATEST;
+}
+
+/* ---- parsing ---- */
+
+static struct schema *parse(struct schema_link *l, const json_t *version, int level);
+
+/* Borrowed from the link. */
+static struct schema *parse_reference(struct schema_link *l, const char *subject, int32_t number, int level) {
+    char *place = xasprintf("%d %s", number, subject);
+    size_t len = strlen(place);
+    struct referenced *r = hashmap_get(&l->parsed, place, len);
+    if (!r && (level == LEVELS_MAX || l->parsed.count == REFERENCED_MAX)) {
+        registry_refuse(&l->answer, REGISTRY_BAD_SCHEMA, "the references are too many, or go in a circle");
+    } else if (!r) {
+        json_t *version =
+            schema_link_ask(l, &(struct schema_request){ASK_VERSION, subject, number, .deleted = true});
+        struct schema *s = version ? parse(l, version, level + 1) : NULL;
+        json_decref(version);
+        if (s && !(r = hashmap_get(&l->parsed, place, len))) {
+            r = xmalloc(sizeof *r + len);
+            r->schema = schema_hold(s);
+            hashmap_put(&l->parsed, memcpy(r->place, place, len), len, r);
+        }
+        schema_release(s);
+    }
+    free(place);
+    return r ? r->schema : NULL;
+}
+
+static struct schema *parse_read(struct schema_link *l, const struct registry_schema *s, const char *subject,
+                                 int level) {
+    struct schema_reference *references = xcalloc(s->reference_count + 1, sizeof *references);
+    size_t count = 0;
+    for (; count < s->reference_count; count++) {
+        const struct registry_reference *r = &s->references[count];
+        const char *full = subject_qualify(&l->admin.arena, r->subject, subject) ?: r->subject;
+        references[count] = (struct schema_reference){r->name, parse_reference(l, full, r->version, level)};
+        if (!references[count].schema) break;
+    }
+    struct schema_source source = {registry_type(s->type), s->text, s->len, references, count,
+                                   .stored = true};
+    struct schema_problem why;
+    struct schema *parsed = NULL;
+    if (count == s->reference_count && schema_parse(&source, &parsed, &why)) {
+        parsed = NULL;
+        registry_refuse(&l->answer, REGISTRY_BAD_SCHEMA, "the schema cannot be parsed: %s", why.text);
+    }
+    free(references);
+    return parsed;
+}
+
+static struct schema *parse(struct schema_link *l, const json_t *version, int level) {
+    struct registry_schema s = {0};
+    struct arena memory;
+    struct schema *parsed = NULL;
+    arena_init(&memory, SCHEMA_TEXT_MAX);
+    if (records_read_schema(version, &memory, &s) || !s.text || registry_type(s.type) == SCHEMA_TYPES)
+        registry_refuse(&l->answer, REGISTRY_BAD_SCHEMA,
+                        "the registry's answer has no schema of a known type");
+    else
+        parsed = parse_read(l, &s, json_string_value(json_object_get(version, "subject")), level);
+    arena_free(&memory);
+    return parsed;
+}
+
+struct schema *schema_link_parse(struct schema_link *l, const json_t *version) {
+    return parse(l, version, 0);
+}

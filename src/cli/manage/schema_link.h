@@ -1,0 +1,68 @@
+/* A command's way to a schema registry: the cluster's topic `_schemas`, or with --registry the HTTP API of
+ * any registry. Both answer with the JSON of that API, so a command is written once. One thread. */
+#ifndef OTTLA_CLI_MANAGE_SCHEMA_LINK_H
+#define OTTLA_CLI_MANAGE_SCHEMA_LINK_H
+
+#include <jansson.h>
+
+#include "base/hashmap.h"
+#include "cli/admin.h"
+#include "data/subjects/answer.h"
+
+#define SCHEMA_REGISTRY_OPTION                                                                               \
+    { 0, "registry", "URL", "use this schema registry, not the cluster's topic _schemas ($OTTLA_REGISTRY)" }
+
+enum schema_question {
+    ASK_SUBJECTS,       /* ["name", …] */
+    ASK_VERSIONS,       /* [1, …] */
+    ASK_VERSION,        /* {"subject", "version", "id", "schemaType", "references", "schema", …} */
+    ASK_ID,             /* the same, but perhaps without the first three; `subject` is a hint, or NULL */
+    ASK_GUID,           /* likewise */
+    ASK_CHECK,          /* {"is_compatible", "messages"} */
+    ASK_REGISTER,       /* {"id"}, and perhaps "version" */
+    ASK_DELETE_VERSION, /* 1 */
+    ASK_DELETE_SUBJECT, /* [1, …] */
+};
+
+struct schema_request {
+    enum schema_question question;
+    const char *subject;
+    int32_t number; /* an id, a version or VERSION_LATEST; ASK_CHECK with 0: all that the level names */
+    const uint8_t *guid;
+    const json_t *draft; /* {"schema", "schemaType", "references"} */
+    bool deleted, permanent, normalize;
+};
+
+struct schema_link {
+    struct cli *c;
+    const char *url; /* NULL: the cluster */
+    struct admin admin;
+    struct schema_store *store;
+    struct tls_cell *tls;
+    char *authorization;
+    struct hashmap parsed;         /* the schemas that others refer to */
+    struct registry_answer answer; /* of the last request */
+};
+
+/* Connects to nothing yet. 0, or an exit status after one line; call schema_link_close in either case. */
+int schema_link_open(struct schema_link *l, struct cli *c);
+void schema_link_close(struct schema_link *l);
+/* The caller releases the result. NULL: l->answer has a code and a message. */
+json_t *schema_link_ask(struct schema_link *l, const struct schema_request *q);
+/* Parses the answer to ASK_VERSION, ASK_ID or ASK_GUID, and asks for its references. As above. */
+struct schema *schema_link_parse(struct schema_link *l, const json_t *version);
+/* Whether the refusal is the registry's own word that something does not exist. */
+bool schema_link_lacks(const struct schema_link *l);
+/* The refusal, safe for a terminal. Valid until the next request. */
+const char *schema_link_why(struct schema_link *l);
+/* The same after q was refused, with advice if its subject is unknown. It may make a request itself. */
+const char *schema_link_explain(struct schema_link *l, const struct schema_request *q);
+/* Reads SUBJECT[@VERSION] into q; the subject lies in l->admin.arena. */
+void schema_link_place(struct schema_link *l, const char *text, struct schema_request *q);
+
+/* For schema_link.c. */
+json_t *schema_link_ask_cluster(struct schema_link *l, const struct schema_request *q);
+int schema_link_open_http(struct schema_link *l);
+json_t *schema_link_ask_http(struct schema_link *l, const struct schema_request *q);
+
+#endif

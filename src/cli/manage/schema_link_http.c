@@ -1,0 +1,153 @@
+/* Sends a command's requests to a registry's HTTP API.
+ *
+ * The login is $OTTLA_REGISTRY_LOGIN, or basic.auth.user.info of the client's settings. Without either, the
+ * cluster's user and password are sent, since `ottla web` wants those; but only after the registry has asked
+ * for a login, and never in the clear to another machine. */
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/base64.h"
+#include "base/mem.h"
+#include "cli/client_config.h"
+#include "cli/manage/schema_link.h"
+#include "client/security.h"
+#include "kafka/security/web.h"
+
+enum { BODY_MAX = 8 * SCHEMA_TEXT_MAX, LINE_MAX_BYTES = 64 << 10, UNAUTHORIZED = 401, NOT_FOUND = 404 };
+
+static bool is_https(const char *url) { return !strncasecmp(url, "https://", 8); }
+
+static bool is_local(const char *url) {
+    static const char hosts[][12] = {"localhost", "127.0.0.1", "[::1]"};
+    const char *host = strstr(url, "://") + 3;
+    for (size_t i = 0; i < sizeof hosts / sizeof *hosts; i++)
+        if (!strncmp(host, hosts[i], strlen(hosts[i])) && strchr(":/", host[strlen(hosts[i])])) return true;
+    return false;
+}
+
+/* login: "user:password" */
+static void log_in(struct schema_link *l, const char *login) {
+    struct strbuf b;
+    strbuf_init(&b, SIZE_MAX / 2);
+    strbuf_adds(&b, "Basic ");
+    base64_add(&b, login, strlen(login));
+    l->authorization = strbuf_detach(&b);
+}
+
+static bool log_in_as_to_cluster(struct schema_link *l) {
+    const struct client_security *s = l->admin.security;
+    if (l->authorization || !s || !s->who.user || !s->who.password || !(is_https(l->url) || is_local(l->url)))
+        return false;
+    char *login = xasprintf("%s:%s", s->who.user, s->who.password);
+    log_in(l, login);
+    explicit_bzero(login, strlen(login));
+    free(login);
+    return true;
+}
+
+static int open_tls(struct schema_link *l) {
+    struct tls_settings settings;
+    struct tls_context context = {0};
+    struct strbuf error;
+    strbuf_init(&error, LINE_MAX_BYTES);
+    tls_settings_read(&settings, client_config_get, l->c->client_config);
+    int status =
+        tls_context_open(&settings, TLS_CLIENT, &context, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
+    if (!status) tls_cell_init(l->tls = xmalloc(sizeof *l->tls), &context);
+    tls_settings_free(&settings);
+    strbuf_free(&error);
+    return status;
+}
+
+int schema_link_open_http(struct schema_link *l) {
+    if ((!is_https(l->url) && strncasecmp(l->url, "http://", 7) != 0) || strpbrk(l->url, " \r\n?#") ||
+        strchr(":/", strstr(l->url, "://")[3]))
+        return cli_wrong_usage("--registry: write http://HOST:PORT or https://HOST:PORT");
+    if (strchr(l->url, '@'))
+        return cli_wrong_usage("--registry: give USER:PASSWORD in $OTTLA_REGISTRY_LOGIN, not in the address");
+    const char *login = getenv("OTTLA_REGISTRY_LOGIN");
+    if (!login || !*login) login = client_config_get(l->c->client_config, "basic.auth.user.info");
+    if (login) log_in(l, login);
+    return is_https(l->url) ? open_tls(l) : 0;
+}
+
+static void add_escaped(struct strbuf *url, const char *before, const char *text) {
+    strbuf_adds(url, before);
+    for (const unsigned char *p = (const unsigned char *)text; *p; p++)
+        strbuf_addf(url, isalnum(*p) || strchr("-_.~", *p) ? "%c" : "%%%02X", *p);
+}
+
+static void add_path(struct strbuf *url, const struct schema_request *q) {
+    char guid[GUID_TEXT];
+    if (q->question == ASK_SUBJECTS) {
+        strbuf_adds(url, "/subjects");
+    } else if (q->question == ASK_GUID) {
+        strbuf_addf(url, "/schemas/guids/%s", guid_format(q->guid, guid));
+    } else if (q->question == ASK_ID) {
+        strbuf_addf(url, "/schemas/ids/%d", q->number);
+        if (q->subject) add_escaped(url, "?subject=", q->subject);
+    } else {
+        add_escaped(url, q->question == ASK_CHECK ? "/compatibility/subjects/" : "/subjects/", q->subject);
+        if (q->question != ASK_DELETE_SUBJECT) strbuf_adds(url, "/versions");
+        if (q->number) strbuf_addf(url, q->number == VERSION_LATEST ? "/latest" : "/%d", q->number);
+    }
+}
+
+static void add_flag(struct strbuf *url, const char *name, bool is_set) {
+    if (is_set) strbuf_addf(url, "%c%s=true", strchr(strbuf_str(url), '?') ? '&' : '?', name);
+}
+
+/* Takes over the body, which may be NULL. */
+static json_t *read_answer(struct schema_link *l, int status, json_t *body) {
+    if (status == 200 && body) return body;
+    const char *message = json_string_value(json_object_get(body, "message"));
+    json_int_t code = json_integer_value(json_object_get(body, "error_code"));
+    if (status == UNAUTHORIZED)
+        registry_refuse(&l->answer, REGISTRY_DENIED, "%s %s; set $OTTLA_REGISTRY_LOGIN to USER:PASSWORD",
+                        l->url, l->authorization ? "refuses the login" : "wants a login");
+    else if (message && code > 0 && code != NOT_FOUND && code <= INT32_MAX)
+        registry_refuse(&l->answer, (enum registry_code)code, "%s", message);
+    else
+        registry_refuse(&l->answer, REGISTRY_STORE_FAILED,
+                        "%s does not answer as a schema registry (status %d)", l->url, status);
+    json_decref(body);
+    return NULL;
+}
+
+json_t *schema_link_ask_http(struct schema_link *l, const struct schema_request *q) {
+    struct strbuf url, body, error;
+    size_t len = strlen(l->url);
+    strbuf_init(&url, SIZE_MAX / 2);
+    strbuf_init(&body, BODY_MAX);
+    strbuf_init(&error, LINE_MAX_BYTES);
+    strbuf_add(&url, l->url, len - (l->url[len - 1] == '/'));
+    add_path(&url, q);
+    add_flag(&url, "deleted", q->deleted);
+    add_flag(&url, "permanent", q->permanent);
+    add_flag(&url, "normalize", q->normalize);
+    add_flag(&url, "verbose", q->question == ASK_CHECK);
+    char *draft = q->draft ? json_dumps(q->draft, JSON_COMPACT) : NULL;
+    int status = 0, err;
+    struct web_question w = {.url = strbuf_str(&url),
+                             .tls = l->tls,
+                             .json = draft,
+                             .timeout_ms = l->admin.timeout_ms,
+                             .status = &status,
+                             .method = q->question >= ASK_DELETE_VERSION ? "DELETE" : NULL,
+                             .most = BODY_MAX};
+    do {
+        strbuf_reset(&body);
+        w.authorization = l->authorization;
+        err = web_ask(&w, &body, &error);
+    } while (!err && status == UNAUTHORIZED && log_in_as_to_cluster(l));
+    if (err) registry_refuse(&l->answer, REGISTRY_TIMED_OUT, "%s", strbuf_str(&error));
+    json_t *result =
+        err ? NULL : read_answer(l, status, json_loadb(strbuf_str(&body), body.len, JSON_DECODE_ANY, NULL));
+    free(draft);
+    strbuf_free(&url);
+    strbuf_free(&body);
+    strbuf_free(&error);
+    return result;
+}

@@ -1,0 +1,292 @@
+/* ottla share describe|reset|delete: the offsets of share groups. `ottla group describe` shows their
+ * members. */
+#include "cli/manage/share.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/manage/group.h"
+#include "cli/output.h"
+#include "cli/terminal.h"
+#include "kafka/wire/kerr.h"
+
+/* Shorter names for generated types. */
+#define DESCRIBED_GROUP                                                                                      \
+    struct describe_share_group_offsets_response_describe_share_group_offsets_response_group
+#define DESCRIBED_TOPIC                                                                                      \
+    struct describe_share_group_offsets_response_describe_share_group_offsets_response_topic
+#define DESCRIBED struct describe_share_group_offsets_response_describe_share_group_offsets_response_partition
+#define ALTERED_TOPIC struct alter_share_group_offsets_response_alter_share_group_offsets_response_topic
+#define DELETE_TOPIC struct delete_share_group_offsets_request_delete_share_group_offsets_request_topic
+
+/* ---- describe ---- */
+
+static int ask(struct admin *a, const char *name, DESCRIBED_GROUP **g) {
+    struct describe_share_group_offsets_response r;
+    int status = admin_done(a, share_ask_offsets(a, name, &r));
+    if (status) return status;
+    if (r.groups_n != 1) return cli_fail("%s: the broker answered for %d groups", name, r.groups_n);
+    *g = r.groups;
+    if ((*g)->error_code) return admin_refused(name, (*g)->error_code, (*g)->error_message);
+    if ((*g)->topics_n) return 0;
+    struct group_view view; /* without offsets, the group may not exist */
+    bool missing;
+    status = group_ask(a, name, &view, &missing);
+    if (!status && missing) status = cli_fail("there is no group '%s'; `ottla group list` shows them", name);
+    return status;
+}
+
+static void add_known(struct table *t, int64_t v) {
+    if (v < 0)
+        table_add(t, "-");
+    else
+        table_add(t, "%lld", (long long)v);
+}
+
+static void show_partition(struct table *t, struct json *j, const DESCRIBED_TOPIC *topic,
+                           const DESCRIBED *p) {
+    table_adds(t, topic->topic_name);
+    table_add(t, "%d", p->partition_index);
+    add_known(t, p->start_offset);
+    add_known(t, p->lag);
+    table_add(t, "%d", p->leader_epoch);
+    table_add(t, "%s", p->error_code ? kerr_name(p->error_code) : "");
+    json_open(j, '{');
+    json_str(j, "topic", topic->topic_name);
+    json_int(j, "partition", p->partition_index);
+    json_int(j, "start", p->start_offset);
+    json_int(j, "lag", p->lag);
+    json_int(j, "leaderEpoch", p->leader_epoch);
+    json_text(j, "error", p->error_code ? kerr_name(p->error_code) : NULL);
+    json_close(j, '}');
+}
+
+static void show(struct cli *c, const DESCRIBED_GROUP *g, struct json *j) {
+    static const char *const headings[] = {"TOPIC", "-PARTITION", "-START", "-LAG", "-LEADER EPOCH", "ERROR"};
+    struct table t;
+    table_init(&t, headings, 6);
+    json_open(j, '{');
+    json_str(j, "group", g->group_id);
+    json_key(j, "partitions");
+    json_open(j, '[');
+    for (int32_t k = 0; k < g->topics_n; k++)
+        for (int32_t i = 0; i < g->topics[k].partitions_n; i++)
+            show_partition(&t, j, &g->topics[k], &g->topics[k].partitions[i]);
+    json_close(j, ']');
+    json_close(j, '}');
+    if (!c->json)
+        print_escaped("%.*s:%s\n", g->group_id.len, g->group_id.s, g->topics_n ? "" : " no offsets");
+    if (!c->json && g->topics_n)
+        table_print(&t);
+    else
+        table_free(&t);
+}
+
+static int share_describe(struct cli *c) {
+    struct admin a;
+    struct json j;
+    int result = CLI_DONE, status = admin_begin(c, &a);
+    json_init(&j);
+    json_open(&j, '[');
+    for (int i = 0; !status && i < c->args_n; i++) {
+        DESCRIBED_GROUP *g = NULL;
+        int one = ask(&a, c->args[i], &g);
+        if (one)
+            result = one;
+        else
+            show(c, g, &j);
+    }
+    json_close(&j, ']');
+    if (c->json && !status)
+        json_print(&j);
+    else
+        strbuf_free(&j.out);
+    admin_end(&a);
+    return status ? status : result;
+}
+
+/* ---- reset ---- */
+
+/* The partitions that --topic names, with their leaders; *n: how many. */
+static int choose(struct cli *c, struct admin *a, int64_t at, struct offset_at **v, int *n) {
+    const char *text;
+    struct metadata_response meta;
+    char **names = arena_calloc(&a->arena, (size_t)c->settings_n + 1, sizeof *names);
+    int topics = 0;
+    if (!names) return cli_fail("out of memory");
+    for (int k = 0; (text = cli_next(c, "topic", &k));)
+        names[topics++] = arena_strndup(&a->arena, text, strlen(text));
+    if (!topics) return cli_wrong_usage("share reset: give the topics with --topic");
+    int status = admin_metadata(a, names, topics, &meta);
+    if (status) return status;
+    for (int32_t i = 0; i < meta.topics_n; i++)
+        if (meta.topics[i].error_code)
+            return admin_refused(admin_cstr(a, meta.topics[i].name), meta.topics[i].error_code, KSTR_NULL);
+    *v = offsets_of_topics(a, &meta, at, n);
+    return *v ? 0 : cli_fail("too many partitions");
+}
+
+static int parse_target(struct cli *c, int64_t *at, int64_t *fixed) {
+    const char *to = cli_get(c, "to");
+    *fixed = -1;
+    if (!to) return cli_wrong_usage("share reset: give --to: earliest, latest or an offset");
+    enum cli_place place;
+    if (cli_parse_place(to, 0, &place, fixed))
+        return cli_wrong_usage("--to %s: it must be earliest, latest or an offset", to);
+    *at = place == PLACE_END ? OFFSET_LATEST : OFFSET_EARLIEST;
+    return 0;
+}
+
+static void show_plan(struct cli *c, const char *name, const struct offset_at *v, int n, bool executed) {
+    static const char *const headings[] = {"TOPIC", "-PARTITION", "-NEW"};
+    struct table t;
+    struct json j;
+    table_init(&t, headings, 3);
+    json_init(&j);
+    json_open(&j, '{');
+    json_text(&j, "group", name);
+    json_bool(&j, "executed", executed);
+    json_key(&j, "partitions");
+    json_open(&j, '[');
+    for (int i = 0; i < n; i++) {
+        table_adds(&t, v[i].topic);
+        table_add(&t, "%d", v[i].partition);
+        table_add(&t, "%lld", (long long)v[i].offset);
+        json_open(&j, '{');
+        json_str(&j, "topic", v[i].topic);
+        json_int(&j, "partition", v[i].partition);
+        json_int(&j, "new", v[i].offset);
+        json_close(&j, '}');
+    }
+    json_close(&j, ']');
+    json_close(&j, '}');
+    output_print(c->json, &j, &t);
+    if (!c->json) puts(executed ? "done" : "nothing was changed; --execute applies it");
+}
+
+static int share_reset(struct cli *c) {
+    struct admin a;
+    struct offset_at *v = NULL;
+    int64_t at = OFFSET_EARLIEST, fixed = -1;
+    int n = 0, status = parse_target(c, &at, &fixed);
+    if (status) return status;
+    status = admin_begin(c, &a);
+    if (!status) status = choose(c, &a, at, &v, &n);
+    if (!status) status = offsets_ask(&a, v, n, false);
+    for (int i = 0; !status && i < n; i++) {
+        if (v[i].error) status = admin_refused(admin_cstr(&a, v[i].topic), v[i].error, KSTR_NULL);
+        if (fixed >= 0) v[i].offset = fixed;
+    }
+    bool executes = cli_has(c, "execute");
+    if (!status && executes) status = share_set_starts(&a, c->args[0], v, n);
+    if (!status) show_plan(c, c->args[0], v, n, executes);
+    admin_end(&a);
+    return status;
+}
+
+/* ---- delete ---- */
+
+static int16_t delete_code(const void *response) {
+    return ((const struct delete_share_group_offsets_response *)response)->error_code;
+}
+
+int share_forget_offsets(struct admin *a, const char *group, const struct kstr *topics, int32_t n,
+                         struct delete_share_group_offsets_response *r) {
+    struct delete_share_group_offsets_request q;
+    delete_share_group_offsets_request_init(&q);
+    q.group_id = kstr_of(group);
+    q.topics = arena_calloc(&a->arena, (size_t)n + 1, sizeof(DELETE_TOPIC));
+    if (!q.topics) return OE_LIMIT;
+    while (q.topics_n < n) {
+        q.topics[q.topics_n].topic_name = topics[q.topics_n];
+        q.topics_n++;
+    }
+    return client_do(a->client, &(struct client_call){.key = API_DELETE_SHARE_GROUP_OFFSETS,
+                                                      .target = CLIENT_GROUP,
+                                                      .name = group,
+                                                      .request = &q,
+                                                      .response = r,
+                                                      .arena = &a->arena,
+                                                      .error = delete_code});
+}
+
+static int forget(struct cli *c, struct admin *a, const char *name) {
+    struct delete_share_group_offsets_response r;
+    const char *topic;
+    int32_t n = 0;
+    struct kstr *topics = arena_calloc(&a->arena, (size_t)c->settings_n + 1, sizeof *topics);
+    for (int at = 0; topics && (topic = cli_next(c, "topic", &at));) topics[n++] = kstr_of(topic);
+    if (!n)
+        return cli_wrong_usage(
+            "share delete: give the topics with --topic; `ottla group delete` removes a group");
+    int status = admin_done(a, share_forget_offsets(a, name, topics, n, &r));
+    if (status) return status;
+    if (r.error_code == KERR_NON_EMPTY_GROUP) return cli_fail("%s has members; stop them first", name);
+    if (r.error_code) return admin_refused(name, r.error_code, r.error_message);
+    for (int32_t t = 0; t < r.responses_n; t++)
+        if (r.responses[t].error_code)
+            return admin_refused(admin_cstr(a, r.responses[t].topic_name), r.responses[t].error_code,
+                                 r.responses[t].error_message);
+    return 0;
+}
+
+static int share_delete(struct cli *c) {
+    struct admin a;
+    struct json j;
+    int status = admin_begin(c, &a);
+    if (!status) status = forget(c, &a, c->args[0]);
+    if (!status && c->json) {
+        json_init(&j);
+        json_open(&j, '{');
+        json_text(&j, "group", c->args[0]);
+        json_bool(&j, "deleted", true);
+        json_close(&j, '}');
+        json_print(&j);
+    } else if (!status)
+        printf("%s: offsets removed\n", c->args[0]);
+    admin_end(&a);
+    return status;
+}
+
+/* ---- tables ---- */
+
+static const struct cli_option reset_options[] = {
+    {'t', "topic", "TOPIC", "all partitions of the topic; may be repeated", NULL, HINT_TOPIC},
+    {0, "to", "WHERE", "earliest, latest or an offset"},
+    {'x', "execute", NULL, "apply the plan instead of only showing it"},
+    {0},
+};
+
+static const struct cli_option delete_options[] = {
+    {'t', "topic", "TOPIC", "forget the topic; may be repeated", NULL, HINT_TOPIC},
+    {0},
+};
+
+static const struct cli_example describe_examples[] = {
+    {"ottla share describe workers", "where the group begins in each partition, and how much is left"},
+    {0},
+};
+static const struct cli_example reset_examples[] = {
+    {"ottla share reset workers --topic jobs --to earliest", "show what would happen"},
+    {"ottla share reset workers --topic jobs --to latest --execute", "skip all existing records"},
+    {0},
+};
+static const struct cli_example delete_examples[] = {
+    {"ottla share delete workers --topic jobs",
+     "forget the topic; the group's next member starts over there"},
+    {0},
+};
+static const struct cli_command commands[] = {
+    {"describe", "GROUP...", "show offsets and lag", share_describe, NULL, NULL, describe_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = -1},
+    {"reset", "GROUP", "move the start offsets; shows the plan unless --execute is given", share_reset, NULL,
+     reset_options, reset_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1,
+     .most = 1},
+    {"delete", "GROUP", "forget the offsets of topics", share_delete, NULL, delete_options, delete_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = 1},
+    {0},
+};
+const struct cli_command cli_share_command = {
+    "share", .summary = "describe, reset, delete the offsets of share groups", .commands = commands};
+
+int cli_share(int argc, char **argv) { return cli_run(&cli_share_command, argc, argv); }

@@ -1,0 +1,16 @@
+/* Private to the topic verb. */
+#ifndef OTTLA_CLI_MANAGE_TOPIC_H
+#define OTTLA_CLI_MANAGE_TOPIC_H
+
+#include "cli/admin.h"
+
+extern const struct cli_command cli_topic_command;
+int topic_describe(struct cli *c);
+/* Topics of a Metadata response by name, for qsort. */
+int topic_compare(const void *a, const void *b);
+
+struct metadata_response_metadata_response_topic;
+/* Is it one of Kafka's internal topics, or of ottla's own? */
+bool topic_is_internal(const struct metadata_response_metadata_response_topic *t);
+
+#endif

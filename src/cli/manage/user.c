@@ -1,0 +1,191 @@
+/* ottla user list|add|delete: SCRAM credentials (KIP-554). */
+#include "cli/manage/user.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/describe_user_scram_credentials.h"
+#include "cli/admin.h"
+#include "cli/cli.h"
+#include "cli/input.h"
+#include "cli/output.h"
+#include "client/admin/users.h"
+#include "kafka/wire/kerr.h"
+
+/* *m 0: --mechanism was not given. */
+static int parse_mechanism(const struct cli *c, int *m) {
+    const char *name = cli_get(c, "mechanism");
+    *m = name ? user_mechanism_parse(name) : 0;
+    return *m || !name ? 0
+                       : cli_wrong_usage("'%s' is not a mechanism: use SCRAM-SHA-256 or SCRAM-SHA-512", name);
+}
+
+/* ---- list ---- */
+
+static void show(const struct cli *c, const struct describe_user_scram_credentials_response *r) {
+    static const char *const headings[] = {"user", "mechanism", "-iterations"};
+    struct json j;
+    struct table t;
+    json_init(&j);
+    json_open(&j, '[');
+    table_init(&t, headings, 3);
+    for (int32_t i = 0; i < r->results_n; i++)
+        for (int32_t k = 0; k < r->results[i].credential_infos_n; k++) {
+            const char *name = user_mechanism(r->results[i].credential_infos[k].mechanism);
+            if (!name) name = "unknown";
+            json_open(&j, '{');
+            json_str(&j, "user", r->results[i].user);
+            json_text(&j, "mechanism", name);
+            json_int(&j, "iterations", r->results[i].credential_infos[k].iterations);
+            json_close(&j, '}');
+            table_adds(&t, r->results[i].user);
+            table_add(&t, "%s", name);
+            table_add(&t, "%d", r->results[i].credential_infos[k].iterations);
+        }
+    json_close(&j, ']');
+    output_print(c->json, &j, &t);
+}
+
+static int user_list(struct cli *c) {
+    struct admin a;
+    struct describe_user_scram_credentials_request q;
+    struct describe_user_scram_credentials_response r = {0};
+    describe_user_scram_credentials_request_init(&q);
+    int status = admin_begin(c, &a);
+    q.users_n = c->args_n ? 0 : -1;
+    q.users = arena_calloc(&a.arena, (size_t)c->args_n + 1, sizeof *q.users);
+    if (!status && !q.users) status = cli_fail("too many users");
+    for (int i = 0; i < c->args_n && !status; i++) q.users[q.users_n++].name = kstr_of(c->args[i]);
+    if (!status) status = admin_ask(&a, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &q, &r);
+    if (!status && r.error_code) status = admin_refused("user list", r.error_code, r.error_message);
+    for (int32_t i = 0; i < r.results_n && !status; i++)
+        if (r.results[i].error_code)
+            status = r.results[i].error_code == KERR_RESOURCE_NOT_FOUND
+                         ? cli_fail("there is no user %s", admin_cstr(&a, r.results[i].user))
+                         : admin_refused(admin_cstr(&a, r.results[i].user), r.results[i].error_code,
+                                         r.results[i].error_message);
+    if (!status) show(c, &r);
+    admin_end(&a);
+    return status;
+}
+
+/* ---- add and delete ---- */
+
+static void print_changed(const struct cli *c) {
+    struct json j;
+    if (!c->json) return;
+    json_init(&j);
+    json_open(&j, '{');
+    json_text(&j, "user", c->args[0]);
+    json_bool(&j, "changed", true);
+    json_close(&j, '}');
+    json_print(&j);
+}
+
+/* The mechanism besides `named` for which the user has a credential; NULL: none. */
+static const char *other_mechanism(struct admin *a, const char *user, int named) {
+    return user_mechanism(user_mechanisms_held(a, kstr_of(user)) & ~named);
+}
+
+/* A single mechanism is what a migration needs, and otherwise often a mistake. */
+static void warn_of_single_mechanism(struct admin *a, const char *user, int named) {
+    int offered = user_mechanisms_offered(a);
+    const char *other = other_mechanism(a, user, named);
+
+    if (offered > 0 && !(offered & named))
+        fprintf(stderr, "ottla: no listener offers %s, so %s cannot log in with it yet\n",
+                user_mechanism(named), user);
+    if (other) fprintf(stderr, "ottla: the password of %s for %s is unchanged\n", user, other);
+}
+
+static int user_add(struct cli *c) {
+    struct admin a;
+    char password[INPUT_SECRET_MAX];
+    const char *user = c->args[0], *path = cli_get(c, "password-file");
+    int named;
+    int iterations =
+        (int)cli_number(c, "iterations", USER_ITERATIONS_MIN, USER_ITERATIONS_MAX, USER_ITERATIONS_MIN);
+    int status = c->failed ? c->failed : parse_mechanism(c, &named);
+    if (!status) status = path ? input_secret_file(path, password) : input_secret(user, password);
+    if (status) return status;
+
+    /* Connect first: the search for mechanisms ignores failures, and would time out at each of its steps. */
+    const int32_t *brokers;
+    int brokers_n;
+    status = admin_begin(c, &a);
+    if (!status) status = admin_done(&a, client_nodes(a.client, &brokers, &brokers_n));
+    if (!status) {
+        int mechanisms = named ? named : user_mechanisms_to_set(&a, kstr_of(user));
+        status = user_set_password(&a, kstr_of(user), password, mechanisms ? mechanisms : USER_SHA_256,
+                                   iterations);
+    }
+    explicit_bzero(password, sizeof password);
+
+    if (!status && named) warn_of_single_mechanism(&a, user, named);
+    if (!status) print_changed(c);
+    admin_end(&a);
+    return status;
+}
+
+static void warn_of_other_logins(struct admin *a, const char *user, int named) {
+    const char *other = named ? other_mechanism(a, user, named) : NULL;
+    int32_t tokens = user_count_tokens(a, kstr_of(user));
+    char count[COUNT_TEXT];
+
+    if (other) fprintf(stderr, "ottla: %s can still log in with %s\n", user, other);
+    if (tokens)
+        fprintf(stderr, "ottla: %s can still log in with %s; see kafka-delegation-tokens.sh --expire\n", user,
+                format_count(count, tokens, "delegation token"));
+}
+
+static int user_delete(struct cli *c) {
+    struct admin a;
+    int named;
+    int status = parse_mechanism(c, &named);
+    if (status) return status;
+
+    status = admin_begin(c, &a);
+    if (!status)
+        status = user_delete_credentials(&a, kstr_of(c->args[0]), named ? named : USER_ALL_MECHANISMS);
+    if (!status) warn_of_other_logins(&a, c->args[0], named);
+    if (!status) print_changed(c);
+    admin_end(&a);
+    return status;
+}
+
+/* ---- tables ---- */
+
+#define MECHANISMS "SCRAM-SHA-256 SCRAM-SHA-512"
+static const struct cli_option add_options[] = {
+    {'m', "mechanism", "NAME", "set the password only for this mechanism", MECHANISMS},
+    {0, "password-file", "FILE",
+     "read the password from its first line (default: a prompt, or standard input)", NULL, HINT_FILE},
+    {0, "iterations", "N", "4096 (the default) to 16384"},
+    {0},
+};
+static const struct cli_option delete_options[] = {
+    {'m', "mechanism", "NAME", "delete only the credential for this mechanism", MECHANISMS}, {0}};
+static const char add_details[] =
+    "Sets the password for each SCRAM mechanism that the cluster offers, and for each that the user already\n"
+    "has. If there is none, it takes SCRAM-SHA-256.";
+static const struct cli_example examples[] = {
+    {"ottla user add alice", "prompt for the password; also changes an existing one"},
+    {"ottla user add alice <secret.txt", "the same in a script"},
+    {"ottla user list", "all users"},
+    {"ottla user delete alice", "alice can no longer log in with a password"},
+    {0},
+};
+static const struct cli_command commands[] = {
+    {"list", "[USER...]", "show users", user_list, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON,
+     .most = -1},
+    {"add", "USER", "add a user or change its password", user_add, NULL, add_options, examples, add_details,
+     CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
+    {"delete", "USER", "delete a user's credentials", user_delete, NULL, delete_options, examples, NULL,
+     CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
+    {0},
+};
+const struct cli_command cli_user_command = {
+    "user", .summary = "list, add, delete users with passwords (SCRAM)", .commands = commands};
+
+int cli_user(int argc, char **argv) { return cli_run(&cli_user_command, argc, argv); }

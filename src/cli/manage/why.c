@@ -1,0 +1,338 @@
+/* ottla why group|topic|node|client, and ottla doctor: print what client/admin/explain.h finds. Much of that was
+ * written by clients, so every text passes `harmless` on its way to the terminal. */
+#include "cli/manage/why.h"
+
+#include <stdio.h>
+
+#include "api/list_groups.h"
+#include "base/io/date.h"
+#include "cli/admin.h"
+#include "cli/output.h"
+#include "cli/text.h"
+#include "client/admin/explain.h"
+
+enum { EVENTS_SHOWN = 20, REBALANCES_SHOWN = 5, PARTITIONS_SHOWN = 20, SECONDS_TEXT = 19 };
+
+/* A copy with '?' for control characters (C0, DEL, C1), and for all that is not ASCII if it is not UTF-8. */
+static const char *harmless(struct admin *a, const char *text) {
+    size_t n = strlen(text);
+    unsigned char *copy = (unsigned char *)arena_strndup(&a->arena, text, n);
+    bool is_utf8 = utf8_is_valid(text, n);
+    for (size_t i = 0; copy && i < n; i++) {
+        if (is_utf8 && copy[i] == 0xc2 && copy[i + 1] < 0xa0) copy[i] = copy[i + 1] = '?';
+        if (copy[i] < ' ' || copy[i] == 0x7f || (copy[i] > 0x7f && !is_utf8)) copy[i] = '?';
+    }
+    return copy ? (const char *)copy : "";
+}
+
+/* To the second, in UTC. */
+static const char *time_of(int64_t ms, char text[DATE_TEXT]) {
+    char *fraction = strchr(date_utc(ms, text), '.');
+    if (fraction) memcpy(fraction, "Z", 2);
+    return text;
+}
+
+static void print_mend(struct admin *a, int indent, const char *mend) {
+    if (*mend) printf("%*s→ %s\n", indent, "", harmless(a, mend));
+}
+
+/* ---- events ---- */
+
+/* Advice is given once, at the last event that it applies to. */
+static void print_events(struct admin *a, const struct node_event *v, int32_t n, bool with_time) {
+    char time[DATE_TEXT];
+    for (int32_t i = 0; i < n; i++) {
+        bool is_last = true;
+        printf("%s  %s", with_time ? time_of(v[i].is.last_ms, time) : "",
+               harmless(a, event_sentence(a, &v[i])));
+        if (v[i].is.count > 1)
+            printf(" (%lld times since %s)", (long long)v[i].is.count, time_of(v[i].is.first_ms, time));
+        putchar('\n');
+        for (int32_t k = i + 1; k < n && is_last; k++) is_last = !kstr_equal(v[k].is.cause, v[i].is.cause);
+        if (is_last && v[i].is.chapter != EVENTS_ADDRESS)
+            print_mend(a, with_time ? SECONDS_TEXT + 3 : 2, event_mend(a, &v[i]));
+    }
+}
+
+/* Prints the heading of a list, and returns how many of its first items are left out. */
+static int32_t begin_list(const struct cli *c, const char *heading, int32_t n, int32_t most) {
+    int32_t hidden = n > most && !cli_has(c, "all") ? n - most : 0;
+    if (hidden)
+        printf("\n%s (the last %d of %d; --all shows all):\n", heading, most, n);
+    else if (n)
+        printf("\n%s:\n", heading);
+    return hidden;
+}
+
+static void print_rebalances(const struct cli *c, struct admin *a, const struct explanation *x) {
+    char time[DATE_TEXT], took[DURATION_TEXT];
+    for (int32_t i = begin_list(c, "Rebalances", x->rebalances_n, REBALANCES_SHOWN); i < x->rebalances_n;
+         i++) {
+        const struct rebalance *r = &x->rebalances[i];
+        const struct node_event *last = &r->events[r->n - 1];
+        bool goes_on = i == x->rebalances_n - 1 && x->lag->facts.rebalancing;
+        printf("%s  ", time_of(r->events->is.first_ms, time));
+        if (r->has_ended)
+            printf("after %s, %s\n", format_duration(took, last->is.last_ms - r->events->is.first_ms),
+                   harmless(a, admin_cstr(a, last->is.text)));
+        else
+            puts(goes_on ? "not over yet" : "without a rebalance, or its end is not known");
+        print_events(a, r->events, r->n - r->has_ended, false);
+    }
+}
+
+/* ---- groups ---- */
+
+static void add_known(struct table *t, int64_t v) {
+    if (v < 0)
+        table_add(t, "-");
+    else
+        table_add(t, "%lld", (long long)v);
+}
+
+static void add_duration(struct table *t, int64_t ms) {
+    char text[DURATION_TEXT];
+    table_add(t, "%s", format_duration(text, ms));
+}
+
+/* Of many partitions, those with the group's own cause come first. */
+static void print_partitions(const struct cli *c, struct admin *a, const struct group_lag *l) {
+    static const char *const headings[] = {"TOPIC",    "-PARTITION", "-COMMITTED", "-LAG",
+                                           "-WAITING", "-UNMOVED",   "CAUSE",      "CLIENT"};
+    struct table t;
+    int32_t shown = 0, most = cli_has(c, "all") ? INT32_MAX : PARTITIONS_SHOWN, left = 0;
+    table_init(&t, headings, 8);
+    for (int cause = LAG_CAUSES - 1; cause >= CAUSE_NONE; cause--)
+        for (int32_t i = 0; i < l->view.partitions_n; i++) {
+            const struct group_partition *p = &l->view.partitions[i];
+            if ((int)lag_cause_of(&l->facts, &l->partitions[i]) != cause ||
+                (!l->partitions[i].records && !cli_has(c, "all")))
+                continue;
+            left += shown == most;
+            if (shown == most) continue;
+            shown++;
+            table_add(&t, "%s", harmless(a, admin_cstr(a, p->topic)));
+            table_add(&t, "%d", p->partition);
+            add_known(&t, p->committed);
+            add_known(&t, l->partitions[i].records);
+            add_duration(&t, l->partitions[i].age_ms);
+            add_duration(&t, l->partitions[i].still_ms);
+            table_add(&t, "%s", cause ? lag_cause_names[cause] : "-");
+            table_add(&t, "%s",
+                      p->member < 0 ? "-" : harmless(a, admin_cstr(a, l->view.members[p->member].client)));
+        }
+    if (shown) putchar('\n');
+    (shown ? table_print : table_free)(&t);
+    if (left) printf("and %d more; --all shows all\n", left);
+}
+
+static void print_group(const struct cli *c, struct admin *a, const struct explanation *x) {
+    const struct group_lag *l = x->lag;
+    char members[COUNT_TEXT], records[COUNT_TEXT], age[DURATION_TEXT];
+    printf("%s: %s group, %s, %s\n", harmless(a, x->name), harmless(a, admin_cstr(a, l->view.type)),
+           harmless(a, admin_cstr(a, l->view.state)), format_count(members, l->view.members_n, "member"));
+    printf("lag:   %s", format_count(records, l->verdict.records, "record"));
+    if (l->verdict.age_ms > 0) printf(", %s", format_duration(age, l->verdict.age_ms));
+    if (l->verdict.unknown)
+        printf("; not known in %s", format_count(records, l->verdict.unknown, "partition"));
+    printf("\ncause: %s: %s\n", lag_cause_names[l->verdict.cause], harmless(a, lag_sentence(a, l)));
+    print_mend(a, 7, lag_mend(a, l));
+    print_partitions(c, a, l);
+    print_rebalances(c, a, x);
+}
+
+static void add_group(struct admin *a, const struct group_lag *l, struct table *t, struct json *j) {
+    table_add(t, "%s", harmless(a, admin_cstr(a, l->view.name)));
+    table_add(t, "%d", l->view.members_n);
+    add_known(t, l->verdict.records);
+    add_duration(t, l->verdict.age_ms);
+    table_add(t, "%s", lag_cause_names[l->verdict.cause]);
+    table_add(t, "%s", harmless(a, lag_sentence(a, l)));
+    json_open(j, '{');
+    json_str(j, "name", l->view.name);
+    json_int(j, "members", l->view.members_n);
+    explanation_lag_json(a, l, j);
+    json_close(j, '}');
+}
+
+static int list_groups(struct cli *c, struct admin *a) {
+    static const char *const headings[] = {"GROUP", "-MEMBERS", "-LAG", "-WAITING", "CAUSE", "WHY"};
+    struct list_groups_response_listed_group *v;
+    struct table t;
+    struct json j;
+    int32_t n;
+    int status = group_ask_list(a, &v, &n);
+    if (status) return status;
+    struct admin one = *a; /* with memory for one group at a time */
+    table_init(&t, headings, 6);
+    json_init(&j);
+    json_open(&j, '[');
+    for (int32_t i = 0; i < n; i++) {
+        struct group_lag lag;
+        bool missing;
+        arena_init(&one.arena, a->arena.limit);
+        if (lag_ask(&one, admin_cstr(&one, v[i].group_id), &lag, &missing))
+            status = CLI_FAILED;
+        else if (!missing)
+            add_group(&one, &lag, &t, &j);
+        arena_free(&one.arena);
+    }
+    json_close(&j, ']');
+    output_print(c->json, &j, &t);
+    return status;
+}
+
+/* ---- explanations ---- */
+
+/* all_well: what to say if there is no finding; NULL: nothing. */
+static void print(const struct cli *c, struct admin *a, const struct explanation *x, const char *all_well) {
+    char time[DATE_TEXT];
+    if (c->json) {
+        struct json j;
+        json_init(&j);
+        explanation_json(a, x, &j);
+        json_print(&j);
+        return;
+    }
+    if (x->lag) print_group(c, a, x);
+    if (!x->findings_n && all_well) puts(all_well);
+    for (enum health_severity s = HEALTH_ERROR; s < HEALTH_SEVERITIES; s++)
+        for (const struct finding *f = x->findings; f != x->findings + x->findings_n; f++) {
+            if (f->severity != s) continue;
+            printf("%-7s  %s\n", health_severities[s], harmless(a, f->text));
+            print_mend(a, 9, f->mend);
+        }
+    int32_t hidden =
+        x->events.n ? begin_list(c, x->lag ? "Refusals" : "Events", x->events.n, EVENTS_SHOWN) : 0;
+    if (x->events.n) print_events(a, x->events.v + hidden, x->events.n - hidden, true);
+    if (x->events.offered && !x->events.n && !x->rebalances_n && strcmp(x->about, "cluster"))
+        printf("%sThe brokers have noted no event of it since %s.\n", x->lag || x->findings_n ? "\n" : "",
+               time_of(x->events.since_ms, time));
+    for (int32_t i = 0; i < x->notes_n; i++) printf("%s%s\n", i ? "" : "\n", x->notes[i]);
+}
+
+static int why_group(struct cli *c) {
+    struct explanation x;
+    struct admin a;
+    int seconds = (int)cli_number(c, "watch", 1, 3600, 0), status = admin_begin(c, &a);
+    if (!status && !c->args_n && seconds)
+        status = cli_wrong_usage("why group: --watch needs the name of a group");
+    if (!status) status = c->args_n ? explain_group(&a, c->args[0], seconds * 1000, &x) : list_groups(c, &a);
+    if (!status && c->args_n && x.missing)
+        status = cli_fail("there is no group '%s'; `ottla why group` lists them", c->args[0]);
+    if (!status && c->args_n) print(c, &a, &x, NULL);
+    admin_end(&a);
+    return status;
+}
+
+static int why_topic(struct cli *c) {
+    struct explanation x;
+    struct admin a;
+    int status = admin_begin(c, &a);
+    if (!status) status = explain_topic(&a, c->args[0], &x);
+    if (!status && x.missing)
+        status = cli_fail("there is no topic '%s'; `ottla topic list` shows them", c->args[0]);
+    if (!status) print(c, &a, &x, "Every partition has a leader, and all replicas are in sync.");
+    admin_end(&a);
+    return status;
+}
+
+static int why_node(struct cli *c) {
+    struct explanation x;
+    struct admin a;
+    int32_t *id, n;
+    int status = admin_begin(c, &a);
+    if (!status && (admin_parse_ints(&a, c->args[0], strlen(c->args[0]), ',', &id, &n) || n != 1))
+        status = cli_wrong_usage(
+            "why node: '%s' is not the id of a broker; `ottla cluster describe` shows them", c->args[0]);
+    if (!status) status = explain_node(&a, *id, &x);
+    if (!status && x.missing)
+        status = cli_fail(
+            "no broker %d is running, and none has replicas; `ottla cluster describe` shows the brokers",
+            *id);
+    if (!status) print(c, &a, &x, "The broker is running, and all its replicas are in sync.");
+    admin_end(&a);
+    return status;
+}
+
+static int why_client(struct cli *c) {
+    struct explanation x;
+    struct admin a;
+    int status = admin_begin(c, &a);
+    if (!status) status = explain_client(&a, c->args_n ? c->args[0] : NULL, &x);
+    if (!status) print(c, &a, &x, NULL);
+    admin_end(&a);
+    return status;
+}
+
+static int doctor(struct cli *c) {
+    struct explanation x;
+    struct admin a;
+    int status = admin_begin(c, &a);
+    if (!status) status = explain_cluster(&a, admin_bootstrap(c), &x);
+    if (!status) print(c, &a, &x, "This machine reaches every broker, and the cluster is healthy.");
+    for (int32_t i = 0; !status && i < x.findings_n; i++)
+        if (x.findings[i].severity == HEALTH_ERROR) status = CLI_FAILED;
+    admin_end(&a);
+    return status;
+}
+
+/* ---- tables ---- */
+
+static const struct cli_option group_options[] = {
+    {'a', "all", NULL, "show all partitions and all rebalances"},
+    {0, "watch", "SECONDS", "with Apache Kafka: look twice, this far apart, to tell slow from stuck"},
+    {0},
+};
+static const struct cli_option options[] = {{'a', "all", NULL, "show all events, not only the last ones"},
+                                            {0}};
+static const struct cli_example group_examples[] = {
+    {"ottla why group", "every group with its lag and the cause"},
+    {"ottla why group billing", "one group, with its last rebalances"},
+    {0},
+};
+static const struct cli_example topic_examples[] = {
+    {"ottla why topic orders", "why replicas are out of sync, and what producers were refused"},
+    {0},
+};
+static const struct cli_example node_examples[] = {
+    {"ottla why node 2", "why broker 2 is down or out of sync, and whom it has refused"},
+    {0},
+};
+static const struct cli_example client_examples[] = {
+    {"ottla why client", "the last refusals and throttles of all clients"},
+    {"ottla why client billing-1", "by client id, user name or address"},
+    {0},
+};
+static const struct cli_command commands[] = {
+    {"group", "[GROUP]", "why a group is behind, and why it rebalanced", why_group, NULL, group_options,
+     group_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .most = 1},
+    {"topic", "TOPIC", "why replicas of a topic left the ISR", why_topic, NULL, options, topic_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .least = 1, .most = 1},
+    {"node", "ID", "why a broker is down or out of sync", why_node, NULL, options, node_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
+    {"client", "[NAME]", "what a client was refused or throttled for", why_client, NULL, options,
+     client_examples, .flags = CLI_CLIENT | CLI_JSON, .most = 1},
+    {0},
+};
+const struct cli_command cli_why_command = {
+    "why", .summary = "explain lag, rebalances, shrunken ISRs and refused clients", .commands = commands};
+
+static const struct cli_example doctor_examples[] = {
+    {"ottla doctor -b kafka1:9092", "run it where a client fails, with that client's bootstrap.servers"},
+    {0},
+};
+const struct cli_command cli_doctor_command = {
+    "doctor",
+    .summary = "find out why clients cannot work with a cluster",
+    .run = doctor,
+    .examples = doctor_examples,
+    .details =
+        "It checks that all bootstrap addresses lead to one cluster, connects to each broker at its "
+        "advertised\n"
+        "address, asks the brokers for clients that never arrived or are refused, and checks the cluster's\n"
+        "health. It exits with 1 if it finds an error.",
+    .flags = CLI_CLIENT | CLI_JSON};
+
+int cli_why(int argc, char **argv) { return cli_run(&cli_why_command, argc, argv); }
+int cli_doctor(int argc, char **argv) { return cli_run(&cli_doctor_command, argc, argv); }

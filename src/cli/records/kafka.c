@@ -1,0 +1,224 @@
+#include "cli/records/kafka.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "base/io/clock.h"
+#include "base/strbuf.h"
+#include "cli/admin.h"
+#include "cli/client_config.h"
+#include "cli/outside.h"
+#include "cli/records/librdkafka_security.h"
+#include "client/admin/fetch.h"
+#include "client/security.h"
+
+enum { TOPIC_PAUSE_MS = 50, CREATE_MS = 2000, SENTENCE_MAX = 8 << 10 };
+
+/* Global, because a signal handler can reach nothing else. */
+static volatile sig_atomic_t interrupted;
+
+static void on_signal(int number) {
+    (void)number;
+    interrupted = 1;
+}
+
+void kafka_catch_signals(void) {
+    struct sigaction s = {.sa_handler = on_signal,
+                          .sa_flags = (int)SA_RESETHAND}; /* a second signal ends the process at once */
+    sigaction(SIGINT, &s, NULL);
+    sigaction(SIGTERM, &s, NULL);
+}
+
+static void on_abort(int number) {
+    static const char text[] =
+        "ottla: reading has broken off. librdkafka does that at a damaged batch whose header is zeros; "
+        "`ottla find TOPIC --where 'offset < 0'` names its partition and offset\n";
+    (void)!write(STDERR_FILENO, text, sizeof text - 1);
+    _exit(CLI_FAILED);
+}
+
+void kafka_explain_aborts(void) { sigaction(SIGABRT, &(struct sigaction){.sa_handler = on_abort}, NULL); }
+
+bool kafka_interrupted(void) { return interrupted; }
+
+/* Some of what librdkafka can, ottla's own client cannot, and then it does not know whether the cluster can
+ * be reached. */
+bool kafka_can_check(const struct cli *c) {
+    const struct client_config *f = c->client_config;
+    struct client_security *security = NULL;
+    struct strbuf error;
+    const char *verifies = client_config_get(f, "enable.ssl.certificate.verification");
+    strbuf_init(&error, SENTENCE_MAX);
+    bool can = !(verifies && !strcasecmp(verifies, "false")) &&
+               !client_security_read(&security, client_config_get, f, cli_outside(), &error);
+    client_security_free(security);
+    strbuf_free(&error);
+    return can;
+}
+
+static int check(struct cli *c, bool every) {
+    struct admin a;
+    struct client_config *f;
+    int status = client_config_of(c, &f);
+    if (status || !kafka_can_check(c)) return status;
+    status = admin_begin(c, &a);
+    if (!status) status = admin_done(&a, client_reach(a.client, every));
+    admin_end(&a);
+    return status;
+}
+
+int kafka_check(struct cli *c) { return check(c, false); }
+int kafka_check_every(struct cli *c) { return check(c, true); }
+
+int kafka_set(rd_kafka_conf_t *conf, const char *name, const char *value) {
+    char why[300];
+    if (rdk()->conf_set(conf, name, value, why, sizeof why) == RD_KAFKA_CONF_OK) return 0;
+    return cli_wrong_usage("%s=%s: %s", name, value, why);
+}
+
+int kafka_default(struct cli *c, rd_kafka_conf_t *conf, const char *name, const char *value) {
+    return client_config_get(c->client_config, name) ? 0 : kafka_set(conf, name, value);
+}
+
+int kafka_option(struct cli *c, rd_kafka_conf_t *conf, const char *option, const char *name,
+                 const char *standard) {
+    const char *value = cli_get(c, option);
+    return value ? kafka_set(conf, name, value) : standard ? kafka_default(c, conf, name, standard) : 0;
+}
+
+int kafka_read_ahead(struct cli *c, rd_kafka_conf_t *conf) {
+    int status = kafka_default(c, conf, "queued.min.messages", "2000000");
+    return status ? status : kafka_default(c, conf, "queued.max.messages.kbytes", "131072");
+}
+
+/* Prints only severe messages of librdkafka's log. Other errors are returned by its calls. */
+static void no_log(const rd_kafka_t *rk, int level, const char *facility, const char *text) {
+    if (level <= 3) fprintf(stderr, "ottla: %s\n", text);
+}
+
+void kafka_tell_fatal(rd_kafka_t *rk, rd_kafka_resp_err_t err) {
+    char why[300];
+    if (err == RD_KAFKA_RESP_ERR__FATAL && rdk()->fatal_error(rk, why, sizeof why)) cli_fail("%s", why);
+}
+
+static void on_error(rd_kafka_t *rk, int err, const char *reason, void *opaque) { kafka_tell_fatal(rk, err); }
+
+/* A file may be another client's, too: what librdkafka does not know there is left out. */
+static int set_all(rd_kafka_conf_t *conf, const struct client_config *f) {
+    char why[300];
+    int status = 0;
+    for (int i = 0; i < f->n && !status; i++) {
+        const struct client_setting *s = &f->items[i];
+        if (rdk_secures(s->name) || !strcmp(s->name, "bootstrap.servers")) continue;
+        if (s->from_file)
+            rdk()->conf_set(conf, s->name, s->value, why, sizeof why);
+        else
+            status = kafka_set(conf, s->name, s->value);
+    }
+    return status;
+}
+
+static int secure(rd_kafka_conf_t *conf, const struct client_config *f) {
+    struct strbuf error;
+    strbuf_init(&error, SENTENCE_MAX);
+    int status =
+        rdk_secure(conf, client_config_get, f, &error) ? cli_wrong_usage("%s", strbuf_str(&error)) : 0;
+    strbuf_free(&error);
+    return status;
+}
+
+int kafka_conf(struct cli *c, rd_kafka_conf_t **out) {
+    char timeout[24];
+    struct client_config *f;
+    int status = client_config_of(c, &f);
+    *out = NULL;
+    if (status) return status;
+    rd_kafka_conf_t *conf = *out = rdk()->conf_new();
+    snprintf(timeout, sizeof timeout, "%lld", (long long)cli_number(c, "timeout-ms", 1, 3600000, 30000));
+    rdk()->conf_set_log_cb(conf, no_log);
+    rdk()->conf_set_error_cb(conf, on_error);
+    status = c->failed;
+    if (!status) status = kafka_set(conf, "bootstrap.servers", admin_bootstrap(c));
+    if (!status) status = kafka_default(c, conf, "client.id", "ottla-cli");
+    if (!status) status = kafka_set(conf, "log_level", "3");
+    if (!status) status = kafka_default(c, conf, "message.timeout.ms", timeout);
+    if (!status) status = kafka_set(conf, "check.crcs", "true");
+    if (!status) status = set_all(conf, f);
+    if (!status) status = secure(conf, f);
+    if (status) {
+        rdk()->conf_destroy(conf);
+        *out = NULL;
+    }
+    return status;
+}
+
+rd_kafka_t *kafka_create(rd_kafka_type_t type, rd_kafka_conf_t *conf) {
+    char why[300];
+    if (type == RD_KAFKA_CONSUMER) kafka_explain_aborts();
+    rd_kafka_t *rk = rdk()->new (type, conf, why, sizeof why);
+    if (!rk) {
+        rdk()->conf_destroy(conf);
+        cli_fail("librdkafka: %s", why);
+    }
+    return rk;
+}
+
+int kafka_partitions(rd_kafka_t *rk, const char *topic, int timeout_ms, bool create) {
+    int64_t deadline = clock_mono_ms() + timeout_ms, created = clock_mono_ms() + (create ? CREATE_MS : 0);
+    rd_kafka_topic_t *t = rdk()->topic_new(rk, topic, NULL);
+    rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR__TIMED_OUT;
+    int n = -1;
+    while (n < 0 && clock_mono_ms() < deadline && !interrupted) {
+        const struct rd_kafka_metadata *m;
+        err = rdk()->metadata(rk, 0, t, &m, (int)(deadline - clock_mono_ms()));
+        if (err) break;
+        err = m->topic_cnt == 1 ? m->topics[0].err : RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+        if (!err && m->topics[0].partition_cnt > 0) n = m->topics[0].partition_cnt;
+        rdk()->metadata_destroy(m);
+        if (n >= 0) break;
+        bool unknown = err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+        if (err && err != RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE && !(unknown && clock_mono_ms() < created))
+            break;
+        clock_sleep_ms(TOPIC_PAUSE_MS); /* the topic is still being created */
+    }
+    rdk()->topic_destroy(t);
+    if (n < 0 && (err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || err == RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC))
+        cli_fail("there is no topic '%s'; `ottla topic create %s` creates it", topic, topic);
+    else if (n < 0)
+        cli_fail("topic '%s': %s", topic, rdk()->err2str(err));
+    return n;
+}
+
+bool kafka_is_damage(const rd_kafka_message_t *m, char *why, size_t size) {
+    /* NOT_IMPLEMENTED is a magic byte that no version has. */
+    bool is_damage = m->err == RD_KAFKA_RESP_ERR__BAD_MSG || m->err == RD_KAFKA_RESP_ERR__BAD_COMPRESSION ||
+                     m->err == RD_KAFKA_RESP_ERR__NOT_IMPLEMENTED || m->err == RD_KAFKA_RESP_ERR_INVALID_MSG;
+    if (!is_damage || !m->rkt) return false;
+
+    snprintf(why, size, ADMIN_DAMAGED " (%s)", rdk()->topic_name(m->rkt), m->partition, (long long)m->offset,
+             rdk()->message_errstr(m));
+    return true;
+}
+
+static bool has_leader(const struct rd_kafka_metadata *m, const rd_kafka_topic_partition_t *p) {
+    for (int t = 0; t < m->topic_cnt; t++)
+        for (int i = 0; i < m->topics[t].partition_cnt && !strcmp(m->topics[t].topic, p->topic); i++)
+            if (m->topics[t].partitions[i].id == p->partition) return m->topics[t].partitions[i].leader >= 0;
+    return true; /* unknown, so do not complain */
+}
+
+const rd_kafka_topic_partition_t *kafka_leaderless(rd_kafka_t *rk,
+                                                   const rd_kafka_topic_partition_list_t *list,
+                                                   int timeout_ms) {
+    const struct rd_kafka_metadata *m;
+    const rd_kafka_topic_partition_t *found = NULL;
+    if (rdk()->metadata(rk, 0, NULL, &m, timeout_ms)) return NULL;
+    for (int i = 0; i < list->cnt && !found; i++)
+        if (!has_leader(m, &list->elems[i])) found = &list->elems[i];
+    rdk()->metadata_destroy(m);
+    return found;
+}

@@ -1,0 +1,519 @@
+/* ottla produce: the lines, JSON values or CSV rows of files become records. A record that cannot be sent is
+ * reported with its line number, and the others are still sent. The exit status says whether all arrived.
+ *
+ * JSON and CSV are read twice. The first pass sends nothing, and finds what would leave half a dump in the
+ * topic: a partition that the topic lacks, a file that breaks off. A pipe may never end, so only its
+ * beginning is checked; if such a fault comes later, sending stops there. */
+#include "cli/records/produce.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "cli/confirm.h"
+#include "cli/input.h"
+#include "cli/records/kafka.h"
+#include "cli/records/produce_csv.h"
+#include "cli/records/produce_json.h"
+#include "cli/records/produce_sender.h"
+#include "cli/records/record_schemas.h"
+#include "cli/text.h"
+
+enum { PIPE_PATIENCE_MS = 1000 }; /* how long in all the check waits for more of a dump */
+static const int64_t end_of_1970_ms = INT64_C(365) * 86400000;
+
+enum format { FORMAT_VALUE, FORMAT_JSON, FORMAT_CSV, FORMAT_WHOLE };
+
+struct producer {
+    struct cli *c;
+    enum format format;
+    struct lines_options reading;
+    char *delimiter;
+    size_t delimiter_len;
+    const char *key;
+    int32_t partition;     /* of -p; -1: none */
+    bool keeps_partitions; /* those that records name */
+    bool empty_is_null;
+    bool has_schema; /* values are JSON, to be encoded */
+    int64_t limit;
+    int timeout_ms;
+    int partitions; /* of the topic */
+    struct produce_record record;
+    struct record_schemas *schemas;
+    struct sender sender;
+    int64_t read; /* records, in this pass */
+    bool has_noticed_time;
+};
+
+/* One file. */
+struct input {
+    struct lines lines;
+    struct json_reader json;
+    struct csv_reader csv;
+    struct produce_place place; /* of the last record */
+};
+
+/* ---- reading records ---- */
+
+/* file: its index in the arguments; 0: standard input. */
+static const char *path_of(const struct producer *p, int file) { return file ? p->c->args[file] : "-"; }
+
+static bool fits_schema(struct producer *p, const char *json, size_t n) {
+    struct record_part part = {p->sender.topic, false, json, n};
+    const void *bytes;
+    size_t len;
+    return !record_schemas_encode(p->schemas, &part, 0, NULL, &bytes, &len);
+}
+
+/* An array is a list of records, unless the schema takes arrays. */
+static bool schema_takes_array(void *producer, const char *line, size_t n) {
+    return fits_schema(producer, "[]", 2) || fits_schema(producer, line, n);
+}
+
+static void begin_pass(struct producer *p, struct input *in) {
+    csv_reader_init(&in->csv, &in->lines);
+    json_reader_init(&in->json, &in->lines);
+    if (p->format != FORMAT_VALUE) return;
+    in->json.takes_array = schema_takes_array;
+    in->json.ctx = p;
+    in->json.gives_blank_lines = p->empty_is_null;
+}
+
+static void end_pass(struct input *in) {
+    csv_reader_free(&in->csv);
+    json_reader_free(&in->json);
+}
+
+/* The highest number after a "partition" anywhere in the JSON; -1: there is none. Parsing takes most of the
+ * command's time, and this spares the first pass nearly all of it. */
+static int64_t highest_partition_named(const char *json) {
+    static const char name[] = "\"partition\"";
+    int64_t highest = -1;
+
+    for (const char *at = json; (at = strcasestr(at, name));) {
+        at += sizeof name - 1;
+        int64_t number = strtoll(at + strspn(at, " \t\r\n:\""), NULL, 10);
+        if (number > highest) highest = number;
+    }
+    return highest;
+}
+
+static enum read_result read_json(struct producer *p, struct input *in) {
+    const struct json_reader *j = &in->json;
+    char why[PRODUCE_WHY];
+
+    for (;;) {
+        enum read_result result = json_reader_next(&in->json);
+        if (result) return result;
+        in->place.is_item = j->item != 0;
+        in->place.number = (uint64_t)(j->item ? j->item : j->line);
+
+        if (p->format == FORMAT_VALUE) {
+            produce_split(&p->record, j->text, j->len, NULL, 0);
+            return READ_OK;
+        }
+        if (in->lines.is_looking_ahead) {
+            int64_t highest = p->keeps_partitions ? highest_partition_named(j->text) : -1;
+            if (highest < p->partitions) {
+                p->record.partition = (int32_t)highest;
+                return READ_OK;
+            }
+        }
+
+        int err = produce_parse_json(&p->record, j->text, j->len, why);
+        if (err != PRODUCE_NO_RECORD) return err ? lines_reject(&in->lines, "%s", why) : READ_OK;
+        produce_record_reset(&p->record);
+    }
+}
+
+static enum read_result read_line(struct producer *p, struct input *in) {
+    struct lines *l = &in->lines;
+    bool skips_blank = p->has_schema && !p->empty_is_null;
+
+    do {
+        enum read_result result = lines_next(l);
+        if (result) return result;
+    } while (skips_blank && strspn(l->text, " \t") == l->len);
+
+    in->place.number = (uint64_t)l->number;
+    produce_split(&p->record, l->text, l->len, p->delimiter, p->delimiter_len);
+    return READ_OK;
+}
+
+static bool is_at_end(const struct producer *p) {
+    return kafka_interrupted() || (p->limit && p->read >= p->limit);
+}
+
+/* Reads the next one into p->record, and counts it. */
+static enum read_result read_record(struct producer *p, struct input *in) {
+    enum read_result result;
+    if (is_at_end(p)) return READ_STOPPED;
+    produce_record_reset(&p->record);
+
+    if (p->format == FORMAT_CSV) {
+        result = csv_reader_next(&in->csv, &p->record);
+        in->place.number = (uint64_t)in->csv.line;
+    } else if (p->format == FORMAT_JSON || (p->has_schema && !p->delimiter)) {
+        result = read_json(p, in);
+    } else {
+        result = read_line(p, in);
+    }
+    p->read += result <= READ_BAD_RECORD;
+    return result;
+}
+
+/* Does the topic have the partition that p->record names? 0, or an exit status after one line. */
+static int check_partition(struct producer *p, struct produce_place place) {
+    int32_t partition = p->record.partition;
+    if (!p->keeps_partitions || partition < p->partitions) return 0;
+
+    /* The topic may have grown while a pipe was read. */
+    p->partitions = kafka_partitions(p->sender.rk, p->sender.topic, p->timeout_ms, false);
+    if (p->partitions < 0) return CLI_FAILED;
+    if (partition < p->partitions) return 0;
+
+    char text[PRODUCE_PLACE_TEXT];
+    return cli_fail("%s: the record is for partition %d, but '%s' has %d partition%s; --repartition chooses "
+                    "partitions by the keys, and -p N sends all records to one",
+                    produce_place_text(p->c, place, text), partition, p->sender.topic, p->partitions,
+                    p->partitions == 1 ? "" : "s");
+}
+
+/* ---- the first pass ---- */
+
+static int check_input(struct producer *p, struct input *in) {
+    struct lines *l = &in->lines;
+    enum read_result result = READ_END;
+    int status = 0;
+    lines_look_ahead(l);
+    begin_pass(p, in);
+
+    while (!status && (result = read_record(p, in)) <= READ_BAD_RECORD) {
+        bool is_dump = !result && p->keeps_partitions && p->record.partition >= 0;
+        if (l->patience_ms < 0) l->patience_ms = is_dump ? PIPE_PATIENCE_MS : 0;
+        if (is_dump) status = check_partition(p, in->place);
+    }
+    if (result == READ_FAILED) status = cli_fail("%s: %s", l->name, l->why);
+
+    end_pass(in);
+    lines_rewind(l);
+    return status;
+}
+
+/* Checks a file after the first. A pipe is left out: the files before it should not wait for it. */
+static int check_later_file(struct producer *p, int file) {
+    const char *path = path_of(p, file);
+    struct input in = {.place.file = (uint64_t)file};
+    struct stat about;
+    if (!strcmp(path, "-") || (!stat(path, &about) && !S_ISREG(about.st_mode))) return 0;
+
+    lines_open(&in.lines, path, &p->reading);
+    int status = check_input(p, &in);
+    lines_close(&in.lines);
+    return status;
+}
+
+/* ---- the second pass ---- */
+
+/* Replaces the key or value by its encoding, if the line or an option names a schema. false: complained. */
+static bool encode(struct producer *p, bool is_key, struct produce_place place) {
+    struct produce_record *r = &p->record;
+    const struct produce_schema *s = is_key ? &r->key_schema : &r->value_schema;
+    const void **bytes = is_key ? &r->key : &r->value;
+    size_t *len = is_key ? &r->key_len : &r->value_len;
+    if (s->is_bytes || (!*bytes && !(s->id && s->json.s))) return true;
+
+    bool is_typed = s->json.s && (s->id || *bytes != p->key);
+    struct record_part part = {p->sender.topic, is_key, is_typed ? s->json.s : *bytes,
+                               is_typed ? (size_t)s->json.len : *len};
+    const char *why = record_schemas_encode(p->schemas, &part, s->id, s->message, bytes, len);
+    if (why) sender_complain(&p->sender, place, why);
+    return !why;
+}
+
+static void send_record(struct producer *p, struct produce_place place) {
+    struct produce_record *r = &p->record;
+    if (p->key && !r->key) {
+        r->key = p->key;
+        r->key_len = strlen(p->key);
+    }
+    if (p->empty_is_null && r->value_len == 0) r->value = NULL;
+    if (!p->keeps_partitions) r->partition = p->partition;
+    if (encode(p, true, place) && encode(p, false, place)) sender_send(&p->sender, r, place);
+}
+
+/* Lines are what was asked for, but perhaps not what was meant. */
+static void notice_format(const struct producer *p, const struct lines *l) {
+    if (cli_has(p->c, "format") || p->delimiter || p->has_schema || l->number != 1) return;
+    if (strcasestr(l->name, ".csv"))
+        lines_notice(l, "each line is sent as it is, also the header; -f csv reads the columns");
+    else if (!strcmp(l->text, "["))
+        lines_notice(l, "each line is sent as it is; -f json reads an array of records");
+}
+
+/* Seconds since 1970, and the days that spreadsheets count, look like milliseconds. */
+static void notice_time(struct producer *p, const struct input *in) {
+    int64_t ms = p->record.timestamp;
+    if (ms <= 0 || ms >= end_of_1970_ms || p->has_noticed_time) return;
+
+    p->has_noticed_time = true;
+    lines_notice(&in->lines,
+                 "the time %lld lies in 1970, as a number counts milliseconds; retention may delete such "
+                 "records at once",
+                 (long long)ms);
+}
+
+static int send_input(struct producer *p, struct input *in) {
+    enum read_result result = READ_END;
+    int status = 0;
+    begin_pass(p, in);
+
+    while (!status && !rdk()->fatal_error(p->sender.rk, NULL, 0) &&
+           (result = read_record(p, in)) <= READ_BAD_RECORD) {
+        notice_format(p, &in->lines);
+        if (!result) notice_time(p, in);
+        if (result)
+            sender_complain(&p->sender, in->place, in->lines.why);
+        else if (!(status = check_partition(p, in->place)))
+            send_record(p, in->place);
+    }
+    if (result == READ_FAILED) status = cli_fail("%s: %s", in->lines.name, in->lines.why);
+
+    end_pass(in);
+    return status;
+}
+
+static int send_whole(struct producer *p, int file) {
+    const char *path = path_of(p, file), *name = strcmp(path, "-") ? path : "standard input";
+    uint8_t *bytes;
+    size_t n;
+    if ((p->has_schema ? input_read_text : input_read)(path, PRODUCE_LINE_MAX, &bytes, &n))
+        return errno == EFBIG ? cli_fail("%s is too large for a record", name)
+                              : cli_fail("%s cannot be read: %s", name, strerror(errno));
+
+    p->read++;
+    produce_record_reset(&p->record);
+    produce_split(&p->record, (const char *)bytes, n, NULL, 0);
+    send_record(p, (struct produce_place){.file = (uint64_t)file});
+    free(bytes);
+    return 0;
+}
+
+/* A mistyped name among several must not leave the files before it sent. */
+static int check_names(const struct producer *p) {
+    for (int file = 1; file < p->c->args_n; file++) {
+        const char *path = path_of(p, file);
+        struct stat about;
+        if (!strcmp(path, "-")) continue;
+        if (access(path, R_OK) || stat(path, &about))
+            return cli_fail("%s cannot be read: %s", path, strerror(errno));
+        if (S_ISDIR(about.st_mode)) return cli_fail("%s cannot be read: %s", path, strerror(EISDIR));
+    }
+    return 0;
+}
+
+static int send_files(struct producer *p) {
+    int first = p->c->args_n > 1, end = first ? p->c->args_n : 1, status = check_names(p);
+    if (status) return status;
+    if (p->format == FORMAT_WHOLE) {
+        for (int file = first; file < end && !status && !is_at_end(p); file++) status = send_whole(p, file);
+        return status;
+    }
+
+    /* The first file stays open between the passes, because it may be a pipe. */
+    struct input in = {.place.file = (uint64_t)first};
+    lines_open(&in.lines, path_of(p, first), &p->reading);
+    if (p->format != FORMAT_VALUE) {
+        status = check_input(p, &in);
+        for (int file = first + 1; file < end && !status; file++) status = check_later_file(p, file);
+        p->read = 0;
+    }
+    if (!status) status = send_input(p, &in);
+    lines_close(&in.lines);
+
+    for (int file = first + 1; file < end && !status; file++) {
+        in = (struct input){.place.file = (uint64_t)file};
+        lines_open(&in.lines, path_of(p, file), &p->reading);
+        status = send_input(p, &in);
+        lines_close(&in.lines);
+    }
+    return status;
+}
+
+/* ---- set-up ---- */
+
+static int parse_headers(struct sender *s) {
+    const char *text;
+    for (int at = 0; (text = cli_next(s->c, "header", &at));) {
+        const char *equal = strchr(text, '=');
+        if (!equal || equal == text) return cli_wrong_usage("-H %s: write name=value", text);
+        if (s->headers_n == PRODUCE_HEADERS_MAX)
+            return cli_wrong_usage("more than %d headers", PRODUCE_HEADERS_MAX);
+        s->headers[s->headers_n++] = (struct produce_header){.name = text,
+                                                             .name_len = (size_t)(equal - text),
+                                                             .value = equal + 1,
+                                                             .value_len = strlen(equal + 1)};
+    }
+    return 0;
+}
+
+static int parse_format(struct producer *p) {
+    static const char names[][8] = {"value", "json", "csv", "whole"};
+    const char *format = cli_get(p->c, "format"), *encoding = cli_get(p->c, "encoding");
+    struct lines_options *o = &p->reading;
+    while (format && p->format < FORMAT_WHOLE && strcmp(format, names[p->format]) != 0) p->format++;
+    if (encoding && p->format == FORMAT_WHOLE)
+        return cli_wrong_usage("--format whole converts no --encoding");
+
+    o->needs_text = p->format != FORMAT_VALUE || (p->has_schema && !cli_has(p->c, "key-delimiter"));
+    o->is_binary = encoding && !strcmp(encoding, "binary");
+    o->has_charset = encoding && !o->is_binary;
+    while (o->has_charset && o->charset < CHARSET_CP1252 &&
+           strcasecmp(encoding, charset_name(o->charset)) != 0)
+        o->charset++;
+    return 0;
+}
+
+static int parse_options(struct producer *p) {
+    struct cli *c = p->c;
+    const char *delimiter = cli_get(c, "key-delimiter");
+    p->has_schema = cli_has(c, "value-schema");
+    p->key = cli_get(c, "key");
+    p->empty_is_null = cli_has(c, "empty-is-null");
+    p->partition = (int32_t)cli_number(c, "partition", 0, INT32_MAX, -1);
+    p->keeps_partitions = p->partition < 0 && !cli_has(c, "repartition");
+    p->limit = cli_number(c, "count", 1, INT64_MAX, 0);
+    p->timeout_ms = (int)cli_number(c, "timeout-ms", 1, 3600000, 30000);
+    int status = parse_format(p);
+    if (status) return status;
+
+    if (p->partition >= 0 && cli_has(c, "repartition"))
+        return cli_wrong_usage("--partition and --repartition cannot be used together");
+    if (delimiter && p->format != FORMAT_VALUE)
+        return cli_wrong_usage("--key-delimiter works only with --format value");
+    if (delimiter) {
+        p->delimiter = xstrdup(delimiter);
+        long n = unescape(p->delimiter);
+        if (n < 1) return cli_wrong_usage("-k %s: write characters, \\t, \\n, \\0 or \\xHH", delimiter);
+        p->delimiter_len = (size_t)n;
+    }
+
+    status = parse_headers(&p->sender);
+    return status ? status : c->failed;
+}
+
+static int find_topic(struct producer *p) {
+    const char *topic = p->sender.topic;
+    p->partitions = kafka_partitions(p->sender.rk, topic, p->timeout_ms, true);
+    if (p->partitions < 0) return CLI_FAILED;
+    if (p->partition < p->partitions) return 0;
+    return cli_fail("topic '%s' has %d partition%s; there is no partition %d", topic, p->partitions,
+                    p->partitions == 1 ? "" : "s", p->partition);
+}
+
+static void print_summary(const struct sender *s) {
+    struct json j;
+    json_init(&j);
+    json_open(&j, '{');
+    json_text(&j, "topic", s->topic);
+    json_int(&j, "sent", s->sent);
+    json_int(&j, "failed", s->failed);
+    json_int(&j, "bytes", s->bytes);
+    json_int(&j, "ms", clock_mono_ms() - s->started_ms);
+    json_close(&j, '}');
+    json_print(&j);
+}
+
+static int produce(struct cli *c) {
+    struct producer p = {
+        .c = c, .schemas = record_schemas_create(c), .sender = {.c = c, .topic = c->args[0]}};
+    struct sender *s = &p.sender;
+    produce_record_init(&p.record);
+    int status = parse_options(&p);
+    if (!status) status = confirm_records(c, s->topic);
+    if (!status) status = kafka_check(c);
+    if (!status) status = record_schemas_choose(p.schemas, s->topic, true);
+    if (!status) status = record_schemas_choose(p.schemas, s->topic, false);
+    if (!status) status = sender_start(s);
+    if (status) goto out;
+    kafka_catch_signals();
+    if ((status = find_topic(&p))) goto out;
+
+    progress_init(&s->progress);
+    s->progress.on = s->progress.on && !(c->args_n < 2 && isatty(STDIN_FILENO)); /* it would disturb typing */
+    s->started_ms = clock_mono_ms();
+    status = send_files(&p);
+    sender_finish(s);
+
+    if (c->json) print_summary(s);
+    if (s->timed_out) kafka_check_every(c); /* finds out why */
+    if (status && s->sent)
+        cli_fail("stopped after %lld record%s had been sent to '%s'", (long long)s->sent,
+                 s->sent == 1 ? "" : "s", s->topic);
+    if (s->failed && !status)
+        status = cli_fail("%lld of %lld records were not sent to '%s'", (long long)s->failed,
+                          (long long)p.read, s->topic);
+out:
+    sender_free(s);
+    produce_record_free(&p.record);
+    record_schemas_free(p.schemas);
+    free(p.delimiter);
+    return status;
+}
+
+static const struct cli_option options[] = {
+    {'k', "key-delimiter", "TEXT",
+     "what separates key and value in a line (\\t is a tab); a line without it has no key"},
+    {0, "key", "TEXT", "the key of records that have none"},
+    {'H', "header", "NAME=VALUE", "a header of every record; may be repeated"},
+    {'f', "format", "FORMAT", "what a record is (a line; a JSON object; a row of CSV; a whole file)",
+     "value json csv whole"},
+    {0, "encoding", "NAME",
+     "of the input (default: detected); binary leaves all bytes as they are, also CR and gzip",
+     "utf-8 utf-16le utf-16be windows-1252 binary"},
+    {'p', "partition", "N",
+     "the partition of all records (default: a record's own, or else by its key, as in Java)"},
+    {0, "repartition", NULL, "choose partitions by the keys, although the records name theirs"},
+    {'z', "compression", "CODEC", "the codec (none)", KAFKA_COMPRESSIONS},
+    {'a', "acks", "ACKS", "which acknowledgements to wait for (all)", "0 1 all"},
+    {'i', "idempotent", NULL, "an idempotent producer: no duplicates, in order"},
+    {'n', "count", "N", "stop after this many records"},
+    {'0', "empty-is-null", NULL, "an empty value is sent as null: a tombstone"},
+    {'s', "value-schema", "SCHEMA",
+     "values are JSON, to be encoded by: latest (of TOPIC-value), an id, or SUBJECT[@VERSION]"},
+    {0, "key-schema", "SCHEMA", "the same for keys; latest is that of TOPIC-key"},
+    {0, "value-message", "NAME", "which message of the values' Protobuf schema (the first)"},
+    {0, "key-message", "NAME", "the same for keys"},
+    SCHEMA_REGISTRY_OPTION,
+    CONFIRM_OPTION,
+    {0},
+};
+static const struct cli_example examples[] = {
+    {"echo hello | ottla produce greetings", "one record per line"},
+    {"ottla produce orders -k : -z zstd orders.txt", "lines like 17:{\"price\":3}; 17 is the key"},
+    {"ottla produce orders -f json < dump.jsonl", "what `ottla consume orders -f json` printed"},
+    {"ottla produce smaller -f json --repartition dump.jsonl.gz",
+     "the same, into a topic with other partitions"},
+    {"ottla produce prices -f csv prices.csv", "a sheet with the columns key and value"},
+    {"ottla produce orders -s latest orders.jsonl", "lines of JSON, encoded by the schema of orders-value"},
+    {"ottla produce pictures -f whole -H type=png *.png", "one record per file"},
+    {0},
+};
+const struct cli_command cli_produce_command = {"produce",
+                                                "TOPIC [FILE]...",
+                                                "send records, from files or standard input",
+                                                produce,
+                                                NULL,
+                                                options,
+                                                examples,
+                                                .flags = CLI_CLIENT | CLI_JSON | CLI_LIBRDKAFKA,
+                                                .hint = HINT_TOPIC,
+                                                .least = 1,
+                                                .most = -1};
+
+int cli_produce(int argc, char **argv) { return cli_run(&cli_produce_command, argc, argv); }

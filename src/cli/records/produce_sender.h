@@ -1,0 +1,53 @@
+/* Sends the records of `ottla produce` by librdkafka, and reports each that does not arrive, by its place in
+ * the input. One thread. */
+#ifndef OTTLA_CLI_RECORDS_PRODUCE_SENDER_H
+#define OTTLA_CLI_RECORDS_PRODUCE_SENDER_H
+
+#include "cli/output.h"
+#include "cli/records/librdkafka.h"
+#include "cli/records/produce.h"
+#include "client/admin/admin.h"
+
+/* Where a record stands in the input. It travels with the record, in the place of a pointer. */
+struct produce_place {
+    uint64_t file : 23;   /* its index in the command's arguments; 0: standard input */
+    uint64_t is_item : 1; /* `number` counts the items of an array, not lines */
+    uint64_t number : 40; /* 0: the whole file */
+};
+
+struct refused_batch;
+
+struct sender {
+    struct cli *c;
+    const char *topic;
+    rd_kafka_t *rk;
+    rd_kafka_queue_t *events;
+    struct produce_header headers[PRODUCE_HEADERS_MAX]; /* for every record */
+    int headers_n;
+
+    struct refused_batch *refused, **refused_end; /* not explained yet; the oldest first */
+    struct admin admin;                           /* asks for the reasons; its client is NULL until then */
+
+    struct progress progress;
+    int64_t started_ms, in_flight, sent, failed, bytes; /* records; `bytes`: of keys and values */
+    int64_t complaints;
+    bool timed_out; /* a record has */
+};
+
+/* Creates the producer from the command's options; c, topic and the headers are set. 0, or an exit status
+ * after one line. Call sender_free in either case. */
+int sender_start(struct sender *s);
+void sender_free(struct sender *s);
+/* Copies the record, and waits while the queue is full. */
+void sender_send(struct sender *s, const struct produce_record *r, struct produce_place place);
+/* Counts a record as failed, and says why. */
+void sender_complain(struct sender *s, struct produce_place place, const char *why);
+/* Waits until each record has arrived or failed. librdkafka gives up a record after --timeout-ms. */
+void sender_finish(struct sender *s);
+
+/* "orders.csv: line 7". Returns text. */
+enum { PRODUCE_PLACE_TEXT = 4200 };
+const char *produce_place_text(const struct cli *c, struct produce_place place,
+                               char text[PRODUCE_PLACE_TEXT]);
+
+#endif

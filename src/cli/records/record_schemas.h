@@ -1,0 +1,43 @@
+/* Keys and values that have a schema, for `ottla consume`, `find` and `produce`. The registry is not asked
+ * before a record or an option needs it. One thread. */
+#ifndef OTTLA_CLI_RECORDS_RECORD_SCHEMAS_H
+#define OTTLA_CLI_RECORDS_RECORD_SCHEMAS_H
+
+#include "cli/manage/schema_link.h"
+#include "kafka/record/record.h"
+
+struct record_schemas;
+
+/* The key or the value of a record. */
+struct record_part {
+    const char *topic;
+    bool is_key;
+    const void *bytes; /* NULL: null */
+    size_t len;
+    const struct record_header *headers; /* one of them may name the schema, instead of a prefix */
+    size_t headers_n;
+};
+
+struct decoded_part {
+    struct strbuf json;    /* JSON_PLAIN */
+    struct strbuf message; /* Protobuf's; empty otherwise */
+    int32_t id;            /* 0: the registry has not told it */
+};
+
+struct record_schemas *record_schemas_create(struct cli *c);
+void record_schemas_free(struct record_schemas *s); /* s may be NULL */
+
+/* Valid until the next key, or value. NULL: it has no schema that the registry knows, or does not fit it. The
+ * first trouble with the registry, and the first with a value, are told on stderr. */
+const struct decoded_part *record_schemas_decode(struct record_schemas *s, const struct record_part *part);
+/* Whether the registry could not be asked. */
+bool record_schemas_has_failed(const struct record_schemas *s);
+
+/* Finds the schema that --key-schema, or --value-schema, names. 0, or an exit status after one line. */
+int record_schemas_choose(struct record_schemas *s, const char *topic, bool is_key);
+/* Encodes JSON by the options' schema, else by `id` and `message`, which may be 0 and NULL. Without a schema,
+ * *bytes and *len stay; otherwise they hold until the next key, or value. Returns why it cannot, or NULL. */
+const char *record_schemas_encode(struct record_schemas *s, const struct record_part *json, int32_t id,
+                                  const char *message, const void **bytes, size_t *len);
+
+#endif

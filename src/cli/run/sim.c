@@ -1,0 +1,142 @@
+/* ottla sim: runs seeds of the simulator (sim/run.h), each in a process of its own. The process's end frees
+ * all that a run leaves behind, and a run that crashes or hangs is only one broken seed. */
+#include "cli/run/sim.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/json/json.h"
+#include "base/mem.h"
+#include "sim/run.h"
+
+enum { REAL_SECONDS_LEAST = 60, JOBS_MAX = 256 };
+
+struct seeds {
+    struct sim_run_options options;
+    uint64_t next, left;
+    int jobs, running, limit_s;
+    bool quiet, json;
+    uint64_t done, broken;
+    struct {
+        pid_t pid;
+        uint64_t seed;
+    } children[JOBS_MAX];
+};
+
+/* One write, so that lines of several runs do not mix. */
+static void report(const struct seeds *s, uint64_t seed, bool ok, const char *line) {
+    struct json j;
+    json_init(&j);
+    json_open(&j, '{');
+    json_int(&j, "seed", (int64_t)seed);
+    json_bool(&j, "broken", !ok);
+    json_text(&j, "result", line);
+    json_close(&j, '}');
+    dprintf(STDOUT_FILENO, "%s\n", s->json ? strbuf_str(&j.out) : line);
+    strbuf_free(&j.out);
+}
+
+static _Noreturn void run_one(const struct seeds *s) {
+    char line[SIM_LINE];
+    alarm((unsigned)s->limit_s); /* kills a run that hangs */
+    bool ok = sim_run_seed(&s->options, line);
+    if (!ok || !s->quiet) report(s, s->options.seed, ok, line);
+    _exit(ok ? CLI_DONE : CLI_FAILED);
+}
+
+static int start_one(struct seeds *s) {
+    s->options.seed = s->next++;
+    fflush(stdout);
+    pid_t pid = fork();
+    if (pid < 0) return cli_fail("cannot start a process for a seed");
+    if (!pid) run_one(s);
+    s->left--;
+    s->children[s->running].pid = pid;
+    s->children[s->running++].seed = s->options.seed;
+    return 0;
+}
+
+static void end_one(struct seeds *s) {
+    int status = 0, at = 0;
+    pid_t pid = wait(&status);
+    while (at < s->running && s->children[at].pid != pid) at++;
+    if (at == s->running) return;
+    uint64_t seed = s->children[at].seed;
+    s->children[at] = s->children[--s->running];
+    s->done++;
+    if (WIFEXITED(status) && !WEXITSTATUS(status)) return;
+    s->broken++;
+    if (!WIFSIGNALED(status)) return;
+    char line[SIM_LINE];
+    snprintf(line, sizeof line, "seed %llu: BROKEN: %s", (unsigned long long)seed,
+             WTERMSIG(status) == SIGALRM ? "it hangs" : strsignal(WTERMSIG(status)));
+    report(s, seed, false, line);
+}
+
+static int run_seeds(struct cli *c) {
+    struct seeds *s = xcalloc(1, sizeof *s);
+    s->next = (uint64_t)cli_number(c, "seed", 0, INT64_MAX, 1);
+    s->left = (uint64_t)cli_number(c, "seeds", 1, INT64_MAX, 1);
+    s->jobs = (int)cli_number(c, "jobs", 1, JOBS_MAX, 1);
+    s->options.seconds = (int)cli_number(c, "seconds", 0, 86400, 60);
+    s->options.nodes = (int)cli_number(c, "nodes", 0, 5, 0);
+    s->options.clusters = (int)cli_number(c, "clusters", 1, 5, 1);
+    s->options.calm = cli_has(c, "calm");
+    s->options.trace = cli_has(c, "trace");
+    s->options.lie = cli_has(c, "lie");
+    s->quiet = cli_has(c, "quiet");
+    s->json = c->json;
+    s->limit_s = REAL_SECONDS_LEAST + 2 * s->options.seconds * s->options.clusters * 5;
+    int status = c->failed;
+    while (!status && (s->left || s->running)) {
+        if (s->left && s->running < s->jobs)
+            status = start_one(s);
+        else
+            end_one(s);
+    }
+    if (!status && s->done > 1 && !s->json)
+        printf("%llu seeds, %llu broken\n", (unsigned long long)s->done, (unsigned long long)s->broken);
+    if (!status && s->broken) status = CLI_FAILED;
+    free(s);
+    return status;
+}
+
+static const struct cli_option options[] = {
+    {'s', "seed", "N", "the seed, or the first of several (1)"},
+    {'n', "seeds", "N", "how many seeds (1)"},
+    {'t', "seconds", "S", "how long faults are injected, in simulated time (60)"},
+    {0, "nodes", "N", "nodes of the cluster (0: three to five, as the seed says)"},
+    {0, "clusters", "N", "independent clusters per seed (1)"},
+    {'j', "jobs", "N", "seeds to run in parallel (1)"},
+    {0, "trace", NULL, "every line of every node, to standard error"},
+    {0, "calm", NULL, "inject no faults"},
+    {0, "lie", NULL, "disks falsely report writes as durable; the checks must notice"},
+    {'q', "quiet", NULL, "print broken seeds only"},
+    {0},
+};
+static const struct cli_example examples[] = {
+    {"ottla sim --seed 7", "one run; the same line each time"},
+    {"ottla sim --seeds 1000 -j 4 -q", "a thousand, four at once"},
+    {"ottla sim --nodes 1 --seed 7", "one node, on its own"},
+    {"ottla sim --seed 7 --trace 2>trace", "what happened in it"},
+    {0},
+};
+const struct cli_command cli_sim_command = {
+    "sim",
+    "",
+    "simulate a cluster with faults, and check that nothing is lost",
+    run_seeds,
+    NULL,
+    options,
+    examples,
+    "Runs whole nodes and clients on a simulated network, disk and clock; the seed determines what happens.\n"
+    "The exit status is 1 when a promise was broken: an acknowledged record or offset lost, an offset with\n"
+    "two values, a record of an idempotent producer twice.",
+    .flags = CLI_JSON,
+};
+
+int cli_sim(int argc, char **argv) { return cli_run(&cli_sim_command, argc, argv); }

@@ -1,0 +1,596 @@
+/* One node runs in this process. The nodes of a cluster are processes that this one forks: it gives commands
+ * to them as the test gives them to it, and waits for their answers. That process has no threads, so it can
+ * fork again at any time.
+ *
+ * A node of a cluster has to know the ports of all before the first one listens. So this process binds them
+ * itself and never listens: the system then gives them to nobody who wants a free one, but the node may bind
+ * them, too (SO_REUSEADDR), also after it was killed. */
+#include "cli/run/test_server.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "api/delete_topics.h"
+#include "base/io/ahead.h"
+#include "base/io/clock.h"
+#include "base/io/file.h"
+#include "base/io/fleeting.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/random.h"
+#include "cli/input.h"
+#include "cli/output.h"
+#include "cli/run/server.h"
+#include "client/admin/admin.h"
+#include "kafka/config/config.h"
+#include "kafka/config/properties.h"
+#include "node/cluster/image/image.h"
+#include "node/cluster/log/format.h"
+#include "node/server/advance.h"
+#include "node/server/node.h"
+
+enum { LINE = 8192, ADDRESS = 300, OWN_SETTINGS = 16, CALL_MS = 10000, RESPONSE_MAX = 64 << 20 };
+
+enum port { PORT_BROKER, PORT_HTTP, PORT_CONTROLLER, PORTS };
+
+struct member {
+    int id, ports[PORTS];
+    char address[ADDRESS];
+    pid_t pid;    /* 0: it does not run */
+    int to, from; /* of a cluster: pipes */
+};
+
+struct test {
+    char folder[FLEETING_PATH];
+    char **settings; /* the user's, "key=value" */
+    int settings_n;
+    struct member members[TEST_NODES];
+    int n;
+};
+
+struct input {
+    char text[LINE];
+    size_t n;
+    bool ended;
+};
+
+/* ---- settings ---- */
+
+/* Is the name that of the setting, which is "name = value"? */
+static bool is_named(const char *setting, const char *name) {
+    size_t n = strlen(name);
+    setting += strspn(setting, " \t");
+    return !strncmp(setting, name, n) && strchr("= \t", setting[n]);
+}
+
+static bool has_setting(const struct test *t, const char *name) {
+    for (int i = 0; i < t->settings_n; i++)
+        if (is_named(t->settings[i], name)) return true;
+    return false;
+}
+
+static int check_settings(const struct test *t) {
+    static const char *const real[] = {"broker.id",
+                                       "node.id",
+                                       "process.roles",
+                                       "log.dir",
+                                       "log.dirs",
+                                       "metadata.log.dir",
+                                       "controller.quorum.voters",
+                                       "controller.quorum.bootstrap.servers",
+                                       "controller.listener.names"};
+    static const char *const single[] = {"listeners", "advertised.listeners", "ottla.http.listeners"};
+    for (size_t i = 0; i < sizeof real / sizeof *real; i++)
+        if (has_setting(t, real[i]))
+            return cli_wrong_usage("--test: %s is only for nodes of a real cluster; leave it out", real[i]);
+    for (size_t i = 0; t->n > 1 && i < sizeof single / sizeof *single; i++)
+        if (has_setting(t, single[i]))
+            return cli_wrong_usage("--test: the nodes of a cluster choose their ports; leave out %s",
+                                   single[i]);
+    return 0;
+}
+
+static int read_settings(struct test *t, const char *file, const char *const *overrides, int n) {
+    struct properties p = {0};
+    struct strbuf error;
+    uint8_t *text = NULL;
+    size_t len = 0;
+    int status = 0;
+    strbuf_init(&error, 4096);
+    if (file && input_read_text(file, PROPERTIES_MAX_BYTES, &text, &len))
+        status = cli_fail("%s cannot be read: %s", file, strerror(errno));
+    else if (file && properties_parse(&p, (char *)text, len, file, &error))
+        status = cli_fail("%s", strbuf_str(&error));
+    input_warn_of_utf8(&p);
+    t->settings = xcalloc((size_t)p.n + (size_t)n + 1, sizeof *t->settings);
+    for (int32_t i = 0; i < p.n; i++)
+        t->settings[t->settings_n++] = xasprintf("%s=%s", p.items[i].name, p.items[i].value);
+    for (int i = 0; i < n; i++) t->settings[t->settings_n++] = xstrdup(overrides[i]);
+    if (file) properties_free(&p);
+    free(text);
+    strbuf_free(&error);
+    return status ? status : check_settings(t);
+}
+
+/* The defaults of a node without a file hold for a single one; these make a cluster of it. */
+static int cluster_settings(const struct test *t, const struct member *m, char *v[]) {
+    char voters[TEST_NODES * 32] = "";
+    int n = 0, copies = t->n < 3 ? t->n : 3;
+    for (int i = 0; i < t->n; i++)
+        snprintf(voters + strlen(voters), sizeof voters - strlen(voters), "%s%d@127.0.0.1:%d", i ? "," : "",
+                 t->members[i].id, t->members[i].ports[PORT_CONTROLLER]);
+    v[n++] = xasprintf("node.id=%d", m->id);
+    v[n++] = xasprintf("controller.quorum.voters=%s", voters);
+    v[n++] = xasprintf("listeners=PLAINTEXT://%s,CONTROLLER://127.0.0.1:%d", m->address,
+                       m->ports[PORT_CONTROLLER]);
+    v[n++] = xasprintf("offsets.topic.replication.factor=%d", copies);
+    v[n++] = xasprintf("transaction.state.log.replication.factor=%d", copies);
+    v[n++] = xasprintf("transaction.state.log.min.isr=%d", copies < 2 ? 1 : 2);
+    v[n++] = xasprintf("share.coordinator.state.topic.replication.factor=%d", copies);
+    v[n++] = xasprintf("share.coordinator.state.topic.min.isr=%d", copies < 2 ? 1 : 2);
+    return n;
+}
+
+static struct config *configure(const struct test *t, const struct member *m) {
+    char **v = xcalloc((size_t)t->settings_n + OWN_SETTINGS, sizeof *v);
+    int n = 0;
+    v[n++] = xasprintf("log.dirs=%s/%d", t->folder, m->id);
+    v[n++] = xasprintf("ottla.http.listeners=HTTP://127.0.0.1:%d", m->ports[PORT_HTTP]);
+    if (t->n > 1)
+        n += cluster_settings(t, m, v + n);
+    else
+        v[n++] = xasprintf("listeners=PLAINTEXT://%s", m->address);
+    int own = n;
+    for (int i = 0; i < t->settings_n; i++) v[n++] = t->settings[i];
+    struct config *c = input_config(NULL, (const char *const *)v, n);
+    for (int i = 0; i < own; i++) free(v[i]);
+    free(v);
+    return c;
+}
+
+/* ---- places ---- */
+
+static int hold_port(int *port) {
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof at;
+    int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) ||
+        bind(fd, (struct sockaddr *)&at, size) || getsockname(fd, (struct sockaddr *)&at, &size))
+        return cli_fail("there is no free port: %s", strerror(errno));
+    *port = ntohs(at.sin_port);
+    return 0;
+}
+
+static int make_places(struct test *t) {
+    int status = 0;
+    if (fleeting_make(t->folder)) return cli_fail("there is no room for a test's data: %s", strerror(errno));
+    for (int i = 0; !status && i < t->n; i++) {
+        struct member *m = &t->members[i];
+        m->id = i + 1;
+        for (int p = 0; !status && p < PORTS; p++) status = hold_port(&m->ports[p]);
+        snprintf(m->address, sizeof m->address, "127.0.0.1:%d", m->ports[PORT_BROKER]);
+    }
+    return status;
+}
+
+/* As `ottla storage format` does. A single node formats its own. */
+static int format(const struct test *t) {
+    struct random random;
+    char id[UUID_TEXT];
+    int err = 0;
+    random_seed(&random, clock_entropy());
+    struct uuid cluster = uuid_random(&random);
+    uuid_format(&cluster, id);
+    for (int i = 0; !err && i < t->n; i++) {
+        char *why = NULL, *dir = xasprintf("%s/%d", t->folder, t->members[i].id);
+        const char *dirs[] = {dir};
+        struct format_options o = {.fs = fs_real(),
+                                   .cluster_id = id,
+                                   .node_id = t->members[i].id,
+                                   .dirs = dirs,
+                                   .dirs_n = 1,
+                                   .metadata_dir = dir,
+                                   .now_ms = clock_wall_ms(),
+                                   .random = &random};
+        err = format_run(&o, &why);
+        if (err) cli_fail("%s", why ? why : "formatting failed");
+        free(why);
+        free(dir);
+    }
+    return err ? CLI_FAILED : 0;
+}
+
+/* ---- what is said ---- */
+
+static void say(struct json *j) {
+    json_print(j);
+    fflush(stdout);
+}
+
+static void say_number(const char *what, int64_t number) {
+    struct json j;
+    json_init(&j);
+    json_open(&j, '{');
+    json_int(&j, what, number);
+    json_close(&j, '}');
+    say(&j);
+}
+
+static void say_error(const char *why) {
+    struct json j;
+    json_init(&j);
+    json_open(&j, '{');
+    json_text(&j, "error", why);
+    json_close(&j, '}');
+    say(&j);
+}
+
+static char *bootstrap_of(const struct test *t) {
+    struct strbuf b;
+    strbuf_init(&b, TEST_NODES * ADDRESS);
+    for (int i = 0; i < t->n; i++) strbuf_addf(&b, "%s%s", i ? "," : "", t->members[i].address);
+    return strbuf_detach(&b);
+}
+
+static void add_http(struct json *j, const struct test *t, const struct member *m) {
+    char http[ADDRESS];
+    snprintf(http, sizeof http, "http://127.0.0.1:%d", m->ports[PORT_HTTP]);
+    json_text(j, "http", has_setting(t, "ottla.http.listeners") ? NULL : http);
+}
+
+static void say_serves(const struct test *t) {
+    struct json j;
+    char *bootstrap = bootstrap_of(t);
+    json_init(&j);
+    json_open(&j, '{');
+    json_text(&j, "bootstrap", bootstrap);
+    add_http(&j, t, t->members);
+    json_int(&j, "pid", getpid());
+    json_text(&j, "data", t->folder);
+    json_key(&j, "nodes");
+    json_open(&j, '[');
+    for (const struct member *m = t->members; m < t->members + t->n; m++) {
+        json_open(&j, '{');
+        json_int(&j, "id", m->id);
+        json_int(&j, "pid", m->pid);
+        json_text(&j, "bootstrap", m->address);
+        add_http(&j, t, m);
+        json_close(&j, '}');
+    }
+    json_close(&j, ']');
+    json_close(&j, '}');
+    say(&j);
+    free(bootstrap);
+}
+
+/* ---- commands ---- */
+
+/* Does the test's process end it? A file, or /dev/null, has ended from the beginning. */
+static bool follows_input(void) {
+    struct stat st;
+    return isatty(STDIN_FILENO) ||
+           (!fstat(STDIN_FILENO, &st) && (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode)));
+}
+
+static void read_input(struct input *in) {
+    ssize_t n = read(STDIN_FILENO, in->text + in->n, sizeof in->text - 1 - in->n);
+    if (n > 0) in->n += (size_t)n;
+    in->ended = n == 0 || (n < 0 && errno != EINTR) || in->n == sizeof in->text - 1;
+}
+
+/* Takes the next line; false: there is no whole one. */
+static bool take_line(struct input *in, char line[LINE]) {
+    const char *end = memchr(in->text, '\n', in->n);
+    if (!end) return false;
+    size_t n = (size_t)(end - in->text);
+    memcpy(line, in->text, n);
+    line[n] = 0;
+    if (n && line[n - 1] == '\r') line[n - 1] = 0;
+    in->n -= n + 1;
+    memmove(in->text, end + 1, in->n);
+    return true;
+}
+
+/* The number of "word number"; -1: it is something else. */
+static int64_t number_of(const char *line, const char *word) {
+    size_t n = strlen(word);
+    char *end;
+    if (strncmp(line, word, n) != 0 || line[n] != ' ' || line[n + 1] < '0' || line[n + 1] > '9') return -1;
+    errno = 0;
+    long long v = strtoll(line + n + 1, &end, 10);
+    return errno || *end || v > INT64_C(1) << 50 ? -1 : v;
+}
+
+static int16_t deletion_code(const void *response) {
+    const struct delete_topics_response *r = response;
+    return r->responses_n ? r->responses->error_code : 0;
+}
+
+static int delete_topics(struct admin *a, const struct metadata_response *all, struct json *j) {
+    struct delete_topics_request q;
+    struct delete_topics_response r;
+    delete_topics_request_init(&q);
+    q.timeout_ms = CALL_MS;
+    q.topics = arena_calloc(&a->arena, (size_t)all->topics_n + 1, sizeof *q.topics);
+    q.topic_names = arena_calloc(&a->arena, (size_t)all->topics_n + 1, sizeof *q.topic_names);
+    for (int32_t i = 0; i < all->topics_n; i++) {
+        if (all->topics[i].is_internal) continue;
+        delete_topics_request_delete_topic_state_init(&q.topics[q.topics_n]);
+        q.topics[q.topics_n++].name = q.topic_names[q.topic_names_n++] = all->topics[i].name;
+        json_str(j, NULL, all->topics[i].name);
+    }
+    if (!q.topics_n) return 0;
+    int status = admin_call(a, &(struct client_call){.key = API_DELETE_TOPICS,
+                                                     .target = CLIENT_CONTROLLER,
+                                                     .request = &q,
+                                                     .response = &r,
+                                                     .arena = &a->arena,
+                                                     .error = deletion_code});
+    for (int32_t i = 0; !status && i < r.responses_n; i++) {
+        const struct delete_topics_response_deletable_topic_result *t = &r.responses[i];
+        if (t->error_code) status = admin_reject(a, admin_cstr(a, t->name), t->error_code, t->error_message);
+    }
+    return status;
+}
+
+/* Once at most for a command. */
+static void tell_fault(struct admin *a, const char *line) {
+    (void)a;
+    say_error(line);
+}
+
+static void clear(const struct test *t) {
+    struct admin a = {.timeout_ms = CALL_MS, .fail = tell_fault};
+    struct metadata_response all;
+    struct json j;
+    char *bootstrap = bootstrap_of(t);
+    arena_init(&a.arena, RESPONSE_MAX);
+    json_init(&j);
+    json_open(&j, '{');
+    json_key(&j, "deleted");
+    json_open(&j, '[');
+    int status = client_create(&(struct client_options){.bootstrap = bootstrap,
+                                                        .client_id = "ottla-test",
+                                                        .timeout_ms = CALL_MS,
+                                                        .max_response = RESPONSE_MAX},
+                               &a.client)
+                     ? admin_fail(&a, "%s", client_why(a.client))
+                     : 0;
+    if (!status) status = admin_metadata(&a, NULL, 0, &all);
+    if (!status) status = delete_topics(&a, &all, &j);
+    json_close(&j, ']');
+    json_close(&j, '}');
+    if (status)
+        strbuf_free(&j.out);
+    else
+        say(&j);
+    client_destroy(a.client);
+    arena_free(&a.arena);
+    free(bootstrap);
+}
+
+/* ---- one node, in this process ---- */
+
+static void obey(const struct test *t, const struct served *s, const char *line) {
+    int64_t ms = number_of(line, "advance");
+    if (ms >= 0) {
+        node_advance(s->node, ms);
+        say_number("advanced_ms", ms);
+    } else if (!strcmp(line, "return")) { /* of the process that leads a cluster */
+        clock_return();
+        say_number("advanced_ms", 0);
+    } else if (!strcmp(line, "clear")) {
+        clock_return();
+        clear(t);
+    } else
+        say_error(
+            "the commands are `advance MS` and `clear`, and for the nodes of a cluster `stop`, `kill` and "
+            "`start` with an ID");
+}
+
+/* It is unfenced, and knows that the others are. */
+static void wait_until_serving(struct node *n, int nodes) {
+    for (int unfenced = 0; unfenced < nodes;) {
+        struct image *i = node_image(n);
+        unfenced = 0;
+        for (int32_t k = 0; k < image_brokers_n(i); k++) unfenced += !image_broker_at(i, k)->fenced;
+        image_unref(i);
+        if (unfenced < nodes) clock_sleep_ms(1);
+    }
+}
+
+/* Where clients reach it, if the user has chosen listeners. */
+static void find_address(const struct node *n, struct member *m) {
+    for (int i = 0; i < n->endpoints_n; i++) {
+        const struct node_endpoint *e = &n->endpoints[i];
+        if (e->controller) continue;
+        snprintf(m->address, sizeof m->address, strchr(e->host, ':') ? "[%s]:%d" : "%s:%d", e->host, e->port);
+        return;
+    }
+}
+
+/* Until its input ends or a signal comes. A signal stops it as it stops any node; else nobody is left who
+ * could want that. running: how many nodes of the cluster run, with this one. */
+static int run_node(struct test *t, struct member *m, int running) {
+    char line[LINE];
+    struct served s = {.prefix = t->n > 1 ? xasprintf("[%d] ", m->id) : ""};
+    struct input in = {.n = 0};
+    sigset_t signals;
+    server_block_signals(&signals);
+    struct pollfd wait[] = {{.fd = follows_input() ? STDIN_FILENO : -1, .events = POLLIN},
+                            {.fd = signalfd(-1, &signals, SFD_CLOEXEC), .events = POLLIN}};
+    struct config *config = configure(t, m);
+    if (!config || server_start(config, has_setting(t, "ottla.http.listeners"), &s)) return CLI_FAILED;
+    wait_until_serving(s.node, running);
+    m->pid = getpid();
+    if (t->n == 1) {
+        find_address(s.node, m);
+        say_serves(t);
+    } else
+        say_number("started", m->id);
+    while (!in.ended) {
+        if (poll(wait, 2, -1) < 0) continue;
+        if (wait[1].revents) {
+            server_stop(&s);
+            return CLI_DONE;
+        }
+        read_input(&in);
+        while (take_line(&in, line)) obey(t, &s, line);
+    }
+    LOG_INFO("server", "the test has ended");
+    log_drain();
+    _exit(CLI_DONE);
+}
+
+/* ---- a cluster, by processes ---- */
+
+static int running(const struct test *t) {
+    int n = 0;
+    for (int i = 0; i < t->n; i++) n += t->members[i].pid != 0;
+    return n;
+}
+
+static void forget(struct member *m) {
+    close(m->to);
+    close(m->from);
+    waitpid(m->pid, NULL, 0);
+    m->pid = 0;
+}
+
+/* Reads the one line with which a node answers; false: it has ended. */
+static bool read_answer(struct member *m, char answer[LINE]) {
+    size_t n = 0;
+    for (ssize_t k; !n || answer[n - 1] != '\n'; n += (size_t)k) {
+        k = read(m->from, answer + n, LINE - 1 - n);
+        if (k < 0 && errno == EINTR)
+            k = 0;
+        else if (k <= 0) {
+            forget(m);
+            return false;
+        }
+    }
+    answer[n] = 0;
+    return true;
+}
+
+/* Becomes the node. What belongs to the others must be closed, or they would not see the end of this
+ * process. */
+static _Noreturn void be_node(struct test *t, struct member *m, int in, int out, int running_n) {
+    for (int i = 0; i < t->n; i++) {
+        if (!t->members[i].pid) continue;
+        close(t->members[i].to);
+        close(t->members[i].from);
+    }
+    setpgid(0, 0); /* Ctrl-C ends this process, and so the node */
+    dup2(in, STDIN_FILENO);
+    dup2(out, STDOUT_FILENO);
+    close(in);
+    close(out);
+    exit(run_node(t, m, running_n));
+}
+
+static int start_node(struct test *t, struct member *m, int running_n) {
+    int to[2], from[2];
+    if (pipe(to) || pipe(from)) return cli_fail("no pipe: %s", strerror(errno));
+    fflush(NULL);
+    pid_t pid = fork();
+    if (pid < 0) return cli_fail("no process: %s", strerror(errno));
+    if (!pid) {
+        close(to[1]);
+        close(from[0]);
+        be_node(t, m, to[0], from[1], running_n);
+    }
+    close(to[0]);
+    close(from[1]);
+    m->pid = pid;
+    m->to = to[1];
+    m->from = from[0];
+    return 0;
+}
+
+static void start_again(struct test *t, struct member *m) {
+    char answer[LINE];
+    if (m->pid)
+        say_error("this node is running");
+    else if (start_node(t, m, running(t) + 1) || !read_answer(m, answer))
+        say_error("the node does not start; standard error says why");
+    else
+        say_number("started", m->id);
+}
+
+static void end_node(struct member *m, int signal_number, const char *done) {
+    if (!m->pid) {
+        say_error("this node is not running");
+        return;
+    }
+    kill(m->pid, signal_number);
+    forget(m);
+    say_number(done, m->id);
+}
+
+/* Each node gets the line, then each answers, the same as the others. */
+static void tell_all(struct test *t, const char *line, char answer[LINE]) {
+    snprintf(answer, LINE, "{\"error\":\"no node runs\"}\n");
+    for (int i = 0; i < t->n; i++)
+        if (t->members[i].pid) dprintf(t->members[i].to, "%s\n", line);
+    for (int i = 0; i < t->n; i++)
+        if (t->members[i].pid) read_answer(&t->members[i], answer);
+}
+
+static void command(struct test *t, const char *line) {
+    char answer[LINE];
+    int64_t id;
+    if ((id = number_of(line, "stop")) > 0 && id <= t->n)
+        end_node(&t->members[id - 1], SIGTERM, "stopped");
+    else if ((id = number_of(line, "kill")) > 0 && id <= t->n)
+        end_node(&t->members[id - 1], SIGKILL, "killed");
+    else if ((id = number_of(line, "start")) > 0 && id <= t->n)
+        start_again(t, &t->members[id - 1]);
+    else if (!strcmp(line, "clear")) {
+        tell_all(t, "return", answer);
+        clear(t);
+    } else {
+        tell_all(t, line, answer);
+        fputs(answer, stdout);
+        fflush(stdout);
+    }
+}
+
+static int run_cluster(struct test *t) {
+    char line[LINE];
+    struct input in = {.n = 0};
+    int status = format(t);
+    for (int i = 0; !status && i < t->n; i++) status = start_node(t, &t->members[i], t->n);
+    for (int i = 0; !status && i < t->n; i++)
+        if (!read_answer(&t->members[i], line)) status = CLI_FAILED;
+    if (!status) say_serves(t);
+    while (!status && !follows_input()) pause();
+    while (!status && !in.ended) {
+        read_input(&in);
+        while (take_line(&in, line)) command(t, line);
+    }
+    for (int i = 0; i < t->n; i++)
+        if (t->members[i].pid) forget(&t->members[i]);
+    return status;
+}
+
+int test_server(const char *file, const char *const *overrides, int n, int nodes) {
+    struct test t = {.n = nodes};
+    int status = read_settings(&t, file, overrides, n);
+    if (!status) status = make_places(&t);
+    if (!status) status = nodes > 1 ? run_cluster(&t) : run_node(&t, t.members, 1);
+    for (int i = 0; i < t.settings_n; i++) free(t.settings[i]);
+    free(t.settings);
+    return status;
+}

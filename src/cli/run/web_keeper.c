@@ -1,0 +1,293 @@
+/* The child is this program as `ottla web --kept`. Its settings go to it as a file without a name, which no
+ * other user can open; its standard input is a pipe that ends with this process, however that ends. */
+#include "cli/run/web_keeper.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/io/clock.h"
+#include "base/io/program.h"
+#include "base/io/resolve.h"
+#include "base/io/thread.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/strbuf.h"
+#include "kafka/config/alerts.h"
+#include "kafka/config/config.h"
+#include "kafka/config/rest.h"
+#include "kafka/security/jaas_source.h"
+
+enum {
+    SETTINGS_MAX = 1 << 20,
+    PAUSE_FIRST_MS = 1000,
+    PAUSE_MOST_MS = 60000,
+    STOP_MS = 3000,
+    NAME_MS = 1000,
+};
+
+struct web_keeper {
+    struct thread thread;
+    struct mutex lock; /* of all that follows */
+    struct cond changed;
+    char *listeners, *settings;
+    pid_t child; /* 0: none runs */
+    bool leaving;
+};
+
+/* ---- settings ---- */
+
+/* Unlike properties_write, it keeps bytes that are not UTF-8, as a password may have. */
+static void add_escaped(struct strbuf *b, const char *text) {
+    for (const char *p = text; *p; p++) {
+        if (strchr("\\\n\r\t\f =:", *p)) strbuf_adds(b, "\\");
+        strbuf_add(b, *p == '\n' ? "n" : *p == '\r' ? "r" : p, 1);
+    }
+}
+
+static void add(struct strbuf *b, const char *name, const char *value) {
+    if (!value) return;
+    add_escaped(b, name);
+    strbuf_adds(b, "=");
+    add_escaped(b, value);
+    strbuf_adds(b, "\n");
+}
+
+/* The listener that clients use: not the one between the brokers, if there is another. */
+static const struct listener *for_clients(const struct config *c) {
+    const struct listeners *all = config_listeners(c);
+    const struct listener *found = NULL;
+    for (int32_t i = 0; i < all->n; i++) {
+        const struct listener *l = &all->items[i];
+        if (!l->controller && (!found || (found->inter_broker && !l->inter_broker))) found = l;
+    }
+    return found;
+}
+
+/* The first mechanism that users with passwords can use. */
+static const char *mechanism(const struct config *c, const struct listener *l) {
+    static const char *const known[] = {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"};
+    const char *enabled = config_for_listener(c, l->name, NULL, CFG_SASL_ENABLED_MECHANISMS);
+    for (size_t i = 0; enabled && i < sizeof known / sizeof *known; i++)
+        if (strstr(enabled, known[i])) return known[i];
+    return known[0];
+}
+
+static void add_address(struct strbuf *b, const char *name, const struct listener *l, const char *own_name) {
+    const char *host = *l->advertised_host ? l->advertised_host : own_name;
+    strbuf_addf(b, strchr(host, ':') ? "%s=[%s]:%d\n" : "%s=%s:%d\n", name, host, l->advertised_port);
+}
+
+#define ALERTS_CLIENT CONFIG_ALERTS "client."
+
+static void add_under(struct strbuf *b, const char *prefix, const char *name, const char *value) {
+    if (value) strbuf_adds(b, prefix);
+    add(b, name, value);
+}
+
+/* The login may be in a JAAS file, in a section that no client looks at. */
+static void add_node_module(struct strbuf *b, const char *prefix, const struct config *c,
+                            const char *listener, const char *how) {
+    struct jaas *jaas;
+    struct strbuf error, module;
+    strbuf_init(&error, SETTINGS_MAX);
+    strbuf_init(&module, SETTINGS_MAX);
+    if (!jaas_of_listener(c, listener, how, &jaas, &error) && jaas) {
+        jaas_write_login(jaas, &module);
+        add_under(b, prefix, "sasl.jaas.config", strbuf_str(&module));
+        explicit_bzero(module.s, module.cap);
+        jaas_free(jaas);
+    }
+    strbuf_free(&module);
+    strbuf_free(&error);
+}
+
+/* Alerts and the registry connect as this node does to other brokers. */
+static void add_node_login(struct strbuf *b, const char *prefix, const struct config *c) {
+    const struct listener *l = listeners_find(config_listeners(c), config_listeners(c)->inter_broker_name);
+    const char *how = config_string(c, CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL);
+    if (!l) return;
+    bool has_tls = l->protocol == PROTOCOL_SSL || l->protocol == PROTOCOL_SASL_SSL;
+    bool has_sasl = l->protocol == PROTOCOL_SASL_PLAINTEXT || l->protocol == PROTOCOL_SASL_SSL;
+    char own_name[RESOLVE_NAME] = "127.0.0.1";
+    if (!*l->advertised_host && (has_tls || has_sasl))
+        resolve_own_name(own_name, NAME_MS); /* as in its certificate */
+    strbuf_adds(b, prefix);
+    add_address(b, "bootstrap.servers", l, own_name);
+    add_under(b, prefix, "security.protocol", security_protocol_name(l->protocol));
+    for (enum cfg_id id = 0; id < CFG_COUNT; id++) {
+        const char *key = config_def(id)->name;
+        bool is_sasl = has_sasl && !strncmp(key, "sasl.", 5) && id != CFG_SASL_JAAS_CONFIG;
+        if (is_sasl || (has_tls && !strncmp(key, "ssl.", 4)))
+            add_under(b, prefix, key, config_for_listener(c, l->name, is_sasl ? how : NULL, id));
+    }
+    if (has_sasl) add_under(b, prefix, "sasl.mechanism", how);
+    if (has_sasl) add_node_module(b, prefix, c, l->name, how);
+}
+
+/* Only from the file and the command line: a client that may alter configurations must not be able to name a
+ * program. Returns how many keys there are. b may be NULL. */
+static int add_alerts(struct strbuf *b, const struct config *c) {
+    struct config_layer fixed = config_layer(c, SOURCE_STATIC);
+    bool has_login = false;
+    int n = 0;
+    for (const struct config_pair *p = fixed.pairs; p < fixed.pairs + fixed.n; p++) {
+        if (strncmp(p->name, CONFIG_ALERTS, strlen(CONFIG_ALERTS)) != 0) continue;
+        has_login |= !strncmp(p->name, ALERTS_CLIENT, strlen(ALERTS_CLIENT));
+        if (b) add(b, p->name, p->value);
+        n++;
+    }
+    if (b && !has_login) add_node_login(b, ALERTS_CLIENT, c);
+    return n;
+}
+
+static char *settings_of(const struct config *c, const struct listener *l) {
+    static const enum cfg_id trust[] = {CFG_SSL_TRUSTSTORE_TYPE, CFG_SSL_TRUSTSTORE_LOCATION,
+                                        CFG_SSL_TRUSTSTORE_PASSWORD, CFG_SSL_TRUSTSTORE_CERTIFICATES};
+    static const enum cfg_id own[] = {CFG_SSL_KEYSTORE_TYPE,     CFG_SSL_KEYSTORE_LOCATION,
+                                      CFG_SSL_KEYSTORE_PASSWORD, CFG_SSL_KEY_PASSWORD,
+                                      CFG_SSL_KEYSTORE_KEY,      CFG_SSL_KEYSTORE_CERTIFICATE_CHAIN};
+    struct strbuf b;
+    strbuf_init(&b, SETTINGS_MAX);
+    add_address(&b, "bootstrap.servers", l, "127.0.0.1");
+    add(&b, "security.protocol", security_protocol_name(l->protocol));
+    if (l->protocol == PROTOCOL_SSL || l->protocol == PROTOCOL_SASL_SSL)
+        for (size_t i = 0; i < sizeof trust / sizeof *trust; i++)
+            add(&b, config_def(trust[i])->name, config_for_listener(c, l->name, NULL, trust[i]));
+    for (size_t i = 0; i < sizeof own / sizeof *own; i++) {
+        char name[128];
+        snprintf(name, sizeof name, "https.%s", config_def(own[i])->name);
+        add(&b, name, config_for_listener(c, l->name, NULL, own[i]));
+    }
+    if (l->protocol == PROTOCOL_SASL_PLAINTEXT || l->protocol == PROTOCOL_SASL_SSL)
+        add(&b, "sasl.mechanism", mechanism(c, l));
+    add_alerts(&b, c);
+    add_node_login(&b, CONFIG_SCHEMAS_CLIENT, c);
+    struct config_layer fixed = config_layer(c, SOURCE_STATIC);
+    for (const struct config_pair *p = fixed.pairs; p < fixed.pairs + fixed.n; p++)
+        if (config_rest_name(p->name)) add(&b, p->name, p->value);
+    return strbuf_detach(&b);
+}
+
+/* ---- the child ---- */
+
+/* With the lock. *life gets the end of the pipe that must stay open. 0 or an errno. */
+static int start_child(struct web_keeper *k, int *life) {
+    char *argv[] = {"ottla", "web", "--kept", "--config-file", "/dev/fd/3", "--listen", k->listeners, NULL};
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t how;
+    sigset_t none;
+    int settings = program_input(k->settings), ends[2] = {-1, -1};
+    if (settings < 0 || pipe2(ends, O_CLOEXEC)) {
+        if (settings >= 0) close(settings);
+        return errno;
+    }
+    sigemptyset(&none);
+    posix_spawnattr_init(&how);
+    posix_spawnattr_setsigmask(&how, &none);
+    posix_spawnattr_setpgroup(&how, 0); /* Ctrl-C in a terminal is for the server, which then ends it */
+    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP);
+    posix_spawn_file_actions_init(&files);
+    posix_spawn_file_actions_adddup2(&files, ends[0], STDIN_FILENO);
+    posix_spawn_file_actions_adddup2(&files, settings, WEB_SETTINGS_FD);
+    int err = posix_spawn(&k->child, "/proc/self/exe", &files, &how, argv, environ);
+    posix_spawn_file_actions_destroy(&files);
+    posix_spawnattr_destroy(&how);
+    close(settings);
+    close(ends[0]);
+    *life = ends[1];
+    if (err) {
+        k->child = 0;
+        close(ends[1]);
+    }
+    return err;
+}
+
+/* Returns when it has ended. */
+static void wait_for_child(struct web_keeper *k, pid_t child) {
+    int status = 0;
+    while (waitpid(child, &status, 0) < 0 && errno == EINTR) {}
+    mutex_lock(&k->lock);
+    k->child = 0;
+    cond_broadcast(&k->changed);
+    if (!k->leaving)
+        LOG_WARN("web", "the console has ended (%s %d); restarting it",
+                 WIFSIGNALED(status) ? "signal" : "status",
+                 WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
+    mutex_unlock(&k->lock);
+}
+
+static void *keep(void *arg) {
+    struct web_keeper *k = arg;
+    int pause = PAUSE_FIRST_MS, life;
+    mutex_lock(&k->lock);
+    while (!k->leaving) {
+        int64_t began = clock_mono_ms();
+        int err = start_child(k, &life);
+        if (err) {
+            LOG_ERROR("web", "the console cannot be started: %s", strerror(err));
+        } else {
+            pid_t child = k->child;
+            mutex_unlock(&k->lock);
+            wait_for_child(k, child);
+            close(life);
+            mutex_lock(&k->lock);
+        }
+        int64_t now = clock_mono_ms();
+        if (now - began > PAUSE_MOST_MS) pause = PAUSE_FIRST_MS; /* it had run well */
+        while (!k->leaving && cond_wait_until(&k->changed, &k->lock, (now + pause) * 1000000)) {}
+        pause = pause * 2 < PAUSE_MOST_MS ? pause * 2 : PAUSE_MOST_MS;
+    }
+    mutex_unlock(&k->lock);
+    return NULL;
+}
+
+/* ---- the server's side ---- */
+
+struct web_keeper *web_keeper_start(const struct config *c) {
+    const char *listeners = config_web_listeners(c);
+    const struct listener *l = for_clients(c);
+    if (!*listeners && add_alerts(NULL, c))
+        LOG_WARN("web", CONFIG_ALERTS "… has no effect without ottla.web.listeners");
+    if (!*listeners) return NULL;
+    if (!l) {
+        LOG_ERROR("web", "ottla.web.listeners has no effect on a node that is only a controller");
+        return NULL;
+    }
+    struct web_keeper *k = xcalloc(1, sizeof *k);
+    k->listeners = xstrdup(listeners);
+    k->settings = settings_of(c, l);
+    mutex_init(&k->lock);
+    cond_init(&k->changed);
+    if (!thread_start(&k->thread, "web-keeper", 0, keep, k)) return k;
+    LOG_ERROR("web", "the console cannot be started: cannot start a thread");
+    free(k->listeners);
+    free(k->settings);
+    free(k);
+    return NULL;
+}
+
+void web_keeper_stop(struct web_keeper *k) {
+    if (!k) return;
+    mutex_lock(&k->lock);
+    k->leaving = true;
+    cond_broadcast(&k->changed);
+    int64_t end = clock_mono_ns() + STOP_MS * INT64_C(1000000);
+    if (k->child) kill(k->child, SIGTERM);
+    while (k->child && cond_wait_until(&k->changed, &k->lock, end)) {}
+    if (k->child) kill(k->child, SIGKILL);
+    mutex_unlock(&k->lock);
+    thread_join(&k->thread);
+    cond_destroy(&k->changed);
+    mutex_destroy(&k->lock);
+    explicit_bzero(k->settings, strlen(k->settings));
+    free(k->settings);
+    free(k->listeners);
+    free(k);
+}

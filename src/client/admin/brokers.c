@@ -1,0 +1,128 @@
+#include "client/admin/brokers.h"
+
+#include "api/describe_cluster.h"
+#include "api/elect_leaders.h"
+#include "api/incremental_alter_configs.h"
+#include "api/unregister_broker.h"
+#include "client/admin/configs.h"
+#include "client/admin/moves.h"
+#include "client/admin/why.h"
+#include "client/admin/words.h"
+#include "kafka/wire/kerr.h"
+
+enum { PATIENCE_MS = 2000 }; /* for a broker that may be down */
+enum { PREFERRED = 0, UNCLEAN = 1 };
+
+bool brokers_have(const int32_t *ids, int32_t n, int32_t id) {
+    for (int32_t i = 0; i < n; i++)
+        if (ids[i] == id) return true;
+    return false;
+}
+
+int broker_try_logs(struct admin *a, int32_t id, broker_logs_wanted *topics, int32_t n, int timeout_ms,
+                    struct describe_log_dirs_response *r) {
+    struct describe_log_dirs_request q;
+    describe_log_dirs_request_init(&q);
+    q.topics = topics;
+    q.topics_n = n;
+    return client_do(a->client, &(struct client_call){.key = API_DESCRIBE_LOG_DIRS,
+                                                      .target = CLIENT_NODE,
+                                                      .node = id,
+                                                      .request = &q,
+                                                      .response = r,
+                                                      .arena = &a->arena,
+                                                      .timeout_ms = timeout_ms});
+}
+
+/* ---- leaving the cluster ---- */
+
+bool broker_cordon(struct admin *a, int32_t id) {
+    struct incremental_alter_configs_request_alterable_config all = {KSTR("cordoned.log.dirs"), 0, KSTR("*")};
+    struct incremental_alter_configs_request_alter_configs_resource broker = {
+        CONFIG_BROKER, kstr_of(arena_printf(&a->arena, "%d", id)), &all, 1};
+    struct incremental_alter_configs_request q = {.resources = &broker, .resources_n = 1};
+    struct incremental_alter_configs_response r = {0};
+    int err = client_do(a->client, &(struct client_call){.key = API_INCREMENTAL_ALTER_CONFIGS,
+                                                         .target = CLIENT_NODE,
+                                                         .node = id,
+                                                         .request = &q,
+                                                         .response = &r,
+                                                         .arena = &a->arena,
+                                                         .timeout_ms = PATIENCE_MS});
+    return !err && r.responses_n == 1 && !r.responses[0].error_code;
+}
+
+static int check_gone(struct admin *a, int32_t id) {
+    struct describe_cluster_request q;
+    struct describe_cluster_response r = {0};
+    struct metadata_response all = {0};
+    int32_t replicas = 0;
+    char text[COUNT_TEXT];
+    describe_cluster_request_init(&q);
+    int status = admin_ask(a, API_DESCRIBE_CLUSTER, &q, &r);
+    for (int32_t i = 0; i < r.brokers_n && !status; i++)
+        if (r.brokers[i].broker_id == id) return admin_object(a, "broker %d is active; stop it first", id);
+    if (!status) status = admin_metadata(a, NULL, 0, &all);
+    for (int32_t t = 0; t < all.topics_n && !status; t++)
+        for (int32_t i = 0; i < all.topics[t].partitions_n; i++) {
+            const struct metadata_response_metadata_response_partition *p = &all.topics[t].partitions[i];
+            replicas += brokers_have(p->replica_nodes, p->replica_nodes_n, id);
+        }
+    if (status || !replicas) return status;
+    return admin_object(
+        a, "broker %d still has a replica of %s; move its replicas first: ottla cluster decommission %d", id,
+        format_count(text, replicas, "partition"), id);
+}
+
+int broker_unregister(struct admin *a, int32_t id) {
+    struct unregister_broker_request q = {.broker_id = id};
+    struct unregister_broker_response r = {0};
+    int status = check_gone(a, id);
+    if (!status) status = admin_ask(a, API_UNREGISTER_BROKER, &q, &r);
+    if (!status && r.error_code)
+        status = admin_reject(a, "cluster unregister", r.error_code, r.error_message);
+    return status;
+}
+
+/* ---- elections ---- */
+
+static int16_t elect_code(const void *r) { return ((const struct elect_leaders_response *)r)->error_code; }
+
+static int count_elected(struct admin *a, const struct elect_leaders_response *r, int64_t *elected) {
+    int status = 0;
+    *elected = 0;
+    for (int32_t t = 0; t < r->replica_election_results_n; t++)
+        for (int32_t p = 0; p < r->replica_election_results[t].partition_result_n; p++) {
+            const struct elect_leaders_response_partition_result *one =
+                &r->replica_election_results[t].partition_result[p];
+            *elected += !one->error_code;
+            if (!one->error_code || one->error_code == KERR_ELECTION_NOT_NEEDED) continue;
+            struct kstr topic = r->replica_election_results[t].topic;
+            status =
+                admin_reject(a, arena_printf(&a->arena, "%.*s:%d", topic.len, topic.s, one->partition_id),
+                             one->error_code, one->error_message);
+        }
+    return status;
+}
+
+int brokers_elect(struct admin *a, bool unclean, struct move_to *v, int32_t n, int64_t *elected) {
+    struct elect_leaders_request q;
+    struct elect_leaders_response r = {0};
+    elect_leaders_request_init(&q);
+    q.election_type = unclean ? UNCLEAN : PREFERRED;
+    q.timeout_ms = a->timeout_ms;
+    q.topic_partitions_n = n ? n : -1;
+    q.topic_partitions = arena_calloc(&a->arena, (size_t)n + 1, sizeof *q.topic_partitions);
+    if (!q.topic_partitions) return admin_fail(a, "too many partitions");
+    for (int32_t i = 0; i < n; i++)
+        q.topic_partitions[i] =
+            (struct elect_leaders_request_topic_partitions){v[i].topic, &v[i].partition, 1};
+    int status = admin_call(a, &(struct client_call){.key = API_ELECT_LEADERS,
+                                                     .target = CLIENT_CONTROLLER,
+                                                     .request = &q,
+                                                     .response = &r,
+                                                     .arena = &a->arena,
+                                                     .error = elect_code});
+    if (!status && r.error_code) status = admin_reject(a, "elect", r.error_code, KSTR_NULL);
+    return status ? status : count_elected(a, &r, elected);
+}

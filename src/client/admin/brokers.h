@@ -1,0 +1,32 @@
+/* What an operator asks of single brokers, and does with them. All memory is from the asker's arena. */
+#ifndef OTTLA_CLIENT_ADMIN_BROKERS_H
+#define OTTLA_CLIENT_ADMIN_BROKERS_H
+
+#include "api/describe_log_dirs.h"
+#include "client/admin/admin.h"
+
+struct move_to;
+typedef struct describe_log_dirs_request_describable_log_dir_topic broker_logs_wanted;
+
+/* Is the id among these n? */
+bool brokers_have(const int32_t *ids, int32_t n, int32_t id);
+
+/* Gets the log directories of a broker, with the logs of n topics; n -1: of all, 0: of none. Reports nothing.
+ * 0 or an error of client_do. */
+int broker_try_logs(struct admin *a, int32_t id, broker_logs_wanted *topics, int32_t n, int timeout_ms,
+                    struct describe_log_dirs_response *r);
+
+/* Stops new replicas from being placed on the broker (KIP-1066). False: it did not take the setting, which
+ * is no reason to stop: clusters before 4.3 do not know it, and a broker that is down gets no new replicas
+ * anyway. Replicas that are still placed there are moved in another round. */
+bool broker_cordon(struct admin *a, int32_t id);
+/* Makes the cluster forget a broker. Refuses a running one, which would continue alone, and one that still
+ * has replicas, which would be missing forever. 0 or ADMIN_FAILED. */
+int broker_unregister(struct admin *a, int32_t id);
+
+/* Elects the preferred leaders of n partitions (KIP-460); n 0: of all. unclean: any replica, even one that
+ * lacks records. Sets *elected if the controller has held the elections. 0, or ADMIN_FAILED after a line for
+ * each election that failed; one that was not needed has not failed. */
+int brokers_elect(struct admin *a, bool unclean, struct move_to *v, int32_t n, int64_t *elected);
+
+#endif

@@ -1,0 +1,44 @@
+#include "client/admin/configs.h"
+
+#include "base/err.h"
+
+bool config_is_own(int8_t source) { return source > 0 && source != 5; }
+
+int32_t config_broker(enum config_type type, struct kstr name) {
+    int32_t id = 0;
+    if ((type != CONFIG_BROKER && type != CONFIG_LOGGER) || name.len <= 0 || name.len > 9) return -1;
+    for (int32_t i = 0; i < name.len; i++) {
+        if (name.s[i] < '0' || name.s[i] > '9') return -1;
+        id = id * 10 + (name.s[i] - '0');
+    }
+    return id;
+}
+
+int config_try(struct admin *a, enum config_type type, const struct kstr *names, int n, bool docs,
+               struct describe_configs_response *r) {
+    struct describe_configs_request q;
+    describe_configs_request_init(&q);
+    q.include_synonyms = docs;
+    q.include_documentation = docs;
+    q.resources = arena_calloc(&a->arena, (size_t)n + 1, sizeof *q.resources);
+    if (!q.resources) return OE_LIMIT;
+    for (int i = 0; i < n; i++) {
+        describe_configs_request_describe_configs_resource_init(&q.resources[i]);
+        q.resources[i].resource_type = (int8_t)type;
+        q.resources[i].resource_name = names[i];
+        q.resources[i].configuration_keys_n = -1;
+    }
+    q.resources_n = n;
+    int32_t node = n == 1 ? config_broker(type, names[0]) : -1;
+    return client_do(a->client, &(struct client_call){.key = API_DESCRIBE_CONFIGS,
+                                                      .target = node >= 0 ? CLIENT_NODE : CLIENT_ANY,
+                                                      .node = node,
+                                                      .request = &q,
+                                                      .response = r,
+                                                      .arena = &a->arena});
+}
+
+int config_ask(struct admin *a, enum config_type type, const struct kstr *names, int n, bool docs,
+               struct describe_configs_response *r) {
+    return admin_done(a, config_try(a, type, names, n, docs, r));
+}

@@ -1,0 +1,29 @@
+/* Configurations of topics, brokers and so on. */
+#ifndef OTTLA_CLIENT_ADMIN_CONFIGS_H
+#define OTTLA_CLIENT_ADMIN_CONFIGS_H
+
+#include "api/describe_configs.h"
+#include "client/admin/admin.h"
+
+/* org.apache.kafka.common.config.ConfigResource.Type */
+enum config_type {
+    CONFIG_TOPIC = 2,
+    CONFIG_BROKER = 4,
+    CONFIG_LOGGER = 8,
+    CONFIG_CLIENT_METRICS = 16,
+    CONFIG_GROUP = 32,
+};
+
+/* Is the value set on the resource itself, rather than a default? (The source in DescribeConfigs) */
+bool config_is_own(int8_t source);
+/* Configurations of brokers and loggers must be requested from the node itself. Returns its id, or -1 for
+ * other types. */
+int32_t config_broker(enum config_type type, struct kstr name);
+/* Reads the configurations of n resources of one type. config_try returns 0 or an error of client_do;
+ * config_ask returns 0 or ADMIN_FAILED. */
+int config_try(struct admin *a, enum config_type type, const struct kstr *names, int n, bool docs,
+               struct describe_configs_response *r);
+int config_ask(struct admin *a, enum config_type type, const struct kstr *names, int n, bool docs,
+               struct describe_configs_response *r);
+
+#endif

@@ -1,0 +1,52 @@
+/* Damage to the nodes' logs, as ScrubLogs tells it, and the words for it that health, `ottla why` and `ottla
+ * log scrub` share. All memory is from the asker's arena. Texts hold what a node has sent. */
+#ifndef OTTLA_CLIENT_ADMIN_DAMAGE_H
+#define OTTLA_CLIENT_ADMIN_DAMAGE_H
+
+#include "api/scrub_logs.h"
+#include "client/admin/admin.h"
+#include "client/admin/health.h"
+#include "kafka/wire/damage_state.h"
+
+enum damage_reply {
+    DAMAGE_TOLD,
+    DAMAGE_SILENT,
+    DAMAGE_NOT_OFFERED, /* Apache Kafka, or an older ottla */
+    DAMAGE_DENIED
+};
+
+struct node_damage {
+    int32_t id;
+    int32_t via; /* the broker that is asked: another node, if this one is only a controller */
+    enum damage_reply reply;
+    const char *why;                   /* of DAMAGE_SILENT */
+    struct scrub_logs_response answer; /* empty unless DAMAGE_TOLD; its ranges have valid states */
+};
+
+struct cluster_damage {
+    struct node_damage *nodes;
+    int32_t count;
+};
+
+/* Asks the node that id and via name, and sets the rest. start: it begins a pass. Reports no failure. */
+void damage_ask_node(struct admin *a, struct node_damage *node, bool start);
+/* Asks these brokers, and with `controllers` also the nodes that they list as only controllers. 0 or
+ * ADMIN_FAILED. */
+int damage_ask(struct admin *a, const int32_t *brokers, int32_t n, bool controllers,
+               struct cluster_damage *d);
+
+/* A range of that node's replica that still waits for a repair; NULL: none is known. */
+const struct scrub_logs_response_range *damage_unrepaired(const struct cluster_damage *d, int32_t node,
+                                                          struct kstr topic, int32_t partition);
+
+extern const char *const damage_state_names[DAMAGE_STATES]; /* "damaged", "incomplete", "lost", "unknown" */
+enum health_severity damage_severity(const struct scrub_logs_response_range *range);
+/* "broker 2", "controller 3" */
+const char *damage_node_name(struct admin *a, const struct node_damage *node);
+/* "orders:0 on broker 2: offsets 10 to 19 are damaged, and …" */
+const char *damage_sentence(struct admin *a, const struct node_damage *node,
+                            const struct scrub_logs_response_range *range);
+/* What the operator can do about it. */
+const char *damage_next_step(struct admin *a, const struct scrub_logs_response_range *range);
+
+#endif

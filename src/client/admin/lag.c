@@ -1,0 +1,229 @@
+/* Gathers the facts that kafka/wire/cause.h judges. Kafka's requests give members, offsets and ends.
+ * DescribeCauses adds when the offsets moved (the coordinator) and when the next records were written (the
+ * leaders). */
+#include "client/admin/lag.h"
+
+#include <stdlib.h>
+
+#include "api/describe_causes.h"
+#include "api/fetch.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "client/admin/shares.h"
+#include "kafka/record/batch.h"
+#include "kafka/wire/kerr.h"
+
+enum { FETCHED_MAX = 32, FETCH_BY_NAME = 12, PATIENCE_MS = 2000, BATCH_MEMORY = 256 << 20 };
+
+/* A partition in which records wait. */
+struct behind {
+    const struct group_partition *at;
+    struct partition_facts *facts;
+};
+
+static int64_t next_offset(const struct group_partition *p) {
+    return p->committed > p->start ? p->committed : p->start;
+}
+
+static int64_t age_of(int64_t timestamp, int64_t now) {
+    return timestamp < 0 ? -1 : timestamp < now ? now - timestamp : 0;
+}
+
+/* ---- the coordinator ---- */
+
+static bool is_rebalancing(struct kstr state) {
+    return kstr_is(state, "PreparingRebalance") || kstr_is(state, "CompletingRebalance") ||
+           kstr_is(state, "Assigning") || kstr_is(state, "Reconciling") || kstr_is(state, "NotReady");
+}
+
+/* The members read a topic if they have any partition of it. While they rebalance, they may have none. */
+static void take_view(struct group_lag *l) {
+    const struct group_view *g = &l->view;
+    l->facts = (struct group_facts){.members = g->members_n,
+                                    .rebalancing = is_rebalancing(g->state),
+                                    .awake_ms = -1,
+                                    .patience_ms = CAUSE_PATIENCE_MS};
+    for (int32_t i = 0; i < g->partitions_n; i++) l->facts.has_offsets |= g->partitions[i].committed >= 0;
+    l->facts.has_offsets |= kstr_is(g->type, "share"); /* its members commit nothing */
+    for (int32_t i = 0, end; i < g->partitions_n; i = end) {
+        bool subscribed = l->facts.rebalancing;
+        for (end = i; end < g->partitions_n && kstr_equal(g->partitions[end].topic, g->partitions[i].topic);)
+            subscribed |= g->partitions[end++].member >= 0;
+        for (int32_t k = i; k < end; k++) {
+            int64_t records = group_partition_lag(&g->partitions[k]);
+            if (!l->facts.has_offsets && g->partitions[k].start >= 0 && g->partitions[k].end >= 0)
+                records = g->partitions[k].end - g->partitions[k].start;
+            l->partitions[k] = (struct partition_facts){
+                .records = records, .age_ms = records ? -1 : 0, .still_ms = -1, .subscribed = subscribed};
+        }
+    }
+}
+
+static int16_t progress_code(const void *response) {
+    const struct describe_causes_response *r = response;
+    return r->progress ? r->progress->error_code : 0;
+}
+
+static int ask_progress(struct admin *a, struct group_lag *l) {
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.group_id = l->view.name;
+    int status = admin_call_own(a, &(struct client_call){.key = API_DESCRIBE_CAUSES,
+                                                         .target = CLIENT_GROUP,
+                                                         .name = l->view.name.s,
+                                                         .request = &q,
+                                                         .response = &r,
+                                                         .arena = &a->arena,
+                                                         .error = progress_code});
+    if (status) return status == ADMIN_NOT_OFFERED ? 0 : status;
+    if (!r.progress || r.progress->error_code == KERR_GROUP_ID_NOT_FOUND) return 0;
+    if (r.progress->error_code) return admin_reject(a, l->view.name.s, r.progress->error_code, KSTR_NULL);
+    l->progress = r.progress;
+    l->facts.recent_rebalances = r.progress->recent_rebalances;
+    l->facts.awake_ms = r.progress->awake_ms;
+    l->facts.patience_ms = r.progress->patience_ms;
+    for (int32_t t = 0; t < r.progress->topics_n; t++)
+        for (int32_t i = 0; i < r.progress->topics[t].partitions_n; i++) {
+            const struct describe_causes_response_topic *topic = &r.progress->topics[t];
+            const struct describe_causes_response_partition *p = &topic->partitions[i];
+            const struct group_partition *at = group_find_partition(&l->view, topic->name, p->partition);
+            if (!at) continue;
+            struct partition_facts *f = &l->partitions[at - l->view.partitions];
+            f->subscribed = topic->subscribed;
+            f->still_ms = p->still_ms;
+            f->from_outside = p->from_outside;
+        }
+    return 0;
+}
+
+/* ---- the leaders ---- */
+
+/* 0, or an error of client_do. */
+static int ask_leader(struct admin *a, struct behind *v, int32_t n) {
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.positions = arena_calloc(&a->arena, (size_t)n, sizeof *q.positions);
+    if (!q.positions) return OE_LIMIT;
+    for (; q.positions_n < n; q.positions_n++) {
+        const struct group_partition *p = v[q.positions_n].at;
+        q.positions[q.positions_n] = (struct describe_causes_request_position){
+            .topic = p->topic, .partition = p->partition, .offset = next_offset(p)};
+    }
+    int err = client_do(a->client, &(struct client_call){.key = API_DESCRIBE_CAUSES,
+                                                         .target = CLIENT_NODE,
+                                                         .node = v->at->leader,
+                                                         .request = &q,
+                                                         .response = &r,
+                                                         .arena = &a->arena});
+    for (int32_t i = 0; !err && i < n && i < r.records_n; i++) {
+        v[i].facts->age_ms = age_of(r.records[i].timestamp, r.now_ms);
+        v[i].facts->is_marker = r.records[i].is_marker;
+        v[i].facts->in_transaction = r.records[i].in_transaction;
+    }
+    return err;
+}
+
+/* The smallest fetch gets one batch, whose header has the time. */
+static void fetch_next(struct admin *a, struct behind *b) {
+    struct fetch_request_fetch_partition partition;
+    struct fetch_request_fetch_topic topic = {
+        .topic = b->at->topic, .partitions = &partition, .partitions_n = 1};
+    struct fetch_request q;
+    struct fetch_response r;
+    struct arena memory;
+    fetch_request_init(&q);
+    fetch_request_fetch_partition_init(&partition);
+    partition.partition = b->at->partition;
+    partition.fetch_offset = next_offset(b->at);
+    partition.partition_max_bytes = q.max_bytes = 1;
+    q.topics = &topic;
+    q.topics_n = 1;
+    arena_init(&memory, BATCH_MEMORY);
+    int err = client_do(a->client, &(struct client_call){.key = API_FETCH,
+                                                         .at_most = FETCH_BY_NAME,
+                                                         .target = CLIENT_NODE,
+                                                         .node = b->at->leader,
+                                                         .request = &q,
+                                                         .response = &r,
+                                                         .arena = &memory,
+                                                         .timeout_ms = PATIENCE_MS});
+    const struct fetch_response_partition_data *p =
+        !err && r.responses_n == 1 && r.responses[0].partitions_n == 1 ? r.responses[0].partitions : NULL;
+    int64_t size = p && !p->error_code && p->records.len >= BATCH_HEADER ? batch_size(p->records.p) : 0;
+    if (size > 0 && size <= p->records.len && !batch_check(p->records.p, (size_t)size)) {
+        b->facts->age_ms = age_of(batch_first_time(p->records.p), clock_wall_ms());
+        b->facts->is_marker = batch_magic(p->records.p) == 2 && batch_is_control(p->records.p);
+        b->facts->in_transaction = p->last_stable_offset >= 0 &&
+                                   p->last_stable_offset <= partition.fetch_offset + b->facts->is_marker &&
+                                   p->last_stable_offset < p->high_watermark;
+    }
+    arena_free(&memory);
+}
+
+static int by_leader(const void *x, const void *y) {
+    const struct behind *a = x, *b = y;
+    return (a->at->leader > b->at->leader) - (a->at->leader < b->at->leader);
+}
+
+static int by_records(const void *x, const void *y) {
+    const struct behind *a = x, *b = y;
+    return (a->facts->records < b->facts->records) - (a->facts->records > b->facts->records);
+}
+
+/* If a leader does not answer, the ages in its partitions stay unknown. */
+static int ask_ages(struct admin *a, struct group_lag *l) {
+    struct behind *v = arena_calloc(&a->arena, (size_t)l->view.partitions_n + 1, sizeof *v);
+    int32_t n = 0, left = 0;
+    if (!v) return admin_fail(a, "too many partitions");
+    for (int32_t i = 0; i < l->view.partitions_n; i++)
+        if (l->partitions[i].records > 0) v[n++] = (struct behind){&l->view.partitions[i], &l->partitions[i]};
+    qsort(v, (size_t)n, sizeof *v, by_leader);
+    for (int32_t i = 0, end; i < n; i = end) {
+        for (end = i; end < n && v[end].at->leader == v[i].at->leader;) end++;
+        if (ask_leader(a, v + i, end - i) != OE_UNSUPPORTED) continue;
+        memmove(v + left, v + i, (size_t)(end - i) * sizeof *v);
+        left += end - i;
+    }
+    qsort(v, (size_t)left, sizeof *v, by_records);
+    for (int32_t i = 0; i < left && i < FETCHED_MAX; i++) fetch_next(a, &v[i]);
+    return 0;
+}
+
+/* ---- the verdict ---- */
+
+static void judge(struct group_lag *l) {
+    l->verdict = lag_verdict_begin(&l->facts);
+    for (int32_t i = 0; i < l->view.partitions_n; i++)
+        lag_verdict_add(&l->verdict, &l->facts, &l->partitions[i]);
+}
+
+int lag_ask(struct admin *a, const char *group, struct group_lag *l, bool *missing) {
+    *l = (struct group_lag){.verdict.worst = -1};
+    int status = group_ask(a, group, &l->view, missing);
+    if (status || *missing) return status;
+    status =
+        kstr_is(l->view.type, "share") ? share_ask_starts(a, &l->view) : group_ask_committed(a, &l->view);
+    if (!status) status = group_ask_ends(a, &l->view);
+    if (status) return status;
+    l->partitions = arena_calloc(&a->arena, (size_t)l->view.partitions_n + 1, sizeof *l->partitions);
+    if (!l->partitions) return admin_fail(a, "too many partitions");
+    take_view(l);
+    status = ask_progress(a, l);
+    if (!status) status = ask_ages(a, l);
+    if (!status) judge(l);
+    return status;
+}
+
+void lag_compare(struct group_lag *l, const struct group_lag *earlier, int64_t ms) {
+    if (ms < l->facts.patience_ms) l->facts.patience_ms = ms;
+    for (int32_t i = 0; i < l->view.partitions_n; i++) {
+        const struct group_partition *now = &l->view.partitions[i];
+        const struct group_partition *then = group_find_partition(&earlier->view, now->topic, now->partition);
+        if (!then || l->partitions[i].still_ms >= 0) continue;
+        l->partitions[i].still_ms = then->committed == now->committed ? ms : 0;
+        l->partitions[i].from_outside = !earlier->facts.members && now->committed > then->committed;
+    }
+    judge(l);
+}

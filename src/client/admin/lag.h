@@ -1,0 +1,33 @@
+/* How far a group is behind, in records and in time, and why (kafka/wire/cause.h). All memory is from the asker's
+ * arena. */
+#ifndef OTTLA_CLIENT_ADMIN_LAG_H
+#define OTTLA_CLIENT_ADMIN_LAG_H
+
+#include "client/admin/groups.h"
+#include "kafka/wire/cause.h"
+
+struct describe_causes_response_progress;
+
+struct group_lag {
+    struct group_view view; /* with its offsets and the ends of its partitions */
+    struct group_facts facts;
+    struct partition_facts *partitions; /* in the order of the view's */
+    struct lag_verdict verdict;         /* the result; its `worst` is an index into these */
+    /* NULL: the coordinator does not tell when offsets moved, as Apache Kafka does not. */
+    const struct describe_causes_response_progress *progress;
+};
+
+/* Asks the coordinator and the leaders: a few requests to each. It needs the right to describe the group and
+ * its topics. From Apache Kafka it learns the age of a record only by fetching it, which it does for the 32
+ * partitions that are furthest behind, if it may read them. *missing: there is no such group, which is no
+ * error here. 0 or ADMIN_FAILED. */
+int lag_ask(struct admin *a, const char *group, struct group_lag *lag, bool *missing);
+/* For a coordinator that does not tell when offsets moved: judges again, knowing the same group as it was
+ * `ms` earlier. An offset that has stayed since then counts as stuck. */
+void lag_compare(struct group_lag *lag, const struct group_lag *earlier, int64_t ms);
+
+/* The verdict as a sentence, and what to do about it ("": nothing). They hold names that clients chose. */
+const char *lag_sentence(struct admin *a, const struct group_lag *lag);
+const char *lag_mend(struct admin *a, const struct group_lag *lag);
+
+#endif

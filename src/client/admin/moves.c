@@ -1,0 +1,37 @@
+#include "client/admin/moves.h"
+
+#include "client/admin/why.h"
+
+static int16_t list_code(const void *r) {
+    return ((const struct list_partition_reassignments_response *)r)->error_code;
+}
+
+/* Returns what client_do does. timeout_ms 0: the default. */
+static int ask(struct admin *a, struct list_partition_reassignments_response *r, int timeout_ms) {
+    struct list_partition_reassignments_request q;
+    list_partition_reassignments_request_init(&q);
+    q.topics_n = -1;
+    return client_do(a->client, &(struct client_call){.key = API_LIST_PARTITION_REASSIGNMENTS,
+                                                      .request = &q,
+                                                      .response = r,
+                                                      .arena = &a->arena,
+                                                      .error = list_code,
+                                                      .timeout_ms = timeout_ms});
+}
+
+bool moves_try(struct admin *a, struct list_partition_reassignments_response *r, int timeout_ms) {
+    return !ask(a, r, timeout_ms) && !r->error_code;
+}
+
+int moves_ask(struct admin *a, struct list_partition_reassignments_response *r) {
+    int status = admin_done(a, ask(a, r, 0));
+    return status || !r->error_code ? status : admin_reject(a, "reassign", r->error_code, r->error_message);
+}
+
+int moves_none(struct admin *a) {
+    struct list_partition_reassignments_response r = {0};
+    int status = moves_ask(a, &r);
+    return status || !r.topics_n
+               ? status
+               : admin_object(a, "replicas are moving already; wait for them: ottla reassign watch");
+}

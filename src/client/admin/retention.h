@@ -1,0 +1,20 @@
+/* What retention or compaction would delete after a change of configuration, so that people can be asked. */
+#ifndef OTTLA_CLIENT_ADMIN_RETENTION_H
+#define OTTLA_CLIENT_ADMIN_RETENTION_H
+
+#include "api/incremental_alter_configs.h"
+#include "client/admin/configs.h"
+
+enum { CONFIG_SET, CONFIG_DELETE, CONFIG_APPEND, CONFIG_SUBTRACT }; /* config_operation */
+typedef struct incremental_alter_configs_request_alterable_config config_change;
+
+/* Is it retention.ms, retention.bytes or cleanup.policy, for CONFIG_BROKER with "log." in front? */
+bool retention_depends_on(enum config_type type, struct kstr key);
+
+/* A sentence about the records that n changes of a topic or a broker ("": all brokers) would give up, or one
+ * that says that this cannot be found out. NULL: none, also if the broker is going to refuse the values,
+ * which must have no units. In the arena. Reports no failure; blocks. */
+const char *retention_preview(struct admin *a, enum config_type type, const char *name,
+                              const config_change *changes, int n);
+
+#endif

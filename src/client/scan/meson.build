@@ -1,0 +1,1 @@
+sources += files('filter.c', 'locate.c', 'search.c', 'where.c')

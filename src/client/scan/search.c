@@ -1,0 +1,538 @@
+/* Each partition has a cursor, and the cursors take turns.
+ *
+ * Backwards, a partition is read in windows of offsets, which grow while they hold little: a compacted topic
+ * has holes, so the last 50 records may begin anywhere. What the windows of all partitions have is merged by
+ * time. A scan does not wait for that, unless the newest record is wanted: it could have to read a whole
+ * partition before the first record of another one is shown. What waits to be merged has a limit: of a window
+ * that holds more, only the newest records are kept, and the others belong to the next window.
+ *
+ * With a key, a cursor jumps over the offsets that the leader's index rules out. Where there is no index yet,
+ * it asks again from time to time, because the first question has made the leader begin one.
+ *
+ * A leader that moves, or is away, is waited for; retention may take away what is about to be read. Live, one
+ * request to each leader tells which partitions have something new. */
+#include "client/scan/search.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "client/admin/configs.h"
+#include "client/admin/fetch.h"
+#include "client/admin/offsets.h"
+#include "client/scan/locate.h"
+#include "kafka/wire/kerr.h"
+
+enum {
+    FETCH_BYTES = 1 << 20,
+    WINDOW = 100, /* offsets; of the first one */
+    SEARCH_WINDOW = 1000,
+    WINDOW_BYTES = 8 << 20,   /* one that has so many does not grow */
+    WAITING_MAX = 16 << 20,   /* of all records that wait to be merged */
+    WAITING_LEAST = 64 << 10, /* a partition's part of them */
+    MEMORY_MAX = 64 << 20,    /* for questions about leaders and offsets */
+    SCAN_BYTES = 32 << 20,    /* without an index; less is read in a moment */
+    LOCATE_AGAIN_MS = 500,
+    PATIENCE_MS = 30000, /* for a leader */
+    METADATA_MS = 2000,
+};
+
+enum { FAILED = KERR_UNKNOWN_SERVER_ERROR - 1 }; /* in the place of Kafka's error: SEARCH_FAILED */
+
+struct cursor {
+    int32_t partition, leader;
+    int64_t at, end;     /* forwards: reads [at, end) */
+    int64_t low, window; /* backwards: what is below `at` and not below low is left */
+    int64_t until;       /* of the window [at, until) that is being read, up to `end` so far; -1: none */
+    int64_t bytes;       /* read in it */
+    bool missing;        /* nobody tells its offsets */
+    struct located located;
+    int64_t located_ms;
+    struct strbuf found; /* records of the window, the oldest first; the newest go first */
+    struct line {
+        size_t at; /* in found */
+        int64_t timestamp, offset;
+    } * lines;
+    int lines_n, lines_cap;
+};
+
+struct search {
+    struct admin *admin;
+    struct kstr topic;
+    struct search_options o;
+    struct search_report report;
+    struct cursor *cursors, *now;
+    struct strbuf *out;
+    int n, turn;
+    bool back;
+    bool by_index;      /* cursors follow `located` */
+    bool narrowed;      /* see narrow */
+    bool trimmed;       /* a partition has lost its first records */
+    size_t share;       /* of WAITING_MAX */
+    int64_t trouble_ms; /* since when a leader is waited for; 0: none is */
+};
+
+static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
+static int64_t greatest(int64_t a, int64_t b) { return a > b ? a : b; }
+
+/* Is a part of the window still to be read? */
+static bool is_reading(const struct cursor *c) { return c->until >= 0; }
+
+/* Is there nothing to do for it now? */
+static bool is_over(const struct search *s, const struct cursor *c) {
+    if (!s->back) return c->at >= c->end;
+    return !is_reading(c) && (c->lines_n || c->at <= c->low);
+}
+
+/* ---- questions besides Fetch ---- */
+
+/* What they take is given back at once, because a search may go on for days. */
+static struct arena borrow_memory(struct search *s) {
+    struct arena kept = s->admin->arena;
+    arena_init(&s->admin->arena, MEMORY_MAX);
+    return kept;
+}
+
+static void return_memory(struct search *s, struct arena kept) {
+    arena_free(&s->admin->arena);
+    s->admin->arena = kept;
+}
+
+/* The offsets of n cursors, to be freed. NULL: the search has failed. */
+static struct offset_at *ask_offsets(struct search *s, const struct cursor *c, int n, int64_t timestamp) {
+    struct offset_at *v = xcalloc((size_t)n, sizeof *v);
+    for (int i = 0; i < n; i++)
+        v[i] = (struct offset_at){s->topic, c[i].partition, c[i].leader, timestamp, 0, 0};
+    struct arena kept = borrow_memory(s);
+    int failed = offsets_try(s->admin, v, n);
+    return_memory(s, kept);
+    if (!failed) return v;
+    free(v);
+    return NULL;
+}
+
+/* A leader has moved, or is away. */
+static void find_leaders(struct search *s) {
+    struct metadata_request_metadata_request_topic one = {.name = s->topic};
+    struct metadata_request q = {.topics = &one, .topics_n = 1};
+    struct metadata_response m;
+    struct arena kept = borrow_memory(s);
+    struct client_call call = {.key = API_METADATA,
+                               .request = &q,
+                               .response = &m,
+                               .arena = &s->admin->arena,
+                               .timeout_ms = METADATA_MS};
+    if (!client_do(s->admin->client, &call) && m.topics_n == 1)
+        for (int32_t i = 0; i < m.topics[0].partitions_n; i++)
+            for (int k = 0; k < s->n; k++)
+                if (s->cursors[k].partition == m.topics[0].partitions[i].partition_index)
+                    s->cursors[k].leader = m.topics[0].partitions[i].leader_id;
+    return_memory(s, kept);
+}
+
+/* ---- the index ---- */
+
+/* The range that the cursor is in, or comes to next; NULL: it has passed them all. */
+static const struct locate_key_response_range *next_range(const struct search *s, const struct cursor *c) {
+    const struct locate_key_response_range *r = c->located.ranges;
+    int32_t low = 0, high = c->located.ranges_n;
+    while (low < high) { /* finds the first that is not below the cursor, or not wholly below it */
+        int32_t middle = low + (high - low) / 2;
+        if (s->back ? r[middle].from_offset < c->at : r[middle].to_offset <= c->at)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return s->back ? (low ? &r[low - 1] : NULL) : low < c->located.ranges_n ? &r[low] : NULL;
+}
+
+static bool is_located(const struct search *s, const struct cursor *c) {
+    return c->located.from + s->back <= c->at && c->at < c->located.to + s->back;
+}
+
+/* Moves the cursor over what is ruled out. */
+static void jump(const struct search *s, struct cursor *c) {
+    if (!s->by_index || is_reading(c) || !is_located(s, c)) return;
+    const struct locate_key_response_range *r = next_range(s, c);
+    if (s->back)
+        c->at = r ? least(c->at, r->to_offset) : c->located.from;
+    else
+        c->at = r ? greatest(c->at, r->from_offset) : c->located.to;
+}
+
+static bool needs_locating(const struct search *s, const struct cursor *c, int64_t now) {
+    if (!s->by_index || is_reading(c) || is_over(s, c)) return false;
+    const struct locate_key_response_range *r = next_range(s, c);
+    return !is_located(s, c) ||
+           (r && !r->indexed && r->bytes > FETCH_BYTES && now - c->located_ms > LOCATE_AGAIN_MS);
+}
+
+static int64_t unindexed_bytes(const struct located *l) {
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < l->ranges_n; i++) bytes += l->ranges[i].indexed ? 0 : l->ranges[i].bytes;
+    return bytes;
+}
+
+/* For all cursors that need it. */
+static void locate(struct search *s, int64_t now) {
+    struct located **v = xcalloc((size_t)s->n, sizeof(struct located *));
+    int n = 0;
+    for (struct cursor *c = s->cursors; c < s->cursors + s->n; c++) {
+        if (!needs_locating(s, c, now)) continue;
+        c->located.partition = c->partition;
+        c->located.leader = c->leader;
+        c->located.from = s->back ? c->low : c->at;
+        c->located.to = s->back ? c->at : c->end;
+        c->located_ms = -1;
+        v[n++] = &c->located;
+    }
+    locate_key(s->admin, s->topic, s->o.filter.key, s->back, v, n);
+    free(v);
+    now = clock_mono_ms();
+    int64_t unindexed = 0;
+    for (struct cursor *c = s->cursors; c < s->cursors + s->n; c++) {
+        if (c->located_ms >= 0) continue;
+        c->located_ms = now;
+        unindexed += unindexed_bytes(&c->located);
+        s->report.not_offered |= c->located.not_offered;
+        jump(s, c);
+    }
+    s->report.scanned |= unindexed > SCAN_BYTES;
+}
+
+/* ---- what is found ---- */
+
+/* The older half is read again, with the next windows, which are smaller. */
+static void leave_oldest(struct cursor *c) {
+    int gone = c->lines_n / 2;
+    size_t bytes = c->lines[gone].at;
+    memmove(c->found.s, c->found.s + bytes, c->found.len - bytes);
+    c->found.len -= bytes;
+    c->lines_n -= gone;
+    memmove(c->lines, c->lines + gone, sizeof *c->lines * (size_t)c->lines_n);
+    for (int i = 0; i < c->lines_n; i++) c->lines[i].at -= bytes;
+    c->at = c->lines[0].offset;
+    c->window = c->until - c->at;
+}
+
+static void on_record(void *ctx, const struct record *r) {
+    struct search *s = ctx;
+    struct cursor *c = s->now;
+    s->report.seen++;
+    if (!(s->o.fits ? s->o.fits(s->o.ctx, c->partition, r) : filter_fits(&s->o.filter, c->partition, r)))
+        return;
+    if (!s->back) {
+        if (s->report.shown == s->o.limit) return;
+        s->report.shown++;
+        s->o.format(s->o.ctx, s->out, c->partition, r);
+        return;
+    }
+    if (c->lines_n == c->lines_cap) {
+        c->lines_cap = c->lines_cap ? 2 * c->lines_cap : 64;
+        c->lines = xrealloc(c->lines, sizeof *c->lines * (size_t)c->lines_cap);
+    }
+    c->lines[c->lines_n++] = (struct line){c->found.len, r->timestamp, r->offset};
+    s->o.format(s->o.ctx, &c->found, c->partition, r);
+    if (c->found.len > s->share && c->lines_n > 1) leave_oldest(c);
+}
+
+/* The newest record that has been found backwards, and is not shown yet. *is_certain: no partition that has
+ * more to read has nothing to show. */
+static struct cursor *newest_found(const struct search *s, bool *is_certain) {
+    struct cursor *newest = NULL;
+    *is_certain = true;
+    for (struct cursor *c = s->cursors; c < s->cursors + s->n; c++) {
+        *is_certain &= is_over(s, c);
+        if (!c->lines_n || is_reading(c)) continue;
+        if (!newest || c->lines[c->lines_n - 1].timestamp > newest->lines[newest->lines_n - 1].timestamp)
+            newest = c;
+    }
+    return newest;
+}
+
+/* One record has been found. The other partitions need only be scanned from their first newer record on. */
+static bool narrow(struct search *s, int64_t timestamp) {
+    struct offset_at *v = ask_offsets(s, s->cursors, s->n, timestamp + 1);
+    for (int i = 0; v && i < s->n; i++) {
+        struct cursor *c = &s->cursors[i];
+        if (!v[i].error) c->low = greatest(c->low, v[i].offset < 0 ? c->at : v[i].offset);
+    }
+    s->narrowed = true;
+    bool good = v != NULL;
+    free(v);
+    return good;
+}
+
+/* False: the search has failed. */
+static bool show_found(struct search *s) {
+    bool scans = s->by_index ? s->report.scanned : filter_is_set(&s->o.filter), is_certain;
+    for (struct cursor *c; s->report.shown < s->o.limit && (c = newest_found(s, &is_certain));) {
+        const struct line *l = &c->lines[c->lines_n - 1];
+        if (!is_certain && !scans) break;
+        if (!is_certain && s->o.newest)
+            return s->narrowed || l->timestamp < 0 || l->timestamp == INT64_MAX || narrow(s, l->timestamp);
+        strbuf_add(s->out, c->found.s + l->at, c->found.len - l->at);
+        c->found.len = l->at;
+        c->lines_n--;
+        s->report.shown++;
+    }
+    return true;
+}
+
+/* ---- reading ---- */
+
+/* The cursor is outside the partition: retention was faster, or the topic was recreated. */
+static bool relocate(struct search *s, struct cursor *c) {
+    struct offset_at *first = ask_offsets(s, c, 1, OFFSET_EARLIEST),
+                     *last = first ? ask_offsets(s, c, 1, OFFSET_LATEST) : NULL;
+    bool good = last != NULL;
+    if (good && !first->error && !last->error) { /* otherwise the next step finds out */
+        s->trimmed |= first->offset > 0;
+        c->end = least(c->end, last->offset);
+        c->at = greatest(least(c->at, last->offset), first->offset);
+        if (s->back) {
+            c->low = first->offset;
+            c->end = greatest(c->end, first->offset);
+            if (c->end >= c->until || c->end == last->offset) c->until = -1;
+        }
+    }
+    free(first);
+    free(last);
+    return good;
+}
+
+static void end_window(const struct search *s, struct cursor *c) {
+    if (c->found.len < s->share / 4 && c->bytes < WINDOW_BYTES && c->until - c->at >= c->window &&
+        c->window < INT64_MAX / 2)
+        c->window *= 2;
+    c->until = -1;
+}
+
+/* One Fetch. 0, Kafka's error, or FAILED. */
+static int16_t read_some(struct search *s, struct cursor *c) {
+    const struct locate_key_response_range *r = s->by_index && !is_reading(c) ? next_range(s, c) : NULL;
+    if (s->back && !is_reading(c)) {
+        c->until = c->at;
+        c->end = c->at = greatest(c->at - c->window, r ? greatest(r->from_offset, c->low) : c->low);
+        c->bytes = 0;
+    }
+    struct admin_fetch f = {.topic = s->topic,
+                            .partition = c->partition,
+                            .leader = c->leader,
+                            .from = s->back ? c->end : c->at,
+                            .to = s->back ? c->until
+                                  : r     ? least(r->to_offset, c->end)
+                                          : c->end,
+                            .bytes = r && r->bytes > 0 && r->bytes < FETCH_BYTES ? r->bytes : FETCH_BYTES,
+                            .each = on_record,
+                            .ctx = s};
+    s->now = c;
+    int16_t code = admin_fetch(s->admin, &f);
+    if (code == KERR_OFFSET_OUT_OF_RANGE) return relocate(s, c) ? 0 : FAILED;
+    if (code) return code;
+    if (f.unreadable && !s->report.unreadable) {
+        s->report.unreadable = true;
+        s->report.damaged_partition = c->partition;
+        s->report.damaged_offset = f.damaged_offset;
+    }
+    bool stands = f.next == f.from && !f.throttled; /* at an open transaction, or at damage */
+    if (s->back) {
+        c->end = f.next;
+        c->bytes += f.received;
+        if (stands || c->end >= c->until) end_window(s, c);
+    } else {
+        c->at = stands ? c->end : r ? least(f.next, f.to) : f.next;
+    }
+    return 0;
+}
+
+/* Live: how far can each partition be read now? False: the search has failed. */
+static bool look_for_more(struct search *s) {
+    struct offset_at *v = ask_offsets(s, s->cursors, s->n, OFFSET_LATEST);
+    bool is_away = false;
+    if (!v) return false;
+    s->by_index = false; /* what is new is little */
+    for (int i = 0; i < s->n; i++) {
+        struct cursor *c = &s->cursors[i];
+        is_away |= v[i].error != 0;
+        if (v[i].error) continue;
+        if (c->missing || v[i].offset < c->at) c->at = v[i].offset; /* it is back, or was recreated */
+        c->missing = false;
+        c->end = v[i].offset;
+    }
+    free(v);
+    if (is_away) find_leaders(s);
+    return true;
+}
+
+static struct cursor *next_cursor(struct search *s) {
+    for (int i = 0; i < s->n; i++) {
+        struct cursor *c = &s->cursors[s->turn];
+        s->turn = (s->turn + 1) % s->n;
+        if (!is_over(s, c)) return c;
+    }
+    return NULL;
+}
+
+/* The search goes on when the leader is back. False: it takes too long. */
+static bool wait_for_leader(struct search *s, int16_t code) {
+    int64_t now = clock_mono_ms();
+    if (!client_retriable(code)) return false;
+    if (!s->trouble_ms) s->trouble_ms = now;
+    if (now - s->trouble_ms > PATIENCE_MS) return false;
+    find_leaders(s);
+    return true;
+}
+
+enum search_state search_step(struct search *s, struct strbuf *out) {
+    s->out = out;
+    if (s->report.shown >= s->o.limit) return SEARCH_LIMIT;
+    struct cursor *c = next_cursor(s);
+    if (!c && !s->o.live) return SEARCH_ALL;
+    if (!c && !look_for_more(s)) return SEARCH_FAILED;
+    if (!c && !(c = next_cursor(s))) return SEARCH_WAITS;
+    int64_t now = clock_mono_ms();
+    int16_t code = 0;
+    if (needs_locating(s, c, now)) locate(s, now);
+    if (!is_over(s, c) && (!s->by_index || is_reading(c) || is_located(s, c))) code = read_some(s, c);
+    jump(s, c);
+    if (code == FAILED || (s->back && !show_found(s))) return SEARCH_FAILED;
+    if (!code) {
+        s->trouble_ms = 0;
+        return SEARCH_GOES_ON;
+    }
+    if (wait_for_leader(s, code)) return SEARCH_WAITS;
+    s->report.error = code;
+    return SEARCH_BROKEN;
+}
+
+/* ---- what is told of it ---- */
+
+struct search_report search_report(const struct search *s) {
+    struct search_report r = s->report;
+    for (const struct cursor *c = s->cursors; c < s->cursors + s->n; c++) {
+        r.left += greatest(0, s->back ? c->at - c->low : c->end - c->at) +
+                  (is_reading(c) ? greatest(0, c->until - c->end) : 0);
+        r.held += c->found.cap;
+    }
+    return r;
+}
+
+int32_t search_next_missing(const struct search *s, int *at) {
+    while (*at < s->n)
+        if (s->cursors[(*at)++].missing) return s->cursors[*at - 1].partition;
+    return -1;
+}
+
+/* 1, 0, or -1: the user may not know. */
+static int is_compacted(struct search *s) {
+    struct describe_configs_response r;
+    int compacted = -1;
+    for (int i = 0; i < s->n; i++)
+        if (s->cursors[i].located.compacted) return 1;
+    struct arena kept = borrow_memory(s);
+    if (!config_try(s->admin, CONFIG_TOPIC, &s->topic, 1, false, &r) && r.results_n == 1)
+        for (int32_t i = 0; i < r.results[0].configs_n; i++) {
+            struct kstr value = r.results[0].configs[i].value;
+            if (kstr_is(r.results[0].configs[i].name, "cleanup.policy"))
+                compacted = value.len > 0 && memmem(value.s, (size_t)value.len, "compact", 7);
+        }
+    return_memory(s, kept);
+    return compacted;
+}
+
+static bool is_whole_history(const struct search *s) {
+    struct filter others = s->o.filter;
+    int at = 0;
+    others.key = KSTR_NULL;
+    return s->by_index && !s->report.unreadable && !filter_is_set(&others) && s->o.partition < 0 &&
+           s->o.from <= SEARCH_START && search_next_missing(s, &at) < 0;
+}
+
+bool search_losses(struct search *s, struct search_losses *l) {
+    static const char *const sentences[2][2][2] = {
+        /* by: records were found, compaction, retention */
+        {{"the topic is not compacted, and retention has deleted nothing",
+          "retention may have deleted its records"},
+         {"it may have been deleted: compaction removes a tombstone after delete.retention.ms",
+          "it may have been deleted: compaction removes a tombstone after delete.retention.ms, and retention "
+          "has removed old records"}},
+        {{NULL, "retention may have deleted older records of this key"},
+         {"compaction may have removed older records of this key",
+          "compaction or retention may have removed older records of this key"}}};
+    if (!is_whole_history(s)) return false;
+    int compacted = is_compacted(s);
+    *l = (struct search_losses){compacted > 0, s->trimmed};
+    if (compacted >= 0 || l->retention)
+        l->sentence = sentences[s->report.shown > 0][l->compaction][l->retention];
+    return true;
+}
+
+/* ---- the beginning ---- */
+
+/* First and last offsets, and where to begin. */
+static bool place_cursors(struct search *s) {
+    const struct search_options *o = &s->o;
+    struct offset_at *first = ask_offsets(s, s->cursors, s->n, OFFSET_EARLIEST),
+                     *last = first ? ask_offsets(s, s->cursors, s->n, OFFSET_LATEST) : NULL,
+                     *time = last && o->from == SEARCH_TIME ? ask_offsets(s, s->cursors, s->n, o->at) : NULL;
+    bool good = last && (time || o->from != SEARCH_TIME);
+    for (int i = 0; good && i < s->n; i++) {
+        struct cursor *c = &s->cursors[i];
+        c->missing = first[i].error || last[i].error || (time && time[i].error);
+        if (c->missing) continue;
+        c->low = first[i].offset;
+        c->end = last[i].offset;
+        c->at = time                      ? (time[i].offset < 0 ? c->end : time[i].offset)
+                : o->from == SEARCH_END   ? c->end
+                : o->from == SEARCH_START ? c->low
+                                          : o->at;
+        c->at = greatest(c->at, c->low);
+        s->trimmed |= c->low > 0;
+    }
+    free(first);
+    free(last);
+    free(time);
+    return good;
+}
+
+struct search *search_begin(struct admin *a, const struct metadata_response_metadata_response_topic *topic,
+                            const struct search_options *o) {
+    struct search *s = xmalloc(sizeof *s);
+    *s = (struct search){.admin = a,
+                         .topic = topic->name,
+                         .o = *o,
+                         .cursors = xcalloc((size_t)topic->partitions_n + 1, sizeof *s->cursors),
+                         .back = o->from == SEARCH_END && !o->live,
+                         .by_index = o->filter.key.len >= 0};
+    if (o->newest) s->o.limit = 1;
+    for (int32_t i = 0; i < topic->partitions_n; i++) {
+        const struct metadata_response_metadata_response_partition *p = &topic->partitions[i];
+        if (o->partition >= 0 && p->partition_index != o->partition) continue;
+        struct cursor *c = &s->cursors[s->n++];
+        *c = (struct cursor){.partition = p->partition_index,
+                             .leader = p->leader_id,
+                             .until = -1,
+                             .window = filter_is_set(&o->filter) ? SEARCH_WINDOW : least(s->o.limit, WINDOW)};
+        strbuf_init(&c->found, SIZE_MAX);
+    }
+    if (!s->n) admin_reject(a, "partition", KERR_UNKNOWN_TOPIC_OR_PARTITION, KSTR_NULL);
+    if (!s->n || !place_cursors(s)) {
+        search_end(s);
+        return NULL;
+    }
+    s->share = (size_t)greatest(WAITING_MAX / s->n, WAITING_LEAST);
+    return s;
+}
+
+void search_end(struct search *s) {
+    if (!s) return;
+    for (int i = 0; i < s->n; i++) {
+        strbuf_free(&s->cursors[i].found);
+        free(s->cursors[i].lines);
+        free(s->cursors[i].located.ranges);
+    }
+    free(s->cursors);
+    free(s);
+}

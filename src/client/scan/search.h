@@ -1,0 +1,73 @@
+/* Searches a topic for records, in steps, so that its owner can show progress and stop at any time. It sees
+ * what a consumer with read_committed sees. With a key it reads only what the brokers' key indexes do not
+ * rule out; all partitions are searched, because clients differ in where they put a key. */
+#ifndef OTTLA_CLIENT_SCAN_SEARCH_H
+#define OTTLA_CLIENT_SCAN_SEARCH_H
+
+#include "client/admin/admin.h"
+#include "client/scan/filter.h"
+
+enum search_from { SEARCH_END, SEARCH_START, SEARCH_OFFSET, SEARCH_TIME };
+
+struct search_options {
+    struct filter filter;  /* what it points to is borrowed until the end */
+    int32_t partition;     /* -1: all */
+    enum search_from from; /* from the end it goes backwards, unless it is live */
+    int64_t at;            /* the offset, or the time in ms */
+    int64_t limit;         /* records */
+    bool newest; /* backwards: the limit is 1, and no other partition has a newer record that fits */
+    bool live;   /* goes on with what is written */
+    /* Appends a record in the form in which it is shown. */
+    void (*format)(void *ctx, struct strbuf *to, int32_t partition, const struct record *r);
+    /* In place of filter_fits, for an owner that decodes records first. May be NULL. */
+    bool (*fits)(void *ctx, int32_t partition, const struct record *r);
+    void *ctx;
+};
+
+enum search_state {
+    SEARCH_GOES_ON,
+    SEARCH_WAITS,  /* for a leader, or for new records: pause before the next step */
+    SEARCH_ALL,    /* the rest are ends: there is no more */
+    SEARCH_LIMIT,  /* there may be */
+    SEARCH_BROKEN, /* see `error` */
+    SEARCH_FAILED, /* the admin's `fail` has been told why */
+};
+
+struct search_report {
+    int64_t shown, seen;       /* records */
+    int64_t left;              /* offsets */
+    size_t held;               /* bytes of records that wait for their turn */
+    int16_t error;             /* Kafka's */
+    bool unreadable;           /* damaged batches were left out */
+    int32_t damaged_partition; /* of the first of them */
+    int64_t damaged_offset;
+    /* with a key: */
+    bool scanned;     /* much had to be read that no index covers */
+    bool not_offered; /* a leader has no key indexes */
+};
+
+struct search;
+
+/* topic: of a Metadata response, without an error; it is borrowed. NULL: the admin's `fail` has been told
+ * why.
+ */
+struct search *search_begin(struct admin *a, const struct metadata_response_metadata_response_topic *topic,
+                            const struct search_options *o);
+void search_end(struct search *s); /* NULL is allowed */
+/* Reads one answer of one partition, and appends the records that are ready to be shown. */
+enum search_state search_step(struct search *s, struct strbuf *out);
+struct search_report search_report(const struct search *s);
+/* The partitions that are left out because they have no leader, one at each call. Start with *at 0; -1 at the
+ * end. */
+int32_t search_next_missing(const struct search *s, int *at);
+
+/* Why a key may once have had more records than a search finds. A tombstone says that a key was deleted;
+ * these leave no trace. */
+struct search_losses {
+    bool compaction, retention;
+    const char *sentence; /* for people; NULL: there is nothing to say */
+};
+/* After SEARCH_ALL; asks the cluster. False: the search was not for all records of a key. */
+bool search_losses(struct search *s, struct search_losses *l);
+
+#endif

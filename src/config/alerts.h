@@ -1,9 +1,0 @@
-/* The prefix of our own keys for alerts. The node only passes them on to its console, which checks them. */
-#ifndef OTTLA_CONFIG_ALERTS_H
-#define OTTLA_CONFIG_ALERTS_H
-
-#define CONFIG_ALERTS "ottla.alerts."
-/* Of the login with which `ottla web` reads and writes schemas. */
-#define CONFIG_SCHEMAS_CLIENT "ottla.schemas.client."
-
-#endif

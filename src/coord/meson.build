@@ -1,1 +1,0 @@
-sources += files('coord.c', 'group_kind.c', 'job.c', 'load.c', 'measures.c', 'partition.c', 'share_kind.c', 'submit.c', 'txn_kind.c', 'write.c')

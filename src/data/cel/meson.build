@@ -1,0 +1,1 @@
+sources += files('cel_eval.c', 'cel_parse.c')

@@ -1,0 +1,112 @@
+/* Reads a rule set, and applies its conditions (data/cel/cel.h) to a message. A rule is left out only where
+ * it says so itself: whatever is missing or unknown in it makes it a condition that must be understood. */
+#include "data/contracts/conditions.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "data/cel/cel.h"
+#include "data/formats/format.h"
+#include "data/formats/json/value.h"
+
+enum { CONDITIONS_MAX = 200, PATTERNS_MAX = 64 };
+enum {
+    TREE_INLINE = 4096,
+    TREE_MAX = 64 << 20,
+    TREE_DEPTH_MAX = 4 * DATA_DEPTH_MAX, /* a nested value may take several levels as JSON */
+};
+
+struct condition {
+    const char *name, *text; /* text: its documentation, or else its expression */
+    struct cel *cel;
+};
+
+struct conditions {
+    json_t *source; /* of the texts */
+    size_t count, size;
+    struct condition all[];
+};
+
+static const char *text_of(const json_t *rule, const char *key) {
+    const char *s = json_string_value(json_object_get(rule, key));
+    return s ? s : "";
+}
+
+static bool applies(const json_t *rule) {
+    const char *mode = text_of(rule, "mode"), *action = text_of(rule, "onFailure");
+    /* With WRITEREAD there may be two actions, and the first is that of writing. */
+    bool harmless = !strcmp(action, "NONE") || !strncmp(action, "NONE,", strlen("NONE,"));
+    return !harmless && !json_is_true(json_object_get(rule, "disabled")) && strcmp(mode, "READ") != 0 &&
+           strcmp(text_of(rule, "kind"), "TRANSFORM") != 0;
+}
+
+static int add(struct conditions *r, const json_t *rule, int *patterns, struct schema_problem *why) {
+    const char *name = text_of(rule, "name"), *expression = text_of(rule, "expr"),
+               *doc = text_of(rule, "doc");
+    struct schema_problem problem;
+    if (r->count == CONDITIONS_MAX)
+        return schema_refuse(why, OE_MALFORMED, "there are more than %d conditions", CONDITIONS_MAX);
+    if (strcmp(text_of(rule, "type"), "CEL") != 0)
+        return schema_refuse(why, OE_MALFORMED, "rule %s has the type \"%s\", and only CEL is understood",
+                             name, text_of(rule, "type"));
+    struct cel *cel = cel_compile(expression, strlen(expression), patterns, &problem);
+    if (!cel) return schema_refuse(why, OE_MALFORMED, "rule %s is not understood: %s", name, problem.text);
+    r->all[r->count++] = (struct condition){name, *doc ? doc : expression, cel};
+    r->size += cel_size(cel);
+    return 0;
+}
+
+int conditions_compile(const char *rule_set, struct conditions **out, struct schema_problem *why) {
+    *out = NULL;
+    if (!rule_set) return 0;
+    json_t *source = json_loads(rule_set, 0, NULL);
+    const json_t *list = json_object_get(source, "domainRules");
+    size_t n = json_array_size(list);
+    struct conditions *r = xcalloc(1, sizeof *r + (n < CONDITIONS_MAX ? n : CONDITIONS_MAX) * sizeof *r->all);
+    int patterns = PATTERNS_MAX, err = 0;
+    r->source = source;
+    r->size = strlen(rule_set);
+    if (!json_is_object(source) || (list && !json_is_array(list) && !json_is_null(list)))
+        err = schema_refuse(why, OE_MALFORMED, "the rule set is malformed");
+    for (size_t i = 0; i < n && !err; i++)
+        if (applies(json_array_get(list, i))) err = add(r, json_array_get(list, i), &patterns, why);
+    if (err || !r->count)
+        conditions_free(r);
+    else
+        *out = r;
+    return err;
+}
+
+void conditions_free(struct conditions *r) {
+    if (!r) return;
+    for (size_t i = 0; i < r->count; i++) cel_free(r->all[i].cel);
+    json_decref(r->source);
+    free(r);
+}
+
+size_t conditions_size(const struct conditions *r) { return r ? r->size : 0; }
+
+/* Of a key that comes twice the last value counts, as it does for the decoders of consumers. */
+int conditions_check(const struct conditions *r, const char *message, size_t len, bool briefly,
+                     struct schema_problem *why) {
+    uint64_t memory[TREE_INLINE / sizeof(uint64_t)];
+    struct arena arena;
+    struct jvalue tree;
+    struct schema_problem problem;
+    int64_t steps = briefly ? CEL_STEPS / 32 : CEL_STEPS;
+    arena_init_with(&arena, memory, sizeof memory, TREE_MAX);
+    int err = jvalue_parse_deep(message, len, TREE_DEPTH_MAX, &arena, &tree, &problem);
+    if (err) err = schema_refuse(why, OE_MALFORMED, "rules cannot read it: %s", problem.text);
+    for (const struct condition *c = r->all; c < r->all + r->count && !err; c++) {
+        enum cel_outcome outcome = cel_evaluate(c->cel, &tree, &steps, &problem);
+        if (outcome == CEL_FAILS)
+            err = schema_refuse(why, OE_MALFORMED, "rule %s does not hold: %s", c->name, c->text);
+        if (outcome == CEL_ERROR)
+            err = schema_refuse(why, OE_MALFORMED, "rule %s cannot be evaluated: %s", c->name, problem.text);
+    }
+    arena_free(&arena);
+    return err;
+}

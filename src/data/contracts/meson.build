@@ -1,0 +1,1 @@
+sources += files('conditions.c', 'contracts.c', 'judge.c', 'split.c')

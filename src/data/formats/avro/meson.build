@@ -1,0 +1,4 @@
+sources += files(
+  'avro.c', 'check.c', 'decode.c', 'encode.c', 'logical.c', 'parse.c', 'print.c', 'program.c', 'resolve.c', 'tags.c',
+  'tree.c',
+)

@@ -1,0 +1,209 @@
+/* A schema's texts. All have the layout of Java's Schema.toString(): attributes in a fixed order, a namespace
+ * only where it changes, a named type defined at its first use. They differ in two ways:
+ *
+ *               a referenced type is   properties, aliases and the keys in defaults are
+ *   canonical   a name                 in the author's order
+ *   normalized  a name                 sorted
+ *   resolved    defined                in the author's order
+ *   meaning     defined                sorted */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/hashmap.h"
+#include "data/formats/avro/tree.h"
+#include "data/formats/avro/types.h"
+
+struct printer {
+    const struct avro_schema *schema;
+    bool resolve, sort, dotted;
+    struct hashmap defined; /* full names */
+    struct arena scratch;
+    struct strbuf *out;
+};
+
+static void add(struct printer *p, const char *text) { strbuf_adds(p->out, text); }
+
+static void add_string(struct printer *p, const char *text) { tree_print_string(text, strlen(text), p->out); }
+
+/* json: the value, or NULL for none. */
+static void add_attribute(struct printer *p, const char *key, const char *json) {
+    if (json) strbuf_addf(p->out, ",\"%s\":%s", key, json);
+}
+
+/* Whether the first `len` bytes of a full name are the namespace of `in`, which may be NULL. */
+static bool in_space(const char *name, size_t len, const struct avro_type *in) {
+    return len == (in ? avro_space_len(in) : 0) && (!len || !memcmp(name, in->name, len));
+}
+
+/* The shortest name that means `full` within the type `in`. dotted: write ".name" for one without a
+ * namespace. */
+static void add_name(struct printer *p, const char *full, const struct avro_type *in, bool dotted) {
+    const char *dot = strrchr(full, '.');
+    bool here = in_space(full, dot ? (size_t)(dot - full) : 0, in);
+    if (dot && here && avro_kind_named(dot + 1) == AVRO_UNDEFINED)
+        add_string(p, dot + 1);
+    else if (dot || here || !dotted)
+        add_string(p, full);
+    else {
+        const char *name = arena_printf(&p->scratch, ".%s", full);
+        p->out->failed |= !name;
+        if (name) add_string(p, name);
+    }
+}
+
+/* Valid until the next call. NULL: the output has failed. */
+static struct tree *sorted_tree(struct printer *p, const char *json) {
+    struct schema_problem why;
+    struct tree *t;
+    arena_reset(&p->scratch);
+    if (tree_parse(json, strlen(json), TREE_SORTED, &p->scratch, &t, &why)) {
+        p->out->failed = true;
+        return NULL;
+    }
+    return t;
+}
+
+/* of: the type that has them, or NULL for a field. */
+static void add_properties(struct printer *p, const char *json, const struct avro_type *of) {
+    if (!json) return;
+    if (!p->sort) {
+        add(p, ",");
+        strbuf_add(p->out, json + 1, strlen(json) - 2);
+        return;
+    }
+    const struct tree *t = sorted_tree(p, json);
+    if (!t) return;
+    /* Confluent puts those of a logical type first. */
+    static const char leading[][12] = {"logicalType", "precision", "scale"};
+    const struct tree *first[3] = {NULL};
+    int count = !of || !of->logical ? 0 : of->logical != LOGICAL_DECIMAL ? 1 : of->scale ? 3 : 2;
+    for (int i = 0; i < count; i++) {
+        add(p, ",");
+        tree_print_member(first[i] = tree_get(t, leading[i]), p->out);
+    }
+    for (const struct tree *m = t->first; m; m = m->next) {
+        if (m == first[0] || m == first[1] || m == first[2]) continue;
+        add(p, ",");
+        tree_print_member(m, p->out);
+    }
+}
+
+static int compare_names(const void *a, const void *b) {
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* of: as above. */
+static void add_aliases(struct printer *p, const struct avro_notes *notes, const struct avro_type *of) {
+    if (!notes->alias_count) return;
+    arena_reset(&p->scratch);
+    const char **names = arena_memdup(&p->scratch, notes->aliases, notes->alias_count * sizeof *names);
+    p->out->failed |= !names;
+    if (!names) return;
+    if (p->sort) qsort(names, notes->alias_count, sizeof *names, compare_names);
+    for (uint32_t i = 0; i < notes->alias_count; i++) {
+        add(p, i ? "," : ",\"aliases\":[");
+        if (of)
+            add_name(p, names[i], of, true);
+        else
+            add_string(p, names[i]);
+    }
+    add(p, "]");
+}
+
+static void add_default(struct printer *p, const struct avro_member *field) {
+    const char *json = field->notes->default_value;
+    if (!json || !p->sort) {
+        add_attribute(p, "default", json);
+        return;
+    }
+    struct tree *value = sorted_tree(p, json);
+    if (!value) return;
+    const struct avro_type *t = field->type;
+    int kind = t->kind == AVRO_UNION && t->count ? t->members->kind : t->kind;
+    if (value->kind == TREE_INTEGER && (kind == AVRO_FLOAT || kind == AVRO_DOUBLE)) value->kind = TREE_REAL;
+    add(p, ",\"default\":");
+    tree_print(value, p->out);
+}
+
+static void add_type(struct printer *p, const struct avro_type *t, const struct avro_type *in);
+
+static void add_fields(struct printer *p, const struct avro_type *t) {
+    add(p, ",\"fields\":[");
+    for (uint32_t i = 0; i < t->count; i++) {
+        const struct avro_member *field = &t->members[i];
+        add(p, i ? ",{\"name\":" : "{\"name\":");
+        add_string(p, field->name);
+        add(p, ",\"type\":");
+        add_type(p, field->type, t);
+        add_attribute(p, "doc", field->notes->doc);
+        add_default(p, field);
+        add_attribute(p, "order", field->notes->order);
+        add_aliases(p, field->notes, NULL);
+        add_properties(p, field->notes->properties, NULL);
+        add(p, "}");
+    }
+    add(p, "]");
+}
+
+static void add_definition(struct printer *p, const struct avro_type *t, const struct avro_type *in) {
+    add(p, ",\"name\":");
+    add_string(p, t->short_name);
+    if (!in_space(t->name, avro_space_len(t), in)) {
+        add(p, ",\"namespace\":");
+        tree_print_string(t->name, avro_space_len(t), p->out);
+    }
+    const char *doc = t->notes->doc;
+    add_attribute(p, "doc", p->sort && doc && !strcmp(doc, "\"\"") ? NULL : doc);
+    if (t->kind == AVRO_RECORD) add_fields(p, t);
+    if (t->kind == AVRO_FIXED) strbuf_addf(p->out, ",\"size\":%u", t->count);
+    if (t->kind != AVRO_ENUM) return;
+    add(p, ",\"symbols\":[");
+    for (uint32_t i = 0; i < t->count; i++) {
+        if (i) add(p, ",");
+        add_string(p, t->members[i].name);
+    }
+    add(p, "]");
+    add_attribute(p, "default", t->notes->default_value);
+}
+
+/* in: the enclosing record, or NULL. */
+static void add_type(struct printer *p, const struct avro_type *t, const struct avro_type *in) {
+    if (t->kind == AVRO_UNION) {
+        add(p, "[");
+        for (uint32_t i = 0; i < t->count; i++) {
+            if (i) add(p, ",");
+            add_type(p, t->members[i].type, in);
+        }
+        add(p, "]");
+    } else if (t->kind < AVRO_RECORD && !t->notes->properties)
+        add_string(p, t->name);
+    else if (avro_named(t) && ((!p->resolve && t->owner != p->schema) ||
+                               hashmap_put(&p->defined, t->name, strlen(t->name), p)))
+        add_name(p, t->name, in, p->dotted);
+    else {
+        add(p, "{\"type\":");
+        add_string(p, t->is_error && !p->sort ? "error" : avro_kind_name(t->kind));
+        if (avro_named(t))
+            add_definition(p, t, in);
+        else if (t->members) {
+            add_attribute(p, t->members->name, "");
+            add_type(p, t->members->type, in);
+        }
+        add_properties(p, t->notes->properties, t);
+        add_aliases(p, t->notes, t);
+        add(p, "}");
+    }
+}
+
+void avro_print(const struct schema *s, enum schema_form form, struct strbuf *out) {
+    struct printer p = {.schema = avro_of(s),
+                        .resolve = form == FORM_RESOLVED || form == FORM_MEANING,
+                        .sort = form == FORM_NORMALIZED || form == FORM_MEANING,
+                        .dotted = form == FORM_MEANING || avro_of(s)->dotted,
+                        .out = out};
+    hashmap_init(&p.defined, (uintptr_t)&p);
+    arena_init(&p.scratch, TREE_BYTES_MAX);
+    add_type(&p, p.schema->root.type, NULL);
+    arena_free(&p.scratch);
+    hashmap_free(&p.defined);
+}

@@ -1,0 +1,208 @@
+/* Makes trees from those of data/formats/json/value.h, and prints them. */
+#include "data/formats/avro/tree.h"
+
+#include <errno.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "data/formats/format.h"
+#include "data/formats/json/value.h"
+
+/* A union adds one level to each level of a value, and a record within a union four to a schema. */
+enum { TREE_DEPTH_MAX = 2 * DATA_DEPTH_MAX + 2 };
+
+/* Replaces comments by blanks, so that lines and columns stay. */
+static void blank_comments(char *p, const char *end) {
+    for (bool quoted = false; end - p >= 2; p++) {
+        if (*p == '"') quoted = !quoted;
+        if (quoted) p += *p == '\\';
+        if (quoted || *p != '/' || (p[1] != '/' && p[1] != '*')) continue;
+        bool is_line = p[1] == '/';
+        const char *stop = memmem(p + 2, (size_t)(end - p) - 2, is_line ? "\n" : "*/", is_line ? 1 : 2);
+        if (!stop && !is_line) return;
+        for (const char *last = stop ? stop + !is_line : end - 1; p < last; p++)
+            if (*p != '\n') *p = ' ';
+        if (*p != '\n') *p = ' ';
+    }
+}
+
+/* OE_MALFORMED: it has half a surrogate pair. */
+static int copy_text(const struct jvalue *v, struct arena *a, const char **text, uint32_t *len) {
+    for (uint32_t i = 0; i + 1 < v->len; i++)
+        if ((uint8_t)v->text[i] == 0xed && (uint8_t)v->text[i + 1] >= 0xa0) return OE_MALFORMED;
+    *len = v->len;
+    return (*text = arena_strndup(a, v->text, v->len)) ? 0 : OE_LIMIT;
+}
+
+static int compare_positions(const void *a, const void *b) {
+    return ((const struct tree *)a)->position < ((const struct tree *)b)->position ? -1 : 1;
+}
+
+static int convert(const struct jvalue *v, bool sorted, struct arena *a, struct tree *t);
+
+static int convert_children(const struct jvalue *v, bool sorted, struct arena *a, struct tree *t) {
+    if (!(t->len = v->len)) return 0;
+    struct tree *children = t->first = arena_calloc(a, v->len, sizeof *children);
+    if (!children) return OE_LIMIT;
+    for (uint32_t i = 0; i < v->len; i++) {
+        const struct jmember *m = v->kind == J_OBJECT ? &v->members[i] : NULL;
+        int err = m ? copy_text(&m->name, a, &children[i].key, &children[i].key_len) : 0;
+        if (!err) err = convert(m ? &m->value : &v->items[i], sorted, a, &children[i]);
+        if (err) return err;
+        children[i].position = m ? m->position : i;
+    }
+    if (v->kind == J_OBJECT && !sorted) qsort(children, v->len, sizeof *children, compare_positions);
+    for (uint32_t i = 1; i < v->len; i++) children[i - 1].next = &children[i];
+    return 0;
+}
+
+static int convert(const struct jvalue *v, bool sorted, struct arena *a, struct tree *t) {
+    if (v->kind == J_ARRAY || v->kind == J_OBJECT) {
+        t->kind = v->kind == J_ARRAY ? TREE_ARRAY : TREE_OBJECT;
+        return convert_children(v, sorted, a, t);
+    }
+    if (v->kind == J_STRING || v->kind == J_NUMBER) {
+        int err = copy_text(v, a, &t->text, &t->len);
+        if (!err)
+            t->kind = v->kind == J_STRING ? TREE_STRING : strpbrk(t->text, ".eE") ? TREE_REAL : TREE_INTEGER;
+        return err;
+    }
+    t->kind = v->kind == J_NULL ? TREE_NULL : TREE_BOOLEAN;
+    t->text = v->kind == J_NULL ? "null" : v->kind == J_TRUE ? "true" : "false";
+    t->len = (uint32_t)strlen(t->text);
+    return 0;
+}
+
+int tree_parse(const char *text, size_t len, enum tree_source source, struct arena *a, struct tree **out,
+               struct schema_problem *why) {
+    struct arena scratch;
+    struct jvalue value;
+    arena_init(&scratch, TREE_BYTES_MAX / 2);
+    char *bare =
+        source == TREE_SCHEMA && len && memchr(text, '/', len) ? arena_memdup(&scratch, text, len) : NULL;
+    if (bare) blank_comments(bare, bare + len);
+    int err = jvalue_parse_deep(bare ? bare : text, len, TREE_DEPTH_MAX, &scratch, &value, why);
+    if (!err) {
+        *out = arena_calloc(a, 1, sizeof **out);
+        err = *out ? convert(&value, source == TREE_SORTED, a, *out) : OE_LIMIT;
+        if (err)
+            schema_refuse(why, err,
+                          err == OE_LIMIT ? "the JSON takes too much memory"
+                                          : "invalid JSON: a string has half a surrogate pair");
+    }
+    arena_free(&scratch);
+    return err;
+}
+
+/* ---- looking at a tree ---- */
+
+struct tree *tree_get(const struct tree *object, const char *key) {
+    struct tree *m = object->kind == TREE_OBJECT ? object->first : NULL;
+    while (m && (m->key_len != strlen(key) || strcmp(m->key, key) != 0)) m = m->next;
+    return m;
+}
+
+bool tree_integer(const struct tree *t, int64_t *value) {
+    if (!t || t->kind != TREE_INTEGER) return false;
+    errno = 0;
+    *value = strtoll(t->text, NULL, 10);
+    return !errno;
+}
+
+const char *tree_kind_name(const struct tree *t) {
+    static const char names[][12] = {"null",     "a boolean", "a number", "a number",
+                                     "a string", "an array",  "an object"};
+    return names[t->kind];
+}
+
+/* ---- printing ---- */
+
+static void print_quoted(const uint8_t *p, size_t len, bool widen, struct strbuf *out) {
+    static const char special[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt", hex[] = "0123456789ABCDEF";
+    strbuf_add(out, "\"", 1);
+    for (const uint8_t *end = p + len; p < end; p++) {
+        const uint8_t *run = p;
+        while (p < end && *p >= 0x20 && *p != '"' && *p != '\\' && (*p < 0x80 || !widen)) p++;
+        strbuf_add(out, run, (size_t)(p - run));
+        if (p == end) break;
+        const char *known = memchr(special, *p, sizeof special - 1);
+        if (known)
+            strbuf_add(out, (char[]){'\\', letters[known - special]}, 2);
+        else if (*p < 0xa0)
+            strbuf_add(out, (char[]){'\\', 'u', '0', '0', hex[*p >> 4], hex[*p & 15]}, 6);
+        else
+            strbuf_add(out, (uint8_t[]){0xc0 | *p >> 6, 0x80 | (*p & 0x3f)}, 2);
+    }
+    strbuf_add(out, "\"", 1);
+}
+
+void tree_print_string(const char *utf8, size_t len, struct strbuf *out) {
+    print_quoted((const uint8_t *)utf8, len, false, out);
+}
+
+void tree_print_bytes(const uint8_t *bytes, size_t len, struct strbuf *out) {
+    print_quoted(bytes, len, true, out);
+}
+
+/* Writes the significant digits of a positive value, and returns the power of ten of the first. */
+static int shortest_digits(double value, bool single, char digits[static 32]) {
+    /* Any value with up to 6 or 15 digits survives, so fewer need no trial unless it is subnormal. */
+    bool normal = single ? isnormal((float)value) : isnormal(value);
+    for (int count = !normal ? 2 : single ? 6 : 15; count <= 17; count++) {
+        snprintf(digits, 32, "%.*e", count - 1, value);
+        if (single ? strtof(digits, NULL) == (float)value : strtod(digits, NULL) == value) break;
+    }
+    char *end = strchr(digits, 'e');
+    int exponent = (int)strtol(end + 1, NULL, 10);
+    while (end[-1] == '0') end--;
+    *end = '\0';
+    memmove(digits + 1, digits + 2, (size_t)(end - digits) - 1);
+    return exponent;
+}
+
+void tree_print_real(double value, unsigned style, struct strbuf *out) {
+    if (!isfinite(value)) {
+        strbuf_adds(out, isnan(value) ? "\"NaN\"" : value < 0 ? "\"-Infinity\"" : "\"Infinity\"");
+        return;
+    }
+    static const char zeros[] = "00000000000000000000";
+    char digits[32];
+    int exponent = shortest_digits(fabs(value), style & REAL_FLOAT, digits), count = (int)strlen(digits);
+    if (signbit(value)) strbuf_add(out, "-", 1);
+    if (style & REAL_SPELLED ? exponent < -7 || exponent >= 21 : exponent < -3 || exponent >= 7)
+        strbuf_addf(out, "%c.%sE%d", digits[0], count > 1 ? digits + 1 : "0", exponent);
+    else if (exponent < 0)
+        strbuf_addf(out, "0.%.*s%s", -exponent - 1, zeros, digits);
+    else if (count > exponent + 1)
+        strbuf_addf(out, "%.*s.%s", exponent + 1, digits, digits + exponent + 1);
+    else
+        strbuf_addf(out, "%s%.*s.0", digits, exponent + 1 - count, zeros);
+}
+
+void tree_print_member(const struct tree *t, struct strbuf *out) {
+    tree_print_string(t->key, t->key_len, out);
+    strbuf_add(out, ":", 1);
+    tree_print(t, out);
+}
+
+void tree_print(const struct tree *t, struct strbuf *out) {
+    double real;
+    if (t->kind == TREE_STRING)
+        tree_print_string(t->text, t->len, out);
+    else if (t->kind == TREE_REAL && isfinite(real = strtod(t->text, NULL)))
+        tree_print_real(real, REAL_DOUBLE, out);
+    else if (t->kind < TREE_STRING)
+        strbuf_add(out, t->text, t->len);
+    else {
+        bool object = t->kind == TREE_OBJECT;
+        strbuf_add(out, object ? "{" : "[", 1);
+        for (const struct tree *child = t->first; child; child = child->next) {
+            (object ? tree_print_member : tree_print)(child, out);
+            if (child->next) strbuf_add(out, ",", 1);
+        }
+        strbuf_add(out, object ? "}" : "]", 1);
+    }
+}

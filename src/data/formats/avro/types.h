@@ -1,0 +1,144 @@
+/* A parsed Avro schema, private to this folder: a graph of types. A use of a name points to the type itself,
+ * which may be the one that contains it or may lie in a referenced schema. All types share one allocation.
+ *
+ *   1. Within a schema and its references, types with the same full name have the same structure.
+ *   2. With every named type written out at its first use, types nest at most SCHEMA_DEPTH_MAX deep, not
+ *      counting unions. A walk that enters each name once, in the order of the members, needs no limit.
+ *   3. A union's branch is no union. */
+#ifndef OTTLA_DATA_FORMATS_AVRO_TYPES_H
+#define OTTLA_DATA_FORMATS_AVRO_TYPES_H
+
+#include "base/arena.h"
+#include "data/formats/format.h"
+
+enum avro_kind {
+    AVRO_NULL,
+    AVRO_BOOLEAN,
+    AVRO_INT,
+    AVRO_LONG,
+    AVRO_FLOAT,
+    AVRO_DOUBLE,
+    AVRO_BYTES,
+    AVRO_STRING,
+    AVRO_RECORD,
+    AVRO_ENUM,
+    AVRO_FIXED,
+    AVRO_ARRAY,
+    AVRO_MAP,
+    AVRO_UNION,
+    AVRO_UNDEFINED, /* during parsing: a name that is used before its definition */
+};
+
+enum { AVRO_PRIMITIVES = AVRO_RECORD };
+
+/* The logical types that change how JSON_PLAIN shows a value. */
+enum avro_logical {
+    LOGICAL_NONE,
+    LOGICAL_DECIMAL,
+    LOGICAL_BIG_DECIMAL,
+    LOGICAL_UUID,
+    LOGICAL_DURATION,
+    LOGICAL_DATE,
+    LOGICAL_TIME,
+    LOGICAL_TIMESTAMP,
+    LOGICAL_LOCAL_TIMESTAMP,
+};
+
+/* What a type or field says beyond the shape of its data. Each text is compact JSON, or NULL. */
+struct avro_notes {
+    const char *doc, *default_value;
+    const char *order;      /* NULL for ascending */
+    const char *properties; /* an object of the attributes that Avro does not define */
+    const char **aliases;   /* no JSON: full names for a type, names for a field; without repeats */
+    uint32_t alias_count;
+};
+
+/* A field of a record, a symbol of an enum, a branch of a union, the items of an array or map. */
+struct avro_member {
+    const char *name;             /* of a branch: its type's name */
+    const struct avro_type *type; /* NULL for a symbol */
+    const struct avro_notes *notes;
+    uint32_t sorted;   /* the index of the member that would stand here if they were sorted by name */
+    uint8_t kind;      /* the type's, so that checking a primitive value reads nothing else */
+    bool default_fits; /* there is a default, and it is a value of the type */
+};
+
+struct avro_type {
+    uint8_t kind, logical;
+    bool is_error;                 /* a record that was declared as "error" */
+    uint32_t count;                /* of members; for a fixed type, of bytes */
+    int32_t precision, scale;      /* of a decimal; a time's scale is its digits after the second */
+    const char *name, *short_name; /* with and without the namespace; a type without a name has its kind's */
+    struct avro_member *members;
+    const struct avro_notes *notes;
+    const struct avro_schema *owner;
+    struct avro_type *next; /* of the owner's types */
+};
+
+struct avro_schema {
+    struct schema base;
+    struct avro_member root;
+    struct avro_type *types; /* all but the bare primitives, which all schemas share */
+    struct avro_schema **references;
+    size_t reference_count;
+    int levels;        /* of references below this schema */
+    bool dotted;       /* it or a reference writes ".name" for a name without a namespace */
+    uint32_t *program; /* or NULL; see program.h */
+    size_t program_words;
+    struct arena arena;
+};
+
+static inline const struct avro_schema *avro_of(const struct schema *s) {
+    return (const struct avro_schema *)s;
+}
+
+static inline bool avro_named(const struct avro_type *t) {
+    return t->kind == AVRO_RECORD || t->kind == AVRO_ENUM || t->kind == AVRO_FIXED;
+}
+
+/* The bytes of the namespace, with which t->name begins. */
+static inline size_t avro_space_len(const struct avro_type *t) {
+    return t->short_name == t->name ? 0 : (size_t)(t->short_name - t->name) - 1;
+}
+
+/* "record" */
+const char *avro_kind_name(enum avro_kind kind);
+/* The kind with this name, or AVRO_UNDEFINED. */
+enum avro_kind avro_kind_named(const char *name);
+/* The member of a record, enum or union, or NULL. The name may hold any bytes. */
+const struct avro_member *avro_find(const struct avro_type *t, const char *name, size_t len);
+
+/* Says where in a value something is wrong. The steps are added while the recursion unwinds, so a value that
+ * fits costs nothing. */
+struct avro_fault {
+    int error;
+    size_t start; /* of the path, which grows towards the front */
+    bool cut;     /* the outer steps had no room */
+    char path[160], text[220];
+};
+
+void avro_fault_set(struct avro_fault *f, int error, const char *format, ...)
+    __attribute__((format(printf, 3, 4), cold));
+/* ".name", "[7]" */
+void avro_fault_within(struct avro_fault *f, const char *format, ...)
+    __attribute__((format(printf, 2, 3), cold));
+/* Returns f->error. */
+int avro_fault_tell(const struct avro_fault *f, struct schema_problem *why);
+
+/* The functions of struct format. */
+int avro_parse(const struct schema_source *source, struct schema **out, struct schema_problem *why);
+void avro_free(struct schema *s);
+void avro_print(const struct schema *s, enum schema_form form, struct strbuf *out);
+bool avro_reads(const struct schema *reader, const struct schema *writer, const struct schema_conflicts *to);
+int avro_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why);
+int avro_decode(const struct schema *s, const struct schema_data *data, enum json_style style,
+                struct strbuf *out, struct schema_problem *why);
+int avro_encode(const struct schema *s, const struct schema_data *json, struct strbuf *out,
+                struct schema_problem *why);
+
+/* 0 if the field's default is a value of its type. loosely: as Java judges it, for which any string is a
+ * symbol, or a fixed value. *steps is the work that may still be done. OE_MALFORMED, OE_LIMIT, OE_NOMEM. */
+int avro_judge_default(const struct avro_member *field, bool loosely, int64_t *steps,
+                       struct schema_problem *why);
+
+#endif

@@ -1,0 +1,285 @@
+/* Reads JSON text (RFC 8259) into the tree of value.h. The items and members of all containers that are open
+ * wait on one stack, and move into the arena when their container ends. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/utf8.h"
+#include "data/formats/format.h"
+#include "data/formats/json/value.h"
+
+enum { WAITING_INLINE = 64, FEW_MEMBERS = 12, EXPONENT_DIGITS_MAX = 15, TEXT_MAX = 1 << 30 };
+
+struct reader {
+    const uint8_t *begin, *at, *end;
+    struct arena *arena;
+    struct jmember *waiting, *heap; /* `first`, until that is too small */
+    size_t count, room;
+    int depth_max;
+    bool names_differ; /* must, within an object */
+    struct schema_problem *why;
+    struct jmember first[WAITING_INLINE];
+};
+
+static int wrong(const struct reader *r, int error, const char *what) {
+    size_t line = 1, column = 1;
+    for (const uint8_t *p = r->begin; p < r->at; p++) {
+        line += *p == '\n';
+        column = *p == '\n' ? 1 : column + ((*p & 0xc0) != 0x80);
+    }
+    return schema_refuse(r->why, error, "%s JSON at line %zu, column %zu: %s",
+                         error == OE_MALFORMED ? "invalid" : "unsupported", line, column,
+                         r->at == r->end && error == OE_MALFORMED ? "the text ends too early" : what);
+}
+
+static int too_large(const struct reader *r) { return wrong(r, OE_LIMIT, "it takes too much memory"); }
+
+/* The next byte that is not a blank, or -1. */
+static int peek(struct reader *r) {
+    for (; r->at < r->end; r->at++)
+        if (*r->at > ' ' || (*r->at != ' ' && *r->at != '\n' && *r->at != '\t' && *r->at != '\r'))
+            return *r->at;
+    return -1;
+}
+
+static bool take(struct reader *r, uint8_t c) {
+    if (r->at == r->end || *r->at != c) return false;
+    r->at++;
+    return true;
+}
+
+static size_t take_digits(struct reader *r) {
+    const uint8_t *from = r->at;
+    while (r->at < r->end && *r->at >= '0' && *r->at <= '9') r->at++;
+    return (size_t)(r->at - from);
+}
+
+static int read_number(struct reader *r, struct jvalue *out) {
+    const uint8_t *from = r->at;
+    take(r, '-');
+    if (!take(r, '0') && !take_digits(r)) return wrong(r, OE_MALFORMED, "a value is expected");
+    if (take(r, '.') && !take_digits(r)) return wrong(r, OE_MALFORMED, "a digit is expected");
+    if (take(r, 'e') || take(r, 'E')) {
+        if (!take(r, '-')) take(r, '+');
+        size_t digits = take_digits(r);
+        if (!digits) return wrong(r, OE_MALFORMED, "a digit is expected");
+        if (digits > EXPONENT_DIGITS_MAX) return wrong(r, OE_LIMIT, "the exponent is too long");
+    }
+    *out = (struct jvalue){J_NUMBER, (uint32_t)(r->at - from), .text = (const char *)from};
+    return 0;
+}
+
+/* The unit of the "\uXXXX" at p, or -1. */
+static int32_t unit_at(const uint8_t *p, const uint8_t *end) {
+    if (end - p < 6 || p[0] != '\\' || p[1] != 'u') return -1;
+    int32_t unit = 0;
+    for (int i = 2; i < 6; i++) {
+        int letter = p[i] | 32;
+        if (p[i] >= '0' && p[i] <= '9')
+            unit = unit * 16 + p[i] - '0';
+        else if (letter >= 'a' && letter <= 'f')
+            unit = unit * 16 + letter - 'a' + 10;
+        else
+            return -1;
+    }
+    return unit;
+}
+
+static uint8_t *put_character(uint8_t *to, int32_t c) {
+    int more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
+    *to++ = (uint8_t)(more ? 0xff80 >> more | c >> 6 * more : c);
+    while (more--) *to++ = (uint8_t)(0x80 | (c >> 6 * more & 63));
+    return to;
+}
+
+/* Replaces a string by a copy without escapes. */
+static int unescape(struct reader *r, struct jvalue *s) {
+    static const char letters[] = "\"\\/bfnrt", meant[] = "\"\\/\b\f\n\r\t";
+    const uint8_t *p = (const uint8_t *)s->text, *end = p + s->len;
+    uint8_t *copy = arena_alloc(r->arena, s->len), *to = copy;
+    if (!copy) return too_large(r);
+    while (p < end) {
+        if (*p != '\\') {
+            *to++ = *p++;
+            continue;
+        }
+        const char *letter = memchr(letters, p[1], sizeof letters - 1);
+        int32_t c = letter ? meant[letter - letters] : unit_at(p, end);
+        if (c < 0) {
+            r->at = p;
+            return wrong(r, OE_MALFORMED, "an unknown escape");
+        }
+        p += letter ? 2 : 6;
+        int32_t low = c >= 0xd800 && c < 0xdc00 ? unit_at(p, end) : -1;
+        if (low >= 0xdc00 && low < 0xe000) {
+            c = 0x10000 + ((c - 0xd800) << 10) + low - 0xdc00;
+            p += 6;
+        }
+        to = put_character(to, c);
+    }
+    *s = (struct jvalue){J_STRING, (uint32_t)(to - copy), .text = (const char *)copy};
+    return 0;
+}
+
+static int read_string(struct reader *r, struct jvalue *out) {
+    const uint8_t *from = r->at + 1, *p = from, *end = r->end;
+    bool escaped = false;
+    for (size_t n; p < end && *p != '"'; p += n) {
+        n = *p >= 0x80 ? utf8_sequence(p, (size_t)(end - p)) : *p >= ' ';
+        if (!n) break;
+        if (*p != '\\') continue;
+        escaped = true;
+        n += p + 1 < end;
+    }
+    r->at = p;
+    if (!take(r, '"'))
+        return wrong(r, OE_MALFORMED, p < end && *p < ' ' ? "a control character in a string" : "not UTF-8");
+    *out = (struct jvalue){J_STRING, (uint32_t)(p - from), .text = (const char *)from};
+    return escaped ? unescape(r, out) : 0;
+}
+
+static bool push(struct reader *r, const struct jmember *m) {
+    if (r->count == r->room) {
+        size_t size = r->room * sizeof *m;
+        if (2 * size > r->arena->limit) return false;
+        struct jmember *more = realloc(r->heap, 2 * size);
+        if (!more) return false;
+        if (!r->heap) memcpy(more, r->first, size);
+        r->waiting = r->heap = more;
+        r->room *= 2;
+    }
+    r->waiting[r->count++] = *m;
+    return true;
+}
+
+static int by_name(const void *x, const void *y) {
+    const struct jmember *a = x, *b = y;
+    int order = jvalue_order(&a->name, &b->name);
+    return order ? order : a->position < b->position ? -1 : 1;
+}
+
+__attribute__((noinline)) static int named_twice(struct reader *r, const struct jvalue *name) {
+    char what[160];
+    snprintf(what, sizeof what, "the object that ends here has the name '%.*s' twice", JVALUE_SHOWN(name));
+    r->at--;
+    return wrong(r, OE_MALFORMED, what);
+}
+
+/* This and the next take the n that have just left the stack. */
+static int end_object(struct reader *r, uint32_t n, struct jvalue *out) {
+    const struct jmember *from = r->waiting + r->count;
+    struct jmember *members = arena_alloc(r->arena, n * sizeof *members);
+    if (!members) return too_large(r);
+    if (n > FEW_MEMBERS) qsort(memcpy(members, from, n * sizeof *from), n, sizeof *from, by_name);
+    for (uint32_t i = 0; n <= FEW_MEMBERS && i < n; i++) {
+        uint32_t at = i;
+        for (; at && jvalue_order(&members[at - 1].name, &from[i].name) > 0; at--)
+            members[at] = members[at - 1];
+        members[at] = from[i];
+    }
+    uint32_t kept = n > 0;
+    for (uint32_t i = 1; i < n; i++) {
+        struct jmember *last = &members[kept - 1];
+        if (last->name.len != members[i].name.len || jvalue_order(&last->name, &members[i].name))
+            members[kept++] = members[i];
+        else if (r->names_differ)
+            return named_twice(r, &last->name);
+        else
+            last->value = members[i].value;
+    }
+    *out = (struct jvalue){J_OBJECT, kept, .members = members};
+    return 0;
+}
+
+static int end_array(struct reader *r, uint32_t n, struct jvalue *out) {
+    const struct jmember *from = r->waiting + r->count;
+    struct jvalue *items = arena_alloc(r->arena, n * sizeof *items);
+    if (!items) return too_large(r);
+    for (uint32_t i = 0; i < n; i++) items[i] = from[i].value;
+    *out = (struct jvalue){J_ARRAY, n, .items = items};
+    return 0;
+}
+
+static int read_name(struct reader *r, struct jvalue *out) {
+    if (peek(r) != '"') return wrong(r, OE_MALFORMED, "a name in double quotes is expected");
+    int err = read_string(r, out);
+    if (err) return err;
+    peek(r);
+    return take(r, ':') ? 0 : wrong(r, OE_MALFORMED, "':' is expected");
+}
+
+static int read_value(struct reader *r, int depth, struct jvalue *out);
+
+static int read_container(struct reader *r, int depth, struct jvalue *out) {
+    if (depth >= r->depth_max) return wrong(r, OE_LIMIT, "it is nested too deeply");
+    bool object = *r->at++ == '{';
+    uint8_t closing = object ? '}' : ']';
+    size_t first = r->count;
+    struct jmember m = {0};
+    for (; peek(r) != closing; m.position++) {
+        if (m.position && !take(r, ','))
+            return wrong(r, OE_MALFORMED, object ? "',' or '}' is expected" : "',' or ']' is expected");
+        int err = object ? read_name(r, &m.name) : 0;
+        if (!err) err = read_value(r, depth + 1, &m.value);
+        if (err) return err;
+        if (!push(r, &m)) return too_large(r);
+    }
+    r->at++;
+    r->count = first;
+    return (object ? end_object : end_array)(r, m.position, out);
+}
+
+static int read_word(struct reader *r, const char *word, enum jkind kind, struct jvalue *out) {
+    size_t n = strlen(word);
+    if ((size_t)(r->end - r->at) < n || memcmp(r->at, word, n) != 0)
+        return wrong(r, OE_MALFORMED, "a value is expected");
+    r->at += n;
+    *out = (struct jvalue){.kind = kind};
+    return 0;
+}
+
+static int read_value(struct reader *r, int depth, struct jvalue *out) {
+    switch (peek(r)) {
+    case '"': return read_string(r, out);
+    case '{':
+    case '[': return read_container(r, depth, out);
+    case 'n': return read_word(r, "null", J_NULL, out);
+    case 'f': return read_word(r, "false", J_FALSE, out);
+    case 't': return read_word(r, "true", J_TRUE, out);
+    default: return read_number(r, out);
+    }
+}
+
+static int parse(const char *text, size_t len, int depth_max, bool names_differ, struct arena *arena,
+                 struct jvalue *out, struct schema_problem *why) {
+    struct reader r; /* not cleared: `first` is large */
+    r.begin = r.at = (const uint8_t *)(len ? text : "");
+    r.end = r.begin + len;
+    r.arena = arena;
+    r.waiting = r.first;
+    r.heap = NULL;
+    r.count = 0;
+    r.room = WAITING_INLINE;
+    r.why = why;
+    r.depth_max = depth_max;
+    r.names_differ = names_differ;
+    int err = len > TEXT_MAX ? too_large(&r) : read_value(&r, 0, out);
+    if (!err && peek(&r) >= 0) err = wrong(&r, OE_MALFORMED, "more text follows the value");
+    free(r.heap);
+    return err;
+}
+
+int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out,
+                 struct schema_problem *why) {
+    return parse(text, len, DATA_DEPTH_MAX, false, arena, out, why);
+}
+
+int jvalue_parse_data(const char *text, size_t len, struct arena *arena, struct jvalue *out,
+                      struct schema_problem *why) {
+    return parse(text, len, DATA_DEPTH_MAX, true, arena, out, why);
+}
+
+int jvalue_parse_deep(const char *text, size_t len, int depth_max, struct arena *arena, struct jvalue *out,
+                      struct schema_problem *why) {
+    return parse(text, len, depth_max, false, arena, out, why);
+}

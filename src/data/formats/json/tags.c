@@ -1,0 +1,231 @@
+/* The objects and properties of a JSON Schema, with the paths that Confluent gives them. Those follow the
+ * model of its validator, in which each schema is of one kind:
+ *
+ *   object, object.PROPERTY, object.definitions.NAME, array, not, conditional.if (then, else)
+ *   allof.N, anyof.N, oneof.N    N counts the branches in the order of key_of, not as they are written
+ *
+ * A schema with keywords of several kinds is an allof of these parts, and one with several types an anyof. A
+ * `$ref` is not followed. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "data/formats/tagger.h"
+
+/* In the order in which branches are counted. */
+enum kind {
+    ARRAY,
+    BOOLEAN,
+    ALL_OF,
+    ANY_OF,
+    TYPES,
+    ONE_OF,
+    CONDITIONAL,
+    CONSTANT,
+    EMPTY,
+    ENUMERATION,
+    NOT,
+    NOTHING,
+    NUMBER,
+    OBJECT,
+    REFERENCE,
+    STRING,
+    KINDS
+};
+
+enum { KEY_MAX = 512 }; /* bytes by which branches are sorted */
+
+/* Each between blanks: the types that are of a kind, and the keywords that show it. */
+static const struct {
+    const char *types, *keywords;
+} signs[KINDS] = {
+    [ARRAY] = {" array ", " items additionalItems minItems maxItems uniqueItems contains "},
+    [BOOLEAN] = {" boolean "},
+    [ALL_OF] = {NULL, " allOf "},
+    [ANY_OF] = {NULL, " anyOf "},
+    [ONE_OF] = {NULL, " oneOf "},
+    [CONDITIONAL] = {NULL, " if then else "},
+    [CONSTANT] = {NULL, " const "},
+    [ENUMERATION] = {NULL, " enum "},
+    [NOT] = {NULL, " not "},
+    [NOTHING] = {" null "},
+    [NUMBER] = {" number integer ", " minimum maximum exclusiveMinimum exclusiveMaximum multipleOf "},
+    [OBJECT] = {" object ", " properties required minProperties maxProperties dependencies patternProperties "
+                            "additionalProperties propertyNames "},
+    [REFERENCE] = {NULL, " $ref "},
+    [STRING] = {" string ", " minLength maxLength pattern format "},
+};
+
+/* A bit for its kind, or 0. A blank or a NUL in the word must not make it look like one of the signs. */
+static unsigned kind_of(const char *word, size_t len, bool is_type) {
+    char wanted[32];
+    if (!word || len >= sizeof wanted - 2 || strcspn(word, " ") != len) return 0;
+    snprintf(wanted, sizeof wanted, " %s ", word);
+    for (int k = 0; k < KINDS; k++)
+        if (strstr((is_type ? signs[k].types : signs[k].keywords) ?: "", wanted)) return 1u << k;
+    return 0;
+}
+
+static unsigned types_of(const struct tree *schema) {
+    const struct tree *type = tree_get(schema, "type");
+    unsigned kinds = type ? kind_of(type->text, type->len, true) : 0;
+    for (const struct tree *x = type ? type->first : NULL; x; x = x->next)
+        kinds |= kind_of(x->text, x->len, true);
+    return kinds;
+}
+
+static unsigned parts_of(const struct tree *schema) {
+    const struct tree *type = tree_get(schema, "type");
+    unsigned parts = 0, types = types_of(schema);
+    for (const struct tree *x = schema->first; x; x = x->next) parts |= kind_of(x->key, x->key_len, false);
+    parts = type && type->kind == TREE_ARRAY ? (parts & ~types) | 1u << TYPES : parts | types;
+    return parts ? parts : 1u << EMPTY;
+}
+
+static bool are_several(unsigned kinds) { return kinds & (kinds - 1); }
+
+/* ---- the order of branches ---- */
+
+struct branch {
+    struct tree *schema;
+    const char *key;
+};
+
+static int by_text(const void *a, const void *b) {
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Their number, and then they themselves, sorted. */
+static void add_names(struct tagger *t, const struct tree *list, struct strbuf *key) {
+    const char **names = list && list->first ? tagger_new(t, list->len * sizeof *names) : NULL;
+    uint32_t n = 0;
+    for (const struct tree *x = names ? list->first : NULL; x && n < list->len; x = x->next)
+        names[n++] = x->key ?: x->text ?: "";
+    if (n) qsort(names, n, sizeof *names, by_text);
+    strbuf_addf(key, "%08x", n);
+    for (uint32_t i = 0; i < n; i++) strbuf_addf(key, "%.100s\1", names[i]);
+}
+
+static void key_of(struct tagger *t, const struct tree *schema, struct strbuf *key) {
+    static const char notes[][12] = {"title", "description", "default"};
+    unsigned parts = parts_of(schema);
+    int kind = are_several(parts) ? ALL_OF : __builtin_ctz(parts);
+    strbuf_addf(key, "%c", 'a' + (kind >= ALL_OF && kind <= ONE_OF ? ALL_OF : kind));
+    for (int i = 0; i < 3; i++) {
+        const struct tree *note = tree_get(schema, notes[i]);
+        strbuf_addf(key, "%.100s\1", note && note->text ? note->text : "");
+    }
+    strbuf_addf(key, "%c", 'a' + (kind == TYPES ? ANY_OF : kind));
+    if (kind == OBJECT) add_names(t, tree_get(schema, "properties"), key);
+    if (kind == OBJECT) add_names(t, tree_get(schema, "required"), key);
+    const struct tree *items = kind == ARRAY ? tree_get(schema, "items") : NULL;
+    if (items && strbuf_ok(key)) key_of(t, items, key);
+}
+
+static int by_key(const void *a, const void *b) {
+    const struct branch *x = a, *y = b;
+    int order = strcmp(x->key, y->key);
+    return order ? order : x->schema->position < y->schema->position ? -1 : 1;
+}
+
+/* ---- the walk ---- */
+
+static void walk(struct tagger *t, struct tree *schema, bool is_field);
+
+static void walk_at(struct tagger *t, const char *step, struct tree *schema) {
+    if (!schema) return;
+    size_t before = tagger_enter(t, step);
+    walk(t, schema, false);
+    tagger_leave(t, before);
+}
+
+static size_t enter_branch(struct tagger *t, const char *keyword, uint32_t index) {
+    size_t before = tagger_enter(t, keyword);
+    strbuf_addf(&t->path, ".%u", index);
+    return before;
+}
+
+static void walk_branches(struct tagger *t, const char *step, const struct tree *list) {
+    struct branch *all = list->kind == TREE_ARRAY ? tagger_new(t, (list->len + 1) * sizeof *all) : NULL;
+    struct strbuf key;
+    uint32_t n = 0;
+    if (!all) return;
+    strbuf_init(&key, KEY_MAX);
+    for (struct tree *x = list->first; x; x = x->next) {
+        strbuf_reset(&key);
+        key_of(t, x, &key);
+        char *copy = tagger_new(t, key.len + 1);
+        all[n++] = (struct branch){x, copy ? memcpy(copy, strbuf_str(&key), key.len) : ""};
+    }
+    strbuf_free(&key);
+    qsort(all, n, sizeof *all, by_key);
+    for (uint32_t i = 0; i < n; i++) {
+        size_t before = enter_branch(t, step, i);
+        walk(t, all[i].schema, false);
+        tagger_leave(t, before);
+    }
+}
+
+static struct tree *members_of(const struct tree *schema, const char *keyword) {
+    const struct tree *object = tree_get(schema, keyword);
+    return object && object->kind == TREE_OBJECT ? object->first : NULL;
+}
+
+static void walk_object(struct tagger *t, struct tree *schema, bool is_field) {
+    tagger_enter(t, "object");
+    tagger_visit_object(t, is_field ? TAGGER_ALIAS : TAGGER_RECORD, schema);
+    for (struct tree *property = members_of(schema, "properties"); property; property = property->next) {
+        size_t before = tagger_enter(t, property->key);
+        tagger_visit_object(t, TAGGER_FIELD, property);
+        walk(t, property, true);
+        tagger_leave(t, before);
+    }
+}
+
+static void walk_parts(struct tagger *t, struct tree *schema, unsigned kinds, const char *step,
+                       bool is_field);
+
+/* May leave the path longer. */
+static void walk_part(struct tagger *t, struct tree *schema, enum kind kind, bool is_field) {
+    static const char conditions[][5] = {"if", "then", "else"};
+    switch (kind) {
+    case OBJECT: walk_object(t, schema, is_field); break;
+    case ARRAY: walk_at(t, "array", tree_get(schema, "items")); break;
+    case NOT: walk_at(t, "not", tree_get(schema, "not")); break;
+    case ALL_OF: walk_branches(t, "allof", tree_get(schema, "allOf")); break;
+    case ANY_OF: walk_branches(t, "anyof", tree_get(schema, "anyOf")); break;
+    case ONE_OF: walk_branches(t, "oneof", tree_get(schema, "oneOf")); break;
+    case TYPES: walk_parts(t, schema, types_of(schema), "anyof", is_field); break;
+    case CONDITIONAL:
+        tagger_enter(t, "conditional");
+        for (int i = 0; i < 3; i++) walk_at(t, conditions[i], tree_get(schema, conditions[i]));
+        break;
+    default: break;
+    }
+}
+
+/* step NULL: the only kind has no step of its own. */
+static void walk_parts(struct tagger *t, struct tree *schema, unsigned kinds, const char *step,
+                       bool is_field) {
+    size_t before = t->path.len;
+    for (uint32_t i = 0; kinds; kinds &= kinds - 1, i++) {
+        if (step) enter_branch(t, step, i);
+        walk_part(t, schema, (enum kind)__builtin_ctz(kinds), is_field);
+        tagger_leave(t, before);
+    }
+}
+
+static void walk(struct tagger *t, struct tree *schema, bool is_field) {
+    static const char keywords[][12] = {"definitions", "$defs"};
+    if (schema->kind != TREE_OBJECT || !strbuf_ok(&t->path)) return;
+    unsigned parts = parts_of(schema);
+    walk_parts(t, schema, parts, are_several(parts) ? "allof" : NULL, is_field);
+    for (int i = 0; i < 2; i++) {
+        size_t before = tagger_enter(t, "object");
+        tagger_enter(t, keywords[i]);
+        for (struct tree *x = members_of(schema, keywords[i]); x; x = x->next) walk_at(t, x->key, x);
+        tagger_leave(t, before);
+    }
+}
+
+void json_walk_tags(struct tagger *t, struct tree *schema) { walk(t, schema, false); }

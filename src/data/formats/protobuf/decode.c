@@ -1,0 +1,250 @@
+/* Writes a record as JSON, by the ProtoJSON format. As in Confluent's REST proxy, a field without presence is
+ * written even if it has its default. An Any whose type the schema does not know keeps its bytes, in base64
+ * under "value". JSON_PLAIN keeps the fields' names, and writes what fits an int64 as a number. */
+#include <math.h>
+#include <stdlib.h>
+
+#include "base/base64.h"
+#include "base/err.h"
+#include "data/formats/protobuf/items.h"
+#include "data/formats/protobuf/scalar.h"
+#include "data/formats/protobuf/steps.h"
+#include "data/formats/protobuf/well_known.h"
+
+/* Two bytes can stand for a message with thousands of fields, so the output needs limits of its own. */
+enum { OUTPUT_SPARE = 64 << 20, OUTPUT_FOR_EACH_BYTE = 16, FIELDS_MAX = 1 << 27, ITEM_COST = 16 };
+
+struct decoder {
+    const struct pb_file *file;
+    bool plain;
+    struct strbuf *out;
+    size_t out_max;
+    int64_t fields; /* that may still be looked at; an item, which takes memory, counts as several */
+    int depth;
+    struct schema_problem *why;
+};
+
+static int put_message(struct decoder *d, const struct pb_message *m, struct pb_items parts);
+
+static void put_comma(struct decoder *d) {
+    const char *last = strbuf_ok(d->out) ? d->out->s + d->out->len - 1 : "{";
+    if (*last != '{' && *last != '[') strbuf_adds(d->out, ",");
+}
+
+static void put_string(struct decoder *d, struct pb_datum text) {
+    strbuf_add_json(d->out, (const char *)text.bytes, text.n);
+}
+
+static void put_bytes(struct decoder *d, struct pb_datum bytes) {
+    strbuf_adds(d->out, "\"");
+    base64_add(d->out, bytes.bytes, bytes.n);
+    strbuf_adds(d->out, "\"");
+}
+
+static void put_word(struct decoder *d, const char *word, bool quoted) {
+    if (quoted)
+        strbuf_add_json(d->out, word, strlen(word));
+    else
+        strbuf_adds(d->out, word);
+}
+
+static void put_scalar(struct decoder *d, const struct pb_field *f, struct pb_datum v) {
+    char text[PB_NUMBER_TEXT];
+    const struct pb_constant *c = f->enumeration ? pb_find_constant(f->enumeration, (int32_t)v.n) : NULL;
+    double x = pb_is_real(f->type) ? pb_real_from_wire(f->type, v.n) : 0;
+    if (f->type == PB_STRING)
+        put_string(d, v);
+    else if (f->type == PB_BYTES)
+        put_bytes(d, v);
+    else if (c)
+        put_word(d, pb_is_null_value(f->enumeration) ? "null" : c->name, !pb_is_null_value(f->enumeration));
+    else if (!isfinite(x))
+        put_word(d, isnan(x) ? "NaN" : x < 0 ? "-Infinity" : "Infinity", true);
+    else if (x == 0 && signbit(x))
+        put_word(d, "-0.0", false); /* many parsers take -0 for an integer, and lose the sign */
+    else
+        put_word(d, pb_number_text(f->type, v.n, text),
+                 pb_is_64_bits(f->type) &&
+                     (!d->plain || (v.n >> 63 && (f->type == PB_UINT64 || f->type == PB_FIXED64))));
+}
+
+/* items: a scalar, or the parts of a message; none for the default */
+static int put_single(struct decoder *d, const struct pb_field *f, struct pb_items items) {
+    if (f->message) return put_message(d, f->message, items);
+    const struct pb_constant *first =
+        f->enumeration && f->enumeration->closed && f->enumeration->constants.count
+            ? f->enumeration->constants.at[0]
+            : NULL;
+    put_scalar(d, f,
+               items.count ? items.at->value : (struct pb_datum){.n = first ? (uint64_t)first->number : 0});
+    return 0;
+}
+
+static int check_size(struct decoder *d) {
+    if (d->fields >= 0 && strbuf_ok(d->out) && d->out->len <= d->out_max) return 0;
+    return schema_refuse(d->why, OE_LIMIT, "the record is too large to show as JSON");
+}
+
+static int gather(struct decoder *d, const struct pb_message *m, struct pb_items parts,
+                  struct pb_items *items) {
+    int err = pb_gather(d->file, m, parts, items);
+    d->fields -= 1 + m->fields.count + ITEM_COST * (int64_t)items->count;
+    if (err)
+        return schema_refuse(
+            d->why, err, "the data of %.200s has too many values, or groups nested too deeply", m->full_name);
+    return check_size(d);
+}
+
+static int put_entry(struct decoder *d, const struct pb_message *entry, struct pb_item *item) {
+    const struct pb_field *key = entry->by_number.at[0], *value = entry->by_number.at[1];
+    char text[PB_NUMBER_TEXT];
+    if (key->type == PB_STRING)
+        put_string(d, item->key);
+    else
+        put_word(d, pb_number_text(key->type, item->key.n, text), true);
+    strbuf_adds(d->out, ":");
+    struct pb_items all;
+    int err = gather(d, entry, (struct pb_items){item, 1}, &all);
+    struct pb_items rest = all;
+    pb_items_take(&rest, key);
+    if (!err) err = put_single(d, value, rest);
+    free(all.at);
+    return err;
+}
+
+static int put_field(struct decoder *d, const struct pb_field *f, struct pb_items items) {
+    if (f->label != PB_REPEATED) return put_single(d, f, items);
+    int err = 0;
+    strbuf_adds(d->out, pb_is_map(f) ? "{" : "[");
+    for (size_t i = 0; i < items.count && !err && !(err = check_size(d)); i++) {
+        put_comma(d);
+        err = pb_is_map(f) ? put_entry(d, f->message, items.at + i)
+                           : put_single(d, f, (struct pb_items){items.at + i, 1});
+    }
+    strbuf_adds(d->out, pb_is_map(f) ? "}" : "]");
+    return err;
+}
+
+/* Without the braces. */
+static int put_members(struct decoder *d, const struct pb_message *m, struct pb_items rest) {
+    int err = 0;
+    for (int32_t next = 0; !err && (next < m->by_number.count || rest.count);) {
+        const struct pb_field *f = next < m->by_number.count ? m->by_number.at[next] : NULL;
+        if (!f || (rest.count && rest.at->field->number < f->number))
+            f = rest.at->field;
+        else
+            next++;
+        struct pb_items items = pb_items_take(&rest, f);
+        if (!items.count && f->has_presence) continue;
+        put_comma(d);
+        if (f->extendee)
+            strbuf_addf(d->out, "\"[%s]\"", f->full_name);
+        else
+            put_word(d, d->plain ? f->name : f->json_name, true);
+        strbuf_adds(d->out, ":");
+        err = put_field(d, f, items);
+    }
+    return err;
+}
+
+/* ---- well-known types ---- */
+
+static struct pb_datum take_scalar(struct pb_items *rest, const struct pb_message *m, int32_t index) {
+    struct pb_items items = pb_items_take(rest, m->by_number.at[index]);
+    return items.count ? items.at->value : (struct pb_datum){0};
+}
+
+static int put_time(struct decoder *d, const struct pb_message *m, struct pb_items items) {
+    struct pb_time t = {.seconds = (int64_t)take_scalar(&items, m, 0).n};
+    t.nanos = (int32_t)take_scalar(&items, m, 1).n;
+    strbuf_adds(d->out, "\"");
+    if (!pb_time_print(m->special, t, d->out))
+        return schema_refuse(d->why, OE_MALFORMED, "%lld seconds and %d nanoseconds are not a valid %s",
+                             (long long)t.seconds, t.nanos, m->full_name);
+    strbuf_adds(d->out, "\"");
+    return 0;
+}
+
+static void put_field_mask(struct decoder *d, struct pb_items paths) {
+    struct strbuf text;
+    strbuf_init(&text, d->out_max);
+    for (size_t i = 0; i < paths.count; i++) {
+        if (i) strbuf_adds(&text, ",");
+        pb_path_to_json(paths.at[i].value, &text);
+    }
+    strbuf_add_json(d->out, text.s, text.len);
+    d->out->failed |= !strbuf_ok(&text);
+    strbuf_free(&text);
+}
+
+static int put_any(struct decoder *d, const struct pb_message *any, struct pb_items items) {
+    struct pb_datum url = take_scalar(&items, any, 0);
+    struct pb_item payload = {.value = take_scalar(&items, any, 1)};
+    struct pb_items parts = {&payload, 1}, members = {0};
+    const struct pb_message *m = pb_type_of_url(d->file, url);
+    d->fields -= d->file->reach.count;
+    int err = m ? pb_check(d->file, m, payload.value, d->why) : 0;
+    if (err) return err;
+    strbuf_adds(d->out, "{");
+    if (url.n || payload.value.n) {
+        strbuf_adds(d->out, "\"@type\":");
+        put_string(d, url);
+        if (!m || m->special) strbuf_adds(d->out, ",\"value\":");
+        if (!m)
+            put_bytes(d, payload.value);
+        else if (m->special)
+            err = put_message(d, m, parts);
+        else if (!(err = gather(d, m, parts, &members)))
+            err = put_members(d, m, members);
+    }
+    strbuf_adds(d->out, "}");
+    free(members.at);
+    return err;
+}
+
+static int put_items(struct decoder *d, const struct pb_message *m, struct pb_items items) {
+    int err = 0;
+    switch (m->special) {
+    case PB_ANY: return put_any(d, m, items);
+    case PB_TIMESTAMP:
+    case PB_DURATION: return put_time(d, m, items);
+    case PB_WRAPPER: return put_field(d, m->by_number.at[0], items);
+    case PB_FIELD_MASK: put_field_mask(d, items); break;
+    case PB_VALUE:
+        if (items.count)
+            return put_field(d, items.at->field,
+                             pb_items_take(&(struct pb_items){items.at, items.count}, items.at->field));
+        strbuf_adds(d->out, "null");
+        break;
+    case PB_ORDINARY:
+        strbuf_adds(d->out, "{");
+        err = put_members(d, m, items);
+        strbuf_adds(d->out, "}");
+    }
+    return err;
+}
+
+static int put_message(struct decoder *d, const struct pb_message *m, struct pb_items parts) {
+    if (d->depth == DATA_DEPTH_MAX)
+        return schema_refuse(d->why, OE_LIMIT, "the data is nested over %d levels deep", DATA_DEPTH_MAX);
+    struct pb_items items;
+    int err = gather(d, m, parts, &items);
+    d->depth++;
+    if (!err) err = put_items(d, m, items);
+    d->depth--;
+    free(items.at);
+    return err;
+}
+
+int pb_decode(const struct pb_file *file, const struct pb_message *m, struct pb_datum data,
+              enum json_style style, struct strbuf *out, struct schema_problem *why) {
+    struct decoder d = {.file = file,
+                        .plain = style == JSON_PLAIN,
+                        .out = out,
+                        .why = why,
+                        .fields = FIELDS_MAX,
+                        .out_max = out->len + OUTPUT_SPARE + OUTPUT_FOR_EACH_BYTE * data.n};
+    int err = pb_check(file, m, data, why);
+    if (!err) err = put_message(&d, m, (struct pb_items){&(struct pb_item){.value = data}, 1});
+    return err ? err : check_size(&d);
+}

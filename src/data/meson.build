@@ -1,0 +1,4 @@
+subdir('cel')
+subdir('contracts')
+subdir('formats')
+subdir('subjects')

@@ -1,0 +1,211 @@
+/* Whether a new schema may follow a subject's versions. They are checked from the newest on, and the first
+ * that conflicts ends the check. A level without _TRANSITIVE looks at the newest only; with a
+ * compatibilityGroup, at the newest of the same group. */
+#include <string.h>
+
+#include "base/err.h"
+#include "data/subjects/contract.h"
+#include "data/subjects/records.h"
+#include "data/subjects/state.h"
+
+#define PROPERTY_RESERVED "confluent:reserved"
+
+enum { CONFLICTS_MAX = 100, QUOTE_MAX = 10 << 10, DETAILS_MAX = 1 << 20 };
+
+struct check {
+    struct candidate *candidate;
+    int32_t version; /* that it is checked against */
+    bool is_lenient;
+    size_t count;
+    struct registry_conflict **end;
+};
+
+static void tell(void *context, const struct schema_conflict *conflict) {
+    struct check *k = context;
+    struct arena *memory = &k->candidate->answer->arena;
+    struct registry_conflict *c = k->count++ < CONFLICTS_MAX ? arena_alloc(memory, sizeof *c) : NULL;
+    if (!c) return;
+    *c = (struct registry_conflict){NULL, k->version, arena_printf(memory, "%s", conflict->rule),
+                                    arena_printf(memory, "%.1000s", conflict->path ?: ""),
+                                    arena_printf(memory, "%.1000s", conflict->text)};
+    if (!c->rule || !c->path || !c->text) return;
+    *k->end = c;
+    k->end = &c->next;
+}
+
+/* ---- reserved fields: names that a subject has given up, with commas between ---- */
+
+/* The next name of the list, with its length; NULL at the end. */
+static const char *next_reserved(const char **list, size_t *len) {
+    const char *name = *list + strspn(*list, ", ");
+    *list = name + (*len = strcspn(name, ", "));
+    return *len ? name : NULL;
+}
+
+static json_t *reserved_of(const json_t *metadata) {
+    const char *name, *list = contract_property(metadata, PROPERTY_RESERVED) ?: "";
+    json_t *names = json_object();
+    for (size_t len; (name = next_reserved(&list, &len));) {
+        json_t *text = json_stringn(name, len);
+        json_object_set_new(names, json_string_value(text), text);
+    }
+    return names;
+}
+
+/* The names of the top level's fields, as the keys of an object. They are read from the canonical text. */
+static json_t *fields_of(const struct candidate *c) {
+    json_t *names = json_object(), *field;
+    size_t i;
+    if (c->parsed->type == SCHEMA_PROTOBUF) { /* "  string name = 1;" */
+        for (const char *line = c->schema.text, *end; (end = strchr(line, '\n')); line = end + 1) {
+            const char *equals = strspn(line, " ") == 2 ? memmem(line, (size_t)(end - line), " = ", 3) : NULL;
+            const char *blank = equals ? memrchr(line, ' ', (size_t)(equals - line)) : NULL;
+            if (!blank || blank < line + 2) continue;
+            field = json_stringn(blank + 1, (size_t)(equals - blank - 1));
+            json_object_set_new(names, json_string_value(field), field);
+        }
+        return names;
+    }
+    json_t *root = json_loadb(c->schema.text, c->schema.len, JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
+    if (c->parsed->type == SCHEMA_JSON) json_object_update(names, json_object_get(root, "properties"));
+    json_array_foreach(c->parsed->type == SCHEMA_AVRO ? json_object_get(root, "fields") : NULL, i, field) {
+        json_object_set(names, json_string_value(json_object_get(field, "name")), field);
+    }
+    json_decref(root);
+    return names;
+}
+
+static void tell_field(struct check *k, const char *rule, const char *name, const char *what) {
+    const char *text = arena_printf(&k->candidate->answer->arena, "The field '%.200s' %s", name, what);
+    tell(k, &(struct schema_conflict){rule, "/", text ? text : what});
+}
+
+static void check_reserved(struct check *k, const struct registry_version *previous) {
+    json_t *metadata = previous ? contract_load(previous->schema->metadata) : NULL, *value;
+    json_t *before = reserved_of(metadata), *now = reserved_of(k->candidate->metadata);
+    json_t *fields = json_object_size(now) ? fields_of(k->candidate) : NULL;
+    const char *name;
+    k->version = previous ? previous->version : 0;
+    json_object_foreach(before, name, value) {
+        if (!json_object_get(now, name))
+            tell_field(k, "RESERVED_FIELD_REMOVED", name,
+                       "is reserved in the old schema's metadata, but not in the new one's");
+    }
+    json_object_foreach(now, name, value) {
+        if (json_object_get(fields, name))
+            tell_field(k, "FIELD_CONFLICTS_WITH_RESERVED_FIELD", name, "of the new schema is reserved");
+    }
+    json_decref(fields);
+    json_decref(now);
+    json_decref(before);
+    json_decref(metadata);
+}
+
+/* ---- versions ---- */
+
+static bool is_of_group(const struct candidate *c, const struct registry_version *v) {
+    const char *group = json_string_value(json_object_get(c->config, "compatibilityGroup"));
+    if (!group) return true;
+    json_t *metadata = contract_load(v->schema->metadata);
+    const char *mine = contract_property(c->metadata, group), *other = contract_property(metadata, group);
+    bool same = mine && other ? !strcmp(mine, other) : mine == other;
+    json_decref(metadata);
+    return same;
+}
+
+static void check_reads(struct check *k, const struct schema *reader, const struct schema *writer) {
+    size_t told = k->count;
+    bool reads = schema_reads(
+        reader, writer, &(struct schema_conflicts){tell, k, reader == k->candidate->parsed, k->is_lenient});
+    if (!reads && told == k->count) k->count++;
+}
+
+static void check_version(struct check *k, const char *level, const struct registry_version *v) {
+    struct candidate *c = k->candidate;
+    struct schema_problem why;
+    struct schema *old;
+    k->version = v->version;
+    int err = strstr(level, "_TRANSITIVE") ? parsed_in_scan(c->registry, v, &old, &why)
+                                           : registry_parse(c->registry, v, &old, &why);
+    if (err == OE_NOMEM) registry_refuse_memory(c->answer);
+    if (err) {
+        tell(k, &(struct schema_conflict){"OLD_SCHEMA_UNREADABLE", "/", why.text});
+        return;
+    }
+    if (strncmp(level, "BACKWARD", strlen("BACKWARD")) != 0) check_reads(k, old, c->parsed);
+    if (strncmp(level, "FORWARD", strlen("FORWARD")) != 0) check_reads(k, c->parsed, old);
+    schema_release(old);
+}
+
+/* ---- the refusal ---- */
+
+struct details {
+    struct json list;
+    struct strbuf plain; /* as Java prints a list */
+};
+
+static void add_detail(struct details *d, const char *text) {
+    if (!text) return;
+    json_text(&d->list, NULL, text);
+    strbuf_addf(&d->plain, "%s%s", d->plain.len ? ", " : "", text);
+}
+
+static bool refuse(struct candidate *c, const struct registry_version *old, bool validates) {
+    struct registry_answer *a = c->answer;
+    struct details d;
+    json_init(&d.list);
+    strbuf_init(&d.plain, DETAILS_MAX);
+    json_open(&d.list, '[');
+    for (const struct registry_conflict *x = a->conflicts; x; x = x->next)
+        add_detail(&d, arena_printf(&a->arena, "{errorType:'%s', description:'%s', additionalInfo:'%s'}",
+                                    x->rule, x->text, x->path));
+    if (old) {
+        bool is_long = old->schema->len > QUOTE_MAX;
+        add_detail(&d, arena_printf(&a->arena, "{oldSchemaVersion: %d}", old->version));
+        add_detail(&d, arena_printf(&a->arena, "{oldSchema: %s'%.*s%s'}", is_long ? "<truncated> " : "",
+                                    QUOTE_MAX, old->schema->text, is_long ? "..." : ""));
+    }
+    add_detail(&d, arena_printf(&a->arena, "{validateFields: '%s', compatibility: '%s'}",
+                                validates ? "true" : "false", a->level));
+    json_close(&d.list, ']');
+    a->details = strbuf_ok(&d.list.out) ? arena_printf(&a->arena, "%s", d.list.out.s) : NULL;
+    registry_refuse(
+        a, REGISTRY_INCOMPATIBLE,
+        "Schema being registered is incompatible with an earlier schema for subject \"%s\", details: [%s]",
+        c->subject, strbuf_str(&d.plain));
+    if (!a->details || !a->level) registry_refuse_memory(a);
+    strbuf_free(&d.list.out);
+    strbuf_free(&d.plain);
+    return false;
+}
+
+bool compatibility_check(struct candidate *c, const struct registry_version *only) {
+    const char *level = json_string_value(json_object_get(c->config, "compatibilityLevel"));
+    const char *policy = json_string_value(json_object_get(c->config, "compatibilityPolicy"));
+    bool validates = json_is_true(json_object_get(c->config, "validateFields"));
+    struct check k = {c, .is_lenient = policy && !strcmp(policy, "LENIENT"), .end = &c->answer->conflicts};
+    const struct registry_version *const *all = &only, *old = NULL;
+    if (validates)
+        check_reserved(&k, only ? only : registry_version(c->registry, c->subject, VERSION_LATEST, false));
+    size_t n = !strcmp(level, "NONE") ? 0 : only ? 1 : registry_versions(c->registry, c->subject, &all);
+    for (size_t before = k.count; n-- && !old;) {
+        if (all[n]->deleted || !is_of_group(c, all[n])) continue;
+        check_version(&k, level, all[n]);
+        if (k.count > before) old = all[n];
+        if (!strstr(level, "_TRANSITIVE")) break;
+    }
+    if (!k.count || c->answer->code) return !c->answer->code;
+    c->answer->level = arena_printf(&c->answer->arena, "%s", level);
+    return refuse(c, old, validates);
+}
+
+bool registry_check(const struct registry *r, const char *subject, int32_t version,
+                    const struct registry_draft *d, struct registry_answer *a) {
+    const struct registry_version *only = version ? registry_version(r, subject, version, false) : NULL;
+    struct candidate c;
+    if (!only && version > 0) return registry_refuse_version(a, version);
+    bool ok = candidate_begin(&c, r, subject, d, a) && candidate_parse(&c) && candidate_check_new(&c) &&
+              compatibility_check(&c, only);
+    candidate_end(&c);
+    return ok;
+}

@@ -1,5 +1,0 @@
-subdir('avro')
-sources += files('framing.c', 'schema.c')
-sources += files('tags.c')
-subdir('json')
-subdir('protobuf')

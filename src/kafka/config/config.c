@@ -1,0 +1,463 @@
+/* Snapshots: how they are made, and read. See config.h; layers are in layer.c, dynamic values in dynamic.c,
+ * rules across keys in node.c, listeners.c and check.c.
+ *
+ * Invariants: 1. a snapshot that leaves this file has passed every rule; 2. it never changes afterwards,
+ * `refs` and `published` apart; 3. everything it points to is in its own arena or static. */
+#include "kafka/config/config.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/secret.h"
+#include "base/strbuf.h"
+#include "kafka/config/alerts.h"
+#include "kafka/config/internal.h"
+#include "kafka/config/properties.h"
+#include "kafka/config/providers.h"
+#include "kafka/config/rest.h"
+#include "kafka/config/text.h"
+
+/* What a node without a file is: one developer's node, which needs no other one. The first member of a new
+ * group does not wait for more. */
+static const struct config_pair no_file_values[] = {
+    {"process.roles", "broker,controller"},
+    {"node.id", "1"},
+    {"listeners", "PLAINTEXT://127.0.0.1:9092"},
+    {"controller.listener.names", "CONTROLLER"},
+    {"log.dirs", "./data"},
+    {"offsets.topic.replication.factor", "1"},
+    {"transaction.state.log.replication.factor", "1"},
+    {"transaction.state.log.min.isr", "1"},
+    {"share.coordinator.state.topic.replication.factor", "1"},
+    {"share.coordinator.state.topic.min.isr", "1"},
+    {"group.initial.rebalance.delay.ms", "0"},
+    {"group.streams.initial.rebalance.delay.ms", "0"},
+};
+enum { NO_FILE_VALUES = sizeof no_file_values / sizeof *no_file_values };
+
+static const char listener_prefix[] = "listener.name.", http_listeners[] = "ottla.http.listeners",
+                  web_listeners[] = "ottla.web.listeners";
+
+static const char key_index_retention[] = "ottla.key.index.retention.ms";
+enum { KEY_INDEX_RETENTION_MS = 7 * 24 * 60 * 60 * 1000 };
+/* Further keys of ottla's own. The parts that they are for check their values. */
+static const char *const own_keys[] = {"ottla.history.enable", "ottla.history.step.ms",
+                                       "ottla.initial.controllers", "ottla.metrics.aliases"};
+
+static struct config *config_new(bool no_file) {
+    struct config *c = xcalloc(1, sizeof *c);
+    atomic_init(&c->refs, 1);
+    c->no_file = no_file;
+    c->node.origin = "";
+    secret_arena_init(&c->arena); /* any value may have a password */
+    return c;
+}
+
+struct config *config_ref(const struct config *c) {
+    atomic_fetch_add_explicit(&((struct config *)c)->refs, 1, memory_order_relaxed);
+    return (struct config *)c;
+}
+
+void config_unref(const struct config *c) {
+    struct config *mine = (struct config *)c;
+    if (!mine || atomic_fetch_sub_explicit(&mine->refs, 1, memory_order_acq_rel) != 1) return;
+    secret_arena_free(&mine->arena);
+    free(mine);
+}
+
+/* A dynamic interval between its static minimum and maximum (GroupCoordinatorConfig.clampDynamicConfigs). */
+static void clamp(struct config *c, enum cfg_id id, enum cfg_id low_id, enum cfg_id high_id) {
+    struct strbuf ignored;
+    struct config_value v, low, high;
+    const struct config_def *def = config_def(id);
+    const char *raw = config_layer_get(c->current, def->name);
+    if (!raw) return;
+    strbuf_init(&ignored, 1 << 16);
+    if (!config_value_parse(def, raw, &c->arena, &v, &ignored) &&
+        !config_value_parse(config_def(low_id), config_layer_get(c->current, config_def(low_id)->name),
+                            &c->arena, &low, &ignored) &&
+        !config_value_parse(config_def(high_id), config_layer_get(c->current, config_def(high_id)->name),
+                            &c->arena, &high, &ignored)) {
+        int64_t to = v.i < low.i ? low.i : v.i > high.i ? high.i : v.i;
+        if (to != v.i) {
+            LOG_WARN("config", "%s=%s is out of range; using %lld", def->name, raw, (long long)to);
+            c->current = config_layer_set(&c->arena, c->current, def->name,
+                                          text_format(&c->arena, "%lld", (long long)to));
+        }
+    }
+    strbuf_free(&ignored);
+}
+
+/* From the three layers to a whole snapshot. Returns 0, or OE_INVALID with a sentence; *bad is the key it is
+ * about, or NULL. */
+static int resolve(struct config *c, bool clamped, struct strbuf *error, const char **bad) {
+    c->current = config_layer_override(&c->arena, c->fixed, c->cluster);
+    c->current = config_layer_override(&c->arena, c->current, c->broker);
+    *bad = NULL;
+    if ((c->cluster.n || c->broker.n) && providers_resolve(c->outside, &c->arena, &c->current, error))
+        return OE_INVALID;
+    if (clamped) {
+        clamp(c, CFG_GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS, CFG_GROUP_CONSUMER_MIN_ASSIGNMENT_INTERVAL_MS,
+              CFG_GROUP_CONSUMER_MAX_ASSIGNMENT_INTERVAL_MS);
+        clamp(c, CFG_GROUP_SHARE_ASSIGNMENT_INTERVAL_MS, CFG_GROUP_SHARE_MIN_ASSIGNMENT_INTERVAL_MS,
+              CFG_GROUP_SHARE_MAX_ASSIGNMENT_INTERVAL_MS);
+        clamp(c, CFG_GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS, CFG_GROUP_STREAMS_MIN_ASSIGNMENT_INTERVAL_MS,
+              CFG_GROUP_STREAMS_MAX_ASSIGNMENT_INTERVAL_MS);
+    }
+    for (int id = 0; id < CFG_COUNT; id++) {
+        const struct config_def *def = config_def((enum cfg_id)id);
+        const char *raw = config_layer_get(c->current, def->name);
+        *bad = def->name;
+        int err = config_value_parse(def, raw, &c->arena, &c->values[id], error);
+        if (err) return err;
+    }
+    *bad = NULL;
+    int err = config_node_parse(c, error);
+    if (!err) err = listeners_parse(c, &c->arena, &c->listeners, error);
+    if (!err) err = config_check(c, error);
+    return err;
+}
+
+static bool has(const struct config_pair *pairs, int32_t n, const char *name) {
+    for (int32_t i = 0; i < n; i++)
+        if (!strcmp(pairs[i].name, name)) return true;
+    return false;
+}
+
+/* Splits "key=value" at the first =; false: there is no key. */
+static bool parse_override(struct arena *a, const char *text, struct config_pair *pair) {
+    const char *equals = strchr(text, '=');
+    if (!equals) return false;
+    pair->name = text_trim(a, text_copy_n(a, text, (size_t)(equals - text)));
+    pair->value = text_trim(a, equals + 1);
+    return *pair->name;
+}
+
+/* The file or its stand-in, then the overrides, in that order. What an override says in other words (log.dir,
+ * broker.id) takes the place of the stand-in. */
+static int collect(struct config *c, const struct properties *file, const char *const *overrides, int32_t n,
+                   struct config_layer *to, struct strbuf *error) {
+    int32_t base = file ? file->n : NO_FILE_VALUES, count = 0;
+    struct config_pair *pairs = text_alloc(&c->arena, (size_t)(base + n) * sizeof *pairs);
+    struct config_pair *over = text_alloc(&c->arena, (size_t)n * sizeof *over);
+    for (int32_t i = 0; i < n; i++) {
+        if (parse_override(&c->arena, overrides[i], &over[i])) continue;
+        strbuf_addf(error, "the override \"%s\" is not of the form key=value", overrides[i]);
+        return OE_INVALID;
+    }
+    for (int32_t i = 0; i < base; i++) {
+        struct config_pair p =
+            file ? (struct config_pair){file->items[i].name, file->items[i].value} : no_file_values[i];
+        bool replaced = !file && ((!strcmp(p.name, "log.dirs") && has(over, n, "log.dir")) ||
+                                  (!strcmp(p.name, "node.id") && has(over, n, "broker.id")));
+        if (!replaced) pairs[count++] = p;
+    }
+    for (int32_t i = 0; i < n; i++) pairs[count++] = over[i];
+    *to = config_layer_make(&c->arena, pairs, count);
+    return 0;
+}
+
+/* broker.id and node.id are two names of one thing (AbstractKafkaConfig.populateSynonyms). The given one is
+ * checked here, so that an error names what the user wrote. */
+static int fill_in_ids(struct config *c, struct strbuf *error, const char **bad) {
+    const char *broker = config_layer_get(c->fixed, "broker.id"),
+               *node = config_layer_get(c->fixed, "node.id");
+    enum cfg_id given = node ? CFG_NODE_ID : CFG_BROKER_ID, other = node ? CFG_BROKER_ID : CFG_NODE_ID;
+    struct config_value v;
+    if (!broker == !node) return 0;
+    *bad = config_def(given)->name;
+    int err = config_value_parse(config_def(given), node ? node : broker, &c->arena, &v, error);
+    if (!err) c->fixed = config_layer_set(&c->arena, c->fixed, config_def(other)->name, node ? node : broker);
+    return err;
+}
+
+static bool starts_with(const char *s, const char *prefix) { return !strncmp(s, prefix, strlen(prefix)); }
+
+/* The authorizer's own, which have an effect only with it. */
+static bool is_authorizers(const struct config *c, const char *name) {
+    return *config_string(c, CFG_AUTHORIZER_CLASS_NAME) &&
+           (!strcmp(name, "super.users") || !strcmp(name, "allow.everyone.if.no.acl.found") ||
+            !strcmp(name, "ottla.authorizer.log"));
+}
+
+int config_find_prefixed(const char *name) {
+    if (!starts_with(name, listener_prefix)) return -1;
+    const char *dot = strchr(name + sizeof listener_prefix - 1, '.');
+    int id = dot ? config_find(dot + 1) : -1;
+    if (dot && id < 0) dot = strchr(dot + 1, '.');
+    return dot && id < 0 ? config_find(dot + 1) : id;
+}
+
+static bool is_own(const char *name) {
+    for (size_t i = 0; i < sizeof own_keys / sizeof *own_keys; i++)
+        if (!strcmp(name, own_keys[i])) return true;
+    return false;
+}
+
+/* Warns of unknown keys. Those of plug-ins have the prefix with which the plug-in was configured. */
+static void warn_unknown(const struct config *c) {
+    for (int32_t i = 0; i < c->fixed.n; i++) {
+        const char *name = c->fixed.pairs[i].name;
+        if (config_is_own_time(name)) continue;
+        int prefixed = config_find_prefixed(name), id = prefixed < 0 ? config_find(name) : prefixed;
+        if (prefixed >= 0 && strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
+            LOG_WARN("config", "%s has no effect: write the listener and the mechanism in lower case", name);
+        if (id >= 0 && config_runs_java((enum cfg_id)id, c->fixed.pairs[i].value))
+            LOG_WARN("config", "%s=%s names a Java class, which has no effect here", name,
+                     c->fixed.pairs[i].value);
+        if (id >= 0 && !config_def((enum cfg_id)id)->dynamic_only) continue;
+        if (!strcmp(name, key_index_retention)) continue;
+        if (is_own(name)) continue;
+        if (!strcmp(name, http_listeners) || !strcmp(name, web_listeners) || is_authorizers(c, name) ||
+            prefixed >= 0 || starts_with(name, "config.providers.") || starts_with(name, CONFIG_ALERTS) ||
+            config_rest_name(name) ||
+            starts_with(name, config_string(c, CFG_REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX)) ||
+            starts_with(name, config_string(c, CFG_REMOTE_LOG_METADATA_MANAGER_IMPL_PREFIX)))
+            continue;
+        LOG_WARN("config", "%s is not a known configuration and has no effect", name);
+    }
+}
+
+/* "server.properties:12: " before the sentence, when the file said it last. */
+static void add_place(struct strbuf *to, const struct properties *file, const char *const *overrides,
+                      int32_t n, const char *name) {
+    if (!file || !name) return;
+    size_t length = strlen(name);
+    for (int32_t i = 0; i < n; i++)
+        if (!strncmp(overrides[i], name, length) && overrides[i][length] == '=') return;
+    for (int32_t i = 0; i < file->n; i++)
+        if (!strcmp(file->items[i].name, name)) strbuf_addf(to, "%s:%d: ", file->path, file->items[i].line);
+}
+
+/* " -e 'log.dirs=/my data'", quoted for a shell where it must be. */
+static const char *add_argument(struct arena *a, const char *before, char option, const char *value) {
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:,=@%+";
+    const char *text = text_format(a, "%s-%c ", before, option);
+    if (*value && !value[strspn(value, plain)]) return text_format(a, "%s%s ", text, value);
+    text = text_format(a, "%s'", text);
+    for (size_t n; n = strcspn(value, "'"), value[n]; value += n + 1)
+        text = text_format(a, "%s%.*s'\\''", text, (int)n, value);
+    return text_format(a, "%s%s' ", text, value);
+}
+
+bool config_is_password(const char *name) {
+    int id = config_find(name);
+    if (id < 0) id = config_find_prefixed(name);
+    return id >= 0 && config_sensitive(config_def((enum cfg_id)id));
+}
+
+static bool sets_password(struct arena *a, const char *override) {
+    struct config_pair p;
+    return parse_override(a, override, &p) && config_is_password(p.name);
+}
+
+/* Without passwords: it is shown in errors, and formatting needs none. */
+static const char *origin_of(struct arena *a, const struct properties *file, const char *const *overrides,
+                             int32_t n) {
+    const char *text = file ? add_argument(a, "", 'c', file->path) : "";
+    for (int32_t i = 0; i < n; i++)
+        if (!sets_password(a, overrides[i])) text = add_argument(a, text, 'e', overrides[i]);
+    return text;
+}
+
+static int check_age(const struct config *c, struct strbuf *error) {
+    if (!config_layer_get(c->fixed, "zookeeper.connect") || config_layer_get(c->fixed, "process.roles"))
+        return 0;
+    strbuf_adds(
+        error,
+        "zookeeper.connect: this is a configuration of an older Kafka. Since 4.0 there is no ZooKeeper: "
+        "set process.roles, node.id, controller.listener.names and controller.quorum.voters instead");
+    return OE_INVALID;
+}
+
+/* Negative: it is not a valid number. */
+int64_t config_key_index_retention_ms(const struct config *c) {
+    const char *value = config_layer_get(c->fixed, key_index_retention);
+    char *end;
+    if (!value) return KEY_INDEX_RETENTION_MS;
+    int64_t ms = strtoll(value, &end, 10);
+    return end == value || end[strspn(end, " \t")] ? -1 : ms == -1 ? INT64_MAX : ms;
+}
+
+static int check_key_index(const struct config *c, struct strbuf *error, const char **bad) {
+    if (config_key_index_retention_ms(c) >= 0) return 0;
+    strbuf_addf(error, "%s: write a number of milliseconds, 0 for no key indexes, or -1 to keep them forever",
+                *bad = key_index_retention);
+    return OE_INVALID;
+}
+
+struct config *config_load(const struct properties *file, const char *const *overrides, int32_t n,
+                           const struct config_outside *outside, struct strbuf *error) {
+    struct config *c = config_new(!file);
+    struct strbuf sentence;
+    const char *bad = NULL;
+    strbuf_init(&sentence, error->limit);
+    c->outside = outside;
+    c->node.origin = origin_of(&c->arena, file, overrides, n);
+    int err = collect(c, file, overrides, n, &c->fixed, &sentence);
+    if (!err) err = check_age(c, &sentence);
+    if (!err) err = providers_resolve(outside, &c->arena, &c->fixed, &sentence);
+    if (!err) err = check_key_index(c, &sentence, &bad);
+    if (!err) err = fill_in_ids(c, &sentence, &bad);
+    if (!err) err = resolve(c, false, &sentence, &bad);
+    if (err) {
+        add_place(error, file, overrides, n, bad);
+        strbuf_adds(error, strbuf_str(&sentence));
+        config_unref(c);
+        c = NULL;
+    } else {
+        warn_unknown(c);
+    }
+    strbuf_free(&sentence);
+    return c;
+}
+
+struct config *config_next(const struct config *c, const struct config_pair *cluster, int32_t cluster_n,
+                           const struct config_pair *broker, int32_t broker_n, bool clamp,
+                           struct strbuf *error) {
+    struct config *next = config_new(c->no_file);
+    const char *bad;
+    next->outside = c->outside;
+    next->fixed = config_layer_make(&next->arena, c->fixed.pairs, c->fixed.n);
+    next->cluster = config_dynamic_filter(&next->arena, c->outside, false, cluster, cluster_n);
+    next->broker = config_dynamic_filter(&next->arena, c->outside, true, broker, broker_n);
+    if (!resolve(next, clamp, error, &bad)) return next;
+    config_unref(next);
+    return NULL;
+}
+
+struct config *config_with_dynamic(const struct config *c, const struct config_pair *cluster,
+                                   int32_t cluster_n, const struct config_pair *broker, int32_t broker_n,
+                                   struct strbuf *error) {
+    return config_next(c, cluster, cluster_n, broker, broker_n, true, error);
+}
+
+const struct config_value *config_value(const struct config *c, enum cfg_id id) {
+    ASSERT((unsigned)id < CFG_COUNT);
+    return &c->values[id];
+}
+
+bool config_is_null(const struct config *c, enum cfg_id id) { return config_value(c, id)->is_null; }
+
+bool config_bool(const struct config *c, enum cfg_id id) {
+    ASSERT(config_def(id)->type == CONFIG_TYPE_BOOLEAN && !config_is_null(c, id));
+    return c->values[id].b;
+}
+
+int64_t config_int(const struct config *c, enum cfg_id id) {
+    enum config_type type = config_def(id)->type;
+    ASSERT(type == CONFIG_TYPE_INT || type == CONFIG_TYPE_SHORT || type == CONFIG_TYPE_LONG);
+    ASSERT(!config_is_null(c, id));
+    return c->values[id].i;
+}
+
+double config_double(const struct config *c, enum cfg_id id) {
+    ASSERT(config_def(id)->type == CONFIG_TYPE_DOUBLE && !config_is_null(c, id));
+    return c->values[id].d;
+}
+
+struct config_list config_list(const struct config *c, enum cfg_id id) {
+    ASSERT(config_def(id)->type == CONFIG_TYPE_LIST && !config_is_null(c, id));
+    return c->values[id].list;
+}
+
+const char *config_string(const struct config *c, enum cfg_id id) {
+    enum config_type type = config_def(id)->type;
+    ASSERT(type == CONFIG_TYPE_STRING || type == CONFIG_TYPE_CLASS || type == CONFIG_TYPE_PASSWORD);
+    return config_is_null(c, id) ? NULL : c->values[id].s;
+}
+
+const char *config_raw(const struct config *c, const char *name) {
+    return config_layer_get(c->current, name);
+}
+
+const struct config_outside *config_outside(const struct config *c) { return c->outside; }
+
+const char *config_http_listeners(const struct config *c) {
+    const char *value = config_raw(c, http_listeners);
+    return value ? value : "";
+}
+
+const char *config_web_listeners(const struct config *c) {
+    const char *value = config_raw(c, web_listeners);
+    return value ? value : "";
+}
+
+int config_own_bool(const struct config *c, const char *name, bool *value, struct strbuf *error) {
+    const char *text = config_raw(c, name);
+    if (text && strcasecmp(text, "true") != 0 && strcasecmp(text, "false") != 0) {
+        strbuf_addf(error, "%s=%s: write true or false", name, text);
+        return OE_INVALID;
+    }
+    if (text) *value = !strcasecmp(text, "true");
+    return 0;
+}
+
+const char *config_for_listener(const struct config *c, const char *listener, const char *mechanism,
+                                enum cfg_id id) {
+    const char *key = config_def(id)->name, *value = NULL;
+    struct arena scratch;
+    arena_init(&scratch, SIZE_MAX);
+    const char *lower = text_lower(&scratch, listener);
+    if (mechanism)
+        value = config_raw(c, text_format(&scratch, "%s%s.%s.%s", listener_prefix, lower,
+                                          text_lower(&scratch, mechanism), key));
+    if (!value) value = config_raw(c, text_format(&scratch, "%s%s.%s", listener_prefix, lower, key));
+    arena_free(&scratch);
+    if (!value) value = config_raw(c, key);
+    return value ? value : config_def(id)->fallback;
+}
+
+/* The first synonym that has a value, in the unit of the first. */
+static int64_t first_of(const struct config *c, enum cfg_id id, int64_t last_factor) {
+    const struct config_def *def = config_def(id);
+    for (int32_t i = 0; i < def->same_n; i++) {
+        if (config_is_null(c, def->same[i].id)) continue;
+        int64_t factor = i == 0 ? 1 : i == def->same_n - 1 ? last_factor : 60000;
+        return config_int(c, def->same[i].id) * factor;
+    }
+    ASSERT(!"the last synonym has a default");
+    return 0;
+}
+
+int64_t config_log_retention_ms(const struct config *c) {
+    int64_t ms = first_of(c, CFG_LOG_RETENTION_MS, 3600000);
+    return ms < 0 ? -1 : ms;
+}
+int64_t config_log_roll_ms(const struct config *c) { return first_of(c, CFG_LOG_ROLL_MS, 3600000); }
+int64_t config_log_roll_jitter_ms(const struct config *c) {
+    return first_of(c, CFG_LOG_ROLL_JITTER_MS, 3600000);
+}
+int64_t config_log_flush_ms(const struct config *c) { return first_of(c, CFG_LOG_FLUSH_INTERVAL_MS, 1); }
+
+const struct config_node *config_node(const struct config *c) { return &c->node; }
+const struct listeners *config_listeners(const struct config *c) { return &c->listeners; }
+
+struct config_layer config_layer(const struct config *c, enum config_source source) {
+    switch (source) {
+    case SOURCE_STATIC: return c->fixed;
+    case SOURCE_DEFAULT_BROKER: return c->cluster;
+    case SOURCE_BROKER: return c->broker;
+    default: ASSERT(source == SOURCE_UNKNOWN); return c->current;
+    }
+}
+
+const char *config_listener_base(const char *name) {
+    static const enum cfg_id with_mechanism[] = {CFG_SASL_JAAS_CONFIG, CFG_SASL_LOGIN_CALLBACK_HANDLER_CLASS,
+                                                 CFG_SASL_LOGIN_CLASS, CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS,
+                                                 CFG_CONNECTIONS_MAX_REAUTH_MS};
+    if (!starts_with(name, listener_prefix)) return NULL;
+    const char *dot = strchr(name + sizeof listener_prefix - 1, '.');
+    if (!dot) return NULL;
+    size_t length = strlen(++dot);
+    for (size_t i = 0; i < sizeof with_mechanism / sizeof *with_mechanism; i++) {
+        const char *key = config_def(with_mechanism[i])->name;
+        if (length >= strlen(key) && !strcmp(dot + length - strlen(key), key)) return key;
+    }
+    return dot;
+}

@@ -1,0 +1,75 @@
+/* What a server.properties of Apache Kafka may ask for and ottla cannot do yet. What protects data or gives
+ * access to it must not be missing silently: a node does not start without it. For the rest a warning is
+ * enough (warn_unknown in config.c, and config_runs_java here). */
+#include <string.h>
+
+#include "base/err.h"
+#include "base/strbuf.h"
+#include "kafka/config/internal.h"
+
+#define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+/* The key, with or without a listener's prefix, that names a principal builder of the operator's; or NULL. */
+static const char *own_builder(const struct config *c) {
+    for (int32_t i = 0; i < c->fixed.n; i++) {
+        struct config_pair p = c->fixed.pairs[i];
+        bool builds = config_find(p.name) == CFG_PRINCIPAL_BUILDER_CLASS ||
+                      config_find_prefixed(p.name) == CFG_PRINCIPAL_BUILDER_CLASS;
+        if (builds && config_runs_java(CFG_PRINCIPAL_BUILDER_CLASS, p.value)) return p.name;
+    }
+    return NULL;
+}
+
+int config_check_served(const struct config *c, struct strbuf *error) {
+    const char *authorizer = config_string(c, CFG_AUTHORIZER_CLASS_NAME);
+    if (*authorizer && strcmp(authorizer, STANDARD_AUTHORIZER) != 0) {
+        strbuf_addf(
+            error,
+            "authorizer.class.name=%s is a Java class that ottla does not have; write " STANDARD_AUTHORIZER
+            ", which enforces ACLs",
+            authorizer);
+        return OE_UNSUPPORTED;
+    }
+    const char *builder = *authorizer ? own_builder(c) : NULL;
+    if (builder) {
+        strbuf_addf(
+            error,
+            "%s names a Java class that is not there, so the ACLs would be applied to other names than "
+            "they were written for; use ssl.principal.mapping.rules or "
+            "sasl.kerberos.principal.to.local.rules",
+            builder);
+        return OE_UNSUPPORTED;
+    }
+    if (config_bool(c, CFG_REMOTE_LOG_STORAGE_SYSTEM_ENABLE)) {
+        strbuf_adds(error, "remote.log.storage.system.enable=true: tiered storage is not supported yet, so "
+                           "records in remote storage could not be read");
+        return OE_UNSUPPORTED;
+    }
+    return 0;
+}
+
+bool config_runs_java(enum cfg_id id, const char *value) {
+    static const enum cfg_id classes[] = {CFG_ALTER_CONFIG_POLICY_CLASS_NAME,
+                                          CFG_CLIENT_QUOTA_CALLBACK_CLASS,
+                                          CFG_CREATE_TOPIC_POLICY_CLASS_NAME,
+                                          CFG_KAFKA_METRICS_REPORTERS,
+                                          CFG_METRIC_REPORTERS,
+                                          CFG_SECURITY_PROVIDERS,
+                                          CFG_SSL_PROVIDER};
+    /* What Apache Kafka's own classes for these keys do is built in. */
+    static const enum cfg_id built_in[] = {CFG_PRINCIPAL_BUILDER_CLASS,
+                                           CFG_SASL_CLIENT_CALLBACK_HANDLER_CLASS,
+                                           CFG_SASL_LOGIN_CALLBACK_HANDLER_CLASS,
+                                           CFG_SASL_LOGIN_CLASS,
+                                           CFG_SASL_OAUTHBEARER_JWT_RETRIEVER_CLASS,
+                                           CFG_SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS,
+                                           CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS,
+                                           CFG_SSL_ENGINE_FACTORY_CLASS};
+    static const char apache[] = "org.apache.kafka.common.security.";
+    const char *usual = config_def(id)->fallback;
+    for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
+        if (classes[i] == id) return *value && (!usual || strcmp(value, usual) != 0);
+    for (size_t i = 0; i < sizeof built_in / sizeof *built_in; i++)
+        if (built_in[i] == id) return *value && strncmp(value, apache, sizeof apache - 1) != 0;
+    return false;
+}

@@ -1,0 +1,5 @@
+subdir('config')
+subdir('features')
+subdir('record')
+subdir('security')
+subdir('wire')

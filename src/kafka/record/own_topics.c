@@ -1,0 +1,31 @@
+#include "kafka/record/own_topics.h"
+
+#include <string.h>
+
+static bool begins_with(const char *name, int32_t len, const char *prefix) {
+    return len >= (int32_t)strlen(prefix) && !memcmp(name, prefix, strlen(prefix));
+}
+
+static bool is_named(const char *name, int32_t len, const char *wanted) {
+    return len == (int32_t)strlen(wanted) && begins_with(name, len, wanted);
+}
+
+bool topic_is_own(const char *name, int32_t len) {
+    return is_named(name, len, "_schemas") || begins_with(name, len, "__ottla_");
+}
+
+const char *internal_topic_holds(const char *name, int32_t len) {
+    static const struct {
+        const char *name, *holds;
+    } topics[] = {
+        {"_schemas", "all schemas, without which records that name them by id cannot be read"},
+        {"__ottla_alerts", "the rules and silences of alerts, and what each receiver has been told"},
+        {"__consumer_offsets", "the committed offsets of all groups"},
+        {"__transaction_state", "the state of all transactions"},
+        {"__share_group_state", "the progress of all share groups"},
+    };
+
+    for (size_t i = 0; i < sizeof topics / sizeof *topics; i++)
+        if (is_named(name, len, topics[i].name)) return topics[i].holds;
+    return topic_is_own(name, len) ? "the state of one of ottla's services" : NULL;
+}

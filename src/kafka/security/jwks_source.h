@@ -1,0 +1,31 @@
+/* The keys of an identity provider, from sasl.oauthbearer.jwks.endpoint.url: a file or a URL. They are
+ * reloaded in the background, periodically and when a token is signed with an unknown key. Only the login
+ * with that token waits. Any thread. Source: RefreshingHttpsJwks, JwksFileVerificationKeyResolver. */
+#ifndef OTTLA_KAFKA_SECURITY_JWKS_SOURCE_H
+#define OTTLA_KAFKA_SECURITY_JWKS_SOURCE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/strbuf.h"
+
+struct jaas;
+struct jwks;
+struct jwks_source;
+
+/* jaas: may have settings for TLS, ssl.truststore.location and so on. 0, or OE_INVALID with one line in
+ * *error: the URL is invalid, or the file cannot be read. Does not wait for a server. */
+int jwks_source_open(const char *url, int64_t refresh_ms, const struct jaas *jaas, struct jwks_source **out,
+                     struct strbuf *error);
+struct jwks_source *jwks_source_ref(struct jwks_source *s);
+void jwks_source_unref(struct jwks_source *s); /* NULL is allowed */
+/* The newest keys, with a reference; NULL: none could be had yet. */
+struct jwks *jwks_source_keys(struct jwks_source *s);
+/* For a token that none of the keys fits: asks for a reload, unless that was done a short while ago. true: a
+ * reload is under way. */
+bool jwks_source_request(struct jwks_source *s);
+/* Worker: waits for that reload, until ten seconds after asked_ms (clock_mono_ms). If it fails, the old keys
+ * stay. */
+void jwks_source_wait(struct jwks_source *s, int64_t asked_ms);
+
+#endif

@@ -1,0 +1,252 @@
+#include "kafka/security/jwt.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/base64.h"
+#include "base/err.h"
+#include "base/mem.h"
+
+enum { PARTS = 3 };
+#define SECONDS_MAX 1e12 /* more is a time in milliseconds: such a token would never expire */
+
+/* ---- members ---- */
+
+/* NULL: it is missing, or null, which counts as the same. */
+static const json_t *member(const json_t *object, const char *name) {
+    const json_t *v = json_object_get(object, name);
+    return json_is_null(v) ? NULL : v;
+}
+
+/* NULL: it is no string, or has a NUL, where C would take it for a shorter one. */
+static const char *text_value(const json_t *v) {
+    const char *text = json_string_value(v);
+    return text && strlen(text) == json_string_length(v) ? text : NULL;
+}
+
+static const char *text_of(const json_t *object, const char *name) {
+    return text_value(member(object, name));
+}
+
+/* Are those of the members that it has strings? The names end with NULL. */
+static bool are_texts(const json_t *object, const char *const *names) {
+    for (; *names; names++)
+        if (member(object, *names) && !text_of(object, *names)) return false;
+    return true;
+}
+
+static int refuse(struct strbuf *why, const char *text) {
+    strbuf_adds(why, text);
+    return OE_INVALID;
+}
+
+/* ---- signatures ---- */
+
+/* A token's parts, decoded, and what is signed. */
+struct parts {
+    struct strbuf decoded[PARTS];
+    size_t signed_n;
+    json_t *header, *claims;
+};
+
+static void parts_free(struct parts *p) {
+    for (int i = 0; i < PARTS; i++) strbuf_free(&p->decoded[i]);
+    json_decref(p->header);
+    json_decref(p->claims);
+}
+
+static json_t *object_of(const struct strbuf *b) {
+    json_t *v = json_loadb(strbuf_str(b), b->len,
+                           JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
+    if (json_is_object(v)) return v;
+    json_decref(v);
+    return NULL;
+}
+
+static bool split(const char *token, size_t n, struct parts *p) {
+    *p = (struct parts){0};
+    for (int i = 0; i < PARTS; i++) strbuf_init(&p->decoded[i], n + 4);
+    const char *at = token, *end = token + n;
+    for (int i = 0; i < PARTS; i++) {
+        const char *dot = i < PARTS - 1 ? memchr(at, '.', (size_t)(end - at)) : end;
+        if (!dot || jose_decode(at, (size_t)(dot - at), &p->decoded[i])) return false;
+        if (i == 1) p->signed_n = (size_t)(dot - token);
+        at = dot + 1;
+    }
+    p->header = object_of(&p->decoded[0]);
+    p->claims = object_of(&p->decoded[1]);
+    return p->header && p->claims;
+}
+
+/* Of the extensions that a header can make mandatory (crit), only b64 is known, and only with its default. */
+static bool is_understood(const json_t *header) {
+    const json_t *critical = member(header, "crit");
+    const char *content = text_of(header, "cty");
+    bool nested = content && (!strcasecmp(content, "jwt") || !strcasecmp(content, "application/jwt"));
+    if (nested || json_is_false(member(header, "b64")) || (critical && !json_is_array(critical)))
+        return false;
+
+    for (size_t i = 0; i < json_array_size(critical); i++) {
+        const char *name = text_value(json_array_get(critical, i));
+        if (!name || strcmp(name, "b64") != 0) return false;
+    }
+    return true;
+}
+
+static int check_signature(const struct parts *p, const char *token, const struct jwks *keys,
+                           struct strbuf *why) {
+    static const char *const texts[] = {"kid", "x5t", "x5t#S256", "cty", NULL};
+    if (!are_texts(p->header, texts) || !is_understood(p->header))
+        return refuse(why, "its header is malformed, or asks for an extension (crit, b64, cty)");
+
+    struct jwks_hints hints = {.algorithm = text_of(p->header, "alg"),
+                               .id = text_of(p->header, "kid"),
+                               .sha1 = text_of(p->header, "x5t"),
+                               .sha256 = text_of(p->header, "x5t#S256")};
+    return jwks_verify(keys, &hints, token, p->signed_n, &p->decoded[2], why);
+}
+
+/* ---- claims ---- */
+
+/* A time in seconds. 0; OE_NOTFOUND; OE_INVALID. */
+static int time_of(const json_t *claims, const char *name, int64_t *ms) {
+    const json_t *v = member(claims, name);
+    double seconds = json_number_value(v);
+    if (!v) return OE_NOTFOUND;
+    if (!json_is_number(v) || seconds < -SECONDS_MAX || seconds > SECONDS_MAX) return OE_INVALID;
+    *ms = (int64_t)(seconds * 1000);
+    return 0;
+}
+
+static int check_times(const struct jwt_rules *r, const json_t *claims, int64_t now_ms, int64_t *expires_ms,
+                       struct strbuf *why) {
+    int64_t issued = INT64_MIN, from = INT64_MIN;
+    int no_issue = time_of(claims, "iat", &issued), no_from = time_of(claims, "nbf", &from);
+    if (time_of(claims, "exp", expires_ms)) return refuse(why, "it has no expiry time (exp)");
+    if (no_issue == OE_INVALID || (no_issue ? !r->is_unsigned : issued < 0))
+        return refuse(why, "it has no issue time (iat)");
+    if (no_from == OE_INVALID) return refuse(why, "its nbf is not a time");
+    if (now_ms - r->skew_ms >= *expires_ms) return refuse(why, "it has expired");
+    if (now_ms + r->skew_ms < from) return refuse(why, "it is not valid yet (nbf)");
+    if (r->is_unsigned && now_ms + r->skew_ms < issued) return refuse(why, "it was issued in the future");
+    if (*expires_ms < issued || *expires_ms < from || (r->is_unsigned && *expires_ms == issued))
+        return refuse(why, "it expires before it is valid");
+    return 0;
+}
+
+static bool is_one_of(const json_t *v, struct config_list list) {
+    for (int32_t i = 0; text_value(v) && i < list.n; i++)
+        if (!strcmp(json_string_value(v), list.items[i])) return true;
+    return false;
+}
+
+static int check_audience(const struct jwt_rules *r, const json_t *claims, struct strbuf *why) {
+    static const char *const texts[] = {"iss", "sub", "jti", NULL};
+    if (!are_texts(claims, texts)) return refuse(why, "its iss, sub or jti is not a string");
+
+    const json_t *aud = member(claims, "aud");
+    bool good = aud ? is_one_of(aud, r->audiences) : !r->audiences.n;
+    for (size_t i = 0; i < json_array_size(aud); i++) {
+        const json_t *one = json_array_get(aud, i);
+        if (!json_is_string(one) && !json_is_null(one)) return refuse(why, "its audience (aud) is malformed");
+        good |= is_one_of(one, r->audiences);
+    }
+    if (!good) return refuse(why, "its audience (aud) is not one of sasl.oauthbearer.expected.audience");
+
+    const char *issuer = text_of(claims, "iss");
+    if (r->issuer && (!issuer || strcmp(issuer, r->issuer) != 0))
+        return refuse(why, "its issuer (iss) is not sasl.oauthbearer.expected.issuer");
+    return 0;
+}
+
+static bool is_blank(const char *s) {
+    while (isspace((unsigned char)*s)) s++;
+    return !*s;
+}
+
+/* In signed tokens: a list without blanks or duplicates. */
+static int check_scopes(const struct jwt_rules *r, const json_t *claims, struct strbuf *why) {
+    const json_t *scope = json_object_get(claims, r->scope_claim);
+    if (json_is_string(scope) && is_blank(json_string_value(scope))) return refuse(why, "its scope is empty");
+    for (size_t i = 0; i < json_array_size(scope); i++) {
+        const char *one = json_string_value(json_array_get(scope, i));
+        bool bad = !one || is_blank(one);
+        for (size_t k = 0; k < i && !bad; k++)
+            bad = json_equal(json_array_get(scope, i), json_array_get(scope, k));
+        if (bad) return refuse(why, "its scopes are malformed");
+    }
+    return 0;
+}
+
+static int need_scopes(const struct jwt_rules *r, const json_t *claims, struct strbuf *why) {
+    const json_t *scope = json_object_get(claims, r->scope_claim);
+    for (int32_t i = 0; i < r->scopes.n; i++) {
+        struct config_list one = {&r->scopes.items[i], 1};
+        bool has = is_one_of(scope, one);
+        for (size_t k = 0; k < json_array_size(scope); k++) has |= is_one_of(json_array_get(scope, k), one);
+        if (has) continue;
+        strbuf_addf(why, "it lacks the scope %s", r->scopes.items[i]);
+        return OE_RANGE;
+    }
+    return 0;
+}
+
+static char *trimmed(const char *s) {
+    while (isspace((unsigned char)*s)) s++;
+    size_t n = strlen(s);
+    while (n && isspace((unsigned char)s[n - 1])) n--;
+    return xstrndup(s, n);
+}
+
+static int check_unsigned(const struct parts *p, struct strbuf *why) {
+    const char *algorithm = text_of(p->header, "alg");
+    if (algorithm && !strcmp(algorithm, "none") && !p->decoded[2].len) return 0;
+    return refuse(why, "it is signed, and this listener accepts only unsigned tokens: "
+                       "sasl.oauthbearer.jwks.endpoint.url is not set");
+}
+
+int jwt_check(const char *token, size_t n, const struct jwt_rules *r, const struct jwks *keys, int64_t now_ms,
+              struct jwt *out, struct strbuf *why) {
+    struct parts p;
+    *out = (struct jwt){0};
+    int err = split(token, n, &p) ? 0 : refuse(why, "it is not a token (JWT)");
+    if (!err) err = r->is_unsigned ? check_unsigned(&p, why) : check_signature(&p, token, keys, why);
+    if (!err) err = check_times(r, p.claims, now_ms, &out->expires_ms, why);
+    if (!err && !r->is_unsigned) err = check_audience(r, p.claims, why);
+    if (!err) err = r->is_unsigned ? need_scopes(r, p.claims, why) : check_scopes(r, p.claims, why);
+    const char *subject = err ? NULL : text_of(p.claims, r->subject_claim);
+    if (!err && (!subject || is_blank(subject))) err = refuse(why, "it names no user");
+    if (!err) out->subject = r->is_unsigned ? xstrdup(subject) : trimmed(subject);
+    parts_free(&p);
+    return err;
+}
+
+/* ---- writing ---- */
+
+static void add_part(const char *text, struct strbuf *out) {
+    struct strbuf usual;
+    strbuf_init(&usual, SIZE_MAX / 2);
+    base64_add(&usual, text, strlen(text));
+    for (size_t i = 0; i < usual.len && usual.s[i] != '='; i++) {
+        char c = usual.s[i];
+        strbuf_add(out, c == '+' ? "-" : c == '/' ? "_" : &c, 1);
+    }
+    strbuf_adds(out, ".");
+    strbuf_free(&usual);
+}
+
+void jwt_write_unsigned(const char *subject, int64_t now_ms, int64_t lifetime_ms, struct strbuf *out) {
+    struct strbuf claims;
+    strbuf_init(&claims, SIZE_MAX / 2);
+    strbuf_adds(&claims, "{\"sub\":");
+    strbuf_add_json(&claims, subject, strlen(subject));
+    strbuf_addf(&claims, ",\"iat\":%" PRId64 ",\"exp\":%" PRId64 "}", now_ms / 1000,
+                (now_ms + lifetime_ms) / 1000);
+    add_part("{\"alg\":\"none\"}", out);
+    add_part(strbuf_str(&claims), out);
+    strbuf_free(&claims);
+}

@@ -1,0 +1,14 @@
+/* What has become of a range of damaged records, as ScrubLogs tells it. The numbers are part of that
+ * response. */
+#ifndef OTTLA_KAFKA_WIRE_DAMAGE_STATE_H
+#define OTTLA_KAFKA_WIRE_DAMAGE_STATE_H
+
+enum damage_state {
+    DAMAGE_WAITING,    /* for a repair; the rest of the log is served */
+    DAMAGE_INCOMPLETE, /* likewise, but the replica is not served until then. The range may be empty */
+    DAMAGE_LOST,       /* no replica had a whole copy; a file holds the bytes */
+    DAMAGE_UNKNOWN,    /* the log needs a repair, but was too busy to say where. The range is empty */
+    DAMAGE_STATES
+};
+
+#endif

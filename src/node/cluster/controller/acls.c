@@ -1,0 +1,183 @@
+/* CreateAcls and DeleteAcls (AclControlManager, and what AclApis checks before it). Each rule of a request is
+ * answered by itself; the good ones are made. One that stands already, or stands twice in the request, makes
+ * no second record. The request has already been authorized. */
+#include "api/create_acls.h"
+#include "api/delete_acls.h"
+#include "base/hashmap.h"
+#include "kafka/wire/acl.h"
+#include "node/cluster/controller/state.h"
+#include "node/cluster/image/acls.h"
+#include "records/metadata.h"
+
+#include <string.h>
+
+static const struct api_error excessive = {KERR_POLICY_VIOLATION,
+                                           "Unable to perform excessively large batch operation."};
+
+/* ---- CreateAcls ---- */
+
+typedef struct create_acls_request_acl_creation creation;
+
+/* What only filters may have; the reference fails on it, for the whole request. */
+static bool is_filter(const creation *c) {
+    return c->resource_type == ACL_ANY || c->resource_pattern_type == ACL_ANY ||
+           c->resource_pattern_type == ACL_MATCH || c->operation == ACL_ANY || c->permission_type == ACL_ANY;
+}
+
+static bool is_known(int8_t code, int end) { return code > ACL_ANY && code < end; }
+static bool has_nul(struct kstr s) { return s.len > 0 && memchr(s.s, 0, (size_t)s.len); }
+
+static struct api_error check(const creation *c, struct arena *a) {
+    const char *unknown = !is_known(c->resource_type, ACL_RESOURCES)          ? "resourceType"
+                          : !is_known(c->resource_pattern_type, ACL_PATTERNS) ? "patternType"
+                          : !is_known(c->operation, ACL_OPERATIONS)           ? "operation"
+                          : !is_known(c->permission_type, ACL_PERMISSIONS)    ? "permissionType"
+                                                                              : NULL;
+    if (c->resource_type == ACL_CLUSTER && !kstr_is(c->resource_name, ACL_CLUSTER_NAME))
+        return (struct api_error){KERR_INVALID_REQUEST,
+                                  "The only valid name for the CLUSTER resource is " ACL_CLUSTER_NAME};
+    if (!c->resource_name.len) return (struct api_error){KERR_INVALID_REQUEST, "Invalid empty resource name"};
+    if (unknown) return api_error_printf(a, KERR_INVALID_REQUEST, "Invalid %s UNKNOWN", unknown);
+    if (has_nul(c->resource_name) || has_nul(c->principal) || has_nul(c->host)) /* ours: texts end with one */
+        return (struct api_error){KERR_INVALID_REQUEST, "Names must not have a NUL"};
+    if (!c->principal.len || !memchr(c->principal.s, ':', (size_t)c->principal.len))
+        return api_error_printf(a, KERR_INVALID_REQUEST,
+                                "Could not parse principal from `%.*s` (no colon is present separating the "
+                                "principal type from the principal name)",
+                                c->principal.len, c->principal.s);
+    return API_OK;
+}
+
+/* False: no memory. */
+static bool create(struct controller *c, const creation *in, struct hashmap *seen, struct arena *a,
+                   struct record_list *records) {
+    struct acl_filter exact = {in->resource_type, in->resource_pattern_type,
+                               in->operation,     in->permission_type,
+                               in->resource_name, in->principal,
+                               in->host};
+    struct kbytes key = acl_key(&exact, a);
+    if (!key.p) return false;
+    if (pmap_get(&c->image->acls_by_rule, key.p, (size_t)key.len) ||
+        hashmap_put(seen, key.p, (size_t)key.len, seen))
+        return true;
+    struct access_control_entry_record rec = {.id = uuid_random(&c->random),
+                                              .resource_type = in->resource_type,
+                                              .resource_name = in->resource_name,
+                                              .pattern_type = in->resource_pattern_type,
+                                              .principal = in->principal,
+                                              .host = in->host,
+                                              .operation = in->operation,
+                                              .permission_type = in->permission_type};
+    record_add_access_control_entry(records, 0, &rec);
+    return true;
+}
+
+void controller_create_acls(struct controller *c, const struct controller_context *x,
+                            const struct create_acls_request *request, struct create_acls_response *response,
+                            struct record_list *records) {
+    struct hashmap seen;
+    bool filters = false, room = true;
+    create_acls_response_init(response);
+    records->atomic = true;
+    response->results = arena_calloc(x->arena, (size_t)request->creations_n + 1, sizeof *response->results);
+    if (!response->results) return; /* the server's limit of memory: nothing was done */
+    for (int32_t i = 0; i < request->creations_n; i++) filters |= is_filter(&request->creations[i]);
+    hashmap_init(&seen, random_u64(&c->random));
+    for (int32_t i = 0; i < request->creations_n; i++) {
+        const creation *in = &request->creations[i];
+        struct create_acls_response_acl_creation_result *to = &response->results[response->results_n++];
+        struct api_error error =
+            filters ? (struct api_error){KERR_UNKNOWN_SERVER_ERROR, NULL} : check(in, x->arena);
+        create_acls_response_acl_creation_result_init(to);
+        if (!api_failed(error))
+            room = room && create(c, in, &seen, x->arena, records);
+        else
+            *to = (struct create_acls_response_acl_creation_result){error.code, kstr_of(error.message)};
+    }
+    hashmap_free(&seen);
+    if (room && !records->failed && records->n <= MAX_RECORDS_PER_OP) return;
+    struct api_error all =
+        room && !records->failed ? excessive : (struct api_error){KERR_UNKNOWN_SERVER_ERROR, NULL};
+    record_list_truncate(records, 0);
+    for (int32_t i = 0; i < response->results_n; i++)
+        if (!response->results[i].error_code)
+            response->results[i] =
+                (struct create_acls_response_acl_creation_result){all.code, kstr_of(all.message)};
+}
+
+/* ---- DeleteAcls ---- */
+
+typedef struct delete_acls_response_delete_acls_filter_result filter_result;
+
+static struct api_error check_filter(const struct acl_filter *f) {
+    if (f->type >= ACL_RESOURCES || f->type < 0 || f->pattern >= ACL_PATTERNS || f->pattern < 0)
+        return (struct api_error){KERR_INVALID_REQUEST, "Unknown patternFilter."};
+    if (f->operation >= ACL_OPERATIONS || f->operation < 0 || f->permission >= ACL_PERMISSIONS ||
+        f->permission < 0)
+        return (struct api_error){KERR_INVALID_REQUEST, "Unknown entryFilter."};
+    return API_OK;
+}
+
+static void answer(filter_result *to, struct api_error error) {
+    delete_acls_response_delete_acls_filter_result_init(to);
+    to->error_code = error.code;
+    to->error_message = kstr_of(error.message);
+}
+
+/* Adds the records of what no earlier filter has found. False: no memory. */
+static bool delete (const struct image *i, const struct acl_filter *f, struct hashmap *seen, struct arena *a,
+                    filter_result *to, struct record_list *records) {
+    int32_t n;
+    const struct acl **found = acls_find(i, f, a, &n);
+    to->matching_acls = found ? arena_calloc(a, (size_t)n + 1, sizeof *to->matching_acls) : NULL;
+    if (!to->matching_acls) return false;
+    for (; to->matching_acls_n < n; to->matching_acls_n++) {
+        const struct acl *one = found[to->matching_acls_n];
+        struct delete_acls_response_delete_acls_matching_acl *m = &to->matching_acls[to->matching_acls_n];
+        delete_acls_response_delete_acls_matching_acl_init(m);
+        m->error_message = KSTR_NULL;
+        m->resource_type = one->resource_type;
+        m->resource_name = kstr_of(one->resource);
+        m->pattern_type = one->pattern_type;
+        m->principal = kstr_of(one->principal);
+        m->host = kstr_of(one->host);
+        m->operation = one->operation;
+        m->permission_type = one->permission;
+        if (hashmap_put(seen, one->id.b, sizeof one->id.b, seen)) continue;
+        record_add_remove_access_control_entry(records, 0,
+                                               &(struct remove_access_control_entry_record){.id = one->id});
+        if (records->n > MAX_RECORDS_PER_OP) return true;
+    }
+    return true;
+}
+
+void controller_delete_acls(struct controller *c, const struct controller_context *x,
+                            const struct delete_acls_request *request, struct delete_acls_response *response,
+                            struct record_list *records) {
+    struct hashmap seen;
+    bool room = true;
+    delete_acls_response_init(response);
+    records->atomic = true;
+    response->filter_results =
+        arena_calloc(x->arena, (size_t)request->filters_n + 1, sizeof *response->filter_results);
+    if (!response->filter_results) return;
+    hashmap_init(&seen, random_u64(&c->random));
+    for (int32_t i = 0; i < request->filters_n; i++) {
+        const struct delete_acls_request_delete_acls_filter *in = &request->filters[i];
+        struct acl_filter f = {in->resource_type_filter, in->pattern_type_filter,  in->operation,
+                               in->permission_type,      in->resource_name_filter, in->principal_filter,
+                               in->host_filter};
+        filter_result *to = &response->filter_results[response->filter_results_n++];
+        answer(to, check_filter(&f));
+        if (!to->error_code && room && records->n <= MAX_RECORDS_PER_OP)
+            room = delete (c->image, &f, &seen, x->arena, to, records);
+    }
+    hashmap_free(&seen);
+    if (room && !records->failed && records->n <= MAX_RECORDS_PER_OP) return;
+    struct api_error all = {KERR_UNKNOWN_SERVER_ERROR, NULL};
+    if (room && !records->failed) /* a part of the deletions would easily be taken for the whole */
+        all = (struct api_error){KERR_INVALID_REQUEST,
+                                 "Cannot remove more than 10000 acls in a single delete operation."};
+    record_list_truncate(records, 0);
+    for (int32_t i = 0; i < response->filter_results_n; i++) answer(&response->filter_results[i], all);
+}

@@ -1,0 +1,265 @@
+/* BrokerHeartbeat, and the fencing of silent brokers (BrokerHeartbeatManager, BrokerHeartbeatTracker,
+ * ReplicationControlManager.processBrokerHeartbeat; KIP-631, KIP-858, KIP-1066).
+ *
+ * A broker is in one of these states. Fenced and shutting down are in the log. That a broker waits for the
+ * others is not, so after a fail-over it asks for its shutdown again.
+ *
+ * | from | to | when |
+ * | fenced | unfenced | it wants to, and has the metadata up to its registration (R-112) |
+ * | fenced | gone | it wants to stop |
+ * | unfenced | fenced | it wants to, or has lost all its disks |
+ * | unfenced | shutting down | it wants to stop and leads partitions (R-116) |
+ * | unfenced | gone | it wants to stop and leads nothing |
+ * | shutting down | gone | it leads nothing, and the metadata of all others has reached the changes |
+ * | any | fenced | nothing was heard of it for broker.session.timeout.ms and a moment (R-114) |
+ *
+ * A gone broker is fenced, too, and may end. One that has begun to shut down is not unfenced any more.
+ * **Faster** than the reference: the session of a broker ends when it is allowed to stop, or when its process
+ * is known to have ended, so its next incarnation registers at once. */
+#include "api/broker_heartbeat.h"
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/features/version.h"
+#include "node/cluster/controller/state.h"
+#include "records/metadata.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum broker_state { FENCED, UNFENCED, CONTROLLED_SHUTDOWN, SHUTDOWN_NOW }; /* BrokerControlState */
+enum {
+    CHANGE_WITH_DIRS = 2
+}; /* the first version of BrokerRegistrationChangeRecord that has log directories */
+enum { DOUBT_MS = 100 };
+
+/* ---- sessions ---- */
+
+static int32_t place_of(const struct controller *c, int32_t broker) {
+    int32_t lo = 0, hi = c->sessions_n;
+    while (lo < hi) {
+        int32_t mid = lo + (hi - lo) / 2;
+        if (c->sessions[mid].broker < broker)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return lo;
+}
+
+struct session *session_find(const struct controller *c, int32_t broker, int64_t epoch) {
+    int32_t at = place_of(c, broker);
+    struct session *s = at < c->sessions_n ? &c->sessions[at] : NULL;
+    return s && s->broker == broker && s->epoch == epoch ? s : NULL;
+}
+
+/* A session may end after that time. */
+static void look_after(struct controller *c, int64_t ms) {
+    if (ms < c->silence_ms) c->silence_ms = ms;
+}
+
+static void heard(struct controller *c, struct session *s, int64_t now_ms) {
+    s->heard_ms = now_ms;
+    s->doubted_ms = 0;
+    if (!s->own) look_after(c, now_ms + c->config.session_timeout_ms);
+}
+
+struct session *session_begin(struct controller *c, int32_t broker, int64_t epoch, bool own, int64_t now_ms) {
+    int32_t at = place_of(c, broker);
+    if (at == c->sessions_n || c->sessions[at].broker != broker) {
+        if (c->sessions_n == c->sessions_cap) {
+            c->sessions_cap = c->sessions_cap ? c->sessions_cap * 2 : 4;
+            c->sessions = xrealloc(c->sessions, (size_t)c->sessions_cap * sizeof *c->sessions);
+        }
+        memmove(c->sessions + at + 1, c->sessions + at, (size_t)(c->sessions_n++ - at) * sizeof *c->sessions);
+    }
+    struct session *s = &c->sessions[at];
+    *s = (struct session){
+        .broker = broker, .epoch = epoch, .metadata = -1, .shutdown = -1, .alive = own, .own = own};
+    heard(c, s, now_ms);
+    return s;
+}
+
+bool session_valid(const struct controller *c, const struct session *s, int64_t now_ms) {
+    return s && s->alive && (s->own || now_ms <= s->heard_ms + c->config.session_timeout_ms);
+}
+
+static struct session *session_of(struct controller *c, const struct broker *b, int64_t now_ms) {
+    struct session *s = session_find(c, b->id, b->epoch);
+    return s ? s : session_begin(c, b->id, b->epoch, false, now_ms);
+}
+
+/* ---- the next state ---- */
+
+/* The offset up to which all active brokers have the metadata. */
+static int64_t lowest_active_offset(const struct controller *c, int64_t committed) {
+    int64_t lowest = INT64_MAX;
+    for (int32_t i = 0; i < image_brokers_n(c->image); i++) {
+        const struct broker *b = image_broker_at(c->image, i);
+        const struct session *s = session_find(c, b->id, b->epoch);
+        if (b->fenced || (s && s->shutdown >= 0)) continue;
+        int64_t has = !s ? -1 : s->own ? committed : s->metadata;
+        if (has < lowest) lowest = has;
+    }
+    return lowest;
+}
+
+static enum broker_state next_state(const struct controller *c, const struct controller_context *x,
+                                    const struct broker *b, const struct session *s,
+                                    const struct broker_heartbeat_request *q, bool want_fence) {
+    if (b->fenced) {
+        if (q->want_shut_down) return SHUTDOWN_NOW;
+        if (b->in_controlled_shutdown) return FENCED;
+        return !want_fence && q->current_metadata_offset >= b->registered ? UNFENCED : FENCED;
+    }
+    bool leads = isr_index_leads(&c->isrs, b->id) > 0;
+    if (s->shutdown >= 0)
+        return leads || s->shutdown > lowest_active_offset(c, x->committed) ? CONTROLLED_SHUTDOWN
+                                                                            : SHUTDOWN_NOW;
+    if (want_fence) return q->want_shut_down ? SHUTDOWN_NOW : FENCED;
+    if (!q->want_shut_down) return UNFENCED;
+    return leads ? CONTROLLED_SHUTDOWN : SHUTDOWN_NOW;
+}
+
+static void enter(struct controller *c, const struct broker *b, enum broker_state next,
+                  struct record_list *records) {
+    int16_t code = 0;
+    if (next == UNFENCED)
+        code = controller_unfence_broker(c, b->id, b->epoch, records);
+    else if (next == CONTROLLED_SHUTDOWN)
+        code = controller_begin_shutdown(c, b->id, b->epoch, records);
+    else
+        code = controller_fence_broker(c, b->id, b->epoch, records);
+    ASSERT(code == 0);
+}
+
+static void tell(const struct broker *b, const struct session *s, enum broker_state next) {
+    if (next == UNFENCED && b->fenced)
+        LOG_INFO("control", "broker %d (epoch %lld) is unfenced", b->id, (long long)b->epoch);
+    else if (next == CONTROLLED_SHUTDOWN && s->shutdown < 0)
+        LOG_INFO("control", "broker %d begins its controlled shutdown", b->id);
+    else if (next == SHUTDOWN_NOW)
+        LOG_INFO("control", "broker %d may stop now", b->id);
+    else if (next == FENCED && !b->fenced)
+        LOG_INFO("control", "broker %d is fenced: it asked to be, or none of its log directories works",
+                 b->id);
+}
+
+/* ---- directories ---- */
+
+/* Those of its directories that it says to be offline (KIP-858). left[0..*left_n): the others. */
+static int32_t newly_offline(const struct controller *c, const struct broker *b,
+                             const struct broker_heartbeat_request *q, struct uuid *left, int32_t *left_n) {
+    *left_n = 0;
+    if (c->image->metadata_version < MV_3_7_IV2) return 0;
+    for (int32_t i = 0; i < b->dirs_n; i++)
+        if (!uuids_have(q->offline_log_dirs, q->offline_log_dirs_n, &b->dirs[i]))
+            left[(*left_n)++] = b->dirs[i];
+    return b->dirs_n - *left_n;
+}
+
+static void add_online_dirs(const struct broker *b, struct uuid *dirs, int32_t n,
+                            struct record_list *records) {
+    struct broker_registration_change_record rec;
+    broker_registration_change_record_init(&rec);
+    rec.broker_id = b->id;
+    rec.broker_epoch = b->epoch;
+    rec.log_dirs = dirs;
+    rec.log_dirs_n = n;
+    record_add_broker_registration_change(records, CHANGE_WITH_DIRS, &rec);
+}
+
+/* ---- the heartbeat ---- */
+
+void controller_heartbeat(struct controller *c, const struct controller_context *x,
+                          const struct broker_heartbeat_request *request,
+                          struct broker_heartbeat_response *response, struct record_list *records) {
+    broker_heartbeat_response_init(response);
+    response->error_code = broker_check_epoch(c->image, request->broker_id, request->broker_epoch);
+    if (response->error_code) return;
+    const struct broker *b = image_broker(c->image, request->broker_id);
+    struct uuid *left = arena_alloc(&records->arena, (size_t)(b->dirs_n + 1) * sizeof *left);
+    ASSERT(left);
+    int32_t left_n, offline = newly_offline(c, b, request, left, &left_n);
+    struct session *s = session_of(c, b, x->mono_ms);
+    bool no_disk = offline > 0 && left_n == 0;
+    enum broker_state next = next_state(c, x, b, s, request, request->want_fence || no_disk);
+    /* R-152, **stricter**: a fenced broker that has just lost a directory is not unfenced with the same
+     * records that say so, for it could be elected for what it has lost. It asks again. */
+    if (offline > 0 && b->fenced && next == UNFENCED) next = FENCED;
+    tell(b, s, next);
+    records->atomic = false;
+    enter(c, b, next, records);
+    if (offline > 0 && !no_disk) {
+        /* In the other states it leaves everything anyway. */
+        if (next == UNFENCED)
+            elections_add_offline(c, b->id, request->offline_log_dirs, request->offline_log_dirs_n, records);
+        add_online_dirs(b, left, left_n, records);
+        LOG_WARN("control", "broker %d has lost %d of its log directories", b->id, offline);
+    }
+    if (request->cordoned_log_dirs_n >= 0)
+        controller_cordon(c, b->id, b->epoch, request->cordoned_log_dirs, request->cordoned_log_dirs_n,
+                          records);
+    heard(c, s, x->mono_ms);
+    s->cut = false;
+    s->alive = next != SHUTDOWN_NOW;
+    s->metadata = request->current_metadata_offset;
+    if (next != CONTROLLED_SHUTDOWN)
+        s->shutdown = -1;
+    else if (s->shutdown < 0)
+        s->shutdown = x->next_offset + records->n - 1;
+    response->is_caught_up = request->current_metadata_offset >= b->registered;
+    response->is_fenced = next == FENCED || next == SHUTDOWN_NOW;
+    response->should_shut_down = next == SHUTDOWN_NOW;
+}
+
+/* ---- silence ---- */
+
+void controller_lost(struct controller *c, const struct controller_context *x, int32_t broker, int64_t epoch,
+                     struct record_list *records) {
+    struct session *s = session_find(c, broker, epoch);
+    if (broker_check_epoch(c->image, broker, epoch) || (s && !s->cut)) return;
+    if (s) s->alive = false;
+    if (image_broker(c->image, broker)->fenced) return;
+    LOG_INFO("control", "broker %d is fenced: its process has ended", broker);
+    controller_fence_broker(c, broker, epoch, records);
+}
+
+void controller_cut(struct controller *c, int32_t broker, int64_t epoch) {
+    struct session *s = session_find(c, broker, epoch);
+    if (s) s->cut = true;
+}
+
+/* A silent broker is checked twice. If this process itself was paused for a while, it reads in between what
+ * brokers have sent. */
+static bool is_gone(struct controller *c, struct session *s, int64_t now_ms) {
+    int64_t end = s->heard_ms + c->config.session_timeout_ms;
+    if (s->own) return false;
+    if (now_ms > end && !s->doubted_ms) s->doubted_ms = now_ms;
+    if (s->doubted_ms) end = s->doubted_ms + DOUBT_MS;
+    if (now_ms <= end) look_after(c, end);
+    return now_ms > end;
+}
+
+bool sessions_fence_silent(struct controller *c, const struct controller_context *x,
+                           struct record_list *records) {
+    const struct broker *silent = NULL;
+    if (x->mono_ms <= c->silence_ms) return false;
+    c->silence_ms = INT64_MAX;
+    for (int32_t i = 0; i < image_brokers_n(c->image); i++) {
+        const struct broker *b = image_broker_at(c->image, i);
+        if (b->fenced) continue;
+        if (!is_gone(c, session_of(c, b, x->mono_ms), x->mono_ms)) continue;
+        if (silent)
+            look_after(c, x->mono_ms - 1); /* one at a time, so that the next sees what became of it */
+        else
+            silent = b;
+    }
+    if (!silent) return false;
+    struct session *s = session_find(c, silent->id, silent->epoch);
+    LOG_WARN("control", "broker %d is fenced: it has sent no heartbeat for %lld ms", silent->id,
+             (long long)(x->mono_ms - s->heard_ms));
+    s->alive = false;
+    controller_fence_broker(c, silent->id, silent->epoch, records);
+    return true;
+}

@@ -1,0 +1,174 @@
+/* See isr_index.h. A list only grows while images are followed: when a broker leaves a partition, this is
+ * counted, but the entry is not searched for. Outdated and repeated entries are removed when the list is
+ * read, or when they are more than half of it.
+ *
+ * Invariants: (1) each partition of a broker is in its list; (2) `members` is their number, so a list with n
+ * == members has no other entries. */
+#include "node/cluster/controller/isr_index.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { SLACK = 64 }; /* entries that may be stale in any list */
+
+static bool in(const int32_t *v, int32_t n, int32_t id) {
+    for (int32_t i = 0; i < n; i++)
+        if (v[i] == id) return true;
+    return false;
+}
+
+static bool belongs(const struct partition *p, int32_t broker) {
+    if (!p) return false;
+    if (broker == NO_LEADER) return p->leader == NO_LEADER;
+    if (broker == OTHER_LEADS) return p->replicas_n > 0 && p->leader != p->replicas[0];
+    return in(p->isr, p->isr_n, broker) || in(p->elr, p->elr_n, broker);
+}
+
+/* Where the list of the broker is, or belongs. */
+static int32_t place_of(const struct isr_index *x, int32_t broker) {
+    int32_t lo = 0, hi = x->n;
+    while (lo < hi) {
+        int32_t mid = lo + (hi - lo) / 2;
+        if (x->lists[mid].broker < broker)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return lo;
+}
+
+static const struct isr_list *find(const struct isr_index *x, int32_t broker) {
+    int32_t at = place_of(x, broker);
+    return at < x->n && x->lists[at].broker == broker ? &x->lists[at] : NULL;
+}
+
+static struct isr_list *list_of(struct isr_index *x, int32_t broker) {
+    int32_t at = place_of(x, broker);
+    if (at < x->n && x->lists[at].broker == broker) return &x->lists[at];
+    if (x->n == x->cap) {
+        x->cap = x->cap ? x->cap * 2 : 8;
+        x->lists = xrealloc(x->lists, (size_t)x->cap * sizeof *x->lists);
+    }
+    memmove(x->lists + at + 1, x->lists + at, (size_t)(x->n++ - at) * sizeof *x->lists);
+    x->lists[at] = (struct isr_list){.broker = broker};
+    return &x->lists[at];
+}
+
+/* ---- following ---- */
+
+struct change {
+    struct isr_index *index;
+    const struct uuid *topic;
+    int32_t partition;
+    const struct partition *before, *after; /* or NULL */
+};
+
+static void join(const struct change *c, int32_t broker) {
+    if (belongs(c->before, broker)) return;
+    struct isr_list *l = list_of(c->index, broker);
+    if (l->n == l->cap) {
+        l->cap = l->cap ? l->cap * 2 : 16;
+        l->refs = xrealloc(l->refs, (size_t)l->cap * sizeof *l->refs);
+    }
+    l->refs[l->n++] = (struct partition_ref){*c->topic, c->partition};
+    l->members++;
+}
+
+static void leave(const struct change *c, int32_t broker) {
+    if (!belongs(c->after, broker)) list_of(c->index, broker)->members--;
+}
+
+/* Every broker to which p belongs. */
+static void each(const struct change *c, const struct partition *p,
+                 void (*call)(const struct change *c, int32_t broker)) {
+    if (!p) return;
+    for (int32_t i = 0; i < p->isr_n; i++)
+        if (!in(p->isr, i, p->isr[i])) call(c, p->isr[i]);
+    for (int32_t i = 0; i < p->elr_n; i++)
+        if (!in(p->elr, i, p->elr[i]) && !in(p->isr, p->isr_n, p->elr[i])) call(c, p->elr[i]);
+    if (belongs(p, NO_LEADER)) call(c, NO_LEADER);
+    if (belongs(p, OTHER_LEADS)) call(c, OTHER_LEADS);
+}
+
+static void topic_changed(void *ctx, void *before, void *after) {
+    const struct topic *was = before, *is = after;
+    int32_t was_n = was ? was->partitions_n : 0, is_n = is ? is->partitions_n : 0;
+    struct change c = {.index = ctx, .topic = is ? &is->id : &was->id};
+    for (; c.partition < was_n || c.partition < is_n; c.partition++) {
+        c.before = c.partition < was_n ? was->partitions[c.partition] : NULL;
+        c.after = c.partition < is_n ? is->partitions[c.partition] : NULL;
+        if (c.before == c.after) continue;
+        each(&c, c.before, leave);
+        each(&c, c.after, join);
+        if (c.before) list_of(c.index, c.before->leader)->leads--;
+        if (c.after) list_of(c.index, c.after->leader)->leads++;
+    }
+}
+
+/* ---- reading ---- */
+
+static int by_partition(const void *a, const void *b) {
+    const struct partition_ref *x = a, *y = b;
+    int order = memcmp(x->topic.b, y->topic.b, sizeof x->topic.b);
+    return order ? order : (x->index > y->index) - (x->index < y->index);
+}
+
+/* Leaves what is true, once. */
+static void tidy(struct isr_list *l, const struct image *image) {
+    const struct topic *t = NULL;
+    int32_t n = 0;
+    for (int32_t i = 0; i < l->n && l->members > 0; i++) {
+        const struct partition_ref *r = &l->refs[i];
+        if (!t || !uuid_equal(&t->id, &r->topic)) t = image_topic_by_id(image, &r->topic);
+        if (t && belongs(topic_partition(t, r->index), l->broker)) l->refs[n++] = *r;
+    }
+    l->n = n;
+    if (n > l->members) {
+        qsort(l->refs, (size_t)n, sizeof *l->refs, by_partition);
+        l->n = 0;
+        for (int32_t i = 0; i < n; i++)
+            if (i == 0 || by_partition(&l->refs[i], &l->refs[l->n - 1]) != 0) l->refs[l->n++] = l->refs[i];
+    }
+    ASSERT(l->n == l->members);
+}
+
+void isr_index_follow(struct isr_index *x, struct image *image) {
+    const struct pmap none = {.kind = image->topics_by_id.kind};
+    struct image *before = x->image;
+    ASSERT(before || x->n == 0);
+    pmap_diff(before ? &before->topics_by_id : &none, &image->topics_by_id, topic_changed, x);
+    x->image = image_ref(image);
+    image_unref(before);
+    for (int32_t i = 0; i < x->n; i++)
+        if (x->lists[i].n / 2 > x->lists[i].members + SLACK) tidy(&x->lists[i], image);
+}
+
+void isr_index_free(struct isr_index *x) {
+    for (int32_t i = 0; i < x->n; i++) free(x->lists[i].refs);
+    free(x->lists);
+    image_unref(x->image);
+    *x = (struct isr_index){0};
+}
+
+int32_t isr_index_leads(const struct isr_index *x, int32_t broker) {
+    const struct isr_list *l = find(x, broker);
+    return l ? l->leads : 0;
+}
+
+int32_t isr_index_members(const struct isr_index *x, int32_t broker) {
+    const struct isr_list *l = find(x, broker);
+    return l ? l->members : 0;
+}
+
+const struct partition_ref *isr_index_get(struct isr_index *x, int32_t broker, int32_t *n) {
+    int32_t at = place_of(x, broker);
+    *n = 0;
+    if (at == x->n || x->lists[at].broker != broker) return NULL;
+    struct isr_list *l = &x->lists[at];
+    if (l->n != l->members) tidy(l, x->image);
+    *n = l->n;
+    return l->refs;
+}

@@ -1,0 +1,144 @@
+/* Shared by the commands. Private to controller/. */
+#ifndef OTTLA_NODE_CLUSTER_CONTROLLER_STATE_H
+#define OTTLA_NODE_CLUSTER_CONTROLLER_STATE_H
+
+#include "base/kstr.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/controller/controller.h"
+#include "node/cluster/controller/isr_index.h"
+#include "node/cluster/controller/token_index.h"
+
+/* What the controller knows of a broker that is not in the log (BrokerHeartbeatManager,
+ * BrokerHeartbeatTracker). */
+struct session {
+    int32_t broker;
+    int64_t epoch;      /* of the incarnation that it is about */
+    int64_t heard_ms;   /* monotonic: of it, or when its session began */
+    int64_t doubted_ms; /* since when it has been silent for too long; 0: it has not */
+    int64_t metadata;   /* the offset up to which it has the metadata; -1: not known */
+    int64_t shutdown;   /* it leaves when all others have this offset; -1: it does not want to */
+    bool alive;         /* it has been heard from, and has not shut down */
+    bool own;           /* it runs in this process: alive as long as we are */
+    bool cut;           /* its connection has ended, or it never had one */
+};
+
+struct controller {
+    struct controller_config config;
+    struct image *image; /* NULL: we do not lead */
+    struct random random;
+    struct isr_index isrs;     /* also while we do not lead */
+    struct token_index tokens; /* likewise */
+    struct session *sessions;  /* in order of brokers */
+    int32_t sessions_n, sessions_cap;
+    int64_t silence_ms; /* no session ends before; monotonic, as are the next four */
+    int64_t balance_ms, unclean_ms, expiry_ms, idle_ms; /* when it is time for these */
+    struct { /* of the topic that was asked for last in this image */
+        const struct topic *topic;
+        int32_t min_isr;
+        bool unclean;
+    } rules;
+};
+
+enum {
+    MAX_PARTITIONS_PER_BATCH = 10000, /* ReplicationControlManager */
+    MAX_RECORDS_PER_OP = 10000,       /* QuorumController.MAX_RECORDS_PER_USER_OP */
+    MAX_ELECTIONS = 1000,             /* at once, of those that time brings: MAX_ELECTIONS_PER_IMBALANCE */
+    MAX_EXPIRED = 1000,               /* delegation tokens: MAX_RECORDS_PER_EXPIRATION */
+    PRODUCER_ID_BLOCK = 1000,
+};
+
+/* The outcome of one item of a request. code 0: fine. message: NULL for null; in the request's arena, or
+ * constant. */
+struct api_error {
+    int16_t code;
+    const char *message;
+};
+#define API_OK ((struct api_error){0, NULL})
+/* With the standard message of the code. */
+struct api_error api_error_of(int16_t code);
+struct api_error api_error_printf(struct arena *a, int16_t code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+static inline bool api_failed(struct api_error e) { return e.code != 0; }
+
+static inline bool context_may(const struct controller_context *x, enum acl_operation op,
+                               enum acl_resource type, struct kstr name) {
+    return !x->may || x->may(x->ctx, op, type, name, false);
+}
+static inline bool context_may_quietly(const struct controller_context *x, enum acl_operation op,
+                                       enum acl_resource type, struct kstr name) {
+    return !x->may || x->may(x->ctx, op, type, name, true);
+}
+
+/* May it lead and be in sync: registered, not fenced, not shutting down. */
+bool broker_is_active(const struct image *i, int32_t id);
+/* The directory of a new replica: the broker's only one, or "unassigned" for the broker to choose. */
+struct uuid broker_default_dir(const struct image *i, int32_t id);
+/* 0, or STALE_BROKER_EPOCH: it is not registered, or with another epoch. */
+int16_t broker_check_epoch(const struct image *i, int32_t id, int64_t epoch);
+
+/* Sessions. A session of any incarnation but the registered one is ignored. */
+struct session *session_find(const struct controller *c, int32_t broker, int64_t epoch);
+/* A new one, in place of what there was of the broker. */
+struct session *session_begin(struct controller *c, int32_t broker, int64_t epoch, bool own, int64_t now_ms);
+/* Was it heard of in time? */
+bool session_valid(const struct controller *c, const struct session *s, int64_t now_ms);
+/* Fences one broker that has been silent for too long; false: there is none. */
+bool sessions_fence_silent(struct controller *c, const struct controller_context *x,
+                           struct record_list *records);
+
+/* A partition that is new, with these replicas (at least one of them active; the active ones are in sync).
+ * Adds its record. */
+void new_partition_add(const struct image *i, const struct topic *t, int32_t index, const int32_t *replicas,
+                       int32_t n, struct record_list *records);
+/* Checks a manual assignment; replication 0: whatever it is. */
+struct api_error assignment_check(const struct image *i, const int32_t *brokers, int32_t n,
+                                  int32_t replication, struct arena *a);
+int32_t active_count(const struct image *i, const int32_t *brokers, int32_t n);
+
+/* One change of a configuration: value NULL deletes. */
+enum config_op { CONFIG_SET = 0, CONFIG_DELETE = 1, CONFIG_APPEND = 2, CONFIG_SUBTRACT = 3 };
+struct config_change_op {
+    enum config_op op;
+    struct kstr name, value; /* value.len -1: null */
+};
+/* Adds the ConfigRecords (and ClearElrRecords) of incremental changes of one resource, or nothing after an
+ * error. creating: the resource need not exist. *after (may be NULL): the complete set afterwards, *after_n,
+ * in the arena. */
+struct api_error configs_change(struct controller *c, const struct controller_context *x,
+                                enum config_resource type, const char *resource,
+                                const struct config_change_op *ops, int32_t n, bool creating,
+                                struct record_list *records, struct config_entry **after, int32_t *after_n);
+
+/* The value that counts for a topic: its own, the node's, the cluster's; NULL: none of them. */
+const char *topic_config(const struct controller *c, const struct topic *t, const char *name);
+
+/* Elects leaders and shrinks in-sync sets of all partitions that a change of brokers concerns. Exactly one of
+ * the three is a broker, the others NO_LEADER: remove (it stops, or is fenced), add (it is unfenced), unclean
+ * (it came back after a crash). */
+void elections_add(struct controller *c, int32_t remove, int32_t add, int32_t unclean,
+                   struct record_list *records);
+/* As with `remove`, for a broker that registers after a clean stop; b has its id and its directories now. A
+ * replica whose directory is not among them will start over, and counts as after a crash. */
+void elections_add_restarted(struct controller *c, const struct broker *b, struct record_list *records);
+/* The same for one partition, when a broker can no longer lead it. */
+void election_add(struct controller *c, const struct topic *t, int32_t index, int32_t remove,
+                  struct record_list *records);
+/* For partitions that the broker has in one of these directories. */
+void elections_add_offline(struct controller *c, int32_t broker, const struct uuid *dirs, int32_t n,
+                           struct record_list *records);
+/* Returns partitions to their preferred leaders, and holds unclean elections for leaderless ones that allow
+ * it. At most MAX_ELECTIONS; returns how many. */
+int32_t elections_add_preferred(struct controller *c, struct record_list *records);
+int32_t elections_add_unclean(struct controller *c, struct record_list *records);
+/* Removes delegation tokens whose time is over, at most MAX_EXPIRED; returns how many. */
+int32_t tokens_add_expired(struct controller *c, const struct controller_context *x,
+                           struct record_list *records);
+/* After a ClearElrRecord: eligible replicas stay eligible where fewer than the new min_isr are in sync
+ * (R-122). */
+void eligible_keep(struct controller *c, const struct topic *t, int32_t index, int32_t min_isr,
+                   struct record_list *records);
+/* is the broker's replica in a directory that works? */
+bool directory_online(const struct image *image, const struct partition *p, int32_t id);
+bool uuids_have(const struct uuid *v, int32_t n, const struct uuid *u);
+
+#endif

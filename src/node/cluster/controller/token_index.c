@@ -1,0 +1,65 @@
+/* See token_index.h. */
+#include "node/cluster/controller/token_index.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/secret.h"
+#include "node/cluster/image/token.h"
+
+struct entry {
+    uint8_t hmac[TOKEN_HMAC];
+    const struct delegation_token *token;
+};
+
+static void drop(struct entry *e) {
+    explicit_bzero(e, sizeof *e);
+    free(e);
+}
+
+void token_index_init(struct token_index *x, const char *secret_key, uint64_t seed) {
+    *x = (struct token_index){.secret_key = secret_key && *secret_key ? secret_copy(secret_key) : NULL};
+    hashmap_init(&x->by_hmac, seed);
+}
+
+void token_index_free(struct token_index *x) {
+    struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(&x->by_hmac, &i));) drop(e->value);
+    hashmap_free(&x->by_hmac);
+    if (!x->secret_key) return;
+    if (x->tokens.kind) pmap_free(&x->tokens);
+    secret_free(x->secret_key);
+}
+
+static void changed(void *ctx, void *before, void *after) {
+    struct token_index *x = ctx;
+    const struct delegation_token *t = after ? after : before;
+    uint8_t hmac[TOKEN_HMAC];
+    token_hmac(x->secret_key, t->id, hmac);
+    struct entry *e = hashmap_get(&x->by_hmac, hmac, sizeof hmac);
+    if (!after) {
+        hashmap_del(&x->by_hmac, hmac, sizeof hmac);
+        drop(e);
+        return;
+    }
+    if (!e) {
+        e = xmalloc(sizeof *e);
+        memcpy(e->hmac, hmac, sizeof hmac);
+        hashmap_put(&x->by_hmac, e->hmac, sizeof e->hmac, e);
+    }
+    e->token = t;
+}
+
+void token_index_follow(struct token_index *x, const struct image *image) {
+    if (!x->secret_key) return;
+    if (!x->tokens.kind) pmap_init(&x->tokens, image->tokens.kind);
+    pmap_diff(&x->tokens, &image->tokens, changed, x);
+    pmap_free(&x->tokens);
+    x->tokens = pmap_share(&image->tokens);
+}
+
+const struct delegation_token *token_index_find(const struct token_index *x, struct kbytes hmac) {
+    const struct entry *e = hmac.len == TOKEN_HMAC ? hashmap_get(&x->by_hmac, hmac.p, TOKEN_HMAC) : NULL;
+    return e ? e->token : NULL;
+}

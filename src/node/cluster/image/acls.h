@@ -1,0 +1,23 @@
+/* The ACLs of an image, looked up by their content. Source: AclBindingFilter. */
+#ifndef OTTLA_NODE_CLUSTER_IMAGE_ACLS_H
+#define OTTLA_NODE_CLUSTER_IMAGE_ACLS_H
+
+#include "base/kstr.h"
+#include "node/cluster/image/image.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Codes of kafka/wire/acl.h, or ACL_ANY; a null text is any. With ACL_MATCH as pattern, those whose resources
+ * include one of that name. */
+struct acl_filter {
+    int8_t type, pattern, operation, permission;
+    struct kstr resource, principal, host;
+};
+
+/* The key in image.acls_by_rule of the one that says exactly this, in the arena; null: no memory. */
+struct kbytes acl_key(const struct acl_filter *exact, struct arena *a);
+/* All that match, in no particular order, *n of them; NULL: no memory. An exact match takes constant time. */
+const struct acl **acls_find(const struct image *i, const struct acl_filter *f, struct arena *a, int32_t *n);
+
+#endif

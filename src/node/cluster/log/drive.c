@@ -1,0 +1,396 @@
+/* Carries out the actions of the Raft core (node/cluster/raft/raft.h), on this node's disk and through its owner's
+ * callbacks. A step is carried out to its end, including the events that follow from it: APPENDED, INSTALLED,
+ * FLUSHED.
+ *
+ * Until a node that is the only voter has settled, nothing waits for the disk: kraft_settle writes
+ * quorum-state and flushes the log once for all. That breaks the order of the core's actions, which is
+ * allowed here: no other node has a vote, so none can have seen what a power cut takes (node.c). */
+#include "node/cluster/log/node_internal.h"
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/record/batch.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/raft/quorum_state.h"
+
+#include <stdlib.h>
+
+enum { STATE_LIMIT = 64 << 10, CONTROL_MEMORY = 256 << 10, APPEND_LIMIT = 1 << 30, ANSWER_MAX = 8 << 20 };
+
+/* ---- the log as the core sees it ---- */
+
+static int64_t view_start(void *ctx) { return ((struct kraft *)ctx)->start; }
+static int64_t view_end(void *ctx) { return ((struct kraft *)ctx)->end; }
+static int32_t view_last_epoch(void *ctx) { return ((struct kraft *)ctx)->last_epoch; }
+
+static struct raft_end view_epoch_end(void *ctx, int32_t epoch) {
+    struct kraft *k = ctx;
+    struct raft_end end = {-1, -1};
+    log_lock(k->log);
+    int err = log_open(k->log, kraft_wall_ms(k));
+    if (!err) log_epoch_end(k->log, epoch, &end.epoch, &end.offset);
+    log_unlock(k->log);
+    if (err) kraft_fail(k, err, "%s cannot be opened: %s", k->dir, oerr_text(err));
+    return end.epoch < 0 ? (struct raft_end){k->start, epoch} : end;
+}
+
+static bool snapshot_at(const struct kraft *k, int32_t i, struct raft_end *id) {
+    if (k->snapshots_n == 0) return false;
+    ASSERT(k->snapshots[0].offset >= k->start); /* */
+    *id = (struct raft_end){k->snapshots[i].offset, k->snapshots[i].epoch};
+    return true;
+}
+
+static bool view_oldest(void *ctx, struct raft_end *id) { return snapshot_at(ctx, 0, id); }
+
+static bool view_newest(void *ctx, struct raft_end *id) {
+    struct kraft *k = ctx;
+    return snapshot_at(k, k->snapshots_n - 1, id);
+}
+
+static int64_t view_size(void *ctx, struct raft_end id) {
+    struct kraft *k = ctx;
+    struct fs_stat st;
+    char *path = kraft_snapshot_path(k, (struct snapshot_id){id.offset, id.epoch});
+    int err = fs_stat(k->o.fs, path, &st);
+    free(path);
+    return err ? -1 : st.size;
+}
+
+struct raft_log kraft_log_view(struct kraft *k) {
+    return (struct raft_log){.ctx = k,
+                             .start = view_start,
+                             .end = view_end,
+                             .last_epoch = view_last_epoch,
+                             .epoch_end = view_epoch_end,
+                             .oldest_snapshot = view_oldest,
+                             .newest_snapshot = view_newest,
+                             .snapshot_size = view_size};
+}
+
+/* ---- quorum-state ---- */
+
+static bool is_saved(const struct kraft *k, const struct raft_election *e, int16_t version) {
+    return k->saved_version == version && k->saved.epoch == e->epoch && k->saved.leader == e->leader &&
+           k->saved.voted == e->voted && uuid_equal(&k->saved.voted_directory, &e->voted_directory);
+}
+
+int kraft_save_state(struct kraft *k, const struct raft_election *e) {
+    struct strbuf b;
+    int32_t ids[VOTERS_MAX];
+    const struct raft_history *h = raft_history(k->raft);
+    const struct voters *voters = raft_history_last(h);
+    int16_t version = raft_history_version(h) >= 1 ? 1 : 0;
+    if (is_saved(k, e, version)) return 0;
+    char *path = xasprintf("%s/quorum-state", k->dir);
+    strbuf_init(&b, STATE_LIMIT);
+    for (int32_t i = 0; i < voters->n; i++) ids[i] = voters->v[i].id;
+    quorum_state_format(e, version, ids, voters->n, &b);
+    int err = strbuf_ok(&b) ? fs_write_atomic(k->o.fs, path, b.s, b.len) : OE_LIMIT;
+    /* This may happen before the log's first flush, which would make the directory's name durable. */
+    if (!err && !k->named) err = fs_sync_dir(k->o.fs, k->o.dir);
+    k->named |= !err;
+    if (err) kraft_fail(k, err, "%s cannot be written: %s", path, oerr_text(err));
+    k->saved = *e;
+    k->saved_version = err ? -1 : version;
+    strbuf_free(&b);
+    free(path);
+    return err;
+}
+
+/* ---- writing ---- */
+
+int kraft_write_batches(struct kraft *k, const void *bytes, size_t len, enum append_origin origin) {
+    struct arena a;
+    struct log_append_result result = {0};
+    int64_t now = kraft_wall_ms(k);
+    arena_init(&a, APPEND_LIMIT);
+    struct log_append_args args = {.bytes = (uint8_t *)(uintptr_t)bytes, /* a follower does not change them */
+                                   .len = len,
+                                   .leader_epoch = kraft_epoch(k),
+                                   .origin = origin,
+                                   .now_ms = now,
+                                   .arena = &a,
+                                   .codec = k->codec};
+    log_lock(k->log);
+    int err = log_append_follower(k->log, &args, &result);
+    if (!err) err = log_write_queue(k->log, now);
+    if (!err) {
+        k->end = log_end_offset(k->log);
+        k->last_epoch = log_latest_epoch(k->log);
+    }
+    log_unlock(k->log);
+    if (err == OE_INVALID) err = OE_IO;
+    if (err)
+        kraft_fail(k, err, "%s cannot be written: %s %s", k->dir, oerr_text(err),
+                   result.message ? result.message : "");
+    else
+        k->bytes_since_snapshot += (int64_t)len;
+    arena_free(&a);
+    return err;
+}
+
+static int write_control(struct kraft *k, const struct raft_action *a) {
+    struct control_value v[RAFT_CONTROL_MAX];
+    struct strbuf b;
+    ASSERT(a->end == k->end && a->controls_n <= RAFT_CONTROL_MAX);
+    for (int32_t i = 0; i < a->controls_n; i++)
+        v[i] = (struct control_value){(enum control_type)a->controls[i].type, a->controls[i].value,
+                                      a->controls[i].len};
+    strbuf_init(&b, CONTROL_MEMORY);
+    int err = batches_control(v, a->controls_n, a->end, a->epoch, kraft_wall_ms(k), &b);
+    ASSERT(!err);
+    err = kraft_write_batches(k, b.s, b.len, APPEND_RAFT_LEADER);
+    strbuf_free(&b);
+    return err;
+}
+
+/* ---- a follower's log ---- */
+
+/* What follows from the actions of a step: the next event, and the memory that it points to. */
+struct following {
+    struct raft_event event;
+    bool more;
+    struct raft_change *changes; /* with their voters */
+    int32_t n;
+};
+
+static void free_following(struct following *f) {
+    for (int32_t i = 0; i < f->n; i++) free((struct voters *)(uintptr_t)f->changes[i].voters);
+    free(f->changes);
+}
+
+static int see_control(void *ctx, int64_t offset, enum control_type type, const uint8_t *value, size_t len) {
+    struct following *f = ctx;
+    struct raft_change c;
+    int found = kraft_change_of(offset, type, value, len, &c);
+    if (found <= 0) return found;
+    f->changes = xrealloc(f->changes, (size_t)(f->n + 1) * sizeof *f->changes);
+    f->changes[f->n++] = c;
+    return 0;
+}
+
+static int append(struct kraft *k, const struct raft_action *a, struct following *f) {
+    struct batch_visitor v = {.ctx = f, .control = see_control};
+    size_t used;
+    ASSERT(a->end == k->end);
+    int err = batches_walk(a->bytes, a->len, k->codec, &v, &used);
+    if (err)
+        return kraft_fail(k, err, "the leader's records at offset %lld cannot be understood: %s",
+                          (long long)a->end, oerr_text(err));
+    err = kraft_write_batches(k, a->bytes, used, APPEND_REPLICATION);
+    f->event = (struct raft_event){
+        .kind = RAFT_ON_APPENDED, .end = k->end, .changes = f->changes, .changes_n = f->n};
+    f->more = true;
+    return err;
+}
+
+static int truncate_log(struct kraft *k, int64_t to, struct following *f) {
+    if (to < image_end(k->image))
+        return kraft_fail(k, OE_CORRUPT, "the leader's log contradicts what was committed below offset %lld",
+                          (long long)image_end(k->image));
+    LOG_INFO("kraft", "%s is truncated from %lld to %lld: the leader has other records there", k->dir,
+             (long long)k->end, (long long)to);
+    log_lock(k->log);
+    int err = log_truncate_to(k->log, to, kraft_wall_ms(k));
+    if (!err) {
+        k->end = log_end_offset(k->log);
+        int32_t epoch = log_latest_epoch(k->log);
+        struct raft_end id;
+        k->last_epoch = epoch >= 0 ? epoch : view_newest(k, &id) ? id.epoch : 0;
+    }
+    log_unlock(k->log);
+    k->flush_wanted = -1; /* earlier requests to flush are obsolete */
+    f->event = (struct raft_event){.kind = RAFT_ON_TICK};
+    f->more = true;
+    return err ? kraft_fail(k, err, "%s cannot be truncated: %s", k->dir, oerr_text(err)) : 0;
+}
+
+static int install(struct kraft *k, struct raft_end id, struct following *f) {
+    f->changes = xcalloc(2, sizeof *f->changes);
+    f->event = (struct raft_event){.kind = RAFT_ON_INSTALLED, .id = id, .changes = f->changes};
+    int err = kraft_install(k, &f->event.id, f->changes, &f->n);
+    f->event.changes_n = f->n;
+    f->more = true;
+    return err;
+}
+
+/* ---- answers ---- */
+
+static int32_t room_for(const struct kraft *k, int32_t asked) {
+    int32_t room = k->o.room ? k->o.room(k->o.ctx) : ANSWER_MAX;
+    if (room > ANSWER_MAX) room = ANSWER_MAX;
+    return asked < 1 ? 1 : asked < room ? asked : room;
+}
+
+static int read_piece(struct kraft *k, const struct raft_response *p, int32_t max_bytes, uint8_t **bytes,
+                      size_t *len) {
+    struct file *f;
+    char *path = kraft_snapshot_path(k, (struct snapshot_id){p->snapshot.offset, p->snapshot.epoch});
+    size_t left = (size_t)(p->size - p->read_offset), most = (size_t)max_bytes;
+    int err = fs_open(k->o.fs, path, FS_READ, &f);
+    free(path);
+    if (err) return err;
+    *bytes = xmalloc(left < most ? left + 1 : most);
+    int64_t got = file_pread(f, *bytes, left < most ? left : most, p->read_offset);
+    file_unref(f);
+    *len = got > 0 ? (size_t)got : 0;
+    return got < 0 ? (int)got : 0;
+}
+
+/* If other nodes cannot fetch from this leader, it must make way for another one. So the node ends if its
+ * disk fails, and resigns if its log is damaged. It does not end then: its image is what repairs the log. */
+static void cannot_read(struct kraft *k, int64_t offset, int err, struct following *f) {
+    if (err != OE_CORRUPT) {
+        kraft_fail(k, err, "%s cannot be read at offset %lld: %s", k->dir, (long long)offset, oerr_text(err));
+        return;
+    }
+    bool alone = raft_history_last(raft_history(k->raft))->n == 1;
+    LOG_LIMITED(LOG_ERROR, "kraft", "%s is damaged at offset %lld%s", k->dir, (long long)offset,
+                alone ? "" : "; another node should lead");
+    if (alone) return;
+    f->event = (struct raft_event){.kind = RAFT_ON_RESIGN, .epoch = kraft_epoch(k)};
+    f->more = true;
+}
+
+static void answer(struct kraft *k, const struct raft_action *a, struct following *f) {
+    struct raft_response p = a->response;
+    uint8_t *bytes = NULL;
+    size_t len = 0;
+    int err = 0;
+    if (p.api == RAFT_FETCH_SNAPSHOT && p.read_offset == 0 &&
+        !kraft_check_snapshot(k, (struct snapshot_id){p.snapshot.offset, p.snapshot.epoch}))
+        p.error = KERR_SNAPSHOT_NOT_FOUND;
+    if (p.read_offset >= 0 && !p.error) {
+        int32_t most = room_for(k, p.max_bytes);
+        err = p.api == RAFT_FETCH_SNAPSHOT ? read_piece(k, &p, most, &bytes, &len)
+                                           : kraft_read(k, p.read_offset, k->end, most, &bytes, &len);
+    }
+    if (err) p.error = KERR_UNKNOWN_SERVER_ERROR;
+    if (err && p.api == RAFT_FETCH)
+        cannot_read(k, p.read_offset, err, f);
+    else if (err)
+        LOG_ERROR("kraft", "a snapshot in %s cannot be read: %s", k->dir, oerr_text(err));
+    if (k->o.answer)
+        k->o.answer(k->o.ctx, a->ticket, &p, bytes, len);
+    else
+        free(bytes);
+}
+
+/* ---- actions ---- */
+
+static void committed(struct kraft *k, int64_t end) {
+    ASSERT(end <= k->end);
+    if (end > k->committed) k->committed = end;
+    log_lock(k->log);
+    log_set_high_watermark(k->log, end);
+    log_unlock(k->log);
+}
+
+static int carry_out(struct kraft *k, const struct raft_action *a, struct following *f) {
+    switch (a->kind) {
+    case RAFT_DO_PERSIST: return k->settled ? kraft_save_state(k, &a->election) : 0;
+    case RAFT_DO_WRITE_CONTROL: return write_control(k, a);
+    case RAFT_DO_APPEND: return append(k, a, f);
+    case RAFT_DO_TRUNCATE: return truncate_log(k, a->end, f);
+    case RAFT_DO_FLUSH:
+        if (a->end > k->flush_wanted) k->flush_wanted = a->end;
+        return 0;
+    case RAFT_DO_SEND:
+        ASSERT(k->o.send);
+        k->o.send(k->o.ctx, a->ticket, &a->peer, &a->request);
+        return 0;
+    case RAFT_DO_ANSWER: answer(k, a, f); return 0;
+    case RAFT_DO_COMMITTED: committed(k, a->end); return 0;
+    case RAFT_DO_LEADER: kraft_forget_pending(k); return 0;
+    case RAFT_DO_PIECE: return kraft_take_piece(k, a);
+    case RAFT_DO_INSTALL: return install(k, a->id, f);
+    }
+    ASSERT(!"no such action");
+    return OE_UNSUPPORTED;
+}
+
+/* Makes everything that is written durable. */
+static void flush(struct kraft *k, struct following *f) {
+    int err = k->settled ? log_flush(k->log, kraft_wall_ms(k)) : 0;
+    if (err) kraft_fail(k, err, "%s cannot be flushed: %s", k->dir, oerr_text(err));
+    k->flush_wanted = -1;
+    k->flush_asked = false;
+    f->event = (struct raft_event){.kind = RAFT_ON_FLUSHED, .end = k->end};
+    f->more = true;
+}
+
+/* True: the flush can wait until the owner calls for it, so that many appends share one. */
+static bool flush_waits(struct kraft *k) {
+    if (k->flush_wanted < 0) return true;
+    if (!k->settled || !k->o.flush_soon || k->opening) return false;
+    if (!k->flush_asked) {
+        k->flush_asked = true;
+        k->o.flush_soon(k->o.ctx);
+    }
+    return true;
+}
+
+static void run(struct kraft *k, struct following *next) {
+    struct raft_log view = kraft_log_view(k);
+    int64_t now = kraft_mono_ms(k);
+    if (now > k->core_ms) k->core_ms = now; /* the core's time never goes back */
+    while (next->more && !k->failed) {
+        struct following f = *next;
+        const struct raft_actions *a = raft_step(k->raft, &f.event, &view, k->core_ms);
+        *next = (struct following){0};
+        for (int32_t i = 0; i < a->n && !k->failed; i++) carry_out(k, &a->v[i], next);
+        free_following(&f);
+        if (!k->failed && !next->more && !flush_waits(k)) flush(k, next);
+    }
+    free_following(next);
+}
+
+int kraft_step(struct kraft *k, const struct raft_event *e) {
+    struct following next = {.event = *e, .more = true};
+    if (k->failed) return OE_OFFLINE;
+    run(k, &next);
+    return k->failed;
+}
+
+void kraft_flush(struct kraft *k) {
+    struct following next = {0};
+    if (k->failed || k->flush_wanted < 0) return;
+    flush(k, &next);
+    run(k, &next);
+    kraft_apply(k);
+}
+
+/* ---- what leaders send ---- */
+
+/* How many bytes may be appended: whole, undamaged batches that continue the log without a gap. */
+static size_t usable(const struct kraft *k, const struct raft_response *p) {
+    int64_t next = k->end;
+    int32_t epoch = k->last_epoch;
+    size_t at = 0;
+    while (at < p->len) {
+        const uint8_t *b = p->bytes + at;
+        int64_t size = batch_peek(b, p->len - at);
+        if (size <= 0 || (uint64_t)size > p->len - at) break;
+        if (batch_check(b, (size_t)size) || batch_magic(b) != 2 || batch_base_offset(b) != next ||
+            batch_leader_epoch(b) < epoch || batch_leader_epoch(b) > kraft_epoch(k))
+            break;
+        next = batch_last_offset(b) + 1;
+        epoch = batch_leader_epoch(b);
+        at += (size_t)size;
+    }
+    return at;
+}
+
+void kraft_response(struct kraft *k, uint64_t ticket, const struct raft_response *p) {
+    struct raft_response good = *p;
+    if (p->api == RAFT_FETCH && !p->top_error && p->len > 0 && !(good.len = usable(k, p))) {
+        LOG_LIMITED(LOG_WARN, "kraft", "a fetch returned no records for offset %lld; fetching again",
+                    (long long)k->end);
+        good.top_error = KERR_CORRUPT_MESSAGE;
+    }
+    kraft_step(k, &(struct raft_event){.kind = RAFT_ON_RESPONSE, .ticket = ticket, .response = &good});
+    kraft_apply(k);
+}

@@ -1,0 +1,349 @@
+/* From disk to an image: the newest good snapshot, then the log after it (MetadataLoader, KafkaRaftLog of
+ * the reference).
+ *
+ *   snapshots      | log                             | done
+ *   ---------------+---------------------------------+---------------------------------------------------
+ *   none           | begins at 0                     | replayed from there
+ *   none           | begins later                    | OE_CORRUPT: what came before is gone
+ *   newest good    | ends at or beyond its end, in   | snapshot, then the log from there
+ *                  | its epoch or a later one        |
+ *   newest good    | ends before it, or in an        | emptied, begins at the snapshot's end: a crash cut it,
+ *                  | earlier epoch                   | or came before it was emptied for this snapshot
+ *   newest good    | begins beyond it                | OE_CORRUPT: there is a gap
+ *   newest damaged | any                             | put aside; the one before it is tried, if the log
+ *                  |                                 | reaches back to it
+ *
+ * Only part of the log is known to be committed: the directory's checkpoint of high watermarks says how much
+ * was when it was written, and a committed record stays committed forever (R-3). That part is replayed now,
+ * the rest when the quorum has committed it. Voters and kraft.version are those of the whole log (R-80). */
+#include "node/cluster/log/node_internal.h"
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/features/version.h"
+#include "kafka/record/batch.h"
+#include "records/control.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { READ_BYTES = 1 << 20, READ_MAX = 8 << 20 };
+
+/* ---- snapshot ---- */
+
+struct snapshot_replay {
+    struct image_delta *delta;
+    struct snapshot_id id;
+};
+
+static int replay_snapshot_record(void *ctx, const uint8_t *value, size_t len) {
+    struct snapshot_replay *r = ctx;
+    return delta_replay(r->delta, value, len, r->id.offset - 1, r->id.epoch);
+}
+
+int kraft_load_snapshot(struct kraft *k, const char *path, struct snapshot_id id, struct image **image,
+                        struct snapshot_read *s) {
+    struct image *empty = image_empty();
+    struct snapshot_replay r = {delta_begin(empty), id};
+    int err = snapshot_read(k->o.fs, path, k->codec, replay_snapshot_record, &r, s);
+    if (!err && delta_in_transaction(r.delta)) err = OE_CORRUPT;
+    if (!err) {
+        delta_finish(r.delta, s->last_timestamp);
+        *image = image_ref(r.delta->after);
+        (*image)->offset = id.offset - 1;
+        (*image)->epoch = id.epoch;
+    }
+    delta_free(r.delta);
+    image_unref(empty);
+    return err;
+}
+
+/* Renames a damaged snapshot, so that it is not given to other nodes either. */
+static int put_aside(struct kraft *k, int32_t at) {
+    char *path = kraft_snapshot_path(k, k->snapshots[at]), *aside = xasprintf("%s.damaged", path);
+    int err = fs_rename(k->o.fs, path, aside);
+    ASSERT(at == k->snapshots_n - 1);
+    if (!err) k->snapshots_n--;
+    free(path);
+    free(aside);
+    return err;
+}
+
+/* *image: from the newest undamaged snapshot; NULL: there is none. */
+static int load_newest(struct kraft *k, struct image **image, char **why) {
+    struct snapshot_read s;
+    int err = snapshot_list(k->o.fs, k->dir, &k->snapshots, &k->snapshots_n);
+    if (err) return kraft_why(why, err, "%s cannot be read: %s", k->dir, oerr_text(err));
+    while (k->snapshots_n > 0 && !*image && !err) {
+        struct snapshot_id id = k->snapshots[k->snapshots_n - 1];
+        char *path = kraft_snapshot_path(k, id);
+        err = kraft_load_snapshot(k, path, id, image, &s);
+        if (err == OE_CORRUPT) {
+            LOG_ERROR("kraft", "%s is damaged: put aside", path);
+            err = put_aside(k, k->snapshots_n - 1);
+        }
+        if (err) kraft_why(why, err, "%s: %s", path, oerr_text(err));
+        free(path);
+        if (!*image) continue;
+        if (s.kraft_version > 0) raft_history_add_version(&k->history, id.offset - 1, s.kraft_version);
+        if (s.has_voters) raft_history_add_voters(&k->history, id.offset - 1, &s.voters);
+    }
+    return err;
+}
+
+/* ---- log ---- */
+
+int kraft_read(struct kraft *k, int64_t offset, int64_t end, int32_t max_bytes, uint8_t **bytes,
+               size_t *len) {
+    struct log_slice s = {0};
+    *bytes = NULL;
+    *len = 0;
+    if (offset >= end || offset < k->start) return 0;
+    uint32_t most = max_bytes < 1 ? 1 : max_bytes > READ_MAX ? READ_MAX : (uint32_t)max_bytes;
+    int err;
+    do {
+        log_lock(k->log);
+        err = log_read_verified(k->log, offset, most, end, true, NULL, &s);
+        log_unlock(k->log);
+    } while (err == OE_UNVERIFIED && !(err = log_verify_slice(k->log, s.offset, most)));
+    if (err || !s.file) return err;
+    size_t n = s.len > s.first_batch_len ? s.len : s.first_batch_len, whole = 0;
+    *bytes = xmalloc(n);
+    int64_t got = file_pread(s.file, *bytes, n, s.position), size = 1;
+    file_unref(s.file);
+    while (got > 0 && size > 0) { /* the last batch may be incomplete */
+        size = batch_peek(*bytes + whole, (size_t)got - whole);
+        if (size <= 0 || (uint64_t)size > (size_t)got - whole) break;
+        if (batch_check(*bytes + whole, (size_t)size)) break; /* the receiver would refuse this batch */
+        whole += (size_t)size;
+    }
+    *len = whole;
+    if (got >= 0 && !whole) {
+        log_lock(k->log);
+        log_suspect(k->log, offset);
+        log_unlock(k->log);
+    }
+    return got < 0 ? (int)got : whole ? 0 : OE_CORRUPT;
+}
+
+struct log_replay {
+    struct image_delta *delta;
+    struct raft_history *history; /* gets the control records; NULL: they are skipped */
+    int64_t from, end;            /* the range of records to replay */
+    int64_t next, timestamp, bytes;
+    int32_t epoch;
+};
+
+static int replay_record(void *ctx, int64_t offset, int32_t epoch, int64_t timestamp, const uint8_t *value,
+                         size_t len) {
+    struct log_replay *r = ctx;
+    if (offset < r->from || offset >= r->end) return 0;
+    r->epoch = epoch;
+    r->timestamp = timestamp;
+    return delta_replay(r->delta, value, len, offset, epoch);
+}
+
+int kraft_change_of(int64_t offset, enum control_type type, const uint8_t *value, size_t len,
+                    struct raft_change *c) {
+    uint8_t memory[64];
+    struct arena a;
+    struct reader in = reader_of(value, len);
+    struct kraft_version_record version;
+    int err = 0;
+    *c = (struct raft_change){.offset = offset};
+    if (type == CONTROL_KRAFT_VERSION) {
+        arena_init_with(&a, memory, sizeof memory, sizeof memory);
+        err = kraft_version_record_decode(&version, &in, 0, &a);
+        if (!err) c->version = version.kraft_version;
+        arena_free(&a);
+        return err ? err : 1;
+    }
+    if (type != CONTROL_KRAFT_VOTERS) return 0;
+    struct voters *voters = xmalloc(sizeof *voters);
+    err = voters_decode(value, len, voters);
+    if (!err && voters->n == 0) err = OE_CORRUPT;
+    if (err)
+        free(voters);
+    else
+        c->voters = voters;
+    return err ? err : 1;
+}
+
+static int replay_control(void *ctx, int64_t offset, enum control_type type, const uint8_t *value,
+                          size_t len) {
+    struct log_replay *r = ctx;
+    struct raft_change c;
+    int found = offset < r->from ? 0 : kraft_change_of(offset, type, value, len, &c);
+    if (found <= 0) return found;
+    if (c.voters)
+        raft_history_add_voters(r->history, offset, c.voters);
+    else
+        raft_history_add_version(r->history, offset, c.version);
+    free((struct voters *)(uintptr_t)c.voters);
+    return 0;
+}
+
+static void replay_end(void *ctx, int64_t next_offset, int32_t epoch, int64_t timestamp) {
+    struct log_replay *r = ctx;
+    r->next = next_offset;
+    if (next_offset > r->end) return;
+    r->epoch = epoch;
+    r->timestamp = timestamp;
+}
+
+/* Replays the log from r->from to r->end. With a history it reads on to `end`, which must lie between
+ * batches. */
+static int walk_log(struct kraft *k, struct log_replay *r, int64_t end, char **why) {
+    struct batch_visitor v = {r, r->end > r->from ? replay_record : NULL, r->history ? replay_control : NULL,
+                              replay_end};
+    int err = 0;
+    r->next = r->from;
+    while (r->next < (r->history ? end : r->end) && !err) {
+        uint8_t *bytes;
+        size_t n, used = 0;
+        int64_t before = r->next;
+        err = kraft_read(k, r->next, end, READ_BYTES, &bytes, &n);
+        if (!err) err = batches_walk(bytes, n, k->codec, &v, &used);
+        if (!err && r->next <= before) err = OE_CORRUPT;
+        r->bytes += (int64_t)used;
+        free(bytes);
+    }
+    if (err)
+        kraft_why(why, err, "%s: the log cannot be replayed at offset %lld: %s", k->dir, (long long)r->next,
+                  oerr_text(err));
+    return err;
+}
+
+/* Makes r->delta, a finished delta from the image's end to r->end. A transaction that is still open at the
+ * end is left out with its records. NULL: nothing else is left. */
+static int replay_part(struct kraft *k, struct log_replay *r, int64_t end, char **why) {
+    r->from = image_end(k->image);
+    r->epoch = k->image->epoch;
+    r->timestamp = k->image->timestamp_ms;
+    r->delta = delta_begin(k->image);
+    int err = walk_log(k, r, end, why);
+    int64_t begun = r->delta->after->in_transaction;
+    k->in_transaction = !err && begun >= 0;
+    if (!err && begun >= 0) {
+        struct log_replay before = {.end = begun};
+        delta_free(r->delta);
+        r->delta = NULL;
+        if (begun == r->from) return 0;
+        err = replay_part(k, &before, end, why);
+        r->delta = before.delta;
+        k->in_transaction = true;
+    } else if (!err) {
+        r->delta->after->offset = r->end - 1; /* control records have offsets, too */
+        r->delta->after->epoch = r->epoch;
+        delta_finish(r->delta, r->timestamp);
+    }
+    return err;
+}
+
+int kraft_replay(struct kraft *k, int64_t end, struct image_delta **out, char **why) {
+    struct log_replay r = {.end = end};
+    ASSERT(end > image_end(k->image) && end <= k->end);
+    int err = replay_part(k, &r, end, why);
+    *out = r.delta;
+    return err;
+}
+
+/* ---- both ---- */
+
+static int open_log(struct kraft *k, struct snapshot_id snapshot, char **why) {
+    log_lock(k->log);
+    int err = log_open(k->log, kraft_wall_ms(k));
+    int64_t start = err ? 0 : log_start_offset(k->log), end = err ? 0 : log_end_offset(k->log);
+    bool older = !err && start < end && log_latest_epoch(k->log) < snapshot.epoch;
+    /* If an operator has deleted a damaged log, the checkpoints still say where that one began. */
+    bool none =
+        !err && !log_size(k->log) && start > snapshot.offset && (start < end || !log_segment_count(k->log));
+    if (!err && (end < snapshot.offset || older || none)) {
+        LOG_WARN("kraft", "%s does not continue the newest snapshot: the log starts over at offset %lld",
+                 k->dir, (long long)snapshot.offset);
+        err = log_truncate_fully(k->log, snapshot.offset, kraft_wall_ms(k));
+        start = end = snapshot.offset;
+    }
+    k->start = start;
+    k->end = end;
+    k->last_epoch = start == end ? snapshot.epoch : log_latest_epoch(k->log);
+    k->committed = err ? 0 : log_high_watermark(k->log);
+    log_unlock(k->log);
+    if (err) return kraft_why(why, err, "%s cannot be opened: %s", k->dir, oerr_text(err));
+    if (start > snapshot.offset)
+        return kraft_why(why, OE_CORRUPT,
+                         "%s begins at offset %lld, but no intact snapshot reaches that offset", k->dir,
+                         (long long)start);
+    return 0;
+}
+
+/* Deletes snapshots below the log start, which a crash may have left. The bootstrap snapshot (0-0) is deleted
+ * when the log no longer begins at 0. */
+static void drop_covered(struct kraft *k) {
+    int32_t n = 0;
+    while (n < k->snapshots_n && k->snapshots[n].offset < k->start) n++;
+    kraft_drop_snapshots(k, n);
+}
+
+int kraft_load(struct kraft *k, char **why) {
+    struct snapshot_id from = {0, 0};
+    k->last_snapshot_ms = kraft_mono_ms(k); /* the interval begins with the process, as in the reference */
+    int err = load_newest(k, &k->image, why);
+    if (err) return err;
+    if (k->image) from = k->snapshots[k->snapshots_n - 1];
+    if (!k->image) k->image = image_empty();
+    if ((err = open_log(k, from, why)) || (err = kraft_find_damage(k, from.offset, why))) return err;
+    drop_covered(k);
+    if (k->committed < from.offset) k->committed = from.offset;
+    k->replayed = k->committed;
+    struct log_replay r = {.history = &k->history, .end = k->committed};
+    if (k->end > from.offset) err = replay_part(k, &r, k->end, why);
+    if (!err && r.delta) {
+        image_unref(k->image);
+        k->image = image_ref(r.delta->after);
+    }
+    delta_free(r.delta);
+    k->bytes_since_snapshot = r.bytes;
+    k->latest = image_ref(k->image);
+    return err;
+}
+
+/* ---- bootstrap.checkpoint ---- */
+
+static int keep_record(void *ctx, const uint8_t *value, size_t len) {
+    record_add_raw(ctx, value, len);
+    return 0;
+}
+
+int kraft_load_bootstrap(struct kraft *k, char **why) {
+    struct snapshot_read s;
+    char *path = xasprintf("%s/bootstrap.checkpoint", k->o.dir);
+    int err = snapshot_read(k->o.fs, path, k->codec, keep_record, &k->bootstrap, &s);
+    if (err == OE_NOTFOUND) {
+        struct feature_level_record mv = {KSTR(METADATA_VERSION), MV_LATEST};
+        record_add_feature_level(&k->bootstrap, 0, &mv);
+        err = 0;
+    }
+    if (err) kraft_why(why, err, "%s: %s", path, oerr_text(err));
+    free(path);
+    return err;
+}
+
+struct image *kraft_first_image(const struct kraft *k) {
+    if (!k->bootstrap.n || k->image->metadata_version) return NULL;
+    struct image *empty = image_empty(), *made = NULL;
+    struct image_delta *delta = delta_begin(empty);
+    int err = 0;
+    for (int32_t i = 0; i < k->bootstrap.n && !err; i++)
+        err = delta_replay(delta, k->bootstrap.v[i].data, k->bootstrap.v[i].len, i, 0);
+    if (!err) {
+        delta_finish(delta, 0);
+        made = image_ref(delta->after);
+    }
+    delta_free(delta);
+    image_unref(empty);
+    return made;
+}

@@ -1,0 +1,168 @@
+/* Private to cluster/log/: the node, and the functions that its files share.
+ *
+ *   node.c      its life, its readers, the calls for the owner's loop
+ *   drive.c     carries out the Raft core's actions on log, quorum-state and peers
+ *   apply.c     turns committed records into the image; appends for an active controller
+ *   load.c      from disk to an image; reading the log
+ *   install.c   receives a snapshot from the leader in pieces
+ *   retain.c    writes snapshots, and deletes what they replace */
+#ifndef OTTLA_NODE_CLUSTER_LOG_NODE_INTERNAL_H
+#define OTTLA_NODE_CLUSTER_LOG_NODE_INTERNAL_H
+
+#include "base/io/file.h"
+#include "base/io/thread.h"
+#include "base/strbuf.h"
+#include "node/cluster/log/node.h"
+#include "node/cluster/log/snapshot_file.h"
+#include "node/cluster/raft/raft.h"
+#include "node/storage/damage.h"
+#include "node/storage/logdir.h"
+
+#define METADATA_TOPIC "__cluster_metadata"
+
+/* An append of this leader that is not known to be committed. */
+struct pending_append {
+    struct pending_append *next;
+    struct image_delta *delta; /* finished; NULL: an empty append, which only waits */
+    struct kraft_write *write;
+    int64_t end, at_ns; /* at_ns: when it was appended; monotonic */
+};
+
+struct kraft {
+    struct kraft_options o;
+    struct logdir *logdir;
+    bool own_logdir;
+    struct log *log;
+    struct log_config config; /* borrowed by the log */
+    char *dir;                /* of the log: <metadata.log.dir>/__cluster_metadata-0 */
+    struct codec *codec;
+    struct raft *raft;
+    struct raft_history history; /* only while loading; then the core has it */
+    struct record_list bootstrap;
+    struct snapshot_id *snapshots; /* complete ones, oldest first; the log begins at the first, or at 0 */
+    int32_t snapshots_n;
+
+    /* About the log, which may be closed while it is idle. last_epoch: the epoch of its last record, or of
+     * the snapshot at which it begins, or 0. */
+    int64_t start, end;
+    int32_t last_epoch;
+    bool settled;         /* quorum-state and log are durable */
+    int64_t flush_wanted; /* flush up to this offset; −1: no request */
+    bool flush_asked;     /* flush_soon was called */
+    struct raft_election saved;
+    int16_t saved_version; /* version of quorum-state on disk; −1: unknown */
+    struct file *piece;    /* a snapshot that is being received, or NULL */
+
+    /* repair.c */
+    struct damaged_range damage; /* while loading: the first one after the snapshot; to 0: none */
+    struct raft_end reached;     /* of struct raft_config */
+    bool renews;                 /* a snapshot is damaged */
+    int64_t repair_ms;           /* no attempt before then; monotonic */
+
+    /* Committed state. image ≤ replayed ≤ committed. Between the first two there is an open metadata
+     * transaction, which is replayed from its beginning when it continues. */
+    struct image *image;
+    int64_t committed, replayed;
+    bool in_transaction;
+    struct image *installed; /* from a snapshot that is not published yet */
+
+    /* An active controller's state. latest: the image after the last pending delta, or `image` if there is
+     * none. */
+    bool active;
+    struct image *latest;
+    bool must_abort; /* the next append must abort the open transaction */
+    struct pending_append *pending, *last_pending;
+    struct kraft_write *lost; /* writes that must be told OE_CLOSED, in order */
+
+    struct mutex status_lock;
+    struct kraft_status status;
+    bool opening; /* kraft_open is running: no callbacks */
+    bool applying;
+    bool quit;  /* after kraft_quit: no more callbacks */
+    bool named; /* the name of the log's directory is durable */
+    int32_t told_epoch, told_leader, leaders;
+    int64_t commits, commit_ns;                     /* for the status */
+    bool told_active, told_reachable;               /* told_reachable: the leader's address was known */
+    int64_t bytes_since_snapshot, last_snapshot_ms; /* monotonic */
+    int64_t core_ms;                                /* the core's time */
+    int failed;                                     /* the error after which nothing may be written, or 0 */
+    bool told_failed;
+    char *why; /* the reason for `failed` */
+};
+
+static inline int64_t image_end(const struct image *i) { return i->offset + 1; }
+
+/* node.c */
+int64_t kraft_mono_ms(const struct kraft *k);
+int64_t kraft_wall_ms(const struct kraft *k);
+/* Sets *why (if not NULL) to a formatted line; returns err. */
+int kraft_why(char **why, int err, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* Marks the node as failed; returns err. */
+int kraft_fail(struct kraft *k, int err, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* drive.c. Gives the core an event and carries out its actions. 0, or the error that has failed the node. The
+ * caller must call kraft_apply afterwards. */
+int kraft_step(struct kraft *k, const struct raft_event *e);
+struct raft_log kraft_log_view(struct kraft *k);
+/* Appends whole batches that begin at the log end; not durable yet. The node fails if it cannot. */
+int kraft_write_batches(struct kraft *k, const void *bytes, size_t len, enum append_origin origin);
+int kraft_save_state(struct kraft *k, const struct raft_election *e);
+
+/* apply.c. Tells the owner everything that the last steps have changed: the image, ended writes, the leader.
+ */
+void kraft_apply(struct kraft *k);
+/* Leadership has ended: drops the appends that are not committed, since they may never be. */
+void kraft_forget_pending(struct kraft *k);
+/* The node is closing: ends all writes with OE_CLOSED. */
+void kraft_end_writes(struct kraft *k);
+
+/* load.c. Loads the newest snapshot, the history, and the records that are known to be committed. Afterwards
+ * the log is open and reaches at least to the snapshot's end. */
+int kraft_load(struct kraft *k, char **why);
+int kraft_load_bootstrap(struct kraft *k, char **why);
+/* Loads one snapshot file: *image gets the image, *s the voters and kraft.version. */
+int kraft_load_snapshot(struct kraft *k, const char *path, struct snapshot_id id, struct image **image,
+                        struct snapshot_read *s);
+/* How a control record changes the voters or kraft.version. 1: *c has the change (free() its voters); 0: not
+ * at all; or an error. */
+int kraft_change_of(int64_t offset, enum control_type type, const uint8_t *value, size_t len,
+                    struct raft_change *c);
+/* Replays the log up to `end` on the image. *out: a finished delta, or NULL if there is nothing new except an
+ * open transaction. */
+int kraft_replay(struct kraft *k, int64_t end, struct image_delta **out, char **why);
+/* Reads whole batches from this offset on, below `end`, at least one. free() *bytes, which is NULL if there
+ * are none. */
+int kraft_read(struct kraft *k, int64_t offset, int64_t end, int32_t max_bytes, uint8_t **bytes, size_t *len);
+
+/* install.c */
+int kraft_take_piece(struct kraft *k, const struct raft_action *a);
+/* Replaces the log by the snapshot that has arrived. id->offset −1: it was damaged. changes: its
+ * kraft.version and voters (free() them); n: how many. */
+int kraft_install(struct kraft *k, struct raft_end *id, struct raft_change changes[2], int32_t *n);
+
+/* repair.c. At a start: verifies the log from this offset on, and makes k->end the first damaged offset. */
+int kraft_find_damage(struct kraft *k, int64_t from, char **why);
+/* When the voters are known: cuts the log there, or refuses to start. */
+int kraft_cut_damage(struct kraft *k, bool alone, char **why);
+/* When kraft_repair is due, in monotonic ms; INT64_MAX: nothing is damaged. */
+int64_t kraft_repair_due_ms(const struct kraft *k);
+void kraft_repair(struct kraft *k);
+
+/* retain.c */
+char *kraft_snapshot_path(const struct kraft *k, struct snapshot_id id);
+/* When the next snapshot is due, in monotonic ms; INT64_MAX: never. */
+int64_t kraft_snapshot_due_ms(const struct kraft *k);
+/* Writes a snapshot of the image. Deletes old snapshots, and the log that they cover, as the retention
+ * settings say. */
+int kraft_snapshot(struct kraft *k);
+/* Writes a snapshot of the image, and deletes all others and the log below it. */
+int kraft_replace_snapshots(struct kraft *k);
+/* Checks a snapshot before other nodes fetch it. If it is damaged and the newest, it is replaced by a new
+ * one. */
+bool kraft_check_snapshot(struct kraft *k, struct snapshot_id id);
+/* Forgets the first n snapshots and deletes their files. Even one whose file cannot be deleted is
+ * forgotten: the log already begins at the next one, and what other nodes are told about epochs depends on
+ * that (R-58). */
+void kraft_drop_snapshots(struct kraft *k, int32_t n);
+
+#endif

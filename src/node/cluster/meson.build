@@ -1,0 +1,4 @@
+subdir('controller')
+subdir('image')
+subdir('log')
+subdir('raft')

@@ -1,0 +1,137 @@
+/* The leader's side of Fetch and FetchSnapshot (R-45, R-46, R-50, R-54, R-56). A fetch without news waits
+ * until the log grows, the high watermark moves, its time is over, or the node no longer leads. A follower's
+ * progress is recorded when its request arrives, not when it is answered. */
+#include "node/cluster/raft/state.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "kafka/wire/kerr.h"
+
+#include <stdlib.h>
+
+static int64_t log_start(const struct raft *r) { return r->log->start(r->log->ctx); }
+
+static bool is_zero(struct raft_end e) { return e.offset == 0 && e.epoch == 0; }
+
+/* Must this follower take a snapshot first? */
+static bool needs_snapshot(const struct raft *r, struct raft_end at, struct raft_end *id) {
+    struct raft_end oldest, newest;
+    int64_t start = log_start(r);
+    if (!r->log->newest_snapshot(r->log->ctx, &newest)) return false;
+    bool any = r->log->oldest_snapshot(r->log->ctx, &oldest);
+    ASSERT(any);
+    bool from_zero = at.offset == 0 && !is_zero(newest);
+    bool gone =
+        at.offset < start || (at.offset == start && at.epoch != oldest.epoch) || at.epoch < oldest.epoch;
+    if (!from_zero && ((start == 0 && at.offset == 0) || !gone)) return false;
+    *id = newest;
+    return true;
+}
+
+/* Says in the answer how to continue from this place. True: the follower's log agrees with ours up to it. */
+static bool look_up(const struct raft *r, struct raft_end at, struct raft_response *p) {
+    if (needs_snapshot(r, at, &p->snapshot)) return false;
+    if (!(log_start(r) == 0 && at.offset == 0)) {
+        struct raft_end end = raft_end_of_epoch(r, at.epoch);
+        if (end.epoch != at.epoch || end.offset < at.offset) { /* */
+            ASSERT(!is_zero(at));
+            p->diverging = end;
+            return false;
+        }
+    }
+    if (at.offset < r->end) p->read_offset = at.offset;
+    return true;
+}
+
+static struct raft_response leader_response(const struct raft *r, int16_t error) {
+    struct raft_response p = raft_response_of(r, RAFT_FETCH, error);
+    p.log_start = log_start(r);
+    if (!error) p.high_watermark = r->high_watermark;
+    return p;
+}
+
+static int16_t refuse(const struct raft *r, const struct raft_request *q) {
+    if (q->max_wait_ms < 0 || q->last.offset < 0 || q->last.epoch < 0 || q->last.epoch > q->epoch)
+        return KERR_INVALID_REQUEST;
+    int16_t error = raft_refuse_leader_request(r, q->epoch);
+    if (!error && q->from.id >= 0 && q->from.id == r->o.self.id) error = KERR_UNKNOWN_SERVER_ERROR;
+    return error;
+}
+
+static bool must_wait(const struct raft *r, const struct raft_request *q) {
+    return q->max_wait_ms > 0 && q->last.offset >= r->end && q->high_watermark >= r->high_watermark &&
+           r->waiters_n < RAFT_WAITERS_MAX;
+}
+
+static void wait(struct raft *r, uint64_t ticket, const struct raft_request *q) {
+    r->waiters = xrealloc(r->waiters, (size_t)(r->waiters_n + 1) * sizeof *r->waiters);
+    r->waiters[r->waiters_n++] = (struct waiter){.ticket = ticket,
+                                                 .offset = q->last.offset,
+                                                 .due_ms = r->now_ms + q->max_wait_ms,
+                                                 .high_watermark = q->high_watermark,
+                                                 .max_bytes = q->max_bytes};
+}
+
+void raft_on_fetch(struct raft *r, uint64_t ticket, const struct raft_request *q) {
+    struct raft_response p = leader_response(r, refuse(r, q));
+    if (!p.error && look_up(r, q->last, &p)) {
+        raft_fetched(r, q->from, q->last.offset);
+        p.high_watermark = r->high_watermark; /* it may have moved since the request came */
+        p.max_bytes = q->max_bytes;
+        if (must_wait(r, q)) {
+            wait(r, ticket, q);
+            return;
+        }
+    }
+    raft_answer(r, ticket, &p);
+}
+
+static void answer_waiter(struct raft *r, int32_t i) {
+    struct waiter w = r->waiters[i];
+    struct raft_response p = leader_response(r, 0);
+    if (w.offset < r->end) p.read_offset = w.offset; /* still right: a leader's log only grows */
+    p.max_bytes = w.max_bytes;
+    r->waiters[i] = r->waiters[--r->waiters_n];
+    raft_answer(r, w.ticket, &p);
+}
+
+void raft_answer_waiters(struct raft *r, bool all) {
+    for (int32_t i = r->waiters_n; i-- > 0;)
+        if (all || r->waiters[i].offset < r->end) answer_waiter(r, i);
+}
+
+void raft_expire_waiters(struct raft *r) {
+    for (int32_t i = r->waiters_n; i-- > 0;) {
+        if (r->now_ms >= r->waiters[i].due_ms)
+            answer_waiter(r, i);
+        else
+            raft_wake_at(r, r->waiters[i].due_ms);
+    }
+}
+
+void raft_refuse_waiters(struct raft *r, int16_t error) {
+    for (int32_t i = 0; i < r->waiters_n; i++) {
+        struct raft_response p = leader_response(r, error);
+        raft_answer(r, r->waiters[i].ticket, &p);
+    }
+    free(r->waiters);
+    r->waiters = NULL;
+    r->waiters_n = 0;
+}
+
+void raft_on_fetch_snapshot(struct raft *r, uint64_t ticket, const struct raft_request *q) {
+    int16_t error = raft_refuse_leader_request(r, q->epoch);
+    int64_t size = error || is_zero(q->snapshot) ? -1 : r->log->snapshot_size(r->log->ctx, q->snapshot);
+    if (!error && q->from.id >= 0 && q->from.id == r->o.self.id) error = KERR_UNKNOWN_SERVER_ERROR;
+    if (!error && size < 0) error = KERR_SNAPSHOT_NOT_FOUND;
+    if (!error && (q->position < 0 || q->position >= size)) error = KERR_POSITION_OUT_OF_RANGE;
+    struct raft_response p = raft_response_of(r, RAFT_FETCH_SNAPSHOT, error);
+    if (!error) {
+        if (q->from.id >= 0) raft_count_for_quorum(r, q->from); /* */
+        p.snapshot = q->snapshot;
+        p.size = size;
+        p.position = p.read_offset = q->position;
+        p.max_bytes = q->max_bytes;
+    }
+    raft_answer(r, ticket, &p);
+}

@@ -1,0 +1,48 @@
+/* The voters and kraft.version at each offset, from the VotersRecords and KRaftVersionRecords of log and
+ * snapshot (R-53, R-80, R-91). One owner. Source: VoterSetHistory, KRaftControlRecordStateMachine. */
+#ifndef OTTLA_NODE_CLUSTER_RAFT_HISTORY_H
+#define OTTLA_NODE_CLUSTER_RAFT_HISTORY_H
+
+#include "node/cluster/raft/voters.h"
+
+struct voters_entry {
+    /* the record's offset; records of a snapshot have the offset of its last record; -1: of snapshot 0-0 */
+    int64_t offset;
+    struct voters *voters;
+};
+
+struct version_entry {
+    int64_t offset;
+    int16_t version;
+};
+
+struct raft_history {
+    struct voters *configured; /* controller.quorum.voters; n 0: none */
+    struct voters_entry *voters;
+    int32_t voters_n;
+    struct version_entry *versions;
+    int32_t versions_n;
+};
+
+/* configured: copied; NULL: none. */
+void raft_history_init(struct raft_history *h, const struct voters *configured);
+void raft_history_free(struct raft_history *h);
+/* Offsets must not decrease; a record with the same offset replaces the last one. */
+void raft_history_add_voters(struct raft_history *h, int64_t offset, const struct voters *v);
+void raft_history_add_version(struct raft_history *h, int64_t offset, int16_t version);
+/* The log now ends at `end`: forgets the records after it. */
+void raft_history_truncate(struct raft_history *h, int64_t end);
+/* Forgets what was in force only before `offset`. */
+void raft_history_forget(struct raft_history *h, int64_t offset);
+/* A snapshot replaces everything. */
+void raft_history_clear(struct raft_history *h);
+/* Borrowed until the next change. */
+const struct voters *raft_history_last(const struct raft_history *h);
+/* The newest entry; NULL: there are only the configured voters. */
+const struct voters_entry *raft_history_entry(const struct raft_history *h);
+int16_t raft_history_version(const struct raft_history *h);
+/* What is in force at the offset; NULL: no record of log or snapshot. */
+const struct voters *raft_history_at(const struct raft_history *h, int64_t offset);
+int16_t raft_history_version_at(const struct raft_history *h, int64_t offset);
+
+#endif

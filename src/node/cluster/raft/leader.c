@@ -1,0 +1,236 @@
+/* What a leader knows of the replicas, and what follows from it: the high watermark (R-41 to R-43),
+ * check-quorum (R-62), the preferred successors (R-33). (LeaderState)
+ *
+ * Invariants: each of the newest voters has a replica with `voter`, and no other node has. Our own has `end`
+ * = flushed. */
+#include "node/cluster/raft/state.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "kafka/record/control.h"
+#include "kafka/wire/kerr.h"
+
+#include <stdlib.h>
+
+enum { OBSERVER_SESSION_MS = 300000 };
+
+static struct replica *add_replica(struct raft *r, struct raft_key key) {
+    r->replicas = xrealloc(r->replicas, (size_t)(r->replicas_n + 1) * sizeof *r->replicas);
+    struct replica *p = &r->replicas[r->replicas_n++];
+    *p = (struct replica){.key = key, .end = -1, .fetched_ms = -1, .fetched_end = -1, .caught_up_ms = -1};
+    return p;
+}
+
+struct replica *raft_replica(struct raft *r, struct raft_key key, bool make) {
+    for (int pass = 0; pass < 2; pass++) /* voters first: a voter without a directory matches any */
+        for (int32_t i = 0; i < r->replicas_n; i++) {
+            struct replica *p = &r->replicas[i];
+            if (pass == 0 ? p->voter && raft_key_matches(p->key, key)
+                          : !p->voter && raft_key_equal(p->key, key))
+                return p;
+        }
+    return make && r->replicas_n < VOTERS_MAX + RAFT_OBSERVERS_MAX ? add_replica(r, key) : NULL;
+}
+
+static bool is_self(const struct raft *r, const struct replica *p) {
+    return raft_key_matches(p->key, raft_self(r));
+}
+
+/* Forgets observers that have not fetched for a long time. */
+static void forget_observers(struct raft *r) {
+    for (int32_t i = r->replicas_n; i-- > 0;) {
+        const struct replica *p = &r->replicas[i];
+        if (!p->voter && !is_self(r, p) && r->now_ms - p->fetched_ms >= OBSERVER_SESSION_MS)
+            r->replicas[i] = r->replicas[--r->replicas_n];
+    }
+}
+
+void raft_sync_replicas(struct raft *r) {
+    const struct voters *voters = raft_history_last(&r->history);
+    bool stays[VOTERS_MAX + RAFT_OBSERVERS_MAX + VOTERS_MAX] = {0};
+    forget_observers(r);
+    for (int32_t i = 0; i < voters->n; i++) {
+        struct replica *p = raft_replica(r, voter_key(&voters->v[i]), false);
+        if (!p) p = add_replica(r, voter_key(&voters->v[i]));
+        p->key = voter_key(&voters->v[i]); /* the voters record may have added its directory */
+        stays[p - r->replicas] = true;
+    }
+    for (int32_t i = 0; i < r->replicas_n; i++) {
+        if (r->replicas[i].voter && !stays[i]) r->replicas[i].fetched = false;
+        r->replicas[i].voter = stays[i]; /* */
+    }
+}
+
+static int by_end(const void *a, const void *b) {
+    int64_t x = (*(const struct replica *const *)a)->end, y = (*(const struct replica *const *)b)->end;
+    return (x < y) - (x > y);
+}
+
+/* The voters by descending end. */
+static int32_t ranked(const struct raft *r, const struct replica *to[VOTERS_MAX]) {
+    int32_t n = 0;
+    for (int32_t i = 0; i < r->replicas_n; i++)
+        if (r->replicas[i].voter) to[n++] = &r->replicas[i];
+    qsort(to, (size_t)n, sizeof *to, by_end);
+    return n;
+}
+
+static void update_high_watermark(struct raft *r) {
+    const struct replica *v[VOTERS_MAX] = {0};
+    int32_t n = ranked(r, v);
+    ASSERT(n > 0);
+    int64_t offset = v[n / 2]->end;
+    if (offset <= r->epoch_start || offset <= r->high_watermark) return; /* */
+    ASSERT(offset <= r->end);
+    ASSERT(offset > r->committed);
+    r->high_watermark = r->committed = offset;
+    r->current = true;
+    raft_do(r, RAFT_DO_COMMITTED)->end = offset;
+    raft_pending_committed(r);
+    const struct voters_entry *entry = raft_history_entry(&r->history);
+    if (entry && entry->offset < offset && !raft_is_voter(r)) r->resign = true; /* */
+    raft_answer_waiters(r, true);
+}
+
+int32_t raft_successors(const struct raft *r, struct raft_key to[VOTERS_MAX]) {
+    const struct replica *v[VOTERS_MAX] = {0};
+    int32_t n = ranked(r, v), left = 0;
+    for (int32_t i = 0; i < n; i++)
+        if (!is_self(r, v[i])) to[left++] = v[i]->key;
+    return left;
+}
+
+void raft_leader_appended(struct raft *r) {
+    raft_sync_replicas(r);
+    raft_answer_waiters(r, false);
+    raft_do(r, RAFT_DO_FLUSH)->end = r->end;
+    update_high_watermark(r); /* the set of voters may be smaller, or different */
+}
+
+void raft_leader_flushed(struct raft *r) {
+    struct replica *own = raft_replica(r, raft_self(r), true);
+    ASSERT(own && own->end <= r->flushed);
+    own->end = r->flushed; /* */
+    update_high_watermark(r);
+}
+
+/* Do our endpoints or versions differ from those in the voters record? */
+static bool self_differs(const struct raft *r, const struct voters *voters) {
+    const struct voter *v = voters_find_key(voters, raft_self(r));
+    return v && !voter_equal(v, &r->o.self);
+}
+
+/* Appends the first batch of the epoch. */
+static void begin_epoch(struct raft *r) {
+    struct raft_control_value v[3] = {{.type = CONTROL_LEADER_CHANGE}};
+    const struct voters_entry *entry = raft_history_entry(&r->history);
+    int32_t n = 1;
+    struct voters *voters = NULL;
+    if (raft_history_version(&r->history) >= 1) {
+        ASSERT(entry);
+        if (entry->offset < 0 || self_differs(r, entry->voters)) {
+            voters = xmalloc(sizeof *voters);
+            voters_copy(voters, entry->voters);
+            bool found = voters_update(voters, &r->o.self, false);
+            ASSERT(found);
+            v[1] = (struct raft_control_value){CONTROL_KRAFT_VERSION,
+                                               .version = raft_history_version(&r->history)};
+            v[2] = (struct raft_control_value){CONTROL_KRAFT_VOTERS, .voters = voters};
+            n = 3;
+        }
+    }
+    raft_write_control(r, v, n);
+    free(voters);
+}
+
+void raft_lead(struct raft *r) {
+    ASSERT(r->replicas_n == 0 && r->waiters_n == 0 && r->pending.kind == PENDING_NONE);
+    r->resign = false;
+    r->requested_version = -1;
+    r->check_ms = r->now_ms + (int64_t)r->o.fetch_timeout_ms * 3 / 2;
+    r->begin_ms = r->now_ms;
+    raft_sync_replicas(r);
+    if (raft_history_version(&r->history) < 1) {
+        r->volatile_voters = xmalloc(sizeof *r->volatile_voters);
+        voters_copy(r->volatile_voters, raft_history_last(&r->history));
+        bool found = voters_update(r->volatile_voters, &r->o.self, true);
+        ASSERT(found);
+    }
+    begin_epoch(r);
+}
+
+void raft_end_leading(struct raft *r) {
+    ASSERT(r->state == RAFT_LEADER);
+    raft_end_pending(r, KERR_NOT_LEADER_OR_FOLLOWER, NULL);
+    raft_refuse_waiters(r, KERR_NOT_LEADER_OR_FOLLOWER);
+    free(r->replicas);
+    r->replicas = NULL;
+    r->replicas_n = 0;
+    free(r->volatile_voters);
+    r->volatile_voters = NULL;
+}
+
+void raft_count_for_quorum(struct raft *r, struct raft_key key) {
+    struct replica *p = raft_replica(r, key, false);
+    if (p && p->voter) p->fetched = true;
+    int32_t voters = 0, fetched = 0;
+    bool self = false;
+    for (int32_t i = 0; i < r->replicas_n; i++) {
+        voters += r->replicas[i].voter;
+        fetched += r->replicas[i].voter && r->replicas[i].fetched;
+        self |= r->replicas[i].voter && is_self(r, &r->replicas[i]);
+    }
+    if (fetched < raft_majority(voters) - self) return;
+    for (int32_t i = 0; i < r->replicas_n; i++) r->replicas[i].fetched = false;
+    r->check_ms = r->now_ms + (int64_t)r->o.fetch_timeout_ms * 3 / 2;
+}
+
+void raft_fetched(struct raft *r, struct raft_key key, int64_t offset) {
+    if (key.id < 0) return;
+    forget_observers(r);
+    struct replica *p = raft_replica(r, key, true);
+    if (!p) return;
+    ASSERT(!is_self(r, p) && offset <= r->end);
+    if (offset >= r->end)
+        p->caught_up_ms = r->now_ms;
+    else if (p->fetched_end >= 0 && offset >= p->fetched_end && p->fetched_ms > p->caught_up_ms)
+        p->caught_up_ms = p->fetched_ms;
+    p->fetched_end = r->end;
+    p->fetched_ms = r->now_ms;
+    p->end = offset;
+    bool voter = p->voter;
+    raft_count_for_quorum(r, key);
+    if (voter) update_high_watermark(r);
+}
+
+static int by_role_and_id(const void *a, const void *b) {
+    const struct raft_replica *x = a, *y = b;
+    if (x->voter != y->voter) return x->voter ? -1 : 1;
+    return (x->key.id > y->key.id) - (x->key.id < y->key.id);
+}
+
+int32_t raft_describe(const struct raft *r, int64_t now_ms, struct raft_replica *to, int32_t room) {
+    int32_t n = 0;
+    for (int pass = 0; pass < 2; pass++)
+        for (int32_t i = 0; r->state == RAFT_LEADER && i < r->replicas_n; i++) {
+            const struct replica *p = &r->replicas[i];
+            if (p->voter != (pass == 0) ||
+                (!p->voter && !is_self(r, p) && now_ms - p->fetched_ms >= OBSERVER_SESSION_MS))
+                continue;
+            bool own = is_self(r, p);
+            if (n < room)
+                to[n] = (struct raft_replica){.key = p->key,
+                                              .voter = p->voter,
+                                              .end = own ? r->end : p->end,
+                                              .fetched_ms_ago = own                 ? 0
+                                                                : p->fetched_ms < 0 ? -1
+                                                                                    : now_ms - p->fetched_ms,
+                                              .caught_up_ms_ago = own ? 0
+                                                                  : p->caught_up_ms < 0
+                                                                      ? -1
+                                                                      : now_ms - p->caught_up_ms};
+            n++;
+        }
+    if (n > 1 && room > 0) qsort(to, (size_t)(n < room ? n : room), sizeof *to, by_role_and_id);
+    return n;
+}

@@ -1,0 +1,251 @@
+/* Private to raft/: the core's state, and the functions that its files share.
+ *
+ *   raft.c         events, the life of the core, its readers, raft_check
+ *   transition.c from state to state; what each transition persists and answers
+ *   poll.c         what happens with time: elections, fetches, resignation; when the next tick is due
+ *   election.c     Vote, BeginQuorumEpoch, EndQuorumEpoch: requests and responses
+ *   leader.c       replicas, high watermark, check-quorum
+ *   fetch.c        the leader's side of Fetch and FetchSnapshot
+ *   follower.c     the follower's side of both
+ *   reconfigure.c  AddVoter, RemoveVoter, UpdateVoter, kraft.version
+ *   connection.c   whether a request may be sent to a node
+ *   action.c       the list of actions */
+#ifndef OTTLA_NODE_CLUSTER_RAFT_STATE_H
+#define OTTLA_NODE_CLUSTER_RAFT_STATE_H
+
+#include "base/arena.h"
+#include "base/random.h"
+#include "node/cluster/raft/raft.h"
+
+enum { RAFT_OBSERVERS_MAX = 1024, RAFT_WAITERS_MAX = 1024, RAFT_BOOTSTRAP_MAX = 64 };
+
+static const int64_t RAFT_NEVER = INT64_MAX;
+
+enum ballot_state { BALLOT_OPEN, BALLOT_GRANTED, BALLOT_REJECTED };
+
+struct ballot {
+    struct raft_key voter;
+    enum ballot_state state;
+};
+
+/* What the leader knows of a replica. Times are those of now_ms, −1: never. */
+struct replica {
+    struct raft_key key;
+    bool voter;
+    bool fetched;                    /* since check-quorum last started */
+    int64_t end;                     /* everything below is durable there; −1: unknown */
+    int64_t fetched_ms, fetched_end; /* its last fetch, and where the log ended then */
+    int64_t caught_up_ms;
+};
+
+struct waiter {
+    uint64_t ticket;
+    int64_t offset, due_ms, high_watermark;
+    int32_t max_bytes;
+};
+
+enum connection_state { CONNECTION_WAITING, CONNECTION_BACKING_OFF };
+
+struct connection {
+    int32_t id;
+    enum connection_state state;
+    uint64_t ticket;
+    enum raft_api api;
+    int64_t over_ms; /* when the request counts as lost, or the pause is over */
+};
+
+enum pending_kind { PENDING_NONE, PENDING_ADD, PENDING_REMOVE };
+
+/* The one change of voters that is under way. */
+struct pending {
+    enum pending_kind kind;
+    uint64_t ticket;
+    bool answered;
+    bool ack_when_committed;
+    struct voter voter; /* to be added */
+    int64_t offset;     /* of its record; −1: not written */
+    int64_t due_ms;
+};
+
+struct raft {
+    struct raft_config o; /* strings and arrays are the core's own */
+    enum raft_state state;
+    struct raft_election election;
+    struct voter_endpoints leader_at;
+    int64_t high_watermark; /* as other nodes are told; a new leader has none for a while */
+    int64_t committed;      /* the highest known since the start; −1: none */
+    int64_t end, flushed;   /* of the log */
+    struct raft_history history;
+    struct random random;
+    int64_t now_ms, due_ms;
+    const struct raft_log *log; /* only during a step */
+    struct raft_actions actions;
+    struct arena arena; /* of the actions */
+    bool started, stopping;
+    bool fresh;                /* still in the state in which it started */
+    bool current;              /* see raft_is_current */
+    int64_t stop_ms, leave_ms; /* when it stops, and stops leading, at the latest */
+    bool hands_over;           /* it led when it was told to stop */
+    int32_t gone_n;            /* voters that EndQuorumEpoch did not reach */
+    bool busy;                 /* an APPEND or INSTALL has not been reported yet */
+    bool cut;                  /* a TRUNCATE is not carried out yet, so the view still shows the old end */
+
+    int64_t election_ms; /* end of the election timeout: Unattached, Prospective, Candidate, Resigned */
+
+    /* Prospective, Candidate */
+    struct ballot ballots[VOTERS_MAX];
+    int32_t ballots_n;
+
+    /* Follower */
+    int64_t fetch_ms;  /* end of the fetch timeout */
+    int64_t update_ms; /* when it may check its voter record again */
+    bool has_fetched, has_updated;
+    bool in_snapshot; /* the snapshot that is being fetched, and how much has arrived */
+    struct raft_end snapshot;
+    int64_t snapshot_bytes;
+    int64_t leader_high_watermark; /* to be adopted once the records that came with it are appended */
+    int64_t fetch_offset;          /* of the request that is under way */
+
+    /* Leader */
+    int64_t epoch_start;
+    struct replica *replicas;
+    int32_t replicas_n;
+    int64_t check_ms; /* when check-quorum ends */
+    int64_t begin_ms; /* when to send the next BeginQuorumEpoch */
+    bool resign;
+    struct pending pending;
+    struct voters *volatile_voters; /* kraft.version 0: as UpdateVoter reported them; NULL: none */
+    int16_t requested_version;      /* of an upgrade whose record is already in the log; −1: none */
+    struct waiter *waiters;
+    int32_t waiters_n;
+
+    /* Resigned */
+    struct raft_key unacked[VOTERS_MAX], ranks[VOTERS_MAX];
+    int32_t unacked_n, ranks_n;
+
+    struct connection *connections;
+    int32_t connections_n;
+    uint64_t last_ticket;
+    struct raft_peer *bootstrap;
+};
+
+/* action.c */
+struct raft_action *raft_do(struct raft *r, enum raft_action_kind kind);
+void raft_answer(struct raft *r, uint64_t ticket, const struct raft_response *p);
+/* A response with this error, and with the epoch, the leader and its endpoints as this node knows them. */
+struct raft_response raft_response_of(const struct raft *r, enum raft_api api, int16_t error);
+/* Writes a control batch with n values, and counts them as appended. Their voters and versions are in force
+ * from now on. */
+struct raft_control_value {
+    int16_t type;
+    const struct voters *voters; /* CONTROL_KRAFT_VOTERS */
+    int16_t version;             /* CONTROL_KRAFT_VERSION */
+};
+void raft_write_control(struct raft *r, const struct raft_control_value *v, int32_t n);
+
+/* raft.c */
+struct raft_key raft_self(const struct raft *r);
+bool raft_is_only_voter(const struct raft *r);
+/* Is this node a voter? Also true while the VotersRecord that removes it may not be committed. */
+bool raft_may_stand(const struct raft *r);
+/* May other nodes count this node's fetches as acknowledgements? */
+bool raft_is_counted(const struct raft *r);
+int32_t raft_majority(int32_t n);
+int64_t raft_random_election_ms(struct raft *r);
+struct raft_end raft_log_end(const struct raft *r);
+/* The end of the highest epoch ≤ this one, as KafkaRaftLog.endOffsetForEpoch has it. */
+struct raft_end raft_end_of_epoch(const struct raft *r, int32_t epoch);
+
+/* transition.c */
+void raft_persist(struct raft *r);
+void raft_become_unattached(struct raft *r, int32_t epoch, int32_t leader);
+void raft_become_prospective(struct raft *r);
+void raft_become_candidate(struct raft *r);
+void raft_become_leader(struct raft *r);
+void raft_become_follower(struct raft *r, int32_t epoch, int32_t leader, const struct voter_endpoints *at);
+void raft_become_resigned(struct raft *r);
+void raft_add_vote(struct raft *r, struct raft_key candidate);
+/* Call this after the ballots have changed: moves to the next state if a majority has voted for this node. */
+void raft_count_votes(struct raft *r);
+void raft_lose_pre_vote(struct raft *r);
+bool raft_election_is_lost(const struct raft *r);
+/* Learns the epoch and leader that a message names (R-35). False: they contradict what is known, and the
+ * message must be dropped. */
+bool raft_learn(struct raft *r, int32_t epoch, int32_t leader, const struct voter_endpoints *at);
+
+/* poll.c */
+void raft_poll(struct raft *r);
+void raft_wake_at(struct raft *r, int64_t ms);
+
+/* election.c */
+void raft_on_vote(struct raft *r, uint64_t ticket, const struct raft_request *q);
+void raft_on_begin_epoch(struct raft *r, uint64_t ticket, const struct raft_request *q);
+void raft_on_end_epoch(struct raft *r, uint64_t ticket, const struct raft_request *q);
+/* A request to this node could not be answered: there was no connection, or it has ended. */
+void raft_is_gone(struct raft *r, int32_t peer);
+/* Another node does not know a leader of the current epoch either. */
+void raft_hears_of_no_leader(struct raft *r);
+/* Responses. False: the connection must back off. */
+bool raft_on_vote_response(struct raft *r, int32_t from, const struct raft_response *p);
+bool raft_on_begin_epoch_response(struct raft *r, int32_t from, const struct raft_response *p);
+bool raft_on_end_epoch_response(struct raft *r, int32_t from, const struct raft_response *p);
+/* Handles the errors and epochs that all responses share. 1: all is well; 0: the connection must back off;
+ * −1: the caller must handle the response itself. */
+int raft_on_common_response(struct raft *r, const struct raft_response *p);
+/* 0, or the error for a request to the leader that names this epoch. */
+int16_t raft_refuse_leader_request(const struct raft *r, int32_t epoch);
+
+/* leader.c */
+void raft_lead(struct raft *r);
+void raft_end_leading(struct raft *r);
+void raft_sync_replicas(struct raft *r);
+struct replica *raft_replica(struct raft *r, struct raft_key key, bool make);
+void raft_fetched(struct raft *r, struct raft_key key, int64_t offset);
+void raft_count_for_quorum(struct raft *r, struct raft_key key);
+void raft_leader_appended(struct raft *r);
+void raft_leader_flushed(struct raft *r);
+/* The other voters, those with the longest logs first, for EndQuorumEpoch. */
+int32_t raft_successors(const struct raft *r, struct raft_key to[VOTERS_MAX]);
+
+/* fetch.c */
+void raft_on_fetch(struct raft *r, uint64_t ticket, const struct raft_request *q);
+void raft_on_fetch_snapshot(struct raft *r, uint64_t ticket, const struct raft_request *q);
+void raft_answer_waiters(struct raft *r, bool all);
+void raft_expire_waiters(struct raft *r);
+void raft_refuse_waiters(struct raft *r, int16_t error);
+
+/* follower.c */
+bool raft_on_fetch_response(struct raft *r, int32_t from, const struct raft_response *p);
+bool raft_on_fetch_snapshot_response(struct raft *r, int32_t from, const struct raft_response *p);
+void raft_follower_appended(struct raft *r, const struct raft_event *e);
+void raft_installed(struct raft *r, const struct raft_event *e);
+void raft_reset_fetch_time(struct raft *r);
+
+/* reconfigure.c */
+void raft_on_add_voter(struct raft *r, uint64_t ticket, const struct raft_request *q);
+void raft_on_remove_voter(struct raft *r, uint64_t ticket, const struct raft_request *q);
+void raft_on_update_voter(struct raft *r, uint64_t ticket, const struct raft_request *q);
+bool raft_on_api_versions_response(struct raft *r, int32_t from, const struct raft_response *p);
+bool raft_on_update_voter_response(struct raft *r, const struct raft_response *p);
+bool raft_on_change_voter_response(struct raft *r, const struct raft_response *p);
+void raft_pending_committed(struct raft *r);
+void raft_end_pending(struct raft *r, int16_t error, const char *why);
+void raft_upgrade(struct raft *r, int16_t version);
+
+/* connection.c */
+void raft_forget_connections(struct raft *r);
+bool raft_any_in_flight(struct raft *r);
+/* Sends the request, unless another one is in flight or the connection backs off; then sets a wake-up. */
+bool raft_send(struct raft *r, const struct raft_peer *to, const struct raft_request *q);
+bool raft_send_to_voter(struct raft *r, int32_t id, const struct raft_request *q);
+bool raft_connection_is_lost(const struct raft *r, int32_t id);
+bool raft_connection_backs_off(const struct raft *r, int32_t id);
+void raft_forget_connection(struct raft *r, int32_t id);
+/* The connection that waits for this response; NULL: none. */
+struct connection *raft_expected(struct raft *r, uint64_t ticket);
+/* The next bootstrap server to ask; NULL: none is ready, and a wake-up is set. */
+const struct raft_peer *raft_ready_bootstrap(struct raft *r);
+/* pause_ms 0: all is well, and the next request may follow at once. */
+void raft_responded(struct raft *r, uint64_t ticket, int32_t pause_ms);
+
+#endif

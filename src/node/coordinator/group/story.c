@@ -1,0 +1,101 @@
+/* See story.h. A rebalance is told as the events that lead to it, and then one that ends it. A classic group
+ * says itself when it begins and ends. In the newer kinds it begins with a new group epoch, and ends when all
+ * members have reached that. */
+#include "node/coordinator/group/story.h"
+
+#include <stdio.h>
+
+#include "kafka/wire/acl.h"
+#include "node/coordinator/group/modern.h"
+#include "node/coordinator/group/state.h"
+
+enum { TEXT = 160 };
+
+static struct event event_of(struct kstr group, struct story_member m, const char *cause, const char *text) {
+    struct event e = event_new(EVENTS_GROUP, cause);
+    bool has_slash = m.host.len > 0 && m.host.s[0] == '/'; /* as Java prints an address */
+    e.resource_type = ACL_GROUP;
+    e.resource = group;
+    e.member = m.id;
+    e.client = m.client;
+    e.host = has_slash ? (struct kstr){m.host.s + 1, m.host.len - 1} : m.host;
+    e.text = kstr_of(text);
+    return e;
+}
+
+static void tell(const struct group_shard *s, struct event e, struct kstr reason) {
+    e.detail = reason;
+    event_note(&s->config->events, &e);
+}
+
+/* A consumer that crashes and returns again and again has been there all the time. */
+void story_came(struct group_shard *s, struct kstr group, struct story_member m) {
+    struct group *g = group_find(s, group);
+    if (g && group_is_empty(g) && group_elapsed(s->now, g->story.left_ms, s->config->patience_ms))
+        g->story.awake_ms = s->now.wall;
+    tell(s, event_of(group, m, "joined", "joined"), KSTR_NULL);
+}
+
+void story_returned(struct group_shard *s, struct kstr group, struct story_member m) {
+    tell(s, event_of(group, m, "returned", "took its place as a static member again"), KSTR_NULL);
+}
+
+void story_left(struct group_shard *s, struct kstr group, struct story_member m, enum story_exit why,
+                int32_t timeout_ms, struct kstr reason) {
+    static const struct {
+        const char *cause, *text, *setting;
+    } exits[] = {
+        [EXIT_LEFT] = {"left", "left"},
+        [EXIT_REMOVED] = {"removed", "was removed by an administrator"},
+        [EXIT_PAUSED] = {"paused", "left, and keeps its place as a static member"},
+        [EXIT_SESSION] = {"session-timeout", "sent no heartbeat", "the session timeout"},
+        [EXIT_NOT_JOINED] = {"rebalance-timeout", "did not rejoin", "max.poll.interval.ms"},
+        [EXIT_NOT_SYNCED] = {"rebalance-timeout", "did not ask for its assignment", "max.poll.interval.ms"},
+        [EXIT_NOT_REVOKED] = {"rebalance-timeout", "did not give up its partitions", "max.poll.interval.ms"},
+    };
+    struct group *g = group_find(s, group);
+    char text[TEXT];
+    if (g) g->story.left_ms = s->now.wall;
+    if (exits[why].setting)
+        snprintf(text, sizeof text, "was removed: it %s within %s (%d ms)", exits[why].text,
+                 exits[why].setting, timeout_ms);
+    tell(s, event_of(group, m, exits[why].cause, exits[why].setting ? text : exits[why].text), reason);
+}
+
+void story_asked(struct group_shard *s, struct kstr group, struct story_member m, const char *what,
+                 struct kstr reason) {
+    tell(s, event_of(group, m, "changed", what), reason);
+}
+
+void story_topics_changed(struct group_shard *s, struct kstr group) {
+    story_asked(s, group, (struct story_member){0}, "its topics, or their partitions, changed", KSTR_NULL);
+}
+
+void story_began(struct group_shard *s, struct group *g) {
+    struct story *y = &g->story;
+    if (y->is_rebalancing) return;
+    y->is_rebalancing = true;
+    y->rebalances++;
+    memmove(y->began_ms + 1, y->began_ms, (STORY_RECENT - 1) * sizeof *y->began_ms);
+    y->began_ms[0] = s->now.wall;
+}
+
+void story_ended(struct group_shard *s, struct group *g, int32_t generation, int32_t members) {
+    char text[TEXT];
+    if (!g->story.is_rebalancing) return;
+    g->story.is_rebalancing = false;
+    snprintf(text, sizeof text, "%s %d has %d member%s", g->classic ? "generation" : "epoch", generation,
+             members, members == 1 ? "" : "s");
+    struct event e = event_of(g->id, (struct story_member){0}, "rebalanced", text);
+    e.amount = generation;
+    tell(s, e, KSTR_NULL);
+}
+
+/* Asking for the state stops at the first member that is not there yet, so a large group pays little. */
+void story_replayed(struct group_shard *s, struct group *g, int32_t epoch) {
+    const struct modern *m = g->modern;
+    if (!s->is_loaded) return;
+    if (m->epoch > epoch) story_began(s, g);
+    if (g->story.is_rebalancing && !modern_is_rebalancing(m))
+        story_ended(s, g, m->epoch, (int32_t)m->members.count);
+}

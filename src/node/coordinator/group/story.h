@@ -1,0 +1,57 @@
+/* Why a group rebalances, and whether it makes progress: what `ottla why` shows of it. None of this is in the
+ * log, so a new coordinator begins without it. Events go to group_config.events. Private to group/. */
+#ifndef OTTLA_NODE_COORDINATOR_GROUP_STORY_H
+#define OTTLA_NODE_COORDINATOR_GROUP_STORY_H
+
+#include "base/kstr.h"
+
+struct group;
+struct group_shard;
+
+enum { STORY_RECENT = 3 };
+
+/* Times of the wall clock; 0: never. */
+struct story {
+    int64_t awake_ms;               /* since when it has had members, short gaps aside */
+    int64_t left_ms;                /* when a member last left */
+    int64_t began_ms[STORY_RECENT]; /* its last rebalances, the newest first */
+    int64_t rebalances;
+    bool is_rebalancing;
+};
+
+struct story_member {
+    struct kstr id, client, host;
+};
+/* Of a struct classic_member or modern_member. */
+#define STORY_MEMBER(m) ((struct story_member){(m)->id, (m)->client_id, (m)->client_host})
+
+enum story_exit {
+    EXIT_LEFT,    /* by its own request */
+    EXIT_REMOVED, /* by an administrator */
+    EXIT_PAUSED,  /* a static member that keeps its place */
+    EXIT_SESSION, /* these four: a time-out */
+    EXIT_NOT_JOINED,
+    EXIT_NOT_SYNCED,
+    EXIT_NOT_REVOKED,
+};
+
+/* Call before the member is added. */
+void story_came(struct group_shard *s, struct kstr group, struct story_member m);
+/* A static member has taken its former place. */
+void story_returned(struct group_shard *s, struct kstr group, struct story_member m);
+/* timeout_ms: the one that has passed, if any. reason: the client's own (KIP-800); may be null. */
+void story_left(struct group_shard *s, struct kstr group, struct story_member m, enum story_exit why,
+                int32_t timeout_ms, struct kstr reason);
+/* A member that stays starts a rebalance. */
+void story_asked(struct group_shard *s, struct kstr group, struct story_member m, const char *what,
+                 struct kstr reason);
+void story_topics_changed(struct group_shard *s, struct kstr group);
+
+void story_began(struct group_shard *s, struct group *g);
+/* All members have their partitions, or there are none. generation: or the epoch. */
+void story_ended(struct group_shard *s, struct group *g, int32_t generation, int32_t members);
+/* A record of a modern group was replayed; `epoch`: the group's before that. Begins and ends its
+ * rebalances. */
+void story_replayed(struct group_shard *s, struct group *g, int32_t epoch);
+
+#endif

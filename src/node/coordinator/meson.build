@@ -1,0 +1,4 @@
+subdir('group')
+subdir('runtime')
+subdir('share')
+subdir('txn')

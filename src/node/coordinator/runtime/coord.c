@@ -1,0 +1,242 @@
+/* The life of the runtime and of its partitions; incoming letters; timers.
+ *
+ *   election ──▶ loading ──▶ active ──▶ resigned: gone
+ *                   └──▶ failed (the log is damaged)
+ *
+ * All shards share one timer of the loop: `due` orders the partitions by their next deadline. */
+#include "node/coordinator/runtime/coord.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/io/ahead.h"
+#include "base/java/jstring.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/record/compress.h"
+#include "kafka/record/shard_topics.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/image.h"
+#include "node/coordinator/runtime/partition.h"
+
+enum { TICKS = 16 }; /* that are run in a row */
+
+struct shard_now coord_now(const struct coord *c) {
+    return (struct shard_now){.mono = loop_now(c->loop) + clock_ahead_ms(), .wall = loop_wall(c->loop)};
+}
+
+static void on_timer(struct timer *t);
+
+struct coord *coord_create(struct loop *loop, struct workers *workers, const struct coord_config *config,
+                           const struct coord_log_ops *ops, int32_t partitions, uint64_t seed) {
+    ASSERT(partitions > 0);
+    struct coord *c = xcalloc(1, sizeof *c);
+    *c = (struct coord){
+        .loop = loop, .workers = workers, .config = config, .ops = *ops, .seed = seed, .kind = config->kind};
+    atomic_init(&c->partitions_wanted, partitions);
+    c->timer.on_due = on_timer;
+    c->release.deliver = coord_release_held;
+    c->codec = codec_create();
+    return c;
+}
+
+bool coord_stop(struct coord *c) {
+    c->stopped = true;
+    for (int32_t i = 0; i < c->cap; i++)
+        if (c->partitions[i]) coord_partition_close(c->partitions[i]);
+    return c->loading == 0 && c->writing == 0;
+}
+
+void coord_destroy(struct coord *c) {
+    ASSERT(coord_stop(c));
+    loop_timer_cancel(c->loop, &c->timer);
+    heap_free(&c->due);
+    image_unref(c->image);
+    free(c->partitions);
+    codec_destroy(c->codec);
+    free(c);
+}
+
+int32_t coord_partition_of(const struct coord *c, struct kstr key) {
+    return jstring_partition(key.s, (size_t)key.len,
+                             atomic_load_explicit(&c->partitions_wanted, memory_order_relaxed));
+}
+
+void coord_set_partitions(struct coord *c, int32_t partitions) {
+    ASSERT(partitions > 0);
+    atomic_store_explicit(&c->partitions_wanted, partitions, memory_order_relaxed);
+}
+
+/* ---- timers ---- */
+
+static void arm(struct coord *c) {
+    struct heap_node *n = heap_min(&c->due);
+    if (n)
+        loop_timer_set(c->loop, &c->timer, n->key);
+    else
+        loop_timer_cancel(c->loop, &c->timer);
+}
+
+void coord_partition_set_due(struct coord_partition *p) {
+    struct coord *c = p->coord;
+    int64_t at = p->retry_at, before = heap_min(&c->due) ? heap_min(&c->due)->key : INT64_MAX;
+    if (p->state == COORD_ACTIVE) at = c->kind->deadline(p->shard);
+    if (p->state == COORD_ACTIVE && at != INT64_MAX) at -= clock_ahead_ms();
+    if (p->due_first && p->due_first->deadline_ms < at) at = p->due_first->deadline_ms;
+    if (p->reads && p->patient_until < at) at = p->patient_until;
+    if (heap_has(&p->due)) {
+        if (p->due.key == at) return;
+        heap_remove(&c->due, &p->due);
+    }
+    p->due.key = at;
+    if (at != INT64_MAX) heap_insert(&c->due, &p->due);
+    if ((heap_min(&c->due) ? heap_min(&c->due)->key : INT64_MAX) != before) arm(c);
+}
+
+static void on_timer(struct timer *t) {
+    struct coord *c = (struct coord *)((char *)t - offsetof(struct coord, timer));
+    int64_t now = loop_now(c->loop);
+    struct heap_node *n;
+    struct shard_result r;
+    for (int i = 0; i < TICKS && (n = heap_min(&c->due)) && n->key <= now; i++) {
+        struct coord_partition *p =
+            (struct coord_partition *)((char *)n - offsetof(struct coord_partition, due));
+        if (p->writes) {
+            heap_remove(&c->due, &p->due); /* until it has written */
+            continue;
+        }
+        if (p->state == COORD_LOADING) {
+            coord_load_again(p);
+            continue;
+        }
+        coord_expire_waits(p, now);
+        if (c->kind->tick(p->shard, coord_now(c), &r)) coord_finish_step(p, NULL, &r);
+        coord_partition_set_due(p);
+    }
+    /* Much may be due at once, for instance very many transactional ids that expire: requests come first. */
+    if ((n = heap_min(&c->due)) && n->key <= now)
+        loop_timer_set(c->loop, &c->timer, now + 1);
+    else
+        arm(c);
+}
+
+bool coord_catch_up(struct coord *c) {
+    for (int32_t i = 0; i < c->cap; i++)
+        if (c->partitions[i] && !c->partitions[i]->writes) coord_partition_set_due(c->partitions[i]);
+    const struct heap_node *n = heap_min(&c->due);
+    return !c->writing && (!n || n->key > loop_now(c->loop));
+}
+
+/* ---- news about partitions and topics ---- */
+
+enum news_kind { NEWS_ELECTED, NEWS_RESIGNED, NEWS_COMMITTED, NEWS_TOPICS, NEWS_METADATA };
+
+struct news {
+    struct mail mail;
+    struct coord *coord;
+    enum news_kind kind;
+    int32_t partition; /* -1: for all partitions; else the one that missed it */
+    int32_t leader_epoch;
+    int64_t offset;
+    struct shard_topics *topics; /* that were deleted or changed; owned */
+    struct image *image;         /* NEWS_METADATA: a reference */
+    bool added;
+};
+
+static void on_news(struct mail *mail);
+
+static struct news *news(struct coord *c, enum news_kind kind) {
+    struct news *m = xcalloc(1, sizeof *m);
+    m->mail.deliver = on_news;
+    m->coord = c;
+    m->kind = kind;
+    m->partition = -1;
+    return m;
+}
+
+/* Is the letter for another partition, or must this one get it later? */
+static bool passes(struct coord *c, const struct news *m, int32_t i) {
+    struct coord_partition *p = c->partitions[i];
+    if (!p || p->state != COORD_ACTIVE || (m->partition >= 0 && m->partition != i)) return true;
+    if (m->partition >= 0 || (!p->writes && !p->held)) return false;
+    struct news *later = news(c, m->kind);
+    later->partition = i;
+    if (m->kind == NEWS_TOPICS) later->topics = shard_topics_ref(m->topics);
+    return coord_partition_hold(p, &later->mail);
+}
+
+static void forget_topics(struct coord *c, const struct news *m) {
+    struct shard_result r;
+    for (int32_t i = 0; c->kind->topics_deleted && i < c->cap; i++) {
+        struct coord_partition *p = c->partitions[i];
+        if (passes(c, m, i)) continue;
+        c->kind->topics_deleted(p->shard, m->topics, coord_now(c), &r);
+        coord_finish_step(p, NULL, &r);
+        coord_partition_set_due(p);
+    }
+}
+
+static void take_image(struct coord *c, const struct news *m) {
+    if (m->image) {
+        image_unref(c->image);
+        c->image = m->image;
+    }
+    for (int32_t i = 0; c->kind->metadata && i < c->cap; i++)
+        if (!passes(c, m, i)) c->kind->metadata(c->partitions[i]->shard, c->image, m->topics, m->added);
+}
+
+static void on_news(struct mail *mail) {
+    struct news *m = (struct news *)mail;
+    struct coord *c = m->coord;
+    struct coord_partition *p =
+        m->partition >= 0 && m->partition < c->cap ? c->partitions[m->partition] : NULL;
+    if (coord_partition_hold(p, mail)) return;
+    switch (m->kind) {
+    case NEWS_ELECTED:
+        if (!c->stopped) coord_partition_open(c, m->partition, m->leader_epoch);
+        break;
+    case NEWS_RESIGNED:
+        if (p) coord_partition_close(p);
+        break;
+    case NEWS_COMMITTED:
+        if (p && p->state == COORD_ACTIVE) coord_on_committed(p, m->offset);
+        break;
+    case NEWS_TOPICS: forget_topics(c, m); break;
+    case NEWS_METADATA: take_image(c, m); break;
+    }
+    shard_topics_free(m->topics);
+    free(m);
+}
+
+static void post(struct coord *c, enum news_kind kind, int32_t partition, int32_t leader_epoch,
+                 int64_t offset) {
+    struct news *m = news(c, kind);
+    ASSERT(partition >= 0);
+    m->partition = partition;
+    m->leader_epoch = leader_epoch;
+    m->offset = offset;
+    loop_post(c->loop, &m->mail);
+}
+
+void coord_elected(struct coord *c, int32_t partition, int32_t leader_epoch) {
+    post(c, NEWS_ELECTED, partition, leader_epoch, 0);
+}
+void coord_resigned(struct coord *c, int32_t partition) { post(c, NEWS_RESIGNED, partition, -1, 0); }
+void coord_committed(struct coord *c, int32_t partition, int64_t offset) {
+    post(c, NEWS_COMMITTED, partition, -1, offset);
+}
+
+void coord_metadata(struct coord *c, struct image *image, const struct kstr *changed, int32_t n, bool added) {
+    struct news *m = news(c, NEWS_METADATA);
+    m->image = image_ref(image);
+    m->added = added;
+    m->topics = shard_topics_new(changed, NULL, n);
+    loop_post(c->loop, &m->mail);
+}
+
+void coord_topics_deleted(struct coord *c, const struct kstr *names, const struct uuid *ids, int32_t n) {
+    struct news *m = news(c, NEWS_TOPICS);
+    m->topics = shard_topics_new(names, ids, n);
+    loop_post(c->loop, &m->mail);
+}

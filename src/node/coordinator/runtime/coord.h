@@ -1,0 +1,142 @@
+/* The coordinator runtime. It manages the partitions of an internal topic that this node leads; each has a
+ * shard of state, of one kind (kind.h). The runtime loads a shard from the log, brings each request to its
+ * shard, appends what a step writes as one batch, and answers when that is committed. A node has one runtime
+ * for each kind. Source: CoordinatorRuntime, CoordinatorLoaderImpl.
+ *
+ * Everything runs on one loop, except that a worker reads the log during a load. Functions marked [any] may
+ * be called from every thread; they only post. */
+#ifndef OTTLA_NODE_COORDINATOR_RUNTIME_COORD_H
+#define OTTLA_NODE_COORDINATOR_RUNTIME_COORD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/io/loop.h"
+#include "base/strbuf.h"
+#include "base/uuid.h"
+#include "node/coordinator/runtime/kind.h"
+
+struct coord;
+struct coord_measures;
+struct image;
+struct workers;
+
+struct coord_config {
+    const struct coord_kind *kind;
+    const void *shard; /* configuration of the kind's shards */
+    void *env;         /* the server functions that shards may call */
+    int32_t write_timeout_ms;
+    int32_t compression;             /* enum compression, for written batches */
+    struct coord_measures *measures; /* NULL: nothing is measured */
+    bool check;                      /* the invariants of shards after each step: for simulations */
+};
+
+struct coord_batch {
+    uint8_t *bytes;
+    size_t n;
+    int32_t leader_epoch;        /* the leader epoch in which the shard believes that this node leads */
+    int16_t transaction_version; /* for a marker */
+    bool transactional;
+    /* for a transactional batch: the caller vouches that its partition is in the transaction */
+    uint64_t guard;
+};
+
+/* The operations on partitions that the runtime needs. */
+struct coord_log_ops {
+    void *arg;
+    /* Coordinator's thread; others may run the loop meanwhile (loop_leave). Appends one batch as the leader:
+     * 0, or a Kafka error code; NOT_LEADER_OR_FOLLOWER if the leader epoch is another one. *next: the offset
+     * after the batch. *committed: whether it is committed already; if not, coord_committed() will follow. */
+    int16_t (*append)(void *arg, int32_t partition, const struct coord_batch *batch, int64_t *next,
+                      bool *committed);
+    /* Coordinator's thread: the most bytes that a batch may have (max.message.bytes). */
+    size_t (*max_batch)(void *arg, int32_t partition);
+    /* Worker. Appends whole batches from `offset` on (-1: from the log's start) to `to`, nothing at the log's
+     * end. 0 or an oerr; OE_NOT_LEADER: not yet, or no longer, in which case coord_resigned() is about to
+     * follow. */
+    int (*read)(void *arg, int32_t partition, int64_t offset, struct strbuf *to);
+    /* Coordinator's thread: the lane of the job that reads the partition (base/io/worker.h). NULL: all share one.
+     */
+    const void *(*lane)(void *arg, int32_t partition);
+    /* Coordinator's thread, likewise. Is everything before `offset` committed? If not, coord_committed() will
+     * follow when it is. NULL: whatever can be read is committed. */
+    bool (*committed)(void *arg, int32_t partition, int64_t offset);
+    /* Worker: up to where the log is known to be committed. Only with `committed`. */
+    int64_t (*high_watermark)(void *arg, int32_t partition);
+};
+
+/* The api of an operation of the runtime itself, for every kind whose log has transactions: a transaction has
+ * ended, so the marker must be written and applied. request: struct coord_marker; the result is op.error. */
+enum { COORD_MARKER = -1 };
+
+struct coord_marker {
+    int64_t producer_id;
+    int32_t partition, coordinator_epoch;
+    int16_t epoch, transaction_version;
+    bool commit;
+};
+
+/* A request to the coordinator. The owner keeps it, and everything that it points to, until `done`. */
+struct coord_op {
+    /* defined by the kind: determines the types of request and response, see for example node/coordinator/group/shard.h */
+    int api;
+    int16_t version;
+    struct kstr client_id, client_host;
+    const struct group_client *client; /* of groups: node/coordinator/group/shard.h */
+    const void *request;
+    /* For a read: does not wait for a write of its partition that hangs, but fails as during a load. */
+    bool hurries;
+    uint64_t guard;                    /* for what it writes within a transaction, see coord_batch */
+    int16_t error;                     /* set when a COORD_MARKER is done */
+    struct arena *arena;               /* for the response; only the coordinator may touch it meanwhile */
+    const void *response;              /* set when done; in the arena. NULL: no memory */
+    void (*done)(struct coord_op *op); /* coordinator's thread; the op belongs to the owner again */
+    void *owner;                       /* free for the owner */
+    /* private */
+    struct mail mail;
+    struct coord *coord;
+    int32_t n;
+    bool answered;
+    int64_t submitted_ns;
+};
+
+/* workers and config are borrowed. partitions: how many the topic has, or will have when it is created. */
+struct coord *coord_create(struct loop *loop, struct workers *workers, const struct coord_config *config,
+                           const struct coord_log_ops *ops, int32_t partitions, uint64_t seed);
+/* On the loop's thread, or after it has ended; loads must have ended. Waiting requests are answered with
+ * NOT_COORDINATOR. */
+void coord_destroy(struct coord *c);
+/* Loop's thread: the same, but only gives up all partitions; later requests are answered with
+ * NOT_COORDINATOR. true: no load is running any more, so coord_destroy may follow. */
+bool coord_stop(struct coord *c);
+
+/* [any] The partition that a key belongs to. */
+int32_t coord_partition_of(const struct coord *c, struct kstr key);
+/* [any] The topic was created with another number of partitions than expected. Call before the first
+ * election. */
+void coord_set_partitions(struct coord *c, int32_t partitions);
+/* [any] This node now leads the partition in this epoch, and its log can be read; or it no longer leads the
+ * partition. */
+void coord_elected(struct coord *c, int32_t partition, int32_t leader_epoch);
+void coord_resigned(struct coord *c, int32_t partition);
+/* [any] The log's high watermark is at `offset`. */
+void coord_committed(struct coord *c, int32_t partition, int64_t offset);
+/* [any] Topics were deleted. Copies its arguments. */
+void coord_topics_deleted(struct coord *c, const struct kstr *names, const struct uuid *ids, int32_t n);
+/* [any] This image is now the cluster's metadata; takes a reference. changed: names of topics that were
+ * created, deleted or changed, which are copied. added: there is a new topic among them. */
+void coord_metadata(struct coord *c, struct image *image, const struct kstr *changed, int32_t n, bool added);
+
+/* Loop's thread: the clock was moved (clock_advance). Call it until it returns true: then everything is done
+ * that is due. */
+bool coord_catch_up(struct coord *c);
+
+/* [any] Submits an array of n requests at once; each is done on its own. */
+void coord_submit(struct coord *c, struct coord_op *ops, int32_t n);
+
+/* Coordinator's thread: a shard answers a request itself. The response is in the op's arena; NULL: no memory.
+ */
+void coord_answer(struct coord_op *op, const void *response);
+
+#endif

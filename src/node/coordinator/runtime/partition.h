@@ -1,0 +1,117 @@
+/* One partition of an internal topic that this node leads. Private to coordinator/runtime/. Coordinator's thread, except
+ * that a worker uses the shard while it loads. */
+#ifndef OTTLA_NODE_COORDINATOR_RUNTIME_PARTITION_H
+#define OTTLA_NODE_COORDINATOR_RUNTIME_PARTITION_H
+
+#include "base/arena.h"
+#include "base/heap.h"
+#include "base/io/worker.h"
+#include "node/coordinator/runtime/coord.h"
+#include "node/coordinator/runtime/measures.h"
+
+enum coord_state {
+    COORD_LOADING, /* a worker reads the log; requests: COORDINATOR_LOAD_IN_PROGRESS */
+    COORD_ACTIVE,
+    COORD_FAILED, /* the log cannot be read; requests: NOT_COORDINATOR, until the next election */
+};
+
+/* Waits until its records, or earlier ones, are committed; ordered by offset. */
+struct coord_wait {
+    struct coord_wait *next;
+    int64_t offset, deadline_ms; /* committed when the high watermark reaches it; monotonic deadline */
+    struct coord_op *op;         /* NULL: a timer's step */
+    void *after;
+    int16_t error;
+    void *response;
+    int64_t since_ns; /* coord_measures.commit */
+};
+
+struct coord_partition {
+    struct coord *coord;
+    int32_t index, leader_epoch;
+    enum coord_state state;
+    uint64_t life;         /* changes each time that the partition is opened */
+    _Atomic bool resigned; /* while it loads: ends the load early, after which the partition is given up */
+    int32_t again; /* resigned, and elected again in this epoch, so the log may differ now; -1: not so */
+    void *shard;
+    int64_t written, committed; /* offsets after the last record */
+    int64_t unsettled;          /* the log's end at the end of the load, until that is committed; then -1 */
+    /* Reads that wait for that, and until when (monotonic ms) they do. */
+    struct mail *reads;
+    int64_t patient_until;
+    struct coord_wait *waiting, *last;
+    struct coord_wait *due_first; /* the first of them that still has a deadline; NULL: none has */
+    struct heap_node due;         /* of coord->due */
+    struct job load;
+    /* Its records are being written; if the disk hangs, others run the loop meanwhile. The shard belongs to
+     * the writer, and letters about the partition are held until it is done (coord_partition_hold). */
+    bool writes;
+    struct mail *held, **last_held;
+    int load_result;
+    int64_t loaded_records, load_began_ms, load_ahead_ms, load_wall_ms;
+    /* when to try a load again: monotonic, INT64_MAX: no load waits; and how long to wait the next time */
+    int64_t retry_at, retry_ms;
+};
+
+struct coord {
+    const struct coord_kind *kind;
+    struct loop *loop;
+    struct workers *workers;
+    const struct coord_config *config;
+    struct coord_log_ops ops;
+    _Atomic int32_t partitions_wanted;
+    uint64_t seed;
+    struct coord_partition **partitions; /* by index; NULL: not led */
+    int32_t cap, loading, writing;       /* loading: number of running loads and jobs */
+    struct mail release;                 /* delivers what partitions have held */
+    const struct mail *released;         /* the one that it is delivering */
+    bool releases;                       /* it is on its way */
+    _Atomic bool stopped;                /* checked by loads */
+    struct heap due;                     /* partitions by their next deadline */
+    struct timer timer;
+    struct image *image; /* the newest metadata, a reference; NULL: none yet */
+    struct codec *codec;
+};
+
+/* partition.c */
+void coord_partition_open(struct coord *c, int32_t index, int32_t leader_epoch);
+/* Replaces the shard, if there is one, by an empty one. */
+void coord_partition_create_shard(struct coord_partition *p);
+void coord_partition_close(struct coord_partition *p);
+void coord_partition_set_due(struct coord_partition *p);
+/* Around an append: others may run the loop in between. */
+void coord_partition_begin_write(struct coord_partition *p);
+void coord_partition_end_write(struct coord_partition *p);
+void coord_release_held(struct mail *m);
+/* Call it first when a message about p is delivered (p may be NULL). True: the message will be
+ * delivered again, after those that came before it. */
+bool coord_partition_hold(struct coord_partition *p, struct mail *m);
+struct shard_now coord_now(const struct coord *c);
+/* Sets the state, also in the measures. */
+void coord_partition_set_state(struct coord_partition *p, enum coord_state state);
+
+/* load.c */
+void coord_load_start(struct coord_partition *p);
+/* It is time to try a load again. */
+void coord_load_again(struct coord_partition *p);
+
+/* job.c */
+void coord_job_start(struct coord_partition *p, struct shard_job *work);
+
+/* write.c */
+/* Appends what a step wrote, and answers or lets the answer wait. op NULL: there is no request to answer. */
+void coord_finish_step(struct coord_partition *p, struct coord_op *op, struct shard_result *r);
+/* Appends a marker and applies it. */
+void coord_write_marker(struct coord_partition *p, struct coord_op *op);
+void coord_on_committed(struct coord_partition *p, int64_t offset);
+/* The partition was loaded up to p->written: how much of that is committed? */
+void coord_ask_committed(struct coord_partition *p);
+void coord_expire_waits(struct coord_partition *p, int64_t now_ms);
+void coord_fail_waits(struct coord_partition *p, int16_t error);
+
+/* submit.c */
+/* Restarts the reads that wait for the end of the loaded log. */
+void coord_release_reads(struct coord_partition *p);
+void coord_answer_error(struct coord_op *op, int16_t error);
+
+#endif

@@ -1,0 +1,6 @@
+subdir('cluster')
+subdir('coordinator')
+subdir('quota')
+subdir('replica')
+subdir('server')
+subdir('storage')

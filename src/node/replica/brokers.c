@@ -1,0 +1,57 @@
+/* See brokers.h. Entries are never removed while the table lives, which is why the leader's code can keep
+ * pointers to them under a log's lock. */
+#include "node/replica/brokers.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "node/cluster/image/image.h"
+
+struct known_broker *brokers_find(const struct brokers *b, int32_t id) {
+    struct known_broker *k = atomic_load(&b->first);
+    while (k && k->id != id) k = k->next;
+    return k;
+}
+
+struct known_broker *brokers_get(struct brokers *b, int32_t id) {
+    struct known_broker *k = brokers_find(b, id);
+    if (k) return k;
+    k = xcalloc(1, sizeof *k);
+    k->id = id;
+    atomic_init(&k->epoch, -1);
+    atomic_init(&k->fetched_ms, -1);
+    k->next = b->first;
+    atomic_store(&b->first, k);
+    return k;
+}
+
+bool brokers_have_dir(const struct known_broker *k, const struct uuid *dir) {
+    return broker_has_dir(&(struct broker){.dirs = k->dirs, .dirs_n = k->dirs_n}, dir);
+}
+
+static void take_dirs(struct known_broker *k, const struct broker *now) {
+    free(k->dirs);
+    k->dirs_n = now ? now->dirs_n : 0;
+    k->dirs = k->dirs_n ? xcalloc((size_t)k->dirs_n, sizeof *k->dirs) : NULL;
+    for (int32_t i = 0; i < k->dirs_n; i++) k->dirs[i] = now->dirs[i];
+}
+
+void brokers_apply(struct brokers *b, const struct image *image) {
+    for (int32_t i = 0; i < image_brokers_n(image); i++) brokers_get(b, image_broker_at(image, i)->id);
+    for (struct known_broker *k = b->first; k; k = k->next) {
+        const struct broker *now = image_broker(image, k->id);
+        atomic_store(&k->leaving, now && now->in_controlled_shutdown);
+        atomic_store(&k->epoch, now && !now->fenced ? now->epoch : -1);
+        take_dirs(k, now);
+    }
+}
+
+void brokers_free(struct brokers *b) {
+    for (struct known_broker *k = b->first, *next; k; k = next) {
+        next = k->next;
+        free(k->dirs);
+        free(k);
+    }
+    b->first = NULL;
+}

@@ -1,0 +1,43 @@
+/* What replication needs to know of the other brokers while it holds a log's lock. There is one entry for
+ * each broker id. It is made when the broker is first seen and lives as long as the table, so a pointer
+ * to it stays valid; its changing fields are atomic. The control thread writes, any thread reads. */
+#ifndef OTTLA_NODE_REPLICA_BROKERS_H
+#define OTTLA_NODE_REPLICA_BROKERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct image;
+struct uuid;
+
+struct known_broker {
+    struct known_broker *next;
+    int32_t id;
+    _Atomic int64_t epoch;      /* the epoch of its registration; -1: it is not registered, or fenced */
+    _Atomic bool leaving;       /* in controlled shutdown */
+    _Atomic int64_t fetched_ms; /* the time of its last request to this node; monotonic */
+    /* The number of partitions that this node has begun to lead and the broker has not asked for yet. Until
+     * it has, its other fetches wait only briefly, because the next one may name these partitions. */
+    _Atomic int32_t missing;
+    _Atomic int64_t expected_ms;
+    /* For the control thread only: */
+    bool tell;         /* that has just begun */
+    struct uuid *dirs; /* its working log directories; none: it does not report them */
+    int32_t dirs_n;
+};
+
+struct brokers {
+    _Atomic(struct known_broker *) first; /* grows at its head only */
+};
+
+void brokers_free(struct brokers *b);
+/* Control thread: the entry of an id, which the metadata may not know yet. */
+struct known_broker *brokers_get(struct brokers *b, int32_t id);
+/* Any thread: NULL if the broker has never been heard of. */
+struct known_broker *brokers_find(const struct brokers *b, int32_t id);
+/* Control thread: does this directory of the broker work, as far as is known? */
+bool brokers_have_dir(const struct known_broker *k, const struct uuid *dir);
+/* Control thread: registrations, fences or shutdowns have changed. */
+void brokers_apply(struct brokers *b, const struct image *image);
+
+#endif

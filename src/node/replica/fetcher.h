@@ -1,0 +1,53 @@
+/* Follows leaders. Each log directory has num.replica.fetchers threads with a loop each, so that a disk that
+ * hangs does not hold up the partitions of others. Each loop has a link to every broker that leads some of
+ * its partitions. A partition stays with its thread until its log moves to another directory. The threads
+ * start with the first partition that is followed, so a node that follows nothing has none.
+ *
+ * The control thread gives orders, which are gathered until fetchers_send. The fetchers write to a log with
+ * its lock held, and only while the replica's role is still that of the order (like R-47, for partitions).
+ * Reference: ReplicaFetcherManager, AbstractFetcherThread, ReplicaFetcherThread. */
+#ifndef OTTLA_NODE_REPLICA_FETCHER_H
+#define OTTLA_NODE_REPLICA_FETCHER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct client_security;
+struct fetchers;
+struct image;
+struct replica;
+struct replicas;
+
+struct fetcher_settings {
+    int dirs;                         /* log directories of the node; 0: one */
+    int threads;                      /* num.replica.fetchers; 0: orders are not carried out (for tests) */
+    int32_t wait_ms, min_bytes;       /* replica.fetch.wait.max.ms, .min.bytes */
+    int32_t max_bytes;                /* of a response: replica.fetch.response.max.bytes */
+    int32_t partition_bytes;          /* replica.fetch.max.bytes */
+    int32_t backoff_ms;               /* the longest pause after an error: replica.fetch.backoff.ms */
+    int32_t timeout_ms;               /* replica.socket.timeout.ms */
+    int32_t connect_ms;               /* socket.connection.setup.timeout.ms */
+    const char *listener;             /* the listener that brokers use among themselves */
+    struct client_security *security; /* client/channel.h */
+};
+
+struct fetchers *fetchers_create(struct replicas *all, const struct fetcher_settings *settings);
+/* ---- control thread ---- */
+/* Sets over how many threads partitions are spread from now on. Before this call all followed partitions must
+ * be forgotten; after it, follow them again and tell the brokers (fetchers_brokers). */
+void fetchers_spread(struct fetchers *fs, int threads);
+int fetchers_threads(const struct fetchers *fs);
+/* The replica fetches from that leader in that epoch from now on; starts again if it did so already. */
+void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch);
+/* Stops following: this node leads the partition, the replica is gone, or there is no leader. */
+void fetchers_forget(struct fetchers *fs, struct replica *p);
+/* The log has moved to another directory: if the replica follows, it does so on a thread of that one. */
+void fetchers_moved(struct fetchers *fs, struct replica *p);
+/* Brokers have registered again: takes over their addresses. */
+void fetchers_brokers(struct fetchers *fs, const struct image *image);
+void fetchers_send(struct fetchers *fs);
+/* Ends the threads. */
+void fetchers_stop(struct fetchers *fs);
+void fetchers_destroy(struct fetchers *fs);
+
+#endif

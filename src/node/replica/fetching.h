@@ -1,0 +1,129 @@
+/* Shared by the files of the fetchers: a thread (fetcher.c), its link to a leader (link.c), and a partition
+ * that is followed over the link (follow.c). Everything belongs to the fetcher's thread. */
+#ifndef OTTLA_NODE_REPLICA_FETCHING_H
+#define OTTLA_NODE_REPLICA_FETCHING_H
+
+#include "api/fetch.h"
+#include "api/list_offsets.h"
+#include "base/arena.h"
+#include "base/hashmap.h"
+#include "base/io/loop.h"
+#include "base/io/thread.h"
+#include "client/channel.h"
+#include "node/replica/fetcher.h"
+#include "node/replica/replica.h"
+
+struct link;
+
+struct follow_key {
+    struct uuid topic;
+    int32_t partition;
+};
+
+enum follow_state {
+    FOLLOW_OPENS,   /* its log must be recovered first */
+    FOLLOW_FETCHES, /* only partitions in this state are in requests */
+    FOLLOW_WAITS,   /* after an error, until its timer is due */
+    FOLLOW_RESETS,  /* the leader does not have the offset: ask for its log's start and end */
+    FOLLOW_FLUSHES, /* the log must be flushed before the leader may know how far it is (flush.messages) */
+    FOLLOW_FAILED,  /* until there is another order */
+};
+
+struct follow {
+    struct follow_key key;
+    struct replica *replica; /* a reference */
+    struct fetcher *fetcher;
+    struct link *link;
+    struct follow *next, *prev;                 /* links the partitions of the link */
+    struct follow *next_changed, *prev_changed; /* links those with news for the leader */
+    enum follow_state state;
+    bool changed;
+    uint32_t session;          /* the link's session that has it; 0: none */
+    int32_t epoch;             /* the leader's */
+    int64_t offset, log_start; /* where the next fetch begins */
+    int32_t last_epoch;        /* epoch of the record before offset; -1: there is none */
+    int32_t backoff_ms;
+    struct timer timer;
+    int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */
+    struct commit_waiter flushed;
+    struct mail mail;
+    bool failed;  /* it is counted among those in the session */
+    bool dropped; /* freed when its letter has arrived */
+};
+
+/* One broker. At most one request is in flight: a fetch, or one of the two questions of a reset. */
+struct link {
+    struct link *next;
+    struct fetcher *fetcher;
+    int32_t leader;
+    struct channel *channel;
+    struct follow *first, *last;
+    struct follow *first_changed, *last_changed;
+    int32_t n, changed_n, fetching_n, resetting_n, flushing_n;
+    /* follow_key: the leader's session has these partitions and must forget them */
+    struct hashmap gone;
+    int32_t session_id, session_epoch; /* for the next request; epoch 0: it names all partitions */
+    uint32_t session;                  /* counts them */
+    int in_flight;
+    bool waits; /* after an error, until its timer is due */
+    struct timer timer;
+    struct arena arena; /* of the request */
+    struct channel_call call, ask_end, ask_start;
+    struct fetch_request fetch;
+    struct list_offsets_request end, start;
+};
+
+struct address {
+    int32_t id;
+    struct client_address at;
+};
+
+struct fetcher {
+    struct fetchers *all;
+    struct loop *loop;
+    struct thread thread;
+    struct hashmap follows; /* follow_key */
+    struct link *links;
+    struct address *addresses;
+    int32_t addresses_n;
+};
+
+struct fetchers {
+    struct replicas *all;
+    struct fetcher_settings settings;
+    /* the number of running threads; partitions are spread over the first settings.threads of each directory
+     */
+    int made;
+    const struct logdir **dirs; /* settings.dirs, in the order in which they came */
+    int dirs_n;
+    struct fetcher **fetchers;
+    int orders_n;
+    struct orders **orders; /* gathered orders, one list for each fetcher; NULL: none */
+    bool stopped;
+};
+
+/* ---- link.c ---- */
+struct link *link_of(struct fetcher *f, int32_t leader);
+void link_add(struct link *l, struct follow *f);
+void link_remove(struct follow *f);
+/* The address of the leader is known, or no longer known. */
+void link_locate(struct link *l);
+/* Sends the next request, if none is in flight and there is something to ask for. */
+void link_send(struct link *l);
+void link_free(struct link *l);
+/* The partition's fetch has changed: the next request names it. */
+void link_changed(struct follow *f);
+void follow_set(struct follow *f, enum follow_state state);
+
+/* ---- follow.c ---- */
+/* Finds the offset to fetch from, and begins. */
+void follow_begin(struct follow *f);
+void follow_take(struct follow *f, const struct fetch_response_partition_data *r);
+/* The leader's log start and end are known. */
+void follow_reset(struct follow *f);
+void follow_back_off(struct follow *f);
+void follow_timer(struct timer *t);
+/* Cancels everything that it waits for. true: a letter is on its way, and frees it. */
+bool follow_end(struct follow *f);
+
+#endif

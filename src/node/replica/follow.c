@@ -1,0 +1,372 @@
+/* One partition that is followed. Rules R-220 to R-224, R-235, R-244.
+ *
+ * The log may end with records that the leader does not have, if this node was the leader before or followed
+ * another one. They are found by epochs: a fetch names the epoch of the last record, and the answer says
+ * where the leader's log diverges from ours. The high watermark decides nothing, except for a log without any
+ * epochs.
+ *
+ * Everything that reads or writes the log does so with its lock held, and only while the replica still
+ * follows in the epoch of the order (still_follows); if it does not, another order is on its way. */
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "kafka/record/batch.h"
+#include "kafka/wire/kerr.h"
+#include "node/replica/fetching.h"
+#include "node/replica/internal.h"
+#include "node/storage/aside.h"
+#include "node/storage/log.h"
+#include "node/storage/logdir.h"
+
+enum { FIRST_BACKOFF_MS = 10, RECOVERY_MS = 100, RATE_MS = 1000 };
+
+static bool still_follows(const struct follow *f) {
+    const struct replica *p = f->replica;
+    return !p->deleted && !p->leads && p->leader_epoch == f->epoch;
+}
+
+/* ---- waiting ---- */
+
+static void wait_for(struct follow *f, int64_t ms) {
+    follow_set(f, FOLLOW_WAITS);
+    loop_timer_set(f->fetcher->loop, &f->timer, loop_now(f->fetcher->loop) + ms);
+}
+
+void follow_back_off(struct follow *f) {
+    int32_t most = f->fetcher->all->settings.backoff_ms;
+    f->backoff_ms = f->backoff_ms ? 2 * f->backoff_ms : FIRST_BACKOFF_MS;
+    if (f->backoff_ms > most) f->backoff_ms = most > 0 ? most : 1;
+    wait_for(f, f->backoff_ms);
+}
+
+static bool is_throttled(const struct follow *f) {
+    return atomic_load(&f->replica->throttled) & THROTTLED_AS_FOLLOWER;
+}
+
+/* Does it wait until the rate allows more? Only if it is throttled and behind. It checks again periodically,
+ * because the rate may change. */
+static bool hold_back(struct follow *f) {
+    if (!is_throttled(f) || atomic_load_explicit(&f->replica->lag, memory_order_relaxed) <= 0) return false;
+    int64_t ms = pace_wait_ms(&f->replica->all->fetched, loop_now(f->fetcher->loop));
+    if (ms) wait_for(f, ms < RATE_MS ? ms : RATE_MS);
+    return ms > 0;
+}
+
+void follow_timer(struct timer *t) {
+    struct follow *f = (struct follow *)((char *)t - offsetof(struct follow, timer));
+    struct link *l = f->link;
+    if (hold_back(f)) return;
+    follow_begin(f);
+    link_send(l);
+}
+
+static void on_flushed(struct commit_waiter *w, int err) { /* any thread */
+    struct follow *f = (struct follow *)((char *)w - offsetof(struct follow, flushed));
+    loop_post(f->fetcher->loop, &f->mail);
+}
+
+static void after_flush(struct mail *m) {
+    struct follow *f = (struct follow *)((char *)m - offsetof(struct follow, mail));
+    struct link *l = f->link;
+    if (f->dropped) {
+        replica_unref(f->replica);
+        free(f);
+        return;
+    }
+    follow_begin(f); /* a failure of the disk shows there */
+    link_send(l);
+}
+
+bool follow_end(struct follow *f) {
+    bool on_its_way = false;
+    atomic_store_explicit(&f->replica->lag, -1, memory_order_relaxed);
+    if (f->failed) atomic_fetch_sub(&f->replica->all->counts.followers_failed, 1);
+    loop_timer_cancel(f->fetcher->loop, &f->timer);
+    if (!f->mail.deliver) return false;
+    log_lock(f->replica->log);
+    on_its_way = !replica_forget(f->replica, &f->flushed);
+    log_unlock(f->replica->log);
+    f->dropped = true;
+    return on_its_way;
+}
+
+/* True: what was written must be on the disk before the leader hears of it. */
+static bool must_flush(struct follow *f) {
+    struct replica *p = f->replica;
+    int64_t end = log_end_offset(p->log);
+    ASSERT(!f->mail.deliver && !f->flushed.in);
+    if (replica_has_flushed(p, end)) return false;
+    f->flushed = (struct commit_waiter){.offset = end, .committed = on_flushed};
+    f->mail.deliver = after_flush;
+    replica_await_disk(p, &f->flushed);
+    return true;
+}
+
+/* ---- where to fetch from ---- */
+
+/* With the log's lock held. */
+static void find_position(struct follow *f) {
+    const struct log *log = f->replica->log;
+    f->offset = log_end_offset(log);
+    f->log_start = log_start_offset(log);
+    f->last_epoch = log_latest_epoch(log);
+    ASSERT(f->log_start <= f->offset);
+}
+
+static void fail(struct follow *f, const char *doing, int err) {
+    follow_set(f, FOLLOW_FAILED);
+    f->failed = true;
+    atomic_fetch_add(&f->replica->all->counts.followers_failed, 1);
+    LOG_LIMITED(LOG_WARN, "replica", "%s: no longer follows broker %d: %s: %s", log_name(f->replica->log),
+                f->link->leader, doing, oerr_text(err));
+}
+
+/* With the log's lock held. R-221 */
+static int open_log(struct follow *f, int64_t now_ms) {
+    struct log *log = f->replica->log;
+    int err = replica_open(f->replica, now_ms);
+    if (!err && log_lacks_files(log)) {
+        LOG_WARN("replica", "%s: files were removed after a crash: rebuilding the log from broker %d",
+                 log_name(log), f->link->leader);
+        log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
+        err = log_truncate_fully(log, 0, now_ms);
+    }
+    if (!err && log_latest_epoch(log) < 0 && log_end_offset(log) > log_high_watermark(log)) {
+        log_put_aside(log, log_high_watermark(log), now_ms, "the log has no leader epochs");
+        err = log_truncate_to(log, log_high_watermark(log), now_ms);
+    }
+    return err;
+}
+
+void follow_begin(struct follow *f) {
+    struct replica *p = f->replica;
+    int err = 0;
+    ASSERT(!f->dropped && f->link);
+    f->mail.deliver = NULL;
+    if (replica_recovers(p)) {
+        wait_for(f, RECOVERY_MS);
+        return;
+    }
+    log_lock(p->log);
+    if (log_latest_epoch(p->log) < 0) log_await_flush(p->log); /* */
+    bool follows = still_follows(f), flushes = false;
+    if (follows) err = open_log(f, loop_wall(f->fetcher->loop));
+    if (follows && !err) find_position(f);
+    /* The previous process may have ended between writing and flushing, and the first fetch says that all of
+     * it is here. */
+    if (follows && !err) flushes = must_flush(f);
+    log_unlock(p->log);
+    if (err)
+        fail(f, "its log cannot be opened", err);
+    else if (flushes)
+        follow_set(f, FOLLOW_FLUSHES);
+    else
+        follow_set(f, follows ? FOLLOW_FETCHES : FOLLOW_FAILED);
+    if (f->state == FOLLOW_FETCHES) link_changed(f); /* it may have been that before */
+}
+
+/* ---- truncation ---- */
+
+/* Where to cut when the leader's `epoch` ends at `end`: at the lower of the two ends of that epoch. If this
+ * log does not know the epoch, cut at the end of the next lower one, and ask again. */
+static int64_t cut_at(const struct log *log, int32_t epoch, int64_t end) {
+    int32_t own_epoch = -1;
+    int64_t own_end = -1, log_end = log_end_offset(log);
+    if (epoch >= 0) log_epoch_end(log, epoch, &own_epoch, &own_end);
+    int64_t at = own_end < 0 ? end : own_epoch != epoch || own_end < end ? own_end : end;
+    return at < log_end ? at : log_end;
+}
+
+/* With the log's lock held. */
+static int truncate(struct follow *f, int64_t to, const char *why) {
+    struct log *log = f->replica->log;
+    ASSERT(still_follows(f) && to <= log_end_offset(log));
+    if (to < log_end_offset(log))
+        LOG_INFO("replica", "%s: truncated from offset %lld to %lld: %s", log_name(log),
+                 (long long)log_end_offset(log), (long long)to, why);
+
+    /* A producer with acks=1 was told that they are safe. After an unclean election, so was any other. */
+    int64_t now_ms = loop_wall(f->fetcher->loop);
+    int err = log_open(log, now_ms);
+    if (!err) log_put_aside(log, to, now_ms, why);
+    return err ? err : log_truncate_to(log, to, now_ms);
+}
+
+/* ---- records ---- */
+
+/* The leader's log may start within a batch (DeleteRecords), and an empty log there gets that batch first. */
+static int begin_at_batch(struct follow *f, const struct krecords *records) {
+    struct log *log = f->replica->log;
+    int64_t end = log_end_offset(log);
+    if (end != log_start_offset(log) || records->len < BATCH_HEADER) return 0;
+    int64_t base = batch_base_offset(records->p);
+    if (base >= end || base < 0 || batch_last_offset(records->p) < end) return 0;
+    return log_truncate_fully(log, base, loop_wall(f->fetcher->loop));
+}
+
+/* With the log's lock held. OE_INVALID: the records are invalid; a retry may succeed. */
+static int append(struct follow *f, const struct krecords *records) {
+    struct log *log = f->replica->log;
+    int64_t now_ms = loop_wall(f->fetcher->loop);
+    ASSERT(still_follows(f) && f->offset == log_end_offset(log));
+    struct log_append_result result;
+    struct log_append_args args = {.bytes = (uint8_t *)(uintptr_t)records->p,
+                                   .len = (size_t)records->len,
+                                   .leader_epoch = f->epoch,
+                                   .origin = APPEND_REPLICATION,
+                                   .now_ms = now_ms};
+    if (logdir_is_full(log_dir(log))) return OE_INVALID; /* later, perhaps */
+    int err = begin_at_batch(f, records);
+    if (!err) err = log_append_follower(log, &args, &result);
+    if (err == OE_INVALID)
+        LOG_LIMITED(LOG_WARN, "replica", "%s: records of broker %d at offset %lld are refused: %s",
+                    log_name(log), f->link->leader, (long long)f->offset,
+                    result.message ? result.message : "");
+    atomic_fetch_add_explicit(&f->replica->all->counts.bytes_fetched, records->len, memory_order_relaxed);
+    int written = log_write_queue(log, now_ms); /* what came before the first that is wrong is right */
+    return written ? written : err;
+}
+
+/* The mark never goes back: what was committed stays so. */
+static void adopt_marks(struct follow *f, int64_t high_watermark, int64_t log_start) {
+    struct replica *p = f->replica;
+    int64_t mark = log_high_watermark(p->log), start = log_start_offset(p->log);
+    if (high_watermark > mark) log_set_high_watermark(p->log, high_watermark);
+    if (log_start > start && log_start <= log_high_watermark(p->log)) log_delete_records(p->log, log_start);
+    ASSERT(log_high_watermark(p->log) >= mark && log_start_offset(p->log) >= start);
+    if (log_high_watermark(p->log) != mark || log_start_offset(p->log) != start) replica_wake(p);
+}
+
+static void set_lag(struct follow *f, int64_t high_watermark) {
+    int64_t lag = high_watermark - f->offset;
+    atomic_store_explicit(&f->replica->lag, lag > 0 ? lag : 0, memory_order_relaxed);
+}
+
+/* R-222: a truncation waits for a running flush, and the replica may lead before that is over. So the caller
+ * waits first, and then checks its role. */
+static bool may_cut(const struct log *log, const struct fetch_response_partition_data *r) {
+    return r->diverging_epoch.epoch >= 0 || log_end_offset(log) == log_start_offset(log);
+}
+
+/* With the log's lock held. */
+static int take(struct follow *f, const struct fetch_response_partition_data *r) {
+    struct log *log = f->replica->log;
+    if (r->diverging_epoch.epoch >= 0) {
+        if (r->diverging_epoch.end_offset < 0) return OE_INVALID;        /* no leader says that */
+        int err = replica_open(f->replica, loop_wall(f->fetcher->loop)); /* closed since, as idle */
+        return err ? err
+                   : truncate(f, cut_at(log, r->diverging_epoch.epoch, r->diverging_epoch.end_offset),
+                              "the leader's log diverges there");
+    }
+    int err = r->records.len > 0 ? append(f, &r->records) : 0;
+    if (!err) adopt_marks(f, r->high_watermark, r->log_start_offset);
+    return err;
+}
+
+static void count_fetched(struct follow *f, int64_t bytes) {
+    bool behind = atomic_load_explicit(&f->replica->lag, memory_order_relaxed) > 0;
+    if (is_throttled(f))
+        (behind ? pace_take : pace_take_freely)(&f->replica->all->fetched, bytes, loop_now(f->fetcher->loop));
+}
+
+static void take_data(struct follow *f, const struct fetch_response_partition_data *r) {
+    struct replica *p = f->replica;
+    int64_t offset = f->offset, start = f->log_start, flush_due = INT64_MAX;
+    bool flushes = false;
+    int err = 0;
+    ASSERT(f->state == FOLLOW_FETCHES);
+    log_lock(p->log);
+    if (may_cut(p->log, r)) log_await_flush(p->log);
+    bool follows = still_follows(f), moved = follows && log_end_offset(p->log) != offset;
+    if (follows && !moved) {
+        err = take(f, r);
+        find_position(f);
+        set_lag(f, r->high_watermark);
+        flushes = !err && f->offset > offset && must_flush(f);
+        flush_due = log_flush_due(p->log);
+    }
+    log_unlock(p->log);
+    if (flush_due != INT64_MAX) p->all->ops.flush_due(p->all->ops.arg, flush_due);
+    count_fetched(f, r->records.len);
+    if (!follows)
+        follow_set(f, FOLLOW_FAILED);
+    else if (moved)
+        follow_begin(f); /* the log was truncated or replaced in the meantime */
+    else if (err == OE_INVALID)
+        follow_back_off(f);
+    else if (err)
+        fail(f, "writing", err);
+    else if (flushes)
+        follow_set(f, FOLLOW_FLUSHES);
+    else if (!hold_back(f) && (f->offset != offset || f->log_start != start || r->diverging_epoch.epoch >= 0))
+        link_changed(f);
+    if (!err) f->backoff_ms = 0;
+}
+
+void follow_take(struct follow *f, const struct fetch_response_partition_data *r) {
+    switch (r->error_code) {
+    case KERR_NONE: take_data(f, r); return;
+    case KERR_OFFSET_OUT_OF_RANGE: follow_set(f, FOLLOW_RESETS); return;
+    case KERR_FENCED_LEADER_EPOCH:
+        follow_set(f, FOLLOW_FAILED);
+        return; /* the metadata has more to say */
+    case KERR_UNKNOWN_LEADER_EPOCH:
+    case KERR_NOT_LEADER_OR_FOLLOWER:
+    case KERR_UNKNOWN_TOPIC_OR_PARTITION:
+    case KERR_UNKNOWN_TOPIC_ID: break; /* the leader may not know it yet */
+    default:
+        LOG_LIMITED(LOG_WARN, "replica", "%s: broker %d answers a fetch at offset %lld with %s",
+                    log_name(f->replica->log), f->link->leader, (long long)f->offset,
+                    kerr_name(r->error_code));
+    }
+    follow_back_off(f);
+}
+
+/* ---- R-223 ---- */
+
+/* With the log's lock held. No checksum covers a batch's leader epoch, and after a power cut nothing else
+ * tells the last batch's. Returns where that batch begins, if no leader can have written it; otherwise -1. */
+static int64_t find_impossible_batch(const struct follow *f, int64_t now_ms) {
+    struct log *log = f->replica->log;
+    struct log_slice last;
+    int32_t epoch;
+    int64_t from, end = log_end_offset(log);
+    if (log_latest_epoch(log) <= f->epoch || replica_open(f->replica, now_ms)) return -1;
+    if (log_read(log, end - 1, 1, end, true, NULL, &last)) return -1;
+
+    file_unref(last.file);
+    log_epoch_end(log, f->epoch, &epoch, &from);
+    return last.file && log_epoch_for_offset(log, last.offset - 1) <= f->epoch ? from : -1;
+}
+
+void follow_reset(struct follow *f) {
+    struct replica *p = f->replica;
+    int64_t now_ms = loop_wall(f->fetcher->loop);
+    int err = 0;
+    ASSERT(f->state == FOLLOW_RESETS);
+    if (f->leader_start < 0 || f->leader_end < 0) {
+        follow_back_off(f);
+        return;
+    }
+    log_lock(p->log);
+    log_await_flush(p->log);
+    bool follows = still_follows(f);
+    int64_t end = log_end_offset(p->log), impossible = follows ? find_impossible_batch(f, now_ms) : -1;
+    if (impossible >= 0)
+        err = truncate(f, impossible, "its leader epoch is damaged");
+    else if (follows && f->leader_end < end)
+        err = truncate(f, f->leader_end, "the leader's log ends there");
+    else if (follows && f->leader_start > end) {
+        LOG_INFO("replica", "%s: starts over at offset %lld, where the leader's log starts", log_name(p->log),
+                 (long long)f->leader_start);
+        err = log_truncate_fully(p->log, f->leader_start, now_ms);
+    }
+    log_unlock(p->log);
+    if (err)
+        fail(f, "truncating", err);
+    else
+        follow_begin(f);
+}

@@ -1,0 +1,81 @@
+/* Shared by the files of replica/. */
+#ifndef OTTLA_NODE_REPLICA_INTERNAL_H
+#define OTTLA_NODE_REPLICA_INTERNAL_H
+
+#include "base/hashmap.h"
+#include "base/io/clock.h"
+#include "base/io/loop.h"
+#include "base/io/thread.h"
+#include "node/quota/pace.h"
+#include "node/replica/brokers.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+
+struct fetchers;
+struct isr;
+
+struct replicas {
+    struct rwlock lock; /* protects by_name, by_id and each topic's `replicas` */
+    struct hashmap by_name, by_id;
+    int32_t node_id;
+    struct replicas_ops ops;
+    struct workers *workers;
+    struct brokers brokers; /* control thread */
+    struct isr *isr;        /* changes of ISRs that leaders want */
+    struct fetchers *fetchers;
+    struct pace sent, fetched; /* of throttled replicas */
+    struct {
+        _Atomic int64_t isr_shrinks, isr_expands, isr_failed, bytes_fetched;
+        _Atomic int32_t followers_failed;
+    } counts;                      /* for replicas_view */
+    _Atomic bool quiet;            /* the node stops: nothing waits for followers any more */
+    _Atomic int64_t news_until_ms; /* replicas_news_until_ms */
+    struct laggards {
+        struct mutex lock; /* of the list */
+        /* partitions led here with a follower that may be behind; each with a reference */
+        struct replica **all;
+        size_t n, cap;
+        bool posted;        /* the timer runs, or the letter that sets it is on its way */
+        struct timer timer; /* control thread */
+        struct mail mail;
+        bool stopped;
+    } laggards;
+    struct {
+        struct mutex lock;
+        struct deletion *first; /* control thread: one for each log directory */
+    } deletions;
+};
+
+static inline int64_t replicas_now(const struct replicas *rs) {
+    return rs->ops.now_ms ? rs->ops.now_ms(rs->ops.arg) : clock_mono_ms();
+}
+
+/* laggards.c: while a follower is behind, its leader checks from time to time. With the log's lock held. */
+void laggards_watch(struct replicas *rs, struct replica *p);
+/* Control thread: checks all of them now. */
+void laggards_look(struct replicas *rs);
+void laggards_init(struct replicas *rs);
+void laggards_stop(struct replicas *rs);
+void laggards_free(struct replicas *rs);
+
+/* deletion.c; control thread: p is in no table any more, and its log goes. moved: the topic still exists,
+ * with its replicas on other nodes. Call deletions_begin after the last of several. */
+void deletions_add(struct replicas *rs, struct replica *p, bool moved);
+void deletions_begin(struct replicas *rs);
+void deletions_free(struct replicas *rs);
+
+/* Control thread: the log of p has been recovered. */
+void replicas_recovered(struct replicas *rs, struct replica *p);
+
+/* ---- replica.c; with the log's lock held ---- */
+void replica_check(const struct replica *p); /* asserts its invariants */
+/* It no longer leads; waiters get err. */
+void replica_resign(struct replica *p, int err);
+/* On the leader: moves the high watermark as far as it may, and tells whatever waits for it. */
+void replica_move_mark(struct replica *p);
+/* Tells the waiters whose offset is reached, in order. */
+void waits_reached(struct commit_waits *l, int64_t offset, int err);
+void waits_fail(struct commit_waits *l, int err);
+void waits_add(struct commit_waits *l, struct commit_waiter *w);
+
+#endif

@@ -1,0 +1,344 @@
+/* Waits are ordered by offset, so an append costs the same however many there are: new waits go to the end,
+ * and the high watermark takes them off the front.
+ *
+ * Group commit (flush.messages): a replica has one flush job at a time. Appends that arrive while it runs
+ * wait for the next one, which covers all of them: n concurrent appends cost at most two fdatasync(). */
+#include "node/replica/replica.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/image.h"
+#include "node/replica/internal.h"
+#include "node/replica/leader.h"
+#include "node/storage/damage.h"
+#include "node/storage/log.h"
+#include "node/storage/logdir.h"
+
+enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a disk */
+
+struct replica *replica_ref(struct replica *p) {
+    int before = atomic_fetch_add(&p->refs, 1);
+    ASSERT(before > 0);
+    return p;
+}
+
+void replica_unref(struct replica *p) {
+    int before = atomic_fetch_sub(&p->refs, 1);
+    ASSERT(before > 0);
+    if (before > 1) return;
+    ASSERT(!p->waiters && !p->end_waiters && !p->commits.first && !p->flushes.first);
+    if (p->deleted) logdir_release(p->log);
+    replica_topic_unref(p->topic);
+    free(p->leading);
+    topic_unref(p->later);
+    free(p);
+}
+
+/* The invariants of a replica between two steps. [its log's lock] */
+void replica_check(const struct replica *p) {
+    ASSERT(!p->leads || p->leader == p->all->node_id);
+    ASSERT(!p->leads || (p->isr_n >= 1 && p->isr_n <= p->replicas_n));
+    ASSERT(p->leads || (!p->leading && !p->commits.first));
+    ASSERT(!p->deleted || !p->leads);
+    ASSERT(p->flushing || !p->flushes.first);
+    ASSERT(!p->begun || p->opened);
+    int32_t epoch, leader = replica_led_by(p, &epoch);
+    ASSERT(leader == p->leader && epoch == p->leader_epoch && log_is_locked(p->log));
+}
+
+/* ---- the role ---- */
+
+int16_t replica_refusal(const struct replica *p) {
+    return p->deleted && !p->moved_away ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_NOT_LEADER_OR_FOLLOWER;
+}
+
+int16_t replica_check_epoch(const struct replica *p, int32_t epoch) {
+    if (epoch == -1 || epoch == p->leader_epoch) return KERR_NONE;
+    return epoch < p->leader_epoch ? KERR_FENCED_LEADER_EPOCH : KERR_UNKNOWN_LEADER_EPOCH;
+}
+
+int16_t replica_check_leader(const struct replica *p, int32_t epoch) {
+    if (p->deleted) return replica_refusal(p);
+    int16_t error = replica_check_epoch(p, epoch);
+    return error || p->leads ? error : KERR_NOT_LEADER_OR_FOLLOWER;
+}
+
+/* ---- opening ---- */
+
+int replica_open(struct replica *p, int64_t now_ms) {
+    bool was_open = log_is_open(p->log);
+    int err = !was_open ? log_open(p->log, now_ms) : log_is_offline(p->log) ? OE_OFFLINE : 0;
+    if (!err && p->leads && log_is_incomplete(p->log)) return OE_NOT_LEADER;
+
+    /* Retention and others open logs, too, and know no high watermark but that of the file. */
+    bool known = (was_open && p->opened);
+    /* An epoch without records is lost when an idle log is closed, whichever caller opens it again. */
+    bool in_epoch = err || !p->leads || log_latest_epoch(p->log) >= p->leader_epoch;
+    if (err || (known && p->begun && in_epoch)) return err;
+    p->opened = p->begun = true;
+    if (!p->leads) return 0;
+    if (!p->leading && !known) log_set_high_watermark(p->log, log_end_offset(p->log));
+    if (log_latest_epoch(p->log) < p->leader_epoch) log_assign_epoch(p->log, p->leader_epoch);
+    if (p->leading) leading_begin(p);
+    return 0;
+}
+
+int replica_open_for_end(struct replica *p, int64_t now_ms) {
+    ASSERT(log_is_locked(p->log));
+    if (log_needs_repair(p->log)) return replica_open(p, now_ms);
+    if (p->opened && p->begun && !log_is_offline(p->log)) return 0;
+    bool alone = p->leads && !p->leading;
+    if (!alone || log_is_open(p->log) || log_is_offline(p->log) || !log_knows_end(p->log))
+        return replica_open(p, now_ms);
+    log_set_high_watermark(p->log, log_end_offset(p->log));
+    return 0;
+}
+
+static void recover(struct job *j) { /* on a worker */
+    struct replica *p = (struct replica *)((char *)j - offsetof(struct replica, recover_job));
+    log_lock(p->log);
+    if (!p->deleted) replica_open(p, clock_wall_ms()); /* a failure takes the directory offline */
+    log_unlock(p->log);
+}
+
+static void recovered(struct mail *m) { /* control thread */
+    struct replica *p =
+        (struct replica *)((char *)m - offsetof(struct job, mail) - offsetof(struct replica, recover_job));
+    atomic_store(&p->recovering, false);
+    replicas_recovered(p->all, p);
+    replica_unref(p);
+}
+
+/* A worker waits for the log's lock, and opens the log. Always true. */
+static bool come_back(struct replica *p) {
+    if (atomic_exchange(&p->recovering, true)) return true;
+    p->recover_job = (struct job){
+        .work = recover, .reply_to = p->all->ops.control, .mail.deliver = recovered, .lane = log_dir(p->log)};
+    replica_ref(p);
+    workers_submit(p->all->workers, &p->recover_job);
+    return true;
+}
+
+bool replica_is_held(struct replica *p) {
+    if (!log_lock_within(p->log, HELD_MS)) return come_back(p);
+    log_unlock(p->log);
+    return false;
+}
+
+bool replica_recovers(struct replica *p) {
+    return log_must_be_read(p->log) && !log_is_offline(p->log) && come_back(p);
+}
+
+/* ---- those who read ---- */
+
+static struct waiter **list_of(struct replica *p, const struct waiter *w) {
+    return w->at_end ? &p->end_waiters : &p->waiters;
+}
+
+void replica_wait(struct replica *p, struct waiter *w) {
+    struct waiter **first = list_of(p, w);
+    ASSERT(w->wake && log_is_locked(p->log));
+    w->prev = NULL;
+    w->next = *first;
+    if (w->next) w->next->prev = w;
+    *first = w;
+}
+
+void replica_unwait(struct replica *p, struct waiter *w) {
+    if (w->prev)
+        w->prev->next = w->next;
+    else {
+        ASSERT(*list_of(p, w) == w);
+        *list_of(p, w) = w->next;
+    }
+    if (w->next) w->next->prev = w->prev;
+    w->next = w->prev = NULL;
+}
+
+static void wake(struct waiter *first) {
+    for (struct waiter *w = first; w; w = w->next) w->wake(w);
+}
+
+void replica_wake(struct replica *p) {
+    wake(p->waiters);
+    wake(p->end_waiters);
+}
+
+struct verification_job {
+    struct job job; /* first */
+    struct replica *replica;
+    int64_t offset;
+    uint32_t max_bytes;
+};
+
+static void run_verification(struct job *j) { /* on a worker */
+    struct verification_job *v = (struct verification_job *)j;
+    struct replica *p = v->replica;
+    int err = log_verify_slice(p->log, v->offset, v->max_bytes);
+
+    /* Readers would only ask for the same at once. They look again when their wait is over. */
+    log_lock(p->log);
+    p->verifying = false;
+    if (!err) replica_wake(p);
+    log_unlock(p->log);
+    replica_unref(p);
+    free(v);
+}
+
+int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
+                 struct arena *aborted_to, struct log_slice *s) {
+    int err = log_read_verified(p->log, offset, max_bytes, bound, min_one, aborted_to, s);
+    if (err == OE_UNVERIFIED && !p->verifying) {
+        struct verification_job *v = xmalloc(sizeof *v);
+        *v = (struct verification_job){
+            {.work = run_verification, .lane = log_dir(p->log)}, replica_ref(p), s->offset, max_bytes};
+        p->verifying = true;
+        workers_submit(p->all->workers, &v->job);
+    }
+    return err == OE_UNVERIFIED || err == OE_CORRUPT ? 0 : err;
+}
+
+void replica_fail_commits(struct replica *p) { waits_fail(&p->commits, OE_NOT_LEADER); }
+
+void replica_repaired(struct replica *p, int64_t now_ms) {
+    if (p->deleted || replica_open(p, now_ms)) return;
+    if (p->leads) replica_move_mark(p);
+    replica_wake(p);
+}
+
+/* ---- those who wait until it is safe ---- */
+
+void waits_add(struct commit_waits *l, struct commit_waiter *w) {
+    ASSERT(!w->in);
+    struct commit_waiter *before = l->last; /* all are before it, unless a batch was sent twice */
+    while (before && before->offset > w->offset) before = before->prev;
+    w->in = l;
+    w->prev = before;
+    w->next = before ? before->next : l->first;
+    *(before ? &before->next : &l->first) = w;
+    *(w->next ? &w->next->prev : &l->last) = w;
+    ASSERT(w->committed && (!w->prev || w->prev->offset <= w->offset));
+    ASSERT(!w->next || w->next->offset > w->offset);
+}
+
+static void take_out(struct commit_waiter *w) {
+    struct commit_waits *l = w->in;
+    ASSERT(l && l->first && l->last);
+    *(w->prev ? &w->prev->next : &l->first) = w->next;
+    *(w->next ? &w->next->prev : &l->last) = w->prev;
+    w->next = w->prev = NULL;
+    w->in = NULL;
+}
+
+void waits_reached(struct commit_waits *l, int64_t offset, int err) {
+    for (struct commit_waiter *w; (w = l->first) && w->offset <= offset;) {
+        take_out(w);
+        w->committed(w, err);
+    }
+}
+
+void waits_fail(struct commit_waits *l, int err) { waits_reached(l, INT64_MAX, err); }
+
+bool replica_forget(struct replica *p, struct commit_waiter *w) {
+    (void)p; /* its lock is what counts */
+    if (!w->in) return false;
+    take_out(w);
+    return true;
+}
+
+/* ---- the disk ---- */
+
+static void run_flush(struct job *j);
+
+static void want_flush(struct replica *p) {
+    if (p->flushing) return; /* the running job checks again */
+    p->flushing = true;
+    p->flush_job = (struct job){.work = run_flush, .lane = log_dir(p->log)};
+    replica_ref(p);
+    workers_submit(p->all->workers, &p->flush_job);
+}
+
+static void run_flush(struct job *j) { /* on a worker */
+    struct replica *p = (struct replica *)((char *)j - offsetof(struct replica, flush_job));
+    int err = log_flush(p->log, clock_wall_ms());
+    log_lock(p->log);
+    ASSERT(p->flushing);
+    p->flushing = false;
+    if (err) {
+        waits_fail(&p->flushes, err);
+        waits_fail(&p->commits, err);
+    } else {
+        waits_reached(&p->flushes, log_flushed_offset(p->log), 0);
+        if (replica_leads(p)) replica_move_mark(p);
+        if (p->flushes.first) want_flush(p);
+    }
+    replica_check(p);
+    log_unlock(p->log);
+    replica_unref(p);
+}
+
+bool replica_has_flushed(const struct replica *p, int64_t offset) {
+    return !log_flush_needed(p->log) || log_flushed_offset(p->log) >= offset;
+}
+
+void replica_await_disk(struct replica *p, struct commit_waiter *w) {
+    ASSERT(w->offset <= log_end_offset(p->log)); /* else nothing might ever tell it */
+    waits_add(&p->flushes, w);
+    want_flush(p);
+}
+
+/* ---- the high watermark ---- */
+
+static int32_t least_isr(const struct replica *p) {
+    int32_t wanted = log_config(p->log)->min_insync_replicas;
+    return wanted < p->replicas_n ? wanted : p->replicas_n;
+}
+
+bool replica_enough_in_sync(const struct replica *p) { return p->isr_n >= least_isr(p); }
+
+void replica_move_mark(struct replica *p) {
+    struct log *log = p->log;
+    int64_t to = log_end_offset(log);
+    if (log_is_incomplete(log)) return;
+    if (log_flush_needed(log)) {
+        to = log_flushed_offset(log);
+        want_flush(p);
+    }
+    if (p->leading) to = leading_least_end(p, to);
+    if (to <= log_high_watermark(log)) return;
+    ASSERT(replica_leads(p) && to <= log_end_offset(log));
+    log_set_high_watermark(log, to);
+    if (p->commits.first) waits_reached(&p->commits, to, leading_is_enough(p, least_isr(p)) ? 0 : OE_TOO_FEW);
+    wake(p->waiters);
+}
+
+void replica_advance(struct replica *p) {
+    ASSERT(replica_leads(p));
+    if (p->leading) leading_appended(p);
+    replica_move_mark(p);
+    wake(p->end_waiters);
+    if (p->leading && !p->watched) laggards_watch(p->all, p);
+}
+
+/* Records of a former process can be read at once, but a power cut may still lose them. So a batch that is
+ * sent again waits for the disk like any other. */
+bool replica_has_committed(const struct replica *p, int64_t offset) {
+    return log_high_watermark(p->log) >= offset && replica_has_flushed(p, offset);
+}
+
+void replica_await(struct replica *p, struct commit_waiter *w) {
+    ASSERT(replica_leads(p) && !replica_has_committed(p, w->offset));
+    ASSERT(w->offset <= log_end_offset(p->log));
+    if (p->leading && atomic_load(&p->all->quiet))
+        w->committed(w, OE_NOT_LEADER);
+    else if (log_high_watermark(p->log) >= w->offset)
+        replica_await_disk(p, w);
+    else
+        waits_add(&p->commits, w);
+}

@@ -1,0 +1,172 @@
+/* This node's replica of one partition: its log, its role, and whatever waits for it.
+ *
+ * The metadata says which node leads (replicas.h). Producers append to the leader. Its high watermark follows
+ * from the log end, the disk (if flush.messages asks for it) and the followers (leader.h). A follower's log
+ * is written by its fetcher (fetcher.h), which also takes over the leader's high watermark.
+ *
+ * The log's lock (log_lock) protects everything here except the immutable identity. Replicas are
+ * reference-counted: the table of replicas holds one reference, and so does every waiter and running job. A
+ * network loop that has looked up a replica may use it without a reference until the end of its burst
+ * (replicas.c frees a replica only after each loop has ended a burst). */
+#ifndef OTTLA_NODE_REPLICA_REPLICA_H
+#define OTTLA_NODE_REPLICA_REPLICA_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/io/worker.h"
+#include "base/metrics/counter.h"
+#include "base/uuid.h"
+
+struct leading;
+struct arena;
+struct log;
+struct log_slice;
+struct replica;
+struct replica_topic;
+struct replicas;
+struct topic;
+
+/* Wants to know when more can be read. `wake` is called with the log's lock held, on the thread that wrote;
+ * it must be quick and must not unlink itself. */
+struct waiter {
+    struct waiter *next, *prev;
+    void (*wake)(struct waiter *w);
+    /* reads up to the log end, as followers do: wake it for each append, not only for committed records */
+    bool at_end;
+};
+
+/* Waits until the log is safe up to an offset. `committed` is called exactly once, on any thread and with the
+ * log's lock held: it must hand over to its own thread and must not call replicas. err: 0; OE_NOT_LEADER:
+ * another node leads now, or none; OE_NOTFOUND: the topic is gone; OE_TOO_FEW: the records are committed, but
+ * fewer than min.insync.replicas have them; or the error of the disk. */
+struct commit_waits {
+    struct commit_waiter *first, *last;
+};
+struct commit_waiter {
+    struct commit_waiter *next, *prev;
+    struct commit_waits *in; /* NULL: it does not wait */
+    int64_t offset;          /* the offset after the last record */
+    void (*committed)(struct commit_waiter *w, int err);
+};
+
+enum { THROTTLED_AS_LEADER = 1, THROTTLED_AS_FOLLOWER = 2 };
+
+struct replica {
+    _Atomic int refs;
+    int32_t index;
+    struct replica_topic *topic;
+    struct replicas *all;
+    struct log *log;
+    /* What the metadata says; protected by the log's lock, like everything below. */
+    int32_t leader; /* broker id; -1: there is none */
+    int32_t leader_epoch, partition_epoch;
+    int32_t replicas_n, isr_n; /* isr_n: while it leads */
+    bool leads;
+    bool deleted;                         /* the topic is gone, or the replica has moved to other nodes */
+    bool moved_away;                      /* deleted: the second */
+    bool opened;                          /* by replica_open, since the node started */
+    bool begun;                           /* the same since it has its role */
+    bool flushing;                        /* a flush job is running */
+    bool verifying;                       /* a job verifies old records for a reader */
+    bool watched;                         /* its followers are checked from time to time */
+    struct leading *leading;              /* its followers; NULL: there are none, or it does not lead */
+    struct counter bytes_in, messages_in; /* bytes written while the node measures */
+    _Atomic int64_t led_by;               /* leader_epoch and leader in one, for replica_led_by */
+    _Atomic int64_t bytes_out;            /* bytes sent in answers to fetches */
+    /* in how many requests of clients it was while the node measures, and how many of them failed for it */
+    struct counter produced;
+    _Atomic int64_t fetched;
+    _Atomic uint32_t produce_failed, fetch_failed;
+    _Atomic int64_t lag;       /* as a follower: committed records that it lacks; -1: not known */
+    _Atomic bool recovering;   /* a job opens the log */
+    _Atomic uint8_t throttled; /* of THROTTLED_…: its topic says so */
+    _Atomic bool moving;       /* to another directory; the mover tells the controller where the replica is */
+    struct waiter *waiters, *end_waiters;
+    /* ordered by offset: one for the high watermark, one for this node's disk */
+    struct commit_waits commits, flushes;
+    struct job flush_job, recover_job;
+    struct topic *later;          /* control thread: the role to take once the log is recovered */
+    int fetcher;                  /* control thread: which one follows it, or -1 */
+    bool removed;                 /* control thread: it is in no table any more, and will be deleted */
+    bool steps_aside;             /* control thread: it is damaged, and the controller must not let it lead */
+    int64_t stepped_aside_ms;     /* control thread: when it last did so; monotonic, 0: never */
+    struct replica *next_deleted; /* deletion.c */
+};
+
+struct replica *replica_ref(struct replica *p);
+void replica_unref(struct replica *p);
+
+/* Any thread, without the log's lock: must the log be recovered first, which takes too long for a network
+ * loop? Then a worker does it. The caller tries again later, and must not take the log's lock until then. */
+bool replica_recovers(struct replica *p);
+/* Control thread, without the log's lock: does another thread keep it for long, because of a disk that hangs?
+ * Then a worker waits for it, and replicas_recovered is called after that. */
+bool replica_is_held(struct replica *p);
+
+/* Any thread, with or without any log's lock: which node leads the partition (-1: none), and in which epoch.
+ */
+static inline int32_t replica_led_by(const struct replica *p, int32_t *epoch) {
+    int64_t both = atomic_load_explicit(&p->led_by, memory_order_relaxed);
+    *epoch = (int32_t)(both >> 32);
+    return (int32_t)both;
+}
+
+/* ---- the rest: with the log's lock held ---- */
+
+/* Does this node lead the partition? Only then may log_append be called. */
+static inline bool replica_leads(const struct replica *p) { return p->leads && !p->deleted; }
+/* The error code for a request that only the leader can serve, when this node does not lead: another node
+ * does, or the topic is gone. */
+int16_t replica_refusal(const struct replica *p);
+/* Compares the leader epoch of a request (-1: it names none) with ours (R-211): 0, FENCED_ or
+ * UNKNOWN_LEADER_EPOCH. The second also checks that this node leads the partition: 0, or the error code for
+ * the answer. */
+int16_t replica_check_epoch(const struct replica *p, int32_t epoch);
+int16_t replica_check_leader(const struct replica *p, int32_t epoch);
+/* Opens the log if it is not open, and begins the replica's role in it: a leader's epoch starts at the log
+ * end (R-210), which is also the high watermark if there are no followers. 0; the error of log_open; or
+ * OE_NOT_LEADER: it should lead, but its log is incomplete (R-249). Call this before using any offset of the
+ * log. */
+int replica_open(struct replica *p, int64_t now_ms);
+/* The same for callers that need only the log's end and high watermark: a log that is closed, and whose end
+ * is known, stays closed. */
+int replica_open_for_end(struct replica *p, int64_t now_ms);
+
+/* log_read for a reader that waits for the replica and must not block. Records that have to be verified or
+ * repaired first are not there yet: the slice is empty, and waiters are woken when that is done. */
+int replica_read(struct replica *p, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
+                 struct arena *aborted_to, struct log_slice *s);
+/* Records that are not committed are about to be given up: whatever waits for a commit is told
+ * OE_NOT_LEADER. */
+void replica_fail_commits(struct replica *p);
+/* Some of its log has been repaired: it takes up its role, if it can now, and readers look again. */
+void replica_repaired(struct replica *p, int64_t now_ms);
+
+void replica_wait(struct replica *p, struct waiter *w);
+void replica_unwait(struct replica *p, struct waiter *w);
+/* The log's readable end (high watermark, last stable offset) or its start has moved, the leader has changed,
+ * or the replica is gone: wakes all readers. */
+void replica_wake(struct replica *p);
+
+/* On the leader, after log_write_queue: moves the high watermark as far as it may, and tells whatever waits
+ * for it or for records. If flush.messages asks for the disk, the log is flushed first, once for all appends
+ * that arrive in the meantime. */
+void replica_advance(struct replica *p);
+/* Are enough replicas in sync for acks=all? Never requires more than the partition has
+ * (Partition.effectiveMinIsr; R-240). */
+bool replica_enough_in_sync(const struct replica *p);
+/* Is the log committed up to that offset, and on this node's disk if flush.messages asks for it? If not,
+ * replica_await would wait. */
+bool replica_has_committed(const struct replica *p, int64_t offset);
+/* On the leader, after replica_advance, if the offset is not committed yet: tells w when the high watermark
+ * has passed it. */
+void replica_await(struct replica *p, struct commit_waiter *w);
+/* The same for this node's disk alone, if flush.messages asks for it (acks=1; a follower). */
+bool replica_has_flushed(const struct replica *p, int64_t offset);
+void replica_await_disk(struct replica *p, struct commit_waiter *w);
+/* Cancels the wait. true: w is not told any more; false: it was told already, or is not waiting. */
+bool replica_forget(struct replica *p, struct commit_waiter *w);
+
+#endif

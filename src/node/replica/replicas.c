@@ -1,0 +1,540 @@
+/* Turns changes of the metadata into roles of this node's replicas, and looks replicas up for requests
+ * (replicas.h). A role is taken with the log's lock held. If a worker is recovering the log, the newest role
+ * is left with the replica and taken afterwards, so that the control thread never waits for a recovery. */
+#include "node/replica/replicas.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/arena.h"
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "node/cluster/image/delta.h"
+#include "node/cluster/image/image.h"
+#include "node/cluster/image/topic_name.h"
+#include "node/replica/fetcher.h"
+#include "node/replica/internal.h"
+#include "node/replica/isr.h"
+#include "node/replica/leader.h"
+#include "node/storage/log.h"
+
+enum { NEWS_MS = 20 }; /* in which all but very busy nodes hear of a new leader */
+
+/* What a change has removed; kept until every loop has ended its burst. */
+struct removed {
+    struct replica **replicas;
+    struct replica **old_array; /* of a topic that grew */
+    int32_t count;
+    struct replica_topic *topic;
+    struct log_config *old_config;
+    struct removed *next; /* with the same way out */
+};
+
+struct replicas *replicas_create(int32_t node_id, const struct replicas_ops *ops, struct workers *workers) {
+    struct replicas *rs = xcalloc(1, sizeof *rs);
+    rwlock_init(&rs->lock);
+    mutex_init(&rs->deletions.lock);
+    hashmap_init(&rs->by_name, clock_entropy());
+    hashmap_init(&rs->by_id, clock_entropy());
+    rs->node_id = node_id;
+    rs->ops = *ops;
+    rs->workers = workers;
+    replicas_throttle(rs, INT64_MAX, INT64_MAX);
+    rs->isr = isr_create(rs);
+    rs->fetchers = fetchers_create(rs, ops->fetching);
+    rs->ops.fetching = NULL;
+    laggards_init(rs);
+    return rs;
+}
+
+static void free_removed(void *arg) {
+    for (struct removed *gone = arg, *next; gone; gone = next) {
+        next = gone->next;
+        for (int32_t i = 0; i < gone->count; i++)
+            if (gone->replicas[i]) replica_unref(gone->replicas[i]);
+        if (gone->topic) replica_topic_unref(gone->topic);
+        free(gone->replicas);
+        free(gone->old_array);
+        free(gone->old_config);
+        free(gone);
+    }
+}
+
+void replica_topic_unref(struct replica_topic *t) {
+    if (atomic_fetch_sub(&t->refs, 1) > 1) return;
+    free_removed(t->configs);
+    free(t->replicas);
+    free(t->config);
+    free(t);
+}
+
+/* The place of this node in the partition's replicas, or -1. */
+static int32_t own_place(const struct replicas *rs, const struct partition *p) {
+    for (int32_t i = 0; p && i < p->replicas_n; i++)
+        if (p->replicas[i] == rs->node_id) return i;
+    return -1;
+}
+
+/* ---- roles ---- */
+
+static void lead(struct replica *p, const struct partition *now, bool again) {
+    if (!again) p->begun = false; /* the epoch begins when the log is used */
+    p->leads = true;
+    leading_update(p, now, again);
+    if (p->leading && p->leading->epoch_start < 0) p->begun = false; /* it has just got followers */
+    if (!log_is_open(p->log)) return;
+    if (replica_open(p, clock_wall_ms())) return;
+    replica_move_mark(p);        /* a shorter ISR may let it */
+    leading_look_for_joiners(p); /* one that lies in another directory now may say nothing more */
+}
+
+void replica_resign(struct replica *p, int err) {
+    if (!p->leads) return;
+    p->leads = p->begun = false;
+    p->isr_n = 0;
+    atomic_store_explicit(&p->all->news_until_ms, replicas_now(p->all) + NEWS_MS, memory_order_relaxed);
+    waits_fail(&p->commits, err);
+    waits_fail(&p->flushes, err); /* what they wait for may be cut, and never be on the disk */
+    leading_end(p, err);
+}
+
+/* Does the metadata say something new about the replica (R-210)? Older epochs do not. An answer of the
+ * controller to AlterPartition may have brought the change before the metadata does. */
+static bool is_news(const struct replica *p, const struct partition *now, bool leads) {
+    if (now->partition_epoch != p->partition_epoch) return now->partition_epoch > p->partition_epoch;
+    return now->leader_epoch != p->leader_epoch || leads != p->leads;
+}
+
+static void set_leader(struct replica *p, int32_t leader, int32_t epoch) {
+    p->leader = leader;
+    p->leader_epoch = epoch;
+    atomic_store_explicit(&p->led_by, (int64_t)epoch * (INT64_C(1) << 32) | (uint32_t)leader,
+                          memory_order_relaxed);
+}
+
+static void take_role(struct replicas *rs, struct replica *p, const struct partition *now) {
+    bool leads = now->leader == rs->node_id, again = true;
+    ASSERT(own_place(rs, now) >= 0);
+    log_lock(p->log);
+    if (is_news(p, now, leads)) {
+        again = p->leader_epoch == now->leader_epoch && leads == p->leads;
+        set_leader(p, now->leader, now->leader_epoch);
+        p->partition_epoch = now->partition_epoch;
+        p->replicas_n = now->replicas_n;
+        log_set_replicated(p->log, now->replicas_n > 1);
+        if (leads)
+            lead(p, now, again);
+        else
+            replica_resign(p, OE_NOT_LEADER);
+        if (!again) replica_wake(p);
+        replica_check(p);
+    }
+    log_unlock(p->log);
+    if (again) return;
+    if (leads || now->leader < 0)
+        fetchers_forget(rs->fetchers, p);
+    else
+        fetchers_follow(rs->fetchers, p, now->leader, now->leader_epoch);
+}
+
+/* A log that is being recovered keeps its lock for long, and the control thread does not wait for it. The
+ * replica takes its newest role when the recovery has ended. */
+static void take_role_soon(struct replicas *rs, struct replica *p, const struct topic *after) {
+    if (!replica_recovers(p) && !replica_is_held(p)) {
+        take_role(rs, p, after->partitions[p->index]);
+        return;
+    }
+    topic_unref(p->later);
+    p->later = topic_ref(after);
+}
+
+static struct replica *new_replica(struct replicas *rs, struct replica_topic *t, int32_t index,
+                                   const struct partition *in) {
+    if (own_place(rs, in) < 0) return NULL;
+    struct log *log = rs->ops.open_log(rs->ops.arg, t, index, in);
+    if (!log) return NULL;
+    struct replica *p = xcalloc(1, sizeof *p);
+    atomic_init(&p->refs, 1);
+    p->index = index;
+    p->topic = t;
+    p->all = rs;
+    atomic_fetch_add(&t->refs, 1);
+    p->log = log;
+    set_leader(p, -1, -1);
+    p->partition_epoch = -1;
+    atomic_init(&p->lag, -1);
+    p->fetcher = -1;
+    take_role(rs, p, in);
+    return p;
+}
+
+static void stop_replica(struct replicas *rs, struct replica *p, bool moved) {
+    deletions_add(rs, p, moved);
+    fetchers_forget(rs->fetchers, p);
+}
+
+/* ---- topics ---- */
+
+static void mark_throttled(struct replicas *rs, const struct replica_topic *t, const struct image *image) {
+    uint8_t *of = xcalloc((size_t)t->count + 1, 1);
+    rs->ops.throttled_of(rs->ops.arg, t->name, image, t->count, of);
+    for (int32_t i = 0; i < t->count; i++)
+        if (t->replicas[i]) atomic_store(&t->replicas[i]->throttled, of[i]);
+    free(of);
+}
+
+static void add_topic(struct replicas *rs, const struct topic *from, const struct image *image) {
+    struct replica_topic *t = xcalloc(1, sizeof *t + (size_t)from->name_len + 1);
+    atomic_init(&t->refs, 1);
+    t->id = from->id;
+    t->name_len = from->name_len;
+    memcpy(t->name, from->name, (size_t)from->name_len);
+    t->internal = topic_name_is_internal(t->name, (size_t)t->name_len);
+    t->config = rs->ops.config_of(rs->ops.arg, t->name, image);
+    t->count = from->partitions_n;
+    t->replicas = xcalloc((size_t)t->count, sizeof *t->replicas);
+    for (int32_t i = 0; i < t->count; i++) t->replicas[i] = new_replica(rs, t, i, from->partitions[i]);
+    mark_throttled(rs, t, image);
+    rwlock_write(&rs->lock);
+    hashmap_put(&rs->by_name, t->name, (size_t)t->name_len, t);
+    hashmap_put(&rs->by_id, t->id.b, sizeof t->id.b, t);
+    rwlock_unlock(&rs->lock);
+}
+
+static void remove_topic(struct replicas *rs, const struct topic *from) {
+    rwlock_write(&rs->lock);
+    struct replica_topic *t = hashmap_del(&rs->by_id, from->id.b, sizeof from->id.b);
+    if (t && hashmap_get(&rs->by_name, t->name, (size_t)t->name_len) == t)
+        hashmap_del(&rs->by_name, t->name, (size_t)t->name_len);
+    rwlock_unlock(&rs->lock);
+    if (!t) return;
+    struct removed *gone = xcalloc(1, sizeof *gone);
+    *gone = (struct removed){.count = t->count, .topic = t};
+    gone->replicas = xcalloc((size_t)t->count, sizeof *gone->replicas);
+    for (int32_t i = 0; i < t->count; i++) {
+        gone->replicas[i] = t->replicas[i];
+        if (t->replicas[i]) stop_replica(rs, t->replicas[i], false);
+    }
+    rs->ops.quiesce(rs->ops.arg, free_removed, gone);
+}
+
+static void put_replica(struct replicas *rs, struct replica_topic *t, int32_t index, struct replica *p) {
+    rwlock_write(&rs->lock);
+    t->replicas[index] = p;
+    rwlock_unlock(&rs->lock);
+}
+
+/* A reassignment has taken the partition from this node. */
+static void remove_replica(struct replicas *rs, struct replica_topic *t, int32_t index) {
+    struct replica *p = t->replicas[index];
+    struct removed *gone = xcalloc(1, sizeof *gone);
+    put_replica(rs, t, index, NULL);
+    stop_replica(rs, p, true);
+    gone->count = 1;
+    gone->replicas = xcalloc(1, sizeof *gone->replicas);
+    gone->replicas[0] = p;
+    rs->ops.quiesce(rs->ops.arg, free_removed, gone);
+}
+
+static void change_partition(struct replicas *rs, struct replica_topic *t, int32_t index,
+                             const struct topic *after) {
+    if (own_place(rs, after->partitions[index]) < 0) return; /* replicas_leave */
+    if (t->replicas[index])
+        take_role_soon(rs, t->replicas[index], after);
+    else
+        put_replica(rs, t, index, new_replica(rs, t, index, after->partitions[index]));
+}
+
+static void grow_topic(struct replicas *rs, struct replica_topic *t, const struct topic *after) {
+    struct replica **more = xcalloc((size_t)after->partitions_n, sizeof *more);
+    memcpy(more, t->replicas, (size_t)t->count * sizeof *more);
+    for (int32_t i = t->count; i < after->partitions_n; i++)
+        more[i] = new_replica(rs, t, i, after->partitions[i]);
+    struct removed *gone = xcalloc(1, sizeof *gone);
+    *gone = (struct removed){.old_array = t->replicas};
+    rwlock_write(&rs->lock);
+    t->replicas = more;
+    t->count = after->partitions_n;
+    rwlock_unlock(&rs->lock);
+    rs->ops.quiesce(rs->ops.arg, free_removed, gone);
+}
+
+static bool is_changed(const struct topic *before, const struct topic *after, int32_t index) {
+    return after->partitions[index] &&
+           (index >= before->partitions_n || before->partitions[index] != after->partitions[index]);
+}
+
+static void change_topic(struct replicas *rs, const struct topic *before, const struct topic *after,
+                         const struct image *image) {
+    struct replica_topic *t = hashmap_get(&rs->by_id, after->id.b, sizeof after->id.b);
+    if (!t) return;
+    bool more = after->partitions_n > t->count;
+    for (int32_t i = 0; i < t->count; i++) {
+        bool had = t->replicas[i];
+        if (is_changed(before, after, i)) change_partition(rs, t, i, after);
+        more |= !had && t->replicas[i];
+    }
+    if (after->partitions_n > t->count) grow_topic(rs, t, after);
+    if (more) mark_throttled(rs, t, image); /* before a move its new replicas are throttled, too */
+}
+
+/* Fewer replicas may be enough now, and no other event may ever trigger the check. */
+static void look_at_mark(struct replica *p) {
+    if (!p->leads || replica_recovers(p) || replica_is_held(p)) return; /* replicas_recovered */
+    log_lock(p->log);
+    if (p->leads && p->begun && log_is_open(p->log)) replica_move_mark(p);
+    log_unlock(p->log);
+}
+
+/* A log that is being recovered continues with the configuration that it began with. That one, and all later
+ * ones, are kept until a change finds no log in recovery, or until the topic is deleted. */
+static void reconfigure(struct replicas *rs, struct replica_topic *t, const struct image *image,
+                        bool raises) {
+    struct log_config *now = rs->ops.config_of(rs->ops.arg, t->name, image);
+    int32_t least = t->config->min_insync_replicas;
+    if (raises && now->min_insync_replicas <= least) {
+        free(now);
+        return;
+    }
+    struct removed *gone = xcalloc(1, sizeof *gone);
+    bool unused = true;
+    *gone = (struct removed){.old_config = t->config, .next = t->configs};
+    t->config = now;
+    for (int32_t i = 0; i < t->count; i++)
+        if (t->replicas[i]) unused &= log_set_config(t->replicas[i]->log, t->config);
+    mark_throttled(rs, t, image);
+    for (int32_t i = 0; i < t->count && now->min_insync_replicas < least; i++)
+        if (t->replicas[i]) look_at_mark(t->replicas[i]);
+    t->configs = unused ? NULL : gone;
+    if (unused) rs->ops.quiesce(rs->ops.arg, free_removed, gone);
+}
+
+void replicas_reconfigure(struct replicas *rs, const struct image *image, const char *topic, bool raises) {
+    struct replica_topic *one = topic ? hashmap_get(&rs->by_name, topic, strlen(topic)) : NULL;
+    struct hashmap_entry *e;
+    if (one) reconfigure(rs, one, image, raises);
+    for (size_t i = 0; !topic && (e = hashmap_next(&rs->by_id, &i));)
+        reconfigure(rs, e->value, image, raises);
+}
+
+/* Those whose partitions this node has just begun to lead. */
+static void tell_followers(struct replicas *rs) {
+    for (struct known_broker *b = atomic_load(&rs->brokers.first); b; b = b->next) {
+        if (b->tell) rs->ops.expect(rs->ops.arg, b->id);
+        b->tell = false;
+    }
+}
+
+void replicas_recovered(struct replicas *rs, struct replica *p) {
+    struct topic *later = p->later;
+    p->later = NULL;
+    if (!later && !p->removed) look_at_mark(p);
+    if (later) {
+        take_role_soon(rs, p, later);
+        if (!p->later && p->leads && rs->ops.led_late) rs->ops.led_late(rs->ops.arg, p);
+        fetchers_send(rs->fetchers); /* no other change of the metadata may come for long */
+        tell_followers(rs);
+    }
+    topic_unref(later);
+}
+
+void replicas_apply(struct replicas *rs, const struct image_delta *delta) {
+    if (delta->brokers_changed) {
+        brokers_apply(&rs->brokers, delta->after);
+        fetchers_brokers(rs->fetchers, delta->after);
+    }
+    for (int32_t i = 0; i < delta->topics_n;
+         i++) /* first: another topic may have the name and the logs' now */
+        if (!delta->topics[i].after) remove_topic(rs, delta->topics[i].before);
+    deletions_begin(rs);
+    for (int32_t i = 0; i < delta->topics_n; i++) {
+        const struct topic_change *c = &delta->topics[i];
+        if (!c->after) continue;
+        if (!c->before)
+            add_topic(rs, c->after, delta->after);
+        else
+            change_topic(rs, c->before, c->after, delta->after);
+    }
+    fetchers_send(rs->fetchers);
+    tell_followers(rs);
+    if (delta->brokers_changed) laggards_look(rs);
+}
+
+void replicas_leave(struct replicas *rs, const struct image_delta *delta) {
+    for (int32_t i = 0; i < delta->topics_n; i++) {
+        const struct topic *before = delta->topics[i].before, *after = delta->topics[i].after;
+        if (!before || !after) continue;
+        struct replica_topic *t = hashmap_get(&rs->by_id, after->id.b, sizeof after->id.b);
+        for (int32_t k = 0; t && k < t->count; k++)
+            if (t->replicas[k] && is_changed(before, after, k) && own_place(rs, after->partitions[k]) < 0)
+                remove_replica(rs, t, k);
+    }
+    deletions_begin(rs);
+}
+
+void replicas_spread(struct replicas *rs, const struct image *image, int fetchers) {
+    size_t n;
+    if (fetchers == fetchers_threads(rs->fetchers)) return;
+    struct replica **all = replicas_all(rs, &n);
+    for (size_t i = 0; i < n; i++) fetchers_forget(rs->fetchers, all[i]);
+    fetchers_spread(rs->fetchers, fetchers);
+    fetchers_brokers(rs->fetchers, image);
+    for (size_t i = 0; i < n; i++) {
+        int32_t epoch, leader = replica_led_by(all[i], &epoch);
+        if (leader >= 0 && leader != rs->node_id) fetchers_follow(rs->fetchers, all[i], leader, epoch);
+        replica_unref(all[i]);
+    }
+    free(all);
+    fetchers_send(rs->fetchers);
+}
+
+void replicas_moved(struct replicas *rs, struct replica *p) {
+    fetchers_moved(rs->fetchers, p);
+    fetchers_send(rs->fetchers);
+}
+
+void replicas_load(struct replicas *rs, const struct image *image) {
+    struct arena a;
+    size_t n = 0;
+    arena_init(&a, SIZE_MAX / 2);
+    brokers_apply(&rs->brokers, image);
+    fetchers_brokers(rs->fetchers, image);
+    const struct topic **topics = image_topics_sorted(image, &a, &n);
+    ASSERT(topics || !n);
+    for (size_t i = 0; i < n; i++) add_topic(rs, topics[i], image);
+    fetchers_send(rs->fetchers);
+    arena_free(&a);
+}
+
+/* With the lock held. */
+static struct replica *at(const struct replica_topic *t, int32_t index, enum replica_missing *why) {
+    struct replica *p = t && index >= 0 && index < t->count ? t->replicas[index] : NULL;
+    *why = p                                ? REPLICA_THERE
+           : !t                             ? NO_SUCH_TOPIC
+           : index < 0 || index >= t->count ? NO_SUCH_PARTITION
+                                            : NO_LOG_HERE;
+    return p;
+}
+
+struct replica *replicas_find(struct replicas *rs, const char *name, size_t len, int32_t index,
+                              enum replica_missing *why) {
+    rwlock_read(&rs->lock);
+    struct replica *p = at(hashmap_get(&rs->by_name, name, len), index, why);
+    rwlock_unlock(&rs->lock);
+    return p;
+}
+
+struct replica *replicas_find_by_id(struct replicas *rs, const struct uuid *id, int32_t index,
+                                    enum replica_missing *why) {
+    rwlock_read(&rs->lock);
+    struct replica *p = at(hashmap_get(&rs->by_id, id->b, sizeof id->b), index, why);
+    rwlock_unlock(&rs->lock);
+    return p;
+}
+
+int64_t replicas_news_until_ms(const struct replicas *rs) {
+    return atomic_load_explicit(&rs->news_until_ms, memory_order_relaxed);
+}
+
+struct replicas_view replicas_view(const struct replicas *rs) {
+    return (struct replicas_view){.isr_shrinks = atomic_load(&rs->counts.isr_shrinks),
+                                  .isr_expands = atomic_load(&rs->counts.isr_expands),
+                                  .isr_failed = atomic_load(&rs->counts.isr_failed),
+                                  .bytes_fetched = atomic_load(&rs->counts.bytes_fetched),
+                                  .followers_failed = atomic_load(&rs->counts.followers_failed)};
+}
+
+void replicas_throttle(struct replicas *rs, int64_t as_leader, int64_t as_follower) {
+    pace_set(&rs->sent, as_leader);
+    pace_set(&rs->fetched, as_follower);
+}
+
+void replicas_broker_fetches(struct replicas *rs, int32_t broker, int64_t now_ms) {
+    struct known_broker *b = brokers_find(&rs->brokers, broker);
+    if (b) atomic_store_explicit(&b->fetched_ms, now_ms, memory_order_relaxed);
+}
+
+bool replicas_expect(const struct replicas *rs, int32_t broker, int64_t now_ms) {
+    const struct known_broker *b = brokers_find(&rs->brokers, broker);
+    return b && atomic_load(&b->missing) > 0 && now_ms < atomic_load(&b->expected_ms);
+}
+
+struct replica *replicas_get(struct replicas *rs, const char *name, size_t len, int32_t index) {
+    enum replica_missing why;
+    rwlock_read(&rs->lock);
+    struct replica *p = at(hashmap_get(&rs->by_name, name, len), index, &why);
+    if (p) replica_ref(p);
+    rwlock_unlock(&rs->lock);
+    return p;
+}
+
+struct replica **replicas_all(struct replicas *rs, size_t *n) {
+    struct hashmap_entry *e;
+    size_t room = 1;
+    rwlock_read(&rs->lock);
+    for (size_t i = 0; (e = hashmap_next(&rs->by_id, &i));)
+        room += (size_t)((struct replica_topic *)e->value)->count;
+    struct replica **all = xcalloc(room, sizeof(struct replica *));
+    *n = 0;
+    for (size_t i = 0; (e = hashmap_next(&rs->by_id, &i));) {
+        struct replica_topic *t = e->value;
+        for (int32_t k = 0; k < t->count; k++)
+            if (t->replicas[k]) all[(*n)++] = replica_ref(t->replicas[k]);
+    }
+    rwlock_unlock(&rs->lock);
+    return all;
+}
+
+void replicas_quiet(struct replicas *rs) {
+    size_t n;
+    atomic_store(&rs->quiet, true);
+    struct replica **all = replicas_all(rs, &n);
+    for (size_t i = 0; i < n; i++) {
+        struct replica *p = all[i];
+        /* otherwise its lock may be held for long, and nothing waits in it yet */
+        if (!log_must_be_read(p->log)) {
+            log_lock(p->log);
+            if (p->leading) {
+                waits_fail(&p->commits, OE_NOT_LEADER);
+                waits_fail(&p->leading->low, OE_NOT_LEADER);
+            }
+            log_unlock(p->log);
+        }
+        replica_unref(p);
+    }
+    free(all);
+}
+
+void replicas_stop(struct replicas *rs) {
+    fetchers_stop(rs->fetchers);
+    isr_stop(rs->isr);
+    laggards_stop(rs);
+}
+
+void replicas_settle(struct replicas *rs) {
+    fetchers_destroy(rs->fetchers);
+    isr_destroy(rs->isr);
+    laggards_free(rs);
+    rs->fetchers = NULL;
+    rs->isr = NULL;
+}
+
+void replicas_destroy(struct replicas *rs) {
+    struct hashmap_entry *e;
+    if (rs->isr) replicas_settle(rs);
+    for (size_t i = 0; (e = hashmap_next(&rs->by_id, &i));) {
+        struct replica_topic *t = e->value;
+        for (int32_t k = 0; k < t->count; k++)
+            if (t->replicas[k]) replica_unref(t->replicas[k]);
+        replica_topic_unref(t);
+    }
+    hashmap_free(&rs->by_name);
+    hashmap_free(&rs->by_id);
+    brokers_free(&rs->brokers);
+    deletions_free(rs);
+    rwlock_destroy(&rs->lock);
+    free(rs);
+}

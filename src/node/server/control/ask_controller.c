@@ -1,0 +1,235 @@
+/* A request goes to the control thread. There the active controller decides it; or, if it came through the
+ * listener of a broker, it is sent to the active controller in an Envelope; or it is refused. In each case a
+ * letter brings it back to its own loop.
+ *
+ * Called by the handlers and by node/server/handlers.c. It continues in server/control/control, or in
+ * server/control/to_controller and the other node's handlers/envelope.c. */
+#include "node/server/control/ask_controller.h"
+
+#include <stdatomic.h>
+#include <string.h>
+
+#include "api/broker_heartbeat.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "node/server/control/ask_quorum.h"
+#include "node/server/control/control.h"
+#include "node/server/control/parcel.h"
+#include "node/server/control/services.h"
+#include "node/server/control/to_controller.h"
+#include "node/server/network/acceptor.h"
+#include "node/server/network/access.h"
+#include "node/server/network/connection.h"
+#include "node/server/network/controller_rights.h"
+#include "node/server/network/network.h"
+#include "node/server/network/principal.h"
+#include "node/server/network/refusal.h"
+#include "node/server/network/throttle.h"
+#include "node/server/node.h"
+
+enum { FORWARD_MS = 60000, NO_QUOTA = -1 };
+
+struct question {
+    struct mail mail;
+    struct decision decision;
+    struct controller_call call;
+    struct parcel parcel;
+    struct change_quota quota;
+    struct request *request;
+    const void *in;
+    void *out;
+    void (*finish)(struct request *r);
+    const char *failed; /* no answer can be given: why */
+    bool sent;          /* the answer is another node's */
+};
+
+/* ---- the end; loop thread ---- */
+
+/* The other node's wish that the client be silent for a while is ours. */
+static void take_throttle(struct request *r, const struct question *q) {
+    int32_t ms = 0;
+    if (q->sent && r->handler->throttle_at >= 0)
+        memcpy(&ms, (const char *)q->out + r->handler->throttle_at, sizeof ms);
+    if (ms > r->throttle_ms) r->throttle_ms = ms;
+}
+
+static void finish_plain(struct request *r) { request_finish(r, ((struct question *)r->asked)->out); }
+
+static void end(struct request *r) {
+    struct question *q = r->asked;
+    change_quota_free(&q->quota);
+    change_quota_end(&q->quota, r);
+    if (q->failed) {
+        request_fail(r, q->failed);
+        return;
+    }
+    take_throttle(r, q);
+    q->finish(r);
+}
+
+/* Control thread. p: the answer; NULL: there was no memory for it. */
+static void answer(struct question *q, const void *p) {
+    struct request *r = q->request;
+    if (p)
+        memcpy(q->out, p, r->handler->out_size);
+    else
+        q->failed = "the answer is too large for its memory";
+    request_resume(r, end);
+}
+
+static void refuse(struct question *q, int16_t error, const char *message) {
+    struct request *r = q->request;
+    answer(q, refusal(r->handler->key, q->in, error, message, &r->arena));
+}
+
+/* ---- elsewhere ---- */
+
+static void ask(struct question *q);
+
+static void answered(struct controller_call *call, int err, const void *response) {
+    struct question *q = (struct question *)((char *)call - offsetof(struct question, call));
+    const struct envelope_response *p = response;
+    if (err) {
+        refuse(q, err == OE_TIMEOUT ? KERR_REQUEST_TIMED_OUT : KERR_UNKNOWN_SERVER_ERROR, NULL);
+    } else if (p->error_code == KERR_UNSUPPORTED_VERSION) { /* the client should ask for the versions again */
+        q->failed = "the active controller does not speak this version";
+        request_resume(q->request, end);
+    } else if (p->error_code || parcel_open(&q->parcel, p->response_data, q->out)) {
+        refuse(q, KERR_UNKNOWN_SERVER_ERROR, NULL);
+    } else {
+        q->sent = true;
+        request_resume(q->request, end);
+    }
+}
+
+static void came_here(struct controller_call *call) {
+    ask((struct question *)((char *)call - offsetof(struct question, call)));
+}
+
+static void forward(struct question *q) {
+    const struct node *n = q->request->node;
+    if (!q->call.deadline_ms) {
+        parcel_fill(&q->parcel, q->in, n->network->max_request_bytes);
+        q->call = (struct controller_call){.key = API_ENVELOPE,
+                                           .request = &q->parcel.envelope,
+                                           .deadline_ms = clock_mono_ms() + FORWARD_MS,
+                                           .done = answered,
+                                           .here = came_here};
+    }
+    if (q->parcel.envelope.request_data.len > 0)
+        to_controller_ask(n->control->to, &q->call);
+    else
+        refuse(q, KERR_UNKNOWN_SERVER_ERROR, NULL);
+}
+
+/* ---- here ---- */
+
+static void decided(struct decision *d, int err) {
+    struct question *q = (struct question *)((char *)d - offsetof(struct question, decision));
+    if (err == OE_CLOSED && q->request->handler->listener == API_BROKER) {
+        forward(q);
+    } else if (err == OE_CLOSED) {
+        refuse(q, KERR_NOT_CONTROLLER, "No controller appears to be active.");
+    } else if (err) {
+        q->failed = err == OE_LIMIT ? "the change is too large for one metadata batch" : oerr_text(err);
+        request_resume(q->request, end);
+    } else
+        request_resume(q->request, end);
+}
+
+/* controller_context.may */
+static bool may(void *ctx, enum acl_operation op, enum acl_resource type, struct kstr name, bool quietly) {
+    struct question *q = (struct question *)((char *)ctx - offsetof(struct question, quota));
+    return access_check(q->request, op, type, name, 1, quietly ? ACCESS_FILTER : ACCESS_ASKED);
+}
+
+static void decide(struct question *q) {
+    struct request *r = q->request;
+    bool forwarded = r->sender || r->handler->listener == API_BROKER;
+    struct principal who = request_principal(r);
+    q->decision = (struct decision){.key = r->handler->key,
+                                    .version = r->version,
+                                    .in = q->in,
+                                    .out = q->out,
+                                    .context = {.arena = &r->arena,
+                                                .forwarded = forwarded,
+                                                .sender_type = who.type,
+                                                .sender_name = who.name,
+                                                .may = access_on(r->node) ? may : NULL,
+                                                .mutate = change_quota_take,
+                                                .ctx = &q->quota},
+                                    .done = decided};
+    control_decide(r->node->control, &q->decision);
+}
+
+static void to_quorum(struct request *r) { ask_quorum(r, ((struct question *)r->asked)->in); }
+
+/* Control thread. */
+static void ask(struct question *q) {
+    struct request *r = q->request;
+    bool active = control_decides(r->node->control);
+    const void *refused;
+    /* A controller's listener has looked already; what a broker's brings is judged where it is decided. */
+    if (active && r->handler->listener == API_BROKER && !controller_admits(r, q->in, &refused))
+        answer(q, refused);
+    else if (active && !service_find(r->handler->key))
+        request_resume(r, to_quorum);
+    else if (active)
+        decide(q);
+    else
+        decided(&q->decision, OE_CLOSED);
+}
+
+/* ---- the beginning; loop thread ---- */
+
+/* The first version in which an exceeded quota is an error; earlier ones are throttled. */
+static int16_t strict_since(int16_t key) {
+    switch (key) {
+    case API_CREATE_TOPICS: return 6;
+    case API_DELETE_TOPICS: return 5;
+    case API_CREATE_PARTITIONS: return 3;
+    default: return NO_QUOTA;
+    }
+}
+
+static void on_asked(struct mail *m) { ask((struct question *)m); }
+
+void ask_controller_for(struct request *r, const void *in, void *out, void (*finish)(struct request *r)) {
+    struct question *q = request_alloc(r, sizeof *q);
+    int16_t strict = strict_since(r->handler->key);
+    *q = (struct question){.mail.deliver = on_asked, .request = r, .in = in, .out = out, .finish = finish};
+    if (strict != NO_QUOTA) change_quota_begin(&q->quota, r, strict);
+    if (r->handler->listener == API_BROKER)
+        parcel_begin(&q->parcel, r, r->handler->key, r->version, &r->arena);
+    if (access_on(r->node)) request_keep_host(r);
+    r->asked = q;
+    loop_post(r->node->control->loop, &q->mail);
+}
+
+/* What it carries lets anybody log in who reads it on its way. Said once. */
+static void warn_of_readers(const struct request *r) {
+    static atomic_bool told;
+    int16_t key = r->handler->key;
+    bool passwords = key == API_ALTER_USER_SCRAM_CREDENTIALS;
+    if (!passwords && key != API_CREATE_DELEGATION_TOKEN && key != API_RENEW_DELEGATION_TOKEN &&
+        key != API_EXPIRE_DELEGATION_TOKEN)
+        return;
+    if (r->sender || !r->conn || r->conn->stream.tls || atomic_exchange(&told, true)) return;
+    LOG_WARN("server",
+             "%s came through listener %s, which is not encrypted: anyone who can read that traffic can %s. "
+             "Use a listener with SSL or SASL_SSL",
+             r->handler->name, acceptor_name(r->conn->acceptor),
+             passwords ? "guess the password offline" : "log in with the token");
+}
+
+void ask_controller(struct request *r, const void *in) {
+    warn_of_readers(r);
+    if (r->handler->key == API_BROKER_HEARTBEAT &&
+        r->conn) { /* the connection stands for the broker's life */
+        const struct broker_heartbeat_request *q = in;
+        r->conn->broker = q->broker_id;
+        r->conn->broker_epoch = q->broker_epoch;
+    }
+    ask_controller_for(r, in, request_alloc(r, r->handler->out_size), finish_plain);
+}

@@ -1,0 +1,13 @@
+/* Tells the journal why replicas leave their ISRs, as far as the metadata shows it, and which brokers stop
+ * and return. Of a partition only its leader tells; that a follower has lagged, it tells from
+ * node/replica/leader.c. */
+#ifndef OTTLA_NODE_SERVER_CONTROL_ISR_STORY_H
+#define OTTLA_NODE_SERVER_CONTROL_ISR_STORY_H
+
+struct image_delta;
+struct node;
+
+/* Control thread. A node that is catching up tells nothing: what it replays is old. */
+void isr_story_apply(struct node *n, const struct image_delta *delta);
+
+#endif

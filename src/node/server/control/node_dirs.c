@@ -1,0 +1,289 @@
+/* A start looks at all directories before it changes one (node/cluster/log/directories.h): then a first start formats
+ * them, they are locked and read, and those that an older Kafka formatted get their directory.id. */
+#include "node/server/control/node_dirs.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/file.h"
+#include "base/io/loop.h"
+#include "base/io/process.h"
+#include "base/io/worker.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/random.h"
+#include "base/strbuf.h"
+#include "kafka/config/config.h"
+#include "node/cluster/log/directories.h"
+#include "node/cluster/log/format.h"
+#include "node/cluster/log/node.h"
+#include "node/server/above.h"
+#include "node/server/control/broker_life.h"
+#include "node/server/control/control.h"
+#include "node/server/control/topic_settings.h"
+#include "node/server/node.h"
+#include "node/storage/logdir.h"
+#include "node/storage/open_files.h"
+
+/* A broker without any directory is useless, and would run forever if its metadata is on a disk of its own.
+ * So it ends, and its supervisor starts it again. */
+static void end_without_directories(const struct node *n) {
+    bool any = false;
+    for (int i = 0; i < n->dirs->logdirs_n; i++) any |= !logdir_is_offline(n->dirs->logdirs[i]);
+    if (any) return;
+    LOG_AT(LOG_FATAL, "storage", "all log directories have failed: this node cannot continue");
+    process_exit(1);
+}
+
+static void dir_offline(void *owner, struct logdir *d, int err) {
+    struct node *n = owner;
+    LOG_ERROR(
+        "storage",
+        "the partitions in %s answer KAFKA_STORAGE_ERROR until it is repaired and the node is restarted",
+        logdir_path(d));
+    if (!n->control || !n->control->life) return;
+    end_without_directories(n);
+    broker_life_directories(n->control->life);
+}
+
+static void log_damaged(void *owner, struct logdir *d) { above_log_damaged(owner); }
+
+/* ---- the first start ---- */
+
+/* A start that was cut short may have given the cluster's id to some of them. */
+static void choose_cluster_id(const struct directories *d, struct random *random, char id[]) {
+    struct uuid cluster = uuid_random(random);
+    uuid_format(&cluster, id);
+    for (int32_t i = 0; i < d->n; i++)
+        if (!d->all[i].err) memcpy(id, d->all[i].identity.cluster_id, sizeof d->all[i].identity.cluster_id);
+}
+
+/* No file was given: the directories are made and formatted as `ottla storage format --standalone` does. */
+static int format_first(struct node *n, struct directories *d, char **why) {
+    struct random random;
+    char id[sizeof d->all->identity.cluster_id];
+    const char **paths = xcalloc((size_t)d->n, sizeof *paths);
+    random_seed(&random, n->seed);
+    choose_cluster_id(d, &random, id);
+    for (int32_t i = 0; i < d->n; i++) paths[i] = d->all[i].path;
+    int err = format_stage(&(struct format_options){.fs = d->fs,
+                                                    .unstable_features = config_bool(
+                                                        n->config, CFG_UNSTABLE_FEATURE_VERSIONS_ENABLE),
+                                                    .cluster_id = id,
+                                                    .node_id = n->id,
+                                                    .dirs = paths,
+                                                    .dirs_n = d->n,
+                                                    .metadata_dir = paths[d->metadata],
+                                                    .ignore_formatted = true,
+                                                    .dynamic_quorum = true,
+                                                    .standalone = true,
+                                                    .host = "127.0.0.1",
+                                                    .port = 9093,
+                                                    .controller_listener = "CONTROLLER",
+                                                    .now_ms = clock_wall_ms(),
+                                                    .random = &random},
+                           &n->format, why);
+    for (int32_t i = 0; !err && i < d->n; i++) {
+        const struct meta_properties *staged = format_identity(n->format, paths[i]);
+        if (!staged) continue;
+        d->all[i].identity = *staged;
+        d->all[i].err = 0;
+    }
+    free(paths);
+    return err;
+}
+
+/* ---- every start ---- */
+
+static int open_one(struct node *n, const struct directory *x, bool metadata, char **why) {
+    const struct logdir_options o = {.fs = fs_real(),
+                                     .path = x->path,
+                                     .config = n->dirs->default_settings,
+                                     .now_ms = clock_wall_ms(),
+                                     .files = n->dirs->open_files,
+                                     .writes_failed = &n->dirs->writes_failed,
+                                     .on_offline = dir_offline,
+                                     .on_damage = log_damaged,
+                                     .owner = n};
+    struct logdir **d = &n->dirs->logdirs[n->dirs->logdirs_n];
+    int err = x->err ? x->err : logdir_open(&o, d);
+    if (err == OE_AGAIN) {
+        *why = xasprintf("%s is in use by another process", x->path);
+        return err;
+    }
+    if (err && (metadata || err == OE_INVALID)) {
+        *why = xasprintf("%s cannot be opened: %s", x->path, oerr_text(err));
+        return err;
+    }
+    if (err) *d = logdir_open_offline(&o, err);
+    n->dirs->has_new_dir |= x->is_new;
+    n->dirs->directory_ids[n->dirs->logdirs_n++] = x->identity.directory_id;
+    return 0;
+}
+
+static int open_all(struct node *n, const struct directories *d, char **why) {
+    int32_t log_dirs = d->config->log_dirs.n;
+    bool any = false;
+    n->dirs->open_files = open_files_create(fs_real(), 0);
+    n->dirs->logdirs = xcalloc((size_t)log_dirs, sizeof(struct logdir *));
+    n->dirs->directory_ids = xcalloc((size_t)log_dirs, sizeof *n->dirs->directory_ids);
+    n->dirs->default_settings = topic_settings(n->config, NULL, "");
+    for (int32_t i = 0; i < log_dirs; i++) {
+        int err = open_one(n, &d->all[i], i == d->metadata, why);
+        if (err) return err;
+        any |= !logdir_is_offline(n->dirs->logdirs[i]);
+    }
+    if (any) return 0;
+    *why = xstrdup("none of the log directories can be read");
+    return OE_IO;
+}
+
+/* Those that an older Kafka formatted have none. */
+static int give_ids(struct node *n, struct directories *d, char **why) {
+    struct random random;
+    random_seed(&random, n->seed + 7);
+    for (int32_t i = 0; i < d->n; i++) {
+        struct directory *x = &d->all[i];
+        struct logdir *opened = i < n->dirs->logdirs_n ? n->dirs->logdirs[i] : NULL;
+        if (x->err || !uuid_is_zero(&x->identity.directory_id) || (opened && logdir_is_offline(opened)))
+            continue;
+        x->identity.directory_id = uuid_random(&random);
+        int err = meta_properties_write(d->fs, x->path, &x->identity);
+        if (err && i == d->metadata) {
+            *why =
+                xasprintf("%s/meta.properties cannot be given a directory.id: %s", x->path, oerr_text(err));
+            return err;
+        }
+        if (err)
+            logdir_fail(opened, err);
+        else if (opened)
+            n->dirs->directory_ids[i] = x->identity.directory_id;
+    }
+    return 0;
+}
+
+/* One stop marks all that are there with the same epoch of the broker. */
+static void find_older(const struct node *n) {
+    int64_t last = -1;
+    for (int i = 0; i < n->dirs->logdirs_n; i++) {
+        const struct logdir *d = n->dirs->logdirs[i];
+        if (logdir_was_clean(d) && logdir_clean_epoch(d) > last) last = logdir_clean_epoch(d);
+    }
+    for (int i = 0; i < n->dirs->logdirs_n; i++) {
+        const struct logdir *d = n->dirs->logdirs[i];
+        if (logdir_was_clean(d) && logdir_clean_epoch(d) >= 0 && logdir_clean_epoch(d) < last)
+            LOG_WARN("storage",
+                     "%s was not in use when this node last ran. If it is a copy, it lacks the records "
+                     "written since",
+                     logdir_path(d));
+    }
+}
+
+int node_dirs_open(struct node *n, struct directories *found, struct strbuf *error) {
+    const struct config_node *c = config_node(n->config);
+    char *why = NULL;
+    int err = directories_look(found, fs_real(), c, &why);
+    if (!err && c->standalone && directories_are_new(found)) err = format_first(n, found, &why);
+    if (!err) err = directories_check(found, &why);
+    if (!err)
+        snprintf(n->cluster_id, sizeof n->cluster_id, "%s", found->all[found->metadata].identity.cluster_id);
+    if (!err) err = open_all(n, found, &why);
+    if (!err) find_older(n);
+    if (!err) err = give_ids(n, found, &why);
+    if (err) strbuf_addf(error, "%s", why ? why : oerr_text(err));
+    free(why);
+    return err;
+}
+
+/* ---- while it runs ---- */
+
+enum { LOOK_MS = 2000 };
+
+/* Each directory by itself: the disk of another one may hang. */
+struct look {
+    struct logdir *dir;
+    struct loop *loop;
+    struct workers *workers; /* NULL: no more */
+    struct timer timer;
+    struct job job;
+};
+struct dirs_watch {
+    int n;
+    struct look looks[];
+};
+
+static void look(struct job *j) {
+    logdir_look(((struct look *)((char *)j - offsetof(struct look, job)))->dir);
+}
+
+static void look_soon(struct look *l) { loop_timer_set(l->loop, &l->timer, clock_mono_ms() + LOOK_MS); }
+
+static void on_looked(struct mail *m) {
+    struct look *l = (struct look *)((char *)m - offsetof(struct look, job.mail));
+    if (l->workers) look_soon(l);
+}
+
+static void on_timer(struct timer *t) {
+    struct look *l = (struct look *)((char *)t - offsetof(struct look, timer));
+    workers_submit(l->workers, &l->job);
+}
+
+static void add_look(struct node *n, struct logdir *d) {
+    struct look *l = &n->dirs->watch->looks[n->dirs->watch->n++];
+    *l = (struct look){.dir = d, .loop = n->control->loop, .workers = n->workers, .timer.on_due = on_timer};
+    l->job = (struct job){.work = look, .reply_to = l->loop, .mail.deliver = on_looked, .lane = d};
+    look_soon(l);
+}
+
+void node_dirs_watch(struct node *n) {
+    struct logdir *metadata = kraft_logdir(n->control->kraft); /* it may be none of them */
+    n->dirs->watch =
+        xcalloc(1, sizeof *n->dirs->watch + ((size_t)n->dirs->logdirs_n + 1) * sizeof(struct look));
+    bool among = false;
+    for (int i = 0; i < n->dirs->logdirs_n; i++) {
+        add_look(n, n->dirs->logdirs[i]);
+        among |= n->dirs->logdirs[i] == metadata;
+    }
+    if (!among) add_look(n, metadata);
+}
+
+void node_dirs_unwatch(struct node *n) {
+    for (struct look *l = n->dirs->watch->looks; l < n->dirs->watch->looks + n->dirs->watch->n; l++) {
+        l->workers = NULL;
+        loop_timer_cancel(l->loop, &l->timer);
+    }
+}
+
+/* ---- by name ---- */
+
+/* By its own name, the configured one, or the one with links resolved. */
+static bool is_path(const struct node *n, int i, struct kstr path) {
+    char real[PATH_MAX];
+    const char *own = logdir_path(n->dirs->logdirs[i]);
+    if (kstr_is(path, own) || kstr_is(path, config_node(n->config)->log_dirs.items[i])) return true;
+    return realpath(own, real) && kstr_is(path, real);
+}
+
+struct logdir *node_dirs_find(const struct node *n, struct kstr path) {
+    for (int i = 0; i < n->dirs->logdirs_n; i++)
+        if (is_path(n, i, path)) return n->dirs->logdirs[i];
+    return NULL;
+}
+
+bool log_dir_is_cordoned(struct node *n, const struct logdir *d) {
+    struct config *c = node_config(n);
+    bool found = false;
+    int place = 0;
+    while (n->dirs->logdirs[place] != d) place++;
+    if (!config_is_null(c, CFG_CORDONED_LOG_DIRS)) {
+        struct config_list list = config_list(c, CFG_CORDONED_LOG_DIRS);
+        for (int32_t i = 0; i < list.n; i++)
+            found |= strcmp(list.items[i], "*") == 0 || is_path(n, place, kstr_of(list.items[i]));
+    }
+    config_unref(c);
+    return found;
+}

@@ -1,0 +1,42 @@
+/* The log directories of a node: opening them at the start, handling their failure, and finding the one that
+ * a client names. */
+#ifndef OTTLA_NODE_SERVER_CONTROL_NODE_DIRS_H
+#define OTTLA_NODE_SERVER_CONTROL_NODE_DIRS_H
+
+#include "base/kstr.h"
+
+#include <stdbool.h>
+
+struct directories;
+struct dirs_watch;
+struct log_config;
+struct logdir;
+struct node;
+struct strbuf;
+
+struct node_dirs {
+    struct open_files *open_files; /* of all segments */
+    struct logdir **logdirs;
+    int logdirs_n;
+    struct uuid *directory_ids;          /* one a logdir */
+    struct log_config *default_settings; /* of logs before their topic is known */
+    struct dirs_watch *watch;            /* of all of them */
+    bool writes_failed;                  /* before this process started (struct logdir_options) */
+    bool has_new_dir;                    /* logs that were lost with another directory may start over */
+};
+
+/* Fills in n->dirs and n->cluster_id; the caller uses what `found` says of the
+ * metadata's directory. 0, or an error with one line: then nothing was changed in any directory, unless this
+ * was the node's first start. Call directories_free(found) in either case. On the thread that starts the
+ * node. */
+int node_dirs_open(struct node *n, struct directories *found, struct strbuf *error);
+/* From now on checks the directories every few seconds, because somebody may delete their content. Call it
+ * before the control thread starts; end it when that thread has ended. */
+void node_dirs_watch(struct node *n);
+void node_dirs_unwatch(struct node *n);
+/* Any thread: the directory that is configured with this path, or to which the path leads; NULL: none. */
+struct logdir *node_dirs_find(const struct node *n, struct kstr path);
+/* Any thread: does cordoned.log.dirs name it? */
+bool log_dir_is_cordoned(struct node *n, const struct logdir *d);
+
+#endif

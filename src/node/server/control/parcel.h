@@ -1,0 +1,29 @@
+/* A client's request on its way to the active controller, in an Envelope (KIP-590): with its header and the
+ * client's principal, which the controller authorizes. Source: ForwardingManager.buildEnvelopeRequest. */
+#ifndef OTTLA_NODE_SERVER_CONTROL_PARCEL_H
+#define OTTLA_NODE_SERVER_CONTROL_PARCEL_H
+
+#include <stdbool.h>
+
+#include "api/envelope.h"
+#include "api/header.h"
+
+struct arena;
+struct request;
+
+struct parcel {
+    struct envelope_request envelope;
+    struct request_header header;
+    struct arena *arena; /* of all that is in it, and of the answer */
+};
+
+/* Loop thread: for a request of that API which the client of `r` has sent, or has caused. Nothing of `r` is
+ * needed later. */
+void parcel_begin(struct parcel *p, struct request *r, int16_t key, int16_t version, struct arena *a);
+/* in: the request's struct; most: how large the controller's requests may be. False: it would not fit there,
+ * and every attempt would close the connection; or there is no memory. */
+bool parcel_fill(struct parcel *p, const void *in, int32_t most);
+/* The response that came back, into a struct of the request's API. 0 or an error. */
+int parcel_open(struct parcel *p, struct kbytes answer, void *out);
+
+#endif

@@ -1,0 +1,58 @@
+#include "node/server/control/pure_controllers.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "client/connection.h"
+#include "kafka/wire/kerr.h"
+#include "node/server/network/network.h"
+#include "node/server/network/request.h"
+#include "node/server/node.h"
+
+enum { PATIENCE_MS = 1500, RESPONSE_MAX = 8 << 20 };
+
+int32_t *pure_controllers_list(struct request *r, const struct image *image, int32_t *count) {
+    int32_t *ids = request_array(r, (size_t)image_controllers_n(image) + 1, sizeof *ids);
+    *count = 0;
+    for (int32_t i = 0; ids && i < image_controllers_n(image); i++) {
+        int32_t id = image_controller_at(image, i)->id;
+        if (!image_broker(image, id) && id != r->node->id) ids[(*count)++] = id;
+    }
+    return ids;
+}
+
+static bool find_address(const struct node *n, const struct controller_node *c, struct client_address *at) {
+    const char *listener = config_listeners(n->config)->controller_name;
+    for (int32_t i = 0; c && listener && i < c->endpoints_n; i++) {
+        if (strcmp(c->endpoints[i].listener, listener) != 0) continue;
+        snprintf(at->host, sizeof at->host, "%s", c->endpoints[i].host);
+        at->port = c->endpoints[i].port;
+        return true;
+    }
+    return false;
+}
+
+int16_t pure_controller_ask(struct request *r, const struct image *image,
+                            const struct passed_request *passed) {
+    struct client_address at;
+    if (!find_address(r->node, image_controller(image, passed->controller), &at))
+        return KERR_BROKER_NOT_AVAILABLE;
+
+    struct client_connection *c = xmalloc(sizeof *c);
+    int64_t deadline = clock_mono_ms() + PATIENCE_MS;
+    int16_t key = r->handler->key;
+    client_connection_init(c, "passed-on", RESPONSE_MAX, r->node->network->to_controllers);
+    int err = client_connection_open(c, &at, deadline);
+    int version = err ? err : client_version(c, key, -1);
+    err = version;
+    if (version >= 0)
+        err = client_exchange(c, key, (int16_t)version, passed->in, passed->out, &r->arena, deadline);
+    client_connection_close(c);
+    free(c);
+
+    if (err == OE_UNSUPPORTED) return KERR_UNSUPPORTED_VERSION;
+    return err ? KERR_BROKER_NOT_AVAILABLE : KERR_NONE;
+}

@@ -1,0 +1,58 @@
+/* This node's own requests to the active controller: AlterPartition, AllocateProducerIds,
+ * AssignReplicasToDirs, CreateTopics … The caller need not know where the controller is, on this node or
+ * another. While there is none, or while it moves, the call waits and is repeated until its deadline. So it
+ * may be carried out twice; each of these APIs allows that.
+ *
+ *     struct wish { struct controller_call call; struct alter_partition_request in; … } *w = …;
+ *     w->call = (struct controller_call){
+ *         .key = API_ALTER_PARTITION, .request = &w->in, .deadline_ms = INT64_MAX, .done = answered};
+ *     to_controller_send(node, &w->call);
+ *
+ * Source: NodeToControllerChannelManager. */
+#ifndef OTTLA_NODE_SERVER_CONTROL_TO_CONTROLLER_H
+#define OTTLA_NODE_SERVER_CONTROL_TO_CONTROLLER_H
+
+#include <stdint.h>
+
+#include "base/io/loop.h"
+#include "client/channel.h"
+
+struct node;
+struct to_controller;
+
+/* Embedded in its owner, which keeps it and the request until `done`. */
+struct controller_call {
+    int16_t key;         /* enum api_key: an API that node/server/control/services.c serves, or any with `here` */
+    const void *request; /* struct of that API */
+    int64_t deadline_ms; /* monotonic; INT64_MAX: none */
+    /* Control thread, exactly once, never from within to_controller_send. err 0: `response` is the API's
+     * struct, valid until done returns; what it says is committed, and published here if this node is the
+     * active controller. OE_TIMEOUT: the deadline has passed, and the controller may or may not have carried
+     * it out. OE_UNSUPPORTED: the controller does not know the API. OE_LIMIT: the change is too large.
+     * OE_CLOSED: this node is stopping. */
+    void (*done)(struct controller_call *call, int err, const void *response);
+    /* Control thread. What to do when this node is the active controller; gives the call back. NULL:
+     * node/server/control/services.c carries it out. */
+    void (*here)(struct controller_call *call);
+    /* private */
+    struct mail mail;
+    struct node *node;
+    struct channel_call way;
+    struct controller_call *next;
+};
+
+/* Any thread. */
+void to_controller_send(struct node *n, struct controller_call *call);
+
+/* ---- control thread ---- */
+
+struct to_controller *to_controller_create(struct node *n);
+/* Everything that is under way ends with OE_CLOSED, and so does everything that is sent from now on. */
+void to_controller_end(struct to_controller *t);
+void to_controller_destroy(struct to_controller *t); /* NULL is allowed */
+/* As to_controller_send, but `done` may come from within. */
+void to_controller_ask(struct to_controller *t, struct controller_call *call);
+/* Another controller is active, or none. */
+void to_controller_moved(struct to_controller *t);
+
+#endif

@@ -1,0 +1,660 @@
+/* Called by server/coordinators/coord_call (for handlers) and node_publish. Calls coord, which has the pure
+ * state behind it, and replica and storage/log.
+ *
+ * Only the thread's own loop touches the coordinators. That thread also writes their appends, under the log's
+ * lock, as for a producer. It leaves the loop meanwhile (base/io/relay.h): if a disk hangs, the partitions on
+ * others go on. */
+#include "node/server/coordination/coordinators.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/sim/sim.h"
+#include "base/io/thread.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/config/config.h"
+#include "kafka/record/batch.h"
+#include "kafka/record/compress.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/delta.h"
+#include "node/coordinator/group/shard.h"
+#include "node/coordinator/runtime/coord.h"
+#include "node/coordinator/runtime/measures.h"
+#include "node/coordinator/share/state.h"
+#include "node/coordinator/txn/shard.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/control/producer_ids.h"
+#include "node/server/coordination/coord_asks.h"
+#include "node/server/coordination/markers.h"
+#include "node/server/coordination/peers.h"
+#include "node/server/coordination/share_init.h"
+#include "node/server/coordination/verification.h"
+#include "node/server/network/network.h"
+#include "node/server/node.h"
+#include "node/server/observe/events/journal.h"
+#include "node/server/partitions/housekeeping.h"
+#include "node/server/partitions/own_append.h"
+#include "node/server/partitions/partitions.h"
+#include "node/storage/damage.h"
+#include "node/storage/log.h"
+
+enum { COORDINATOR_STACK = 2 << 20, STOP_RETRY_MS = 5, MAX_BATCH = 1 << 20, HELD_MS = 5 };
+
+/* The coordinator of one kind. */
+struct coordinator {
+    struct coordinators *all;
+    struct coord *coord;
+    struct coord_config config;
+    struct kstr topic;
+    uint32_t load_buffer; /* bytes of one read at load */
+    int32_t partitions;   /* of the topic, before it is there */
+};
+
+struct coordinators {
+    struct node *node;
+    struct loop *loop;
+    struct thread thread;
+    struct coordinator kinds[COORDINATORS];
+    struct group_config group;
+    struct group_counters counters;
+    struct txn_config txn;
+    struct txn_env txn_env;
+    struct markers *markers;
+    struct share_state_config share;
+    struct share_state_env share_env;
+    struct share_inits *share_inits;
+    struct peers *peers, *lag_peers;
+    struct coord_asks *asks;
+    atomic_bool alone;
+    struct codec *_Atomic codec; /* of appends that recompress; NULL: one has it */
+    struct mail tune;
+    atomic_bool tuning;
+    struct mail stop_mail;
+    struct timer stop_timer;
+    struct mutex lock; /* of quiet, and of catch_up.done */
+    struct cond now_quiet;
+    bool quiet;
+};
+
+/* ---- the log ---- */
+
+static struct replica *replica_of(struct coordinator *k, int32_t partition) {
+    return replicas_get(k->all->node->partitions->replicas, k->topic.s, (size_t)k->topic.len, partition);
+}
+
+/* What is not committed at once. */
+struct commit_note {
+    struct commit_waiter waiter; /* of what a shard found when it was loaded */
+    struct coordinator *owner;
+    int32_t partition;
+};
+
+/* Any thread. The high watermark counts, however many have what is below it. After another error the answers
+ * time out, or the shard goes: what is written may be lost, or not. */
+static void on_committed(void *arg, int64_t next, int err) {
+    struct commit_note *f = arg;
+    if (!err || err == OE_TOO_FEW) coord_committed(f->owner->coord, f->partition, next);
+    free(f);
+}
+
+static int16_t append(void *arg, int32_t partition, const struct coord_batch *batch, int64_t *next,
+                      bool *committed) {
+    struct coordinator *k = arg;
+    struct replica *p = replica_of(k, partition);
+    if (!p) return KERR_NOT_LEADER_OR_FOLLOWER;
+    struct commit_note *f = xcalloc(1, sizeof *f);
+    bool waits = false;
+    *f = (struct commit_note){.owner = k, .partition = partition};
+    struct own_append a = {
+        .batch = batch->bytes,
+        .n = batch->n,
+        .leader_epoch = batch->leader_epoch,
+        .transaction_version = batch->transaction_version,
+        .verify = batch->transactional && verification_enabled(k->all->node),
+        .guard = batch->guard,
+        .now_ms = loop_wall(k->all->loop),
+        .codec = atomic_exchange(&k->all->codec, NULL),
+        .committed = on_committed,
+        .arg = f,
+    };
+    if (!a.codec) a.codec = codec_create(); /* another append waits for its disk */
+    uint32_t left = loop_leave(k->all->loop);
+    int16_t code = own_append(k->all->node, p, &a, next, &waits);
+    loop_return(k->all->loop, left);
+    codec_destroy(atomic_exchange(&k->all->codec, a.codec));
+    replica_unref(p);
+    if (code || !waits) free(f);
+    *committed = !waits;
+    return code;
+}
+
+static void on_loaded_committed(struct commit_waiter *w, int err) { on_committed(w, w->offset, err); }
+
+static bool is_committed(void *arg, int32_t partition, int64_t offset) {
+    struct coordinator *k = arg;
+    struct replica *p = replica_of(k, partition);
+    if (!p) return false; /* it is about to be told that it does not lead */
+    uint32_t left = loop_leave(k->all->loop);
+    log_lock(p->log);
+    bool leads = replica_leads(p), committed = leads && replica_has_committed(p, offset);
+    if (leads && !committed) {
+        struct commit_note *f = xcalloc(1, sizeof *f);
+        *f = (struct commit_note){.waiter = {.offset = offset, .committed = on_loaded_committed},
+                                  .owner = k,
+                                  .partition = partition};
+        replica_await(p, &f->waiter);
+    }
+    log_unlock(p->log);
+    loop_return(k->all->loop, left);
+    replica_unref(p);
+    return committed;
+}
+
+static size_t max_batch(void *arg, int32_t partition) {
+    struct replica *p = replica_of(arg, partition);
+    if (!p) return MAX_BATCH;
+    size_t max = MAX_BATCH;
+    if (log_lock_within(p->log, HELD_MS)) {
+        max = (size_t)log_config(p->log)->max_message_bytes;
+        log_unlock(p->log);
+    }
+    replica_unref(p);
+    return max;
+}
+
+/* With the log's lock held: where the next bytes are; slice->file NULL at the end. */
+static int find_slice(const struct coordinator *k, struct replica *p, int64_t offset,
+                      struct log_slice *slice) {
+    *slice = (struct log_slice){0};
+    if (!replica_leads(p)) return OE_NOT_LEADER;
+    int err = replica_open(p, clock_wall_ms());
+    if (err) return err;
+    int64_t start = log_start_offset(p->log), end = log_end_offset(p->log);
+    if (offset < start) offset = start;
+    if (offset >= end) return 0;
+    err = log_read_verified(p->log, offset, k->load_buffer, end, true, NULL, slice);
+    return err == OE_CORRUPT ? OE_NOT_LEADER : err; /* the load begins again, and finds it repaired */
+}
+
+/* Whole batches only: the slice may end within one. */
+static void cut_to_batches(struct strbuf *b) {
+    size_t at = 0;
+    for (int64_t size;
+         (size = batch_peek((const uint8_t *)b->s + at, b->len - at)) > 0 && (size_t)size <= b->len - at;)
+        at += (size_t)size;
+    if (at) b->len = at; /* none: let the caller see what cannot be a batch */
+}
+
+static int read_slice(const struct log_slice *slice, struct strbuf *to) {
+    uint8_t *room = strbuf_reserve(to, slice->len);
+    if (!room) return OE_LIMIT;
+    int64_t n = file_pread(slice->file, room, slice->len, slice->position);
+    if (n < 0) return (int)n;
+    to->len += (size_t)n;
+    cut_to_batches(to);
+    return 0;
+}
+
+static int read_log(void *arg, int32_t partition, int64_t offset, struct strbuf *to) { /* worker */
+    struct coordinator *k = arg;
+    struct log_slice slice;
+    struct replica *p = replica_of(k, partition);
+    if (!p) return OE_NOTFOUND;
+
+    int err;
+    do {
+        log_lock(p->log);
+        err = find_slice(k, p, offset, &slice);
+        log_unlock(p->log);
+    } while (err == OE_UNVERIFIED && !(err = log_verify_slice(p->log, slice.offset, k->load_buffer)));
+    if (!err && slice.file) err = read_slice(&slice, to);
+    file_unref(slice.file);
+    replica_unref(p);
+    return err;
+}
+
+static int64_t high_watermark(void *arg, int32_t partition) { /* worker */
+    struct replica *p = replica_of(arg, partition);
+    if (!p) return 0;
+    log_lock(p->log);
+    int64_t offset = log_high_watermark(p->log);
+    log_unlock(p->log);
+    replica_unref(p);
+    return offset;
+}
+
+static const void *lane_of(void *arg, int32_t partition) {
+    struct replica *p = replica_of(arg, partition);
+    const void *lane = p ? log_dir(p->log) : NULL;
+    if (p) replica_unref(p);
+    return lane;
+}
+
+/* ---- what share state asks ---- */
+
+static bool partition_exists(void *arg, const struct uuid *topic, int32_t partition) {
+    struct coordinators *c = arg;
+    struct image *image = node_image(c->node);
+    const struct topic *t = image_topic_by_id(image, topic);
+    bool exists = t && partition < t->partitions_n && t->partitions[partition];
+    image_unref(image);
+    return exists;
+}
+
+/* As DeleteRecords does: segments that are wholly below go with the next retention round. */
+static void prune(void *arg, int32_t partition, int64_t offset) {
+    struct coordinators *c = arg;
+    struct replica *p = replica_of(&c->kinds[COORDINATOR_SHARE], partition);
+    if (!p) return;
+    if (!log_lock_within(p->log, HELD_MS)) { /* the next time, then */
+        replica_unref(p);
+        return;
+    }
+    bool ours = !p->deleted && log_is_open(p->log) && offset <= log_high_watermark(p->log);
+    if (ours && offset > log_start_offset(p->log)) {
+        int err = log_delete_records(p->log, offset);
+        if (err)
+            LOG_WARN("coord", "%s-%d: records before %lld cannot be deleted: %s", coord_share_kind.topic,
+                     partition, (long long)offset, oerr_text(err));
+        else
+            replica_wake(p);
+    }
+    log_unlock(p->log);
+    replica_unref(p);
+    if (c->node->partitions->housekeeping) housekeeping_wake(c->node->partitions->housekeeping);
+}
+
+/* ---- which partitions are ours ---- */
+
+static bool leads(const struct coordinators *c, const struct topic *t, int32_t i) {
+    return t && i < t->partitions_n && t->partitions[i] && t->partitions[i]->leader == c->node->id;
+}
+
+static void compare(struct coordinator *k, const struct topic *before, const struct topic *after) {
+    int32_t n = after ? after->partitions_n : 0;
+    /* The number of partitions counts from when the topic is first seen: later ones would move keys to other
+     * partitions. */
+    if (!before && after) coord_set_partitions(k->coord, after->partitions_n);
+    if (before && before->partitions_n > n) n = before->partitions_n;
+    for (int32_t i = 0; i < n; i++) {
+        bool was = leads(k->all, before, i), is = leads(k->all, after, i);
+        if (was && (!is || !uuid_equal(&before->id, &after->id))) {
+            coord_resigned(k->coord, i);
+            was = false;
+        }
+        if (is && (!was || before->partitions[i]->leader_epoch != after->partitions[i]->leader_epoch))
+            coord_elected(k->coord, i, after->partitions[i]->leader_epoch);
+    }
+}
+
+static struct kstr name_of(const struct topic *t) { return (struct kstr){t->name, t->name_len}; }
+
+static struct coordinator *of_topic(struct coordinators *c, const struct topic *t) {
+    for (int i = 0; t && i < COORDINATORS; i++)
+        if (kstr_equal(name_of(t), c->kinds[i].topic)) return &c->kinds[i];
+    return NULL;
+}
+
+static void follow_topics(struct coordinators *c, const struct image_delta *delta, bool deleted) {
+    for (int32_t i = 0; i < delta->topics_n; i++) {
+        const struct topic_change *t = &delta->topics[i];
+        struct coordinator *k = of_topic(c, t->after ? t->after : t->before);
+        if (k && deleted == !t->after) compare(k, t->before, t->after);
+    }
+}
+
+static void tell_deleted(struct coordinators *c, const struct image_delta *delta) {
+    struct kstr *names = xcalloc((size_t)delta->topics_n + 1, sizeof *names);
+    struct uuid *ids = xcalloc((size_t)delta->topics_n + 1, sizeof *ids);
+    int32_t n = 0;
+    for (int32_t i = 0; i < delta->topics_n; i++) {
+        const struct topic_change *t = &delta->topics[i];
+        if (!t->before || t->after || of_topic(c, t->before)) continue;
+        names[n] = name_of(t->before);
+        ids[n++] = t->id;
+    }
+    for (int i = 0; n && i < COORDINATORS; i++) coord_topics_deleted(c->kinds[i].coord, names, ids, n);
+    free(names);
+    free(ids);
+}
+
+/* Kinds that need the metadata get the image and its changes. */
+static void tell_metadata(struct coordinators *c, const struct image_delta *delta) {
+    struct kstr *changed = xcalloc((size_t)delta->topics_n + 1, sizeof *changed);
+    bool added = false;
+    for (int32_t i = 0; i < delta->topics_n; i++) {
+        const struct topic_change *t = &delta->topics[i];
+        changed[i] = name_of(t->after ? t->after : t->before);
+        added |= !t->before;
+    }
+    for (int i = 0; i < COORDINATORS; i++)
+        if (c->kinds[i].config.kind->metadata)
+            coord_metadata(c->kinds[i].coord, delta->after, changed, delta->topics_n, added);
+    free(changed);
+}
+
+void coordinators_apply(struct coordinators *c, const struct image_delta *delta) {
+    if (delta->brokers_changed) {
+        atomic_store(&c->alone, image_brokers_n(delta->after) <= 1);
+        if (!coordinators_alone(c)) peers_changed(c->peers);
+        if (!coordinators_alone(c)) peers_changed(c->lag_peers);
+    }
+    follow_topics(c, delta, true); /* first: another topic may have the name now */
+    follow_topics(c, delta, false);
+    tell_metadata(c, delta);
+    tell_deleted(c, delta);
+}
+
+void coordinators_led_late(struct coordinators *c, const struct replica *p) {
+    int32_t epoch;
+    replica_led_by(p, &epoch);
+    for (int i = 0; i < COORDINATORS; i++)
+        if (kstr_equal((struct kstr){p->topic->name, p->topic->name_len}, c->kinds[i].topic))
+            coord_elected(c->kinds[i].coord, p->index, epoch);
+}
+
+/* ---- life ---- */
+
+static enum group_migration migration_policy(const struct config *k) {
+    static const char *const names[] = {[MIGRATION_DISABLED] = "disabled",
+                                        [MIGRATION_UPGRADE] = "upgrade",
+                                        [MIGRATION_DOWNGRADE] = "downgrade",
+                                        [MIGRATION_BIDIRECTIONAL] = "bidirectional"};
+    for (int i = MIGRATION_DISABLED; i < MIGRATION_BIDIRECTIONAL; i++)
+        if (!strcasecmp(config_string(k, CFG_GROUP_CONSUMER_MIGRATION_POLICY), names[i]))
+            return (enum group_migration)i;
+    return MIGRATION_BIDIRECTIONAL;
+}
+
+static void assignors(const struct config *k, struct group_config *g) {
+    static const char *const names[ASSIGNORS_MAX] = {
+        [ASSIGNOR_UNIFORM] = "uniform", [ASSIGNOR_RANGE] = "range"};
+    struct config_list list = config_list(k, CFG_GROUP_CONSUMER_ASSIGNORS);
+    for (int32_t i = 0; i < (int32_t)list.n && g->assignors_n < ASSIGNORS_MAX; i++)
+        for (int a = 0; a < ASSIGNORS_MAX; a++)
+            if (!strcmp(list.items[i], names[a])) g->assignors[g->assignors_n++] = (enum group_assignor)a;
+    if (!g->assignors_n) g->assignors[g->assignors_n++] = ASSIGNOR_UNIFORM;
+}
+
+static struct group_config group_settings(const struct config *k) {
+    struct group_config g = {
+        .classic = group_classic_config_load(k),
+        .consumer = group_consumer_config_load(k),
+        .share = group_share_config_load(k),
+        .streams = group_streams_config_load(k),
+        .offsets = group_offsets_config_load(k),
+        .migration = migration_policy(k),
+    };
+    assignors(k, &g);
+    return g;
+}
+
+static int64_t take_producer_id(void *arg) { return producer_ids_take(((struct coordinators *)arg)->node); }
+
+static int16_t transaction_version(void *arg) {
+    struct image *image = node_image(((struct coordinators *)arg)->node);
+    int16_t level = image_feature(image, "transaction.version");
+    image_unref(image);
+    return level;
+}
+
+static void send_markers(void *arg, const struct txn_markers *m) {
+    markers_send(((struct coordinators *)arg)->markers, m);
+}
+
+static void set_up(struct coordinators *c, const struct config *k) {
+    c->group = group_settings(k);
+    c->group.counters = &c->counters;
+    c->group.events = journal_sink(c->node->journal);
+    c->group.patience_ms = config_group_patience_ms(k);
+    c->txn = txn_config_load(k);
+    c->txn_env = (struct txn_env){c, take_producer_id, transaction_version, send_markers};
+    c->share = share_state_config_load(k);
+    c->share_env = (struct share_state_env){.arg = c, .exists = partition_exists, .prune = prune};
+    c->kinds[COORDINATOR_GROUP] = (struct coordinator){
+        .config = {.kind = &coord_group_kind,
+                   .shard = &c->group,
+                   .write_timeout_ms = (int32_t)config_int(k, CFG_OFFSETS_COMMIT_TIMEOUT_MS),
+                   .compression = (int32_t)config_int(k, CFG_OFFSETS_TOPIC_COMPRESSION_CODEC),
+                   .check = simulated()},
+        .load_buffer = (uint32_t)config_int(k, CFG_OFFSETS_LOAD_BUFFER_SIZE),
+        .partitions = (int32_t)config_int(k, CFG_OFFSETS_TOPIC_NUM_PARTITIONS),
+    };
+    c->kinds[COORDINATOR_TXN] = (struct coordinator){
+        .config = {.kind = &coord_txn_kind,
+                   .shard = &c->txn,
+                   .env = &c->txn_env,
+                   .write_timeout_ms = (int32_t)config_int(k, CFG_REQUEST_TIMEOUT_MS),
+                   .compression = COMPRESSION_NONE},
+        .load_buffer = (uint32_t)config_int(k, CFG_TRANSACTION_STATE_LOG_LOAD_BUFFER_SIZE),
+        .partitions = (int32_t)config_int(k, CFG_TRANSACTION_STATE_LOG_NUM_PARTITIONS),
+    };
+    c->kinds[COORDINATOR_SHARE] = (struct coordinator){
+        .config = {.kind = &coord_share_kind,
+                   .shard = &c->share,
+                   .env = &c->share_env,
+                   .write_timeout_ms = (int32_t)config_int(k, CFG_SHARE_COORDINATOR_WRITE_TIMEOUT_MS),
+                   .compression =
+                       (int32_t)config_int(k, CFG_SHARE_COORDINATOR_STATE_TOPIC_COMPRESSION_CODEC)},
+        .load_buffer = (uint32_t)config_int(k, CFG_SHARE_COORDINATOR_LOAD_BUFFER_SIZE),
+        .partitions = (int32_t)config_int(k, CFG_SHARE_COORDINATOR_STATE_TOPIC_NUM_PARTITIONS),
+    };
+}
+
+static void on_tune(struct mail *m) {
+    struct coordinators *c = (struct coordinators *)((char *)m - offsetof(struct coordinators, tune));
+    atomic_store(&c->tuning, false);
+    struct config *config = node_config(c->node);
+    struct group_config now = group_settings(config);
+    config_unref(config);
+    c->group.consumer.assignment_interval = now.consumer.assignment_interval;
+    c->group.share.assignment_interval = now.share.assignment_interval;
+    c->group.streams.assignment_interval = now.streams.assignment_interval;
+}
+
+void coordinators_reconfigure(struct coordinators *c) {
+    if (!atomic_exchange(&c->tuning, true)) loop_post(c->loop, &c->tune);
+}
+
+static void *run(void *arg) {
+    loop_run(((struct coordinators *)arg)->loop);
+    return NULL;
+}
+
+/* Goes on while the thread waits for a disk. */
+static void *run_help(void *arg) {
+    struct coordinators *c = arg;
+    loop_help(c->loop);
+    loop_helped(c->loop);
+    return NULL;
+}
+
+static int start_help(void *arg) {
+    return thread_start_detached("coord-help", COORDINATOR_STACK, run_help, arg);
+}
+
+static void start_thread(struct coordinators *c) {
+    int err = thread_start(&c->thread, "coordinator", COORDINATOR_STACK, run, c);
+    ASSERT(err == 0);
+}
+
+static void begin(struct coordinators *c, struct coordinator *k, struct image *image) {
+    struct coord_log_ops ops = {.arg = k,
+                                .append = append,
+                                .max_batch = max_batch,
+                                .read = read_log,
+                                .lane = lane_of,
+                                .committed = is_committed,
+                                .high_watermark = high_watermark};
+    k->all = c;
+    k->topic = kstr_of(k->config.kind->topic);
+    if (*config_http_listeners(c->node->config))
+        k->config.measures =
+            coord_measures_new(k == &c->kinds[COORDINATOR_SHARE] ? SHARE_STATE_WRITE : COORD_NO_API);
+    k->coord = coord_create(c->loop, c->node->workers, &k->config, &ops, k->partitions, c->node->seed);
+    coord_metadata(k->coord, image, NULL, 0, false);
+    compare(k, NULL, image_topic_by_name(image, k->topic.s, (size_t)k->topic.len));
+}
+
+struct coordinators *coordinators_start(struct node *n, struct image *image) {
+    struct coordinators *c = xcalloc(1, sizeof *c);
+    *c = (struct coordinators){.node = n, .loop = loop_create(), .codec = codec_create()};
+    loop_share(c->loop, n->network->relays, start_help, c);
+    mutex_init(&c->lock);
+    cond_init(&c->now_quiet);
+    struct config *config = node_config(n);
+    c->tune.deliver = on_tune;
+    set_up(c, config);
+    config_unref(config);
+    atomic_init(&c->alone, image_brokers_n(image) <= 1);
+    c->peers = peers_create(n, c->loop);
+    c->lag_peers = peers_create(n, c->loop);
+    c->asks = coord_asks_create(n, c->peers);
+    c->markers = markers_create(n, c->loop, c->peers);
+    for (int i = 0; i < COORDINATORS; i++) begin(c, &c->kinds[i], image);
+    c->share_inits = share_inits_create(n, c->loop);
+    start_thread(c);
+    return c;
+}
+
+static void try_to_stop(struct coordinators *c) {
+    bool stopped = markers_stop(c->markers);
+    stopped &= share_inits_stop(c->share_inits);
+    peers_stop(c->peers);
+    peers_stop(c->lag_peers);
+    stopped &= coord_asks_idle(c->asks);
+    for (int i = 0; i < COORDINATORS; i++) stopped &= coord_stop(c->kinds[i].coord);
+    if (!stopped) { /* a load must come to its end */
+        loop_timer_set(c->loop, &c->stop_timer, loop_now(c->loop) + STOP_RETRY_MS);
+        return;
+    }
+    mutex_lock(&c->lock);
+    c->quiet = true;
+    cond_signal(&c->now_quiet);
+    mutex_unlock(&c->lock);
+}
+
+static void on_stop_timer(struct timer *t) {
+    try_to_stop((struct coordinators *)((char *)t - offsetof(struct coordinators, stop_timer)));
+}
+
+static void on_stop(struct mail *m) {
+    try_to_stop((struct coordinators *)((char *)m - offsetof(struct coordinators, stop_mail)));
+}
+
+void coordinators_quiet(struct coordinators *c) {
+    c->stop_timer.on_due = on_stop_timer;
+    c->stop_mail.deliver = on_stop;
+    loop_post(c->loop, &c->stop_mail);
+    mutex_lock(&c->lock);
+    while (!c->quiet) cond_wait(&c->now_quiet, &c->lock);
+    mutex_unlock(&c->lock);
+}
+
+void coordinators_end(struct coordinators *c) {
+    ASSERT(c->quiet);
+    loop_stop(c->loop);
+    thread_join(&c->thread);
+}
+
+/* ---- a clock that was moved ---- */
+
+struct catch_up {
+    struct mail mail;
+    struct timer timer;
+    struct coordinators *all;
+    bool done;
+};
+
+static void catch_up(struct catch_up *u) {
+    struct coordinators *c = u->all;
+    bool done = true;
+    for (int i = 0; i < COORDINATORS; i++) done &= coord_catch_up(c->kinds[i].coord);
+    if (!done) {
+        loop_timer_set(c->loop, &u->timer, loop_now(c->loop) + 1);
+        return;
+    }
+    mutex_lock(&c->lock);
+    u->done = true;
+    cond_signal(&c->now_quiet);
+    mutex_unlock(&c->lock);
+}
+
+static void on_catch_up(struct mail *m) { catch_up((struct catch_up *)m); }
+
+static void on_catch_up_timer(struct timer *t) {
+    catch_up((struct catch_up *)((char *)t - offsetof(struct catch_up, timer)));
+}
+
+void coordinators_catch_up(struct coordinators *c) {
+    struct catch_up u = {.mail.deliver = on_catch_up, .timer.on_due = on_catch_up_timer, .all = c};
+    loop_post(c->loop, &u.mail);
+    mutex_lock(&c->lock);
+    while (!u.done) cond_wait(&c->now_quiet, &c->lock);
+    mutex_unlock(&c->lock);
+}
+
+bool coordinators_settle(struct coordinators *c) { return loop_deliver(c->loop); }
+
+void coordinators_destroy(struct coordinators *c) {
+    for (int i = 0; i < COORDINATORS; i++) {
+        coord_destroy(c->kinds[i].coord);
+        coord_measures_free(c->kinds[i].config.measures);
+    }
+    markers_destroy(c->markers);
+    share_inits_destroy(c->share_inits);
+    coord_asks_destroy(c->asks);
+    peers_destroy(c->peers);
+    peers_destroy(c->lag_peers);
+    codec_destroy(c->codec);
+    loop_destroy(c->loop);
+    cond_destroy(&c->now_quiet);
+    mutex_destroy(&c->lock);
+    free(c);
+}
+
+bool coordinators_alone(const struct coordinators *c) {
+    return atomic_load_explicit(&c->alone, memory_order_relaxed);
+}
+
+struct coord_asks *coordinators_asks(const struct coordinators *c) {
+    return c->asks;
+}
+
+struct peers *coordinators_lag_peers(const struct coordinators *c) {
+    return c->lag_peers;
+}
+
+struct peers *coordinators_peers(const struct coordinators *c) {
+    return c->peers;
+}
+
+struct share_inits *coordinators_share_inits(const struct coordinators *c) {
+    return c->share_inits;
+}
+
+struct coord *coordinators_get(const struct coordinators *c, enum coordinator_kind kind) {
+    ASSERT(kind >= 0 && kind < COORDINATORS);
+    return c->kinds[kind].coord;
+}
+
+struct coord_measures *coordinators_measures(const struct coordinators *c, enum coordinator_kind kind) {
+    ASSERT(kind >= 0 && kind < COORDINATORS);
+    return c->kinds[kind].config.measures;
+}
+
+const struct group_counters *coordinators_group_counters(const struct coordinators *c) {
+    return &c->counters;
+}
+
+int64_t coordinators_cpu_ns(const struct coordinators *c) { return thread_cpu_ns(&c->thread); }
+
+struct kstr coordinators_topic(const struct coordinators *c, enum coordinator_kind kind) {
+    ASSERT(kind >= 0 && kind < COORDINATORS);
+    return c->kinds[kind].topic;
+}

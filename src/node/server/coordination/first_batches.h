@@ -1,0 +1,47 @@
+/* The first batch of a transaction in a partition waits until the transaction coordinator knows of it: its
+ * bytes are copied, and it is appended later with a guard, which proves that nothing of the producer was
+ * written meanwhile (log_verification_begin). Source: ReplicaManager.handleProduceAppend.
+ *
+ * Used on the request's loop; lives in the request's memory. */
+#ifndef OTTLA_NODE_SERVER_COORDINATION_FIRST_BATCHES_H
+#define OTTLA_NODE_SERVER_COORDINATION_FIRST_BATCHES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "node/server/coordination/verification.h"
+
+struct replica;
+
+struct first_batch {
+    struct first_batch *next;
+    struct replica *replica; /* a reference */
+    void *owner;
+    uint64_t guard;
+    size_t n;
+    uint8_t bytes[];
+};
+
+struct first_batches {
+    struct verification_call call;
+    void (*verified)(struct first_batches *f);
+    struct first_batch *first, **last; /* that wait */
+    bool verify;                       /* transaction.partition.verification.enable */
+};
+
+/* All batches of a request are of one producer; `batch` is any of them. */
+void first_batches_init(struct first_batches *f, struct request *r, enum verification_kind kind,
+                        struct kstr transactional_id, const uint8_t *batch);
+/* A transactional batch. 0: it need not wait; OE_AGAIN: it does; or an error: OE_NOMEM, OE_INVALID (the
+ * producer's epoch is too old), or one of the log's. May leave the loop, with the connection entered. */
+int first_batches_hold(struct first_batches *f, struct replica *p, const uint8_t *batch, size_t n,
+                       void *owner);
+/* Verifies all waiting batches. No later request of the connection begins before this one has ended.
+ * `verified` runs on the request's loop: it calls first_batches_error for each batch of the list, then
+ * first_batches_free. */
+void first_batches_ask(struct first_batches *f, void (*verified)(struct first_batches *f));
+/* 0, or the coordinator's error. */
+int16_t first_batches_error(const struct first_batches *f, const struct first_batch *b);
+void first_batches_free(struct first_batches *f);
+
+#endif

@@ -1,0 +1,58 @@
+/* Transaction markers: written to the partitions of a transaction that has ended. For WriteTxnMarkers they
+ * are written once, to the partitions on this node. For our own transaction coordinator they are written to
+ * the leaders, wherever these are, and repeated until all are written. */
+#ifndef OTTLA_NODE_SERVER_COORDINATION_MARKERS_H
+#define OTTLA_NODE_SERVER_COORDINATION_MARKERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "node/coordinator/runtime/coord.h"
+#include "node/server/coordination/gather.h"
+
+struct codec;
+struct loop;
+struct markers;
+struct node;
+struct peers;
+struct txn_markers;
+
+/* One marker and its partition. The owner keeps it until `done`, which may be called at once, and on any
+ * thread. */
+struct marker_slot {
+    struct kstr topic;
+    int32_t partition;
+    int16_t error; /* a Kafka error code, once done */
+    /* private */
+    struct marker_write *write;
+    struct gathered link;
+    struct coord_op op;
+    struct coord_marker marker;
+};
+
+struct marker_write {
+    struct node *node;
+    int64_t producer_id, now_ms;
+    int32_t coordinator_epoch;
+    int16_t epoch, transaction_version;
+    bool commit;
+    int32_t n;
+    struct marker_slot *slots;
+    void (*done)(struct marker_write *w);
+    void *owner;
+    _Atomic int32_t left; /* private */
+};
+
+/* Any thread except a network loop within a burst that gathers. The group coordinator writes markers to
+ * __consumer_offsets, because it acts on them. */
+void marker_write_begin(struct marker_write *w);
+
+/* For the transaction coordinator. On its thread, except for create and destroy. */
+struct markers *markers_create(struct node *n, struct loop *loop, struct peers *peers);
+/* The coordinator learns through TXN_API_MARKED which markers are written. Copies its arguments. */
+void markers_send(struct markers *m, const struct txn_markers *what);
+/* Nothing new begins. true: nothing is under way, so markers_destroy may follow. */
+bool markers_stop(struct markers *m);
+void markers_destroy(struct markers *m);
+
+#endif

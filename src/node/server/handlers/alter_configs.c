@@ -1,0 +1,83 @@
+/* AlterConfigs: checked here (node/server/control/alter.h), changed by the controller.
+ * KafkaApis.handleAlterConfigsRequest. */
+#include "node/server/handlers/handlers.h"
+
+#include "api/alter_configs.h"
+#include "base/hashmap.h"
+#include "node/server/control/alter.h"
+#include "node/server/control/ask_controller.h"
+
+#define RESPONSE struct alter_configs_response_alter_configs_resource_response
+
+struct state {
+    struct alter_resource *resources; /* as they were asked for */
+    int32_t n;
+    struct alter_configs_request rest; /* what the controller is asked */
+    struct alter_configs_response from_controller, out;
+};
+
+static RESPONSE response_of(const struct alter_resource *a) {
+    return (RESPONSE){.error_code = a->error,
+                      .error_message = a->message,
+                      .resource_type = a->type,
+                      .resource_name = a->name};
+}
+
+/* The answers of both in the order of the request. */
+static void finish(struct request *r) {
+    struct state *s = r->state;
+    struct hashmap index;
+    alter_index(r, s->resources, s->n, &index);
+    for (int32_t i = 0; i < s->from_controller.responses_n; i++) {
+        const RESPONSE *told = &s->from_controller.responses[i];
+        alter_take(r, &index, told->resource_type, told->resource_name, told->error_code,
+                   told->error_message);
+    }
+    hashmap_free(&index);
+    for (int32_t i = 0; i < s->n; i++) s->out.responses[i] = response_of(&s->resources[i]);
+    s->out.responses_n = s->n;
+    request_finish(r, &s->out);
+}
+
+/* False: no memory. */
+static bool read_resource(struct request *r, const struct alter_configs_request_alter_configs_resource *in,
+                          struct alter_resource *to) {
+    struct alter_item *items = request_array(r, (size_t)in->configs_n, sizeof *items);
+    for (int32_t i = 0; items && i < in->configs_n; i++)
+        items[i] = (struct alter_item){.name = in->configs[i].name, .value = in->configs[i].value};
+    *to = (struct alter_resource){.type = in->resource_type,
+                                  .name = in->resource_name,
+                                  .items = items,
+                                  .items_n = in->configs_n,
+                                  .message = KSTR_NULL};
+    return items != NULL;
+}
+
+static bool prepare(struct request *r, const struct alter_configs_request *in, struct state *s) {
+    size_t n = (size_t)in->resources_n;
+    alter_configs_response_init(&s->out);
+    s->resources = request_array(r, n, sizeof *s->resources);
+    s->rest.resources = request_array(r, n, sizeof *s->rest.resources);
+    s->out.responses = request_array(r, n, sizeof *s->out.responses);
+    if (!s->resources || !s->rest.resources || !s->out.responses) return false;
+    s->rest.validate_only = in->validate_only;
+    for (; s->n < in->resources_n; s->n++)
+        if (!read_resource(r, &in->resources[s->n], &s->resources[s->n])) return false;
+    if (!alter_check(r, true, in->validate_only, s->resources, s->n)) return false;
+    for (int32_t i = 0; i < s->n; i++)
+        if (!s->resources[i].answered) s->rest.resources[s->rest.resources_n++] = in->resources[i];
+    return true;
+}
+
+void handle_alter_configs(struct request *r, const struct alter_configs_request *in) {
+    struct state *s = request_alloc(r, sizeof *s);
+    r->state = s;
+    if (!prepare(r, in, s))
+        request_fail(r, "the answer is too large for its memory");
+    else if (r->handler->listener == API_CONTROLLER)
+        ask_controller(r, in);
+    else if (s->rest.resources_n)
+        ask_controller_for(r, &s->rest, &s->from_controller, finish);
+    else
+        finish(r);
+}

@@ -1,0 +1,179 @@
+/* DescribeCauses, a request of ottla's own: what this node knows of the causes of symptoms. Each part of the
+ * request is optional:
+ *   chapters, about  events of the journal (node/server/observe/events/journal.h)
+ *   groupId          the progress of a group that this node coordinates; needs DESCRIBE on it
+ *   positions        the records at these offsets, without their contents; needs DESCRIBE on their topics
+ *   visitor          whether this host has arrived here (node/server/network/arrivals.h); needs CLUSTER_ACTION
+ *   wantsCertificates  when the certificate of each listener expires; needs DESCRIBE on the cluster
+ *
+ * An event of a group or a topic needs DESCRIBE on that. Other events need DESCRIBE on the cluster, unless
+ * they are about the sender's own user; and the resource that they name is left out without DESCRIBE on it.
+ * `partial` says that the sender may not describe the cluster, whether or not anything was hidden. */
+#include "node/server/handlers/handlers.h"
+
+#include "api/describe_causes.h"
+#include "base/io/clock.h"
+#include "node/replica/next_record.h"
+#include "node/replica/replica.h"
+#include "node/server/coordination/coord_call.h"
+#include "node/server/network/acceptors.h"
+#include "node/server/network/access.h"
+#include "node/server/network/arrivals.h"
+#include "node/server/network/net.h"
+#include "node/server/network/principal.h"
+#include "node/server/observe/events/journal.h"
+#include "node/server/partitions/lookup.h"
+#include "node/storage/log.h"
+
+enum { POSITIONS_MAX = 100000, LISTENERS_MAX = 32 };
+
+/* ---- events ---- */
+
+static bool sees(struct request *r, int8_t type, struct kstr name) {
+    if (!type || type == ACL_CLUSTER || !access_on(r->node)) return true;
+    return name.len > 0 && access_allowed_quietly(r, ACL_DESCRIBE, (enum acl_resource)type, name);
+}
+
+static bool is_from(const struct event *e, struct kstr name) {
+    return kstr_equal(e->client, name) || kstr_equal(e->user, name) || kstr_equal(e->host, name);
+}
+
+/* A search by name must not reveal the name of a hidden resource either: whether such an event is in the
+ * answer depends only on who caused it. */
+static void add_event(struct request *r, const struct describe_causes_request *in,
+                      const struct journal_entry *j, struct describe_causes_response *out) {
+    const struct event *e = &j->event;
+    bool is_own = r->who && identity_is(r->who, e->user.s, (size_t)e->user.len);
+    bool is_named = sees(r, e->resource_type, e->resource);
+    if (e->chapter == EVENTS_GROUP || e->chapter == EVENTS_REPLICA ? !is_named : out->partial && !is_own)
+        return;
+    if (!is_named && in->about.len >= 0 && !is_from(e, in->about)) return;
+    out->events[out->events_n++] = (struct describe_causes_response_event){
+        .chapter = (int8_t)e->chapter,
+        .cause = kstr_of(e->cause),
+        .first_ms = j->first_ms,
+        .last_ms = j->last_ms,
+        .count = j->count,
+        .amount = e->amount,
+        .resource_type = e->resource_type,
+        .resource = is_named ? e->resource : KSTR_NULL,
+        .partition = is_named ? e->partition : -1,
+        .broker = e->broker,
+        .client = e->client,
+        .user = e->user,
+        .host = e->host,
+        .member = e->member,
+        .request = kstr_of(e->request ? e->request : ""),
+        .text = e->text,
+        .detail = is_named ? e->detail : KSTR(""),
+    };
+}
+
+static bool add_events(struct request *r, const struct describe_causes_request *in,
+                       struct describe_causes_response *out) {
+    struct journal_entry *v[EVENT_CHAPTERS];
+    int32_t n[EVENT_CHAPTERS] = {0}, all = 0;
+    for (int c = 0; c < EVENT_CHAPTERS; all += n[c++])
+        if (in->chapters & 1 << c &&
+            !journal_read(r->node->journal, (enum event_chapter)c, in->about, &r->arena, &v[c], &n[c]))
+            return false;
+    out->events = request_array(r, (size_t)all + 1, sizeof *out->events);
+    for (int c = 0; out->events && c < EVENT_CHAPTERS; c++)
+        for (int32_t i = 0; i < n[c]; i++) add_event(r, in, &v[c][i], out);
+    return out->events;
+}
+
+/* ---- records ---- */
+
+static int16_t find_record(struct request *r, const struct describe_causes_request_position *at,
+                           struct next_record *next) {
+    int16_t code = 0;
+    if (!access_allowed(r, ACL_DESCRIBE, ACL_TOPIC, at->topic)) return KERR_TOPIC_AUTHORIZATION_FAILED;
+    struct replica *p = lookup_by_name(r->node, at->topic, at->partition, &code);
+    if (!p) return code;
+    log_lock(p->log);
+    code = replica_check_leader(p, -1);
+    if (!code && replica_open(p, clock_wall_ms())) code = KERR_KAFKA_STORAGE_ERROR;
+    if (!code) next_record_find(p, at->offset, next);
+    log_unlock(p->log);
+    next_record_read(next);
+    return code;
+}
+
+/* The disk may be slow, so the thread leaves its loop. */
+static bool add_records(struct request *r, const struct describe_causes_request *in,
+                        struct describe_causes_response *out) {
+    if (in->positions_n <= 0) return true;
+    int32_t n = in->positions_n < POSITIONS_MAX ? in->positions_n : POSITIONS_MAX;
+    out->records = request_array(r, (size_t)n, sizeof *out->records);
+    if (!out->records) return false;
+    uint32_t left = loop_leave(r->net->loop);
+    for (; out->records_n < n; out->records_n++) {
+        struct next_record next = {.timestamp = -1};
+        int16_t code = find_record(r, &in->positions[out->records_n], &next);
+        out->records[out->records_n] =
+            (struct describe_causes_response_record){.error_code = code,
+                                                     .timestamp = next.timestamp,
+                                                     .is_marker = next.is_marker,
+                                                     .in_transaction = next.in_transaction};
+    }
+    loop_return(r->net->loop, left);
+    return true;
+}
+
+/* ---- certificates ---- */
+
+/* The listeners are locked while one of them reads its key store, so the thread leaves its loop. */
+static bool add_certificates(struct request *r, struct describe_causes_response *out) {
+    struct listener_certificate *all = request_array(r, LISTENERS_MAX, sizeof *all);
+    out->certificates = request_array(r, LISTENERS_MAX, sizeof *out->certificates);
+    if (!all || !out->certificates) return false;
+    uint32_t left = loop_leave(r->net->loop);
+    out->certificates_n = acceptors_certificates(r->node->network->acceptors, all, LISTENERS_MAX);
+    loop_return(r->net->loop, left);
+    for (int32_t i = 0; i < out->certificates_n; i++)
+        out->certificates[i] = (struct describe_causes_response_certificate){
+            .listener = kstr_of(all[i].listener), .end = kstr_of(all[i].end), .days_left = all[i].days_left};
+    return true;
+}
+
+/* ---- a group ---- */
+
+static void finish(struct request *r) {
+    struct describe_causes_response *out = ((struct coord_call *)r->state)->context;
+    struct describe_causes_response_progress *p = coord_call_response(r);
+    int32_t seen = 0;
+    if (!p) return;
+    for (int32_t i = 0; i < p->topics_n; i++)
+        if (sees(r, ACL_TOPIC, p->topics[i].name)) p->topics[seen++] = p->topics[i];
+    p->topics_n = seen;
+    out->progress = p;
+    request_finish(r, out);
+}
+
+void handle_describe_causes(struct request *r, const struct describe_causes_request *in) {
+    struct describe_causes_response *out = request_alloc(r, sizeof *out);
+    describe_causes_response_init(out);
+    out->node_id = r->node->id;
+    out->since_ms = journal_since_ms(r->node->journal);
+    out->partial = !access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
+    if (in->visitor && access_cluster(r, ACL_CLUSTER_ACTION))
+        out->arrived = arrivals_have(r->node->network->arrivals, in->visitor->listener, in->visitor->host);
+    bool fits = add_events(r, in, out) && add_records(r, in, out);
+    if (fits && in->wants_certificates && !out->partial) fits = add_certificates(r, out);
+    out->now_ms = clock_wall_ms();
+    if (fits && in->group_id.len < 0) {
+        request_finish(r, out);
+        return;
+    }
+    struct coord_call *call = fits ? coord_call_begin(r, COORDINATOR_GROUP, 1) : NULL;
+    if (!call) {
+        request_fail(r, "the answer is too large for its memory");
+        return;
+    }
+    call->context = out;
+    call->ops[0].api = GROUP_API_PROGRESS;
+    call->ops[0].request = &in->group_id;
+    coord_call_may(call, 0, ACL_DESCRIBE);
+    coord_call_send(call, finish);
+}

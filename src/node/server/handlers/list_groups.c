@@ -1,0 +1,24 @@
+/* ListGroups: the groups that this node coordinates and the client may see.
+ * KafkaApis.handleListGroupsRequest. */
+#include "node/server/handlers/handlers.h"
+
+#include "api/list_groups.h"
+#include "node/server/coordination/coord_call.h"
+#include "node/server/network/access.h"
+
+static void finish(struct request *r) {
+    struct list_groups_response *out = coord_call_response(r);
+    int32_t n = 0;
+    if (!out) return;
+    if (!access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME))) {
+        for (int32_t i = 0; i < out->groups_n; i++)
+            if (access_allowed_quietly(r, ACL_DESCRIBE, ACL_GROUP, out->groups[i].group_id))
+                out->groups[n++] = out->groups[i];
+        out->groups_n = n;
+    }
+    request_finish(r, out);
+}
+
+void handle_list_groups(struct request *r, const struct list_groups_request *in) {
+    group_call_one(r, GROUP_API_LIST, in, finish);
+}

@@ -1,0 +1,602 @@
+/* Produce. Each partition is checked and becomes a task of the burst's appender. It is answered when that
+ * has written it (and it is on the disk, if flush.messages asks for it); with acks=all when the high
+ * watermark has passed it. KafkaApis.handleProduceRequest, ReplicaManager.appendRecords, DelayedProduce.
+ *
+ * A request is finished when all its partitions are settled (server/partitions/commit_wait). Without
+ * followers the high watermark passes as soon as the batch is written, so nothing waits. Otherwise the
+ * request waits in its replicas, at most until its time limit; whatever is not committed then is answered
+ * with REQUEST_TIMED_OUT.
+ *
+ * The first batch of a transaction in a partition waits until the transaction coordinator knows of it
+ * (server/coordinators/first_batches), and so does the connection's next request.
+ *
+ * If its topic asks for validation, a batch is screened first (server/validation/screening). That, too, may
+ * make it wait, and it comes before the coordinator is asked.
+ *
+ * Called by server/network/dispatch. Calls server/network/appender, which writes to storage/log, and
+ * replica/replica (high watermark, waiting fetches). */
+#include "node/server/handlers/handlers.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/produce.h"
+#include "base/assert.h"
+#include "base/crc32c.h"
+#include "base/err.h"
+#include "base/io/ahead.h"
+#include "kafka/record/batch.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/coordination/first_batches.h"
+#include "node/server/network/appender.h"
+#include "node/server/network/complaints.h"
+#include "node/server/network/error_map.h"
+#include "node/server/network/measure.h"
+#include "node/server/network/net.h"
+#include "node/server/network/rights.h"
+#include "node/server/node.h"
+#include "node/server/partitions/commit_wait.h"
+#include "node/server/partitions/current_leader.h"
+#include "node/server/partitions/lookup.h"
+#include "node/server/partitions/redirect.h"
+#include "node/server/validation/screening.h"
+#include "node/storage/damage.h"
+#include "node/storage/log.h"
+
+enum {
+    FIRST_VERSION_WITH_IDS = 13,
+    FIRST_VERSION_THAT_ADDS = 12,      /* partitions to its transaction: transaction version 2 */
+    FIRST_VERSION_WITH_ABORTABLE = 11, /* knows TRANSACTION_ABORTABLE */
+    FIRST_VERSION_WITH_LEADERS = 10,
+    FIRST_VERSION_WITH_ZSTD = 7,
+    LEAST_LENGTH = 14,
+};
+
+struct produce;
+
+/* One partition of the request. */
+struct produce_slot {
+    struct append_task task;
+    struct awaited wait;
+    struct produce *produce;
+    struct produce_response_partition_produce_response *answer;
+    uint8_t *bytes; /* of the batch */
+    size_t n;
+    uint64_t guard;                   /* of log_verification_begin */
+    const struct validation *checked; /* by the screening; NULL: its topic has no validation */
+    struct log_append_result result;
+    int16_t code; /* of the answer, when it is committed */
+};
+
+struct produce {
+    struct request *request;
+    struct produce_response out;
+    int16_t acks;
+    bool out_of_memory;
+    _Atomic bool redirects; /* a partition is led by another node */
+    int32_t timeout_ms;
+    struct commit_wait wait;
+    struct kstr transactional_id; /* null: none */
+    struct first_batches first;   /* once a transactional batch has come */
+    struct screening *screening;  /* NULL: no batch waits for its verdict */
+};
+
+static void fail(struct produce_response_partition_produce_response *a, int16_t code) {
+    a->error_code = code;
+    a->base_offset = -1;
+    a->log_append_time_ms = -1;
+    a->log_start_offset = -1;
+}
+
+/* ---- settling ---- */
+
+static bool any_failed(const struct produce_response *out) {
+    for (int32_t t = 0; t < out->responses_n; t++)
+        for (int32_t i = 0; i < out->responses[t].partition_responses_n; i++)
+            if (out->responses[t].partition_responses[i].error_code) return true;
+    return false;
+}
+
+static void measure(struct request *r, const struct produce_response *out) {
+    struct measures *m = r->net->measures;
+    for (int32_t t = 0; t < out->responses_n; t++) {
+        const struct produce_response_topic_produce_response *of = &out->responses[t];
+        counter_add(&m->produced, of->partition_responses_n);
+        for (int32_t i = 0; i < of->partition_responses_n; i++) {
+            if (!of->partition_responses[i].error_code) continue;
+            const struct uuid *id = r->version >= FIRST_VERSION_WITH_IDS ? &of->topic_id : NULL;
+            struct replica *p = lookup_to_count(r->node, id, of->name, of->partition_responses[i].index);
+            counter_add(&m->produce_failed, 1);
+            if (p) atomic_fetch_add_explicit(&p->produce_failed, 1, memory_order_relaxed);
+        }
+    }
+}
+
+/* Where to go instead (KIP-951). */
+static void name_leaders(struct request *r, struct produce_response *out) {
+    struct leader_nodes nodes = {0};
+    bool ids = r->version >= FIRST_VERSION_WITH_IDS;
+    for (int32_t t = 0; t < out->responses_n; t++)
+        for (int32_t i = 0; i < out->responses[t].partition_responses_n; i++) {
+            struct produce_response_partition_produce_response *a = &out->responses[t].partition_responses[i];
+            if (a->error_code != KERR_NOT_LEADER_OR_FOLLOWER) continue;
+            current_leader(r, ids ? &out->responses[t].topic_id : NULL, out->responses[t].name, a->index,
+                           &a->current_leader.leader_id, &a->current_leader.leader_epoch);
+            leader_nodes_add(r, &nodes, a->current_leader.leader_id);
+        }
+    out->node_endpoints = request_array(r, (size_t)nodes.n, sizeof *out->node_endpoints);
+    for (int32_t i = 0; out->node_endpoints && i < nodes.n; i++)
+        out->node_endpoints[out->node_endpoints_n++] = (struct produce_response_node_endpoint){
+            nodes.v[i].id, nodes.v[i].host, nodes.v[i].port, nodes.v[i].rack};
+}
+
+static void answer(struct request *r) {
+    struct produce *p = r->state;
+    if (atomic_load_explicit(&p->redirects, memory_order_relaxed) && r->version >= FIRST_VERSION_WITH_LEADERS)
+        name_leaders(r, &p->out);
+    if (r->net->measures) measure(r, &p->out);
+    r->has_errors = any_failed(&p->out);
+    if (r->has_errors && !p->acks) complain_of_response(r, &p->out);
+    if (p->out_of_memory)
+        request_fail(r, "the request is too large for its memory");
+    else if (p->acks)
+        request_finish(r, &p->out);
+    else if (r->has_errors)
+        request_fail(r, "a produce with acks=0 was refused");
+    else
+        request_finish_silent(r);
+}
+
+static void finish(struct request *r) {
+    struct produce *p = r->state;
+    commit_wait_end(&p->wait); /* it may still be detached, when its answer waits for earlier ones */
+    if (atomic_load_explicit(&p->redirects, memory_order_relaxed))
+        redirect(r, answer, answer);
+    else
+        answer(r);
+}
+
+/* The names in the answer point into the connection's buffer. */
+static void detach(struct request *r) {
+    struct produce *p = r->state;
+    commit_wait_limit(&p->wait, p->timeout_ms);
+    for (int32_t t = 0; t < p->out.responses_n; t++) {
+        struct kstr *name = &p->out.responses[t].name;
+        if (name->len <= 0) continue;
+        char *copy = arena_strndup(&r->arena, name->s, (size_t)name->len);
+        if (copy)
+            name->s = copy;
+        else
+            *name = (struct kstr){.s = "", .len = 0};
+    }
+}
+
+static void on_settled(struct awaited *a, int err) { /* any thread */
+    struct produce_slot *s = (struct produce_slot *)((char *)a - offsetof(struct produce_slot, wait));
+    int16_t code = err ? kerr_of_commit(err) : s->code;
+    s->answer->error_code = code; /* the offsets stay: it was appended */
+    if (code == KERR_KAFKA_STORAGE_ERROR) fail(s->answer, code);
+    if (code == KERR_NOT_LEADER_OR_FOLLOWER)
+        atomic_store_explicit(&s->produce->redirects, true, memory_order_relaxed);
+}
+
+/* For the high watermark, or (acks=1) for this node's disk. */
+static void wait_if_needed(struct produce *p, struct replica *replica, struct produce_slot *s) {
+    bool all = p->acks == -1;
+    int64_t end = s->wait.in_replica.offset;
+    if (all ? replica_has_committed(replica, end) : replica_has_flushed(replica, end)) return;
+    s->wait.settled = on_settled;
+    commit_wait_begin(&p->wait, &s->wait, replica, all ? replica_await : replica_await_disk);
+}
+
+static void on_written(struct append_task *t, int err) {
+    struct produce_slot *s = (struct produce_slot *)t;
+    if (err)
+        fail(s->answer, kerr_of_storage(err));
+    else
+        wait_if_needed(s->produce, t->replica, s);
+}
+
+/* ---- one partition ---- */
+
+/* ProduceRequest.validateRecords: 0, or the code. */
+static int16_t check_records(int16_t version, const struct krecords *records) {
+    if (records->len <= 0) return KERR_INVALID_RECORD;
+    int64_t size = batch_peek(records->p, (size_t)records->len);
+    if (size <= 0 || size > records->len) return size < 0 ? KERR_CORRUPT_MESSAGE : KERR_INVALID_RECORD;
+    if (batch_magic(records->p) != 2) return KERR_INVALID_RECORD;
+    if (size < BATCH_HEADER) return KERR_CORRUPT_MESSAGE;
+    if (version < FIRST_VERSION_WITH_ZSTD && batch_compression(records->p) == COMPRESSION_ZSTD)
+        return KERR_UNSUPPORTED_COMPRESSION_TYPE;
+    if (size < records->len && batch_peek(records->p + size, (size_t)(records->len - size)) > 0)
+        return KERR_INVALID_RECORD;
+    return 0;
+}
+
+/* The reference's reader of batches fails on such records, and only then the answer has an error text. */
+static bool not_even_framed(const struct krecords *records) {
+    return records->len >= BATCH_PREFIX &&
+           (batch_magic(records->p) > 2 || batch_length(records->p) < LEAST_LENGTH);
+}
+
+static int16_t check(const struct produce *p, const struct replica *replica, int16_t version,
+                     const struct krecords *records) {
+    int16_t code = check_records(version, records);
+    if (code) return code;
+    if (p->acks < -1 || p->acks > 1) return KERR_INVALID_REQUIRED_ACKS;
+    if (replica->topic->internal && !kstr_is(p->request->client_id, "__admin_client"))
+        return KERR_INVALID_TOPIC_EXCEPTION;
+    return 0;
+}
+
+static void refused(struct request *r, struct replica *replica, const struct log_append_result *result,
+                    struct produce_response_partition_produce_response *a) {
+    fail(a, kerr_of_fault(result->fault));
+    if (result->fault == FAULT_CORRUPT || result->fault == FAULT_TOO_LARGE ||
+        result->fault == FAULT_LIST_TOO_LARGE || result->fault == FAULT_IO)
+        return;
+    a->log_start_offset = log_start_offset(replica->log);
+    if (result->fault == FAULT_NOT_NOW) a->error_message = kstr_of(result->message);
+    if (!result->error_count) return;
+    a->record_errors = request_array(r, (size_t)result->error_count, sizeof *a->record_errors);
+    for (int i = 0; a->record_errors && i < result->error_count; i++) {
+        const struct record_error *e = &result->errors[i];
+        a->record_errors[i].batch_index = e->index;
+        a->record_errors[i].batch_index_error_message = e->message ? kstr_of(e->message) : KSTR_NULL;
+        a->record_errors_n = i + 1;
+    }
+    a->error_message = result->message ? kstr_of(result->message) : KSTR_NULL;
+}
+
+static void measure_refused(struct measures *m, const struct log_append_result *result, size_t bytes) {
+    enum append_fault f = result->fault;
+    if (f == FAULT_TOO_LARGE || f == FAULT_LIST_TOO_LARGE) counter_add(&m->bytes_rejected, (int64_t)bytes);
+    if (f == FAULT_CORRUPT) counter_add(&m->bad_crc, 1);
+    counter_add(&m->bad_offsets, result->bad_offsets);
+    counter_add(&m->no_key, result->no_key);
+}
+
+static void measure_append(struct measures *m, const struct log_append_result *result) {
+    counter_add(&m->bytes_in, (int64_t)result->bytes);
+    counter_add(&m->messages_in, result->count);
+}
+
+static void refuse(struct produce *p, struct produce_response_partition_produce_response *a, int16_t code) {
+    fail(a, code);
+    if (code == KERR_NOT_LEADER_OR_FOLLOWER) atomic_store_explicit(&p->redirects, true, memory_order_relaxed);
+}
+
+/* Queues one batch; true when it waits for the gathered write. */
+static bool append(struct append_task *t) {
+    struct produce_slot *s = (struct produce_slot *)t;
+    struct produce *p = s->produce;
+    struct request *r = p->request;
+    struct replica *replica = t->replica;
+    struct produce_response_partition_produce_response *a = s->answer;
+    if (r->net->measures) counter_add(&replica->produced, 1);
+    if (!replica_leads(replica)) {
+        refuse(p, a, replica_refusal(replica));
+        return false;
+    }
+    if (log_is_incomplete(replica->log)) {
+        fail(a, KERR_NOT_LEADER_OR_FOLLOWER);
+        return false;
+    }
+    if (p->acks == -1 && !replica_enough_in_sync(replica)) {
+        fail(a, KERR_NOT_ENOUGH_REPLICAS);
+        a->log_start_offset = log_start_offset(replica->log);
+        return false;
+    }
+    struct log_append_result *result = &s->result;
+    int err = log_append(replica->log,
+                         &(struct log_append_args){.bytes = s->bytes,
+                                                   .len = s->n,
+                                                   .leader_epoch = replica->leader_epoch,
+                                                   .origin = APPEND_CLIENT,
+                                                   .now_ms = loop_wall(r->net->loop),
+                                                   .verify = p->first.verify,
+                                                   .guard = s->guard,
+                                                   .arena = &r->arena,
+                                                   .codec = burst_here()->codec,
+                                                   .checked = s->checked},
+                         result);
+    if (err) {
+        if (result->fault == FAULT_NONE) result->fault = FAULT_IO;
+        refused(r, replica, result, a);
+        return false;
+    }
+    if (r->net->measures && !result->duplicate) {
+        counter_add(&replica->bytes_in, (int64_t)result->bytes);
+        counter_add(&replica->messages_in, result->count);
+    }
+    /* Clients treat this error as a success with an unknown offset. */
+    s->code = a->error_code = result->first_offset < 0 ? KERR_DUPLICATE_SEQUENCE_NUMBER : KERR_NONE;
+    a->base_offset = result->first_offset;
+    a->log_append_time_ms = result->append_time;
+    a->log_start_offset = result->log_start;
+    s->wait.in_replica.offset = result->last_offset + 1;
+    return !result->duplicate || !replica_has_committed(replica, s->wait.in_replica.offset);
+}
+
+static void on_done(struct append_task *t) {
+    struct produce_slot *s = (struct produce_slot *)t;
+    struct produce *p = s->produce;
+    struct measures *m = p->request->net->measures;
+    if (m && s->result.fault)
+        measure_refused(m, &s->result, s->n);
+    else if (m && !s->result.duplicate)
+        measure_append(m, &s->result);
+    commit_wait_settle(&p->wait);
+}
+
+/* A test has advanced the time, but its producers do not know: their records would expire at once. An
+ * incomplete batch is left as it is, and refused later. */
+static void move_time(uint8_t *b, size_t n, uint64_t ms) {
+    if (n < BATCH_HEADER || batch_magic(b) != 2 || batch_check(b, n) || batch_base_timestamp(b) < 0) return;
+    put_i64(b + 27, (int64_t)((uint64_t)batch_base_timestamp(b) + ms));
+    put_i64(b + 35, (int64_t)((uint64_t)batch_max_timestamp_v2(b) + ms));
+    put_u32(b + BATCH_AT_CRC, crc32c(0, b + BATCH_AT_ATTRIBUTES, n - BATCH_AT_ATTRIBUTES));
+}
+
+/* The bytes live until the appender's next flush. */
+static void append_slot(struct produce *p, struct replica *replica, uint8_t *bytes, size_t n, uint64_t guard,
+                        struct produce_slot *slot) {
+    slot->task =
+        (struct append_task){.replica = replica, .append = append, .written = on_written, .done = on_done};
+    if (clock_wall_ahead_ms() && !slot->checked) move_time(bytes, n, (uint64_t)clock_wall_ahead_ms());
+    slot->bytes = bytes;
+    slot->n = n;
+    slot->guard = guard;
+    commit_wait_add(&p->wait);
+    appender_add(&burst_here()->appender, &slot->task);
+}
+
+/* ---- transactions ---- */
+
+static enum verification_kind verification_of(int16_t version) {
+    if (version >= FIRST_VERSION_THAT_ADDS) return VERIFY_ADD;
+    return version >= FIRST_VERSION_WITH_ABORTABLE ? VERIFY_ONLY : VERIFY_OLD;
+}
+
+/* true: it waits for the coordinator, or has got its error. */
+static bool defer(struct produce *p, struct replica *replica, const uint8_t *batch, size_t n,
+                  struct produce_slot *slot) {
+    if (!p->first.last)
+        first_batches_init(&p->first, p->request, verification_of(p->request->version), p->transactional_id,
+                           batch);
+    int err = first_batches_hold(&p->first, replica, batch, n, slot);
+    p->out_of_memory |= err == OE_NOMEM;
+    if (err && err != OE_AGAIN)
+        fail(slot->answer, err == OE_INVALID ? KERR_INVALID_PRODUCER_EPOCH : kerr_of_storage(err));
+    return err;
+}
+
+/* Maps the coordinator's error for the client. One that older clients do not expect here becomes one that
+ * they retry without asking for metadata. */
+static int16_t for_producer(const struct produce *p, int16_t error) {
+    switch (error) {
+    case KERR_NETWORK_EXCEPTION:
+    case KERR_COORDINATOR_LOAD_IN_PROGRESS:
+    case KERR_COORDINATOR_NOT_AVAILABLE:
+    case KERR_NOT_COORDINATOR: return KERR_NOT_ENOUGH_REPLICAS;
+    case KERR_CONCURRENT_TRANSACTIONS:
+        return p->first.call.kind == VERIFY_ADD ? error : KERR_NOT_ENOUGH_REPLICAS;
+    default: return error;
+    }
+}
+
+static void not_verified(const struct produce *p, struct produce_response_partition_produce_response *a,
+                         int16_t error) {
+    int16_t shown = for_producer(p, error);
+    fail(a, shown);
+    if (shown == KERR_INVALID_TXN_STATE)
+        a->error_message = KSTR("the partition was not added to the transaction");
+    else if (shown != error)
+        a->error_message = kstr_of(kerr_message(error)); /* why it could not be verified */
+}
+
+static void on_verified(struct first_batches *f) {
+    struct produce *p = (struct produce *)((char *)f - offsetof(struct produce, first));
+    for (struct first_batch *b = f->first; b; b = b->next) {
+        struct produce_slot *slot = b->owner;
+        int16_t error = first_batches_error(f, b);
+        if (error)
+            not_verified(p, slot->answer, error);
+        else
+            append_slot(p, b->replica, b->bytes, b->n, b->guard, slot);
+    }
+    appender_flush(&burst_here()->appender);
+    commit_wait_limit(&p->wait, p->timeout_ms);
+    first_batches_free(f);
+    commit_wait_settle(&p->wait);
+}
+
+/* From now on the coordinator's thread allocates from the request's memory, so the names are copied now and
+ * not at the end of the burst. */
+static void ask_coordinator(struct produce *p) {
+    detach(p->request);
+    p->request->detach = NULL;
+    first_batches_ask(&p->first, on_verified);
+}
+
+static void append_or_defer(struct produce *p, struct replica *replica, uint8_t *batch, size_t n,
+                            struct produce_slot *slot) {
+    if (batch_is_transactional(batch) && batch_producer_id(batch) >= 0 && defer(p, replica, batch, n, slot))
+        return;
+    append_slot(p, replica, batch, n, 0, slot);
+}
+
+/* No batch waits for its verdict any more. */
+static void go_on(struct produce *p) {
+    if (p->first.first)
+        ask_coordinator(p);
+    else
+        commit_wait_settle(&p->wait);
+}
+
+/* ---- validation ---- */
+
+/* A refusal takes the way of a batch, too: the leader's other errors come first. */
+static void on_verdict(void *owner, struct replica *replica, const struct validation *v) {
+    struct produce_slot *slot = owner;
+    slot->checked = v;
+    if (v->fault)
+        append_slot(slot->produce, replica, v->bytes, v->len, 0, slot);
+    else
+        append_or_defer(slot->produce, replica, v->bytes, v->len, slot);
+}
+
+static void on_screened(struct request *r) {
+    struct produce *p = r->state;
+    commit_wait_limit(&p->wait, p->timeout_ms);
+    go_on(p);
+}
+
+static void screen(struct produce *p, struct replica *replica, uint8_t *bytes, size_t n,
+                   struct produce_slot *slot) {
+    struct to_screen batch = {
+        .replica = replica, .bytes = bytes, .len = n, .acks = p->acks, .verdict = on_verdict, .owner = slot};
+    if (clock_wall_ahead_ms()) move_time(bytes, n, (uint64_t)clock_wall_ahead_ms());
+    if (!screening_add(&p->screening, p->request, &batch)) return;
+    p->out_of_memory = true;
+    fail(slot->answer, KERR_UNKNOWN_SERVER_ERROR);
+}
+
+static void keep(struct request *r, struct kstr *text) {
+    if (text->len > 0) text->s = memcpy(request_alloc(r, (size_t)text->len), text->s, (size_t)text->len);
+}
+
+/* From now on a worker allocates from the request's memory, and the coordinator may be asked when the
+ * connection's buffer has gone. */
+static void await_verdicts(struct produce *p) {
+    struct request *r = p->request;
+    appender_flush(&burst_here()->appender);
+    detach(r);
+    r->detach = NULL;
+    keep(r, &r->client_id);
+    keep(r, &p->transactional_id);
+    p->first.call.add.id = p->transactional_id;
+    r->silent = !p->acks;
+    screening_await(p->screening, p->timeout_ms, on_screened);
+}
+
+/* ---- the request ---- */
+
+static void produce_partition(struct produce *p, const struct produce_request_topic_produce_data *topic,
+                              const struct produce_request_partition_produce_data *in,
+                              struct produce_response_partition_produce_response *a,
+                              struct produce_slot *slot) {
+    produce_response_partition_produce_response_init(a);
+    a->index = in->index;
+    struct request *r = p->request;
+    int16_t code = 0;
+    struct replica *replica = r->version >= FIRST_VERSION_WITH_IDS
+                                  ? lookup_by_id(r->node, &topic->topic_id, in->index, &code)
+                                  : lookup_by_name(r->node, topic->name, in->index, &code);
+    if (replica) code = check(p, replica, r->version, &in->records);
+    if (code) {
+        refuse(p, a, code);
+        if (code == KERR_CORRUPT_MESSAGE && not_even_framed(&in->records))
+            a->error_message = KSTR("the bytes are not a record batch");
+        return;
+    }
+    *slot = (struct produce_slot){.produce = p, .answer = a};
+    uint8_t *bytes = (uint8_t *)(uintptr_t)in->records.p;
+    if (replica->topic->config->validation.on)
+        screen(p, replica, bytes, (size_t)in->records.len, slot);
+    else
+        append_or_defer(p, replica, bytes, (size_t)in->records.len, slot);
+}
+
+static bool produce_topic(struct produce *p, const struct produce_request_topic_produce_data *in,
+                          struct produce_response_topic_produce_response *out) {
+    struct request *r = p->request;
+    size_t n = (size_t)(in->partition_data_n > 0 ? in->partition_data_n : 0);
+    produce_response_topic_produce_response_init(out);
+    out->name = in->name;
+    out->topic_id = in->topic_id;
+    out->partition_responses = request_array(r, n, sizeof *out->partition_responses);
+    struct produce_slot *slots = request_array(r, n, sizeof *slots);
+    if (!out->partition_responses || !slots) return false;
+    out->partition_responses_n = (int32_t)n;
+    for (size_t i = 0; i < n; i++)
+        produce_partition(p, in, &in->partition_data[i], &out->partition_responses[i], &slots[i]);
+    return true;
+}
+
+/* What the whole request is refused for. */
+static int16_t check_transaction(struct request *r, const struct produce_request *in) {
+    int64_t id = NO_PRODUCER_ID;
+    int16_t epoch = NO_PRODUCER_EPOCH;
+    bool allowed = false;
+    for (int32_t t = 0; t < in->topic_data_n; t++)
+        for (int32_t i = 0; i < in->topic_data[t].partition_data_n; i++) {
+            const struct krecords *b = &in->topic_data[t].partition_data[i].records;
+            if (b->len < BATCH_HEADER || batch_magic(b->p) != 2 || !batch_is_transactional(b->p)) continue;
+            allowed = allowed || (in->transactional_id.len >= 0 &&
+                                  access_allowed(r, ACL_WRITE, ACL_TRANSACTIONAL_ID, in->transactional_id));
+            if (!allowed) return KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+            if (batch_producer_id(b->p) < 0) continue;
+            bool other = batch_producer_id(b->p) != id || batch_producer_epoch(b->p) != epoch;
+            if (id != NO_PRODUCER_ID && other) return KERR_INVALID_PRODUCER_ID_MAPPING;
+            id = batch_producer_id(b->p);
+            epoch = batch_producer_epoch(b->p);
+        }
+    return KERR_NONE;
+}
+
+static int16_t check_topic(struct request *r, const struct produce_request_topic_produce_data *in) {
+    const struct uuid *id = r->version >= FIRST_VERSION_WITH_IDS ? &in->topic_id : NULL;
+    return rights_on_topic(r, ACL_WRITE, id, in->name, in->partition_data_n);
+}
+
+static bool refuse_topic(struct request *r, const struct produce_request_topic_produce_data *in,
+                         struct produce_response_topic_produce_response *out, int16_t code) {
+    size_t n = (size_t)(in->partition_data_n > 0 ? in->partition_data_n : 0);
+    produce_response_topic_produce_response_init(out);
+    out->name = in->name;
+    out->topic_id = in->topic_id;
+    out->partition_responses = request_array(r, n, sizeof *out->partition_responses);
+    for (size_t i = 0; out->partition_responses && i < n; i++) {
+        struct produce_response_partition_produce_response *a = &out->partition_responses[i];
+        produce_response_partition_produce_response_init(a);
+        a->index = in->partition_data[i].index;
+        fail(a, code);
+        if (code == KERR_INVALID_PRODUCER_ID_MAPPING)
+            a->error_message = KSTR("the request has transactional records of more than one producer");
+    }
+    out->partition_responses_n = (int32_t)n;
+    return out->partition_responses;
+}
+
+void handle_produce(struct request *r, const struct produce_request *in) {
+    struct produce *p = request_alloc(r, sizeof *p);
+    int16_t refused_code = check_transaction(r, in);
+    produce_response_init(&p->out);
+    p->request = r;
+    p->acks = in->acks;
+    p->timeout_ms = in->timeout_ms;
+    p->transactional_id = in->transactional_id;
+    commit_wait_init(&p->wait, r, WAIT_PRODUCE, finish);
+    r->state = p;
+    r->detach = detach;
+    size_t n = (size_t)(in->topic_data_n > 0 ? in->topic_data_n : 0);
+    p->out.responses = request_array(r, n, sizeof *p->out.responses);
+    bool ok = p->out.responses != NULL;
+    for (size_t i = 0; ok && i < n; i++) {
+        int16_t code = refused_code;
+        int16_t denied =
+            code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED ? code : check_topic(r, &in->topic_data[i]);
+        if (denied) code = denied;
+        p->out.responses_n = (int32_t)i + 1;
+        ok = code ? refuse_topic(r, &in->topic_data[i], &p->out.responses[i], code)
+                  : produce_topic(p, &in->topic_data[i], &p->out.responses[i]);
+    }
+    p->out_of_memory |= !ok; /* what was queued is written, and the client sees its connection end */
+    if (p->screening)
+        await_verdicts(p);
+    else
+        go_on(p);
+}

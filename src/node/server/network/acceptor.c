@@ -1,0 +1,393 @@
+/* Accepts connections and hands them to the network loops. Counts are in connection_limits.c, rates in
+ * connection_rates.c.
+ *
+ * A connection that is accepted travels to its loop as a letter, and is counted until acceptor_closed is
+ * called for it. */
+#include "node/server/network/acceptor.h"
+
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/io/descriptors.h"
+#include "base/io/file.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/strbuf.h"
+#include "kafka/config/listeners.h"
+#include "node/server/network/acceptors_internal.h"
+#include "node/server/network/complaints.h"
+#include "node/server/network/connection.h"
+#include "node/server/network/connection_rates.h"
+#include "node/server/network/evict.h"
+#include "node/server/network/net.h"
+#include "node/server/network/network.h"
+#include "node/server/node.h"
+
+enum {
+    ACCEPTED_AT_ONCE = 64, /* then the loop's other connections have their turn */
+    RETRY_MS = 100,        /* after running out of descriptors */
+    REFUSED_MAX = 1024,
+};
+
+/* A connection of an address that comes too fast is kept for the time that its client should wait, then
+ * closed. If it were closed at once, the client would reconnect at once. */
+struct refused {
+    struct timer timer;
+    struct acceptors *all;
+    struct refused *next;
+    int fd;
+};
+
+/* What travels to the loop that gets the connection. */
+struct handover {
+    struct mail mail;
+    struct net *net;
+    struct acceptor *from;
+    struct socket_peer peer;
+    int fd;
+};
+
+const char *acceptor_name(const struct acceptor *a) { return a->name; }
+enum api_listener acceptor_kind(const struct acceptor *a) { return a->kind; }
+struct tls_listener *acceptor_tls(const struct acceptor *a) {
+    return a->tls;
+}
+const struct sasl_listener *acceptor_sasl(const struct acceptor *a) { return a->sasl; }
+
+static struct loop *home(const struct acceptors *a) { return a->node->network->door->loop; }
+static int64_t now_of(const struct acceptors *a) { return loop_now(home(a)); }
+
+static bool is_protected(const struct acceptor *l) {
+    return connection_limits_protected(l->limits, &l->limit);
+}
+
+bool acceptor_yields(const struct acceptor *a, struct connection_limits *limits) {
+    return a->limits == limits && !is_protected(a);
+}
+
+/* ---- looking at the socket, and away ---- */
+
+static void look_later(struct acceptor *l) {
+    loop_timer_set(home(l->all), &l->retry, now_of(l->all) + RETRY_MS);
+}
+
+static void look(struct acceptor *l) {
+    if (loop_add(home(l->all), &l->io, LOOP_READ)) look_later(l);
+}
+
+static void look_away(struct acceptor *l) { loop_remove(home(l->all), &l->io); }
+
+static void on_retry(struct timer *t) {
+    look((struct acceptor *)((char *)t - offsetof(struct acceptor, retry)));
+}
+
+/* ---- room ---- */
+
+static void wait_for_room(struct acceptor *l) {
+    l->waiting = true;
+    l->next_waiting = l->all->waiting;
+    l->all->waiting = l;
+    atomic_fetch_add(&l->all->waiting_n, 1);
+    look_away(l);
+}
+
+/* Takes it out of the list at *at. */
+static void end_waiting(struct acceptor **at) {
+    struct acceptor *l = *at;
+    *at = l->next_waiting;
+    l->waiting = false;
+    atomic_fetch_sub(&l->all->waiting_n, 1);
+}
+
+/* A connection has closed, or limits have changed: waiting acceptors look again. */
+static void on_wake(struct mail *m) {
+    struct acceptors *a = (struct acceptors *)((char *)m - offsetof(struct acceptors, wake));
+    atomic_store(&a->wake_posted, false);
+    for (struct acceptor **p = &a->waiting, *l; (l = *p);) {
+        if (!connection_limits_room(l->limits, &l->limit)) {
+            p = &l->next_waiting;
+            continue;
+        }
+        end_waiting(p);
+        look(l);
+    }
+}
+
+void acceptors_look_for_room(struct acceptors *a) {
+    if (!atomic_load(&a->waiting_n) || atomic_exchange(&a->wake_posted, true)) return;
+    a->wake.deliver = on_wake;
+    loop_post(home(a), &a->wake);
+}
+
+/* Is there room? If not, the acceptor waits. It counts as waiting before it looks a last time, so a
+ * connection that closes in between wakes it. */
+static bool room(struct acceptor *l) {
+    if (connection_limits_room(l->limits, &l->limit)) return true;
+    wait_for_room(l);
+    LOG_LIMITED(LOG_WARN, "server", "listener %s: max.connections is reached; new connections wait", l->name);
+    if (connection_limits_room(l->limits, &l->limit)) acceptors_look_for_room(l->all);
+    return false;
+}
+
+/* Counts a connection in; false: it is refused. */
+static bool enter(struct acceptor *l, const struct socket_peer *peer) {
+    int most;
+    if (!connection_limits_enter(l->limits, &l->limit, peer->host, &most)) {
+        LOG_LIMITED(LOG_INFO, "server",
+                    "refused %s:%d: its address has max.connections.per.ip=%d connections", peer->host,
+                    peer->port, most);
+        complain_of_peer(l->all->node, peer, "too-many-connections",
+                         "already has max.connections.per.ip=%d connections", most);
+        return false;
+    }
+    atomic_fetch_add(&l->refs, 1);
+    if (l->limit.inter_broker) evict_quiet(l->all->evictor);
+    return true;
+}
+
+void acceptor_count_login(struct acceptor *a, enum login_outcome o) {
+    atomic_fetch_add_explicit(&a->logins[o], 1, memory_order_relaxed);
+}
+
+struct acceptor *acceptor_ref(struct acceptor *l) {
+    atomic_fetch_add(&l->refs, 1);
+    return l;
+}
+
+void acceptor_unref(struct acceptor *l) {
+    if (atomic_fetch_sub(&l->refs, 1) != 1) return;
+    tls_listener_free(l->tls);
+    sasl_listener_free(l->sasl);
+    free(l->name);
+    free(l);
+}
+
+void acceptor_closed(struct acceptor *from, const struct socket_peer *peer, bool told) {
+    connection_limits_leave(from->limits, &from->limit, peer->host, told);
+    acceptors_look_for_room(from->all);
+    acceptor_unref(from);
+}
+
+/* ---- handing over ---- */
+
+static void on_handover(struct mail *m) {
+    struct handover *h = (struct handover *)m;
+    connection_open(h->net, h->from, h->fd, &h->peer);
+    free(h);
+}
+
+static void hand_over(struct acceptor *from, int fd, const struct socket_peer *peer) {
+    struct network *all = from->all->node->network;
+    struct net *to = from->kind == API_CONTROLLER
+                         ? all->door
+                         : all->nets[from->all->next_net++ % (unsigned)atomic_load(&all->nets_used)];
+    socket_buffers(fd, from->all->send_bytes, from->all->receive_bytes);
+    if (to == all->door) { /* this loop */
+        connection_open(to, from, fd, peer);
+        return;
+    }
+    struct handover *h = xmalloc(sizeof *h);
+    *h = (struct handover){.mail.deliver = on_handover, .net = to, .from = from, .peer = *peer, .fd = fd};
+    loop_post(h->net->loop, &h->mail);
+}
+
+/* ---- how fast ---- */
+
+/* It is out of the list. */
+static void end_refused(struct acceptors *a, struct refused *r) {
+    a->refused_n--;
+    socket_close(r->fd);
+    free(r);
+}
+
+static void close_refused(struct timer *t) {
+    struct refused *r = (struct refused *)((char *)t - offsetof(struct refused, timer));
+    struct refused **p = &r->all->refused;
+    while (*p != r) p = &(*p)->next;
+    *p = r->next;
+    end_refused(r->all, r);
+}
+
+static void refuse(struct acceptors *a, int fd, int32_t ms) {
+    if (a->refused_n == REFUSED_MAX) {
+        socket_close(fd);
+        return;
+    }
+    struct refused *r = xcalloc(1, sizeof *r);
+    *r = (struct refused){.timer.on_due = close_refused, .all = a, .next = a->refused, .fd = fd};
+    a->refused = r;
+    a->refused_n++;
+    loop_timer_set(home(a), &r->timer, now_of(a) + ms);
+}
+
+void acceptors_drop_refused(struct acceptors *a) {
+    for (struct refused *r = a->refused, *next; r; r = next) {
+        next = r->next;
+        loop_timer_cancel(home(a), &r->timer);
+        end_refused(a, r);
+    }
+    a->refused = NULL;
+}
+
+/* The connection is counted and gets its loop, or is refused. */
+static void admit(struct acceptor *l, int fd, const struct socket_peer *peer) {
+    int32_t ms = connection_rates_refuse(l->all->rates, l->rate, is_protected(l), peer->host);
+    if (ms) {
+        LOG_LIMITED(LOG_INFO, "server", "refused %s:%d: its address exceeds its connection_creation_rate",
+                    peer->host, peer->port);
+        complain_of_peer(l->all->node, peer, "connection_creation_rate",
+                         "opens connections faster than its quota allows");
+        refuse(l->all, fd, ms);
+    } else if (enter(l, peer))
+        hand_over(l, fd, peer);
+    else
+        socket_close(fd);
+}
+
+static void on_slow(struct timer *t) {
+    struct acceptor *l = (struct acceptor *)((char *)t - offsetof(struct acceptor, slow));
+    int fd = l->slow_fd;
+    l->slow_fd = -1;
+    look(l);
+    admit(l, fd, &l->slow_peer);
+}
+
+static void slow_down(struct acceptor *l, int fd, const struct socket_peer *peer, int32_t ms) {
+    LOG_LIMITED(LOG_INFO, "server",
+                "listener %s: max.connection.creation.rate is reached; new connections wait", l->name);
+    l->slow_fd = fd;
+    l->slow_peer = *peer;
+    look_away(l);
+    loop_timer_set(home(l->all), &l->slow, now_of(l->all) + ms);
+}
+
+/* ---- accepting ---- */
+
+/* The last descriptors are not for connections. Files of segments are closed first: they can be reopened. */
+static int accept_next(struct acceptor *a, struct socket_peer *peer) {
+    int fd = socket_accept(a->io.fd, peer);
+    if (fd == OE_DESCRIPTORS && fs_close_some(fs_real())) fd = socket_accept(a->io.fd, peer);
+    if (fd < 0 || !descriptor_is_reserved(fd, FOR_CONNECTION)) return fd;
+    if (fs_close_some(fs_real())) return descriptor_lower(fd);
+    socket_close(fd);
+    return OE_DESCRIPTORS;
+}
+
+static void on_accept(struct loop_fd *f, uint32_t events) {
+    struct acceptor *l = (struct acceptor *)((char *)f - offsetof(struct acceptor, io));
+    for (int i = 0; i < ACCEPTED_AT_ONCE && room(l); i++) {
+        struct socket_peer peer;
+        int fd = accept_next(l, &peer);
+        if (fd == OE_AGAIN) return;
+        if (fd == OE_LIMIT ||
+            fd == OE_DESCRIPTORS) { /* stays ready until something closes: ignore it for a moment */
+            LOG_LIMITED(LOG_ERROR, "server", "%s: connections wait", oerr_text(fd));
+            look_away(l);
+            look_later(l);
+            return;
+        }
+        if (fd < 0) continue;
+        int32_t ms = connection_rates_wait(l->all->rates, l->rate, is_protected(l));
+        if (ms) {
+            slow_down(l, fd, &peer, ms);
+            return;
+        }
+        admit(l, fd, &peer);
+    }
+}
+
+/* ---- life ---- */
+
+static void on_begin(struct mail *m) {
+    struct acceptor *l = (struct acceptor *)((char *)m - offsetof(struct acceptor, begin));
+    if (l->io.fd < 0 || l->accepting) return;
+    l->accepting = true;
+    look(l);
+}
+
+void acceptor_begin(struct acceptor *l) { loop_post(home(l->all), &l->begin); }
+
+void acceptor_close(struct acceptor *l) {
+    struct acceptors *a = l->all;
+    if (l->io.fd < 0) return;
+    bool looks = l->accepting && !l->waiting && !heap_has(&l->retry.node) && l->slow_fd < 0;
+    loop_timer_cancel(home(a), &l->retry);
+    loop_timer_cancel(home(a), &l->slow);
+    if (l->slow_fd >= 0) socket_close(l->slow_fd);
+    l->slow_fd = -1;
+    if (looks) look_away(l);
+    if (l->waiting) {
+        struct acceptor **p = &a->waiting;
+        while (*p != l) p = &(*p)->next_waiting;
+        end_waiting(p);
+    }
+    socket_close(l->io.fd);
+    l->io.fd = -1;
+}
+
+struct farewell {
+    struct mail mail;
+    struct acceptor *from;
+    struct net *net;
+};
+
+static void on_farewell(struct mail *m) {
+    struct farewell *f = (struct farewell *)m;
+    net_close_from(f->net, f->from);
+    acceptor_unref(f->from);
+    free(f);
+}
+
+/* Posted after the connections that were already handed over, so that all of them end with the listener. */
+static void on_end(struct mail *m) {
+    struct acceptor *l = (struct acceptor *)((char *)m - offsetof(struct acceptor, end));
+    struct network *all = l->all->node->network;
+    acceptor_close(l);
+    for (int i = 0; i < all->nets_n; i++) {
+        struct farewell *f = xmalloc(sizeof *f);
+        *f = (struct farewell){.mail.deliver = on_farewell, .from = l, .net = all->nets[i]};
+        atomic_fetch_add(&l->refs, 1);
+        loop_post(all->nets[i]->loop, &f->mail);
+    }
+    connection_limits_remove_listener(l->limits);
+    acceptor_unref(l);
+}
+
+void acceptor_end(struct acceptor *l) { loop_post(home(l->all), &l->end); }
+
+struct acceptor *acceptor_open(struct acceptors *a, const struct listener *l, const struct config *config,
+                               int *port, struct strbuf *error) {
+    struct tls_listener *tls = NULL;
+    struct sasl_listener *sasl = NULL;
+    const char *why;
+    int fd = -1;
+    if (!tls_listener_open(config, l, &tls, error) && !sasl_listener_open(config, l, &sasl, error)) {
+        fd = socket_listen(l->host, port, a->backlog, &why);
+        if (fd < 0) strbuf_addf(error, "cannot listen on %s:%d: %s", l->host, l->port, why);
+    }
+    if (fd < 0) {
+        tls_listener_free(tls);
+        sasl_listener_free(sasl);
+        return NULL;
+    }
+    struct acceptor *n = xcalloc(1, sizeof *n);
+    n->io = (struct loop_fd){.on_events = on_accept, .fd = fd};
+    n->begin.deliver = on_begin;
+    n->end.deliver = on_end;
+    n->retry.on_due = on_retry;
+    n->slow.on_due = on_slow;
+    n->slow_fd = -1;
+    n->rate = connection_rates_listener(a->rates);
+    n->all = a;
+    n->tls = tls;
+    n->sasl = sasl;
+    n->name = xstrdup(l->name);
+    n->kind = l->controller ? API_CONTROLLER : API_BROKER;
+    n->early = l->early;
+    atomic_init(&n->refs, 1);
+    n->limit = (struct listener_limit){.name = n->name, .max = INT32_MAX, .inter_broker = l->inter_broker};
+    n->limits = &a->limits[n->kind == API_CONTROLLER];
+    connection_limits_add_listener(n->limits);
+    connection_limits_set_listener(n->limits, &n->limit, config);
+    return n;
+}

@@ -1,0 +1,201 @@
+/* See complaints.h. An error in a response is described by the structs around it: the innermost that names a
+ * topic, a group or a partition. */
+#include "node/server/network/complaints.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "client/client.h"
+#include "node/cluster/image/image.h"
+#include "node/server/network/connection.h"
+#include "node/server/network/error_plan.h"
+#include "node/server/network/net.h"
+#include "node/server/network/principal.h"
+#include "node/server/node.h"
+#include "node/server/observe/events/journal.h"
+
+enum { OF_ONE_RESPONSE = 4 };
+
+struct complaint_plans {
+    bool is_made[HANDLER_KEYS];
+    struct error_plan *of[HANDLER_KEYS];
+};
+
+static struct event event_of(const struct request *r, enum event_chapter chapter, const char *cause) {
+    struct event e = event_new(chapter, cause);
+    e.request = r->handler->name;
+    e.host = kstr_of(request_host(r));
+    if (r->who) e.user = (struct kstr){r->who->name, r->who->len};
+    if (!(r->handler->flags & API_PIPELINED))
+        e.client = r->client_id;
+    else if (r->conn) /* the request's own may be in a buffer that is gone */
+        e.client = kstr_of(r->conn->client_id);
+    return e;
+}
+
+void complain_of_peer(struct node *n, const struct socket_peer *peer, const char *cause, const char *format,
+                      ...) {
+    struct event e = event_new(EVENTS_CONNECTION, cause);
+    char text[COMPLAINT_TEXT];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    e.host = kstr_of(peer->host);
+    e.text = kstr_of(text);
+    journal_note(n->journal, &e);
+}
+
+/* The broker that has passed a request on sees its answer, and is the node that tools can ask. */
+void complain_of_denial(struct request *r, enum acl_operation op, enum acl_resource type, struct kstr name) {
+    char text[COMPLAINT_TEXT];
+    if (r->sender) return;
+    struct event e = event_of(r, EVENTS_REFUSAL, "not-authorized");
+    snprintf(text, sizeof text, "the ACLs do not allow %s", acl_operation_name((int)op));
+    e.text = kstr_of(text);
+    e.resource_type = (int8_t)type;
+    e.resource = name;
+    r->is_denial_told = true;
+    journal_note(r->node->journal, &e);
+}
+
+void complain_of_quota(const struct request *r, enum quota_type type, int32_t ms) {
+    struct event e = event_of(r, EVENTS_THROTTLE, quota_type_key(type));
+    e.request = NULL;
+    e.text = KSTR("it exceeded its quota, and had to wait");
+    e.amount = ms;
+    journal_note(r->node->journal, &e);
+}
+
+void complain_of_dead_letters(const struct request *r, const char *topic, int32_t partition, int32_t records,
+                              const char *reason) {
+    struct event e = event_of(r, EVENTS_REFUSAL, EVENT_DEAD_LETTERS);
+    e.text = KSTR("invalid records were moved to the dead-letter topic");
+    e.detail = kstr_of(reason);
+    e.resource_type = ACL_TOPIC;
+    e.resource = kstr_of(topic);
+    e.partition = partition;
+    e.amount = records;
+    journal_note(r->node->journal, &e);
+}
+
+/* ---- errors in responses ---- */
+
+/* Clients get over most retriable errors by themselves; these they do not, or not soon. */
+static bool is_worth_telling(const struct request *r, int16_t code) {
+    switch (code) {
+    case KERR_CORRUPT_MESSAGE:
+    case KERR_UNKNOWN_TOPIC_OR_PARTITION:
+    case KERR_REQUEST_TIMED_OUT:
+    case KERR_NOT_ENOUGH_REPLICAS:
+    case KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    case KERR_KAFKA_STORAGE_ERROR:
+    case KERR_LISTENER_NOT_FOUND: return true;
+    case KERR_MEMBER_ID_REQUIRED:
+    case KERR_REBALANCE_IN_PROGRESS:
+    case KERR_STALE_MEMBER_EPOCH:
+    case KERR_DUPLICATE_SEQUENCE_NUMBER:
+    case KERR_ELECTION_NOT_NEEDED: return false;
+    case KERR_GROUP_ID_NOT_FOUND:
+        return r->handler->key == API_CONSUMER_GROUP_HEARTBEAT; /* tools try each kind */
+    case KERR_TOPIC_AUTHORIZATION_FAILED:
+    case KERR_GROUP_AUTHORIZATION_FAILED:
+    case KERR_CLUSTER_AUTHORIZATION_FAILED:
+    case KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED: return !r->is_denial_told;
+    default: return !client_retriable(code);
+    }
+}
+
+/* A struct of the response, within others. */
+struct place {
+    const struct shape *shape;
+    const char *at;
+    const struct place *within;
+};
+
+struct search {
+    const struct request *request;
+    int left;
+};
+
+/* The field with one of these names; NULL: it has none. */
+static const void *field_at(const struct place *p, enum field_type type, const char *name,
+                            const char *other) {
+    for (int i = 0; i < p->shape->n; i++) {
+        const struct field *f = &p->shape->fields[i];
+        if (f->type == type && !f->array && (!strcmp(f->name, name) || (other && !strcmp(f->name, other))))
+            return p->at + f->offset;
+    }
+    return NULL;
+}
+
+static void name_resource(struct event *e, const struct place *p, const struct image *image) {
+    bool is_topic = strstr(p->shape->name, "Topic");
+    const struct kstr *group = field_at(p, FIELD_STRING, "groupId", NULL);
+    const struct kstr *topic = field_at(p, FIELD_STRING, "topic", is_topic ? "name" : "topicName");
+    const struct uuid *id = field_at(p, FIELD_UUID, "topicId", NULL);
+    const struct topic *t = id ? image_topic_by_id(image, id) : NULL;
+    if (t)
+        e->resource = (struct kstr){t->name, t->name_len};
+    else if (topic || group)
+        e->resource = topic ? *topic : *group;
+    if (e->resource.len > 0) e->resource_type = t || topic ? ACL_TOPIC : ACL_GROUP;
+}
+
+/* A broker's message may repeat what the client has sent, such as a value of a configuration. It is kept only
+ * with a resource, whose ACLs then say who may read it. */
+static void tell(struct search *s, const struct place *where, int16_t code) {
+    const struct request *r = s->request;
+    struct event e = event_of(r, EVENTS_REFUSAL, kerr_name(code));
+    struct image *image = node_image(r->node);
+    const struct kstr *message = field_at(where, FIELD_STRING, "errorMessage", NULL);
+    const int32_t *partition = field_at(where, FIELD_INT32, "partitionIndex", "index");
+    e.text = kstr_of(kerr_message(code));
+    if (r->group.len > 0 && code != KERR_UNKNOWN_TOPIC_OR_PARTITION) {
+        e.resource_type = ACL_GROUP;
+        e.resource = r->group;
+    }
+    for (const struct place *p = where; p && !e.resource_type; p = p->within) name_resource(&e, p, image);
+    if (e.resource_type && message && !kstr_equal(*message, e.text)) e.detail = *message;
+    if (e.resource_type == ACL_TOPIC && partition) e.partition = *partition;
+    journal_note(r->node->journal, &e);
+    image_unref(image);
+    s->left =
+        e.resource_type == ACL_GROUP ? 0 : s->left - 1; /* a group's error is repeated for each partition */
+}
+
+static void search(struct search *s, const struct error_plan *p, const char *x, const struct place *within) {
+    const struct place here = {p->shape, x, within};
+    for (int i = 0; i < p->codes_n && s->left; i++) {
+        int16_t code;
+        memcpy(&code, x + p->codes[i], sizeof code);
+        if (code && is_worth_telling(s->request, code)) tell(s, &here, code);
+    }
+    for (int i = 0; i < p->branches_n; i++) {
+        int32_t n;
+        const struct error_plan *inner = p->branches[i].plan;
+        const char *at = error_plan_items(p->branches[i].field, x, &n);
+        for (int32_t k = 0; at && k < n && s->left; k++, at += inner->shape->size)
+            search(s, inner, at, &here);
+    }
+}
+
+/* Failed logins have a chapter of their own, and every client may try a newer ApiVersions first. */
+void complain_of_response(const struct request *r, const void *response) {
+    int16_t key = r->handler->key;
+    if (r->handler->listener != API_BROKER || key == API_API_VERSIONS || key == API_SASL_HANDSHAKE ||
+        key == API_SASL_AUTHENTICATE)
+        return;
+    if (!r->net->plans) r->net->plans = xcalloc(1, sizeof *r->net->plans);
+    struct complaint_plans *plans = r->net->plans;
+    if (!plans->is_made[key]) plans->of[key] = error_plan_new(api_find(key)->response->shape);
+    plans->is_made[key] = true;
+    if (plans->of[key]) search(&(struct search){r, OF_ONE_RESPONSE}, plans->of[key], response, NULL);
+}
+
+void complaint_plans_free(struct complaint_plans *p) {
+    for (int i = 0; p && i < HANDLER_KEYS; i++) error_plan_free(p->of[i]);
+    free(p);
+}

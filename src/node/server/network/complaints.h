@@ -1,0 +1,34 @@
+/* Tells the journal what clients were refused or throttled for. The functions are called only when that
+ * happens, but for complain_of_response. */
+#ifndef OTTLA_NODE_SERVER_NETWORK_COMPLAINTS_H
+#define OTTLA_NODE_SERVER_NETWORK_COMPLAINTS_H
+
+#include "kafka/wire/acl.h"
+#include "node/quota/limits.h"
+#include "node/server/network/request.h"
+
+struct complaint_plans;
+struct socket_peer;
+
+enum { COMPLAINT_TEXT = 400 };
+
+/* Any thread: a connection is refused or closed. cause: a static word. */
+void complain_of_peer(struct node *n, const struct socket_peer *peer, const char *cause, const char *format,
+                      ...) __attribute__((format(printf, 4, 5)));
+/* The thread that has the request: the authorizer has denied it. */
+void complain_of_denial(struct request *r, enum acl_operation op, enum acl_resource type, struct kstr name);
+/* Loop thread: the client must be silent for that long. */
+void complain_of_quota(const struct request *r, enum quota_type type, int32_t ms);
+/* Loop thread: records of a Produce were moved to a dead-letter topic, which no answer says. */
+void complain_of_dead_letters(const struct request *r, const char *topic, int32_t partition, int32_t records,
+                              const char *reason);
+/* Loop thread: looks for errors in a response of that request. Those that are part of a healthy client's
+ * life, such as NOT_LEADER_OR_FOLLOWER, are left out. */
+void complain_of_response(const struct request *r, const void *response);
+/* Produce and Fetch are not looked into, unless their handlers have set r->has_errors. */
+static inline bool complaint_is_possible(const struct request *r) {
+    return r->has_errors || (r->handler->key != API_PRODUCE && r->handler->key != API_FETCH);
+}
+void complaint_plans_free(struct complaint_plans *p); /* NULL is allowed */
+
+#endif

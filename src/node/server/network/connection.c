@@ -1,0 +1,506 @@
+/* Turns bytes into requests, and answers into bytes.
+ *
+ * A burst: one recv() is made; all whole requests in it run; the batches that produce requests have gathered
+ * are written; and all answers whose turn it is leave in one send(). A request that is not API_PIPELINED runs
+ * alone: it begins when all earlier ones of the connection are answered, and nothing after it is read until
+ * it is answered, as the reference does by muting. So a connection can make the server hold at most
+ * MAX_IN_FLIGHT requests.
+ *
+ * Before memory is taken for more, request_memory.h is asked. A connection that must wait is put on the
+ * loop's list, and continues from there.
+ *
+ * What has come waits in `in` (server/network/inbuf). Whatever the socket does not accept waits in `out`
+ * (server/network/outbox); nothing is read in the meantime.
+ *
+ * A connection to a listener with TLS or SASL is a newcomer for its first NEWCOMER_REQUESTS requests, enough
+ * for a login and the first Metadata. Newcomers yield to the other connections of the loop, so a crowd that
+ * comes back at once does not delay the clients that are already there.
+ *
+ * While a thread writes to a log, reads one or sends from a file, another thread may run the loop
+ * (base/io/relay.h). So the connection is entered first, and callbacks that come for it meanwhile only leave a
+ * mark.
+ *
+ * Called by io/loop. Calls server/network/dispatch. */
+#include "node/server/network/connection.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/bytes.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "node/server/above.h"
+#include "node/server/network/acceptor.h"
+#include "node/server/network/arrivals.h"
+#include "node/server/network/complaints.h"
+#include "node/server/network/dispatch.h"
+#include "node/server/network/handshake.h"
+#include "node/server/network/inbuf.h"
+#include "node/server/network/login.h"
+#include "node/server/network/measure.h"
+#include "node/server/network/net.h"
+#include "node/server/network/network.h"
+#include "node/server/network/outbox.h"
+#include "node/server/network/principal.h"
+#include "node/server/network/quirks.h"
+#include "node/server/network/throttle.h"
+#include "node/server/node.h"
+
+enum { MAX_IN_FLIGHT = 256, REQUESTS_AT_ONCE = 256, NEWCOMER_REQUESTS = 6 };
+
+#define UNWATCHED UINT32_MAX /* as interest */
+
+static void update_interest(struct connection *c) {
+    bool waits = c->out.reading || (!c->out.first && c->retry_listed);
+    /* With more to run or to decrypt, it waits for writability, which triggers the next call at once. */
+    bool more = c->has_more || stream_has_more(&c->stream);
+    uint32_t want = waits ? 0 : c->out.first || more ? LOOP_WRITE : LOOP_READ;
+    bool unwatched = c->interest == UNWATCHED;
+    if (want == c->interest) return;
+    c->interest = want;
+    if (!unwatched)
+        loop_change(c->net->loop, &c->io, want);
+    else if (loop_add(c->net->loop, &c->io, want))
+        connection_close(c, "epoll failed");
+}
+
+/* Takes it out of the loop until the next update_interest. */
+static void look_away(struct connection *c) {
+    if (c->interest != UNWATCHED) loop_remove(c->net->loop, &c->io);
+    c->interest = UNWATCHED;
+}
+
+/* It is entered, and a request has begun. */
+static void count_newcomer_request(struct connection *c) {
+    if (++c->first_requests < NEWCOMER_REQUESTS) return;
+    look_away(c);
+    c->io.yields = false;
+}
+
+/* ---- memory ---- */
+
+static void begin_slice(struct connection *c) {
+    struct net *n = c->net;
+    c->turn_bytes = 0;
+    loop_timer_set(n->loop, &n->turn_timer, loop_now(n->loop) + TURN_MS);
+}
+
+static bool take_turn(struct connection *c) {
+    struct net *n = c->net;
+    if (c->has_turn) return true;
+    if (!request_memory_take_turn(&n->node->network->request_memory, c)) return false;
+    ASSERT(!n->turn);
+    n->turn = c;
+    c->has_turn = true;
+    c->turn_used = false;
+    begin_slice(c);
+    return true;
+}
+
+static void end_turn(struct connection *c) {
+    struct net *n = c->net;
+    if (!c->has_turn) return;
+    ASSERT(n->turn == c);
+    c->has_turn = false;
+    n->turn = NULL;
+    loop_timer_cancel(n->loop, &n->turn_timer);
+    request_memory_end_turn(&n->node->network->request_memory, c);
+    net_retry_soon(n);
+}
+
+void connection_turn_over(struct connection *c) {
+    bool works = c->first || c->busy, fast = !works && c->in && c->turn_bytes >= TURN_BYTES;
+    if (fast || (works && ++c->turns < TURNS))
+        begin_slice(c);
+    else if (!works && c->in && ++c->turns >= TURNS)
+        connection_close(c, "its request came too slowly while memory was short");
+    else
+        end_turn(c);
+}
+
+bool connection_is_stalled(const struct connection *c) {
+    size_t held = c->in && !c->first ? c->in->counted : 0;
+    if (c->retry_listed || c->has_turn || c->busy) return false;
+    return held + outbox_held(&c->out) > SMALL_FRAME;
+}
+
+/* Do the received bytes look like a part of a small request? */
+static bool small_part(const struct inbuf *b) {
+    return !b || b->to - b->from < 4 || get_i32(b->bytes + b->from) <= SMALL_FRAME;
+}
+
+/* How many bytes may be read now; 0: none, memory is short. */
+static size_t may_receive(struct connection *c) {
+    enum memory_state state = request_memory_state(&c->net->node->network->request_memory);
+    if (state == MEMORY_FREE || c->has_turn) return SIZE_MAX;
+    if (state == MEMORY_SCARCE && small_part(c->in)) return SMALL_FRAME;
+    return take_turn(c) ? SIZE_MAX : 0;
+}
+
+/* May a request of that size be decoded and run now? */
+static bool may_take_memory(struct connection *c, size_t size) {
+    enum memory_state state = request_memory_state(&c->net->node->network->request_memory);
+    return state == MEMORY_FREE || (state == MEMORY_SCARCE && size <= SMALL_FRAME) || take_turn(c);
+}
+
+static void wait_for_memory(struct connection *c) {
+    if (!c->retry_listed) net_retry_later(c->net, c);
+    update_interest(c);
+}
+
+/* ---- answering ---- */
+
+/* Takes the finished requests off the front, in order, and sends their answers; even if a later request makes
+ * the connection close. It is entered. */
+static void drain(struct connection *c) {
+    struct net *n = c->net;
+    struct burst *b = burst_here();
+    int64_t now = n->measures && c->first && c->first->done ? clock_mono_ns() : 0;
+    for (struct request *r; (r = c->first) && r->done && !r->failed;) {
+        if (n->measures) measure_answered(n->measures, r, now);
+        if (!r->silent && dispatch_encode(r, &b->out)) {
+            c->closing = true;
+            burst_out_reset(b);
+            return;
+        }
+        c->first = r->next;
+        if (!c->first) c->last = &c->first;
+        c->in_flight--;
+        if (c->alone == r) c->alone = NULL;
+        net_request_free(n, r);
+    }
+    if (n->measures && c->first) measure_held_up(c->first);
+    if (!writer_len(&b->out)) return;
+    if (outbox_put(&c->out, &b->out)) c->closing = true;
+    burst_out_reset(b);
+}
+
+/* The burst's buffer is about to be released, so unfinished requests copy what they still need. */
+static void detach_waiting(struct connection *c) {
+    for (struct request *r = c->first; r; r = r->next) {
+        if (r->detach) r->detach(r);
+        r->detach = NULL;
+    }
+}
+
+/* ---- receiving ---- */
+
+/* May another request begin? */
+static bool may_begin(const struct connection *c, const struct handler *h) {
+    if (!c->first) return true;
+    if (c->alone) return false;
+    if (!h || !(h->flags & API_PIPELINED) || c->in_flight >= MAX_IN_FLIGHT) return false;
+    return (c->first->handler->flags & API_PIPELINED) != 0; /* nothing starts after an exclusive request */
+}
+
+static int32_t max_frame(const struct connection *c) {
+    return c->login ? login_max_bytes(c) : c->net->node->network->max_request_bytes;
+}
+
+/* What cannot be a request ends its connection. */
+static void refuse_frame(struct connection *c, int32_t size) {
+    int32_t most = max_frame(c), all = c->net->node->network->max_request_bytes;
+    enum { TLS_HANDSHAKE = 0x1603 }; /* how a client begins that speaks TLS */
+    bool is_tls = size >> 16 == TLS_HANDSHAKE;
+    char text[COMPLAINT_TEXT];
+    if (is_tls) { /* each kind has its own limit in the log, so that one does not hide the other */
+        snprintf(text, sizeof text,
+                 "speaks TLS, and listener %s does not: its client needs security.protocol=%sPLAINTEXT, or "
+                 "another port",
+                 acceptor_name(c->acceptor), c->login ? "SASL_" : "");
+        LOG_LIMITED(LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port, text);
+    } else {
+        snprintf(text, sizeof text, "sent a frame of %d bytes (%s=%d)", size,
+                 most < all ? "sasl.server.max.receive.size" : "socket.request.max.bytes", most);
+        LOG_LIMITED(LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port, text);
+    }
+    complain_of_peer(c->net->node, &c->peer, is_tls ? "wrong-protocol" : "too-large", "%s", text);
+    c->closing = true;
+}
+
+/* Runs the whole requests of the buffer as far as they may begin. */
+static void run_requests(struct connection *c) {
+    int left = REQUESTS_AT_ONCE;
+    c->held = c->whole_waits = c->has_more = false;
+    while (c->in && !c->closing && !c->out.first && !c->throttled) {
+        struct inbuf *b = c->in;
+        size_t have = b->to - b->from;
+        if (have < 4) return;
+        int32_t size = get_i32(b->bytes + b->from);
+        if (size < 0 || size > max_frame(c)) {
+            refuse_frame(c, size);
+            return;
+        }
+        if (have - 4 < (size_t)size) return;
+        if (!left--) {
+            c->has_more = true;
+            return;
+        }
+        const struct handler *h =
+            size >= 2 ? handler_find(c->listener, get_i16(b->bytes + b->from + 4)) : NULL;
+        if (c->first && !may_begin(c, h)) {
+            appender_flush(&burst_here()->appender); /* what the earlier ones wait for may be just this */
+            drain(c);
+            c->held = !may_begin(c, h);
+            if (c->closing || c->held || c->out.first) return;
+        }
+        if (!may_take_memory(c, (size_t)size)) {
+            c->whole_waits = true;
+            wait_for_memory(c);
+            return;
+        }
+        if (!h || !(h->flags & API_PIPELINED)) appender_flush(&burst_here()->appender);
+        c->turn_used = true;
+        c->turns = 0;
+        if (c->io.yields) count_newcomer_request(c);
+        dispatch_frame(c, b->bytes + b->from + 4, (size_t)size);
+        b->from += 4 + (size_t)size;
+    }
+}
+
+static void touch(struct connection *c) {
+    struct net *n = c->net;
+    c->active_ms = loop_now(n->loop);
+    if (n->newest == c) return;
+    if (c->older)
+        c->older->newer = c->newer;
+    else if (n->oldest == c)
+        n->oldest = c->newer;
+    if (c->newer) c->newer->older = c->older;
+    c->older = n->newest;
+    c->newer = NULL;
+    if (n->newest)
+        n->newest->newer = c;
+    else
+        n->oldest = c;
+    n->newest = c;
+}
+
+void connection_enter(struct connection *c) {
+    struct burst *b = burst_here();
+    ASSERT(!c->busy);
+    c->within = b->connection;
+    b->connection = c;
+    c->busy = true;
+    c->again = false;
+}
+
+void connection_leave(struct connection *c) {
+    burst_here()->connection = c->within;
+    c->busy = false;
+    if (c->turn_used && !c->first) end_turn(c);
+    if (c->closing)
+        connection_close(c, NULL);
+    else if (c->again || (c->first && c->first->done))
+        connection_answer(c);
+    else
+        update_interest(c);
+}
+
+/* Runs what is in the buffer, writes, answers. The connection may be closed after it. */
+static void process(struct connection *c) {
+    struct net *n = c->net;
+    connection_enter(c);
+    if (n->measures) measure_burst(n->measures, &c->read_ns);
+    run_requests(c);
+    int64_t since = throttle_clock(c);
+    appender_flush(&burst_here()->appender);
+    drain(c);
+    if (since) throttle_spent(c, since);
+    detach_waiting(c);
+    if (c->in) inbuf_give_back(&c->in, n);
+    connection_leave(c);
+}
+
+/* Something is in flight that must not be overtaken: the bytes stay in the socket. */
+static bool muted(const struct connection *c) {
+    if (c->throttled) return true;
+    return c->first && (c->held || c->alone || !(c->first->handler->flags & API_PIPELINED) ||
+                        c->in_flight >= MAX_IN_FLIGHT);
+}
+
+/* Sends what the socket accepts now. Once everything is sent, the requests that waited are run. */
+static void go_on_sending(struct connection *c) {
+    connection_enter(c);
+    if (outbox_send(&c->out)) c->closing = true;
+    c->again |= !c->out.first;
+    connection_leave(c);
+}
+
+void connection_go_on(struct connection *c) {
+    if (!c->busy) update_interest(c);
+}
+
+static void on_events(struct loop_fd *f, uint32_t events) {
+    struct connection *c = (struct connection *)((char *)f - offsetof(struct connection, io));
+    struct net *n = c->net;
+    /* Epoll would report its events again and again. A client that waits for no answer may have gone, and its
+     * later requests still count. */
+    if (c->busy || (c->alone && c->alone->silent)) {
+        look_away(c);
+        return;
+    }
+    /* Requests that came before the end count: a client that asked for no answer does not send them again. */
+    bool over = events & LOOP_HANGUP, unread = c->has_more || stream_has_more(&c->stream);
+    if (over && ((!(events & LOOP_READ) && !unread) || muted(c))) {
+        connection_close(c, NULL);
+        return;
+    }
+    if (events & LOOP_WRITE && (c->out.first || c->has_more)) {
+        touch(c);
+        go_on_sending(c);
+        net_burst_end(n);
+        return;
+    }
+    if (muted(c)) { /* do not be told again before it is answered */
+        if (stream_peer_gone(&c->stream)) {
+            connection_close(c, NULL);
+            return;
+        }
+        c->interest = 0;
+        loop_change(n->loop, &c->io, 0);
+        return;
+    }
+    size_t most = may_receive(c);
+    if (!most && over) {
+        connection_close(c, NULL);
+        return;
+    }
+    if (!most) {
+        wait_for_memory(c);
+        return;
+    }
+    touch(c);
+    if (!c->in) c->read_ns = 0;
+    ssize_t got = inbuf_receive(&c->in, n, &c->stream, most);
+    if (got < 0) {
+        connection_close(c, NULL);
+        return;
+    }
+    c->turn_bytes += (size_t)got;
+    process(c);
+    net_burst_end(n);
+}
+
+/* ---- life ---- */
+
+void connection_open(struct net *n, struct acceptor *from, int fd, const struct socket_peer *peer) {
+    struct connection *c = xcalloc(1, sizeof *c);
+    c->io = (struct loop_fd){
+        .on_events = on_events, .fd = fd, .yields = acceptor_sasl(from) || acceptor_tls(from)};
+    c->stream.fd = fd;
+    c->net = n;
+    c->acceptor = from;
+    c->listener = acceptor_kind(from);
+    c->broker_epoch = c->committed_producer = -1;
+    c->peer = *peer;
+    c->last = &c->first;
+    outbox_init(&c->out, c);
+    c->interest = UNWATCHED;
+    n->connections++;
+    if (n->measures) counter_add(&n->measures->connections, 1);
+    touch(c);
+    net_watch_idle(n);
+    if (acceptor_sasl(from)) login_begin(c, acceptor_sasl(from));
+    if (acceptor_tls(from))
+        handshake_begin(c, acceptor_tls(from));
+    else
+        connection_ready(c);
+}
+
+void connection_ready(struct connection *c) {
+    if (c->net->measures && !c->login) counter_add(&c->net->measures->known[0], 1);
+    if (!c->login) acceptor_count_login(c->acceptor, LOGIN_KNOWN);
+    update_interest(c);
+}
+
+void connection_retry(struct connection *c) {
+    struct net *n = c->net;
+    if (c->busy)
+        c->again = true;
+    else if (c->whole_waits && !c->out.first) {
+        process(c);
+        net_burst_end(n);
+    } else
+        update_interest(c);
+}
+
+static void forget(struct connection *c) {
+    struct net *n = c->net;
+    if (c->retry_listed) net_retry_forget(n, c);
+    end_turn(c);
+    if (c->older)
+        c->older->newer = c->newer;
+    else
+        n->oldest = c->newer;
+    if (c->newer)
+        c->newer->older = c->older;
+    else
+        n->newest = c->older;
+    n->connections--;
+    acceptor_closed(c->acceptor, &c->peer, c->told_to_leave);
+}
+
+void connection_close(struct connection *c, const char *why) {
+    struct net *n = c->net;
+    c->closing = true;
+    if (c->busy) return; /* the thread that entered closes it */
+    if (why) LOG_LIMITED(LOG_INFO, "server", "closing %s:%d: %s", c->peer.host, c->peer.port, why);
+    if (n->measures) counter_add(&n->measures->connections_closed, 1);
+    if (!c->handshake || !handshake_abandon(c)) {
+        look_away(c);
+        stream_end(&c->stream);
+        socket_close(c->stream.fd);
+    }
+    outbox_free(&c->out);
+    inbuf_free(c->in, n);
+    for (struct request *r = c->first, *next; r; r = next) {
+        next = r->next;
+        r->conn = NULL;
+        r->next = NULL;
+        if (r->done)
+            net_request_free(n, r);
+        else {
+            r->orphan = true;
+            if (r->cancel) r->cancel(r);
+        }
+    }
+    login_end(c);
+    throttle_free(n, c->throttle);
+    quirk_transaction_ends(c);
+    forget(c);
+    above_connection_ended(n->node, c);
+    identity_unref(c->who);
+    arrivals_end(c);
+    free(c->client_id);
+    if (c->counted_as) measure_software_end(n->measures, c->counted_as);
+    free(c->software_name);
+    free(c->software_version);
+    free(c);
+}
+
+void connection_finish(struct connection *c, struct request *last, const void *answer) {
+    connection_enter(c);
+    request_finish(last, answer);
+    drain(c);
+    c->closing = true;
+    connection_leave(c);
+}
+
+void connection_answer(struct connection *c) {
+    if (c->busy) {
+        c->again |= burst_here()->connection != c;
+        return;
+    }
+    if (c->in && !c->out.first) {
+        process(c);
+        return;
+    }
+    connection_enter(c);
+    drain(c);
+    connection_leave(c);
+}

@@ -1,0 +1,107 @@
+/* A client's connection: frames come in, answers leave in the order of the requests. One network loop owns
+ * it, and only that thread uses it. */
+#ifndef OTTLA_NODE_SERVER_NETWORK_CONNECTION_H
+#define OTTLA_NODE_SERVER_NETWORK_CONNECTION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/io/loop.h"
+#include "base/io/stream.h"
+#include "base/uuid.h"
+#include "node/server/network/outbox.h"
+#include "node/server/network/request.h"
+
+struct net;
+struct inbuf;
+struct share_link;
+struct acceptor;
+struct handshake;
+struct identity;
+struct login;
+struct software;
+struct stay;
+struct throttle;
+
+struct connection {
+    struct stream stream;
+    struct handshake *handshake; /* of TLS, while it lasts: io is not watched yet */
+    struct login *login;         /* of a listener with SASL; owned */
+    struct identity *who;        /* network/principal; NULL: the client is not authenticated */
+    struct loop_fd io;           /* its descriptor */
+    uint32_t interest;           /* the events that the loop watches now */
+    struct net *net;
+    struct acceptor *acceptor;
+    enum api_listener listener; /* of brokers or of controllers */
+    struct socket_peer peer;
+    struct inbuf *in; /* NULL: no part of a request is waiting */
+    struct request *first, **last;
+    int in_flight;     /* requests not answered yet */
+    struct outbox out; /* answers that the socket did not accept yet */
+    bool closing;      /* the thread that entered closes it */
+    bool busy;         /* entered: see connection_enter */
+    bool again;        /* since then another thread had an answer for it, or memory */
+    /* no later request begins before this one is answered; see request_run_alone */
+    struct request *alone;
+    /* a whole request in `in` waits until the earlier ones are done */
+    bool held;
+    bool has_more;             /* so does one until the loop's other connections have had their turn */
+    bool retry_listed;         /* waits for memory, in net's list */
+    bool whole_waits;          /* and `in` has a whole request of it */
+    bool has_turn, turn_used;  /* request_memory: what was used when a request began to arrive */
+    int turns;                 /* turns that were too slow, since the last whole request */
+    int first_requests;        /* begun so far, counted while it is a newcomer */
+    size_t turn_bytes;         /* bytes read in this turn */
+    bool throttled;            /* no new request begins: server/network/throttle */
+    bool told_to_leave;        /* it was asked to close, because of max.connections */
+    struct connection *within; /* while it is entered: what this thread had entered before, or NULL */
+    struct connection *next_retry, **in_retries; /* the pointer to it in net's list */
+    struct throttle *throttle;                   /* owned; NULL while no quota is set */
+    struct connection *older, *newer;            /* in net's list by last activity */
+    int64_t active_ms;
+    struct share_link *share; /* the share session that began on it; owned, may be NULL */
+    /* when the first of the waiting bytes were read; network/measure */
+    int64_t read_ns;
+    /* the client's name and version from ApiVersions; owned, may be NULL */
+    char *software_name, *software_version;
+    struct software *counted_as; /* network/measure; may be NULL */
+    uint32_t quirks;             /* of that: network/quirks */
+    struct silence *silence;     /* likewise; owned, may be NULL */
+    int64_t committed_producer;  /* whose commit was the last end of a transaction on it; -1: nobody's */
+    int32_t broker;              /* the broker that sends its heartbeats on it, */
+    int64_t broker_epoch;        /* and its epoch; -1: none has */
+    struct uuid client_instance; /* the instance of client metrics that ends with it; zero: none */
+    char *client_id;             /* of its first requests, for network/complaints; owned, may be NULL */
+    /* network/arrivals */
+    bool has_arrived;
+    uint8_t answers_watched;
+    struct stay *stay; /* owned; may be NULL */
+};
+
+/* Takes over fd. */
+void connection_open(struct net *n, struct acceptor *from, int fd, const struct socket_peer *peer);
+/* Its handshake is over: requests may come. */
+void connection_ready(struct connection *c);
+/* Closes the connection now; waiting requests are cancelled, or continue without it. `why` NULL: the peer has
+ * closed it, and nothing is logged. */
+void connection_close(struct connection *c, const char *why);
+/* The same, after the answer to this last request. */
+void connection_finish(struct connection *c, struct request *last, const void *answer);
+/* Continues it after net_retry_later. */
+void connection_retry(struct connection *c);
+/* Does it hold more memory than a small request, and wait for its peer? */
+bool connection_is_stalled(const struct connection *c);
+/* TURN_MS have passed: the turn continues or ends, or the connection is closed. */
+void connection_turn_over(struct connection *c);
+/* A request of this connection is done. Sends the answers whose turn it is, unless the connection is entered:
+ * then that happens when it is left. */
+void connection_answer(struct connection *c);
+/* Call these around code that may leave the loop (base/io/relay.h) and then goes on with the connection or one of
+ * its requests. Meanwhile other callbacks only leave a mark. connection_leave acts on it, and may close the
+ * connection. */
+void connection_enter(struct connection *c);
+void connection_leave(struct connection *c);
+/* What it sends has come from the disk. */
+void connection_go_on(struct connection *c);
+
+#endif

@@ -1,0 +1,162 @@
+/* Request headers v1 and v2, the exception for ApiVersions, and errors without an answer.
+ *
+ * A frame that cannot be answered closes its connection, as in the reference (KafkaApis never sees it): an
+ * unknown API key; a version that the row does not have (except for ApiVersions, which answers in version 0
+ * with UNSUPPORTED_VERSION); a header or body that cannot be decoded.
+ *
+ * Called by server/network/connection. Calls the handler of the API (handlers/<api>.c). */
+#include "node/server/network/dispatch.h"
+
+#include <string.h>
+
+#include "base/bytes.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/wire/api.h"
+#include "kafka/wire/reader.h"
+#include "kafka/wire/writer.h"
+#include "node/server/network/arrivals.h"
+#include "node/server/network/complaints.h"
+#include "node/server/network/connection.h"
+#include "node/server/network/login.h"
+#include "node/server/network/measure.h"
+#include "node/server/network/net.h"
+#include "node/server/network/network.h"
+#include "node/server/network/principal.h"
+#include "node/server/network/throttle.h"
+#include "node/server/node.h"
+
+/* A request's memory holds a copy of its bytes, its decoded form and its answer: several times its size, or
+ * far more for a small request that asks for everything. */
+enum { ARENA_LEAST = 64 << 20, ARENA_PER_BYTE = 16, ARENA_MOST = 256 << 20, HEADER_MIN = 8 };
+enum { CLIENT_ID_KEPT = 132 }; /* a little more than the journal keeps, which cuts between characters */
+
+static void refuse(struct connection *c, const char *what, int16_t key, int16_t version) {
+    LOG_LIMITED(LOG_WARN, "server", "%s:%d: %s (api key %d, version %d); connection closed", c->peer.host,
+                c->peer.port, what, key, version);
+    complain_of_peer(c->net->node, &c->peer, "bad-request", "sent %s (api key %d, version %d)", what, key,
+                     version);
+    c->closing = true;
+}
+
+/* The rest of the header: client id, and tagged fields when it is flexible. */
+static int read_header(struct reader *in, struct request *r) {
+    r->client_id = read_string(in, false, true);
+    if (r->version >= r->handler->flexible) read_no_tags(in);
+    return in->err;
+}
+
+static size_t arena_limit(const struct node *node, size_t n) {
+    size_t spare = (size_t)node->network->request_memory.limit;
+    size_t base = spare < ARENA_LEAST ? ARENA_LEAST : spare < ARENA_MOST ? spare : ARENA_MOST;
+    return n + (n < (ARENA_MOST - base) / ARENA_PER_BYTE ? base + n * ARENA_PER_BYTE : ARENA_MOST);
+}
+
+static void link_request(struct connection *c, struct request *r) {
+    r->conn = c;
+    *c->last = r;
+    c->last = &r->next;
+    c->in_flight++;
+}
+
+/* One of the first requests of a connection. */
+static void meet(struct connection *c, struct request *r, const void *body) {
+    size_t len = r->client_id.len < CLIENT_ID_KEPT ? (size_t)r->client_id.len : CLIENT_ID_KEPT;
+    if (!c->client_id && r->client_id.len > 0) c->client_id = xstrndup(r->client_id.s, len);
+    arrivals_see(r, body);
+}
+
+/* ApiVersions in an unknown version: an answer in version 0 tells the client the supported ones. */
+static bool unknown_api_versions(const struct handler *h, int16_t version) {
+    return h->key == API_API_VERSIONS && (version < h->min_version || version > h->max_version);
+}
+
+/* With metrics, or while quotas are set. */
+static void handle_watched(struct request *r, void *body, size_t bytes) {
+    bool known = !r->conn->login || r->who, of_broker = r->handler->listener == API_BROKER;
+    bool metered = throttle_on(r->node) && of_broker && known; /* nodes are not made to wait */
+    struct measures *m = r->net->measures;
+    r->watched = true;
+    if (m) measure_begin(m, r, r->conn->read_ns, bytes);
+    if (metered) throttle_begin(r, bytes);
+    request_run(r, body);
+    if (r->metered) throttle_handled(r);
+    if (m) measure_handled(m, r);
+}
+
+void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
+    if (c->login && login_takes(c, frame, n)) return;
+    if (n < HEADER_MIN) {
+        refuse(c, "a frame without a header", -1, -1);
+        return;
+    }
+    int16_t key = get_i16(frame), version = get_i16(frame + 2);
+    const struct handler *h = handler_find(c->listener, key);
+    if (!h) {
+        refuse(c, "an API that is not served", key, version);
+        return;
+    }
+    bool unknown_version = unknown_api_versions(h, version);
+    if (!unknown_version && (version < h->min_version || version > h->max_version)) {
+        refuse(c, "a version that is not served", key, version);
+        return;
+    }
+    struct request *r = net_request_new(c->net);
+    r->handler = h;
+    r->version = version;
+    r->correlation_id = get_i32(frame + 4);
+    r->arena.limit = arena_limit(r->node, n);
+    r->who = identity_ref(c->who);
+    if (!(h->flags & API_PIPELINED)) {
+        const uint8_t *from = frame;
+        frame = arena_memdup(&r->arena, frame, n);
+        if (key == API_SASL_AUTHENTICATE) explicit_bzero((void *)(uintptr_t)from, n); /* a password */
+        if (!frame) {
+            net_request_free(c->net, r);
+            refuse(c, "no memory for a request", key, version);
+            return;
+        }
+    }
+    struct reader in = reader_of(frame + HEADER_MIN, n - HEADER_MIN);
+    void *body = request_alloc(r, h->in_size);
+    if (unknown_version) {
+        r->version = 0;
+        r->state = r; /* tells the handler */
+    } else if (read_header(&in, r) || h->decode(body, &in, version, &r->arena)) {
+        net_request_free(c->net, r);
+        refuse(c, "a request that does not decode", key, version);
+        return;
+    }
+    link_request(c, r);
+    if (!c->has_arrived) meet(c, r, body);
+    if (c->net->measures || throttle_on(r->node))
+        handle_watched(r, body, n);
+    else
+        request_run(r, body);
+}
+
+int dispatch_write(const struct request *r, struct writer *w) {
+    write_i32(w, r->correlation_id);
+    if (r->version >= r->handler->flexible && r->handler->key != API_API_VERSIONS) write_uvarint(w, 0);
+    int err = r->write ? r->write(r, w) : r->handler->encode(r->out, w, r->version);
+    return err ? err : w->err;
+}
+
+int dispatch_encode(struct request *r, struct writer *w) {
+    size_t start = writer_len(w), total = writer_total(w);
+    write_i32(w, 0);
+    uint32_t left = 0;
+    bool large = r->handler->flags & API_OFF_LOOP;
+    if (large) left = loop_leave(r->net->loop);
+    int err = dispatch_write(r, w);
+    if (large) loop_return(r->net->loop, left);
+    if (!err && writer_total(w) - total - 4 > INT32_MAX) err = OE_LIMIT;
+    if (err) {
+        LOG_LIMITED(LOG_ERROR, "server", "%s v%d: the answer cannot be written: %s", r->handler->name,
+                    r->version, oerr_text(err));
+        return err;
+    }
+    writer_patch_i32(w, start, (int32_t)(writer_total(w) - total - 4));
+    return 0;
+}

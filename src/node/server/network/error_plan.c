@@ -1,0 +1,31 @@
+#include "node/server/network/error_plan.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+
+void error_plan_free(struct error_plan *p) {
+    for (int i = 0; p && i < p->branches_n; i++) error_plan_free(p->branches[i].plan);
+    free(p);
+}
+
+struct error_plan *error_plan_new(const struct shape *s) {
+    struct error_plan *p = xcalloc(1, sizeof *p);
+    p->shape = s;
+    for (int i = 0; i < s->n; i++) {
+        const struct field *f = &s->fields[i];
+        if (f->type == FIELD_INT16 && !f->array && !strcmp(f->name, "errorCode")) {
+            ASSERT(p->codes_n < PLAN_CODES);
+            p->codes[p->codes_n++] = f->offset;
+        }
+        struct error_plan *inner = f->type == FIELD_STRUCT ? error_plan_new(f->of) : NULL;
+        if (!inner) continue;
+        ASSERT(p->branches_n < PLAN_BRANCHES);
+        p->branches[p->branches_n].field = f;
+        p->branches[p->branches_n++].plan = inner;
+    }
+    if (p->codes_n || p->branches_n) return p;
+    free(p);
+    return NULL;
+}

@@ -1,0 +1,44 @@
+/* What a node has for its clients' connections: the loops, the listeners, and what is shared between them.
+ * Made and freed by node/server/node.c. */
+#ifndef OTTLA_NODE_SERVER_NETWORK_NETWORK_H
+#define OTTLA_NODE_SERVER_NETWORK_NETWORK_H
+
+#include "node/quota/quotas.h"
+#include "node/server/network/request_memory.h"
+
+struct acceptors;
+struct arrivals;
+struct client_security;
+struct hosts;
+struct image;
+struct net;
+struct relay_watch;
+struct stores_watch;
+struct workers;
+
+struct network {
+    struct net **nets;
+    int nets_n;            /* as many as may ever be used; all of them run */
+    _Atomic int nets_used; /* num.network.threads: the others get no connections */
+    /* The loop that accepts connections. If there are listeners of controllers it serves their connections
+     * and no others, so that the quorum and heartbeats never wait behind a client. Otherwise the first loop.
+     * */
+    struct net *door;
+    struct relay_watch *relays; /* of the loops */
+    struct workers *readers;    /* for old records, which may have to come from the disk */
+    struct workers *greeters;   /* for handshakes of TLS */
+    /* how this node connects to others (client/security.h); NULL: in the clear */
+    struct client_security *to_brokers, *to_controllers;
+    struct stores_watch *stores; /* server/control; NULL: no TLS */
+    struct acceptors *acceptors;
+    struct image *founders; /* its users log in as long as there is no metadata; or NULL */
+    struct hosts *hosts;
+    struct arrivals *arrivals;
+    struct request_memory request_memory;
+    struct quotas quotas; /* client quotas: server/network/throttle */
+    /* read often, so taken out of the configuration */
+    int32_t max_request_bytes;
+    int64_t connections_max_idle_ms;
+};
+
+#endif

@@ -1,0 +1,209 @@
+/* Before: server/network/connection. After: io/stream. */
+#include "node/server/network/outbox.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/io/file.h"
+#include "base/io/worker.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/wire/writer.h"
+#include "node/server/network/connection.h"
+#include "node/server/network/net.h"
+#include "node/server/network/network.h"
+#include "node/server/node.h"
+
+enum { PIECE = 1 << 20 };
+
+struct outpiece {
+    struct outpiece *next;
+    struct file *file; /* NULL: bytes in memory after this */
+    int64_t at;
+    size_t left, sent;
+    size_t ready; /* of a file: bytes that need not be looked for in the page cache */
+    uint8_t bytes[];
+};
+
+/* A thread reads a part of a file, so that it is in the page cache. */
+struct reading {
+    struct job job;
+    struct outbox *outbox; /* NULL: the connection has gone */
+    struct file *file;
+    int64_t at;
+    size_t n;
+};
+
+void outbox_init(struct outbox *o, struct connection *c) {
+    *o = (struct outbox){.connection = c, .last = &o->first};
+}
+
+static void push(struct outbox *o, struct outpiece *p) {
+    p->next = NULL;
+    *o->last = p;
+    o->last = &p->next;
+}
+
+static int push_bytes(struct outbox *o, const uint8_t *bytes, size_t n) {
+    if (!n) return 0;
+    struct outpiece *p = malloc(sizeof *p + n);
+    if (!p) return OE_NOMEM;
+    *p = (struct outpiece){.left = n};
+    net_hold(o->connection->net, (int64_t)n);
+    memcpy(p->bytes, bytes, n);
+    push(o, p);
+    return 0;
+}
+
+static void pop(struct outbox *o) {
+    struct outpiece *p = o->first;
+    o->first = p->next;
+    if (!o->first) o->last = &o->first;
+    if (p->file)
+        file_unref(p->file);
+    else
+        net_hold(o->connection->net, -(int64_t)(p->left + p->sent));
+    free(p);
+}
+
+void outbox_free(struct outbox *o) {
+    if (o->reading) o->reading->outbox = NULL;
+    while (o->first) pop(o);
+}
+
+size_t outbox_held(const struct outbox *o) {
+    size_t held = 0;
+    for (const struct outpiece *p = o->first; p; p = p->next)
+        if (!p->file) held += p->left + p->sent;
+    return held;
+}
+
+/* ---- from the disk ---- */
+
+static void read_ahead(struct job *j) {
+    const struct reading *r = (const struct reading *)j;
+    file_fetch(r->file, r->at, r->n);
+}
+
+static void on_read(struct mail *m) {
+    struct reading *r = (struct reading *)((char *)m - offsetof(struct job, mail));
+    struct outbox *o = r->outbox;
+    file_unref(r->file);
+    if (o) {
+        o->reading = NULL;
+        o->first->ready = r->n;
+        connection_go_on(o->connection);
+    }
+    free(r);
+}
+
+/* Is the next part of the first piece in the page cache? If not, starts reading it. */
+static bool is_ready(struct outbox *o, struct outpiece *p, size_t n) {
+    struct net *net = o->connection->net;
+    if (p->ready) return true;
+    if (file_is_cached(p->file, p->at, n)) {
+        p->ready = n;
+        return true;
+    }
+    struct reading *r = xcalloc(1, sizeof *r);
+    *r = (struct reading){
+        .job = {.work = read_ahead, .reply_to = net->loop, .mail.deliver = on_read, .lane = p->file->disk},
+        .outbox = o,
+        .file = file_ref(p->file),
+        .at = p->at,
+        .n = n,
+    };
+    o->reading = r;
+    workers_submit(net->node->network->readers, &r->job);
+    return false;
+}
+
+/* ---- to the socket ---- */
+
+/* Sends a part of a file. What was sent (0: nothing now), or an error. The page cache may have lost it since
+ * somebody looked, so the loop is left meanwhile. */
+static ssize_t send_file(const struct outbox *o, struct file *f, int64_t at, size_t n) {
+    struct loop *loop = o->connection->net->loop;
+    uint32_t left = loop_leave(loop);
+    ssize_t sent = stream_sendfile(&o->connection->stream, f, at, n);
+    loop_return(loop, left);
+    if (sent == 0) {
+        LOG_LIMITED(LOG_ERROR, "server", "a segment file is shorter than its log; connection closed");
+        return OE_CORRUPT;
+    }
+    return sent == OE_AGAIN ? 0 : sent;
+}
+
+static ssize_t send_piece(struct outbox *o, struct outpiece *p) {
+    if (!p->file) return stream_send(&o->connection->stream, p->bytes + p->sent, p->left, p->next != NULL);
+    size_t n = p->left < o->turn ? p->left : o->turn;
+    if (!n || !is_ready(o, p, n)) return 0;
+    if (n > p->ready) n = p->ready;
+    ssize_t sent = send_file(o, p->file, p->at, n);
+    if (sent > 0) {
+        p->ready -= (size_t)sent;
+        o->turn -= (size_t)sent;
+    }
+    return sent;
+}
+
+static int send_waiting(struct outbox *o) {
+    for (struct outpiece *p; !o->reading && (p = o->first);) {
+        ssize_t n = send_piece(o, p);
+        if (n == OE_AGAIN || n == 0) return 0;
+        if (n < 0) return (int)n;
+        p->at += n;
+        p->sent += (size_t)n;
+        p->left -= (size_t)n;
+        if (!p->left) pop(o);
+    }
+    return 0;
+}
+
+int outbox_send(struct outbox *o) {
+    o->turn = PIECE;
+    return send_waiting(o);
+}
+
+/* Sends what the socket accepts at once, and queues the rest as a piece. */
+static int put_bytes(struct outbox *o, const uint8_t *bytes, size_t n, bool more) {
+    while (n && !o->first) {
+        ssize_t sent = stream_send(&o->connection->stream, bytes, n, more);
+        if (sent == OE_AGAIN) break;
+        if (sent < 0) return (int)sent;
+        bytes += sent;
+        n -= (size_t)sent;
+    }
+    return push_bytes(o, bytes, n);
+}
+
+static int put_file(struct outbox *o, const struct splice *s) {
+    size_t n = (size_t)s->len, sent = 0;
+    if (!o->first && !s->old && o->turn) {
+        ssize_t k = send_file(o, s->file, s->pos, n < o->turn ? n : o->turn);
+        if (k < 0) return (int)k;
+        sent = (size_t)k;
+        o->turn -= sent;
+    }
+    if (sent == n) return 0;
+    struct outpiece *p = xcalloc(1, sizeof *p);
+    *p = (struct outpiece){.file = file_ref(s->file), .at = s->pos + (int64_t)sent, .left = n - sent};
+    if (!s->old) p->ready = p->left;
+    bool first = !o->first;
+    push(o, p);
+    return first ? send_waiting(o) : 0;
+}
+
+int outbox_put(struct outbox *o, const struct writer *w) {
+    size_t at = 0;
+    int err = 0;
+    o->turn = PIECE;
+    for (int i = 0; i < w->splices_n && !err; i++) {
+        const struct splice *s = &w->splices[i];
+        err = put_bytes(o, w->buf + at, s->at - at, true);
+        if (!err) err = put_file(o, s);
+        at = s->at;
+    }
+    return err ? err : put_bytes(o, w->buf + at, writer_len(w) - at, false);
+}

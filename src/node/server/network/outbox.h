@@ -1,0 +1,35 @@
+/* The answers that a connection sends, in pieces of memory and of files, as its socket accepts them.
+ *
+ * One turn sends at most PIECE bytes of files, however fast the client reads, so that the loop's other
+ * connections are served. Old records (krecords.old) may have to come from the disk. They are sent if the
+ * page cache has them; otherwise a worker reads them first, and the connection waits for that, not the loop.
+ *
+ * Thread of the connection's loop, with the connection entered. */
+#ifndef OTTLA_NODE_SERVER_NETWORK_OUTBOX_H
+#define OTTLA_NODE_SERVER_NETWORK_OUTBOX_H
+
+#include <stddef.h>
+
+struct connection;
+struct outpiece;
+struct reading;
+struct writer;
+
+struct outbox {
+    struct connection *connection;
+    struct outpiece *first, **last; /* what did not leave yet; first NULL: nothing */
+    struct reading *reading;        /* from the disk; NULL: nothing */
+    size_t turn;                    /* bytes of files that may leave in this turn */
+};
+
+void outbox_init(struct outbox *o, struct connection *c);
+/* Closing: drops what is left. */
+void outbox_free(struct outbox *o);
+/* Sends a burst's answers, after what waits. 0 or an error: the connection is finished. */
+int outbox_put(struct outbox *o, const struct writer *w);
+/* The socket takes more. */
+int outbox_send(struct outbox *o);
+/* Bytes of memory. */
+size_t outbox_held(const struct outbox *o);
+
+#endif

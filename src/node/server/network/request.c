@@ -1,0 +1,148 @@
+/* What handlers call to allocate, answer and resume (request.h has the contract). An answer is not sent here:
+ * the request is marked as done, and its connection sends it when all earlier ones are done. */
+#include "node/server/network/request.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "node/server/network/acceptor.h"
+#include "node/server/network/access.h"
+#include "node/server/network/complaints.h"
+#include "node/server/network/connection.h"
+#include "node/server/network/controller_rights.h"
+#include "node/server/network/measure.h"
+#include "node/server/network/net.h"
+#include "node/server/network/rights.h"
+#include "node/server/network/throttle.h"
+#include "node/server/node.h"
+
+enum { KEPT_BACK = 64 << 10 }; /* of the arena's limit, for request_alloc */
+
+void *request_alloc(struct request *r, size_t size) {
+    ASSERT(size <= KEPT_BACK);
+    void *p = arena_calloc(&r->arena, 1, size);
+    if (!p) {
+        r->arena.limit += KEPT_BACK;
+        p = arena_calloc(&r->arena, 1, size);
+    }
+    ASSERT(p);
+    return p;
+}
+
+struct image *request_image(struct request *r) {
+    if (!r->image) r->image = node_image(r->node);
+    return r->image;
+}
+
+struct image *request_image_again(struct request *r) {
+    image_unref(r->image);
+    r->image = NULL;
+    return request_image(r);
+}
+
+static void done(struct request *r) {
+    ASSERT(!r->done);
+    if (r->off_loop) return; /* request_run sees to it */
+    r->done = true;
+    if (r->out && complaint_is_possible(r)) complain_of_response(r, r->out);
+    if (r->watched) {
+        if (r->metered) throttle_finish(r);
+        if (r->net->measures) measure_done(r);
+    }
+    if (r->sender)
+        r->sender->answered(r);
+    else if (r->orphan)
+        net_request_free(r->net, r);
+    else
+        connection_answer(r->conn);
+}
+
+void request_finish(struct request *r, const void *out) {
+    ASSERT(out);
+    r->out = r->denied ? rights_tell(r, out) : out;
+    if (r->out)
+        done(r);
+    else
+        request_fail(r, "the answer is too large for its memory");
+}
+
+void request_finish_silent(struct request *r) {
+    r->silent = true;
+    done(r);
+}
+
+void request_fail(struct request *r, const char *why) {
+    if (r->conn) {
+        LOG_LIMITED(LOG_WARN, "server", "%s:%d: %s: %s; connection closed", r->conn->peer.host,
+                    r->conn->peer.port, r->handler->name, why);
+        r->conn->closing = true;
+        r->failed = true;
+    }
+    request_finish_silent(r);
+}
+
+static bool is_admitted(struct request *r, void *body) {
+    const void *answer;
+    if (!access_admits(r, body)) return false;
+    if (r->handler->listener == API_BROKER) return rights_admit(r, body);
+    if (controller_admits(r, body, &answer)) return true;
+    if (answer)
+        request_finish(r, answer);
+    else
+        request_fail(r, "the answer is too large for its memory");
+    return false;
+}
+
+void request_run(struct request *r, void *body) {
+    if (access_on(r->node) && !is_admitted(r, body)) return;
+    if (!(r->handler->flags & API_OFF_LOOP)) {
+        r->handler->handle(r, body);
+        return;
+    }
+    uint32_t left = loop_leave(r->net->loop);
+    r->off_loop = true;
+    r->handler->handle(r, body);
+    r->off_loop = false;
+    loop_return(r->net->loop, left);
+    done(r);
+}
+
+void request_run_alone(struct request *r) {
+    ASSERT(!r->done);
+    if (r->conn) r->conn->alone = r;
+}
+
+static void on_resumed(struct mail *m) {
+    struct request *r = (struct request *)((char *)m - offsetof(struct request, mail));
+    r->resume(r);
+}
+
+void request_resume(struct request *r, void (*fn)(struct request *r)) {
+    r->resume = fn;
+    r->mail.deliver = on_resumed;
+    loop_post(r->net->loop, &r->mail);
+}
+
+void request_settled(struct request *r, void (*fn)(struct request *r)) {
+    r->resume = fn;
+    r->mail.deliver = on_resumed;
+    net_settled(r->net, &r->mail);
+}
+
+const char *request_host(const struct request *r) {
+    if (r->sender) return r->sender->host;
+    if (r->host) return r->host;
+    return r->conn ? r->conn->peer.host : "";
+}
+
+void request_keep_host(struct request *r) {
+    const char *host = request_host(r);
+    size_t size = strlen(host) + 1;
+    r->host = memcpy(request_alloc(r, size), host, size);
+}
+
+const char *request_listener(const struct request *r) {
+    if (r->sender) r = r->sender->envelope;
+    return r->conn ? acceptor_name(r->conn->acceptor) : "";
+}

@@ -1,0 +1,166 @@
+#include "node/server/observe/endpoints/scrape.h"
+
+#include <math.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/control/control.h"
+#include "node/server/coordination/coordinators.h"
+#include "node/server/coordination/lags.h"
+#include "node/server/network/measure.h"
+#include "node/server/network/net.h"
+#include "node/server/network/network.h"
+#include "node/server/node.h"
+#include "node/server/partitions/partitions.h"
+#include "node/storage/log.h"
+
+enum { PIECE_MAX = 64 << 20 };
+enum { PATIENCE_MS = 500, HURRIED_MS = 2 }; /* for a lock: at first, and once one was not free in time */
+
+static const struct part {
+    scrape_part *write;
+    bool replicas; /* only of a broker whose replicas are open */
+    int aliases;   /* the most that one of its families has (spec/metrics): it runs again for each */
+} parts[] = {
+    {scrape_traffic, false, 1},     {scrape_waits, false, 1},   {scrape_requests, false, 1},
+    {scrape_errors, false, 1},      {scrape_threads, false, 2}, {scrape_replicas, true, 0},
+    {scrape_following, true, 1},    {scrape_logs, true, 0},     {scrape_directories, false, 0},
+    {scrape_cluster, false, 1},     {scrape_groups, true, 0},   {scrape_causes, true, 0},
+    {scrape_coordinators, true, 0}, {scrape_shares, true, 0},   {scrape_quotas, false, 0},
+    {scrape_clients, false, 0},     {scrape_journal, false, 0}, {scrape_validation, true, 0},
+    {scrape_damage, false, 0},      {scrape_process, false, 0}, {scrape_connections, false, 1},
+};
+enum { PARTS = sizeof parts / sizeof *parts };
+
+/* ---- idle ---- */
+
+enum { LOOK_NS = 1000000000 }; /* at least: what is asked for more often gets the numbers of before */
+
+static double idle(int64_t worked, int64_t passed) {
+    double part = 1 - (double)worked / (double)passed;
+    return part < 0 ? 0 : part > 1 ? 1 : part;
+}
+
+static struct quorum_rates rates_of(const struct kraft_status *now, const struct kraft_status *before,
+                                    int64_t passed_ns) {
+    double records = now->end > before->end ? (double)(now->end - before->end) * 1e9 / (double)passed_ns : 0;
+    double commits = (double)(now->commits - before->commits);
+    return (struct quorum_rates){.appended = now->state == RAFT_LEADER ? records : 0,
+                                 .fetched = now->state == RAFT_LEADER ? 0 : records,
+                                 .commit_ms = commits > 0 ? (double)(now->commit_ns - before->commit_ns) /
+                                                                1e6 / commits
+                                                          : (double)NAN};
+}
+
+static struct connection_changes connections_of(const struct network *n) {
+    struct connection_changes all = {0};
+    for (int i = 0; i < n->nets_n; i++) {
+        all.made += (double)counter_get(&n->nets[i]->measures->connections);
+        all.closed += (double)counter_get(&n->nets[i]->measures->connections_closed);
+    }
+    return all;
+}
+
+static void look(struct scrape *s, struct idle_watch *w) {
+    int64_t now = clock_mono_ns(), nets = 0;
+    int used = atomic_load(&s->node->network->nets_used);
+    if (now - w->at_ns >= LOOK_NS) {
+        int64_t coordinators = s->open ? coordinators_cpu_ns(s->node->coordinators) : 0;
+        int64_t passed = now - w->at_ns;
+        for (int i = 0; i < used; i++) nets += thread_cpu_ns(&s->node->network->nets[i]->thread);
+        struct kraft_status quorum;
+        kraft_look(s->node->control->kraft, &quorum);
+        struct connection_changes connections = connections_of(s->node->network);
+        if (w->at_ns) {
+            w->per_second.made = (connections.made - w->connections.made) * 1e9 / (double)passed;
+            w->per_second.closed = (connections.closed - w->connections.closed) * 1e9 / (double)passed;
+            w->rates = rates_of(&quorum, &w->quorum, passed);
+            w->nets = idle(nets - w->nets_ns, passed * used);
+            w->coordinators = idle(coordinators - w->coordinators_ns, passed);
+        }
+        w->at_ns = now;
+        w->quorum = quorum;
+        w->connections = connections;
+        w->nets_ns = nets;
+        w->coordinators_ns = coordinators;
+    }
+    s->nets_idle = w->nets;
+    s->quorum_rates = w->rates;
+    s->coordinators_idle = w->coordinators;
+}
+
+/* ---- what is left out ---- */
+
+bool scrape_lock(struct scrape *s, struct log *l) {
+    if (log_lock_within(l, s->patience_ms)) return true;
+    s->patience_ms = HURRIED_MS;
+    s->missing++;
+    return false;
+}
+
+bool scrape_has_room(struct scrape *s, size_t most) {
+    bool has = s->at++ < most;
+    s->missing += !has;
+    return has;
+}
+
+/* ---- the answer ---- */
+
+void scrape_memory_init(struct scrape_memory *m) {
+    *m = (struct scrape_memory){.idle = {.nets = 1, .coordinators = 1, .rates.commit_ms = NAN}};
+    lag_times_init(&m->lag_times);
+}
+
+void scrape_memory_free(struct scrape_memory *m) {
+    lag_times_free(&m->lag_times);
+    free(m->recent);
+}
+
+struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape_options o) {
+    struct scrape *s = xcalloc(1, sizeof *s);
+    s->node = n;
+    s->memory = m;
+    s->options = o;
+    s->patience_ms = PATIENCE_MS;
+    s->image = node_image(n);
+    s->config = node_config(n);
+    s->open = n->partitions->open;
+    if (s->open) s->replicas = replicas_all(n->partitions->replicas, &s->replicas_n);
+    strbuf_init(&s->out.text, PIECE_MAX);
+    look(s, &m->idle);
+    return s;
+}
+
+void scrape_free(struct scrape *s) {
+    for (size_t i = 0; i < s->replicas_n; i++) replica_unref(s->replicas[i]);
+    free(s->replicas);
+    group_lags_free(s->lags);
+    image_unref(s->image);
+    config_unref(s->config);
+    strbuf_free(&s->out.text);
+    free(s);
+}
+
+size_t scrape_read(struct scrape *s, char *to, size_t room) {
+    while (s->sent == s->out.text.len && s->part < PARTS) {
+        strbuf_reset(&s->out.text);
+        s->sent = 0;
+        if ((s->open || !parts[s->part].replicas) && parts[s->part].write(s)) continue;
+        if (!s->options.aliases || s->out.alias++ == parts[s->part].aliases) {
+            s->part++;
+            s->out.alias = 0;
+        }
+        s->at = 0;
+        s->family = 0;
+    }
+    size_t n = s->out.text.len - s->sent;
+    if (n > room) n = room;
+    if (n) memcpy(to, s->out.text.s + s->sent, n);
+    s->sent += n;
+    return n;
+}

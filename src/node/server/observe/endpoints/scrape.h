@@ -1,0 +1,118 @@
+/* One answer to /metrics, produced in pieces of a few KiB as the client reads it. Values are read in place,
+ * with locks that are held for one partition at a time. Threads of HTTP, one at a time. */
+#ifndef OTTLA_NODE_SERVER_OBSERVE_ENDPOINTS_SCRAPE_H
+#define OTTLA_NODE_SERVER_OBSERVE_ENDPOINTS_SCRAPE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/arena.h"
+#include "base/metrics/text.h"
+#include "base/strbuf.h"
+#include "node/cluster/log/node.h"
+#include "node/server/coordination/lag_times.h"
+#include "node/server/partitions/partitions.h"
+
+struct node;
+struct group_lags;
+struct image;
+struct log;
+struct recent_times;
+struct replica;
+struct scrape;
+
+struct quorum_rates {
+    double appended, fetched; /* metadata records per second */
+    double commit_ms;         /* NaN: nothing was committed */
+};
+
+struct connection_changes {
+    double made, closed;
+};
+
+/* How busy the threads, the quorum and the listeners were, between two samples. */
+struct idle_watch {
+    int64_t at_ns, nets_ns, coordinators_ns; /* at the previous sample: clock, and work of the threads */
+    double nets, coordinators;               /* 0 to 1, until that one */
+    struct kraft_status quorum;              /* at the previous sample */
+    struct quorum_rates rates;               /* until that one */
+    struct connection_changes connections;   /* all, at the previous sample */
+    struct connection_changes per_second;    /* until that one */
+};
+
+/* What a node keeps from one scrape to the next. */
+struct scrape_memory {
+    struct idle_watch idle;
+    struct lag_times lag_times;
+    struct recent_times *recent; /* NULL: nobody has asked for quantiles */
+};
+void scrape_memory_init(struct scrape_memory *m);
+void scrape_memory_free(struct scrape_memory *m);
+
+struct scrape_options {
+    bool leaving;   /* the node is about to stop */
+    bool aliases;   /* ottla.metrics.aliases */
+    bool quantiles; /* the times of requests are summaries, not histograms */
+};
+
+/* A part of the answer: adds some text; true: there is more to add. */
+typedef bool scrape_part(struct scrape *s);
+
+struct scrape {
+    struct node *node;
+    struct scrape_memory *memory;
+    struct scrape_options options;
+    bool open; /* node->partitions->open */
+    struct image *image;
+    struct config *config;
+    struct metric_text out; /* the piece */
+    size_t sent;            /* of it */
+    int part;               /* which is at work */
+    size_t at;              /* its own: 0 when it begins */
+    int family;             /* its own, likewise */
+    struct replica **replicas;
+    size_t replicas_n;
+    struct group_lags *lags; /* of scrape_groups */
+    size_t lag_topic;        /* likewise */
+    struct quorum_rates quorum_rates;
+    double nets_idle, coordinators_idle;
+    int patience_ms; /* for the lock of a log */
+    int64_t missing; /* values that were left out so far */
+};
+
+struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape_options o);
+/* The next bytes, at most room; 0: that was all. */
+size_t scrape_read(struct scrape *s, char *to, size_t room);
+void scrape_free(struct scrape *s);
+
+/* For the parts. Locks the log, unless it stays locked, as it does while its disk hangs.
+ * False: a value counts as missing. */
+bool scrape_lock(struct scrape *s, struct log *l);
+/* For a family that clients can make as large as they like: counts a sample in s->at. False: it is beyond
+ * `most`, and counts as missing. */
+bool scrape_has_room(struct scrape *s, size_t most);
+
+/* The parts (scrape_*.c). */
+bool scrape_traffic(struct scrape *s);
+bool scrape_validation(struct scrape *s);
+bool scrape_requests(struct scrape *s);
+bool scrape_connections(struct scrape *s);
+bool scrape_replicas(struct scrape *s);
+bool scrape_following(struct scrape *s);
+bool scrape_logs(struct scrape *s);
+bool scrape_directories(struct scrape *s);
+bool scrape_damage(struct scrape *s);
+bool scrape_cluster(struct scrape *s);
+bool scrape_groups(struct scrape *s);
+bool scrape_coordinators(struct scrape *s);
+bool scrape_shares(struct scrape *s);
+bool scrape_errors(struct scrape *s);
+bool scrape_waits(struct scrape *s);
+bool scrape_threads(struct scrape *s);
+bool scrape_quotas(struct scrape *s);
+bool scrape_clients(struct scrape *s);
+bool scrape_causes(struct scrape *s); /* after scrape_groups */
+bool scrape_journal(struct scrape *s);
+bool scrape_process(struct scrape *s);
+
+#endif

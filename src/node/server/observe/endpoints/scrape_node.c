@@ -1,0 +1,223 @@
+/* The cluster as the metadata knows it; quotas; the process. */
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "base/io/clock.h"
+#include "base/io/process.h"
+#include "node/cluster/image/image.h"
+#include "node/server/control/control.h"
+#include "node/server/network/access.h"
+#include "node/server/network/net.h"
+#include "node/server/network/network.h"
+#include "node/server/node.h"
+#include "node/server/observe/endpoints/scrape.h"
+
+enum { BROKER_RUNNING = 3, BROKER_LEAVING = 6, METERS_SHOWN = 1000 };
+
+/* ---- cluster ---- */
+
+struct numbers {
+    int64_t partitions, offline, not_preferred;
+};
+
+static void count_topics(const struct image *image, struct numbers *n) {
+    struct pmap_iter it;
+    pmap_iterate(&image->topics_by_name, &it);
+    for (const struct topic *t; (t = pmap_next(&it));)
+        for (int32_t i = 0; i < t->partitions_n; i++) {
+            const struct partition *p = t->partitions[i];
+            if (!p) continue;
+            n->partitions++;
+            n->offline += p->leader == NO_LEADER;
+            n->not_preferred += p->replicas_n > 0 && p->leader != p->replicas[0];
+        }
+}
+
+/* As KafkaRaftMetrics names it. */
+static const char *name_of_state(const struct kraft_status *q) {
+    switch (q->state) {
+    case RAFT_LEADER: return "leader";
+    case RAFT_CANDIDATE: return "candidate";
+    case RAFT_PROSPECTIVE: return q->voted >= 0 ? "prospective-voted" : "prospective";
+    case RAFT_FOLLOWER: return q->voter ? "follower" : "observer";
+    case RAFT_UNATTACHED: return q->voted >= 0 ? "unattached-voted" : "unattached";
+    case RAFT_RESIGNED: break;
+    }
+    return "unattached";
+}
+
+static void add_quorum(struct scrape *s) {
+    const struct image *image = s->image;
+    struct kraft_status q;
+    kraft_look(s->node->control->kraft, &q);
+    const struct metric_label state[] = {{"state", kstr_of(name_of_state(&q))}, {0}};
+    metric_one(&s->out, METRIC_ACTIVE_CONTROLLER, q.active);
+    metric_one(&s->out, METRIC_NEW_CONTROLLERS, q.leaders);
+    metric_head(&s->out, METRIC_RAFT_STATE);
+    metric_int(&s->out, METRIC_RAFT_STATE, state, 1);
+    if (s->options.aliases) {
+        const struct metric_label alias[] = {{"current_state", state[0].value}, {0}};
+        metric_head(&s->out, METRIC_RAFT_STATE_ALIAS);
+        metric_int(&s->out, METRIC_RAFT_STATE_ALIAS, alias, 1);
+    }
+    metric_one(&s->out, METRIC_RAFT_EPOCH, q.epoch);
+    metric_one(&s->out, METRIC_RAFT_LEADER, q.leader);
+    metric_one(&s->out, METRIC_RAFT_VOTE, q.voted);
+    metric_one(&s->out, METRIC_RAFT_HIGH_WATERMARK, (double)q.high_watermark);
+    metric_one(&s->out, METRIC_RAFT_LOG_END, (double)q.end);
+    metric_one(&s->out, METRIC_RAFT_LOG_END_EPOCH, q.end_epoch);
+    metric_one(&s->out, METRIC_RAFT_VOTERS, q.voters);
+    metric_one(&s->out, METRIC_RAFT_CHANGING, q.changing);
+    metric_one(&s->out, METRIC_RAFT_OBSERVERS, q.observers);
+    metric_one(&s->out, METRIC_CONTROLLER_APPLIED, (double)image->offset);
+    metric_one(&s->out, METRIC_CONTROLLER_APPLIED_TIME, (double)image->timestamp_ms);
+    metric_one(&s->out, METRIC_CONTROLLER_COMMITTED, (double)image->offset);
+}
+
+static void add_quorum_traffic(struct scrape *s) {
+    const struct channel_traffic *t = &s->node->control->quorum_traffic;
+    metric_one(&s->out, METRIC_RAFT_APPEND_RATE, s->quorum_rates.appended);
+    metric_one(&s->out, METRIC_RAFT_FETCH_RATE, s->quorum_rates.fetched);
+    metric_one(&s->out, METRIC_RAFT_COMMIT_MS, s->quorum_rates.commit_ms);
+    metric_one(&s->out, METRIC_RAFT_REQUESTS, (double)counter_get(&t->requests));
+    metric_one(&s->out, METRIC_RAFT_RESPONSES, (double)counter_get(&t->responses));
+    metric_one(&s->out, METRIC_RAFT_BYTES_OUT, (double)counter_get(&t->bytes_out));
+    metric_one(&s->out, METRIC_RAFT_BYTES_IN, (double)counter_get(&t->bytes_in));
+}
+
+static void add_features(struct scrape *s) {
+    metric_head(&s->out, METRIC_FEATURE_LEVEL);
+    for (int32_t i = 0; i < image_features_n(s->image); i++) {
+        struct feature_level f = image_feature_at(s->image, i);
+        const struct metric_label labels[] = {{"featureName", kstr_of(f.name)}, {0}};
+        metric_int(&s->out, METRIC_FEATURE_LEVEL, labels, f.level);
+    }
+}
+
+static void add_authorizer(struct scrape *s) {
+    struct node *n = s->node;
+    if (!n->access) return;
+    struct access_rates r = access_rates(n->access);
+    const struct metric_label labels[] = {{"config", KSTR("authorizer.class.name")},
+                                          {"class", KSTR("StandardAuthorizer")},
+                                          {"role", kstr_of(n->is_broker ? "broker" : "controller")},
+                                          {0}};
+    const struct {
+        enum metric_id id;
+        double value;
+    } all[] = {{METRIC_ACLS, (double)r.rules},
+               {METRIC_ACCESS_ASKED, r.allowed + r.denied},
+               {METRIC_ACCESS_ALLOWED, r.allowed},
+               {METRIC_ACCESS_DENIED, r.denied}};
+    for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
+        metric_head(&s->out, all[i].id);
+        metric_sample(&s->out, all[i].id, labels, all[i].value);
+    }
+}
+
+/* One node tells it, so that the sum over all is right. */
+static void add_brokers(struct scrape *s) {
+    int64_t running = 0;
+    int32_t first = -1;
+    for (int32_t i = 0; i < image_brokers_n(s->image); i++) {
+        const struct broker *b = image_broker_at(s->image, i);
+        if (b->fenced) continue;
+        running++;
+        if (first < 0 || b->id < first) first = b->id;
+    }
+    if (first == s->node->id) metric_one(&s->out, METRIC_EXPORTER_BROKERS, (double)running);
+}
+
+/* By its first listener for clients. */
+static void add_broker_info(struct scrape *s) {
+    const struct broker *b = image_broker(s->image, s->node->id);
+    char id[16], address[CLIENT_HOST_MAX + 16];
+    if (!b || !b->endpoints_n) return;
+    const struct endpoint *e = &b->endpoints[0];
+    snprintf(id, sizeof id, "%d", b->id);
+    snprintf(address, sizeof address, strchr(e->host, ':') ? "[%s]:%d" : "%s:%d", e->host, e->port);
+    const struct metric_label labels[] = {{"id", kstr_of(id)}, {"address", kstr_of(address)}, {0}};
+    metric_head(&s->out, METRIC_EXPORTER_BROKER_INFO);
+    metric_int(&s->out, METRIC_EXPORTER_BROKER_INFO, labels, 1);
+}
+
+bool scrape_cluster(struct scrape *s) {
+    const struct image *image = s->image;
+    struct numbers n = {0};
+    int64_t fenced = 0, leaving = 0, connections = 0, brokers = image_brokers_n(image);
+    for (int32_t i = 0; i < brokers; i++) {
+        fenced += image_broker_at(image, i)->fenced;
+        leaving += image_broker_at(image, i)->in_controlled_shutdown;
+    }
+    for (int i = 0; i < s->node->network->nets_n; i++)
+        connections += atomic_load_explicit(&s->node->network->nets[i]->connections, memory_order_relaxed);
+    count_topics(image, &n);
+    metric_one(&s->out, METRIC_CONNECTIONS, (double)connections);
+    metric_one(&s->out, METRIC_ACTIVE_BROKERS, (double)(brokers - fenced));
+    metric_one(&s->out, METRIC_FENCED_BROKERS, (double)fenced);
+    metric_one(&s->out, METRIC_TOPICS, (double)image_topics_n(image));
+    metric_one(&s->out, METRIC_PARTITIONS, (double)n.partitions);
+    metric_one(&s->out, METRIC_OFFLINE_PARTITIONS, (double)n.offline);
+    metric_one(&s->out, METRIC_IMBALANCE, (double)n.not_preferred);
+    metric_one(&s->out, METRIC_SHUTTING_DOWN, (double)leaving);
+    metric_one(&s->out, METRIC_METADATA_ERRORS, 0);
+    metric_one(&s->out, METRIC_UNCLEAN_ELECTIONS, (double)counter_get(&s->node->control->unclean_elections));
+    add_quorum(s);
+    add_quorum_traffic(s);
+    metric_one(&s->out, METRIC_METADATA_APPLIED, (double)image->offset);
+    metric_one(&s->out, METRIC_METADATA_TIME, (double)image->timestamp_ms);
+    metric_one(&s->out, METRIC_METADATA_LAG, (double)(clock_wall_ms() - image->timestamp_ms));
+    add_features(s);
+    add_authorizer(s);
+    metric_one(&s->out, METRIC_METADATA_VERSION, image->metadata_version);
+    metric_one(&s->out, METRIC_BROKER_STATE, s->options.leaving ? BROKER_LEAVING : BROKER_RUNNING);
+    add_brokers(s);
+    add_broker_info(s);
+    return false;
+}
+
+/* ---- quotas ---- */
+
+static const enum metric_id of_quotas[] = {METRIC_QUOTA_LIMIT, METRIC_QUOTA_RATE, METRIC_QUOTA_THROTTLED,
+                                           METRIC_QUOTA_THROTTLE_MS};
+enum { OF_QUOTAS = sizeof of_quotas / sizeof *of_quotas };
+
+static void add_meter(void *arg, const struct meter_view *v) {
+    struct scrape *s = arg;
+    if (!scrape_has_room(s, METERS_SHOWN)) return;
+    enum metric_id id = of_quotas[s->family];
+    const struct metric_label labels[] = {
+        {"quota", kstr_of(quota_type_key(v->type))}, {"user", v->user}, {"client_id", v->client_id}, {0}};
+    if (id == METRIC_QUOTA_LIMIT)
+        metric_sample(&s->out, id, labels, v->limit);
+    else if (id == METRIC_QUOTA_RATE)
+        metric_sample(&s->out, id, labels, v->per_second);
+    else
+        metric_int(&s->out, id, labels, id == METRIC_QUOTA_THROTTLED ? v->throttled_n : v->throttled_ms);
+}
+
+bool scrape_quotas(struct scrape *s) {
+    metric_head(&s->out, of_quotas[s->family]);
+    s->at = 0;
+    quotas_each(&s->node->network->quotas, clock_mono_ms(), add_meter, s);
+    return ++s->family < OF_QUOTAS;
+}
+
+/* ---- process ---- */
+
+bool scrape_process(struct scrape *s) {
+    struct process_usage u;
+    process_usage(&u);
+    metric_one(&s->out, METRIC_RESIDENT, (double)u.resident_bytes);
+    metric_one(&s->out, METRIC_CPU, u.cpu_seconds);
+    metric_one(&s->out, METRIC_DISK_READ, (double)u.disk_read);
+    metric_one(&s->out, METRIC_DISK_WRITTEN, (double)u.disk_written);
+    metric_one(&s->out, METRIC_DESCRIPTORS, (double)u.descriptors);
+    metric_one(&s->out, METRIC_DESCRIPTORS_MAX, (double)u.descriptors_max);
+    metric_one(&s->out, METRIC_STARTED, u.started);
+    metric_head(&s->out, METRIC_BUILD);
+    const struct metric_label labels[] = {{"version", KSTR(OTTLA_VERSION)}, {0}};
+    metric_int(&s->out, METRIC_BUILD, labels, 1);
+    metric_one(&s->out, METRIC_MISSING, (double)s->missing); /* this is the last part */
+    return false;
+}

@@ -1,0 +1,19 @@
+/* Measures a running node for its history. One thread at a time. */
+#ifndef OTTLA_NODE_SERVER_OBSERVE_HISTORY_SAMPLE_H
+#define OTTLA_NODE_SERVER_OBSERVE_HISTORY_SAMPLE_H
+
+#include "node/server/observe/history/rings.h"
+
+struct node;
+struct sampler;
+
+/* Counts from now on. Borrows both. */
+struct sampler *sampler_create(struct node *n, const struct rings *keys);
+/* Waits for its jobs, so call it before coordinators_end. NULL: nothing. */
+void sampler_free(struct sampler *s);
+
+/* Sets the row to what has happened since the last call. Waits at most patience_ms for what may hang; that is
+ * then not known. */
+void sampler_take(struct sampler *s, int64_t patience_ms, struct row *row);
+
+#endif

@@ -1,0 +1,4 @@
+subdir('endpoints')
+subdir('events')
+subdir('history')
+subdir('telemetry')

@@ -1,0 +1,1 @@
+sources += files('client_metrics.c', 'otlp.c')

@@ -1,0 +1,32 @@
+/* Fetches records from the other replicas of a partition for a repair, from leaders and followers, ottla's or
+ * Apache Kafka's. It keeps a connection to each broker that it has asked, and asks none again that did not
+ * answer. Blocks; one owner. */
+#ifndef OTTLA_NODE_SERVER_PARTITIONS_COPIES_H
+#define OTTLA_NODE_SERVER_PARTITIONS_COPIES_H
+
+#include <stdint.h>
+
+#include "node/storage/repair.h"
+
+struct copies;
+struct image;
+struct node;
+struct replica;
+
+enum copy_answer {
+    COPY_GIVEN,        /* some bytes, which may be damaged, too */
+    COPY_NONE,         /* its own copy is damaged there, or its log ends there */
+    COPY_OUT_OF_RANGE, /* its log begins later, or ends earlier */
+    COPY_UNKNOWN       /* it is down, or could not say */
+};
+
+/* The image is borrowed. */
+struct copies *copies_open(struct node *n, const struct image *image);
+void copies_close(struct copies *c);
+/* Asks the broker for the replica's records from this offset on. *copy is valid until the next call. */
+enum copy_answer copies_fetch(struct copies *c, int32_t broker, const struct replica *p, int64_t offset,
+                              int32_t max_bytes, struct repair_copy *copy);
+/* Why the last answer was COPY_UNKNOWN, for the node's log. */
+const char *copies_why(const struct copies *c);
+
+#endif

@@ -1,0 +1,193 @@
+/* Called by handlers/fetch. Calls storage/log and, for brokers, replica/serve. */
+#include "node/server/partitions/fetch_read.h"
+
+#include "base/err.h"
+#include "base/io/file.h"
+#include "base/io/thread.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/image.h"
+#include "node/replica/leader.h"
+#include "node/replica/replica.h"
+#include "node/replica/serve.h"
+#include "node/server/network/error_map.h"
+#include "node/server/network/net.h"
+#include "node/server/network/request.h"
+#include "node/server/partitions/fetch_session.h"
+#include "node/storage/damage.h"
+
+enum { HELD_MS = 5 }; /* after this, a lock's holder is assumed to wait for a disk */
+
+void fetched_failed(struct fetched *p, int16_t error) {
+    p->error = error;
+    p->high_watermark = p->last_stable = p->log_start = -1;
+}
+
+/* KIP-320/595: the reader says in which epoch its last record was; where its log diverges from ours, it must
+ * truncate. */
+static int16_t check_divergence(struct fetched *p, struct log *log) {
+    int32_t epoch = -1;
+    int64_t end = -1;
+    log_epoch_end(log, p->item->last_fetched_epoch, &epoch, &end);
+    if (end < 0 || epoch < 0 || p->item->fetch_offset < p->log_start) return KERR_OFFSET_OUT_OF_RANGE;
+    if (epoch < p->item->last_fetched_epoch || end < p->item->fetch_offset) {
+        p->diverging_epoch = epoch;
+        p->diverging_end = end;
+    }
+    return 0;
+}
+
+/* May this node serve the partition to this client? With the log's lock held. */
+static int16_t check_role(const struct fetch_read *f, const struct fetched *p) {
+    const struct replica *r = p->replica;
+    if (r->deleted && !r->moved_away) return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (r->deleted) return KERR_NOT_LEADER_OR_FOLLOWER;
+    int16_t error = replica_check_epoch(r, p->item->leader_epoch < 0 ? -1 : p->item->leader_epoch);
+    return error || r->leads || !f->only_leader ? error : KERR_NOT_LEADER_OR_FOLLOWER;
+}
+
+static int16_t read_for_follower(struct fetch_read *f, struct fetched *p, uint32_t limit, bool min_one) {
+    struct serve_request q = {.from = {.id = f->replica_id,
+                                       .broker_epoch = f->replica_epoch,
+                                       .offset = p->item->fetch_offset,
+                                       .log_start = p->item->follower_log_start,
+                                       .now_ms = loop_now(f->request->net->loop)},
+                              .leader_epoch = p->item->leader_epoch,
+                              .last_epoch = p->item->last_fetched_epoch,
+                              .max_bytes = limit,
+                              .min_one = min_one,
+                              .heard = f->heard,
+                              .wall_ms = loop_wall(f->request->net->loop)};
+    struct serve_answer a;
+    serve_follower(p->replica, &q, &a);
+    p->high_watermark = a.high_watermark;
+    p->last_stable = a.last_stable;
+    p->log_start = a.log_start;
+    p->diverging_epoch = a.diverging_epoch;
+    p->diverging_end = a.diverging_end;
+    p->slice = a.slice;
+    return a.error;
+}
+
+/* Is the broker in the consumer's rack, and can it be reached as this one was? */
+static bool is_near(void *arg, int32_t broker) {
+    struct fetch_read *f = arg;
+    const struct broker *b = image_broker(request_image(f->request), broker);
+    return b && !b->fenced && b->rack && kstr_is(f->rack, b->rack) && broker_endpoint(b, f->listener);
+}
+
+static bool is_damaged(const struct log *log, int64_t offset) {
+    int count;
+    const struct damaged_range *ranges = log_damaged_ranges(log, &count);
+    for (int i = 0; i < count; i++)
+        if (ranges[i].from <= offset && offset < ranges[i].to) return true;
+    return false;
+}
+
+/* Old records are verified on a worker before they are sent. The first look takes the request there; a look
+ * of a request that waits has the replica do it. */
+static int16_t read_verified(struct fetch_read *f, struct fetched *p, uint32_t limit, int64_t bound,
+                             bool min_one) {
+    struct log *log = p->replica->log;
+    struct arena *aborted_to = f->read_committed ? &f->request->arena : NULL;
+    int64_t offset = p->item->fetch_offset;
+    if (offset >= bound) return KERR_NONE;
+    if (!thread_hurries && !f->on_worker)
+        return kerr_of_storage(
+            replica_read(p->replica, offset, limit, bound, min_one, aborted_to, &p->slice));
+
+    int err = log_read_verified(log, offset, limit, bound, min_one, aborted_to, &p->slice);
+    if (err == OE_AGAIN || (err == OE_UNVERIFIED && thread_hurries)) f->cold = log_dir(log);
+    p->unverified = err == OE_UNVERIFIED;
+    if (err != OE_CORRUPT) return p->unverified ? KERR_NONE : kerr_of_storage(err);
+
+    /* A consumer waits for the repair. Another replica must know for certain whether this one has a copy. */
+    if (!f->for_repair) return KERR_NONE;
+    return is_damaged(log, offset) ? KERR_CORRUPT_MESSAGE : KERR_KAFKA_STORAGE_ERROR;
+}
+
+static int open_log(struct fetch_read *f, struct replica *r) {
+    int err = replica_open(r, loop_wall(f->request->net->loop));
+    if (err == OE_AGAIN) f->cold = log_dir(r->log);
+    if (f->for_repair) return err == OE_NOT_LEADER ? 0 : err;
+    return !err && log_is_incomplete(r->log) ? OE_NOT_LEADER : err;
+}
+
+/* With the log's lock held. */
+static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t limit, bool min_one) {
+    struct log *log = p->replica->log;
+    if (f->replica_id >= 0) return read_for_follower(f, p, limit, min_one);
+    int16_t error = check_role(f, p);
+    if (error) return error;
+    int err = open_log(f, p->replica);
+    if (err) return kerr_of_storage(err);
+    p->high_watermark = log_high_watermark(log);
+    p->last_stable = log_last_stable_offset(log);
+    p->log_start = log_start_offset(log);
+    if (f->rack.len > 0) p->preferred = leading_closest(p->replica, p->item->fetch_offset, is_near, f);
+    if (p->preferred >= 0) return KERR_NONE;
+    if (p->item->last_fetched_epoch >= 0) error = check_divergence(p, log);
+    if (error || p->diverging_epoch >= 0) return error;
+    if (p->item->fetch_offset > log_end_offset(log) || p->item->fetch_offset < p->log_start)
+        return KERR_OFFSET_OUT_OF_RANGE;
+    int64_t bound = f->read_committed ? p->last_stable : p->high_watermark;
+    return read_verified(f, p, limit, f->for_repair ? log_end_offset(log) : bound, min_one);
+}
+
+/* False: another thread keeps the lock, perhaps because its disk hangs, and this one must not wait for it. */
+static bool lock(struct fetch_read *f, struct log *log) {
+    if (f->waits_for) thread_hurries = log_dir(log) != f->waits_for;
+    if (!f->waits_for || !thread_hurries) {
+        log_lock(log);
+        return true;
+    }
+    bool locked = log_lock_within(log, HELD_MS);
+    if (!locked) f->cold = log_dir(log);
+    return locked;
+}
+
+static void read_part(struct fetch_read *f, struct fetched *p, int64_t *left, bool *min_one) {
+    p->slice = (struct log_slice){0};
+    p->diverging_epoch = p->preferred = -1;
+    if (!p->replica) {
+        f->at_once |= !p->unlisted;
+        return;
+    }
+    int64_t limit = p->item->max_bytes < *left ? p->item->max_bytes : *left;
+    if (limit < 0) limit = 0;
+    while (lock(f, p->replica->log)) {
+        p->unverified = false;
+        p->error = read_locked(f, p, (uint32_t)limit, *min_one);
+        log_unlock(p->replica->log);
+        if (!p->unverified || f->cold) break;
+        if ((p->error = kerr_of_storage(log_verify_slice(p->replica->log, p->slice.offset, (uint32_t)limit))))
+            break;
+    }
+    if (f->waits_for) thread_hurries = false;
+    if (f->cold) {
+        p->error = KERR_NONE;
+        return;
+    }
+    if (p->error) fetched_failed(p, p->error);
+    f->failed |= p->error != KERR_NONE;
+    if (p->error || p->diverging_epoch >= 0 || p->preferred >= 0 || p->slice.segment_ends) f->at_once = true;
+    if (!p->slice.len) return;
+    *min_one = false;
+    *left -= p->slice.len;
+    f->bytes += p->slice.len;
+}
+
+void fetch_read(struct fetch_read *f) {
+    int64_t left = f->max_bytes;
+    bool min_one = true;
+    f->bytes = 0;
+    f->at_once = false;
+    f->cold = NULL;
+    for (int32_t i = 0; i < f->parts_n && !f->cold; i++) read_part(f, &f->parts[i], &left, &min_one);
+}
+
+void fetch_read_drop(struct fetch_read *f) {
+    for (int32_t i = 0; i < f->parts_n; i++) {
+        file_unref(f->parts[i].slice.file);
+        f->parts[i].slice = (struct log_slice){0};
+    }
+}

@@ -1,0 +1,82 @@
+/* Fetch sessions (KIP-227): the node remembers what a consumer fetches, so that the consumer's next request
+ * names only what has changed, and the answer contains only what is new. Reference: FetchManager,
+ * FetchContext, FetchSessionCacheShard.
+ *
+ * The node has one cache, with a lock. Sessions are reference-counted, and one request at a time uses a
+ * session. If a second request comes while the first still waits (the client gave up and connected again), it
+ * gets INVALID_FETCH_SESSION_EPOCH and begins a new session. All sessions together have at most `items`
+ * partitions: a new session that would exceed this is not made, and one that grows beyond it ends. There are
+ * at most max.incremental.fetch.session.cache.slots sessions. When they are used up, a new session replaces
+ * the oldest one that was not used for min.incremental.fetch.session.eviction.ms; without such a one, it is
+ * not made. */
+#ifndef OTTLA_NODE_SERVER_PARTITIONS_FETCH_SESSION_H
+#define OTTLA_NODE_SERVER_PARTITIONS_FETCH_SESSION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/kstr.h"
+#include "base/uuid.h"
+
+struct arena;
+struct fetch_request;
+
+/* One partition that is fetched, as part of a session or of a single request (then in its arena). */
+struct fetch_item {
+    struct fetch_item *next, *prev; /* in reading order: a partition that had data moves to the end */
+    struct kstr topic;              /* len 0: only the id is known */
+    struct uuid topic_id;
+    int32_t partition, max_bytes, leader_epoch, last_fetched_epoch;
+    int64_t fetch_offset, follower_log_start;
+    int64_t high_watermark, log_start; /* as in the last answer */
+    uint32_t key_len;
+    bool repeated; /* while a request is read: it names the partition in another place, too */
+    bool known;    /* the topic id was known before; if it is unknown now, the topic was deleted */
+    const char *key;
+};
+
+struct fetch_session {
+    struct fetch_session *next_used, *prev_used; /* least recently used first */
+    _Atomic int refs;
+    int32_t id, epoch; /* the epoch that the next request must have */
+    bool uses_ids, busy;
+    int64_t used_ms, created_ms;
+    struct fetch_item *first, *last;
+    int32_t items_n;
+    struct fetch_session_index *index;
+};
+
+struct fetch_sessions;
+struct fetch_sessions *fetch_sessions_create(int slots, int64_t items, int64_t eviction_ms, uint64_t seed);
+void fetch_sessions_destroy(struct fetch_sessions *s);
+
+/* The meaning of a request. error: answer with only that error. session NULL: everything is in the list
+ * `first` (in the arena). */
+struct fetch_context {
+    int16_t error;
+    bool full;                     /* a session may be made from it (fetch_context_keep) */
+    struct fetch_session *session; /* a reference; release it with fetch_context_end */
+    struct fetch_item *first;      /* in the session or in the arena */
+    int32_t items_n;
+};
+
+/* Reads a request (of that version). OE_LIMIT: the arena is full. */
+int fetch_context_begin(struct fetch_sessions *s, const struct fetch_request *in, int16_t version,
+                        int64_t now_ms, struct arena *a, struct fetch_context *c);
+/* A full fetch was answered with the items' high watermarks and log starts: makes the session. Returns its
+ * id, or 0: there is no room. */
+int32_t fetch_context_keep(struct fetch_sessions *s, struct fetch_context *c, bool uses_ids, int64_t now_ms);
+/* Incremental fetch: is there news of the partition since the last answer? */
+bool fetch_item_says(const struct fetch_context *c, const struct fetch_item *i, int16_t error,
+                     int64_t high_watermark, int64_t log_start, bool has_records, bool diverging);
+/* The same, and remembers it as the last answer. has_records moves the item to the end of the order. */
+bool fetch_item_answer(struct fetch_context *c, struct fetch_item *i, int16_t error, int64_t high_watermark,
+                       int64_t log_start, bool has_records, bool diverging);
+void fetch_context_end(struct fetch_sessions *s, struct fetch_context *c);
+int fetch_sessions_count(struct fetch_sessions *s);
+struct fetch_sessions_view {
+    int64_t sessions, partitions, evictions; /* evictions: since the start */
+};
+struct fetch_sessions_view fetch_sessions_view(struct fetch_sessions *s);
+
+#endif

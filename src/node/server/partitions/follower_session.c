@@ -1,0 +1,421 @@
+/* Fetch sessions of followers (follower_session.h). follower_fetch.c begins one for each request, looks at
+ * the partitions that it gathers, and settles it with the answer.
+ *
+ * A session's lock protects only the list that wakes put partitions on. It is taken last: a wake comes with a
+ * log's lock held. */
+#include "node/server/partitions/follower_session.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/fetch.h"
+#include "base/assert.h"
+#include "base/io/file.h"
+#include "base/mem.h"
+#include "base/random.h"
+#include "kafka/wire/kerr.h"
+#include "node/server/network/fetch_wait.h"
+#include "node/server/node.h"
+#include "node/server/partitions/lookup.h"
+#include "node/server/partitions/partitions.h"
+
+enum { FINAL_EPOCH = -1, INITIAL_EPOCH = 0, STALE_MS = 120000 };
+
+struct follower_sessions {
+    struct node *node;
+    struct mutex lock;
+    struct follower_session *first;
+    int64_t sessions, partitions, partitions_max;
+    uint64_t seed;
+    struct random random;
+};
+
+/* ---- what wakes a session; any thread, with the log's lock held ---- */
+
+static void add_due(struct followed *f, enum due due) {
+    struct follower_session *s = f->session;
+    if (atomic_load(&f->due) >= due) return;
+    mutex_lock(&s->lock);
+    if (f->due == DUE_NOT) {
+        *s->last_due = f;
+        s->last_due = &f->next_due;
+    }
+    if (f->due < due) atomic_store(&f->due, due);
+    if (due == DUE_NOW && s->wait) fetch_wait_signal(s->wait);
+    mutex_unlock(&s->lock);
+}
+
+/* Records, or the replica's role, or its log's start. */
+static void wake_end(struct waiter *w) {
+    add_due((struct followed *)((char *)w - offsetof(struct followed, at_end)), DUE_NOW);
+}
+
+/* The high watermark. Where consumers may read from followers, they wait for it there. */
+static void wake_mark(struct waiter *w) {
+    struct followed *f = (struct followed *)((char *)w - offsetof(struct followed, at_mark));
+    add_due(f, f->session->table->node->partitions->rack_aware ? DUE_NOW : DUE_LATER);
+}
+
+/* ---- one partition ---- */
+
+static void leave_replica(struct followed *f) {
+    struct replica *p = f->replica;
+    if (!p) return;
+    log_lock(p->log);
+    replica_unwait(p, &f->at_end);
+    replica_unwait(p, &f->at_mark);
+    log_unlock(p->log);
+    replica_unref(p);
+    f->replica = NULL;
+}
+
+void followed_find(struct followed *f) {
+    struct replica *p;
+    leave_replica(f);
+    p = lookup_by_id(f->session->table->node, &f->key.topic, f->key.partition, &f->found.error);
+    if (!p) return;
+    f->replica = replica_ref(p);
+    f->at_end = (struct waiter){.wake = wake_end, .at_end = true};
+    f->at_mark = (struct waiter){.wake = wake_mark};
+    log_lock(p->log);
+    replica_wait(p, &f->at_end);
+    replica_wait(p, &f->at_mark);
+    log_unlock(p->log);
+}
+
+static void free_followed(struct followed *f) {
+    leave_replica(f);
+    file_unref(f->found.slice.file);
+    free(f);
+}
+
+static void activate(struct followed *f) {
+    struct follower_session *s = f->session;
+    if (f->active) return;
+    f->active = true;
+    f->next_active = NULL;
+    *s->last_active = f;
+    s->last_active = &f->next_active;
+}
+
+/* ---- the list ---- */
+
+bool follower_session_gather(struct follower_session *s) {
+    mutex_lock(&s->lock);
+    bool hurry = s->hurry;
+    struct followed *f = s->due;
+    s->due = NULL;
+    s->last_due = &s->due;
+    for (struct followed *next; f; f = next) {
+        next = f->next_due;
+        f->next_due = NULL;
+        atomic_store(&f->due,
+                     DUE_NOT); /* before it is read: what is appended after that puts it there again */
+        activate(f);
+    }
+    mutex_unlock(&s->lock);
+    return hurry;
+}
+
+static bool has_more_to_say(const struct followed *f) {
+    const struct serve_answer *a = &f->found;
+    return f->session->whole || a->error || a->more || a->diverging_epoch >= 0 ||
+           a->high_watermark != f->said_mark || a->log_start != f->said_start;
+}
+
+void follower_session_settle(struct follower_session *s, bool answered) {
+    struct followed *f = s->active, *served = NULL, **last_served = &served;
+    s->whole &= !answered;
+    s->active = NULL;
+    s->last_active = &s->active;
+    for (struct followed *next; f; f = next) {
+        bool had_data = f->found.slice.len > 0;
+        next = f->next_active;
+        f->next_active = NULL;
+        if (answered) {
+            f->said_mark = f->found.high_watermark;
+            f->said_start = f->found.log_start;
+        }
+        bool stays = has_more_to_say(f);
+        file_unref(f->found.slice.file);
+        f->found.slice = (struct log_slice){0};
+        f->active = false;
+        if (!stays) continue;
+        if (!answered || !had_data) {
+            activate(f);
+            continue;
+        }
+        f->active = true; /* partitions that had records come after those for which there was no room */
+        *last_served = f;
+        last_served = &f->next_active;
+    }
+    *s->last_active = served;
+    if (served) s->last_active = last_served;
+}
+
+bool follower_session_wait(struct follower_session *s, struct fetch_wait *w) {
+    mutex_lock(&s->lock);
+    s->wait = w;
+    s->hurry = false;
+    bool due = s->due != NULL;
+    mutex_unlock(&s->lock);
+    return due;
+}
+
+/* ---- sessions ---- */
+
+static struct follower_session *new_session(struct follower_sessions *t, int32_t broker,
+                                            int64_t broker_epoch) {
+    struct follower_session *s = xcalloc(1, sizeof *s);
+    s->table = t;
+    s->broker = broker;
+    s->broker_epoch = broker_epoch;
+    s->busy = true;
+    s->last_active = &s->active;
+    s->last_due = &s->due;
+    hashmap_init(&s->by_key, t->seed);
+    mutex_init(&s->lock);
+    return s;
+}
+
+static void free_session(struct follower_session *s) {
+    /* nothing is added to a list any more */
+    for (struct followed *f = s->first; f; f = f->next) leave_replica(f);
+    for (struct followed *f = s->first, *next; f; f = next) {
+        next = f->next;
+        free_followed(f);
+    }
+    hashmap_free(&s->by_key);
+    mutex_destroy(&s->lock);
+    free(s);
+}
+
+static void free_slowly(struct job *j) {
+    free_session((struct follower_session *)((char *)j - offsetof(struct follower_session, job)));
+}
+
+/* On a worker: it locks the logs of all its partitions, and a loop must not wait for them. */
+static void let_go(struct follower_session *s) {
+    struct workers *w = s->table->node->workers;
+    s->job = (struct job){.work = free_slowly, .lane = s->table};
+    if (w)
+        workers_submit(w, &s->job);
+    else
+        free_session(s);
+}
+
+/* With the table's lock held: true, and the caller frees it. A busy one is freed when its request ends. */
+static bool drop(struct follower_sessions *t, struct follower_session *s) {
+    *(s->prev ? &s->prev->next : &t->first) = s->next;
+    if (s->next) s->next->prev = s->prev;
+    t->sessions--;
+    t->partitions -= s->n;
+    s->dropped = true;
+    return !s->busy;
+}
+
+static struct follower_session *find(const struct follower_sessions *t, int32_t id) {
+    struct follower_session *s = t->first; /* a few for each broker */
+    while (s && s->id != id) s = s->next;
+    return s;
+}
+
+/* The session that a request replaces, and those of incarnations that are gone. */
+static void drop_old(struct follower_sessions *t, int32_t id, int32_t broker, int64_t broker_epoch,
+                     int64_t now_ms) {
+    struct follower_session *gone = NULL;
+    mutex_lock(&t->lock);
+    for (struct follower_session *s = t->first, *next; s; s = next) {
+        next = s->next;
+        bool replaced = s->broker == broker && s->broker_epoch < broker_epoch;
+        if (s->id != id && !replaced && (s->busy || now_ms - s->used_ms < STALE_MS)) continue;
+        if (!drop(t, s)) continue;
+        s->next = gone;
+        gone = s;
+    }
+    mutex_unlock(&t->lock);
+    for (struct follower_session *next; gone; gone = next) {
+        next = gone->next;
+        let_go(gone);
+    }
+}
+
+static void ask(struct follower_session *s, const struct uuid *topic,
+                const struct fetch_request_fetch_partition *p) {
+    struct followed key = {.key = {*topic, p->partition}};
+    struct followed *f = hashmap_get(&s->by_key, &key.key, sizeof key.key);
+    if (!f) {
+        f = xcalloc(1, sizeof *f);
+        f->key = key.key;
+        f->session = s;
+        f->said_mark = f->said_start = f->found.diverging_epoch = -1;
+        f->next = s->first;
+        if (f->next) f->next->prev = f;
+        s->first = f;
+        s->n++;
+        hashmap_put(&s->by_key, &f->key, sizeof f->key, f);
+        followed_find(f);
+    }
+    f->max_bytes = p->partition_max_bytes;
+    f->leader_epoch = p->current_leader_epoch;
+    f->last_epoch = p->last_fetched_epoch;
+    f->offset = p->fetch_offset;
+    f->log_start = p->log_start_offset;
+    f->asked = true;
+    activate(f);
+}
+
+/* Removes it from the session, except from its lists. */
+static void take_out(struct followed *f) {
+    struct follower_session *s = f->session;
+    leave_replica(f); /* it is not added to a list any more */
+    f->gone = true;
+    *(f->prev ? &f->prev->next : &s->first) = f->next;
+    if (f->next) f->next->prev = f->prev;
+    s->n--;
+}
+
+/* All that have gone leave the lists in one walk: one for each would hold up a loop for seconds when the
+ * leaders of very many partitions change. */
+static void clear_lists(struct follower_session *s) {
+    struct followed **at = &s->active;
+    follower_session_gather(s);
+    while (*at)
+        if ((*at)->gone)
+            *at = (*at)->next_active;
+        else
+            at = &(*at)->next_active;
+    s->last_active = at;
+}
+
+static void forget(struct follower_session *s, const struct fetch_request *in) {
+    struct followed *gone = NULL;
+    for (int32_t t = 0; t < in->forgotten_topics_data_n; t++)
+        for (int32_t i = 0; i < in->forgotten_topics_data[t].partitions_n; i++) {
+            struct followed key = {
+                .key = {in->forgotten_topics_data[t].topic_id, in->forgotten_topics_data[t].partitions[i]}};
+            struct followed *f = hashmap_del(&s->by_key, &key.key, sizeof key.key);
+            if (!f) continue;
+            take_out(f);
+            f->next = gone;
+            gone = f;
+        }
+    if (gone) clear_lists(s);
+    for (struct followed *next; gone; gone = next) {
+        next = gone->next;
+        free_followed(gone);
+    }
+}
+
+static void change(struct follower_session *s, const struct fetch_request *in) {
+    for (int32_t t = 0; t < in->topics_n; t++)
+        for (int32_t i = 0; i < in->topics[t].partitions_n; i++)
+            ask(s, &in->topics[t].topic_id, &in->topics[t].partitions[i]);
+    forget(s, in);
+}
+
+static struct follower_session *resume(struct follower_sessions *t, const struct fetch_request *in,
+                                       int64_t now_ms, int16_t *error) {
+    mutex_lock(&t->lock);
+    struct follower_session *s = find(t, in->session_id);
+    /* A broker that has registered again names everything that it fetches once more: the leaders must hear it
+     * from this incarnation (R-213, R-232). */
+    if (s && s->broker_epoch != in->replica_state.replica_epoch) s = NULL;
+    *error = !s                                         ? KERR_FETCH_SESSION_ID_NOT_FOUND
+             : s->busy || s->epoch != in->session_epoch ? KERR_INVALID_FETCH_SESSION_EPOCH
+                                                        : KERR_NONE;
+    if (!*error) {
+        s->busy = true;
+        s->used_ms = now_ms;
+        s->epoch = s->epoch == INT32_MAX ? 1 : s->epoch + 1;
+    }
+    mutex_unlock(&t->lock);
+    if (*error) return NULL;
+    int32_t before = s->n;
+    change(s, in);
+    mutex_lock(&t->lock);
+    if (!s->dropped) t->partitions += s->n - before;
+    mutex_unlock(&t->lock);
+    return s;
+}
+
+/* It gets an id, if there is room for it. */
+static void keep(struct follower_sessions *t, struct follower_session *s, int64_t now_ms) {
+    mutex_lock(&t->lock);
+    if (t->partitions + s->n <= t->partitions_max) {
+        do s->id = (int32_t)(1 + random_below(&t->random, INT32_MAX - 1));
+        while (find(t, s->id));
+        s->epoch = 1;
+        s->used_ms = now_ms;
+        s->next = t->first;
+        if (s->next) s->next->prev = s;
+        t->first = s;
+        t->sessions++;
+        t->partitions += s->n;
+    }
+    mutex_unlock(&t->lock);
+}
+
+struct follower_session *follower_session_begin(struct follower_sessions *t, const struct fetch_request *in,
+                                                int32_t broker, int64_t broker_epoch, int64_t now_ms,
+                                                bool *full, int16_t *error) {
+    *error = KERR_NONE;
+    *full = in->session_epoch == FINAL_EPOCH || in->session_epoch == INITIAL_EPOCH;
+    if (!*full) return resume(t, in, now_ms, error);
+    drop_old(t, in->session_id, broker, broker_epoch, now_ms);
+    struct follower_session *s = new_session(t, broker, broker_epoch);
+    s->whole = true;
+    change(s, in);
+    if (in->session_epoch == INITIAL_EPOCH && s->n) keep(t, s, now_ms);
+    return s;
+}
+
+void follower_session_end(struct follower_session *s) {
+    struct follower_sessions *t = s->table;
+    mutex_lock(&t->lock);
+    s->busy = false;
+    bool over = s->dropped || !s->id;
+    if (!over && !s->n) over = drop(t, s);
+    mutex_unlock(&t->lock);
+    if (over) let_go(s);
+}
+
+void follower_sessions_hurry(struct follower_sessions *t, int32_t broker) {
+    mutex_lock(&t->lock);
+    for (struct follower_session *s = t->first; s; s = s->next) {
+        if (s->broker != broker) continue;
+        mutex_lock(&s->lock);
+        s->hurry = s->wait != NULL;
+        if (s->wait) fetch_wait_signal(s->wait);
+        mutex_unlock(&s->lock);
+    }
+    mutex_unlock(&t->lock);
+}
+
+struct follower_sessions_view follower_sessions_view(struct follower_sessions *t) {
+    mutex_lock(&t->lock);
+    struct follower_sessions_view v = {t->sessions, t->partitions};
+    mutex_unlock(&t->lock);
+    return v;
+}
+
+struct follower_sessions *follower_sessions_create(struct node *n, int64_t partitions_max, uint64_t seed) {
+    struct follower_sessions *t = xcalloc(1, sizeof *t);
+    t->node = n;
+    t->partitions_max = partitions_max;
+    t->seed = seed;
+    mutex_init(&t->lock);
+    random_seed(&t->random, seed);
+    return t;
+}
+
+void follower_sessions_destroy(struct follower_sessions *t) {
+    if (!t) return;
+    for (struct follower_session *s = t->first, *next; s; s = next) {
+        next = s->next;
+        free_session(s);
+    }
+    mutex_destroy(&t->lock);
+    free(t);
+}

@@ -1,0 +1,286 @@
+/* Each log directory has a keeper, whose disk may hang without the others' noticing. Its timer on the control
+ * loop is set to whatever is due first. The work is done by one job at a time, on a worker. An idle node
+ * starts no worker just for high watermarks. */
+#include "node/server/partitions/housekeeping.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/io/clock.h"
+#include "base/io/process.h"
+#include "base/io/worker.h"
+#include "base/mem.h"
+#include "kafka/config/config.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/control/control.h"
+#include "node/server/control/node_dirs.h"
+#include "node/server/node.h"
+#include "node/server/partitions/key_indexer.h"
+#include "node/server/partitions/partitions.h"
+#include "node/storage/log.h"
+#include "node/storage/logdir.h"
+
+enum {
+    IDLE_LOG_MS = 10 * 60 * 1000,
+    FIRST_TICK_MS = 1000,
+    LONG_MS = 60 * 60 * 1000,
+    RECOVER_MS = 200, /* of a round */
+    WORKED_MS = 5     /* processor time that may have left memory worth giving back */
+};
+
+struct keeper {
+    struct housekeeping *all;
+    struct logdir *dir;
+    struct timer timer;
+    struct job job;
+    _Atomic int64_t wanted,
+        armed; /* wall clock: the earliest that housekeeping_due asked for since; when the timer fires */
+    bool running, again;
+    int64_t next_retention, next_checkpoint, next_marks, next_expiry,
+        next_tick;   /* wall clock; the job's while it runs */
+    int64_t seen;    /* wall clock, when the timer was set */
+    bool recovering; /* the job's, too */
+    bool recovered;
+};
+
+struct housekeeping {
+    struct node *node;
+    struct mail mail, due_mail;
+    _Atomic bool wake_posted, due_posted;
+    int64_t retention_every, checkpoint_every, marks_every, expiry_every;
+    /* monotonic; processor time: see give_memory_back, which only the first keeper calls */
+    int64_t looked_ms, looked_cpu_ms, given_cpu_ms;
+    bool stopping, told; /* told: that nothing is left to be recovered */
+    int keepers_n;
+    struct keeper keepers[];
+};
+
+/* ---- the work, on a worker ---- */
+
+static void retention(const struct keeper *k, int64_t now) {
+    size_t count;
+    struct replica **all = replicas_all(k->all->node->partitions->replicas, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (log_dir(all[i]->log) == k->dir) log_retain(all[i]->log, now);
+        key_indexer_adopt(k->all->node->partitions->key_indexer, all[i]);
+        replica_unref(all[i]);
+    }
+    free(all);
+}
+
+/* Apart from retention: a producer whose records are older than producer.id.expiration.ms is forgotten while
+ * it writes, and with it what is needed to know a repetition. */
+static void expire_producers(const struct keeper *k, int64_t now) {
+    size_t count;
+    struct replica **all = replicas_all(k->all->node->partitions->replicas, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (log_dir(all[i]->log) == k->dir) {
+            log_lock(all[i]->log);
+            while (log_expire_producers(all[i]->log, now)) log_let_others(all[i]->log);
+            log_unlock(all[i]->log);
+        }
+        replica_unref(all[i]);
+    }
+    free(all);
+}
+
+void housekeeping_catch_up(struct housekeeping *h) {
+    int64_t now = clock_wall_ms();
+    for (int i = 0; i < h->keepers_n; i++) {
+        retention(&h->keepers[i], now);
+        expire_producers(&h->keepers[i], now);
+    }
+}
+
+/* Runs once after the node has worked, when it is idle again: it has used at most 5 % of a core lately. */
+static void give_memory_back(struct housekeeping *h) {
+    int64_t used = process_cpu_ms(), now = clock_mono_ms();
+    bool idle = (used - h->looked_cpu_ms) * 20 <= now - h->looked_ms;
+    h->looked_cpu_ms = used;
+    h->looked_ms = now;
+    if (!idle || used - h->given_cpu_ms < WORKED_MS) return;
+    process_give_memory_back();
+    h->given_cpu_ms = process_cpu_ms();
+}
+
+static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
+
+static void work(struct job *j) {
+    struct keeper *k = (struct keeper *)((char *)j - offsetof(struct keeper, job));
+    struct housekeeping *h = k->all;
+    int64_t now = clock_wall_ms();
+    k->next_tick = INT64_MAX;
+    if (now >= k->next_retention) {
+        retention(k, now);
+        if (k == h->keepers) give_memory_back(h);
+        k->next_retention = now + h->retention_every;
+    }
+    if (now >= k->next_expiry) {
+        expire_producers(k, now);
+        k->next_expiry = now + h->expiry_every;
+    }
+    bool checkpoint = now >= k->next_checkpoint, marks = now >= k->next_marks;
+    if (checkpoint) k->next_checkpoint = now + h->checkpoint_every;
+    if (marks) k->next_marks = now + h->marks_every;
+    bool recover = k->recovering; /* nothing is left to recover once a round has found nothing */
+    k->recovering = false;
+    if (logdir_is_offline(k->dir)) return;
+    if (recover) k->recovering = logdir_recover_some(k->dir, now, clock_mono_ms() + RECOVER_MS);
+    if (checkpoint) logdir_checkpoint(k->dir);
+    if (marks) logdir_checkpoint_marks(k->dir);
+    k->next_tick = logdir_tick(k->dir, now, now - IDLE_LOG_MS);
+}
+
+/* ---- when; on the control loop ---- */
+
+/* The next thing but high watermarks. */
+static int64_t next_work(const struct keeper *k) {
+    return least(least(k->next_retention, k->next_checkpoint), least(k->next_expiry, k->next_tick));
+}
+
+/* What is due comes as much sooner as the clock was set back: a machine that had begun with a clock ahead
+ * would keep all records until the time that it had thought it was. */
+static void follow_clock(struct keeper *k, int64_t now) {
+    int64_t back = k->seen - now;
+    k->seen = now;
+    if (back <= 0) return;
+    k->next_retention -= back;
+    k->next_checkpoint -= back;
+    k->next_marks -= back;
+    k->next_expiry -= back;
+}
+
+/* housekeeping_due may run meanwhile. It sets `wanted`, then looks at `armed`; this sets `armed`, then looks
+ * at `wanted`. So one of them sees what the other wants. */
+static void arm(struct keeper *k) {
+    int64_t now = clock_wall_ms(), due;
+    follow_clock(k, now);
+    do {
+        k->next_tick = least(k->next_tick, k->recovering ? now : atomic_exchange(&k->wanted, INT64_MAX));
+        due = least(next_work(k), k->next_marks);
+        atomic_store(&k->armed, due);
+    } while (!k->recovering && atomic_load(&k->wanted) < due);
+    int64_t in = due > now ? due - now : 0;
+    loop_timer_set(k->all->node->control->loop, &k->timer, clock_mono_ms() + (in < LONG_MS ? in : LONG_MS));
+}
+
+static void run(struct keeper *k) {
+    if (k->all->stopping) return;
+    k->again = k->running;
+    if (k->running) return;
+    k->running = true;
+    workers_submit(k->all->node->workers, &k->job);
+}
+
+static void tell_recovered(struct housekeeping *h) {
+    for (int i = 0; i < h->keepers_n; i++)
+        if (!h->keepers[i].recovered) return;
+    if (!h->told && !h->stopping) control_recovered(h->node->control);
+    h->told = true;
+}
+
+static void on_done(struct mail *m) {
+    struct keeper *k =
+        (struct keeper *)((char *)m - offsetof(struct keeper, job) - offsetof(struct job, mail));
+    k->running = false;
+    k->recovered |= !k->recovering;
+    tell_recovered(k->all);
+    if (k->again)
+        run(k);
+    else if (!k->all->stopping)
+        arm(k);
+}
+
+/* Are only high watermarks due, none of which has moved? */
+static bool nothing_to_do(struct keeper *k) {
+    int64_t now = clock_wall_ms();
+    if (k->running || now >= next_work(k) || logdir_marks_moved(k->dir)) return false;
+    k->next_marks = now + k->all->marks_every;
+    return true;
+}
+
+static void on_timer(struct timer *t) {
+    struct keeper *k = (struct keeper *)((char *)t - offsetof(struct keeper, timer));
+    if (nothing_to_do(k))
+        arm(k);
+    else
+        run(k);
+}
+
+static void on_wake(struct mail *m) {
+    struct housekeeping *h = (struct housekeeping *)((char *)m - offsetof(struct housekeeping, mail));
+    atomic_store(&h->wake_posted, false);
+    for (int i = 0; i < h->keepers_n; i++) run(&h->keepers[i]);
+}
+
+static void on_due_mail(struct mail *m) {
+    struct housekeeping *h = (struct housekeeping *)((char *)m - offsetof(struct housekeeping, due_mail));
+    atomic_store(&h->due_posted, false);
+    for (int i = 0; i < h->keepers_n; i++)
+        if (!h->keepers[i].running && !h->stopping)
+            arm(&h->keepers[i]); /* a job that runs arms when it is done */
+}
+
+void housekeeping_due(struct housekeeping *h, int64_t at) {
+    bool sooner = false;
+    for (struct keeper *k = h->keepers; k < h->keepers + h->keepers_n; k++) {
+        int64_t wanted = atomic_load(&k->wanted);
+        while (at < wanted && !atomic_compare_exchange_weak(&k->wanted, &wanted, at))
+            ;
+        sooner |= at < atomic_load(&k->armed);
+    }
+    if (sooner && !atomic_exchange(&h->due_posted, true)) loop_post(h->node->control->loop, &h->due_mail);
+}
+
+void housekeeping_wake(struct housekeeping *h) {
+    if (!atomic_exchange(&h->wake_posted, true)) loop_post(h->node->control->loop, &h->mail);
+}
+
+/* ms; none is never. */
+static int64_t interval(const struct node *n, enum cfg_id key) {
+    static const int64_t never = INT64_MAX / 2;
+    int64_t ms = config_int(n->config, key);
+    return ms > 0 && ms < never ? ms : never;
+}
+
+static void start_keeper(struct housekeeping *h, struct keeper *k, struct logdir *d) {
+    int64_t now = clock_wall_ms();
+    k->all = h;
+    k->dir = d;
+    k->timer.on_due = on_timer;
+    atomic_init(&k->wanted, INT64_MAX);
+    k->job =
+        (struct job){.work = work, .reply_to = h->node->control->loop, .mail.deliver = on_done, .lane = d};
+    k->next_retention = now + config_int(h->node->config, CFG_LOG_INITIAL_TASK_DELAY_MS);
+    k->next_checkpoint = now + h->checkpoint_every;
+    k->next_marks = now + h->marks_every;
+    k->next_expiry = now + h->expiry_every;
+    k->next_tick = now + FIRST_TICK_MS;
+    k->recovering = true;
+    arm(k);
+}
+
+struct housekeeping *housekeeping_start(struct node *n) {
+    int dirs = n->dirs->logdirs_n;
+    struct housekeeping *h = xcalloc(1, sizeof *h + (size_t)dirs * sizeof *h->keepers);
+    h->node = n;
+    h->mail.deliver = on_wake;
+    h->due_mail.deliver = on_due_mail;
+    h->retention_every = interval(n, CFG_LOG_RETENTION_CHECK_INTERVAL_MS);
+    h->checkpoint_every = least(interval(n, CFG_LOG_FLUSH_OFFSET_CHECKPOINT_INTERVAL_MS),
+                                interval(n, CFG_LOG_FLUSH_START_OFFSET_CHECKPOINT_INTERVAL_MS));
+    h->marks_every = interval(n, CFG_REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS);
+    h->expiry_every = config_int(n->config, CFG_PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS);
+    h->keepers_n = dirs;
+    for (int i = 0; i < dirs; i++) start_keeper(h, &h->keepers[i], n->dirs->logdirs[i]);
+    return h;
+}
+
+void housekeeping_stop(struct housekeeping *h) {
+    h->stopping = true;
+    for (int i = 0; i < h->keepers_n; i++) loop_timer_cancel(h->node->control->loop, &h->keepers[i].timer);
+}
+
+void housekeeping_destroy(struct housekeeping *h) { free(h); }

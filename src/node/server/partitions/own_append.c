@@ -1,0 +1,80 @@
+/* Called by server/coordinators/coordinators and server/coordinators/markers. Calls storage/log and
+ * replica/replica. */
+#include "node/server/partitions/own_append.h"
+
+#include <stdlib.h>
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "kafka/wire/kerr.h"
+#include "node/replica/replica.h"
+#include "node/server/network/error_map.h"
+#include "node/server/node.h"
+#include "node/server/partitions/housekeeping.h"
+#include "node/server/partitions/partitions.h"
+#include "node/storage/log.h"
+
+enum { SCRATCH_LIMIT = 16 << 20 };
+
+struct commit_wait {
+    struct commit_waiter waiter;
+    void (*committed)(void *arg, int64_t next, int err);
+    void *arg;
+};
+
+static void on_committed(struct commit_waiter *c, int err) { /* any thread */
+    struct commit_wait *w = (struct commit_wait *)c;
+    w->committed(w->arg, c->offset, err);
+    free(w);
+}
+
+/* With the log's lock held. */
+static int16_t append_locked(struct replica *p, struct own_append *a, int64_t *next, bool *waits) {
+    struct arena arena;
+    struct log_append_result result = {0};
+    if (!replica_leads(p) || (a->leader_epoch >= 0 && a->leader_epoch != p->leader_epoch))
+        return KERR_NOT_LEADER_OR_FOLLOWER;
+    int err = replica_open(p, a->now_ms);
+    if (err) return kerr_of_storage(err);
+    if (!replica_enough_in_sync(p)) return KERR_NOT_ENOUGH_REPLICAS;
+    arena_init(&arena, SCRATCH_LIMIT);
+    struct log_append_args args = {
+        .bytes = a->batch,
+        .len = a->n,
+        .leader_epoch = p->leader_epoch,
+        .origin = APPEND_COORDINATOR,
+        .now_ms = a->now_ms,
+        .transaction_version = a->transaction_version,
+        .verify = a->verify,
+        .guard = a->guard,
+        .arena = &arena,
+        .codec = a->codec,
+    };
+    err = log_append(p->log, &args, &result);
+    int16_t code = err == OE_INVALID ? kerr_of_fault(result.fault) : kerr_of_storage(err);
+    if (!err) {
+        err = log_write_queue(p->log, a->now_ms);
+        code = kerr_of_storage(err);
+    }
+    arena_free(&arena);
+    if (err) return code ? code : KERR_UNKNOWN_SERVER_ERROR;
+    *next = result.last_offset + 1;
+    replica_advance(p);
+    *waits = !replica_has_committed(p, *next);
+    if (!*waits) return KERR_NONE;
+    struct commit_wait *w = xcalloc(1, sizeof *w);
+    *w = (struct commit_wait){
+        .waiter = {.committed = on_committed, .offset = *next}, .committed = a->committed, .arg = a->arg};
+    replica_await(p, &w->waiter);
+    return KERR_NONE;
+}
+
+int16_t own_append(struct node *n, struct replica *p, struct own_append *a, int64_t *next, bool *waits) {
+    log_lock(p->log);
+    int16_t code = append_locked(p, a, next, waits);
+    int64_t due = code ? INT64_MAX : log_flush_due(p->log);
+    log_unlock(p->log);
+    if (n->partitions->housekeeping && due != INT64_MAX) housekeeping_due(n->partitions->housekeeping, due);
+    return code;
+}

@@ -1,0 +1,34 @@
+/* Appends by the broker itself: records of the coordinators, and transaction markers. As the leader, with
+ * acks=all. Any thread except a network loop within a burst that gathers (appender.h). */
+#ifndef OTTLA_NODE_SERVER_PARTITIONS_OWN_APPEND_H
+#define OTTLA_NODE_SERVER_PARTITIONS_OWN_APPEND_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct codec;
+struct node;
+struct replica;
+
+struct own_append {
+    uint8_t *batch; /* a single batch; its offsets are set */
+    size_t n;
+    int32_t leader_epoch;        /* the leader epoch in which this node must lead; -1: any */
+    int16_t transaction_version; /* of a marker */
+    bool verify;                 /* of a transactional batch, both: see log_append_args */
+    uint64_t guard;
+    int64_t now_ms;      /* wall clock */
+    struct codec *codec; /* NULL: the batch is appended as it is */
+    /* Called once, if the commit has to be waited for (followers; flush.messages): the high watermark has
+     * passed `next`, or an oerr, as for a commit_waiter. On any thread, perhaps before own_append has
+     * returned, with the log's lock held: it may post a letter or count, but must not call replicas. */
+    void (*committed)(void *arg, int64_t next, int err);
+    void *arg;
+};
+
+/* 0 or a Kafka error code. *next: the offset after the batch. *waits: `committed` will be called; otherwise
+ * the batch is committed already. */
+int16_t own_append(struct node *n, struct replica *p, struct own_append *a, int64_t *next, bool *waits);
+
+#endif

@@ -1,0 +1,213 @@
+/* See repairer.h. Each log directory has one job at a time, which goes through its damaged replicas: a disk
+ * that hangs holds up only its own. While damage remains, a timer on the control loop repeats that, and looks
+ * at who should lead. */
+#include "node/server/partitions/repairer.h"
+
+#include <stdlib.h>
+
+#include "base/io/clock.h"
+#include "base/io/worker.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/control/control.h"
+#include "node/server/control/node_dirs.h"
+#include "node/server/node.h"
+#include "node/server/partitions/assignments.h"
+#include "node/server/partitions/copies.h"
+#include "node/server/partitions/partitions.h"
+#include "node/server/partitions/replica_repair.h"
+#include "node/storage/damage.h"
+#include "node/storage/logdir.h"
+
+enum {
+    AGAIN_MS = 1000,
+    AT_ONCE_MS = 2000, /* a repair that takes longer is not worth the clients' wait */
+    EXPLAIN_MS = 60 * 1000,
+    STEP_ASIDE_MS = 10 * 60 * 1000, /* between two times: the next leader may be damaged at the same place */
+    HELD_MS = 5
+};
+
+struct repaired_dir {
+    struct job job; /* first */
+    struct repairer *all;
+    struct logdir *dir;
+    bool working, again;
+    int64_t began_ms, explained_ms; /* monotonic */
+    struct replica **replicas;      /* the job's, each with a reference */
+    size_t replicas_n;
+};
+
+struct repairer {
+    struct node *node;
+    struct mail wake;
+    _Atomic bool wake_posted, stopping;
+    struct timer timer;
+    struct repaired_dir *dirs; /* one for each log directory; NULL until the first damage */
+};
+
+/* ---- who leads; on the control loop ---- */
+
+static bool has_damaged_records(const struct log *log) {
+    int count;
+    const struct damaged_range *ranges = log_damaged_ranges(log, &count);
+    for (int i = 0; i < count; i++)
+        if (ranges[i].from < ranges[i].to && ranges[i].to > log_start_offset(log)) return true;
+    return false;
+}
+
+/* With the log's lock. Once another replica leads, this one comes back as a follower: it still holds new
+ * records as well as any other. */
+static bool must_step_aside(const struct replica *p, const struct partition *now, int32_t self, bool tried) {
+    bool incomplete = log_is_incomplete(p->log) && now->replicas_n > 1;
+    if (now->leader != self) return p->steps_aside && incomplete && now->leader == NO_LEADER;
+    if (incomplete) return p->steps_aside || tried;
+    if (now->isr_n < 2 || !has_damaged_records(p->log)) return false;
+
+    bool lately = p->stepped_aside_ms && clock_mono_ms() - p->stepped_aside_ms < STEP_ASIDE_MS;
+    return p->steps_aside || (tried && !lately);
+}
+
+static void decide_leadership(struct node *n, struct replica *p, bool tried) {
+    const struct topic *topic = image_topic_by_id(n->image, &p->topic->id);
+    const struct partition *now = topic ? topic_partition(topic, p->index) : NULL;
+    if (!now || !log_lock_within(p->log, HELD_MS)) return;
+    bool steps_aside = must_step_aside(p, now, n->id, tried);
+    log_unlock(p->log);
+    if (steps_aside == p->steps_aside) return;
+
+    if (steps_aside) {
+        LOG_WARN("replica", "%s: broker %d gives up the leadership, because its log is damaged",
+                 log_name(p->log), n->id);
+        p->stepped_aside_ms = clock_mono_ms();
+    }
+    p->steps_aside = steps_aside;
+    assignments_look(n->partitions->assignments, topic, p->index);
+}
+
+/* ---- rounds ---- */
+
+static void repair_replicas(struct job *j) { /* on a worker */
+    struct repaired_dir *d = (struct repaired_dir *)j;
+    struct node *n = d->all->node;
+    struct image *image = node_image(n);
+    struct repair_round round = {.node_id = n->id,
+                                 .image = image,
+                                 .copies = copies_open(n, image),
+                                 .stopping = &d->all->stopping,
+                                 .explains = d->explained_ms == d->began_ms};
+    for (size_t i = 0; i < d->replicas_n && !d->all->stopping; i++) replica_repair(d->replicas[i], &round);
+    copies_close(round.copies);
+    image_unref(image);
+}
+
+static void begin_round(struct repaired_dir *d, struct replica **all, size_t n) {
+    d->replicas = xcalloc(n + 1, sizeof(struct replica *));
+    d->replicas_n = 0;
+    for (size_t i = 0; i < n; i++)
+        if (log_needs_repair(all[i]->log) && log_dir(all[i]->log) == d->dir)
+            d->replicas[d->replicas_n++] = replica_ref(all[i]);
+    if (!d->replicas_n || logdir_is_offline(d->dir)) {
+        for (size_t i = 0; i < d->replicas_n; i++) replica_unref(d->replicas[i]);
+        free(d->replicas);
+        d->explained_ms = 0;
+        return;
+    }
+
+    d->working = true;
+    d->again = false;
+    d->began_ms = clock_mono_ms();
+    if (!d->explained_ms || d->began_ms - d->explained_ms >= EXPLAIN_MS) d->explained_ms = d->began_ms;
+    workers_submit(d->all->node->workers, &d->job);
+}
+
+static void on_round_done(struct mail *m) {
+    struct repaired_dir *d = (struct repaired_dir *)((char *)m - offsetof(struct job, mail));
+    d->working = false;
+    for (size_t i = 0; i < d->replicas_n; i++) {
+        /* Damage that was found meanwhile has not had its chance yet. */
+        if (!d->all->stopping) decide_leadership(d->all->node, d->replicas[i], !d->again);
+        replica_unref(d->replicas[i]);
+    }
+    free(d->replicas);
+    if (d->again && !d->all->stopping) repairer_wake(d->all);
+}
+
+static void make_dirs(struct repairer *r) {
+    struct node *n = r->node;
+    r->dirs = xcalloc((size_t)n->dirs->logdirs_n, sizeof *r->dirs);
+    for (int i = 0; i < n->dirs->logdirs_n; i++) {
+        struct logdir *dir = n->dirs->logdirs[i];
+        r->dirs[i] = (struct repaired_dir){.all = r, .dir = dir};
+        r->dirs[i].job = (struct job){.work = repair_replicas,
+                                      .reply_to = n->control->loop,
+                                      .mail.deliver = on_round_done,
+                                      .lane = dir};
+    }
+}
+
+static bool takes_long(const struct repairer *r, const struct replica *p) {
+    for (const struct repaired_dir *d = r->dirs; d != r->dirs + r->node->dirs->logdirs_n; d++)
+        if (d->dir == log_dir(p->log)) return d->working && clock_mono_ms() - d->began_ms >= AT_ONCE_MS;
+    return false;
+}
+
+/* news: a log has reported something. */
+static void look(struct repairer *r, bool news) {
+    struct node *n = r->node;
+    size_t count;
+    if (r->stopping || !n->partitions->assignments) return;
+    if (!r->dirs) make_dirs(r);
+
+    struct replica **all = replicas_all(n->partitions->replicas, &count);
+    for (struct repaired_dir *d = r->dirs; d != r->dirs + n->dirs->logdirs_n; d++) {
+        d->again |= news && d->working;
+        if (!d->working) begin_round(d, all, count);
+    }
+
+    bool remains = false;
+    for (size_t i = 0; i < count; i++) {
+        struct replica *p = all[i];
+        bool troubled = p->steps_aside || (log_needs_repair(p->log) && !log_is_offline(p->log));
+        if (troubled) decide_leadership(n, p, takes_long(r, p));
+        remains |= troubled;
+        replica_unref(p);
+    }
+    free(all);
+    if (remains) loop_timer_set(n->control->loop, &r->timer, clock_mono_ms() + AGAIN_MS);
+}
+
+static void on_timer(struct timer *t) {
+    look((struct repairer *)((char *)t - offsetof(struct repairer, timer)), false);
+}
+
+static void on_wake(struct mail *m) {
+    struct repairer *r = (struct repairer *)((char *)m - offsetof(struct repairer, wake));
+    r->wake_posted = false;
+    look(r, true);
+}
+
+void repairer_wake(struct repairer *r) {
+    if (!r->stopping && !atomic_exchange(&r->wake_posted, true)) loop_post(r->node->control->loop, &r->wake);
+}
+
+/* ---- life ---- */
+
+struct repairer *repairer_create(struct node *n) {
+    struct repairer *r = xcalloc(1, sizeof *r);
+    r->node = n;
+    r->wake.deliver = on_wake;
+    r->timer.on_due = on_timer;
+    return r;
+}
+
+void repairer_stop(struct repairer *r) {
+    r->stopping = true;
+    loop_timer_cancel(r->node->control->loop, &r->timer);
+}
+
+void repairer_destroy(struct repairer *r) {
+    free(r->dirs);
+    free(r);
+}

@@ -1,0 +1,179 @@
+/* See replica_repair.h. For the first offset that a range still needs, every other replica is asked.
+ * Different parts may come from different ones, so replicas that are damaged at different places repair each
+ * other.
+ *
+ * Records are given up only when each of the others has said that it has no whole copy. One that does not
+ * answer is waited for, until the operator unregisters its broker. */
+#include "node/server/partitions/replica_repair.h"
+
+#include <stdio.h>
+
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "node/cluster/image/image.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/partitions/copies.h"
+#include "node/storage/repair.h"
+
+enum {
+    FETCH_BYTES = 4 << 20,
+    PROBES = 1024, /* offsets of a range at which a replica is asked whether its own damage has ended */
+    TEXT = 600
+};
+
+struct attempt {
+    const struct repair_round *round;
+    struct replica *replica;
+    const struct partition *partition;
+    struct repair *repair;
+    /* The replica cannot lead, and its topic prefers losing records to that
+     * (unclean.leader.election.enable). */
+    bool impatient;
+    /* It follows, and has not heard yet whether its log matches the leader's: the range may be about to be
+     * cut. */
+    bool unmatched;
+    char source[TEXT];   /* where the last batches came from */
+    char obstacle[TEXT]; /* why nothing may be given up; "": it may */
+};
+
+/* The other replicas whose brokers are still part of the cluster. */
+static bool is_peer(const struct attempt *a, int32_t id) {
+    return id != a->round->node_id && image_broker(a->round->image, id);
+}
+
+static void note_unknown(struct attempt *a, int32_t id) {
+    const struct broker *b = image_broker(a->round->image, id);
+    if (a->impatient && b->fenced) return;
+    snprintf(a->obstacle, sizeof a->obstacle, "broker %d may have a whole copy, but gives no answer: %s", id,
+             copies_why(a->round->copies));
+}
+
+/* Asks each for the next records. True: one had some. */
+static bool take_from_peers(struct attempt *a) {
+    a->obstacle[0] = 0;
+    for (int32_t i = 0; i < a->partition->replicas_n; i++) {
+        int32_t id = a->partition->replicas[i];
+        struct repair_copy copy;
+        if (!is_peer(a, id)) continue;
+
+        enum copy_answer answer =
+            copies_fetch(a->round->copies, id, a->replica, repair_next(a->repair), FETCH_BYTES, &copy);
+        if (answer == COPY_UNKNOWN) note_unknown(a, id);
+        if (answer != COPY_GIVEN) continue;
+
+        enum repair_verdict verdict = repair_offer(a->repair, &copy);
+        if (verdict == REPAIR_USEFUL) {
+            snprintf(a->source, sizeof a->source, "broker %d", id);
+            a->obstacle[0] = 0;
+            return true;
+        }
+        if (verdict == REPAIR_OTHER_HISTORY && !a->impatient)
+            snprintf(a->obstacle, sizeof a->obstacle,
+                     "broker %d has records of another leader there; an election must decide", id);
+    }
+    return false;
+}
+
+/* The first offset of the whole batch that the broker has at this offset; -1: it has none. */
+static int64_t probe(struct attempt *a, int32_t id, int64_t offset, bool *out_of_range) {
+    struct repair_copy copy;
+    enum copy_answer answer = copies_fetch(a->round->copies, id, a->replica, offset, 1, &copy);
+    if (answer == COPY_UNKNOWN) note_unknown(a, id);
+    *out_of_range = answer == COPY_OUT_OF_RANGE;
+    return answer == COPY_GIVEN ? repair_first_offered(a->repair, &copy) : -1;
+}
+
+/* The broker has no copy of the next record. Returns the lowest offset below `to` from which it has some, or
+ * `to`. *deleted: that is where its log begins. */
+static int64_t find_resumption(struct attempt *a, int32_t id, int64_t to, bool *deleted) {
+    int64_t next = repair_next(a->repair), stride = (to - next + PROBES - 1) / PROBES, first = -1;
+    int64_t without = next, with = next; /* offsets at which it has no batch, and has one */
+    while (first <= next) {
+        if (with == to - 1 || a->obstacle[0]) return to;
+        without = with;
+        with = with + stride < to ? with + stride : to - 1;
+        first = probe(a, id, with, deleted);
+    }
+
+    /* Where between the two does its damage end? */
+    while (with - without > 1) {
+        bool out_of_range;
+        int64_t middle = without + (with - without) / 2, found = probe(a, id, middle, &out_of_range);
+        if (found > next) {
+            with = middle;
+            first = found;
+        } else {
+            without = middle;
+        }
+    }
+    probe(a, id, without, deleted);
+    return first > next && first < to ? first : to;
+}
+
+/* Gives up the records that no replica has, up to the next one that some replica does have. */
+static bool give_up_some(struct attempt *a) {
+    int64_t to = repair_to(a->repair);
+    bool deleted = false;
+    if (a->unmatched && !a->obstacle[0])
+        snprintf(a->obstacle, sizeof a->obstacle, "its leader has not answered a fetch yet");
+
+    for (int32_t i = 0; i < a->partition->replicas_n && !a->obstacle[0]; i++) {
+        bool begins_there = false;
+        int32_t id = a->partition->replicas[i];
+        int64_t resumes = is_peer(a, id) ? find_resumption(a, id, to, &begins_there) : to;
+        if (resumes == to) continue;
+        to = resumes;
+        deleted = begins_there;
+    }
+    if (a->obstacle[0]) return false;
+    repair_give_up(a->repair, to, deleted);
+    return true;
+}
+
+/* True: the log's n-th range has become smaller, or is gone. */
+static bool repair_range(struct attempt *a, int n, bool *exists) {
+    struct log *log = a->replica->log;
+    a->repair = repair_begin(log, n);
+    *exists = a->repair != NULL;
+    if (!a->repair) return false;
+
+    log_lock(log);
+    a->impatient = log_is_incomplete(log) && log_config(log)->unclean_leader_election;
+    a->unmatched = !a->replica->leads && a->replica->leader >= 0 && a->replica->lag < 0;
+    log_unlock(log);
+    snprintf(a->source, sizeof a->source, "its own bytes, which were read again");
+    a->obstacle[0] = 0;
+    while (!repair_is_full(a->repair) && !*a->round->stopping && (take_from_peers(a) || give_up_some(a)))
+        continue;
+
+    if (a->obstacle[0] && a->round->explains)
+        LOG_WARN("replica", "%s: offsets %lld to %lld cannot be repaired yet: %s", log_name(log),
+                 (long long)repair_next(a->repair), (long long)repair_to(a->repair) - 1, a->obstacle);
+    int err = repair_apply(a->repair, clock_wall_ms(), a->source);
+
+    /* The high watermark stands still while the log is incomplete. */
+    if (repair_loses_uncommitted(a->repair)) {
+        log_lock(log);
+        replica_fail_commits(a->replica);
+        log_unlock(log);
+    }
+    repair_end(a->repair);
+    return !err;
+}
+
+void replica_repair(struct replica *p, const struct repair_round *round) {
+    const struct topic *topic = image_topic_by_id(round->image, &p->topic->id);
+    struct attempt a = {
+        .round = round, .replica = p, .partition = topic ? topic_partition(topic, p->index) : NULL};
+    if (!a.partition || log_verify_suspect(p->log)) return;
+
+    bool exists = true;
+    for (int n = 0; exists && !*round->stopping;)
+        if (!repair_range(&a, n, &exists)) n++;
+    log_complete(p->log, clock_wall_ms());
+
+    log_lock(p->log);
+    replica_repaired(p, clock_wall_ms());
+    log_unlock(p->log);
+}

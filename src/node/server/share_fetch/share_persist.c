@@ -1,0 +1,324 @@
+/* A job travels from a network loop to the coordinator's thread (share_state_step, or another broker's) and
+ * back. A write ends there. A load ends on the share partition's home loop, which may look into the log to
+ * find where to start. While the coordinator is not available (its topic is being created, its partition
+ * loads), the job waits on the home loop and tries again.
+ *
+ * A share partition makes its writes one after the other. If a repeated write came after a later one, it
+ * would take back that one's start offset, and with it the acknowledgements below. */
+#include "node/server/share_fetch/share_persist.h"
+
+#include <stdlib.h>
+
+#include "base/arena.h"
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/thread.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/record/compress.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/image.h"
+#include "node/coordinator/runtime/coord.h"
+#include "node/coordinator/share/state.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/coordination/coord_asks.h"
+#include "node/server/coordination/share_retry.h"
+#include "node/server/network/error_map.h"
+#include "node/server/network/measure.h"
+#include "node/server/network/net.h"
+#include "node/server/node.h"
+#include "node/server/partitions/lookup.h"
+#include "node/server/share_fetch/shares_internal.h"
+#include "node/storage/log.h"
+
+enum {
+    LONGEST_PAUSE_MS = 1000,
+    GIVE_UP_MS = 30000,
+    ARENA_MAX = 256 << 20, /* a state that was written fits */
+    START_UNKNOWN = -1,
+};
+
+struct persist {
+    struct shared_partition *p; /* a reference */
+    struct coord_op op;
+    struct share_state_request in;
+    struct arena arena;
+    struct share_write write; /* SHARE_STATE_WRITE */
+    void (*done)(void *arg, int16_t error);
+    void *arg;
+    struct timer timer;
+    struct mail mail;
+    struct share_retry retry;
+    int64_t began_ns;            /* of a load, while it is measured */
+    struct persist *next, *prev; /* of those that wait to try again */
+    struct persist *after;       /* the share partition's next write */
+};
+
+static void submit(struct persist *j);
+
+static void free_job(struct persist *j) {
+    shared_unref(j->p);
+    share_write_free(&j->write);
+    arena_free(&j->arena);
+    free(j);
+}
+
+/* What a client is told (SharePartition.fetchPersisterError). */
+static int16_t for_client(int16_t error) {
+    switch (error) {
+    case KERR_NONE:
+    case KERR_GROUP_ID_NOT_FOUND:
+    case KERR_UNKNOWN_TOPIC_OR_PARTITION: return error;
+    case KERR_NOT_COORDINATOR:
+    case KERR_COORDINATOR_NOT_AVAILABLE:
+    case KERR_COORDINATOR_LOAD_IN_PROGRESS: return KERR_COORDINATOR_NOT_AVAILABLE;
+    case KERR_FENCED_LEADER_EPOCH:
+    case KERR_FENCED_STATE_EPOCH: return KERR_NOT_LEADER_OR_FOLLOWER;
+    default: return KERR_UNKNOWN_SERVER_ERROR;
+    }
+}
+
+/* Another node leads it, or it is not needed any more. */
+static bool fences(int16_t error) {
+    return error == KERR_NOT_LEADER_OR_FOLLOWER || error == KERR_GROUP_ID_NOT_FOUND ||
+           error == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+/* ---- again ---- */
+
+static void list_in(struct persist *j) {
+    struct shares *s = j->p->shares;
+    mutex_lock(&s->lock);
+    j->prev = NULL;
+    j->next = s->retries;
+    if (j->next) j->next->prev = j;
+    s->retries = j;
+    mutex_unlock(&s->lock);
+}
+
+static void list_out(struct persist *j) {
+    struct shares *s = j->p->shares;
+    mutex_lock(&s->lock);
+    *(j->prev ? &j->prev->next : &s->retries) = j->next;
+    if (j->next) j->next->prev = j->prev;
+    mutex_unlock(&s->lock);
+}
+
+static struct persist *list_pop(struct shares *s) {
+    mutex_lock(&s->lock);
+    struct persist *j = s->retries;
+    if (j) s->retries = j->next;
+    if (j && j->next) j->next->prev = NULL;
+    mutex_unlock(&s->lock);
+    return j;
+}
+
+static void on_again(struct timer *t) {
+    struct persist *j = (struct persist *)((char *)t - offsetof(struct persist, timer));
+    list_out(j);
+    submit(j);
+}
+
+static void on_wait(struct mail *m) { /* home loop */
+    struct persist *j = (struct persist *)((char *)m - offsetof(struct persist, mail));
+    j->timer.on_due = on_again;
+    list_in(j);
+    loop_timer_set(j->p->home->loop, &j->timer, loop_now(j->p->home->loop) + share_retry_pause(&j->retry));
+}
+
+static bool try_again(struct persist *j, int16_t error) {
+    const struct shares *s = j->p->shares;
+    if (atomic_load(&s->stopping) || !share_retry_wanted(&j->retry, s->node, error)) return false;
+    j->mail.deliver = on_wait;
+    loop_post(j->p->home->loop, &j->mail);
+    return true;
+}
+
+/* ---- a load ---- */
+
+/* Where share.auto.offset.reset says, with the log's lock held. */
+static int16_t first_offset(struct shared_partition *p, const struct share_settings *s, struct codec *codec,
+                            int64_t *start) {
+    struct log *log = p->replica->log;
+    struct log_position at = {-1, -1, -1};
+    int64_t now = loop_wall(p->home->loop);
+    if (!replica_leads(p->replica)) return replica_refusal(p->replica);
+    int err = replica_open(p->replica, now);
+    if (err) return kerr_of_storage(err);
+    switch (s->start) {
+    case SHARE_START_LATEST: *start = log_high_watermark(log); return 0;
+    case SHARE_START_EARLIEST: *start = log_start_offset(log); return 0;
+    case SHARE_START_BY_DURATION:
+        while ((err = log_offset_for_timestamp(log, now - s->start_duration_ms, codec, &at)) > 0)
+            log_let_others(log);
+        if (err) return kerr_of_storage(err);
+        if (at.offset < 0 || at.offset >= log_high_watermark(log)) return KERR_OFFSET_NOT_AVAILABLE;
+        *start = at.offset;
+        return 0;
+    }
+    return KERR_UNKNOWN_SERVER_ERROR;
+}
+
+static int16_t find_start(struct shared_partition *p, int64_t *start) {
+    struct share_settings settings;
+    struct image *image = node_image(p->shares->node);
+    share_settings_get(p->shares->node, image, p->group, &settings);
+    image_unref(image);
+    struct codec *codec = codec_create();
+    uint32_t left = loop_leave(p->home->loop);
+    log_lock(p->replica->log);
+    int16_t error = first_offset(p, &settings, codec, start);
+    log_unlock(p->replica->log);
+    loop_return(p->home->loop, left);
+    codec_destroy(codec);
+    return error;
+}
+
+static int16_t load(struct shared_partition *p, const struct share_state_response *from) {
+    int64_t start = from->start_offset;
+    int16_t error = start == START_UNKNOWN ? find_start(p, &start) : 0;
+    if (error) return error;
+    shared_lock(p);
+    int err = p->state == SHARED_LOADING
+                  ? share_partition_load(p->core, start, from->state_epoch, from->batches, from->batches_n)
+                  : 0;
+    if (!err && p->state == SHARED_LOADING) {
+        p->state = SHARED_ACTIVE;
+        shared_wake(p);
+    }
+    shared_unlock(p);
+    return err ? KERR_UNKNOWN_SERVER_ERROR : KERR_NONE;
+}
+
+static void end_load(struct persist *j) {
+    const struct share_state_response *from = j->op.response;
+    int16_t error = from ? for_client(from->error) : KERR_UNKNOWN_SERVER_ERROR;
+    if (!error) error = load(j->p, from);
+    if (j->began_ns && !error)
+        histogram_record(&j->p->home->measures->share_load, clock_mono_ns() - j->began_ns);
+    if (error) {
+        LOG_LIMITED(LOG_WARN, "share", "group %.*s, partition %d of %s: its state cannot be loaded: %s",
+                    (int)j->p->group.len, j->p->group.s, j->p->index, j->p->replica->topic->name,
+                    from && from->why ? from->why : kerr_name(error));
+        shared_remove(j->p, SHARED_FAILED, error);
+    }
+    free_job(j);
+}
+
+static void on_loaded(struct mail *m) { /* home loop */
+    end_load((struct persist *)((char *)m - offsetof(struct persist, mail)));
+}
+
+/* ---- a write ---- */
+
+/* The next one's turn has come. */
+static struct persist *end_write(struct persist *j, bool ok) {
+    struct shared_partition *p = j->p;
+    shared_lock(p);
+    ASSERT(p->writes == j);
+    bool wake = share_partition_written(p->core, &j->write, ok);
+    if (wake) shared_wake(p);
+    struct persist *next = p->writes = j->after;
+    shared_unlock(p);
+    return next;
+}
+
+static struct persist *end_one(struct persist *j, int16_t error) {
+    struct shared_partition *p = j->p;
+    struct persist *next = end_write(j, !error);
+    if (error)
+        LOG_LIMITED(LOG_WARN, "share", "group %.*s, partition %d of %s: its state cannot be written: %s",
+                    (int)p->group.len, p->group.s, p->index, p->replica->topic->name, kerr_name(error));
+    if (fences(error)) shared_remove(p, SHARED_FENCED, KERR_NONE);
+    if (!next && atomic_exchange(&p->rests, false)) shared_rest(p);
+    if (j->done) j->done(j->arg, error);
+    free_job(j);
+    return next;
+}
+
+static void on_written(struct persist *j, int16_t error) { /* coordinator's thread */
+    bool away = error == KERR_COORDINATOR_NOT_AVAILABLE;
+    struct persist *next = end_one(j, error);
+    /* The writes behind it have waited as long, so they do not try for the same time again. */
+    while (next && (atomic_load(&next->p->shares->stopping) || (away && share_retry_is_over(&next->retry))))
+        next = end_one(next, KERR_COORDINATOR_NOT_AVAILABLE);
+    if (next) submit(next);
+}
+
+/* ---- both ---- */
+
+static void on_done(struct coord_op *op) { /* coordinator's thread */
+    struct persist *j = op->owner;
+    const struct share_state_response *r = op->response;
+    int16_t error = r ? r->error : KERR_UNKNOWN_SERVER_ERROR;
+    if (try_again(j, error)) return;
+    if (op->api == SHARE_STATE_WRITE) {
+        on_written(j, for_client(error));
+        return;
+    }
+    j->mail.deliver = on_loaded;
+    loop_post(j->p->home->loop, &j->mail);
+}
+
+static void submit(struct persist *j) {
+    arena_reset(&j->arena);
+    j->in.key = share_state_key(j->in.group, &j->in.topic, j->in.partition, &j->arena);
+    ASSERT(j->in.key.len > 0);
+    j->op.response = NULL;
+    j->op.answered = false;
+    coord_ask(j->p->shares->node, COORDINATOR_SHARE, &j->op, 1);
+}
+
+static struct persist *new_job(struct shared_partition *p, enum share_state_api api) {
+    struct persist *j = xcalloc(1, sizeof *j);
+    *j = (struct persist){.p = shared_ref(p), .retry = share_retry_begin(LONGEST_PAUSE_MS, GIVE_UP_MS)};
+    arena_init(&j->arena, ARENA_MAX);
+    j->in = (struct share_state_request){
+        .group = p->group, .topic = p->topic, .partition = p->index, .leader_epoch = p->leader_epoch};
+    j->op = (struct coord_op){
+        .api = (int)api, .request = &j->in, .arena = &j->arena, .done = on_done, .owner = j};
+    return j;
+}
+
+void share_persist_load(struct shared_partition *p) {
+    struct persist *j = new_job(p, SHARE_STATE_READ);
+    if (p->home->measures) j->began_ns = clock_mono_ns();
+    submit(j);
+}
+
+void shared_write(struct shared_partition *p, struct share_write *w, void (*done)(void *arg, int16_t error),
+                  void *arg) {
+    if (!w->batches.n) {
+        share_write_free(w);
+        if (done) done(arg, KERR_NONE);
+        return;
+    }
+    struct persist *j = new_job(p, SHARE_STATE_WRITE);
+    j->write = *w;
+    *w = (struct share_write){0};
+    j->done = done;
+    j->arg = arg;
+    j->in.state_epoch = j->write.state_epoch;
+    j->in.start_offset = j->write.start_offset;
+    j->in.delivery_complete = j->write.delivery_complete;
+    j->in.batches = j->write.batches.v;
+    j->in.batches_n = j->write.batches.n;
+    if (p->writes) {
+        p->last_write->after = j;
+        p->last_write = j;
+        return;
+    }
+    p->writes = p->last_write = j;
+    submit(j);
+}
+
+void share_persist_end_all(struct shares *s) {
+    for (struct persist *j; (j = list_pop(s));) {
+        if (j->op.api == SHARE_STATE_WRITE)
+            on_written(j, KERR_COORDINATOR_NOT_AVAILABLE);
+        else
+            end_load(j); /* with the answer that made it wait */
+    }
+}

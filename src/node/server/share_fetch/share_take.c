@@ -1,0 +1,268 @@
+/* See share_take.h. Used by handlers/share_fetch; reads with storage/log. */
+#include "node/server/share_fetch/share_take.h"
+
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/image.h"
+#include "node/replica/replica.h"
+#include "node/server/network/error_map.h"
+#include "node/server/network/net.h"
+#include "node/server/network/request.h"
+#include "node/server/network/rights.h"
+#include "node/server/node.h"
+#include "node/server/partitions/current_leader.h"
+#include "node/server/share_fetch/share_read.h"
+
+enum { TRIES = 4 }; /* others acquire from the same share partition meanwhile */
+
+/* ---- the beginning ---- */
+
+static void open_part(struct share_take *t, struct share_part *p, int16_t denied) {
+    const struct request *r = t->request;
+    const struct topic *topic = image_topic_by_id(request_image(t->request), &p->item.topic);
+    const struct partition *led = topic ? topic_partition(topic, p->item.partition) : NULL;
+    if (!topic && !p->item.named)
+        p->error = KERR_UNKNOWN_TOPIC_ID;
+    else if (topic && denied)
+        p->error = denied;
+    else if (!led)
+        p->error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    else
+        p->shared =
+            shares_open(r->node->shares, r->net, t->group, &p->item.topic, p->item.partition, &p->error);
+    /* Ours is being recovered, and is waited for. */
+    t->elsewhere |= !p->shared && error_names_leader(p->error) && led->leader != r->node->id;
+    p->answered = p->error != 0;
+}
+
+bool share_take_open(struct share_take *t) {
+    bool any = false;
+    int16_t denied = KERR_NONE;
+    for (int32_t i = 0; i < t->parts_n; i++) {
+        const struct uuid *topic = &t->parts[i].item.topic;
+        if (!i || !uuid_equal(topic, &t->parts[i - 1].item.topic))
+            denied = rights_on_topic(t->request, ACL_READ, topic, KSTR_NULL, 1);
+        open_part(t, &t->parts[i], denied);
+        any |= t->parts[i].shared != NULL;
+    }
+    return any && t->max_records > 0 && t->max_bytes > 0;
+}
+
+/* ---- a look ---- */
+
+/* It has ended here: because another broker leads the partition now? */
+static void look_whether_led(struct share_take *t, struct share_part *p) {
+    struct replica *replica = p->shared->replica;
+    log_lock(replica->log);
+    p->error = replica_check_leader(replica, -1);
+    log_unlock(replica->log);
+    p->answered = p->error;
+    t->elsewhere |= p->answered;
+}
+
+static void look_where(struct share_take *t, struct share_part *p) {
+    bool ended = false;
+    p->readable = false;
+    if (!p->shared || p->error) return;
+    shared_lock(p->shared);
+    if (p->shared->state == SHARED_FAILED) {
+        p->error = p->shared->error;
+        p->answered = true;
+    } else if (p->shared->state == SHARED_ACTIVE) {
+        p->shared->limits = t->settings->limits;
+        p->readable = share_partition_can_acquire(p->shared->core, &p->shared->limits);
+        if (p->readable) p->offset = share_partition_next_fetch(p->shared->core);
+    } else {
+        p->fresh |= p->shared->state == SHARED_LOADING;
+        ended = p->shared->state == SHARED_FENCED;
+    }
+    shared_unlock(p->shared);
+    if (ended) look_whether_led(t, p);
+}
+
+/* With the log's lock held. */
+static int16_t read_locked(struct share_take *t, struct share_part *p, uint32_t limit, bool min_one) {
+    struct replica *replica = p->shared->replica;
+    struct log *log = replica->log;
+    if (!replica_leads(replica)) return replica_refusal(replica);
+    int err = replica_open(replica, loop_wall(t->request->net->loop));
+    if (err) return kerr_of_storage(err);
+    bool committed = t->settings->read_committed;
+    int64_t bound = committed ? log_last_stable_offset(log) : log_high_watermark(log);
+    if (p->offset < log_start_offset(log)) return KERR_OFFSET_OUT_OF_RANGE;
+    /* An administrator may have set the group's offset beyond the end of the log: then the fetch waits. (The
+     * reference sends an empty response at once, so the client asks again at once.) */
+    if (p->offset >= bound) return 0;
+    return kerr_of_storage(replica_read(replica, p->offset, limit, bound, min_one,
+                                        committed ? &t->request->arena : NULL, &p->slice));
+}
+
+static void read_part(struct share_take *t, struct share_part *p, uint32_t limit, bool min_one) {
+    struct log *log = p->shared->replica->log;
+    file_unref(p->slice.file);
+    p->slice = (struct log_slice){0};
+    log_lock(log);
+    p->error = read_locked(t, p, limit, min_one);
+    log_unlock(log);
+    if (p->error || p->slice.segment_ends) t->at_once = true;
+    t->bytes += p->slice.len;
+}
+
+static uint32_t limit_of(const struct share_take *t, int32_t readable, int32_t which) {
+    if (t->max_bytes >= readable)
+        return (uint32_t)(t->max_bytes / readable + (which ? 0 : t->max_bytes % readable));
+    return which < t->max_bytes; /* a byte for the first of them */
+}
+
+/* Of those that are loaded for it a fetch gets the first that has records: the reference answers when that is
+ * loaded, and there are clients whose tests count on it. */
+void share_take_look(struct share_take *t) {
+    struct loop *loop = t->request->net->loop;
+    int32_t readable = 0, which = 0;
+    bool min_one = true, has_fresh = false;
+    t->bytes = 0;
+    t->at_once = false;
+    uint32_t left = loop_leave(loop);
+    for (int32_t i = 0; i < t->parts_n; i++) {
+        look_where(t, &t->parts[i]);
+        readable += t->parts[i].readable;
+    }
+    for (int32_t i = 0; i < t->parts_n; i++) {
+        struct share_part *p = &t->parts[i];
+        p->readable &= !(p->fresh && has_fresh);
+        if (!p->readable) continue;
+        read_part(t, p, limit_of(t, readable, which++), min_one);
+        if (p->slice.len) min_one = false;
+        has_fresh |= p->fresh && p->slice.len;
+    }
+    loop_return(loop, left);
+}
+
+static bool all_failed(const struct share_take *t) {
+    for (int32_t i = 0; i < t->parts_n; i++)
+        if (!t->parts[i].error) return false;
+    return true;
+}
+
+bool share_take_is_enough(const struct share_take *t) {
+    bool any = false;
+    for (int32_t i = 0; i < t->parts_n; i++) any |= t->parts[i].readable;
+    return (any && (t->at_once || t->bytes >= t->min_bytes)) || t->elsewhere || all_failed(t);
+}
+
+/* ---- acquiring ---- */
+
+/* The log begins later than what would be read. */
+static void follow_log_start(struct share_part *p) {
+    struct log *log = p->shared->replica->log;
+    log_lock(log);
+    int64_t start = log_start_offset(log);
+    log_unlock(log);
+    shared_lock(p->shared);
+    if (p->shared->state == SHARED_ACTIVE) share_partition_log_start(p->shared->core, start);
+    shared_wake(p->shared);
+    shared_unlock(p->shared);
+    p->error = KERR_NONE;
+}
+
+/* If the place to read, and what was read there, are still current: acquires. false: look again. */
+static bool acquire_at(struct share_take *t, struct share_part *p, const struct share_batches *b, int32_t max,
+                       int64_t *count) {
+    struct shared_partition *s = p->shared;
+    struct share_fetch what = {
+        .member = t->member,
+        .mode = t->mode,
+        .batch_size = t->batch_size,
+        .max_records = max,
+        .fetch_offset = p->offset,
+        .batches = b->v,
+        .batches_n = b->n,
+        .aborted = (const struct share_aborted *)p->slice.aborted,
+        .aborted_n = (size_t)p->slice.aborted_count,
+    };
+    _Static_assert(sizeof(struct share_aborted) == sizeof(struct aborted_txn), "the same two fields");
+    bool same = true;
+    shared_lock(s);
+    if (s->state == SHARED_ACTIVE) {
+        same = share_partition_can_acquire(s->core, &s->limits) &&
+               share_partition_next_fetch(s->core) == p->offset;
+        if (same) *count = share_partition_acquire(s->core, &what, &s->limits, shares_now(), &p->acquired);
+        shared_arm(s);
+    }
+    shared_unlock(s);
+    return same;
+}
+
+static int read_batches(struct share_take *t, const struct share_part *p, int32_t max,
+                        struct share_batches *b) {
+    shared_lock(p->shared);
+    int64_t reach = share_partition_reach(p->shared->core, p->offset, max);
+    shared_unlock(p->shared);
+    return share_batches_read(&p->slice, reach, &t->request->arena, b);
+}
+
+static void acquire(struct share_take *t, struct share_part *p, int32_t max, uint32_t limit, bool min_one,
+                    int64_t *count) {
+    struct share_batches b;
+    for (int tries = 0; tries < TRIES; tries++) {
+        if (tries) { /* another fetch was faster */
+            look_where(t, p);
+            if (!p->readable) return;
+            read_part(t, p, limit, min_one);
+        }
+        if (p->error || !p->slice.file) return;
+        int err = read_batches(t, p, max, &b);
+        if (err) {
+            p->error = err == OE_LIMIT ? KERR_UNKNOWN_SERVER_ERROR : kerr_of_storage(err);
+            return;
+        }
+        if (acquire_at(t, p, &b, max, count)) break;
+    }
+    p->has_records = p->acquired.n > 0;
+    if (p->has_records)
+        share_batches_cut(&b, &p->slice, p->acquired.v[0].first, p->acquired.v[p->acquired.n - 1].last,
+                          &p->from, &p->len);
+}
+
+void share_take_acquire(struct share_take *t) {
+    struct loop *loop = t->request->net->loop;
+    uint32_t away = loop_leave(loop);
+    int64_t acquired = 0;
+    int32_t readable = 0, which = 0;
+    bool min_one = true;
+    for (int32_t i = 0; i < t->parts_n; i++) readable += t->parts[i].readable;
+    for (int32_t i = 0; i < t->parts_n; i++) {
+        struct share_part *p = &t->parts[i];
+        if (!p->readable) continue;
+        int64_t count = 0, left = t->max_records - acquired;
+        p->answered = true;
+        if (left > 0) acquire(t, p, (int32_t)left, limit_of(t, readable, which), min_one, &count);
+        if (p->error == KERR_OFFSET_OUT_OF_RANGE) follow_log_start(p);
+        acquired += count;
+        which++;
+        if (p->has_records) min_one = false;
+    }
+    loop_return(loop, away);
+}
+
+/* ---- the end ---- */
+
+void share_take_drop(struct share_take *t) {
+    for (int32_t i = 0; i < t->parts_n; i++) {
+        file_unref(t->parts[i].slice.file);
+        t->parts[i].slice = (struct log_slice){0};
+    }
+}
+
+void share_take_end(struct share_take *t) {
+    share_take_drop(t);
+    for (int32_t i = 0; i < t->parts_n; i++) {
+        struct share_part *p = &t->parts[i];
+        free(p->acquired.v);
+        p->acquired = (struct share_acquired_list){0};
+        if (p->shared) shared_unref(p->shared);
+        p->shared = NULL;
+    }
+}

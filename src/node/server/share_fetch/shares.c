@@ -1,0 +1,487 @@
+/* Called by handlers/share_fetch, handlers/share_acknowledge, connections that end, and node_publish. Calls
+ * share_persist (the share coordinator) and share/partition.
+ *
+ * States: LOADING → ACTIVE | FAILED; LOADING, ACTIVE → FENCED. Only LOADING and ACTIVE share partitions are
+ * in the table. */
+#include "node/server/share_fetch/shares.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/hashmap.h"
+#include "base/io/ahead.h"
+#include "base/io/clock.h"
+#include "base/io/thread.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/config/config.h"
+#include "kafka/wire/kerr.h"
+#include "node/cluster/image/delta.h"
+#include "node/replica/replica.h"
+#include "node/replica/replicas.h"
+#include "node/server/network/fetch_wait.h"
+#include "node/server/network/net.h"
+#include "node/server/node.h"
+#include "node/server/partitions/lookup.h"
+#include "node/server/share_fetch/share_persist.h"
+#include "node/server/share_fetch/share_sessions.h"
+#include "node/server/share_fetch/shares_internal.h"
+#include "node/storage/log.h"
+
+enum { SESSION_ITEMS = 1 << 20 };
+
+struct shares *shares_create(struct node *n) {
+    struct shares *s = xcalloc(1, sizeof *s);
+    s->node = n;
+    mutex_init(&s->lock);
+    hashmap_init(&s->table, n->seed);
+    for (int by = 0; by < SHARED_SETS; by++) hashmap_init(&s->sets[by], n->seed);
+    s->sessions = share_sessions_create((int32_t)config_int(n->config, CFG_GROUP_SHARE_MAX_SHARE_SESSIONS),
+                                        SESSION_ITEMS, n->seed);
+    return s;
+}
+
+void shares_stop(struct shares *s) { atomic_store(&s->stopping, true); }
+void shares_settle(struct shares *s) { share_persist_end_all(s); }
+struct share_sessions *shares_sessions(struct shares *s) {
+    return s->sessions;
+}
+
+/* ---- one share partition ---- */
+
+static void free_shared(struct shared_partition *p) {
+    share_partition_destroy(p->core);
+    replica_unref(p->replica);
+    mutex_destroy(&p->lock);
+    free(p);
+}
+
+struct shared_partition *shared_ref(struct shared_partition *p) {
+    atomic_fetch_add(&p->refs, 1);
+    return p;
+}
+
+void shared_unref(struct shared_partition *p) {
+    if (atomic_fetch_sub(&p->refs, 1) != 1) return;
+    struct shares *s = p->shares;
+    mutex_lock(&s->lock);
+    *(p->prev ? &p->prev->next : &s->all) = p->next;
+    if (p->next) p->next->prev = p->prev;
+    mutex_unlock(&s->lock);
+    ASSERT(!p->waiters && p->armed == INT64_MAX);
+    free_shared(p);
+}
+
+static void free_sets(struct hashmap *sets) {
+    struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(sets, &i));) free(e->value);
+    hashmap_free(sets);
+}
+
+void shares_destroy(struct shares *s) {
+    if (!s) return;
+    /* No timer runs any more, and all letters were read: the remaining references belong to timers or to the
+     * table. */
+    for (struct shared_partition *p = s->all, *next; p; p = next) {
+        next = p->next;
+        free_shared(p);
+    }
+    share_sessions_destroy(s->sessions);
+    hashmap_free(&s->table);
+    for (int by = 0; by < SHARED_SETS; by++) free_sets(&s->sets[by]);
+    mutex_destroy(&s->lock);
+    free(s);
+}
+
+void shared_lock(struct shared_partition *p) { mutex_lock(&p->lock); }
+void shared_unlock(struct shared_partition *p) { mutex_unlock(&p->lock); }
+
+void shared_wait(struct shared_partition *p, struct share_waiter *w) {
+    w->prev = NULL;
+    w->next = p->waiters;
+    if (w->next) w->next->prev = w;
+    p->waiters = w;
+}
+
+void shared_unwait(struct shared_partition *p, struct share_waiter *w) {
+    *(w->prev ? &w->prev->next : &p->waiters) = w->next;
+    if (w->next) w->next->prev = w->prev;
+}
+
+void shared_wake(struct shared_partition *p) {
+    for (struct share_waiter *w = p->waiters; w; w = w->next) fetch_wait_signal(w->wait);
+}
+
+/* ---- the timer of its locks ---- */
+
+static struct shared_partition *of_timer(struct timer *t) {
+    return (struct shared_partition *)((char *)t - offsetof(struct shared_partition, timer));
+}
+
+int64_t shares_now(void) { return clock_mono_ms() + clock_ahead_ms(); }
+
+/* When the first lock ends, as timers count. */
+static int64_t due_of(const struct shared_partition *p) {
+    int64_t due = p->state == SHARED_ACTIVE ? share_partition_deadline(p->core) : INT64_MAX;
+    return due == INT64_MAX ? due : due - clock_ahead_ms();
+}
+
+/* Home loop, with the lock. true: the caller must give up a reference after it has released the lock. */
+static bool set_timer(struct shared_partition *p) {
+    int64_t due = due_of(p);
+    bool ran = p->armed != INT64_MAX, runs = due != INT64_MAX;
+    if (due == p->armed) return false;
+    p->armed = due;
+    if (runs)
+        loop_timer_set(p->home->loop, &p->timer, due);
+    else
+        loop_timer_cancel(p->home->loop, &p->timer);
+    if (runs && !ran) shared_ref(p);
+    return ran && !runs;
+}
+
+/* Any thread. */
+static void end_locks(struct shared_partition *p) {
+    struct share_write w;
+    struct image *image = node_image(p->shares->node);
+    struct share_settings settings;
+    share_settings_get(p->shares->node, image, p->group, &settings);
+    image_unref(image);
+    shared_lock(p);
+    if (p->state == SHARED_ACTIVE) {
+        p->limits = settings.limits;
+        share_partition_expire(p->core, &p->limits, shares_now(), &w);
+        for (size_t i = 0; i < w.batches.n; i++)
+            p->locks_ended += w.batches.v[i].last - w.batches.v[i].first + 1;
+        shared_write(p, &w, NULL, NULL);
+        shared_wake(p);
+    }
+    shared_unlock(p);
+}
+
+static void on_timer(struct timer *t) {
+    struct shared_partition *p = of_timer(t);
+    struct loop *loop = p->home->loop;
+    shared_lock(p);
+    p->armed = INT64_MAX; /* meanwhile a letter may set the timer again, which then takes another reference */
+    shared_unlock(p);
+    uint32_t left = loop_leave(loop); /* a lock may be that of very many records */
+    end_locks(p);
+    loop_return(loop, left);
+    shared_lock(p);
+    bool drop = set_timer(p);
+    shared_unlock(p);
+    if (drop) shared_unref(p);
+    shared_unref(p); /* the reference of the timer that has fired */
+}
+
+static void on_mail(struct mail *m) {
+    struct shared_partition *p =
+        (struct shared_partition *)((char *)m - offsetof(struct shared_partition, mail));
+    shared_lock(p);
+    p->arming = false;
+    bool drop = set_timer(p);
+    shared_unlock(p);
+    if (drop) shared_unref(p);
+    shared_unref(p); /* the letter's */
+}
+
+void shared_arm(struct shared_partition *p) {
+    int64_t due = due_of(p);
+    /* A timer that fires too early finds nothing to do; one that fires too late would let locks live on. */
+    if (p->arming || (p->state == SHARED_ACTIVE && due >= p->armed)) return;
+    if (due == INT64_MAX && p->armed == INT64_MAX) return;
+    p->arming = true;
+    shared_ref(p);
+    loop_post(p->home->loop, &p->mail);
+}
+
+/* ---- sets ---- */
+
+struct shared_set {
+    struct shared_partition *first;
+    size_t len;
+    char key[];
+};
+
+static struct kstr key_in(const struct shared_partition *p, enum shared_by by) {
+    switch (by) {
+    case SHARED_BY_TOPIC: return (struct kstr){(const char *)&p->topic, sizeof p->topic};
+    case SHARED_BY_GROUP: return p->group;
+    default: return KSTR("");
+    }
+}
+
+static void join(struct shares *s, struct shared_partition *p, enum shared_by by) {
+    struct kstr key = key_in(p, by);
+    struct shared_set *set = hashmap_get(&s->sets[by], key.s, (size_t)key.len);
+    if (!set) {
+        set = xcalloc(1, sizeof *set + (size_t)key.len);
+        set->len = (size_t)key.len;
+        memcpy(set->key, key.s, set->len);
+        hashmap_put(&s->sets[by], set->key, set->len, set);
+    }
+    p->in[by] = (struct shared_place){.set = set, .next = set->first};
+    if (set->first) set->first->in[by].prev = p;
+    set->first = p;
+}
+
+static void leave(struct shares *s, struct shared_partition *p, enum shared_by by) {
+    const struct shared_place *at = &p->in[by];
+    struct shared_set *set = at->set;
+    *(at->prev ? &at->prev->in[by].next : &set->first) = at->next;
+    if (at->next) at->next->in[by].prev = at->prev;
+    if (set->first) return;
+    hashmap_del(&s->sets[by], set->key, set->len);
+    free(set);
+}
+
+/* Calls act for each of a set (key: of BY_TOPIC and BY_GROUP), without a lock. */
+static void visit(struct shares *s, enum shared_by by, struct kstr key,
+                  void (*act)(struct shared_partition *p, const void *arg), const void *arg) {
+    size_t n = 0;
+    mutex_lock(&s->lock);
+    const struct shared_set *set = hashmap_get(&s->sets[by], key.s, (size_t)key.len);
+    struct shared_partition *first = set ? set->first : NULL;
+    for (struct shared_partition *p = first; p; p = p->in[by].next) n++;
+    struct shared_partition **all = xcalloc(n + 1, sizeof *all);
+    n = 0;
+    for (struct shared_partition *p = first; p; p = p->in[by].next) all[n++] = shared_ref(p);
+    mutex_unlock(&s->lock);
+    for (size_t i = 0; i < n; i++) {
+        act(all[i], arg);
+        shared_unref(all[i]);
+    }
+    free(all);
+}
+
+static void hurry_locks(struct shared_partition *p, const void *arg) {
+    end_locks(p);
+    shared_lock(p);
+    shared_arm(p); /* those that are left end sooner, too */
+    shared_unlock(p);
+}
+
+void shares_catch_up(struct shares *s) { visit(s, SHARED_ALL, KSTR(""), hurry_locks, NULL); }
+
+/* ---- the table ---- */
+
+static size_t key_of(struct kstr group, const struct uuid *topic, int32_t index, char **key) {
+    size_t len = sizeof *topic + sizeof index + (size_t)group.len;
+    *key = xmalloc(len);
+    memcpy(*key, topic, sizeof *topic);
+    memcpy(*key + sizeof *topic, &index, sizeof index);
+    memcpy(*key + sizeof *topic + sizeof index, group.s, (size_t)group.len);
+    return len;
+}
+
+struct shared_partition *shares_get(struct shares *s, struct kstr group, const struct uuid *topic,
+                                    int32_t index) {
+    char *key;
+    size_t len = key_of(group, topic, index, &key);
+    mutex_lock(&s->lock);
+    struct shared_partition *p = hashmap_get(&s->table, key, len);
+    if (p) shared_ref(p);
+    mutex_unlock(&s->lock);
+    free(key);
+    return p;
+}
+
+static int16_t check_leads(const struct net *home, struct replica *p, int32_t *leader_epoch) {
+    uint32_t left = loop_leave(home->loop);
+    log_lock(p->log);
+    int16_t error = replica_check_leader(p, -1);
+    *leader_epoch = p->leader_epoch;
+    log_unlock(p->log);
+    loop_return(home->loop, left);
+    return error;
+}
+
+/* If the leader changed after the first check, shares_apply did not find p in the table. */
+static bool still_leads(struct shared_partition *p, const struct net *home, int16_t *error) {
+    int32_t leader_epoch;
+    *error = check_leads(home, p->replica, &leader_epoch);
+    if (!*error && leader_epoch != p->leader_epoch) *error = KERR_NOT_LEADER_OR_FOLLOWER;
+    if (*error) shared_remove(p, SHARED_FENCED, KERR_NONE);
+    return !*error;
+}
+
+static struct shared_partition *make(struct shares *s, struct net *home, struct kstr group,
+                                     const struct uuid *topic, int32_t index, struct replica *replica,
+                                     int32_t leader_epoch) {
+    char *key;
+    size_t len = key_of(group, topic, index, &key);
+    struct shared_partition *p = xcalloc(1, sizeof *p + len);
+    *p =
+        (struct shared_partition){.shares = s, .home = home, .topic = *topic, .index = index, .key_len = len};
+    memcpy(p->key, key, len);
+    free(key);
+    p->group = (struct kstr){p->key + len - group.len, group.len};
+    p->replica = replica_ref(replica);
+    p->leader_epoch = leader_epoch;
+    p->core = share_partition_create();
+    p->armed = INT64_MAX;
+    p->timer.on_due = on_timer;
+    p->mail.deliver = on_mail;
+    atomic_init(&p->refs, 2); /* the table's and the caller's */
+    mutex_init(&p->lock);
+    return p;
+}
+
+struct shared_partition *shares_open(struct shares *s, struct net *home, struct kstr group,
+                                     const struct uuid *topic, int32_t index, int16_t *error) {
+    struct shared_partition *p = shares_get(s, group, topic, index);
+    if (p) return p;
+    struct replica *replica = lookup_by_id(s->node, topic, index, error);
+    if (!replica) return NULL;
+    int32_t leader_epoch;
+    *error = check_leads(home, replica, &leader_epoch);
+    if (*error) return NULL;
+    struct shared_partition *made = make(s, home, group, topic, index, replica, leader_epoch);
+    mutex_lock(&s->lock);
+    p = hashmap_get(&s->table, made->key, made->key_len);
+    if (p)
+        shared_ref(p);
+    else {
+        hashmap_put(&s->table, made->key, made->key_len, made);
+        for (int by = 0; by < SHARED_SETS; by++) join(s, made, (enum shared_by)by);
+        made->next = s->all;
+        if (s->all) s->all->prev = made;
+        s->all = made;
+    }
+    mutex_unlock(&s->lock);
+    if (p) { /* another loop was faster */
+        free_shared(made);
+        return p;
+    }
+    if (!still_leads(made, home, error)) {
+        shared_unref(made);
+        return NULL;
+    }
+    share_persist_load(made);
+    return made;
+}
+
+/* Locked. false: it has ended before. */
+static bool end(struct shared_partition *p, enum shared_state why, int16_t error) {
+    if (p->state != SHARED_LOADING && p->state != SHARED_ACTIVE) return false;
+    p->state = why;
+    p->error = error;
+    shared_wake(p);
+    shared_arm(p);
+    return true;
+}
+
+static void leave_table(struct shared_partition *p) {
+    struct shares *s = p->shares;
+    mutex_lock(&s->lock);
+    hashmap_del(&s->table, p->key, p->key_len);
+    for (int by = 0; by < SHARED_SETS; by++) leave(s, p, (enum shared_by)by);
+    mutex_unlock(&s->lock);
+    int before = atomic_fetch_sub(&p->refs, 1); /* the table's */
+    ASSERT(before > 1);                         /* the caller has one of its own */
+}
+
+void shared_remove(struct shared_partition *p, enum shared_state why, int16_t error) {
+    shared_lock(p);
+    bool was_in = end(p, why, error);
+    shared_unlock(p);
+    if (was_in) leave_table(p);
+}
+
+void shared_rest(struct shared_partition *p) {
+    if (!share_sessions_group_empty(p->shares->sessions, p->group)) return;
+    shared_lock(p);
+    if (p->writes) atomic_store(&p->rests, true);
+    bool was_in = !p->writes && end(p, SHARED_FENCED, KERR_NONE);
+    shared_unlock(p);
+    if (was_in) leave_table(p);
+}
+
+/* ---- members that go ---- */
+
+static void release(struct shares *s, struct shared_partition *p, struct kstr member,
+                    const struct share_limits *limits) {
+    struct share_write w;
+    shared_lock(p);
+    if (p->state == SHARED_ACTIVE) {
+        share_partition_release(p->core, member, limits, &w);
+        shared_write(p, &w, NULL, NULL);
+    }
+    shared_unlock(p);
+}
+
+void shares_end_session(struct shares *s, struct kstr group, struct kstr member, int64_t session) {
+    int32_t n;
+    struct share_item *items = share_sessions_end(s->sessions, group, member, session, &n);
+    struct image *image = node_image(s->node);
+    struct share_settings settings;
+    share_settings_get(s->node, image, group, &settings);
+    image_unref(image);
+    for (int32_t i = 0; i < n; i++) {
+        struct shared_partition *p = shares_get(s, group, &items[i].topic, items[i].partition);
+        if (!p) continue;
+        release(s, p, member, &settings.limits);
+        shared_unref(p);
+    }
+    free(items);
+}
+
+static void rest(struct shared_partition *p, const void *arg) { shared_rest(p); }
+
+void shares_disconnected(struct shares *s, struct share_link *link) {
+    struct kstr group, member;
+    int64_t session;
+    while (share_sessions_disconnect(s->sessions, &link, &group, &member, &session)) {
+        if (member.s) shares_end_session(s, group, member, session);
+        if (share_sessions_group_empty(s->sessions, group)) visit(s, SHARED_BY_GROUP, group, rest, NULL);
+        free((char *)(uintptr_t)group.s);
+        free((char *)(uintptr_t)member.s);
+    }
+}
+
+/* ---- the metadata ---- */
+
+static void fence(struct shared_partition *p, const void *arg) { shared_remove(p, SHARED_FENCED, KERR_NONE); }
+
+static void fence_if_moved(struct shared_partition *p, const void *arg) {
+    const struct topic *t = ((const struct topic_change *)arg)->after;
+    const struct partition *now = t ? topic_partition(t, p->index) : NULL;
+    if (!now || now->leader != p->shares->node->id || now->leader_epoch != p->leader_epoch) fence(p, NULL);
+}
+
+void shares_apply(struct shares *s, const struct image_delta *delta) {
+    for (int32_t i = 0; i < delta->topics_n; i++) {
+        const struct topic_change *t = &delta->topics[i];
+        struct kstr id = {(const char *)&t->id, sizeof t->id};
+        if (t->before) visit(s, SHARED_BY_TOPIC, id, fence_if_moved, t);
+    }
+    if (!delta->features_changed || share_groups_enabled(delta->after)) return;
+    share_sessions_clear(s->sessions);
+    visit(s, SHARED_ALL, KSTR(""), fence, NULL);
+}
+
+/* ---- /metrics ---- */
+
+struct seeing {
+    void (*see)(void *arg, const struct shared_view *v);
+    void *arg;
+};
+
+static void see_one(struct shared_partition *p, const void *arg) {
+    const struct seeing *by = arg;
+    const struct replica_topic *t = p->replica->topic;
+    struct shared_view v = {.group = p->group, .topic = {t->name, t->name_len}, .index = p->index};
+    shared_lock(p);
+    if (p->state == SHARED_ACTIVE) {
+        v.in_flight = share_partition_in_flight(p->core);
+        v.batches = share_partition_batches(p->core);
+    }
+    v.locks_ended = p->locks_ended;
+    shared_unlock(p);
+    by->see(by->arg, &v);
+}
+
+void shares_each(struct shares *s, void (*see)(void *arg, const struct shared_view *v), void *arg) {
+    visit(s, SHARED_ALL, KSTR(""), see_one, &(struct seeing){see, arg});
+}

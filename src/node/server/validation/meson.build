@@ -1,0 +1,1 @@
+sources += files('dead_letters.c', 'probe.c', 'schemas.c', 'screening.c', 'validator.c')

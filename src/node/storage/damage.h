@@ -1,0 +1,57 @@
+/* Damage to a log: records that it had, and whose bytes are wrong or gone.
+ *
+ * A log never concludes from its own files that it had fewer records. It keeps its offsets and its end, notes
+ * the damaged ranges, and sends no byte of them. Each is then replaced by another replica's copy, or given up
+ * (repair.h).
+ *
+ *   found by                              | the log is  | meanwhile
+ *   --------------------------------------+-------------+-------------------------------------------------
+ *   a read, the scrubber (scrub.h)        | damaged     | everything works but reading that range
+ *   recovery, or a truncation             | incomplete  | it may follow, and give its whole batches to other
+ *                                         |             | replicas. It must not lead or serve consumers
+ *
+ * The difference: recovery derives producers, transactions and indexes from the batches, and has had to do
+ * without some. So an incomplete log is recovered again after the repair. A file in its directory says so
+ * until then.
+ *
+ * Marks are those of log.h. The directory's owner hears of damage by logdir_options.on_damage. */
+#ifndef OTTLA_NODE_STORAGE_DAMAGE_H
+#define OTTLA_NODE_STORAGE_DAMAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "node/storage/log.h"
+
+struct damaged_range {
+    int64_t from, to;        /* offsets; `to` is the first one after it. Equal: only bytes are in the way */
+    int64_t segment;         /* its base offset */
+    uint32_t position, size; /* bytes in that segment; size 0: they are missing */
+};
+
+/* Is it damaged, incomplete, or suspected of damage? Any thread, without the lock. */
+bool log_needs_repair(const struct log *l);
+/* [locked] */
+bool log_is_incomplete(const struct log *l);
+/* Ascending; valid while the lock is held. [locked] */
+const struct damaged_range *log_damaged_ranges(const struct log *l, int *count);
+/* Somebody could not use the records from this offset on. They are verified soon, whoever wrote them.
+ * [locked] */
+void log_suspect(struct log *l, int64_t offset);
+
+/* As log_read, for records that leave the node. Two more errors:
+ *   OE_UNVERIFIED  this process has neither written nor verified them: call log_verify_slice with
+ *                  s->offset, and read again
+ *   OE_CORRUPT     they are damaged, or seem to be: read again after the repair
+ * [locked] */
+int log_read_verified(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
+                      struct arena *aborted_to, struct log_slice *s);
+/* Verifies what such a read would return, and notes any damage. Blocks, but does not hold the lock while it
+ * reads. 0 or an error of the log. [free] */
+int log_verify_slice(struct log *l, int64_t offset, uint32_t max_bytes);
+/* The same for everything from this offset on. [free] */
+int log_verify_from(struct log *l, int64_t offset);
+/* The same for what log_suspect was told. [free] */
+int log_verify_suspect(struct log *l);
+
+#endif

@@ -1,0 +1,278 @@
+/* See epochs.h. append.c and recover.c add epochs; truncation and retention (change.c) remove them; flush.c
+ * and the closing of a log write the checkpoint. All with the log's lock held, except epochs_sync. */
+#include "node/storage/epochs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/strbuf.h"
+
+enum { FILE_LIMIT = 64 << 20, LINE_MAX_BYTES = 40 };
+#define FILE_NAME "leader-epoch-checkpoint"
+#define NOTE_NAME ".ottla-leader-epochs"
+
+void epochs_free(struct epochs *e) {
+    free(e->at);
+    *e = (struct epochs){0};
+}
+
+/* An entry at that offset is another now. */
+static void touch(struct epochs *e, int64_t offset) {
+    if (!e->dirty || offset < e->same) e->same = offset;
+    e->dirty = e->changed = true;
+    e->noted = false;
+}
+
+static void check(const struct epochs *e) {
+    for (int i = e->count - 1; i > 0 && i > e->count - 3; i--) {
+        ASSERT(e->at[i].epoch > e->at[i - 1].epoch);
+        ASSERT(e->at[i].offset > e->at[i - 1].offset);
+    }
+}
+
+void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset) {
+    ASSERT(epoch >= 0 && offset >= 0);
+    if (e->count) {
+        const struct epoch_start *last = &e->at[e->count - 1];
+        if (last->epoch == epoch && last->offset <= offset) return;
+    }
+    int64_t from = offset;
+    while (e->count && (e->at[e->count - 1].epoch >= epoch || e->at[e->count - 1].offset >= offset))
+        if (e->at[--e->count].offset < from) from = e->at[e->count].offset;
+    if (e->count == e->cap) {
+        e->cap = e->cap ? 2 * e->cap : 1;
+        e->at = xrealloc(e->at, (size_t)e->cap * sizeof *e->at);
+    }
+    e->at[e->count++] = (struct epoch_start){offset, epoch};
+    touch(e, from);
+    check(e);
+}
+
+void epochs_truncate_end(struct epochs *e, int64_t end) {
+    ASSERT(end >= 0);
+    while (e->count && e->at[e->count - 1].offset >= end) {
+        e->count--;
+        e->taken = true;
+        touch(e, e->at[e->count].offset);
+    }
+}
+
+void epochs_truncate_start(struct epochs *e, int64_t start) {
+    int n = 0;
+    while (n < e->count && e->at[n].offset <= start) n++;
+    if (!n || (n == 1 && e->at[0].offset == start)) return;
+    n--; /* the epoch that is current at start stays and begins there */
+    memmove(e->at, e->at + n, (size_t)(e->count - n) * sizeof *e->at);
+    e->count -= n;
+    e->at[0].offset = start; /* the checkpoint may keep entries before it: every reader knows the start */
+    check(e);
+}
+
+void epochs_clear(struct epochs *e) {
+    if (e->count) touch(e, 0);
+    e->count = 0;
+}
+
+void epochs_end_of(const struct epochs *e, int32_t epoch, int64_t log_end, int32_t *found, int64_t *end) {
+    *found = -1;
+    *end = -1;
+    if (epoch < 0) return;
+    if (epoch == epochs_latest(e)) {
+        *found = epoch;
+        *end = log_end;
+        return;
+    }
+    int higher = 0;
+    while (higher < e->count && e->at[higher].epoch <= epoch) higher++;
+    if (higher == e->count) return;
+    *found = higher ? e->at[higher - 1].epoch : epoch;
+    *end = e->at[higher].offset;
+}
+
+/* How many entries begin at or below the offset. */
+static int count_begun(const struct epochs *e, int64_t offset) {
+    int lo = 0, hi = e->count;
+    while (lo < hi) {
+        int mid = lo + (hi - lo) / 2;
+        if (e->at[mid].offset <= offset)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return lo;
+}
+
+int32_t epochs_for_offset(const struct epochs *e, int64_t offset) {
+    int n = count_begun(e, offset);
+    return n ? e->at[n - 1].epoch : -1;
+}
+
+void epochs_copy(struct epochs *copy, const struct epochs *e, int64_t from, int64_t to) {
+    int first = count_begun(e, from), after = count_begun(e, to);
+    if (first) first--;
+
+    *copy = (struct epochs){.count = after - first, .cap = after - first};
+    copy->at = xcalloc((size_t)copy->count + 1, sizeof *copy->at);
+    if (copy->count) memcpy(copy->at, e->at + first, (size_t)copy->count * sizeof *copy->at);
+}
+
+/* The checkpoint has all. A note that stays does no harm. */
+static void drop_note(struct epochs *e, struct fs *fs, const char *dir) {
+    if (!e->note) return;
+    char *path = xasprintf("%s/" NOTE_NAME, dir);
+    fs_unlink(fs, path);
+    free(path);
+    e->note = e->noted = false;
+}
+
+/* Adds what the file has. */
+static int read_file(struct epochs *e, struct fs *fs, const char *dir, const char *name) {
+    uint8_t *bytes = NULL;
+    size_t n;
+    char *path = xasprintf("%s/%s", dir, name);
+    int err = fs_read_all(fs, path, FILE_LIMIT, &bytes, &n);
+    free(path);
+    if (err) return err;
+    char *at = (char *)bytes, *next;
+    long long expected = 0;
+    if (n) {
+        long version = strtol(at, &next, 10);
+        if (next == at || version != 0) err = OE_CORRUPT;
+        at = next;
+        expected = strtoll(at, &next, 10);
+        if (next == at && !err) expected = 0; /* as the reference: a file that ends here is empty */
+        at = next;
+    }
+    while (!err && n) {
+        long long epoch = strtoll(at, &next, 10);
+        if (next == at) break;
+        at = next;
+        long long offset = strtoll(at, &next, 10);
+        if (next == at || epoch < 0 || epoch > INT32_MAX || offset < 0)
+            err = OE_CORRUPT;
+        else
+            epochs_assign(e, (int32_t)epoch, offset), expected--;
+        at = next;
+    }
+    if (!err && n && (expected != 0 || at[strspn(at, " \r\n")])) err = OE_CORRUPT;
+    free(bytes);
+    return err;
+}
+
+int epochs_read(struct epochs *e, struct fs *fs, const char *dir, bool noted) {
+    struct epochs note = {0};
+    int err = read_file(e, fs, dir, FILE_NAME);
+    e->exists = err != OE_NOTFOUND;
+    e->filed = epochs_latest(e);
+    e->dirty = e->noted = false;
+    if (err == OE_CORRUPT) { /* written again, whatever epochs there are */
+        e->filed = INT32_MAX;
+        e->note = true;
+    }
+    if (err && err != OE_NOTFOUND) return err;
+    err = read_file(&note, fs, dir, NOTE_NAME);
+    e->note = err != OE_NOTFOUND;
+    /* The note counts if it has a later epoch. If not, it is older than the checkpoint. */
+    if (noted && !err && epochs_latest(&note) > e->filed) {
+        free(e->at);
+        e->at = note.at;
+        e->count = note.count;
+        e->cap = note.cap;
+        e->dirty = e->noted = true;
+        e->same = 0;
+        return 0;
+    }
+    epochs_free(&note);
+    drop_note(e, fs, dir);
+    return 0;
+}
+
+static char *text_of(const struct epochs *e) {
+    struct strbuf b;
+    strbuf_init(&b, (size_t)(e->count + 2) * LINE_MAX_BYTES);
+    strbuf_addf(&b, "0\n%d\n", e->count);
+    for (int i = 0; i < e->count; i++)
+        strbuf_addf(&b, "%d %lld\n", e->at[i].epoch, (long long)e->at[i].offset);
+    ASSERT(strbuf_ok(&b));
+    return strbuf_detach(&b);
+}
+
+/* Writes one of the files and frees the text. */
+static int write_file(struct fs *fs, const char *dir, const char *name, char *text, bool durable) {
+    char *path = xasprintf("%s/%s", dir, name);
+    int err = (durable ? fs_write_atomic : fs_replace)(fs, path, text, strlen(text));
+    free(path);
+    free(text);
+    return err;
+}
+
+int epochs_note(struct epochs *e, struct fs *fs, const char *dir) {
+    if (!e->dirty || e->noted) return 0;
+    bool newer = epochs_latest(e) > e->filed;
+    if (!e->writing && (!e->exists || !newer)) return epochs_write(e, fs, dir);
+    ASSERT(newer); /* epochs are removed only after the end of a flush */
+    int err = write_file(fs, dir, NOTE_NAME, text_of(e), false);
+    if (err) return err;
+    e->noted = e->note = true;
+    e->taken = false;
+    return 0;
+}
+
+void epochs_leave(struct epochs *e, int64_t end) {
+    ASSERT(!e->writing);
+    if (e->dirty && e->same >= end) e->dirty = false;
+}
+
+int epochs_write(struct epochs *e, struct fs *fs, const char *dir) {
+    ASSERT(!e->writing);
+    if (!e->dirty) return 0;
+    int err = write_file(fs, dir, FILE_NAME, text_of(e), e->exists);
+    if (err) return err;
+    e->filed = epochs_latest(e);
+    e->dirty = e->taken = false;
+    e->unsynced = !e->exists;
+    drop_note(e, fs, dir);
+    return 0;
+}
+
+int epochs_settle(struct epochs *e, struct fs *fs, const char *dir) {
+    return e->dirty && !e->noted && epochs_latest(e) <= e->filed ? epochs_write(e, fs, dir) : 0;
+}
+
+char *epochs_begin(struct epochs *e) {
+    ASSERT(!e->writing);
+    if (!e->dirty && !e->unsynced) return NULL;
+    e->writing = true;
+    e->begun = epochs_latest(e);
+    e->changed = false;
+    return text_of(e);
+}
+
+int epochs_sync(struct fs *fs, const char *dir, char *text) {
+    return write_file(fs, dir, FILE_NAME, text, true);
+}
+
+void epochs_end(struct epochs *e, struct fs *fs, const char *dir, int err) {
+    ASSERT(e->writing);
+    e->writing = false;
+    if (err) return;
+    e->unsynced = false;
+    e->exists = true;
+    e->filed = e->begun;
+    ASSERT(e->changed || e->filed == epochs_latest(e));
+    if (e->changed) return; /* there are later ones: their note counts, and the next flush writes them */
+    e->dirty = e->taken = false;
+    drop_note(e, fs, dir);
+}
+
+int epochs_file_note(struct fs *fs, const char *dir) {
+    char *from = xasprintf("%s/" NOTE_NAME, dir), *to = xasprintf("%s/" FILE_NAME, dir);
+    int err = fs_rename(fs, from, to);
+    free(from);
+    free(to);
+    return err;
+}

@@ -1,0 +1,76 @@
+/* Private to storage/: which leader epoch began at which offset (LeaderEpochFileCache,
+ * leader-epoch-checkpoint).
+ *
+ * The list is kept in memory, ascending in both, and written when it has changed. The batches contain the
+ * same, so recovery finds what the files do not have yet; see recover.c.
+ *
+ * If compaction has left a gap between two epochs, the later one begins at the start of the gap (R-225).
+ *
+ * Replacing a checkpoint so that it survives a power cut takes a sync, which is slow, and appends must not
+ * wait for it. So new epochs are noted in a file of ours beside it, which lasts as long as the machine runs,
+ * until a flush, or the end of the log's use, writes the checkpoint. */
+#ifndef OTTLA_NODE_STORAGE_EPOCHS_H
+#define OTTLA_NODE_STORAGE_EPOCHS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/io/file.h"
+
+struct epoch_start {
+    int64_t offset;
+    int32_t epoch;
+};
+struct epochs {
+    struct epoch_start *at;
+    int count, cap;
+    int32_t filed; /* the latest epoch in the checkpoint; -1: none */
+    int32_t begun; /* the latest in the one that is being written */
+    int64_t same;  /* while dirty: below this offset they do not */
+    bool dirty;    /* memory and checkpoint differ */
+    bool noted;    /* the note has what memory has */
+    bool note;     /* there is one */
+    bool taken;    /* some were taken away, and the files may still have them */
+    bool unsynced; /* the checkpoint was written but may not be on disk */
+    bool exists;   /* there is one that a power cut may not take away */
+    bool writing;  /* between epochs_begin and epochs_end; */
+    bool changed;  /* since it began */
+};
+
+/* noted: what was noted counts, too. A missing or empty checkpoint has no epochs; OE_CORRUPT. */
+int epochs_read(struct epochs *e, struct fs *fs, const char *dir, bool noted);
+/* What has changed will be there after a kill. Waits for the disk only when epochs were taken away. */
+int epochs_note(struct epochs *e, struct fs *fs, const char *dir);
+/* The log is being closed and ends there: an epoch without records need not be written, because whoever opens
+ * the log next drops it. */
+void epochs_leave(struct epochs *e, int64_t end);
+/* Writes everything to the checkpoint, for the next process that opens the log. */
+int epochs_write(struct epochs *e, struct fs *fs, const char *dir);
+/* The same, if epochs were removed. Call it before epochs_begin: appends after that can only note new epochs.
+ */
+int epochs_settle(struct epochs *e, struct fs *fs, const char *dir);
+/* The same, durable, in three steps, of which the second needs no lock. NULL: nothing is to be written. */
+char *epochs_begin(struct epochs *e);
+int epochs_sync(struct fs *fs, const char *dir, char *text); /* frees it */
+void epochs_end(struct epochs *e, struct fs *fs, const char *dir, int err);
+/* Of many logs at once: when all notes are on the disk, each takes the place of its checkpoint. */
+int epochs_file_note(struct fs *fs, const char *dir);
+/* Copies the entries that tell the epochs of the offsets [from, to). The copy is only for look-ups. */
+void epochs_copy(struct epochs *copy, const struct epochs *e, int64_t from, int64_t to);
+void epochs_free(struct epochs *e);
+/* Would the next process find the epochs of all records below `end` in the files? */
+static inline bool epochs_are_noted(const struct epochs *e, int64_t end) {
+    return !e->dirty || e->noted || e->same >= end;
+}
+static inline int32_t epochs_latest(const struct epochs *e) {
+    return e->count ? e->at[e->count - 1].epoch : -1;
+}
+/* Entries that contradict it are dropped. */
+void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset);
+void epochs_truncate_end(struct epochs *e, int64_t end);
+void epochs_truncate_start(struct epochs *e, int64_t start);
+void epochs_clear(struct epochs *e);
+void epochs_end_of(const struct epochs *e, int32_t epoch, int64_t log_end, int32_t *found, int64_t *end);
+int32_t epochs_for_offset(const struct epochs *e, int64_t offset); /* -1: none */
+
+#endif

@@ -1,0 +1,194 @@
+/* Makes appends durable. A log has one flush at a time. Callers that arrive meanwhile wait for it; if it
+ * began too early to cover them, one of them runs the next flush for all. The fsyncs run without the log's
+ * lock.
+ *
+ * A flush covers, in this order: the .log of every segment that reaches above the recovery point; the indexes
+ * and snapshots of segments that are no longer active; epochs; and the names in the directory. Then the
+ * recovery point moves. After a power cut everything below it can be trusted, indexes included, except in the
+ * segment with the record before it; that segment and later ones are read (recover.c).
+ *
+ * If one of these files was closed since it was written, the flush also syncs the whole file system
+ * (logdir_sync). That is not needed for indexes and snapshots, which are checked when they are used. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/io/thread.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "node/storage/log_internal.h"
+#include "node/storage/logdir.h"
+
+/* A file of a segment that is not written any more. It is opened when its turn comes: there may be thousands
+ * of them. */
+struct part {
+    int64_t base;
+    const char *suffix;
+};
+
+struct work {
+    struct file *active; /* .log */
+    struct part *parts;
+    int count, cap;
+    int64_t target;
+    char *epochs; /* NULL: they are durable */
+    bool dir, metadata;
+    bool closed_aborts; /* among the parts is the transaction index of a finished segment */
+    struct uuid topic;
+    int64_t missing; /* base of a segment without a .log; −1: none */
+    char path[LOG_PATH];
+};
+
+static void add(struct work *w, int64_t base, const char *suffix) {
+    if (w->count == w->cap) {
+        w->cap = w->cap ? 2 * w->cap : 4;
+        w->parts = xrealloc(w->parts, (size_t)w->cap * sizeof *w->parts);
+    }
+    w->parts[w->count++] = (struct part){base, suffix};
+}
+
+/* With the lock: what is to be synced. */
+static int collect(struct log *l, struct work *w) {
+    struct log_open *o = l->open;
+    ASSERT(o->flushing && w->target == l->end);
+    /* −1: a segment that ended at the recovery point may have been finished since. */
+    struct segment *first = o->count ? log_floor(l, l->recovery_point - 1) : NULL;
+    if (!first && o->count) first = o->segments;
+    for (struct segment *s = first; s && s < o->segments + o->count; s++) {
+        if (s->has_aborts) add(w, s->base, ".txnindex");
+        if (s->base > l->recovery_point && producers_has_snapshot(&o->producers, s->base))
+            add(w, s->base, ".snapshot");
+        if (s == log_active(l)) break;
+        w->closed_aborts |= s->has_aborts;
+        add(w, s->base, ".log");
+        add(w, s->base, ".index");
+        add(w, s->base, ".timeindex");
+    }
+    int err = o->count ? segment_open(l, log_active(l), true) : 0;
+    if (!err && o->count) w->active = file_ref(log_active(l)->files->data);
+    if (!err) err = epochs_settle(&o->epochs, log_fs(l), w->path);
+    if (err) return err;
+    w->dir = o->dir_unsynced;
+    w->metadata = w->dir && l->metadata;
+    w->topic = l->topic_id;
+    o->dir_unsynced = false;
+    w->epochs = epochs_begin(&o->epochs);
+    return 0;
+}
+
+/* A file that is gone was deleted or cleaned meanwhile; for a .log that is looked at again. */
+static int sync_part(struct fs *fs, struct work *w, const struct part *p) {
+    char path[LOG_PATH + 64];
+    snprintf(path, sizeof path, "%s/%020lld%s", w->path, (long long)p->base, p->suffix);
+    int err = fs_sync_file(fs, path);
+    if (err != OE_NOTFOUND) return err;
+    if (!strcmp(p->suffix, ".log")) w->missing = p->base;
+    return 0;
+}
+
+/* Without the lock. */
+static int sync_all(struct fs *fs, const char *parent, struct work *w) {
+    int err = w->epochs ? epochs_sync(fs, w->path, w->epochs) : 0;
+    for (int i = 0; i < w->count && !err; i++) err = sync_part(fs, w, &w->parts[i]);
+    if (!err && w->active) err = file_datasync(w->active);
+    if (!err && w->metadata) err = identity_sync(fs, w->path);
+    if (!err && w->dir) err = fs_sync_dir(fs, w->path);
+    if (!err && w->dir) err = fs_sync_dir(fs, parent);
+    if (!err && w->metadata) identity_synced(fs, w->path, &w->topic);
+    return err;
+}
+
+/* With the lock again. */
+static int check_missing(struct log *l, const struct work *w) {
+    char path[LOG_PATH];
+    struct fs_stat st;
+    const struct segment *s = w->missing < 0 || l->deleted ? NULL : log_floor(l, w->missing);
+    if (!s || s->base != w->missing) return 0;
+    log_file_path(l, s->base, ".log", path);
+    return fs_stat(log_fs(l), path, &st);
+}
+
+/* With the lock, which it releases while it waits. After the files' own syncs, because one of them may be
+ * closed until then. */
+static int sync_closed_files(struct log *l, const struct work *w) {
+    struct logdir *d = l->dir;
+    int64_t closed = l->closed_unsynced, sync = w->closed_aborts ? logdir_next_sync(d) : closed;
+    if (!sync) return 0;
+
+    log_unlock(l);
+    int err = logdir_sync(d, sync);
+    log_lock(l);
+    if (!err && l->closed_unsynced == closed) l->closed_unsynced = 0;
+    return err;
+}
+
+static int run_flush(struct log *l, int64_t now_ms) {
+    struct log_open *o = l->open;
+    struct work w = {.target = l->end, .missing = -1};
+    ASSERT(!o->flushing && !o->queued); /* whoever queues keeps the lock until it is written */
+    log_path(l, w.path);
+    o->flushing = true;
+    int64_t unflushed = o->unflushed_since;
+    bool rolled = o->rolled;
+    o->unflushed_since = INT64_MAX;
+    o->rolled = false;
+    int err = collect(l, &w);
+    if (!err) {
+        log_unlock(l);
+        err = sync_all(log_fs(l), logdir_path(l->dir), &w);
+        log_lock(l);
+        if (!err) err = sync_closed_files(l, &w);
+        if (!err) err = check_missing(l, &w);
+        if (w.epochs) epochs_end(&o->epochs, log_fs(l), w.path, err);
+    }
+    ASSERT(l->open == o && o->flushing);
+    o->flushing = false;
+    if (err) {
+        o->unflushed_since = unflushed;
+        o->rolled = rolled;
+        o->dir_unsynced |= w.dir;
+    } else {
+        if (w.target > l->end) w.target = l->end; /* truncated meanwhile */
+        if (w.target > l->recovery_point) l->recovery_point = w.target;
+        if (l->end > w.target && o->unflushed_since == INT64_MAX) o->unflushed_since = now_ms;
+        ASSERT(l->recovery_point >= w.target && l->recovery_point <= l->end);
+    }
+    file_unref(w.active);
+    free(w.parts);
+    cond_broadcast(&o->flushed);
+    return err ? log_failed(l, err, "flushing") : 0;
+}
+
+int log_flush(struct log *l, int64_t now_ms) {
+    log_lock(l);
+    int err = l->deleted ? OE_OFFLINE : log_open(l, now_ms);
+    int64_t target = l->end;
+    while (!err && (l->recovery_point < target || l->open->dir_unsynced)) {
+        if (!l->open->flushing) {
+            err = run_flush(l, now_ms);
+            break;
+        }
+        l->open->flush_waiters++;
+        cond_wait(&l->open->flushed, &l->lock);
+        l->open->flush_waiters--;
+        if (logdir_is_offline(l->dir)) err = OE_OFFLINE;
+        if (target > l->end) target = l->end;
+    }
+    log_unlock(l);
+    return err;
+}
+
+bool log_flush_needed(const struct log *l) {
+    return l->open && l->end - l->recovery_point >= l->config->flush_messages;
+}
+
+int64_t log_flush_due(const struct log *l) {
+    const struct log_open *o = l->open;
+    if (!o || l->end == l->recovery_point) return INT64_MAX;
+    if (o->rolled) return 0;
+    if (l->config->flush_ms == INT64_MAX || o->unflushed_since == INT64_MAX) return INT64_MAX;
+    int64_t due;
+    return __builtin_add_overflow(o->unflushed_since, l->config->flush_ms, &due) ? INT64_MAX : due;
+}

@@ -1,0 +1,352 @@
+/* Private to storage/: what a log is made of. See log.h for the contract and the files for their parts:
+ *   log.c        open, close, offsets            append.c     validate, queue, write, roll
+ *   flush.c      group commit                    read.c       slices
+ *   lookup.c     times                           change.c     truncate, retain
+ *   recover*.c   from files to a log             segment.c    one segment
+ *   identity.c   which topic it is of
+ *   open_files.c how many of them are open
+ *   damage.c     what is damaged: verify.c, verified.c, repair.c, aside.c, scrub.c
+ *   index.c      producers.c      epochs.c       logdir*.c    checkpoint.c     witness.c
+ *   key_index.c  where keys are: key_file.c, key_notes.c, key_search.c
+ *   clean.c      what is compacted: clean_range.c, clean_map.c, clean_batch.c, clean_segment.c, swap.c
+ *
+ * Invariants of an open log, asserted by log_check:
+ *  1. segments are ascending by base, the last one is active; the next one's base ≥ the end of the one
+ *     before.
+ *  2. start ≤ end ≤ next; high watermark in [start, end]; recovery point ≤ end.
+ *  3. what is queued fits into the active segment and is not visible: end moves only after it is written.
+ *  4. an index entry never names a batch that is not in the file. */
+#ifndef OTTLA_NODE_STORAGE_LOG_INTERNAL_H
+#define OTTLA_NODE_STORAGE_LOG_INTERNAL_H
+
+#include "base/io/thread.h"
+#include "node/storage/epochs.h"
+#include "node/storage/log.h"
+#include "node/storage/producers.h"
+#include "node/storage/segment_files.h"
+#include "node/storage/witness.h"
+
+enum {
+    LOG_PATH = 1400, /* bytes of any path; a log.dir may have LOG_DIR_PATH of them */
+    LOG_DIR_PATH = 1024,
+    QUEUE_MAX = 62,            /* batches; with its array in one small allocation */
+    PERSIST_BYTES = 16 << 20,  /* index tails go to their files at least this often */
+    SNAPSHOT_BYTES = 64 << 20, /* and producers to a snapshot, where a batch counts */
+    SNAPSHOT_PER_BATCH = 2048, /* as this much more: each must be read again, however small */
+};
+enum { NOT_KNOWN = -2 };
+enum { RECENT_BATCHES = 8 }; /* a power of two */
+
+/* Where a batch lies in its segment. */
+struct batch_place {
+    int64_t base_offset, last_offset;
+    uint32_t position, size; /* size 0: no batch */
+    uint32_t walked_from;    /* it was found by the headers from this position on */
+    int8_t magic;
+    bool recent;  /* written a moment ago: it need not come from the disk */
+    bool damaged; /* it is no batch, but a damaged range */
+};
+#define CUT_FILE ".ottla-cut"     /* change.c */
+#define LACKS_FILE ".ottla-lacks" /* witness.c */
+#define GAPS_FILE ".ottla-gaps"   /* likewise */
+
+/* A log may have very many of them: what only an open one needs is in `files`. */
+struct segment {
+    int64_t base;
+    struct segment_files *files;  /* NULL: nothing is open */
+    int64_t max_timestamp;        /* NOT_KNOWN; −1: no records */
+    int64_t first_timestamp;      /* of its first batch; NOT_KNOWN; −1: none */
+    uint32_t size;                /* bytes */
+    uint32_t unverified;          /* the bytes from here on were written or verified by this process */
+    int32_t max_timestamp_offset; /* relative to base; −1: no records */
+    bool has_aborts;              /* there is a .txnindex */
+};
+
+/* How much of a log on disk is to be believed; recover.c. */
+enum log_trust { TRUST_ALL, TRUST_WRITES, TRUST_FLUSHED };
+
+struct log_open {
+    struct segment *segments;
+    int count, cap;
+    int gone;            /* places before the first: retention takes a few segments at a time */
+    int64_t last_aborts; /* no later segment than the one with this base has a .txnindex */
+    struct iovec *queue; /* QUEUE_MAX, while there is something */
+    int queued;
+    uint32_t queued_bytes;
+    int64_t next_offset; /* after what is queued */
+    struct producers producers;
+    struct epochs epochs;
+    struct txn_end *aborts; /* for the transaction index, with the next write */
+    int abort_count, abort_cap;
+    struct file *txn_index;              /* while there may be some */
+    int64_t unpersisted, since_snapshot; /* bytes */
+    int64_t jitter_ms;
+    int64_t active_since;    /* ms; the active segment is empty since then */
+    int64_t unflushed_since; /* ms; INT64_MAX: nothing */
+    int64_t bound_offset;    /* the last bound looked up, and where it was */
+    int64_t bound_base;
+    uint32_t bound_position;
+    struct batch_place
+        recent[RECENT_BATCHES]; /* of the active segment, the last written: consumers read at the end */
+    unsigned recent_next;
+    struct verified *verified; /* verified.c; NULL: nothing */
+    int64_t read_offset;       /* of the last read of old records, */
+    unsigned read_again;       /* how often in a row it was repeated, */
+    int64_t suspect_at_ms;     /* and when that becomes suspicious; monotonic */
+    struct cond flushed;
+    int flush_waiters;
+    bool flushing, dir_unsynced, rolled;
+    uint8_t retained_for; /* change.c: why */
+    int retained;         /* segments that retention has deleted, and has not told yet */
+};
+
+struct log {
+    struct mutex lock;
+    struct logdir *_Atomic dir;              /* changes, with the lock, when the log is moved */
+    const struct log_config *_Atomic config; /* changes with the lock, or while it must be read */
+    struct log_open *open;                   /* NULL: closed */
+    struct witness_entry *entry;             /* what a next process may rely on; NULL: nothing */
+    struct key_index *_Atomic keys;          /* changes with the lock; NULL: it has no key index */
+    struct log_damage *damage;               /* NULL: none is known or suspected */
+    struct uuid topic_id;
+    int64_t start, end, high_watermark, recovery_point, last_used, size;
+    int64_t written;             /* until it is opened: the end that it certainly had; 0: not known */
+    int64_t decided;             /* a killed process had no transaction open that began below it; or 0 */
+    int64_t closed_unsynced;     /* logdir_next_sync when a file with unsynced bytes was closed; 0: none */
+    int64_t cut_offset;          /* of the .ottla-cut file; −1: there is none */
+    _Atomic int64_t clean_point; /* below it the log is compacted; −1: nothing is known */
+    struct heap_node flush_at;   /* logdir_work.c; with the directory's lock */
+    int64_t flush_asked;         /* its key, or INT64_MAX */
+    int64_t retain_at;           /* while it is closed, retention has nothing to do before this time */
+    int64_t oldest; /* the largest timestamp in the first segment, or a lower one; −1: not known */
+    int64_t clean_seen_end, clean_again_ms; /* cleaner.c: when it was looked at, when to look again */
+    int32_t partition, latest_epoch;
+    uint32_t cuts;        /* how often segments were taken away other than by cleaning */
+    uint32_t truncations; /* how often its end was cut; what a future log has copied may be of before */
+    uint32_t edits;       /* how often bytes in its segments were cut or overwritten */
+    uint32_t followed;    /* of a future log: the truncations that the first log had then */
+    bool resumed;         /* of a future log: an earlier run began it, and nothing was compared yet */
+    int copied;           /* moves that copy it: it is not cleaned meanwhile */
+    uint16_t topic_len;
+    uint8_t trust;             /* enum log_trust, of what is on disk, until it has been opened */
+    bool on_disk;              /* its directory exists */
+    bool lacks_files;          /* log_lacks_files */
+    bool epochs_noted;         /* the files have the epochs of all records below `written` */
+    bool has_gaps;             /* log_keep_gaps, witness_keep_gap */
+    bool metadata;             /* partition.metadata is known to be there */
+    bool future, known;        /* known: end and start are right though it is closed */
+    bool end_known;            /* the end is, though an earlier run has closed it */
+    bool start_inside;         /* the start lies within the first segment: only the checkpoint knows it */
+    bool cleaning;             /* its segments stay until that is over, unless the log is cut or deleted */
+    _Atomic bool uncleanable;  /* a cleaning failed, and would again; metrics read it without the lock */
+    bool cut_known;            /* a recovery point since the cut is being written */
+    bool unsynced;             /* closed, and names in its directory may not be on the disk */
+    bool noted;                /* closed, and epochs.h's note has what the checkpoint lacks */
+    _Atomic bool replicated;   /* log_set_replicated */
+    _Atomic bool needs_repair; /* `damage` is there; for those without the lock */
+    _Atomic bool deleted;      /* renamed to -delete, or about to be, set with the lock; only pins keep it */
+    _Atomic bool unverified;   /* a crash left it, and it has not been opened since */
+    _Atomic bool must_be_read; /* the crash was a power cut */
+    _Atomic bool given_up;     /* its content is not needed any more: log_give_up */
+    _Atomic int pins;          /* of walks over a directory's logs, and logdir_hold */
+    char name[];
+};
+
+/* log.c */
+void log_path(const struct log *l, char path[LOG_PATH]);
+void log_file_path(const struct log *l, int64_t base, const char *suffix, char path[LOG_PATH]);
+struct fs *log_fs(const struct log *l);
+void log_check(const struct log *l);
+/* Takes the directory offline for an error of the disk; returns err. Damage to one log's files (OE_CORRUPT)
+ * does not count: the other logs continue. */
+int log_failed(struct log *l, int err, const char *doing);
+/* The same; damage is looked for from that offset on. */
+int log_read_failed(struct log *l, int64_t offset, int err, const char *doing);
+struct log *log_new(struct logdir *d, const char *name, const struct log_config *c);
+void log_free(struct log *l); /* closes without writing */
+void log_free_open(struct log *l);
+/* Both its file and its indexes are ready for it. */
+static inline bool segment_can_be_written(const struct segment *s) {
+    const struct segment_files *f = s->files;
+    if (!f || !f->data || !f->writable || !f->indexed) return false;
+    open_files_use(s->files);
+    return true;
+}
+static inline struct segment *log_active(const struct log *l) {
+    return &l->open->segments[l->open->count - 1];
+}
+struct segment *log_floor(const struct log *l, int64_t offset); /* NULL: below the first */
+/* Where the segment's offsets end: the next one's base or the log end. */
+int64_t log_segment_end(const struct log *l, const struct segment *s);
+struct segment *log_add_segment(struct log *l, int64_t base);
+
+/* segment.c: the log is open; errors are not reported to the directory yet */
+int segment_open(struct log *l, struct segment *s, bool writable);
+struct segment_files *segment_files_new(struct log *l, int64_t base);
+/* The cache of open files has closed the files of f. */
+void segment_was_closed(struct log *l, struct segment_files *f);
+int segment_index(struct log *l, struct segment *s);      /* loads the indexes, or rebuilds them */
+int segment_load_index(struct log *l, struct segment *s); /* OE_CORRUPT when they must be rebuilt */
+/* Likewise, and entries of the one index can be looked up. */
+int segment_offsets(struct log *l, struct segment *s);
+int segment_times(struct log *l, struct segment *s);
+/* There is a .txnindex. */
+static inline void segment_note_aborts(struct log *l, struct segment *s) {
+    s->has_aborts = true;
+    if (s->base > l->open->last_aborts) l->open->last_aborts = s->base;
+}
+void segment_rest_index(struct segment *s);         /* closes their files until they are needed */
+int segment_trim(struct log *l, struct segment *s); /* gives back what was preallocated */
+int segment_reset_index(struct log *l, struct segment *s);
+int segment_rebuild_index(struct log *l, struct segment *s);
+int segment_drop_index(struct log *l, struct segment *s); /* they are rebuilt when they are needed */
+int segment_create(struct log *l, struct segment *s);     /* a new file for it */
+/* interval: index.interval.bytes */
+void segment_note(uint32_t interval, struct segment *s, const uint8_t *batch, uint32_t position,
+                  uint32_t size);
+/* To the time index: the latest record so far. */
+void segment_add_time(struct segment *s);
+int segment_flush_index(struct log *l, struct segment *s);
+int segment_finish(struct log *l, struct segment *s); /* the last time entry, and indexes to their files */
+void segment_close(struct segment *s);
+int64_t segment_max_timestamp(struct log *l, struct segment *s, int *err);
+int64_t segment_largest_timestamp(struct log *l, struct segment *s, int *err); /* or its file's time */
+/* Before records are deleted for their age: the time index has no checksum, so it is rebuilt unless the batch
+ * that it names has that time. */
+int segment_confirm_max_timestamp(struct log *l, struct segment *s);
+int64_t segment_first_timestamp(struct log *l, struct segment *s, int *err);
+/* The first batch or damaged range at or after `from` whose last offset is ≥ offset. 1 and its place, 0 when
+ * there is none, or an error. walked_from is set in any case. */
+int segment_find(struct log *l, struct segment *s, int64_t offset, uint32_t from, struct batch_place *p);
+/* Where to begin to look for the offset. */
+int segment_position(struct log *l, struct segment *s, int64_t offset, uint32_t *position);
+/* The same, from an index entry that the headers confirm; *next: the first offset there. */
+int segment_anchor(struct log *l, struct segment *s, int64_t offset, uint32_t *position, int64_t *next);
+int segment_translate(struct log *l, struct segment *s, int64_t offset,
+                      struct batch_place *p); /* with the index */
+int segment_truncate(struct log *l, struct segment *s, int64_t offset, int64_t now_ms);
+int segment_open_aborts(struct log *l, struct segment *s, struct file **f); /* makes it if it is missing */
+int segment_add_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n);
+/* After a crash the index has the old entries or the new ones. */
+int segment_replace_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n);
+int segment_truncate_aborts(struct log *l, struct segment *s, int64_t offset);
+struct abort_entry {
+    int64_t producer_id, first_offset, last_offset, last_stable;
+};
+int aborts_append(struct file *f, const struct txn_end *t, int n);
+int segment_read_aborts(struct log *l, struct segment *s, struct abort_entry **e,
+                        int *n); /* the caller frees */
+
+/* Reading batches one after another. */
+struct scan {
+    struct file *file; /* a reference of its own */
+    int64_t base, at, limit, buffer_at;
+    uint8_t *buffer;
+    size_t chunk, cap, have; /* chunk: bytes that are read at once */
+    bool whole;              /* all bytes of each batch, else its header; of a control batch always all */
+};
+/* base: of the segment that the file is of. */
+void scan_start(struct scan *c, struct file *file, int64_t base, int64_t at, int64_t limit, bool whole);
+/* 1 and a batch at position *at; 0 at the limit; OE_CORRUPT when what is there is no whole batch, or one of a
+ * segment before; OE_IO, OE_NOMEM. */
+int scan_next(struct scan *c, const uint8_t **batch, uint32_t *size, uint32_t *at);
+void scan_end(struct scan *c);
+
+/* append.c */
+/* The log has a directory and an active segment that can be written. */
+int log_prepare(struct log *l, int64_t now_ms);
+int log_roll_at(struct log *l, int64_t base, int64_t now_ms);
+int log_flush_index(struct log *l, struct segment *s); /* epochs first; s may be NULL */
+int log_persist(struct log *l, bool snapshot);
+void log_drop_queue(struct log *l);
+/* recover_files.c: lists the segments. *incomplete: the log was left so (damage.h). */
+int recover_files(struct log *l, bool *incomplete);
+/* recover.c */
+int recover_log(struct log *l, int64_t now_ms);
+int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts);
+/* identity.c */
+/* Records the log's topic id, before anything else is in its directory. [locked] */
+int identity_write(struct log *l);
+/* With a flush, without the lock: makes that durable; then, when the directory is synced too, drops what
+ * stood in for it. */
+int identity_sync(struct fs *fs, const char *dir);
+void identity_synced(struct fs *fs, const char *dir, const struct uuid *topic);
+/* Do the files belong to a deleted topic of the same name? [locked] */
+bool log_is_former(struct log *l);
+/* change.c */
+void log_cut_done(struct log *l); /* a recovery point below the cut is on disk */
+/* What the checkpoints say of its name is not about this log, until they are written again. */
+int log_begin_anew(struct log *l);
+int log_remove_segments(struct log *l, int from, int count, int64_t now_ms);
+/* Renames the segment's files to .deleted, to be deleted later; snapshot: the producers' at its base, too. */
+int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapshot);
+
+/* aside.c; with the log's lock */
+struct aside_bytes {
+    struct file *file;
+    int64_t position, size;
+};
+/* Keeps the damaged bytes of the offsets [from, to), which are about to be given up. 0 or an error. */
+int aside_keep_lost(struct log *l, const struct aside_bytes *bytes, int64_t from, int64_t to, int64_t now_ms);
+/* Keeps bytes that lie before the batch at this offset, and are about to be removed. 0 or an error. */
+int aside_keep_stray(struct log *l, const struct aside_bytes *bytes, int64_t offset, int64_t now_ms);
+/* Everything from a position in one segment to the end of another. */
+struct aside_cut {
+    struct segment *first, *last;
+    uint32_t position;
+    int64_t from, to; /* its offsets, as far as they are known */
+};
+/* Keeps what is about to be cut off, unless it is only zeros. A failure is logged. */
+void aside_keep_cut(struct log *l, const struct aside_cut *cut, int64_t now_ms, const char *why);
+
+/* logdir*.c */
+struct fs *logdir_fs(const struct logdir *d);
+struct open_files *logdir_open_files(const struct logdir *d);
+/* The log that will take l's place when it is moved there: "<name>.<32 hex digits>-future". */
+int logdir_create_future(struct logdir *to, const struct log *l, struct log **future);
+/* Both closed, with both locks: f's directory takes l's name, l's gets another and is deleted later; l is the
+ * log of f's directory then. f is as deleted, unlocked and let go. On an error l is as it was. */
+int logdir_replace(struct log *l, struct log *f, int64_t now_ms);
+/* Of logs whose topic is not known; lives as long as the directory. */
+const struct log_config *logdir_config(const struct logdir *d);
+/* A high watermark of its logs has: see logdir_checkpoint_marks. */
+void logdir_mark_moved(struct logdir *d);
+/* Do the checkpoints on disk refer to an earlier log with this name? */
+bool logdir_has_gone(struct logdir *d, const char *name);
+/* The log wants to be flushed then (wall clock; INT64_MAX: it does not), or never more. With the log's
+ * lock. */
+void logdir_flush_at(struct log *l, int64_t at_ms);
+void logdir_flush_never(struct log *l);
+/* Is there time to verify what a crash left? A stop has little. Any thread. */
+bool logdir_verifies(const struct logdir *d);
+/* Linux remembers a failed background write only while the file is open or cached. So the sync of a file that
+ * was closed in between proves nothing, and that of the whole file system must stand in for it. The first
+ * names the next such sync. The second returns when it has succeeded; callers share it. 0 or an error;
+ * blocks. */
+int64_t logdir_next_sync(const struct logdir *d);
+int logdir_sync(struct logdir *d, int64_t sync);
+/* A log needs a repair: tells the owner. With that log's lock. The second counts a new damaged range. */
+void logdir_tell_damage(struct logdir *d);
+void logdir_count_damage(struct logdir *d);
+/* For file.close_failed. */
+void logdir_close_failed(void *d, int err);
+/* Before anything in the directory is changed in this run. */
+int logdir_begin_changes(struct logdir *d);
+/* Deletes <stem>.<ext>.deleted for all extensions at due_ms. */
+void logdir_delete_later(struct logdir *d, const char *stem, int64_t due_ms);
+/* Before the log's directory is made, with its lock: waits until the deletion of an earlier log of that name
+ * is durable. OE_OFFLINE: the log was given up itself, or the disk has failed. */
+int logdir_await_name(struct log *l);
+/* Is the deletion of an earlier log of that name not durable yet? */
+bool logdir_has_taken(struct logdir *d, const char *name);
+/* With the lock: its directory is of another topic, and is put aside; the log has none then, and begins at 0.
+ */
+int logdir_shed_former(struct log *l);
+uint64_t logdir_random(struct logdir *d);
+/* With the log's lock: −1 forgets it. Goes to the file with logdir_write_clean_points or the next checkpoint.
+ */
+void logdir_set_clean_point(struct log *l, int64_t offset);
+/* Without any: cleaner-offset-checkpoint. 0 or an error, which takes the directory offline. */
+int logdir_write_clean_points(struct logdir *d);
+
+#endif

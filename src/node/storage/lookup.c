@@ -1,0 +1,141 @@
+/* Finds offsets by time, for ListOffsets: the time index names a batch, and its records are searched for the
+ * first one that is late enough. */
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "kafka/record/record.h"
+#include "node/storage/damage.h"
+#include "node/storage/log_internal.h"
+
+enum { PLAIN_LIMIT = 256 << 20, FILES_AT_ONCE = 256 /* that are read for their last timestamp */ };
+
+/* What to look for in a batch. */
+struct wanted {
+    int64_t timestamp, from;
+    int64_t near; /* the offset at which the search begins */
+    bool exact;   /* this timestamp, else this or later */
+};
+
+static bool suits(const struct wanted *w, int64_t timestamp) {
+    return w->exact ? timestamp == w->timestamp : timestamp >= w->timestamp;
+}
+
+/* 1 and the position when a record of the batch suits. */
+static int search_batch(const uint8_t *b, uint32_t size, const struct wanted *w, struct codec *codec,
+                        struct log_position *p) {
+    struct record_iter it;
+    struct record r;
+    int more = record_iter_start(&it, codec, b, size, PLAIN_LIMIT);
+    if (!more)
+        while ((more = record_iter_next(&it, &r)) > 0)
+            if (suits(w, r.timestamp) && r.offset >= w->from) break;
+    if (more > 0)
+        *p = (struct log_position){r.offset, r.timestamp,
+                                   batch_magic(b) >= 2 ? batch_leader_epoch(b) : NO_LEADER_EPOCH};
+    record_iter_end(&it);
+    return more;
+}
+
+static int search_segment(struct log *l, struct segment *s, uint32_t position, const struct wanted *w,
+                          struct codec *codec, struct log_position *p) {
+    struct scan c;
+    const uint8_t *b;
+    uint32_t size, at;
+    int64_t passed = w->near;
+    int err = segment_open(l, s, false), more;
+    if (err) return err;
+    scan_start(&c, s->files->data, s->base, position, s->size, true);
+    for (; (more = scan_next(&c, &b, &size, &at)) > 0; passed = batch_last_offset(b) + 1) {
+        int64_t max = batch_max_timestamp(b);
+        /* A damaged time would give a wrong offset, and a consumer that goes there would skip records. */
+        if ((more = batch_check(b, size))) break;
+        if (!suits(w, max) || batch_last_offset(b) < w->from) continue;
+        if ((more = search_batch(b, size, w, codec, p))) break;
+    }
+    scan_end(&c);
+    if (more == OE_CORRUPT) log_suspect(l, passed);
+    return more;
+}
+
+static int search_by_time(struct log *l, struct segment *s, int64_t ts, struct codec *codec,
+                          struct log_position *p) {
+    struct index_entry e;
+    uint32_t position;
+    int err = segment_times(l, s);
+    int found = err ? err : index_floor(&s->files->times, BY_TIMESTAMP, ts, &e, NULL);
+    if (found < 0) return found;
+    int64_t from = found ? s->base + e.offset : s->base;
+    if (from < l->start) from = l->start;
+    if ((err = segment_position(l, s, from, &position))) return err;
+    return search_segment(l, s, position, &(struct wanted){ts, l->start, from, false}, codec, p);
+}
+
+static int search_segments(struct log *l, int64_t ts, struct codec *codec, struct log_position *p) {
+    *p = (struct log_position){-1, -1, -1};
+    int err = log_open(l, l->last_used), files = 0;
+    if (err) return err;
+    struct log_open *o = l->open;
+    for (struct segment *s = o->segments; s < o->segments + o->count; s++) {
+        if (!s->size) continue; /* its largest timestamp would be its file's time */
+        if (s->max_timestamp == NOT_KNOWN && files++ == FILES_AT_ONCE) return 1;
+        int64_t largest = segment_largest_timestamp(l, s, &err);
+        if (err) return log_read_failed(l, s->base, err, "looking up a time");
+        if (largest < ts) continue;
+        int found = search_by_time(l, s, ts, codec, p);
+        return found < 0 ? log_read_failed(l, s->base, found, "looking up a time") : 0;
+    }
+    return 0;
+}
+
+int log_offset_for_timestamp(struct log *l, int64_t ts, struct codec *codec, struct log_position *p) {
+    int count, err = search_segments(l, ts, codec, p);
+    if (err || !log_needs_repair(l)) return err;
+
+    /* The answer may be among records that wait for their repair, and a consumer would skip them. */
+    const struct damaged_range *r = log_damaged_ranges(l, &count);
+    for (int i = 0; i < count; i++)
+        if (r[i].from < r[i].to && r[i].to > l->start && (p->offset < 0 || r[i].from < p->offset))
+            return OE_CORRUPT;
+    return 0;
+}
+
+int log_earliest(struct log *l, struct log_position *p) {
+    int err = log_open(l, l->last_used);
+    *p = (struct log_position){l->start, -1, -1};
+    if (err) return err;
+    const struct epochs *e = &l->open->epochs;
+    if (e->count && e->at[0].offset <= l->start) p->leader_epoch = e->at[0].epoch;
+    return 0;
+}
+
+int log_latest(struct log *l, struct log_position *p) {
+    int err = log_open(l, l->last_used);
+    *p = (struct log_position){l->end, -1, -1};
+    if (!err) p->leader_epoch = epochs_latest(&l->open->epochs);
+    return err;
+}
+
+int log_max_timestamp(struct log *l, struct codec *codec, struct log_position *p) {
+    *p = (struct log_position){-1, -1, -1};
+    int err = log_open(l, l->last_used), files = 0;
+    if (err) return err;
+    struct log_open *o = l->open;
+    struct segment *best = NULL;
+    int64_t max = -2; /* records without a timestamp have -1 */
+    for (struct segment *s = o->segments; s < o->segments + o->count; s++) {
+        if (!s->size) continue;
+        if (s->max_timestamp == NOT_KNOWN && files++ == FILES_AT_ONCE) return 1;
+        int64_t ts = segment_max_timestamp(l, s, &err);
+        if (err) return log_read_failed(l, s->base, err, "looking up the latest record");
+        if (ts > max) {
+            max = ts;
+            best = s;
+        }
+    }
+    uint32_t position;
+    if (!best) return 0;
+    int64_t near = best->base + best->max_timestamp_offset;
+    err = segment_position(l, best, near, &position);
+    if (!err) err = search_segment(l, best, position, &(struct wanted){max, 0, near, true}, codec, p);
+    return err < 0 ? log_read_failed(l, best->base, err, "looking up the latest record") : 0;
+}

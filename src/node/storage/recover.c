@@ -1,0 +1,593 @@
+/* From files to a log: what is believed, what is read, what is repaired (LogLoader, LogSegment.recover).
+ *
+ * Trust: how the directory was left (logdir_load.c, witness.h).
+ *   TRUST_ALL      a clean stop, or we closed the log ourselves in this run
+ *   TRUST_WRITES   a crash, but there is a sign that every completed write is there
+ *   TRUST_FLUSHED  the machine may have lost power, or the disk had failed: only what lies below the recovery
+ *                  point is there
+ *
+ * Whatever the trust, recovery knows an offset that the log had reached: the recovery point, and after a kill
+ * the end that the process noted. Bad or missing bytes below it are damage (row 16), and nothing is cut. So
+ * are bad bytes beyond it that no power cut can have made (verify.c). Others are a torn tail, which is cut
+ * and put aside (aside.h).
+ *
+ *  row | found                               | done
+ *  ----+-------------------------------------+---------------------------------------------------------
+ *   1  | TRUST_ALL, indexes good             | batches from the last index entry on are checked, for the
+ *      |                                     | end offset; nothing is written
+ *   2  | TRUST_WRITES, indexes good          | the same, and a torn tail is cut
+ *   3  | TRUST_FLUSHED                       | from the segment with the record before the recovery point
+ *      |                                     | on: a torn tail is cut, with all later segments;
+ *      |                                     | indexes, aborts, epochs, producers are rebuilt
+ *   4  | 1 or 2, index missing, wrong, zeros | as row 3 for the active segment; others when first used
+ *   5  | 1, and the tail is a torn batch     | as row 2
+ *   6  | 3, beyond the recovery point a      | it and all later ones are cut off, because something is
+ *      | segment begins after a gap          | missing; not where gaps are usual (compacted, now or below
+ *      |                                     | the clean point), nor where files were taken away
+ *   7  | no segment                          | an empty log at the log start, unless row 16 holds
+ *   8  | end below the log start             | 3: all segments are deleted, an empty log at the log
+ *      |                                     | start. Otherwise the log starts with its first segment
+ *   9  | epochs unreadable or contradicted   | rebuilt from all headers
+ *  10  | producer snapshot not usable        | the one before it, and the headers from there on
+ *  11  | .deleted, .cleaned                  | deleted; so is a .swap at or above a .cleaned
+ *  12  | .swap                               | what it replaces is deleted, then it gets its name
+ *  13  | an index without its .log           | deleted
+ *  14  | .ottla-cut: a truncation may be     | as row 3, from the offset that it names on, however the
+ *      | half done                           | stop was
+ *      | an empty one, or no file at all     | what the checkpoints say of its name is of another log
+ *      | after a crash: the log was made     |
+ *      | since the checkpoints were written  |
+ *  15  | 2, .ottla-leader-epochs             | it has the epochs that the checkpoint lacks (epochs.h); in
+ *      |                                     | other rows it is deleted
+ *  16  | damage in what is read, or the log  | the range is noted, and reading goes on after it. The log
+ *      | ends too early                      | keeps its end, and is incomplete (damage.h)
+ *  17  | .ottla-incomplete                   | as row 3, from the offset that it names on. If that finds
+ *      |                                     | no damage, the log is complete again
+ *
+ * Rows 2 and 4 rely on append.c's order of writes. After recovery the recovery point is where it was: what
+ * was read from the page cache is not on disk yet; log_flush moves it. */
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/record/batch.h"
+#include "kafka/record/hole.h"
+#include "node/storage/damage_internal.h"
+#include "node/storage/logdir_internal.h"
+
+struct recovery {
+    struct log *log;
+    int64_t now_ms;
+    int64_t written;    /* the log had reached this offset */
+    bool in_order;      /* of struct verify_limits */
+    int64_t epochs_end; /* the epochs that were read are right below this offset */
+    bool rebuild_epochs;
+    bool again;                  /* row 17 */
+    struct damaged_range *saved; /* its ranges */
+    int saved_count;
+};
+
+/* verifier_next, unless the log is about to be deleted, so that its content is not needed, or the node stops,
+ * and its next start goes on. */
+static int next_stretch(const struct log *l, struct verifier *v, struct stretch *found) {
+    return l->given_up || !logdir_verifies(l->dir) ? OE_OFFLINE : verifier_next(v, found);
+}
+
+/* Row 16. What is derived from the batches after it cannot be relied on, unless no record is missing. */
+static int note_damage(struct log *l, const struct segment *s, const struct stretch *found) {
+    damage_add(l, s, found);
+    bool harmless = found->from == found->to || found->to <= l->start;
+    bool known = log_is_incomplete(l) && l->damage->incomplete <= s->base;
+    return harmless || known ? 0 : damage_make_incomplete(l, s->base);
+}
+
+/* ---- reading batches of one segment ---- */
+
+struct reading {
+    bool producers;             /* update them, and the aborted transactions */
+    int64_t behind;             /* the end of what lies before the next batch; -1: not known */
+    int64_t end;                /* out: after the last batch or damaged range */
+    uint32_t size;              /* out: bytes before the torn tail */
+    bool torn;                  /* out */
+    bool past_hole;             /* it has passed damage, or records that were given up */
+    struct abort_entry *aborts; /* what the segment's transaction index has */
+    int abort_count;
+    struct txn_end *rebuilt; /* out: what it is to have */
+    int rebuilt_count, rebuilt_cap;
+};
+
+static bool was_saved_as_damaged(const struct recovery *c, int64_t offset) {
+    for (int i = 0; i < c->saved_count; i++)
+        if (c->saved[i].from <= offset && offset < c->saved[i].to) return true;
+    return false;
+}
+
+static struct verify_limits limits_of(const struct recovery *c, const struct segment *s) {
+    const struct log *l = c->log;
+    struct verify_limits limits = {.base = s->base,
+                                   .size = s->size,
+                                   .end = INT64_MAX,
+                                   .written = c->written,
+                                   .in_order = c->in_order,
+                                   .after_power_cut = l->trust == TRUST_FLUSHED,
+                                   .gaps = c->written <= l->start,
+                                   .epochs = &l->open->epochs,
+                                   .epochs_end = c->epochs_end};
+    limits.written_in_gap = !l->written && l->trust != TRUST_ALL && log_may_have_gap(l, c->written);
+    if (s == log_active(l)) return limits;
+
+    /* An empty segment may be what a failed roll has left, in the middle of this one's offsets. */
+    int64_t next_base = s[1].base;
+    if (s[1].size) limits.end = next_base;
+    if (c->in_order || next_base < c->written) limits.written = next_base;
+    limits.in_order |= next_base <= c->written;
+    limits.gaps |= log_may_have_gap(l, next_base) && !was_saved_as_damaged(c, limits.written - 1);
+    return limits;
+}
+
+static void add_rebuilt_abort(struct reading *r, const struct txn_end *end) {
+    if (r->rebuilt_count == r->rebuilt_cap) {
+        r->rebuilt_cap = r->rebuilt_cap ? 2 * r->rebuilt_cap : 16;
+        r->rebuilt = xrealloc(r->rebuilt, (size_t)r->rebuilt_cap * sizeof *r->rebuilt);
+    }
+    r->rebuilt[r->rebuilt_count++] = *end;
+}
+
+/* The old index knows of markers that are damaged or lost. Without them, a producer's transactions would be
+ * taken for one, and end as the last of them did. */
+static void add_abort_as_before(struct reading *r, struct txn_end *end) {
+    for (int i = 0; r->past_hole && i < r->abort_count; i++) {
+        const struct abort_entry *e = &r->aborts[i];
+        bool same = e->last_offset == end->last_offset && e->producer_id == end->producer_id;
+        if (same && e->first_offset > end->first_offset && e->first_offset < e->last_offset)
+            end->first_offset = e->first_offset;
+    }
+    add_rebuilt_abort(r, end);
+}
+
+static void keep_damaged_aborts(struct reading *r, const struct stretch *damage) {
+    for (int i = 0; i < r->abort_count; i++) {
+        const struct abort_entry *e = &r->aborts[i];
+        struct txn_end end = {e->producer_id, e->first_offset, e->last_offset, e->last_stable, true, true};
+        if (damage->from <= e->last_offset && e->last_offset < damage->to) add_rebuilt_abort(r, &end);
+    }
+}
+
+static int take_batch(struct log *l, struct segment *s, const struct stretch *batch, struct reading *r) {
+    struct log_open *o = l->open;
+    const uint8_t *b = batch->head;
+    int err = index_tail_full(&s->files->offsets) ? log_flush_index(l, s) : 0;
+    if (err) return err;
+    segment_note((uint32_t)l->config->index_interval_bytes, s, b, batch->position, batch->size);
+    if (batch_magic(b) < 2) return 0;
+
+    /* The list begins with the log start, so nothing has checked the epoch of a batch below that. */
+    if (batch->to > l->start && batch_leader_epoch(b) > epochs_latest(&o->epochs))
+        epochs_assign(&o->epochs, batch_leader_epoch(b), r->behind < 0 ? batch->from : r->behind);
+    if (!r->producers) return 0;
+
+    struct txn_end end;
+    producers_replay(&o->producers, b, batch->head_size, &end);
+    o->producers.end_offset = batch->to;
+    if (end.happened && end.aborted) add_abort_as_before(r, &end);
+    return 0;
+}
+
+/* Reads from a batch's position, where the offset `next` begins, to the segment's end. The indexes hold what
+ * lies before it. */
+static int read_batches(struct recovery *c, struct segment *s, uint32_t position, int64_t next,
+                        struct reading *r) {
+    struct log *l = c->log;
+    int err = segment_open(l, s, false), step;
+    if (err) return err;
+
+    struct verify_limits limits = limits_of(c, s);
+    struct verifier v;
+    struct stretch found;
+    r->size = s->size;
+    r->torn = false;
+    verifier_start(&v, s->files->data, &limits, position, next);
+    while (!err && (step = next_stretch(l, &v, &found)) != VERIFY_END) {
+        if (step < 0) {
+            err = step;
+        } else if (step == VERIFY_TORN) {
+            r->torn = true;
+            r->size = found.position;
+        } else {
+            err = step == VERIFY_BATCH ? take_batch(l, s, &found, r) : note_damage(l, s, &found);
+            if (step != VERIFY_BATCH) keep_damaged_aborts(r, &found);
+            r->past_hole |= step != VERIFY_BATCH || batch_is_hole(found.head);
+            r->behind = found.to;
+        }
+    }
+    r->end = v.next;
+    c->rebuild_epochs |= s == log_active(l) && !v.epoch_agreed; /* the last batches contradict the list */
+    verifier_end(&v);
+    ASSERT(r->size >= position && r->size <= s->size && r->end >= s->base);
+    return err;
+}
+
+static int cut_tail(const struct recovery *c, struct segment *s, const struct reading *r) {
+    struct log *l = c->log;
+    ASSERT(r->size <= s->size);
+    int err = logdir_begin_changes(l->dir);
+    if (err) return err;
+
+    struct aside_cut cut = {s, s, r->size, r->end, r->end + 1};
+    aside_keep_cut(l, &cut, c->now_ms, "they are not a whole batch");
+    err = segment_open(l, s, true);
+    if (!err) err = file_truncate(s->files->data, r->size);
+    /* Or the next power cut could mix the old bytes with new ones, which would look like damage. */
+    if (!err) err = file_datasync(s->files->data);
+    s->size = s->unverified = r->size;
+    return err;
+}
+
+/* ---- rows 1, 2, 4, 5: the active segment ---- */
+
+static int rebuild_active(struct recovery *c, struct segment *s, struct reading *r) {
+    struct log *l = c->log;
+    int err = logdir_begin_changes(l->dir);
+    if (!err) err = segment_reset_index(l, s);
+    r->behind = s->base;
+    if (!err) err = read_batches(c, s, 0, s->base, r);
+    if (!err && r->torn) err = cut_tail(c, s, r);
+    return err ? err : log_flush_index(l, s);
+}
+
+/* Reads from the last index entry on. OE_CORRUPT: the index is of no use. */
+static int read_tail(struct recovery *c, struct segment *s, struct reading *r) {
+    struct log *l = c->log;
+    struct index_entry last = {.position = 0};
+    uint32_t position;
+    int64_t next;
+    int err = segment_load_index(l, s);
+    if (!err) segment_max_timestamp(l, s, &err);
+    if (!err) err = segment_anchor(l, s, INT64_MAX, &position, &next);
+    struct index *x = &s->files->offsets;
+    if (!err && x->count) err = index_get(x, x->count - 1, &last);
+    if (err) return err;
+
+    /* A good entry names a good batch. */
+    if (position != last.position) return OE_CORRUPT;
+    r->behind = position ? -1 : s->base;
+    if ((err = read_batches(c, s, position, next, r))) return err;
+    if (r->torn && r->size == position && position > 0) return OE_CORRUPT;
+    return r->torn ? cut_tail(c, s, r) : 0;
+}
+
+static int recover_active(struct recovery *c) {
+    struct log *l = c->log;
+    struct segment *s = log_active(l);
+    struct reading r = {.producers = false};
+    int err = read_tail(c, s, &r);
+    if (err == OE_CORRUPT) err = rebuild_active(c, s, &r);
+    if (err) return err;
+
+    l->end = r.end;
+    return segment_truncate_aborts(l, s, l->end);
+}
+
+/* ---- rows 3 and 17: whole segments ---- */
+
+static int recover_one(struct recovery *c, struct segment *s, struct reading *r) {
+    struct log *l = c->log;
+    damage_remove_segment(l, s->base); /* what is still there is found again */
+    int err = segment_open(l, s, false);
+    if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);
+    if (!err) err = segment_reset_index(l, s);
+
+    /* The old transaction index stays until the end: it may be all that knows of a damaged marker. */
+    if (!err) err = segment_read_aborts(l, s, &r->aborts, &r->abort_count);
+    if (!err) err = read_batches(c, s, 0, s->base, r);
+    if (!err) err = segment_replace_aborts(l, s, r->rebuilt, r->rebuilt_count);
+    free(r->aborts);
+    free(r->rebuilt);
+    r->aborts = NULL;
+    r->rebuilt = NULL;
+    r->abort_count = r->rebuilt_count = r->rebuilt_cap = 0;
+
+    if (!err && r->torn) err = cut_tail(c, s, r);
+    if (!err) err = log_flush_index(l, s);
+    return err ? err : segment_finish(l, s);
+}
+
+static int cut_segments(const struct recovery *c, int first, const char *why) {
+    struct log *l = c->log;
+    struct log_open *o = l->open;
+    ASSERT(first > 0 && first < o->count);
+    struct aside_cut cut = {&o->segments[first], log_active(l), 0, o->segments[first].base,
+                            log_active(l)->base + 1};
+    aside_keep_cut(l, &cut, c->now_ms, why);
+    return log_remove_segments(l, first, o->count - first, c->now_ms);
+}
+
+/* A cleaned part is durable on the disk and has gaps, even if the log is not compacted any more. And if a
+ * segment was removed, the later ones may be the only copies: a leader serves them, as in the reference, and
+ * a follower starts over (log_lacks_files). */
+static bool gap_may_stay(struct log *l, const struct segment *s) {
+    if (l->config->cleanup_compact || s->base <= l->clean_point) return true;
+    /* This gap may be one that was kept, or what the power cut has just taken: then the others have it. */
+    if (l->has_gaps && l->trust == TRUST_FLUSHED) witness_keep_lack(l);
+    return l->lacks_files || l->has_gaps;
+}
+
+/* Why the segment cannot follow what was read; NULL: it can. */
+static const char *why_not_next(const struct recovery *c, const struct reading *r, const struct segment *s) {
+    if (s->base < r->end) return "their offsets overlap with those before them";
+    if (c->in_order || s->base <= c->written) return NULL;
+    if (r->torn) return "they come after a torn batch";
+    return s->base == r->end || gap_may_stay(c->log, s) ? NULL : "offsets are missing before them";
+}
+
+/* Files may have been removed below the recovery point. An earlier run may have noticed that, and lost the
+ * knowledge in a power cut. */
+static int look_for_holes(struct log *l, int segments) {
+    int err = 0;
+    for (struct segment *s = l->open->segments; s < l->open->segments + segments && !err; s++) {
+        if (l->given_up || !logdir_verifies(l->dir)) return OE_OFFLINE;
+        if (!log_may_have_gap(l, s[1].base)) err = segment_verify_up_to(l, s, s[1].base - 1);
+        segment_rest_index(s);
+    }
+    return err;
+}
+
+/* Reads all segments from the one with this offset on. */
+static int recover_from(struct recovery *c, int64_t offset) {
+    struct log *l = c->log;
+    struct log_open *o = l->open;
+    struct segment *first = log_floor(l, offset);
+    int i = first ? (int)(first - o->segments) : 0;
+    char dir[LOG_PATH];
+    log_path(l, dir);
+
+    l->end = o->segments[i].base;
+    epochs_truncate_end(&o->epochs, c->epochs_end > l->end ? c->epochs_end : l->end);
+    int err = logdir_begin_changes(l->dir);
+    if (!err && l->trust == TRUST_FLUSHED) err = look_for_holes(l, i);
+    if (!err) err = recover_producers(l, l->end, c->now_ms, false);
+
+    for (struct reading r = {.producers = true, .behind = l->end}; !err; i++) {
+        if ((err = recover_one(c, &o->segments[i], &r))) break;
+        l->end = o->producers.end_offset = r.end;
+        if (i + 1 == o->count) break;
+
+        const char *why = why_not_next(c, &r, &o->segments[i + 1]);
+        if (why) return cut_segments(c, i + 1, why);
+        l->end = o->producers.end_offset = o->segments[i + 1].base;
+        err = producers_snapshot(&o->producers, log_fs(l), dir, false);
+    }
+    return err;
+}
+
+/* ---- producers ---- */
+
+struct known_aborts {
+    const struct segment *segment;
+    int64_t last;
+};
+
+static int add_abort(struct log *l, struct segment *s, const struct txn_end *t, struct known_aborts *k) {
+    if (k->segment != s) {
+        struct abort_entry *e;
+        int n, err = segment_read_aborts(l, s, &e, &n);
+        if (err) return err;
+        *k = (struct known_aborts){s, n ? e[n - 1].last_offset : -1};
+        free(e);
+    }
+    if (t->last_offset <= k->last) return 0;
+    k->last = t->last_offset;
+    return segment_add_aborts(l, s, t, 1);
+}
+
+static int replay_segment(struct log *l, struct segment *s, int64_t to, bool add_aborts) {
+    struct producers *producers = &l->open->producers;
+    uint32_t position;
+    int64_t next;
+    if (producers->end_offset >= log_segment_end(l, s)) return 0;
+    int err = segment_anchor(l, s, producers->end_offset, &position, &next), step;
+    if (err) return err;
+
+    struct verify_limits limits = segment_limits(l, s);
+    struct known_aborts known = {0};
+    struct verifier v;
+    struct stretch found;
+    struct txn_end end;
+    verifier_start(&v, s->files->data, &limits, position, next);
+    while (!err && v.next < to && (step = next_stretch(l, &v, &found)) != VERIFY_END) {
+        if (step < 0) {
+            err = step;
+        } else if (found.to <= producers->end_offset || found.from >= to) {
+            continue;
+        } else if (step != VERIFY_BATCH) {
+            err = note_damage(l, s, &found);
+        } else {
+            producers_replay(producers, found.head, found.head_size, &end);
+            producers->end_offset = found.to;
+            if (add_aborts && end.happened && end.aborted) err = add_abort(l, s, &end, &known);
+        }
+    }
+    verifier_end(&v);
+    return err;
+}
+
+/* The state of producers at offset `to`: a snapshot and the batches since. */
+int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts) {
+    struct log_open *o = l->open;
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    int err = producers_load(&o->producers, log_fs(l), dir, l->start, to, now_ms,
+                             l->config->producer_id_expiration_ms);
+    if (err) return err;
+    struct segment *s = o->count ? log_floor(l, o->producers.end_offset) : NULL;
+    if (!s) s = o->segments;
+    for (; o->count && s < o->segments + o->count && s->base < to && !err; s++) {
+        if (o->producers.end_offset < s->base) o->producers.end_offset = s->base;
+        err = replay_segment(l, s, to, add_aborts);
+    }
+    o->producers.end_offset = to;
+    return err;
+}
+
+/* ---- epochs ---- */
+
+/* Row 9. */
+static int epochs_from_batches(struct log *l) {
+    struct log_open *o = l->open;
+    int64_t behind = o->count ? o->segments[0].base : 0;
+    int step = VERIFY_END;
+    epochs_clear(&o->epochs);
+
+    for (struct segment *s = o->segments; s < o->segments + o->count && !step; s++) {
+        if ((step = segment_open(l, s, false))) break;
+        struct verify_limits limits = segment_limits(l, s);
+        struct verifier v;
+        struct stretch found;
+        limits.epochs_end = 0;
+        verifier_start(&v, s->files->data, &limits, 0, s->base);
+        while ((step = next_stretch(l, &v, &found)) > VERIFY_END) {
+            const uint8_t *b = found.head;
+            if (step == VERIFY_BATCH && found.to > l->start && batch_magic(b) >= 2 &&
+                batch_leader_epoch(b) > epochs_latest(&o->epochs))
+                epochs_assign(&o->epochs, batch_leader_epoch(b), behind);
+            behind = found.to;
+        }
+        verifier_end(&v);
+    }
+    o->epochs.dirty = true;
+    o->epochs.same = 0;
+    return step;
+}
+
+static int read_epochs(struct recovery *c) {
+    struct log *l = c->log;
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    bool noted = l->noted || l->trust == TRUST_WRITES || (l->written && l->epochs_noted && !l->known);
+    int err = epochs_read(&l->open->epochs, log_fs(l), dir, noted);
+    c->epochs_end = l->written && l->epochs_noted ? c->written : l->recovery_point;
+    if (!l->open->epochs.count) c->epochs_end = 0; /* the files are gone, or there are no records */
+    if (err != OE_CORRUPT) return err;
+
+    LOG_WARN("storage", "%s: leader-epoch-checkpoint is unreadable and is rebuilt", l->name);
+    epochs_clear(&l->open->epochs);
+    c->rebuild_epochs = true;
+    c->epochs_end = 0;
+    return 0;
+}
+
+/* ---- the whole log ---- */
+
+/* Rows 7 and 8. */
+static int empty_log(struct log *l, int64_t now_ms) {
+    struct log_open *o = l->open;
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    if (o->count) {
+        LOG_WARN("storage", "%s: all %d segments are deleted: they lie below the log start", l->name,
+                 o->count);
+        int err = logdir_begin_changes(l->dir);
+        if (!err) err = log_remove_segments(l, 0, o->count, now_ms);
+        if (err) return err;
+    }
+
+    l->end = l->recovery_point = l->start;
+    epochs_clear(&o->epochs);
+    return producers_load(&o->producers, log_fs(l), dir, l->start, l->start, now_ms, 0);
+}
+
+/* Row 8. Every write is there, so the checkpoint is wrong. Followers would delete their records, too. */
+static void disbelieve_start(struct log *l) {
+    LOG_ERROR("storage", "%s: log-start-offset-checkpoint is damaged: it names offset %lld, beyond the end",
+              l->name, (long long)l->start);
+    l->start = l->open->segments[0].base;
+    l->start_inside = false;
+    l->dir->stale = true;
+}
+
+/* All segments are gone, but there were records: an empty segment holds the place of the missing ones. */
+static int stand_in_for_segments(struct log *l) {
+    l->end = l->start;
+    int err = logdir_begin_changes(l->dir);
+    if (!err && (err = segment_create(l, log_add_segment(l, l->start)))) l->open->count = 0;
+    return err;
+}
+
+static void drop_stray_snapshots(struct log *l) {
+    struct log_open *o = l->open;
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    if (!o->producers.snapshot_count) return;
+
+    int64_t *bases = xmalloc(((size_t)o->count + 1) * sizeof *bases);
+    for (int i = 0; i < o->count; i++) bases[i] = o->segments[i].base;
+    producers_drop_strays(&o->producers, log_fs(l), dir, bases, o->count);
+    free(bases);
+}
+
+/* The offset from which whole segments must be read; INT64_MAX: only the tail. */
+static int64_t unreliable_from(const struct recovery *c) {
+    const struct log *l = c->log;
+    int64_t from = l->trust == TRUST_FLUSHED ? l->recovery_point - 1 : INT64_MAX;
+    return c->again && l->damage->incomplete < from ? l->damage->incomplete : from;
+}
+
+/* Finds the log's end, and everything else that its segments say. */
+static int recover_segments(struct recovery *c) {
+    struct log *l = c->log;
+    struct log_open *o = l->open;
+    int64_t from = unreliable_from(c);
+    int err = !o->count && c->written > l->start ? stand_in_for_segments(l) : 0;
+    if (!err && o->count) err = from == INT64_MAX ? recover_active(c) : recover_from(c, from);
+    if (!err && o->count && l->end < l->start && l->trust != TRUST_FLUSHED) disbelieve_start(l);
+    if (!err && (!o->count || l->end < l->start)) err = empty_log(l, c->now_ms);
+    if (!err && c->rebuild_epochs) err = epochs_from_batches(l);
+    if (err) return err;
+
+    if (l->trust == TRUST_ALL && !l->known) l->recovery_point = l->end;
+    if (l->recovery_point > l->end) l->recovery_point = l->end;
+    ASSERT(!o->count || l->end >= log_active(l)->base);
+    epochs_truncate_end(&o->epochs, l->end);
+    if (o->count && l->start < o->segments[0].base) l->start = o->segments[0].base;
+    epochs_truncate_start(&o->epochs, l->start);
+    l->size = 0;
+    for (int i = 0; i < o->count; i++) l->size += o->segments[i].size;
+
+    drop_stray_snapshots(l);
+    if (!o->count) return 0;
+    /* A crash must not cost the same work again. */
+    if (from != INT64_MAX) return log_persist(l, true);
+    return recover_producers(l, l->end, c->now_ms, l->trust == TRUST_WRITES);
+}
+
+/* Rows 16 and 17, when everything has been read. */
+static int conclude_damage(const struct recovery *c) {
+    struct log *l = c->log;
+    if (!l->damage) return 0;
+    if (c->again && !damage_blocks_recovery(l)) return damage_make_complete(l);
+
+    int err = damage_save(l);
+    return err ? err : log_seal_damaged_tail(l, c->now_ms);
+}
+
+int recover_log(struct log *l, int64_t now_ms) {
+    struct recovery c = {.log = l, .now_ms = now_ms};
+    if (log_is_former(l)) return logdir_shed_former(l);
+    int err = recover_files(l, &c.again);
+    if (err) return err;
+
+    c.written = l->written > l->recovery_point ? l->written : l->recovery_point;
+    c.in_order = l->trust != TRUST_FLUSHED && !l->written;
+    err = read_epochs(&c);
+    if (!err && c.again) err = damage_load(l, &c.saved, &c.saved_count);
+    if (!err) err = recover_segments(&c);
+    if (!err) err = conclude_damage(&c);
+    free(c.saved);
+    if (err) return err;
+
+    log_set_high_watermark(l, l->high_watermark);
+    producers_high_watermark(&l->open->producers, l->high_watermark);
+    return 0;
+}

@@ -1,0 +1,237 @@
+/* The first step of a recovery: from the names in a log's directory to its list of segments. It finishes or
+ * drops what deletion, compaction and truncation left half done. The rows are those of the table in
+ * recover.c. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "kafka/record/batch.h"
+#include "node/storage/damage_internal.h"
+#include "node/storage/key_internal.h"
+#include "node/storage/logdir.h"
+
+/* ---- names ---- */
+
+enum kind { LOG, INDEX, TIMEINDEX, TXNINDEX, SNAPSHOT, KINDS };
+enum state { LIVE, DELETED, CLEANED, SWAP, STATES };
+static const char *const kind_suffix[] = {".log", ".index", ".timeindex", ".txnindex", ".snapshot"};
+static const char *const state_suffix[] = {"", ".deleted", ".cleaned", ".swap"};
+
+struct name {
+    int64_t base;
+    enum kind kind;
+    enum state state;
+};
+struct names {
+    struct name *at;
+    int count, cap;
+    bool any, cut, lacks, gaps, keys, incomplete;
+};
+
+static bool parse_name(const char *s, struct name *n) {
+    int64_t base = 0;
+    for (int i = 0; i < 20; i++) {
+        if (s[i] < '0' || s[i] > '9' || base > (INT64_MAX - 9) / 10) return false;
+        base = 10 * base + (s[i] - '0');
+    }
+    n->base = base;
+    for (int k = 0; k < KINDS; k++) {
+        size_t len = strlen(kind_suffix[k]);
+        if (strncmp(s + 20, kind_suffix[k], len)) continue;
+        for (int t = 0; t < STATES; t++)
+            if (!strcmp(s + 20 + len, state_suffix[t])) {
+                n->kind = (enum kind)k;
+                n->state = (enum state)t;
+                return true;
+            }
+    }
+    return false;
+}
+
+static void see_name(void *to, const char *s, bool is_dir) {
+    struct names *all = to;
+    struct name n;
+    all->any = true;
+    all->cut |= !strcmp(s, CUT_FILE);
+    all->lacks |= !strcmp(s, LACKS_FILE);
+    all->gaps |= !strcmp(s, GAPS_FILE);
+    all->incomplete |= !strcmp(s, INCOMPLETE_FILE);
+    all->keys |= !strncmp(s, KEYS_FILE, sizeof KEYS_FILE - 1);
+    if (is_dir || strlen(s) < 20 || !parse_name(s, &n)) return;
+    if (all->count == all->cap) {
+        all->cap = all->cap ? 2 * all->cap : 16;
+        all->at = xrealloc(all->at, (size_t)all->cap * sizeof *all->at);
+    }
+    all->at[all->count++] = n;
+}
+
+static int by_base(const void *a, const void *b) {
+    const struct name *x = a, *y = b;
+    return x->base != y->base ? (x->base > y->base) - (x->base < y->base) : (int)x->kind - (int)y->kind;
+}
+
+static void name_path(const struct log *l, const struct name *n, enum state state, char path[LOG_PATH]) {
+    char suffix[32];
+    snprintf(suffix, sizeof suffix, "%s%s", kind_suffix[n->kind], state_suffix[state]);
+    log_file_path(l, n->base, suffix, path);
+}
+
+static int delete_name(struct log *l, struct names *all, int i) {
+    char path[LOG_PATH];
+    ASSERT(i >= 0 && i < all->count);
+    int err = logdir_begin_changes(l->dir);
+    if (err) return err;
+    name_path(l, &all->at[i], all->at[i].state, path);
+    err = fs_unlink(log_fs(l), path);
+    all->at[i] = all->at[--all->count];
+    return err == OE_NOTFOUND ? 0 : err;
+}
+
+/* ---- rows 11 and 12: what deletion and compaction left ---- */
+
+static int drop_leftovers(struct log *l, struct names *all) {
+    int64_t cleaned = INT64_MAX;
+    int err = 0;
+    for (int i = 0; i < all->count; i++)
+        if (all->at[i].state == CLEANED && all->at[i].base < cleaned) cleaned = all->at[i].base;
+    for (int i = all->count - 1; i >= 0 && !err; i--) {
+        enum state s = all->at[i].state;
+        if (s == DELETED || s == CLEANED || (s == SWAP && all->at[i].base >= cleaned))
+            err = delete_name(l, all, i);
+    }
+    return err;
+}
+
+/* The end of a .swap segment's offsets. */
+static int swap_end(struct log *l, int64_t base, int64_t *end) {
+    char path[LOG_PATH];
+    struct file *f;
+    log_file_path(l, base, ".log.swap", path);
+    *end = base;
+    int err = fs_open(log_fs(l), path, FS_READ, &f);
+    if (err) return err;
+    int64_t size = file_size(f);
+    struct scan c;
+    const uint8_t *b;
+    uint32_t n, at;
+    scan_start(&c, f, base, 0, size < 0 ? 0 : size, false);
+    while ((err = scan_next(&c, &b, &n, &at)) > 0) *end = batch_last_offset(b) + 1;
+    scan_end(&c);
+    file_unref(f);
+    return err == OE_CORRUPT ? 0 : err;
+}
+
+static int finish_swaps(struct log *l, struct names *all) {
+    int64_t from = INT64_MAX, to = INT64_MIN, end;
+    int err = 0;
+    for (int i = 0; i < all->count; i++) {
+        const struct name *n = &all->at[i];
+        if (n->state != SWAP || n->kind != LOG) continue;
+        if ((err = swap_end(l, n->base, &end))) return err;
+        if (n->base < from) from = n->base;
+        if (end == n->base) end++; /* all of its records are gone: the old one at its base goes, too */
+        if (end > to) to = end;
+    }
+    for (int i = all->count - 1; i >= 0 && !err; i--) {
+        const struct name *n = &all->at[i];
+        if (n->state == LIVE && n->base >= from && n->base < to) err = delete_name(l, all, i);
+    }
+    for (int i = 0; i < all->count && !err; i++) {
+        char old[LOG_PATH], new[LOG_PATH];
+        if (all->at[i].state != SWAP) continue;
+        if ((err = logdir_begin_changes(l->dir))) return err;
+        name_path(l, &all->at[i], SWAP, old);
+        name_path(l, &all->at[i], LIVE, new);
+        err = fs_rename(log_fs(l), old, new);
+        all->at[i].state = LIVE;
+    }
+    return err;
+}
+
+/* ---- the segments that are there ---- */
+
+static struct segment *with_base(struct log *l, int64_t base) {
+    struct segment *s = log_floor(l, base);
+    return s && s->base == base ? s : NULL;
+}
+
+static int add_segments(struct log *l, struct names *all) {
+    struct log_open *o = l->open;
+    int err = 0;
+    if (all->count) qsort(all->at, (size_t)all->count, sizeof *all->at, by_base);
+    for (int i = 0; i < all->count && !err; i++) {
+        const struct name *n = &all->at[i];
+        if (n->kind == SNAPSHOT) producers_found_snapshot(&o->producers, n->base);
+        if (n->kind != LOG) continue;
+        struct fs_stat st;
+        char path[LOG_PATH];
+        name_path(l, n, LIVE, path);
+        if ((err = fs_stat(log_fs(l), path, &st))) break;
+        struct segment *s = log_add_segment(l, n->base);
+        if (st.size > INT32_MAX) return OE_CORRUPT;
+        s->size = s->unverified = (uint32_t)st.size;
+    }
+    for (int i = all->count - 1; i >= 0 && !err; i--) {
+        const struct name *n = &all->at[i];
+        if (n->kind == LOG || n->kind == SNAPSHOT) continue;
+        struct segment *s = with_base(l, n->base);
+        if (!s)
+            err = delete_name(l, all, i);
+        else if (n->kind == TXNINDEX)
+            segment_note_aborts(l, s);
+    }
+    return err;
+}
+
+/* What the checkpoints say of the log from there on may be about another one, or about what was cut. */
+static void forget_from(struct log *l, int64_t offset) {
+    if (l->clean_point > offset) logdir_set_clean_point(l, offset);
+    if (l->recovery_point > offset) l->recovery_point = offset;
+    if (l->start > offset) l->start = offset;
+    if (l->high_watermark > offset) l->high_watermark = offset;
+}
+
+/* Row 14: a truncation that may have been done in part. */
+static int read_cut(struct log *l) {
+    char path[LOG_PATH + 32], dir[LOG_PATH];
+    uint8_t *bytes = NULL;
+    size_t n;
+    log_path(l, dir);
+    snprintf(path, sizeof path, "%s/" CUT_FILE, dir);
+    int err = fs_read_all(log_fs(l), path, 64, &bytes, &n);
+    if (err && err != OE_LIMIT) return err;
+    l->cut_offset = err ? 0 : strtoll((char *)bytes, NULL, 10);
+    free(bytes);
+    if (l->known) return 0;
+    if (err || n) l->trust = TRUST_FLUSHED;
+    forget_from(l, l->cut_offset);
+    return 0;
+}
+
+/* The previous process created the directory, but nothing in it. */
+static int begin_anew(struct log *l) {
+    int err = logdir_begin_changes(l->dir);
+    forget_from(l, 0);
+    return err ? err : log_begin_anew(l);
+}
+
+int recover_files(struct log *l, bool *incomplete) {
+    struct names all = {0};
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    int err = fs_list(log_fs(l), dir, see_name, &all);
+    if (!err && all.cut) err = read_cut(l);
+    if (!err && !all.any && l->trust != TRUST_ALL) err = begin_anew(l);
+    if (!err && all.lacks) witness_keep_lack(l);
+    l->has_gaps = all.gaps;
+    if (all.keys) key_index_found(l);
+    if (!err) err = drop_leftovers(l, &all);
+    if (!err) err = finish_swaps(l, &all);
+    if (!err) err = add_segments(l, &all);
+    *incomplete = all.incomplete;
+    free(all.at);
+    return err;
+}

@@ -1,0 +1,792 @@
+/* One segment: <base>.log with its .index, .timeindex and .txnindex (LogSegment, TransactionIndex of the
+ * reference).
+ *
+ * A transaction index entry is 34 bytes: version 2 | producer id 8 | first offset 8 | last offset 8 | last
+ * stable offset 8, ascending by last offset. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/bytes.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/record/batch.h"
+#include "node/storage/damage_internal.h"
+
+enum { SCAN_CHUNK = 256 << 10, FIND_CHUNK = 4096, ABORT_ENTRY = 34, ABORTS_LIMIT = 256 << 20 };
+enum { ANCHOR_TRIES = 8, ANCHOR_BATCHES = 4096 }; /* index entries; batches that one entry may stand for */
+
+/* ---- scanning ---- */
+
+void scan_start(struct scan *c, struct file *file, int64_t base, int64_t at, int64_t limit, bool whole) {
+    ASSERT(base >= 0 && at >= 0 && at <= limit);
+    *c = (struct scan){.file = file_ref(file),
+                       .base = base,
+                       .at = at,
+                       .limit = limit,
+                       .whole = whole,
+                       .buffer_at = at,
+                       .chunk = SCAN_CHUNK};
+}
+
+void scan_end(struct scan *c) {
+    file_unref(c->file);
+    free(c->buffer);
+    c->file = NULL;
+    c->buffer = NULL;
+}
+
+/* Has n bytes at c->at in the buffer, or fewer at the limit. */
+static int scan_fill(struct scan *c, size_t n) {
+    if (c->at + (int64_t)n > c->limit) n = (size_t)(c->limit - c->at);
+    if (c->at >= c->buffer_at && c->at + (int64_t)n <= c->buffer_at + (int64_t)c->have) return 0;
+    size_t want = n > c->chunk ? n : c->chunk;
+    if (c->at + (int64_t)want > c->limit) want = (size_t)(c->limit - c->at);
+    if (want > c->cap) {
+        uint8_t *p = realloc(c->buffer, want);
+        if (!p) return OE_NOMEM;
+        c->buffer = p;
+        c->cap = want;
+    }
+    int64_t k = file_pread(c->file, c->buffer, want, c->at);
+    if (k < 0) return (int)k;
+    c->buffer_at = c->at;
+    c->have = (size_t)k;
+    return 0;
+}
+
+int scan_next(struct scan *c, const uint8_t **batch, uint32_t *size, uint32_t *at) {
+    if (c->at == c->limit) return 0;
+    int err = scan_fill(c, BATCH_HEADER);
+    if (err) return err;
+    size_t have = c->have - (size_t)(c->at - c->buffer_at);
+    int64_t n = batch_peek(c->buffer + (c->at - c->buffer_at), have);
+    if (n <= 0 || n > c->limit - c->at || n > INT32_MAX) return OE_CORRUPT;
+    bool control = have >= BATCH_HEADER && batch_magic(c->buffer + (c->at - c->buffer_at)) >= 2 &&
+                   batch_is_control(c->buffer + (c->at - c->buffer_at));
+    if (c->whole || control) {
+        if ((err = scan_fill(c, (size_t)n)) < 0) return err;
+        have = c->have - (size_t)(c->at - c->buffer_at);
+        if (have < (size_t)n) return OE_CORRUPT;
+    }
+    *batch = c->buffer + (c->at - c->buffer_at);
+    if (batch_last_offset(*batch) < c->base) return OE_CORRUPT; /* a CRC does not cover the offset */
+    *size = (uint32_t)n;
+    *at = (uint32_t)c->at;
+    c->at += n;
+    return 1;
+}
+
+/* ---- files ---- */
+
+struct segment_files *segment_files_new(struct log *l, int64_t base) {
+    struct segment_files *f = xcalloc(1, sizeof *f);
+    f->log = l;
+    f->base = base;
+    f->last_time_entry = -1;
+    index_init(&f->offsets, OFFSET_ENTRY, NULL);
+    index_init(&f->times, TIME_ENTRY, NULL);
+    return f;
+}
+
+static struct segment_files *files_of(struct log *l, struct segment *s) {
+    if (!s->files) {
+        s->files = segment_files_new(l, s->base);
+        s->files->in = logdir_open_files(l->dir);
+    }
+    return s->files;
+}
+
+static int open_file(struct log *l, struct segment *s, const char *suffix, unsigned flags, struct file **f) {
+    char path[LOG_PATH];
+    log_file_path(l, s->base, suffix, path);
+    int err = open_files_open(files_of(l, s), path, flags, f);
+    if (err) return err;
+    (*f)->disk = l->dir;
+    (*f)->close_failed = logdir_close_failed;
+    return 0;
+}
+
+/* The segment's .log is being closed. */
+static void note_if_unsynced(struct log *l, const struct segment *s) {
+    if (s->files->written > l->recovery_point) l->closed_unsynced = logdir_next_sync(l->dir);
+}
+
+int segment_open(struct log *l, struct segment *s, bool writable) {
+    struct segment_files *f = s->files;
+    struct file *data;
+    if (f && f->data && (f->writable || !writable)) {
+        open_files_use(f);
+        return 0;
+    }
+    writable |= f && f->writable;
+    int err = open_file(l, s, ".log", writable ? FS_WRITE : FS_READ, &data);
+    if (err) return err;
+    f = s->files;
+    file_unref(f->data);
+    f->data = data;
+    f->writable = writable;
+    return 0;
+}
+
+int segment_create(struct log *l, struct segment *s) {
+    char path[LOG_PATH];
+    ASSERT(!s->files && !s->size);
+    ASSERT(s == log_active(l) && s->base >= l->end); /* a file of that name has no records of the log */
+    static const char *const others[] = {".index", ".timeindex", ".txnindex"};
+    struct segment_files *f = files_of(l, s);
+    int err = open_file(l, s, ".log", FS_WRITE | FS_CREATE | FS_EXCL, &f->data);
+    if (err == OE_EXISTS) { /* left by a roll that did not come to its end */
+        log_file_path(l, s->base, ".log", path);
+        LOG_WARN("storage", "%s: %s exists already and is emptied", l->name, path);
+        err = open_file(l, s, ".log", FS_WRITE | FS_CREATE | FS_TRUNC, &f->data);
+        for (size_t i = 0; !err && i < sizeof others / sizeof *others; i++) {
+            log_file_path(l, s->base, others[i], path);
+            err = fs_unlink(log_fs(l), path);
+            if (err == OE_NOTFOUND) err = 0;
+        }
+    }
+    if (!err && l->config->preallocate) err = file_allocate(f->data, l->config->segment_bytes);
+    if (err) {
+        segment_close(s);
+        /* The file may have been made. It would hide records that the old segment takes instead. */
+        log_file_path(l, s->base, ".log", path);
+        fs_unlink(log_fs(l), path);
+        return err;
+    }
+    f->writable = f->indexed = true;
+    s->max_timestamp = s->max_timestamp_offset = s->first_timestamp = -1;
+    return 0;
+}
+
+void segment_close(struct segment *s) {
+    struct segment_files *f = s->files;
+    if (!f) return;
+    if (f->data) note_if_unsynced(f->log, s);
+    open_files_leave(f);
+    file_unref(f->data);
+    index_close(&f->offsets);
+    index_close(&f->times);
+    free(f);
+    s->files = NULL;
+}
+
+void segment_was_closed(struct log *l, struct segment_files *f) {
+    struct segment *s = log_floor(l, f->base);
+    ASSERT(s && s->files == f && !f->data);
+    note_if_unsynced(l, s);
+    bool written = f->offsets.count == f->offsets.on_disk && f->times.count == f->times.on_disk;
+    if (!written || s == log_active(l)) return;
+    f->in = NULL; /* whose lock is held */
+    segment_close(s);
+}
+
+/* ---- indexes ---- */
+
+static int open_index(struct log *l, struct segment *s, const char *suffix, uint8_t entry, struct index *x) {
+    struct file *f = NULL;
+    int err = open_file(l, s, suffix, FS_WRITE, &f);
+    if (err) return err;
+    err = index_init(x, entry, f);
+    if (err) index_close(x);
+    return err;
+}
+
+/* Do the last entries point into the segment? */
+static int check_ends(struct segment *s) {
+    struct segment_files *f = s->files;
+    struct index_entry e;
+    int err;
+    f->last_time_entry = -1;
+    if (f->offsets.count) {
+        if ((err = index_get(&f->offsets, f->offsets.count - 1, &e))) return err;
+        if (e.position >= s->size || (f->offsets.count > 1 && !e.position) || e.offset > INT32_MAX)
+            return OE_CORRUPT;
+    }
+    if (f->times.count) {
+        if ((err = index_get(&f->times, f->times.count - 1, &e))) return err;
+        if (e.offset > INT32_MAX) return OE_CORRUPT;
+        f->last_time_entry = e.timestamp;
+    }
+    return 0;
+}
+
+void segment_rest_index(struct segment *s) {
+    if (!s->files) return;
+    index_rest(&s->files->offsets);
+    index_rest(&s->files->times);
+}
+
+int segment_load_index(struct log *l, struct segment *s) {
+    struct segment_files *f = files_of(l, s);
+    if (f->indexed) return 0;
+    int err = open_index(l, s, ".index", OFFSET_ENTRY, &f->offsets);
+    if (!err) {
+        err = open_index(l, s, ".timeindex", TIME_ENTRY, &f->times);
+        if (err == OE_NOTFOUND) err = OE_CORRUPT;
+        if (!err && (err = check_ends(s))) index_close(&f->times);
+        if (err) index_close(&f->offsets);
+        index_rest(&f->times); /* most look for offsets */
+    }
+    f->indexed = !err;
+    return err == OE_NOTFOUND ? OE_CORRUPT : err;
+}
+
+static int rebuild_index(struct log *l, struct segment *s) {
+    if (thread_hurries) return OE_AGAIN;
+    LOG_WARN("storage", "%s: the index of segment %lld is missing or wrong and is rebuilt", l->name,
+             (long long)s->base);
+    int err = logdir_begin_changes(l->dir);
+    return err ? err : segment_rebuild_index(l, s);
+}
+
+int segment_index(struct log *l, struct segment *s) {
+    int err = segment_load_index(l, s);
+    return err == OE_CORRUPT ? rebuild_index(l, s) : err;
+}
+
+/* Opens the index's file, if it is closed and has entries. */
+static int wake(struct log *l, struct segment *s, struct index *x, const char *suffix) {
+    open_files_use(s->files);
+    return index_rests(x) ? open_file(l, s, suffix, FS_WRITE, &x->file) : 0;
+}
+
+int segment_offsets(struct log *l, struct segment *s) {
+    int err = segment_index(l, s);
+    if (!err) err = wake(l, s, &s->files->offsets, ".index");
+    if (err != OE_NOTFOUND) return err;
+    err = rebuild_index(l, s);
+    return err ? err : wake(l, s, &s->files->offsets, ".index");
+}
+
+int segment_times(struct log *l, struct segment *s) {
+    int err = segment_index(l, s);
+    if (!err) err = wake(l, s, &s->files->times, ".timeindex");
+    if (err != OE_NOTFOUND) return err;
+    err = rebuild_index(l, s);
+    return err ? err : wake(l, s, &s->files->times, ".timeindex");
+}
+
+void segment_add_time(struct segment *s) {
+    struct segment_files *f = s->files;
+    f->last_time_entry = s->max_timestamp;
+    index_add(&f->times, &(struct index_entry){.timestamp = s->max_timestamp,
+                                               .offset = (uint32_t)s->max_timestamp_offset});
+}
+
+/* Adds what a batch that is now in the file means for the indexes. */
+void segment_note(uint32_t interval, struct segment *s, const uint8_t *b, uint32_t position, uint32_t size) {
+    struct segment_files *f = s->files;
+    int64_t timestamp = batch_max_timestamp(b), last = batch_last_offset(b);
+    ASSERT(s->max_timestamp != NOT_KNOWN && last >= s->base);
+    if (timestamp > s->max_timestamp) {
+        s->max_timestamp = timestamp;
+        s->max_timestamp_offset = (int32_t)(last - s->base);
+    }
+    if (f->since_entry > interval) {
+        index_add(&f->offsets,
+                  &(struct index_entry){.offset = (uint32_t)(last - s->base), .position = position});
+        if (s->max_timestamp > f->last_time_entry) segment_add_time(s);
+        f->since_entry = 0;
+    }
+    f->since_entry += size;
+}
+
+int segment_flush_index(struct log *l, struct segment *s) {
+    char path[LOG_PATH];
+    ASSERT(s->files->indexed);
+    log_file_path(l, s->base, ".timeindex", path);
+    int err = index_flush(&s->files->times, log_fs(l), path);
+    index_rest(&s->files->times);
+    log_file_path(l, s->base, ".index", path);
+    if (!err) err = index_flush(&s->files->offsets, log_fs(l), path);
+    index_rest(&s->files->offsets);
+    return err;
+}
+
+int segment_finish(struct log *l, struct segment *s) {
+    ASSERT(s->files->indexed);
+    int err = index_tail_full(&s->files->times) ? segment_flush_index(l, s) : 0;
+    if (err) return err;
+    if (s->max_timestamp > s->files->last_time_entry) segment_add_time(s);
+    return segment_flush_index(l, s);
+}
+
+int segment_trim(struct log *l, struct segment *s) {
+    ASSERT(s == log_active(l) && !l->open->queued);
+    if (!s->files || !s->files->writable) return 0;
+    int err = segment_open(l, s, true);
+    if (err) return err;
+    int64_t size = file_size(s->files->data); /* the configuration may have changed since */
+    return size < 0 ? (int)size : size > s->size ? file_truncate(s->files->data, s->size) : 0;
+}
+
+int segment_reset_index(struct log *l, struct segment *s) {
+    static const char *const suffixes[] = {".index", ".timeindex"};
+    struct segment_files *f = files_of(l, s);
+    struct index *x[] = {&f->offsets, &f->times};
+    index_close(x[0]);
+    index_close(x[1]);
+    f->indexed = false;
+    for (int i = 0; i < 2; i++) {
+        struct file *file = NULL;
+        int err = open_file(l, s, suffixes[i], FS_WRITE | FS_CREATE | FS_TRUNC, &file);
+        if (!err) err = index_init(x[i], i ? TIME_ENTRY : OFFSET_ENTRY, file);
+        if (err) {
+            if (i) index_close(x[0]);
+            return err;
+        }
+    }
+    f->indexed = true;
+    f->last_time_entry = s->max_timestamp = s->max_timestamp_offset = -1;
+    f->since_entry = 0;
+    return 0;
+}
+
+/* From all whole batches; the segment's size is right. */
+int segment_rebuild_index(struct log *l, struct segment *s) {
+    int err = segment_open(l, s, false);
+    if (!err) err = segment_reset_index(l, s);
+    if (err) return err;
+
+    struct verify_limits limits = segment_limits(l, s);
+    struct verifier v;
+    struct stretch found;
+    int step;
+    verifier_start(&v, s->files->data, &limits, 0, s->base);
+    while (!err && (step = verifier_next(&v, &found)) != VERIFY_END) {
+        if (step < 0)
+            err = step;
+        else if (step != VERIFY_BATCH)
+            damage_add(l, s, &found);
+        else if (!index_tail_full(&s->files->offsets) || !(err = segment_flush_index(l, s)))
+            segment_note((uint32_t)l->config->index_interval_bytes, s, found.head, found.position,
+                         found.size);
+    }
+    verifier_end(&v);
+    return err ? err : segment_finish(l, s);
+}
+
+int segment_drop_index(struct log *l, struct segment *s) {
+    static const char *const suffixes[] = {".index", ".timeindex"};
+    char path[LOG_PATH];
+    int err = logdir_begin_changes(l->dir);
+    for (int i = 0; i < 2 && (!err || err == OE_NOTFOUND); i++) {
+        log_file_path(l, s->base, suffixes[i], path);
+        err = fs_unlink(log_fs(l), path);
+    }
+
+    if (s->files) {
+        index_close(&s->files->offsets);
+        index_close(&s->files->times);
+        s->files->indexed = false;
+    }
+    s->max_timestamp = s->first_timestamp = NOT_KNOWN;
+    l->open->dir_unsynced = true;
+    return err == OE_NOTFOUND ? 0 : err;
+}
+
+/* ---- what a segment says about itself ---- */
+
+/* The last entry of a time index that nobody uses: retention and look-ups by time ask all segments of a log
+ * for theirs. */
+static int peek_last_time(struct log *l, const struct segment *s, struct index_entry *e) {
+    char path[LOG_PATH];
+    struct index x;
+    struct file *f;
+    log_file_path(l, s->base, ".timeindex", path);
+    int err = fs_open(log_fs(l), path, FS_READ, &f);
+    if (err) return err == OE_NOTFOUND ? OE_CORRUPT : err;
+    err = index_init(&x, TIME_ENTRY, f);
+    if (!err && x.count) err = index_get(&x, x.count - 1, e);
+    index_close(&x);
+    return !err && e->offset > INT32_MAX ? OE_CORRUPT : err;
+}
+
+static int last_time(struct log *l, struct segment *s, struct index_entry *e) {
+    int err = s->files && s->files->indexed ? 0 : peek_last_time(l, s, e);
+    if (err == OE_CORRUPT) err = segment_index(l, s);
+    if (err || !s->files || !s->files->indexed) return err;
+    if (s->files->times.count && !(err = segment_times(l, s)))
+        err = index_get(&s->files->times, s->files->times.count - 1, e);
+    return err;
+}
+
+int64_t segment_max_timestamp(struct log *l, struct segment *s, int *err) {
+    struct index_entry e = {.timestamp = -1};
+    *err = 0;
+    if (s->max_timestamp != NOT_KNOWN) return s->max_timestamp;
+    if ((*err = last_time(l, s, &e))) return -1;
+    if (s->max_timestamp != NOT_KNOWN) return s->max_timestamp; /* its index was rebuilt */
+    s->max_timestamp = e.timestamp;
+    s->max_timestamp_offset = e.timestamp < 0 ? -1 : (int32_t)e.offset;
+    return s->max_timestamp;
+}
+
+int segment_confirm_max_timestamp(struct log *l, struct segment *s) {
+    struct batch_place place;
+    uint8_t header[BATCH_HEADER];
+    if (!s->unverified || s->max_timestamp < 0) return 0;
+
+    int err = segment_open(l, s, false);
+    int found = err ? err : segment_translate(l, s, s->base + s->max_timestamp_offset, &place);
+    if (found < 0 && found != OE_CORRUPT) return found;
+    bool named =
+        found > 0 && file_pread(s->files->data, header, sizeof header, place.position) == sizeof header;
+    if (named && batch_max_timestamp(header) == s->max_timestamp) return 0;
+
+    err = segment_drop_index(l, s);
+    return err ? err : segment_index(l, s);
+}
+
+int64_t segment_largest_timestamp(struct log *l, struct segment *s, int *err) {
+    int64_t ts = segment_max_timestamp(l, s, err);
+    if (*err || ts >= 0) return ts;
+    struct fs_stat st;
+    char path[LOG_PATH];
+    log_file_path(l, s->base, ".log", path);
+    *err = fs_stat(log_fs(l), path, &st);
+    return *err ? -1 : st.mtime_ms;
+}
+
+int64_t segment_first_timestamp(struct log *l, struct segment *s, int *err) {
+    uint8_t header[BATCH_HEADER];
+    *err = 0;
+    if (s->first_timestamp != NOT_KNOWN) return s->first_timestamp;
+    if (!s->size) return s->first_timestamp = -1;
+    if ((*err = segment_open(l, s, false))) return -1;
+    int64_t k = file_pread(s->files->data, header, sizeof header, 0);
+    s->first_timestamp = -1;
+    if (k < 0)
+        *err = (int)k;
+    else if (batch_peek(header, (size_t)k) > 0 && k >= LEGACY_HEADER_V0)
+        s->first_timestamp = batch_max_timestamp(header);
+    return s->first_timestamp;
+}
+
+/* ---- from offset to position ---- */
+
+/* Reads headers, a few at a time. */
+struct header_reader {
+    struct segment *segment;
+    int64_t at, have;
+    uint8_t chunk[FIND_CHUNK];
+};
+
+/* The place of the batch at this position. 0, OE_CORRUPT, or the error of the file. */
+static int read_place(struct header_reader *r, uint32_t position, struct batch_place *p) {
+    uint32_t left = r->segment->size - position;
+    int64_t need = left < BATCH_HEADER ? left : BATCH_HEADER;
+    if (position < r->at || position + need > r->at + r->have) {
+        size_t n = left < sizeof r->chunk ? left : sizeof r->chunk;
+        r->at = position;
+        r->have = file_pread(r->segment->files->data, r->chunk, n, position);
+        if (r->have < need) return r->have < 0 ? (int)r->have : OE_CORRUPT;
+    }
+
+    const uint8_t *b = r->chunk + (position - r->at);
+    int64_t size = batch_peek(b, (size_t)need), base = r->segment->base;
+    if (size <= 0 || size > left || batch_base_offset(b) < base || batch_base_offset(b) - base > INT32_MAX)
+        return OE_CORRUPT;
+    *p = (struct batch_place){batch_base_offset(b), batch_last_offset(b), position,
+                              (uint32_t)size,       p->walked_from,       batch_magic(b)};
+    return 0;
+}
+
+int segment_find(struct log *l, struct segment *s, int64_t offset, uint32_t from, struct batch_place *p) {
+    struct header_reader r;
+    r.segment = s;
+    r.at = r.have = 0;
+    p->walked_from = from;
+    int err = segment_open(l, s, false);
+    if (err) return err;
+
+    const struct damaged_range *damage = l->damage ? damage_from(l, s, 0) : NULL;
+    for (uint32_t at = from;; at = p->position + p->size) {
+        while (damage && damage->position < at && damage->position + damage->size <= at)
+            damage = damage_from(l, s, damage->position + 1);
+
+        if (damage && damage->position <= at) {
+            *p = (struct batch_place){damage->from, damage->to - 1, damage->position,
+                                      damage->size, from,           .damaged = true};
+            damage = damage_from(l, s, damage->position + 1);
+            if (p->last_offset < p->base_offset) continue;
+        } else if (at >= s->size) {
+            return 0;
+        } else if ((err = read_place(&r, at, p))) {
+            return err;
+        }
+        if (p->last_offset >= offset) return 1;
+    }
+}
+
+/* An entry names the last offset of its batch. Kafka has also written that of a later batch of the same
+ * append. 1: the headers agree, and *first is the first offset at the entry's position. */
+static int confirm_entry(struct segment *s, const struct index_entry *e, int64_t *first) {
+    struct header_reader r = {.segment = s};
+    struct batch_place p = {.position = e->position};
+    for (int i = 0; i < ANCHOR_BATCHES && p.position + (uint64_t)p.size < s->size; i++) {
+        int64_t due = p.last_offset + 1;
+        int err = read_place(&r, p.position + p.size, &p);
+        if (err) return err == OE_CORRUPT ? 0 : err;
+
+        if (!i) *first = p.base_offset;
+        if (i && p.magic >= 2 && p.base_offset != due) return 0;
+        if (p.last_offset >= s->base + e->offset) return p.last_offset == s->base + e->offset;
+    }
+    return 0;
+}
+
+int segment_anchor(struct log *l, struct segment *s, int64_t offset, uint32_t *position, int64_t *next) {
+    struct index_entry e;
+    uint32_t n = 0;
+    int err = segment_offsets(l, s);
+    if (!err) err = segment_open(l, s, false);
+    int found = err ? err : index_floor(&s->files->offsets, BY_OFFSET, offset - s->base, &e, &n);
+
+    for (int tries = 0; found > 0 && tries < ANCHOR_TRIES; tries++) {
+        const struct damaged_range *damage = damage_from(l, s, 0);
+        while (damage && damage->position + damage->size <= e.position)
+            damage = damage_from(l, s, damage->position + 1);
+        bool usable = s->base + e.offset <= offset && (!damage || damage->position > e.position);
+
+        int confirmed = usable ? confirm_entry(s, &e, next) : 0;
+        *position = e.position;
+        if (confirmed) return confirmed < 0 ? confirmed : 0;
+        if (!n) break;
+        if ((err = index_get(&s->files->offsets, --n, &e))) return err;
+    }
+    *position = 0;
+    *next = s->base;
+    return found < 0 ? found : 0;
+}
+
+/* Among the last batches written. Their offsets are ascending, so the one that holds the offset is it. */
+static bool find_recent(const struct log *l, const struct segment *s, int64_t offset, struct batch_place *p) {
+    if (s != log_active(l)) return false;
+    for (unsigned i = 0; i < RECENT_BATCHES; i++) {
+        const struct batch_place *r = &l->open->recent[i];
+        if (!r->size || offset < r->base_offset || offset > r->last_offset || r->base_offset < s->base ||
+            r->magic < 2)
+            continue;
+        ASSERT((uint64_t)r->position + r->size <= s->size);
+        *p = *r;
+        return true;
+    }
+    return false;
+}
+
+/* An index entry that leads out of the segment is damaged: then it is the segment's beginning. */
+int segment_position(struct log *l, struct segment *s, int64_t offset, uint32_t *position) {
+    struct index_entry e;
+    int err = segment_offsets(l, s);
+    int found = err ? err : index_floor(&s->files->offsets, BY_OFFSET, offset - s->base, &e, NULL);
+    *position = found > 0 && e.position < s->size ? e.position : 0;
+    return found < 0 ? found : 0;
+}
+
+int segment_translate(struct log *l, struct segment *s, int64_t offset, struct batch_place *p) {
+    uint32_t from;
+    if (find_recent(l, s, offset, p)) return p->recent = true;
+    int err = segment_position(l, s, offset, &from);
+    int found = err ? err : segment_find(l, s, offset, from, p);
+
+    /* An index has no checksum. A damaged entry leads to no batch, or to one beyond the offset. */
+    bool beyond = found > 0 && p->position <= from && p->base_offset > offset;
+    if (err || !from || (found != OE_CORRUPT && !beyond)) return found;
+    int64_t next;
+    err = segment_anchor(l, s, offset, &from, &next);
+    return err ? err : segment_find(l, s, offset, from, p);
+}
+
+/* ---- aborted transactions ---- */
+
+int segment_read_aborts(struct log *l, struct segment *s, struct abort_entry **entries, int *n) {
+    char path[LOG_PATH];
+    uint8_t *bytes = NULL;
+    size_t len;
+    *entries = NULL;
+    *n = 0;
+    if (!s->has_aborts) return 0;
+    log_file_path(l, s->base, ".txnindex", path);
+    int err = fs_read_all(log_fs(l), path, ABORTS_LIMIT, &bytes, &len);
+    if (err) return err == OE_NOTFOUND ? 0 : err;
+    int count = (int)(len / ABORT_ENTRY);
+    struct abort_entry *e = xcalloc((size_t)count + 1, sizeof *e);
+    for (int i = 0; i < count; i++) {
+        const uint8_t *b = bytes + (size_t)i * ABORT_ENTRY;
+        e[i] = (struct abort_entry){get_i64(b + 2), get_i64(b + 10), get_i64(b + 18), get_i64(b + 26)};
+    }
+    free(bytes);
+    *entries = e;
+    *n = count;
+    return 0;
+}
+
+/* The caller frees the result. */
+static uint8_t *encode_aborts(const struct txn_end *t, int n) {
+    uint8_t *b = xmalloc((size_t)n * ABORT_ENTRY + 1);
+    for (int i = 0; i < n; i++) {
+        uint8_t *p = b + (size_t)i * ABORT_ENTRY;
+        put_i16(p, 0);
+        put_i64(p + 2, t[i].producer_id);
+        put_i64(p + 10, t[i].first_offset);
+        put_i64(p + 18, t[i].last_offset);
+        put_i64(p + 26, t[i].last_stable);
+    }
+    return b;
+}
+
+int aborts_append(struct file *f, const struct txn_end *t, int n) {
+    int64_t size = file_size(f);
+    uint8_t *b = encode_aborts(t, n);
+    int err = size < 0 ? (int)size : file_pwrite(f, b, (size_t)n * ABORT_ENTRY, size - size % ABORT_ENTRY);
+    free(b);
+    return err;
+}
+
+int segment_open_aborts(struct log *l, struct segment *s, struct file **f) {
+    char path[LOG_PATH];
+    log_file_path(l, s->base, ".txnindex", path);
+    int err = fs_open(log_fs(l), path, FS_WRITE | FS_CREATE, f);
+    if (err) return err;
+    (*f)->disk = l->dir;
+    (*f)->close_failed = logdir_close_failed;
+    if (!s->has_aborts) l->open->dir_unsynced = true;
+    segment_note_aborts(l, s);
+    return 0;
+}
+
+int segment_replace_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n) {
+    char path[LOG_PATH];
+    struct file *f = NULL;
+    uint8_t *old = NULL;
+    size_t old_len = 0, len = (size_t)n * ABORT_ENTRY;
+    if (!n && !s->has_aborts) return 0;
+
+    uint8_t *bytes = encode_aborts(t, n);
+    log_file_path(l, s->base, ".txnindex", path);
+    int err = segment_open_aborts(l, s, &f);
+    if (!err) err = fs_read_all(log_fs(l), path, ABORTS_LIMIT, &old, &old_len);
+
+    /* Mostly one is the beginning of the other. Then no crash can harm what both have. */
+    if (!err && memcmp(old, bytes, len < old_len ? len : old_len) != 0) {
+        err = fs_write_atomic(log_fs(l), path, bytes, len);
+    } else if (!err) {
+        if (len) err = file_pwrite(f, bytes, len, 0);
+        if (!err && len < old_len) err = file_truncate(f, (int64_t)len);
+    }
+    file_unref(f);
+    free(old);
+    free(bytes);
+    return err;
+}
+
+int segment_add_aborts(struct log *l, struct segment *s, const struct txn_end *t, int n) {
+    struct file *f;
+    int err = segment_open_aborts(l, s, &f);
+    if (err) return err;
+    err = aborts_append(f, t, n);
+    file_unref(f);
+    return err;
+}
+
+int segment_truncate_aborts(struct log *l, struct segment *s, int64_t offset) {
+    struct abort_entry *e;
+    int n, keep = 0;
+    int err = segment_read_aborts(l, s, &e, &n);
+    if (err || !s->has_aborts) return err;
+    while (keep < n && e[keep].last_offset < offset) keep++;
+    free(e);
+    char path[LOG_PATH];
+    struct file *f;
+    log_file_path(l, s->base, ".txnindex", path);
+    err = fs_open(log_fs(l), path, FS_WRITE, &f);
+    if (err) return err == OE_NOTFOUND ? 0 : err;
+    err = file_truncate(f, (int64_t)keep * ABORT_ENTRY);
+    file_unref(f);
+    return err;
+}
+
+/* ---- truncation ---- */
+
+static int truncate_index(struct index *x, int64_t relative) {
+    struct index_entry e;
+    uint32_t n = 0;
+    int found = index_floor(x, BY_OFFSET, relative, &e, &n);
+    return found < 0 ? found : index_truncate(x, !found ? 0 : e.offset == relative ? n : n + 1);
+}
+
+static int truncate_indexes(struct log *l, struct segment *s, int64_t offset) {
+    int err = segment_offsets(l, s);
+    if (!err) err = segment_times(l, s);
+    if (!err) err = truncate_index(&s->files->offsets, offset - s->base);
+    return err ? err : truncate_index(&s->files->times, offset - s->base);
+}
+
+/* The largest timestamp once the indexes have been cut: their last entry or a batch after it. */
+static int find_max_timestamp(struct log *l, struct segment *s) {
+    struct segment_files *f = s->files;
+    struct index_entry e = {.timestamp = -1};
+    uint32_t from;
+    int err;
+    if (f->times.count && (err = index_get(&f->times, f->times.count - 1, &e))) return err;
+    f->last_time_entry = s->max_timestamp = e.timestamp;
+    s->max_timestamp_offset = f->times.count ? (int32_t)e.offset : -1;
+    int64_t next;
+    if ((err = segment_anchor(l, s, s->base + e.offset, &from, &next))) return err;
+
+    struct verify_limits limits = {.base = s->base, .size = s->size, .end = INT64_MAX, .in_order = true};
+    struct verifier v;
+    struct stretch found;
+    int step;
+    verifier_start(&v, f->data, &limits, from, next);
+    while ((step = verifier_next(&v, &found)) > VERIFY_END) {
+        if (step != VERIFY_BATCH || batch_max_timestamp(found.head) <= s->max_timestamp) continue;
+        s->max_timestamp = batch_max_timestamp(found.head);
+        s->max_timestamp_offset = (int32_t)(found.to - 1 - s->base);
+    }
+    verifier_end(&v);
+    return step;
+}
+
+/* A damaged range that begins below the offset stays, with all its bytes: nobody can tell which of them
+ * belong to the records that stay. Returns the position to cut at. */
+static uint32_t truncate_damage(struct log *l, const struct segment *s, int64_t offset, uint32_t position) {
+    for (int i = l->damage ? l->damage->count - 1 : -1; i >= 0; i--) {
+        struct damaged_range *r = &l->damage->ranges[i];
+        if (r->segment != s->base || r->position < position) continue;
+        if (r->from >= offset) {
+            damage_remove(l, i);
+            continue;
+        }
+        if (r->to > offset) r->to = offset;
+        return r->position + r->size;
+    }
+    return position;
+}
+
+int segment_truncate(struct log *l, struct segment *s, int64_t offset, int64_t now_ms) {
+    struct batch_place p;
+    ASSERT(s == log_active(l) && offset >= s->base);
+    ASSERT(!l->on_disk || (l->cut_offset >= 0 && l->cut_offset <= offset)); /* a crash is recognized */
+    int err = segment_open(l, s, true);
+    int found = err ? err : segment_translate(l, s, offset, &p);
+    if (found < 0) return found;
+
+    memset(l->open->recent, 0, sizeof l->open->recent);
+    if ((err = truncate_indexes(l, s, offset)) || (err = segment_truncate_aborts(l, s, offset))) return err;
+    witness_expect_less(l);
+    if (found) {
+        uint32_t size = truncate_damage(l, s, offset, p.position);
+        if ((err = file_truncate(s->files->data, size))) return err;
+        s->size = size;
+        segment_forget_verified(l, s, size);
+    }
+    s->files->since_entry = 0;
+    s->first_timestamp = s->size ? s->first_timestamp : -1;
+    if (!s->size) l->open->active_since = now_ms;
+    return find_max_timestamp(l, s);
+}

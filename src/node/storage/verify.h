@@ -1,0 +1,73 @@
+/* Private to storage/: reads the batches of one segment in order, and tells whole ones from damaged bytes.
+ * Recovery, the first read of old records, and the scrubber all judge by it.
+ *
+ * A batch is whole if its CRC is right, and the three fields outside the CRC fit: its length ends within the
+ * file, its offsets lie between those of its neighbours, and its leader epoch is the one that the log has for
+ * them. After bytes that are no whole batch, the verifier searches for the next one and goes on there.
+ *
+ * Bad bytes are *damage* if records had been written there, and a *torn tail* if not: a crash has interrupted
+ * a write. The caller says how much had been written (struct verify_limits).
+ *
+ * It takes no lock, and uses nothing of the log but what it is given. One owner. */
+#ifndef OTTLA_NODE_STORAGE_VERIFY_H
+#define OTTLA_NODE_STORAGE_VERIFY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/io/file.h"
+#include "node/storage/epochs.h"
+
+enum { VERIFY_HEAD = 128 }; /* bytes of a batch that are kept: its header, or a whole transaction marker */
+
+/* What is known of the segment from elsewhere than its file. */
+struct verify_limits {
+    int64_t base;
+    uint32_t size;       /* bytes */
+    int64_t end;         /* no batch reaches this offset; INT64_MAX: not known */
+    int64_t written;     /* the log had reached this offset */
+    bool written_in_gap; /* compaction may have removed the batch that ended there */
+    /* No crash can have torn a write and kept a later one: whole batches count beyond `written`, too. */
+    bool in_order;
+    bool after_power_cut;        /* `written` may lie far behind: damage beyond it is told by its looks */
+    bool gaps;                   /* the segment may end before `end` and `written`, as after compaction */
+    const struct epochs *epochs; /* borrowed; NULL: they are not checked */
+    int64_t epochs_end;          /* they are right below this offset */
+};
+
+enum verify_step { VERIFY_END, VERIFY_BATCH, VERIFY_DAMAGE, VERIFY_TORN };
+
+/* What a step has passed. Damage may have no bytes (the file is too short) or no offsets (the bytes were
+ * added). */
+struct stretch {
+    uint32_t position, size;
+    int64_t from, to;    /* offsets; `to` is the first one after it */
+    const uint8_t *head; /* of a batch: its first head_size bytes, until the next step */
+    uint32_t head_size;
+};
+
+struct verifier {
+    struct verify_limits limits;
+    struct file *file; /* a reference of its own */
+    uint32_t position; /* of the next step */
+    int64_t next;      /* the offset after what it has passed */
+    bool tolerant;     /* blocks that cannot be read count as damaged, instead of being an error */
+    bool epoch_agreed; /* the batch before had the epoch that was expected */
+    uint8_t *window;
+    uint32_t window_at, window_size, window_cap;
+    bool in_blocks; /* verifier_read_blocks */
+    uint8_t head[VERIFY_HEAD];
+};
+
+/* A batch begins at `position`, and those before it end at the offset `next`. */
+void verifier_start(struct verifier *v, struct file *file, const struct verify_limits *limits,
+                    uint32_t position, int64_t next);
+/* For a file that is opened with FS_DIRECT: reads large pieces, aligned so that they need no copy. Call it
+ * before the first step. */
+void verifier_read_blocks(struct verifier *v);
+/* An enum verify_step, or the error of the file. After VERIFY_TORN, whose stretch is the rest of the file,
+ * comes VERIFY_END. */
+int verifier_next(struct verifier *v, struct stretch *s);
+void verifier_end(struct verifier *v);
+
+#endif

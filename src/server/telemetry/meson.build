@@ -1,5 +1,0 @@
-sources += files(
-  'client_metrics.c',
-  'journal.c',
-  'otlp.c',
-)

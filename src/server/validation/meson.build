@@ -1,2 +1,0 @@
-sources += files('screening.c')
-sources += files('dead_letters.c', 'probe.c', 'schemas.c', 'validator.c')

@@ -1,0 +1,43 @@
+/* The alerts and silences of a moment, as one user may see them: for the console and for `ottla alert`. All
+ * memory is from the arena of the user's client. */
+#ifndef OTTLA_SERVICES_ALERTS_BOARD_H
+#define OTTLA_SERVICES_ALERTS_BOARD_H
+
+#include "services/alerts/book.h"
+
+struct board_alert {
+    struct alert alert;
+    const char *state; /* "firing", "pending"; "found": by one look, which cannot tell since when */
+    bool silenced;
+};
+
+struct board_receiver {
+    const char *kind, *name;
+    bool sends; /* this door does, not another */
+    int waiting;
+    const char *failure; /* of this door's last attempt; NULL: none */
+};
+
+/* Begins as {admin}. */
+struct board {
+    struct admin *admin;
+    struct board_alert *alerts;
+    struct silence *silences;
+    struct board_receiver *receivers;
+    int alerts_n, silences_n, receivers_n;
+    bool is_own;         /* all of it was seen with the user's login, so nothing needs to be hidden */
+    const char *notice;  /* why alerts may be missing; NULL: they are not */
+    const char *trouble; /* why the topic cannot be used; NULL: it can */
+};
+
+/* Makes room for that many alerts, and copies the book's silences. false: the arena is full. */
+bool board_begin(struct board *b, int alerts, const struct book *book, int64_t wall_ms);
+/* Adds a copy. */
+void board_add(struct board *b, const struct alert *a, const char *state, const struct book *book,
+               int64_t wall_ms);
+/* Asks the cluster what the user may describe, removes the rest, and sorts. What has a topic or a group needs
+ * the right to describe those; all else, the right to describe the cluster, unless its rule is public. */
+void board_finish(struct board *b);
+void board_write(struct json *j, const struct board *b);
+
+#endif

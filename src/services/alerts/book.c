@@ -1,0 +1,150 @@
+#include "services/alerts/book.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+
+static const char all_rules[] = "all";
+
+const char *key_after(const char *text, const char *prefix) {
+    return strncmp(text, prefix, strlen(prefix)) ? NULL : text + strlen(prefix);
+}
+
+struct store_record json_record(struct arena *a, const char *key, struct json *j) {
+    const char *value = arena_strndup(a, strbuf_str(&j->out), j->out.len);
+    strbuf_free(&j->out);
+    return (struct store_record){value ? key : NULL, value};
+}
+
+void book_init(struct book *b, uint64_t seed) {
+    for (int i = 0; i < RULES; i++) b->values[i] = alert_rules[i].standard;
+    hashmap_init(&b->silences, seed);
+}
+
+/* ---- silences ---- */
+
+static void free_silence(struct silence *s) {
+    if (!s) return;
+    subject_free(&s->subject);
+    free((char *)s->by);
+    free((char *)s->reason);
+    free(s);
+}
+
+static void drop_silences(struct book *b, bool all, int64_t wall_ms) {
+    struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(&b->silences, &i));) {
+        const struct silence *s = e->value;
+        if (!all && !silence_has_ended(s, wall_ms)) continue;
+        free_silence(hashmap_del(&b->silences, s->id, ALERT_ID));
+        i--;
+    }
+}
+
+void book_free(struct book *b) {
+    drop_silences(b, true, 0);
+    hashmap_free(&b->silences);
+}
+
+bool book_has_room(struct book *b, const struct silence *s, int64_t wall_ms) {
+    if (b->silences.count >= SILENCES_MAX) drop_silences(b, false, wall_ms);
+    return b->silences.count < SILENCES_MAX || hashmap_get(&b->silences, s->id, ALERT_ID);
+}
+
+static bool covers(const struct silence *s, const struct alert *a) {
+    for (int i = 0; i < LABELS; i++) {
+        const char *wanted = s->subject.labels[i], *is = a->subject.labels[i];
+        size_t n = wanted ? strlen(wanted) : 0;
+        if (n && (!is || (wanted[n - 1] == '*' ? strncmp(wanted, is, n - 1) : strcmp(wanted, is))))
+            return false;
+    }
+    return s->rule < 0 || s->rule == a->rule;
+}
+
+bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms) {
+    const struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(&b->silences, &i));)
+        if (!silence_has_ended(e->value, wall_ms) && covers(e->value, a)) return true;
+    return false;
+}
+
+const char *silence_prepare(struct silence *s, const char *rule, const char *duration, int64_t wall_ms) {
+    int64_t ms = 0;
+    s->rule = rule_find(rule);
+    if (s->rule < 0 && strcmp(rule, all_rules) != 0)
+        return "there is no such rule; `ottla alert rules` lists them";
+    for (int i = 0; i < LABELS; i++)
+        if (s->subject.labels[i] && (!*s->subject.labels[i] || strlen(s->subject.labels[i]) > LABEL_MAX))
+            return "a name is empty or too long";
+    if (strcmp(duration, "forever") != 0 && (!duration_read(duration, &ms) || !ms))
+        return "write a duration such as 30m, 2h or 7d, or forever";
+    s->until_ms = ms ? wall_ms + ms : 0;
+    subject_id(rule, &s->subject, s->id);
+    return NULL;
+}
+
+void silence_write(struct json *j, const struct silence *s) {
+    json_open(j, '{');
+    json_text(j, "id", s->id);
+    json_text(j, "rule", s->rule < 0 ? all_rules : alert_rules[s->rule].name);
+    json_key(j, "labels");
+    json_open(j, '{');
+    subject_write(j, &s->subject);
+    json_close(j, '}');
+    json_int(j, "until", s->until_ms);
+    json_text(j, "by", s->by ? s->by : "");
+    json_text(j, "reason", s->reason ? s->reason : "");
+    json_close(j, '}');
+}
+
+struct store_record silence_record(struct arena *a, const char *id, const struct silence *s) {
+    struct json j;
+    const char *key = arena_printf(a, "silence/%s", id);
+    if (!s) return (struct store_record){key};
+    json_init(&j);
+    silence_write(&j, s);
+    return json_record(a, key, &j);
+}
+
+static void apply_silence(struct book *b, const char *id, const char *value, int64_t wall_ms) {
+    struct silence read = {0};
+    const char *rule;
+    json_t *labels;
+    json_int_t until;
+    if (strlen(id) != ALERT_ID - 1 || strspn(id, "0123456789abcdef") != ALERT_ID - 1) return;
+    free_silence(hashmap_del(&b->silences, id, ALERT_ID));
+    json_t *object = value ? json_loads(value, 0, NULL) : NULL;
+    bool is_valid = object &&
+                    !json_unpack(object, "{ss so sI ss ss}", "rule", &rule, "labels", &labels, "until",
+                                 &until, "by", &read.by, "reason", &read.reason) &&
+                    until >= 0 && until <= TIME_MOST_MS && subject_read(&read.subject, labels) &&
+                    !silence_prepare(&read, rule, "forever", wall_ms);
+    memcpy(read.id, id, ALERT_ID);
+    read.until_ms = is_valid ? until : 0;
+    if (is_valid && !silence_has_ended(&read, wall_ms) && book_has_room(b, &read, wall_ms)) {
+        struct silence *s = xmalloc(sizeof *s);
+        *s = read;
+        subject_copy(&s->subject, &read.subject);
+        s->by = alert_text(read.by);
+        s->reason = alert_text(read.reason);
+        hashmap_put(&b->silences, s->id, ALERT_ID, s);
+    }
+    json_decref(object);
+}
+
+/* ---- rules ---- */
+
+struct store_record setting_record(struct arena *a, int rule, const char *setting, const char *value) {
+    return (struct store_record){arena_printf(a, "rule/%s/%s", alert_rules[rule].name, setting), value};
+}
+
+void book_apply(struct book *b, const struct store_record *r, int64_t wall_ms) {
+    const char *id = key_after(r->key, "silence/"), *name = key_after(r->key, "rule/");
+    if (id) apply_silence(b, id, r->value, wall_ms);
+    for (int i = 0; name && i < RULES; i++) {
+        const char *rest = key_after(name, alert_rules[i].name);
+        if (rest && *rest == '/') rule_set(&alert_rules[i], &b->values[i], rest + 1, r->value);
+    }
+}

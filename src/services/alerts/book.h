@@ -1,0 +1,59 @@
+/* The state of a cluster's alerts, as the records of its topic (store.h) build it:
+ *
+ *   rule/RULE/SETTING   the value, as rule_set reads it
+ *   silence/ID          {"rule", "labels", "until", "by", "reason"}
+ *   sender/RECEIVER     {"term", "door"}: a lease; door "" frees it (ledger.h)
+ *   sent/RECEIVER/ID    an alert (alert_write) with "cluster", "ends" and "told" (ledger.h)
+ *
+ * A record that cannot be read is skipped, because a newer release may have written it. Pure. One owner. */
+#ifndef OTTLA_SERVICES_ALERTS_BOOK_H
+#define OTTLA_SERVICES_ALERTS_BOOK_H
+
+#include "base/hashmap.h"
+#include "services/alerts/rules.h"
+#include "services/alerts/store.h"
+
+enum { SILENCES_MAX = 1000 };
+
+/* Covers the alerts that have its rule and all of its labels. A label that ends with "*" is a prefix. */
+struct silence {
+    char id[ALERT_ID]; /* follows from rule and labels, so a second silence of the same replaces the first */
+    int rule;          /* -1: all */
+    struct subject subject;
+    int64_t until_ms; /* since 1970; 0: until it is removed */
+    const char *by, *reason;
+};
+
+/* What operators have said. */
+struct book {
+    struct rule_values values[RULES];
+    struct hashmap silences; /* id → struct silence */
+};
+
+void book_init(struct book *b, uint64_t seed);
+void book_free(struct book *b);
+/* Takes a record about a rule or a silence, and skips others. */
+void book_apply(struct book *b, const struct store_record *r, int64_t wall_ms);
+/* Does a silence cover the alert? */
+bool book_silences(const struct book *b, const struct alert *a, int64_t wall_ms);
+/* Can this silence be added? Drops those that have ended. */
+bool book_has_room(struct book *b, const struct silence *s, int64_t wall_ms);
+
+static inline bool silence_has_ended(const struct silence *s, int64_t wall_ms) {
+    return s->until_ms && s->until_ms <= wall_ms;
+}
+/* Sets rule, id and end from what an operator has typed; the subject is set already. rule: a name or "all";
+ * duration: one of duration_read, or "forever". Returns NULL, or a static text that says what is wrong. */
+const char *silence_prepare(struct silence *s, const char *rule, const char *duration, int64_t wall_ms);
+void silence_write(struct json *j, const struct silence *s);
+
+/* Records of an operator's changes, in the arena. s NULL: removes the silence. value NULL: the default. */
+struct store_record silence_record(struct arena *a, const char *id, const struct silence *s);
+struct store_record setting_record(struct arena *a, int rule, const char *setting, const char *value);
+
+/* The rest of the text after the prefix; NULL: it does not begin with it. */
+const char *key_after(const char *text, const char *prefix);
+/* A record whose value is the JSON text, which is freed. If the arena is full, its key is NULL. */
+struct store_record json_record(struct arena *a, const char *key, struct json *j);
+
+#endif

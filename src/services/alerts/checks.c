@@ -1,0 +1,435 @@
+/* Each function says for which subjects its rule holds now; the judge adds the time. A summary says what is
+ * wrong, a cause why and what follows from it, and the last text is a command, or NULL for the one in
+ * rules.c. The texts of an alert name no topic or group but those in its labels, because the labels decide
+ * who may see it. */
+#include "services/alerts/checks.h"
+
+#include "client/admin/words.h"
+#include "services/alerts/judge.h"
+
+enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS, MARKS = 5 };
+
+/* ---- words ---- */
+
+static const char *counted(struct look *l, int64_t n, const char *noun) {
+    char text[COUNT_TEXT];
+    return look_text(l, "%s", format_count(text, n, noun));
+}
+
+static const char *sized(struct look *l, double bytes) {
+    char text[24];
+    return look_text(l, "%s", format_bytes(text, bytes));
+}
+
+static const char *lasting(struct look *l, int64_t ms) {
+    char text[DURATION_TEXT];
+    return look_text(l, "%s", format_duration(text, ms));
+}
+
+static struct subject of_node(struct look *l, int32_t id) {
+    return (struct subject){.labels[LABEL_NODE] = look_text(l, "%d", id)};
+}
+
+static void found_on_node(struct look *l, int32_t id, const char *summary, const char *cause,
+                          const char *mend) {
+    struct subject s = of_node(l, id);
+    look_found(l, &s, summary, cause, mend);
+}
+
+static void blind_to_node(struct look *l, int32_t id) { look_blind(l, LABEL_NODE, look_text(l, "%d", id)); }
+
+/* ---- a value over time ---- */
+
+/* Marks that are a quarter of the rule's window apart, the oldest first. */
+struct trend {
+    int n;
+    struct mark {
+        int64_t at_ms, value;
+    } marks[MARKS];
+};
+
+/* Returns the subject's trend if it covers the window by now, otherwise NULL. */
+static const struct trend *follow(struct look *l, const struct subject *s, int64_t value) {
+    struct trend *t = look_past(l, s, sizeof *t, true);
+    if (!t->n || l->now.mono_ms - t->marks[t->n - 1].at_ms >= (l->values->window_ms + 3) / (MARKS - 1)) {
+        if (t->n == MARKS) memmove(t->marks, t->marks + 1, sizeof *t->marks * (size_t)--t->n);
+        t->marks[t->n++] = (struct mark){l->now.mono_ms, value};
+    }
+    return t->n == MARKS ? t : NULL;
+}
+
+/* ---- nodes ---- */
+
+void check_unreachable(struct look *l) {
+    if (!l->pulse->reached) look_found(l, &(struct subject){0}, "no broker answers", l->pulse->why, NULL);
+}
+
+void check_no_controller(struct look *l) {
+    l->is_blind = !l->pulse->reached;
+    if (l->is_blind || l->pulse->quorum != QUORUM_SILENT) return;
+    look_found(l, &(struct subject){0}, "no active controller answers",
+               "a majority of the controllers is down or cut off, so no leader is elected and nothing can be "
+               "changed",
+               NULL);
+}
+
+void check_two_controllers(struct look *l) {
+    l->is_blind = !l->pulse->reached;
+    for (int i = 0; i < l->pulse->nodes_n; i++) {
+        const struct seen_node *n = &l->pulse->nodes[i];
+        if (!n->strays) continue;
+        look_found(
+            l, &(struct subject){0}, "two controllers act as the active one",
+            look_text(l,
+                      "broker %d follows controller %d, but controller %d has replaced it: the network "
+                      "is split, or the nodes disagree on the voters",
+                      n->id, n->old_controller, l->pulse->controller),
+            look_text(l, "ottla cluster quorum  # and restart controller %d", n->old_controller));
+        return;
+    }
+}
+
+void check_node_down(struct look *l) {
+    /* Only the active controller knows about nodes that are no brokers. */
+    l->is_blind = !l->pulse->reached || l->pulse->quorum == QUORUM_SILENT;
+    for (int i = 0; i < l->pulse->nodes_n; i++) {
+        const struct seen_node *n = &l->pulse->nodes[i];
+        const char *cause = n->fenced ? "the controller has fenced it: it has stopped, or sends no heartbeats"
+                            : n->reply == REPLY_MISSING ? n->why
+                            : n->late                   ? "it does not fetch from the active controller"
+                                                        : NULL;
+        if (!cause && n->is_broker && n->reply == REPLY_UNKNOWN) blind_to_node(l, n->id);
+        if (!cause) continue;
+        found_on_node(
+            l, n->id, look_text(l, "%s %d is down", n->is_broker ? "broker" : "controller", n->id), cause,
+            look_text(l, "ottla server server.properties  # on node %d; if it is gone for good: %s %d", n->id,
+                      n->is_broker ? "ottla cluster decommission" : "ottla cluster remove-voter", n->id));
+    }
+}
+
+void check_certificate(struct look *l) {
+    l->is_blind = !l->pulse->reached;
+    for (int i = 0; i < l->pulse->nodes_n; i++) {
+        const struct seen_node *n = &l->pulse->nodes[i];
+        if (n->reply != REPLY_CAME) blind_to_node(l, n->id);
+        if (n->reply != REPLY_CAME || !n->certificate_end || n->certificate_days >= l->values->threshold)
+            continue;
+        found_on_node(l, n->id,
+                      look_text(l, "the certificate of broker %d expires on %s", n->id, n->certificate_end),
+                      n->certificate_listener ? look_text(l, "from then on clients reject its listener %s",
+                                                          n->certificate_listener)
+                                              : "from then on clients reject the broker",
+                      NULL);
+    }
+}
+
+/* ---- partitions, by topic ---- */
+
+#define OF_TOPIC(t) (&(struct subject){.labels[LABEL_TOPIC] = (t)->name})
+
+void check_offline(struct look *l) {
+    for (int i = 0; i < l->survey->topics_n; i++) {
+        const struct seen_topic *t = &l->survey->topics[i];
+        if (!t->offline) continue;
+        look_found(
+            l, OF_TOPIC(t),
+            look_text(l, "%s has %s without a leader", t->name, counted(l, t->offline, "partition")),
+            look_text(l, "no running replica of partition %d has all the records; its replicas are on %s",
+                      t->first_offline, t->offline_replicas),
+            look_text(l,
+                      "ottla cluster health  # names the broker to start; or accept a loss of records: "
+                      "ottla cluster elect --unclean %s:%d",
+                      t->name, t->first_offline));
+    }
+}
+
+void check_under_min_isr(struct look *l) {
+    for (int i = 0; i < l->survey->topics_n; i++) {
+        const struct seen_topic *t = &l->survey->topics[i];
+        if (t->refusing < 0 || (!t->refusing && t->offline)) look_blind(l, LABEL_TOPIC, t->name);
+        if (t->refusing <= 0) continue;
+        look_found(l, OF_TOPIC(t),
+                   look_text(l, "%s refuses writes with acks=all in %s", t->name,
+                             counted(l, t->refusing, "partition")),
+                   look_text(l, "min.insync.replicas is %d, and the replicas on %s are not in sync",
+                             t->min_isr, t->refusing_lack),
+                   NULL);
+    }
+}
+
+void check_unclean(struct look *l) {
+    for (int i = 0; i < l->survey->topics_n; i++) {
+        const struct seen_topic *t = &l->survey->topics[i];
+        struct loss {
+            int64_t at_ms, records;
+            int32_t partition, leader;
+        } *p = look_past(l, OF_TOPIC(t), sizeof *p, t->lost > 0);
+        if (!p) continue;
+        if (l->now.mono_ms - p->at_ms >= l->values->window_ms) p->records = 0;
+        if (t->lost)
+            *p = (struct loss){l->now.mono_ms, p->records + t->lost, t->lost_partition, t->lost_leader};
+        if (!p->records) continue;
+        look_found(l, OF_TOPIC(t),
+                   look_text(l, "%s has lost at least %s", t->name, counted(l, p->records, "record")),
+                   look_text(l, "broker %d became the leader of partition %d although it was not in sync",
+                             p->leader, p->partition),
+                   NULL);
+    }
+}
+
+/* The reason is left to `ottla why`, because it may quote a record. */
+void check_invalid(struct look *l) {
+    for (int i = l->survey->invalid_n - 1; i >= 0; i--) { /* a broker's latest first */
+        const struct seen_invalid *v = &l->survey->invalid[i];
+        if (v->ago_ms >= l->values->window_ms) continue;
+        struct subject s = {.labels[LABEL_TOPIC] = v->topic};
+        int64_t *found_ms = look_past(l, &s, sizeof *found_ms, true);
+        if (!found_ms || *found_ms == l->now.mono_ms) continue;
+        *found_ms = l->now.mono_ms;
+        look_found(l, &s, look_text(l, "%s gets invalid records", v->topic),
+                   look_text(l, "%s sent records that were %s", v->client,
+                             v->dead_letters ? "moved to the dead-letter topic" : "rejected"),
+                   NULL);
+    }
+}
+
+/* A topic is busy while no pause is longer than a third of the window. After a day its silence is normal. */
+void check_silent(struct look *l) {
+    int64_t now = l->now.mono_ms, window = l->values->window_ms;
+    for (int i = 0; i < l->survey->topics_n; i++) {
+        const struct seen_topic *t = &l->survey->topics[i];
+        if (t->written < 0) look_blind(l, LABEL_TOPIC, t->name);
+        if (t->written <= 0 || (t->internal && !l->values->all)) continue;
+        struct activity {
+            struct mark first, last; /* of the busy time */
+            int64_t still_ms;        /* the last look that found no new records */
+        } *p = look_past(l, OF_TOPIC(t), sizeof *p, true);
+        if (t->written != p->last.value) {
+            bool begins =
+                !p->last.value || t->written < p->last.value || p->still_ms - p->last.at_ms > window / 3;
+            p->last = (struct mark){now, t->written};
+            if (begins) p->first = p->last;
+        }
+        p->still_ms = now;
+        int64_t busy_ms = p->last.at_ms - p->first.at_ms, silent_ms = now - p->last.at_ms;
+        if (busy_ms < 4 * window || silent_ms < window || silent_ms > window + DAY_MS) continue;
+        double rate = (double)(p->last.value - p->first.value) * MINUTE_MS / (double)busy_ms;
+        if (rate < (double)l->values->threshold) continue;
+        look_found(
+            l, OF_TOPIC(t), look_text(l, "%s has had no new records for %s", t->name, lasting(l, silent_ms)),
+            look_text(l, "before, it got %.0f a minute for %s: its producers have stopped, or are refused",
+                      rate, lasting(l, busy_ms)),
+            NULL);
+    }
+}
+
+/* ---- partitions, by broker: one slow broker is one alert, however many topics it has ---- */
+
+void check_under_replicated(struct look *l) {
+    for (int i = 0; i < l->survey->brokers_n; i++) {
+        const struct seen_broker *b = &l->survey->brokers[i];
+        if (!b->behind) continue;
+        found_on_node(
+            l, b->id,
+            look_text(l, "broker %d is not in sync in %s", b->id, counted(l, b->behind, "partition")),
+            b->up ? "it runs, but has not caught up: its disk or network is too slow, or replication is "
+                    "throttled"
+                  : "it is down",
+            b->up ? NULL : look_text(l, "ottla server server.properties  # on node %d", b->id));
+    }
+}
+
+void check_flapping(struct look *l) {
+    for (int i = 0; i < l->survey->brokers_n; i++) {
+        const struct seen_broker *b = &l->survey->brokers[i];
+        struct subject s = of_node(l, b->id);
+        struct flaps {
+            uint32_t n;
+            int64_t at_ms[FLAPS_MOST]; /* a ring */
+        } *p = look_past(l, &s, sizeof *p, true);
+        int times = 0;
+        if (b->dropped) p->at_ms[p->n++ % FLAPS_MOST] = l->now.mono_ms;
+        for (uint32_t k = 0; k < p->n && k < FLAPS_MOST; k++)
+            times += l->now.mono_ms - p->at_ms[k] < l->values->window_ms;
+        if (!times || times < l->values->threshold) continue;
+        look_found(l, &s,
+                   look_text(l, "broker %d has left an ISR %s in %s", b->id, counted(l, times, "time"),
+                             lasting(l, l->values->window_ms)),
+                   "it keeps falling behind by more than replica.lag.time.max.ms: its disk or network stalls",
+                   NULL);
+    }
+}
+
+void check_unbalanced(struct look *l) {
+    for (int i = 0; i < l->survey->brokers_n; i++) {
+        const struct seen_broker *b = &l->survey->brokers[i];
+        if ((int64_t)b->displaced * 100 <= l->values->threshold * b->preferred) continue;
+        found_on_node(l, b->id,
+                      look_text(l, "broker %d does not lead %d of its %s", b->id, b->displaced,
+                                counted(l, b->preferred, "preferred partition")),
+                      "it is in sync again, but other brokers still do its work", NULL);
+    }
+}
+
+/* ---- disks ---- */
+
+static void each_directory(struct look *l, void (*check)(struct look *l, const struct seen_directory *d,
+                                                         const struct subject *s)) {
+    for (int i = 0; i < l->survey->brokers_n; i++)
+        if (!l->survey->brokers[i].has_told_directories) blind_to_node(l, l->survey->brokers[i].id);
+    for (int i = 0; i < l->survey->directories_n; i++) {
+        const struct seen_directory *d = &l->survey->directories[i];
+        struct subject s = of_node(l, d->node);
+        s.labels[LABEL_DIRECTORY] = d->path;
+        check(l, d, &s);
+    }
+}
+
+static void judge_failure(struct look *l, const struct seen_directory *d, const struct subject *s) {
+    if (!d->failure) return;
+    look_found(
+        l, s, look_text(l, "log directory %s of broker %d has failed", d->path, d->node),
+        look_text(l, "its disk is full, broken or gone (%s), and its replicas are offline", d->failure),
+        NULL);
+}
+
+static void judge_room(struct look *l, const struct seen_directory *d, const struct subject *s) {
+    if (d->failure || d->total <= 0) return;
+    double percent = 100 * (double)d->free / (double)d->total;
+    if (percent >= (double)l->values->threshold) return;
+    look_found(l, s, look_text(l, "broker %d has %.0f %% of its disk left", d->node, percent),
+               look_text(l, "%s of %s are free in %s; a log directory goes offline when it is full",
+                         sized(l, (double)d->free), sized(l, (double)d->total), d->path),
+               NULL);
+}
+
+/* The slower half of the window counts, so that one burst of writes predicts nothing. */
+static void judge_trend(struct look *l, const struct seen_directory *d, const struct subject *s) {
+    const struct trend *t = d->failure || d->total <= 0 ? NULL : follow(l, s, d->free);
+    if (!t) return;
+    const struct mark *first = &t->marks[0], *middle = &t->marks[MARKS / 2];
+    double early = ((double)first->value - (double)middle->value) / (double)(middle->at_ms - first->at_ms);
+    double late = ((double)middle->value - (double)d->free) / (double)(l->now.mono_ms - middle->at_ms);
+    double rate = early < late ? early : late; /* bytes a millisecond */
+    if (rate <= 0 || d->free < 0 || (double)d->free / rate >= (double)l->values->threshold * HOUR_MS) return;
+    look_found(l, s,
+               look_text(l, "the disk of broker %d will be full in %s", d->node,
+                         lasting(l, (int64_t)((double)d->free / rate))),
+               look_text(l, "%s loses %s an hour, and has %s left", d->path, sized(l, rate * HOUR_MS),
+                         sized(l, (double)d->free)),
+               NULL);
+}
+
+void check_directory_failed(struct look *l) { each_directory(l, judge_failure); }
+void check_disk_low(struct look *l) { each_directory(l, judge_room); }
+void check_disk_filling(struct look *l) { each_directory(l, judge_trend); }
+
+/* ---- damaged records: one alert for each range, so that its labels name the offsets ---- */
+
+static void find_ranges(struct look *l, bool lost, const char *cause) {
+    for (int i = 0; i < l->survey->brokers_n; i++)
+        if (!l->survey->brokers[i].has_told_damage) blind_to_node(l, l->survey->brokers[i].id);
+
+    for (int i = 0; i < l->survey->damage_n; i++) {
+        const struct seen_damage *d = &l->survey->damage[i];
+        if (d->lost != lost) continue;
+
+        struct subject s = of_node(l, d->node);
+        s.labels[LABEL_TOPIC] = d->topic;
+        s.labels[LABEL_PARTITION] = look_text(l, "%d", d->partition);
+        s.labels[LABEL_OFFSETS] = look_text(l, "%lld-%lld", (long long)d->first, (long long)d->last);
+        look_found(l, &s,
+                   look_text(l, "offsets %s of %s:%d are %s on broker %d", s.labels[LABEL_OFFSETS], d->topic,
+                             d->partition, lost ? "lost" : "damaged", d->node),
+                   cause, NULL);
+    }
+}
+
+void check_damaged(struct look *l) {
+    find_ranges(l, false,
+                "the repair waits for another replica, which may have a whole copy but does not give it");
+}
+
+void check_lost(struct look *l) {
+    find_ranges(l, true,
+                "they were damaged on the disk, and no replica had a whole copy; consumers pass them");
+}
+
+/* ---- groups ---- */
+
+/* A group without members raises no alert, but it does not resolve one by losing its last member. */
+static void each_reader(struct look *l,
+                        void (*check)(struct look *l, const struct seen_reader *r, const struct subject *s)) {
+    l->is_blind = !l->survey->has_all_groups;
+    for (int i = 0; i < l->survey->readers_n; i++) {
+        const struct seen_reader *r = &l->survey->readers[i];
+        struct subject s = {.labels = {[LABEL_TOPIC] = r->topic, [LABEL_GROUP] = r->group}};
+        if (!r->topic)
+            look_blind(l, LABEL_GROUP, r->group);
+        else if (l->values->all || (!r->internal && (!r->empty || look_is_firing(l, &s))))
+            check(l, r, &s);
+    }
+}
+
+/* guess: the cause, if the group's coordinator has not told it. */
+static void found_reader(struct look *l, const struct seen_reader *r, const struct subject *s,
+                         const char *what, const char *guess) {
+    look_found(l, s, look_text(l, "group %.200s %s", r->group, what),
+               r->empty   ? "no member reads the topic"
+               : r->cause ? r->cause
+                          : guess,
+               NULL);
+}
+
+static void judge_age(struct look *l, const struct seen_reader *r, const struct subject *s) {
+    if (r->lag_ms < 0) look_blind(l, LABEL_GROUP, r->group);
+    if (r->lag_ms <= l->values->threshold * 1000) return;
+    found_reader(l, r, s,
+                 look_text(l, "is %s behind in %s (%s)", lasting(l, r->lag_ms), r->topic,
+                           counted(l, r->lag, "record")),
+                 "it reads more slowly than records arrive");
+}
+
+/* Lag rises and falls with every commit. So it must rise at every mark to fire, and then fall to clear. */
+static void judge_growth(struct look *l, const struct seen_reader *r, const struct subject *s) {
+    const struct trend *t = follow(l, s, r->lag);
+    bool rises = t && r->lag >= l->values->threshold && r->lag > t->marks[0].value;
+    for (int i = 1; rises && i < MARKS && !look_is_firing(l, s); i++)
+        rises = t->marks[i].value > t->marks[i - 1].value;
+    if (!rises) return;
+    found_reader(l, r, s,
+                 look_text(l, "falls behind in %s: from %lld to %s in %s", r->topic,
+                           (long long)t->marks[0].value, counted(l, r->lag, "record"),
+                           lasting(l, l->now.mono_ms - t->marks[0].at_ms)),
+                 "it reads more slowly than records arrive");
+}
+
+/* The time counts from the first record that arrives after the commit. A lag that never changes is no proof:
+ * the last offset of a transactional topic is a marker, which many clients never commit. */
+static void judge_commits(struct look *l, const struct seen_reader *r, const struct subject *s) {
+    struct standstill {
+        struct seen_position at;
+        bool is_known, has_waited;
+        int64_t since_ms;
+    } *past = look_past(l, s, sizeof *past * (size_t)r->positions_n, true), *longest = NULL;
+    for (int32_t i = 0; i < r->positions_n; i++) {
+        const struct seen_position *now = &r->positions[i];
+        struct standstill *p = &past[i];
+        if (!p->is_known || p->at.partition != now->partition || p->at.committed != now->committed ||
+            now->end <= now->committed)
+            *p = (struct standstill){*now, true};
+        else if (!p->has_waited && now->end > p->at.end)
+            *p = (struct standstill){*now, true, true, l->now.mono_ms};
+        if (p->has_waited && (!longest || p->since_ms < longest->since_ms)) longest = p;
+    }
+    if (!longest || l->now.mono_ms - longest->since_ms < l->values->window_ms) return;
+    found_reader(l, r, s,
+                 look_text(l, "has been stuck at offset %lld of %s:%d for %s",
+                           (long long)longest->at.committed, r->topic, longest->at.partition,
+                           lasting(l, l->now.mono_ms - longest->since_ms)),
+                 "records arrive, but it commits nothing: a consumer hangs, or fails on that record");
+}
+
+void check_behind(struct look *l) { each_reader(l, judge_age); }
+void check_lag_growing(struct look *l) { each_reader(l, judge_growth); }
+void check_stuck(struct look *l) { each_reader(l, judge_commits); }

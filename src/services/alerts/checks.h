@@ -1,0 +1,16 @@
+/* The function of each rule in rules.c. It reads what was seen, and reports through judge.h. Pure. */
+#ifndef OTTLA_SERVICES_ALERTS_CHECKS_H
+#define OTTLA_SERVICES_ALERTS_CHECKS_H
+
+enum { FLAPS_MOST = 16 };
+
+struct look;
+typedef void rule_check(struct look *l);
+
+rule_check check_unreachable, check_no_controller, check_two_controllers, check_node_down, check_certificate;
+rule_check check_offline, check_unclean, check_under_min_isr, check_silent, check_invalid;
+rule_check check_under_replicated, check_flapping, check_unbalanced;
+rule_check check_directory_failed, check_disk_low, check_disk_filling, check_damaged, check_lost;
+rule_check check_behind, check_lag_growing, check_stuck;
+
+#endif

@@ -1,0 +1,95 @@
+/* Turns looks at a cluster into alerts. Pure: it gets what was seen and the time. One owner.
+ *
+ *   (none) -- found --> pending -- found for the rule's `for` --> firing -- not found twice --> (none)
+ *                       pending -- not found --> (none)
+ *
+ * What cannot be seen is neither well nor ill: an alert stays as it is while its rule is blind to the
+ * subject. So a broker that goes down does not resolve the alert about its disk. */
+#ifndef OTTLA_SERVICES_ALERTS_JUDGE_H
+#define OTTLA_SERVICES_ALERTS_JUDGE_H
+
+#include "base/arena.h"
+#include "base/hashmap.h"
+#include "services/alerts/rules.h"
+#include "services/alerts/seen.h"
+
+/* A rule has at most this many alerts, and one more that counts the rest. */
+enum { ALERTS_OF_A_RULE = 100 };
+
+struct judged {
+    struct alert alert;
+    bool firing;
+    int64_t since_ms, found_ms, doubted_ms; /* monotonic: the first look, the last one; judge_doubt */
+    uint32_t look;                          /* the last one that found or missed it */
+    int misses;
+};
+
+struct rule_state {
+    struct hashmap alerts; /* id → struct judged */
+    struct hashmap pasts;  /* what the rule remembers of each subject */
+    struct hashmap blind;  /* the labels to which the last look was blind */
+    uint32_t looks;
+    int64_t first_ms;    /* when the first look began */
+    int64_t whole_ms[2]; /* when the last two that were not blind to everything began, the newer first */
+};
+
+struct judge {
+    struct rule_values values[RULES]; /* the owner may change them between looks */
+    int64_t quiet_until_ms;           /* monotonic; until then alerts stay pending */
+    /* Called when an alert begins or ceases to fire; may be NULL. */
+    void (*changed)(void *ctx, const struct alert *a, bool fires);
+    void *ctx;
+    struct rule_state rules[RULES];
+};
+
+/* With the rules' defaults. seed: of its hash maps. */
+void judge_init(struct judge *j, uint64_t seed);
+void judge_free(struct judge *j);
+/* Runs the rules of that source. now: when the look began. Borrows nothing. */
+void judge_pulse(struct judge *j, const struct pulse *p, struct moment now);
+void judge_survey(struct judge *j, const struct survey *s, struct moment now);
+/* The earliest time (monotonic) at which another look of that source may change an alert that is on its way
+ * to firing or to clearing; INT64_MAX: there is none. */
+int64_t judge_due(const struct judge *j, enum rule_source source);
+
+/* Iterates over all alerts, pending ones too; the cursor begins as {0}. NULL at the end. */
+struct judge_cursor {
+    int rule;
+    size_t at;
+};
+struct judged *judge_next(const struct judge *j, struct judge_cursor *c);
+/* Another door has fired this alert. If it is pending here, it fires without waiting any longer. */
+void judge_adopt(struct judge *j, const struct alert *a);
+/* Another door has resolved this alert. Only a look that begins after mono_ms can tell that it is back. */
+void judge_doubt(struct judge *j, const struct alert *a, int64_t mono_ms);
+/* Is it certain that this alert, which fired at since_ms (monotonic), is over? It may be another door's. */
+bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_ms);
+
+/* ---- for the rules' functions ---- */
+
+struct look {
+    const struct pulse *pulse; /* by the rule's source */
+    const struct survey *survey;
+    const struct rule_values *values;
+    struct moment now;
+    bool is_blind; /* the function sets it if it cannot judge any subject that it has not found */
+    /* the judge's own */
+    struct judge *judge;
+    int rule;
+    int left_out;
+    struct arena texts;
+};
+
+/* A text that lives as long as the look. */
+const char *look_text(struct look *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* The rule holds for the subject. mend NULL: the usual command of the rule. */
+void look_found(struct look *l, const struct subject *s, const char *summary, const char *cause,
+                const char *mend);
+/* The rule cannot judge the subjects that have this label. */
+void look_blind(struct look *l, enum label label, const char *value);
+bool look_is_firing(const struct look *l, const struct subject *s);
+/* The rule's memory of the subject: zeros at first, and whenever `size` changes. If it is not there and
+ * `make` is false: NULL. It is forgotten when some looks in a row have not asked for it. */
+void *look_past(struct look *l, const struct subject *s, size_t size, bool make);
+
+#endif

@@ -1,0 +1,167 @@
+#include "services/alerts/options.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "client/security.h"
+#include "services/host/target.h"
+
+enum { NAME_MAX_BYTES = 200, SENTENCE_MAX = 8 << 10, HOUR_MS = 60 * 60 * 1000, VALID_INTERVALS = 120 };
+
+static const char *const lists[] = {"alertmanagers", "webhooks", "programs"}; /* by enum receiver_kind */
+static const char *const others[] = {"enable",           "interval.ms",  "timeout.ms", "start.delay.ms",
+                                     "topic.timeout.ms", "cluster.name", "console.url"};
+
+static const char *prefixed(const struct web_cluster *c, const char *prefix, const char *name) {
+    char key[NAME_MAX_BYTES];
+    snprintf(key, sizeof key, CONFIG_ALERTS "%s%s", prefix, name);
+    return c->get(c->from, key);
+}
+
+static const char *own(const void *cluster, const char *name) { return prefixed(cluster, "", name); }
+
+/* The client's settings add to the door's, unless they name other brokers. */
+static const char *of_client(const void *from, const char *name) {
+    const struct web_cluster *c = from;
+    const char *value = prefixed(c, "client.", name);
+    if (!value && !prefixed(c, "client.", "bootstrap.servers")) value = c->get(c->from, name);
+    return value || strcmp(name, "sasl.mechanism") != 0 ? value : "SCRAM-SHA-512";
+}
+
+static int refuse(struct strbuf *error, const char *name, const char *why) {
+    strbuf_addf(error, CONFIG_ALERTS "%s: %s", name, why);
+    return OE_INVALID;
+}
+
+/* A misspelt receiver would lose alerts without a word. */
+static int check_names(const struct config_layer *all, bool *has_client, struct strbuf *error) {
+    for (int32_t i = 0; i < all->n; i++) {
+        const char *name = key_after(all->pairs[i].name, CONFIG_ALERTS);
+        if (!name) continue;
+        *has_client |= key_after(name, "client.") != NULL;
+        if (!key_after(name, "client.") && !key_after(name, "ssl.") &&
+            alert_name_index(lists, sizeof lists / sizeof *lists, name) < 0 &&
+            alert_name_index(others, sizeof others / sizeof *others, name) < 0)
+            return refuse(error, name,
+                          "there is no such setting; receivers are alertmanagers, webhooks and programs");
+    }
+    return 0;
+}
+
+static int read_ms(const struct web_cluster *c, const char *name, int64_t least, int64_t *v,
+                   struct strbuf *error) {
+    const char *text = own(c, name);
+    if (!text || !number_parse(kstr_of(text), least, HOUR_MS, v)) return 0;
+    strbuf_addf(error, CONFIG_ALERTS "%s: write a number from %lld to %d", name, (long long)least, HOUR_MS);
+    return OE_INVALID;
+}
+
+static int read_receivers(struct alerts_options *o, enum receiver_kind kind, struct strbuf *error) {
+    const char *list = own(o->cluster, lists[kind]);
+    for (const char *p = list ? list : ""; *(p += strspn(p, ", \t")); p += strcspn(p, ",")) {
+        size_t n = strcspn(p, ",");
+        while (p[n - 1] == ' ' || p[n - 1] == '\t') n--;
+        if (o->receivers_n == RECEIVERS_MAX)
+            return refuse(error, lists[kind], "there are too many receivers");
+        struct receiver *r = &o->receivers[o->receivers_n++];
+        const char *wrong = receiver_init(r, kind, p, n);
+        for (const struct receiver *other = o->receivers; !wrong && other < r; other++)
+            if (!strcmp(other->id, r->id)) wrong = "a receiver is listed twice";
+        if (wrong) return refuse(error, lists[kind], wrong);
+    }
+    return 0;
+}
+
+/* Of the receivers; the system's authorities take memory, so they are loaded only when needed. */
+static int open_tls(struct alerts_options *o, struct strbuf *error) {
+    struct tls_settings settings;
+    struct tls_context context = {0};
+    bool is_needed = false;
+    for (int i = 0; i < o->receivers_n; i++) is_needed |= !strncasecmp(o->receivers[i].target, "https:", 6);
+    if (!is_needed) return 0;
+    tls_settings_read(&settings, own, o->cluster);
+    int err = tls_context_open(&settings, TLS_CLIENT, &context, error);
+    tls_settings_free(&settings);
+    if (err) return err;
+    o->sending.tls = xcalloc(1, sizeof *o->sending.tls);
+    tls_cell_init(o->sending.tls, &context);
+    return 0;
+}
+
+static int open_client(struct alerts_options *o, struct strbuf *error) {
+    struct client *c;
+    int err = client_create(&(struct client_options){.bootstrap = o->bootstrap, .client_id = ""}, &c);
+    if (err) err = refuse(error, "client.bootstrap.servers", client_why(c));
+    client_destroy(c);
+    if (err) return err;
+    err = client_security_read(&o->security, of_client, o->cluster, o->cluster->outside, error);
+    o->has_bad_login = err != 0;
+    if (o->security) memcpy(o->tls_digest, o->security->tls.now.made_from, sizeof o->tls_digest);
+    return err;
+}
+
+int alerts_options_read(struct alerts_options *o, const struct web_cluster *c, const struct config_layer *all,
+                        bool users_log_in, const char *console, struct strbuf *error) {
+    const char *enable = own(c, "enable"), *url = own(c, "console.url");
+    const char *bootstrap = prefixed(c, "client.", "bootstrap.servers");
+    bool has_client = false;
+    *o = (struct alerts_options){.enabled = !enable || !strcasecmp(enable, "true"),
+                                 .interval_ms = 2000,
+                                 .timeout_ms = 2000,
+                                 .start_delay_ms = 60000,
+                                 .topic_timeout_ms = 15000,
+                                 .cluster_name = own(c, "cluster.name"),
+                                 .bootstrap = bootstrap ? bootstrap : c->bootstrap,
+                                 .sending.console = url ? url : console,
+                                 .cluster = c};
+    int err = check_names(all, &has_client, error);
+    if (!err && !o->enabled && strcasecmp(enable, "false") != 0)
+        err = refuse(error, "enable", "write true or false");
+    if (!err) err = read_ms(c, "interval.ms", 10, &o->interval_ms, error);
+    if (!err) err = read_ms(c, "timeout.ms", 100, &o->timeout_ms, error);
+    if (!err) err = read_ms(c, "topic.timeout.ms", 0, &o->topic_timeout_ms, error);
+    if (!err) err = read_ms(c, "start.delay.ms", 0, &o->start_delay_ms, error);
+    for (enum receiver_kind kind = 0; !err && kind < RECEIVER_NOBODY; kind++)
+        err = read_receivers(o, kind, error);
+    if (err || !o->enabled) return err;
+    o->sending.valid_ms = VALID_INTERVALS * (o->interval_ms > 2000 ? o->interval_ms : 2000);
+    o->lacks_login = users_log_in && !has_client;
+    o->shares_login = !users_log_in && !has_client;
+    if (o->lacks_login && o->receivers_n)
+        return refuse(error, "client.sasl.username",
+                      "alerts need a login of their own; set this key and its password");
+    if (!o->receivers_n) receiver_init(&o->receivers[o->receivers_n++], RECEIVER_NOBODY, "", 0);
+    err = open_tls(o, error);
+    return err || o->lacks_login ? err : open_client(o, error);
+}
+
+void alerts_options_free(struct alerts_options *o) {
+    for (int i = 0; i < o->receivers_n; i++) receiver_free(&o->receivers[i]);
+    if (o->sending.tls) tls_cell_free(o->sending.tls);
+    free(o->sending.tls);
+    client_security_free(o->security);
+}
+
+void alerts_options_follow(struct alerts_options *o) {
+    struct tls_settings settings;
+    struct tls_context next;
+    struct strbuf why;
+    uint8_t digest[sizeof o->tls_digest];
+    if (!client_security_has_tls(o->security)) return;
+    strbuf_init(&why, SENTENCE_MAX);
+    tls_settings_read(&settings, of_client, o->cluster);
+    settings.points = o->security->tls.now.points;
+    tls_settings_digest(&settings, digest);
+    bool has_changed = memcmp(digest, o->tls_digest, sizeof digest) != 0;
+    memcpy(o->tls_digest, digest, sizeof digest);
+    if (has_changed && tls_context_open(&settings, TLS_CLIENT, &next, &why))
+        LOG_ERROR("alerts", "the previous key and trust stores stay in use: %s", strbuf_str(&why));
+    else if (has_changed)
+        tls_cell_set(&o->security->tls, &next);
+    tls_settings_free(&settings);
+    strbuf_free(&why);
+}

@@ -1,0 +1,380 @@
+/* A pulse has three steps:
+ *   1. All open connections get an ApiVersions request at once, so that brokers that hang share one timeout.
+ *   2. Closed connections are opened, for as long as there is time. The others have their turn next time.
+ *   3. One broker, another one each time, is asked for the quorum and for the list of brokers. A broker that
+ *      is cut off has an old list, so if it gets no answer from the controller, a second one is asked.
+ *
+ * Between the last two, brokers that are new or due are asked for their certificates.
+ * The bootstrap servers are asked only while no known broker answers. */
+#include "services/alerts/pulse.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api/api_versions.h"
+#include "api/describe_causes.h"
+#include "api/describe_cluster.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "client/admin/quorum.h"
+#include "kafka/security/authority.h"
+#include "kafka/wire/kerr.h"
+
+enum {
+    LATE_MS = 2500, /* a voter fetches twice a second */
+    EPOCH_MS = 60 * 1000,
+    HIDDEN_MS = 5 * 60 * 1000, /* each request that the ACLs refuse is a line in a broker's log */
+    VANISHED_MS = 24 * 60 * 60 * 1000,
+    RESPONSE_MAX = 4 << 20,
+    BROKERS_MAX = 4096,
+    ADDRESSES = 16,
+    LISTENER_TEXT = 64,
+    /* Certificates are looked at after this many pulses. Apache Kafka shows them only to a new connection. */
+    TLS_PULSES = 1800,
+    EXPIRING_PULSES = 30,
+    LISTS_FENCED = 2, /* the version of DescribeCluster */
+};
+
+struct broker {
+    struct seen_node seen;
+    struct client_address address;
+    struct client_connection connection;
+    char certificate_end[AUTHORITY_DATE], certificate_listener[LISTENER_TEXT];
+    enum { UNASKED, TELLS, SHOWS_ONE } certificates; /* it tells those of all its listeners, or not */
+    int64_t listed_ms;
+    int age;    /* of what is known of its certificates, in pulses */
+    bool hangs; /* it has used up its patience in this pulse */
+};
+
+struct pulser {
+    const char *bootstrap;
+    struct client_security *security;
+    int timeout_ms;
+    struct client *first; /* for the bootstrap servers; NULL while a known broker answers */
+    struct broker **brokers;
+    int n;
+    unsigned to_open, to_ask; /* whose turn it is */
+    int32_t epoch, leader;    /* of the newest controller that has answered, */
+    int64_t epoch_ms;         /* and when it last did */
+    int64_t hidden_until_ms;
+    char cluster[64], why[CLIENT_WHY_MAX];
+    struct strbuf addresses;
+    struct arena arena; /* of one pulse */
+    struct pulse pulse;
+};
+
+static const char client_id[] = "ottla-alerts";
+
+struct pulser *pulser_create(const char *bootstrap, struct client_security *security, int timeout_ms) {
+    struct pulser *p = xcalloc(1, sizeof *p);
+    p->bootstrap = bootstrap;
+    p->security = security;
+    p->timeout_ms = timeout_ms;
+    strbuf_init(&p->addresses, ADDRESSES * (CLIENT_HOST_MAX + 16));
+    arena_init(&p->arena, SIZE_MAX);
+    return p;
+}
+
+static void free_broker(struct broker *b) {
+    client_connection_close(&b->connection);
+    free(b);
+}
+
+void pulser_free(struct pulser *p) {
+    if (!p) return;
+    for (int i = 0; i < p->n; i++) free_broker(p->brokers[i]);
+    free(p->brokers);
+    client_destroy(p->first);
+    strbuf_free(&p->addresses);
+    arena_free(&p->arena);
+    free(p);
+}
+
+const char *pulser_addresses(const struct pulser *p) { return strbuf_str(&p->addresses); }
+const char *pulser_cluster(const struct pulser *p) { return p->cluster; }
+
+/* ---- the list of brokers ---- */
+
+static struct broker *broker_of(struct pulser *p, int32_t id) {
+    int at = 0;
+    while (at < p->n && p->brokers[at]->seen.id < id) at++;
+    if (at < p->n && p->brokers[at]->seen.id == id) return p->brokers[at];
+    if (p->n == BROKERS_MAX) return NULL;
+    p->brokers = xrealloc(p->brokers, sizeof(struct broker *) * (size_t)(p->n + 1));
+    memmove(p->brokers + at + 1, p->brokers + at, sizeof(struct broker *) * (size_t)(p->n++ - at));
+    struct broker *b = p->brokers[at] = xcalloc(1, sizeof *b);
+    b->seen = (struct seen_node){.id = id, .is_broker = true};
+    client_connection_init(&b->connection, client_id, RESPONSE_MAX, p->security);
+    return b;
+}
+
+static void reset_broker(struct broker *b, bool fenced) {
+    client_connection_close(&b->connection);
+    b->seen = (struct seen_node){.id = b->seen.id, .is_broker = true, .fenced = fenced};
+}
+
+/* Before Kafka 4.0 a fenced broker just vanishes from the list, so it counts as fenced for a day. */
+static void keep_list(struct pulser *p, const struct describe_cluster_response *r, int version) {
+    int64_t now = clock_mono_ms();
+    int kept = 0;
+    if (!kstr_is(r->cluster_id, p->cluster)) p->epoch = 0;
+    snprintf(p->cluster, sizeof p->cluster, "%.*s", r->cluster_id.len, r->cluster_id.s);
+    for (int i = 0; i < p->n; i++)
+        if (p->brokers[i]->listed_ms == now) p->brokers[i]->listed_ms--;
+    for (int32_t i = 0; i < r->brokers_n; i++) {
+        const struct describe_cluster_response_describe_cluster_broker *listed = &r->brokers[i];
+        struct client_address at = {.port = listed->port};
+        struct broker *b = broker_of(p, listed->broker_id);
+        if (!b) continue;
+        snprintf(at.host, sizeof at.host, "%.*s", listed->host.len, listed->host.s);
+        if (listed->is_fenced != b->seen.fenced || at.port != b->address.port ||
+            strcmp(at.host, b->address.host))
+            reset_broker(b, listed->is_fenced);
+        b->address = at;
+        b->listed_ms = now;
+    }
+    for (int i = 0; i < p->n; i++) {
+        struct broker *b = p->brokers[i];
+        if (b->listed_ms != now) reset_broker(b, true);
+        if (b->listed_ms == now || (version < LISTS_FENCED && now - b->listed_ms < VANISHED_MS))
+            p->brokers[kept++] = b;
+        else
+            free_broker(b);
+    }
+    p->n = kept;
+}
+
+static struct describe_cluster_request list_request(void) {
+    struct describe_cluster_request q;
+    describe_cluster_request_init(&q);
+    q.include_fenced_brokers = true;
+    return q;
+}
+
+/* Returns whether one of them has answered. */
+static bool ask_bootstrap(struct pulser *p) {
+    struct describe_cluster_request q = list_request();
+    struct describe_cluster_response r;
+    struct client_call call = {
+        .key = API_DESCRIBE_CLUSTER, .request = &q, .response = &r, .arena = &p->arena};
+    if (!p->first)
+        client_create(&(struct client_options){p->bootstrap, client_id, p->timeout_ms, RESPONSE_MAX, false,
+                                               p->security},
+                      &p->first);
+    int err = client_do(p->first, &call);
+    if (err || r.error_code)
+        snprintf(p->why, sizeof p->why, "%s", err ? client_why(p->first) : kerr_name(r.error_code));
+    else
+        keep_list(p, &r, client_last_version(p->first));
+    return !err && !r.error_code;
+}
+
+/* ---- who answers ---- */
+
+static void note_reply(struct broker *b, int err) {
+    b->seen.reply = err ? REPLY_MISSING : REPLY_CAME;
+    b->seen.why = b->connection.why;
+    b->hangs = err == OE_TIMEOUT;
+    if (err) b->seen.strays = false;
+}
+
+static void ping_all(struct pulser *p, int64_t expiring_days) {
+    struct api_versions_request q;
+    struct api_versions_response r;
+    int64_t deadline = clock_mono_ms() + p->timeout_ms;
+    api_versions_request_init(&q);
+    for (int i = 0; i < p->n; i++) {
+        struct broker *b = p->brokers[i];
+        b->hangs = false;
+        b->age += client_connection_is_open(&b->connection) && b->age <= TLS_PULSES;
+        if (b->seen.certificate_end && b->certificates != TELLS &&
+            b->age > (b->seen.certificate_days < expiring_days ? EXPIRING_PULSES : TLS_PULSES))
+            client_connection_close(&b->connection);
+        if (client_connection_is_open(&b->connection))
+            client_send(&b->connection, API_API_VERSIONS, 0, &q, deadline);
+    }
+    for (int i = 0; i < p->n; i++) {
+        struct broker *b = p->brokers[i];
+        if (!client_connection_is_open(&b->connection) || !b->connection.pending_n) continue;
+        int err = client_receive(&b->connection, &r, &p->arena, deadline);
+        if (err != OE_CLOSED) note_reply(b, err); /* a login that has expired also ends a connection */
+    }
+}
+
+static void open_one(const struct pulser *p, struct broker *b) {
+    int err = client_connection_open(&b->connection, &b->address, clock_mono_ms() + p->timeout_ms);
+    if (err) client_connection_close(&b->connection);
+    note_reply(b, err);
+    const struct x509_st *x = !err && b->connection.stream.tls ? tls_peer(b->connection.stream.tls) : NULL;
+    b->age = 0;
+    b->certificates = UNASKED;
+    b->seen.certificate_listener = NULL;
+    b->seen.certificate_end = x ? b->certificate_end : NULL;
+    if (!x) return;
+    authority_end(x, b->certificate_end);
+    b->seen.certificate_days = authority_days_left(x);
+}
+
+/* Returns whether any broker is connected. */
+static bool open_closed(struct pulser *p) {
+    int64_t end = clock_mono_ms() + p->timeout_ms;
+    bool any = false;
+    for (int i = 0; i < p->n && clock_mono_ms() < end; i++) {
+        struct broker *b = p->brokers[p->to_open++ % (unsigned)p->n];
+        if (!b->seen.fenced && !b->hangs && !client_connection_is_open(&b->connection)) open_one(p, b);
+    }
+    for (int i = 0; i < p->n; i++) any |= client_connection_is_open(&p->brokers[i]->connection);
+    return any;
+}
+
+/* ---- the controller ---- */
+
+/* 0, or as client_exchange. */
+static int ask(struct pulser *p, struct broker *b, int16_t key, const void *request, void *response) {
+    int version = client_version(&b->connection, key, -1);
+    return version < 0 ? version
+                       : client_exchange(&b->connection, key, (int16_t)version, request, response, &p->arena,
+                                         clock_mono_ms() + p->timeout_ms);
+}
+
+/* A broker of ottla also tells those of the listeners that this client does not connect to. */
+static void ask_certificates(struct pulser *p, struct broker *b) {
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.wants_certificates = true;
+    b->certificates = ask(p, b, API_DESCRIBE_CAUSES, &q, &r) || r.partial ? SHOWS_ONE : TELLS;
+    if (b->certificates != TELLS) return;
+    b->age = 0;
+    b->seen.certificate_end = NULL;
+    for (int32_t i = 0; i < r.certificates_n; i++) {
+        const struct describe_causes_response_certificate *c = &r.certificates[i];
+        if (b->seen.certificate_end && c->days_left >= b->seen.certificate_days) continue;
+        snprintf(b->certificate_end, sizeof b->certificate_end, "%.*s", c->end.len, c->end.s);
+        snprintf(b->certificate_listener, sizeof b->certificate_listener, "%.*s", c->listener.len,
+                 c->listener.s);
+        b->seen.certificate_end = b->certificate_end;
+        b->seen.certificate_listener = b->certificate_listener;
+        b->seen.certificate_days = c->days_left;
+    }
+}
+
+static void ask_all_certificates(struct pulser *p) {
+    int64_t end = clock_mono_ms() + p->timeout_ms;
+    for (int i = 0; i < p->n && clock_mono_ms() < end; i++) {
+        struct broker *b = p->brokers[i];
+        if (client_connection_is_open(&b->connection) &&
+            (b->certificates == UNASKED || (b->certificates == TELLS && b->age > EXPIRING_PULSES)))
+            ask_certificates(p, b);
+    }
+}
+
+/* An answer with an epoch that is older than one before proves that two controllers have been active. */
+static enum quorum_reply ask_quorum(struct pulser *p, struct broker *b, struct quorum_view *q) {
+    struct quorum_question question;
+    if (clock_mono_ms() < p->hidden_until_ms) return QUORUM_HIDDEN;
+    quorum_begin(&question, q);
+    int err = ask(p, b, API_DESCRIBE_QUORUM, &question.request, &q->answer);
+    b->seen.strays = false;
+    if (err == OE_UNSUPPORTED || (!err && q->answer.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED)) {
+        p->hidden_until_ms = clock_mono_ms() + HIDDEN_MS;
+        return QUORUM_HIDDEN;
+    }
+    if (err || !quorum_read(q)) return QUORUM_SILENT;
+    int32_t epoch = q->metadata->leader_epoch, leader = q->metadata->leader_id;
+    int64_t now = clock_mono_ms();
+    b->seen.old_controller = leader;
+    b->seen.strays =
+        now - p->epoch_ms < EPOCH_MS && (epoch < p->epoch || (epoch == p->epoch && leader != p->leader));
+    if (b->seen.strays) return QUORUM_SILENT;
+    p->epoch = epoch;
+    p->leader = leader;
+    p->epoch_ms = now;
+    return QUORUM_ANSWERS;
+}
+
+static struct broker *next_connected(struct pulser *p) {
+    for (int i = 0; i < p->n; i++) {
+        struct broker *b = p->brokers[p->to_ask++ % (unsigned)p->n];
+        if (client_connection_is_open(&b->connection)) return b;
+    }
+    return NULL;
+}
+
+static enum quorum_reply ask_around(struct pulser *p, struct quorum_view *q) {
+    struct describe_cluster_request list = list_request();
+    struct describe_cluster_response r;
+    enum quorum_reply reply = QUORUM_SILENT;
+    int version = -1;
+    for (int i = 0; i < p->n; i++) /* its turn may be far off */
+        if (p->brokers[i]->seen.strays && client_connection_is_open(&p->brokers[i]->connection))
+            ask_quorum(p, p->brokers[i], q);
+    const struct broker *asked = NULL;
+    for (int attempt = 0; attempt < 2 && reply == QUORUM_SILENT; attempt++) {
+        struct describe_cluster_response got;
+        struct broker *b = next_connected(p);
+        if (!b || b == asked) break;
+        asked = b;
+        int known = client_version(&b->connection, API_DESCRIBE_CLUSTER, -1);
+        if (ask(p, b, API_DESCRIBE_CLUSTER, &list, &got) || got.error_code) continue;
+        reply = ask_quorum(p, b, q);
+        if (reply == QUORUM_SILENT && version >= 0) continue;
+        r = got;
+        version = known;
+    }
+    if (version >= 0) keep_list(p, &r, version);
+    return reply;
+}
+
+/* ---- the result ---- */
+
+static void add_voters(struct pulse *pulse, const struct quorum_view *q) {
+    for (int32_t i = 0; i < q->metadata->current_voters_n; i++) {
+        const struct describe_quorum_response_replica_state *v = &q->metadata->current_voters[i];
+        int at = 0;
+        while (at < pulse->nodes_n && pulse->nodes[at].id != v->replica_id) at++;
+        if (at == pulse->nodes_n) pulse->nodes[pulse->nodes_n++] = (struct seen_node){.id = v->replica_id};
+        pulse->nodes[at].is_voter = true;
+        pulse->nodes[at].late = v != q->leader && v->last_fetch_timestamp < quorum_now(q) - LATE_MS;
+    }
+}
+
+static void list_nodes(struct pulser *p, const struct quorum_view *q) {
+    struct pulse *pulse = &p->pulse;
+    int32_t voters = q ? q->metadata->current_voters_n : 0;
+    pulse->nodes = arena_calloc(&p->arena, (size_t)p->n + (size_t)voters + 1, sizeof *pulse->nodes);
+    for (int i = 0, named = 0; pulse->nodes && i < p->n; i++) {
+        const struct broker *b = p->brokers[i];
+        pulse->nodes[pulse->nodes_n++] = b->seen;
+        if (b->seen.reply == REPLY_CAME && named++ < ADDRESSES)
+            strbuf_addf(&p->addresses, strchr(b->address.host, ':') ? "[%s]:%d," : "%s:%d,", b->address.host,
+                        b->address.port);
+    }
+    if (q && pulse->nodes) add_voters(pulse, q);
+}
+
+const struct pulse *pulse_take(struct pulser *p, int64_t expiring_days) {
+    struct quorum_view q;
+    arena_reset(&p->arena);
+    strbuf_reset(&p->addresses);
+    p->pulse = (struct pulse){.why = p->why, .controller = p->leader};
+    ping_all(p, expiring_days);
+    p->pulse.reached = open_closed(p);
+    if (!p->pulse.reached && ask_bootstrap(p)) {
+        p->pulse.reached = open_closed(p);
+        snprintf(p->why, sizeof p->why,
+                 "the bootstrap servers answer, but no broker does at its advertised address");
+    }
+    if (!p->pulse.reached) {
+        p->epoch = 0; /* it may come back with empty disks */
+        return &p->pulse;
+    }
+    client_destroy(p->first);
+    p->first = NULL;
+    ask_all_certificates(p);
+    p->pulse.quorum = ask_around(p, &q);
+    p->pulse.controller = p->leader;
+    list_nodes(p, p->pulse.quorum == QUORUM_ANSWERS ? &q : NULL);
+    return &p->pulse;
+}

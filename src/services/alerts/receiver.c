@@ -1,0 +1,215 @@
+#include "services/alerts/receiver.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+#include "base/base64.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/date.h"
+#include "base/io/program.h"
+#include "base/mem.h"
+#include "base/secret.h"
+#include "kafka/security/web.h"
+#include "services/host/target.h"
+
+enum {
+    PATIENCE_MS = 10000,
+    CONNECT_MS = 3000,
+    LINE_MAX_BYTES = 8 << 10,
+    ANSWER_MAX = 1 << 20,
+    ANSWER_SHOWN = 200
+};
+
+const char *const receiver_kinds[] = {"alertmanager", "webhook", "program", "nobody"};
+
+/* ---- targets ---- */
+
+/* "name:password", percent-encoded. NULL: it is malformed. */
+static char *basic(const char *login, int n) {
+    struct arena a;
+    struct target t;
+    struct strbuf header;
+    arena_init(&a, SIZE_MAX);
+    strbuf_init(&header, LINE_MAX_BYTES);
+    bool is_valid = !target_parse(&t, arena_printf(&a, "/%.*s", n, login), &a) && t.parts_n == 1;
+    strbuf_adds(&header, "Basic ");
+    if (is_valid) base64_add(&header, t.parts[0].s, (size_t)t.parts[0].len);
+    char *text = is_valid ? secret_copy(strbuf_str(&header)) : NULL;
+    strbuf_free(&header);
+    arena_free(&a);
+    return text;
+}
+
+static const char *read_url(struct receiver *r, const char *url) {
+    static const char api[] = "/api/v2/alerts";
+    int scheme = !strncasecmp(url, "http://", 7) ? 7 : !strncasecmp(url, "https://", 8) ? 8 : 0;
+    const char *host = url + scheme, *path = host + strcspn(host, "/?#");
+    const char *at = memrchr(host, '@', (size_t)(path - host));
+    int path_n = (int)strcspn(path, "#");
+    for (const char *p = url; *p; p++)
+        if ((unsigned char)*p <= ' ') return "a URL has no spaces or control characters";
+    if (at && !(r->authorization = basic(host, (int)(at - host))))
+        return "the name and password cannot be read";
+    if (at) host = at + 1;
+    if (!scheme || host == path) return "write http://HOST:PORT/… or https://…";
+    bool needs_api = r->kind == RECEIVER_ALERTMANAGER && !strstr(path, api);
+    while (needs_api && path_n && path[path_n - 1] == '/') path_n--;
+    r->name = xasprintf("%.*s%.*s", scheme, url, (int)(path - host), host);
+    r->target = xasprintf("%s%.*s%s", r->name, path_n, path, needs_api ? api : "");
+    return NULL;
+}
+
+const char *receiver_init(struct receiver *r, enum receiver_kind kind, const char *target, size_t n) {
+    char *text = xstrndup(target, n);
+    const char *wrong = NULL;
+    *r = (struct receiver){.kind = kind};
+    if (kind == RECEIVER_ALERTMANAGER || kind == RECEIVER_WEBHOOK) {
+        wrong = read_url(r, text);
+    } else {
+        r->target = xstrdup(text);
+        r->name = xstrdup(text);
+        if (kind == RECEIVER_PROGRAM && *text != '/') wrong = "write the program's absolute path";
+    }
+    if (!wrong) subject_id(receiver_kinds[kind], &(struct subject){{r->target}}, r->id);
+    explicit_bzero(text, n);
+    free(text);
+    return wrong;
+}
+
+void receiver_free(struct receiver *r) {
+    free(r->target);
+    free(r->name);
+    secret_free(r->authorization);
+}
+
+/* ---- bodies ---- */
+
+enum { PAIRS = LABELS + 3 };
+
+/* The labels of a note. Values may be NULL. */
+struct pairs {
+    const char *names[PAIRS], *values[PAIRS];
+};
+
+static struct pairs labels_of(const struct note *n) {
+    struct pairs p = {{"alertname", "severity", "cluster"},
+                      {alert_rules[n->alert.rule].name, severity_names[n->alert.severity], n->cluster}};
+    for (int i = 0; i < LABELS; i++) {
+        p.names[PAIRS - LABELS + i] = label_names[i];
+        p.values[PAIRS - LABELS + i] = n->alert.subject.labels[i];
+    }
+    return p;
+}
+
+static struct pairs annotations_of(const struct note *n) {
+    return (struct pairs){{"summary", "description", "mend"},
+                          {n->alert.summary, n->alert.cause, n->alert.mend}};
+}
+
+/* Writes the pairs that all n notes have in common. */
+static void add_pairs(struct json *j, const char *key, struct pairs (*of)(const struct note *n),
+                      const struct note *notes, int n) {
+    struct pairs common = of(notes);
+    for (int k = 1; k < n; k++) {
+        struct pairs other = of(&notes[k]);
+        for (int i = 0; i < PAIRS; i++)
+            if (common.values[i] && (!other.values[i] || strcmp(common.values[i], other.values[i]) != 0))
+                common.values[i] = NULL;
+    }
+    json_key(j, key);
+    json_open(j, '{');
+    for (int i = 0; i < PAIRS; i++)
+        if (common.values[i]) json_text(j, common.names[i], common.values[i]);
+    json_close(j, '}');
+}
+
+static void add_alerts(struct json *j, const struct receiver *r, const struct sending *s,
+                       const struct message_alerts *m, int64_t wall_ms) {
+    char *link = xasprintf("%s#/alerts", s->console), date[DATE_TEXT], fingerprint[ALERT_ID];
+    bool is_hook = r->kind != RECEIVER_ALERTMANAGER;
+    json_open(j, '[');
+    for (const struct note *n = m->notes; n < m->notes + m->n; n++) {
+        int64_t now = wall_ms > n->alert.starts_ms ? wall_ms : n->alert.starts_ms;
+        json_open(j, '{');
+        if (is_hook) json_text(j, "status", m->resolved ? "resolved" : "firing");
+        add_pairs(j, "labels", labels_of, n, 1);
+        add_pairs(j, "annotations", annotations_of, n, 1);
+        json_text(j, "startsAt", date_utc(n->alert.starts_ms, date));
+        json_text(j, "endsAt",
+                  m->resolved ? date_utc(n->ends_ms, date)
+                  : is_hook   ? "0001-01-01T00:00:00Z" /* Go's zero time */
+                              : date_utc(now + s->valid_ms, date));
+        json_text(j, "generatorURL", link);
+        subject_id(n->alert.id, &(struct subject){{n->cluster}}, fingerprint);
+        if (is_hook) json_text(j, "fingerprint", fingerprint);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    free(link);
+}
+
+static struct pairs group_of(const struct note *n) { return (struct pairs){{"cluster"}, {n->cluster}}; }
+
+void receiver_body(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
+                   int64_t wall_ms, struct json *j) {
+    if (r->kind == RECEIVER_ALERTMANAGER) {
+        add_alerts(j, r, s, m, wall_ms);
+        return;
+    }
+    char *key = xasprintf("{}:{cluster=\"%s\"}", m->notes->cluster);
+    json_open(j, '{');
+    json_text(j, "version", "4");
+    json_text(j, "groupKey", key);
+    json_int(j, "truncatedAlerts", 0);
+    json_text(j, "status", m->resolved ? "resolved" : "firing");
+    json_text(j, "receiver", receiver_kinds[r->kind]);
+    add_pairs(j, "groupLabels", group_of, m->notes, m->n);
+    add_pairs(j, "commonLabels", labels_of, m->notes, m->n);
+    add_pairs(j, "commonAnnotations", annotations_of, m->notes, m->n);
+    json_text(j, "externalURL", s->console);
+    json_key(j, "alerts");
+    add_alerts(j, r, s, m, wall_ms);
+    json_close(j, '}');
+    free(key);
+}
+
+/* ---- sending ---- */
+
+static int post(const struct receiver *r, const struct sending *s, const char *body, struct strbuf *why) {
+    struct strbuf answer, error;
+    int status = 0;
+    strbuf_init(&answer, ANSWER_MAX);
+    strbuf_init(&error, LINE_MAX_BYTES);
+    int err = web_ask(&(struct web_question){.url = r->target,
+                                             .tls = s->tls,
+                                             .authorization = r->authorization,
+                                             .json = body,
+                                             .connect_ms = CONNECT_MS,
+                                             .timeout_ms = PATIENCE_MS,
+                                             .status = &status},
+                      &answer, &error);
+    bool is_accepted = status >= 200 && status < 300; /* even if the rest of the answer is broken */
+    const char *rest = key_after(strbuf_str(&error), r->target);
+    if (!is_accepted && status)
+        strbuf_addf(why, "it answers with status %d%s%.*s", status, answer.len ? ": " : "", ANSWER_SHOWN,
+                    strbuf_str(&answer));
+    else if (!is_accepted)
+        strbuf_adds(why, rest ? rest + strspn(rest, ": ") : oerr_text(err));
+    strbuf_free(&answer);
+    strbuf_free(&error);
+    return is_accepted ? 0 : OE_CLOSED;
+}
+
+int receiver_send(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
+                  struct strbuf *why) {
+    struct json j;
+    if (r->kind == RECEIVER_NOBODY) return 0;
+    json_init(&j);
+    receiver_body(r, s, m, clock_wall_ms(), &j);
+    strbuf_adds(&j.out, "\n");
+    int err = r->kind == RECEIVER_PROGRAM ? program_run(r->target, strbuf_str(&j.out), PATIENCE_MS, why)
+                                          : post(r, s, strbuf_str(&j.out), why);
+    strbuf_free(&j.out);
+    return err;
+}

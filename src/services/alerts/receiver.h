@@ -1,0 +1,45 @@
+/* Where alerts go: an Alertmanager, a webhook, or a program. Only the door's settings name them. */
+#ifndef OTTLA_SERVICES_ALERTS_RECEIVER_H
+#define OTTLA_SERVICES_ALERTS_RECEIVER_H
+
+#include "services/alerts/ledger.h"
+
+struct tls_cell;
+
+enum receiver_kind {
+    RECEIVER_ALERTMANAGER,
+    RECEIVER_WEBHOOK,
+    RECEIVER_PROGRAM,
+    RECEIVER_NOBODY, /* accepts everything; its notes are what `ottla alert list` reads */
+};
+extern const char *const receiver_kinds[]; /* "alertmanager", "webhook", "program", "nobody" */
+
+struct receiver {
+    enum receiver_kind kind;
+    char id[ALERT_ID];   /* the same on all doors that have this receiver */
+    char *target;        /* the URL without a password, or the program's path */
+    char *name;          /* for people: a URL's path may be a secret */
+    char *authorization; /* or NULL */
+};
+
+/* What all messages of a door have in common. */
+struct sending {
+    const char *console;  /* its URL, with a slash at the end */
+    struct tls_cell *tls; /* for https://… */
+    int64_t valid_ms;     /* how long Alertmanager believes an alert that is not repeated */
+};
+
+/* target: n characters of a setting. Returns NULL, or a static text that says what is wrong with them. Call
+ * receiver_free in either case. */
+const char *receiver_init(struct receiver *r, enum receiver_kind kind, const char *target, size_t n);
+void receiver_free(struct receiver *r);
+
+/* The body: an array for Alertmanager's POST /api/v2/alerts; for the others, what Alertmanager sends to its
+ * own webhooks (version 4). Pure. */
+void receiver_body(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
+                   int64_t wall_ms, struct json *j);
+/* Blocks for up to ten seconds. Follows no redirect. 0, or an error with one line in *why. */
+int receiver_send(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
+                  struct strbuf *why);
+
+#endif

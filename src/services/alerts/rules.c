@@ -1,0 +1,200 @@
+#include "services/alerts/rules.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "services/alerts/checks.h"
+#include "services/host/target.h"
+
+enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR, DAYS_MOST = 3650 };
+
+static const char make_room[] = "ottla config set topic TOPIC retention.ms=MS  # for the largest topics; or "
+                                "add a disk, or move replicas: ottla reassign propose";
+
+/* The values are: severity, for, window, threshold. */
+/* clang-format off */
+const struct rule alert_rules[] = {
+    {"ClusterUnreachable", FROM_PULSE, check_unreachable, {SEVERITY_CRITICAL, 3 * SECOND},
+     "no broker answers",
+     "no broker answers", "ottla doctor", RULE_PUBLIC},
+    {"NoController", FROM_PULSE, check_no_controller, {SEVERITY_CRITICAL, 10 * SECOND},
+     "no active controller answers",
+     "no active controller answers", "ottla server server.properties  # on each controller that is down",
+     RULE_PUBLIC},
+    {"TwoControllers", FROM_PULSE, check_two_controllers, {SEVERITY_CRITICAL, 10 * SECOND},
+     "a controller that was replaced still acts as the active one",
+     "two controllers act as the active one", "ottla cluster quorum"},
+    {"NodeDown", FROM_PULSE, check_node_down, {SEVERITY_CRITICAL, 3 * SECOND},
+     "a broker is fenced or does not answer, or a controller does not fetch",
+     "node {node} is down", "ottla server server.properties  # on node {node}", RULE_PUBLIC},
+    {"PartitionOffline", FROM_SURVEY, check_offline, {SEVERITY_CRITICAL, 10 * SECOND},
+     "a partition has no leader",
+     "{topic} has partitions without a leader", "ottla cluster health  # names the broker to start"},
+    {"UncleanElection", FROM_SURVEY, check_unclean, {SEVERITY_CRITICAL, 0, HOUR},
+     "within the window, a new leader lacked committed records",
+     "{topic} has lost records",
+     "ottla config set topic {topic} unclean.leader.election.enable=false  # and produce the records again"},
+    {"UnderMinIsr", FROM_SURVEY, check_under_min_isr, {SEVERITY_CRITICAL, 10 * SECOND},
+     "a partition has fewer replicas in sync than min.insync.replicas",
+     "{topic} refuses writes with acks=all", "ottla why topic {topic}"},
+    {"UnderReplicated", FROM_SURVEY, check_under_replicated, {SEVERITY_WARNING, 5 * MINUTE},
+     "a broker has replicas that are not in sync",
+     "broker {node} is not in sync", "ottla why node {node}"},
+    {"IsrFlapping", FROM_SURVEY, check_flapping, {SEVERITY_WARNING, 0, 15 * MINUTE, 3},
+     "a running broker has left an ISR threshold times within the window",
+     "broker {node} keeps leaving an ISR", "ottla why node {node}", 0, FLAPS_MOST},
+    {"LeadersUnbalanced", FROM_SURVEY, check_unbalanced, {SEVERITY_INFO, 15 * MINUTE, 0, 10},
+     "others lead more than threshold percent of a broker's preferred partitions",
+     "broker {node} does not lead all of its preferred partitions", "ottla cluster elect", 0, 100},
+    {"LogDirectoryFailed", FROM_SURVEY, check_directory_failed, {SEVERITY_CRITICAL},
+     "a log directory is offline",
+     "log directory {directory} of broker {node} has failed",
+     "ottla server server.properties  # repair the disk, then restart node {node}"},
+    {"RecordsDamaged", FROM_SURVEY, check_damaged, {SEVERITY_CRITICAL, MINUTE},
+     "damaged records of a replica still wait for a repair",
+     "offsets {offsets} of {topic}:{partition} are damaged on broker {node}",
+     "ottla log scrub --status --node {node}  # and start the brokers of the other replicas"},
+    {"RecordsLost", FROM_SURVEY, check_lost, {SEVERITY_CRITICAL},
+     "damaged records were given up, and the loss is not acknowledged",
+     "offsets {offsets} of {topic}:{partition} are lost on broker {node}",
+     "ottla log scrub --status --node {node}  # names the file to delete, which acknowledges the loss"},
+    {"DiskLow", FROM_SURVEY, check_disk_low, {SEVERITY_WARNING, MINUTE, 0, 15},
+     "less than threshold percent of a disk is free",
+     "broker {node} has little room left in {directory}", make_room, 0, 100},
+    {"DiskFilling", FROM_SURVEY, check_disk_filling, {SEVERITY_WARNING, 15 * MINUTE, HOUR, 24},
+     "at the rate of the window, a disk is full within threshold hours",
+     "the disk of {directory} on broker {node} will soon be full", make_room, 0, 24 * DAYS_MOST},
+    {"GroupBehind", FROM_SURVEY, check_behind, {SEVERITY_WARNING, MINUTE, 0, 300},
+     "a group is more than threshold seconds behind",
+     "group {group} is behind in {topic}", "ottla why group {group}", RULE_QUIET | RULE_GROUPS, INT32_MAX},
+    {"GroupLagGrowing", FROM_SURVEY, check_lag_growing, {SEVERITY_WARNING, 0, 15 * MINUTE, 1000},
+     "a group's lag has grown throughout the window, to at least threshold records",
+     "group {group} falls behind in {topic}", "ottla why group {group}", RULE_QUIET | RULE_GROUPS, INT64_MAX},
+    {"GroupStuck", FROM_SURVEY, check_stuck, {SEVERITY_WARNING, 0, 5 * MINUTE},
+     "records arrive, but a committed offset has not moved within the window",
+     "group {group} is stuck in {topic}", "ottla why group {group}", RULE_QUIET | RULE_GROUPS},
+    {"TopicSilent", FROM_SURVEY, check_silent, {SEVERITY_INFO, 0, 15 * MINUTE, 60},
+     "a topic got threshold records a minute for four windows, and then none for one",
+     "{topic} has no new records", "ottla why topic {topic}", RULE_QUIET, INT32_MAX},
+    {"InvalidRecords", FROM_SURVEY, check_invalid, {SEVERITY_WARNING, 0, 15 * MINUTE},
+     "within the window, a topic has rejected invalid records or made them dead letters",
+     "{topic} gets invalid records", "ottla why topic {topic}"},
+    {"CertificateExpiring", FROM_PULSE, check_certificate, {SEVERITY_WARNING, 0, 0, 14},
+     "a broker's certificate expires within threshold days",
+     "the certificate of broker {node} expires soon",
+     "ottla secure  # or replace the file in ssl.keystore.location",
+     RULE_PUBLIC, DAYS_MOST},
+};
+/* clang-format on */
+
+const char *const rule_setting_names[] = {"enabled", "severity", "for", "window", "threshold", "all"};
+
+int rule_find(const char *name) {
+    for (int i = 0; i < RULES; i++)
+        if (!strcmp(alert_rules[i].name, name)) return i;
+    return -1;
+}
+
+/* ---- durations ---- */
+
+static const struct {
+    const char *name;
+    int64_t ms;
+} units[] = {{"d", DAY}, {"h", HOUR}, {"m", MINUTE}, {"s", SECOND}, {"ms", 1}};
+enum { UNITS = sizeof units / sizeof *units };
+
+bool duration_read(const char *text, int64_t *ms) {
+    struct kstr digits = {text, (int32_t)strspn(text, "0123456789")};
+    int64_t n;
+    for (int i = 0; i < UNITS; i++) {
+        if (strcmp(text + digits.len, units[i].name) != 0 && strcmp(text, "0") != 0) continue;
+        if (number_parse(digits, 0, (int64_t)DAYS_MOST * DAY / units[i].ms, &n)) return false;
+        *ms = n * units[i].ms;
+        return true;
+    }
+    return false;
+}
+
+/* In the largest unit that is exact. */
+static char *duration_write(int64_t ms, char text[SETTING_TEXT]) {
+    int i = ms ? 0 : UNITS - 2;
+    while (ms % units[i].ms) i++;
+    snprintf(text, SETTING_TEXT, "%lld%s", (long long)(ms / units[i].ms), units[i].name);
+    return text;
+}
+
+/* ---- settings ---- */
+
+bool rule_has(const struct rule *r, enum rule_setting s) {
+    return s == SET_WINDOW      ? r->standard.window_ms != 0
+           : s == SET_THRESHOLD ? r->most != 0
+           : s == SET_ALL       ? (r->flags & RULE_QUIET) != 0
+                                : true;
+}
+
+char *rule_get(const struct rule_values *v, enum rule_setting s, char text[SETTING_TEXT]) {
+    if (s == SET_FOR || s == SET_WINDOW) return duration_write(s == SET_FOR ? v->for_ms : v->window_ms, text);
+    if (s == SET_THRESHOLD)
+        snprintf(text, SETTING_TEXT, "%lld", (long long)v->threshold);
+    else if (s == SET_SEVERITY)
+        snprintf(text, SETTING_TEXT, "%s", severity_names[v->severity]);
+    else
+        snprintf(text, SETTING_TEXT, "%s", (s == SET_ALL ? v->all : !v->disabled) ? "true" : "false");
+    return text;
+}
+
+const char *rule_set(const struct rule *r, struct rule_values *v, const char *setting, const char *text) {
+    static const char *const truths[] = {"false", "true"};
+    char standard[SETTING_TEXT];
+    int s = alert_name_index(rule_setting_names, RULE_SETTINGS, setting), choice;
+    int64_t n;
+    if (s < 0) return "the settings are enabled, severity, for, window, threshold and all";
+    if (!rule_has(r, (enum rule_setting)s)) return "this rule has no such setting";
+    if (!text) text = rule_get(&r->standard, (enum rule_setting)s, standard);
+    switch (s) {
+    case SET_SEVERITY:
+        choice = alert_name_index(severity_names, SEVERITIES, text);
+        if (choice < 0) return "write critical, warning or info";
+        v->severity = (enum severity)choice;
+        return NULL;
+    case SET_FOR:
+    case SET_WINDOW:
+        if (!duration_read(text, &n) || (!n && s == SET_WINDOW))
+            return "write a duration such as 30s, 5m or 2h";
+        *(s == SET_FOR ? &v->for_ms : &v->window_ms) = n;
+        return NULL;
+    case SET_THRESHOLD:
+        if (number_parse(kstr_of(text), 0, INT64_MAX, &n)) return "write a whole number, 0 or more";
+        if (n > r->most) return "the number is too large for this rule";
+        v->threshold = n;
+        return NULL;
+    default:
+        choice = alert_name_index(truths, 2, text);
+        if (choice < 0) return "write true or false";
+        *(s == SET_ALL ? &v->all : &v->disabled) = s == SET_ALL ? choice : !choice;
+        return NULL;
+    }
+}
+
+static void write_values(struct json *j, const char *key, const struct rule *r, const struct rule_values *v) {
+    char text[SETTING_TEXT];
+    json_key(j, key);
+    json_open(j, '{');
+    for (enum rule_setting s = 0; s < RULE_SETTINGS; s++)
+        if (rule_has(r, s)) json_text(j, rule_setting_names[s], rule_get(v, s, text));
+    json_close(j, '}');
+}
+
+void rules_write(struct json *j, const struct rule_values values[RULES]) {
+    json_open(j, '[');
+    for (int i = 0; i < RULES; i++) {
+        const struct rule *r = &alert_rules[i];
+        json_open(j, '{');
+        json_text(j, "rule", r->name);
+        json_text(j, "when", r->what);
+        write_values(j, "settings", r, &values[i]);
+        write_values(j, "defaults", r, &r->standard);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}

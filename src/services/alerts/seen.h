@@ -1,0 +1,117 @@
+/* What a client can see of a cluster: all that the rules judge. Plain data, so that a test can make it up.
+ * The pulse is cheap and taken often; the survey grows with the cluster and is taken seldom. */
+#ifndef OTTLA_SERVICES_ALERTS_SEEN_H
+#define OTTLA_SERVICES_ALERTS_SEEN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* ---- the pulse ---- */
+
+enum node_reply { REPLY_UNKNOWN, REPLY_CAME, REPLY_MISSING };
+
+struct seen_node {
+    int32_t id;
+    bool is_broker, is_voter;
+    bool fenced;
+    enum node_reply reply;       /* of a broker that is not fenced */
+    const char *why;             /* of REPLY_MISSING */
+    bool late;                   /* a voter that has stopped fetching from the active controller */
+    bool strays;                 /* a broker that is answered by a controller which has been replaced, */
+    int32_t old_controller;      /* namely this one */
+    const char *certificate_end; /* of the one that expires first: "2027-01-25"; NULL: it has shown none */
+    int certificate_days;
+    const char *certificate_listener; /* NULL: not known */
+};
+
+enum quorum_reply { QUORUM_SILENT, QUORUM_ANSWERS, QUORUM_HIDDEN /* by the ACLs, or there is none */ };
+
+struct pulse {
+    bool reached;    /* some broker answers; otherwise only `why` is set */
+    const char *why; /* the last failure */
+    enum quorum_reply quorum;
+    int32_t controller; /* with QUORUM_ANSWERS */
+    struct seen_node *nodes;
+    int nodes_n;
+};
+
+/* ---- the survey ---- */
+
+/* The counts are partitions. */
+struct seen_broker {
+    int32_t id;
+    bool up;
+    bool has_told_directories, has_told_damage;
+    int32_t behind;    /* it is not in their ISR, and is not being added to them */
+    int32_t dropped;   /* it has left their ISR since the last survey, although it is up */
+    int32_t preferred; /* it is their first replica, */
+    int32_t displaced; /* and is in sync, but another one leads */
+};
+
+struct seen_directory {
+    int32_t node;
+    const char *path;
+    const char *failure; /* NULL: it works */
+    int64_t total, free; /* bytes; total <= 0: unknown */
+};
+
+struct seen_topic {
+    const char *name;
+    bool internal;
+    int32_t partitions, offline, first_offline;
+    const char *offline_replicas; /* of first_offline: "1,2" */
+    int32_t refusing;             /* partitions below min_isr; -1: unknown */
+    int32_t min_isr;
+    const char *refusing_lack; /* the brokers that the first of them lacks */
+    int64_t lost;              /* committed records that elections have dropped since the last survey, */
+    int32_t lost_partition, lost_leader; /* the last time here */
+    int64_t written;                     /* the sum of its end offsets; -1: unknown */
+};
+
+struct seen_position {
+    int32_t partition;
+    int64_t committed, end;
+};
+
+/* A group's progress in one topic. */
+struct seen_reader {
+    const char *group;
+    const char *topic; /* NULL: the group's progress is unknown */
+    bool empty, internal;
+    int64_t lag;       /* records */
+    int64_t lag_ms;    /* the age of the oldest unread record; -1: unknown */
+    const char *cause; /* a sentence; NULL: unknown */
+    struct seen_position *positions;
+    int32_t positions_n;
+};
+
+/* The last time that a broker has kept a client's invalid records out of a partition. */
+struct seen_invalid {
+    const char *topic, *client;
+    int64_t ago_ms;
+    bool dead_letters; /* else they were rejected */
+};
+
+/* Records of one replica that are damaged. */
+struct seen_damage {
+    int32_t node;
+    const char *topic;
+    int32_t partition;
+    int64_t first, last; /* offsets */
+    bool lost;           /* else they wait for a repair */
+};
+
+struct survey {
+    struct seen_broker *brokers;
+    struct seen_directory *directories;
+    struct seen_topic *topics;
+    struct seen_reader *readers;
+    int brokers_n, directories_n, topics_n, readers_n;
+    bool has_all_groups; /* false: a coordinator has not answered */
+    struct seen_invalid *invalid;
+    int invalid_n;
+    struct seen_damage *damage;
+    int damage_n;
+};
+
+#endif

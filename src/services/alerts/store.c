@@ -1,0 +1,209 @@
+#include "services/alerts/store.h"
+
+#include "api/create_topics.h"
+#include "api/describe_cluster.h"
+#include "api/produce.h"
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "client/admin/fetch.h"
+#include "client/admin/offsets.h"
+#include "kafka/wire/kerr.h"
+
+enum {
+    BY_NAME = 12,
+    REPLICAS = 3,
+    FETCH_BYTES = 1 << 20,
+    BATCH_MAX = 1 << 20,
+    PAUSE_MS = 100,
+    KEY_MAX = 200
+};
+
+static int call(struct store *s, int16_t key, const void *request, void *response) {
+    return client_do(s->admin->client,
+                     &(struct client_call){.key = key,
+                                           .at_most = key == API_PRODUCE ? BY_NAME : 0,
+                                           .target = key == API_PRODUCE ? CLIENT_NODE : CLIENT_ANY,
+                                           .node = s->leader,
+                                           .request = request,
+                                           .response = response,
+                                           .arena = &s->admin->arena});
+}
+
+static bool has_silent_leader(struct store *s) { return s->is_silent && s->is_silent(s, s->leader); }
+
+static int16_t locate(struct store *s) {
+    struct metadata_request_metadata_request_topic topic = {.name = KSTR(ALERTS_TOPIC)};
+    struct metadata_request q = {.topics = &topic, .topics_n = 1};
+    struct metadata_response r;
+    s->is_located = s->is_located && !has_silent_leader(s);
+    if (s->is_located) return 0;
+    if (call(s, API_METADATA, &q, &r)) return KERR_NETWORK_EXCEPTION;
+    if (r.topics_n != 1) return KERR_UNKNOWN_SERVER_ERROR;
+    if (r.topics->error_code) return r.topics->error_code;
+    s->leader = -1;
+    for (int32_t i = 0; i < r.topics->partitions_n; i++)
+        if (r.topics->partitions[i].partition_index == 0) s->leader = r.topics->partitions[i].leader_id;
+    if (s->leader < 0 || has_silent_leader(s)) return KERR_LEADER_NOT_AVAILABLE;
+    if (!uuid_equal(&s->id, &r.topics->topic_id)) s->next = 0;
+    s->id = r.topics->topic_id;
+    s->is_located = true;
+    return 0;
+}
+
+/* After a request to the leader. It may not have heard yet of a topic that exists. */
+static int16_t settle(struct store *s, int16_t code) {
+    if (code) s->is_located = false;
+    return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? KERR_NOT_LEADER_OR_FOLLOWER : code;
+}
+
+/* ---- reading ---- */
+
+struct reading {
+    struct arena *arena;
+    struct store_record *v;
+    int n, cap;
+    bool is_full;
+};
+
+static void keep(void *ctx, const struct record *r) {
+    struct reading *to = ctx;
+    if (r->key_len <= 0 || r->key_len > KEY_MAX || to->is_full) return;
+    if (to->n == to->cap) {
+        to->cap = 2 * to->cap + 16;
+        struct store_record *more = arena_calloc(to->arena, (size_t)to->cap, sizeof *more);
+        if (more && to->n) memcpy(more, to->v, sizeof *more * (size_t)to->n);
+        to->v = more;
+    }
+    struct store_record one = {
+        arena_strndup(to->arena, (const char *)r->key, (size_t)r->key_len),
+        r->value ? arena_strndup(to->arena, (const char *)r->value, (size_t)r->value_len) : NULL,
+        r->timestamp};
+    to->is_full = !to->v || !one.key || (r->value && !one.value);
+    if (!to->is_full) to->v[to->n++] = one;
+}
+
+static int16_t fetch_all(struct store *s, struct admin_fetch *f) {
+    const struct reading *to = f->ctx;
+    for (int64_t end = INT64_MAX; f->from < end; f->from = f->next) {
+        int16_t code = admin_fetch(s->admin, f);
+        if (code || to->is_full) return code ? code : KERR_MESSAGE_TOO_LARGE;
+        if (f->withheld) return KERR_KAFKA_STORAGE_ERROR;
+        if (f->unreadable)
+            LOG_LIMITED(LOG_ERROR, "alerts", ADMIN_DAMAGED ", and is left out", ALERTS_TOPIC, 0,
+                        (long long)f->damaged_offset);
+        if (f->throttled && f->next == f->from) return KERR_THROTTLING_QUOTA_EXCEEDED;
+        if (end == INT64_MAX) end = f->last_stable;
+        if (f->next == f->from) break;
+    }
+    return 0;
+}
+
+int16_t store_read(struct store *s, struct store_record **v, int *n, bool *is_new) {
+    struct reading to = {&s->admin->arena};
+    int16_t code = locate(s);
+    if (code) return code;
+    struct admin_fetch f = {KSTR(ALERTS_TOPIC), 0, s->leader, s->next, INT64_MAX, FETCH_BYTES, 0, keep, &to};
+    *is_new = s->next == 0;
+    code = fetch_all(s, &f);
+    if (code == KERR_OFFSET_OUT_OF_RANGE) { /* somebody has deleted records, or the whole topic */
+        struct offset_at start = {f.topic, 0, s->leader, OFFSET_EARLIEST};
+        if (offsets_try(s->admin, &start, 1) || start.error) return settle(s, code);
+        to.n = 0;
+        f.from = start.offset;
+        *is_new = true;
+        code = fetch_all(s, &f);
+    }
+    if (code) return settle(s, code);
+    s->next = f.next;
+    *v = to.v;
+    *n = to.n;
+    return 0;
+}
+
+/* ---- writing ---- */
+
+static int16_t send_batch(struct store *s, struct krecords batch) {
+    struct produce_request_partition_produce_data partition = {.records = batch};
+    struct produce_request_topic_produce_data topic = {
+        .name = KSTR(ALERTS_TOPIC), .partition_data = &partition, .partition_data_n = 1};
+    struct produce_request q = {.transactional_id = KSTR_NULL,
+                                .acks = -1,
+                                .timeout_ms =
+                                    s->admin->timeout_ms * 3 / 4, /* so that the answer is in time */
+                                .topic_data = &topic,
+                                .topic_data_n = 1};
+    struct produce_response r;
+    if (call(s, API_PRODUCE, &q, &r)) return KERR_NETWORK_EXCEPTION;
+    return r.responses_n == 1 && r.responses->partition_responses_n == 1
+               ? r.responses->partition_responses->error_code
+               : KERR_UNKNOWN_SERVER_ERROR;
+}
+
+int16_t store_write(struct store *s, const struct store_record *v, int n) {
+    struct batch_builder b;
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    int err = 0;
+    int16_t code = locate(s);
+    if (code) return code;
+    batch_builder_init(&b, &BATCH_OPTIONS_NONE, BATCH_MAX);
+    for (int i = 0; i < n && !err; i++)
+        err = batch_builder_add(&b, clock_wall_ms(), v[i].key, strlen(v[i].key), v[i].value,
+                                v[i].value ? strlen(v[i].value) : 0);
+    if (!err) err = batch_builder_finish(&b, NULL, &bytes, &size);
+    code = err ? KERR_MESSAGE_TOO_LARGE : send_batch(s, (struct krecords){.p = bytes, .len = (int32_t)size});
+    batch_builder_free(&b);
+    return settle(s, code);
+}
+
+/* One replica in sync is enough, because alerts matter most when brokers are down. Small segments keep the
+ * part short that is not compacted yet, and that every start has to read. */
+int16_t store_create(struct store *s) {
+    struct create_topics_request_creatable_topic_config configs[] = {
+        {KSTR("cleanup.policy"), KSTR("compact")},
+        {KSTR("min.insync.replicas"), KSTR("1")},
+        {KSTR("min.compaction.lag.ms"), KSTR("0")},
+        {KSTR("segment.bytes"), KSTR("1048576")}};
+    struct create_topics_request_creatable_topic topic = {.name = KSTR(ALERTS_TOPIC),
+                                                          .num_partitions = 1,
+                                                          .configs = configs,
+                                                          .configs_n = sizeof configs / sizeof *configs};
+    struct create_topics_request q = {.topics = &topic, .topics_n = 1, .timeout_ms = s->admin->timeout_ms};
+    struct create_topics_response r;
+    struct describe_cluster_request all;
+    struct describe_cluster_response cluster;
+    describe_cluster_request_init(&all);
+    all.include_fenced_brokers = true;
+    if (call(s, API_DESCRIBE_CLUSTER, &all, &cluster)) return KERR_NETWORK_EXCEPTION;
+    topic.replication_factor = (int16_t)(cluster.brokers_n < REPLICAS ? cluster.brokers_n : REPLICAS);
+    if (call(s, API_CREATE_TOPICS, &q, &r)) return KERR_NETWORK_EXCEPTION;
+    int16_t code = r.topics_n == 1 ? r.topics->error_code : KERR_UNKNOWN_SERVER_ERROR;
+    return code == KERR_TOPIC_ALREADY_EXISTS ? 0 : code;
+}
+
+const char *store_why(const struct store *s, int16_t code) {
+    return code == KERR_NETWORK_EXCEPTION ? admin_cstr(s->admin, kstr_of(client_why(s->admin->client)))
+                                          : kerr_name(code);
+}
+
+int store_change(struct admin *a, const struct store_record *v, int n) {
+    struct store s = {a};
+    const int32_t *ids;
+    int64_t end = clock_mono_ms() + a->timeout_ms;
+    int brokers, status = admin_done(a, client_nodes(a->client, &ids, &brokers));
+    for (; !status; clock_sleep_ms(PAUSE_MS)) {
+        int16_t code = store_write(&s, v, n);
+        if (!code) return 0;
+        bool may_wait = clock_mono_ms() < end;
+        if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION && may_wait) code = store_create(&s);
+        if (code == KERR_TOPIC_AUTHORIZATION_FAILED)
+            status =
+                admin_reject(a, ALERTS_TOPIC, code,
+                             KSTR("to change rules and silences you need the right to write to this topic, "
+                                  "and to create it if it is missing"));
+        else if (code && (!may_wait || !client_retriable(code)))
+            status = admin_reject(a, ALERTS_TOPIC, code,
+                                  code == KERR_NETWORK_EXCEPTION ? kstr_of(store_why(&s, code)) : KSTR_NULL);
+    }
+    return status;
+}

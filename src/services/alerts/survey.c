@@ -1,0 +1,456 @@
+/* No request tells a client that an election was unclean, so the survey looks for its effect: a broker that
+ * was not in sync leads now, and its epoch begins below a high watermark that was seen before. */
+#include "services/alerts/survey.h"
+
+#include <stdlib.h>
+
+#include "api/describe_causes.h"
+#include "api/describe_log_dirs.h"
+#include "api/offset_for_leader_epoch.h"
+#include "api/scrub_logs.h"
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "client/admin/configs.h"
+#include "client/admin/moves.h"
+#include "client/admin/offsets.h"
+#include "client/admin/words.h"
+#include "kafka/record/own_topics.h"
+#include "kafka/wire/damage_state.h"
+#include "kafka/wire/event.h"
+#include "kafka/wire/kerr.h"
+#include "services/alerts/alert.h"
+#include "services/alerts/store.h"
+
+enum { PATIENCE_MS = 2000, REPLICAS_MAX = 32 /* the bits of in_sync */, IDS_TEXT = 80 };
+
+typedef struct metadata_response_metadata_response_topic topic;
+typedef struct metadata_response_metadata_response_partition partition;
+
+/* A partition whose new leader was not in sync. */
+struct suspect {
+    struct seen_topic *topic;
+    const partition *now;
+    struct partition_past *past;
+};
+
+struct taking {
+    struct surveyor *s;
+    struct admin *a;
+    struct survey *out;
+    struct metadata_response meta;
+    struct offset_at *ends; /* in the order of meta */
+    struct suspect *suspects;
+    int suspects_n;
+};
+
+void surveyor_init(struct surveyor *s) {
+    *s = (struct surveyor){0};
+    hashmap_init(&s->topics, clock_entropy());
+}
+
+static void forget_topics(struct surveyor *s, bool all) {
+    struct hashmap_entry *e;
+    for (size_t i = 0; (e = hashmap_next(&s->topics, &i));) {
+        struct topic_past *t = e->value;
+        if (!all && t->survey == s->surveys) continue;
+        hashmap_del(&s->topics, t->name, strlen(t->name));
+        free(t->name);
+        free(t->partitions);
+        free(t);
+        i--;
+    }
+}
+
+const char *surveyor_notice(const struct surveyor *s) {
+    static const char denied[] =
+        "Alerts may be missing, because their login lacks rights. It needs Describe on the cluster, topics "
+        "and "
+        "groups, DescribeConfigs on topics, and Create, Read and Write on " ALERTS_TOPIC ".";
+    static const char expires[] =
+        "Silences and changed rules will be lost, because retention deletes the records of " ALERTS_TOPIC
+        ". Run: ottla config set topic " ALERTS_TOPIC " cleanup.policy=compact";
+    return s->is_denied ? denied : s->expires ? expires : NULL;
+}
+
+void surveyor_free(struct surveyor *s) {
+    forget_topics(s, true);
+    hashmap_free(&s->topics);
+}
+
+bool survey_ask(const struct surveyor *s, struct admin *a, int32_t node, int16_t key, int16_t at_most,
+                const void *request, void *response) {
+    return !(s->end && atomic_load(s->end)) &&
+           !client_do(a->client, &(struct client_call){.key = key,
+                                                       .at_most = at_most,
+                                                       .target = node < 0 ? CLIENT_ANY : CLIENT_NODE,
+                                                       .node = node,
+                                                       .request = request,
+                                                       .response = response,
+                                                       .arena = &a->arena});
+}
+
+static int by_id(const void *x, const void *y) {
+    const struct seen_broker *a = x, *b = y;
+    return (a->id > b->id) - (a->id < b->id);
+}
+
+static struct seen_broker *broker_of(const struct survey *out, int32_t id) {
+    return bsearch(&(struct seen_broker){id}, out->brokers, (size_t)out->brokers_n, sizeof *out->brokers,
+                   by_id);
+}
+
+static bool has(const int32_t *v, int32_t n, int32_t id) {
+    while (n > 0 && v[n - 1] != id) n--;
+    return n > 0;
+}
+
+static const char *ids_text(struct admin *a, const int32_t *v, int32_t n) {
+    char ids[IDS_TEXT];
+    const char *text =
+        arena_printf(&a->arena, "broker%s %s", n == 1 ? "" : "s", format_ints(ids, sizeof ids, v, n));
+    return text ? text : "";
+}
+
+/* ---- partitions ---- */
+
+static bool is_internal(const topic *t) { return t->is_internal || topic_is_own(t->name.s, t->name.len); }
+
+static struct topic_past *past_of(struct surveyor *s, const topic *t, const char *name) {
+    struct topic_past *past = hashmap_get(&s->topics, name, strlen(name));
+    if (!past) {
+        past = xcalloc(1, sizeof *past);
+        past->name = xstrdup(name);
+        hashmap_put(&s->topics, past->name, strlen(name), past);
+    }
+    if (!uuid_equal(&past->id, &t->topic_id)) past->n = 0;
+    if (past->n < t->partitions_n)
+        past->partitions = xrealloc(past->partitions, sizeof *past->partitions * (size_t)t->partitions_n);
+    while (past->n < t->partitions_n) past->partitions[past->n++] = (struct partition_past){-1, -1, -1, -1};
+    past->id = t->topic_id;
+    past->internal = is_internal(t);
+    past->survey = s->surveys;
+    return past;
+}
+
+/* Counts the partition for its brokers. Returns a bit for each replica that is in sync. */
+static uint32_t count_replicas(struct survey *out, const partition *p, uint32_t in_sync_before) {
+    uint32_t in_sync = 0;
+    for (int32_t k = 0; k < p->replica_nodes_n && k < REPLICAS_MAX; k++) {
+        struct seen_broker *b = broker_of(out, p->replica_nodes[k]);
+        bool is_in = has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[k]);
+        in_sync |= (uint32_t)is_in << k;
+        if (!b || p->leader_id < 0) continue;
+        b->behind += !is_in;
+        b->dropped += b->up && !is_in && (in_sync_before >> k & 1);
+        b->preferred += k == 0;
+        b->displaced += k == 0 && is_in && b->up && p->leader_id != b->id;
+    }
+    return in_sync;
+}
+
+static void see_partition(struct taking *w, struct seen_topic *t, const partition *p,
+                          struct partition_past *past, int64_t end) {
+    uint32_t replicas =
+        (uint32_t)hash_bytes(p->replica_nodes, sizeof *p->replica_nodes * (size_t)p->replica_nodes_n, 0);
+    bool is_comparable = past->leader >= 0 && replicas == past->replicas;
+    bool leader_was_in = !is_comparable;
+    for (int32_t k = 0; k < p->replica_nodes_n && k < REPLICAS_MAX; k++)
+        leader_was_in |= p->replica_nodes[k] == p->leader_id && (past->in_sync >> k & 1);
+    bool is_suspect =
+        p->leader_id >= 0 && !leader_was_in && p->leader_epoch > past->epoch && past->led_end > 0;
+    uint32_t in_sync = count_replicas(w->out, p, is_comparable && !is_suspect ? past->in_sync : 0);
+    past->end_before = past->end;
+    past->end = end;
+    t->written = end < 0 || t->written < 0 || end > INT64_MAX - t->written ? -1 : t->written + end;
+    if (p->leader_id < 0) {
+        if (t->offline++) return;
+        t->first_offline = p->partition_index;
+        t->offline_replicas = ids_text(w->a, p->replica_nodes, p->replica_nodes_n);
+        return;
+    }
+    if (p->isr_nodes_n < p->replica_nodes_n) t->refusing = -1; /* until min.insync.replicas is known */
+    if (is_suspect) { /* its past stays until the new leader has answered */
+        w->suspects[w->suspects_n++] = (struct suspect){t, p, past};
+        return;
+    }
+    if (end >= 0 || past->leader != p->leader_id) past->led_end = end;
+    past->leader = p->leader_id;
+    past->epoch = p->leader_epoch;
+    past->replicas = replicas;
+    past->in_sync = in_sync;
+}
+
+static int see_topics(struct taking *w) {
+    struct survey *out = w->out;
+    int n;
+    w->ends = offsets_of_topics(w->a, &w->meta, OFFSET_LATEST, &n);
+    w->suspects = arena_alloc(&w->a->arena, sizeof *w->suspects * ((size_t)n + 1));
+    out->topics = arena_calloc(&w->a->arena, (size_t)w->meta.topics_n + 1, sizeof *out->topics);
+    if (!w->ends || !w->suspects || !out->topics) return admin_fail(w->a, "too many partitions");
+    for (int i = 0; i < n; i++) {
+        const struct seen_broker *b = broker_of(out, w->ends[i].leader);
+        if (!b || !b->up) w->ends[i].leader = -1;
+    }
+    if (offsets_try(w->a, w->ends, n)) return ADMIN_FAILED;
+    const struct offset_at *end = w->ends;
+    for (; out->topics_n < w->meta.topics_n; out->topics_n++) {
+        const topic *from = &w->meta.topics[out->topics_n];
+        struct seen_topic *t = &out->topics[out->topics_n];
+        *t = (struct seen_topic){admin_cstr(w->a, from->name), is_internal(from), from->partitions_n};
+        struct topic_past *past = past_of(w->s, from, t->name);
+        for (const partition *p = from->partitions; p < from->partitions + from->partitions_n; p++, end++)
+            if (p->partition_index >= 0 && p->partition_index < past->n)
+                see_partition(w, t, p, &past->partitions[p->partition_index], end->error ? -1 : end->offset);
+    }
+    forget_topics(w->s, false);
+    return 0;
+}
+
+/* ---- elections ---- */
+
+static int by_place(const void *x, const void *y) {
+    const struct suspect *a = x, *b = y;
+    if (a->now->leader_id != b->now->leader_id) return a->now->leader_id < b->now->leader_id ? -1 : 1;
+    int order = strcmp(a->topic->name, b->topic->name);
+    int32_t i = a->now->partition_index, k = b->now->partition_index;
+    return order ? order : (i > k) - (i < k);
+}
+
+static void keep_epoch_start(struct suspect *v, int n, const char *name,
+                             const struct offset_for_leader_epoch_response_epoch_end_offset *start) {
+    struct suspect key = {&(struct seen_topic){name},
+                          &(partition){.partition_index = start->partition, .leader_id = v->now->leader_id}};
+    struct suspect *s = bsearch(&key, v, (size_t)n, sizeof *v, by_place);
+    if (!s || start->error_code) return;
+    if (start->end_offset >= 0 && start->end_offset < s->past->led_end) {
+        s->topic->lost += s->past->led_end - start->end_offset;
+        s->topic->lost_partition = start->partition;
+        s->topic->lost_leader = s->now->leader_id;
+    }
+    s->past->leader = -1; /* the next survey starts over */
+    s->past->led_end = -1;
+}
+
+/* The suspects of one leader: where does the epoch before the present one end? */
+static void ask_epochs(struct taking *w, struct suspect *v, int n) {
+    struct offset_for_leader_epoch_request q;
+    struct offset_for_leader_epoch_response r;
+    struct offset_for_leader_epoch_request_offset_for_leader_partition *p =
+        arena_calloc(&w->a->arena, (size_t)n, sizeof *p);
+    offset_for_leader_epoch_request_init(&q);
+    q.replica_id = -1;
+    q.topics = arena_calloc(&w->a->arena, (size_t)n, sizeof *q.topics);
+    if (!p || !q.topics) return;
+    for (int i = 0; i < n; i++) {
+        if (!i || v[i].topic != v[i - 1].topic) {
+            q.topics[q.topics_n].topic = kstr_of(v[i].topic->name);
+            q.topics[q.topics_n++].partitions = &p[i];
+        }
+        q.topics[q.topics_n - 1].partitions_n++;
+        p[i].partition = v[i].now->partition_index;
+        p[i].current_leader_epoch = v[i].now->leader_epoch;
+        p[i].leader_epoch = v[i].now->leader_epoch - 1;
+    }
+    if (!survey_ask(w->s, w->a, v->now->leader_id, API_OFFSET_FOR_LEADER_EPOCH, 0, &q, &r)) return;
+    for (int32_t t = 0; t < r.topics_n; t++)
+        for (int32_t i = 0; i < r.topics[t].partitions_n; i++)
+            keep_epoch_start(v, n, admin_cstr(w->a, r.topics[t].topic), &r.topics[t].partitions[i]);
+}
+
+static void see_elections(struct taking *w) {
+    struct suspect *v = w->suspects;
+    qsort(v, (size_t)w->suspects_n, sizeof *v, by_place);
+    for (int i = 0, end; i < w->suspects_n; i = end) {
+        const struct seen_broker *b = broker_of(w->out, v[i].now->leader_id);
+        for (end = i; end < w->suspects_n && v[end].now->leader_id == v[i].now->leader_id;) end++;
+        if (b && b->up) ask_epochs(w, v + i, end - i);
+    }
+}
+
+/* ---- replicas that are missing ---- */
+
+static void count_refusing(struct admin *a, struct seen_topic *t, const topic *from) {
+    t->refusing = 0;
+    for (const partition *p = from->partitions; p < from->partitions + from->partitions_n; p++) {
+        int32_t lacking[REPLICAS_MAX], n = 0;
+        if (p->leader_id < 0 || p->isr_nodes_n >= t->min_isr || p->isr_nodes_n >= p->replica_nodes_n)
+            continue;
+        if (t->refusing++) continue;
+        for (int32_t k = 0; k < p->replica_nodes_n && n < REPLICAS_MAX; k++)
+            if (!has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[k])) lacking[n++] = p->replica_nodes[k];
+        t->refusing_lack = ids_text(a, lacking, n);
+    }
+}
+
+/* One request for one key: when a broker is down, it concerns nearly all topics. */
+static void see_min_isr(struct taking *w) {
+    struct describe_configs_request q;
+    struct describe_configs_response r;
+    struct kstr key = KSTR("min.insync.replicas");
+    struct hashmap asked;
+    describe_configs_request_init(&q);
+    q.resources = arena_alloc(&w->a->arena, sizeof *q.resources * ((size_t)w->out->topics_n + 1));
+    hashmap_init(&asked, w->s->topics.seed);
+    for (struct seen_topic *t = w->out->topics; q.resources && t < w->out->topics + w->out->topics_n; t++) {
+        if (t->refusing >= 0) continue;
+        q.resources[q.resources_n++] =
+            (struct describe_configs_request_describe_configs_resource){.resource_type = CONFIG_TOPIC,
+                                                                        .resource_name = kstr_of(t->name),
+                                                                        .configuration_keys = &key,
+                                                                        .configuration_keys_n = 1};
+        hashmap_put(&asked, t->name, strlen(t->name), t);
+    }
+    if (!q.resources_n || !survey_ask(w->s, w->a, -1, API_DESCRIBE_CONFIGS, 0, &q, &r)) r.results_n = 0;
+    for (int32_t i = 0; i < r.results_n; i++) {
+        struct kstr name = r.results[i].resource_name;
+        struct seen_topic *t = hashmap_get(&asked, name.s, (size_t)name.len);
+        if (!t || r.results[i].configs_n != 1) continue;
+        t->min_isr = (int32_t)strtol(admin_cstr(w->a, r.results[i].configs[0].value), NULL, 10);
+        count_refusing(w->a, t, &w->meta.topics[t - w->out->topics]);
+    }
+    hashmap_free(&asked);
+}
+
+static void excuse(struct survey *out, const topic *t,
+                   const struct list_partition_reassignments_response_ongoing_partition_reassignment *move) {
+    for (const partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
+        for (int32_t k = 0; p->partition_index == move->partition_index && k < move->adding_replicas_n; k++) {
+            struct seen_broker *b = broker_of(out, move->adding_replicas[k]);
+            if (b && b->behind && p->leader_id >= 0 && has(p->replica_nodes, p->replica_nodes_n, b->id) &&
+                !has(p->isr_nodes, p->isr_nodes_n, b->id))
+                b->behind--;
+        }
+}
+
+/* A replica that a reassignment is adding is not missing (KIP-352). */
+static void excuse_moves(struct taking *w) {
+    struct list_partition_reassignments_response r;
+    bool any = false;
+    for (int i = 0; i < w->out->brokers_n; i++) any |= w->out->brokers[i].up && w->out->brokers[i].behind;
+    if (!any || !moves_try(w->a, &r, PATIENCE_MS)) return;
+    for (int32_t m = 0; m < r.topics_n; m++)
+        for (const topic *t = w->meta.topics; t < w->meta.topics + w->meta.topics_n; t++)
+            for (int32_t i = 0; kstr_equal(t->name, r.topics[m].name) && i < r.topics[m].partitions_n; i++)
+                excuse(w->out, t, &r.topics[m].partitions[i]);
+}
+
+/* ---- disks ---- */
+
+static void see_directories(struct taking *w, struct seen_broker *b) {
+    struct survey *out = w->out;
+    struct describe_log_dirs_request q;
+    struct describe_log_dirs_response r;
+    describe_log_dirs_request_init(&q);
+    q.topics_n = 0; /* the directories alone */
+    if (!b->up || !survey_ask(w->s, w->a, b->id, API_DESCRIBE_LOG_DIRS, 0, &q, &r)) return;
+    w->s->is_denied = r.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED;
+    if (r.error_code) return;
+    struct seen_directory *all =
+        arena_calloc(&w->a->arena, (size_t)out->directories_n + (size_t)r.results_n + 1, sizeof *all);
+    if (!all) return;
+    if (out->directories_n) memcpy(all, out->directories, sizeof *all * (size_t)out->directories_n);
+    out->directories = all;
+    b->has_told_directories = true;
+    for (int32_t i = 0; i < r.results_n; i++) {
+        const struct describe_log_dirs_response_describe_log_dirs_result *d = &r.results[i];
+        if (d->log_dir.len > 0 && d->log_dir.len <= LABEL_MAX)
+            all[out->directories_n++] = (struct seen_directory){
+                b->id, admin_cstr(w->a, d->log_dir), d->error_code ? kerr_name(d->error_code) : NULL,
+                d->total_bytes, d->usable_bytes};
+    }
+}
+
+/* Apache Kafka does not tell. */
+static void see_damage(struct taking *w, struct seen_broker *b) {
+    struct survey *out = w->out;
+    struct scrub_logs_request q;
+    struct scrub_logs_response r;
+    scrub_logs_request_init(&q);
+    if (!b->up || !survey_ask(w->s, w->a, b->id, API_SCRUB_LOGS, 0, &q, &r) || r.error_code) return;
+
+    struct seen_damage *all =
+        arena_calloc(&w->a->arena, (size_t)out->damage_n + (size_t)r.ranges_n + 1, sizeof *all);
+    if (!all) return;
+    if (out->damage_n) memcpy(all, out->damage, sizeof *all * (size_t)out->damage_n);
+    out->damage = all;
+
+    b->has_told_damage = !r.ranges_left_out;
+    for (int32_t i = 0; i < r.ranges_n; i++) {
+        const struct scrub_logs_response_range *range = &r.ranges[i];
+        if (range->state == DAMAGE_UNKNOWN) b->has_told_damage = false;
+        if (range->from_offset >= range->to_offset || range->topic.len <= 0 || range->topic.len > LABEL_MAX)
+            continue;
+        all[out->damage_n++] = (struct seen_damage){.node = b->id,
+                                                    .topic = admin_cstr(w->a, range->topic),
+                                                    .partition = range->partition,
+                                                    .first = range->from_offset,
+                                                    .last = range->to_offset - 1,
+                                                    .lost = range->state == DAMAGE_LOST};
+    }
+}
+
+/* ---- invalid records ---- */
+
+/* From the broker's journal; Apache Kafka has none. */
+static void see_invalid(struct taking *w, const struct seen_broker *b) {
+    struct survey *out = w->out;
+    struct describe_causes_request q;
+    struct describe_causes_response r;
+    describe_causes_request_init(&q);
+    q.chapters = 1 << EVENTS_REFUSAL;
+    if (!b->up || !survey_ask(w->s, w->a, b->id, API_DESCRIBE_CAUSES, 0, &q, &r)) return;
+    struct seen_invalid *all =
+        arena_calloc(&w->a->arena, (size_t)out->invalid_n + (size_t)r.events_n + 1, sizeof *all);
+    if (!all) return;
+    if (out->invalid_n) memcpy(all, out->invalid, sizeof *all * (size_t)out->invalid_n);
+    out->invalid = all;
+    for (const struct describe_causes_response_event *e = r.events; e < r.events + r.events_n; e++) {
+        bool dead_letters = kstr_is(e->cause, EVENT_DEAD_LETTERS);
+        if (!dead_letters && !kstr_is(e->cause, kerr_name(KERR_INVALID_RECORD))) continue;
+        const char *client = format_client(&w->a->arena, e->client, e->host);
+        if (client && e->resource.len > 0 && e->resource.len <= LABEL_MAX && e->last_ms >= 0)
+            all[out->invalid_n++] =
+                (struct seen_invalid){admin_cstr(w->a, e->resource), client,
+                                      r.now_ms > e->last_ms ? r.now_ms - e->last_ms : 0, dead_letters};
+    }
+}
+
+/* ---- the alerts' topic ---- */
+
+/* Somebody else may have created it, such as a consumer that has only named it. */
+static void see_policy(struct taking *w) {
+    struct kstr key = KSTR("cleanup.policy");
+    struct describe_configs_request_describe_configs_resource own = {.resource_type = CONFIG_TOPIC,
+                                                                     .resource_name = KSTR(ALERTS_TOPIC),
+                                                                     .configuration_keys = &key,
+                                                                     .configuration_keys_n = 1};
+    struct describe_configs_request q = {.resources = &own, .resources_n = 1};
+    struct describe_configs_response r;
+    if (!hashmap_get(&w->s->topics, ALERTS_TOPIC, strlen(ALERTS_TOPIC)))
+        w->s->expires = false;
+    else if (survey_ask(w->s, w->a, -1, API_DESCRIBE_CONFIGS, 0, &q, &r) && r.results_n == 1 &&
+             r.results->configs_n == 1)
+        w->s->expires = strstr(admin_cstr(w->a, r.results->configs->value), "delete") != NULL;
+}
+
+int survey_take(struct surveyor *s, struct admin *a, const struct seen_node *nodes, int nodes_n,
+                const struct group_choice *groups, struct survey *out) {
+    struct taking w = {.s = s, .a = a, .out = out};
+    *out = (struct survey){.brokers = arena_calloc(&a->arena, (size_t)nodes_n + 1, sizeof *out->brokers)};
+    if (!out->brokers) return admin_fail(a, "too many brokers");
+    for (int i = 0; i < nodes_n; i++)
+        if (nodes[i].is_broker)
+            out->brokers[out->brokers_n++] = (struct seen_broker){nodes[i].id, nodes[i].reply == REPLY_CAME};
+    qsort(out->brokers, (size_t)out->brokers_n, sizeof *out->brokers, by_id);
+    s->surveys++;
+    if (admin_metadata(a, NULL, 0, &w.meta) || see_topics(&w)) return ADMIN_FAILED;
+    see_elections(&w);
+    see_min_isr(&w);
+    see_policy(&w);
+    excuse_moves(&w);
+    for (int i = 0; i < out->brokers_n; i++) see_directories(&w, &out->brokers[i]);
+    for (int i = 0; i < out->brokers_n; i++) see_damage(&w, &out->brokers[i]);
+    for (int i = 0; i < out->brokers_n; i++) see_invalid(&w, &out->brokers[i]);
+    if (groups->any) survey_groups(s, a, groups, out);
+    return 0;
+}

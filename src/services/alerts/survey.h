@@ -1,0 +1,64 @@
+/* Surveys a cluster: partitions, disks and groups, with a few requests to each broker. It remembers the
+ * partitions from one survey to the next, to see what has changed. Blocks. One owner, one thread. */
+#ifndef OTTLA_SERVICES_ALERTS_SURVEY_H
+#define OTTLA_SERVICES_ALERTS_SURVEY_H
+
+#include <stdatomic.h>
+
+#include "base/hashmap.h"
+#include "client/admin/admin.h"
+#include "services/alerts/seen.h"
+
+struct partition_past {
+    int64_t end, end_before; /* its high watermark in this survey and in the last one; -1: unknown */
+    /* As they were when it last had a leader: */
+    int64_t led_end;
+    int32_t leader, epoch;
+    uint32_t replicas; /* a hash of their list */
+    uint32_t in_sync;  /* a bit for each */
+};
+
+struct topic_past {
+    char *name;
+    struct uuid id;
+    uint32_t survey; /* the last one that has seen it */
+    bool internal;
+    int32_t n;
+    struct partition_past *partitions; /* by index */
+};
+
+struct surveyor {
+    struct hashmap topics; /* name → struct topic_past */
+    uint32_t surveys;
+    unsigned turn;          /* of the groups that are examined one by one */
+    const atomic_bool *end; /* once it is set, the survey gives up; may be NULL */
+    /* As it was last told: */
+    bool is_denied; /* the ACLs do not let it describe the cluster */
+    bool expires;   /* retention deletes the records of the alerts' topic */
+};
+
+/* Which groups to look at. */
+struct group_choice {
+    bool any, all;     /* all: also those without members */
+    const char **also; /* these, although they have no members */
+    int also_n;
+};
+
+void surveyor_init(struct surveyor *s);
+void surveyor_free(struct surveyor *s);
+/* What an operator should mend, by the last survey: a static text, or NULL. */
+const char *surveyor_notice(const struct surveyor *s);
+
+/* nodes: of a recent pulse; only those that have answered are asked. The result is in the asker's arena. 0,
+ * or ADMIN_FAILED if the topics cannot be listed; what else fails is marked as unknown in the result. */
+int survey_take(struct surveyor *s, struct admin *a, const struct seen_node *nodes, int nodes_n,
+                const struct group_choice *groups, struct survey *out);
+/* Its last step, in survey_groups.c. */
+void survey_groups(struct surveyor *s, struct admin *a, const struct group_choice *groups,
+                   struct survey *out);
+
+/* Asks one broker, and reports nothing if it fails. Returns whether there is a response. */
+bool survey_ask(const struct surveyor *s, struct admin *a, int32_t node, int16_t key, int16_t at_most,
+                const void *request, void *response);
+
+#endif

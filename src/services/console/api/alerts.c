@@ -1,0 +1,89 @@
+/* Alerts, their rules and silences. A change is a record that the user writes to the alerts' topic, so the
+ * cluster's ACLs decide who may make it. */
+#include <jansson.h>
+
+#include "base/io/clock.h"
+#include "services/alerts/watch.h"
+#include "services/host/route.h"
+
+void api_alerts(struct web_request *q) {
+    struct board b = {&q->admin};
+    if (!watch_board(q->alerts, &b)) {
+        web_refuse(q, 507, 0, "there are too many alerts");
+        return;
+    }
+    board_finish(&b);
+    board_write(&q->json, &b);
+}
+
+void api_alert_rules(struct web_request *q) {
+    struct rule_values values[RULES];
+    watch_rules(q->alerts, values);
+    rules_write(&q->json, values);
+}
+
+static bool change(struct web_request *q, const struct store_record *v, int n) {
+    if (store_change(&q->admin, v, n)) return false;
+    watch_catch_up(q->alerts);
+    return true;
+}
+
+/* PATCH {"for":"10m","threshold":null}: null is the default. */
+void api_set_alert_rule(struct web_request *q) {
+    struct store_record records[RULE_SETTINGS];
+    int rule = rule_find(q->args[0].s), n = 0;
+    json_t *body = rule < 0 ? NULL : web_body(q);
+    if (rule < 0) web_refuse(q, 404, 0, "there is no such rule");
+    if (!body) return;
+    for (void *at = json_object_iter(body); at; at = json_object_iter_next(body, at)) {
+        struct rule_values values = alert_rules[rule].standard;
+        struct kstr text = KSTR_NULL;
+        const char *name = json_object_iter_key(at);
+        if (!web_member_text(q, body, name, &text)) return;
+        const char *wrong = rule_set(&alert_rules[rule], &values, name, text.s);
+        if (wrong) {
+            web_refuse(q, 400, 0, "%.100s: %s", name, wrong);
+            return;
+        }
+        records[n++] = setting_record(&q->admin.arena, rule, name, text.s);
+    }
+    if (!n || change(q, records, n)) q->status = 204;
+}
+
+/* POST {"rule":"NodeDown","labels":{"node":"2"},"duration":"2h","reason":"…"} */
+void api_silence(struct web_request *q) {
+    struct kstr rule = KSTR(""), duration = KSTR(""), reason = KSTR("");
+    struct silence s = {.by = web_user_name(q->user)};
+    json_t *body = web_body(q);
+    if (!body || !web_member_text(q, body, "rule", &rule) ||
+        !web_member_text(q, body, "duration", &duration) || !web_member_text(q, body, "reason", &reason))
+        return;
+    const char *wrong = !subject_read(&s.subject, json_object_get(body, "labels"))
+                            ? "labels must be an object with a node, directory, topic, group, partition or "
+                              "offsets, each a text"
+                        : reason.len > ALERT_TEXT_MAX
+                            ? "the reason is too long"
+                            : silence_prepare(&s, rule.s, duration.s, clock_wall_ms());
+    if (!wrong && !watch_has_room(q->alerts, &s)) wrong = "there are too many silences; remove some";
+    if (wrong) {
+        web_refuse(q, 400, 0, "%s", wrong);
+        return;
+    }
+    s.reason = reason.s;
+    struct store_record r = silence_record(&q->admin.arena, s.id, &s);
+    if (!change(q, &r, 1)) return;
+    q->status = 201;
+    silence_write(&q->json, &s);
+}
+
+void api_unsilence(struct web_request *q) {
+    struct board b = {&q->admin};
+    int i = 0;
+    if (watch_board(q->alerts, &b)) board_finish(&b); /* a hidden silence is not there */
+    while (i < b.silences_n && !kstr_is(q->args[0], b.silences[i].id)) i++;
+    struct store_record r = silence_record(&q->admin.arena, q->args[0].s, NULL);
+    if (i == b.silences_n)
+        web_refuse(q, 404, 0, "there is no such silence");
+    else if (change(q, &r, 1))
+        q->status = 204;
+}

@@ -1,0 +1,116 @@
+/* What follows from the end offsets of partitions, which any Kafka cluster tells: how many records were
+ * written to each topic, and how far the groups are behind. */
+#include <stdlib.h>
+
+#include "api/list_groups.h"
+#include "base/io/clock.h"
+#include "client/admin/groups.h"
+#include "services/host/route.h"
+#include "services/rest/v3/v3.h"
+
+enum {
+    GROUPS_MS = 10000,
+    GROUP_MEMORY = 256 << 20,
+    /* A broker opens a log to tell its end. A page that polls must not make it open all logs of a huge
+     * cluster. */
+    PARTITIONS_MAX = 50000,
+};
+
+struct ends {
+    struct offset_at *v; /* by topic and partition */
+    int n;
+};
+
+static int by_partition(const void *x, const void *y) {
+    const struct offset_at *a = x, *b = y;
+    int order = kstr_compare(a->topic, b->topic);
+    return order ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+/* topic null: of all. false: an error answer is set. */
+static bool ask_ends(struct web_request *q, struct kstr topic, struct ends *e) {
+    struct metadata_response m;
+    if (!v3_metadata(q, topic, &m)) return false;
+    e->v = offsets_of_topics(&q->admin, &m, OFFSET_LATEST, &e->n);
+    if (!e->v || (topic.len < 0 && e->n > PARTITIONS_MAX)) {
+        web_refuse(q, 507, 0, "this is not measured in a cluster of more than %d partitions", PARTITIONS_MAX);
+        return false;
+    }
+    qsort(e->v, (size_t)e->n, sizeof *e->v, by_partition);
+    return !offsets_try(&q->admin, e->v, e->n);
+}
+
+/* [{"topic":…,"written":the sum of its end offsets, as text}]; two answers give a rate. A topic with a
+ * partition that did not answer is left out. */
+void api_written(struct web_request *q) {
+    struct ends e;
+    if (!ask_ends(q, KSTR_NULL, &e)) return;
+    json_open(&q->json, '[');
+    for (int i = 0, next = 0; i < e.n; i = next) {
+        uint64_t sum = 0;
+        bool whole = true;
+        for (; next < e.n && kstr_equal(e.v[next].topic, e.v[i].topic); next++) {
+            sum += (uint64_t)e.v[next].offset;
+            whole &= !e.v[next].error;
+        }
+        if (!whole) continue;
+        json_open(&q->json, '{');
+        json_str(&q->json, "topic", e.v[i].topic);
+        json_text(&q->json, "written", arena_printf(&q->admin.arena, "%llu", (unsigned long long)sum));
+        json_close(&q->json, '}');
+    }
+    json_close(&q->json, ']');
+}
+
+/* ---- groups ---- */
+
+/* A group that has committed offsets of these partitions. */
+static void add_group(struct web_request *q, const struct list_groups_response_listed_group *l,
+                      const struct ends *e) {
+    struct group_view g = {.name = kstr_of(admin_cstr(&q->admin, l->group_id))};
+    int64_t lag = 0;
+    int32_t read = 0;
+    if (kstr_is(l->group_type, "share") || group_ask_committed(&q->admin, &g)) return;
+    for (int32_t i = 0; i < g.partitions_n; i++) {
+        const struct group_partition *p = &g.partitions[i];
+        const struct offset_at key = {.topic = p->topic, .partition = p->partition},
+                               *end = bsearch(&key, e->v, (size_t)e->n, sizeof *e->v, by_partition);
+        read += end != NULL;
+        if (end && !end->error && p->committed >= 0 && end->offset > p->committed)
+            lag += end->offset - p->committed;
+    }
+    if (!read) return;
+    json_open(&q->json, '{');
+    json_str(&q->json, "name", l->group_id);
+    json_str(&q->json, "state", l->group_state);
+    json_int(&q->json, "partitions", read);
+    json_int(&q->json, "lag", lag);
+    json_close(&q->json, '}');
+}
+
+/* {"groups":[…],"left":how many there was no time for} */
+static void answer_groups(struct web_request *q, struct kstr topic) {
+    struct list_groups_response_listed_group *v;
+    struct ends e;
+    int64_t until = clock_mono_ms() + GROUPS_MS;
+    int32_t n, i = 0;
+    if (!ask_ends(q, topic, &e) || group_ask_list(&q->admin, &v, &n)) return;
+    json_open(&q->json, '{');
+    json_key(&q->json, "groups");
+    json_open(&q->json, '[');
+    for (; i < n && q->status == 200 && clock_mono_ms() < until; i++) {
+        struct arena kept = q->admin.arena; /* a group's offsets are gone before the next one's come */
+        arena_init(&q->admin.arena, GROUP_MEMORY);
+        add_group(q, &v[i], &e);
+        arena_free(&q->admin.arena);
+        q->admin.arena = kept;
+    }
+    if (q->status != 200) return;
+    json_close(&q->json, ']');
+    json_int(&q->json, "left", n - i);
+    json_close(&q->json, '}');
+}
+
+void api_readers(struct web_request *q) { answer_groups(q, q->args[0]); }
+
+void api_lag(struct web_request *q) { answer_groups(q, KSTR_NULL); }

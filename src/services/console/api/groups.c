@@ -1,0 +1,321 @@
+/* Groups of all kinds: list, show with lag, new offsets with a preview, delete. */
+#include <jansson.h>
+
+#include "api/delete_groups.h"
+#include "api/list_groups.h"
+#include "base/io/clock.h"
+#include "client/admin/explain.h"
+#include "client/admin/reset.h"
+#include "client/admin/shares.h"
+#include "client/admin/times.h"
+#include "kafka/wire/kerr.h"
+#include "services/host/route.h"
+#include "services/rest/v2/doors.h"
+
+enum { TOPICS_MAX = 1000 };
+
+/* Offsets are texts, because JavaScript's numbers end at 2^53; -1: none. */
+static void add_offset(struct web_request *q, const char *name, int64_t v) {
+    json_text(&q->json, name, arena_printf(&q->admin.arena, "%lld", (long long)v));
+}
+
+void api_groups(struct web_request *q) {
+    struct list_groups_response_listed_group *v;
+    struct json *j = &q->json;
+    int32_t n;
+    if (group_ask_list(&q->admin, &v, &n)) return;
+    json_open(j, '[');
+    for (int32_t i = 0; i < n; i++) {
+        if (kstr_is(v[i].group_id, DOORS_GROUP)) continue;
+        json_open(j, '{');
+        json_str(j, "name", v[i].group_id);
+        json_str(j, "type", v[i].group_type);
+        json_str(j, "state", v[i].group_state);
+        json_str(j, "protocol", v[i].protocol_type);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
+/* The group that the route names, with its offsets. */
+static bool ask(struct web_request *q, struct group_view *g, bool *missing) {
+    if (group_ask(&q->admin, q->args[0].s, g, missing)) return false;
+    if (*missing) return true;
+    return !(kstr_is(g->type, "share") ? share_ask_starts : group_ask_committed)(&q->admin, g);
+}
+
+static void add_member(struct json *j, const struct group_member *m) {
+    json_open(j, '{');
+    json_str(j, "id", m->id);
+    json_str(j, "instance", m->instance);
+    json_str(j, "client", m->client);
+    json_str(j, "host", m->host);
+    json_int(j, "partitions", m->partitions);
+    json_int(j, "epoch", m->epoch);
+    json_close(j, '}');
+}
+
+static void add_task(struct json *j, const struct group_task *t) {
+    json_open(j, '{');
+    json_str(j, "subtopology", t->subtopology);
+    json_int(j, "partition", t->partition);
+    json_text(j, "role", t->role);
+    json_int(j, "member", t->member);
+    json_close(j, '}');
+}
+
+static void add_partition(struct web_request *q, const struct group_lag *l, int32_t i) {
+    const struct group_partition *p = &l->view.partitions[i];
+    struct json *j = &q->json;
+    json_open(j, '{');
+    json_str(j, "topic", p->topic);
+    json_int(j, "partition", p->partition);
+    add_offset(q, "committed", p->committed);
+    add_offset(q, "start", p->start);
+    add_offset(q, "end", p->end);
+    json_int(j, "lag", group_partition_lag(p));
+    json_int(j, "member", p->member);
+    explanation_partition_json(l, i, j);
+    json_close(j, '}');
+}
+
+void api_group(struct web_request *q) {
+    struct group_lag l;
+    const struct group_view *g = &l.view;
+    struct json *j = &q->json;
+    bool missing;
+    if (lag_ask(&q->admin, q->args[0].s, &l, &missing)) return;
+    if (missing) {
+        web_refuse(q, 404, 0, "there is no group %s", q->args[0].s);
+        return;
+    }
+    json_open(j, '{');
+    json_str(j, "name", g->name);
+    json_str(j, "type", g->type);
+    json_str(j, "state", g->state);
+    json_str(j, "assignor", g->assignor);
+    json_int(j, "epoch", g->epoch);
+    json_int(j, "coordinator", client_coordinator(q->admin.client));
+    explanation_lag_json(&q->admin, &l, j);
+    json_key(j, "members");
+    json_open(j, '[');
+    for (int32_t i = 0; i < g->members_n; i++) add_member(j, &g->members[i]);
+    json_close(j, ']');
+    json_key(j, "tasks");
+    json_open(j, '[');
+    for (int32_t i = 0; i < g->tasks_n; i++) add_task(j, &g->tasks[i]);
+    json_close(j, ']');
+    json_key(j, "partitions");
+    json_open(j, '[');
+    for (int32_t i = 0; i < g->partitions_n; i++) add_partition(q, &l, i);
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
+/* ---- new offsets ---- */
+
+/* {"to":"start"|"end"|OFFSET|TIME} or {"shift":N}, with "topic" or "topics", and "partitions", for some of
+ * them; or {"offsets":[{"topic":…,"partition":…,"offset":"…"}]}. "execute":true does it. */
+static bool read_reset(struct web_request *q, json_t *body, struct group_reset *r) {
+    struct kstr to = KSTR_NULL;
+    int64_t shift = 0;
+    const json_t *has_shift = json_object_get(body, "shift");
+    if (!web_member_text(q, body, "to", &to) ||
+        !web_member_int(q, body, "shift", -(INT64_C(1) << 53), INT64_C(1) << 53, &shift))
+        return false;
+    r->target = RESET_TO_SHIFT;
+    r->value = shift;
+    if (has_shift && to.len < 0) return true;
+    r->target = kstr_is(to, "start") ? RESET_TO_EARLIEST
+                : kstr_is(to, "end") ? RESET_TO_LATEST
+                                     : RESET_TO_OFFSET;
+    if (r->target != RESET_TO_OFFSET || !number_parse(to, 0, INT64_MAX, &r->value)) return true;
+    r->target = RESET_TO_TIME;
+    if (to.len > 0 && !times_parse_since(to.s, clock_wall_ms(), &r->value)) return true;
+    web_refuse(q, 400, 0,
+               "to must be start, end, an offset, or a time like 2026-01-31T12:00:00Z; or give shift");
+    return false;
+}
+
+/* Leaves these numbers of every topic. */
+static bool choose_numbers(struct web_request *q, json_t *list, struct group_view *g) {
+    json_t *one;
+    size_t i;
+    int32_t left = 0;
+    int64_t n;
+    json_array_foreach(list, i, one) if (!web_whole(one, &n)) {
+        web_refuse(q, 400, 0, "partitions must list whole numbers");
+        return false;
+    }
+    for (int32_t k = 0; k < g->partitions_n; k++) {
+        bool is_named = false;
+        json_array_foreach(list, i, one) is_named |= web_whole(one, &n) && n == g->partitions[k].partition;
+        if (is_named) g->partitions[left++] = g->partitions[k];
+    }
+    g->partitions_n = left;
+    return true;
+}
+
+/* Adds the partitions of a topic: those of the list, or all. False: the request is refused. */
+static bool choose_topic(struct web_request *q, struct kstr topic, json_t *list, struct group_view *chosen) {
+    struct metadata_response m;
+    char *name = (char *)admin_cstr(&q->admin, topic);
+    json_t *one;
+    size_t i;
+    if (admin_metadata(&q->admin, &name, 1, &m)) return false;
+    if (m.topics_n != 1 || m.topics[0].error_code) {
+        web_refuse_kafka(q, name, KERR_UNKNOWN_TOPIC_OR_PARTITION, KSTR_NULL);
+        return false;
+    }
+    for (int32_t p = 0; !list && p < m.topics[0].partitions_n; p++)
+        group_partition(&q->admin, chosen, topic, p);
+    json_array_foreach(list, i, one) {
+        int64_t p;
+        if (!web_whole(one, &p) || p < 0 || p >= m.topics[0].partitions_n) {
+            web_refuse(q, 400, 0, "%s has the partitions 0 to %d", name, m.topics[0].partitions_n - 1);
+            return false;
+        }
+        group_partition(&q->admin, chosen, topic, (int32_t)p);
+    }
+    return true;
+}
+
+/* One item of "offsets". */
+static bool read_offset(struct web_request *q, const json_t *item, struct offset_at *at) {
+    struct kstr offset = KSTR_NULL;
+    int64_t partition = -1;
+    at->topic = KSTR_NULL;
+    if (!web_member_text(q, item, "topic", &at->topic) ||
+        !web_member_int(q, item, "partition", 0, INT32_MAX, &partition) ||
+        !web_member_text(q, item, "offset", &offset))
+        return false;
+    at->partition = (int32_t)partition;
+    if (at->topic.len > 0 && partition >= 0 && offset.len > 0 &&
+        !number_parse(offset, 0, INT64_MAX, &at->offset))
+        return true;
+    web_refuse(q, 400, 0, "each of offsets must have a topic, a partition, and an offset as a string");
+    return false;
+}
+
+/* Leaves the partitions that the body names. One that the group has not read yet can be given an offset,
+ * too. */
+static bool choose(struct web_request *q, json_t *body, json_t *offsets, struct group_view *g) {
+    struct group_view chosen = *g;
+    struct kstr topic = KSTR_NULL;
+    struct offset_at at;
+    json_t *list = NULL, *topics = NULL, *one;
+    size_t i;
+    if (!web_member_text(q, body, "topic", &topic) || !web_member_list(q, body, "topics", &topics) ||
+        !web_member_list(q, body, "partitions", &list))
+        return false;
+    if (topic.len < 0 && !topics && !offsets) return !list || choose_numbers(q, list, g);
+    if (json_array_size(topics) > TOPICS_MAX || (offsets && (topics || list || topic.len >= 0))) {
+        web_refuse(q, 400, 0, "give either offsets, or at most %d topics", TOPICS_MAX);
+        return false;
+    }
+    chosen.partitions = NULL;
+    chosen.partitions_n = chosen.partitions_cap = 0;
+    if (topic.len >= 0 && !choose_topic(q, topic, list, &chosen)) return false;
+    json_array_foreach(topics, i, one) {
+        if (!json_is_string(one)) web_refuse(q, 400, 0, "topics must list names");
+        if (!json_is_string(one) || !choose_topic(q, kstr_of(json_string_value(one)), list, &chosen))
+            return false;
+    }
+    json_array_foreach(offsets, i, one) {
+        if (!read_offset(q, one, &at)) return false;
+        group_partition(&q->admin, &chosen, at.topic, at.partition);
+    }
+    group_sort(g);
+    for (struct group_partition *p = chosen.partitions; p != chosen.partitions + chosen.partitions_n; p++) {
+        const struct group_partition *old = group_find_partition(g, p->topic, p->partition);
+        if (old) p->committed = old->committed;
+    }
+    *g = chosen;
+    return true;
+}
+
+/* Like all new offsets, these are kept within what their partitions have. */
+static void take_offsets(struct web_request *q, json_t *offsets, const struct group_view *g,
+                         struct group_reset *r) {
+    struct offset_at at;
+    json_t *one;
+    size_t i;
+    json_array_foreach(offsets, i, one) {
+        const struct group_partition *p =
+            read_offset(q, one, &at) ? group_find_partition(g, at.topic, at.partition) : NULL;
+        if (p)
+            r->to[p - g->partitions] = at.offset < p->start ? p->start
+                                       : at.offset > p->end ? p->end
+                                                            : at.offset;
+    }
+}
+
+static int set_offsets(struct admin *a, const struct group_view *g, const struct group_reset *r) {
+    if (!kstr_is(g->type, "share")) return reset_execute(a, g, r);
+    struct offset_at *v = arena_calloc(&a->arena, (size_t)g->partitions_n, sizeof *v);
+    if (!v) return admin_fail(a, "too many partitions");
+    for (int32_t i = 0; i < g->partitions_n; i++)
+        v[i] = (struct offset_at){
+            .topic = g->partitions[i].topic, .partition = g->partitions[i].partition, .offset = r->to[i]};
+    return share_set_starts(a, g->name.s, v, g->partitions_n);
+}
+
+void api_reset_group(struct web_request *q) {
+    struct group_reset r = {.target = RESET_TO_EARLIEST};
+    struct group_view g;
+    struct json *j = &q->json;
+    bool missing, execute = false;
+    json_t *body = web_body(q), *offsets = NULL;
+    if (!body || !web_member_list(q, body, "offsets", &offsets) || (!offsets && !read_reset(q, body, &r)) ||
+        !web_member_bool(q, body, "execute", &execute) || !ask(q, &g, &missing) ||
+        !choose(q, body, offsets, &g) || group_ask_ends(&q->admin, &g))
+        return;
+    if (execute && g.members_n) {
+        web_refuse(q, 409, 0, "%s has %d members; stop them first", q->args[0].s, g.members_n);
+        return;
+    }
+    if (reset_plan(&q->admin, &g, &r)) return;
+    take_offsets(q, offsets, &g, &r);
+    if (execute && g.partitions_n && set_offsets(&q->admin, &g, &r)) return;
+    json_open(j, '{');
+    json_bool(j, "executed", execute);
+    json_int(j, "members", g.members_n);
+    if (r.target == RESET_TO_TIME) json_int(j, "timestamp", r.value);
+    json_key(j, "partitions");
+    json_open(j, '[');
+    for (int32_t i = 0; i < g.partitions_n; i++) {
+        json_open(j, '{');
+        json_str(j, "topic", g.partitions[i].topic);
+        json_int(j, "partition", g.partitions[i].partition);
+        add_offset(q, "now", g.partitions[i].committed);
+        add_offset(q, "new", r.to[i]);
+        add_offset(q, "start", g.partitions[i].start);
+        add_offset(q, "end", g.partitions[i].end);
+        json_int(j, "lag", g.partitions[i].end - r.to[i]);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
+void api_delete_group(struct web_request *q) {
+    struct delete_groups_request d;
+    struct delete_groups_response r;
+    delete_groups_request_init(&d);
+    d.groups_names = &q->args[0];
+    d.groups_names_n = 1;
+    if (!web_call(q, &(struct client_call){.key = API_DELETE_GROUPS,
+                                           .target = CLIENT_GROUP,
+                                           .name = q->args[0].s,
+                                           .request = &d,
+                                           .response = &r,
+                                           .arena = &q->admin.arena}))
+        return;
+    int16_t code = r.results_n == 1 ? r.results[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
+    if (code == KERR_NON_EMPTY_GROUP)
+        web_refuse(q, 409, 0, "%s has members; stop them first", q->args[0].s);
+    else if (code)
+        web_refuse_kafka(q, "delete group", code, KSTR_NULL);
+    else
+        q->status = 204;
+}

@@ -1,0 +1,58 @@
+/* One broker: the logs on its disks, and the end of its life in the cluster. */
+#include "client/admin/brokers.h"
+#include "services/host/route.h"
+
+enum { PATIENCE_MS = 10000 };
+
+/* false: an error answer is set. */
+static bool read_id(struct web_request *q, int32_t *id) {
+    int64_t n;
+    if (number_parse(q->args[0], 0, INT32_MAX, &n)) {
+        web_refuse(q, 404, 0, "there is no such broker");
+        return false;
+    }
+    *id = (int32_t)n;
+    return true;
+}
+
+static void add_logs(struct json *j, struct kstr directory,
+                     const struct describe_log_dirs_response_describe_log_dirs_topic *t) {
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        json_open(j, '{');
+        json_str(j, "topic", t->name);
+        json_int(j, "partition", t->partitions[i].partition_index);
+        json_str(j, "directory", directory);
+        json_int(j, "size", t->partitions[i].partition_size);
+        json_int(j, "behind", t->partitions[i].offset_lag);
+        json_bool(j, "future", t->partitions[i].is_future_key);
+        json_close(j, '}');
+    }
+}
+
+void api_node_logs(struct web_request *q) {
+    struct describe_log_dirs_response r;
+    struct metadata_response m;
+    bool runs = false;
+    int32_t id;
+    if (!read_id(q, &id) || admin_metadata(&q->admin, (char *[]){NULL}, 0, &m)) return;
+    for (int32_t i = 0; i < m.brokers_n; i++) runs |= m.brokers[i].node_id == id;
+    if (!runs) {
+        web_refuse(q, 404, 0, "broker %d is not running", id);
+        return;
+    }
+    if (admin_done(&q->admin, broker_try_logs(&q->admin, id, NULL, -1, PATIENCE_MS, &r))) return;
+    if (r.error_code) {
+        web_refuse_kafka(q, "log directories", r.error_code, KSTR_NULL);
+        return;
+    }
+    json_open(&q->json, '[');
+    for (int32_t d = 0; d < r.results_n; d++)
+        for (int32_t t = 0; t < r.results[d].topics_n; t++)
+            add_logs(&q->json, r.results[d].log_dir, &r.results[d].topics[t]);
+    json_close(&q->json, ']');
+}
+
+void api_unregister_node(struct web_request *q) {
+    int32_t id;
+    if (read_id(q, &id) && !broker_unregister(&q->admin, id)) q->status = 204;
+}

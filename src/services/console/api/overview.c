@@ -1,0 +1,140 @@
+/* What the console's first screen needs in one answer: the brokers with their disks, how much there is, and
+ * what `ottla cluster health` says. Health takes longer where something is wrong, and has a route of its
+ * own. */
+#include "api/describe_cluster.h"
+#include "client/admin/brokers.h"
+#include "client/admin/health.h"
+#include "client/admin/quorum.h"
+#include "services/host/route.h"
+
+enum { PATIENCE_MS = 2000 };
+
+typedef struct describe_cluster_response_describe_cluster_broker broker;
+typedef struct metadata_response_metadata_response_partition partition;
+typedef struct describe_quorum_response_replica_state replica;
+
+struct counts {
+    int32_t leads, preferred, has, behind;
+};
+
+static void add_directories(struct web_request *q, int32_t node) {
+    struct describe_log_dirs_response r;
+    struct json *j = &q->json;
+    int err = broker_try_logs(&q->admin, node, NULL, 0, PATIENCE_MS, &r);
+    json_key(j, "directories");
+    json_open(j, '[');
+    for (int32_t i = 0; !err && i < r.results_n; i++) {
+        json_open(j, '{');
+        json_str(j, "path", r.results[i].log_dir);
+        json_bool(j, "failed", r.results[i].error_code);
+        json_bool(j, "cordoned", r.results[i].is_cordoned);
+        json_int(j, "total", r.results[i].total_bytes);
+        json_int(j, "free", r.results[i].usable_bytes);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+}
+
+static struct counts count(const struct metadata_response *m, int32_t node) {
+    struct counts c = {0};
+    for (int32_t t = 0; t < m->topics_n; t++)
+        for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
+            const partition *p = &m->topics[t].partitions[i];
+            bool has = brokers_have(p->replica_nodes, p->replica_nodes_n, node);
+            bool in_sync = brokers_have(p->isr_nodes, p->isr_nodes_n, node);
+            c.leads += p->leader_id == node;
+            c.preferred += has && p->replica_nodes[0] == node;
+            c.has += has;
+            c.behind += has && !in_sync;
+        }
+    return c;
+}
+
+static void add_broker(struct web_request *q, const broker *b, const struct metadata_response *m) {
+    struct json *j = &q->json;
+    struct counts c = count(m, b->broker_id);
+    json_open(j, '{');
+    json_int(j, "id", b->broker_id);
+    json_str(j, "host", b->host);
+    json_int(j, "port", b->port);
+    json_str(j, "rack", b->rack);
+    json_bool(j, "up", !b->is_fenced);
+    json_int(j, "leads", c.leads);
+    json_int(j, "preferred", c.preferred);
+    json_int(j, "replicas", c.has);
+    json_int(j, "behind", c.behind);
+    if (!b->is_fenced) add_directories(q, b->broker_id);
+    json_close(j, '}');
+}
+
+void api_overview(struct web_request *q) {
+    struct describe_cluster_request d;
+    struct describe_cluster_response r;
+    struct metadata_response m;
+    struct json *j = &q->json;
+    int32_t partitions = 0, leaderless = 0, behind = 0;
+    describe_cluster_request_init(&d);
+    d.include_fenced_brokers = true;
+    if (!web_call_any(q, API_DESCRIBE_CLUSTER, &d, &r) || admin_metadata(&q->admin, NULL, 0, &m)) return;
+    for (int32_t t = 0; t < m.topics_n; t++)
+        for (int32_t i = 0; i < m.topics[t].partitions_n; i++) {
+            const partition *p = &m.topics[t].partitions[i];
+            partitions++;
+            leaderless += p->leader_id < 0;
+            behind += p->isr_nodes_n < p->replica_nodes_n;
+        }
+    json_open(j, '{');
+    json_str(j, "cluster", r.cluster_id);
+    json_int(j, "controller", r.controller_id);
+    json_int(j, "topics", m.topics_n);
+    json_int(j, "partitions", partitions);
+    json_int(j, "leaderless", leaderless);
+    json_int(j, "behind", behind);
+    json_key(j, "brokers");
+    json_open(j, '[');
+    for (int32_t i = 0; i < r.brokers_n; i++) add_broker(q, &r.brokers[i], &m);
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
+static void add_replicas(struct json *j, const struct quorum_view *v, const char *role, const replica *r,
+                         int32_t n) {
+    for (int32_t i = 0; i < n; i++) {
+        int64_t behind = v->leader ? v->leader->log_end_offset - r[i].log_end_offset : -1;
+        json_open(j, '{');
+        json_int(j, "id", r[i].replica_id);
+        json_text(j, "role", r[i].replica_id == v->metadata->leader_id ? "leader" : role);
+        json_int(j, "behind", behind < 0 ? -1 : behind);
+        json_int(j, "late_ms",
+                 r[i].last_caught_up_timestamp < 0 ? -1 : quorum_now(v) - r[i].last_caught_up_timestamp);
+        json_close(j, '}');
+    }
+}
+
+void api_quorum(struct web_request *q) {
+    struct quorum_view v;
+    struct json *j = &q->json;
+    if (quorum_ask(&q->admin, &v)) return;
+    json_open(j, '{');
+    json_int(j, "leader", v.metadata->leader_id);
+    json_int(j, "epoch", v.metadata->leader_epoch);
+    json_key(j, "nodes");
+    json_open(j, '[');
+    add_replicas(j, &v, "voter", v.metadata->current_voters, v.metadata->current_voters_n);
+    add_replicas(j, &v, "observer", v.metadata->observers, v.metadata->observers_n);
+    json_close(j, ']');
+    json_close(j, '}');
+}
+
+static void say(void *ctx, enum health_severity severity, const char *problem) {
+    struct json *j = &((struct web_request *)ctx)->json;
+    json_open(j, '{');
+    json_text(j, "severity", health_severities[severity]);
+    json_text(j, "problem", problem);
+    json_close(j, '}');
+}
+
+void api_health(struct web_request *q) {
+    json_open(&q->json, '[');
+    if (!health_look(&q->admin, NULL, say, q)) json_close(&q->json, ']');
+}

@@ -1,0 +1,65 @@
+/* The list of topics with what REST v3 does not tell: how large they are, and how well. */
+#include <stdlib.h>
+
+#include "base/hashmap.h"
+#include "base/io/clock.h"
+#include "client/admin/brokers.h"
+#include "kafka/record/own_topics.h"
+#include "services/host/route.h"
+
+enum { PATIENCE_MS = 3000 };
+
+typedef struct metadata_response_metadata_response_topic topic;
+
+/* Adds the sizes of one node's logs: of all replicas, so that the sum is what the disks hold. */
+static void add_sizes(struct web_request *q, int32_t node, const struct hashmap *places) {
+    struct describe_log_dirs_response r;
+    if (broker_try_logs(&q->admin, node, NULL, -1, PATIENCE_MS, &r))
+        return; /* a broker that is down: the others still count */
+    for (int32_t i = 0; i < r.results_n; i++)
+        for (int32_t t = 0; t < r.results[i].topics_n; t++) {
+            const struct describe_log_dirs_response_describe_log_dirs_topic *logs = &r.results[i].topics[t];
+            int64_t *size = hashmap_get(places, logs->name.s, (size_t)logs->name.len);
+            for (int32_t k = 0; size && k < logs->partitions_n; k++)
+                *size += logs->partitions[k].partition_size;
+        }
+}
+
+static int by_name(const void *a, const void *b) {
+    const topic *x = a, *y = b;
+    return kstr_compare(x->name, y->name);
+}
+
+static void add_topic(struct json *j, const topic *t, int64_t size) {
+    int32_t leaderless = 0, behind = 0;
+    for (int32_t i = 0; i < t->partitions_n; i++) {
+        leaderless += t->partitions[i].leader_id < 0;
+        behind += t->partitions[i].isr_nodes_n < t->partitions[i].replica_nodes_n;
+    }
+    json_open(j, '{');
+    json_str(j, "name", t->name);
+    json_bool(j, "internal", t->is_internal || topic_is_own(t->name.s, t->name.len));
+    json_int(j, "partitions", t->partitions_n);
+    json_int(j, "replicas", t->partitions_n ? t->partitions[0].replica_nodes_n : 0);
+    json_int(j, "leaderless", leaderless);
+    json_int(j, "behind", behind);
+    json_int(j, "size", size);
+    json_close(j, '}');
+}
+
+void api_topics(struct web_request *q) {
+    struct metadata_response m;
+    struct hashmap places;
+    if (admin_metadata(&q->admin, NULL, 0, &m)) return;
+    int64_t *sizes = arena_calloc(&q->admin.arena, (size_t)m.topics_n + 1, sizeof *sizes);
+    if (!sizes) return;
+    if (m.topics_n) qsort(m.topics, (size_t)m.topics_n, sizeof *m.topics, by_name);
+    hashmap_init(&places, clock_entropy());
+    for (int32_t i = 0; i < m.topics_n; i++)
+        hashmap_put(&places, m.topics[i].name.s, (size_t)m.topics[i].name.len, &sizes[i]);
+    for (int32_t i = 0; i < m.brokers_n; i++) add_sizes(q, m.brokers[i].node_id, &places);
+    hashmap_free(&places);
+    json_open(&q->json, '[');
+    for (int32_t i = 0; i < m.topics_n; i++) add_topic(&q->json, &m.topics[i], sizes[i]);
+    json_close(&q->json, ']');
+}

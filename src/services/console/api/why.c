@@ -1,0 +1,41 @@
+/* What `ottla why` says, for the console (client/admin/explain.h). */
+#include "client/admin/explain.h"
+#include "services/host/route.h"
+
+static void answer(struct web_request *q, int status, const struct explanation *x) {
+    if (status) return;
+    if (x->missing)
+        web_refuse(q, 404, 0, "there is no %s %s", x->about, x->name);
+    else
+        explanation_json(&q->admin, x, &q->json);
+}
+
+void api_why_group(struct web_request *q) {
+    struct explanation x;
+    answer(q, explain_group(&q->admin, q->args[0].s, 0, &x), &x);
+}
+
+void api_why_topic(struct web_request *q) {
+    struct explanation x;
+    answer(q, explain_topic(&q->admin, q->args[0].s, &x), &x);
+}
+
+void api_why_node(struct web_request *q) {
+    struct explanation x;
+    int64_t id;
+    if (number_parse(q->args[0], 0, INT32_MAX, &id))
+        web_refuse(q, 404, 0, "there is no node %s", q->args[0].s);
+    else
+        answer(q, explain_node(&q->admin, (int32_t)id, &x), &x);
+}
+
+void api_why_clients(struct web_request *q) {
+    struct explanation x;
+    struct kstr name = target_value(&q->target, "name");
+    answer(q, explain_client(&q->admin, name.len > 0 ? name.s : NULL, &x), &x);
+}
+
+void api_why_addresses(struct web_request *q) {
+    struct explanation x;
+    answer(q, explain_addresses(&q->admin, &x), &x);
+}

@@ -1,0 +1,101 @@
+// CSV (RFC 4180) as the console writes it and as spreadsheets save it. `ottla produce -f csv` (cli/records/produce_csv.c) reads by the same rules:
+//   - null is an empty cell without quotes, as in PostgreSQL, and a row of such cells is no record;
+//   - a cell that a spreadsheet would take for a formula gets an apostrophe in front, and so does one that looks as if it had got one;
+//   - the header is the first line with a cell `value`. Below a title it must also look like a header, or a file without one would lose rows.
+const SEPARATORS = [",", ";", "\t", "|"];
+const TITLE_LINES = 20;
+const KNOWN = ["key", "value", "headers", "partition", "time", "encoding", "offset"];
+
+const cell = (v) => (v === null ? "" : `"${String(v).replace(/^'*[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`);
+
+export const csvText = (rows) => rows.map((row) => row.map(cell).join(",")).join("\r\n");
+
+/** What a sticky pattern matches at that place. */
+function matchAt(pattern, text, at) {
+  pattern.lastIndex = at;
+  return pattern.exec(text)[0];
+}
+
+const SPACES = / */y, LINE = /[^\r\n]*/y, LINE_END = /\r\n?|\n|/y;
+
+/** The row that begins at `at`: its cells, each a text or null, and where it ends. hasSpaces: those after a separator are no data. */
+function readRow(text, at, separator, hasSpaces) {
+  const plain = new RegExp(`[^${separator}\\r\\n]*`, "y"), cells = [];
+  for (; ; at++) {
+    if (hasSpaces) at += matchAt(SPACES, text, at).length;
+    if (text[at] === '"') {
+      let end = at;
+      do {
+        end = text.indexOf('"', end + 1) + 1;
+        if (!end) throw new Error("a quote is not closed");
+      } while (text[end] === '"');
+      cells.push(text.slice(at + 1, end - 1).replaceAll('""', '"'));
+      at = end + matchAt(SPACES, text, end).length;
+    } else {
+      const value = matchAt(plain, text, at);
+      cells.push(value || null);
+      at += value.length;
+    }
+    if (text[at] === separator) continue;
+    if (at < text.length && !"\r\n".includes(text[at])) throw new Error("text follows a closing quote; double the quotes within a cell");
+    return { cells, end: at };
+  }
+}
+
+/** The cells of a line as names of columns; none if it is no row. */
+function namesOf(line, separator) {
+  try {
+    return readRow(line, 0, separator, true).cells.map((name) => (name ?? "").trim().toLowerCase().replace(/^timestamp$/, "time"));
+  } catch {
+    return [];
+  }
+}
+
+function findHeader(text, notes) {
+  const widest = new Map();
+  for (let at = 0, number = 1; at < text.length && number <= TITLE_LINES + 1; number++) {
+    const line = matchAt(LINE, text, at);
+    for (const separator of SEPARATORS) {
+      const names = namesOf(line, separator);
+      const filled = names.filter(Boolean).length, known = names.filter((name) => KNOWN.includes(name)).length;
+      const isWidest = filled > (widest.get(separator) ?? 0);
+      if (isWidest) widest.set(separator, filled);
+      if (!names.includes("value") || !(known > 1 || known === filled || isWidest)) continue;
+      if (/[^\s,;|]/.test(text.slice(0, at))) notes.push(`The header is line ${number}; what is above it is left out.`);
+      return { line, number, separator, names: names.slice(0, names.findLastIndex(Boolean) + 1), end: at + line.length };
+    }
+    at += line.length + matchAt(LINE_END, text, at + line.length).length;
+  }
+  throw new Error("it has no header with a column `value`; add a first row like key,value");
+}
+
+/** Each row below the header as [its line, its cells by the columns' names]. Adds to `notes` what is left out. */
+export function* csvRows(text, notes) {
+  const header = findHeader(text, notes), { names, separator } = header;
+  const twice = names.find((name, i) => KNOWN.includes(name) && names.indexOf(name) < i);
+  if (twice) throw new Error(`line ${header.number} has the column \`${twice}\` twice`);
+  for (const name of names) if (name && !KNOWN.includes(name)) notes.push(`The column "${name.slice(0, 60)}" is left out.`);
+
+  const hasSpaces = header.line.includes(`${separator} `), isEmpty = new RegExp(`^[ ${separator}]*$`);
+  for (let at = header.end, number = header.number + 1; (at += matchAt(LINE_END, text, at).length) < text.length; number++) {
+    const line = matchAt(LINE, text, at), isHeader = names.length > 1 && line.replace(/^\ufeff/, "") === header.line;
+    if (isHeader) notes.push(`Line ${number} repeats the header, and is left out.`);
+    if (isHeader || isEmpty.test(line)) {
+      at += line.length;
+      continue;
+    }
+
+    let row;
+    try {
+      row = readRow(text, at, separator, hasSpaces);
+    } catch (e) {
+      throw new Error(`line ${number}: ${e.message}`, { cause: e });
+    }
+    const { cells } = row;
+    while (cells.length > names.length && cells.at(-1) === null) cells.pop();
+    if (cells.length !== names.length) throw new Error(`line ${number}: it has ${cells.length} cell${cells.length === 1 ? "" : "s"}, and the header ${names.length}`);
+    yield [number, new Map(names.map((name, i) => [name, cells[i]?.replace(/^'('*[=+\-@\t\r])/, "$1") ?? null]))];
+    number += text.slice(at, row.end).split("\n").length - 1;
+    at = row.end;
+  }
+}

@@ -1,0 +1,26 @@
+/* The memory that parsed JSON takes in the door. A tree has up to a hundred times the bytes of its text, so
+ * its size is estimated, and taken from the budget, before the text is parsed. Any thread. */
+#ifndef OTTLA_SERVICES_HOST_BUDGET_H
+#define OTTLA_SERVICES_HOST_BUDGET_H
+
+#include <stddef.h>
+
+#include "base/kstr.h"
+
+/* Of all requests. Begins as zeros. */
+struct web_budget {
+    _Atomic size_t taken;
+};
+
+/* Bytes for jansson's tree of the text, and for one more copy of its strings. The text need not be JSON. */
+size_t budget_estimate(struct kstr text);
+/* 0; OE_LIMIT: no request may have so much; OE_NOMEM: others have it now. had: what the request has taken
+ * already. */
+int budget_take(struct web_budget *b, size_t bytes, size_t had);
+/* After the memory has been freed. */
+void budget_give(struct web_budget *b, size_t bytes);
+/* For an error of budget_take: 413 or 503, and the sentence for the client. */
+int budget_status(int err);
+const char *budget_why(int err);
+
+#endif

@@ -1,0 +1,28 @@
+/* The answers that hold much memory while they wait for their readers. Together they may hold only so much:
+ * beyond that, the connections whose readers have taken nothing for the longest time are broken. So slow
+ * readers cost nobody else an answer. Any thread. */
+#ifndef OTTLA_SERVICES_HOST_HOLDERS_H
+#define OTTLA_SERVICES_HOST_HOLDERS_H
+
+#include <stddef.h>
+
+#include "base/io/thread.h"
+
+/* Embedded in an answer; begins as zeros. */
+struct holder {
+    struct holder *older, *newer;
+    size_t bytes; /* 0: not in the list */
+    int fd;
+};
+
+struct holders {
+    struct mutex lock; /* of the rest, and of the holders in the list */
+    struct holder *oldest, *newest;
+    size_t bytes;
+};
+
+/* The answer on this socket holds so many bytes now, and its reader has just taken something. Call it with 0
+ * bytes before the socket is closed. */
+void holders_note(struct holders *all, struct holder *h, int fd, size_t bytes);
+
+#endif

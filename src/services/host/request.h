@@ -1,0 +1,123 @@
+/* One HTTP request, as the function of its route sees it: what was asked, by whom, and the answer. That
+ * function runs on a worker and may block; nothing else touches the request meanwhile. */
+#ifndef OTTLA_SERVICES_HOST_REQUEST_H
+#define OTTLA_SERVICES_HOST_REQUEST_H
+
+#include "base/json/json.h"
+#include "client/admin/admin.h"
+#include "services/host/bodies.h"
+#include "services/host/budget.h"
+#include "services/host/target.h"
+#include "services/host/waiting.h"
+
+enum web_method { WEB_GET, WEB_POST, WEB_PUT, WEB_PATCH, WEB_DELETE, WEB_METHODS };
+
+enum { WEB_ARGS = 8, WEB_HEADERS = 4 };
+
+struct instances;
+struct json_t; /* of jansson */
+struct watch;
+struct web_cluster;
+struct web_registry;
+struct web_user;
+struct web_users;
+
+struct web_request {
+    enum web_method method;
+    struct target target;
+    struct kstr args[WEB_ARGS]; /* what stands for the names in the route's path, in their order */
+    struct kstr body;           /* in UTF-8; "" without one; has a NUL after it */
+    /* Of a stream: the body is what `more` has not taken yet. It sets `taken`, in bytes. What it allocates
+     * from the arena lives only until it returns. */
+    bool body_goes_on;
+    size_t taken;
+    /* Values of another type are converted (services/rest/lenient.h), as programs expect of Confluent's APIs. The
+     * console gets an error instead, since there a person has typed them. */
+    bool is_lenient;
+    const char *host;                            /* of its own address, "localhost:8080" */
+    bool secure;                                 /* by HTTPS */
+    const char *client;                          /* the address it comes from, numeric */
+    const char *cookie, *authorization, *accept; /* or NULL */
+    const char *door; /* another door has passed it on (services/rest/v2/forward.h), or NULL */
+    int fd;           /* of its connection */
+    struct instances *instances;
+    struct web_users *users;
+    struct web_user *user;
+    struct watch *alerts;
+    struct web_registry *registry;
+    const char *context;      /* of the registry, if the path begins with /contexts/NAME/; or NULL */
+    const char *content_type; /* of the body, or NULL */
+    struct admin
+        admin; /* asks the cluster as that user; its arena lives as long as the request, and what fails
+                           becomes the answer, with status 502 */
+    struct json_t *parsed;     /* web_body's */
+    size_t afforded;           /* web_afford's, in bytes */
+    struct web_budget *budget; /* the door's */
+    struct body_account account;
+
+    int status;       /* 200 */
+    const char *type; /* of the answer: "application/json" */
+    struct web_header {
+        const char *name, *value;
+    } headers[WEB_HEADERS]; /* more of them; the values live as long as the request */
+    struct json json;       /* the answer's body; any text may be put into json.out */
+    /* For an answer that is long, or has no end: makes the next piece in json, which is empty again; false:
+     * there is none. Not called while the client has yet to take the piece before, nor after it has gone.
+     * done: at the end, in any case; set it before the body is parsed. Both may be NULL. */
+    bool (*more)(struct web_request *q);
+    void (*done)(struct web_request *q);
+    void *state;      /* of these two */
+    size_t holds;     /* bytes that `state` keeps between two pieces, if they can be many */
+    bool pauses;      /* set by `more` when there is nothing to tell now: it is not called again at once */
+    struct wait wait; /* that pause, if not the usual one */
+    void (*again)(struct web_request *q); /* web_pause's */
+    bool is_delivered;                    /* for `done`: the whole answer was sent */
+};
+
+/* The answer is an error, whatever has been written so far: {"error_code":…,"message":"…"}. code 0: the
+ * status. */
+void web_refuse(struct web_request *q, int status, int code, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+/* The same for an error of Kafka's about `what`; message: of the broker, may be null. */
+void web_refuse_kafka(struct web_request *q, const char *what, int16_t code, struct kstr message);
+/* The answer is not ready. After the wait, which takes no worker, `again` goes on with it, unless the client
+ * has gone. What it allocates from the arena lives only until it returns. */
+void web_pause(struct web_request *q, void (*again)(struct web_request *q), const struct wait *wait);
+/* The `fail` of q->admin. */
+void web_fail(struct admin *a, const char *line);
+/* Asks the cluster. false: an error answer is set. Errors within the response are the caller's. */
+bool web_call(struct web_request *q, const struct client_call *call);
+/* The same of any node, with a response that has no common error. */
+bool web_call_any(struct web_request *q, int16_t key, const void *request, void *response);
+/* Takes bytes from the door's budget, until web_forget_body or the request's end. Errors: budget_take's. */
+int web_afford(struct web_request *q, size_t bytes);
+/* The same. false: an error answer is set. */
+bool web_afford_or_refuse(struct web_request *q, size_t bytes);
+/* Returns some of them early. */
+void web_give_back(struct web_request *q, size_t bytes);
+/* Frees the parsed body and returns all bytes, so that a slow reader of the answer does not keep them. */
+void web_forget_body(struct web_request *q);
+/* The body as a JSON object, which lives as long as the request; if that is lenient, its numbers are strings.
+ * NULL: an error answer is set. */
+struct json_t *web_body(struct web_request *q);
+/* The same for a body with records, whose strings may have NULs; web_member_text refuses those. */
+struct json_t *web_records_body(struct web_request *q);
+/* false: not a whole number. */
+bool web_whole(const struct json_t *x, int64_t *v);
+/* A time, as ms since 1970. If it is absent or null, *ms stays. false: it is no time. */
+bool web_read_time(const struct web_request *q, const struct json_t *x, int64_t *ms);
+/* Its members, of the type that is wanted. Absent and null are allowed: *v stays. false: an error answer is
+ * set. The text borrows from the object, and may have no NUL within; unless it is a long one, it fits a
+ * string of Kafka's protocol. */
+bool web_member_text(struct web_request *q, const struct json_t *object, const char *name, struct kstr *v);
+bool web_member_long_text(struct web_request *q, const struct json_t *object, const char *name,
+                          struct kstr *v);
+bool web_member_int(struct web_request *q, const struct json_t *object, const char *name, int64_t min,
+                    int64_t max, int64_t *v);
+bool web_member_bool(struct web_request *q, const struct json_t *object, const char *name, bool *v);
+bool web_member_list(struct web_request *q, const struct json_t *object, const char *name, struct json_t **v);
+/* "http://localhost:8080": how the request has named the door. */
+const char *web_origin(struct web_request *q);
+void web_add_header(struct web_request *q, const char *name, const char *value);
+
+#endif

@@ -1,0 +1,643 @@
+/* A user is kept while a session or a request holds it, and for LOGIN_MS after the cluster has last accepted
+ * it. Its clients of the cluster are kept for the next request, IDLE_CLIENTS at most. What Authorization said
+ * is kept only as a keyed hash; the password itself is needed for each new connection to the cluster.
+ *
+ * Kafka does not end a connection when its user is deleted or gets another password. So a login that is in
+ * use is checked now and then, on a new connection. */
+#include "services/host/users.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/base64.h"
+#include "base/err.h"
+#include "base/hashmap.h"
+#include "base/io/clock.h"
+#include "base/io/thread.h"
+#include "base/mem.h"
+#include "base/siphash.h"
+#include "client/bearer.h"
+#include "client/client.h"
+#include "client/known_brokers.h"
+#include "client/security.h"
+#include "kafka/security/revocation.h"
+#include "services/host/lockout.h"
+#include "services/host/settings.h"
+
+enum {
+    LOGIN_MS = 60 * 1000,
+    CHECK_MS = 3000, /* for the cluster's answer to a check, for which a request waits */
+    SESSIONS = 10000,
+    REPETITIONS = 4,     /* at a time */
+    IDLE_CLIENTS = 32,   /* one for each worker */
+    IDLE_MS = 60 * 1000, /* then a client's connections are closed */
+    CALL_MS = 15 * 1000,
+    RESPONSE_MAX = 256 << 20,
+    BEARER_MAX = 64 << 10,
+};
+
+struct web_user {
+    uint64_t key[2];       /* of name and password */
+    char *name, *password; /* with a bearer token: "", and the token */
+    const struct web_cluster *cluster;
+    struct client_security *security; /* NULL: in the clear */
+    struct idle {
+        struct client *client;
+        int64_t since_ms;
+    } idle[IDLE_CLIENTS]; /* the last one is taken first */
+    int idle_n, held;
+    int64_t checked_ms; /* when the last check began, or the login */
+    int checks;         /* that are going on */
+    bool is_revoked;    /* a check has failed, for good */
+    int64_t until_ms;   /* in by_login; 0: it is not there */
+};
+
+struct session {
+    char token[WEB_TOKEN];
+    struct web_user *user;
+    int64_t began_ms;
+};
+
+struct web_users {
+    struct mutex lock; /* of all that follows, and of the users' members that change */
+    struct web_cluster cluster;
+    const struct web_settings *settings;
+    bool log_in;
+    struct siphash_key secret;
+    struct revocation *points; /* of the brokers' certificates; otherwise each login would fetch the lists */
+    struct known_brokers brokers;
+    struct web_user *everybody; /* without a login of their own */
+    struct hashmap by_login, sessions;
+    struct lockout lockout;
+    int repetitions; /* of logins that have failed, which the cluster is being asked about */
+    int64_t look_ms; /* when to look for idle clients again */
+};
+
+/* ---- one user ---- */
+
+/* The cluster's settings with the user's name and password. */
+static const char *setting(const void *from, const char *name) {
+    const struct web_user *u = from;
+    bool has_token = u->name && !*u->name;
+    if (has_token && !strcmp(name, "sasl.mechanism")) return "OAUTHBEARER";
+    if (has_token && !strcmp(name, BEARER_GIVEN)) return u->password;
+    if (u->name && !strcmp(name, "sasl.username")) return u->name;
+    if (u->name && !strcmp(name, "sasl.password")) return u->password;
+    if (u->name && !strcmp(name, "sasl.jaas.config")) return NULL;
+    const char *value = u->cluster->get(u->cluster->from, name);
+    return value || strcmp(name, "sasl.mechanism") != 0 ? value : "SCRAM-SHA-512";
+}
+
+static void free_user(struct web_user *u) {
+    for (int i = 0; i < u->idle_n; i++) client_destroy(u->idle[i].client);
+    client_security_free(u->security);
+    if (u->password) explicit_bzero(u->password, strlen(u->password));
+    free(u->password);
+    free(u->name);
+    free(u);
+}
+
+/* name and password NULL: the door's own login. */
+static int new_user(const struct web_users *all, const char *name, const char *password,
+                    struct web_user **out, struct strbuf *why) {
+    struct web_user *u = xcalloc(1, sizeof *u);
+    u->cluster = &all->cluster;
+    u->name = name ? xstrdup(name) : NULL;
+    u->password = name ? xstrdup(password) : NULL;
+    u->held = 1;
+    int err = client_security_read_sharing(&u->security, setting, u, all->cluster.outside, all->points, why);
+    *out = err ? NULL : u;
+    if (err) free_user(u);
+    return err;
+}
+
+const char *web_user_name(const struct web_user *user) {
+    return user->name && *user->name ? user->name : NULL;
+}
+
+struct client_security *web_user_security(const struct web_user *user) {
+    return user->security;
+}
+
+/* Appends whose token it claims to be. One without a subject stands only for itself. */
+static void add_bearer(const char *token, struct strbuf *out) {
+    const char *payload = token + strcspn(token, ".");
+    struct strbuf text;
+    payload += *payload == '.';
+    strbuf_init(&text, BEARER_MAX);
+    json_t *claims = base64_decode_url(payload, strcspn(payload, "."), &text)
+                         ? NULL
+                         : json_loadb(strbuf_str(&text), text.len, 0, NULL);
+    const char *subject = json_string_value(json_object_get(claims, "sub")),
+               *issuer = json_string_value(json_object_get(claims, "iss"));
+    if (subject)
+        strbuf_addf(out, "%zu %s %s", strlen(subject), subject, issuer ? issuer : "");
+    else
+        strbuf_adds(out, token);
+    json_decref(claims);
+    strbuf_free(&text);
+}
+
+const char *web_user_owner(const struct web_users *u, const struct web_user *user, char text[WEB_OWNER]) {
+    struct strbuf who;
+    uint64_t digest[2];
+    snprintf(text, WEB_OWNER, "%s%s", user->name ? "user " : "", user->name ? user->name : "");
+    if (!user->name || *user->name) return text;
+    strbuf_init(&who, 2 * BEARER_MAX);
+    add_bearer(user->password, &who);
+    siphash128(&u->secret, strbuf_str(&who), who.len, digest);
+    snprintf(text, WEB_OWNER, "token %" PRIx64 " %" PRIx64, digest[0], digest[1]);
+    strbuf_free(&who);
+    return text;
+}
+
+bool web_user_same_password(const struct web_user *a, const struct web_user *b) {
+    return !a->password || !strcmp(a->password, b->password);
+}
+
+void web_user_add_authorization(const struct web_user *user, struct strbuf *out) {
+    char pair[2 * WEB_NAME_MAX + 2];
+    if (user->name && !*user->name) strbuf_addf(out, "Authorization: Bearer %s\r\n", user->password);
+    if (!web_user_name(user)) return;
+    snprintf(pair, sizeof pair, "%s:%s", user->name, user->password);
+    strbuf_adds(out, "Authorization: Basic ");
+    base64_add(out, pair, strlen(pair));
+    strbuf_adds(out, "\r\n");
+    explicit_bzero(pair, sizeof pair);
+}
+
+static struct client *new_client(struct web_users *u, struct web_user *user, int timeout_ms) {
+    struct client *c;
+    int err = client_create(&(struct client_options){.bootstrap = u->cluster.bootstrap,
+                                                     .client_id = "ottla-web",
+                                                     .timeout_ms = timeout_ms,
+                                                     .max_response = RESPONSE_MAX,
+                                                     .security = user->security,
+                                                     .known = &u->brokers},
+                            &c);
+    if (!err) return c;
+    client_destroy(c);
+    return NULL; /* not a list of addresses: web_users_create has looked */
+}
+
+struct client *web_user_client(struct web_users *u, struct web_user *user) {
+    mutex_lock(&u->lock);
+    struct client *c = user->idle_n ? user->idle[--user->idle_n].client : NULL;
+    mutex_unlock(&u->lock);
+    return c ? c : new_client(u, user, CALL_MS);
+}
+
+/* With the lock: takes clients that have been idle for long, of this user. */
+static int take_idle(struct web_user *user, struct client **v, int room) {
+    int n = 0, most = user->idle_n < room ? user->idle_n : room;
+    while (n < most && clock_mono_ms() - user->idle[n].since_ms > IDLE_MS) {
+        v[n] = user->idle[n].client;
+        n++;
+    }
+    user->idle_n -= n;
+    memmove(user->idle, user->idle + n, sizeof *user->idle * (size_t)user->idle_n);
+    return n;
+}
+
+/* Now and then, for all users: a user who has closed the browser keeps no connections to the cluster. */
+static void end_idle(struct web_users *u) {
+    struct client *old[256];
+    struct hashmap_entry *e;
+    int n = 0, room = sizeof old / sizeof *old;
+    mutex_lock(&u->lock);
+    if (clock_mono_ms() >= u->look_ms) {
+        if (u->everybody) n = take_idle(u->everybody, old, room);
+        for (size_t i = 0; (e = hashmap_next(&u->sessions, &i));)
+            n += take_idle(((struct session *)e->value)->user, old + n, room - n);
+        for (size_t i = 0; (e = hashmap_next(&u->by_login, &i));) n += take_idle(e->value, old + n, room - n);
+        u->look_ms = clock_mono_ms() + (n < room ? IDLE_MS : 0);
+    }
+    mutex_unlock(&u->lock);
+    for (int i = 0; i < n; i++) client_destroy(old[i]);
+}
+
+void web_user_return(struct web_users *u, struct web_user *user, struct client *c) {
+    mutex_lock(&u->lock);
+    bool keep = user->idle_n < IDLE_CLIENTS && !user->is_revoked && client_is_reached(c);
+    if (keep) user->idle[user->idle_n++] = (struct idle){c, clock_mono_ms()};
+    mutex_unlock(&u->lock);
+    if (!keep) client_destroy(c);
+    end_idle(u);
+}
+
+void web_user_release(struct web_users *u, struct web_user *user) {
+    if (!user) return;
+    mutex_lock(&u->lock);
+    bool last = --user->held == 0;
+    mutex_unlock(&u->lock);
+    if (last) free_user(user);
+}
+
+static struct web_user *hold(struct web_user *user) {
+    user->held++;
+    return user;
+}
+
+struct web_user *web_user_hold(struct web_users *u, struct web_user *user) {
+    mutex_lock(&u->lock);
+    hold(user);
+    mutex_unlock(&u->lock);
+    return user;
+}
+
+/* ---- checking a login again ---- */
+
+/* With the lock. While one request checks, the others go on, so that a busy program has no pause. */
+static bool is_check_due(const struct web_users *u, const struct web_user *user, enum web_proof proof) {
+    if (!user->name || user->is_revoked) return false;
+    if (proof == WEB_PROOF_FRESH) return true;
+
+    int64_t overdue_ms = clock_mono_ms() - user->checked_ms - u->settings->login_check_ms;
+    return overdue_ms >= (user->checks ? CHECK_MS : 0);
+}
+
+/* If the cluster does not answer, the user stays logged in and can see what is wrong. But the old connections
+ * are closed then, too, so that nothing reaches the cluster without a new login. */
+static void check_login(struct web_users *u, struct web_user *user) {
+    struct client *old[IDLE_CLIENTS], *c = new_client(u, user, CHECK_MS);
+    int64_t began_ms = clock_mono_ms();
+    const int32_t *ids;
+    int brokers, old_n = 0, err = client_nodes(c, &ids, &brokers);
+    client_destroy(c);
+
+    mutex_lock(&u->lock);
+    user->checks--;
+    user->checked_ms = began_ms;
+    user->is_revoked |= err == OE_INVALID;
+    if (!err && user->until_ms) user->until_ms = began_ms + LOGIN_MS;
+    while (err && user->idle_n) old[old_n++] = user->idle[--user->idle_n].client;
+    mutex_unlock(&u->lock);
+
+    for (int i = 0; i < old_n; i++) client_destroy(old[i]);
+}
+
+int web_user_confirm(struct web_users *u, struct web_user *user, enum web_proof proof) {
+    mutex_lock(&u->lock);
+    bool is_due = is_check_due(u, user, proof);
+    if (is_due && proof != WEB_PROOF_AT_ONCE) {
+        user->checks++;
+        mutex_unlock(&u->lock);
+        check_login(u, user);
+        mutex_lock(&u->lock);
+        is_due = false;
+    }
+    int err = user->is_revoked ? OE_INVALID : is_due ? OE_AGAIN : 0;
+    mutex_unlock(&u->lock);
+    return err;
+}
+
+/* The same, but after an error the user is released, and *user is NULL. */
+static int confirm_or_release(struct web_users *u, struct web_user **user, enum web_proof proof) {
+    int err = web_user_confirm(u, *user, proof);
+    if (!err) return 0;
+    web_user_release(u, *user);
+    *user = NULL;
+    return err;
+}
+
+/* ---- logins ---- */
+
+static void key_of(const struct web_users *u, struct kstr name, struct kstr password, uint64_t key[2]) {
+    struct strbuf both;
+    strbuf_init(&both, 2 * BEARER_MAX);
+    strbuf_addf(&both, "%d:", name.len);
+    strbuf_add(&both, name.s, (size_t)name.len);
+    strbuf_add(&both, password.s, (size_t)password.len);
+    siphash128(&u->secret, strbuf_str(&both), both.len, key);
+    if (both.s) explicit_bzero(both.s, both.len);
+    strbuf_free(&both);
+}
+
+/* With the lock. Holds the user. */
+static struct web_user *find_login(struct web_users *u, const uint64_t key[2]) {
+    struct web_user *user = hashmap_get(&u->by_login, key, sizeof user->key);
+    return user && !user->is_revoked && user->until_ms > clock_mono_ms() ? hold(user) : NULL;
+}
+
+static void forget_old(struct web_users *u) {
+    struct web_user *old[64];
+    struct hashmap_entry *e;
+    int n = 0;
+    mutex_lock(&u->lock);
+    for (size_t i = 0; n < 64 && (e = hashmap_next(&u->by_login, &i));) {
+        struct web_user *user = e->value;
+        if (user->until_ms > clock_mono_ms() && !user->is_revoked) continue;
+        hashmap_del(&u->by_login, user->key, sizeof user->key);
+        user->until_ms = 0;
+        old[n++] = user;
+        i--;
+    }
+    mutex_unlock(&u->lock);
+    for (int i = 0; i < n; i++) web_user_release(u, old[i]);
+}
+
+/* Does the cluster let the user in? */
+static int try_login(struct web_users *u, struct kstr name, struct kstr password, struct web_user **out,
+                     struct strbuf *why) {
+    const int32_t *ids;
+    int n, err = new_user(u, name.s, password.s, out, why);
+    if (err) return err;
+    struct client *c = new_client(u, *out, CALL_MS);
+    (*out)->checked_ms = clock_mono_ms();
+    err = client_nodes(c, &ids, &n);
+    if (err) strbuf_adds(why, client_why(c));
+    web_user_return(u, *out, c);
+    if (!err) return 0;
+    web_user_release(u, *out);
+    *out = NULL;
+    return err;
+}
+
+/* Both texts have a NUL after them, and may have none within. */
+static bool is_text(struct kstr s) {
+    return s.len > 0 && s.len <= WEB_NAME_MAX && strlen(s.s) == (size_t)s.len;
+}
+
+static uint64_t digest_of(const struct web_users *u, const char *text, size_t n) {
+    uint64_t digest[2];
+    siphash128(&u->secret, text, n, digest);
+    return digest[0];
+}
+
+/* A token's name is the subject that it claims. key: of key_of. */
+static struct login_attempt attempt_of(const struct web_users *u, const char *address, struct kstr name,
+                                       struct kstr password, const uint64_t key[2]) {
+    struct strbuf who;
+    strbuf_init(&who, 2 * BEARER_MAX);
+    strbuf_addf(&who, "%s %d %s", address, name.len, name.s);
+    if (!name.len) add_bearer(password.s, &who);
+
+    struct login_attempt a = {digest_of(u, address, strlen(address)), digest_of(u, who.s, who.len), key[0]};
+    strbuf_free(&who);
+    return a;
+}
+
+static bool is_barred(struct web_users *u, const char *address, struct kstr name, struct kstr password,
+                      const uint64_t key[2]) {
+    mutex_lock(&u->lock);
+    bool is_suspect = lockout_suspects(&u->lockout, digest_of(u, address, strlen(address)), clock_mono_ms());
+    mutex_unlock(&u->lock);
+    if (!is_suspect) return false;
+
+    struct login_attempt attempt = attempt_of(u, address, name, password, key);
+    mutex_lock(&u->lock);
+    bool barred = lockout_bars(&u->lockout, &attempt, clock_mono_ms());
+    mutex_unlock(&u->lock);
+    return barred;
+}
+
+/* With the lock. */
+static void remember_login(struct web_users *u, struct web_user *user, const uint64_t key[2]) {
+    memcpy(user->key, key, sizeof user->key);
+    if (hashmap_get(&u->by_login, key, sizeof user->key)) return;
+    user->until_ms = clock_mono_ms() + LOGIN_MS;
+    hashmap_put(&u->by_login, user->key, sizeof user->key, hold(user));
+}
+
+static int log_in(struct web_users *u, struct kstr name, struct kstr password,
+                  const struct web_caller *caller, struct web_user **out, struct strbuf *why) {
+    uint64_t key[2];
+    key_of(u, name, password, key);
+
+    /* Also for a login that is remembered: otherwise its password could be guessed without end. */
+    if (is_barred(u, caller->address, name, password, key)) {
+        strbuf_adds(why, "too many wrong passwords from this address; try again in a minute");
+        return OE_LIMIT;
+    }
+
+    mutex_lock(&u->lock);
+    *out = find_login(u, key);
+    mutex_unlock(&u->lock);
+    if (*out && !confirm_or_release(u, out, caller->proof)) return 0;
+    if (caller->proof == WEB_PROOF_AT_ONCE) return OE_AGAIN;
+
+    /* A password that was wrong may be right by now. But its repetitions have no limit, and the cluster
+     * delays each refusal, so they get only a few of the workers. */
+    struct login_attempt attempt = attempt_of(u, caller->address, name, password, key);
+    mutex_lock(&u->lock);
+    bool is_repeated = lockout_is_repeated(&u->lockout, &attempt, clock_mono_ms());
+    bool is_tried = !is_repeated || u->repetitions < REPETITIONS;
+    u->repetitions += is_repeated && is_tried;
+    mutex_unlock(&u->lock);
+    if (!is_tried) {
+        strbuf_adds(why, "the cluster has just refused this login");
+        return OE_INVALID;
+    }
+
+    forget_old(u);
+    int err = try_login(u, name, password, out, why);
+
+    mutex_lock(&u->lock);
+    u->repetitions -= is_repeated;
+    if (err == OE_INVALID) lockout_note_failure(&u->lockout, &attempt, clock_mono_ms());
+    if (!err) lockout_note_success(&u->lockout, &attempt);
+    if (!err) remember_login(u, *out, key);
+    mutex_unlock(&u->lock);
+    return err;
+}
+
+/* The other mechanisms would ignore the password, and log in with the door's own token or ticket. */
+static bool checks_passwords(const struct web_cluster *c) {
+    const char *name = c->get(c->from, "sasl.mechanism");
+    return !name || !strcasecmp(name, "PLAIN") || !strncasecmp(name, "SCRAM-", strlen("SCRAM-"));
+}
+
+int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password,
+                          const struct web_caller *caller, struct web_user **out, struct strbuf *why) {
+    *out = NULL;
+    if (!checks_passwords(&u->cluster)) {
+        strbuf_adds(why, "this server's sasl.mechanism takes no passwords; send a bearer token, or start it "
+                         "with PLAIN or SCRAM");
+        return OE_INVALID;
+    }
+    if (is_text(name) && is_text(password)) return log_in(u, name, password, caller, out, why);
+    strbuf_adds(why, "a name and a password are needed");
+    return OE_INVALID;
+}
+
+/* RFC 6750's characters; another could end the token within SASL's message. */
+static bool is_token(const char *text) {
+    size_t n = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~+/=");
+    return n && n <= BEARER_MAX && !text[n];
+}
+
+int web_users_by_authorization(struct web_users *u, const char *header, const struct web_caller *caller,
+                               struct web_user **out, struct strbuf *why) {
+    const char *text = header + strcspn(header, " ");
+    struct strbuf pair;
+    int err = OE_INVALID;
+    text += strspn(text, " ");
+    *out = NULL;
+    strbuf_init(&pair, 4 * WEB_NAME_MAX);
+    if (!strncasecmp(header, "bearer ", strlen("bearer ")) && is_token(text)) {
+        err = log_in(u, KSTR(""), kstr_of(text), caller, out, why);
+    } else if (!strncasecmp(header, "basic ", strlen("basic ")) &&
+               !base64_decode(text, strlen(text), &pair) && pair.len) {
+        char *colon = memchr(pair.s, ':', pair.len);
+        if (colon) {
+            *colon = 0;
+            struct kstr name = {pair.s, (int32_t)(colon - pair.s)},
+                        password = {colon + 1, (int32_t)(pair.s + pair.len - colon - 1)};
+            err = web_users_by_password(u, name, password, caller, out, why);
+        }
+    }
+    if (err && !why->len)
+        strbuf_adds(why, "the header Authorization must be Basic with name:password, or Bearer with a token");
+    if (pair.s) explicit_bzero(pair.s, pair.cap);
+    strbuf_free(&pair);
+    return err;
+}
+
+void web_user_digest(const struct web_users *u, const struct web_user *user, struct kstr about,
+                     uint64_t digest[2]) {
+    uint64_t both[4] = {user->key[0], user->key[1]};
+    siphash128(&u->secret, about.s, (size_t)about.len, both + 2);
+    siphash128(&u->secret, both, sizeof both, digest);
+}
+
+/* ---- sessions ---- */
+
+const char *web_cookie_name(const char *host, char name[WEB_COOKIE]) {
+    const char *port = strrchr(host, ':');
+    bool has_port = port && !strchr(port, ']');
+    snprintf(name, WEB_COOKIE, "ottla%s%.5s", has_port ? "-" : "", has_port ? port + 1 : "");
+    return name;
+}
+
+const char *web_session_cookie(const char *cookies, const char *host, char token[WEB_TOKEN]) {
+    char name[WEB_COOKIE];
+    size_t len = strlen(web_cookie_name(host, name));
+    for (const char *p = cookies; p && *p; p += strcspn(p, ";"), p += strspn(p, "; ")) {
+        if (strncmp(p, name, len) != 0 || p[len] != '=') continue;
+        p += len + 1;
+        if (strcspn(p, ";") != WEB_TOKEN - 1) continue;
+        memcpy(token, p, WEB_TOKEN - 1);
+        token[WEB_TOKEN - 1] = 0;
+        return token;
+    }
+    return NULL;
+}
+
+static bool has_expired(const struct web_users *u, const struct session *s) {
+    return clock_mono_ms() - s->began_ms >= u->settings->login_age_ms;
+}
+
+static void drop_session(struct web_users *u, struct session *s) {
+    hashmap_del(&u->sessions, s->token, WEB_TOKEN - 1);
+    mutex_unlock(&u->lock);
+    web_user_release(u, s->user);
+    free(s);
+    mutex_lock(&u->lock);
+}
+
+/* With the lock, which it lets go for moments. */
+static void drop_old_sessions(struct web_users *u) {
+    struct hashmap_entry *e;
+    struct session *oldest;
+    do {
+        oldest = NULL;
+        for (size_t i = 0; (e = hashmap_next(&u->sessions, &i));) {
+            struct session *s = e->value;
+            if (!oldest || s->began_ms < oldest->began_ms) oldest = s;
+        }
+        bool is_over = oldest && (u->sessions.count >= SESSIONS || has_expired(u, oldest));
+        if (!is_over) return;
+        drop_session(u, oldest);
+    } while (true);
+}
+
+void web_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]) {
+    struct session *s = xcalloc(1, sizeof *s);
+    for (int i = 0; i < WEB_TOKEN - 1; i += 16) {
+        uint64_t x = clock_entropy();
+        for (int k = 0; k < 16; k++, x >>= 4) s->token[i + k] = "0123456789abcdef"[x & 15];
+    }
+    memcpy(token, s->token, WEB_TOKEN);
+    s->began_ms = clock_mono_ms();
+    mutex_lock(&u->lock);
+    s->user = hold(user);
+    drop_old_sessions(u);
+    hashmap_put(&u->sessions, s->token, WEB_TOKEN - 1, s);
+    mutex_unlock(&u->lock);
+}
+
+void web_session_end(struct web_users *u, const char *token) {
+    mutex_lock(&u->lock);
+    struct session *s = hashmap_get(&u->sessions, token, strlen(token));
+    if (s) drop_session(u, s);
+    mutex_unlock(&u->lock);
+}
+
+struct web_user *web_users_by_session(struct web_users *u, const char *token, enum web_proof proof) {
+    if (!u->log_in) return web_user_hold(u, u->everybody);
+
+    mutex_lock(&u->lock);
+    struct session *s = token ? hashmap_get(&u->sessions, token, strlen(token)) : NULL;
+    struct web_user *user = s && !has_expired(u, s) ? hold(s->user) : NULL;
+    mutex_unlock(&u->lock);
+
+    if (user) confirm_or_release(u, &user, proof);
+    return user;
+}
+
+/* ---- all ---- */
+
+bool web_users_log_in(const struct web_users *u) { return u->log_in; }
+
+static bool cluster_wants_login(const struct web_cluster *c) {
+    const char *protocol = c->get(c->from, "security.protocol");
+    return protocol && !strncasecmp(protocol, "SASL", 4) && !c->get(c->from, "sasl.username") &&
+           !c->get(c->from, "sasl.jaas.config");
+}
+
+int web_users_create(const struct web_cluster *c, const struct web_settings *settings, struct web_users **out,
+                     struct strbuf *error) {
+    struct web_users *u = xcalloc(1, sizeof *u);
+    struct client *first = NULL;
+    mutex_init(&u->lock);
+    u->cluster = *c;
+    u->settings = settings;
+    u->log_in = cluster_wants_login(c);
+    u->secret = (struct siphash_key){{clock_entropy(), clock_entropy()}};
+    u->points = revocation_create();
+    known_brokers_init(&u->brokers);
+    hashmap_init(&u->by_login, clock_entropy());
+    hashmap_init(&u->sessions, clock_entropy());
+    lockout_init(&u->lockout, clock_entropy());
+    int err = u->log_in ? 0 : new_user(u, NULL, NULL, &u->everybody, error);
+    if (!err) {
+        err = client_create(&(struct client_options){.bootstrap = c->bootstrap, .client_id = "ottla-web"},
+                            &first);
+        if (err) strbuf_adds(error, client_why(first));
+        client_destroy(first);
+    }
+    *out = err ? NULL : u;
+    if (err) web_users_free(u);
+    return err ? OE_INVALID : 0;
+}
+
+void web_users_free(struct web_users *u) {
+    struct hashmap_entry *e;
+    if (!u) return;
+    for (size_t i = 0; (e = hashmap_next(&u->sessions, &i));) {
+        web_user_release(u, ((struct session *)e->value)->user);
+        free(e->value);
+    }
+    for (size_t i = 0; (e = hashmap_next(&u->by_login, &i));) web_user_release(u, e->value);
+    web_user_release(u, u->everybody);
+    hashmap_free(&u->by_login);
+    hashmap_free(&u->sessions);
+    lockout_free(&u->lockout);
+    revocation_unref(u->points);
+    known_brokers_destroy(&u->brokers);
+    mutex_destroy(&u->lock);
+    free(u);
+}

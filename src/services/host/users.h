@@ -1,0 +1,93 @@
+/* The user of a request. If the cluster requires a login, each user of the door gives a Kafka password.
+ * The door logs in to the cluster as that user, so the cluster alone decides what is allowed. Otherwise, and
+ * when the door was started with a login of its own, everybody who reaches it has the door's rights.
+ *
+ * A login costs the cluster milliseconds, so it is remembered: by a session, which a browser names in its
+ * cookie, or for a minute by what Authorization says. While it is in use, it is checked again. Any thread. */
+#ifndef OTTLA_SERVICES_HOST_USERS_H
+#define OTTLA_SERVICES_HOST_USERS_H
+
+#include <stdbool.h>
+
+#include "base/kstr.h"
+#include "base/strbuf.h"
+
+struct client;
+struct client_security;
+struct config_outside;
+struct web_settings;
+struct web_user;
+struct web_users;
+
+struct web_cluster {
+    const char *bootstrap;
+    /* The settings of a client of this cluster (client_security_read). */
+    const char *(*get)(const void *from, const char *name);
+    const void *from;
+    const struct config_outside *outside;
+};
+
+enum { WEB_TOKEN = 33, WEB_NAME_MAX = 256 };
+
+/* 0 with *out, or OE_INVALID with a line in *error. Borrows the settings, and what the cluster points to. */
+int web_users_create(const struct web_cluster *c, const struct web_settings *settings, struct web_users **out,
+                     struct strbuf *error);
+void web_users_free(struct web_users *u); /* nobody is held any more */
+/* Must users log in? */
+bool web_users_log_in(const struct web_users *u);
+
+/* How lately the cluster must have accepted a login. */
+enum web_proof {
+    WEB_PROOF_RECENT,  /* within ottla.rest.login.check.ms; otherwise it is asked again, which blocks */
+    WEB_PROOF_FRESH,   /* it is asked in any case */
+    WEB_PROOF_AT_ONCE, /* recent, but it never blocks: OE_AGAIN if the cluster would have to be asked */
+};
+
+struct web_caller {
+    const char *address; /* numeric */
+    enum web_proof proof;
+};
+
+/* Each of these holds the user until web_user_release. 0 or an error with one line in *why:
+ * OE_INVALID: name or password is wrong; OE_LIMIT: too many wrong ones (services/host/lockout.h); another: the cluster
+ * does not answer. */
+int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password,
+                          const struct web_caller *caller, struct web_user **out, struct strbuf *why);
+/* The same by the header Authorization: Basic, or a bearer token for the cluster's OAUTHBEARER. */
+int web_users_by_authorization(struct web_users *u, const char *header, const struct web_caller *caller,
+                               struct web_user **out, struct strbuf *why);
+/* The user of a session, or without a login the one that all share. NULL: there is none, or no proof. */
+struct web_user *web_users_by_session(struct web_users *u, const char *token, enum web_proof proof);
+/* For a request that lasts. 0, OE_AGAIN, or OE_INVALID: the cluster no longer accepts the login. */
+int web_user_confirm(struct web_users *u, struct web_user *user, enum web_proof proof);
+struct web_user *web_user_hold(struct web_users *u, struct web_user *user); /* once more */
+void web_user_release(struct web_users *u, struct web_user *user);
+/* NULL: nobody in particular, or the bearer of a token. */
+const char *web_user_name(const struct web_user *user);
+/* A key under which to remember something about this login. */
+void web_user_digest(const struct web_users *u, const struct web_user *user, struct kstr about,
+                     uint64_t digest[2]);
+/* Who it is, whatever the password or token: the name, or the token's issuer and subject. "": nobody in
+ * particular. Returns text. */
+enum { WEB_OWNER = WEB_NAME_MAX + 8 };
+const char *web_user_owner(const struct web_users *u, const struct web_user *user, char text[WEB_OWNER]);
+/* Of two logins of the same owner. */
+bool web_user_same_password(const struct web_user *a, const struct web_user *b);
+/* For connections of its own; lives as long as the user is held. NULL: in the clear. */
+struct client_security *web_user_security(const struct web_user *user);
+/* Appends the line of an HTTP header with which the user logs in at another door, if there is a login. */
+void web_user_add_authorization(const struct web_user *user, struct strbuf *out);
+
+/* The name of its cookie: it includes the port, because browsers share cookies between ports. */
+enum { WEB_COOKIE = 16 };
+const char *web_cookie_name(const char *host, char name[WEB_COOKIE]);
+/* The token in the header Cookie; NULL: there is none. */
+const char *web_session_cookie(const char *cookies, const char *host, char token[WEB_TOKEN]);
+void web_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]);
+void web_session_end(struct web_users *u, const char *token);
+
+/* A client of the cluster that is logged in as the user; give it back. NULL with one line in *why. */
+struct client *web_user_client(struct web_users *u, struct web_user *user);
+void web_user_return(struct web_users *u, struct web_user *user, struct client *c);
+
+#endif

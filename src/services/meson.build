@@ -1,0 +1,5 @@
+subdir('alerts')
+subdir('console')
+subdir('host')
+subdir('registry')
+subdir('rest')

@@ -1,0 +1,23 @@
+/* What the list of all schemas needs to know of associations. On the request's worker. */
+#ifndef OTTLA_SERVICES_REGISTRY_ASSOCIATIONS_H
+#define OTTLA_SERVICES_REGISTRY_ASSOCIATIONS_H
+
+#include "data/subjects/association.h"
+#include "services/registry/call.h"
+
+/* A request's resourceType, associationType and lifecycle. */
+struct association_query {
+    json_t *lifecycles;
+    const struct association **seen; /* those of the types that the user may see; NULL: there is no query */
+    size_t count;
+};
+
+/* Asks the cluster for the rights on all topics at once, not for each subject. May refuse the ask. */
+void associations_ask(struct ask *k, struct association_query *query);
+void association_query_free(struct association_query *query);
+/* Whether the query, if there is one, asks for the subject. The associations that fit are then in `members`,
+ * which was empty, as `,"associations":[…]`. */
+bool associations_select(const struct ask *k, const struct association_query *query, const char *subject,
+                         struct json *members);
+
+#endif

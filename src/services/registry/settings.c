@@ -1,0 +1,111 @@
+/* The routes under /config, /mode, /contexts and /v1/metadata. */
+#include "data/subjects/settings.h"
+
+#include <stdlib.h>
+
+#include "data/subjects/records.h"
+#include "services/host/route.h"
+#include "services/registry/call.h"
+#include "services/registry/rights.h"
+
+/* The subject in the path, or else the request's context. An alias has settings of its own. */
+static const char *scope_of(struct ask *k, bool in_path) {
+    return ask_subject(k, in_path ? k->q->args[0].s : "", false);
+}
+
+static void show_config(struct ask *k, const char *subject) {
+    if (!subject || !rights_need(k, subject, ACL_DESCRIBE)) return;
+    json_t *config = registry_config(k->snapshot, subject, call_flag(k->q, "defaultToGlobal"));
+    if (config)
+        records_dump(config, &k->q->json.out);
+    else
+        registry_refuse(&k->answer, REGISTRY_NO_CONFIG,
+                        "Subject '%s' does not have subject-level compatibility configured", subject);
+    json_decref(config);
+}
+
+static void set_config(struct ask *k, const char *subject) {
+    const json_t *body = call_body(k);
+    if (body) call_change(k, &(struct registry_change){CHANGE_SET_CONFIG, subject, .config = body});
+}
+
+static void delete_config(struct ask *k, const char *subject) {
+    call_change(k, &(struct registry_change){CHANGE_DELETE_CONFIG, subject});
+}
+
+static void show_mode(struct ask *k, const char *subject) {
+    if (!subject || !rights_need(k, subject, ACL_DESCRIBE)) return;
+    const char *mode = registry_mode(k->snapshot, subject, call_flag(k->q, "defaultToGlobal"));
+    if (mode)
+        strbuf_addf(&k->q->json.out, "{\"mode\":\"%s\"}", mode);
+    else
+        registry_refuse(&k->answer, REGISTRY_NO_MODE,
+                        "Subject '%s' does not have subject-level mode configured", subject);
+}
+
+static void set_mode(struct ask *k, const char *subject) {
+    const json_t *body = call_body(k);
+    if (body)
+        call_change(k, &(struct registry_change){CHANGE_SET_MODE, subject,
+                                                 .mode = json_string_value(json_object_get(body, "mode")),
+                                                 .force = call_flag(k->q, "force")});
+}
+
+static void delete_mode(struct ask *k, const char *subject) {
+    call_change(
+        k, &(struct registry_change){CHANGE_DELETE_MODE, subject, .recursive = call_flag(k->q, "recursive")});
+}
+
+REGISTRY_ROUTE(sr_config) { show_config(k, scope_of(k, false)); }
+REGISTRY_ROUTE(sr_set_config) { set_config(k, scope_of(k, false)); }
+REGISTRY_ROUTE(sr_delete_config) { delete_config(k, scope_of(k, false)); }
+REGISTRY_ROUTE(sr_subject_config) { show_config(k, scope_of(k, true)); }
+REGISTRY_ROUTE(sr_set_subject_config) { set_config(k, scope_of(k, true)); }
+REGISTRY_ROUTE(sr_delete_subject_config) { delete_config(k, scope_of(k, true)); }
+REGISTRY_ROUTE(sr_mode) { show_mode(k, scope_of(k, false)); }
+REGISTRY_ROUTE(sr_set_mode) { set_mode(k, scope_of(k, false)); }
+REGISTRY_ROUTE(sr_delete_mode) { delete_mode(k, scope_of(k, false)); }
+REGISTRY_ROUTE(sr_subject_mode) { show_mode(k, scope_of(k, true)); }
+REGISTRY_ROUTE(sr_set_subject_mode) { set_mode(k, scope_of(k, true)); }
+REGISTRY_ROUTE(sr_delete_subject_mode) { delete_mode(k, scope_of(k, true)); }
+
+/* ---- contexts ---- */
+
+REGISTRY_ROUTE(sr_contexts) {
+    const char *prefix = call_text(q, "contextPrefix", "");
+    size_t n, len = strlen(prefix);
+    struct page page;
+    if (!page_read(k, &page)) return;
+    const char **contexts = registry_names(k->snapshot, NAMES_CONTEXTS, NULL, &n);
+    json_open(&q->json, '[');
+    for (size_t i = 0; i <= n; i++) {
+        struct kstr name = call_context_name(i ? contexts[i - 1] : "");
+        if ((size_t)name.len >= len && !memcmp(name.s, prefix, len) && page_takes(&page))
+            json_str(&q->json, NULL, name);
+    }
+    json_close(&q->json, ']');
+    free(contexts);
+}
+
+REGISTRY_ROUTE(sr_delete_context) {
+    q->context = q->args[0].s;
+    call_change(k, &(struct registry_change){CHANGE_DELETE_CONTEXT, scope_of(k, false)});
+    q->status = 204;
+}
+
+/* ---- what this is ---- */
+
+void sr_cluster_id(struct web_request *q) {
+    struct metadata_request m;
+    struct metadata_response r;
+    metadata_request_init(&m);
+    if (!call_negotiate(q) || !web_call_any(q, API_METADATA, &m, &r)) return;
+    strbuf_adds(&q->json.out, "{\"scope\":{\"path\":[],\"clusters\":{");
+    json_str(&q->json, "kafka-cluster", r.cluster_id);
+    json_text(&q->json, "schema-registry-cluster", "schema-registry");
+    strbuf_adds(&q->json.out, "}}}");
+}
+
+void sr_release(struct web_request *q) {
+    if (call_negotiate(q)) strbuf_adds(&q->json.out, "{\"version\":\"" OTTLA_VERSION "\",\"commitId\":\"\"}");
+}

@@ -1,0 +1,243 @@
+#include "services/rest/v2/positions.h"
+
+#include <stdlib.h>
+
+#include "api/offset_commit.h"
+#include "api/offset_fetch.h"
+#include "kafka/wire/kerr.h"
+#include "services/rest/v2/uplink.h"
+
+enum { COMMIT_BY_NAME = 9, FETCH_ONE_GROUP = 7 }; /* the last versions of that kind */
+
+static int compare(const void *a, const void *b) {
+    const struct position *x = a, *y = b;
+    int order = kstr_compare(x->topic, y->topic);
+    return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+int32_t positions_sort(struct position *v, int32_t n) {
+    int32_t kept = 0;
+    if (n) qsort(v, (size_t)n, sizeof *v, compare);
+    for (int32_t i = 0; i < n; i++)
+        if (!kept || compare(&v[kept - 1], &v[i])) v[kept++] = v[i];
+    return kept;
+}
+
+struct position *positions_find(struct position *v, int32_t n, struct kstr topic, int32_t partition) {
+    struct position key = {.topic = topic, .partition = partition};
+    return n ? bsearch(&key, v, (size_t)n, sizeof *v, compare) : NULL;
+}
+
+static bool begins_topic(const struct position *v, int32_t i) {
+    return !i || !kstr_equal(v[i - 1].topic, v[i].topic);
+}
+
+bool positions_assign(struct positions *p, struct position *v, int32_t n, bool keep) {
+    struct arena memory;
+    arena_init(&memory, p->memory.limit);
+    memory.meter = p->memory.meter;
+    n = positions_sort(v, n);
+    struct position *next = n ? arena_calloc(&memory, (size_t)n, sizeof *next) : NULL;
+    for (int32_t i = 0; i < n; i++) {
+        const struct position *old = keep ? positions_find(p->v, p->n, v[i].topic, v[i].partition) : NULL;
+        const char *name = !next                ? NULL
+                           : begins_topic(v, i) ? arena_strndup(&memory, v[i].topic.s, (size_t)v[i].topic.len)
+                                                : next[i - 1].topic.s;
+        if (!name) {
+            arena_free(&memory);
+            return false;
+        }
+        int64_t offset = old ? old->offset : OFFSET_COMMITTED;
+        next[i] = (struct position){{name, v[i].topic.len},   v[i].partition, -1, offset, offset,
+                                    old ? old->committed : -1};
+    }
+    arena_free(&p->memory);
+    *p = (struct positions){memory, next, n, p->epoch + 1};
+    return true;
+}
+
+void positions_seek(struct positions *p, struct position *one, int64_t offset) {
+    one->offset = one->taken = offset;
+    p->epoch++;
+}
+
+void positions_settle(struct positions *p, bool is_delivered) {
+    for (struct position *one = p->v; one && one < p->v + p->n; one++)
+        if (is_delivered)
+            one->offset = one->taken;
+        else if (one->taken != one->offset)
+            positions_seek(p, one, one->offset);
+}
+
+/* ---- looking up ---- */
+
+int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, struct metadata_response *r) {
+    struct kstr *names = arena_calloc(&a->arena, (size_t)n + 1, sizeof *names);
+    int32_t names_n = 0;
+    if (!names) return KERR_UNKNOWN_SERVER_ERROR;
+    for (int32_t i = 0; i < n; i++)
+        if (begins_topic(v, i)) names[names_n++] = v[i].topic;
+    int16_t code = ask_topics(a, names, names_n, r);
+    if (code) return code;
+    for (int32_t t = 0; t < r->topics_n; t++) {
+        const struct metadata_response_metadata_response_topic *topic = &r->topics[t];
+        if (topic->error_code && !client_retriable(topic->error_code)) code = topic->error_code;
+        for (int32_t i = 0; i < topic->partitions_n; i++) {
+            struct position *one = positions_find(v, n, topic->name, topic->partitions[i].partition_index);
+            if (one && one->leader < 0) one->leader = topic->partitions[i].leader_id;
+        }
+    }
+    return code;
+}
+
+static int16_t fetch_error(const void *response) {
+    const struct offset_fetch_response *r = response;
+    for (int32_t t = 0; !r->error_code && t < r->topics_n; t++)
+        for (int32_t i = 0; i < r->topics[t].partitions_n; i++) {
+            int16_t code = r->topics[t].partitions[i].error_code;
+            if (code && code != KERR_UNKNOWN_TOPIC_OR_PARTITION) return code;
+        }
+    return r->error_code;
+}
+
+int16_t positions_ask_committed(struct admin *a, const char *group, struct position *v, int32_t n) {
+    struct offset_fetch_request request;
+    struct offset_fetch_response r;
+    int32_t *numbers = arena_calloc(&a->arena, (size_t)n + 1, sizeof *numbers);
+    offset_fetch_request_init(&request);
+    request.group_id = kstr_of(group);
+    request.require_stable = true;
+    request.topics = arena_calloc(&a->arena, (size_t)n + 1, sizeof *request.topics);
+    if (!numbers || !request.topics) return KERR_UNKNOWN_SERVER_ERROR;
+    for (int32_t i = 0; i < n; i++) {
+        if (begins_topic(v, i))
+            request.topics[request.topics_n++] =
+                (struct offset_fetch_request_offset_fetch_request_topic){v[i].topic, &numbers[i]};
+        request.topics[request.topics_n - 1].partition_indexes_n++;
+        numbers[i] = v[i].partition;
+        v[i].committed = -1;
+    }
+    int16_t code = ask_briefly(a, &(struct client_call){.key = API_OFFSET_FETCH,
+                                                        .at_most = FETCH_ONE_GROUP,
+                                                        .target = CLIENT_GROUP,
+                                                        .name = group,
+                                                        .request = &request,
+                                                        .response = &r,
+                                                        .error = fetch_error});
+    for (int32_t t = 0; !code && t < r.topics_n; t++)
+        for (int32_t i = 0; i < r.topics[t].partitions_n; i++) {
+            const struct offset_fetch_response_offset_fetch_response_partition *got =
+                &r.topics[t].partitions[i];
+            struct position *one = positions_find(v, n, r.topics[t].name, got->partition_index);
+            if (!one || got->error_code) continue;
+            one->committed = got->committed_offset;
+            one->metadata = got->metadata;
+        }
+    return code;
+}
+
+static int16_t resolve_committed(struct positions *p, struct admin *a, const char *group, int64_t reset) {
+    struct position *asked = NULL;
+    int32_t n = 0;
+    for (int32_t i = 0; i < p->n; i++) {
+        if (p->v[i].offset != OFFSET_COMMITTED) continue;
+        if (!asked && !(asked = arena_calloc(&a->arena, (size_t)p->n, sizeof *asked)))
+            return KERR_UNKNOWN_SERVER_ERROR;
+        asked[n++] = p->v[i];
+    }
+    int16_t code = n ? positions_ask_committed(a, group, asked, n) : 0;
+    for (int32_t i = 0; i < n && !code; i++) {
+        struct position *one = positions_find(p->v, p->n, asked[i].topic, asked[i].partition);
+        one->committed = asked[i].committed;
+        one->offset = one->taken = one->committed >= 0 ? one->committed : reset;
+    }
+    return code;
+}
+
+int16_t positions_resolve(struct positions *p, struct admin *a, const char *group, int64_t reset) {
+    struct offset_at *asked = arena_calloc(&a->arena, (size_t)p->n + 1, sizeof *asked);
+    int16_t code = asked ? resolve_committed(p, a, group, reset) : KERR_UNKNOWN_SERVER_ERROR;
+    int n = 0;
+    if (code) return code;
+    for (int32_t i = 0; i < p->n; i++) {
+        const struct position *one = &p->v[i];
+        if (one->offset == OFFSET_EARLIEST || one->offset == OFFSET_LATEST)
+            asked[n++] = (struct offset_at){one->topic, one->partition, one->leader, one->offset};
+    }
+    if (n && offsets_try(a, asked, n)) return KERR_UNKNOWN_SERVER_ERROR;
+    for (int i = 0; i < n; i++) {
+        struct position *one = positions_find(p->v, p->n, asked[i].topic, asked[i].partition);
+        if (!asked[i].error && asked[i].offset >= 0)
+            one->offset = one->taken = asked[i].offset;
+        else
+            one->leader = -1;
+        if (asked[i].error && !client_retriable(asked[i].error)) code = asked[i].error;
+    }
+    return code;
+}
+
+/* ---- committing ---- */
+
+static int16_t commit_error(const void *response) {
+    const struct offset_commit_response *r = response;
+    for (int32_t t = 0; t < r->topics_n; t++)
+        for (int32_t i = 0; i < r->topics[t].partitions_n; i++)
+            if (r->topics[t].partitions[i].error_code) return r->topics[t].partitions[i].error_code;
+    return 0;
+}
+
+/* A partition that does not exist is no reason to try again. */
+static int16_t coordinator_error(const void *response) {
+    int16_t code = commit_error(response);
+    return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : code;
+}
+
+int16_t positions_commit_list(struct admin *a, const struct committer *who, const struct position *v,
+                              int32_t n) {
+    struct offset_commit_request request;
+    struct offset_commit_response r;
+    if (!n) return 0;
+    struct offset_commit_request_offset_commit_request_partition *to =
+        arena_calloc(&a->arena, (size_t)n, sizeof *to);
+    offset_commit_request_init(&request);
+    request.group_id = kstr_of(who->group);
+    request.member_id = kstr_of(who->member);
+    request.generation_id_or_member_epoch = who->generation;
+    request.topics = arena_calloc(&a->arena, (size_t)n, sizeof *request.topics);
+    if (!to || !request.topics) return KERR_UNKNOWN_SERVER_ERROR;
+    for (int32_t i = 0; i < n; i++) {
+        if (begins_topic(v, i))
+            request.topics[request.topics_n++] = (struct offset_commit_request_offset_commit_request_topic){
+                .name = v[i].topic, .partitions = &to[i]};
+        request.topics[request.topics_n - 1].partitions_n++;
+        to[i] = (struct offset_commit_request_offset_commit_request_partition){
+            .partition_index = v[i].partition,
+            .committed_offset = v[i].offset,
+            .committed_leader_epoch = -1,
+            .committed_metadata = v[i].metadata};
+    }
+    int16_t code = ask_briefly(a, &(struct client_call){.key = API_OFFSET_COMMIT,
+                                                        .at_most = COMMIT_BY_NAME,
+                                                        .target = CLIENT_GROUP,
+                                                        .name = who->group,
+                                                        .request = &request,
+                                                        .response = &r,
+                                                        .error = coordinator_error});
+    return code ? code : commit_error(&r);
+}
+
+static bool has_moved(const struct position *one) {
+    return one->offset >= 0 && one->offset != one->committed;
+}
+
+int16_t positions_commit(struct positions *p, struct admin *a, const struct committer *who) {
+    struct position *moved = arena_calloc(&a->arena, (size_t)p->n + 1, sizeof *moved);
+    int32_t n = 0;
+    if (!moved) return KERR_UNKNOWN_SERVER_ERROR;
+    for (int32_t i = 0; i < p->n; i++)
+        if (has_moved(&p->v[i])) moved[n++] = p->v[i];
+    int16_t code = positions_commit_list(a, who, moved, n);
+    for (int32_t i = 0; i < p->n && !code; i++)
+        if (has_moved(&p->v[i])) p->v[i].committed = p->v[i].offset;
+    return code;
+}

@@ -1,0 +1,60 @@
+/* The partitions that a consumer reads, how far it has come in each, and its group's committed offsets. One
+ * owner. Functions with an admin block briefly, and return 0 or Kafka's error code. */
+#ifndef OTTLA_SERVICES_REST_V2_POSITIONS_H
+#define OTTLA_SERVICES_REST_V2_POSITIONS_H
+
+#include "client/admin/offsets.h"
+
+/* An offset that is yet to be looked up is this one, OFFSET_EARLIEST or OFFSET_LATEST. */
+enum { OFFSET_COMMITTED = -4, OFFSET_NONE = -5 };
+
+struct position {
+    struct kstr topic;
+    int32_t partition, leader; /* leader -1: not known */
+    int64_t offset;       /* after the last record that the client has got; only this is ever committed */
+    int64_t taken;        /* after the last one in the answer that is under way; else `offset` */
+    int64_t committed;    /* as far as this consumer knows; -1: nothing */
+    struct kstr metadata; /* only in lists of a request */
+};
+
+struct positions {
+    struct arena memory;
+    struct position *v; /* by topic and partition */
+    int32_t n;
+    uint64_t epoch; /* changes when fetches that are under way become useless */
+};
+
+/* Who commits. */
+struct committer {
+    const char *group, *member; /* member "": none */
+    int32_t generation;         /* -1: none */
+};
+
+/* Sorts the list, and drops repeated partitions. Returns how many are left. */
+int32_t positions_sort(struct position *v, int32_t n);
+/* In a sorted list; NULL: it is not there. */
+struct position *positions_find(struct position *v, int32_t n, struct kstr topic, int32_t partition);
+
+/* The partitions are now those of the list. keep: those that stay keep their positions. false: no memory;
+ * nothing has changed. */
+bool positions_assign(struct positions *p, struct position *v, int32_t n, bool keep);
+void positions_seek(struct positions *p, struct position *one, int64_t offset);
+/* The answer that was under way has reached the client, or will not. */
+void positions_settle(struct positions *p, bool is_delivered);
+
+/* Sets `leader` in a sorted list; *r has the brokers' addresses. An error is one that waiting does not
+ * mend. */
+int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, struct metadata_response *r);
+/* Sets `committed` and `metadata` in a sorted list. */
+int16_t positions_ask_committed(struct admin *a, const char *group, struct position *v, int32_t n);
+/* Looks up the offsets that are not known yet, as far as their leaders answer. reset: for a partition without
+ * a committed offset: OFFSET_EARLIEST, OFFSET_LATEST, or OFFSET_NONE, which stays. */
+int16_t positions_resolve(struct positions *p, struct admin *a, const char *group, int64_t reset);
+
+/* Commits `offset` and `metadata` of each in a sorted list. */
+int16_t positions_commit_list(struct admin *a, const struct committer *who, const struct position *v,
+                              int32_t n);
+/* Commits the positions that have moved. */
+int16_t positions_commit(struct positions *p, struct admin *a, const struct committer *who);
+
+#endif

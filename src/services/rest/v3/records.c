@@ -1,0 +1,514 @@
+/* Produce: one record, a stream of records with an answer for each, or a batch whose entries have names. */
+#include <jansson.h>
+
+#include "base/io/clock.h"
+#include "base/io/date.h"
+#include "base/json/json_typed.h"
+#include "kafka/wire/kerr.h"
+#include "services/host/route.h"
+#include "services/rest/lenient.h"
+#include "services/rest/produce.h"
+#include "services/rest/serde.h"
+#include "services/rest/v3/v3.h"
+
+enum { RECORDS_MAX = 1000000, HEADERS_MAX = 1000, FOUND_MAX = 32, ENTRY_BYTES = 3 * WEB_RECORD_BYTES };
+
+/* A key or a value, as the answer describes it. */
+struct part {
+    const char *type;    /* NULL: the record has none */
+    const char *subject; /* NULL: it has no schema */
+    int32_t id, version;
+};
+
+/* A record of the body. */
+struct entry {
+    const char *wrong; /* why it is invalid; NULL: it is valid */
+    int code;          /* of that */
+    struct kstr id;    /* of a batch's entry */
+    struct part key, value;
+};
+
+/* What the registry has said to a wish. */
+struct found {
+    struct schema_wish wish;
+    bool is_key;
+    int code;
+    const char *why, *subject;
+    struct web_choice choice;
+};
+
+struct entries {
+    struct web_record *records;
+    struct entry *v;
+    int n;
+    struct found found[FOUND_MAX]; /* a ring: most records of a body share their schemas */
+    unsigned found_n;
+};
+
+static void forget_schemas(struct entries *e) {
+    for (int i = 0; i < FOUND_MAX; i++) web_schema_release(&e->found[i].choice.schema);
+}
+
+static bool is_given(const json_t *x) { return x && !json_is_null(x); }
+
+static bool read_id(const json_t *x, int32_t *id) {
+    int64_t n = 0;
+    bool is_valid = lenient_is_absent(x) || (lenient_integer(x, &n) && n > 0 && n <= INT32_MAX);
+    *id = is_valid ? (int32_t)n : 0;
+    return is_valid;
+}
+
+/* A copy, since a record's JSON is freed before the record is written. Null without memory. */
+static struct kstr keep(struct web_request *q, struct kstr text) {
+    const char *copy = text.len < 0 ? NULL : arena_strndup(&q->admin.arena, text.s, (size_t)text.len);
+    return copy ? (struct kstr){copy, text.len} : KSTR_NULL;
+}
+
+static struct kstr text_of(const json_t *x) {
+    return json_is_string(x) ? (struct kstr){json_string_value(x), (int32_t)json_string_length(x)}
+                             : KSTR_NULL;
+}
+
+/* A string, or a number or boolean in its place. */
+static struct kstr name_of(struct web_request *q, const json_t *x) {
+    struct kstr name;
+    return lenient_text(x, &q->admin.arena, &name) ? name : text_of(x);
+}
+
+static bool read_strategy(const json_t *x, enum subject_strategy *strategy) {
+    static const char names[][20] = {"TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"};
+    for (*strategy = BY_TOPIC; is_given(x) && *strategy <= BY_TOPIC_AND_RECORD; ++*strategy)
+        if (lenient_is_name(text_of(x), names[*strategy])) return true;
+    return !is_given(x);
+}
+
+/* It is absent, or a string without NUL. */
+static bool is_name(const json_t *x) {
+    return !is_given(x) || (json_is_string(x) && kstr_is(text_of(x), json_string_value(x)));
+}
+
+/* *names_schema: it has a field that is about schemas. */
+static const char *read_wish(const json_t *part, struct schema_wish *w, bool *names_schema) {
+    const json_t *subject = json_object_get(part, "subject"), *text = json_object_get(part, "schema"),
+                 *strategy = json_object_get(part, "subject_name_strategy"),
+                 *message = json_object_get(part, "message");
+    w->message = json_string_value(message);
+    w->subject = json_string_value(subject);
+    w->text = text_of(text);
+    if (!read_id(json_object_get(part, "schema_id"), &w->id) ||
+        !read_id(json_object_get(part, "schema_version"), &w->version))
+        return "schema_id and schema_version must be whole numbers from 1";
+    if (!read_strategy(strategy, &w->strategy))
+        return "subject_name_strategy must be TOPIC_NAME, RECORD_NAME or TOPIC_RECORD_NAME";
+    if (!is_name(subject) || !is_name(message) || (is_given(text) && w->text.len < 0))
+        return "subject, schema and message must be strings";
+    if (w->subject && is_given(strategy)) return "give only one of subject and subject_name_strategy";
+    int ways = (w->id != 0) + (w->version != 0) + is_given(text);
+    *names_schema = ways || w->subject || w->message || is_given(strategy);
+    if (ways > 1) return "give only one of schema, schema_id and schema_version";
+    if (*names_schema && w->format != FORMAT_NONE && !web_format_has_schema(w->format))
+        return "the types BINARY, STRING and JSON have no schema";
+    return NULL;
+}
+
+static bool is_same_wish(const struct schema_wish *a, const struct schema_wish *b) {
+    return a->format == b->format && a->strategy == b->strategy && a->id == b->id &&
+           a->version == b->version && kstr_equal(kstr_of(a->subject), kstr_of(b->subject)) &&
+           kstr_equal(a->text, b->text) && a->is_optional == b->is_optional &&
+           kstr_equal(kstr_of(a->message), kstr_of(b->message));
+}
+
+static const struct found *find_schema(struct web_request *q, struct entries *e, bool is_key,
+                                       const struct schema_wish *wish) {
+    struct schema_problem why;
+    for (unsigned i = 0; i < e->found_n && i < FOUND_MAX; i++)
+        if (e->found[i].is_key == is_key && is_same_wish(&e->found[i].wish, wish)) return &e->found[i];
+    struct found *f = &e->found[e->found_n++ % FOUND_MAX];
+    web_schema_release(&f->choice.schema);
+    *f = (struct found){*wish, is_key};
+    f->wish.text = keep(q, wish->text);
+    f->wish.subject = keep(q, kstr_of(wish->subject)).s;
+    f->wish.message = keep(q, kstr_of(wish->message)).s;
+    if (!is_same_wish(&f->wish, wish)) { /* there was no memory */
+        f->wish.id = -1;                 /* equal to no other */
+        f->code = SERDE_UNAVAILABLE;
+        return f;
+    }
+    f->code = web_schema_for(q, q->args[1], is_key, wish, &f->choice, &why);
+    if (f->code) f->why = arena_printf(&q->admin.arena, "%s", why.text);
+    if (f->choice.schema.version) f->subject = keep(q, kstr_of(f->choice.schema.version->subject)).s;
+    return f;
+}
+
+static const char *wrong_with(struct entry *to, int code, const char *why) {
+    to->code = code;
+    return why ? why : "there is no memory";
+}
+
+/* {"type":…,"data":…,"schema":…}; typed: the same as text. Without a type or a word about schemas, the data
+ * is for the latest schema of the topic's subject, or plain JSON if there is none. */
+static const char *take_data(struct web_request *q, struct entries *e, bool is_key, json_t *part,
+                             struct kstr typed, struct kbytes *out) {
+    static const char known[] =
+        "data type schema schema_id schema_version subject subject_name_strategy message";
+    const json_t *data = json_object_get(part, "data"), *named = json_object_get(part, "type");
+    struct entry *to = &e->v[e->n - 1];
+    struct part *told = is_key ? &to->key : &to->value;
+    struct schema_wish wish = {.format = web_format_parse(text_of(named))};
+    struct schema_problem why;
+    const struct found *f = NULL;
+    bool names_schema = false;
+    *out = KBYTES_NULL;
+    if (!is_given(part)) return NULL;
+    if (!json_is_object(part)) return "key and value must be objects with type and data";
+    if (is_given(named) && wish.format == FORMAT_NONE)
+        return "the type must be BINARY, STRING, JSON, AVRO, JSONSCHEMA or PROTOBUF";
+    const char *wrong = v3_why_stray(q, part, known) ?: read_wish(part, &wish, &names_schema);
+    if (wrong) return wrong_with(to, SERDE_BAD_REQUEST, wrong);
+    wish.is_optional = wish.format == FORMAT_NONE && !names_schema;
+    if (wish.format == FORMAT_NONE || web_format_has_schema(wish.format))
+        f = find_schema(q, e, is_key, &wish);
+    if (f && f->code) return wrong_with(to, f->code, f->why);
+    const struct web_schema *s = f && f->choice.schema.parsed ? &f->choice.schema : NULL;
+    enum web_format format = s   ? (enum web_format)s->parsed->type
+                             : f ? FORMAT_JSON
+                                 : (enum web_format)wish.format;
+    *told = (struct part){web_format_name(format), s ? f->subject : NULL, s ? s->version->id : 0,
+                          s ? s->version->version : 0};
+    if (!is_given(data) ||
+        !web_encode(q, format, s ? &f->choice : NULL, data, json_typed_member(typed, "data"), out, &why))
+        return NULL;
+    return wrong_with(to, SERDE_BAD_REQUEST, arena_printf(&q->admin.arena, "%s", why.text));
+}
+
+static bool read_header_value(struct web_request *q, const json_t *x, struct kbytes *out) {
+    struct strbuf bytes;
+    *out = KBYTES_NULL;
+    if (!is_given(x)) return true;
+
+    strbuf_init(&bytes, WEB_DATA_MAX);
+    if (lenient_bytes(x, &bytes) && strbuf_ok(&bytes)) {
+        struct kstr kept = keep(q, (struct kstr){strbuf_str(&bytes), (int32_t)bytes.len});
+        *out = (struct kbytes){(const uint8_t *)kept.s, kept.len};
+    }
+    strbuf_free(&bytes);
+    return out->len >= 0;
+}
+
+static const char *take_headers(struct web_request *q, json_t *list, struct web_record *r) {
+    static const char wrong[] = "headers must list objects with a name, and a value in base64";
+    size_t i, n = json_array_size(list);
+    json_t *h;
+    if (!list || json_is_null(list)) return NULL;
+    if (!json_is_array(list) || n > HEADERS_MAX) return wrong;
+    r->headers = arena_calloc(&q->admin.arena, n + 1, sizeof *r->headers);
+    if (!r->headers) return "there is no memory";
+    json_array_foreach(list, i, h) {
+        if (lenient_stray_member(h, "value name")) return wrong;
+        struct kstr name = keep(q, name_of(q, json_object_get(h, "name")));
+        struct kbytes bytes;
+        if (name.len < 0 || !read_header_value(q, json_object_get(h, "value"), &bytes)) return wrong;
+        r->headers[r->headers_n++] = (struct record_header){name.s, bytes.p, name.len, bytes.len};
+    }
+    return NULL;
+}
+
+static struct web_record *add_entry(struct entries *e) {
+    struct web_record *r = &e->records[e->n++];
+    *r = (struct web_record){.partition = -1, .timestamp = clock_wall_ms()};
+    return r;
+}
+
+static void take_record(struct web_request *q, json_t *object, struct kstr typed, struct entries *e) {
+    struct entry *to = &e->v[e->n];
+    int64_t n;
+    struct web_record *r = add_entry(e);
+    const json_t *partition = json_object_get(object, "partition_id"), *id = json_object_get(object, "id");
+    if (is_given(id)) to->id = keep(q, name_of(q, id));
+    to->code = SERDE_BAD_REQUEST;
+    if (!json_is_object(object)) { /* it would be written as a record without key and value */
+        to->wrong = "a record must be a JSON object";
+        return;
+    }
+    to->wrong = v3_why_stray(q, object, "value key headers timestamp partition_id id");
+    if (!to->wrong)
+        to->wrong =
+            take_data(q, e, true, json_object_get(object, "key"), json_typed_member(typed, "key"), &r->key);
+    if (!to->wrong)
+        to->wrong = take_data(q, e, false, json_object_get(object, "value"),
+                              json_typed_member(typed, "value"), &r->value);
+    if (!to->wrong) to->wrong = take_headers(q, json_object_get(object, "headers"), r);
+    if (!to->wrong && !web_read_time(q, json_object_get(object, "timestamp"), &r->timestamp))
+        to->wrong = "timestamp must be like 2026-01-31T12:00:00Z";
+    if (to->wrong || lenient_is_absent(partition)) return;
+    if (!lenient_integer(partition, &n) || n < INT32_MIN || n > INT32_MAX)
+        to->wrong = "partition_id must be a whole number";
+    else if (n < 0)
+        to->wrong = wrong_with(to, 404, "there is no such partition");
+    else
+        r->partition = (int32_t)n;
+}
+
+/* Writes the valid records; the others keep their error. */
+static bool write_entries(struct web_request *q, struct entries *e) {
+    struct web_record *good = arena_calloc(&q->admin.arena, (size_t)e->n + 1, sizeof *good);
+    int n = 0;
+    for (int i = 0; good && i < e->n; i++)
+        if (!e->v[i].wrong) good[n++] = e->records[i];
+    if (!good || (n && !web_produce(q, q->args[1], good, n))) return false;
+    n = 0;
+    for (int i = 0; i < e->n; i++)
+        if (!e->v[i].wrong) e->records[i] = good[n++];
+    return true;
+}
+
+/* ---- the answer ---- */
+
+static void add_part(struct web_request *q, const char *name, const struct part *p, struct kbytes data) {
+    if (!p->type) return;
+    json_key(&q->json, name);
+    json_open(&q->json, '{');
+    json_text(&q->json, "type", p->type);
+    if (p->subject) {
+        json_text(&q->json, "subject", p->subject);
+        json_int(&q->json, "schema_id", p->id);
+        json_int(&q->json, "schema_version", p->version);
+    }
+    json_int(&q->json, "size", data.len < 0 ? 0 : data.len);
+    json_close(&q->json, '}');
+}
+
+static void add_place(struct web_request *q, struct kstr id, const struct entry *e,
+                      const struct web_record *r) {
+    char time[DATE_TEXT];
+    json_str(&q->json, "cluster_id", id);
+    json_str(&q->json, "topic_name", q->args[1]);
+    json_int(&q->json, "partition_id", r->partition);
+    json_int(&q->json, "offset", r->offset);
+    json_text(&q->json, "timestamp", date_utc(r->timestamp, time));
+    add_part(q, "key", &e->key, r->key);
+    add_part(q, "value", &e->value, r->value);
+}
+
+/* The error_code of a record that was not written. */
+static int code_of(int16_t error) {
+    switch (error) {
+    case KERR_TOPIC_AUTHORIZATION_FAILED: return 403;
+    case KERR_UNKNOWN_TOPIC_OR_PARTITION: return 404;
+    case KERR_MESSAGE_TOO_LARGE:
+    case KERR_RECORD_LIST_TOO_LARGE: return 413;
+    default: return web_record_is_invalid(error) ? 400 : client_retriable(error) ? 50003 : 50002;
+    }
+}
+
+static void add_error(struct web_request *q, const struct entry *e, const struct web_record *r) {
+    json_int(&q->json, "error_code", e->wrong ? e->code : code_of(r->error));
+    if (e->wrong)
+        json_text(&q->json, "message", e->wrong);
+    else if (r->message.len > 0)
+        json_str(&q->json, "message", r->message);
+    else
+        json_text(&q->json, "message", kerr_message(r->error));
+}
+
+static bool make_room(struct web_request *q, struct entries *e, int n) {
+    if (!web_afford_or_refuse(q, (size_t)n * ENTRY_BYTES)) return false;
+    e->records = arena_calloc(&q->admin.arena, (size_t)n + 1, sizeof *e->records);
+    e->v = arena_calloc(&q->admin.arena, (size_t)n + 1, sizeof *e->v);
+    if (e->records && e->v) return true;
+    web_refuse(q, 413, 0, "too many records");
+    return false;
+}
+
+/* ---- objects in a row ---- */
+
+/* Finds where the objects of a body end, and never goes back, however the body is cut. */
+struct row {
+    struct kstr cluster;
+    size_t seen; /* bytes of the object that has begun */
+    int64_t depth;
+    bool in_text, escaped;
+    bool has_answered;
+};
+
+/* The length of the object at the start of `text`; 0: its end has not come yet; -1: it cannot be one. */
+static ssize_t scan(struct row *s, const char *text, size_t n) {
+    if (*text != '{') return -1;
+    while (s->seen < n) {
+        char c = text[s->seen++];
+        if (s->in_text) {
+            if (c == '\n') return -1; /* a quote is missing: its sender would wait in vain */
+            s->in_text = s->escaped || c != '"';
+            s->escaped = !s->escaped && c == '\\';
+            continue;
+        }
+        s->in_text = c == '"';
+        s->depth += (c == '{') - (c == '}');
+        if (s->depth) continue;
+        n = s->seen;
+        s->seen = 0;
+        return (ssize_t)n;
+    }
+    return 0;
+}
+
+static size_t skip_blanks(const struct web_request *q, size_t at) {
+    /* Each file that is sent as a stream may begin with a byte order mark. */
+    for (;; at += 3) {
+        at += strspn(q->body.s + at, " \t\r\n");
+        if (strncmp(q->body.s + at, "\xef\xbb\xbf", 3) != 0) return at;
+    }
+}
+
+/* How many complete objects the body begins with. */
+static int count_objects(const struct web_request *q, struct row s) {
+    int count = 0;
+    for (size_t at = skip_blanks(q, 0); count < RECORDS_MAX; count++) {
+        ssize_t n = scan(&s, q->body.s + at, (size_t)q->body.len - at);
+        if (n <= 0) break;
+        at = skip_blanks(q, at + (size_t)n);
+    }
+    return count;
+}
+
+/* Only one record at a time is parsed. One that the budget has no room for gets an error of its own. Returns
+ * why it is not JSON, or NULL. */
+static const char *take_object(struct web_request *q, struct kstr text, struct entries *e) {
+    json_error_t why;
+    size_t bytes = budget_estimate(text);
+    int err = web_afford(q, bytes);
+    if (err) {
+        e->v[e->n] = (struct entry){budget_why(err), budget_status(err)};
+        add_entry(e);
+        return NULL;
+    }
+    json_t *object = lenient_parse(text, JSON_ALLOW_NUL, &why);
+    bool is_json = object != NULL;
+    if (is_json) take_record(q, object, text, e);
+    json_decref(object);
+    web_give_back(q, bytes);
+    return is_json ? NULL : arena_printf(&q->admin.arena, "the rest is not JSON: %s", why.text) ?: "not JSON";
+}
+
+/* Takes the complete objects of the body, and sets q->taken. Returns why the rest is of no use, or NULL. */
+static const char *take_objects(struct web_request *q, struct row *s, struct entries *e) {
+    for (;;) {
+        q->taken = skip_blanks(q, q->taken);
+        const char *at = q->body.s + q->taken;
+        if (q->taken == (size_t)q->body.len) return NULL;
+        ssize_t n = scan(s, at, (size_t)q->body.len - q->taken);
+        if (n < 0) return *at == '{' ? "a string does not end on its line" : "a record must be a JSON object";
+        if (!n) return q->body_goes_on ? NULL : "the last record is not complete";
+        if (e->n == RECORDS_MAX) return "there are too many records; send them with chunked encoding";
+        const char *broken = take_object(q, (struct kstr){at, (int32_t)n}, e);
+        if (broken) return broken;
+        q->taken += (size_t)n;
+    }
+}
+
+static void add_line(struct web_request *q, struct kstr cluster, const struct entry *e,
+                     const struct web_record *r) {
+    q->json.comma = false;
+    json_open(&q->json, '{');
+    if (e->wrong || r->error) {
+        add_error(q, e, r);
+    } else {
+        json_int(&q->json, "error_code", 200);
+        add_place(q, cluster, e, r);
+    }
+    json_close(&q->json, '}');
+    strbuf_adds(&q->json.out, "\r\n");
+}
+
+static void add_last_line(struct web_request *q, const char *why) {
+    q->json.comma = false;
+    json_open(&q->json, '{');
+    json_int(&q->json, "error_code", 400);
+    json_text(&q->json, "message", why);
+    json_close(&q->json, '}');
+    strbuf_adds(&q->json.out, "\r\n");
+}
+
+/* In the middle of a stream the request's refusal is the line of each record, and the stream goes on. */
+static void repeat_refusal(struct web_request *q, int n) {
+    const char *line = arena_printf(&q->admin.arena, "%s\r\n", strbuf_str(&q->json.out));
+    strbuf_reset(&q->json.out);
+    for (int i = 0; i < n && line; i++) strbuf_adds(&q->json.out, line);
+    q->status = 200;
+}
+
+/* Writes the records that have come, and answers with a line for each. */
+static bool produce_more(struct web_request *q) {
+    struct row *s = q->state;
+    struct entries e = {0};
+    if (!make_room(q, &e, count_objects(q, *s))) return false;
+    const char *broken = take_objects(q, s, &e);
+    forget_schemas(&e);
+    if (!e.n && !s->has_answered && (broken || !q->body_goes_on)) {
+        web_refuse(q, 400, 400, "%s", broken ? broken : "there is no record in the body");
+    } else if (write_entries(q, &e)) {
+        for (int i = 0; i < e.n; i++) add_line(q, s->cluster, &e.v[i], &e.records[i]);
+    } else if (s->has_answered) {
+        repeat_refusal(q, e.n);
+        q->more = produce_more;
+    }
+    if (broken && q->status == 200) add_last_line(q, broken);
+    s->has_answered |= e.n > 0;
+    web_forget_body(q);
+    return !broken && q->status == 200;
+}
+
+/* The objects of the body, one after another; blanks between them are allowed. */
+void v3_produce(struct web_request *q) {
+    struct row *s = q->state = arena_calloc(&q->admin.arena, 1, sizeof *s);
+    struct metadata_response topic;
+    if (!v3_cluster(q, &s->cluster) || !v3_may_change(q, q->args[1])) return;
+    if (!q->body_goes_on)
+        produce_more(q);
+    else if (v3_metadata(q, q->args[1], &topic))
+        q->more = produce_more;
+}
+
+/* {"entries":[{"id":…, …},…]} */
+static void produce_batch(struct web_request *q) {
+    struct entries e = {0};
+    struct kstr id;
+    json_t *body = web_records_body(q), *list = NULL, *object;
+    size_t i;
+    if (!body || !web_member_list(q, body, "entries", &list) || !v3_cluster(q, &id) ||
+        !v3_may_change(q, q->args[1]) || !make_room(q, &e, (int)json_array_size(list)))
+        return;
+    struct kstr typed = json_typed_member((struct kstr){strchr(q->body.s, '{'), q->body.len}, "entries");
+    const char *at = list ? typed.s + 1 : NULL;
+    json_array_foreach(list, i, object) { take_record(q, object, json_typed_item(&at), &e); }
+    forget_schemas(&e);
+    if (!e.n) {
+        web_refuse(q, 400, 400, "entries is missing or empty");
+        return;
+    }
+    if (!write_entries(q, &e)) return;
+    q->status = 207;
+    json_open(&q->json, '{');
+    for (int failures = 0; failures < 2; failures++) {
+        json_key(&q->json, failures ? "failures" : "successes");
+        json_open(&q->json, '[');
+        for (int k = 0; k < e.n; k++) {
+            bool failed = e.v[k].wrong || e.records[k].error;
+            if (failed != failures) continue;
+            json_open(&q->json, '{');
+            json_str(&q->json, "id", e.v[k].id);
+            if (failed)
+                add_error(q, &e.v[k], &e.records[k]);
+            else
+                add_place(q, id, &e.v[k], &e.records[k]);
+            json_close(&q->json, '}');
+        }
+        json_close(&q->json, ']');
+    }
+    json_close(&q->json, '}');
+}
+
+void v3_produce_batch(struct web_request *q) {
+    produce_batch(q);
+    web_forget_body(q);
+}

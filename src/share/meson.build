@@ -1,1 +1,0 @@
-sources += files('acknowledge.c', 'acquire.c', 'delivery.c', 'in_flight.c', 'partition.c', 'state.c', 'state_batch.c')

@@ -1,0 +1,87 @@
+/* If a loop's thread waits, another thread continues with the loop, and only one thread has it at a time. */
+#include <semaphore.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <unistd.h>
+#include <cmocka.h>
+
+#include "base/assert.h"
+#include "base/io/loop.h"
+#include "base/io/relay.h"
+#include "base/io/thread.h"
+
+enum { WAITERS = 5 };
+
+struct story {
+    struct loop *loop;
+    struct mail mails[WAITERS + 1];
+    sem_t go_on;
+    int waiting, done, inside; /* belong to the loop: only the thread that has it changes them */
+};
+
+static struct story *the_story;
+
+static void *run_help(void *arg) {
+    struct story *s = arg;
+    loop_help(s->loop);
+    loop_helped(s->loop);
+    return NULL;
+}
+static int help(void *arg) { return thread_start_detached("help", 0, run_help, arg); }
+
+/* Checks that no other thread is in the loop. */
+static void look_alone(struct story *s) {
+    ASSERT(++s->inside == 1);
+    usleep(100);
+    ASSERT(--s->inside == 0);
+}
+
+/* Waits for something that only a later callback of the same loop does. */
+static void wait_for_the_last(struct mail *m) {
+    struct story *s = the_story;
+    look_alone(s);
+    s->waiting++;
+    uint32_t left = loop_leave(s->loop);
+    while (sem_wait(&s->go_on)) continue;
+    loop_return(s->loop, left);
+    look_alone(s);
+    if (++s->done == WAITERS) loop_stop(s->loop);
+}
+
+static void release_all(struct mail *m) {
+    struct story *s = the_story;
+    look_alone(s);
+    ASSERT(s->waiting == WAITERS && loop_is_shared(s->loop));
+    for (int i = 0; i < WAITERS; i++) sem_post(&s->go_on);
+}
+
+static void a_loop_goes_on_while_its_threads_wait(void **state) {
+    for (int round = 0; round < 3; round++) {
+        struct story s = {.loop = loop_create()};
+        struct relay_watch *watch = relay_watch_create();
+        the_story = &s;
+        sem_init(&s.go_on, 0, 0);
+        loop_share(s.loop, watch, help, &s);
+        relay_watch_start(watch);
+        for (int i = 0; i <= WAITERS; i++) {
+            s.mails[i].deliver = i < WAITERS ? wait_for_the_last : release_all;
+            loop_post(s.loop, &s.mails[i]);
+        }
+        alarm(20);
+        loop_run(s.loop); /* without help it would wait forever */
+        alarm(0);
+        assert_int_equal(s.done, WAITERS);
+        assert_false(loop_is_shared(s.loop));
+        relay_watch_stop(watch);
+        loop_destroy(s.loop);
+        relay_watch_destroy(watch);
+        sem_destroy(&s.go_on);
+    }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_loop_goes_on_while_its_threads_wait)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

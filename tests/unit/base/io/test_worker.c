@@ -1,0 +1,77 @@
+/* Jobs that hang keep those of other lanes from nothing, however many they are. */
+#include <semaphore.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "base/io/worker.h"
+
+enum { THREADS = 2, JOBS = 10 };
+
+static sem_t begun, go_on, done;
+static _Atomic int at_once, most;
+
+static void hang(struct job *j) {
+    int now = ++at_once;
+    if (now > most) most = now;
+    sem_post(&begun);
+    while (sem_wait(&go_on)) continue;
+    at_once--;
+}
+static void work(struct job *j) { sem_post(&done); }
+
+static void a_lane_that_hangs_holds_up_no_other(void **state) {
+    struct job hangs[JOBS], works[JOBS];
+    struct workers *w = workers_create(THREADS);
+    sem_init(&begun, 0, 0);
+    sem_init(&go_on, 0, 0);
+    sem_init(&done, 0, 0);
+    for (int i = 0; i < JOBS; i++) {
+        hangs[i] = (struct job){.work = hang, .lane = hangs};
+        workers_submit(w, &hangs[i]);
+    }
+    for (int i = 0; i < THREADS; i++)
+        while (sem_wait(&begun)) continue;
+    for (int i = 0; i < JOBS; i++) {
+        works[i] = (struct job){.work = work, .lane = i % 2 ? works : NULL};
+        workers_submit(w, &works[i]);
+        while (sem_wait(&done)) continue;
+    }
+    for (int i = 0; i < JOBS; i++) sem_post(&go_on);
+    workers_destroy(w);
+    assert_int_equal(at_once, 0);
+    assert_int_equal(most, THREADS);
+}
+
+/* A node may have many disks, and each of them may hang. */
+static void many_lanes_that_hang_have_few_threads(void **state) {
+    enum { LANES = 12, ALL = 8 * THREADS };
+    struct job hangs[LANES][JOBS], works = {.work = work, .lane = &works};
+    struct workers *w = workers_create(THREADS);
+    at_once = most = 0;
+    sem_init(&begun, 0, 0);
+    sem_init(&go_on, 0, 0);
+    sem_init(&done, 0, 0);
+    for (int l = 0; l < LANES; l++)
+        for (int i = 0; i < JOBS; i++) {
+            hangs[l][i] = (struct job){.work = hang, .lane = hangs[l]};
+            workers_submit(w, &hangs[l][i]);
+            if (l < 7 && i < THREADS)
+                while (sem_wait(&begun)) continue;
+            if (l != 6 || i != JOBS - 1) continue;
+            workers_submit(w, &works); /* seven disks hang */
+            while (sem_wait(&done)) continue;
+        }
+    for (int i = 0; i < LANES * JOBS; i++) sem_post(&go_on);
+    workers_destroy(w);
+    assert_int_equal(at_once, 0);
+    assert_true(most <= ALL);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_lane_that_hangs_holds_up_no_other),
+                                       cmocka_unit_test(many_lanes_that_hang_have_few_threads)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

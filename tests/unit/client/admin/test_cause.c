@@ -1,0 +1,68 @@
+/* The judgement of a group's lag. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <cmocka.h>
+
+#include "kafka/wire/cause.h"
+
+enum { SHORT = 10, LONG = 100 };
+
+static const struct group_facts working = {
+    .members = 1, .has_offsets = true, .awake_ms = LONG, .patience_ms = 60};
+static const struct partition_facts late = {
+    .records = 5, .age_ms = LONG, .still_ms = SHORT, .subscribed = true};
+
+/* The cause for `working` and `late` after these changes of g and p. */
+#define EXPECT(cause, ...)                                                                                   \
+    do {                                                                                                     \
+        struct group_facts g = working;                                                                      \
+        struct partition_facts p = late;                                                                     \
+        __VA_ARGS__;                                                                                         \
+        assert_string_equal(lag_cause_names[lag_cause_of(&g, &p)], cause);                                   \
+    } while (0)
+
+static void each_cause_has_its_facts(void **state) {
+    EXPECT("slow", p.records = 1);
+    EXPECT("stuck", p.still_ms = LONG);
+    EXPECT("gone", g.members = 0, p.age_ms = SHORT);
+    EXPECT("never-committed", g.has_offsets = false);
+    EXPECT("unsubscribed", p.subscribed = false, p.still_ms = LONG);
+    EXPECT("behind", p.still_ms = -1);
+    EXPECT("rebalancing", g.rebalancing = true, p.still_ms = LONG);
+    EXPECT("rebalancing", g.recent_rebalances = 3);
+    EXPECT("stuck", g.recent_rebalances = 3, p.still_ms = LONG); /* a record that crashes its consumer */
+}
+
+static void healthy_groups_are_not_accused(void **state) {
+    EXPECT("none", p.records = 0, g.members = 0);
+    EXPECT("none", p.age_ms = SHORT, p.still_ms = LONG); /* the first record after a pause */
+    EXPECT("none", p.records = 1, p.is_marker = true, p.still_ms = LONG);
+    EXPECT("none", g.has_offsets = false, g.awake_ms = SHORT);
+    EXPECT("none", g.members = 0, p.from_outside = true, p.age_ms = SHORT); /* assign() */
+    EXPECT("gone", g.members = 0, p.from_outside = true, p.still_ms = LONG);
+    EXPECT("slow", g.awake_ms = SHORT, p.still_ms = LONG); /* its consumers have just returned */
+}
+
+static void a_group_has_the_cause_of_its_worst_partition(void **state) {
+    struct partition_facts v[] = {late, late, late, {.records = -1}};
+    struct lag_verdict verdict = lag_verdict_begin(&working);
+    v[0].age_ms = 2 * LONG;
+    v[1].still_ms = LONG;
+    v[2] = (struct partition_facts){.records = 1, .age_ms = 9 * LONG};
+    for (int i = 0; i < 4; i++) lag_verdict_add(&verdict, &working, &v[i]);
+    assert_int_equal(verdict.cause, CAUSE_STUCK);
+    assert_int_equal(verdict.worst, 1);
+    assert_int_equal(verdict.records, 11);
+    assert_int_equal(verdict.age_ms, 2 * LONG); /* not that of the topic that nobody reads */
+    assert_int_equal(verdict.unknown, 1);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_cause_has_its_facts),
+        cmocka_unit_test(healthy_groups_are_not_accused),
+        cmocka_unit_test(a_group_has_the_cause_of_its_worst_partition),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

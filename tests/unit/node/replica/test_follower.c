@@ -1,0 +1,352 @@
+/* How a follower makes its log equal to the leader's. */
+#include <pthread.h>
+
+#include "world.h"
+
+#include "kafka/wire/api.h"
+#include "node/storage/log_internal.h"
+
+static const int32_t all[] = {1, 2, 3};
+
+static bool same_logs(struct world *w, int32_t a, int32_t b) {
+    struct log *logs[] = {replica_at(w, a)->log, replica_at(w, b)->log};
+    int64_t end = log_end_offset(logs[0]);
+    uint8_t *bytes[2];
+    struct log_slice s[2];
+    if (log_end_offset(logs[1]) != end) return false;
+    for (int i = 0; i < 2; i++) {
+        log_lock(logs[i]);
+        assert_int_equal(log_read(logs[i], log_start_offset(logs[i]), RECORDS_MAX, end, true, NULL, &s[i]),
+                         0);
+        log_unlock(logs[i]);
+        bytes[i] = xcalloc(1, s[i].len + 1);
+        if (s[i].file) assert_int_equal(file_pread(s[i].file, bytes[i], s[i].len, s[i].position), s[i].len);
+        file_unref(s[i].file);
+    }
+    bool same = s[0].len == s[1].len && !memcmp(bytes[0], bytes[1], s[0].len);
+    free(bytes[0]);
+    free(bytes[1]);
+    return same;
+}
+
+static void begin(struct world *w) {
+    create_partition(w, 3);
+    follow_leader(w, 2);
+    follow_leader(w, 3);
+}
+
+static void elect(struct world *w, int32_t leader, const int32_t *isr, int32_t n) {
+    change_partition(w, leader, isr, n);
+    for (int32_t id = 1; id <= NODES; id++)
+        if (w->peers[id - 1].up) follow_leader(w, id);
+}
+
+static void batches_come_as_they_are(void **state) { /* */
+    struct world *w = *state;
+    begin(w);
+    append_some(w, 1, 20);
+    catch_up(w);
+    assert_true(same_logs(w, 1, 2));
+    assert_true(same_logs(w, 1, 3));
+    assert_int_equal(log_latest_epoch(replica_at(w, 3)->log), 0);
+}
+
+/* segment.bytes was reduced before the follower begins. */
+static void a_batch_may_be_larger_than_a_segment(void **state) { /* */
+    struct world *w = *state;
+    create_partition(w, 3);
+    append_some(w, 1, 3);
+    stop(w, 2, false);
+    w->peers[1].config.segment_bytes = 20;
+    start(w, 2);
+    follow_leader(w, 2);
+    follow_leader(w, 3);
+    catch_up(w);
+    assert_int_equal(end_at(w, 2), 3);
+}
+
+static void a_former_leader_gives_up_what_nobody_has(void **state) { /* */
+    struct world *w = *state;
+    begin(w);
+    append_some(w, 1, 3);
+    catch_up(w);
+    append_some(w, 1, 4); /* no follower fetches these */
+    elect(w, 2, &all[1], 2);
+    append_some(w, 2, 2);
+    catch_up(w);
+    assert_int_equal(end_at(w, 1), 5);
+    assert_true(same_logs(w, 1, 2));
+    assert_true(same_logs(w, 3, 2));
+}
+
+static void a_log_that_was_closed_meanwhile_is_cut(void **state) { /* idle logs are closed */
+    struct world *w = *state;
+    begin(w);
+    append_some(w, 1, 3);
+    catch_up(w);
+    append_some(w, 1, 4);
+    elect(w, 2, &all[1], 2);
+    struct log *l = replica_at(w, 1)->log;
+    log_lock(l);
+    assert_int_equal(log_close_idle(l, WALL_MS), 0);
+    log_unlock(l);
+    catch_up(w);
+    assert_int_equal(end_at(w, 1), 3);
+    assert_true(same_logs(w, 1, 2));
+}
+
+static void nothing_is_cut_by_the_high_watermark(void **state) { /* KIP-101's first scenario */
+    struct world *w = *state;
+    begin(w);
+    append_some(w, 1, 2);
+    fetch_by(w, 2, NULL);
+    fetch_by(w, 3, NULL);
+    fetch_by(w, 2, NULL);
+    fetch_by(w, 3, NULL); /* committed and acknowledged, but 2 does not know that yet */
+    assert_int_equal(mark_at(w, 1), 2);
+    assert_int_equal(mark_at(w, 2), 0);
+    stop(w, 2, true);
+    start(w, 2);
+    assert_int_equal(mark_at(w, 2), 0);
+    follow_leader(w, 2);
+    assert_int_equal(end_at(w, 2), 2); /* it starts at its log end */
+    elect(w, 2, &all[1], 2);
+    append_some(w, 2, 1);
+    catch_up(w);
+    assert_int_equal(end_at(w, 2), 3);
+    assert_true(same_logs(w, 1, 2));
+}
+
+static void epochs_are_walked_back(void **state) { /* KIP-279 */
+    struct world *w = *state;
+    begin(w);
+    append_some(w, 1, 1);
+    catch_up(w);
+    /* Unclean elections: each node leads alone for a while, and writes records that the other never gets. */
+    elect(w, 2, &all[1], 1);
+    append_some(w, 2, 3); /* epoch 1: offsets 1 … 3 */
+    elect(w, 1, &all[0], 1);
+    append_some(w, 1, 2); /* epoch 2: 1 … 2 */
+    elect(w, 2, &all[1], 1);
+    append_some(w, 2, 2); /* epoch 3: 4 … 5 */
+    elect(w, 1, &all[0], 1);
+    append_some(w, 1, 4); /* epoch 4: 3 … 6 */
+    catch_up(w);
+    assert_int_equal(end_at(w, 2), 7);
+    assert_true(same_logs(w, 1, 2));
+    assert_true(same_logs(w, 1, 3));
+}
+
+static void out_of_range(void **state) { /* */
+    struct world *w = *state;
+    begin(w);
+    stop_following(&w->peers[2]);
+    append_some(w, 1, 9);
+    fetch_by(w, 2, NULL);
+    elect(w, -2, all, 2);
+    stop_following(&w->peers[2]);
+    for (int i = 0; i < 3; i++) fetch_by(w, 2, NULL);
+    struct replica *p = replica_at(w, 1);
+    log_lock(p->log);
+    assert_int_equal(log_delete_records(p->log, 6), 0);
+    log_unlock(p->log);
+    follow_leader(w, 3); /* it is at 0, but the leader's log begins later */
+    catch_up(w);
+    assert_int_equal(log_start_offset(replica_at(w, 3)->log), 6);
+    assert_int_equal(end_at(w, 3), 9);
+    assert_true(same_logs(w, 1, 3));
+}
+
+static void beyond_the_leaders_end(void **state) { /* R-223; leaders that know epochs report this with them */
+    struct world *w = *state;
+    begin(w);
+    append_some(w, 1, 5);
+    fetch_by(w, 2, NULL);
+    assert_int_equal(end_at(w, 2), 5);
+    struct follow *f = w->peers[1].follow;
+    follow_set(f, FOLLOW_RESETS);
+    f->leader_start = 0;
+    f->leader_end = 3;
+    follow_reset(f);
+    assert_int_equal(end_at(w, 2), 3);
+    assert_int_equal(f->state, FOLLOW_FETCHES);
+    catch_up(w);
+    assert_true(same_logs(w, 1, 2));
+}
+
+static void a_log_may_start_within_a_batch(void **state) {
+    struct world *w = *state;
+    begin(w);
+    stop_following(&w->peers[2]);
+    /* A batch of three records; the log starts at the second. */
+    struct replica *p = replica_at(w, 1);
+    struct batch_options o = BATCH_OPTIONS_NONE;
+    struct batch_builder b;
+    struct arena a;
+    struct log_append_args args = {.origin = APPEND_CLIENT, .now_ms = WALL_MS, .arena = &a};
+    struct log_append_result r;
+    arena_init(&a, 1 << 20);
+    batch_builder_init(&b, &o, 1 << 16);
+    for (int i = 0; i < 3; i++) assert_int_equal(batch_builder_add(&b, WALL_MS, NULL, 0, "v", 1), 0);
+    assert_int_equal(batch_builder_finish(&b, NULL, &args.bytes, &args.len), 0);
+    log_lock(p->log);
+    assert_int_equal(replica_open(p, WALL_MS), 0);
+    assert_int_equal(log_append(p->log, &args, &r), 0);
+    assert_int_equal(log_write_queue(p->log, WALL_MS), 0);
+    replica_advance(p);
+    log_unlock(p->log);
+    batch_builder_free(&b);
+    arena_free(&a);
+    change_partition(w, -2, all, 2);
+    fetch_by(w, 2, NULL);
+    w->now_ms += LAG_MS + 1;
+    fetch_by(w, 2, NULL);
+    assert_int_equal(mark_at(w, 1), 3);
+    log_lock(p->log);
+    assert_int_equal(log_delete_records(p->log, 1), 0);
+    log_unlock(p->log);
+    follow_leader(w, 3);
+    catch_up(w);
+    assert_int_equal(end_at(w, 3), 3);
+    assert_int_equal(log_start_offset(replica_at(w, 3)->log), 1);
+}
+
+static void fenced_it_waits_for_the_metadata(void **state) { /* */
+    struct world *w = *state;
+    struct serve_answer a;
+    begin(w);
+    append_some(w, 1, 1);
+    struct follow *f = w->peers[1].follow;
+    f->epoch = -5; /* an outdated order */
+    struct serve_answer none = {.error = KERR_FENCED_LEADER_EPOCH};
+    take_served(w, f, &none);
+    assert_int_equal(f->state, FOLLOW_FAILED);
+    assert_false(fetch_by(w, 2, &a));
+    follow_leader(w, 2);
+    catch_up(w);
+    assert_int_equal(end_at(w, 2), 1);
+}
+
+static void what_comes_after_a_new_epoch_is_not_written(void **state) { /* */
+    struct world *w = *state;
+    begin(w);
+    append_some(w, 1, 2);
+    struct follow *f = w->peers[1].follow;
+    change_partition(w, 3, NULL, -1); /* the fetcher has not yet received the order to follow 3 */
+    struct serve_answer a = {.diverging_epoch = 0, .diverging_end = 0};
+    take_served(w, f, &a);
+    assert_int_equal(f->state, FOLLOW_FAILED);
+    follow_leader(w, 2);
+    assert_int_equal(w->peers[1].follow->state, FOLLOW_FETCHES);
+}
+
+static void damaged_records_are_asked_for_again(void **state) {
+    struct world *w = *state;
+    uint8_t junk[100] = {[7] = 0, [11] = 80, [16] = 2};
+    struct fetch_response_partition_data r;
+    begin(w);
+    append_some(w, 1, 2);
+    struct follow *f = w->peers[1].follow;
+    fetch_response_partition_data_init(&r);
+    r.records = (struct krecords){.p = junk, .len = sizeof junk};
+    follow_take(f, &r);
+    assert_int_equal(f->state, FOLLOW_WAITS);
+    assert_int_equal(end_at(w, 2), 0);
+    catch_up(w);
+    assert_int_equal(end_at(w, 2), 2);
+}
+
+/* A truncation releases the log's lock while it waits for a flush. Meanwhile the replica becomes the leader,
+ * and records are written. */
+static void *lead_meanwhile(void *arg) {
+    struct world *w = arg;
+    struct log *l = replica_at(w, 1)->log;
+    for (bool waits = false; !waits;) {
+        log_lock(l);
+        waits = l->open->flush_waiters > 0;
+        log_unlock(l);
+    }
+    change_partition(w, 1, NULL, -1);
+    append_some(w, 1, 1);
+    log_lock(l);
+    l->open->flushing = false;
+    cond_broadcast(&l->open->flushed);
+    log_unlock(l);
+    return NULL;
+}
+
+static void who_leads_by_then_cuts_nothing(void **state) { /* */
+    struct world *w = *state;
+    pthread_t thread;
+    begin(w);
+    append_some(w, 1, 3);
+    catch_up(w);
+    append_some(w, 1, 4); /* no follower fetches these */
+    elect(w, 2, &all[1], 2);
+    struct log *l = replica_at(w, 1)->log;
+    log_lock(l);
+    l->open->flushing = true;
+    log_unlock(l);
+    assert_int_equal(pthread_create(&thread, NULL, lead_meanwhile, w), 0);
+    fetch_by(w, 1, NULL); /* it must truncate its log to 3 */
+    pthread_join(thread, NULL);
+    assert_int_equal(end_at(w, 1), 8);
+}
+
+/* The leader responds to the fetch in flight with an error. */
+static void refuse(struct link *l, int16_t error) {
+    const struct api *api = api_find(API_FETCH);
+    struct fetch_response r;
+    struct writer w;
+    fetch_response_init(&r);
+    r.error_code = error;
+    writer_init(&w, 1 << 10);
+    assert_int_equal(api->response->encode(&r, &w, api->stable), 0);
+    struct reader body = reader_of(w.buf, writer_len(&w));
+    channel_forget(l->channel, &l->call);
+    l->call.version = api->stable;
+    l->call.done(&l->call, 0, &body);
+    writer_free(&w);
+}
+
+static void who_is_refused_pauses(void **state) {
+    static struct address leader = {1, {"127.0.0.1", 9}};
+    struct world *w = *state;
+    begin(w);
+    struct link *l = w->peers[1].follow->link;
+    l->fetcher->addresses = &leader;
+    l->fetcher->addresses_n = 1;
+    link_locate(l);
+    link_send(l);
+    l->session_epoch = 5;
+    refuse(l, KERR_FETCH_SESSION_ID_NOT_FOUND);
+    assert_int_equal(l->in_flight, 1); /* it starts another one at once */
+    refuse(l, KERR_UNKNOWN_SERVER_ERROR);
+    assert_int_equal(l->in_flight, 0);
+    link_send(l); /* another partition wants to fetch */
+    assert_int_equal(l->in_flight, 0);
+    l->timer.on_due(&l->timer);
+    assert_int_equal(l->in_flight, 1);
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(batches_come_as_they_are),
+        TEST(a_batch_may_be_larger_than_a_segment),
+        TEST(a_former_leader_gives_up_what_nobody_has),
+        TEST(a_log_that_was_closed_meanwhile_is_cut),
+        TEST(nothing_is_cut_by_the_high_watermark),
+        TEST(epochs_are_walked_back),
+        TEST(out_of_range),
+        TEST(beyond_the_leaders_end),
+        TEST(a_log_may_start_within_a_batch),
+        TEST(fenced_it_waits_for_the_metadata),
+        TEST(what_comes_after_a_new_epoch_is_not_written),
+        TEST(damaged_records_are_asked_for_again),
+        TEST(who_leads_by_then_cuts_nothing),
+        TEST(who_is_refused_pauses),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

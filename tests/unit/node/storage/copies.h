@@ -1,0 +1,52 @@
+/* Copies of one log, each on a simulated disk of its own: to be damaged, and repaired from one another. */
+#ifndef OTTLA_TESTS_COPIES_H
+#define OTTLA_TESTS_COPIES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "node/storage/log.h"
+
+enum { VALUE_BYTES = 60, BATCH_BYTES = 130 }; /* of each record, and of its batch */
+#define COPY_NOW INT64_C(1700000000000)
+
+struct copy {
+    struct sim_disk *disk;
+    struct logdir *d;
+    struct log *l;
+    struct log_config config;
+    struct codec *codec;
+};
+enum stop { STOP_CLEAN, STOP_KILL, STOP_POWER_CUT };
+
+/* An empty log t-0 in /d, whose segments hold so many batches. */
+struct copy *copy_create(int batches_per_segment);
+void copy_destroy(struct copy *c);
+/* Appends batches of one record each, and commits them. */
+void copy_append(struct copy *c, int32_t epoch, int batches);
+/* Before a power cut everything reaches the disk, but the recovery point stays where it is. */
+void copy_stop(struct copy *c, enum stop how);
+/* Opens the directory and the log. */
+void copy_start(struct copy *c);
+/* Begins to do that, and is killed at the n-th operation of the disk. False: it had fewer, and is killed
+ * afterwards. */
+bool copy_start_until_killed(struct copy *c, int n);
+
+/* The path of a segment's file; valid until the next call. */
+const char *copy_path(int64_t base, const char *suffix);
+bool copy_has_file(struct copy *c, const char *path);
+/* Changes a segment on the disk. bytes NULL: the file ends at `position`. */
+void copy_overwrite(struct copy *c, int64_t base, const void *bytes, size_t n, int64_t position);
+
+/* Reads as for a consumer. The offsets of the records that it gets, such as "0-9 11-19"; "!10" where it is
+ * refused one. Valid until the next call. */
+const char *copy_read(struct copy *c);
+/* Repairs every range that is known. What `from` does not have is given up; it may be NULL. */
+void copy_repair(struct copy *c, struct copy *from);
+/* The losses that the directory reports, such as "10-10 14-15". Valid until the next call. */
+const char *copy_losses(struct copy *c);
+/* How many files in /d begin with this name; *bytes gets their size. */
+int copy_count_files(struct copy *c, const char *prefix, int64_t *bytes);
+
+#endif

@@ -1,0 +1,756 @@
+/* A damaged log keeps its end, sends no damaged byte, and is repaired from another copy; without one it loses
+ * the damaged batches and no others. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+#include <isa-l/crc.h>
+
+#include "appending.h"
+#include "base/arena.h"
+#include "base/err.h"
+#include "copies.h"
+#include "base/io/sim/sim_disk.h"
+#include "kafka/record/batch.h"
+#include "kafka/record/control.h"
+#include "node/storage/aside.h"
+#include "node/storage/logdir.h"
+
+enum { SEGMENT = 20, BATCHES = 50 }; /* so the segments begin at 0, 20 and 40 */
+#define ALL "0-49"
+
+static struct copy *filled(void) {
+    struct copy *c = copy_create(SEGMENT);
+    copy_append(c, 3, 25);
+    copy_append(c, 4, BATCHES - 25);
+    assert_int_equal(log_size(c->l), BATCHES * BATCH_BYTES);
+    return c;
+}
+
+static void flip(struct copy *c, int offset, int byte, int bit) {
+    size_t position = (size_t)(offset % SEGMENT) * BATCH_BYTES + (size_t)byte;
+    sim_disk_flip(c->disk, copy_path(offset - offset % SEGMENT, ".log"), position, bit);
+}
+
+static void assert_same_segment(struct copy *a, struct copy *b, int64_t base) {
+    size_t a_size = 0, b_size = 0;
+    const uint8_t *a_bytes = sim_disk_bytes(a->disk, copy_path(base, ".log"), &a_size);
+    const uint8_t *b_bytes = sim_disk_bytes(b->disk, copy_path(base, ".log"), &b_size);
+    assert_int_equal(a_size, b_size);
+    assert_memory_equal(a_bytes, b_bytes, a_size);
+}
+
+/* What copy_read gives if the batch is refused, or if it has become a hole. */
+static const char *all_but(int offset, bool refused) {
+    static char text[64];
+    int n = offset ? sprintf(text, "0-%d ", offset - 1) : 0;
+    if (refused) n += sprintf(text + n, "!%d ", offset);
+    if (offset + 1 < BATCHES) n += sprintf(text + n, "%d-%d ", offset + 1, BATCHES - 1);
+    text[n - 1] = 0;
+    return text;
+}
+
+/* ---- one bit ---- */
+
+static const int places[] = {0,  11, 19, 25,
+                             40, 41, 45, 49}; /* the edges of segments, of epochs, of the log */
+
+static void any_bit_is_repaired_from_another_copy(void **state) {
+    struct copy *whole = filled();
+    for (enum stop how = STOP_CLEAN; how <= STOP_KILL; how++)
+        for (size_t i = 0; i < sizeof places / sizeof *places; i++)
+            for (int byte = 0; byte < BATCH_BYTES; byte += byte < BATCH_HEADER ? 1 : 17) {
+                struct copy *c = filled();
+                copy_stop(c, how);
+                flip(c, places[i], byte, (byte + (int)i) % 8);
+                copy_start(c);
+                assert_int_equal(log_end_offset(c->l), BATCHES);
+                assert_string_equal(copy_read(c), all_but(places[i], true));
+
+                copy_repair(c, whole);
+                assert_string_equal(copy_read(c), ALL);
+                assert_string_equal(copy_losses(c), "");
+                assert_same_segment(c, whole, places[i] - places[i] % SEGMENT);
+                copy_destroy(c);
+            }
+    copy_destroy(whole);
+}
+
+static void without_another_copy_only_that_batch_is_lost(void **state) {
+    static const int bytes[] = {0, 7, 8, 11, 16, 18, 36, 100};
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++)
+        for (size_t i = 0; i < sizeof places / sizeof *places; i++)
+            for (size_t k = 0; k < sizeof bytes / sizeof *bytes; k++) {
+                struct copy *c = filled();
+                char lost[16];
+                int64_t kept;
+                copy_stop(c, how);
+                flip(c, places[i], bytes[k], 5);
+                copy_start(c);
+                assert_string_equal(copy_read(c), all_but(places[i], true));
+
+                copy_repair(c, NULL);
+                copy_stop(c, STOP_KILL);
+                copy_start(c);
+                assert_string_equal(copy_read(c), all_but(places[i], false));
+                sprintf(lost, "%d-%d", places[i], places[i]);
+                assert_string_equal(copy_losses(c), lost);
+                assert_int_equal(copy_count_files(c, ".ottla-lost-", &kept), 1);
+                assert_int_equal(kept, BATCH_BYTES);
+
+                copy_append(c, 4, 1);
+                assert_int_equal(log_end_offset(c->l), BATCHES + 1);
+                copy_destroy(c);
+            }
+}
+
+/* The checksum does not cover the leader epoch, so it vouches for the records. */
+static void a_damaged_epoch_costs_no_record(void **state) {
+    struct copy *c = filled(), *whole = filled();
+    copy_stop(c, STOP_KILL);
+    flip(c, 11, 13, 2);
+    copy_start(c);
+    assert_string_equal(copy_read(c), all_but(11, true));
+
+    copy_repair(c, NULL);
+    assert_string_equal(copy_losses(c), "");
+    assert_same_segment(c, whole, 0);
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
+/* ---- recovery ---- */
+
+static void a_log_with_a_damaged_tail_takes_no_records_until_it_is_repaired(void **state) {
+    struct copy *c = filled(), *whole = filled();
+    copy_stop(c, STOP_KILL);
+    flip(c, 49, 100, 0);
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) { /* however often it starts meanwhile */
+        copy_start(c);
+        assert_true(log_is_incomplete(c->l));
+        assert_int_equal(log_end_offset(c->l), BATCHES);
+        assert_int_not_equal(append_record(c->l, c->codec, 5, COPY_NOW, 1), 0);
+        copy_stop(c, how);
+    }
+
+    copy_start(c);
+    copy_repair(c, whole);
+    copy_append(c, 5, 1);
+    assert_string_equal(copy_read(c), "0-50");
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
+static void zeros_and_missing_bytes_are_damage(void **state) {
+    static const uint8_t zeros[3 * BATCH_BYTES];
+    static const struct {
+        int64_t segment, position;
+        size_t zeros; /* 0: the file ends there */
+        const char *read, *lost;
+    } cases[] = {
+        {0, 17 * BATCH_BYTES, sizeof zeros, "0-16 !17 !18 !19 20-49", "17-19"},
+        {40, 7 * BATCH_BYTES, sizeof zeros, "0-46 !47 !48 !49", "47-49"},
+        {40, 2 * BATCH_BYTES + 90, BATCH_BYTES, "0-41 !42 !43 44-49", "42-43"},
+        {20, 18 * BATCH_BYTES, 0, "0-37 !38 !39 40-49", "38-39"},
+        {40, 8 * BATCH_BYTES, 0, "0-47 !48 !49", "48-49"},
+        {40, 10 * BATCH_BYTES - 1, 0, "0-48 !49", "49-49"},
+    };
+    struct copy *whole = filled();
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        for (int variant = 0; variant < 4; variant++) {
+            struct copy *c = filled(), *other = variant & 1 ? whole : NULL;
+            copy_stop(c, variant & 2 ? STOP_KILL : STOP_CLEAN);
+            copy_overwrite(c, cases[i].segment, cases[i].zeros ? zeros : NULL, cases[i].zeros,
+                           cases[i].position);
+            copy_start(c);
+            assert_string_equal(copy_read(c), cases[i].read);
+
+            copy_repair(c, other);
+            assert_string_equal(copy_losses(c), other ? "" : cases[i].lost);
+            if (other) assert_string_equal(copy_read(c), ALL);
+            copy_destroy(c);
+        }
+    copy_destroy(whole);
+}
+
+static void a_removed_segment_is_fetched_again(void **state) {
+    struct copy *whole = filled();
+    for (int64_t base = 20; base <= 40; base += 20) {
+        struct copy *c = filled();
+        copy_stop(c, STOP_CLEAN);
+        assert_int_equal(fs_unlink(sim_disk_fs(c->disk), copy_path(base, ".log")), 0);
+        copy_start(c);
+        assert_int_equal(log_end_offset(c->l), BATCHES);
+        assert_non_null(strchr(copy_read(c), '!'));
+
+        copy_repair(c, whole);
+        assert_string_equal(copy_read(c), ALL);
+        copy_destroy(c);
+    }
+    copy_destroy(whole);
+}
+
+/* A power cut leaves sectors unwritten. What follows them was never flushed, and must not outlive them. */
+static void a_torn_tail_is_cut_and_put_aside(void **state) {
+    static const uint8_t zeros[512];
+    struct copy *c = filled();
+    int64_t kept;
+    copy_stop(c, STOP_POWER_CUT);
+    copy_overwrite(c, 40, zeros, sizeof zeros, 512);
+    copy_start(c);
+
+    assert_string_equal(copy_read(c), "0-42");
+    assert_false(log_needs_repair(c->l));
+    assert_int_equal(copy_count_files(c, ".ottla-cut-", &kept), 1);
+    assert_int_equal(kept, 7 * BATCH_BYTES);
+    copy_destroy(c);
+}
+
+/* After a power cut the batches are the only source of the epochs. */
+static void an_epoch_that_stands_out_is_not_believed(void **state) {
+    struct copy *c = filled(), *whole = filled();
+    copy_stop(c, STOP_POWER_CUT);
+    flip(c, 45, 13, 2);
+    copy_start(c);
+    assert_int_equal(log_latest_epoch(c->l), 4);
+
+    copy_repair(c, whole);
+    assert_same_segment(c, whole, 40);
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
+/* The list of epochs begins with the log start, so it cannot contradict such a batch. */
+static void an_epoch_below_the_log_start_is_not_believed(void **state) {
+    static const int offsets[] = {27, 39, 41, 46};
+    for (int variant = 0; variant < 8; variant++) {
+        struct copy *c = copy_create(SEGMENT);
+        copy_append(c, 3, 30);
+        assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+        copy_stop(c, STOP_CLEAN);
+        copy_start(c);
+        copy_append(c, 4, BATCHES - 30);
+        assert_int_equal(log_delete_records(c->l, 47), 0);
+        if (variant & 1) assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+        assert_int_equal(logdir_checkpoint(c->d), 0);
+        copy_stop(c, STOP_POWER_CUT);
+        flip(c, offsets[variant / 2], 13, 2);
+
+        copy_start(c);
+        assert_int_equal(log_latest_epoch(c->l), 4);
+        copy_repair(c, NULL);
+        assert_string_equal(copy_read(c), "47-49");
+        copy_destroy(c);
+    }
+}
+
+/* ---- files without a checksum ---- */
+
+static void a_log_start_beyond_the_end_deletes_nothing(void **state) {
+    static const char checkpoint[] = "0\n1\nt 0 90\n";
+    struct copy *c = filled();
+    copy_stop(c, STOP_CLEAN);
+    assert_int_equal(
+        fs_replace(sim_disk_fs(c->disk), "/d/log-start-offset-checkpoint", checkpoint, sizeof checkpoint - 1),
+        0);
+    copy_start(c);
+    assert_string_equal(copy_read(c), ALL);
+    copy_destroy(c);
+}
+
+static void a_damaged_log_start_hides_no_record(void **state) {
+    struct copy *c = filled();
+    assert_int_equal(log_delete_records(c->l, 12), 0);
+    copy_stop(c, STOP_CLEAN);
+    copy_start(c);
+    assert_string_equal(copy_read(c), "12-49");
+
+    copy_stop(c, STOP_CLEAN);
+    sim_disk_flip(c->disk, "/d/log-start-offset-checkpoint", strlen("0\n1\nt 0 "), 1); /* 32 */
+    copy_start(c);
+    assert_string_equal(copy_read(c), ALL);
+    copy_destroy(c);
+}
+
+static void epochs_that_the_last_batches_contradict_are_rebuilt(void **state) {
+    struct copy *c = filled();
+    copy_stop(c, STOP_CLEAN);
+    sim_disk_flip(c->disk, "/d/t-0/leader-epoch-checkpoint", strlen("0\n2\n3 0\n"), 1); /* 4 becomes 6 */
+    copy_start(c);
+    assert_int_equal(log_latest_epoch(c->l), 4);
+    assert_string_equal(copy_read(c), ALL);
+    copy_destroy(c);
+}
+
+static void a_damaged_time_index_does_not_make_records_old(void **state) {
+    struct copy *c = filled();
+    size_t size;
+    assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+    copy_stop(c, STOP_KILL);
+    sim_disk_bytes(c->disk, copy_path(0, ".timeindex"), &size);
+    for (size_t entry = 0; entry < size; entry += 12)
+        sim_disk_flip(c->disk, copy_path(0, ".timeindex"), entry + 2, 0);
+    copy_start(c);
+
+    log_lock(c->l);
+    assert_int_equal(log_retention(c->l, COPY_NOW + BATCHES), 0);
+    log_unlock(c->l);
+    assert_string_equal(copy_read(c), ALL);
+    copy_destroy(c);
+}
+
+static void a_look_up_by_time_does_not_pass_missing_records(void **state) {
+    struct copy *c = filled();
+    struct log_position found;
+    copy_stop(c, STOP_CLEAN);
+    copy_overwrite(c, 20, NULL, 0, 18 * BATCH_BYTES);
+    copy_start(c);
+    copy_read(c);
+
+    log_lock(c->l);
+    assert_int_equal(log_offset_for_timestamp(c->l, COPY_NOW + 38, c->codec, &found), OE_CORRUPT);
+    assert_int_equal(log_offset_for_timestamp(c->l, COPY_NOW + 5, c->codec, &found), 0);
+    assert_int_equal(found.offset, 5);
+    log_unlock(c->l);
+    copy_destroy(c);
+}
+
+static void bytes_that_are_no_batch_are_put_aside(void **state) {
+    struct copy *c = filled();
+    int64_t kept;
+    copy_stop(c, STOP_CLEAN);
+    copy_overwrite(c, 0, "something else", 14, SEGMENT * BATCH_BYTES);
+    copy_start(c);
+    assert_string_equal(copy_read(c), ALL);
+
+    copy_repair(c, NULL);
+    assert_int_equal(copy_count_files(c, ".ottla-cut-", &kept), 1);
+    assert_int_equal(kept, 14);
+    copy_destroy(c);
+}
+
+/* ---- other kinds of log ---- */
+
+/* As a follower does. */
+static void append_batch(struct copy *c, const uint8_t *bytes, size_t len) {
+    struct log_append_result result;
+    struct log_append_args a = {.leader_epoch = 4, .origin = APPEND_REPLICATION, .now_ms = COPY_NOW};
+    a.bytes = (uint8_t *)bytes;
+    a.len = len;
+    assert_int_equal(log_append_follower(c->l, &a, &result), 0);
+    assert_int_equal(log_write_queue(c->l, COPY_NOW), 0);
+    log_set_high_watermark(c->l, log_end_offset(c->l));
+}
+
+/* A message of format 1 names only its last offset, so any higher one might end a compressed message. */
+static void a_raised_offset_of_an_old_message_does_not_condemn_the_next(void **state) {
+    enum { SIZE = 34, COUNT = 12 };
+    uint8_t messages[COUNT][SIZE] = {0};
+    for (int i = 0; i < COUNT; i++) {
+        put_i64(messages[i], i);
+        put_i32(messages[i] + 8, SIZE - 12);
+        messages[i][16] = 1;
+        put_i32(messages[i] + 12, (int32_t)crc32_gzip_refl(0, messages[i] + 16, SIZE - 16));
+    }
+    struct copy *c = copy_create(SEGMENT);
+    append_batch(c, messages[0], sizeof messages);
+    copy_stop(c, STOP_KILL);
+    sim_disk_flip(c->disk, copy_path(0, ".log"), 2 * SIZE + 7, 3); /* 2 becomes 10 */
+    copy_start(c);
+
+    assert_int_equal(log_verify_from(c->l, 0), 0);
+    copy_repair(c, NULL);
+    assert_string_equal(copy_losses(c), "2-2");
+    copy_destroy(c);
+}
+
+/* Its topic was compacted once. The gap came from the leader, and lies between two segments. */
+static void a_gap_that_a_follower_has_copied_is_no_damage(void **state) {
+    struct copy *leader = filled();
+    size_t size;
+    uint8_t batch[BATCH_BYTES];
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+        struct copy *c = copy_create(SEGMENT);
+        copy_append(c, 3, SEGMENT);
+        append_batch(c,
+                     memcpy(batch, sim_disk_bytes(leader->disk, copy_path(40, ".log"), &size), sizeof batch),
+                     sizeof batch);
+        copy_stop(c, how);
+        copy_start(c);
+        assert_int_equal(log_verify_from(c->l, 0), 0);
+        assert_false(log_needs_repair(c->l));
+        assert_int_equal(log_end_offset(c->l), 41);
+        copy_destroy(c);
+    }
+    copy_destroy(leader);
+}
+
+/* ---- transaction markers ---- */
+
+static struct batch_options transactional(struct copy *c, int producer, int epoch) {
+    struct batch_options o = BATCH_OPTIONS_NONE;
+    o.producer_id = producer;
+    o.producer_epoch = (int16_t)epoch;
+    o.transactional = true;
+    o.leader_epoch = 3;
+    o.base_offset = log_end_offset(c->l);
+    return o;
+}
+
+/* This and the next return the position of their batch. */
+static int64_t append_in_transaction(struct copy *c, int producer, int epoch) {
+    struct batch_options o = transactional(c, producer, epoch);
+    struct batch_builder builder;
+    int64_t position = log_size(c->l);
+    uint8_t *bytes;
+    size_t len;
+    o.base_sequence = (int32_t)o.base_offset;
+    batch_builder_init(&builder, &o, 1024);
+    assert_int_equal(batch_builder_add(&builder, COPY_NOW + o.base_offset, "k", 1, "v", 1), 0);
+    assert_int_equal(batch_builder_finish(&builder, c->codec, &bytes, &len), 0);
+    append_batch(c, bytes, len);
+    batch_builder_free(&builder);
+    return position;
+}
+
+static int64_t append_marker(struct copy *c, int producer, int epoch, bool commit) {
+    struct batch_options o = transactional(c, producer, epoch);
+    int64_t position = log_size(c->l);
+    uint8_t marker[128];
+    append_batch(c, marker, marker_batch_write(marker, &o, commit, 0, COPY_NOW + o.base_offset));
+    return position;
+}
+
+/* A record of producer 7 and its marker. Returns the marker's position. */
+static int64_t append_transaction(struct copy *c, bool commit) {
+    append_in_transaction(c, 7, 0);
+    return append_marker(c, 7, 0, commit);
+}
+
+/* Stops, destroys the batch at that position of the first segment, starts, and gives it up. */
+static void lose_batch(struct copy *c, int64_t position, enum stop how) {
+    copy_stop(c, how);
+    copy_overwrite(c, 0, "damage", 6, position + 45);
+    copy_start(c);
+    assert_int_equal(log_verify_from(c->l, 0), 0);
+    copy_repair(c, NULL);
+}
+
+/* What a new replica would conclude from the batches: one letter for each. A record is c(ommitted), a(borted)
+ * or o(pen); | is a marker, _ a hole. */
+static const char *outcomes(struct copy *c) {
+    static char text[32];
+    int64_t producers[sizeof text];
+    uint8_t b[256];
+    memset(text, 0, sizeof text);
+
+    for (int offset = 0; offset < log_end_offset(c->l); offset++) {
+        struct log_slice s;
+        struct control_record marker;
+        log_lock(c->l);
+        assert_int_equal(log_read(c->l, offset, 1, log_end_offset(c->l), true, NULL, &s), 0);
+        log_unlock(c->l);
+        assert_int_equal(file_pread(s.file, b, s.len, s.position), s.len);
+        file_unref(s.file);
+
+        producers[offset] = batch_producer_id(b);
+        text[offset] = (char)(batch_is_control(b) ? '|' : batch_count(b) ? 'o' : '_');
+        if (text[offset] != '|') continue;
+        assert_int_equal(control_read(b, s.len, &marker), 0);
+        for (int i = 0; i < offset; i++)
+            if (text[i] == 'o' && producers[i] == producers[offset])
+                text[i] = marker.type == CONTROL_COMMIT ? 'c' : 'a';
+    }
+    return text;
+}
+
+static void a_destroyed_marker_is_written_again(void **state) {
+    for (int variant = 0; variant < 6; variant++) {
+        bool first_commits = variant & 1;
+        struct copy *c = copy_create(SEGMENT);
+        int64_t marker = append_transaction(c, first_commits);
+        append_transaction(c, !first_commits);
+        lose_batch(c, marker, (enum stop)(variant / 2));
+        assert_string_equal(outcomes(c), first_commits ? "c|a|" : "a|c|");
+        copy_destroy(c);
+    }
+}
+
+static void the_last_transaction_stays_committed_without_its_marker(void **state) {
+    for (enum stop how = STOP_CLEAN; how <= STOP_KILL; how++) {
+        struct copy *c = copy_create(SEGMENT);
+        int64_t marker = append_transaction(c, true);
+        append_in_transaction(c, 7, 0);
+        lose_batch(c, marker, how);
+        assert_string_equal(outcomes(c), "c|o");
+        assert_int_equal(log_last_stable_offset(c->l), 2);
+        copy_destroy(c);
+    }
+}
+
+static void after_a_power_cut_a_later_epoch_shows_the_commit(void **state) {
+    struct copy *c = copy_create(SEGMENT);
+    append_in_transaction(c, 7, 0);
+    int64_t marker = append_marker(c, 7, 1, true);
+    append_in_transaction(c, 7, 1);
+    lose_batch(c, marker, STOP_POWER_CUT);
+    assert_string_equal(outcomes(c), "c|o");
+    copy_destroy(c);
+}
+
+/* Three transactions span the hole, and must not take the place of the one marker that was there. */
+static void a_transaction_that_spans_a_hole_ends_as_it_did(void **state) {
+    for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
+        struct copy *c = copy_create(SEGMENT * 2);
+        for (int producer = 1; producer <= 3; producer++) append_in_transaction(c, producer, 0);
+        int64_t marker = append_transaction(c, true);
+        append_marker(c, 1, 0, true);
+        append_marker(c, 2, 0, false);
+        append_transaction(c, false);
+        lose_batch(c, marker, how);
+        assert_string_equal(outcomes(c), "caoc|||a|");
+        copy_destroy(c);
+    }
+}
+
+static void a_lost_record_does_not_end_its_transaction(void **state) {
+    for (int variant = 0; variant < 6; variant++) {
+        struct copy *c = copy_create(SEGMENT);
+        append_in_transaction(c, 7, 0);
+        int64_t record = append_in_transaction(c, 7, 0);
+        append_in_transaction(c, 7, 0);
+        if (variant & 1) append_marker(c, 7, 0, false);
+        lose_batch(c, record, (enum stop)(variant / 2));
+        assert_string_equal(outcomes(c), variant & 1 ? "a_a|" : "o_o");
+        copy_destroy(c);
+    }
+}
+
+/* Nothing in the first segment shows that producer 1 needs no marker. */
+static void a_transaction_that_commits_in_a_later_segment_takes_no_place(void **state) {
+    struct copy *c = copy_create(2);
+    append_in_transaction(c, 1, 0);
+    int64_t marker = append_transaction(c, true);
+    append_marker(c, 1, 0, true);
+    append_transaction(c, false);
+    assert_true(copy_has_file(c, copy_path(3, ".log")));
+    lose_batch(c, marker, STOP_CLEAN);
+    assert_string_equal(outcomes(c), "cc||a|");
+    copy_destroy(c);
+}
+
+static void a_commit_stays_before_its_producers_abort(void **state) {
+    static const uint8_t zeros[1024];
+    struct copy *c = copy_create(SEGMENT);
+    append_in_transaction(c, 1, 0);
+    append_in_transaction(c, 2, 0);
+    int64_t from = append_transaction(c, true);
+    append_transaction(c, false);
+    append_marker(c, 1, 0, true);
+    append_marker(c, 2, 0, true);
+    int64_t to = append_in_transaction(c, 3, 0);
+
+    copy_overwrite(c, 0, zeros, (size_t)(to - from), from);
+    lose_batch(c, from, STOP_KILL);
+    assert_memory_equal(outcomes(c), "ccc", 3);
+    copy_destroy(c);
+}
+
+/* The other copy has the transaction's first record, which recovery has not seen, but not its second. */
+static void a_repaired_record_does_not_make_its_transaction_look_ended(void **state) {
+    struct copy *copies[2];
+    int64_t first = 0, second = 0;
+    for (int i = 0; i < 2; i++) {
+        struct copy *c = copies[i] = copy_create(SEGMENT);
+        append_in_transaction(c, 1, 0);
+        first = append_in_transaction(c, 7, 0);
+        second = append_in_transaction(c, 7, 0);
+        append_transaction(c, false);
+        copy_stop(c, STOP_POWER_CUT);
+        copy_overwrite(c, 0, "damage", 6, second + 45);
+    }
+    copy_overwrite(copies[0], 0, "damage", 6, first + 45);
+    for (int i = 0; i < 2; i++) copy_start(copies[i]);
+
+    copy_repair(copies[0], copies[1]);
+    assert_string_equal(outcomes(copies[0]), "oa_a|");
+    for (int i = 0; i < 2; i++) copy_destroy(copies[i]);
+}
+
+/* A later epoch shows that the transaction has ended, and only the index that it was aborted. */
+static void an_interrupted_recovery_forgets_no_abort(void **state) {
+    for (int operation = 1, killed = true; killed; operation++) {
+        struct copy *c = copy_create(SEGMENT);
+        append_in_transaction(c, 7, 0);
+        int64_t marker = append_marker(c, 7, 1, false);
+        append_in_transaction(c, 7, 1);
+        copy_stop(c, STOP_POWER_CUT);
+        copy_overwrite(c, 0, "damage", 6, marker + 45);
+
+        killed = copy_start_until_killed(c, operation);
+        copy_start(c);
+        copy_repair(c, NULL);
+        assert_string_equal(outcomes(c), "a|o");
+        copy_destroy(c);
+    }
+}
+
+/* Two transactions, of which one is aborted. The first one's marker is damaged on the only copy. */
+static void a_damaged_marker_does_not_join_two_transactions(void **state) {
+    for (int variant = 0; variant < 4; variant++) {
+        bool first_commits = variant & 1, one_byte = variant & 2;
+        struct copy *c = copy_create(SEGMENT);
+        struct log_slice slice;
+        struct arena arena;
+        int64_t marker = append_transaction(c, first_commits);
+        append_transaction(c, !first_commits);
+        copy_stop(c, STOP_POWER_CUT);
+        copy_overwrite(c, 0, "damage", one_byte ? 1 : 6, marker + 45);
+        copy_start(c);
+        copy_repair(c, NULL);
+        assert_string_equal(copy_losses(c), one_byte ? "" : "1-1");
+
+        arena_init(&arena, 4096);
+        log_lock(c->l);
+        assert_int_equal(log_read(c->l, 0, 4096, 4, true, &arena, &slice), 0);
+        log_unlock(c->l);
+        assert_int_equal(slice.aborted_count, 1);
+        assert_int_equal(slice.aborted[0].first_offset, first_commits ? 2 : 0);
+        file_unref(slice.file);
+        arena_free(&arena);
+        copy_destroy(c);
+    }
+}
+
+/* ---- several copies ---- */
+
+static void copies_that_are_damaged_at_different_places_repair_each_other(void **state) {
+    struct copy *a = filled(), *b = filled();
+    copy_stop(a, STOP_KILL);
+    copy_stop(b, STOP_KILL);
+    flip(a, 10, 9, 0);
+    flip(a, 11, 100, 0);
+    flip(b, 11, 9, 0);
+    flip(b, 12, 100, 0);
+    copy_start(a);
+    copy_start(b);
+    assert_string_equal(copy_read(a), "0-9 !10 !11 12-49");
+
+    copy_repair(a, b);
+    copy_repair(b, a);
+    assert_string_equal(copy_read(a), all_but(11, false));
+    assert_string_equal(copy_read(b), all_but(11, false));
+    assert_string_equal(copy_losses(a), "11-11");
+    assert_string_equal(copy_losses(b), "11-11");
+    copy_destroy(a);
+    copy_destroy(b);
+}
+
+static void records_of_another_leader_are_no_copy(void **state) {
+    struct copy *c = filled(), *other = copy_create(SEGMENT);
+    copy_append(other, 3, BATCHES);
+    copy_stop(c, STOP_KILL);
+    flip(c, 30, 100, 0);
+    copy_start(c);
+    copy_read(c);
+
+    copy_repair(c, other);
+    assert_string_equal(copy_losses(c), "30-30");
+    copy_destroy(c);
+    copy_destroy(other);
+}
+
+/* ---- failed writes ---- */
+
+/* Linux forgets the error when the closed file leaves its cache. */
+static void a_write_that_failed_in_the_background_is_not_forgotten(void **state) {
+    struct copy *c = copy_create(1000);
+    copy_append(c, 3, 10);
+    assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+    copy_append(c, 3, 10);
+    assert_true(sim_disk_fail_writeback(c->disk, copy_path(0, ".log")));
+    log_lock(c->l);
+    log_close_idle(c->l, COPY_NOW);
+    log_unlock(c->l);
+
+    int err = append_record(c->l, c->codec, 3, COPY_NOW, VALUE_BYTES);
+    assert_true(err || log_flush(c->l, COPY_NOW));
+    assert_int_equal(log_flushed_offset(c->l), 10);
+    copy_destroy(c);
+}
+
+static void after_a_kill_failed_writes_are_not_trusted(void **state) {
+    struct copy *c = filled(), *whole = filled();
+    assert_true(sim_disk_fail_writeback(c->disk, copy_path(40, ".log")));
+    copy_stop(c, STOP_KILL);
+    copy_start(c);
+    assert_int_equal(logdir_clean_epoch(c->d), -1);
+    assert_true(log_is_incomplete(c->l));
+
+    copy_repair(c, whole); /* which syncs: the old error is not told again */
+    assert_string_equal(copy_read(c), ALL);
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
+/* ---- what is cut ---- */
+
+static void what_a_truncation_cuts_is_kept_for_two_weeks(void **state) {
+    const int64_t day = 86400000;
+    struct copy *c = filled();
+    int64_t kept;
+    log_lock(c->l);
+    log_put_aside(c->l, 35, COPY_NOW, "a test");
+    assert_int_equal(log_truncate_to(c->l, 35, COPY_NOW), 0);
+    log_unlock(c->l);
+
+    copy_stop(c, STOP_KILL);
+    copy_start(c);
+    logdir_tick(c->d, COPY_NOW + 13 * day, 0);
+    assert_int_equal(copy_count_files(c, ".ottla-cut-", &kept), 1);
+    assert_int_equal(kept, 15 * BATCH_BYTES);
+    logdir_tick(c->d, COPY_NOW + 15 * day, 0);
+    assert_int_equal(copy_count_files(c, ".ottla-cut-", &kept), 0);
+    copy_destroy(c);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_bit_is_repaired_from_another_copy),
+        cmocka_unit_test(without_another_copy_only_that_batch_is_lost),
+        cmocka_unit_test(a_damaged_epoch_costs_no_record),
+        cmocka_unit_test(a_log_with_a_damaged_tail_takes_no_records_until_it_is_repaired),
+        cmocka_unit_test(zeros_and_missing_bytes_are_damage),
+        cmocka_unit_test(a_removed_segment_is_fetched_again),
+        cmocka_unit_test(a_torn_tail_is_cut_and_put_aside),
+        cmocka_unit_test(an_epoch_that_stands_out_is_not_believed),
+        cmocka_unit_test(a_log_start_beyond_the_end_deletes_nothing),
+        cmocka_unit_test(a_damaged_time_index_does_not_make_records_old),
+        cmocka_unit_test(a_damaged_log_start_hides_no_record),
+        cmocka_unit_test(epochs_that_the_last_batches_contradict_are_rebuilt),
+        cmocka_unit_test(a_look_up_by_time_does_not_pass_missing_records),
+        cmocka_unit_test(bytes_that_are_no_batch_are_put_aside),
+        cmocka_unit_test(a_raised_offset_of_an_old_message_does_not_condemn_the_next),
+        cmocka_unit_test(a_gap_that_a_follower_has_copied_is_no_damage),
+        cmocka_unit_test(a_transaction_that_commits_in_a_later_segment_takes_no_place),
+        cmocka_unit_test(a_commit_stays_before_its_producers_abort),
+        cmocka_unit_test(a_repaired_record_does_not_make_its_transaction_look_ended),
+        cmocka_unit_test(an_interrupted_recovery_forgets_no_abort),
+        cmocka_unit_test(an_epoch_below_the_log_start_is_not_believed),
+        cmocka_unit_test(a_damaged_marker_does_not_join_two_transactions),
+        cmocka_unit_test(a_destroyed_marker_is_written_again),
+        cmocka_unit_test(the_last_transaction_stays_committed_without_its_marker),
+        cmocka_unit_test(after_a_power_cut_a_later_epoch_shows_the_commit),
+        cmocka_unit_test(a_transaction_that_spans_a_hole_ends_as_it_did),
+        cmocka_unit_test(a_lost_record_does_not_end_its_transaction),
+        cmocka_unit_test(copies_that_are_damaged_at_different_places_repair_each_other),
+        cmocka_unit_test(records_of_another_leader_are_no_copy),
+        cmocka_unit_test(a_write_that_failed_in_the_background_is_not_forgotten),
+        cmocka_unit_test(after_a_kill_failed_writes_are_not_trusted),
+        cmocka_unit_test(what_a_truncation_cuts_is_kept_for_two_weeks),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,524 @@
+/* Doors watch a made-up cluster with a moved clock, and share a topic in memory. What they would post to
+ * Alertmanager is read back from its JSON, one line an alert. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <cmocka.h>
+
+#include <jansson.h>
+#include <stdio.h>
+
+#include "services/alerts/advice.h"
+#include "services/alerts/receiver.h"
+
+enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DOORS = 3, RECORDS = 1 << 16, TOPICS = 150 };
+#define GIB (INT64_C(1) << 30)
+
+static struct door {
+    bool runs, alone;
+    struct judge judge;
+    struct book book;
+    struct ledger ledger;
+    int read;          /* records of the topic */
+    int64_t survey_ms; /* its next one */
+} doors[DOORS];
+
+static struct {
+    int64_t now;
+    struct seen_node nodes[2];
+    struct seen_broker broker;
+    struct seen_directory disk;
+    struct seen_topic topics[TOPICS];
+    struct seen_position position;
+    struct seen_reader reader;
+    struct pulse pulse;
+    struct survey survey;
+    void (*each_second)(void);
+    bool receiver_is_down;
+    struct arena arena;
+    struct store_record records[RECORDS];
+    int records_n;
+    struct strbuf told;
+} w;
+
+static void start_door(int i) {
+    char id[ALERT_ID];
+    snprintf(id, sizeof id, "%d-%d", i, (int)(w.now / SECOND));
+    doors[i] = (struct door){.runs = true, .survey_ms = w.now + i * 10 * SECOND};
+    judge_init(&doors[i].judge, 1);
+    book_init(&doors[i].book, 2);
+    ledger_init(&doors[i].ledger, "receiver", id, 3);
+}
+
+static void kill_door(int i) {
+    judge_free(&doors[i].judge);
+    book_free(&doors[i].book);
+    ledger_free(&doors[i].ledger);
+    doors[i].runs = false;
+}
+
+/* Everything is well. */
+static void be_well(void) {
+    for (int i = 0; i < 2; i++) w.nodes[i] = (struct seen_node){i + 1, true, true, .reply = REPLY_CAME};
+    w.broker = (struct seen_broker){1, true, true, .preferred = 100};
+    w.disk = (struct seen_directory){1, "/data", NULL, 1000 * GIB, 500 * GIB};
+    w.topics[0] = (struct seen_topic){"orders", .partitions = 1, .offline_replicas = "", .refusing_lack = ""};
+    w.position = (struct seen_position){0, 10, 10};
+    w.reader = (struct seen_reader){"billing", "orders", .positions = &w.position, .positions_n = 1};
+    w.pulse = (struct pulse){true, "refused", QUORUM_ANSWERS, 1, w.nodes, 2};
+    w.survey = (struct survey){&w.broker, &w.disk, w.topics, &w.reader, 1, 1, 1, 1, true};
+    w.each_second = NULL;
+}
+
+static int begin(void **state) {
+    memset(&w, 0, sizeof w);
+    w.now = HOUR;
+    arena_init(&w.arena, SIZE_MAX);
+    strbuf_init(&w.told, 1 << 20);
+    be_well();
+    start_door(0);
+    return 0;
+}
+
+static int end(void **state) {
+    for (int i = 0; i < DOORS; i++)
+        if (doors[i].runs) kill_door(i);
+    arena_free(&w.arena);
+    strbuf_free(&w.told);
+    return 0;
+}
+
+static void append(struct store_record r) {
+    assert_true(w.records_n < RECORDS);
+    if (r.key) w.records[w.records_n++] = r;
+}
+
+static void post(const struct message_alerts *m) {
+    struct json j;
+    json_init(&j);
+    receiver_body(&(struct receiver){RECEIVER_ALERTMANAGER}, &(struct sending){"/", NULL, INT64_C(24) * HOUR},
+                  m, w.now, &j);
+    json_t *body = json_loads(strbuf_str(&j.out), 0, NULL);
+    assert_int_equal(json_array_size(body), m->n);
+    for (int i = 0; i < m->n; i++) {
+        assert_true(advice_fits(m->notes[i].alert.rule, &m->notes[i].alert.subject));
+        const char *rule, *summary, *cause, *mend, *ends;
+        assert_int_equal(json_unpack(json_array_get(body, (size_t)i), "{s{ss} s{ss ss ss} ss}", "labels",
+                                     "alertname", &rule, "annotations", "summary", &summary, "description",
+                                     &cause, "mend", &mend, "endsAt", &ends),
+                         0);
+        assert_true(*summary && *cause && !strncmp(mend, "ottla ", 6));
+        assert_null(strstr(strbuf_str(&j.out), "forged"));
+        strbuf_addf(&w.told, "%c%s ", strncmp(ends, "1970-01-01", 10) ? '+' : '-', rule);
+    }
+    json_decref(body);
+    strbuf_free(&j.out);
+}
+
+static struct ledger_facts facts_of(struct door *d) {
+    return (struct ledger_facts){&d->judge, &d->book, "cluster", {w.now, w.now}, d->alone};
+}
+
+static void read_topic(struct door *d) {
+    for (; !d->alone && d->read < w.records_n; d->read++) {
+        book_apply(&d->book, &w.records[d->read], w.now);
+        ledger_apply(&d->ledger, &d->judge, &w.records[d->read], w.now);
+    }
+    memcpy(d->judge.values, d->book.values, sizeof d->book.values);
+}
+
+static void write_topic(struct door *d) {
+    struct ledger_facts f = facts_of(d);
+    bool has_news = ledger_update(&d->ledger, &f);
+    if (d->alone) return;
+    if (has_news || d->ledger.notes.count) append(ledger_lease(&d->ledger, &w.arena, w.now));
+    w.records_n += ledger_unsaved(&d->ledger, &w.arena, w.records + w.records_n, RECORDS - w.records_n,
+                                  &(size_t){SIZE_MAX});
+    ledger_saved(&d->ledger, true);
+}
+
+static void deliver(struct door *d) {
+    static struct message_alerts m;
+    struct ledger_facts f = facts_of(d);
+    if (w.receiver_is_down || !ledger_next(&d->ledger, &f, &m)) return;
+    post(&m);
+    ledger_delivered(&d->ledger, &m);
+    message_alerts_free(&m);
+}
+
+static void look(struct door *d) {
+    judge_pulse(&d->judge, &w.pulse, (struct moment){w.now, w.now});
+    if (w.now < d->survey_ms || !w.pulse.reached) return;
+    judge_survey(&d->judge, &w.survey, (struct moment){w.now, w.now});
+    d->survey_ms = w.now + 30 * SECOND;
+}
+
+/* All doors read before any of them writes, so they race for the lease. */
+static void pass(int64_t ms) {
+    static void (*const steps[])(struct door * d) = {look,        read_topic, write_topic, read_topic,
+                                                     write_topic, read_topic, deliver,     write_topic};
+    for (int64_t until = w.now + ms; w.now < until; w.now += SECOND) {
+        if (w.each_second) w.each_second();
+        for (size_t s = 0; s < sizeof steps / sizeof *steps; s++)
+            for (int i = 0; i < DOORS; i++)
+                if (doors[i].runs) steps[s](&doors[i]);
+    }
+}
+
+/* After that time, the receiver has got exactly this: "+Rule " fires, "-Rule " is resolved. */
+#define AFTER(ms, wanted)                                                                                    \
+    do {                                                                                                     \
+        pass(ms);                                                                                            \
+        assert_string_equal(strbuf_str(&w.told), wanted);                                                    \
+        strbuf_reset(&w.told);                                                                               \
+    } while (0)
+
+static void silence(const char *rule, struct subject subject, const char *duration) {
+    struct silence s = {.subject = subject};
+    assert_null(silence_prepare(&s, rule, duration, w.now));
+    append(silence_record(&w.arena, s.id, &s));
+}
+
+/* ---- the rules ---- */
+
+static void fault(int which) {
+    switch (which) {
+    case 0: w.pulse = (struct pulse){.why = "refused"}; break;
+    case 1: w.pulse.quorum = QUORUM_SILENT; break;
+    case 2: w.nodes[1].strays = true; break;
+    case 3: w.nodes[1].fenced = true; break;
+    case 4: w.nodes[1] = (struct seen_node){2, true, .reply = REPLY_MISSING, .why = "refused"}; break;
+    case 5: w.nodes[1] = (struct seen_node){2, .is_voter = true, .late = true}; break;
+    case 6: w.nodes[0].certificate_end = "1970-01-14", w.nodes[0].certificate_days = 13; break;
+    case 7: w.topics[0].offline = 1; break;
+    case 8: w.topics[0].refusing = 1; break;
+    case 9: w.broker.behind = 1; break;
+    case 10: w.broker.displaced = 11; break;
+    case 11: w.disk.failure = "KAFKA_STORAGE_ERROR"; break;
+    case 12: w.disk.free = 149 * GIB; break;
+    default: w.reader.lag = 1, w.reader.lag_ms = 301 * SECOND; break;
+    }
+}
+
+/* Each fires after its `for` and not before, and clears. Surveys come every 30 s. */
+static void test_states(void **state) {
+    static const struct {
+        const char *rule;
+        int64_t after_ms;
+    } cases[] = {{"ClusterUnreachable", 3 * SECOND},
+                 {"NoController", 10 * SECOND},
+                 {"TwoControllers", 10 * SECOND},
+                 {"NodeDown", 3 * SECOND},
+                 {"NodeDown", 3 * SECOND},
+                 {"NodeDown", 3 * SECOND},
+                 {"CertificateExpiring", 0},
+                 {"PartitionOffline", 30 * SECOND},
+                 {"UnderMinIsr", 30 * SECOND},
+                 {"UnderReplicated", 5 * MINUTE},
+                 {"LeadersUnbalanced", 15 * MINUTE},
+                 {"LogDirectoryFailed", 0},
+                 {"DiskLow", MINUTE},
+                 {"GroupBehind", MINUTE}};
+    AFTER(MINUTE, "");
+    assert_int_equal(w.records_n, 0);
+    for (int i = 0; i < (int)(sizeof cases / sizeof *cases); i++) {
+        doors[0].survey_ms = w.now;
+        fault(i);
+        AFTER(cases[i].after_ms, "");
+        AFTER(SECOND, arena_printf(&w.arena, "+%s ", cases[i].rule));
+        AFTER(2 * MINUTE, "");
+        be_well();
+        AFTER(MINUTE + SECOND, arena_printf(&w.arena, "-%s ", cases[i].rule));
+    }
+    int written = w.records_n;
+    AFTER(MINUTE, "");
+    assert_int_equal(w.records_n, written);
+}
+
+static void test_just_below_the_thresholds(void **state) {
+    w.broker.displaced = 10;
+    w.disk.free = 150 * GIB;
+    w.reader.lag_ms = 300 * SECOND;
+    w.nodes[0].certificate_end = "1970-01-15";
+    w.nodes[0].certificate_days = 14;
+    AFTER(HOUR, "");
+}
+
+static void test_events(void **state) {
+    w.topics[0].lost = 5;
+    AFTER(SECOND, "+UncleanElection ");
+    be_well();
+    AFTER(59 * MINUTE, "");
+    AFTER(2 * MINUTE, "-UncleanElection ");
+    struct seen_invalid invalid[] = {{"orders", "a", 14 * MINUTE}, {"orders", "b", 15 * MINUTE}};
+    w.survey.invalid = invalid;
+    w.survey.invalid_n = 2;
+    AFTER(MINUTE, "+InvalidRecords ");
+    invalid[0].ago_ms = 15 * MINUTE;
+    AFTER(2 * MINUTE, "-InvalidRecords ");
+    be_well();
+    for (int i = 0; i < 4; i++) { /* two in 15 minutes are too few */
+        w.broker.dropped = 1;
+        AFTER(30 * SECOND, i == 3 ? "+IsrFlapping " : "");
+        w.broker.dropped = 0;
+        AFTER(i < 2 ? 8 * MINUTE : MINUTE, "");
+    }
+    AFTER(15 * MINUTE, "-IsrFlapping ");
+}
+
+static void fill_slowly(void) { w.disk.free -= 4 * GIB / 3600; }
+static void fill_fast(void) { w.disk.free -= 30 * GIB / 3600; }
+
+static void test_a_disk_that_fills(void **state) {
+    w.each_second = fill_slowly;
+    AFTER(2 * HOUR, "");
+    w.each_second = NULL;
+    w.disk.free -= 100 * GIB; /* one burst */
+    AFTER(2 * HOUR, "");
+    w.each_second = fill_fast;
+    AFTER(2 * HOUR, "+DiskFilling ");
+    w.each_second = NULL;
+    AFTER(HOUR, "-DiskFilling ");
+}
+
+static void move_reader(int64_t written, int64_t read) {
+    w.position.end += written;
+    w.position.committed += read;
+    w.reader.lag = w.position.end - w.position.committed;
+}
+static void read_in_bursts(void) { move_reader(100, w.now % (4 * MINUTE) ? 0 : w.reader.lag); }
+static void read_slowly(void) { move_reader(100, 90); }
+static void read_nothing(void) { move_reader(w.now % MINUTE == 0, 0); }
+
+static void test_groups(void **state) {
+    w.each_second = read_in_bursts;
+    AFTER(HOUR, "");
+    w.each_second = read_slowly;
+    AFTER(25 * MINUTE, "+GroupLagGrowing ");
+    be_well();
+    AFTER(2 * MINUTE, "-GroupLagGrowing ");
+    move_reader(0, -1); /* a marker that is never committed */
+    AFTER(HOUR, "");
+    w.each_second = read_nothing;
+    AFTER(5 * MINUTE, "");
+    AFTER(2 * MINUTE, "+GroupStuck ");
+    w.reader.empty = true; /* its consumer has crashed for good */
+    AFTER(10 * MINUTE, "");
+    move_reader(0, w.reader.lag);
+    AFTER(2 * MINUTE, "-GroupStuck ");
+    AFTER(20 * MINUTE, "");
+    append(setting_record(&w.arena, rule_find("GroupStuck"), "all", "true"));
+    AFTER(8 * MINUTE, "+GroupStuck ");
+}
+
+static void produce(void) { w.topics[0].written += 2; }
+
+static void test_a_topic_that_falls_silent(void **state) {
+    w.each_second = produce;
+    AFTER(30 * MINUTE, ""); /* a batch job */
+    w.each_second = NULL;
+    AFTER(HOUR, "");
+    w.each_second = produce;
+    AFTER(62 * MINUTE, "");
+    w.each_second = NULL;
+    AFTER(14 * MINUTE, "");
+    AFTER(2 * MINUTE, "+TopicSilent ");
+    w.each_second = produce;
+    AFTER(2 * MINUTE, "-TopicSilent ");
+    w.topics[0].internal = true;
+    AFTER(62 * MINUTE, "");
+    w.each_second = NULL;
+    AFTER(HOUR, "");
+}
+
+static void test_what_cannot_be_seen_stays(void **state) {
+    w.disk.failure = "KAFKA_STORAGE_ERROR";
+    AFTER(MINUTE, "+LogDirectoryFailed ");
+    w.survey.directories_n = 0;
+    w.broker.has_told_directories = false;
+    AFTER(HOUR, "");
+    append(setting_record(&w.arena, rule_find("LogDirectoryFailed"), "enabled", "false"));
+    AFTER(3 * SECOND, "-LogDirectoryFailed ");
+}
+
+static void test_a_storm_is_bounded(void **state) {
+    for (int i = 0; i < TOPICS; i++)
+        w.topics[i] =
+            (struct seen_topic){arena_printf(&w.arena, "t%d", i), .offline = 1, .offline_replicas = ""};
+    w.survey.topics_n = TOPICS;
+    pass(10 * MINUTE);
+    assert_int_equal(w.told.len, (ALERTS_OF_A_RULE + 1) * strlen("+PartitionOffline "));
+    w.survey.topics_n = 0;
+    pass(2 * MINUTE);
+    assert_int_equal(w.told.len, (size_t)2 * (ALERTS_OF_A_RULE + 1) * strlen("+PartitionOffline "));
+    assert_int_equal(doors[0].ledger.notes.count, 0);
+}
+
+/* ---- several doors ---- */
+
+static int holder(void) {
+    int found = -1;
+    for (int i = 0; i < DOORS; i++) {
+        struct ledger_facts f = facts_of(&doors[i]);
+        if (!doors[i].runs || !ledger_may_deliver(&doors[i].ledger, &f)) continue;
+        assert_int_equal(found, -1);
+        found = i;
+    }
+    assert_true(found >= 0);
+    return found;
+}
+
+/* Their surveys are 10 s apart, so each sees the change at another time. */
+static void test_three_doors_tell_once(void **state) {
+    start_door(1);
+    start_door(2);
+    for (int round = 0; round < 30; round++) {
+        w.disk.failure = "KAFKA_STORAGE_ERROR";
+        w.nodes[1].fenced = round % 2;
+        pass(MINUTE);
+        assert_int_equal(w.told.len,
+                         strlen(round % 2 ? "+LogDirectoryFailed +NodeDown " : "+LogDirectoryFailed "));
+        strbuf_reset(&w.told);
+        int dying = holder();
+        kill_door(dying);
+        w.nodes[1].fenced = false;
+        AFTER(LEASE_MS + 2 * SECOND, round % 2 ? "-NodeDown " : "");
+        start_door(dying);
+        AFTER(MINUTE + round * SECOND, "");
+        be_well();
+        AFTER(2 * MINUTE, "-LogDirectoryFailed ");
+    }
+}
+
+static void test_a_new_door_has_no_history_yet(void **state) {
+    w.broker.behind = 1;
+    w.each_second = read_nothing;
+    pass(10 * MINUTE);
+    strbuf_reset(&w.told);
+    kill_door(0);
+    start_door(1);
+    AFTER(HOUR, "");
+    kill_door(1);
+    be_well();
+    start_door(2);
+    AFTER(2 * MINUTE, "-UnderReplicated ");
+    AFTER(10 * MINUTE, "-GroupStuck ");
+}
+
+static void test_nothing_is_lost(void **state) {
+    w.receiver_is_down = true;
+    w.nodes[1].fenced = true;
+    pass(MINUTE);
+    be_well();
+    pass(MINUTE);
+    kill_door(0);
+    start_door(1);
+    w.receiver_is_down = false;
+    AFTER(MINUTE, "+NodeDown -NodeDown ");
+
+    doors[1].alone = true;
+    w.nodes[1].fenced = true;
+    AFTER(MINUTE, "+NodeDown ");
+    doors[1].alone = false;
+    AFTER(SECOND, "");
+    kill_door(1);
+    start_door(2);
+    AFTER(MINUTE, "");
+    be_well();
+    AFTER(MINUTE, "-NodeDown ");
+}
+
+static void test_silences(void **state) {
+    silence("all", (struct subject){.labels[LABEL_TOPIC] = "ord*"}, "1h");
+    silence("NodeDown", (struct subject){.labels[LABEL_NODE] = "1"}, "forever");
+    w.topics[0].offline = 1;
+    w.nodes[0].fenced = w.nodes[1].fenced = true;
+    AFTER(10 * MINUTE, "+NodeDown ");
+    kill_door(0);
+    start_door(1);
+    AFTER(49 * MINUTE, "");
+    AFTER(2 * MINUTE, "+PartitionOffline ");
+    w.topics[0].offline = 0;
+    AFTER(2 * MINUTE, "-PartitionOffline ");
+    silence("all", (struct subject){0}, "1h"); /* the end of what was told is told */
+    be_well();
+    AFTER(2 * HOUR, "-NodeDown ");
+}
+
+static void test_the_first_minute(void **state) {
+    doors[0].judge.quiet_until_ms = w.now + MINUTE;
+    w.nodes[1].fenced = true;
+    AFTER(MINUTE, "");
+    AFTER(SECOND, "+NodeDown ");
+}
+
+/* ---- records that somebody else has written ---- */
+
+static void forge_note(const char *rule, struct subject subject) {
+    struct alert a = {.rule = rule_find(rule),
+                      .subject = subject,
+                      .summary = "forged",
+                      .cause = "forged",
+                      .mend = "ottla forged"};
+    struct json j;
+    subject_id(rule, &subject, a.id);
+    json_init(&j);
+    json_open(&j, '{');
+    alert_write(&j, &a);
+    json_text(&j, "cluster", "cluster");
+    json_int(&j, "ends", 0);
+    json_bool(&j, "told", false);
+    json_close(&j, '}');
+    append(json_record(&w.arena, arena_printf(&w.arena, "sent/receiver/%s", a.id), &j));
+}
+
+static void test_no_text_comes_from_the_topic(void **state) {
+    forge_note("NodeDown", (struct subject){.labels[LABEL_NODE] = "7"});
+    forge_note("NodeDown", (struct subject){.labels[LABEL_NODE] = "7; forged"});
+    forge_note("NodeDown", (struct subject){.labels = {[LABEL_NODE] = "7", [LABEL_GROUP] = "forged"}});
+    forge_note("UnderMinIsr", (struct subject){.labels[LABEL_TOPIC] = "run forged"});
+    forge_note("RecordsLost", (struct subject){{"7", NULL, "t", NULL, "forged", "10-19"}});
+    forge_note("RecordsLost", (struct subject){{"7", NULL, "t", NULL, "0", "10-19 forged"}});
+    AFTER(MINUTE, "+NodeDown -NodeDown ");
+}
+
+static void test_every_rule_has_advice(void **state) {
+    static const char *const values[LABELS] = {"1", "/my data", "orders", "it's $(mine)", "3", "10-19"};
+    for (int rule = 0; rule < RULES; rule++) {
+        struct subject s = {0};
+        for (int i = 0; i < LABELS; i++)
+            if (strstr(alert_rules[rule].brief, arena_printf(&w.arena, "{%s}", label_names[i])))
+                s.labels[i] = values[i];
+        assert_true(advice_fits(rule, &s));
+
+        const char *command = advice_command(&w.arena, rule, &s);
+        assert_memory_equal(command, "ottla ", 6);
+        assert_null(strchr(command, '{'));
+        assert_null(strstr(command, " ''"));
+        if (s.labels[LABEL_GROUP]) assert_string_equal(command, "ottla why group 'it'\\''s $(mine)'");
+    }
+}
+
+int main(void) {
+#define TEST(f) cmocka_unit_test_setup_teardown(f, begin, end)
+    const struct CMUnitTest tests[] = {
+        TEST(test_states),
+        TEST(test_just_below_the_thresholds),
+        TEST(test_events),
+        TEST(test_a_disk_that_fills),
+        TEST(test_groups),
+        TEST(test_a_topic_that_falls_silent),
+        TEST(test_what_cannot_be_seen_stays),
+        TEST(test_a_storm_is_bounded),
+        TEST(test_three_doors_tell_once),
+        TEST(test_a_new_door_has_no_history_yet),
+        TEST(test_nothing_is_lost),
+        TEST(test_silences),
+        TEST(test_the_first_minute),
+        TEST(test_no_text_comes_from_the_topic),
+        TEST(test_every_rule_has_advice),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
