@@ -28,6 +28,7 @@
 #include "api/api_versions.h"
 #include "api/header.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/connect.h"
 #include "base/io/stream.h"
@@ -354,7 +355,7 @@ static void think(struct job *j) { /* worker */
 }
 
 static void thought(struct mail *m) {
-    struct entry *e = (struct entry *)((char *)m - offsetof(struct entry, job.mail));
+    struct entry *e = container_of(m, struct entry, job.mail);
     e->thinks = false;
     if (e->channel) {
         login_goes_on(e->channel, e->err);
@@ -377,7 +378,7 @@ static void take_step(struct channel *c) {
 }
 
 static void login_answered(struct channel_call *call, int err, struct reader *body) {
-    struct channel *c = (struct channel *)((char *)call - offsetof(struct channel, ask));
+    struct channel *c = container_of(call, struct channel, ask);
     union client_login_response r;
     struct arena a;
     ASSERT(!err);
@@ -428,7 +429,7 @@ static void keep_ranges(struct channel *c, const struct api_versions_response *r
 
 /* The broker's answer to ApiVersions; one that does not know the version says in version 0 which it knows. */
 static void versions_asked(struct channel_call *call, int err, struct reader *body) {
-    struct channel *c = (struct channel *)((char *)call - offsetof(struct channel, ask));
+    struct channel *c = container_of(call, struct channel, ask);
     struct api_versions_response r;
     struct arena a;
     ASSERT(!err);
@@ -602,7 +603,7 @@ static void begin(struct channel *c) {
 }
 
 static void on_events(struct loop_fd *f, uint32_t events) {
-    struct channel *c = (struct channel *)((char *)f - offsetof(struct channel, fd));
+    struct channel *c = container_of(f, struct channel, fd);
     if (c->state == CHANNEL_CONNECTING) {
         const char *why;
         if (connect_end(f->fd, &why)) {
@@ -649,7 +650,7 @@ static void look_up(struct job *j) { /* worker */
 }
 
 static void looked_up(struct mail *m) {
-    struct look_up *l = (struct look_up *)((char *)m - offsetof(struct look_up, job.mail));
+    struct look_up *l = container_of(m, struct look_up, job.mail);
     struct channel *c = l->channel;
     if (c) c->look_up = NULL;
     if (c && c->state == CHANNEL_RESOLVING) {
@@ -708,7 +709,7 @@ static void unanswered(struct channel *c, int64_t now) {
 }
 
 static void on_due(struct timer *t) {
-    struct channel *c = (struct channel *)((char *)t - offsetof(struct channel, timer));
+    struct channel *c = container_of(t, struct channel, timer);
     int64_t now = loop_now(c->o.loop);
     give_up(c);
     time_out_waiting(c, now);

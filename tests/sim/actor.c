@@ -4,8 +4,9 @@
 
 #include "api/offset_commit.h"
 #include "api/offset_fetch.h"
-#include "kafka/wire/kerr.h"
+#include "base/container_of.h"
 #include "group_world.h"
+#include "kafka/wire/kerr.h"
 
 enum {
     LINGER_MS = 15000, /* once its last copy has arrived for so long, a request has no effect any more */
@@ -245,7 +246,7 @@ void actor_turn(struct actor *a) {
 }
 
 static void on_turn(struct sim_event *e) {
-    struct actor *a = (struct actor *)((char *)e - offsetof(struct actor, event));
+    struct actor *a = container_of(e, struct actor, event);
     struct sim *s = actor_sim(a);
     if (a->dead) actor_reborn(a);
     if (misbehaves(a)) return;

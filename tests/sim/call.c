@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
 
@@ -102,7 +103,7 @@ static void deliver(struct sim_call *c, int64_t at) {
 }
 
 static void on_timeout(struct sim_event *e) {
-    close_call((struct sim_call *)((char *)e - offsetof(struct sim_call, timeout)), NULL);
+    close_call(container_of(e, struct sim_call, timeout), NULL);
 }
 
 struct sim_call *sim_call_begin(struct sim_host *h, int api, int16_t version, void *owner,

@@ -8,6 +8,7 @@
 #include "api/describe_groups.h"
 #include "api/share_group_describe.h"
 #include "api/streams_group_describe.h"
+#include "base/container_of.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
 
@@ -60,7 +61,7 @@ static const struct actor_kind *kind_of(enum group_play play, int i) {
 
 /* A topic grows. */
 static void on_change(struct sim_event *e) {
-    struct group_world *w = (struct group_world *)((char *)e - offsetof(struct group_world, change));
+    struct group_world *w = container_of(e, struct group_world, change);
     int t = (int)sim_below(&w->sim, CHECK_TOPICS);
     if (w->partitions[t] < MOST_PARTITIONS) {
         sim_host_topic(&w->host, check_topics[t], ++w->partitions[t]);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/delta.h"
@@ -82,7 +83,7 @@ static void boot(struct sim_node *n) {
 }
 
 static void start(struct sim_event *e) {
-    struct sim_host *h = (struct sim_host *)((char *)e - offsetof(struct sim_host, start));
+    struct sim_host *h = container_of(e, struct sim_host, start);
     bool moves = h->sim->faults.resign;
     h->leader = &h->nodes[moves ? sim_below(h->sim, SIM_NODES) : 0];
     if (!h->leader->coord) boot(h->leader);
@@ -109,7 +110,7 @@ static void bury(struct sim_node *n) {
 }
 
 static void on_burial(struct sim_event *e) {
-    bury((struct sim_node *)((char *)e - offsetof(struct sim_node, burial)));
+    bury(container_of(e, struct sim_node, burial));
 }
 
 void sim_host_crash(struct sim_host *h, int keep, int32_t down_ms) {
@@ -145,7 +146,7 @@ bool sim_host_point(struct sim_host *h, const char *what) {
 }
 
 static void on_fault(struct sim_event *e) {
-    struct sim_host *h = (struct sim_host *)((char *)e - offsetof(struct sim_host, fault));
+    struct sim_host *h = container_of(e, struct sim_host, fault);
     const struct sim_faults *f = &h->sim->faults;
     if (f->resign && sim_chance(h->sim, 300))
         sim_host_resign(h, f->down_ms);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
@@ -90,7 +91,7 @@ static void set_commit(struct sim_log *l) {
 }
 
 static void on_commit(struct sim_event *e) {
-    struct sim_log *l = (struct sim_log *)((char *)e - offsetof(struct sim_log, commit));
+    struct sim_log *l = container_of(e, struct sim_log, commit);
     int32_t n = l->committed + 1 + (int32_t)sim_below(l->sim, (uint32_t)(l->n - l->committed));
     commit_some(l, n);
     if (l->committed < l->n) set_commit(l);

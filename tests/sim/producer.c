@@ -7,8 +7,9 @@
 #include <string.h>
 
 #include "api/init_producer_id.h"
-#include "kafka/wire/kerr.h"
+#include "base/container_of.h"
 #include "base/mem.h"
+#include "kafka/wire/kerr.h"
 #include "txn_world.h"
 
 enum { TURN_MS = 150, CALL_MS = 2500, RECORD_MS = 3000, DEAD_MS = 12000, TXN_MS = 8000, LATE_MS = 6000 };
@@ -150,7 +151,7 @@ static void post(struct producer *p, const struct txn_record *r, int64_t at) {
 }
 
 static void on_lost(struct sim_event *e) {
-    struct producer *p = (struct producer *)((char *)e - offsetof(struct producer, timeout));
+    struct producer *p = container_of(e, struct producer, timeout);
     p->waits = false;
     p->broken = p->must_bump = true;
     next(p, TURN_MS);

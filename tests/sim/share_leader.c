@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
 
@@ -61,7 +62,7 @@ static void on_loaded(void *owner, struct sim_call *c, const void *response) {
 }
 
 static void load(struct sim_event *e) {
-    struct share_leader *l = (struct share_leader *)((char *)e - offsetof(struct share_leader, load_again));
+    struct share_leader *l = container_of(e, struct share_leader, load_again);
     if (l->dead) return;
     l->call = sim_call_begin(&l->w->host, SHARE_STATE_READ, 0, l, on_loaded);
     l->call->once = true;
@@ -143,7 +144,7 @@ static void send_job(struct share_job *j) {
 }
 
 static void on_again(struct sim_event *e) {
-    send_job((struct share_job *)((char *)e - offsetof(struct share_job, again)));
+    send_job(container_of(e, struct share_job, again));
 }
 
 static void send_next(struct share_leader *l) {
@@ -235,7 +236,7 @@ void share_leader_release(struct share_leader *l, int sharer) {
 }
 
 static void on_expiry(struct sim_event *e) {
-    struct share_leader *l = (struct share_leader *)((char *)e - offsetof(struct share_leader, expiry));
+    struct share_leader *l = container_of(e, struct share_leader, expiry);
     struct share_write w;
     share_partition_expire(l->core, &l->w->limits, l->w->sim.now, &w);
     share_partition_check(l->core);

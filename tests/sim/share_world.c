@@ -5,8 +5,9 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "kafka/wire/kerr.h"
+#include "base/container_of.h"
 #include "base/mem.h"
+#include "kafka/wire/kerr.h"
 #include "share_leader.h"
 
 enum { TURN_MS = 400, CALM_MS = 120000, FAILOVER_MS = 15000, GROW_MS = 300, DEAD_MS = 8000, CALL_MS = 3000 };
@@ -137,13 +138,13 @@ static void prune(void *arg, int32_t partition, int64_t offset) {
 }
 
 static void on_failover(struct sim_event *e) {
-    struct share_world *w = (struct share_world *)((char *)e - offsetof(struct share_world, failover));
+    struct share_world *w = container_of(e, struct share_world, failover);
     share_leader_elect(w);
     sim_at(&w->sim, e, w->sim.now + 1 + sim_below(&w->sim, FAILOVER_MS));
 }
 
 static void on_growth(struct sim_event *e) {
-    struct share_world *w = (struct share_world *)((char *)e - offsetof(struct share_world, growth));
+    struct share_world *w = container_of(e, struct share_world, growth);
     if (w->end + BATCH_OFFSETS <= SHARE_OFFSETS) w->end += BATCH_OFFSETS;
     sim_at(&w->sim, e, w->sim.now + 1 + sim_below(&w->sim, GROW_MS));
 }

@@ -1,154 +1,138 @@
-"""The borders between the folders of src/: which folder may include which. Before you allow more, consider moving what is needed
-to a lower folder."""
+"""The borders between the folders of src/: which folder may include which. There are no exceptions for single files. If a
+file needs more than its folder may see, move the file, or move what it needs to a lower folder."""
 import os
 import re
+from collections.abc import Iterator
 
-from .tree import Problem, check
+from .tree import Problem, Tree, check
 
-# From the bottom up. A folder may include itself and everything on a lower level.
-LEVELS = [
-    ["base"],
-    ["io", "wire", "config", "metrics"],
-    ["record", "formats"],
-    ["registry", "storage", "metadata", "raft", "security", "quota"],
-    ["client", "tiered", "kraft", "controller", "validation"],
-    ["replica", "admin"],
-    ["coord", "group", "share", "txn"],
-    ["server/telemetry"],
-    ["server/network"],
-    ["server/control"],
-    ["server/partitions"],
-    ["server/coordinators"],
-    ["server/shares", "server/validation"],
-    ["server/history"],
-    ["server"],
-    ["sim"],
-    ["http", "web", "cli"],
-    ["main"],
-]
-LEVEL = {folder: n for n, level in enumerate(LEVELS) for folder in level}
-
-# On the same level, only these are allowed, each with its reason.
-SIDEWAYS = {
-    ("kraft", "controller"): "the node feeds the pure controller with events and replays its records",
-    ("security", "metadata"): "the authorizer follows the rules of an image",
-    ("metrics", "wire"): "labels are strings as messages have them",
-    ("coord", "group"): "the runtime drives the pure cores",
-    ("coord", "share"): "the runtime drives the pure cores",
-    ("coord", "txn"): "the runtime drives the pure cores",
+# The eight folders, and what each may include of the others. An entry for a subfolder replaces its parent's.
+COMMON = {"base", "kafka", "data", "client"}
+OUTER = {
+    "base": set(),
+    "kafka": {"base"},
+    "data": {"base", "kafka"},
+    "client": {"base", "kafka", "data"},
+    "node": COMMON,
+    "services": COMMON,  # they see a cluster only as its clients do, so they work with Apache Kafka too
+    "sim": COMMON | {"node", "services"},
+    "cli": COMMON | {"services"},
+    "cli/disk": COMMON | {"node"},  # reads and formats a node's directories
+    "cli/run": COMMON | {"node", "services", "sim"},  # starts them
+    "main": {"base", "cli"},
 }
 
-# These may include less than their level allows: pure protocol (no I/O, no clock; group/ counts what it does), and code that must see a
-# broker only as a client does.
-PURE = {"base", "wire", "metadata", "record", "config"}
-CLIENT_SIDE = {"base", "io", "wire", "record", "config", "client", "admin", "formats", "registry"}
-NARROW = {"formats": {"base", "wire"}, "registry": PURE | {"formats", "io"},
-          "validation": PURE | {"formats", "registry", "io"},
-          "raft": PURE, "controller": PURE, "group": PURE | {"metrics"}, "share": PURE, "txn": PURE,
-          "admin": CLIENT_SIDE | {"security"}, "web": CLIENT_SIDE, "cli": CLIENT_SIDE | {"security"}, "main": {"base", "cli"}}
+# Inside these, a subfolder includes only those on the lines above its own. A subfolder that is not named counts as its parent.
+LAYERS = {
+    "base": [["base"], ["base/java", "base/json", "base/metrics"], ["base/io"], ["base/http"]],
+    "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/security"]],
+    "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
+    "client": [["client"], ["client/admin"], ["client/scan", "client/schemas"]],
+    "node": [
+        ["node/storage", "node/quota", "node/cluster/image", "node/cluster/raft"],
+        ["node/cluster/log", "node/cluster/controller", "node/replica"],
+        ["node/coordinator/group", "node/coordinator/share", "node/coordinator/txn"],
+        ["node/coordinator/runtime"],
+        ["node/server/observe/events", "node/server/observe/telemetry"],
+        ["node/server/network"],
+        ["node/server/control"],
+        ["node/server/partitions"],
+        ["node/server/coordination"],
+        ["node/server/share_fetch", "node/server/validation"],
+        ["node/server/observe/history"],
+        ["node/server"],
+        ["node/server/observe/endpoints"],
+    ],
+}
+LAYER = {folder: n for layers in LAYERS.values() for n, layer in enumerate(layers) for folder in layer}
 
-# What all folders of server/ may see: who the node is, with a pointer to each part, and what they tell those above them.
+# Protocol logic does no I/O and reads no clock. Of the node, it sees only the image of the metadata.
+PURE = {"data/formats", "data/cel", "node/cluster/image", "node/cluster/raft", "node/cluster/controller",
+        "node/coordinator/group", "node/coordinator/share", "node/coordinator/txn"}
+SEEN_BY_PURE = {"base", "base/java", "base/json", "base/metrics", "kafka/wire", "kafka/features", "kafka/record", "kafka/config",
+                "data/formats", "node/cluster/image"}
+
+# Only base/io calls the operating system, so that everything above it runs in the simulator. The commands may see the terminal.
+SYSTEM_HEADERS = re.compile(r"pthread\.h|threads\.h|ucontext\.h|sys/(?!uio|types)\w+\.h|"
+                            r"unistd\.h|fcntl\.h|dirent\.h|netdb\.h|netinet/\w+\.h|poll\.h|time\.h|signal\.h")
+SYSTEM_CALLERS = ("src/base/io/", "src/cli/", "src/main.c")
+
+# These return enum oerr. Kafka's error codes are made above them.
+NO_KERR = {"kafka/record", "node/storage"}
+
+# What all folders of the server may see: who the node is, with a pointer to each part, and what they tell those above them.
 SEEN_FROM_BELOW = {"node/server/node.h", "node/server/above.h"}
 
-# Files that may reach further than their folder.
-WIDER = {
-    "src/cli/run/server.c": {"server", "http"},       # starts the server
-    "src/cli/run/test_server.c": {"server", "kraft", "metadata"},  # starts servers for tests
-    "src/cli/run/web.c": {"web"},                     # opens the door
-    "src/services/host/exchange.c": {"http"},               # the HTTP server's library
-    "src/services/host/door.c": {"http"},                   # its listeners
-    "src/services/host/https.c": {"security"},              # speaks TLS as the listeners of a node
-    "src/services/host/users.c": {"security"},              # lets all logins share the revocation lists
-    "src/services/alerts/pulse.c": {"security"},       # reads the brokers' certificates
-    "src/services/alerts/options.c": {"security"},     # opens trust stores
-    "src/services/alerts/receiver.c": {"security"},    # posts with its HTTP client
-    "src/services/rest/v2/doors.c": {"security"},           # opens trust stores for other doors
-    "src/services/rest/v2/forward.c": {"security"},         # asks them with the HTTP client
-    "src/cli/manage/alert.c": {"web"},                   # judges by the door's rules
-    "src/cli/run/sim.c": {"sim"},                     # runs the simulator
-    "src/cli/disk/log.c": {"storage", "metadata"},     # reads segments and the metadata log
-    "src/cli/manage/feature.c": {"metadata"},            # knows the levels of features of this release
-    "src/cli/kafka_tools/features.c": {"metadata"},
-    "src/cli/disk/storage.c": {"storage", "metadata", "kraft"},  # formats a data directory
-}
-
 # Headers that the build makes, and the folder that they belong to.
-GENERATED = [(r"api/\w+\.h", "wire"), (r"records/\w+\.h", "wire"), (r"kerr_list\.h", "base"), (r"config_\w+\.h", "config"),
-             (r"metric_\w+\.h", "metrics"), (r"console_files\.h", "web")]
-
-# Only io/ talks to the operating system, so that everything above it runs in the simulator. cli/ and main.c may see the terminal.
-SYSTEM_HEADERS = re.compile(r"pthread\.h|threads\.h|ucontext\.h|sys/\w+\.h|"
-                            r"unistd\.h|fcntl\.h|dirent\.h|netdb\.h|netinet/\w+\.h|poll\.h|time\.h|signal\.h")
-HARMLESS_SYSTEM_HEADERS = {"sys/uio.h", "sys/types.h"}  # struct iovec, ssize_t
-TERMINAL = {"io", "cli", "main"}
-
-# Kafka's error codes are made by server/ and by the protocol's cores; what lies below returns enum oerr.
-NO_KERR = {"io", "record", "storage", "metrics"}
+GENERATED = [(r"(api|records)/\w+\.h|kerr_list\.h", "kafka/wire"), (r"config_\w+\.h", "kafka/config"),
+             (r"metric_\w+\.h", "base/metrics"), (r"console_files\.h", "services/console")]
 
 
-def folder_of(path):
-    """src/node/storage/log.c → storage; src/main.c → main; src/node/server/network/net.c → server/network; src/node/server/handlers/produce.c → server"""
-    parts = path.split("/")
-    inner = "/".join(parts[1:3])
-    if len(parts) > 3 and inner in LEVEL:
-        return inner
-    return parts[1] if len(parts) > 2 else parts[1].split(".")[0]
+def nearest(folder: str, table: dict) -> str | None:
+    """The folder itself if the table has it, or else the closest one around it."""
+    while folder and folder not in table:
+        folder = os.path.dirname(folder)
+    return folder or None
 
 
-def owner(tree, name):
-    """The folder that an included name belongs to; None: there is no such file."""
+def folder_of(name: str) -> str:
+    """node/storage/log.c → node/storage; main.c → main"""
+    return os.path.dirname(name) or name.split(".")[0]
+
+
+def included_folder(tree: Tree, name: str) -> str | None:
+    """None: there is no such file."""
     if "src/" + name in tree.files:
-        return folder_of("src/" + name)
-    for pattern, folder in GENERATED:
-        if re.fullmatch(pattern, name):
-            return folder
-    return None
+        return folder_of(name)
+    return next((folder for pattern, folder in GENERATED if re.fullmatch(pattern, name)), None)
 
 
-def judge(path, folder, other):
-    """Why this include is not allowed, or None."""
-    wider = set()
-    for prefix, folders in WIDER.items():
-        if path in (prefix, prefix[:-1] + "h") or path.startswith(prefix[:-2] + "_"):
-            wider |= folders
-    if other == folder or any(other == w or LEVEL[other] < LEVEL[w] for w in wider):
+def crossed_border(folder: str, other: str) -> str | None:
+    """Why a file of `folder` may not include one of `other`, or None."""
+    top, other_top = folder.split("/")[0], other.split("/")[0]
+    outer = nearest(folder, OUTER) or top
+    if other_top != top and other_top not in OUTER[outer]:
+        return f"{outer}/ may not include {other_top}/"
+
+    layer, other_layer = nearest(folder, LAYER), nearest(other, LAYER)
+    if layer == other_layer:
         return None
-    if folder in NARROW and other not in NARROW[folder]:
-        return f"{folder}/ may include {', '.join(sorted(NARROW[folder]))} only"
-    if LEVEL[other] > LEVEL[folder]:
-        return f"{folder}/ lies below {other}/ and may not include it"
-    if LEVEL[other] == LEVEL[folder] and (folder, other) not in SIDEWAYS:
-        return f"{folder}/ and {other}/ are on one level; an include between them needs a reason in SIDEWAYS"
+    if layer in PURE and other_layer not in SEEN_BY_PURE:
+        return f"{layer}/ is protocol logic without I/O, and may not include {other}/"
+    if other_top == top and layer and other_layer and LAYER[other_layer] >= LAYER[layer]:
+        return f"{other_layer}/ does not lie below {layer}/"
     return None
 
 
-@check("borders", "includes go only down the table of folders; only io/ sees the operating system")
-def borders(tree):
+def forbidden_include(tree: Tree, path: str, name: str) -> str | None:
+    """Why the file may not include this header of the project, or None."""
+    folder, other = folder_of(path.removeprefix("src/")), included_folder(tree, name)
+    if other is None:
+        return "it is neither in src/ nor a header that the build makes"
+    if name in SEEN_FROM_BELOW and folder.startswith("node/server/"):
+        return None
+    if name == "kafka/wire/kerr.h" and folder in NO_KERR:
+        return f"{folder}/ returns enum oerr; Kafka's error codes are made above it"
+    if folder == other == "node/server/handlers" and os.path.basename(name) not in (os.path.basename(path)[:-1] + "h", "handlers.h"):
+        return "a handler includes no other handler"
+    return crossed_border(folder, other)
+
+
+@check("borders", "includes go only down the tables of folders; only base/io sees the operating system")
+def borders(tree: Tree) -> Iterator[Problem]:
     for path in tree.c_files("src/"):
-        folder = folder_of(path)
-        if folder not in LEVEL:
+        folder = folder_of(path.removeprefix("src/"))
+        if not nearest(folder, OUTER) or (folder.split("/")[0] in LAYERS and not nearest(folder, LAYER)):
             yield Problem(path, 0, f"folder {folder}/ is not in the table of tools/linting/borders.py")
             continue
+
         for line, name, quoted in tree.includes(path):
-            if not quoted:
-                if SYSTEM_HEADERS.fullmatch(name) and name not in HARMLESS_SYSTEM_HEADERS and folder not in TERMINAL \
-                        and not tree.excepted("borders", f"{path}:{name}"):
-                    yield Problem(path, line, f"<{name}>: only io/ calls the operating system")
-                continue
-            other = owner(tree, name)
-            if other is None:
-                yield Problem(path, line, f'"{name}" is neither in src/ nor a header that the build makes')
-                continue
-            if name in SEEN_FROM_BELOW and folder.startswith("server/"):
-                continue
-            why = judge(path, folder, other) if other in LEVEL else f"folder {other}/ is not in the table"
-            if not why and name == "kafka/wire/kerr.h" and folder in NO_KERR:
-                why = f"{folder}/ returns enum oerr; Kafka's error codes are made above it"
-            if not why and path.startswith("src/node/server/handlers/") and re.match(r"server/handlers/\w+\.h", name) \
-                    and not name.endswith(("/" + os.path.basename(path)[:-1] + "h", "/handlers.h")):
-                why = "a handler includes no other handler"
-            if why and not tree.excepted("borders", f"{path}:{name}"):
-                yield Problem(path, line, f'"{name}": {why}')
+            if quoted:
+                why = forbidden_include(tree, path, name)
+                if why:
+                    yield Problem(path, line, f'"{name}": {why}')
+            elif SYSTEM_HEADERS.fullmatch(name) and not path.startswith(SYSTEM_CALLERS) and not tree.excepted("borders", f"{path}:{name}"):
+                yield Problem(path, line, f"<{name}>: only base/io calls the operating system")
 
 
 @check("cycles", "no header includes itself by way of others")

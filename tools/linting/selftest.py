@@ -6,7 +6,7 @@ import tempfile
 
 from .tree import CHECKS, Tree
 
-MESON = "ottla_src += files('a.c', 'b.c')\n"
+MESON = "sources += files('a.c', 'b.c')\n"
 GOOD = {
     "src/base/a.h": "/* Doubles numbers. */\n#ifndef A_H\n#define A_H\nint a_twice(int x);\n#endif\n",
     "src/base/a.c": '#include "base/a.h"\n\n/* strcpy(a, b) in a comment is no call. */\n'
@@ -17,17 +17,25 @@ GOOD = {
 }
 A = 'int a_twice(int x) {\n    return x + x;\n}\n'
 
+
+def including(folder: str, other: str, header: str = "c.h") -> dict[str, str]:
+    return {f"src/{folder}/b.c": f'#include "{other}/{header}"\n', f"src/{other}/{header}": ""}
+
+
 # (check, what the tree differs in, a part of the complaint)
 BAD = [
-    ("borders", {"src/base/b.c": '#include "io/c.h"\n', "src/io/c.h": ""}, "lies below io/"),
-    ("borders", {"src/group/b.c": '#include "io/c.h"\n', "src/io/c.h": ""}, "group/ may include"),
-    ("borders", {"src/cli/b.c": '#include "storage/c.h"\n', "src/storage/c.h": ""}, "cli/ may include"),
-    ("borders", {"src/raft/b.c": '#include "base/gone.h"\n'}, "neither in src/"),
-    ("borders", {"src/storage/b.c": '#include "metadata/c.h"\n', "src/metadata/c.h": ""}, "on one level"),
-    ("borders", {"src/storage/b.c": '#include "kafka/wire/kerr.h"\n', "src/kafka/wire/kerr.h": ""}, "returns enum oerr"),
-    ("borders", {"src/storage/b.c": "#include <unistd.h>\n"}, "only io/"),
+    ("borders", including("base", "base/io"), "does not lie below base/"),
+    ("borders", including("base", "kafka/wire"), "base/ may not include kafka/"),
+    ("borders", including("services/rest", "node/storage"), "services/ may not include node/"),
+    ("borders", including("cli/manage", "node/storage"), "cli/ may not include node/"),
+    ("borders", including("node/coordinator/group", "base/io"), "without I/O"),
+    ("borders", including("node/storage", "node/cluster/image"), "does not lie below node/storage/"),
+    ("borders", including("node/server/handlers", "node/server/handlers"), "no other handler"),
+    ("borders", including("node/storage", "kafka/wire", "kerr.h"), "returns enum oerr"),
+    ("borders", {"src/node/storage/b.c": '#include "base/gone.h"\n'}, "neither in src/"),
+    ("borders", {"src/node/storage/b.c": "#include <unistd.h>\n"}, "only base/io"),
     ("borders", {"src/odd/b.c": "int x;\n"}, "not in the table"),
-    ("borders", {"src/server/handlers/b.c": '#include "server/handlers/c.h"\n', "src/server/handlers/c.h": ""}, "no other handler"),
+    ("borders", {"src/node/odd/b.c": "int x;\n"}, "not in the table"),
     ("cycles", {"src/base/b.h": '#include "base/c.h"\n', "src/base/c.h": '#include "base/b.h"\n'}, "includes itself"),
     ("banned", {"src/base/b.c": "void f(char *a) { strcpy(a, 0); }\n"}, "strcpy"),
     ("banned", {"src/base/b.c": "int f(char *a) { return atoi (a); }\n"}, "atoi"),
@@ -52,7 +60,7 @@ BAD = [
     ("python", {"tests/x.py": "print(nothing)\n"}, "Undefined name"),
     ("types", {"tools/x.py": "def f() -> int:\n    return ''\n"}, "Incompatible return value"),
     ("shell", {"tools/x.sh": "#!/bin/sh\nif true; then\n"}, "SC1073"),
-    ("js", {"src/web/x.js": "const unused = 1;\nexport {};\n"}, "never used"),
+    ("js", {"src/services/console/pages/x.js": "const unused = 1;\nexport {};\n"}, "never used"),
     ("headers", {"src/base/c.h": "struct thing x(void);\nint y(uint8_t z);\n"}, "does not compile alone"),
     ("globals", {"src/base/b.c": "static int calls;\nint b(void);\nint b(void) { return ++calls; }\n"}, "calls is state"),
     ("globals", {"src/base/b.c": "int b(void);\nint b(void) { static _Thread_local int n = 3; return ++n; }\n"}, "n is state"),

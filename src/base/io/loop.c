@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/descriptors.h"
@@ -62,7 +63,7 @@ static void on_wake(struct loop_fd *f, uint32_t events) {
 }
 
 static void on_yielding(struct loop_fd *f, uint32_t events) {
-    struct loop *l = (struct loop *)((char *)f - offsetof(struct loop, yielding));
+    struct loop *l = container_of(f, struct loop, yielding);
     l->yielding_ready = true;
 }
 
@@ -240,7 +241,7 @@ static bool handle_events(struct loop *l, bool first) {
 static bool fire_timers(struct loop *l, bool first) {
     for (struct heap_node *n; (n = heap_min(&l->timers)) && n->key <= loop_now(l);) {
         heap_remove(&l->timers, n);
-        struct timer *t = (struct timer *)((char *)n - offsetof(struct timer, node));
+        struct timer *t = container_of(n, struct timer, node);
         t->on_due(t);
         if (!keep(l, first)) return false;
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "api/describe_log_dirs.h"
+#include "base/id_list.h"
 #include "cli/kafka_tools/names.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/output.h"
@@ -66,12 +67,6 @@ static bool add_broker(struct tool_run *r, struct json *j, int32_t id) {
     return true;
 }
 
-static bool has(const int32_t *v, int32_t n, int32_t id) {
-    for (int32_t i = 0; i < n; i++)
-        if (v[i] == id) return true;
-    return false;
-}
-
 /* The brokers of --broker-list, or all. From the arena. */
 static bool brokers(struct tool_run *r, int32_t **ids, int32_t *n) {
     const char *list = tool_get(r, "broker-list");
@@ -87,7 +82,7 @@ static bool brokers(struct tool_run *r, int32_t **ids, int32_t *n) {
     if (tool_parse_ints(r, list, ids, n)) return tool_fail(r, "For input string: \"%s\"", list);
     int32_t *wrong = arena_calloc(&r->admin.arena, (size_t)*n + 1, sizeof *wrong);
     for (int32_t i = 0; i < *n; i++)
-        if (!has(all, count, (*ids)[i]) && !has(wrong, missing, (*ids)[i])) wrong[missing++] = (*ids)[i];
+        if (!id_list_has(all, count, (*ids)[i]) && !id_list_has(wrong, missing, (*ids)[i])) wrong[missing++] = (*ids)[i];
     return !missing ||
            tool_fail(
                r,
@@ -109,7 +104,7 @@ static bool run(struct tool_run *r) {
     json_open(&j, '{');
     json_key(&j, "brokers");
     json_open(&j, '[');
-    for (int32_t i = 0; i < n && ok; i++) ok = has(ids, i, ids[i]) || add_broker(r, &j, ids[i]);
+    for (int32_t i = 0; i < n && ok; i++) ok = id_list_has(ids, i, ids[i]) || add_broker(r, &j, ids[i]);
     json_close(&j, ']');
     json_int(&j, "version", 1);
     json_close(&j, '}');

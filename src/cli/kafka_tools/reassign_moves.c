@@ -4,6 +4,7 @@
 
 #include "api/alter_replica_log_dirs.h"
 #include "api/describe_log_dirs.h"
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "cli/kafka_tools/configs.h"
 #include "cli/kafka_tools/reassign.h"
@@ -253,19 +254,13 @@ struct course {
     int32_t sources_n, targets_n;
 };
 
-static bool contains(const int32_t *v, int32_t n, int32_t id) {
-    for (int32_t i = 0; i < n; i++)
-        if (v[i] == id) return true;
-    return false;
-}
-
 /* The elements of a that are not in b. From the arena. */
 static const int32_t *without(struct tool_run *r, const int32_t *a, int32_t n, const int32_t *b, int32_t m,
                               int32_t *left) {
     int32_t *v = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *v);
     *left = 0;
     for (int32_t i = 0; v && i < n; i++)
-        if (!contains(b, m, a[i])) v[(*left)++] = a[i];
+        if (!id_list_has(b, m, a[i])) v[(*left)++] = a[i];
     return v;
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "api/list_partition_reassignments.h"
+#include "base/id_list.h"
 #include "base/uuid.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/manage/config.h"
@@ -97,16 +98,10 @@ static const MOVE *move_of(const struct describe *d, struct kstr topic, int32_t 
     return NULL;
 }
 
-static bool has(const int32_t *v, int32_t n, int32_t id) {
-    for (int32_t i = 0; i < n; i++)
-        if (v[i] == id) return true;
-    return false;
-}
-
 static int32_t replication_of(const PARTITION *p, const MOVE *m) {
     for (int32_t i = 0; m && i < p->replica_nodes_n; i++)
-        if (has(m->removing_replicas, m->removing_replicas_n, p->replica_nodes[i]) ||
-            has(m->adding_replicas, m->adding_replicas_n, p->replica_nodes[i]))
+        if (id_list_has(m->removing_replicas, m->removing_replicas_n, p->replica_nodes[i]) ||
+            id_list_has(m->adding_replicas, m->adding_replicas_n, p->replica_nodes[i]))
             return m->replicas_n - m->adding_replicas_n;
     return p->replica_nodes_n;
 }
@@ -129,7 +124,7 @@ static bool wanted(const struct describe *d, const PARTITION *p, const MOVE *m, 
     if (!d->filter) return true;
     if (tool_has(r, "under-replicated-partitions") && replication_of(p, m) > p->isr_nodes_n) return true;
     if (tool_has(r, "unavailable-partitions") &&
-        (p->leader_id < 0 || !has(d->nodes, d->nodes_n, p->leader_id)))
+        (p->leader_id < 0 || !id_list_has(d->nodes, d->nodes_n, p->leader_id)))
         return true;
     if (tool_has(r, "under-min-isr-partitions") && (p->leader_id < 0 || p->isr_nodes_n < min_isr(c)))
         return true;

@@ -4,6 +4,7 @@
 #include "api/elect_leaders.h"
 #include "api/incremental_alter_configs.h"
 #include "api/unregister_broker.h"
+#include "base/id_list.h"
 #include "client/admin/configs.h"
 #include "client/admin/moves.h"
 #include "client/admin/why.h"
@@ -12,12 +13,6 @@
 
 enum { PATIENCE_MS = 2000 }; /* for a broker that may be down */
 enum { PREFERRED = 0, UNCLEAN = 1 };
-
-bool brokers_have(const int32_t *ids, int32_t n, int32_t id) {
-    for (int32_t i = 0; i < n; i++)
-        if (ids[i] == id) return true;
-    return false;
-}
 
 int broker_try_logs(struct admin *a, int32_t id, broker_logs_wanted *topics, int32_t n, int timeout_ms,
                     struct describe_log_dirs_response *r) {
@@ -66,7 +61,7 @@ static int check_gone(struct admin *a, int32_t id) {
     for (int32_t t = 0; t < all.topics_n && !status; t++)
         for (int32_t i = 0; i < all.topics[t].partitions_n; i++) {
             const struct metadata_response_metadata_response_partition *p = &all.topics[t].partitions[i];
-            replicas += brokers_have(p->replica_nodes, p->replica_nodes_n, id);
+            replicas += id_list_has(p->replica_nodes, p->replica_nodes_n, id);
         }
     if (status || !replicas) return status;
     return admin_object(

@@ -8,8 +8,6 @@
 struct move_to;
 typedef struct describe_log_dirs_request_describable_log_dir_topic broker_logs_wanted;
 
-/* Is the id among these n? */
-bool brokers_have(const int32_t *ids, int32_t n, int32_t id);
 
 /* Gets the log directories of a broker, with the logs of n topics; n -1: of all, 0: of none. Reports nothing.
  * 0 or an error of client_do. */

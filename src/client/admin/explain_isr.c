@@ -3,6 +3,7 @@
  * metadata shows of its broker. */
 #include <stdio.h>
 
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "client/admin/damage.h"
 #include "client/admin/explain.h"
@@ -32,12 +33,6 @@ static const struct {
     {"down", "it is not running, or has lost touch with the controller"},
 };
 
-static bool contains(const int32_t *ids, int32_t n, int32_t id) {
-    for (int32_t i = 0; i < n; i++)
-        if (ids[i] == id) return true;
-    return false;
-}
-
 static bool is_up(const struct metadata_response *m, int32_t id) {
     for (int32_t i = 0; i < m->brokers_n; i++)
         if (m->brokers[i].node_id == id) return true;
@@ -63,7 +58,7 @@ static void find_cause(const struct events *all, const struct metadata_response 
         r->left_ms = is->last_ms;
         return;
     }
-    bool is_offline = contains(p->offline_replicas, p->offline_replicas_n, r->broker);
+    bool is_offline = id_list_has(p->offline_replicas, p->offline_replicas_n, r->broker);
     r->cause = !up ? KSTR("down") : is_offline ? KSTR("disk-failed") : KSTR("unknown");
 }
 
@@ -71,7 +66,7 @@ static void find_cause(const struct events *all, const struct metadata_response 
  * cause. */
 static bool blame_damage(const struct cluster_damage *damage, const struct metadata_response *m,
                          const PARTITION *p, struct absent_replica *r) {
-    bool can_fetch = is_up(m, r->broker) && !contains(p->offline_replicas, p->offline_replicas_n, r->broker);
+    bool can_fetch = is_up(m, r->broker) && !id_list_has(p->offline_replicas, p->offline_replicas_n, r->broker);
     if (damage_unrepaired(damage, r->broker, r->topic, r->partition))
         r->cause = KSTR("damaged");
     else if (can_fetch && damage_unrepaired(damage, p->leader_id, r->topic, r->partition))
@@ -89,7 +84,7 @@ static void list_absent(struct explanation *x, const struct metadata_response *m
         for (const PARTITION *p = t->partitions; p != t->partitions + t->partitions_n; p++)
             for (int32_t i = 0; i < p->replica_nodes_n; i++) {
                 int32_t id = p->replica_nodes[i];
-                if (contains(p->isr_nodes, p->isr_nodes_n, id) || (broker != ALL_BROKERS && id != broker))
+                if (id_list_has(p->isr_nodes, p->isr_nodes_n, id) || (broker != ALL_BROKERS && id != broker))
                     continue;
                 struct absent_replica r = {
                     .topic = t->name, .partition = p->partition_index, .broker = id, .left_ms = -1};
@@ -150,7 +145,7 @@ static void tell_leaderless(struct admin *a, struct explanation *x, const struct
     for (const TOPIC *t = m->topics; t != m->topics + m->topics_n; t++)
         for (const PARTITION *p = t->partitions; p != t->partitions + t->partitions_n; p++)
             if (p->leader_id < 0 &&
-                (broker == ALL_BROKERS || contains(p->replica_nodes, p->replica_nodes_n, broker)))
+                (broker == ALL_BROKERS || id_list_has(p->replica_nodes, p->replica_nodes_n, broker)))
                 add_name(names, n++, t->name, p->partition_index);
     if (n)
         explain_find(a, x, HEALTH_ERROR, "`ottla cluster health` says which broker has the records",
@@ -163,7 +158,7 @@ static int ask_damage(struct admin *a, const struct explanation *x, const struct
     int32_t *ids = arena_calloc(&a->arena, (size_t)m->brokers_n + 1, sizeof *ids), n = 0;
     if (!ids) return admin_fail(a, "too many brokers");
     for (int32_t i = 0; x->events.offered && i < m->brokers_n; i++)
-        if (!contains(x->events.silent, x->events.silent_n, m->brokers[i].node_id))
+        if (!id_list_has(x->events.silent, x->events.silent_n, m->brokers[i].node_id))
             ids[n++] = m->brokers[i].node_id;
     return damage_ask(a, ids, n, false, damage);
 }

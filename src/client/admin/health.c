@@ -7,6 +7,7 @@
 #include "api/describe_cluster.h"
 #include "api/describe_log_dirs.h"
 #include "api/describe_topic_partitions.h"
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "client/admin/configs.h"
 #include "client/admin/damage.h"
@@ -103,12 +104,6 @@ static struct broker *broker_of(struct health *h, int32_t id) {
     for (int32_t i = 0; i < h->brokers_n; i++)
         if (h->brokers[i].id == id) return &h->brokers[i];
     return NULL;
-}
-
-static bool in(const int32_t *v, int32_t n, int32_t id) {
-    for (int32_t i = 0; i < n; i++)
-        if (v[i] == id) return true;
-    return false;
 }
 
 /* ---- brokers ---- */
@@ -357,7 +352,7 @@ static void check_topic(struct health *h, const struct metadata_response_metadat
         for (int32_t k = 0; k < p->replica_nodes_n; k++) {
             struct broker *b = broker_of(h, p->replica_nodes[k]);
             astray |= !b;
-            if (!b || in(p->isr_nodes, p->isr_nodes_n, b->id)) continue;
+            if (!b || id_list_has(p->isr_nodes, p->isr_nodes_n, b->id)) continue;
 
             /* It is not behind for a reason of its own, and check_damage has named the cause. */
             bool waits_for_repair =

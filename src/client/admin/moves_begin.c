@@ -4,6 +4,7 @@
 
 #include "api/alter_partition_reassignments.h"
 #include "api/incremental_alter_configs.h"
+#include "base/id_list.h"
 #include "base/strbuf.h"
 #include "client/admin/brokers.h"
 #include "client/admin/configs.h"
@@ -85,7 +86,7 @@ static const char *replicas_text(struct admin *a, const move_going *v, int32_t n
     strbuf_init(&b, LIMITS_MAX);
     for (int32_t p = 0; p < n; p++)
         for (int32_t i = 0; i < v[p].replicas_n; i++)
-            if (brokers_have(v[p].adding_replicas, v[p].adding_replicas_n, v[p].replicas[i]) == coming)
+            if (id_list_has(v[p].adding_replicas, v[p].adding_replicas_n, v[p].replicas[i]) == coming)
                 strbuf_addf(&b, "%s%d:%d", b.len ? "," : "", v[p].partition_index, v[p].replicas[i]);
     const char *text = arena_strndup(&a->arena, strbuf_str(&b), b.len);
     strbuf_free(&b);

@@ -1,5 +1,6 @@
 /* See moves.h. Makes plans for the cluster's brokers and partitions with spread.h. */
 #include "api/describe_cluster.h"
+#include "base/id_list.h"
 #include "client/admin/brokers.h"
 #include "client/admin/moves.h"
 #include "client/admin/spread.h"
@@ -50,7 +51,7 @@ static int ask_brokers(struct plan *p) {
     if (!p->spread.v) return admin_fail(p->a, "too many brokers");
     for (int32_t i = 0; i < r.brokers_n; i++) {
         int32_t id = r.brokers[i].broker_id;
-        bool wanted = w->brokers_n ? brokers_have(w->brokers, w->brokers_n, id) : id != w->gone;
+        bool wanted = w->brokers_n ? id_list_has(w->brokers, w->brokers_n, id) : id != w->gone;
         p->spread.v[p->spread.n++] =
             (struct spread_broker){.id = id,
                                    .rack = r.brokers[i].rack,

@@ -2,6 +2,7 @@
  * report the sizes of their logs. */
 #include <stdlib.h>
 
+#include "base/id_list.h"
 #include "client/admin/brokers.h"
 #include "client/admin/moves.h"
 
@@ -43,7 +44,7 @@ int32_t moves_find_stuck(struct admin *a, struct move_progress *v, int32_t n) {
             if (!p) continue;
             p->stuck = now->leader_id < 0;
             for (int32_t k = 0; k < now->offline_replicas_n; k++)
-                p->stuck |= brokers_have(p->at.replicas, p->at.replicas_n, now->offline_replicas[k]);
+                p->stuck |= id_list_has(p->at.replicas, p->at.replicas_n, now->offline_replicas[k]);
             stuck += p->stuck;
         }
     return stuck;
@@ -56,7 +57,7 @@ static void count_log(struct move_progress *v, int32_t n, int32_t broker, struct
     struct move_to at = {.topic = topic, .partition = log->partition_index};
     struct move_progress *p = bsearch(&at, v, (size_t)n, sizeof *v, move_order);
     if (!p || log->is_future_key) return;
-    if (brokers_have(p->at.replicas, p->at.replicas_n, broker))
+    if (id_list_has(p->at.replicas, p->at.replicas_n, broker))
         p->have += (double)log->partition_size;
     else if ((double)log->partition_size > p->size)
         p->size = (double)log->partition_size;

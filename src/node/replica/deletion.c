@@ -5,6 +5,7 @@
  * each log directory, with one sync for all that have left it meanwhile. */
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -55,7 +56,7 @@ static struct replica *take(struct deletion *d) {
 }
 
 static void work(struct job *j) {
-    struct deletion *d = (struct deletion *)((char *)j - offsetof(struct deletion, job));
+    struct deletion *d = container_of(j, struct deletion, job);
     for (struct replica *first; (first = take(d));) {
         for (struct replica *p = first; p; p = p->next_deleted) delete_one(d, p);
         logdir_end_deletes(d->dir); /* logs its failure */

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "kafka/record/batch.h"
@@ -56,7 +57,7 @@ static bool hold_back(struct follow *f) {
 }
 
 void follow_timer(struct timer *t) {
-    struct follow *f = (struct follow *)((char *)t - offsetof(struct follow, timer));
+    struct follow *f = container_of(t, struct follow, timer);
     struct link *l = f->link;
     if (hold_back(f)) return;
     follow_begin(f);
@@ -64,12 +65,12 @@ void follow_timer(struct timer *t) {
 }
 
 static void on_flushed(struct commit_waiter *w, int err) { /* any thread */
-    struct follow *f = (struct follow *)((char *)w - offsetof(struct follow, flushed));
+    struct follow *f = container_of(w, struct follow, flushed);
     loop_post(f->fetcher->loop, &f->mail);
 }
 
 static void after_flush(struct mail *m) {
-    struct follow *f = (struct follow *)((char *)m - offsetof(struct follow, mail));
+    struct follow *f = container_of(m, struct follow, mail);
     struct link *l = f->link;
     if (f->dropped) {
         replica_unref(f->replica);

@@ -11,6 +11,7 @@
 #include "api/alter_partition.h"
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -243,7 +244,7 @@ static void on_answer(void *arg, int err, const struct alter_partition_response 
 
 /* ---- the queue ---- */
 
-static void on_timer(struct timer *t) { send((struct isr *)((char *)t - offsetof(struct isr, timer))); }
+static void on_timer(struct timer *t) { send(container_of(t, struct isr, timer)); }
 
 static void take_queued(struct isr *s) {
     struct wish *w = atomic_exchange(&s->queued, NULL);
@@ -257,7 +258,7 @@ static void take_queued(struct isr *s) {
 }
 
 static void on_mail(struct mail *m) {
-    struct isr *s = (struct isr *)((char *)m - offsetof(struct isr, mail));
+    struct isr *s = container_of(m, struct isr, mail);
     atomic_store(&s->posted, false);
     take_queued(s);
     send(s);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/mem.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
@@ -40,7 +41,7 @@ static void arm(struct replicas *rs) {
 }
 
 static void on_mail(struct mail *m) {
-    arm((struct replicas *)((char *)m - offsetof(struct replicas, laggards.mail)));
+    arm(container_of(m, struct replicas, laggards.mail));
 }
 
 /* True: it stays in the list. */
@@ -77,7 +78,7 @@ void laggards_look(struct replicas *rs) {
 }
 
 static void on_timer(struct timer *t) {
-    struct replicas *rs = (struct replicas *)((char *)t - offsetof(struct replicas, laggards.timer));
+    struct replicas *rs = container_of(t, struct replicas, laggards.timer);
     struct laggards *l = &rs->laggards;
     laggards_look(rs);
     mutex_lock(&l->lock);

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/id_list.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/acl.h"
@@ -42,12 +43,6 @@ static struct follower *find(const struct leading *l, int32_t id) {
     for (int32_t i = 0; l && i < l->n; i++)
         if (l->followers[i].broker->id == id) return (struct follower *)&l->followers[i];
     return NULL;
-}
-
-static bool contains(const int32_t *ids, int32_t n, int32_t id) {
-    for (int32_t i = 0; i < n; i++)
-        if (ids[i] == id) return true;
-    return false;
 }
 
 /* "1,2,3" for the log: the ISR, as committed or as requested. */
@@ -131,7 +126,7 @@ void leading_update(struct replica *p, const struct partition *now, bool again) 
         f->missing = false;
         f->lost_epoch =
             brokers_have_dir(f->broker, &now->directories[i]) ? -1 : atomic_load(&f->broker->epoch);
-        f->in_isr = contains(now->isr, now->isr_n, now->replicas[i]);
+        f->in_isr = id_list_has(now->isr, now->isr_n, now->replicas[i]);
         if (f->leaving && !f->in_isr) tell_lag(p, f, l->end, now_ms);
         f->joining = f->leaving = false;
         p->isr_n += f->in_isr;
@@ -371,7 +366,7 @@ static void adopt(struct replica *p, const struct isr_answer *a) {
     p->isr_n = 1;
     for (int32_t i = 0; i < l->n; i++) {
         struct follower *f = &l->followers[i];
-        f->in_isr = contains(a->isr, a->isr_n, f->broker->id);
+        f->in_isr = id_list_has(a->isr, a->isr_n, f->broker->id);
         p->isr_n += f->in_isr;
     }
     leading_check(p);

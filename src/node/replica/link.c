@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -206,7 +207,7 @@ static void back_off(struct link *l) {
 }
 
 static void on_due(struct timer *t) {
-    struct link *l = (struct link *)((char *)t - offsetof(struct link, timer));
+    struct link *l = container_of(t, struct link, timer);
     l->waits = false;
     link_send(l);
 }
@@ -260,7 +261,7 @@ static int take_answer(struct link *l, const struct channel_call *call, struct r
 }
 
 static void on_fetched(struct channel_call *call, int err, struct reader *body) {
-    struct link *l = (struct link *)((char *)call - offsetof(struct link, call));
+    struct link *l = container_of(call, struct link, call);
     if (!err) err = take_answer(l, call, body);
     if (err && l->channel) {
         LOG_LIMITED(LOG_INFO, "replica", "no answer to a fetch from broker %d: %s: %s", l->leader,
@@ -310,8 +311,8 @@ static struct follow *resetting(struct link *l, struct kstr topic, int32_t parti
 static void on_offsets(struct channel_call *call, int err, struct reader *body) {
     bool end =
         ((const struct list_offsets_request *)call->request)->topics[0].partitions[0].timestamp == LATEST;
-    struct link *l = end ? (struct link *)((char *)call - offsetof(struct link, ask_end))
-                         : (struct link *)((char *)call - offsetof(struct link, ask_start));
+    struct link *l = end ? container_of(call, struct link, ask_end)
+                         : container_of(call, struct link, ask_start);
     struct list_offsets_response r;
     struct arena a;
     arena_init(&a, SIZE_MAX / 2);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
@@ -101,7 +102,7 @@ int replica_open_for_end(struct replica *p, int64_t now_ms) {
 }
 
 static void recover(struct job *j) { /* on a worker */
-    struct replica *p = (struct replica *)((char *)j - offsetof(struct replica, recover_job));
+    struct replica *p = container_of(j, struct replica, recover_job);
     log_lock(p->log);
     if (!p->deleted) replica_open(p, clock_wall_ms()); /* a failure takes the directory offline */
     log_unlock(p->log);
@@ -109,7 +110,7 @@ static void recover(struct job *j) { /* on a worker */
 
 static void recovered(struct mail *m) { /* control thread */
     struct replica *p =
-        (struct replica *)((char *)m - offsetof(struct job, mail) - offsetof(struct replica, recover_job));
+        container_of(m, struct replica, recover_job.mail);
     atomic_store(&p->recovering, false);
     replicas_recovered(p->all, p);
     replica_unref(p);
@@ -265,7 +266,7 @@ static void want_flush(struct replica *p) {
 }
 
 static void run_flush(struct job *j) { /* on a worker */
-    struct replica *p = (struct replica *)((char *)j - offsetof(struct replica, flush_job));
+    struct replica *p = container_of(j, struct replica, flush_job);
     int err = log_flush(p->log, clock_wall_ms());
     log_lock(p->log);
     ASSERT(p->flushing);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "node/storage/logdir_internal.h"
@@ -46,7 +47,7 @@ static struct log *take_flush(struct logdir *d, int64_t by_ms, int64_t *next) {
     mutex_lock(&d->lock);
     struct heap_node *first = heap_min(&d->flushes);
     if (first && first->key <= by_ms) {
-        l = (struct log *)((char *)first - offsetof(struct log, flush_at));
+        l = container_of(first, struct log, flush_at);
         ASSERT(l->dir == d);
         heap_remove(&d->flushes, first);
         atomic_fetch_add(&l->pins, 1);

@@ -8,6 +8,7 @@
 #include "api/describe_log_dirs.h"
 #include "api/offset_for_leader_epoch.h"
 #include "api/scrub_logs.h"
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/configs.h"
@@ -99,11 +100,6 @@ static struct seen_broker *broker_of(const struct survey *out, int32_t id) {
                    by_id);
 }
 
-static bool has(const int32_t *v, int32_t n, int32_t id) {
-    while (n > 0 && v[n - 1] != id) n--;
-    return n > 0;
-}
-
 static const char *ids_text(struct admin *a, const int32_t *v, int32_t n) {
     char ids[IDS_TEXT];
     const char *text =
@@ -137,7 +133,7 @@ static uint32_t count_replicas(struct survey *out, const partition *p, uint32_t 
     uint32_t in_sync = 0;
     for (int32_t k = 0; k < p->replica_nodes_n && k < REPLICAS_MAX; k++) {
         struct seen_broker *b = broker_of(out, p->replica_nodes[k]);
-        bool is_in = has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[k]);
+        bool is_in = id_list_has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[k]);
         in_sync |= (uint32_t)is_in << k;
         if (!b || p->leader_id < 0) continue;
         b->behind += !is_in;
@@ -277,7 +273,7 @@ static void count_refusing(struct admin *a, struct seen_topic *t, const topic *f
             continue;
         if (t->refusing++) continue;
         for (int32_t k = 0; k < p->replica_nodes_n && n < REPLICAS_MAX; k++)
-            if (!has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[k])) lacking[n++] = p->replica_nodes[k];
+            if (!id_list_has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[k])) lacking[n++] = p->replica_nodes[k];
         t->refusing_lack = ids_text(a, lacking, n);
     }
 }
@@ -316,8 +312,8 @@ static void excuse(struct survey *out, const topic *t,
     for (const partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
         for (int32_t k = 0; p->partition_index == move->partition_index && k < move->adding_replicas_n; k++) {
             struct seen_broker *b = broker_of(out, move->adding_replicas[k]);
-            if (b && b->behind && p->leader_id >= 0 && has(p->replica_nodes, p->replica_nodes_n, b->id) &&
-                !has(p->isr_nodes, p->isr_nodes_n, b->id))
+            if (b && b->behind && p->leader_id >= 0 && id_list_has(p->replica_nodes, p->replica_nodes_n, b->id) &&
+                !id_list_has(p->isr_nodes, p->isr_nodes_n, b->id))
                 b->behind--;
         }
 }

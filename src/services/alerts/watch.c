@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
@@ -304,7 +305,7 @@ static bool has_receivers(const struct watch *w) { return w->couriers[0].receive
 
 /* Without the lock. */
 static bool is_silent(struct store *s, int32_t node) {
-    struct watch *w = ((struct keeper *)((char *)s - offsetof(struct keeper, store)))->watch;
+    struct watch *w = (container_of(s, struct keeper, store))->watch;
     bool is = false;
     mutex_lock(&w->lock);
     for (int i = 0; i < w->nodes_n; i++) is |= w->nodes[i].id == node && w->nodes[i].reply == REPLY_MISSING;

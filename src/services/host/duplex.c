@@ -13,6 +13,7 @@
 
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/socket.h"
 #include "base/io/thread.h"
@@ -147,7 +148,7 @@ static void flush(struct duplex *d) {
 /* ---- turns ---- */
 
 static void work(struct job *j) {
-    struct duplex *d = (struct duplex *)((char *)j - offsetof(struct duplex, job));
+    struct duplex *d = container_of(j, struct duplex, job);
     d->q->body = (struct kstr){strbuf_str(&d->unread), (int32_t)d->unread.len};
     d->q->taken = 0;
     d->goes_on = d->all->o.turn(d->q, !d->is_checked);
@@ -157,7 +158,7 @@ static void work(struct job *j) {
 static bool count_unread(struct duplex *d) { return body_account_hold(&d->q->account, d->unread.cap); }
 
 static void on_worked(struct mail *m) {
-    struct duplex *d = (struct duplex *)((char *)m - offsetof(struct duplex, job.mail));
+    struct duplex *d = container_of(m, struct duplex, job.mail);
     size_t taken = d->goes_on ? d->q->taken : d->unread.len;
     if (taken || !d->is_checked) d->since_ms = loop_now(d->all->loop);
     if (taken) memmove(d->unread.s, d->unread.s + taken, (d->unread.len -= taken) + 1);
@@ -276,11 +277,11 @@ static void advance(struct duplex *d) {
 }
 
 static void on_writable(struct loop_fd *f, uint32_t events) {
-    advance((struct duplex *)((char *)f - offsetof(struct duplex, socket)));
+    advance(container_of(f, struct duplex, socket));
 }
 
 static void on_patience(struct timer *t) {
-    struct duplex *d = (struct duplex *)((char *)t - offsetof(struct duplex, patience));
+    struct duplex *d = container_of(t, struct duplex, patience);
     if (!d->has_heard && !d->has_header && !d->expects)
         begin_answer(d);
     else if (d->is_finished || d->out.len)
@@ -291,7 +292,7 @@ static void on_patience(struct timer *t) {
 }
 
 static void on_mail(struct mail *m) {
-    struct duplex *d = (struct duplex *)((char *)m - offsetof(struct duplex, mail));
+    struct duplex *d = container_of(m, struct duplex, mail);
     if (!d->link) {
         d->link = &d->all->first;
         d->next = *d->link;
@@ -390,7 +391,7 @@ struct duplexes *duplexes_create(const struct duplexes_options *o) {
 }
 
 static void on_last(struct mail *m) {
-    struct duplexes *all = (struct duplexes *)((char *)m - offsetof(struct duplexes, last));
+    struct duplexes *all = container_of(m, struct duplexes, last);
     for (struct duplex *d = all->first, *next; d; d = next) {
         next = d->next;
         advance(d);

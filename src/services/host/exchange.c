@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/http/framing.h"
@@ -335,7 +336,7 @@ static bool make_answer(struct exchange *x) {
 }
 
 static void work(struct job *j) {
-    struct exchange *x = (struct exchange *)((char *)j - offsetof(struct exchange, job));
+    struct exchange *x = container_of(j, struct exchange, job);
     if (x->state == LOGIN) {
         admit_body(x, WEB_PROOF_RECENT);
     } else if (x->state == WORKING) {
@@ -372,7 +373,7 @@ static bool submit(struct exchange *x) {
 
 /* Its pause is over, or there is no more time for the answer. */
 static void on_due(struct waiter *w, bool at_end) {
-    struct exchange *x = (struct exchange *)((char *)w - offsetof(struct exchange, waiter));
+    struct exchange *x = container_of(w, struct exchange, waiter);
     x->job.lane = &x->all->workers;
     if (at_end) {
         if (x->state == WORKING) refuse_at_end(x);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/loop.h"
@@ -132,7 +133,7 @@ static void run_tunnel(struct tunnel *t) {
 
 /* When the HTTP server has closed its end, the client has a while to take the rest. */
 static void on_inner(struct loop_fd *f, uint32_t events) {
-    struct tunnel *t = (struct tunnel *)((char *)f - offsetof(struct tunnel, inner));
+    struct tunnel *t = container_of(f, struct tunnel, inner);
     struct loop *l = t->https->loop;
     if (events & LOOP_HANGUP) {
         t->listens = false; /* the loop would tell of it again and again */
@@ -176,7 +177,7 @@ static void shake(struct tunnel *t) {
 }
 
 static void on_outer(struct loop_fd *f, uint32_t events) {
-    struct tunnel *t = (struct tunnel *)((char *)f - offsetof(struct tunnel, outer));
+    struct tunnel *t = container_of(f, struct tunnel, outer);
     if (events & LOOP_HANGUP)
         end_tunnel(t);
     else if (t->inner.fd < 0)
@@ -186,7 +187,7 @@ static void on_outer(struct loop_fd *f, uint32_t events) {
 }
 
 static void on_patience(struct timer *timer) {
-    end_tunnel((struct tunnel *)((char *)timer - offsetof(struct tunnel, patience)));
+    end_tunnel(container_of(timer, struct tunnel, patience));
 }
 
 /* ---- new connections ---- */
@@ -234,14 +235,14 @@ static void begin_tunnel(struct listening *l, int fd, const struct socket_peer *
 }
 
 static void on_retry(struct timer *timer) {
-    struct listening *l = (struct listening *)((char *)timer - offsetof(struct listening, retry));
+    struct listening *l = container_of(timer, struct listening, retry);
     struct loop *loop = l->https->loop;
     l->is_paused = loop_add(loop, &l->event, LOOP_READ) != 0;
     if (l->is_paused) loop_timer_set(loop, timer, loop_now(loop) + RETRY_MS);
 }
 
 static void on_accept(struct loop_fd *f, uint32_t events) {
-    struct listening *l = (struct listening *)((char *)f - offsetof(struct listening, event));
+    struct listening *l = container_of(f, struct listening, event);
     struct loop *loop = l->https->loop;
 
     for (int i = 0; i < ACCEPTED_AT_ONCE; i++) {
@@ -275,7 +276,7 @@ static int open_context(struct https *h, const uint8_t *but, struct tls_context 
 
 /* A file that was replaced counts; one that cannot be used does not, and the old one stays. */
 static void on_follow(struct timer *timer) {
-    struct https *h = (struct https *)((char *)timer - offsetof(struct https, follow));
+    struct https *h = container_of(timer, struct https, follow);
     struct tls_context next;
     struct strbuf why;
     strbuf_init(&why, SENTENCE);

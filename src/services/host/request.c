@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "client/admin/why.h"
@@ -77,7 +78,7 @@ static void refuse_client(struct web_request *q, int err, const char *why) {
 }
 
 void web_fail(struct admin *a, const char *line) {
-    struct web_request *q = (struct web_request *)((char *)a - offsetof(struct web_request, admin));
+    struct web_request *q = container_of(a, struct web_request, admin);
     if (q->status != 200) return;
     struct admin_why why = admin_why();
     int status = status_of(why.code);

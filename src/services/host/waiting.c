@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
@@ -36,12 +37,12 @@ static void on_readable(struct loop_fd *f, uint32_t events) {
 }
 
 static void on_time(struct timer *t) {
-    end_wait((struct waiter *)((char *)t - offsetof(struct waiter, timer)), false);
+    end_wait(container_of(t, struct waiter, timer), false);
 }
 
 /* If a socket cannot be watched, the time still ends the wait. */
 static void on_added(struct mail *m) {
-    struct waiter *one = (struct waiter *)((char *)m - offsetof(struct waiter, mail));
+    struct waiter *one = container_of(m, struct waiter, mail);
     struct waiting *w = one->all;
     int n = 0;
     one->link = &w->first;
@@ -86,7 +87,7 @@ struct waiting *waiting_create(void) {
 }
 
 static void on_last(struct mail *m) {
-    struct waiting *w = (struct waiting *)((char *)m - offsetof(struct waiting, last));
+    struct waiting *w = container_of(m, struct waiting, last);
     while (w->first) end_wait(w->first, true);
     loop_stop(w->loop);
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/hashmap.h"
 #include "base/io/sim/sim_core.h"
 #include "base/io/sim/sim_disk.h"
@@ -106,7 +107,7 @@ static void disk_died(void *arg, bool cut) { end_process(host_of(arg), KILLED, c
 /* ---- hosts ---- */
 
 static void resume(struct sim_event *e) {
-    struct sim_host *h = (struct sim_host *)((char *)e - offsetof(struct sim_host, resume));
+    struct sim_host *h = container_of(e, struct sim_host, resume);
     h->paused = false;
     h->sim->ready_n += h->ready_n;
 }

@@ -7,6 +7,7 @@
 #include "node/cluster/controller/isr_index.h"
 
 #include "base/assert.h"
+#include "base/id_list.h"
 #include "base/mem.h"
 
 #include <stdlib.h>
@@ -14,17 +15,11 @@
 
 enum { SLACK = 64 }; /* entries that may be stale in any list */
 
-static bool in(const int32_t *v, int32_t n, int32_t id) {
-    for (int32_t i = 0; i < n; i++)
-        if (v[i] == id) return true;
-    return false;
-}
-
 static bool belongs(const struct partition *p, int32_t broker) {
     if (!p) return false;
     if (broker == NO_LEADER) return p->leader == NO_LEADER;
     if (broker == OTHER_LEADS) return p->replicas_n > 0 && p->leader != p->replicas[0];
-    return in(p->isr, p->isr_n, broker) || in(p->elr, p->elr_n, broker);
+    return id_list_has(p->isr, p->isr_n, broker) || id_list_has(p->elr, p->elr_n, broker);
 }
 
 /* Where the list of the broker is, or belongs. */
@@ -86,9 +81,9 @@ static void each(const struct change *c, const struct partition *p,
                  void (*call)(const struct change *c, int32_t broker)) {
     if (!p) return;
     for (int32_t i = 0; i < p->isr_n; i++)
-        if (!in(p->isr, i, p->isr[i])) call(c, p->isr[i]);
+        if (!id_list_has(p->isr, i, p->isr[i])) call(c, p->isr[i]);
     for (int32_t i = 0; i < p->elr_n; i++)
-        if (!in(p->elr, i, p->elr[i]) && !in(p->isr, p->isr_n, p->elr[i])) call(c, p->elr[i]);
+        if (!id_list_has(p->elr, i, p->elr[i]) && !id_list_has(p->isr, p->isr_n, p->elr[i])) call(c, p->elr[i]);
     if (belongs(p, NO_LEADER)) call(c, NO_LEADER);
     if (belongs(p, OTHER_LEADS)) call(c, OTHER_LEADS);
 }

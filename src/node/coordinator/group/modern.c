@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "kafka/wire/kerr.h"
@@ -351,7 +352,7 @@ void modern_timer_due(struct group_shard *s, struct group_timer *timer) {
     while (timer_kinds[which] != timer->kind) which++;
     ASSERT(which < MEMBER_TIMERS);
     struct member_timers *t =
-        (struct member_timers *)((char *)(timer - which) - offsetof(struct member_timers, timers));
+        container_of(timer - which, struct member_timers, timers[0]);
     uint8_t *ids = xmalloc(t->key_len); /* `due` may free t */
     memcpy(ids, t->key, t->key_len);
     struct kstr group = {.s = (char *)ids + 4, .len = t->group_len};

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "kafka/record/shard_topics.h"
@@ -392,15 +393,13 @@ static void expire_some(struct group_shard *s) {
     set_expire_timer(s);
 }
 
-#define OWNER(t, type, member) ((type *)((char *)(t)-offsetof(type, member)))
-
 static void due(struct group_shard *s, struct group_timer *t) {
     switch (t->kind) {
-    case TIMER_SESSION: session_expired(s, OWNER(t, struct classic_member, session)); break;
-    case TIMER_PENDING: pending_expired(s, OWNER(t, struct classic_pending, session)); break;
-    case TIMER_INITIAL_JOIN: rebalance_initial_due(s, OWNER(t, struct classic, join_timer)); break;
-    case TIMER_JOIN: rebalance_complete_join(s, OWNER(t, struct classic, join_timer)); break;
-    case TIMER_SYNC: rebalance_sync_due(s, OWNER(t, struct classic, sync_timer)); break;
+    case TIMER_SESSION: session_expired(s, container_of(t, struct classic_member, session)); break;
+    case TIMER_PENDING: pending_expired(s, container_of(t, struct classic_pending, session)); break;
+    case TIMER_INITIAL_JOIN: rebalance_initial_due(s, container_of(t, struct classic, join_timer)); break;
+    case TIMER_JOIN: rebalance_complete_join(s, container_of(t, struct classic, join_timer)); break;
+    case TIMER_SYNC: rebalance_sync_due(s, container_of(t, struct classic, sync_timer)); break;
     case TIMER_MEMBER_SESSION:
     case TIMER_MEMBER_REBALANCE:
     case TIMER_MEMBER_JOIN:
@@ -415,7 +414,7 @@ bool group_shard_tick(struct group_shard *s, struct group_now now, struct group_
     begin(s, now, result);
     heap_remove(&s->timers, n);
     ASSERT(!heap_has(n));
-    due(s, OWNER(n, struct group_timer, node));
+    due(s, container_of(n, struct group_timer, node));
     end(s);
     return true;
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/io/ahead.h"
 #include "base/java/jstring.h"
 #include "base/log.h"
@@ -95,13 +96,13 @@ void coord_partition_set_due(struct coord_partition *p) {
 }
 
 static void on_timer(struct timer *t) {
-    struct coord *c = (struct coord *)((char *)t - offsetof(struct coord, timer));
+    struct coord *c = container_of(t, struct coord, timer);
     int64_t now = loop_now(c->loop);
     struct heap_node *n;
     struct shard_result r;
     for (int i = 0; i < TICKS && (n = heap_min(&c->due)) && n->key <= now; i++) {
         struct coord_partition *p =
-            (struct coord_partition *)((char *)n - offsetof(struct coord_partition, due));
+            container_of(n, struct coord_partition, due);
         if (p->writes) {
             heap_remove(&c->due, &p->due); /* until it has written */
             continue;

@@ -2,6 +2,7 @@
  * still exists. */
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/mem.h"
 #include "node/coordinator/runtime/partition.h"
 
@@ -19,7 +20,7 @@ static void run(struct job *j) {
 }
 
 static void done(struct mail *m) {
-    struct coord_job *job = (struct coord_job *)((char *)m - offsetof(struct coord_job, job.mail));
+    struct coord_job *job = container_of(m, struct coord_job, job.mail);
     struct coord *c = job->coord;
     struct coord_partition *p = job->partition < c->cap ? c->partitions[job->partition] : NULL;
     if (coord_partition_hold(p, m)) return;

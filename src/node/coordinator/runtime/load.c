@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/ahead.h"
 #include "base/log.h"
@@ -75,7 +76,7 @@ static void tell_committed(struct coord_partition *p) {
 /* Worker. */
 static void load(struct job *j) {
     struct coord_partition *p =
-        (struct coord_partition *)((char *)j - offsetof(struct coord_partition, load));
+        container_of(j, struct coord_partition, load);
     struct coord_log_ops *ops = &p->coord->ops;
     struct codec *codec = codec_create();
     struct strbuf read;
@@ -122,7 +123,7 @@ void coord_load_again(struct coord_partition *p) {
 
 static void loaded(struct mail *m) {
     struct coord_partition *p =
-        (struct coord_partition *)((char *)m - offsetof(struct coord_partition, load.mail));
+        container_of(m, struct coord_partition, load.mail);
     struct coord *c = p->coord;
     c->loading--;
     if (p->resigned || c->stopped || (p->load_result == OE_NOT_LEADER && p->again >= 0)) {

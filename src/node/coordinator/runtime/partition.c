@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
@@ -78,7 +79,7 @@ static struct mail *take_held(struct coord_partition *p) {
 }
 
 void coord_release_held(struct mail *m) {
-    struct coord *c = (struct coord *)((char *)m - offsetof(struct coord, release));
+    struct coord *c = container_of(m, struct coord, release);
     c->releases = false;
     for (int32_t i = 0; i < c->cap; i++) {
         struct coord_partition *p = c->partitions[i];

@@ -1,6 +1,7 @@
 /* Brings requests to their partition, answers those whose partition is not here, and returns the results.
  * Source: CoordinatorRuntime.contextOrThrow. */
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/runtime/measures.h"
 #include "node/coordinator/runtime/partition.h"
@@ -107,12 +108,12 @@ static void begin(struct coord *c, struct coord_op *op) {
 }
 
 static void on_held(struct mail *m) {
-    struct coord_op *op = (struct coord_op *)((char *)m - offsetof(struct coord_op, mail));
+    struct coord_op *op = container_of(m, struct coord_op, mail);
     begin(op->coord, op);
 }
 
 static void on_submitted(struct mail *m) {
-    struct coord_op *ops = (struct coord_op *)((char *)m - offsetof(struct coord_op, mail));
+    struct coord_op *ops = container_of(m, struct coord_op, mail);
     struct coord *c = ops->coord;
     int64_t submitted = ops->submitted_ns, since;
     since = coord_measure_begin(c->config->measures, ops->n, submitted);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/share/partition_internal.h"
 
@@ -249,7 +250,7 @@ void share_partition_expire(struct share_partition *p, const struct share_limits
                             struct share_write *w) {
     start_write(p, w, false);
     for (struct heap_node *n; (n = heap_min(&p->locks)) && n->key <= now_ms;) {
-        struct delivery *d = (struct delivery *)((char *)n - offsetof(struct delivery, lock));
+        struct delivery *d = container_of(n, struct delivery, lock);
         if (!d->batch->offsets && batch_over_start(p, d->batch) && !d->write)
             batch_split(p, d->batch);
         else

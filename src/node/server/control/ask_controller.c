@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "api/broker_heartbeat.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/log.h"
@@ -88,7 +89,7 @@ static void refuse(struct question *q, int16_t error, const char *message) {
 static void ask(struct question *q);
 
 static void answered(struct controller_call *call, int err, const void *response) {
-    struct question *q = (struct question *)((char *)call - offsetof(struct question, call));
+    struct question *q = container_of(call, struct question, call);
     const struct envelope_response *p = response;
     if (err) {
         refuse(q, err == OE_TIMEOUT ? KERR_REQUEST_TIMED_OUT : KERR_UNKNOWN_SERVER_ERROR, NULL);
@@ -104,7 +105,7 @@ static void answered(struct controller_call *call, int err, const void *response
 }
 
 static void came_here(struct controller_call *call) {
-    ask((struct question *)((char *)call - offsetof(struct question, call)));
+    ask(container_of(call, struct question, call));
 }
 
 static void forward(struct question *q) {
@@ -126,7 +127,7 @@ static void forward(struct question *q) {
 /* ---- here ---- */
 
 static void decided(struct decision *d, int err) {
-    struct question *q = (struct question *)((char *)d - offsetof(struct question, decision));
+    struct question *q = container_of(d, struct question, decision);
     if (err == OE_CLOSED && q->request->handler->listener == API_BROKER) {
         forward(q);
     } else if (err == OE_CLOSED) {
@@ -140,7 +141,7 @@ static void decided(struct decision *d, int err) {
 
 /* controller_context.may */
 static bool may(void *ctx, enum acl_operation op, enum acl_resource type, struct kstr name, bool quietly) {
-    struct question *q = (struct question *)((char *)ctx - offsetof(struct question, quota));
+    struct question *q = container_of(ctx, struct question, quota);
     return access_check(q->request, op, type, name, 1, quietly ? ACCESS_FILTER : ACCESS_ASKED);
 }
 

@@ -9,6 +9,7 @@
 
 #include "api/create_topics.h"
 #include "base/arena.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/log.h"
@@ -240,7 +241,7 @@ static void keep_errors(struct auto_create *c, const struct create_topics_respon
 }
 
 static void on_created(struct controller_call *call, int err, const void *response) { /* control thread */
-    struct auto_create *c = (struct auto_create *)((char *)call - offsetof(struct auto_create, call));
+    struct auto_create *c = container_of(call, struct auto_create, call);
     const struct create_topics_response *out = response;
     if (err) LOG_WARN("control", "auto-creation of %d topics: %s", c->in.topics_n, oerr_text(err));
     for (int32_t i = 0; !err && i < out->topics_n; i++) {
@@ -260,7 +261,7 @@ static void on_created(struct controller_call *call, int err, const void *respon
 }
 
 static void on_returned(struct controller_call *call, int err, const void *response) {
-    struct auto_create *c = (struct auto_create *)((char *)call - offsetof(struct auto_create, call));
+    struct auto_create *c = container_of(call, struct auto_create, call);
     const struct envelope_response *p = response;
     struct create_topics_response out;
     if (!err && p->error_code) err = OE_UNSUPPORTED;
@@ -269,7 +270,7 @@ static void on_returned(struct controller_call *call, int err, const void *respo
 
 /* The node itself asks; or the controller is here, and what the client may is known. */
 static void ask(struct controller_call *call) {
-    struct auto_create *c = (struct auto_create *)((char *)call - offsetof(struct auto_create, call));
+    struct auto_create *c = container_of(call, struct auto_create, call);
     c->call = (struct controller_call){
         .key = API_CREATE_TOPICS, .request = &c->in, .deadline_ms = call->deadline_ms, .done = on_created};
     to_controller_send(c->node, &c->call);

@@ -9,6 +9,7 @@
 #include "api/broker_registration.h"
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/process.h"
@@ -107,7 +108,7 @@ static void say_again(struct broker_life *l, int64_t ms) {
 }
 
 static void on_due(struct timer *t) {
-    say((struct broker_life *)((char *)t - offsetof(struct broker_life, timer)));
+    say(container_of(t, struct broker_life, timer));
 }
 
 /* ---- the end ---- */
@@ -226,7 +227,7 @@ static void not_registered(struct broker_life *l, int err, int16_t error) {
 }
 
 static void registration_answered(struct controller_call *call, int err, const void *response) {
-    struct broker_life *l = (struct broker_life *)((char *)call - offsetof(struct broker_life, call));
+    struct broker_life *l = container_of(call, struct broker_life, call);
     const struct broker_registration_response *p = response;
     l->under_way = false;
     if (err == OE_CLOSED || l->state == OVER) return;
@@ -343,7 +344,7 @@ static void heard(struct broker_life *l, const struct broker_heartbeat_response 
 }
 
 static void heartbeat_answered(struct controller_call *call, int err, const void *response) {
-    struct broker_life *l = (struct broker_life *)((char *)call - offsetof(struct broker_life, call));
+    struct broker_life *l = container_of(call, struct broker_life, call);
     const struct broker_heartbeat_response *p = response;
     l->under_way = false;
     if (err == OE_CLOSED || l->state == OVER) return;
@@ -430,7 +431,7 @@ void broker_life_moved(struct broker_life *l) {
 }
 
 static void on_look(struct mail *m) {
-    struct broker_life *l = (struct broker_life *)((char *)m - offsetof(struct broker_life, look));
+    struct broker_life *l = container_of(m, struct broker_life, look);
     atomic_store(&l->look_posted, false);
     above_directories_changed(l->node);
     if (l->registered && l->state != OVER) say_now(l);
@@ -459,7 +460,7 @@ static void begin_to_leave(struct broker_life *l) {
 }
 
 static void on_leave(struct mail *m) {
-    begin_to_leave((struct broker_life *)((char *)m - offsetof(struct broker_life, leave)));
+    begin_to_leave(container_of(m, struct broker_life, leave));
 }
 
 void broker_life_leave(struct broker_life *l) {

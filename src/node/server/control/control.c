@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/process.h"
@@ -101,7 +102,7 @@ static void set_context(const struct control *c, struct controller_context *x) {
 }
 
 static void decided(struct kraft_write *w, int err) {
-    struct decision *d = (struct decision *)((char *)w - offsetof(struct decision, write));
+    struct decision *d = container_of(w, struct decision, write);
     struct control *c = d->control;
     refresh(c); /* the callback may ask for more */
     d->done(d, err == OE_OFFLINE ? OE_CLOSED : err);
@@ -315,7 +316,7 @@ static void end_of_round(void *arg) {
 }
 
 static void on_tick(struct timer *t) {
-    struct control *c = (struct control *)((char *)t - offsetof(struct control, tick));
+    struct control *c = container_of(t, struct control, tick);
     kraft_tick(c->kraft);
     if (c->active && controller_due_ms(c->controller) <= clock_mono_ms()) tick_controller(c);
 }
@@ -417,7 +418,7 @@ static void on_quorum(struct node *n, bool gone) {
 }
 
 static void on_left(struct timer *t) {
-    struct control *c = (struct control *)((char *)t - offsetof(struct control, left));
+    struct control *c = container_of(t, struct control, left);
     int64_t now = clock_mono_ms();
     if (!kraft_stopped(c->kraft) && !c->deserted) {
         if (now > c->asked_ms + ASK_MS) {
@@ -434,7 +435,7 @@ static void on_left(struct timer *t) {
 }
 
 static void on_leave(struct mail *m) {
-    struct control *c = (struct control *)((char *)m - offsetof(struct control, leave));
+    struct control *c = container_of(m, struct control, leave);
     kraft_stop(c->kraft, c->active ? LEAVE_MS : 0); /* a node that does not lead has nothing to hand over */
     on_left(&c->left);
 }

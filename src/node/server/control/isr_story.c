@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "base/id_list.h"
 #include "kafka/wire/acl.h"
 #include "node/cluster/image/delta.h"
 #include "node/server/node.h"
@@ -53,12 +54,6 @@ struct tally {
     int n;
 };
 
-static bool contains(const int32_t *ids, int32_t n, int32_t id) {
-    for (int32_t i = 0; i < n; i++)
-        if (ids[i] == id) return true;
-    return false;
-}
-
 static void flush(struct tally *t) {
     for (const struct kind *k = t->kinds; k < t->kinds + t->n; k++) {
         struct event e = event_new(EVENTS_REPLICA, changes[k->change].cause);
@@ -99,20 +94,20 @@ static enum change fate_of(const struct broker *before, const struct broker *aft
 
 static bool is_unclean(const struct partition *before, const struct partition *after) {
     return after->leader != before->leader && after->leader != NO_LEADER && after->leader_recovery_state &&
-           !contains(before->isr, before->isr_n, after->leader);
+           !id_list_has(before->isr, before->isr_n, after->leader);
 }
 
 static enum change why_it_joined(const struct partition *before, const struct partition *after, int32_t id) {
     if (id != after->leader) return JOINED;
     if (is_unclean(before, after)) return FORCED;
-    return contains(before->elr, before->elr_n, id) ? ELECTED : JOINED;
+    return id_list_has(before->elr, before->elr_n, id) ? ELECTED : JOINED;
 }
 
 static enum change why_it_left(const struct image_delta *d, const struct partition *before,
                                const struct partition *after, int32_t id) {
     const struct broker *b = image_broker(d->after, id);
     enum change fate = fate_of(image_broker(d->before, id), b);
-    if (!contains(after->replicas, after->replicas_n, id)) return MOVED;
+    if (!id_list_has(after->replicas, after->replicas_n, id)) return MOVED;
     if (is_unclean(before, after)) return UNCLEAN;
     if (fate != LAGGED) return fate;
     for (int32_t i = 0; i < after->replicas_n; i++)
@@ -135,10 +130,10 @@ static void tell_topic(struct node *n, const struct image_delta *d, const struct
         if (before == after || !before || !after) continue;
         if (after->leader == NO_LEADER ? !is_first : after->leader != n->id) continue;
         for (int32_t i = 0; i < before->isr_n; i++)
-            if (!contains(after->isr, after->isr_n, before->isr[i]))
+            if (!id_list_has(after->isr, after->isr_n, before->isr[i]))
                 count(&t, why_it_left(d, before, after, before->isr[i]), before->isr[i], p);
         for (int32_t i = 0; i < after->isr_n; i++)
-            if (!contains(before->isr, before->isr_n, after->isr[i]))
+            if (!id_list_has(before->isr, before->isr_n, after->isr[i]))
                 count(&t, why_it_joined(before, after, after->isr[i]), after->isr[i], p);
         for (int32_t i = 0; i < before->elr_n && is_unclean(before, after); i++)
             if (before->elr[i] != after->leader) count(&t, UNCLEAN, before->elr[i], p);

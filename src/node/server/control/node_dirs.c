@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/file.h"
@@ -217,18 +218,18 @@ struct dirs_watch {
 };
 
 static void look(struct job *j) {
-    logdir_look(((struct look *)((char *)j - offsetof(struct look, job)))->dir);
+    logdir_look((container_of(j, struct look, job))->dir);
 }
 
 static void look_soon(struct look *l) { loop_timer_set(l->loop, &l->timer, clock_mono_ms() + LOOK_MS); }
 
 static void on_looked(struct mail *m) {
-    struct look *l = (struct look *)((char *)m - offsetof(struct look, job.mail));
+    struct look *l = container_of(m, struct look, job.mail);
     if (l->workers) look_soon(l);
 }
 
 static void on_timer(struct timer *t) {
-    struct look *l = (struct look *)((char *)t - offsetof(struct look, timer));
+    struct look *l = container_of(t, struct look, timer);
     workers_submit(l->workers, &l->job);
 }
 

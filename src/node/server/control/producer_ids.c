@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/allocate_producer_ids.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
@@ -71,7 +72,7 @@ static void add_block(struct producer_ids *p, const struct allocate_producer_ids
 static void on_block(struct request *r);
 
 static void on_answer(struct controller_call *call, int err, const void *response) { /* control thread */
-    struct producer_ids *p = (struct producer_ids *)((char *)call - offsetof(struct producer_ids, call));
+    struct producer_ids *p = container_of(call, struct producer_ids, call);
     const struct allocate_producer_ids_response *out = response;
     bool refused = !err && out->error_code;
     if (err || refused)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/arena.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/loop.h"
@@ -135,7 +136,7 @@ static void open_channel(struct quorum *q, struct peer *p) {
 }
 
 static void sweep(struct timer *t) {
-    struct quorum *q = (struct quorum *)((char *)t - offsetof(struct quorum, sweep));
+    struct quorum *q = container_of(t, struct quorum, sweep);
     struct channel **all = q->former;
     int32_t n = q->former_n;
     q->former = NULL;

@@ -6,6 +6,7 @@
 
 #include "api/controller_registration.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/log.h"
@@ -72,7 +73,7 @@ static void look_later(struct registration *r) {
 }
 
 static void answered(struct controller_call *call, int err, const void *response) {
-    struct registration *r = (struct registration *)((char *)call - offsetof(struct registration, call));
+    struct registration *r = container_of(call, struct registration, call);
     const struct controller_registration_response *p = response;
     r->under_way = false;
     if (err == OE_CLOSED || (!err && !p->error_code)) return; /* the metadata will show it */
@@ -105,7 +106,7 @@ void registration_look(struct registration *r) {
 }
 
 static void on_due(struct timer *t) {
-    registration_look((struct registration *)((char *)t - offsetof(struct registration, timer)));
+    registration_look(container_of(t, struct registration, timer));
 }
 
 struct registration *registration_create(struct node *n) {

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/connect.h"
 #include "base/io/worker.h"
@@ -31,7 +32,7 @@ static void call(struct job *j) { /* worker */
 }
 
 static void called(struct mail *m) {
-    struct roll_call *r = (struct roll_call *)((char *)m - offsetof(struct job, mail));
+    struct roll_call *r = container_of(m, struct roll_call, job.mail);
     r->then(r->node, r->voters - r->absent <= r->voters / 2);
     free(r);
 }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
@@ -21,7 +22,7 @@ struct stores_watch {
 };
 
 static void look(struct job *j) { /* worker */
-    struct node *n = ((struct stores_watch *)((char *)j - offsetof(struct stores_watch, job)))->node;
+    struct node *n = (container_of(j, struct stores_watch, job))->node;
     struct network *net = n->network;
     struct config *c = node_config(n);
     const struct listeners *l = config_listeners(c);
@@ -36,11 +37,11 @@ static void look_soon(struct stores_watch *w) {
 }
 
 static void on_looked(struct mail *m) {
-    look_soon((struct stores_watch *)((char *)m - offsetof(struct stores_watch, job.mail)));
+    look_soon(container_of(m, struct stores_watch, job.mail));
 }
 
 static void on_timer(struct timer *t) {
-    struct stores_watch *w = (struct stores_watch *)((char *)t - offsetof(struct stores_watch, timer));
+    struct stores_watch *w = container_of(t, struct stores_watch, timer);
     workers_submit(w->node->workers, &w->job);
 }
 

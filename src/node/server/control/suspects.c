@@ -7,6 +7,7 @@
 
 #include "api/api_versions.h"
 #include "api/broker_registration.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/connect.h"
@@ -77,7 +78,7 @@ static void knock(struct suspect *s) {
 }
 
 static void look(struct job *j) {
-    struct suspect *s = (struct suspect *)((char *)j - offsetof(struct suspect, job));
+    struct suspect *s = container_of(j, struct suspect, job);
     int knocks = s->reason == CUT ? KNOCKS : 1;
     for (int i = 0; i < knocks && !s->refused; i++) {
         if (i) clock_sleep_ms(PAUSE_MS);
@@ -105,7 +106,7 @@ static bool is_silent(int fd, enum security_protocol protocol) {
 
 /* A process that has just taken over the port does not serve before it is registered. */
 static void ask_former(struct job *j) {
-    struct suspect *s = (struct suspect *)((char *)j - offsetof(struct suspect, job));
+    struct suspect *s = container_of(j, struct suspect, job);
     const struct broker *b = image_broker(s->image, s->broker);
     bool answers = false;
     for (int32_t i = 0; i < b->endpoints_n && !answers; i++) {
@@ -140,7 +141,7 @@ static void submit(struct suspect *s, void (*work)(struct job *j), void (*then)(
 }
 
 static struct suspect *of_job(struct mail *m) {
-    return (struct suspect *)((char *)m - offsetof(struct suspect, job) - offsetof(struct job, mail));
+    return container_of(m, struct suspect, job.mail);
 }
 
 static void consider(struct mail *m);

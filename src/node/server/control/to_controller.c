@@ -15,6 +15,7 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/log.h"
@@ -105,7 +106,7 @@ static void close_lines(struct to_controller *t) {
 }
 
 static void on_retry(struct timer *timer) {
-    struct to_controller *t = (struct to_controller *)((char *)timer - offsetof(struct to_controller, retry));
+    struct to_controller *t = container_of(timer, struct to_controller, retry);
     if (t->stale) close_lines(t);
     again(t);
 }
@@ -148,7 +149,7 @@ static int read_answer(const struct controller_call *call, struct reader *body, 
 
 static void answered(struct channel_call *way, int err, struct reader *body) {
     struct controller_call *call =
-        (struct controller_call *)((char *)way - offsetof(struct controller_call, way));
+        container_of(way, struct controller_call, way);
     struct to_controller *t = call->node->control->to;
     void *response = NULL;
     struct arena a;
@@ -208,7 +209,7 @@ void to_controller_ask(struct to_controller *t, struct controller_call *call) {
 
 static void on_sent(struct mail *m) {
     struct controller_call *call =
-        (struct controller_call *)((char *)m - offsetof(struct controller_call, mail));
+        container_of(m, struct controller_call, mail);
     to_controller_ask(call->node->control->to, call);
 }
 

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/sim/sim.h"
@@ -447,7 +448,7 @@ static void set_up(struct coordinators *c, const struct config *k) {
 }
 
 static void on_tune(struct mail *m) {
-    struct coordinators *c = (struct coordinators *)((char *)m - offsetof(struct coordinators, tune));
+    struct coordinators *c = container_of(m, struct coordinators, tune);
     atomic_store(&c->tuning, false);
     struct config *config = node_config(c->node);
     struct group_config now = group_settings(config);
@@ -540,11 +541,11 @@ static void try_to_stop(struct coordinators *c) {
 }
 
 static void on_stop_timer(struct timer *t) {
-    try_to_stop((struct coordinators *)((char *)t - offsetof(struct coordinators, stop_timer)));
+    try_to_stop(container_of(t, struct coordinators, stop_timer));
 }
 
 static void on_stop(struct mail *m) {
-    try_to_stop((struct coordinators *)((char *)m - offsetof(struct coordinators, stop_mail)));
+    try_to_stop(container_of(m, struct coordinators, stop_mail));
 }
 
 void coordinators_quiet(struct coordinators *c) {
@@ -588,7 +589,7 @@ static void catch_up(struct catch_up *u) {
 static void on_catch_up(struct mail *m) { catch_up((struct catch_up *)m); }
 
 static void on_catch_up_timer(struct timer *t) {
-    catch_up((struct catch_up *)((char *)t - offsetof(struct catch_up, timer)));
+    catch_up(container_of(t, struct catch_up, timer));
 }
 
 void coordinators_catch_up(struct coordinators *c) {

@@ -7,6 +7,7 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "node/server/coordination/peers.h"
@@ -71,11 +72,11 @@ static void end(struct outbox *o, int err, const void *response) {
 }
 
 static void on_answer(struct peer_call *c, int err, const void *response) {
-    end((struct outbox *)((char *)c - offsetof(struct outbox, call)), err, response);
+    end(container_of(c, struct outbox, call), err, response);
 }
 
 static void send(struct mail *m) {
-    struct outbox *o = (struct outbox *)((char *)m - offsetof(struct outbox, mail));
+    struct outbox *o = container_of(m, struct outbox, mail);
     struct gather *g = o->gather;
     o->woken = false;
     o->busy = true;

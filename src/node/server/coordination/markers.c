@@ -16,6 +16,7 @@
 #include "api/write_txn_markers.h"
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
@@ -154,7 +155,7 @@ void marker_write_begin(struct marker_write *w) {
 #define TOLD_TOPIC struct write_txn_markers_response_writable_txn_marker_topic_result
 
 static struct marker_slot *slot_of(struct gathered *g) {
-    return (struct marker_slot *)((char *)g - offsetof(struct marker_slot, link));
+    return container_of(g, struct marker_slot, link);
 }
 
 /* What fits into one request. The answer names a marker by its producer, so that another transaction of one
@@ -332,7 +333,7 @@ static void run(struct marker_job *j) {
 }
 
 static void on_begin(struct mail *m) {
-    run((struct marker_job *)((char *)m - offsetof(struct marker_job, mail)));
+    run(container_of(m, struct marker_job, mail));
 }
 
 static void on_told(struct coord_op *op) {
@@ -398,7 +399,7 @@ static bool sort_out(struct marker_job *j, bool *fenced, bool *ours) {
 }
 
 static void on_settled(struct mail *m) {
-    struct marker_job *j = (struct marker_job *)((char *)m - offsetof(struct marker_job, mail));
+    struct marker_job *j = container_of(m, struct marker_job, mail);
     bool fenced = false, ours = true, again = sort_out(j, &fenced, &ours);
     if (fenced || !again) {
         tell(j, fenced);
@@ -414,13 +415,13 @@ static void on_settled(struct mail *m) {
 }
 
 static void on_done(struct marker_write *w) { /* any thread */
-    struct marker_job *j = (struct marker_job *)((char *)w - offsetof(struct marker_job, write));
+    struct marker_job *j = container_of(w, struct marker_job, write);
     j->mail.deliver = on_settled;
     loop_post(j->all->loop, &j->mail);
 }
 
 static void on_retry(struct timer *t) {
-    struct marker_job *j = (struct marker_job *)((char *)t - offsetof(struct marker_job, timer));
+    struct marker_job *j = container_of(t, struct marker_job, timer);
     j->all->running++;
     run(j);
 }

@@ -12,6 +12,7 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -79,7 +80,7 @@ static bool same_address(const struct client_address *a, const struct client_add
 }
 
 static void on_changed(struct mail *m) {
-    struct peers *p = (struct peers *)((char *)m - offsetof(struct peers, changed));
+    struct peers *p = container_of(m, struct peers, changed);
     atomic_store(&p->changing, false);
     for (int32_t i = 0; i < p->n; i++) {
         struct channel *c = p->all[i].channel;
@@ -124,7 +125,7 @@ static int decode(struct peers *p, const struct channel_call *call, struct reade
 }
 
 static void on_answer(struct channel_call *call, int err, struct reader *body) {
-    struct peer_call *c = (struct peer_call *)((char *)call - offsetof(struct peer_call, call));
+    struct peer_call *c = container_of(call, struct peer_call, call);
     struct peers *p = c->peers;
     void *response = NULL;
     if (!err) err = decode(p, call, body, &response);
@@ -153,7 +154,7 @@ void peers_send_here(struct peers *p, struct peer_call *c) {
 }
 
 static void begin(struct mail *m) {
-    struct peer_call *c = (struct peer_call *)((char *)m - offsetof(struct peer_call, mail));
+    struct peer_call *c = container_of(m, struct peer_call, mail);
     peers_send_here(c->peers, c);
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
@@ -69,7 +70,7 @@ static void list_out(struct init *j) {
 }
 
 static void on_again(struct timer *t) {
-    struct init *j = (struct init *)((char *)t - offsetof(struct init, timer));
+    struct init *j = container_of(t, struct init, timer);
     list_out(j);
     ask(j);
 }
@@ -119,7 +120,7 @@ static void ask(struct init *j) {
 }
 
 static void on_begin(struct mail *m) {
-    struct init *j = (struct init *)((char *)m - offsetof(struct init, mail));
+    struct init *j = container_of(m, struct init, mail);
     j->owner->running++;
     if (j->owner->stopped)
         end(j);

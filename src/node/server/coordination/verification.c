@@ -7,6 +7,7 @@
 #include "node/server/coordination/verification.h"
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "kafka/config/config.h"
 #include "kafka/wire/kerr.h"
 #include "node/server/coordination/coord_asks.h"
@@ -47,7 +48,7 @@ static void end_waiting(struct verification_call *c) {
 
 static void on_again(struct timer *t) {
     struct verification_call *c =
-        (struct verification_call *)((char *)t - offsetof(struct verification_call, timer));
+        container_of(t, struct verification_call, timer);
     end_waiting(c);
     c->again(c);
     c->op.answered = false;
@@ -64,7 +65,7 @@ static void on_cancel(struct request *r) {
 
 static void on_answer(struct mail *m) {
     struct verification_call *c =
-        (struct verification_call *)((char *)m - offsetof(struct verification_call, mail));
+        container_of(m, struct verification_call, mail);
     struct request *r = c->request;
     const struct txn_added *answer = c->op.response;
     int64_t now = loop_now(r->net->loop);

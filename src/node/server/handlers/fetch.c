@@ -22,6 +22,7 @@
 
 #include "api/fetch.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "node/cluster/image/image.h"
@@ -344,7 +345,7 @@ static void look_slowly(struct job *j) { /* on a thread for reading */
 static void submit(struct fetch *f);
 
 static void on_looked(struct mail *m) {
-    struct fetch *f = (struct fetch *)((char *)m - offsetof(struct job, mail));
+    struct fetch *f = container_of(m, struct fetch, job.mail);
     struct replica **kept = f->kept;
     struct connection *c = f->request->conn; /* NULL: it is gone */
     if (f->read.cold && !f->gone) {

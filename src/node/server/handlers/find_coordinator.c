@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "api/find_coordinator.h"
+#include "base/container_of.h"
 #include "base/io/loop.h"
 #include "base/uuid.h"
 #include "node/cluster/image/image.h"
@@ -182,7 +183,7 @@ static bool answer(struct request *r, const struct find_coordinator_request *in,
 }
 
 static void look(struct timer *t) {
-    struct waiting *w = (struct waiting *)((char *)t - offsetof(struct waiting, timer));
+    struct waiting *w = container_of(t, struct waiting, timer);
     struct request *r = w->request;
     int64_t now = loop_now(r->net->loop);
     request_image_again(r);

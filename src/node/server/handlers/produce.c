@@ -23,6 +23,7 @@
 
 #include "api/produce.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/io/ahead.h"
@@ -174,7 +175,7 @@ static void detach(struct request *r) {
 }
 
 static void on_settled(struct awaited *a, int err) { /* any thread */
-    struct produce_slot *s = (struct produce_slot *)((char *)a - offsetof(struct produce_slot, wait));
+    struct produce_slot *s = container_of(a, struct produce_slot, wait);
     int16_t code = err ? kerr_of_commit(err) : s->code;
     s->answer->error_code = code; /* the offsets stay: it was appended */
     if (code == KERR_KAFKA_STORAGE_ERROR) fail(s->answer, code);
@@ -398,7 +399,7 @@ static void not_verified(const struct produce *p, struct produce_response_partit
 }
 
 static void on_verified(struct first_batches *f) {
-    struct produce *p = (struct produce *)((char *)f - offsetof(struct produce, first));
+    struct produce *p = container_of(f, struct produce, first);
     for (struct first_batch *b = f->first; b; b = b->next) {
         struct produce_slot *slot = b->owner;
         int16_t error = first_batches_error(f, b);

@@ -11,6 +11,7 @@
 #include "node/server/handlers/handlers.h"
 
 #include "api/share_fetch.h"
+#include "base/container_of.h"
 #include "node/cluster/image/image.h"
 #include "node/replica/replica.h"
 #include "node/server/network/access.h"
@@ -273,7 +274,7 @@ static bool begin_session(struct share_fetching *f, bool acknowledges) {
 }
 
 static struct share_fetching *of_idle(struct timer *t) {
-    return (struct share_fetching *)((char *)t - offsetof(struct share_fetching, idle));
+    return container_of(t, struct share_fetching, idle);
 }
 
 static void on_idle(struct timer *t) {

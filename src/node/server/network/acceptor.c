@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/descriptors.h"
 #include "base/io/file.h"
@@ -78,7 +79,7 @@ static void look(struct acceptor *l) {
 static void look_away(struct acceptor *l) { loop_remove(home(l->all), &l->io); }
 
 static void on_retry(struct timer *t) {
-    look((struct acceptor *)((char *)t - offsetof(struct acceptor, retry)));
+    look(container_of(t, struct acceptor, retry));
 }
 
 /* ---- room ---- */
@@ -101,7 +102,7 @@ static void end_waiting(struct acceptor **at) {
 
 /* A connection has closed, or limits have changed: waiting acceptors look again. */
 static void on_wake(struct mail *m) {
-    struct acceptors *a = (struct acceptors *)((char *)m - offsetof(struct acceptors, wake));
+    struct acceptors *a = container_of(m, struct acceptors, wake);
     atomic_store(&a->wake_posted, false);
     for (struct acceptor **p = &a->waiting, *l; (l = *p);) {
         if (!connection_limits_room(l->limits, &l->limit)) {
@@ -201,7 +202,7 @@ static void end_refused(struct acceptors *a, struct refused *r) {
 }
 
 static void close_refused(struct timer *t) {
-    struct refused *r = (struct refused *)((char *)t - offsetof(struct refused, timer));
+    struct refused *r = container_of(t, struct refused, timer);
     struct refused **p = &r->all->refused;
     while (*p != r) p = &(*p)->next;
     *p = r->next;
@@ -245,7 +246,7 @@ static void admit(struct acceptor *l, int fd, const struct socket_peer *peer) {
 }
 
 static void on_slow(struct timer *t) {
-    struct acceptor *l = (struct acceptor *)((char *)t - offsetof(struct acceptor, slow));
+    struct acceptor *l = container_of(t, struct acceptor, slow);
     int fd = l->slow_fd;
     l->slow_fd = -1;
     look(l);
@@ -274,7 +275,7 @@ static int accept_next(struct acceptor *a, struct socket_peer *peer) {
 }
 
 static void on_accept(struct loop_fd *f, uint32_t events) {
-    struct acceptor *l = (struct acceptor *)((char *)f - offsetof(struct acceptor, io));
+    struct acceptor *l = container_of(f, struct acceptor, io);
     for (int i = 0; i < ACCEPTED_AT_ONCE && room(l); i++) {
         struct socket_peer peer;
         int fd = accept_next(l, &peer);
@@ -299,7 +300,7 @@ static void on_accept(struct loop_fd *f, uint32_t events) {
 /* ---- life ---- */
 
 static void on_begin(struct mail *m) {
-    struct acceptor *l = (struct acceptor *)((char *)m - offsetof(struct acceptor, begin));
+    struct acceptor *l = container_of(m, struct acceptor, begin);
     if (l->io.fd < 0 || l->accepting) return;
     l->accepting = true;
     look(l);
@@ -340,7 +341,7 @@ static void on_farewell(struct mail *m) {
 
 /* Posted after the connections that were already handed over, so that all of them end with the listener. */
 static void on_end(struct mail *m) {
-    struct acceptor *l = (struct acceptor *)((char *)m - offsetof(struct acceptor, end));
+    struct acceptor *l = container_of(m, struct acceptor, end);
     struct network *all = l->all->node->network;
     acceptor_close(l);
     for (int i = 0; i < all->nets_n; i++) {

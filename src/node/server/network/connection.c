@@ -29,6 +29,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/log.h"
@@ -336,7 +337,7 @@ void connection_go_on(struct connection *c) {
 }
 
 static void on_events(struct loop_fd *f, uint32_t events) {
-    struct connection *c = (struct connection *)((char *)f - offsetof(struct connection, io));
+    struct connection *c = container_of(f, struct connection, io);
     struct net *n = c->net;
     /* Epoll would report its events again and again. A client that waits for no answer may have gone, and its
      * later requests still count. */

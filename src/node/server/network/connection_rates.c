@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/container_of.h"
 #include "base/io/connect.h"
 #include "base/io/loop.h"
 #include "base/io/thread.h"
@@ -140,7 +141,7 @@ static void ask_for_hosts(struct connection_rates *r, const struct image *image)
 
 static void ask(struct job *j) { /* on a worker */
     struct connection_rates *r =
-        (struct connection_rates *)((char *)j - offsetof(struct connection_rates, ask));
+        container_of(j, struct connection_rates, ask);
     for (struct image *image; (image = next_named(r)); image_unref(image)) ask_for_hosts(r, image);
 }
 

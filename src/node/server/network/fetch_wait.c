@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/io/loop.h"
 #include "base/io/thread.h"
 #include "base/io/worker.h"
@@ -80,7 +81,7 @@ static void free_if_over(struct fetch_wait *w) {
 }
 
 static void on_mail(struct mail *m) {
-    struct fetch_wait *w = (struct fetch_wait *)((char *)m - offsetof(struct fetch_wait, mail));
+    struct fetch_wait *w = container_of(m, struct fetch_wait, mail);
     struct connection *c = w->request ? w->request->conn : NULL;
     if (c) connection_enter(c);
     for (int state = CALLED;
@@ -95,7 +96,7 @@ static void on_mail(struct mail *m) {
 }
 
 static void on_timer(struct timer *t) {
-    struct fetch_wait *w = (struct fetch_wait *)((char *)t - offsetof(struct fetch_wait, timer));
+    struct fetch_wait *w = container_of(t, struct fetch_wait, timer);
     if (w->net->measures) counter_add(&w->net->measures->expired[w->kind], 1);
     w->expired = true;
     fetch_wait_signal(w);
@@ -142,12 +143,12 @@ static void leave_replicas(struct fetch_wait *w) {
 }
 
 static void leave_slowly(struct job *j) {
-    leave_replicas((struct fetch_wait *)((char *)j - offsetof(struct fetch_wait, job)));
+    leave_replicas(container_of(j, struct fetch_wait, job));
 }
 
 static void on_left(struct mail *m) {
     struct fetch_wait *w =
-        (struct fetch_wait *)((char *)m - offsetof(struct job, mail) - offsetof(struct fetch_wait, job));
+        container_of(m, struct fetch_wait, job.mail);
     w->known = false;
     free_if_over(w);
 }

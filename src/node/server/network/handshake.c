@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/connect.h"
 #include "base/io/worker.h"
@@ -40,7 +41,7 @@ struct handshake {
 };
 
 static void compute(struct job *j) { /* worker */
-    struct handshake *h = (struct handshake *)((char *)j - offsetof(struct handshake, job));
+    struct handshake *h = container_of(j, struct handshake, job);
     h->err = tls_handshake(h->tls);
 }
 
@@ -115,7 +116,7 @@ static void finish(struct handshake *h) {
 }
 
 static void computed(struct mail *m) {
-    struct handshake *h = (struct handshake *)((char *)m - offsetof(struct handshake, job.mail));
+    struct handshake *h = container_of(m, struct handshake, job.mail);
     h->computes = false;
     if (!h->connection) {
         tls_end(h->tls);
@@ -132,11 +133,11 @@ static void computed(struct mail *m) {
 }
 
 static void on_pause_over(struct timer *t) {
-    watch((struct handshake *)((char *)t - offsetof(struct handshake, pause)), LOOP_READ);
+    watch(container_of(t, struct handshake, pause), LOOP_READ);
 }
 
 static void on_events(struct loop_fd *f, uint32_t events) {
-    struct handshake *h = (struct handshake *)((char *)f - offsetof(struct handshake, io));
+    struct handshake *h = container_of(f, struct handshake, io);
     struct net *n = h->connection->net;
     bool first = !h->tls;
     if (first) h->tls = tls_cell_accept(&h->listener->cell, f->fd);

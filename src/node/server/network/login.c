@@ -8,6 +8,7 @@
 #include "api/sasl_authenticate.h"
 #include "api/sasl_handshake.h"
 #include "base/bytes.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
@@ -52,7 +53,7 @@ static bool is_first(const struct login *l) { return !l->connection->who; }
 /* ---- refusals ---- */
 
 static void on_due(struct timer *t) {
-    struct login *l = (struct login *)((char *)t - offsetof(struct login, timer));
+    struct login *l = container_of(t, struct login, timer);
     struct request *r = l->refused;
     if (l->connection->busy) {
         loop_timer_set(l->connection->net->loop, t, now_of(l) + BUSY_MS);
@@ -378,7 +379,7 @@ static void ask_for_keys(struct job *j) { /* worker */
 }
 
 static void keys_asked(struct mail *m) {
-    struct key_wait *w = (struct key_wait *)((char *)m - offsetof(struct key_wait, job.mail));
+    struct key_wait *w = container_of(m, struct key_wait, job.mail);
     struct request *r = w->request;
     if (r->conn)
         authenticate(r->conn->login, r, w->in, true);
@@ -444,7 +445,7 @@ static void take_long_step(struct job *j) { /* worker */
 }
 
 static void long_step_taken(struct mail *m) {
-    struct long_step *s = (struct long_step *)((char *)m - offsetof(struct long_step, job.mail));
+    struct long_step *s = container_of(m, struct long_step, job.mail);
     struct request *r = s->request;
     struct acceptor *acceptor = s->acceptor;
     struct login *l = r->conn ? r->conn->login : NULL;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/io/file.h"
 #include "base/io/process.h"
 #include "base/io/thread.h"
@@ -102,7 +103,7 @@ static bool deliver_settled(struct net *n) {
 }
 
 static void on_settled(struct mail *m) { /* the end of the iteration delivers them */
-    struct net *n = (struct net *)((char *)m - offsetof(struct net, settled_mail));
+    struct net *n = container_of(m, struct net, settled_mail);
     atomic_store(&n->settled_posted, false);
 }
 
@@ -129,7 +130,7 @@ void net_burst_end(struct net *n) {
 
 /* connections.max.idle.ms: the list is in order of activity, so only its oldest need be looked at. */
 static void on_idle_timer(struct timer *t) {
-    struct net *n = (struct net *)((char *)t - offsetof(struct net, idle_timer));
+    struct net *n = container_of(t, struct net, idle_timer);
     int64_t limit =
                 n->node->network->connections_max_idle_ms > 0 ? n->node->network->connections_max_idle_ms : 1,
             now = loop_now(n->loop);
@@ -155,7 +156,7 @@ static void retry_at(struct net *n, int64_t when) { loop_timer_set(n->loop, &n->
 
 /* Continues some of the waiting connections, the oldest first: each may take all the memory that there is. */
 static void on_retry_timer(struct timer *t) {
-    struct net *n = (struct net *)((char *)t - offsetof(struct net, retry_timer));
+    struct net *n = container_of(t, struct net, retry_timer);
     for (int i = 0; n->retry && i < RETRY_AT_ONCE; i++) {
         struct connection *c = n->retry;
         net_retry_forget(n, c);
@@ -166,7 +167,7 @@ static void on_retry_timer(struct timer *t) {
 
 /* Connections that hold memory that others wait for, and do nothing with it. */
 static void on_pressure_timer(struct timer *t) {
-    struct net *n = (struct net *)((char *)t - offsetof(struct net, pressure_timer));
+    struct net *n = container_of(t, struct net, pressure_timer);
     int64_t now = loop_now(n->loop);
     if (request_memory_state(&n->node->network->request_memory) != MEMORY_FREE)
         for (struct connection *c = n->oldest, *next; c && c->active_ms + STALLED_MS <= now; c = next) {
@@ -179,7 +180,7 @@ static void on_pressure_timer(struct timer *t) {
 }
 
 static void on_turn_timer(struct timer *t) {
-    struct net *n = (struct net *)((char *)t - offsetof(struct net, turn_timer));
+    struct net *n = container_of(t, struct net, turn_timer);
     if (n->turn) connection_turn_over(n->turn);
 }
 
@@ -189,7 +190,7 @@ static void give_memory_back(struct job *j) { /* greeter */
 }
 
 static void on_calm_timer(struct timer *t) {
-    struct net *n = (struct net *)((char *)t - offsetof(struct net, calm_timer));
+    struct net *n = container_of(t, struct net, calm_timer);
     struct job *j = xcalloc(1, sizeof *j);
     n->greeted = 0;
     j->work = give_memory_back;
@@ -237,7 +238,7 @@ void net_watch_idle(struct net *n) {
 }
 
 static void on_retire(struct mail *m) {
-    struct net *n = (struct net *)((char *)m - offsetof(struct net, retire));
+    struct net *n = container_of(m, struct net, retire);
     atomic_store(&n->retiring, false);
     if (n->index < atomic_load(&n->node->network->nets_used)) return;
     for (struct connection *c = n->oldest, *next; c; c = next) {

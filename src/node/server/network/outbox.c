@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/file.h"
 #include "base/io/worker.h"
@@ -87,7 +88,7 @@ static void read_ahead(struct job *j) {
 }
 
 static void on_read(struct mail *m) {
-    struct reading *r = (struct reading *)((char *)m - offsetof(struct job, mail));
+    struct reading *r = container_of(m, struct reading, job.mail);
     struct outbox *o = r->outbox;
     file_unref(r->file);
     if (o) {

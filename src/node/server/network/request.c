@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/log.h"
 #include "node/server/network/acceptor.h"
 #include "node/server/network/access.h"
@@ -114,7 +115,7 @@ void request_run_alone(struct request *r) {
 }
 
 static void on_resumed(struct mail *m) {
-    struct request *r = (struct request *)((char *)m - offsetof(struct request, mail));
+    struct request *r = container_of(m, struct request, mail);
     r->resume(r);
 }
 

@@ -9,6 +9,7 @@
 #include "api/assign_replicas_to_dirs.h"
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/loop.h"
@@ -172,7 +173,7 @@ static void fill(struct assignments *a) {
 static void ask(struct assignments *a);
 
 static void answered(struct controller_call *call, int err, const void *response) {
-    struct assignments *a = (struct assignments *)((char *)call - offsetof(struct assignments, call));
+    struct assignments *a = container_of(call, struct assignments, call);
     const struct assign_replicas_to_dirs_response *p = response;
     a->under_way = false;
     if (err == OE_CLOSED) return;
@@ -199,13 +200,13 @@ static void ask(struct assignments *a) {
 }
 
 static void on_soon(struct timer *t) {
-    struct assignments *a = (struct assignments *)((char *)t - offsetof(struct assignments, soon));
+    struct assignments *a = container_of(t, struct assignments, soon);
     a->armed = false;
     if (a->n && !a->under_way) ask(a);
 }
 
 static void on_retry(struct timer *t) {
-    struct assignments *a = (struct assignments *)((char *)t - offsetof(struct assignments, retry));
+    struct assignments *a = container_of(t, struct assignments, retry);
     if (a->under_way) { /* what the one before it had asked is still to be told */
         loop_timer_set(a->node->control->loop, t, clock_mono_ms() + RETRY_MS);
         return;

@@ -2,6 +2,7 @@
  * that is 0, the end is on its way, and nobody else may begin one. */
 #include "node/server/partitions/commit_wait.h"
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/pending.h"
 #include "node/server/network/net.h"
@@ -50,7 +51,7 @@ static void measure(struct commit_wait *w, int32_t watched) {
 
 /* What is not committed yet may still be committed later. The other parts have their outcome already. */
 static void on_timeout(struct timer *t) {
-    struct commit_wait *w = (struct commit_wait *)((char *)t - offsetof(struct commit_wait, timer));
+    struct commit_wait *w = container_of(t, struct commit_wait, timer);
     struct net *net = w->request->net;
     struct awaited *first = w->awaited; /* more may be added while the loop is left */
     int expired = 0;

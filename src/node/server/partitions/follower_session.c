@@ -11,6 +11,7 @@
 
 #include "api/fetch.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/io/file.h"
 #include "base/mem.h"
 #include "base/random.h"
@@ -48,12 +49,12 @@ static void add_due(struct followed *f, enum due due) {
 
 /* Records, or the replica's role, or its log's start. */
 static void wake_end(struct waiter *w) {
-    add_due((struct followed *)((char *)w - offsetof(struct followed, at_end)), DUE_NOW);
+    add_due(container_of(w, struct followed, at_end), DUE_NOW);
 }
 
 /* The high watermark. Where consumers may read from followers, they wait for it there. */
 static void wake_mark(struct waiter *w) {
-    struct followed *f = (struct followed *)((char *)w - offsetof(struct followed, at_mark));
+    struct followed *f = container_of(w, struct followed, at_mark);
     add_due(f, f->session->table->node->partitions->rack_aware ? DUE_NOW : DUE_LATER);
 }
 
@@ -192,7 +193,7 @@ static void free_session(struct follower_session *s) {
 }
 
 static void free_slowly(struct job *j) {
-    free_session((struct follower_session *)((char *)j - offsetof(struct follower_session, job)));
+    free_session(container_of(j, struct follower_session, job));
 }
 
 /* On a worker: it locks the logs of all its partitions, and a loop must not wait for them. */

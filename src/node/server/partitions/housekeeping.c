@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/io/process.h"
 #include "base/io/worker.h"
@@ -108,7 +109,7 @@ static void give_memory_back(struct housekeeping *h) {
 static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
 
 static void work(struct job *j) {
-    struct keeper *k = (struct keeper *)((char *)j - offsetof(struct keeper, job));
+    struct keeper *k = container_of(j, struct keeper, job);
     struct housekeeping *h = k->all;
     int64_t now = clock_wall_ms();
     k->next_tick = INT64_MAX;
@@ -183,7 +184,7 @@ static void tell_recovered(struct housekeeping *h) {
 
 static void on_done(struct mail *m) {
     struct keeper *k =
-        (struct keeper *)((char *)m - offsetof(struct keeper, job) - offsetof(struct job, mail));
+        container_of(m, struct keeper, job.mail);
     k->running = false;
     k->recovered |= !k->recovering;
     tell_recovered(k->all);
@@ -202,7 +203,7 @@ static bool nothing_to_do(struct keeper *k) {
 }
 
 static void on_timer(struct timer *t) {
-    struct keeper *k = (struct keeper *)((char *)t - offsetof(struct keeper, timer));
+    struct keeper *k = container_of(t, struct keeper, timer);
     if (nothing_to_do(k))
         arm(k);
     else
@@ -210,13 +211,13 @@ static void on_timer(struct timer *t) {
 }
 
 static void on_wake(struct mail *m) {
-    struct housekeeping *h = (struct housekeeping *)((char *)m - offsetof(struct housekeeping, mail));
+    struct housekeeping *h = container_of(m, struct housekeeping, mail);
     atomic_store(&h->wake_posted, false);
     for (int i = 0; i < h->keepers_n; i++) run(&h->keepers[i]);
 }
 
 static void on_due_mail(struct mail *m) {
-    struct housekeeping *h = (struct housekeeping *)((char *)m - offsetof(struct housekeeping, due_mail));
+    struct housekeeping *h = container_of(m, struct housekeeping, due_mail);
     atomic_store(&h->due_posted, false);
     for (int i = 0; i < h->keepers_n; i++)
         if (!h->keepers[i].running && !h->stopping)

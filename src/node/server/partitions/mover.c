@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
@@ -133,7 +134,7 @@ static void copy_some(struct route *w) {
 }
 
 static void slice(struct job *j) {
-    struct route *w = (struct route *)((char *)j - offsetof(struct route, job));
+    struct route *w = container_of(j, struct route, job);
     w->done = w->waits = false;
     w->moved = 0;
     w->result = 0;
@@ -248,8 +249,8 @@ static void say_end(const struct route *w, const struct move *v) {
 }
 
 static void slice_done(struct mail *mail) {
-    struct job *j = (struct job *)((char *)mail - offsetof(struct job, mail));
-    struct route *w = (struct route *)((char *)j - offsetof(struct route, job));
+    struct job *j = container_of(mail, struct job, mail);
+    struct route *w = container_of(j, struct route, job);
     struct mover *m = w->all;
     struct move *v = w->first;
     w->running = false;
@@ -279,7 +280,7 @@ static int set_out(struct move *v) {
 }
 
 static void on_timer(struct timer *t) {
-    struct route *w = (struct route *)((char *)t - offsetof(struct route, timer));
+    struct route *w = container_of(t, struct route, timer);
     struct mover *m = w->all;
     struct move *v = w->first;
     if (m->stopped || w->running || !v) return;

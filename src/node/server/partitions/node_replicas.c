@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/log.h"
@@ -196,7 +197,7 @@ struct round {
 };
 
 static void round_back(struct mail *m) {
-    struct round *r = (struct round *)((char *)m - offsetof(struct round, back));
+    struct round *r = container_of(m, struct round, back);
     r->then(r->arg);
     free(r);
 }
@@ -212,7 +213,7 @@ static void look_round(struct round_mail *m) {
 
 static void round_passed(struct mail *m) { look_round((struct round_mail *)m); }
 static void look_again(struct timer *t) {
-    look_round((struct round_mail *)((char *)t - offsetof(struct round_mail, timer)));
+    look_round(container_of(t, struct round_mail, timer));
 }
 
 static void quiesce(void *arg, void (*then)(void *), void *then_arg) {

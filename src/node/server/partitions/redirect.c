@@ -1,6 +1,7 @@
 /* See redirect.h. The request waits with a timer of its loop; replicas_news_until_ms says for how long. */
 #include "node/server/partitions/redirect.h"
 
+#include "base/container_of.h"
 #include "node/replica/replicas.h"
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
@@ -26,7 +27,7 @@ static void answer_now(struct request *r, void (*answer)(struct request *r)) {
 }
 
 static void on_due(struct timer *t) {
-    const struct waiting *w = (struct waiting *)((char *)t - offsetof(struct waiting, timer));
+    const struct waiting *w = container_of(t, struct waiting, timer);
     end_waiting(w);
     answer_now(w->request, w->answer);
 }

@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
 #include "base/log.h"
@@ -123,7 +124,7 @@ static void begin_round(struct repaired_dir *d, struct replica **all, size_t n) 
 }
 
 static void on_round_done(struct mail *m) {
-    struct repaired_dir *d = (struct repaired_dir *)((char *)m - offsetof(struct job, mail));
+    struct repaired_dir *d = container_of(m, struct repaired_dir, job.mail);
     d->working = false;
     for (size_t i = 0; i < d->replicas_n; i++) {
         /* Damage that was found meanwhile has not had its chance yet. */
@@ -179,11 +180,11 @@ static void look(struct repairer *r, bool news) {
 }
 
 static void on_timer(struct timer *t) {
-    look((struct repairer *)((char *)t - offsetof(struct repairer, timer)), false);
+    look(container_of(t, struct repairer, timer), false);
 }
 
 static void on_wake(struct mail *m) {
-    struct repairer *r = (struct repairer *)((char *)m - offsetof(struct repairer, wake));
+    struct repairer *r = container_of(m, struct repairer, wake);
     r->wake_posted = false;
     look(r, true);
 }

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
 #include "base/log.h"
@@ -123,11 +124,11 @@ static void submit_step(struct scrubbed_dir *d) {
 }
 
 static void on_timer(struct timer *t) {
-    submit_step((struct scrubbed_dir *)((char *)t - offsetof(struct scrubbed_dir, timer)));
+    submit_step(container_of(t, struct scrubbed_dir, timer));
 }
 
 static void on_step_done(struct mail *m) {
-    struct scrubbed_dir *d = (struct scrubbed_dir *)((char *)m - offsetof(struct job, mail));
+    struct scrubbed_dir *d = container_of(m, struct scrubbed_dir, job.mail);
     struct control *control = d->all->node->control;
     d->working = false;
     if (d->all->stopped) return;
@@ -143,7 +144,7 @@ static void on_step_done(struct mail *m) {
 }
 
 static void on_ask(struct mail *m) {
-    struct scrubber *s = (struct scrubber *)((char *)m - offsetof(struct scrubber, ask));
+    struct scrubber *s = container_of(m, struct scrubber, ask);
     mutex_lock(&s->lock);
     s->ask_posted = false;
     mutex_unlock(&s->lock);

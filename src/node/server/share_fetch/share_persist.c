@@ -11,6 +11,7 @@
 
 #include "base/arena.h"
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
@@ -116,13 +117,13 @@ static struct persist *list_pop(struct shares *s) {
 }
 
 static void on_again(struct timer *t) {
-    struct persist *j = (struct persist *)((char *)t - offsetof(struct persist, timer));
+    struct persist *j = container_of(t, struct persist, timer);
     list_out(j);
     submit(j);
 }
 
 static void on_wait(struct mail *m) { /* home loop */
-    struct persist *j = (struct persist *)((char *)m - offsetof(struct persist, mail));
+    struct persist *j = container_of(m, struct persist, mail);
     j->timer.on_due = on_again;
     list_in(j);
     loop_timer_set(j->p->home->loop, &j->timer, loop_now(j->p->home->loop) + share_retry_pause(&j->retry));
@@ -208,7 +209,7 @@ static void end_load(struct persist *j) {
 }
 
 static void on_loaded(struct mail *m) { /* home loop */
-    end_load((struct persist *)((char *)m - offsetof(struct persist, mail)));
+    end_load(container_of(m, struct persist, mail));
 }
 
 /* ---- a write ---- */

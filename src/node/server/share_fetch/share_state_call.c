@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "kafka/wire/kerr.h"
 #include "node/server/coordination/share_retry.h"
 #include "node/server/network/net.h"
@@ -128,7 +129,7 @@ static void send_again(struct request *r, struct patient *p) {
 }
 
 static void on_again(struct timer *t) {
-    struct patient *p = (struct patient *)((char *)t - offsetof(struct patient, timer));
+    struct patient *p = container_of(t, struct patient, timer);
     struct request *r = p->all->request;
     r->cancel = NULL;
     send_again(r, p);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/hashmap.h"
 #include "base/io/ahead.h"
 #include "base/io/clock.h"
@@ -115,7 +116,7 @@ void shared_wake(struct shared_partition *p) {
 /* ---- the timer of its locks ---- */
 
 static struct shared_partition *of_timer(struct timer *t) {
-    return (struct shared_partition *)((char *)t - offsetof(struct shared_partition, timer));
+    return container_of(t, struct shared_partition, timer);
 }
 
 int64_t shares_now(void) { return clock_mono_ms() + clock_ahead_ms(); }
@@ -177,7 +178,7 @@ static void on_timer(struct timer *t) {
 
 static void on_mail(struct mail *m) {
     struct shared_partition *p =
-        (struct shared_partition *)((char *)m - offsetof(struct shared_partition, mail));
+        container_of(m, struct shared_partition, mail);
     shared_lock(p);
     p->arming = false;
     bool drop = set_timer(p);

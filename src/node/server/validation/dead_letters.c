@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "api/create_topics.h"
+#include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
@@ -34,7 +35,6 @@ struct dead_letters {
     struct delivery *first;
 };
 
-#define DELIVERY_OF(member, field) ((struct delivery *)((char *)(member)-offsetof(struct delivery, field)))
 
 static void attempt(struct delivery *d);
 
@@ -75,7 +75,7 @@ static void try_later(struct delivery *d, const char *problem) {
 }
 
 static void on_timer(struct timer *t) {
-    struct delivery *d = DELIVERY_OF(t, timer);
+    struct delivery *d = container_of(t, struct delivery, timer);
     if (d->own || loop_now(loop_of(d)) >= d->deadline_ms)
         finish(d, d->own ? kerr_message(KERR_REQUEST_TIMED_OUT) : d->problem, false);
     else
@@ -103,8 +103,6 @@ static void take_outcome(struct delivery *d, int16_t error) {
 
 /* ---- this node ---- */
 
-#define ATTEMPT_OF(member, field)                                                                            \
-    ((struct own_attempt *)((char *)(member)-offsetof(struct own_attempt, field)))
 
 static void on_committed(void *arg, int64_t next, int err) { /* any thread */
     struct own_attempt *a = arg;
@@ -113,7 +111,7 @@ static void on_committed(void *arg, int64_t next, int err) { /* any thread */
 }
 
 static void append_here(struct job *j) { /* worker */
-    struct own_attempt *a = ATTEMPT_OF(j, job);
+    struct own_attempt *a = container_of(j, struct own_attempt, job);
     struct own_append append = {.batch = a->bytes,
                                 .n = a->len,
                                 .leader_epoch = -1,
@@ -142,8 +140,8 @@ static void arrive(struct own_attempt *a) {
     take_outcome(d, error);
 }
 
-static void on_appended(struct mail *m) { arrive(ATTEMPT_OF(m, job.mail)); }
-static void on_commit_told(struct mail *m) { arrive(ATTEMPT_OF(m, committed)); }
+static void on_appended(struct mail *m) { arrive(container_of(m, struct own_attempt, job.mail)); }
+static void on_commit_told(struct mail *m) { arrive(container_of(m, struct own_attempt, committed)); }
 
 static void attempt_here(struct delivery *d, int32_t partition) {
     struct validator *v = d->all->validator;
@@ -175,7 +173,7 @@ static void attempt_here(struct delivery *d, int32_t partition) {
 static void on_response(struct peer_call *c, int err, const void *response) {
     const struct produce_response *r = response;
     bool answered = !err && r->responses_n == 1 && r->responses->partition_responses_n == 1;
-    take_outcome(DELIVERY_OF(c, call),
+    take_outcome(container_of(c, struct delivery, call),
                  answered ? r->responses->partition_responses->error_code : KERR_NETWORK_EXCEPTION);
 }
 
@@ -279,7 +277,7 @@ static void attempt(struct delivery *d) {
 /* ---- deliveries ---- */
 
 static void begin(struct mail *m) {
-    struct delivery *d = DELIVERY_OF(m, mail);
+    struct delivery *d = container_of(m, struct delivery, mail);
     if ((d->next = d->all->first)) d->next->link = &d->next;
     d->link = &d->all->first;
     d->all->first = d;

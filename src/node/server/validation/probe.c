@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "data/subjects/registry.h"
@@ -27,7 +28,6 @@ enum {
     FIRST_VERSION_WITH_NOT_AVAILABLE = 5,
 };
 
-#define PROBE_OF(member, field) ((struct probe *)((char *)(member)-offsetof(struct probe, field)))
 
 static void answer(struct probe *p, const struct probe_answer *a) {
     p->busy = false;
@@ -52,7 +52,7 @@ static struct probe_answer read_listed(const struct list_offsets_response *r) {
 }
 
 static void on_response(struct peer_call *c, int err, const void *response) {
-    struct probe *p = PROBE_OF(c, call);
+    struct probe *p = container_of(c, struct probe, call);
     struct probe_answer a = {.error = KERR_NETWORK_EXCEPTION};
     if (!err) a = p->kind == PROBE_READ ? read_fetched(response) : read_listed(response);
     answer(p, &a);
@@ -99,12 +99,12 @@ static void ask_peer(struct probe *p, const struct partition *of) {
 /* ---- this node ---- */
 
 static void on_wake(struct waiter *w) { /* any thread */
-    struct probe *p = PROBE_OF(w, waiter);
+    struct probe *p = container_of(w, struct probe, waiter);
     if (!atomic_exchange(&p->waking, true)) loop_post(p->validator->loop, &p->wake);
 }
 
 static void on_woken(struct mail *m) {
-    struct probe *p = PROBE_OF(m, wake);
+    struct probe *p = container_of(m, struct probe, wake);
     atomic_store(&p->waking, false);
     p->woken(p);
 }
@@ -148,7 +148,7 @@ static int16_t load(struct probe *p, const struct log_slice *slice) {
 }
 
 static void work(struct job *j) { /* worker */
-    struct probe *p = PROBE_OF(j, job);
+    struct probe *p = container_of(j, struct probe, job);
     struct replica *r = p->replica;
     struct log_slice slice = {0};
     p->answer = (struct probe_answer){.error = KERR_NOT_LEADER_OR_FOLLOWER};
@@ -164,7 +164,7 @@ static void work(struct job *j) { /* worker */
 }
 
 static void on_worked(struct mail *m) {
-    struct probe *p = PROBE_OF(m, job.mail);
+    struct probe *p = container_of(m, struct probe, job.mail);
     struct probe_answer a = p->answer;
     answer(p, &a);
     free((void *)(uintptr_t)a.bytes);

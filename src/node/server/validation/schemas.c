@@ -15,6 +15,7 @@
 #include <stdlib.h>
 
 #include "api/create_topics.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -67,7 +68,6 @@ struct schemas {
     } absence;
 };
 
-#define SCHEMAS_OF(member, field) ((struct schemas *)((char *)(member)-offsetof(struct schemas, field)))
 
 static void step(struct schemas *s);
 
@@ -148,7 +148,7 @@ static int16_t replay(struct schemas *s, const uint8_t *at, size_t len) {
 }
 
 static void on_read(struct probe *p, const struct probe_answer *a) {
-    struct schemas *s = SCHEMAS_OF(p, reader);
+    struct schemas *s = container_of(p, struct schemas, reader);
     int16_t error = a->error;
     if (p->kind == PROBE_LEAVE || !uuid_equal(&p->topic_id, &s->topic_id)) {
         step(s);
@@ -171,7 +171,7 @@ static void on_read(struct probe *p, const struct probe_answer *a) {
 }
 
 static void on_woken(struct probe *p) {
-    struct schemas *s = SCHEMAS_OF(p, reader);
+    struct schemas *s = container_of(p, struct schemas, reader);
     s->woken = true;
     s->rests = false;
     step(s);
@@ -206,18 +206,18 @@ static void take_answer(struct schemas *s, int16_t error, int64_t end) {
 }
 
 static void on_end(struct probe *p, const struct probe_answer *a) {
-    struct schemas *s = SCHEMAS_OF(p, asker);
+    struct schemas *s = container_of(p, struct schemas, asker);
     take_answer(s, uuid_equal(&p->topic_id, &s->topic_id) ? a->error : KERR_UNKNOWN_TOPIC_ID, a->offset);
 }
 
 static void on_absence_told(struct mail *m) {
-    struct schemas *s = SCHEMAS_OF(m, absence.mail);
+    struct schemas *s = container_of(m, struct schemas, absence.mail);
     s->absence.busy = false;
     take_answer(s, s->absence.error, 0);
 }
 
 static void on_absence(struct controller_call *call, int err, const void *response) { /* control thread */
-    struct schemas *s = SCHEMAS_OF(call, absence.call);
+    struct schemas *s = container_of(call, struct schemas, absence.call);
     const struct create_topics_response *out = response;
     s->absence.error = err || out->topics_n != 1 ? KERR_REQUEST_TIMED_OUT : out->topics->error_code;
     s->absence.mail.deliver = on_absence_told;
@@ -277,7 +277,7 @@ static void tell(struct schemas *s) {
 }
 
 static void on_wait(struct mail *m) {
-    struct schemas_wait *w = (struct schemas_wait *)((char *)m - offsetof(struct schemas_wait, mail));
+    struct schemas_wait *w = container_of(m, struct schemas_wait, mail);
     struct schemas *s = w->schemas;
     w->next = NULL;
     w->round = s->round + 1;
@@ -319,10 +319,10 @@ static void step(struct schemas *s) {
     image_unref(image);
 }
 
-static void on_timer(struct timer *t) { step(SCHEMAS_OF(t, timer)); }
+static void on_timer(struct timer *t) { step(container_of(t, struct schemas, timer)); }
 
 static void on_changed(struct mail *m) {
-    struct schemas *s = SCHEMAS_OF(m, changed);
+    struct schemas *s = container_of(m, struct schemas, changed);
     atomic_store(&s->changing, false);
     peers_changed(s->reader.peers);
     peers_changed(s->asker.peers);

@@ -16,6 +16,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/worker.h"
@@ -62,7 +63,6 @@ struct screening {
     struct mail mail;
 };
 
-#define SCREENING_OF(member, field) ((struct screening *)((char *)(member)-offsetof(struct screening, field)))
 
 /* ---- verdicts ---- */
 
@@ -155,7 +155,7 @@ static bool may_read_subject(void *request, const char *subject) {
 }
 
 static void judge_some(struct job *job) {
-    struct screening *s = SCREENING_OF(job, job);
+    struct screening *s = container_of(job, struct screening, job);
     struct validator *validator = s->request->node->validator;
     enum freshness freshness = SNAPSHOT_CURRENT;
     struct registry *registry = s->current
@@ -186,10 +186,10 @@ static void judge_some(struct job *job) {
 
 static void proceed(struct screening *s);
 
-static void on_judged(struct mail *m) { proceed(SCREENING_OF(m, job.mail)); }
+static void on_judged(struct mail *m) { proceed(container_of(m, struct screening, job.mail)); }
 
 static void on_caught_up(struct mail *m) {
-    struct screening *s = SCREENING_OF(m, mail);
+    struct screening *s = container_of(m, struct screening, mail);
     s->wants_current = false;
     if (!(s->current = s->wait.snapshot))
         postpone_unjudged(s,
@@ -201,7 +201,7 @@ static void on_caught_up(struct mail *m) {
 }
 
 static void on_delivered(struct mail *m) {
-    struct screening *s = SCREENING_OF(m, mail);
+    struct screening *s = container_of(m, struct screening, mail);
     for (struct held *h = s->first; h; h = h->next) {
         const struct delivery *d = &h->delivery;
         if (h->stage != TO_DELIVER) continue;
@@ -223,13 +223,13 @@ static void on_delivered(struct mail *m) {
 }
 
 static void tell_caught_up(struct schemas_wait *w) { /* validation thread */
-    struct screening *s = SCREENING_OF(w, wait);
+    struct screening *s = container_of(w, struct screening, wait);
     s->mail.deliver = on_caught_up;
     loop_post(s->request->net->loop, &s->mail);
 }
 
 static void tell_delivered(struct delivery *d) { /* validation thread */
-    struct screening *s = ((struct held *)((char *)d - offsetof(struct held, delivery)))->screening;
+    struct screening *s = (container_of(d, struct held, delivery))->screening;
     if (--s->deliveries) return;
     s->mail.deliver = on_delivered;
     loop_post(s->request->net->loop, &s->mail);

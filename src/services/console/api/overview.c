@@ -2,6 +2,7 @@
  * what `ottla cluster health` says. Health takes longer where something is wrong, and has a route of its
  * own. */
 #include "api/describe_cluster.h"
+#include "base/id_list.h"
 #include "client/admin/brokers.h"
 #include "client/admin/health.h"
 #include "client/admin/quorum.h"
@@ -40,8 +41,8 @@ static struct counts count(const struct metadata_response *m, int32_t node) {
     for (int32_t t = 0; t < m->topics_n; t++)
         for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
             const partition *p = &m->topics[t].partitions[i];
-            bool has = brokers_have(p->replica_nodes, p->replica_nodes_n, node);
-            bool in_sync = brokers_have(p->isr_nodes, p->isr_nodes_n, node);
+            bool has = id_list_has(p->replica_nodes, p->replica_nodes_n, node);
+            bool in_sync = id_list_has(p->isr_nodes, p->isr_nodes_n, node);
             c.leads += p->leader_id == node;
             c.preferred += has && p->replica_nodes[0] == node;
             c.has += has;

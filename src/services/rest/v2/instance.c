@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
@@ -328,7 +329,7 @@ static void end_unused(struct instances *all, int64_t before_ms, int64_t until_m
 }
 
 static void tick(struct job *j) {
-    struct instances *all = (struct instances *)((char *)j - offsetof(struct instances, job));
+    struct instances *all = container_of(j, struct instances, job);
     int64_t now = clock_mono_ms();
     end_unused(all, now - all->o.settings->instance_ms, now + all->o.settings->session_ms);
     mutex_lock(&all->lock);
@@ -340,7 +341,7 @@ static void tick(struct job *j) {
 }
 
 static void on_due(struct waiter *w, bool at_end) {
-    struct instances *all = (struct instances *)((char *)w - offsetof(struct instances, waiter));
+    struct instances *all = container_of(w, struct instances, waiter);
     if (!at_end) workers_submit(all->o.workers, &all->job);
 }
 

@@ -11,6 +11,7 @@
 
 #include "api/heartbeat.h"
 #include "api/leave_group.h"
+#include "base/container_of.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
@@ -344,7 +345,7 @@ static void end_steps(struct member *m) {
 }
 
 static void work(struct job *j) {
-    struct member *m = (struct member *)((char *)j - offsetof(struct member, job));
+    struct member *m = container_of(j, struct member, job);
     struct admin a;
     mutex_lock(&m->lock);
     struct login who = {m->o.login.users, web_user_hold(m->o.login.users, m->o.login.user)};
@@ -361,7 +362,7 @@ static void work(struct job *j) {
 }
 
 static void on_due(struct waiter *w, bool at_end) {
-    struct member *m = (struct member *)((char *)w - offsetof(struct member, waiter));
+    struct member *m = container_of(w, struct member, waiter);
     if (at_end)
         end_steps(m);
     else

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/connect.h"
@@ -114,7 +115,7 @@ static void work(struct job *j) {
 }
 
 static void back(struct mail *m) {
-    struct errand *e = (struct errand *)((char *)m - offsetof(struct job, mail));
+    struct errand *e = container_of(m, struct errand, job.mail);
     e->done++;
     loop_stop(e->loop);
 }

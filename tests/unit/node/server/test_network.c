@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 
+#include "base/container_of.h"
 #include "base/io/connect.h"
 #include "base/io/relay.h"
 #include "base/io/socket.h"
@@ -34,7 +35,7 @@ struct fixture {
 };
 
 static void stop(struct mail *m) {
-    struct fixture *f = (struct fixture *)((char *)m - offsetof(struct fixture, stop));
+    struct fixture *f = container_of(m, struct fixture, stop);
     loop_stop(f->net->loop);
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/err.h"
 #include "base/http/framing.h"
 #include "base/http/library.h"
@@ -63,7 +64,7 @@ static enum MHD_Result answer(struct http *h, struct MHD_Connection *c, unsigned
 
 static ssize_t read_scrape(void *arg, uint64_t at, char *to, size_t room) {
     struct scrape *s = arg;
-    struct http *h = (struct http *)((char *)s->memory - offsetof(struct http, memory));
+    struct http *h = container_of(s->memory, struct http, memory);
     mutex_lock(&h->turn);
     bool stops = h->stopping; /* a stop waits for one scrape, not for all that stand in line */
     size_t n = stops ? 0 : scrape_read(s, to, room);
