@@ -1,5 +1,5 @@
-/* From a pointer to a member to the struct that holds it. Timers, mails, jobs and list nodes live inside their
- * owners, and their callbacks get only the member. */
+/* From a pointer to a member to the struct that holds it. Timers, mails, jobs and list nodes live inside
+ * their owners, and their callbacks get only the member. */
 #ifndef OTTLA_BASE_CONTAINER_OF_H
 #define OTTLA_BASE_CONTAINER_OF_H
 

@@ -13,6 +13,8 @@ static inline int32_t id_list_find(const int32_t *ids, int32_t n, int32_t id) {
     return -1;
 }
 
-static inline bool id_list_has(const int32_t *ids, int32_t n, int32_t id) { return id_list_find(ids, n, id) >= 0; }
+static inline bool id_list_has(const int32_t *ids, int32_t n, int32_t id) {
+    return id_list_find(ids, n, id) >= 0;
+}
 
 #endif

@@ -1,4 +1,5 @@
-/* Text and bytes that are borrowed from a buffer, with their length. {0} is the empty value, len -1 is null. */
+/* Text and bytes that are borrowed from a buffer, with their length. {0} is the empty value, len -1 is
+ * null. */
 #ifndef OTTLA_BASE_KSTR_H
 #define OTTLA_BASE_KSTR_H
 

@@ -1,6 +1,6 @@
 /* Plays one seed: clusters, clients and faults for a while, then a time without faults, and finally a
- * check of every promise. It does not free all memory (base/io/sim/sim_host.h), so the process should end soon
- * afterwards. */
+ * check of every promise. It does not free all memory (base/io/sim/sim_host.h), so the process should end
+ * soon afterwards. */
 #ifndef OTTLA_SIM_RUN_H
 #define OTTLA_SIM_RUN_H
 

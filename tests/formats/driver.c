@@ -1,5 +1,5 @@
-/* data/formats/schema.h for tests in other languages: a request is a line of JSON on stdin, its answer a line on
- * stdout. driver.py shows the requests. A schema is named by the id that `parse` gave it; texts and data
+/* data/formats/schema.h for tests in other languages: a request is a line of JSON on stdin, its answer a line
+ * on stdout. driver.py shows the requests. A schema is named by the id that `parse` gave it; texts and data
  * travel in base64, so that they can hold any bytes. */
 #include <jansson.h>
 #include <stdio.h>

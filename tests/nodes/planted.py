@@ -29,7 +29,8 @@ PLANTED = {
     "a transaction's offsets are in force before its end": (
         "src/node/coordinator/group/record.c", "    if (producer_id >= 0) {", "    if (!k) {", "H10"),
     "a reader of committed records is given those of open transactions": (
-        "src/node/server/partitions/fetch_read.c", "bound = f->read_committed ? p->last_stable : p->high_watermark;", "bound = p->high_watermark;", "H10"),
+        "src/node/server/partitions/fetch_read.c", "bound = f->read_committed ? p->last_stable : p->high_watermark;",
+        "bound = p->high_watermark;", "H10"),
     "the cleaner drops the newest record of a key, too": (
         "src/node/storage/clean_batch.c", "if (r->offset < offset_map_get(", "if (r->offset <= offset_map_get(", ""),
     "what a failed sync gave up is read from the cache": (
@@ -43,7 +44,8 @@ CLUSTER = {
     "a follower truncates to its high watermark": (
         "src/node/replica/follow.c", "if (!err && log_latest_epoch(log) < 0 && log_end_offset", "if (!err && log_end_offset", ""),
     "the leader does not look at the epoch that a follower has": (
-        "src/node/replica/serve.c", "    if (epoch >= q->last_epoch && end >= q->from.offset) return KERR_NONE;", "    if (q) return KERR_NONE;", "C"),
+        "src/node/replica/serve.c", "    if (epoch >= q->last_epoch && end >= q->from.offset) return KERR_NONE;",
+        "    if (q) return KERR_NONE;", "C"),
     "those that are not in sync are counted, too": (
         "src/node/replica/replica.c", "{ return p->isr_n >= least_isr(p); }", "{ return p->replicas_n >= least_isr(p); }", ""),
     "acknowledged before the others have it": (
@@ -97,7 +99,7 @@ EVERY = PLANTED | CLUSTER | STORAGE
 def commands(build):
     with open(os.path.join(build, "compile_commands.json"), encoding="utf-8") as f:
         return {os.path.normpath(os.path.join(c["directory"], c["file"])): c for c in json.load(f)
-                if c["output"].startswith(("libottla.a.p", "librare.a.p"))}
+                if c["output"].startswith("libottla.a.p")}
 
 
 def link_command(build, program):

@@ -102,9 +102,7 @@ static void deliver(struct sim_call *c, int64_t at) {
     sim_at(c->host->sim, &d->event, at);
 }
 
-static void on_timeout(struct sim_event *e) {
-    close_call(container_of(e, struct sim_call, timeout), NULL);
-}
+static void on_timeout(struct sim_event *e) { close_call(container_of(e, struct sim_call, timeout), NULL); }
 
 struct sim_call *sim_call_begin(struct sim_host *h, int api, int16_t version, void *owner,
                                 sim_answered *answered) {

@@ -109,9 +109,7 @@ static void bury(struct sim_node *n) {
     if (n->host->leader == n) n->host->leader = NULL;
 }
 
-static void on_burial(struct sim_event *e) {
-    bury(container_of(e, struct sim_node, burial));
-}
+static void on_burial(struct sim_event *e) { bury(container_of(e, struct sim_node, burial)); }
 
 void sim_host_crash(struct sim_host *h, int keep, int32_t down_ms) {
     struct sim *s = h->sim;

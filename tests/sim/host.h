@@ -1,7 +1,7 @@
 /* A coordinator of one kind, as its clients see it: the node that leads the only partition of the internal
- * topic. It runs the real runtime (src/node/coordinator/runtime) on its own loop, and crashes or resigns. Then another node
- * loads the log and continues. After a resignation, that may be a node that has led before and still has its
- * old state.
+ * topic. It runs the real runtime (src/node/coordinator/runtime) on its own loop, and crashes or resigns.
+ * Then another node loads the log and continues. After a resignation, that may be a node that has led before
+ * and still has its old state.
  *
  * Points: a crash can happen at each moment that makes a difference to others: before and after an append,
  * before and after a commit is noticed, before a response leaves. These points are counted, so that a test

@@ -143,9 +143,7 @@ static void send_job(struct share_job *j) {
     sim_call_send(c, q, STATE_MS);
 }
 
-static void on_again(struct sim_event *e) {
-    send_job(container_of(e, struct share_job, again));
-}
+static void on_again(struct sim_event *e) { send_job(container_of(e, struct share_job, again)); }
 
 static void send_next(struct share_leader *l) {
     if (l->jobs) send_job(l->jobs);

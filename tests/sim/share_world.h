@@ -1,7 +1,7 @@
 /* One share partition (KIP-932). Its leader uses the real share_partition; it fails, and another one takes
  * over. The real share coordinator has the partition's state, and crashes, too. Consumers fetch records,
- * accept, release, reject, renew or forget them, and fail. Like node/server/share_fetch/share_persist.c, the leader has
- * only one write in flight, and repeats it while the coordinator is not there. */
+ * accept, release, reject, renew or forget them, and fail. Like node/server/share_fetch/share_persist.c, the
+ * leader has only one write in flight, and repeats it while the coordinator is not there. */
 #ifndef OTTLA_TESTS_SIM_SHARE_WORLD_H
 #define OTTLA_TESTS_SIM_SHARE_WORLD_H
 

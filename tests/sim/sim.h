@@ -1,10 +1,10 @@
 /* A simulated world: one thread, virtual time, one seeded random generator. It is deterministic: a seed
  * replays exactly, to the last line of its trace.
  *
- *   sim.c      time, events, and what io/ gives to coordinator/runtime/ (loop, timers, mail, workers), simulated
+ *   sim.c      time, events, and what io/ gives to the runtime (loop, timers, mail, workers), simulated
  *   log.c      a partition of an internal topic: appended, committed, lost at a change of leaders, compacted
- *   host.c     a coordinator: the real runtime (src/node/coordinator/runtime) with a real shard on such a log; it can crash at
- *              every point between a request and its answer
+ *   host.c     a coordinator: the real runtime with a real shard on such a log; it can crash at every
+ *              point between a request and its answer
  *   call.c     a client's request and its answer on a network that delays, loses, repeats and reorders
  *   check_*.c  what must hold, told by clients of what they saw: no knowledge of any core
  *   *_actor.c  members of groups that keep to their protocol; producer.c, txn_parts.c: transactions and the

@@ -2,8 +2,8 @@
  *
  * Different uses share them. A new descriptor is the lowest free number, so its number shows how many are in
  * use. Connections may take all but the last eighth of the limit (at least 32 are left). Files that can be
- * closed and opened again at any time (node/storage/open_files.h) may take all but the last sixteenth (at least 16
- * are left). The rest is for files that are open for a moment and must not fail: the metadata log,
+ * closed and opened again at any time (node/storage/open_files.h) may take all but the last sixteenth (at
+ * least 16 are left). The rest is for files that are open for a moment and must not fail: the metadata log,
  * checkpoints, and directories that are synced.
  *
  * Descriptors can still run out, because the whole machine has none left or the limit was lowered. Then a

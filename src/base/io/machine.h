@@ -1,5 +1,5 @@
-/* The machine's resources as far as this process may use them: within a container's limits (base/io/cgroup.h), and
- * on the cores that it may run on. */
+/* The machine's resources as far as this process may use them: within a container's limits
+ * (base/io/cgroup.h), and on the cores that it may run on. */
 #ifndef OTTLA_BASE_IO_MACHINE_H
 #define OTTLA_BASE_IO_MACHINE_H
 

@@ -1,6 +1,6 @@
 /* Threads, locks and conditions. Code outside io/ uses only these, so that a node's threads can be the
- * system's or, in a simulation (base/io/sim/sim.h), tasks of its scheduler. Outside a simulation each call costs a
- * pthread call and one branch that is never taken.
+ * system's or, in a simulation (base/io/sim/sim.h), tasks of its scheduler. Outside a simulation each call
+ * costs a pthread call and one branch that is never taken.
  *
  * A lock and a condition belong to one process: in a simulation to one simulated node. */
 #ifndef OTTLA_BASE_IO_THREAD_H
@@ -52,8 +52,8 @@ void thread_give_way(void);
 /* A pointer that each thread keeps for itself, NULL at first. It has one user in the program: the network
  * loops. */
 extern _Thread_local void *thread_own;
-/* While this is set, the running thread reads only from the page cache: reads and opens of files (base/io/file.h)
- * that would need the disk fail with OE_AGAIN. The code that sets it must clear it. */
+/* While this is set, the running thread reads only from the page cache: reads and opens of files
+ * (base/io/file.h) that would need the disk fail with OE_AGAIN. The code that sets it must clear it. */
 extern _Thread_local bool thread_hurries;
 
 static inline void mutex_init(struct mutex *m) {

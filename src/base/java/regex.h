@@ -1,6 +1,6 @@
 /* Regular expressions that users write, over PCRE2: a pattern is one of Java's (java.util.regex) or of RE2's,
- * and matches a whole text. Java's are translated (base/java/java_pattern.h): a pattern means what it means in
- * Java, or it is refused. Of RE2's, those are refused that use what only PCRE2 has.
+ * and matches a whole text. Java's are translated (base/java/java_pattern.h): a pattern means what it means
+ * in Java, or it is refused. Of RE2's, those are refused that use what only PCRE2 has.
  *
  * Patterns and texts are UTF-8. A compiled pattern does not change: any thread may use it. */
 #ifndef OTTLA_BASE_JAVA_REGEX_H

@@ -1,4 +1,5 @@
-/* Reads the files of a log directory for `ottla log`: their kinds, batches and index entries (cli/disk/log.h). */
+/* Reads the files of a log directory for `ottla log`: their kinds, batches and index entries
+ * (cli/disk/log.h). */
 #include <stdlib.h>
 #include <string.h>
 

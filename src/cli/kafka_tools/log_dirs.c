@@ -82,7 +82,8 @@ static bool brokers(struct tool_run *r, int32_t **ids, int32_t *n) {
     if (tool_parse_ints(r, list, ids, n)) return tool_fail(r, "For input string: \"%s\"", list);
     int32_t *wrong = arena_calloc(&r->admin.arena, (size_t)*n + 1, sizeof *wrong);
     for (int32_t i = 0; i < *n; i++)
-        if (!id_list_has(all, count, (*ids)[i]) && !id_list_has(wrong, missing, (*ids)[i])) wrong[missing++] = (*ids)[i];
+        if (!id_list_has(all, count, (*ids)[i]) && !id_list_has(wrong, missing, (*ids)[i]))
+            wrong[missing++] = (*ids)[i];
     return !missing ||
            tool_fail(
                r,

@@ -1,4 +1,5 @@
-/* Moves of replicas (client/admin/moves.h) in a terminal. For `ottla reassign` and `ottla cluster decommission`. */
+/* Moves of replicas (client/admin/moves.h) in a terminal. For `ottla reassign` and `ottla cluster
+ * decommission`. */
 #ifndef OTTLA_CLI_MANAGE_MOVES_H
 #define OTTLA_CLI_MANAGE_MOVES_H
 

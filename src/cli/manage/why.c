@@ -1,5 +1,5 @@
-/* ottla why group|topic|node|client, and ottla doctor: print what client/admin/explain.h finds. Much of that was
- * written by clients, so every text passes `harmless` on its way to the terminal. */
+/* ottla why group|topic|node|client, and ottla doctor: print what client/admin/explain.h finds. Much of that
+ * was written by clients, so every text passes `harmless` on its way to the terminal. */
 #include "cli/manage/why.h"
 
 #include <stdio.h>

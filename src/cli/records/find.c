@@ -1,6 +1,6 @@
-/* ottla find: records by key, value, header or a condition, the newest first (client/scan/search.h). Records go to
- * stdout; progress, and what the result does not show, to stderr. Keys and values that have a schema are
- * searched and shown as JSON. */
+/* ottla find: records by key, value, header or a condition, the newest first (client/scan/search.h). Records
+ * go to stdout; progress, and what the result does not show, to stderr. Keys and values that have a schema
+ * are searched and shown as JSON. */
 #include "cli/records/find.h"
 
 #include <signal.h>

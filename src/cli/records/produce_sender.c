@@ -1,7 +1,7 @@
 /* A broker refuses a whole batch for one invalid record. Then reading pauses until nothing is in flight, the
- * broker is asked which records it meant (cli/records/refused_batch.h), and the others are sent again. That is left
- * out if later records of the partition have been written meanwhile: in a compacted topic an older value
- * would win. Deliveries are taken as events, because an event, unlike a callback, shows what made up a
+ * broker is asked which records it meant (cli/records/refused_batch.h), and the others are sent again. That
+ * is left out if later records of the partition have been written meanwhile: in a compacted topic an older
+ * value would win. Deliveries are taken as events, because an event, unlike a callback, shows what made up a
  * batch. */
 #include "cli/records/produce_sender.h"
 

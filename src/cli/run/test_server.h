@@ -1,8 +1,8 @@
 /* `ottla server --test`: a Kafka that belongs to a test.
  *
- * The system chooses its ports. Its data is in memory and gone afterwards (base/io/fleeting.h). It ends with the
- * process that has started it, even if that was killed: then its standard input, a pipe, ends. Its log goes
- * to standard error, and one line of JSON for each of these to standard output:
+ * The system chooses its ports. Its data is in memory and gone afterwards (base/io/fleeting.h). It ends with
+ * the process that has started it, even if that was killed: then its standard input, a pipe, ends. Its log
+ * goes to standard error, and one line of JSON for each of these to standard output:
  *
  *   it serves     {"bootstrap":"127.0.0.1:40001","http":"http://127.0.0.1:40002","pid":7,
  *                  "data":"/dev/shm/test-ottla-x","nodes":[{"id":1,"pid":7,"bootstrap":…,"http":…}]}

@@ -26,8 +26,9 @@ void admin_rejection(const char *what, int16_t code, struct kstr message, char *
 
 /* Like client_do. */
 int admin_call(struct admin *a, const struct client_call *call);
-/* The same for a request of ottla's own (kafka/wire/api.h). ADMIN_NOT_OFFERED, and no line: the node does not know
- * it, being Apache Kafka or an older ottla, and nothing was sent. client_do says that by OE_UNSUPPORTED. */
+/* The same for a request of ottla's own (kafka/wire/api.h). ADMIN_NOT_OFFERED, and no line: the node does not
+ * know it, being Apache Kafka or an older ottla, and nothing was sent. client_do says that by
+ * OE_UNSUPPORTED. */
 int admin_call_own(struct admin *a, const struct client_call *call);
 /* The result of client_do or client_nodes: 0, or ADMIN_FAILED after one line. */
 int admin_done(struct admin *a, int err);

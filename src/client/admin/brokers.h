@@ -8,7 +8,6 @@
 struct move_to;
 typedef struct describe_log_dirs_request_describable_log_dir_topic broker_logs_wanted;
 
-
 /* Gets the log directories of a broker, with the logs of n topics; n -1: of all, 0: of none. Reports nothing.
  * 0 or an error of client_do. */
 int broker_try_logs(struct admin *a, int32_t id, broker_logs_wanted *topics, int32_t n, int timeout_ms,

@@ -66,7 +66,8 @@ static void find_cause(const struct events *all, const struct metadata_response 
  * cause. */
 static bool blame_damage(const struct cluster_damage *damage, const struct metadata_response *m,
                          const PARTITION *p, struct absent_replica *r) {
-    bool can_fetch = is_up(m, r->broker) && !id_list_has(p->offline_replicas, p->offline_replicas_n, r->broker);
+    bool can_fetch =
+        is_up(m, r->broker) && !id_list_has(p->offline_replicas, p->offline_replicas_n, r->broker);
     if (damage_unrepaired(damage, r->broker, r->topic, r->partition))
         r->cause = KSTR("damaged");
     else if (can_fetch && damage_unrepaired(damage, p->leader_id, r->topic, r->partition))

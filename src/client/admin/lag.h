@@ -1,5 +1,5 @@
-/* How far a group is behind, in records and in time, and why (kafka/wire/cause.h). All memory is from the asker's
- * arena. */
+/* How far a group is behind, in records and in time, and why (kafka/wire/cause.h). All memory is from the
+ * asker's arena. */
 #ifndef OTTLA_CLIENT_ADMIN_LAG_H
 #define OTTLA_CLIENT_ADMIN_LAG_H
 

@@ -1,5 +1,5 @@
-/* The two halves of a schema store (client/schemas/schema_store.h). Each has a client of its own, so reads never wait
- * for a write. They block; one thread at a time uses each.
+/* The two halves of a schema store (client/schemas/schema_store.h). Each has a client of its own, so reads
+ * never wait for a write. They block; one thread at a time uses each.
  *
  * Functions return 0 or Kafka's error code, which they have put into words in `why`. */
 #ifndef OTTLA_CLIENT_SCHEMAS_SCHEMA_TOPIC_H

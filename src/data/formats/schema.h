@@ -94,8 +94,8 @@ bool schema_name(const struct schema *s, const struct message_indexes *message, 
 /* The reverse, for Protobuf. name: NULL for the first message, which any format has. false: there is none. */
 bool schema_find_message(const struct schema *s, const char *name, struct message_indexes *at);
 
-/* Data is one value in the format's encoding, without the registry's prefix (data/formats/framing.h). All three:
- * OE_MALFORMED if it does not fit, OE_LIMIT, OE_NOMEM. */
+/* Data is one value in the format's encoding, without the registry's prefix (data/formats/framing.h). All
+ * three: OE_MALFORMED if it does not fit, OE_LIMIT, OE_NOMEM. */
 struct schema_data {
     const struct message_indexes *message; /* NULL: the first */
     const uint8_t *bytes;

@@ -1,5 +1,5 @@
-/* Finds and changes tags with one walk (data/formats/tagger.h). Changes wait in a map under their paths, so the
- * time grows with the schema plus the changes, not with their product. */
+/* Finds and changes tags with one walk (data/formats/tagger.h). Changes wait in a map under their paths, so
+ * the time grows with the schema plus the changes, not with their product. */
 #include "data/formats/tags.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
-/* The tags of records and fields (data/formats/tags.h) in the registry's requests and answers. No I/O; any thread.
- * A function that returns false has refused the answer. */
+/* The tags of records and fields (data/formats/tags.h) in the registry's requests and answers. No I/O; any
+ * thread. A function that returns false has refused the answer. */
 #ifndef OTTLA_DATA_SUBJECTS_TAGGING_H
 #define OTTLA_DATA_SUBJECTS_TAGGING_H
 

@@ -1,4 +1,5 @@
-/* The keys of the REST API. The server only hands them to `ottla web`, which checks them (services/host/settings.h). */
+/* The keys of the REST API. The server only hands them to `ottla web`, which checks them
+ * (services/host/settings.h). */
 #ifndef OTTLA_KAFKA_CONFIG_REST_H
 #define OTTLA_KAFKA_CONFIG_REST_H
 

@@ -7,7 +7,7 @@
  *     allows DESCRIBE_CONFIGS; rules that deny imply nothing.
  *  3. Any rule that denies wins, then any that allows. If the resource has no rule at all, not even for
  *     somebody else, allow.everyone.if.no.acl.found decides; otherwise it is denied.
- *  4. Unlike in the reference, ottla's own topics (kafka/record/own_topics.h) can be changed, and the groups of its
+ *  4. Unlike in the reference, ottla's own topics (own_topics.h) can be changed, and the groups of its
  *     services be joined, only by a rule that names them. Applications often have "*", and must not be able
  *     to forge schemas or alerts with it. "*" and short prefixes still count for administrators.
  *     The same goes for Create and Delete on the cluster, which otherwise cover every topic: for these topics

@@ -1,6 +1,7 @@
-/* What the JVM's options in this process's environment (kafka/config/jvm_options.h) say about security. Operators
- * of Apache Kafka set revocation, proxies and default stores there, and expect them to hold after a move to
- * ottla. So each option that concerns security is followed, or cannot matter, or is reported by jvm_check. */
+/* What the JVM's options in this process's environment (kafka/config/jvm_options.h) say about security.
+ * Operators of Apache Kafka set revocation, proxies and default stores there, and expect them to hold after a
+ * move to ottla. So each option that concerns security is followed, or cannot matter, or is reported by
+ * jvm_check. */
 #ifndef OTTLA_KAFKA_SECURITY_JVM_H
 #define OTTLA_KAFKA_SECURITY_JVM_H
 

@@ -3,8 +3,8 @@
  * look-up.
  *
  * Threads: meters are found under a lock, once for a connection and client id, and again after the limits
- * have changed. Recording needs no lock: each network loop has a shard of its own in a meter (node/quota/rate.h).
- * While no quota is set, quotas_set() is 0 and nothing else is called.
+ * have changed. Recording needs no lock: each network loop has a shard of its own in a meter
+ * (node/quota/rate.h). While no quota is set, quotas_set() is 0 and nothing else is called.
  *
  * A meter is forgotten after an hour without use. When there are METERS_MAX of them, those go that were not
  * used within the window and no longer count for anything. When all are in use, new clients of a type share

@@ -40,9 +40,7 @@ static void arm(struct replicas *rs) {
     if (!rs->laggards.stopped) loop_timer_set(c, &rs->laggards.timer, loop_now(c) + (every > 0 ? every : 1));
 }
 
-static void on_mail(struct mail *m) {
-    arm(container_of(m, struct replicas, laggards.mail));
-}
+static void on_mail(struct mail *m) { arm(container_of(m, struct replicas, laggards.mail)); }
 
 /* True: it stays in the list. */
 static bool look(struct replica *p, int64_t now_ms, int wait_ms) {

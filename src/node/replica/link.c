@@ -311,8 +311,8 @@ static struct follow *resetting(struct link *l, struct kstr topic, int32_t parti
 static void on_offsets(struct channel_call *call, int err, struct reader *body) {
     bool end =
         ((const struct list_offsets_request *)call->request)->topics[0].partitions[0].timestamp == LATEST;
-    struct link *l = end ? container_of(call, struct link, ask_end)
-                         : container_of(call, struct link, ask_start);
+    struct link *l =
+        end ? container_of(call, struct link, ask_end) : container_of(call, struct link, ask_start);
     struct list_offsets_response r;
     struct arena a;
     arena_init(&a, SIZE_MAX / 2);

@@ -109,8 +109,7 @@ static void recover(struct job *j) { /* on a worker */
 }
 
 static void recovered(struct mail *m) { /* control thread */
-    struct replica *p =
-        container_of(m, struct replica, recover_job.mail);
+    struct replica *p = container_of(m, struct replica, recover_job.mail);
     atomic_store(&p->recovering, false);
     replicas_recovered(p->all, p);
     replica_unref(p);

@@ -13,7 +13,8 @@ struct replica;
 
 /* Network loop: the connection has ended; its memory goes when this returns. */
 void above_connection_ended(struct node *n, const struct connection *c);
-/* Network loop: a client that was sent to other brokers keeps asking for them (node/server/network/arrivals.h). */
+/* Network loop: a client that was sent to other brokers keeps asking for them
+ * (node/server/network/arrivals.h). */
 void above_client_is_absent(struct node *n, const struct absentee *a);
 /* Any thread: a log must be flushed at this time (wall clock, ms). */
 void above_flush_due(struct node *n, int64_t at);

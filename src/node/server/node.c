@@ -1,8 +1,8 @@
 /* The start of a node, in order. If a step fails, it has undone nothing that was on disk:
  *   1. Listeners are bound, so that a port in use ends the start before anything is touched. Connections wait
  *      until step 6.
- *   2. Log directories: all are read (node/cluster/log/directories.h), then formatted (without a configuration file they
- *      are staged, node/cluster/log/format.h), locked, opened; recovery is lazy.
+ *   2. Log directories: all are read (cluster/log/directories.h), then formatted (without a configuration
+ *      file they are staged, cluster/log/format.h), locked, opened; recovery is lazy.
  *   3. The metadata log is replayed into the image, as far as it is known to be committed.
  *   4. Replicas are created for all partitions in the image, in memory only; logs that the metadata does not
  *      know are put aside (node/server/partitions/node_replicas.c).

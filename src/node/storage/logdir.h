@@ -33,7 +33,7 @@ struct logdir_options {
     const char *path;                /* copied */
     const struct log_config *config; /* of logs until log_set_config; borrowed */
     int64_t now_ms;
-    struct open_files *files; /* shared by the directories of a node (node/storage/open_files.h); NULL: its own */
+    struct open_files *files; /* shared by the directories of a node (open_files.h); NULL: its own */
     /* Shared by the directories of a node while they are opened, one after the other; may be NULL. They may
      * be on one file system, which tells only the first of them that writes have failed. */
     bool *writes_failed;

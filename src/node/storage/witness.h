@@ -1,8 +1,8 @@
 /* Private to storage/: what a process knew of its files when it ended.
  *
  * A clean stop leaves Kafka's marker. A killed process leaves this: a piece of memory that lives as long as
- * the machine runs (base/io/lasting.h). In it each append notes, by plain stores, how large the files of its log
- * are. The next start relies on every completed write if all of this holds:
+ * the machine runs (base/io/lasting.h). In it each append notes, by plain stores, how large the files of its
+ * log are. The next start relies on every completed write if all of this holds:
  *   - the memory is there: the machine has not been restarted;
  *   - the file system is mounted as it was (fs_mount_id): a disk that dropped out has lost what was not
  *     synced, and a disk that was put back may hold an older state;

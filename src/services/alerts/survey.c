@@ -273,7 +273,8 @@ static void count_refusing(struct admin *a, struct seen_topic *t, const topic *f
             continue;
         if (t->refusing++) continue;
         for (int32_t k = 0; k < p->replica_nodes_n && n < REPLICAS_MAX; k++)
-            if (!id_list_has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[k])) lacking[n++] = p->replica_nodes[k];
+            if (!id_list_has(p->isr_nodes, p->isr_nodes_n, p->replica_nodes[k]))
+                lacking[n++] = p->replica_nodes[k];
         t->refusing_lack = ids_text(a, lacking, n);
     }
 }
@@ -312,7 +313,8 @@ static void excuse(struct survey *out, const topic *t,
     for (const partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
         for (int32_t k = 0; p->partition_index == move->partition_index && k < move->adding_replicas_n; k++) {
             struct seen_broker *b = broker_of(out, move->adding_replicas[k]);
-            if (b && b->behind && p->leader_id >= 0 && id_list_has(p->replica_nodes, p->replica_nodes_n, b->id) &&
+            if (b && b->behind && p->leader_id >= 0 &&
+                id_list_has(p->replica_nodes, p->replica_nodes_n, b->id) &&
                 !id_list_has(p->isr_nodes, p->isr_nodes_n, b->id))
                 b->behind--;
         }

@@ -7,10 +7,10 @@
  *   WORKING  the connection is suspended, and a worker has the request, or it pauses -> ANSWERING
  *   ANSWERING  sends; when a piece of a long answer has left, the worker makes the next one, after a pause
  *              if there was nothing to tell
- *   DUPLEX   instead of BODY and WORKING, for a request that is answered while it arrives (services/host/duplex.h)
+ *   DUPLEX   instead of BODY and WORKING, for a request that is answered while it arrives (duplex.h)
  *
- * So a slow reader costs memory for one piece (services/host/holders.h), and no thread. A connection that is suspended
- * is the worker's; otherwise the request is that thread's. */
+ * So a slow reader costs memory for one piece (services/host/holders.h), and no thread. A connection that is
+ * suspended is the worker's; otherwise the request is that thread's. */
 #ifndef OTTLA_SERVICES_HOST_EXCHANGE_H
 #define OTTLA_SERVICES_HOST_EXCHANGE_H
 

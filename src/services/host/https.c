@@ -186,9 +186,7 @@ static void on_outer(struct loop_fd *f, uint32_t events) {
         run_tunnel(t);
 }
 
-static void on_patience(struct timer *timer) {
-    end_tunnel(container_of(timer, struct tunnel, patience));
-}
+static void on_patience(struct timer *timer) { end_tunnel(container_of(timer, struct tunnel, patience)); }
 
 /* ---- new connections ---- */
 

@@ -31,8 +31,8 @@ struct web_request {
      * from the arena lives only until it returns. */
     bool body_goes_on;
     size_t taken;
-    /* Values of another type are converted (services/rest/lenient.h), as programs expect of Confluent's APIs. The
-     * console gets an error instead, since there a person has typed them. */
+    /* Values of another type are converted (services/rest/lenient.h), as programs expect of Confluent's APIs.
+     * The console gets an error instead, since there a person has typed them. */
     bool is_lenient;
     const char *host;                            /* of its own address, "localhost:8080" */
     bool secure;                                 /* by HTTPS */

@@ -7,8 +7,8 @@
 enum route_flags {
     ROUTE_OPEN = 1,  /* needs no login, and gets no client of the cluster */
     ROUTE_LARGE = 2, /* its body may be as large as a batch of records */
-    /* A chunked body is answered while it arrives (services/host/duplex.h). The function is first called without a
-     * body, to check the request; then `more` is called whenever something has come. */
+    /* A chunked body is answered while it arrives (services/host/duplex.h). The function is first called
+     * without a body, to check the request; then `more` is called whenever something has come. */
     ROUTE_STREAM = 4,
     ROUTE_CONSUMES = 8,  /* a GET that changes something */
     ROUTE_REGISTRY = 16, /* is also there under /contexts/NAME/ */

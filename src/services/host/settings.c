@@ -8,7 +8,7 @@
 
 enum {
     DAY_MS = 24 * 60 * 60 * 1000,
-    STORE_MOST_MS = DAY_MS / 24, /* far less than a leader remembers a producer (client/schemas/schema_writer.c) */
+    STORE_MOST_MS = DAY_MS / 24, /* far less than a leader remembers a producer (schema_writer.c) */
 };
 
 static const struct number {

@@ -49,8 +49,8 @@ struct web_caller {
 };
 
 /* Each of these holds the user until web_user_release. 0 or an error with one line in *why:
- * OE_INVALID: name or password is wrong; OE_LIMIT: too many wrong ones (services/host/lockout.h); another: the cluster
- * does not answer. */
+ * OE_INVALID: name or password is wrong; OE_LIMIT: too many wrong ones (services/host/lockout.h); another:
+ * the cluster does not answer. */
 int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password,
                           const struct web_caller *caller, struct web_user **out, struct strbuf *why);
 /* The same by the header Authorization: Basic, or a bearer token for the cluster's OAUTHBEARER. */

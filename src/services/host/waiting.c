@@ -36,9 +36,7 @@ static void on_readable(struct loop_fd *f, uint32_t events) {
     end_wait(((struct watched *)f)->waiter, false);
 }
 
-static void on_time(struct timer *t) {
-    end_wait(container_of(t, struct waiter, timer), false);
-}
+static void on_time(struct timer *t) { end_wait(container_of(t, struct waiter, timer), false); }
 
 /* If a socket cannot be watched, the time still ends the wait. */
 static void on_added(struct mail *m) {

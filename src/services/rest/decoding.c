@@ -1,6 +1,6 @@
-/* A key or value names its schema by an id in front of it (data/formats/framing.h), or by a guid in a header, as
- * newer clients can. Other bytes may look like an id, such as a small number in eight bytes, and each unknown
- * id costs a request to the cluster. So a search stops asking after MISSES_MAX of them. */
+/* A key or value names its schema by an id in front of it (data/formats/framing.h), or by a guid in a header,
+ * as newer clients can. Other bytes may look like an id, such as a small number in eight bytes, and each
+ * unknown id costs a request to the cluster. So a search stops asking after MISSES_MAX of them. */
 #include "services/rest/decoding.h"
 
 #include <stdio.h>

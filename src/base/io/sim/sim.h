@@ -6,8 +6,8 @@
  * while a node lives. It is the one exception to "no globals": otherwise every call that reads a clock or
  * takes a lock would need an argument for something that a process has only once.
  *
- * This header is for io/ itself: threads and locks (base/io/thread.h), clock, disk, exit. To build hosts and make
- * them fail, see base/io/sim/sim_host.h; the network is base/io/sim/sim_net.h. */
+ * This header is for io/ itself: threads and locks (base/io/thread.h), clock, disk, exit. To build hosts and
+ * make them fail, see base/io/sim/sim_host.h; the network is base/io/sim/sim_net.h. */
 #ifndef OTTLA_BASE_IO_SIM_SIM_H
 #define OTTLA_BASE_IO_SIM_SIM_H
 

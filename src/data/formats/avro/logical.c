@@ -1,5 +1,5 @@
-/* The conversions that data/formats/avro/logical.h lists. Dates are in the proleptic Gregorian calendar; a decimal
- * is a big-endian two's complement integer, to be divided by 10^scale. */
+/* The conversions that data/formats/avro/logical.h lists. Dates are in the proleptic Gregorian calendar; a
+ * decimal is a big-endian two's complement integer, to be divided by 10^scale. */
 #include "data/formats/avro/logical.h"
 
 #include <inttypes.h>

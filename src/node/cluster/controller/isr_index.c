@@ -83,7 +83,8 @@ static void each(const struct change *c, const struct partition *p,
     for (int32_t i = 0; i < p->isr_n; i++)
         if (!id_list_has(p->isr, i, p->isr[i])) call(c, p->isr[i]);
     for (int32_t i = 0; i < p->elr_n; i++)
-        if (!id_list_has(p->elr, i, p->elr[i]) && !id_list_has(p->isr, p->isr_n, p->elr[i])) call(c, p->elr[i]);
+        if (!id_list_has(p->elr, i, p->elr[i]) && !id_list_has(p->isr, p->isr_n, p->elr[i]))
+            call(c, p->elr[i]);
     if (belongs(p, NO_LEADER)) call(c, NO_LEADER);
     if (belongs(p, OTHER_LEADS)) call(c, OTHER_LEADS);
 }

@@ -1,7 +1,7 @@
 /* The image: everything that the metadata log says, at one offset. It is immutable and reference-counted: a
  * reader takes a reference and reads without a lock for as long as it likes. The next image shares everything
- * that did not change (base/pmap), so the cost of a change depends on what it touches. Only node/cluster/image/delta.h
- * makes images, by replaying records, live and at recovery alike.
+ * that did not change (base/pmap), so the cost of a change depends on what it touches. Only
+ * node/cluster/image/delta.h makes images, by replaying records, live and at recovery alike.
  *
  * The publisher (the server) keeps one atomic pointer to the newest image; only the reference counts here are
  * atomic. All strings are NUL-ended and owned by the image. Reference:

@@ -1,6 +1,6 @@
-/* Carries out the actions of the Raft core (node/cluster/raft/raft.h), on this node's disk and through its owner's
- * callbacks. A step is carried out to its end, including the events that follow from it: APPENDED, INSTALLED,
- * FLUSHED.
+/* Carries out the actions of the Raft core (node/cluster/raft/raft.h), on this node's disk and through its
+ * owner's callbacks. A step is carried out to its end, including the events that follow from it: APPENDED,
+ * INSTALLED, FLUSHED.
  *
  * Until a node that is the only voter has settled, nothing waits for the disk: kraft_settle writes
  * quorum-state and flushes the log once for all. That breaks the order of the core's actions, which is

@@ -1,12 +1,12 @@
 /* The metadata log of this node: raft core, storage and loader. It keeps <dir>/__cluster_metadata-0 and its
- * quorum-state as Kafka does, and is a member of the quorum (voter or observer; node/cluster/raft/raft.h). It replays
- * committed records into the image, appends the decisions of an active controller, writes snapshots, and
- * deletes what they cover.
+ * quorum-state as Kafka does, and is a member of the quorum (voter or observer; node/cluster/raft/raft.h). It
+ * replays committed records into the image, appends the decisions of an active controller, writes snapshots,
+ * and deletes what they cover.
  *
  * One owner thread, which may block on the disk; only kraft_look may be called from other threads. All
- * threads may read the published images (node/cluster/image/image.h). After an I/O error of the log, or a record that
- * cannot be replayed, the node has failed: nothing is written, sent or answered any more; what was published
- * stays.
+ * threads may read the published images (node/cluster/image/image.h). After an I/O error of the log, or a
+ * record that cannot be replayed, the node has failed: nothing is written, sent or answered any more; what
+ * was published stays.
  *
  * The owner's loop must do this:
  *   - Pass requests of peers to kraft_request, and answers to kraft_response. Also report when there is no
@@ -143,7 +143,8 @@ const struct record_list *kraft_bootstrap(const struct kraft *k);
 struct image *kraft_first_image(const struct kraft *k);
 /* The directory of the metadata log: the owner's, or one that kraft_open has opened. */
 struct logdir *kraft_logdir(const struct kraft *k);
-/* For the other readers of node/cluster/raft/raft.h: the leader's endpoints, voters, raft_describe, raft_can_upgrade … */
+/* For the other readers of node/cluster/raft/raft.h: the leader's endpoints, voters, raft_describe,
+ * raft_can_upgrade … */
 const struct raft *kraft_core(const struct kraft *k);
 
 /* The node's state after the last call. */

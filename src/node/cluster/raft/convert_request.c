@@ -1,5 +1,5 @@
-/* Requests of the quorum into Kafka's and out of them (node/cluster/raft/convert.h). Each has one topic with one
- * partition, so the three structs of a request are one allocation. */
+/* Requests of the quorum into Kafka's and out of them (node/cluster/raft/convert.h). Each has one topic with
+ * one partition, so the three structs of a request are one allocation. */
 #include "node/cluster/raft/convert.h"
 
 #include <stddef.h>

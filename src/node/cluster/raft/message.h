@@ -1,6 +1,6 @@
 /* The messages between nodes of the quorum, as the core sees them: one partition, no cluster id, no topic
- * names, no versions. node/cluster/raft/convert.h converts them to and from Kafka's requests. Pointers are borrowed: in an
- * event from the caller, for the step; in an action from the core, until its next step. */
+ * names, no versions. node/cluster/raft/convert.h converts them to and from Kafka's requests. Pointers are
+ * borrowed: in an event from the caller, for the step; in an action from the core, until its next step. */
 #ifndef OTTLA_NODE_CLUSTER_RAFT_MESSAGE_H
 #define OTTLA_NODE_CLUSTER_RAFT_MESSAGE_H
 

@@ -351,8 +351,7 @@ void modern_timer_due(struct group_shard *s, struct group_timer *timer) {
     enum member_timer which = MEMBER_SESSION;
     while (timer_kinds[which] != timer->kind) which++;
     ASSERT(which < MEMBER_TIMERS);
-    struct member_timers *t =
-        container_of(timer - which, struct member_timers, timers[0]);
+    struct member_timers *t = container_of(timer - which, struct member_timers, timers[0]);
     uint8_t *ids = xmalloc(t->key_len); /* `due` may free t */
     memcpy(ids, t->key, t->key_len);
     struct kstr group = {.s = (char *)ids + 4, .len = t->group_len};

@@ -101,8 +101,7 @@ static void on_timer(struct timer *t) {
     struct heap_node *n;
     struct shard_result r;
     for (int i = 0; i < TICKS && (n = heap_min(&c->due)) && n->key <= now; i++) {
-        struct coord_partition *p =
-            container_of(n, struct coord_partition, due);
+        struct coord_partition *p = container_of(n, struct coord_partition, due);
         if (p->writes) {
             heap_remove(&c->due, &p->due); /* until it has written */
             continue;

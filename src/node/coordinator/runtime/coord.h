@@ -56,7 +56,8 @@ struct coord_log_ops {
      * end. 0 or an oerr; OE_NOT_LEADER: not yet, or no longer, in which case coord_resigned() is about to
      * follow. */
     int (*read)(void *arg, int32_t partition, int64_t offset, struct strbuf *to);
-    /* Coordinator's thread: the lane of the job that reads the partition (base/io/worker.h). NULL: all share one.
+    /* Coordinator's thread: the lane of the job that reads the partition (base/io/worker.h). NULL: all share
+     * one.
      */
     const void *(*lane)(void *arg, int32_t partition);
     /* Coordinator's thread, likewise. Is everything before `offset` committed? If not, coord_committed() will
@@ -79,7 +80,8 @@ struct coord_marker {
 
 /* A request to the coordinator. The owner keeps it, and everything that it points to, until `done`. */
 struct coord_op {
-    /* defined by the kind: determines the types of request and response, see for example node/coordinator/group/shard.h */
+    /* defined by the kind: determines the types of request and response, see for example
+     * node/coordinator/group/shard.h */
     int api;
     int16_t version;
     struct kstr client_id, client_host;

@@ -1,5 +1,6 @@
-/* Groups, on __consumer_offsets: connects the runtime to node/coordinator/group/shard.h. Responses that a shard gives directly
- * (JoinGroup and SyncGroup wait for other members) are valid only during the call, so they are copied here.
+/* Groups, on __consumer_offsets: connects the runtime to node/coordinator/group/shard.h. Responses that a
+ * shard gives directly (JoinGroup and SyncGroup wait for other members) are valid only during the call, so
+ * they are copied here.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -75,8 +75,7 @@ static void tell_committed(struct coord_partition *p) {
 
 /* Worker. */
 static void load(struct job *j) {
-    struct coord_partition *p =
-        container_of(j, struct coord_partition, load);
+    struct coord_partition *p = container_of(j, struct coord_partition, load);
     struct coord_log_ops *ops = &p->coord->ops;
     struct codec *codec = codec_create();
     struct strbuf read;
@@ -122,8 +121,7 @@ void coord_load_again(struct coord_partition *p) {
 }
 
 static void loaded(struct mail *m) {
-    struct coord_partition *p =
-        container_of(m, struct coord_partition, load.mail);
+    struct coord_partition *p = container_of(m, struct coord_partition, load.mail);
     struct coord *c = p->coord;
     c->loading--;
     if (p->resigned || c->stopped || (p->load_result == OE_NOT_LEADER && p->again >= 0)) {

@@ -1,6 +1,6 @@
-/* See measures.h. coordinator/runtime/ calls these functions at the steps of a request and of a load; observe/endpoints/ reads the
- * results. The recent loads have a lock; everything else is an atomic counter or histogram. Without measures
- * (m NULL) no clock is read. */
+/* See measures.h. coordinator/runtime/ calls these functions at the steps of a request and of a load;
+ * observe/endpoints/ reads the results. The recent loads have a lock; everything else is an atomic counter or
+ * histogram. Without measures (m NULL) no clock is read. */
 #include "node/coordinator/runtime/measures.h"
 
 #include <math.h>

@@ -1,5 +1,5 @@
-/* One partition of an internal topic that this node leads. Private to coordinator/runtime/. Coordinator's thread, except
- * that a worker uses the shard while it loads. */
+/* One partition of an internal topic that this node leads. Private to coordinator/runtime/. Coordinator's
+ * thread, except that a worker uses the shard while it loads. */
 #ifndef OTTLA_NODE_COORDINATOR_RUNTIME_PARTITION_H
 #define OTTLA_NODE_COORDINATOR_RUNTIME_PARTITION_H
 

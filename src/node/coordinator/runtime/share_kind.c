@@ -1,5 +1,5 @@
-/* Share state, on __share_group_state: connects the runtime to node/coordinator/share/state.h. A request is about one share
- * partition, whose key determines the shard. Config and env are struct share_state_config and
+/* Share state, on __share_group_state: connects the runtime to node/coordinator/share/state.h. A request is
+ * about one share partition, whose key determines the shard. Config and env are struct share_state_config and
  * share_state_env. */
 #include <stdlib.h>
 

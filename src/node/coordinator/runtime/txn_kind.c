@@ -1,4 +1,5 @@
-/* Transactions, on __transaction_state: connects the runtime to node/coordinator/txn/shard.h. Keys are transactional ids. */
+/* Transactions, on __transaction_state: connects the runtime to node/coordinator/txn/shard.h. Keys are
+ * transactional ids. */
 #include <string.h>
 
 #include "api/init_producer_id.h"

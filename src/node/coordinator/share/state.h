@@ -2,10 +2,10 @@
  * and the states of its delivered records. Pure: no I/O, no clock. Source of behaviour:
  * ShareCoordinatorShard, ShareGroupOffset, ShareCoordinatorOffsetsManager of the reference.
  *
- * Driven as described in kafka/record/shard.h. The state of a share partition is a snapshot record and the update
- * records after it; after snapshot_updates of them follows the next snapshot. The log is not needed before
- * the oldest snapshot that still counts. So from time to time that part is cut off, and partitions without
- * writes get a new snapshot, so that they do not hold the others back. */
+ * Driven as described in kafka/record/shard.h. The state of a share partition is a snapshot record and the
+ * update records after it; after snapshot_updates of them follows the next snapshot. The log is not needed
+ * before the oldest snapshot that still counts. So from time to time that part is cut off, and partitions
+ * without writes get a new snapshot, so that they do not hold the others back. */
 #ifndef OTTLA_NODE_COORDINATOR_SHARE_STATE_H
 #define OTTLA_NODE_COORDINATOR_SHARE_STATE_H
 

@@ -2,8 +2,8 @@
  * Source of behaviour: TransactionCoordinator, TransactionStateManager, TransactionMarkerChannelManager of
  * the reference; KIP-98, 360, 890, 939.
  *
- * The runtime (coordinator/runtime/) drives it as described in kafka/record/shard.h. Apart from records, two things leave the
- * shard:
+ * The runtime (coordinator/runtime/) drives it as described in kafka/record/shard.h. Apart from records, two
+ * things leave the shard:
  *   - Requests for a producer id, when one is needed (txn_env.producer_id).
  *   - Markers: when PrepareCommit or PrepareAbort is committed, txn_env.send_markers() is told which markers
  *     to write. TXN_API_MARKED reports that this is done, and the shard writes CompleteCommit or

@@ -104,9 +104,7 @@ static void answered(struct controller_call *call, int err, const void *response
     }
 }
 
-static void came_here(struct controller_call *call) {
-    ask(container_of(call, struct question, call));
-}
+static void came_here(struct controller_call *call) { ask(container_of(call, struct question, call)); }
 
 static void forward(struct question *q) {
     const struct node *n = q->request->node;

@@ -1,5 +1,6 @@
-/* Requests that this node's part of the metadata quorum answers (node/cluster/log/node.h): Vote, Fetch, AddRaftVoter and
- * similar ones, and DescribeQuorum. Source: ControllerApis.handleRaftRequest, KafkaRaftClient. */
+/* Requests that this node's part of the metadata quorum answers (node/cluster/log/node.h): Vote, Fetch,
+ * AddRaftVoter and similar ones, and DescribeQuorum. Source: ControllerApis.handleRaftRequest,
+ * KafkaRaftClient. */
 #ifndef OTTLA_NODE_SERVER_CONTROL_ASK_QUORUM_H
 #define OTTLA_NODE_SERVER_CONTROL_ASK_QUORUM_H
 

@@ -107,9 +107,7 @@ static void say_again(struct broker_life *l, int64_t ms) {
     say_in(l, ms);
 }
 
-static void on_due(struct timer *t) {
-    say(container_of(t, struct broker_life, timer));
-}
+static void on_due(struct timer *t) { say(container_of(t, struct broker_life, timer)); }
 
 /* ---- the end ---- */
 
@@ -459,9 +457,7 @@ static void begin_to_leave(struct broker_life *l) {
     say_now(l);
 }
 
-static void on_leave(struct mail *m) {
-    begin_to_leave(container_of(m, struct broker_life, leave));
-}
+static void on_leave(struct mail *m) { begin_to_leave(container_of(m, struct broker_life, leave)); }
 
 void broker_life_leave(struct broker_life *l) {
     loop_post(loop_of(l), &l->leave);

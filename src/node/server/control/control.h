@@ -1,7 +1,7 @@
-/* The control thread owns this node's part of the metadata log (node/cluster/log/node.h) and, if process.roles has it,
- * the controller. It publishes the images that the log produces, and passes the node's requests on to the
- * active controller. It may block on the disk. Network loops never do: they send it a request and get it
- * back.
+/* The control thread owns this node's part of the metadata log (node/cluster/log/node.h) and, if
+ * process.roles has it, the controller. It publishes the images that the log produces, and passes the node's
+ * requests on to the active controller. It may block on the disk. Network loops never do: they send it a
+ * request and get it back.
  *
  *     follower, observer      replays what the leader has committed
  *     active controller       decides (control_decide) and appends; the caller gets the answer after the

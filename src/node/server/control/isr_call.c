@@ -1,5 +1,5 @@
-/* Carries the AlterPartition requests of node/replica/isr.c to the active controller (to_controller.c), and the
- * answers back. The node passes isr_call to replicas_create. */
+/* Carries the AlterPartition requests of node/replica/isr.c to the active controller (to_controller.c), and
+ * the answers back. The node passes isr_call to replicas_create. */
 #include "node/server/control/isr_call.h"
 
 #include <stdlib.h>

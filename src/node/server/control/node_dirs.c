@@ -1,5 +1,5 @@
-/* A start looks at all directories before it changes one (node/cluster/log/directories.h): then a first start formats
- * them, they are locked and read, and those that an older Kafka formatted get their directory.id. */
+/* A start looks at all directories before it changes one (node/cluster/log/directories.h): then a first start
+ * formats them, they are locked and read, and those that an older Kafka formatted get their directory.id. */
 #include "node/server/control/node_dirs.h"
 
 #include <limits.h>
@@ -217,9 +217,7 @@ struct dirs_watch {
     struct look looks[];
 };
 
-static void look(struct job *j) {
-    logdir_look((container_of(j, struct look, job))->dir);
-}
+static void look(struct job *j) { logdir_look((container_of(j, struct look, job))->dir); }
 
 static void look_soon(struct look *l) { loop_timer_set(l->loop, &l->timer, clock_mono_ms() + LOOK_MS); }
 

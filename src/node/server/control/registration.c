@@ -105,9 +105,7 @@ void registration_look(struct registration *r) {
     to_controller_ask(r->node->control->to, &r->call);
 }
 
-static void on_due(struct timer *t) {
-    registration_look(container_of(t, struct registration, timer));
-}
+static void on_due(struct timer *t) { registration_look(container_of(t, struct registration, timer)); }
 
 struct registration *registration_create(struct node *n) {
     struct registration *r = xcalloc(1, sizeof *r);

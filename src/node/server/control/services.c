@@ -1,5 +1,6 @@
-/* The table of the controller's commands, by API. Each adapts a function of node/cluster/controller/controller.h to the
- * one type that control.c calls. An API that is missing here is not served by the controller. */
+/* The table of the controller's commands, by API. Each adapts a function of
+ * node/cluster/controller/controller.h to the one type that control.c calls. An API that is missing here is
+ * not served by the controller. */
 #include "node/server/control/services.h"
 
 #include <stddef.h>

@@ -1,6 +1,7 @@
-/* The commands that the active controller serves, by API. The commands of node/cluster/controller/controller.h are behind
- * functions of one type here, so that a request takes the same path whoever has sent it: this node
- * (node/server/control/to_controller.h), another node, or a client. Control thread. Source: ControllerApis. */
+/* The commands that the active controller serves, by API. The commands of
+ * node/cluster/controller/controller.h are behind functions of one type here, so that a request takes the
+ * same path whoever has sent it: this node (node/server/control/to_controller.h), another node, or a client.
+ * Control thread. Source: ControllerApis. */
 #ifndef OTTLA_NODE_SERVER_CONTROL_SERVICES_H
 #define OTTLA_NODE_SERVER_CONTROL_SERVICES_H
 

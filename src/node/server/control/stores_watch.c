@@ -36,9 +36,7 @@ static void look_soon(struct stores_watch *w) {
     if (!w->over) loop_timer_set(w->node->control->loop, &w->timer, clock_mono_ms() + LOOK_MS);
 }
 
-static void on_looked(struct mail *m) {
-    look_soon(container_of(m, struct stores_watch, job.mail));
-}
+static void on_looked(struct mail *m) { look_soon(container_of(m, struct stores_watch, job.mail)); }
 
 static void on_timer(struct timer *t) {
     struct stores_watch *w = container_of(t, struct stores_watch, timer);

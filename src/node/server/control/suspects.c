@@ -140,9 +140,7 @@ static void submit(struct suspect *s, void (*work)(struct job *j), void (*then)(
     workers_submit(s->node->workers, &s->job);
 }
 
-static struct suspect *of_job(struct mail *m) {
-    return container_of(m, struct suspect, job.mail);
-}
+static struct suspect *of_job(struct mail *m) { return container_of(m, struct suspect, job.mail); }
 
 static void consider(struct mail *m);
 

@@ -148,8 +148,7 @@ static int read_answer(const struct controller_call *call, struct reader *body, 
 }
 
 static void answered(struct channel_call *way, int err, struct reader *body) {
-    struct controller_call *call =
-        container_of(way, struct controller_call, way);
+    struct controller_call *call = container_of(way, struct controller_call, way);
     struct to_controller *t = call->node->control->to;
     void *response = NULL;
     struct arena a;
@@ -208,8 +207,7 @@ void to_controller_ask(struct to_controller *t, struct controller_call *call) {
 }
 
 static void on_sent(struct mail *m) {
-    struct controller_call *call =
-        container_of(m, struct controller_call, mail);
+    struct controller_call *call = container_of(m, struct controller_call, mail);
     to_controller_ask(call->node->control->to, call);
 }
 

@@ -22,7 +22,7 @@ struct to_controller;
 
 /* Embedded in its owner, which keeps it and the request until `done`. */
 struct controller_call {
-    int16_t key;         /* enum api_key: an API that node/server/control/services.c serves, or any with `here` */
+    int16_t key;         /* enum api_key: an API that services.c serves, or any with `here` */
     const void *request; /* struct of that API */
     int64_t deadline_ms; /* monotonic; INT64_MAX: none */
     /* Control thread, exactly once, never from within to_controller_send. err 0: `response` is the API's

@@ -1,6 +1,6 @@
 /* Called by server/coordinators/verification, server/shares/share_persist, server/shares/share_state_call and
- * server/coordinators/share_init. Calls node/coordinator/runtime/submit.c, or server/coordinators/gather, which reaches the
- * other broker's handlers.
+ * server/coordinators/share_init. Calls node/coordinator/runtime/submit.c, or server/coordinators/gather,
+ * which reaches the other broker's handlers.
  *
  * On a node that is alone this costs one comparison. Otherwise the newest metadata tells which broker
  * coordinates a key. If all keys belong to this node, the operations go to the coordinator at once; if not,

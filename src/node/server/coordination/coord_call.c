@@ -1,5 +1,5 @@
-/* Called by handlers. Passes operations to node/coordinator/runtime/submit.c on the coordinators' thread; they come back by
- * request_resume. */
+/* Called by handlers. Passes operations to node/coordinator/runtime/submit.c on the coordinators' thread;
+ * they come back by request_resume. */
 #include "node/server/coordination/coord_call.h"
 
 #include "base/assert.h"

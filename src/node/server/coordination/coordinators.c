@@ -540,13 +540,9 @@ static void try_to_stop(struct coordinators *c) {
     mutex_unlock(&c->lock);
 }
 
-static void on_stop_timer(struct timer *t) {
-    try_to_stop(container_of(t, struct coordinators, stop_timer));
-}
+static void on_stop_timer(struct timer *t) { try_to_stop(container_of(t, struct coordinators, stop_timer)); }
 
-static void on_stop(struct mail *m) {
-    try_to_stop(container_of(m, struct coordinators, stop_mail));
-}
+static void on_stop(struct mail *m) { try_to_stop(container_of(m, struct coordinators, stop_mail)); }
 
 void coordinators_quiet(struct coordinators *c) {
     c->stop_timer.on_due = on_stop_timer;
@@ -588,9 +584,7 @@ static void catch_up(struct catch_up *u) {
 
 static void on_catch_up(struct mail *m) { catch_up((struct catch_up *)m); }
 
-static void on_catch_up_timer(struct timer *t) {
-    catch_up(container_of(t, struct catch_up, timer));
-}
+static void on_catch_up_timer(struct timer *t) { catch_up(container_of(t, struct catch_up, timer)); }
 
 void coordinators_catch_up(struct coordinators *c) {
     struct catch_up u = {.mail.deliver = on_catch_up, .timer.on_due = on_catch_up_timer, .all = c};

@@ -154,9 +154,7 @@ void marker_write_begin(struct marker_write *w) {
 #define ASKED_TOPIC struct write_txn_markers_request_writable_txn_marker_topic
 #define TOLD_TOPIC struct write_txn_markers_response_writable_txn_marker_topic_result
 
-static struct marker_slot *slot_of(struct gathered *g) {
-    return container_of(g, struct marker_slot, link);
-}
+static struct marker_slot *slot_of(struct gathered *g) { return container_of(g, struct marker_slot, link); }
 
 /* What fits into one request. The answer names a marker by its producer, so that another transaction of one
  * that is in the request waits. */
@@ -332,9 +330,7 @@ static void run(struct marker_job *j) {
         to_leaders(j);
 }
 
-static void on_begin(struct mail *m) {
-    run(container_of(m, struct marker_job, mail));
-}
+static void on_begin(struct mail *m) { run(container_of(m, struct marker_job, mail)); }
 
 static void on_told(struct coord_op *op) {
     struct marker_job *j = op->owner;

@@ -47,8 +47,7 @@ static void end_waiting(struct verification_call *c) {
 }
 
 static void on_again(struct timer *t) {
-    struct verification_call *c =
-        container_of(t, struct verification_call, timer);
+    struct verification_call *c = container_of(t, struct verification_call, timer);
     end_waiting(c);
     c->again(c);
     c->op.answered = false;
@@ -64,8 +63,7 @@ static void on_cancel(struct request *r) {
 }
 
 static void on_answer(struct mail *m) {
-    struct verification_call *c =
-        container_of(m, struct verification_call, mail);
+    struct verification_call *c = container_of(m, struct verification_call, mail);
     struct request *r = c->request;
     const struct txn_added *answer = c->op.response;
     int64_t now = loop_now(r->net->loop);

@@ -1,5 +1,5 @@
-/* AlterClientQuotas: the controller validates and decides (node/cluster/controller/quotas.c); the change is committed, put
- * in force (server/network/throttle, server/network/connection_rates), and then answered.
+/* AlterClientQuotas: the controller validates and decides (node/cluster/controller/quotas.c); the change is
+ * committed, put in force (server/network/throttle, server/network/connection_rates), and then answered.
  *
  * Host names in the request are resolved before that, on a worker: the controller must not wait for a name
  * server. */

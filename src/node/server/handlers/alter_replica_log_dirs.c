@@ -1,6 +1,6 @@
-/* AlterReplicaLogDirs: moves replicas to other directories (node/server/partitions/mover.h); each has a result of
- * its own. ReplicaManager.alterReplicaLogDirs. If a partition is named twice, the last directory counts, as
- * in the reference's map. */
+/* AlterReplicaLogDirs: moves replicas to other directories (node/server/partitions/mover.h); each has a
+ * result of its own. ReplicaManager.alterReplicaLogDirs. If a partition is named twice, the last directory
+ * counts, as in the reference's map. */
 #include "node/server/handlers/handlers.h"
 
 #include <stdlib.h>

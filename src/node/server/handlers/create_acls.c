@@ -1,5 +1,5 @@
-/* CreateAcls: decided by the active controller (node/cluster/controller/acls.c). Without an authorizer SECURITY_DISABLED
- * for each (AclApis). */
+/* CreateAcls: decided by the active controller (node/cluster/controller/acls.c). Without an authorizer
+ * SECURITY_DISABLED for each (AclApis). */
 #include "node/server/handlers/handlers.h"
 
 #include "api/create_acls.h"

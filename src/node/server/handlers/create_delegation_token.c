@@ -1,5 +1,5 @@
-/* CreateDelegationToken: decided by the active controller (node/cluster/controller/tokens.c). For another owner it takes a
- * right. Source: KafkaApis, ControllerApis. */
+/* CreateDelegationToken: decided by the active controller (node/cluster/controller/tokens.c). For another
+ * owner it takes a right. Source: KafkaApis, ControllerApis. */
 #include "node/server/handlers/handlers.h"
 
 #include "api/create_delegation_token.h"

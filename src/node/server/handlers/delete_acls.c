@@ -1,5 +1,5 @@
-/* DeleteAcls: decided by the active controller (node/cluster/controller/acls.c). Without an authorizer SECURITY_DISABLED
- * for each filter (AclApis). */
+/* DeleteAcls: decided by the active controller (node/cluster/controller/acls.c). Without an authorizer
+ * SECURITY_DISABLED for each filter (AclApis). */
 #include "node/server/handlers/handlers.h"
 
 #include "api/delete_acls.h"

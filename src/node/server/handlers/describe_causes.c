@@ -3,7 +3,7 @@
  *   chapters, about  events of the journal (node/server/observe/events/journal.h)
  *   groupId          the progress of a group that this node coordinates; needs DESCRIBE on it
  *   positions        the records at these offsets, without their contents; needs DESCRIBE on their topics
- *   visitor          whether this host has arrived here (node/server/network/arrivals.h); needs CLUSTER_ACTION
+ *   visitor          whether this host has arrived here (network/arrivals.h); needs CLUSTER_ACTION
  *   wantsCertificates  when the certificate of each listener expires; needs DESCRIBE on the cluster
  *
  * An event of a group or a topic needs DESCRIBE on that. Other events need DESCRIBE on the cluster, unless

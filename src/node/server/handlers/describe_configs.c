@@ -1,5 +1,5 @@
-/* DescribeConfigs: the rows of kafka/config/describe.h for topics, this broker, all brokers, groups and client
- * metrics, and the log levels for BROKER_LOGGER. An unknown resource type fails the whole request.
+/* DescribeConfigs: the rows of kafka/config/describe.h for topics, this broker, all brokers, groups and
+ * client metrics, and the log levels for BROKER_LOGGER. An unknown resource type fails the whole request.
  * ConfigHelper.
  *
  * A client may ask for 100,000 topics, each with dozens of rows. So the handler only finds out what cannot be

@@ -1,14 +1,15 @@
-/* DescribeHistory, a request of ottla's own: a range of this node's history (node/server/observe/history/recorder.h).
+/* DescribeHistory, a request of ottla's own: a range of this node's history
+ * (node/server/observe/history/recorder.h).
  *
  * The range is spanMs long and ends at endMs (0: now). The answer has at most `points` values in each series;
- * negative ones are those of node/server/observe/history/series.h. The series are those of the topic or group that is
- * named, which the sender must be allowed to describe. With neither they are the node's own, for a sender who
- * may describe the cluster. `top` asks for that many of the topics with the most traffic in the range,
- * among those that the sender may describe. It needs no right on the
- * cluster: without that, the answer has this list and CLUSTER_AUTHORIZATION_FAILED.
+ * negative ones are those of node/server/observe/history/series.h. The series are those of the topic or group
+ * that is named, which the sender must be allowed to describe. With neither they are the node's own, for a
+ * sender who may describe the cluster. `top` asks for that many of the topics with the most traffic in the
+ * range, among those that the sender may describe. It needs no right on the cluster: without that, the answer
+ * has this list and CLUSTER_AUTHORIZATION_FAILED.
  *
- * controllerId names a node that is only a controller (node/server/control/pure_controllers.h). The work is done
- * on a worker, because it waits for the disk or for that node. */
+ * controllerId names a node that is only a controller (node/server/control/pure_controllers.h). The work is
+ * done on a worker, because it waits for the disk or for that node. */
 #include "node/server/handlers/handlers.h"
 
 #include <math.h>

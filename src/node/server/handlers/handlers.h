@@ -1,5 +1,5 @@
-/* The handlers: one for each API, each in a file of its own. Their contract is in node/server/network/request.h;
- * the table in node/server/api_list.h declares them. */
+/* The handlers: one for each API, each in a file of its own. Their contract is in
+ * node/server/network/request.h; the table in node/server/api_list.h declares them. */
 #ifndef OTTLA_NODE_SERVER_HANDLERS_HANDLERS_H
 #define OTTLA_NODE_SERVER_HANDLERS_HANDLERS_H
 

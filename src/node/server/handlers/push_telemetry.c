@@ -1,6 +1,6 @@
 /* PushTelemetry (KIP-714): the metrics of a client are checked, decompressed, decoded as OTLP
- * (node/server/observe/telemetry/otlp.h) and stored (node/server/observe/telemetry/client_metrics.h). If they cannot be decompressed or
- * decoded, the answer is INVALID_RECORD, and the client stops pushing. */
+ * (node/server/observe/telemetry/otlp.h) and stored (node/server/observe/telemetry/client_metrics.h). If they
+ * cannot be decompressed or decoded, the answer is INVALID_RECORD, and the client stops pushing. */
 #include "node/server/handlers/handlers.h"
 
 #include "api/push_telemetry.h"

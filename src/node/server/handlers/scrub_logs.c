@@ -1,12 +1,12 @@
 /* ScrubLogs, a request of ottla's own: how far the scrubber has come in each of this node's directories, and
- * which records are damaged or lost (node/server/partitions/damage_report.h). That needs Describe on the cluster.
- * `start` begins a pass, and needs Alter.
+ * which records are damaged or lost (node/server/partitions/damage_report.h). That needs Describe on the
+ * cluster. `start` begins a pass, and needs Alter.
  *
  * bytesRead and the fields after it count from the node's start. The answer to `start` has their values
  * before the pass, and that pass is over when endedMs has reached its nowMs.
  *
- * controllerId names a node that is only a controller (node/server/control/pure_controllers.h). The work is done
- * on a worker, because it waits for that node, or for locks and disks. */
+ * controllerId names a node that is only a controller (node/server/control/pure_controllers.h). The work is
+ * done on a worker, because it waits for that node, or for locks and disks. */
 #include "node/server/handlers/handlers.h"
 
 #include "api/scrub_logs.h"

@@ -78,9 +78,7 @@ static void look(struct acceptor *l) {
 
 static void look_away(struct acceptor *l) { loop_remove(home(l->all), &l->io); }
 
-static void on_retry(struct timer *t) {
-    look(container_of(t, struct acceptor, retry));
-}
+static void on_retry(struct timer *t) { look(container_of(t, struct acceptor, retry)); }
 
 /* ---- room ---- */
 

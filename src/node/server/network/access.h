@@ -1,5 +1,5 @@
-/* Authorizes the sender of a request. Handlers ask here; the rules are in kafka/security/authorizer.h. Without
- * an authorizer (authorizer.class.name) everything is allowed, and a question costs one comparison.
+/* Authorizes the sender of a request. Handlers ask here; the rules are in kafka/security/authorizer.h.
+ * Without an authorizer (authorizer.class.name) everything is allowed, and a question costs one comparison.
  *
  * The sender is the connection's principal, or the one in an Envelope. Each handler decides the order of
  * its checks and its answer to a denial, following KafkaApis and ControllerApis. The names of topics and

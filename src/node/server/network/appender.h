@@ -1,8 +1,8 @@
 /* Gathers the batches that one burst of a network loop appends, so that batches for one partition are written
  * together.
  *
- * Nothing is locked while batches are gathered. appender_flush() leaves the loop (base/io/relay.h). Then, for each
- * replica in turn, it locks the log, appends and writes. A disk that hangs holds up only this burst. */
+ * Nothing is locked while batches are gathered. appender_flush() leaves the loop (base/io/relay.h). Then, for
+ * each replica in turn, it locks the log, appends and writes. A disk that hangs holds up only this burst. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_APPENDER_H
 #define OTTLA_NODE_SERVER_NETWORK_APPENDER_H
 

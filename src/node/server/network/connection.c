@@ -17,8 +17,8 @@
  * comes back at once does not delay the clients that are already there.
  *
  * While a thread writes to a log, reads one or sends from a file, another thread may run the loop
- * (base/io/relay.h). So the connection is entered first, and callbacks that come for it meanwhile only leave a
- * mark.
+ * (base/io/relay.h). So the connection is entered first, and callbacks that come for it meanwhile only leave
+ * a mark.
  *
  * Called by io/loop. Calls server/network/dispatch. */
 #include "node/server/network/connection.h"

@@ -96,9 +96,9 @@ void connection_turn_over(struct connection *c);
 /* A request of this connection is done. Sends the answers whose turn it is, unless the connection is entered:
  * then that happens when it is left. */
 void connection_answer(struct connection *c);
-/* Call these around code that may leave the loop (base/io/relay.h) and then goes on with the connection or one of
- * its requests. Meanwhile other callbacks only leave a mark. connection_leave acts on it, and may close the
- * connection. */
+/* Call these around code that may leave the loop (base/io/relay.h) and then goes on with the connection or
+ * one of its requests. Meanwhile other callbacks only leave a mark. connection_leave acts on it, and may
+ * close the connection. */
 void connection_enter(struct connection *c);
 void connection_leave(struct connection *c);
 /* What it sends has come from the disk. */

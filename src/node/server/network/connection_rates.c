@@ -140,8 +140,7 @@ static void ask_for_hosts(struct connection_rates *r, const struct image *image)
 }
 
 static void ask(struct job *j) { /* on a worker */
-    struct connection_rates *r =
-        container_of(j, struct connection_rates, ask);
+    struct connection_rates *r = container_of(j, struct connection_rates, ask);
     for (struct image *image; (image = next_named(r)); image_unref(image)) ask_for_hosts(r, image);
 }
 

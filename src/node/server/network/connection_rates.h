@@ -1,6 +1,6 @@
 /* How fast connections may come: for the node and for a listener (max.connection.creation.rate), and for an
- * address (the quota connection_creation_rate). node/quota/connections.h counts; this file takes the limits from
- * the configuration and the metadata, and has the lock.
+ * address (the quota connection_creation_rate). node/quota/connections.h counts; this file takes the limits
+ * from the configuration and the metadata, and has the lock.
  *
  * A quota that names a host takes effect when a name server has returned its addresses
  * (node/server/network/hosts.h). */

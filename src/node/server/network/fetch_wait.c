@@ -3,8 +3,8 @@
  *     QUIET → CALLED (its letter is on the way) → LOOKING → QUIET
  *                                                 LOOKING → CALLED_AGAIN → LOOKING
  *
- * `look` may leave the loop (base/io/relay.h), so its connection is entered, and a call meanwhile only marks the
- * wait.
+ * `look` may leave the loop (base/io/relay.h), so its connection is entered, and a call meanwhile only marks
+ * the wait.
  *
  * A wait is freed when it has ended, no replica knows it, and it is QUIET. When the client has gone, a worker
  * takes the wait out of its replicas, so that closing a connection never waits for a log's lock. */
@@ -142,13 +142,10 @@ static void leave_replicas(struct fetch_wait *w) {
     }
 }
 
-static void leave_slowly(struct job *j) {
-    leave_replicas(container_of(j, struct fetch_wait, job));
-}
+static void leave_slowly(struct job *j) { leave_replicas(container_of(j, struct fetch_wait, job)); }
 
 static void on_left(struct mail *m) {
-    struct fetch_wait *w =
-        container_of(m, struct fetch_wait, job.mail);
+    struct fetch_wait *w = container_of(m, struct fetch_wait, job.mail);
     w->known = false;
     free_if_over(w);
 }

@@ -132,9 +132,7 @@ static void computed(struct mail *m) {
     }
 }
 
-static void on_pause_over(struct timer *t) {
-    watch(container_of(t, struct handshake, pause), LOOP_READ);
-}
+static void on_pause_over(struct timer *t) { watch(container_of(t, struct handshake, pause), LOOP_READ); }
 
 static void on_events(struct loop_fd *f, uint32_t events) {
     struct handshake *h = container_of(f, struct handshake, io);

@@ -1,6 +1,6 @@
 /* What a network loop measures for /metrics and the node's history. Each loop has counters of its own
- * (base/metrics/counter.h). Without an HTTP listener it has none until the history begins, which may be at any
- * moment: then requests that are under way are not timed, and the numbers of waiting requests are wrong.
+ * (base/metrics/counter.h). Without an HTTP listener it has none until the history begins, which may be at
+ * any moment: then requests that are under way are not timed, and the numbers of waiting requests are wrong.
  *
  * A request's time has four parts: queue (from the read of its bytes), handler, remote (until it is done),
  * and the wait until its answer may leave. Readings of the clock are shared: a handler begins when the

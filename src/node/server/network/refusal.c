@@ -1,8 +1,9 @@
-/* By the layout of the messages (kafka/wire/message.h), which is alike in all APIs that the controller serves.
- * Where items of the response have an error code, there is one for each item of the request's arrays. Names
- * are taken over: fields and lists that are the same in both; else (the users of AlterUserScramCredentials)
- * from text to text, and bare numbers (the partitions of ElectLeaders) into the first number. A number that
- * has a default of its own is a result, not a name (the timestamp of ListOffsets). */
+/* By the layout of the messages (kafka/wire/message.h), which is alike in all APIs that the controller
+ * serves. Where items of the response have an error code, there is one for each item of the request's arrays.
+ * Names are taken over: fields and lists that are the same in both; else (the users of
+ * AlterUserScramCredentials) from text to text, and bare numbers (the partitions of ElectLeaders) into the
+ * first number. A number that has a default of its own is a result, not a name (the timestamp of
+ * ListOffsets). */
 #include "node/server/network/refusal.h"
 
 #include <string.h>

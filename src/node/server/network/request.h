@@ -50,8 +50,8 @@ enum api_flags {
         1, /* the next request of the connection may begin before this one is finished; decoded in place */
     API_ON_CONTROLLERS = 2, /* served by the listeners of controllers instead */
     API_EVERYWHERE = 4,     /* served by both */
-    /* The handler waits for disks or takes long, so it runs off the loop (base/io/relay.h). It touches only its
-     * request and what any thread may touch, and finishes the request before it returns. */
+    /* The handler waits for disks or takes long, so it runs off the loop (base/io/relay.h). It touches only
+     * its request and what any thread may touch, and finishes the request before it returns. */
     API_OFF_LOOP = 8,
 };
 

@@ -48,9 +48,7 @@ static void add_due(struct followed *f, enum due due) {
 }
 
 /* Records, or the replica's role, or its log's start. */
-static void wake_end(struct waiter *w) {
-    add_due(container_of(w, struct followed, at_end), DUE_NOW);
-}
+static void wake_end(struct waiter *w) { add_due(container_of(w, struct followed, at_end), DUE_NOW); }
 
 /* The high watermark. Where consumers may read from followers, they wait for it there. */
 static void wake_mark(struct waiter *w) {
@@ -192,9 +190,7 @@ static void free_session(struct follower_session *s) {
     free(s);
 }
 
-static void free_slowly(struct job *j) {
-    free_session(container_of(j, struct follower_session, job));
-}
+static void free_slowly(struct job *j) { free_session(container_of(j, struct follower_session, job)); }
 
 /* On a worker: it locks the logs of all its partitions, and a loop must not wait for them. */
 static void let_go(struct follower_session *s) {

@@ -183,8 +183,7 @@ static void tell_recovered(struct housekeeping *h) {
 }
 
 static void on_done(struct mail *m) {
-    struct keeper *k =
-        container_of(m, struct keeper, job.mail);
+    struct keeper *k = container_of(m, struct keeper, job.mail);
     k->running = false;
     k->recovered |= !k->recovering;
     tell_recovered(k->all);

@@ -60,10 +60,10 @@ static bool is_in(const struct node *n, const struct log *l, const struct uuid *
     return false;
 }
 
-/* A crash while a log changed places (node/storage/move.c) leaves it in two directories, and so does a disk that
- * failed then and is back. That which the metadata says counts, and the other is put aside. Metadata of a
- * version before directories had ids says nothing: then the longer one counts, since only one was written to.
- * Either may be NULL. */
+/* A crash while a log changed places (node/storage/move.c) leaves it in two directories, and so does a disk
+ * that failed then and is back. That which the metadata says counts, and the other is put aside. Metadata of
+ * a version before directories had ids says nothing: then the longer one counts, since only one was written
+ * to. Either may be NULL. */
 static struct log *one_of(struct log *a, struct log *b, struct node *n, const struct uuid *directory) {
     if (!a || !b) return a ? a : b;
     bool longer = log_end_offset(b) > log_end_offset(a);
@@ -212,9 +212,7 @@ static void look_round(struct round_mail *m) {
 }
 
 static void round_passed(struct mail *m) { look_round((struct round_mail *)m); }
-static void look_again(struct timer *t) {
-    look_round(container_of(t, struct round_mail, timer));
-}
+static void look_again(struct timer *t) { look_round(container_of(t, struct round_mail, timer)); }
 
 static void quiesce(void *arg, void (*then)(void *), void *then_arg) {
     struct node *n = arg;

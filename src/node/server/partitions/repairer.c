@@ -179,9 +179,7 @@ static void look(struct repairer *r, bool news) {
     if (remains) loop_timer_set(n->control->loop, &r->timer, clock_mono_ms() + AGAIN_MS);
 }
 
-static void on_timer(struct timer *t) {
-    look(container_of(t, struct repairer, timer), false);
-}
+static void on_timer(struct timer *t) { look(container_of(t, struct repairer, timer), false); }
 
 static void on_wake(struct mail *m) {
     struct repairer *r = container_of(m, struct repairer, wake);

@@ -123,9 +123,7 @@ static void submit_step(struct scrubbed_dir *d) {
     workers_submit(d->all->node->workers, &d->job);
 }
 
-static void on_timer(struct timer *t) {
-    submit_step(container_of(t, struct scrubbed_dir, timer));
-}
+static void on_timer(struct timer *t) { submit_step(container_of(t, struct scrubbed_dir, timer)); }
 
 static void on_step_done(struct mail *m) {
     struct scrubbed_dir *d = container_of(m, struct scrubbed_dir, job.mail);

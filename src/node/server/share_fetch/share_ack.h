@@ -41,8 +41,8 @@ struct share_acks {
 bool share_acks_reserve(struct share_acks *a, size_t n);
 void share_acks_add(struct share_acks *a, const struct uuid *topic, int32_t index,
                     const struct share_acknowledgement *batches, int32_t n);
-/* Network loop, with the connection entered; may leave the loop (base/io/relay.h). The caller has set the fields
- * from `request` to `renew`, and added the acks. finish runs later, on the request's loop. */
+/* Network loop, with the connection entered; may leave the loop (base/io/relay.h). The caller has set the
+ * fields from `request` to `renew`, and added the acks. finish runs later, on the request's loop. */
 void share_acks_begin(struct share_acks *a, void (*finish)(struct request *r));
 /* In finish: for /metrics. */
 void share_acks_measure(const struct share_acks *a);

@@ -4,7 +4,8 @@
  * with the share partition locked, and only if the place to read is still the same; otherwise it looks at
  * that partition again. Nothing is locked while it reads, and never are two share partitions locked at once.
  *
- * Network loop, with the request's connection entered; look and acquire may leave the loop (base/io/relay.h). */
+ * Network loop, with the request's connection entered; look and acquire may leave the loop
+ * (base/io/relay.h). */
 #ifndef OTTLA_NODE_SERVER_SHARE_FETCH_SHARE_TAKE_H
 #define OTTLA_NODE_SERVER_SHARE_FETCH_SHARE_TAKE_H
 

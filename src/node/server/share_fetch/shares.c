@@ -177,8 +177,7 @@ static void on_timer(struct timer *t) {
 }
 
 static void on_mail(struct mail *m) {
-    struct shared_partition *p =
-        container_of(m, struct shared_partition, mail);
+    struct shared_partition *p = container_of(m, struct shared_partition, mail);
     shared_lock(p);
     p->arming = false;
     bool drop = set_timer(p);

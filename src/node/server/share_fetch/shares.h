@@ -1,6 +1,7 @@
 /* The share partitions of this node: one for each group and partition that a share group fetches. Each has
- * its pure state (node/coordinator/share/partition.h), reads and writes that state through the share coordinator, and has a
- * timer for its locks. Source: SharePartitionManager, SharePartitionCache, DefaultStatePersister.
+ * its pure state (node/coordinator/share/partition.h), reads and writes that state through the share
+ * coordinator, and has a timer for its locks. Source: SharePartitionManager, SharePartitionCache,
+ * DefaultStatePersister.
  *
  * A share partition has a mutex. It is taken before a log's lock, and never together with the mutex of
  * another share partition. The timer runs on the network loop that opened the share partition. References are

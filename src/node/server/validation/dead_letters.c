@@ -35,7 +35,6 @@ struct dead_letters {
     struct delivery *first;
 };
 
-
 static void attempt(struct delivery *d);
 
 static struct loop *loop_of(const struct delivery *d) { return d->all->validator->loop; }
@@ -102,7 +101,6 @@ static void take_outcome(struct delivery *d, int16_t error) {
 }
 
 /* ---- this node ---- */
-
 
 static void on_committed(void *arg, int64_t next, int err) { /* any thread */
     struct own_attempt *a = arg;

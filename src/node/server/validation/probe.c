@@ -28,7 +28,6 @@ enum {
     FIRST_VERSION_WITH_NOT_AVAILABLE = 5,
 };
 
-
 static void answer(struct probe *p, const struct probe_answer *a) {
     p->busy = false;
     p->answered(p, a);

@@ -68,7 +68,6 @@ struct schemas {
     } absence;
 };
 
-
 static void step(struct schemas *s);
 
 static int64_t now_of(const struct schemas *s) { return loop_now(s->validator->loop); }

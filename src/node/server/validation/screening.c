@@ -63,7 +63,6 @@ struct screening {
     struct mail mail;
 };
 
-
 /* ---- verdicts ---- */
 
 static void count(const struct replica *p, enum validation_outcome outcome, int32_t records) {

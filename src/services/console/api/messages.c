@@ -1,6 +1,6 @@
 /* GET /api/topics/T/messages: the records of a topic, a line of JSON each, as they are found
- * (client/scan/search.h). Lines with "progress" say in between how far the search is, and the last one, with "end",
- * why it is over.
+ * (client/scan/search.h). Lines with "progress" say in between how far the search is, and the last one, with
+ * "end", why it is over.
  *
  *   from=end           the newest first (the default), =start, =OFFSET (with partition=), or =TIME
  *   live=true          goes on with what is written

@@ -1,5 +1,5 @@
-/* Consumer instances. Each lives in the door that has created it (services/rest/v2/doors.h says how the others find
- * it), belongs to its user, and ends when it has not been used for a while. Any thread.
+/* Consumer instances. Each lives in the door that has created it (services/rest/v2/doors.h says how the
+ * others find it), belongs to its user, and ends when it has not been used for a while. Any thread.
  *
  * Requests, its member and its expiry *take* an instance before they touch it. Taking never blocks: who finds
  * it taken pauses and tries again, so a broker that is slow for one request costs no other one a worker. */

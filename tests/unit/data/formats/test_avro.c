@@ -1,5 +1,5 @@
-/* The program that checks Avro data (data/formats/avro/program.h). It reads whole words, so every input lies in
- * memory of exactly its size, where a sanitizer sees a read beyond it. */
+/* The program that checks Avro data (data/formats/avro/program.h). It reads whole words, so every input lies
+ * in memory of exactly its size, where a sanitizer sees a read beyond it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>

@@ -21,7 +21,7 @@ struct row {
 
 static const struct row rows[] = {
 #define API(key, name, flags)                                                                                \
-    {#key, "node/server/handlers/" #name ".c", !((flags)&API_ON_CONTROLLERS),                                     \
+    {#key, "node/server/handlers/" #name ".c", !((flags)&API_ON_CONTROLLERS),                                \
      ((flags) & (API_ON_CONTROLLERS | API_EVERYWHERE)) != 0},
 #define ALSO(key, name, flags) API(key, name, flags)
 #define ASKED(key) {#key, NULL, true, true},

@@ -1,5 +1,5 @@
-/* The node's journal (node/server/observe/events/journal.h): a sample for each entry, and totals by cause. The journal
- * is bounded, and so are these families; a sample ends when its entry is pushed out. */
+/* The node's journal (node/server/observe/events/journal.h): a sample for each entry, and totals by cause.
+ * The journal is bounded, and so are these families; a sample ends when its entry is pushed out. */
 #include <stdio.h>
 
 #include "base/io/clock.h"
