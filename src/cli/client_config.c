@@ -120,9 +120,9 @@ static int read_file(struct client_config *f, const char *path) {
 
 /* The commands of administration have no use for another setting, so it is a mistake. */
 static bool is_known(const struct cli *c, const char *name) {
-    bool is_of_door = !strncmp(name, CONFIG_ALERTS, strlen(CONFIG_ALERTS)) || config_rest_name(name) ||
+    bool is_for_web = !strncmp(name, CONFIG_ALERTS, strlen(CONFIG_ALERTS)) || config_rest_name(name) ||
                       !strncmp(name, CONFIG_SCHEMAS_CLIENT, strlen(CONFIG_SCHEMAS_CLIENT));
-    if (is_of_door && !strcmp(c->command->name, "web")) return true;
+    if (is_for_web && !strcmp(c->command->name, "web")) return true;
     return c->command->flags & CLI_LIBRDKAFKA || !strcmp(name, "security.protocol") ||
            !strncmp(name, "ssl.", 4) || !strncmp(name, "sasl.", 5) || !strcmp(name, "bootstrap.servers");
 }

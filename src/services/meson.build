@@ -3,3 +3,5 @@ subdir('console')
 subdir('host')
 subdir('registry')
 subdir('rest')
+
+sources += files('web_process.c')

@@ -1,6 +1,6 @@
 /* ottla alert list|rules|set|unset|silence|silences|unsilence. None of them needs `ottla web`: rules and
  * silences are in the cluster's topic, and `list` looks at the cluster itself. One look cannot judge rules
- * that need a history, so it adds what the doors have noted in the topic. */
+ * that need a history, so it adds what the web processes have noted in the topic. */
 #include "cli/manage/alert.h"
 
 #include <stdio.h>
@@ -19,7 +19,7 @@
 #include "services/alerts/survey.h"
 
 enum {
-    FRESH_MS = 2 * 60 * 1000, /* notes whose lease is older were left by a door that no longer runs */
+    FRESH_MS = 2 * 60 * 1000, /* notes whose lease is older were left by a web process that no longer runs */
     PAUSE_MS = 100,
     PATIENCE_MS = 3000,
 };
@@ -94,7 +94,7 @@ static int look(struct cli *c, struct session *s, struct judge *j, const char **
     return failed ? cli_fail("the topics cannot be listed: %s", client_why(s->admin.client)) : 0;
 }
 
-/* Adds the open notes of each receiver that a door has served lately. */
+/* Adds the open notes of each receiver that a web process has served lately. */
 static void add_notes(struct session *s, struct judge *j, struct board *b) {
     struct hashmap served;
     int64_t now = clock_wall_ms();

@@ -1,5 +1,5 @@
-/* Answers a command's requests from the topic `_schemas`, as a door would. Changes go through the same store
- * as a door's, so they need no door, and are safe beside any number of them. */
+/* Answers a command's requests from the topic `_schemas`, as a web process would. Changes go through the same
+ * store as a web process's, so they need no web process, and are safe beside any number of them. */
 #include <stdlib.h>
 #include <string.h>
 

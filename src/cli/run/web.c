@@ -15,7 +15,7 @@
 #include "cli/outside.h"
 #include "cli/run/web.h"
 #include "cli/run/web_keeper.h"
-#include "services/host/door.h"
+#include "services/web_process.h"
 
 enum { SENTENCE_MAX = 8 << 10, KEPT_MEMORY = 1 << 30 };
 
@@ -33,9 +33,9 @@ static void live_with_server(void) {
     thread_start_detached("server", 0, wait_for_end, NULL);
 }
 
-static int serve(const struct door_options *o) {
+static int serve(const struct web_process_options *o) {
     struct strbuf error;
-    struct door *d;
+    struct web_process *web;
     sigset_t signals;
     int number;
     sigemptyset(&signals);
@@ -45,22 +45,22 @@ static int serve(const struct door_options *o) {
     sigprocmask(SIG_BLOCK, &signals, NULL); /* in all threads; this one waits for them */
     descriptors_raise();                    /* each reader has one, and one or more to the cluster */
     strbuf_init(&error, SENTENCE_MAX);
-    int status = door_open(o, &d, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
+    int status = web_process_open(o, &web, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
     strbuf_free(&error);
     if (status) return status;
     if (o->kept) live_with_server();
-    for (int i = 0; door_address(d, i); i++)
+    for (int i = 0; web_process_address(web, i); i++)
         if (o->kept)
-            LOG_INFO("web", "console and REST on %s", door_address(d, i));
+            LOG_INFO("web", "console and REST on %s", web_process_address(web, i));
         else
-            printf("%s\n", door_address(d, i));
+            printf("%s\n", web_process_address(web, i));
     fflush(stdout);
     sigwait(&signals, &number);
-    door_close(d);
+    web_process_close(web);
     return CLI_DONE;
 }
 
-/* The certificate of the door is another one than a client of the cluster would show. */
+/* The certificate of the web process is another one than a client of the cluster would show. */
 static const char *certificate(const void *from, const char *name) {
     char own[128];
     snprintf(own, sizeof own, "https.%s", name);
@@ -76,15 +76,15 @@ static int run(struct cli *c) {
     const char *file = cli_get(c, "certificate");
     if (file) client_config_set(f, "https.ssl.keystore.type", "PEM", false);
     if (file) client_config_set(f, "https.ssl.keystore.location", file, false);
-    struct door_options o = {.listeners = listen ? listen : "HTTP://127.0.0.1:8080",
-                             .cluster = {.bootstrap = admin_bootstrap(c),
-                                         .get = client_config_get,
-                                         .from = f,
-                                         .outside = cli_outside()},
-                             .certificate = certificate,
-                             .names = cli_get(c, "name"),
-                             .open_to_all = cli_has(c, "open-to-all"),
-                             .kept = cli_has(c, "kept")};
+    struct web_process_options o = {.listeners = listen ? listen : "HTTP://127.0.0.1:8080",
+                                    .cluster = {.bootstrap = admin_bootstrap(c),
+                                                .get = client_config_get,
+                                                .from = f,
+                                                .outside = cli_outside()},
+                                    .certificate = certificate,
+                                    .names = cli_get(c, "name"),
+                                    .open_to_all = cli_has(c, "open-to-all"),
+                                    .kept = cli_has(c, "kept")};
     struct config_pair *pairs = xcalloc((size_t)f->n + 1, sizeof *pairs);
     for (int i = 0; i < f->n; i++) pairs[i] = (struct config_pair){f->items[i].name, f->items[i].value};
     o.settings = (struct config_layer){pairs, f->n};

@@ -363,7 +363,8 @@ static bool confirm(struct attempt *t, bool is_direct) {
 static int16_t step(struct attempt *t, bool *is_done) {
     struct schema_store *s = t->store;
     int64_t offset = -1, end = t->view.place.end;
-    if (yields(t)) return schema_fail(&s->writer, KERR_REQUEST_TIMED_OUT, "another door is about to write");
+    if (yields(t))
+        return schema_fail(&s->writer, KERR_REQUEST_TIMED_OUT, "another web process is about to write");
     if ((*is_done = !decide(t))) return 0;
     if (!t->view.place.exists) return schema_writer_create_topic(&s->writer);
     if (t->view.place.is_damaged)

@@ -1,6 +1,6 @@
 /* A cluster's schema registry, read and written as a Kafka client of the topic `_schemas`. Any number of
- * stores, in doors and commands, may do so at once. A store has no thread, and connects when it is first
- * asked. Blocks; any thread. */
+ * stores, in web processes and commands, may do so at once. A store has no thread, and connects when it is
+ * first asked. Blocks; any thread. */
 #ifndef OTTLA_CLIENT_SCHEMAS_SCHEMA_STORE_H
 #define OTTLA_CLIENT_SCHEMAS_SCHEMA_STORE_H
 

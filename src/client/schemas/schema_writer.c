@@ -225,5 +225,5 @@ int16_t schema_writer_append(struct schema_client *c, const struct schema_place 
     if (!found.differs && !found.next) return 0;
     if (!code && f.next == f.from) return schema_refused(c, KERR_OFFSET_NOT_AVAILABLE);
     return schema_fail(c, KERR_OUT_OF_ORDER_SEQUENCE_NUMBER,
-                       "other doors keep writing " SCHEMAS_TOPIC " first");
+                       "other web processes keep writing " SCHEMAS_TOPIC " first");
 }

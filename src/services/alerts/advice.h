@@ -11,7 +11,7 @@
 bool advice_fits(int rule, const struct subject *s);
 /* The rule's command for the subject, with each label as one word of a shell. In the arena, or constant. */
 const char *advice_command(struct arena *a, int rule, const struct subject *s);
-/* Sets all texts of an alert that another door has found. Its subject must fit its rule. */
+/* Sets all texts of an alert that a peer has found. Its subject must fit its rule. */
 void advice_set_texts(struct alert *alert);
 
 #endif

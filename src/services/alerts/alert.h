@@ -30,7 +30,7 @@ struct subject {
 
 /* Owns its strings. The texts have no control characters; the labels are as the cluster has them. */
 struct alert {
-    char id[ALERT_ID]; /* follows from rule and subject, so it is the same on every door */
+    char id[ALERT_ID]; /* follows from rule and subject, so it is the same on every web process */
     int rule;          /* index in alert_rules */
     enum severity severity;
     struct subject subject;

@@ -13,9 +13,9 @@ struct board_alert {
 
 struct board_receiver {
     const char *kind, *name;
-    bool sends; /* this door does, not another */
+    bool sends; /* this process does, not another */
     int waiting;
-    const char *failure; /* of this door's last attempt; NULL: none */
+    const char *failure; /* of this process's last attempt; NULL: none */
 };
 
 /* Begins as {admin}. */

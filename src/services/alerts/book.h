@@ -2,7 +2,7 @@
  *
  *   rule/RULE/SETTING   the value, as rule_set reads it
  *   silence/ID          {"rule", "labels", "until", "by", "reason"}
- *   sender/RECEIVER     {"term", "door"}: a lease; door "" frees it (ledger.h)
+ *   sender/RECEIVER     {"term", "door"}: a lease; an empty "door" frees it (ledger.h)
  *   sent/RECEIVER/ID    an alert (alert_write) with "cluster", "ends" and "told" (ledger.h)
  *
  * A record that cannot be read is skipped, because a newer release may have written it. Pure. One owner. */

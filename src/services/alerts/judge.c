@@ -148,7 +148,7 @@ void look_found(struct look *l, const struct subject *s, const char *summary, co
     while (last >= 0 && !s->labels[last]) last--;
     if (!a && last >= 0 && r->alerts.count >= ALERTS_OF_A_RULE) {
         l->left_out++;
-        look_blind(l, (enum label)last, s->labels[last]); /* another door may have found room for it */
+        look_blind(l, (enum label)last, s->labels[last]); /* a peer may have found room for it */
         return;
     }
     if (!a) {
@@ -264,7 +264,7 @@ bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_m
     const struct rule_state *r = &j->rules[a->rule];
     const struct rule_values *v = &j->values[a->rule];
     if (v->disabled) return true;
-    /* A door that has just started lacks the history that the alert came from. */
+    /* A web process that has just started lacks the history that the alert came from. */
     return r->looks && r->whole_ms[1] > since_ms && r->whole_ms[1] - r->first_ms >= 2 * v->window_ms &&
            !hashmap_get(&r->alerts, a->id, ALERT_ID) && !is_blind_to(r, &a->subject);
 }

@@ -58,11 +58,11 @@ struct judge_cursor {
     size_t at;
 };
 struct judged *judge_next(const struct judge *j, struct judge_cursor *c);
-/* Another door has fired this alert. If it is pending here, it fires without waiting any longer. */
+/* A peer has fired this alert. If it is pending here, it fires without waiting any longer. */
 void judge_adopt(struct judge *j, const struct alert *a);
-/* Another door has resolved this alert. Only a look that begins after mono_ms can tell that it is back. */
+/* A peer has resolved this alert. Only a look that begins after mono_ms can tell that it is back. */
 void judge_doubt(struct judge *j, const struct alert *a, int64_t mono_ms);
-/* Is it certain that this alert, which fired at since_ms (monotonic), is over? It may be another door's. */
+/* Is it certain that this alert, which fired at since_ms (monotonic), is over? It may be a peer's. */
 bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_ms);
 
 /* ---- for the rules' functions ---- */

@@ -12,10 +12,10 @@ enum {
     MESSAGE_BYTES = 128 << 10, /* of texts; JSON may make them six times as long */
 };
 
-void ledger_init(struct ledger *o, const char *receiver, const char *door, uint64_t seed) {
+void ledger_init(struct ledger *o, const char *receiver, const char *process, uint64_t seed) {
     *o = (struct ledger){.heard_ms = INT64_MIN / 2, .asked_ms = INT64_MIN / 2, .held_until_ms = INT64_MIN};
     snprintf(o->receiver, ALERT_ID, "%s", receiver);
-    snprintf(o->door, ALERT_ID, "%s", door);
+    snprintf(o->process, ALERT_ID, "%s", process);
     hashmap_init(&o->notes, seed);
 }
 
@@ -56,16 +56,17 @@ static struct note *put(struct ledger *o, const struct alert *a, const char *clu
 /* ---- reading records ---- */
 
 static void apply_lease(struct ledger *o, json_t *object, int64_t mono_ms) {
-    const char *door;
+    const char *process;
     json_int_t term;
-    if (json_unpack(object, "{sI ss}", "term", &term, "door", &door) || term <= o->term ||
+    if (json_unpack(object, "{sI ss}", "term", &term, "door", &process) || term <= o->term ||
         term > INT64_MAX / 2)
         return;
     o->term = term;
-    o->heard_ms = *door ? mono_ms : mono_ms - LEASE_MS;
-    snprintf(o->holder, ALERT_ID, "%s", door);
+    o->heard_ms = *process ? mono_ms : mono_ms - LEASE_MS;
+    snprintf(o->holder, ALERT_ID, "%s", process);
     /* The others count from when they read the record, which is later. */
-    o->held_until_ms = !strcmp(door, o->door) && term == o->asked_term ? o->asked_ms + LEASE_MS : INT64_MIN;
+    o->held_until_ms =
+        !strcmp(process, o->process) && term == o->asked_term ? o->asked_ms + LEASE_MS : INT64_MIN;
 }
 
 static void apply_note(struct ledger *o, struct judge *judge, const char *id, bool is_tombstone,
@@ -75,7 +76,7 @@ static void apply_note(struct ledger *o, struct judge *judge, const char *id, bo
     const char *cluster;
     json_int_t ends;
     int told;
-    if (n && !is_saved(n)) return; /* this door's record will come after it */
+    if (n && !is_saved(n)) return; /* this process's record will come after it */
     if (n && is_tombstone) {
         judge_doubt(judge, &n->alert, mono_ms);
         drop(o, n);
@@ -85,7 +86,7 @@ static void apply_note(struct ledger *o, struct judge *judge, const char *id, bo
         ends < 0 || ends > TIME_MOST_MS || !alert_read(&a, object))
         return;
 
-    /* What this door has found out itself says more than the texts that follow from the labels. */
+    /* What this process has found out itself says more than the texts that follow from the labels. */
     if (n && n->alert.starts_ms == a.starts_ms)
         alert_set_texts(&a, n->alert.summary, n->alert.cause, n->alert.mend);
     n = strcmp(a.id, id) ? NULL : put(o, &a, cluster, mono_ms);
@@ -176,23 +177,23 @@ bool ledger_update(struct ledger *o, const struct ledger_facts *f) {
 
 /* ---- writing records ---- */
 
-static struct store_record lease_record(const struct ledger *o, struct arena *a, const char *door) {
+static struct store_record lease_record(const struct ledger *o, struct arena *a, const char *process) {
     struct json j;
     json_init(&j);
     json_open(&j, '{');
     json_int(&j, "term", o->term + 1);
-    json_text(&j, "door", door);
+    json_text(&j, "door", process);
     json_close(&j, '}');
     return json_record(a, arena_printf(a, "sender/%s", o->receiver), &j);
 }
 
 struct store_record ledger_lease(struct ledger *o, struct arena *a, int64_t mono_ms) {
-    bool is_own = !strcmp(o->holder, o->door);
+    bool is_own = !strcmp(o->holder, o->process);
     if (mono_ms < o->asked_ms + RENEW_MS || (!is_own && mono_ms < o->heard_ms + LEASE_MS))
         return (struct store_record){0};
     o->asked_ms = mono_ms;
     o->asked_term = o->term + 1;
-    return lease_record(o, a, o->door);
+    return lease_record(o, a, o->process);
 }
 
 struct store_record ledger_resign(const struct ledger *o, struct arena *a, int64_t mono_ms) {

@@ -1,5 +1,5 @@
-/* What one receiver has been told, what it has yet to hear, and which door tells it. All doors that know the
- * receiver keep a copy, through the records of the cluster's topic (book.h). Pure. One owner.
+/* What one receiver has been told, what it has yet to hear, and which web process tells it. All web processes
+ * that know the receiver keep a copy, through the records of the cluster's topic (book.h). Pure. One owner.
  *
  * Each alert has a note:
  *
@@ -9,11 +9,11 @@
  * receiver that was down misses nothing, and there is never more than one note for an alert.
  *
  * 1. Only the holder of the lease changes notes and delivers. A lease record names the next term; the first
- *    one in the topic wins, whether it renews or takes over. So the doors' clocks need not agree.
- * 2. A door asks for the lease only while there are notes or news. A quiet cluster writes nothing.
- * 3. A note is saved before it is delivered, and again afterwards. A door that dies in between causes the
- *    one repetition that no protocol can avoid.
- * 4. A door that cannot reach the topic is `alone`: it delivers without the lease, and saves later. */
+ *    one in the topic wins, whether it renews or takes over. So the web processes' clocks need not agree.
+ * 2. A web process asks for the lease only while there are notes or news. A quiet cluster writes nothing.
+ * 3. A note is saved before it is delivered, and again afterwards. A web process that dies in between causes
+ *    the one repetition that no protocol can avoid.
+ * 4. A web process that cannot reach the topic is `alone`: it delivers without the lease, and saves later. */
 #ifndef OTTLA_SERVICES_ALERTS_LEDGER_H
 #define OTTLA_SERVICES_ALERTS_LEDGER_H
 
@@ -29,24 +29,24 @@ struct note {
     bool told;
     /* not saved: */
     bool gone;
-    bool confirmed;                  /* it has fired in this door, too */
+    bool confirmed;                  /* it has fired in this process, too */
     int64_t noticed_ms;              /* monotonic */
     uint32_t changes, saving, saved; /* counters: made, being written, written */
 };
 
 struct ledger {
-    char receiver[ALERT_ID], door[ALERT_ID]; /* ids: the receiver's, and this process's */
-    struct hashmap notes;                    /* an alert's id → struct note */
+    char receiver[ALERT_ID], process[ALERT_ID]; /* ids: the receiver's, and this process's */
+    struct hashmap notes;                       /* an alert's id → struct note */
     int64_t term;
     char holder[ALERT_ID];
     /* monotonic: */
     int64_t heard_ms;      /* when the holder's last record was read */
-    int64_t asked_ms;      /* when this door last asked for the lease, */
+    int64_t asked_ms;      /* when this process last asked for the lease, */
     int64_t asked_term;    /* and for which term */
-    int64_t held_until_ms; /* by this door */
+    int64_t held_until_ms; /* by this process */
 };
 
-/* What a door knows at the moment. */
+/* What a web process knows at the moment. */
 struct ledger_facts {
     struct judge *judge;
     const struct book *book;
@@ -55,24 +55,24 @@ struct ledger_facts {
     bool alone;
 };
 
-void ledger_init(struct ledger *o, const char *receiver, const char *door, uint64_t seed);
+void ledger_init(struct ledger *o, const char *receiver, const char *process, uint64_t seed);
 void ledger_free(struct ledger *o);
 
 /* ---- the topic ---- */
 
 /* Takes a record about this receiver, and skips others. */
 void ledger_apply(struct ledger *o, struct judge *judge, const struct store_record *r, int64_t mono_ms);
-/* The topic is read from its start. A new topic gets the notes that this door knows. */
+/* The topic is read from its start. A new topic gets the notes that this process knows. */
 void ledger_start_over(struct ledger *o);
 /* The topic can be read again after a failure. The holder gets a moment to renew its lease. */
 void ledger_resume(struct ledger *o, int64_t mono_ms);
 
-/* Brings the notes in line with the judge, if this door may. Returns whether there are news that it may not
- * note yet. */
+/* Brings the notes in line with the judge, if this process may. Returns whether there are news that it may
+ * not note yet. */
 bool ledger_update(struct ledger *o, const struct ledger_facts *f);
 /* The record that takes or renews the lease. Its key is NULL if that is not due, or the lease is taken. */
 struct store_record ledger_lease(struct ledger *o, struct arena *a, int64_t mono_ms);
-/* The record that frees the lease, so that no other door has to wait. Its key is NULL if it is not held. */
+/* The record that frees the lease, so that no peer has to wait. Its key is NULL if it is not held. */
 struct store_record ledger_resign(const struct ledger *o, struct arena *a, int64_t mono_ms);
 /* Appends the records of unsaved notes to v, up to `most` records and about *room bytes. Returns how many. */
 int ledger_unsaved(struct ledger *o, struct arena *a, struct store_record *v, int most, size_t *room);
@@ -90,7 +90,7 @@ struct message_alerts {
 };
 
 bool ledger_may_deliver(const struct ledger *o, const struct ledger_facts *f);
-/* The next message. false: none is due, or this door may not deliver. */
+/* The next message. false: none is due, or this process may not deliver. */
 bool ledger_next(const struct ledger *o, const struct ledger_facts *f, struct message_alerts *m);
 /* Alerts that have been told and still fire, for a receiver that wants to hear of them again and again. *at
  * begins as 0. false: there are no more. */

@@ -24,7 +24,7 @@ static const char *prefixed(const struct web_cluster *c, const char *prefix, con
 
 static const char *own(const void *cluster, const char *name) { return prefixed(cluster, "", name); }
 
-/* The client's settings add to the door's, unless they name other brokers. */
+/* The client's settings add to the web process's, unless they name other brokers. */
 static const char *of_client(const void *from, const char *name) {
     const struct web_cluster *c = from;
     const char *value = prefixed(c, "client.", name);

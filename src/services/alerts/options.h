@@ -1,4 +1,4 @@
-/* The settings ottla.alerts.… of a door, checked. docs/alerts.md lists them. */
+/* The settings ottla.alerts.… of a web process, checked. docs/alerts.md lists them. */
 #ifndef OTTLA_SERVICES_ALERTS_OPTIONS_H
 #define OTTLA_SERVICES_ALERTS_OPTIONS_H
 
@@ -15,7 +15,7 @@ struct alerts_options {
     const char *cluster_name; /* NULL: its id */
     const char *bootstrap;
     bool has_bad_login; /* alerts_options_read has failed, but only because of the login */
-    /* Users log in, and the door has no login of its own. Otherwise: */
+    /* Users log in, and the web process has no login of its own. Otherwise: */
     bool lacks_login;
     bool shares_login;                /* with all visitors */
     struct client_security *security; /* NULL: in the clear */
@@ -27,8 +27,8 @@ struct alerts_options {
     uint8_t tls_digest[32];
 };
 
-/* all: every setting of the door, which outlives the options, as do c and console. users_log_in: c has no
- * login. 0, or OE_INVALID with one line in *error. Call alerts_options_free in either case. */
+/* all: every setting of the web process, which outlives the options, as do c and console. users_log_in: c has
+ * no login. 0, or OE_INVALID with one line in *error. Call alerts_options_free in either case. */
 int alerts_options_read(struct alerts_options *o, const struct web_cluster *c, const struct config_layer *all,
                         bool users_log_in, const char *console, struct strbuf *error);
 void alerts_options_free(struct alerts_options *o);

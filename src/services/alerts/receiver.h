@@ -1,4 +1,4 @@
-/* Where alerts go: an Alertmanager, a webhook, or a program. Only the door's settings name them. */
+/* Where alerts go: an Alertmanager, a webhook, or a program. Only the web process's settings name them. */
 #ifndef OTTLA_SERVICES_ALERTS_RECEIVER_H
 #define OTTLA_SERVICES_ALERTS_RECEIVER_H
 
@@ -16,13 +16,13 @@ extern const char *const receiver_kinds[]; /* "alertmanager", "webhook", "progra
 
 struct receiver {
     enum receiver_kind kind;
-    char id[ALERT_ID];   /* the same on all doors that have this receiver */
+    char id[ALERT_ID];   /* the same on all web processes that have this receiver */
     char *target;        /* the URL without a password, or the program's path */
     char *name;          /* for people: a URL's path may be a secret */
     char *authorization; /* or NULL */
 };
 
-/* What all messages of a door have in common. */
+/* What all messages of a web process have in common. */
 struct sending {
     const char *console;  /* its URL, with a slash at the end */
     struct tls_cell *tls; /* for https://… */

@@ -1,6 +1,6 @@
 /* The topic in which a cluster keeps the state of its alerts: one compacted partition, whose order settles
- * every race between doors. book.h has its records. Blocks for at most a few of the asker's timeouts. One
- * owner, one thread. */
+ * every race between web processes. book.h has its records. Blocks for at most a few of the asker's timeouts.
+ * One owner, one thread. */
 #ifndef OTTLA_SERVICES_ALERTS_STORE_H
 #define OTTLA_SERVICES_ALERTS_STORE_H
 

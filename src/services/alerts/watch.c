@@ -30,8 +30,8 @@ enum {
     REPEAT = 30,
     RETRY_MOST = 15,
     DENIED = 150,
-    /* A door goes on alone when the topic has failed for topic.timeout.ms. It does so sooner if there is no
-     * controller that could give it a new leader. */
+    /* A web process goes on alone when the topic has failed for topic.timeout.ms. It does so sooner if there
+     * is no controller that could give it a new leader. */
     HEADLESS_MS = 4000,
     BUSY_MS = 500,    /* the keeper's pause while a lease is wanted, */
     FAILING_MS = 100, /* and for the first seconds in which the topic fails */
@@ -107,7 +107,7 @@ static bool set_text(char **to, const char *text) {
     return true;
 }
 
-/* false: it is time, or the door closes. */
+/* false: it is time, or the web process closes. */
 static bool wait_until(struct watch *w, struct cond *c, int64_t mono_ms) {
     if (w->closing || clock_mono_ms() >= mono_ms) return false;
     if (mono_ms == INT64_MAX)
@@ -343,8 +343,8 @@ static int16_t read_topic(struct keeper *k) {
     return code;
 }
 
-/* Returns how many records are to be written. A door that cannot reach a receiver lets its lease run out
- * between attempts, so that another one tries. */
+/* Returns how many records are to be written. A web process that cannot reach a receiver lets its lease run
+ * out between attempts, so that another one tries. */
 static int gather_records(struct keeper *k, struct store_record *v) {
     struct watch *w = k->watch;
     struct ledger_facts f = facts_of(w);
@@ -504,7 +504,7 @@ static void *carry(void *arg) {
     return NULL;
 }
 
-/* ---- the door's side ---- */
+/* ---- the web process's side ---- */
 
 #define EACH_COND(w)                                                                                         \
     { &(w)->pulse_due, &(w)->survey_due, &(w)->keeper_due, &(w)->delivery_due, &(w)->caught_up }
@@ -517,13 +517,13 @@ static int start(struct watch *w, const char *name, void *(*run)(void *arg), voi
 }
 
 static int start_all(struct watch *w) {
-    char door[ALERT_ID];
-    snprintf(door, sizeof door, "%016" PRIx64, clock_entropy());
+    char process[ALERT_ID];
+    snprintf(process, sizeof process, "%016" PRIx64, clock_entropy());
     w->judge.quiet_until_ms = clock_mono_ms() + w->options.start_delay_ms;
     for (; w->couriers_n < w->options.receivers_n; w->couriers_n++) {
         struct courier *c = &w->couriers[w->couriers_n];
         *c = (struct courier){w, &w->options.receivers[w->couriers_n]};
-        ledger_init(&c->ledger, c->receiver->id, door, clock_entropy());
+        ledger_init(&c->ledger, c->receiver->id, process, clock_entropy());
     }
     mutex_lock(&w->lock);
     int err = start(w, "alerts-keeper", keep, w); /* the first to start is the last to end */

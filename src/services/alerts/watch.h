@@ -1,6 +1,6 @@
-/* The alerts of a door: it watches the cluster as a client with a login of its own, judges what it sees,
- * writes to the log, and tells the receivers. Every door judges for itself; ledger.h says how several of them
- * agree on who delivers. Any thread. */
+/* The alerts of a web process: it watches the cluster as a client with a login of its own, judges what it
+ * sees, writes to the log, and tells the receivers. Every web process judges for itself; ledger.h says how
+ * several of them agree on who delivers. Any thread. */
 #ifndef OTTLA_SERVICES_ALERTS_WATCH_H
 #define OTTLA_SERVICES_ALERTS_WATCH_H
 
@@ -11,8 +11,8 @@
 struct watch;
 
 /* Starts the threads; the arguments are those of alerts_options_read. 0, or an error with one line. A login
- * that cannot be set up only switches alerts off, unless there are receivers and the door is not kept by a
- * server. */
+ * that cannot be set up only switches alerts off, unless there are receivers and the web process is not kept
+ * by a server. */
 int watch_open(const struct web_cluster *c, const struct config_layer *all, bool users_log_in, bool kept,
                const char *console, struct watch **out, struct strbuf *error);
 /* Waits for requests and deliveries that are under way. NULL is allowed. */
@@ -22,7 +22,7 @@ void watch_close(struct watch *w);
 bool watch_board(struct watch *w, struct board *b);
 void watch_rules(struct watch *w, struct rule_values values[RULES]);
 bool watch_has_room(struct watch *w, const struct silence *s);
-/* Waits, for a few seconds at most, until the door knows what has been written to the topic so far. */
+/* Waits, for a few seconds at most, until the web process knows what has been written to the topic so far. */
 void watch_catch_up(struct watch *w);
 
 #endif

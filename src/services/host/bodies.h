@@ -23,7 +23,7 @@ struct body_account {
     size_t held;
 };
 
-/* For a request that needs no login; for a door at which nobody logs in; for a user who has. */
+/* For a request that needs no login; for a web process at which nobody logs in; for a user who has. */
 struct body_account body_account_of_stranger(struct bodies *all);
 struct body_account body_account_of_everybody(struct bodies *all);
 struct body_account body_account_of_user(struct bodies *all, uint64_t user_hash);

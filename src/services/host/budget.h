@@ -1,5 +1,5 @@
-/* The memory that parsed JSON takes in the door. A tree has up to a hundred times the bytes of its text, so
- * its size is estimated, and taken from the budget, before the text is parsed. Any thread. */
+/* The memory that parsed JSON takes in the web process. A tree has up to a hundred times the bytes of its
+ * text, so its size is estimated, and taken from the budget, before the text is parsed. Any thread. */
 #ifndef OTTLA_SERVICES_HOST_BUDGET_H
 #define OTTLA_SERVICES_HOST_BUDGET_H
 

@@ -39,7 +39,7 @@ void duplexes_free(struct duplexes *all); /* NULL is allowed */
 /* ---- on the HTTP server's thread ---- */
 
 /* The header has come; suspends the connection. expects: the client waits for "100 Continue". NULL: there is
- * no descriptor or thread for it, or the door closes. */
+ * no descriptor or thread for it, or the web process closes. */
 struct duplex *duplex_begin(struct duplexes *all, struct web_request *q, int fd, bool expects);
 
 enum duplex_verdict {

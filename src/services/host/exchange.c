@@ -96,7 +96,7 @@ static void read_headers(struct exchange *x) {
     x->q.cookie = header(x, "Cookie");
     x->q.authorization = header(x, "Authorization");
     x->q.accept = header(x, "Accept");
-    x->q.door = header(x, "Ottla-Door");
+    x->q.forwarded_by = header(x, "Ottla-Door");
     x->q.fd = x->fd;
     x->q.instances = x->all->instances;
     x->by_console = header(x, "X-Requested-With") != NULL;
@@ -354,7 +354,7 @@ static void work(struct job *j) {
     x->all->library.resume_connection(x->connection);
 }
 
-/* false: the door closes. */
+/* false: the web process closes. */
 static bool submit(struct exchange *x) {
     mutex_lock(&x->all->gate);
     bool is_open = !x->all->closing;
@@ -475,7 +475,7 @@ static ssize_t read_piece(void *arg, uint64_t at, char *to, size_t room) {
     }
     strbuf_free(&x->q.json.out);
     x->sent = 0;
-    holders_note(&x->all->holders, &x->holder, x->fd, 0); /* now the reader waits for the door */
+    holders_note(&x->all->holders, &x->holder, x->fd, 0); /* now the reader waits for the web process */
     if (x->ended) return MHD_CONTENT_READER_END_OF_STREAM;
     return submit(x) ? 0 : MHD_CONTENT_READER_END_WITH_ERROR;
 }

@@ -1,7 +1,7 @@
-/* Guards against cross-site requests: a foreign page can make the browser call this door, with the user's
- * cookie or from inside this machine. So the Host header must be one of the door's names (a foreign name may
- * resolve to this address), and a foreign page may only link to it. Programs send none of the headers that
- * tell of a page, and are not restricted. Pure. */
+/* Guards against cross-site requests: a foreign page can make the browser call this process, with the user's
+ * cookie or from inside this machine. So the Host header must be one of the web process's names (a foreign
+ * name may resolve to this address), and a foreign page may only link to it. Programs send none of the
+ * headers that tell of a page, and are not restricted. Pure. */
 #ifndef OTTLA_SERVICES_HOST_GUARD_H
 #define OTTLA_SERVICES_HOST_GUARD_H
 

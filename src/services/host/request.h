@@ -38,8 +38,8 @@ struct web_request {
     bool secure;                                 /* by HTTPS */
     const char *client;                          /* the address it comes from, numeric */
     const char *cookie, *authorization, *accept; /* or NULL */
-    const char *door; /* another door has passed it on (services/rest/v2/forward.h), or NULL */
-    int fd;           /* of its connection */
+    const char *forwarded_by; /* a peer has passed it on (services/rest/v2/forward.h), or NULL */
+    int fd;                   /* of its connection */
     struct instances *instances;
     struct web_users *users;
     struct web_user *user;
@@ -52,7 +52,7 @@ struct web_request {
                            becomes the answer, with status 502 */
     struct json_t *parsed;     /* web_body's */
     size_t afforded;           /* web_afford's, in bytes */
-    struct web_budget *budget; /* the door's */
+    struct web_budget *budget; /* the web process's */
     struct body_account account;
 
     int status;       /* 200 */
@@ -89,7 +89,8 @@ void web_fail(struct admin *a, const char *line);
 bool web_call(struct web_request *q, const struct client_call *call);
 /* The same of any node, with a response that has no common error. */
 bool web_call_any(struct web_request *q, int16_t key, const void *request, void *response);
-/* Takes bytes from the door's budget, until web_forget_body or the request's end. Errors: budget_take's. */
+/* Takes bytes from the web process's budget, until web_forget_body or the request's end. Errors:
+ * budget_take's. */
 int web_afford(struct web_request *q, size_t bytes);
 /* The same. false: an error answer is set. */
 bool web_afford_or_refuse(struct web_request *q, size_t bytes);
@@ -116,7 +117,7 @@ bool web_member_int(struct web_request *q, const struct json_t *object, const ch
                     int64_t max, int64_t *v);
 bool web_member_bool(struct web_request *q, const struct json_t *object, const char *name, bool *v);
 bool web_member_list(struct web_request *q, const struct json_t *object, const char *name, struct json_t **v);
-/* "http://localhost:8080": how the request has named the door. */
+/* "http://localhost:8080": how the request has named the web process. */
 const char *web_origin(struct web_request *q);
 void web_add_header(struct web_request *q, const char *name, const char *value);
 

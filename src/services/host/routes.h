@@ -1,6 +1,6 @@
-/* What the door answers: ROUTE(method, path, function, flags, summary). The first that fits is taken. A new
- * route is a function void f(struct web_request *q) and a row here, which declares it. No include guard,
- * because the list is included in several places. */
+/* What the web process answers: ROUTE(method, path, function, flags, summary). The first that fits is taken.
+ * A new route is a function void f(struct web_request *q) and a row here, which declares it. No include
+ * guard, because the list is included in several places. */
 
 /* ---- the schema registry; first, because a schema by id is asked for most often ---- */
 ROUTE(GET, "/schemas/ids/{id}", sr_by_id, ROUTE_REGISTRY, "a schema by its id")

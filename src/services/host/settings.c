@@ -34,10 +34,10 @@ static int read_peers(struct web_settings *s, const char *list, struct strbuf *e
     int n = 0;
     for (const char *p = s->peers = list; *(p += strspn(p, ", \t")); p += strcspn(p, ", \t")) {
         bool is_url = !strncasecmp(p, "http://", 7) || !strncasecmp(p, "https://", 8);
-        if (is_url && strcspn(p, ", \t") < DOOR_URL && ++n <= DOORS_MAX) continue;
+        if (is_url && strcspn(p, ", \t") < WEB_PEER_URL && ++n <= WEB_PEERS_MAX) continue;
         strbuf_addf(error,
                     CONFIG_REST "peers: write up to %d addresses like http://host:8080, separated by commas",
-                    DOORS_MAX);
+                    WEB_PEERS_MAX);
         return OE_INVALID;
     }
     return 0;

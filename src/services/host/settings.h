@@ -1,14 +1,14 @@
-/* The keys that begin with ottla.rest., read once when the door opens. Pure. */
+/* The keys that begin with ottla.rest., read once when the web process opens. Pure. */
 #ifndef OTTLA_SERVICES_HOST_SETTINGS_H
 #define OTTLA_SERVICES_HOST_SETTINGS_H
 
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
 
-enum { DOORS_MAX = 64, DOOR_URL = 300 }; /* of the other doors */
+enum { WEB_PEERS_MAX = 64, WEB_PEER_URL = 300 }; /* of the peers */
 
 struct web_settings {
-    int64_t idle_ms;        /* how long a client may keep the door waiting */
+    int64_t idle_ms;        /* how long a client may keep the web process waiting */
     int64_t store_ms;       /* for a read or change of `_schemas`, with all its attempts */
     int64_t login_check_ms; /* after this long, the cluster is asked again whether a login is valid */
     int64_t login_age_ms;   /* a session of the console ends this long after its login */
@@ -16,7 +16,7 @@ struct web_settings {
     int64_t instance_ms; /* how long one lives without a request */
     int64_t instances_max;
     int64_t session_ms;
-    const char *peers; /* URLs of the other doors, with commas; NULL: they find each other. Borrowed */
+    const char *peers; /* URLs of the peers, with commas; NULL: they find each other. Borrowed */
     bool has_tls;      /* there are keys ottla.rest.ssl.… */
 };
 

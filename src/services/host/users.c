@@ -100,7 +100,7 @@ static void free_user(struct web_user *u) {
     free(u);
 }
 
-/* name and password NULL: the door's own login. */
+/* name and password NULL: the web process's own login. */
 static int new_user(const struct web_users *all, const char *name, const char *password,
                     struct web_user **out, struct strbuf *why) {
     struct web_user *u = xcalloc(1, sizeof *u);
@@ -444,7 +444,7 @@ static int log_in(struct web_users *u, struct kstr name, struct kstr password,
     return err;
 }
 
-/* The other mechanisms would ignore the password, and log in with the door's own token or ticket. */
+/* The other mechanisms would ignore the password, and log in with the web process's own token or ticket. */
 static bool checks_passwords(const struct web_cluster *c) {
     const char *name = c->get(c->from, "sasl.mechanism");
     return !name || !strcasecmp(name, "PLAIN") || !strncasecmp(name, "SCRAM-", strlen("SCRAM-"));

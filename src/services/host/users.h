@@ -1,6 +1,7 @@
-/* The user of a request. If the cluster requires a login, each user of the door gives a Kafka password.
- * The door logs in to the cluster as that user, so the cluster alone decides what is allowed. Otherwise, and
- * when the door was started with a login of its own, everybody who reaches it has the door's rights.
+/* The user of a request. If the cluster requires a login, each user of the web process gives a Kafka
+ * password. The web process logs in to the cluster as that user, so the cluster alone decides what is
+ * allowed. Otherwise, and when the web process was started with a login of its own, everybody who reaches it
+ * has the web process's rights.
  *
  * A login costs the cluster milliseconds, so it is remembered: by a session, which a browser names in its
  * cookie, or for a minute by what Authorization says. While it is in use, it is checked again. Any thread. */
@@ -75,7 +76,7 @@ const char *web_user_owner(const struct web_users *u, const struct web_user *use
 bool web_user_same_password(const struct web_user *a, const struct web_user *b);
 /* For connections of its own; lives as long as the user is held. NULL: in the clear. */
 struct client_security *web_user_security(const struct web_user *user);
-/* Appends the line of an HTTP header with which the user logs in at another door, if there is a login. */
+/* Appends the line of an HTTP header with which the user logs in at a peer, if there is a login. */
 void web_user_add_authorization(const struct web_user *user, struct strbuf *out);
 
 /* The name of its cookie: it includes the port, because browsers share cookies between ports. */

@@ -1,6 +1,6 @@
 /* One question or change for the registry, on behalf of a request's user. The registry's routes and the
- * door's other routes (services/registry/schemas.h) both go through these, so rights and aliases apply to all
- * alike. On the request's worker. A function that returns NULL or false has refused `answer`. */
+ * web process's other routes (services/registry/schemas.h) both go through these, so rights and aliases apply
+ * to all alike. On the request's worker. A function that returns NULL or false has refused `answer`. */
 #ifndef OTTLA_SERVICES_REGISTRY_ASK_H
 #define OTTLA_SERVICES_REGISTRY_ASK_H
 
@@ -17,8 +17,8 @@ struct ask {
 
 /* Reads the registry. Call ask_end in any case. */
 bool ask_begin(struct ask *k, struct web_request *q);
-/* The same with what the door has read before, and with the rights that it remembers. Never waits. false, and
- * no refusal: it has read nothing yet. */
+/* The same with what the web process has read before, and with the rights that it remembers. Never waits.
+ * false, and no refusal: it has read nothing yet. */
 bool ask_begin_known(struct ask *k, struct web_request *q);
 /* The refusal to pass on, or NULL. What is missing from an old snapshot may well exist. */
 const struct registry_answer *ask_refusal(const struct ask *k);

@@ -47,8 +47,8 @@ REGISTRY_ROUTE(sr_by_id) {
 }
 
 /* The first requests of each period go to a worker, which catches up and asks for the user's rights. So a
- * quiet door is exact, and a busy one learns within a period that a schema was deleted for good. What an id
- * stands for never changes otherwise. */
+ * quiet web process is exact, and a busy one learns within a period that a schema was deleted for good. What
+ * an id stands for never changes otherwise. */
 static bool is_busy(struct web_registry *w) {
     int64_t period = clock_mono_ms() / PERIOD_MS;
     if (atomic_exchange(&w->period, period) != period) w->asked = 0;

@@ -18,7 +18,7 @@ bool rights_see_version(struct ask *k, const struct registry_version *v);
 const struct registry_version *rights_see_id(struct ask *k, const struct registry_version *v);
 /* Keeps the subjects that the user may see, in their order. */
 bool rights_filter(struct ask *k, const char **subjects, size_t *count);
-/* Whether the door remembers that the user may see the subject. Never waits or refuses; any thread. */
+/* Whether the web process remembers that the user may see the subject. Never waits or refuses; any thread. */
 bool rights_remembered(struct ask *k, const char *subject);
 void rights_forget(struct web_registry *w);
 

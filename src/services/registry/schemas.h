@@ -1,8 +1,9 @@
-/* The registry for the door's other routes, with the rights of the request's user. On its worker; may block.
+/* The registry for the web process's other routes, with the rights of the request's user. On its worker; may
+ * block.
  *
  * Each function returns 0, or an enum registry_code with its sentence in *why, and leaves the request's
- * answer alone. Ids and guids that the door knows cost no request to the cluster if it has just read the
- * registry, and remembers the user's rights; all else costs a few, so keep what many records share. */
+ * answer alone. Ids and guids that the web process knows cost no request to the cluster if it has just read
+ * the registry, and remembers the user's rights; all else costs a few, so keep what many records share. */
 #ifndef OTTLA_SERVICES_REGISTRY_SCHEMAS_H
 #define OTTLA_SERVICES_REGISTRY_SCHEMAS_H
 

@@ -1,6 +1,6 @@
 /* Users need no rights on `_schemas`: the store logs in by the settings ottla.schemas.client.…, or else as
- * the alerts do, or else as the door's visitors do if those share one login. A node gives its door its
- * own. */
+ * the alerts do, or else as the web process's visitors do if those share one login. A node gives its web
+ * process its own. */
 #include "services/registry/service.h"
 
 #include <stdio.h>
@@ -21,7 +21,7 @@ static bool has_keys(const struct config_layer *all, const char *prefix) {
     return false;
 }
 
-/* The door does not open if a setting is wrong. */
+/* The web process does not open if a setting is wrong. */
 static int timeout_of(const struct config_layer *all) {
     struct web_settings settings;
     struct strbuf unheard;
@@ -61,7 +61,7 @@ static const char *own_setting(const struct web_registry *w, const char *name) {
     return w->cluster->get(w->cluster->from, key);
 }
 
-/* The login's settings add to the door's, unless they name other brokers. */
+/* The login's settings add to the web process's, unless they name other brokers. */
 static const char *setting(const void *from, const char *name) {
     const struct web_registry *w = from;
     const char *value = own_setting(w, name);

@@ -1,5 +1,5 @@
-/* The door's schema registry: the store, the login that it uses, and what is remembered of users' rights.
- * Until somebody asks for a schema it has no connection, no thread and no state. */
+/* The web process's schema registry: the store, the login that it uses, and what is remembered of users'
+ * rights. Until somebody asks for a schema it has no connection, no thread and no state. */
 #ifndef OTTLA_SERVICES_REGISTRY_SERVICE_H
 #define OTTLA_SERVICES_REGISTRY_SERVICE_H
 
@@ -30,12 +30,12 @@ struct web_registry {
     _Atomic int64_t period, asked;
 };
 
-/* c and all, the door's settings, outlive it. */
+/* c and all, the web process's settings, outlive it. */
 struct web_registry *web_registry_create(const struct web_cluster *c, const struct config_layer *all);
 void web_registry_free(struct web_registry *w); /* w may be NULL */
-/* The cluster as the door itself reaches it, with that login. It borrows w. */
+/* The cluster as the web process itself reaches it, with that login. It borrows w. */
 struct web_cluster web_registry_cluster(const struct web_registry *w);
-/* On a worker. NULL: refused, because the door has no login that it could use. */
+/* On a worker. NULL: refused, because the web process has no login that it could use. */
 struct schema_store *web_registry_store(struct web_request *q, struct registry_answer *a);
 
 /* Answers GET /schemas/ids/{id} without waiting for anything, so the HTTP thread may call it. q->user is set,

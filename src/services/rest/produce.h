@@ -17,7 +17,8 @@ struct web_record {
     struct kstr message; /* may be null */
 };
 
-/* What a record takes of the door's budget besides its JSON: its place in the lists and in the answer. */
+/* What a record takes of the web process's budget besides its JSON: its place in the lists and in the
+ * answer. */
 enum { WEB_RECORD_BYTES = 160 };
 
 /* Does this error mean that the record itself is wrong, so that it will never be accepted? */

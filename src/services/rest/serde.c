@@ -97,7 +97,7 @@ static int find_in_subject(struct web_request *q, const char *subject, const str
     int code = code_of(web_schema_by_id(q, wish->id, subject, out, why));
     if (code) return code;
     const struct registry_version *v = registry_id_in_subject(out->snapshot, subject, wish->id);
-    if (!v) { /* another door may have just added it */
+    if (!v) { /* a peer may have just added it */
         struct registry_draft d = {.schema = *out->version->schema};
         struct web_schema fresh;
         int refusal = web_schema_look_up(q, subject, &d, &fresh, why);

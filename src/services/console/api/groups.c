@@ -10,7 +10,7 @@
 #include "client/admin/times.h"
 #include "kafka/wire/kerr.h"
 #include "services/host/route.h"
-#include "services/rest/v2/doors.h"
+#include "services/rest/v2/peers.h"
 
 enum { TOPICS_MAX = 1000 };
 
@@ -26,7 +26,7 @@ void api_groups(struct web_request *q) {
     if (group_ask_list(&q->admin, &v, &n)) return;
     json_open(j, '[');
     for (int32_t i = 0; i < n; i++) {
-        if (kstr_is(v[i].group_id, DOORS_GROUP)) continue;
+        if (kstr_is(v[i].group_id, WEB_PEERS_GROUP)) continue;
         json_open(j, '{');
         json_str(j, "name", v[i].group_id);
         json_str(j, "type", v[i].group_type);

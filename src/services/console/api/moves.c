@@ -1,5 +1,5 @@
-/* Moves of replicas. A plan changes nothing: the console shows it, and sends it back to start it. The door
- * keeps no state, so the moves go on without it, and any page or `ottla reassign` can follow them. */
+/* Moves of replicas. A plan changes nothing: the console shows it, and sends it back to start it. The web
+ * process keeps no state, so the moves go on without it, and any page or `ottla reassign` can follow them. */
 #include <jansson.h>
 #include <stdlib.h>
 

@@ -17,7 +17,7 @@ function showSign(all) {
   redraw(document.getElementById("sign"), loud.length ? h("a", { class: `tag ${TONES[loud[0].severity]}`, href: "#/alerts", title: loud[0].summary }, count(loud.length, "alert")) : null);
 }
 
-/** Starts or stops the sign. If the door does not answer, it stays as it is, and the screen says why. It also notices the end of a session. */
+/** Starts or stops the sign. If the server does not answer, it stays as it is, and the screen says why. It also notices the end of a session. */
 export function sign(on) {
   const failed = (e) => timer && e.status === 401 && document.dispatchEvent(new Event("logged-out"));
   const look = () => document.hidden || ask("/api/alerts").then((board) => timer && showSign(board.alerts), failed);

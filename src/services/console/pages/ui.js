@@ -54,10 +54,10 @@ async function reason(answer) {
 /** JSON, in which a whole number that JavaScript cannot hold stays as it was written. */
 export const parse = (text) => JSON.parse(text, (_, v, c) => (typeof v === "number" && !Number.isSafeInteger(v) && /^-?\d+$/.test(c?.source ?? "") ? c.source : v));
 
-/** With the first the door leaves the login to the console. */
+/** With the first the web process leaves the login to the console. */
 const headers = { "X-Requested-With": "console", "Content-Type": "application/json" };
 
-/** Asks the door; gives the answer's JSON, or throws Refused with the reason. */
+/** Asks the web process; gives the answer's JSON, or throws Refused with the reason. */
 export async function ask(path, method = "GET", body = undefined, signal = undefined) {
   let answer;
   try {
@@ -136,7 +136,7 @@ export function time(ms) {
 
 export const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
 
-/** The reader's input for the door. A time without a zone is the reader's, as time() shows it; the door would take it for its own. */
+/** The reader's input for the server. A time without a zone is the reader's, as time() shows it; the server would take it for its own. */
 export function absolute(at) {
   const parts = /^(\d{4})-(\d\d?)-(\d\d?)(?:[Tt\s]+(\d\d?):(\d\d?)(?::(\d\d?)(\.\d+)?)?)?$/.exec(at.trim().replace(",", "."));
   if (!parts) return at.trim();

@@ -1,5 +1,5 @@
 /* POST /consumers/GROUP: a new consumer instance. Its name is unique among the user's in the group, in all
- * doors. */
+ * web processes. */
 #include <jansson.h>
 #include <strings.h>
 
@@ -97,7 +97,7 @@ static void end(struct web_request *q) {
     instance_leave(c->instance);
 }
 
-/* A door that does not answer does not keep the others from creating instances. */
+/* A peer that does not answer does not keep the others from creating instances. */
 static void claim(struct web_request *q) {
     struct creation *c = q->state;
     struct kstr name = kstr_of(c->instance->name);

@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "kafka/security/web.h"
 #include "services/host/route.h"
-#include "services/rest/v2/doors.h"
+#include "services/rest/v2/peers.h"
 #include "services/rest/v2/instance.h"
 #include "services/rest/v2/v2.h"
 #include "services/rest/v3/v3.h"
@@ -21,7 +21,7 @@
 enum {
     QUESTION_MS = 3000,
     REQUEST_MS = POLL_MAX_MS + 30000,
-    ANNOUNCE_MS = 10000, /* for this door to become known */
+    ANNOUNCE_MS = 10000, /* for this process to become known */
     RECEIPT_MS = 60000,
     PAUSE_MS = 20,
     GLANCE_MS = 250, /* a client that has gone is noticed within this time */
@@ -34,23 +34,23 @@ enum {
 static const char receipt = 'y';
 
 struct forward {
-    struct doors *doors;
+    struct web_peers *peers;
     enum forward_purpose purpose;
     const char *group, *name;
     uint64_t key;
     int64_t began_ms;
-    struct door_list *list; /* NULL: not asked for yet */
+    struct web_peer_list *list; /* NULL: not asked for yet */
     int next;
     bool is_unsure;
 
     /* the question that is out */
-    char url[DOOR_URL];
+    char url[WEB_PEER_URL];
     enum forward_purpose asked;
     struct stream stream; /* fd -1: none */
     int64_t until_ms;
     struct strbuf in;
     char type[64];
-    bool awaits_receipt; /* the other door does */
+    bool awaits_receipt; /* the peer does */
 };
 
 static void hang_up(struct forward *f) {
@@ -82,7 +82,7 @@ static void write_request(const struct forward *f, struct web_request *q, struct
     strbuf_addf(out,
                 " HTTP/1.0\r\nHost: localhost\r\nOttla-Door: %" PRIx64 " %" PRIx64
                 " %x\r\nContent-Length: %d\r\n",
-                doors_own_id(f->doors), doors_kind(f->doors), (unsigned)f->asked, body.len);
+                web_peers_own_id(f->peers), web_peers_kind(f->peers), (unsigned)f->asked, body.len);
     add_header(out, "Accept", q->accept);
     add_header(out, "Content-Type", q->content_type);
     web_user_add_authorization(q->user, out);
@@ -90,11 +90,11 @@ static void write_request(const struct forward *f, struct web_request *q, struct
     strbuf_add(out, body.s, (size_t)body.len);
 }
 
-/* Asks the door at f->url. One that refuses the connection has ended, and its instances with it. */
+/* Asks the peer at f->url. One that refuses the connection has ended, and its instances with it. */
 static void ask(struct forward *f, struct web_request *q, enum forward_purpose purpose) {
     struct web_question question = {.url = f->url, .timeout_ms = QUESTION_MS};
     struct strbuf request, why;
-    if (!strncasecmp(f->url, "https", 5)) question.tls = doors_tls(f->doors);
+    if (!strncasecmp(f->url, "https", 5)) question.tls = web_peers_tls(f->peers);
     f->asked = purpose;
     strbuf_init(&request, REQUEST_MAX);
     strbuf_init(&why, SENTENCE);
@@ -159,23 +159,23 @@ static enum forward_result on_answer(struct forward *f, struct web_request *q) {
         return FORWARD_ANSWERED;
     }
     hang_up(f);
-    if (f->asked == FORWARD_REQUEST) doors_remember(f->doors, f->key, NULL);
+    if (f->asked == FORWARD_REQUEST) web_peers_remember(f->peers, f->key, NULL);
     if (f->asked == FORWARD_REQUEST)
         return is_miss ? FORWARD_NOWHERE : FORWARD_UNSURE; /* it may have been done */
     f->is_unsure |= status < 0 || status == 429 || status >= 500;
     if (status != 204) return FORWARD_NOWHERE;
-    doors_remember(f->doors, f->key, f->url);
+    web_peers_remember(f->peers, f->key, f->url);
     if (f->purpose == FORWARD_CLAIM) return FORWARD_FOUND;
     ask(f, q, FORWARD_REQUEST);
     return FORWARD_NOWHERE;
 }
 
-/* A door must be known before it claims a name, or two could claim it and miss each other. */
+/* A web process must be known before it claims a name, or two could claim it and miss each other. */
 static bool has_list(struct forward *f) {
     if (f->list) return true;
     f->list = xcalloc(1, sizeof *f->list);
-    if (f->purpose == FORWARD_CLAIM) doors_announce(f->doors);
-    f->is_unsure |= !doors_ask(f->doors, f->list);
+    if (f->purpose == FORWARD_CLAIM) web_peers_announce(f->peers);
+    f->is_unsure |= !web_peers_ask(f->peers, f->list);
     if (f->purpose != FORWARD_CLAIM || f->list->has_self || clock_mono_ms() - f->began_ms > ANNOUNCE_MS)
         return true;
     free(f->list);
@@ -186,11 +186,11 @@ static bool has_list(struct forward *f) {
 struct forward *forward_begin(struct web_request *q, enum forward_purpose purpose, const char *group,
                               const char *name) {
     struct forward *f = xcalloc(1, sizeof *f);
-    struct doors *doors = instances_doors(q->instances);
+    struct web_peers *peers = instances_peers(q->instances);
     char owner[WEB_OWNER];
     web_user_owner(q->users, q->user, owner);
-    uint64_t key = hash_bytes(name, strlen(name), hash_bytes(group, strlen(group), doors_own_id(doors)));
-    *f = (struct forward){.doors = doors,
+    uint64_t key = hash_bytes(name, strlen(name), hash_bytes(group, strlen(group), web_peers_own_id(peers)));
+    *f = (struct forward){.peers = peers,
                           .purpose = purpose,
                           .group = group,
                           .name = name,
@@ -198,7 +198,7 @@ struct forward *forward_begin(struct web_request *q, enum forward_purpose purpos
                           .began_ms = clock_mono_ms(),
                           .stream.fd = -1};
     strbuf_init(&f->in, ANSWER_MAX);
-    if (purpose == FORWARD_REQUEST && doors_recall(doors, f->key, f->url)) ask(f, q, FORWARD_REQUEST);
+    if (purpose == FORWARD_REQUEST && web_peers_recall(peers, f->key, f->url)) ask(f, q, FORWARD_REQUEST);
     return f;
 }
 
@@ -214,7 +214,7 @@ enum forward_result forward_step(struct forward *f, struct web_request *q,
             web_pause(q, again, &(struct wait){PAUSE_MS});
             return FORWARD_WAITS;
         } else if (f->next < f->list->n && *f->name) {
-            memcpy(f->url, f->list->urls[f->next++], DOOR_URL);
+            memcpy(f->url, f->list->urls[f->next++], WEB_PEER_URL);
             ask(f, q, f->purpose == FORWARD_CLAIM ? FORWARD_CLAIM : FORWARD_FIND);
         } else {
             return f->is_unsure ? FORWARD_UNSURE : FORWARD_NOWHERE;
@@ -233,12 +233,12 @@ void forward_end(struct forward *f, bool is_delivered) {
 /* ---- being asked ---- */
 
 enum forward_purpose forward_sender(const struct web_request *q, bool *yields) {
-    const struct doors *doors = instances_doors(q->instances);
+    const struct web_peers *peers = instances_peers(q->instances);
     char *rest;
-    uint64_t id = strtoull(q->door, &rest, 16), kind = strtoull(rest, &rest, 16),
+    uint64_t id = strtoull(q->forwarded_by, &rest, 16), kind = strtoull(rest, &rest, 16),
              purpose = strtoull(rest, NULL, 16);
-    *yields = id < doors_own_id(doors);
-    if (id == doors_own_id(doors) || kind != doors_kind(doors) || purpose > FORWARD_CLAIM)
+    *yields = id < web_peers_own_id(peers);
+    if (id == web_peers_own_id(peers) || kind != web_peers_kind(peers) || purpose > FORWARD_CLAIM)
         return FORWARD_FOREIGN;
     return (enum forward_purpose)purpose;
 }

@@ -13,15 +13,15 @@
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/v2/assignor.h"
-#include "services/rest/v2/doors.h"
+#include "services/rest/v2/peers.h"
 
 enum {
     KEY_MAX = WEB_OWNER + 2 * INSTANCE_NAME_MAX + 3,
     LISTS_MAX = 128 << 20, /* bytes of all instances' topics and partitions */
     LIST_MAX = 32 << 20,
     TICK_MS = 1000,
-    LINGER_MS = 60000, /* without instances, before the door stops announcing itself */
-    CLOSING_MS = 2000, /* for all instances, when the door closes */
+    LINGER_MS = 60000, /* without instances, before the web process stops announcing itself */
+    CLOSING_MS = 2000, /* for all instances, when the web process closes */
     COMMIT_MS = 5000,  /* auto.commit.interval.ms */
 };
 
@@ -335,7 +335,7 @@ static void tick(struct job *j) {
     mutex_lock(&all->lock);
     if (all->by_key.count) all->needed_ms = now;
     bool is_needed = now - all->needed_ms < LINGER_MS;
-    if (!is_needed) doors_withdraw(all->o.doors);
+    if (!is_needed) web_peers_withdraw(all->o.peers);
     all->is_ticking = is_needed && waiting_add(all->o.waiting, &all->waiter, &(struct wait){TICK_MS});
     mutex_unlock(&all->lock);
 }
@@ -365,7 +365,7 @@ void instances_free(struct instances *all) {
     free(all);
 }
 
-struct doors *instances_doors(const struct instances *all) {
-    return all->o.doors;
+struct web_peers *instances_peers(const struct instances *all) {
+    return all->o.peers;
 }
 bool instances_have_room(struct instances *all) { return atomic_load(&all->bytes) < LISTS_MAX; }

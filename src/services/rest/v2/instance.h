@@ -1,5 +1,5 @@
-/* Consumer instances. Each lives in the door that has created it (services/rest/v2/doors.h says how the
- * others find it), belongs to its user, and ends when it has not been used for a while. Any thread.
+/* Consumer instances. Each lives in the web process that has created it (services/rest/v2/peers.h says how
+ * the others find it), belongs to its user, and ends when it has not been used for a while. Any thread.
  *
  * Requests, its member and its expiry *take* an instance before they touch it. Taking never blocks: who finds
  * it taken pauses and tries again, so a broker that is slow for one request costs no other one a worker. */
@@ -11,7 +11,7 @@
 #include "services/rest/v2/member.h"
 #include "services/rest/v2/positions.h"
 
-struct doors;
+struct web_peers;
 struct instances;
 struct source;
 
@@ -72,7 +72,7 @@ struct instances_options {
     struct workers *workers;
     struct waiting *waiting;
     struct web_users *users;
-    struct doors *doors;
+    struct web_peers *peers;
     const struct web_settings *settings;
 };
 
@@ -81,7 +81,7 @@ struct instances *instances_create(const struct instances_options *o);
 /* After the waiting, the workers and the requests have ended: commits, and leaves the groups. NULL is
  * allowed. */
 void instances_free(struct instances *all);
-struct doors *instances_doors(const struct instances *all);
+struct web_peers *instances_peers(const struct instances *all);
 /* Do the instances' lists of topics and partitions leave room for more? */
 bool instances_have_room(struct instances *all);
 
@@ -90,13 +90,13 @@ bool instances_have_room(struct instances *all);
 /* A new one, which others do not find until instance_confirm. OE_EXISTS, OE_LIMIT. */
 int instance_add(struct instances *all, struct web_user *user, const char *group, const char *name,
                  const struct instance_options *o, struct instance **out);
-/* false: another door has claimed the name meanwhile. */
+/* false: a peer has claimed the name meanwhile. */
 bool instance_confirm(struct instance *in);
 /* NULL: the user has none of that name here. */
 struct instance *instance_find(struct instances *all, const struct web_user *user, const char *group,
                                const char *name);
-/* Another door wants to create this one. Returns whether the name is in use here. If it is just being
- * created, the door that `yields` gives it up. */
+/* A peer wants to create this one. Returns whether the name is in use here. If it is just being
+ * created, the web process that `yields` gives it up. */
 bool instance_contest(struct instances *all, const struct web_user *user, const char *group, const char *name,
                       bool yields);
 void instance_leave(struct instance *in); /* NULL is allowed */

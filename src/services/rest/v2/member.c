@@ -397,7 +397,7 @@ struct member *member_begin(const struct member_options *o) {
     m->job = (struct job){.work = work, .lane = &lane};
     m->waiter.due = on_due;
     if (waiting_add(o->waiting, &m->waiter, &(struct wait){0})) return m;
-    m->holders = 1; /* the door closes: there will be no steps */
+    m->holders = 1; /* the web process closes: there will be no steps */
     if (o->ended) o->ended(o->owner);
     return m;
 }

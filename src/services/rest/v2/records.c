@@ -290,7 +290,7 @@ static void finish(struct poll *p, struct visit *v) {
     const struct position *stuck = v->is_taken ? without_offset(p->in) : NULL;
     json_close(&q->json, ']');
     if (p->records) {
-        if (q->door) forward_await_receipt(q, p->length);
+        if (q->forwarded_by) forward_await_receipt(q, p->length);
         return;
     }
     if (p->code)
@@ -392,7 +392,7 @@ static void end(struct web_request *q, struct visit *v) {
     struct poll *p = v->state;
     if (v->is_taken && p->records)
         positions_settle(&p->in->positions,
-                         q->status == 200 && (q->door ? forward_has_receipt(q) : q->is_delivered));
+                         q->status == 200 && (q->forwarded_by ? forward_has_receipt(q) : q->is_delivered));
     if (p->is_reading) instance_end_reading(p->in);
     decoding_free(&p->decoding);
 }

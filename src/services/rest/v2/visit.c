@@ -7,7 +7,7 @@
 enum { NO_INSTANCE = 40403, BUSY_MS = 15000, SOON_MS = 5, PAUSE_MS = 50 };
 
 static void refuse_missing(struct web_request *q) {
-    if (q->door)
+    if (q->forwarded_by)
         web_refuse(q, FORWARD_MISS, 0, "the consumer instance is not here");
     else
         web_refuse(q, 404, NO_INSTANCE, "Consumer instance not found.");
@@ -36,7 +36,7 @@ static void pass_on(struct web_request *q) {
 }
 
 /* false: it is a request like any other. */
-static bool answer_door(struct web_request *q, const char *group, const char *name) {
+static bool answer_peer(struct web_request *q, const char *group, const char *name) {
     bool yields;
     enum forward_purpose purpose = forward_sender(q, &yields);
     if (purpose == FORWARD_REQUEST) return false;
@@ -50,13 +50,13 @@ static bool answer_door(struct web_request *q, const char *group, const char *na
 
 struct visit *visit_begin(struct web_request *q) {
     const char *group = q->args[0].s, *name = q->args[1].s;
-    if (!v2_begin(q) || (q->door && answer_door(q, group, name))) return NULL;
+    if (!v2_begin(q) || (q->forwarded_by && answer_peer(q, group, name))) return NULL;
     struct visit *v = q->state = arena_calloc(&q->admin.arena, 1, sizeof *v);
     q->done = end;
     v->began_ms = clock_mono_ms();
     v->instance = instance_find(q->instances, q->user, group, name);
     if (v->instance) return v;
-    if (q->door || q->args[0].len > INSTANCE_NAME_MAX || q->args[1].len > INSTANCE_NAME_MAX) {
+    if (q->forwarded_by || q->args[0].len > INSTANCE_NAME_MAX || q->args[1].len > INSTANCE_NAME_MAX) {
         refuse_missing(q);
     } else {
         v->forward = forward_begin(q, FORWARD_REQUEST, group, name);

@@ -7,7 +7,7 @@
 
 /* It is q->state. */
 struct visit {
-    struct instance *instance; /* NULL: it is not in this door */
+    struct instance *instance; /* NULL: it is not in this process */
     struct forward *forward;
     bool is_taken;
     int64_t began_ms;

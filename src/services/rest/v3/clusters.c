@@ -23,7 +23,7 @@ static bool ask_brokers(struct web_request *q, struct metadata_response *r) {
     return web_call_any(q, API_METADATA, &m, r);
 }
 
-/* There is one cluster behind a door. */
+/* There is one cluster behind a web process. */
 void v3_clusters(struct web_request *q) {
     struct metadata_response r;
     struct json *j = &q->json;

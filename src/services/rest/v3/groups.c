@@ -2,7 +2,7 @@
 #include "api/list_groups.h"
 #include "client/admin/groups.h"
 #include "services/host/route.h"
-#include "services/rest/v2/doors.h"
+#include "services/rest/v2/peers.h"
 #include "services/rest/v3/v3.h"
 
 typedef struct list_groups_response_listed_group listed;
@@ -57,7 +57,7 @@ void v3_groups(struct web_request *q) {
     v3_open_list(q, "KafkaConsumerGroupList", id, "consumer-groups");
     for (int32_t i = 0; i < n && q->status == 200; i++) {
         if (kstr_is(v[i].group_type, "share") || kstr_is(v[i].group_type, "streams") ||
-            kstr_is(v[i].group_id, DOORS_GROUP))
+            kstr_is(v[i].group_id, WEB_PEERS_GROUP))
             continue;
         if (!group_ask(&q->admin, admin_cstr(&q->admin, v[i].group_id), &g, &missing) && !missing)
             add_group(q, id, &g);

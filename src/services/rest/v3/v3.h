@@ -6,7 +6,7 @@
 #include "api/metadata.h"
 #include "services/host/request.h"
 
-/* Is the route's {cluster}, its first argument, the cluster behind this door? *id gets its id. false: an
+/* Is the route's {cluster}, its first argument, the cluster behind this process? *id gets its id. false: an
  * error answer is set. */
 bool v3_cluster(struct web_request *q, struct kstr *id);
 

@@ -1,17 +1,17 @@
-/* The door: the web server for a cluster's console and REST API. It is a separate process (`ottla web`), and
+/* The web process: it serves a cluster's console and REST API. It is started as `ottla web`, and
  * sees only what any Kafka client sees. */
-#ifndef OTTLA_SERVICES_HOST_DOOR_H
-#define OTTLA_SERVICES_HOST_DOOR_H
+#ifndef OTTLA_SERVICES_WEB_PROCESS_H
+#define OTTLA_SERVICES_WEB_PROCESS_H
 
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
 #include "services/host/users.h"
 
-struct door;
+struct web_process;
 
-struct door_options {
+struct web_process_options {
     const char *listeners;        /* "HTTP://host:port,HTTPS://…"; port 0: any free one */
-    struct web_cluster cluster;   /* what it points to lives as long as the door */
+    struct web_cluster cluster;   /* what it points to lives as long as the web process */
     struct config_layer settings; /* all that cluster.get knows; it lives as long, too */
     /* The settings of the certificate for HTTPS, ssl.keystore.…, of what cluster.from points to. */
     const char *(*certificate)(const void *from, const char *name);
@@ -21,10 +21,10 @@ struct door_options {
 };
 
 /* Listens and serves. 0, or an error with one line in *error. */
-int door_open(const struct door_options *o, struct door **out, struct strbuf *error);
+int web_process_open(const struct web_process_options *o, struct web_process **out, struct strbuf *error);
 /* "http://127.0.0.1:8080/" of the i-th listener; NULL: there are fewer. */
-const char *door_address(const struct door *d, int i);
+const char *web_process_address(const struct web_process *web, int i);
 /* Ends the answers that go on. */
-void door_close(struct door *d);
+void web_process_close(struct web_process *web);
 
 #endif
