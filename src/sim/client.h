@@ -64,17 +64,17 @@ void sim_client_pause(struct sim_client *c, int most_ms);
 bool sim_read(struct sim_client *c, int32_t partition, int64_t *offset);
 
 /* The kinds of clients. */
-void sim_producer(struct sim_client *c);   /* acks=all; odd ones are idempotent */
-void sim_reader(struct sim_client *c);     /* fetches at random offsets until the cluster finishes */
-void sim_consumer(struct sim_client *c);   /* a member of the consumer group */
-void sim_committer(struct sim_client *c);  /* commits offsets of its group and reads them */
-void sim_transactor(struct sim_client *c); /* counts in transactions */
-void sim_auditor(struct sim_client *c);    /* reads what the transactors have committed */
-void sim_classic(struct sim_client *c);    /* a member of the classic group */
-void sim_sharer(struct sim_client *c);     /* a member of the share group */
-void sim_operator(struct sim_client *c);   /* moves partitions, elects leaders, changes configurations */
-void sim_warden(struct sim_client *c);     /* gives and takes rights, changes passwords */
-void sim_admin(struct sim_client *c);      /* creates, deletes and lists topics */
+void sim_producer(struct sim_client *c);       /* acks=all; odd ones are idempotent */
+void sim_reader(struct sim_client *c);         /* fetches at random offsets until the cluster finishes */
+void sim_consumer(struct sim_client *c);       /* a member of the consumer group */
+void sim_committer(struct sim_client *c);      /* commits offsets of its group and reads them */
+void sim_transactor(struct sim_client *c);     /* counts in transactions */
+void sim_auditor(struct sim_client *c);        /* reads what the transactors have committed */
+void sim_classic(struct sim_client *c);        /* a member of the classic group */
+void sim_sharer(struct sim_client *c);         /* a member of the share group */
+void sim_operator(struct sim_client *c);       /* moves partitions, elects leaders, changes configurations */
+void sim_security_admin(struct sim_client *c); /* gives and takes rights, changes passwords */
+void sim_admin(struct sim_client *c);          /* creates, deletes and lists topics */
 /* Reads every record once. A missing one breaks a promise. */
 void sim_read_whole(struct sim_client *c);
 /* Creates the topic. */

@@ -23,7 +23,7 @@
 enum { ANSWER_MS = 8000, PAUSE_MS = 3000, LIMIT = 16 << 20, PARTITIONS_MOST = 6 };
 #define OWN_TOPIC "the-operators"
 
-struct keeper {
+struct operator_client {
     struct sim_client *c;
     struct client_connection *k;
     struct arena arena;
@@ -31,23 +31,24 @@ struct keeper {
     const struct member *removed; /* a voter that must be added again, or NULL */
 };
 
-static uint64_t below(struct keeper *o, uint64_t n) { return sim_client_below(o->c, n); }
+static uint64_t below(struct operator_client *o, uint64_t n) { return sim_client_below(o->c, n); }
 
-static int16_t call(struct keeper *o, int16_t key, int16_t at_most, const void *request, void *response) {
+static int16_t call(struct operator_client *o, int16_t key, int16_t at_most, const void *request,
+                    void *response) {
     if (!client_connection_is_open(o->k)) return SIM_NO_ANSWER;
     return sim_client_call(o->c, o->k, key, at_most, request, response, &o->arena, ANSWER_MS) ? SIM_NO_ANSWER
                                                                                               : KERR_NONE;
 }
 
 /* The outcome of a request in one word. Checks H13. */
-static const char *outcome(struct keeper *o, int16_t key, int16_t code) {
+static const char *outcome(struct operator_client *o, int16_t key, int16_t code) {
     return code == SIM_NO_ANSWER ? "no answer" : kerr_name(sim_client_code(o->c, key, code));
 }
 
 /* ---- partitions ---- */
 
 /* A partition that clients or coordinators write to. */
-static struct kstr some_partition(struct keeper *o, int32_t *partition) {
+static struct kstr some_partition(struct operator_client *o, int32_t *partition) {
     static const char *const topics[] = {CLUSTER_TOPIC,        CLUSTER_TRANSACTIONS,  CLUSTER_TOPIC,
                                          "__consumer_offsets", "__transaction_state", "__share_group_state"};
     *partition = (int32_t)below(o, 2);
@@ -55,7 +56,7 @@ static struct kstr some_partition(struct keeper *o, int32_t *partition) {
 }
 
 /* Random brokers in random order. */
-static int32_t some_nodes(struct keeper *o, int32_t least, int32_t nodes[CLUSTER_MEMBERS]) {
+static int32_t some_nodes(struct operator_client *o, int32_t least, int32_t nodes[CLUSTER_MEMBERS]) {
     int n = o->c->cluster->brokers_n;
     for (int i = 0; i < n; i++) {
         int at = (int)below(o, (uint64_t)i + 1);
@@ -66,7 +67,7 @@ static int32_t some_nodes(struct keeper *o, int32_t least, int32_t nodes[CLUSTER
 }
 
 /* cancel: cancels the reassignment that is under way. */
-static void reassign(struct keeper *o, bool cancel) {
+static void reassign(struct operator_client *o, bool cancel) {
     int32_t nodes[CLUSTER_MEMBERS];
     struct alter_partition_reassignments_request_reassignable_partition part = {0};
     struct alter_partition_reassignments_request_reassignable_topic topic = {.partitions = &part,
@@ -88,10 +89,10 @@ static void reassign(struct keeper *o, bool cancel) {
              part.partition_index, how);
 }
 
-static void move(struct keeper *o) { reassign(o, false); }
-static void cancel(struct keeper *o) { reassign(o, true); }
+static void move(struct operator_client *o) { reassign(o, false); }
+static void cancel(struct operator_client *o) { reassign(o, true); }
 
-static void elect(struct keeper *o) {
+static void elect(struct operator_client *o) {
     struct elect_leaders_request request;
     struct elect_leaders_response response;
     elect_leaders_request_init(&request);
@@ -103,7 +104,7 @@ static void elect(struct keeper *o) {
 
 /* ---- topics ---- */
 
-static void create(struct keeper *o) {
+static void create(struct operator_client *o) {
     struct create_topics_request_creatable_topic topic;
     struct create_topics_request request;
     struct create_topics_response response;
@@ -120,7 +121,7 @@ static void create(struct keeper *o) {
     LOG_INFO("sim", "creates " OWN_TOPIC ": %s", how);
 }
 
-static void delete (struct keeper *o) {
+static void delete (struct operator_client *o) {
     struct delete_topics_request request;
     struct delete_topics_response response;
     struct kstr name = KSTR(OWN_TOPIC);
@@ -136,7 +137,7 @@ static void delete (struct keeper *o) {
 }
 
 /* Adds partitions to its own topic, or to the one that clients use. These stay empty. */
-static void grow(struct keeper *o) {
+static void grow(struct operator_client *o) {
     bool own = below(o, 3);
     struct create_partitions_request_create_partitions_topic topic = {
         .name = kstr_of(own ? OWN_TOPIC : CLUSTER_TOPIC), .assignments_n = -1};
@@ -157,7 +158,7 @@ static void grow(struct keeper *o) {
 /* ---- nodes ---- */
 
 /* Moves a replica to another log directory of its node. */
-static void change_directory(struct keeper *o) {
+static void change_directory(struct operator_client *o) {
     struct alter_replica_log_dirs_request_alter_replica_log_dir_topic topic = {.partitions_n = 1};
     struct alter_replica_log_dirs_request_alter_replica_log_dir dir = {.topics = &topic, .topics_n = 1};
     struct alter_replica_log_dirs_request request = {.dirs = &dir, .dirs_n = 1};
@@ -173,7 +174,7 @@ static void change_directory(struct keeper *o) {
     LOG_INFO("sim", "%s-%d to %s: %s", topic.name.s, partition, path, how);
 }
 
-static void remove_voter(struct keeper *o) {
+static void remove_voter(struct operator_client *o) {
     const struct cluster *c = o->c->cluster;
     const struct member *m = &c->members[c->members_n - 1 - (int)below(o, (uint64_t)c->controllers_n)];
     struct remove_raft_voter_request request = {
@@ -185,7 +186,7 @@ static void remove_voter(struct keeper *o) {
     o->removed = m;
 }
 
-static void add_voter(struct keeper *o) {
+static void add_voter(struct operator_client *o) {
     const struct member *m = o->removed;
     struct add_raft_voter_request_listener listener = {
         .name = KSTR("CONTROLLER"), .host = kstr_of(m->name), .port = CONTROLLER_PORT};
@@ -205,7 +206,7 @@ static void add_voter(struct keeper *o) {
 }
 
 /* Some removed voters also come back on their own (controller.quorum.auto.join.enable). */
-static void change_voters(struct keeper *o) {
+static void change_voters(struct operator_client *o) {
     if (o->removed && below(o, 3))
         add_voter(o);
     else
@@ -214,7 +215,7 @@ static void change_voters(struct keeper *o) {
 
 /* ---- configurations ---- */
 
-static void configure(struct keeper *o) {
+static void configure(struct operator_client *o) {
     static const struct {
         int8_t type;
         const char *resource, *name, *values[3];
@@ -250,8 +251,8 @@ static void configure(struct keeper *o) {
 
 /* ---- its life ---- */
 
-static void do_something(struct keeper *o) {
-    static void (*const works[])(struct keeper * o) = {
+static void do_something(struct operator_client *o) {
+    static void (*const works[])(struct operator_client * o) = {
         move, move, move, move, move, cancel, cancel, elect, delete, grow, configure, configure, configure};
     const struct cluster *c = o->c->cluster;
     if (c->dynamic_voters && !below(o, 4))
@@ -264,7 +265,7 @@ static void do_something(struct keeper *o) {
 }
 
 void sim_operator(struct sim_client *c) {
-    struct keeper o = {.c = c};
+    struct operator_client o = {.c = c};
     while (!c->cluster->ready) sim_client_pause(c, PAUSE_MS);
     while (!c->cluster->finishing) {
         o.k = sim_client_connect(c, (int)below(&o, (uint64_t)c->cluster->brokers_n));

@@ -36,7 +36,7 @@ PLANTED = {
     "what a failed sync gave up is read from the cache": (
         "src/node/storage/recover.c", "    if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);", "", "H"),
     "a disk that has failed is trusted after a restart": (
-        "src/node/storage/logdir.c", "    witness_void(d);\n    LOG_ERROR", "    LOG_ERROR", "H"),
+        "src/node/storage/logdir.c", "    write_marks_void(d);\n    LOG_ERROR", "    LOG_ERROR", "H"),
 }
 
 # the same for clusters of three nodes; after the word there may be a second change
@@ -70,7 +70,7 @@ CLUSTER = {
     "a record that is accepted is given once more": (
         "src/node/coordinator/share/acknowledge.c", "[SHARE_ACCEPT] = RECORD_ACKNOWLEDGED", "[SHARE_ACCEPT] = RECORD_AVAILABLE", "S3"),
     "nobody misses files that were removed": (
-        "src/node/storage/witness.c", "!is_whole(l, before)", "0", ""),
+        "src/node/storage/write_marks.c", "!is_whole(l, before)", "0", ""),
     "recovery cuts a log at its damage": (
         "src/node/storage/recover.c", "    err = read_epochs(&c);", "    c.written = 0;\n    c.in_order = false;\n    err = read_epochs(&c);", "C"),
     "a follower goes on with what has gaps": (
@@ -90,7 +90,7 @@ CLUSTER = {
 STORAGE = {
     "a disk that was mounted again is believed": (
         "src/base/io/sim/sim_disk.c", '"%d %d", d->boot, d->mount', '"%d", d->boot', "logdir_clean_epoch",
-        "src/node/storage/witness.c", "st.size < e->active_bytes", "0"),
+        "src/node/storage/write_marks.c", "st.size < e->active_bytes", "0"),
 }
 
 EVERY = PLANTED | CLUSTER | STORAGE

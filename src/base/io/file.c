@@ -15,9 +15,9 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/descriptors.h"
-#include "base/io/fleeting.h"
-#include "base/io/lasting.h"
+#include "base/io/ephemeral_dir.h"
 #include "base/io/mount.h"
+#include "base/io/shmem.h"
 #include "base/io/sim/sim.h"
 #include "base/io/thread.h"
 #include "base/log.h"
@@ -85,7 +85,7 @@ static int real_pwritev(struct file *f, struct iovec *iov, int count, int64_t at
 }
 
 static int real_datasync(struct file *f) {
-    return !fleeting && fdatasync(f->fd) ? fs_error("fdatasync of", "a file") : 0;
+    return !files_are_ephemeral && fdatasync(f->fd) ? fs_error("fdatasync of", "a file") : 0;
 }
 
 static int real_truncate(struct file *f, int64_t size) {
@@ -115,7 +115,7 @@ static void real_close(struct file *f) {
 }
 
 static int real_sync_fs(struct file *f) {
-    return !fleeting && syncfs(f->fd) ? fs_error("syncing", "a file system") : 0;
+    return !files_are_ephemeral && syncfs(f->fd) ? fs_error("syncing", "a file system") : 0;
 }
 
 static const struct file_ops real_file_ops = {real_pread,    real_pwritev, real_datasync,  real_truncate,
@@ -198,7 +198,7 @@ static int real_rmdir(struct fs *fs, const char *path) {
 }
 
 static int with_dir(const char *path, int (*sync)(int fd)) {
-    if (fleeting) return 0;
+    if (files_are_ephemeral) return 0;
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return fs_error("opening", path);
     int e = sync(fd) ? fs_error("syncing", path) : 0;
@@ -286,7 +286,7 @@ void file_fetch(struct file *f, int64_t at, size_t n) {
 }
 
 struct fs *fs_real(void) {
-    static struct fs real = {.ops = &real_fs_ops, .lasting = &lasting_real};
+    static struct fs real = {.ops = &real_fs_ops, .shmem = &shmem_real};
     return simulated() ? sim_fs() : &real;
 }
 

@@ -19,7 +19,7 @@
 
 struct fs;
 struct file;
-struct lasting_ops;
+struct shmem_ops;
 
 enum fs_open_flags {
     FS_READ = 0,
@@ -82,7 +82,7 @@ struct fs_relief {
 
 struct fs {
     const struct fs_ops *ops;
-    const struct lasting_ops *lasting;  /* base/io/lasting.h */
+    const struct shmem_ops *shmem;      /* base/io/shmem.h */
     _Atomic(struct fs_relief *) relief; /* asked when descriptors run out; may be NULL */
 };
 

@@ -24,8 +24,8 @@
 #include "api/delete_topics.h"
 #include "base/io/ahead.h"
 #include "base/io/clock.h"
+#include "base/io/ephemeral_dir.h"
 #include "base/io/file.h"
-#include "base/io/fleeting.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/random.h"
@@ -52,7 +52,7 @@ struct member {
 };
 
 struct test {
-    char folder[FLEETING_PATH];
+    char folder[EPHEMERAL_PATH];
     char **settings; /* the user's, "key=value" */
     int settings_n;
     struct member members[TEST_NODES];
@@ -174,7 +174,8 @@ static int hold_port(int *port) {
 
 static int make_places(struct test *t) {
     int status = 0;
-    if (fleeting_make(t->folder)) return cli_fail("there is no room for a test's data: %s", strerror(errno));
+    if (ephemeral_dir_make(t->folder))
+        return cli_fail("there is no room for a test's data: %s", strerror(errno));
     for (int i = 0; !status && i < t->n; i++) {
         struct member *m = &t->members[i];
         m->id = i + 1;

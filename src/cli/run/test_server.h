@@ -1,6 +1,6 @@
 /* `ottla server --test`: a Kafka that belongs to a test.
  *
- * The system chooses its ports. Its data is in memory and gone afterwards (base/io/fleeting.h). It ends with
+ * The system chooses its ports. Its data is in memory and gone afterwards (ephemeral_dir.h). It ends with
  * the process that has started it, even if that was killed: then its standard input, a pipe, ends. Its log
  * goes to standard error, and one line of JSON for each of these to standard output:
  *

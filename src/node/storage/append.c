@@ -44,7 +44,7 @@ static int make_directory(struct log *l) {
     l->on_disk = true;
     l->open->dir_unsynced = true;
     if (logdir_has_gone(l->dir, l->name) && (err = log_begin_anew(l))) return err;
-    return witness_add(l);
+    return write_marks_add(l);
 }
 
 static int add_active(struct log *l, int64_t base, int64_t now_ms) {
@@ -278,7 +278,7 @@ static int write_queue(struct log *l) {
     l->size += bytes;
     l->end = s->files->written = o->next_offset;
     o->producers.end_offset = l->end;
-    witness_note(l);
+    write_marks_note(l);
     log_drop_queue(l);
     return persist_if_due(l, bytes, batches);
 }
@@ -469,7 +469,7 @@ static int append_given(struct log *l, const struct log_append_args *a, uint8_t 
     int64_t first = batch_magic(b) >= 2 ? batch_base_offset(b) : last > INT32_MAX ? last - INT32_MAX : 0;
     if (first < o->next_offset) first = o->next_offset;
     ASSERT(last >= first);
-    if (first > o->next_offset && batch_magic(b) >= 2 && !l->config->cleanup_compact) witness_keep_gap(l);
+    if (first > o->next_offset && batch_magic(b) >= 2 && !l->config->cleanup_compact) write_marks_keep_gap(l);
     int err = make_room(l, b, n, first, last, a->now_ms);
     if (err) return io_fault(l, r, err, "rolling");
     if (batch_magic(b) >= 2) {

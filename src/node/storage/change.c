@@ -31,7 +31,7 @@ int log_set_aside(struct log *l, struct segment *s, int64_t now_ms, bool snapsho
     char stem[LOG_PATH];
     int err = 0;
     ASSERT(l->on_disk && log_is_locked(l));
-    witness_expect_less(l);
+    write_marks_expect_less(l);
     if (l->keys) key_index_drop(l, s->base);
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes && !err; i++)
         err = rename_deleted(l, s->base, suffixes[i]);
@@ -156,7 +156,7 @@ static int retain(struct log *l, enum reason reason, int64_t now_ms) {
     move_start(l, l->open->segments[n].base);
     err = log_remove_segments(l, 0, n, now_ms);
     if (err) return err;
-    witness_note(l);
+    write_marks_note(l);
     l->open->retained += n;
     l->open->retained_for = (uint8_t)reason;
     return n;
@@ -350,10 +350,10 @@ int log_truncate_fully(struct log *l, int64_t new_start, int64_t now_ms) {
     err = logdir_begin_changes(l->dir);
     if (!err) err = announce_cut(l, 0);
     if (!err) err = truncate_fully(l, new_start, now_ms);
-    if (!err) witness_forget_lack(l);
+    if (!err) write_marks_forget_lack(l);
     if (!err) err = damage_make_complete(l);
     if (err) return log_failed(l, err, "truncating");
-    witness_note(l);
+    write_marks_note(l);
     log_check(l);
     return 0;
 }
@@ -400,7 +400,7 @@ int log_truncate_to(struct log *l, int64_t offset, int64_t now_ms) {
     if (!err) err = announce_cut(l, offset);
     if (!err) err = truncate_to(l, offset, now_ms);
     if (err) return log_failed(l, err, "truncating");
-    witness_note(l);
+    write_marks_note(l);
     log_check(l);
     return 0;
 }

@@ -245,7 +245,7 @@ int log_open(struct log *l, int64_t now_ms) {
     l->known = true;
     l->written = 0;
     l->latest_epoch = epochs_latest(&o->epochs);
-    witness_note(l);
+    write_marks_note(l);
     log_check(l);
     return 0;
 }

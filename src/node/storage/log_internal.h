@@ -6,7 +6,7 @@
  *   identity.c   which topic it is of
  *   open_files.c how many of them are open
  *   damage.c     what is damaged: verify.c, verified.c, repair.c, aside.c, scrub.c
- *   index.c      producers.c      epochs.c       logdir*.c    checkpoint.c     witness.c
+ *   index.c      producers.c      epochs.c       logdir*.c    checkpoint.c     write_marks.c
  *   key_index.c  where keys are: key_file.c, key_notes.c, key_search.c
  *   clean.c      what is compacted: clean_range.c, clean_map.c, clean_batch.c, clean_segment.c, swap.c
  *
@@ -24,7 +24,7 @@
 #include "node/storage/log.h"
 #include "node/storage/producers.h"
 #include "node/storage/segment_files.h"
-#include "node/storage/witness.h"
+#include "node/storage/write_marks.h"
 
 enum {
     LOG_PATH = 1400, /* bytes of any path; a log.dir may have LOG_DIR_PATH of them */
@@ -47,7 +47,7 @@ struct batch_place {
     bool damaged; /* it is no batch, but a damaged range */
 };
 #define CUT_FILE ".ottla-cut"     /* change.c */
-#define LACKS_FILE ".ottla-lacks" /* witness.c */
+#define LACKS_FILE ".ottla-lacks" /* write_marks.c */
 #define GAPS_FILE ".ottla-gaps"   /* likewise */
 
 /* A log may have very many of them: what only an open one needs is in `files`. */
@@ -105,7 +105,7 @@ struct log {
     struct logdir *_Atomic dir;              /* changes, with the lock, when the log is moved */
     const struct log_config *_Atomic config; /* changes with the lock, or while it must be read */
     struct log_open *open;                   /* NULL: closed */
-    struct witness_entry *entry;             /* what a next process may rely on; NULL: nothing */
+    struct write_mark *entry;                /* what a next process may rely on; NULL: nothing */
     struct key_index *_Atomic keys;          /* changes with the lock; NULL: it has no key index */
     struct log_damage *damage;               /* NULL: none is known or suspected */
     struct uuid topic_id;
@@ -132,7 +132,7 @@ struct log {
     bool on_disk;              /* its directory exists */
     bool lacks_files;          /* log_lacks_files */
     bool epochs_noted;         /* the files have the epochs of all records below `written` */
-    bool has_gaps;             /* log_keep_gaps, witness_keep_gap */
+    bool has_gaps;             /* log_keep_gaps, write_marks_keep_gap */
     bool metadata;             /* partition.metadata is known to be there */
     bool future, known;        /* known: end and start are right though it is closed */
     bool end_known;            /* the end is, though an earlier run has closed it */

@@ -6,7 +6,7 @@
  *
  * A run of the server, as the directory sees it:
  *   open    takes the lock, reads checkpoints and names, and finds out whether the directory was closed
- *           cleanly, or holds everything that a killed process wrote (witness.h); writes nothing
+ *           cleanly, or holds everything that a killed process wrote (write_marks.h); writes nothing
  *   begin   before the first change: removes the marker of the clean stop
  *   run     appends; writes checkpoints of recovery points, log starts and high watermarks
  *   close   closes all logs, syncs everything at once, writes checkpoints, then the marker
@@ -55,9 +55,9 @@ struct uuid logdir_asking(const struct logdir *d) {
 }
 static int keep_epoch(struct logdir *d, int64_t epoch, const struct uuid *asking) {
     if (logdir_is_offline(d)) return 0;
-    witness_set_epoch(d, epoch, asking);
+    write_marks_set_epoch(d, epoch, asking);
     mutex_lock(&d->first_change);
-    int err = witness_bind(d);
+    int err = write_marks_bind(d);
     mutex_unlock(&d->first_change);
     return err;
 }
@@ -77,7 +77,7 @@ void logdir_set_broker_epoch(struct logdir *d, int64_t epoch) {
 void logdir_fail(struct logdir *d, int err) {
     if (err == OE_DESCRIPTORS) return; /* which says nothing about the disk */
     if (atomic_exchange(&d->offline, true)) return;
-    witness_void(d);
+    write_marks_void(d);
     LOG_ERROR("storage", "log directory %s is offline: %s", d->path, oerr_text(err));
     if (d->on_offline) d->on_offline(d->owner, d, err);
 }
@@ -292,7 +292,7 @@ int logdir_open(const struct logdir_options *o, struct logdir **out) {
 
 static void free_all(struct logdir *d, bool stopped) {
     struct hashmap_entry *e;
-    witness_end(d, stopped);
+    write_marks_end(d, stopped);
     for (size_t i = 0; (e = hashmap_next(&d->logs, &i));) log_free(e->value);
     hashmap_free(&d->logs);
     ASSERT(!d->flushes.count);
@@ -351,7 +351,7 @@ static int write_marker(struct logdir *d) {
                               asks ? ",\"ottlaAsking\":\"" : "", asks ? uuid_format(&d->asked, id) : "",
                               asks ? "\"" : "");
     char *path = xasprintf("%s/" CLEAN_MARKER, d->path);
-    witness_set_unmarked(d, false);
+    write_marks_set_unmarked(d, false);
     int err = fs_write_atomic(d->fs, path, content, strlen(content));
     free(path);
     free(content);

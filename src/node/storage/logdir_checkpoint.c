@@ -19,12 +19,12 @@ enum { LATE_MS = 1000 }; /* a loop may take the time of an append so much earlie
 static int begin(struct logdir *d) {
     char marker[LOG_PATH];
     snprintf(marker, sizeof marker, "%s/" CLEAN_MARKER, d->path);
-    int err = witness_bind(d);
+    int err = write_marks_bind(d);
     if (err) return err;
     err = fs_unlink(d->fs, marker);
     if (err == OE_NOTFOUND && !d->was_clean) return 0;
     if (err && err != OE_NOTFOUND) return err;
-    witness_set_unmarked(d, true);
+    write_marks_set_unmarked(d, true);
     return fs_sync_dir(d->fs, d->path); /* also where an earlier try got no further */
 }
 
@@ -100,7 +100,7 @@ static void add_lines(struct lines *x, struct log *l) {
 
 static int write_recovery_points(struct logdir *d, const struct lines *x) {
     int err = checkpoint_prepare(d->fs, d->path, RECOVERY_POINTS, x->point_count, &x->points);
-    if (!err) err = witness_checkpoints(d);
+    if (!err) err = write_marks_checkpoints(d);
     return err ? err : checkpoint_commit(d->fs, d->path, RECOVERY_POINTS);
 }
 
@@ -174,7 +174,7 @@ void logdir_mark_moved(struct logdir *d) { /* by every append: mostly it is know
 
 bool logdir_marks_moved(const struct logdir *d) { return atomic_load(&d->marks_moved); }
 
-static int write_marks(struct logdir *d, bool durable) {
+static int checkpoint_high_watermarks(struct logdir *d, bool durable) {
     struct strbuf lines;
     int count = 0;
     strbuf_init(&lines, SIZE_MAX / 2);
@@ -209,7 +209,7 @@ int logdir_checkpoint_marks(struct logdir *d) {
     if (logdir_is_offline(d)) return OE_OFFLINE;
     if (!atomic_load(&d->changing) || !logdir_marks_moved(d)) return 0;
     int err = look_for_logs(d);
-    if (!err) err = write_marks(d, false);
+    if (!err) err = checkpoint_high_watermarks(d, false);
     if (err) logdir_fail(d, err);
     return err;
 }
@@ -282,7 +282,7 @@ int logdir_checkpoint(struct logdir *d) {
     if (!err) err = checkpoint_write(d->fs, d->path, LOG_STARTS, x.start_count, &x.starts);
     if (!err) err = write_recovery_points(d, &x);
     if (!err && x.start_count) err = write_starts_sum(d);
-    if (!err) err = write_marks(d, true);
+    if (!err) err = checkpoint_high_watermarks(d, true);
     if (!err) err = logdir_write_clean_points(d); /* before a cut's mark goes */
     mutex_lock(&d->lock);
     if (!err) logdir_free_gone(&d->gone_before);

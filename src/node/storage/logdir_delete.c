@@ -213,7 +213,7 @@ static int rename_away(struct log *l, const char *suffix, struct logdir **where,
     struct logdir *d = *where = l->dir;
     log_path(l, from);
     int err = logdir_begin_changes(d);
-    witness_remove(l);
+    write_marks_remove(l);
     if (!err && l->on_disk) {
         char *to = unique_name(d, l, suffix);
         err = fs_rename(d->fs, from, to);
@@ -332,7 +332,7 @@ static int replace_directories(struct log *l, struct log *f, int64_t due) {
         logdir_fail(to, err);
         return err;
     }
-    witness_remove(l);
+    write_marks_remove(l);
     if (!l->on_disk) return 0;
     char *away = unique_name(from, l, "-delete");
     err = logdir_begin_changes(from);
@@ -409,7 +409,7 @@ int log_move_promote(struct log *f) {
     mutex_unlock(&d->lock);
     ASSERT(!before);
     d->deleting = true; /* logdir_end_deletes makes the name durable */
-    if (!err) err = witness_add(f);
+    if (!err) err = write_marks_add(f);
     log_unlock(f);
     if (err) logdir_fail(d, err);
     return err;
@@ -422,7 +422,7 @@ int logdir_shed_former(struct log *l) {
     log_path(l, from);
     LOG_WARN("storage", "%s belongs to a deleted topic of the same name: put aside as -stray", from);
     int err = logdir_begin_changes(d);
-    witness_remove(l);
+    write_marks_remove(l);
     char *to = unique_name(d, l, "-stray");
     if (!err) err = fs_rename(d->fs, from, to);
     if (!err) err = fs_sync_dir(d->fs, d->path);

@@ -16,7 +16,7 @@
 #include "base/random.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
-#include "node/storage/witness.h"
+#include "node/storage/write_marks.h"
 
 #define CLEAN_MARKER ".kafka_cleanshutdown"
 #define LOCK_NAME ".lock"
@@ -34,7 +34,7 @@ struct logdir {
     char *path;
     struct file *lock_file;
     struct fs_stat lock_stat;
-    struct witness witness;
+    struct write_marks write_marks;
     struct open_files *files, *own_files; /* own: NULL when the owner has handed some over */
     const struct log_config *config;
     void (*on_offline)(void *owner, struct logdir *d, int err);

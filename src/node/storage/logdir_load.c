@@ -19,20 +19,20 @@ static bool has_suffix(const char *s, const char *suffix) {
 struct opening {
     struct logdir *d;
     int64_t now_ms;
-    struct witness_past past;
+    struct write_marks_past past;
     int less;         /* logs of which something is missing */
     const char *name; /* of the first of them */
 };
 
-/* How far its files may be believed: see witness.h. */
+/* How far its files may be believed: see write_marks.h. */
 static enum log_trust find_trust(struct opening *o, struct log *l, uint64_t inode) {
-    enum witness_found found = witness_enter(l, inode, o->d->was_clean, &o->past);
+    enum log_left found = write_marks_enter(l, inode, o->d->was_clean, &o->past);
     /* Kafka closes the metadata log after it has written the marker. */
-    if (o->d->was_clean || found == WITNESS_RESTS)
+    if (o->d->was_clean || found == LEFT_UNCHANGED)
         return strcmp(l->name, METADATA_LOG) ? TRUST_ALL : TRUST_WRITES;
-    if (found == WITNESS_WHOLE) return TRUST_WRITES;
-    if (found == WITNESS_LESS && !o->less++) o->name = l->name;
-    if (found != WITNESS_UNKNOWN) o->d->whole = false;
+    if (found == LEFT_WHOLE) return TRUST_WRITES;
+    if (found == LEFT_SHORT && !o->less++) o->name = l->name;
+    if (found != LEFT_UNKNOWN) o->d->whole = false;
     return TRUST_FLUSHED;
 }
 
@@ -197,7 +197,7 @@ static void say_what_is_missing(struct logdir *d, const struct opening *o, int g
 }
 
 /* A write that the process before has completed may still have failed in the background. */
-static void distrust_failed_writes(struct logdir *d, struct witness_past *past, bool *writes_failed) {
+static void distrust_failed_writes(struct logdir *d, struct write_marks_past *past, bool *writes_failed) {
     bool failed = file_sync_fs(d->lock_file) != 0;
     if (writes_failed) failed = *writes_failed |= failed;
     if (!failed) return;
@@ -209,8 +209,8 @@ static void distrust_failed_writes(struct logdir *d, struct witness_past *past, 
 }
 
 static int list_logs(struct logdir *d, struct opening *o) {
-    witness_make(d);
-    witness_set_unmarked(d, !d->was_clean);
+    write_marks_create(d);
+    write_marks_set_unmarked(d, !d->was_clean);
     d->whole = d->was_clean || (o->past.holds && !o->past.failed);
     d->asking = o->past.asking;
     /* A run that has changed nothing here and was killed has left the marker of the one before. */
@@ -219,7 +219,7 @@ static int list_logs(struct logdir *d, struct opening *o) {
     if (d->was_clean && d->clean_epoch == d->marked_epoch && uuid_is_zero(&d->asking))
         d->asking = d->marked_asked;
     int err = fs_list_entries(d->fs, d->path, see_directory, o);
-    int gone = witness_begin(d, &o->past);
+    int gone = write_marks_begin(d, &o->past);
     if (!err && !d->was_clean) say_what_is_missing(d, o, gone);
     return err;
 }
@@ -229,7 +229,7 @@ int logdir_load(struct logdir *d, const struct logdir_options *options) {
     struct fs_stat st;
     char path[LOG_PATH];
     snprintf(path, sizeof path, "%s/" CLEAN_MARKER, d->path);
-    witness_look(d, &o.past);
+    write_marks_load(d, &o.past);
     d->was_clean = !fs_stat(d->fs, path, &st) && !o.past.unmarked;
     d->clean_epoch = d->marked_epoch = d->was_clean ? read_clean_epoch(d, path) : -1;
     if (!d->was_clean && o.past.holds) distrust_failed_writes(d, &o.past, options->writes_failed);
@@ -244,8 +244,8 @@ int logdir_load(struct logdir *d, const struct logdir_options *options) {
     if (d->gone.count || fs_stat(d->fs, path, &st)) d->stale = true;
     if (o.past.older) forget_former_logs(d);
     d->asked = d->asking;
-    d->broker_epoch = d->clean_epoch;                 /* it may be stopped before it is registered again */
-    witness_set_epoch(d, d->clean_epoch, &d->asking); /* or killed */
+    d->broker_epoch = d->clean_epoch; /* it may be stopped before it is registered again */
+    write_marks_set_epoch(d, d->clean_epoch, &d->asking);            /* or killed */
     bool fresh = d->logs.count == 1 && logdir_find(d, METADATA_LOG); /* formatted, or nothing but that */
     bool unknown = !d->was_clean && !o.past.holds;
     if (!d->logs.count || (fresh && unknown)) return 0;

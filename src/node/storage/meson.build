@@ -5,5 +5,5 @@ sources += files(
   'logdir_delete.c', 'logdir_load.c', 'logdir_watch.c', 'logdir_work.c', 'lookup.c', 'lost_markers.c',
   'meta_properties.c', 'move.c', 'offset_map.c', 'open_files.c', 'producer_snapshot.c', 'producers.c', 'read.c',
   'recover.c', 'recover_files.c', 'repair.c', 'reserve.c', 'scrub.c', 'scrub_indexes.c', 'segment.c', 'strays.c',
-  'swap.c', 'verified.c', 'verify.c', 'witness.c',
+  'swap.c', 'verified.c', 'verify.c', 'write_marks.c',
 )

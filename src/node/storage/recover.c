@@ -1,6 +1,6 @@
 /* From files to a log: what is believed, what is read, what is repaired (LogLoader, LogSegment.recover).
  *
- * Trust: how the directory was left (logdir_load.c, witness.h).
+ * Trust: how the directory was left (logdir_load.c, write_marks.h).
  *   TRUST_ALL      a clean stop, or we closed the log ourselves in this run
  *   TRUST_WRITES   a crash, but there is a sign that every completed write is there
  *   TRUST_FLUSHED  the machine may have lost power, or the disk had failed: only what lies below the recovery
@@ -310,7 +310,7 @@ static int cut_segments(const struct recovery *c, int first, const char *why) {
 static bool gap_may_stay(struct log *l, const struct segment *s) {
     if (l->config->cleanup_compact || s->base <= l->clean_point) return true;
     /* This gap may be one that was kept, or what the power cut has just taken: then the others have it. */
-    if (l->has_gaps && l->trust == TRUST_FLUSHED) witness_keep_lack(l);
+    if (l->has_gaps && l->trust == TRUST_FLUSHED) write_marks_keep_lack(l);
     return l->lacks_files || l->has_gaps;
 }
 

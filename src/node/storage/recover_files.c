@@ -225,7 +225,7 @@ int recover_files(struct log *l, bool *incomplete) {
     int err = fs_list(log_fs(l), dir, see_name, &all);
     if (!err && all.cut) err = read_cut(l);
     if (!err && !all.any && l->trust != TRUST_ALL) err = begin_anew(l);
-    if (!err && all.lacks) witness_keep_lack(l);
+    if (!err && all.lacks) write_marks_keep_lack(l);
     l->has_gaps = all.gaps;
     if (all.keys) key_index_found(l);
     if (!err) err = drop_leftovers(l, &all);

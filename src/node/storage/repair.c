@@ -337,7 +337,7 @@ static void note_repaired(struct repair *r, int index, struct segment *s, uint32
     if (shift) segment_distrust(l, s);
     if (l->keys) key_index_drop(l, s->base);
     if (l->keys) key_index_revisit(l->keys, s->base);
-    witness_note(l);
+    write_marks_note(l);
     if (r->has_records) atomic_fetch_add(&l->dir->bytes_repaired, (int64_t)r->batches.len);
 }
 
@@ -390,7 +390,7 @@ static int replace_tail(struct repair *r, int index, struct segment *s) {
     if (!err && size > INT32_MAX) err = OE_LIMIT;
     if (err) return err;
 
-    witness_expect_less(l);
+    write_marks_expect_less(l);
     err = segment_drop_index(l, s);
     if (!err) err = segment_open(l, s, true);
     if (!err) err = file_pwrite(s->files->data, r->batches.s, r->batches.len, position);
@@ -437,7 +437,7 @@ static int swap_in_copy(struct repair *r, struct segment *s, const char *copy) {
     if (!err) err = fs_sync_dir(log_fs(l), dir);
     if (err) return err;
 
-    witness_expect_less(l);
+    write_marks_expect_less(l);
     segment_close(s);
     return fs_rename(log_fs(l), copy, path);
 }

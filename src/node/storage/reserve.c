@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "base/io/fleeting.h"
+#include "base/io/ephemeral_dir.h"
 #include "base/io/space.h"
 #include "base/log.h"
 #include "node/storage/logdir_internal.h"
@@ -62,7 +62,7 @@ void reserve_open(struct logdir *d) {
 void reserve_keep(struct logdir *d) {
     char path[LOG_PATH];
     int64_t total, usable;
-    if (d->reserved || fleeting || logdir_is_offline(d)) return;
+    if (d->reserved || files_are_ephemeral || logdir_is_offline(d)) return;
     snprintf(path, sizeof path, "%s/" RESERVE, d->path);
     if (disk_space(d->path, &total, &usable) || usable < ENOUGH || take(d, path, RESERVE_BYTES)) return;
     d->reserved = true;

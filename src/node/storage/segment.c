@@ -778,7 +778,7 @@ int segment_truncate(struct log *l, struct segment *s, int64_t offset, int64_t n
 
     memset(l->open->recent, 0, sizeof l->open->recent);
     if ((err = truncate_indexes(l, s, offset)) || (err = segment_truncate_aborts(l, s, offset))) return err;
-    witness_expect_less(l);
+    write_marks_expect_less(l);
     if (found) {
         uint32_t size = truncate_damage(l, s, offset, p.position);
         if ((err = file_truncate(s->files->data, size))) return err;

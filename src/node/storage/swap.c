@@ -79,7 +79,7 @@ static int swap(struct cleaning *c, int at, int count, struct segment *s, int64_
     o->bound_offset = -1;
     o->dir_unsynced = true;
     if (l->keys) key_index_revisit(l->keys, s->base);
-    witness_note(l);
+    write_marks_note(l);
     log_check(l);
     return 0;
 }

@@ -7,8 +7,8 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/hashmap.h"
-#include "base/io/sim/sim_lasting.h"
 #include "base/io/sim/sim_node.h"
+#include "base/io/sim/sim_shmem.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
 #include "base/random.h"
@@ -16,8 +16,8 @@
 enum { NAME = 320, COLD = 8 };
 
 struct sim_disk {
-    struct fs fs;               /* must be first */
-    struct sim_lasting lasting; /* must be second */
+    struct fs fs;           /* must be first */
+    struct sim_shmem shmem; /* must be second */
     struct node *nodes, *root;
     struct random random;
     uint64_t next_inode;
@@ -91,7 +91,7 @@ static struct node *lookup(struct sim_disk *d, const char *path) {
 /* ---- faults ---- */
 
 static void end_now(struct sim_disk *d) {
-    sim_lasting_died(&d->lasting);
+    sim_shmem_died(&d->shmem);
     d->dead = true;
 }
 
@@ -461,7 +461,7 @@ static const struct fs_ops sim_fs_ops = {sim_open,  sim_rename,   sim_unlink,   
 
 struct sim_disk *sim_disk_create(uint64_t seed) {
     struct sim_disk *d = xcalloc(1, sizeof *d);
-    d->fs = (struct fs){.ops = &sim_fs_ops, .lasting = &lasting_sim};
+    d->fs = (struct fs){.ops = &sim_fs_ops, .shmem = &shmem_sim};
     d->next_inode = 2;
     random_seed(&d->random, seed);
     d->root = new_node(d, true);
@@ -469,7 +469,7 @@ struct sim_disk *sim_disk_create(uint64_t seed) {
 }
 
 void sim_disk_destroy(struct sim_disk *d) {
-    sim_lasting_restart(&d->lasting, true);
+    sim_shmem_restart(&d->shmem, true);
     for (struct node *n = d->nodes, *next; n; n = next) {
         next = n->next;
         node_free(n);
@@ -520,7 +520,7 @@ void sim_disk_restart(struct sim_disk *d) {
         n->open = 0;
         evict_if_failed(n);
     }
-    sim_lasting_restart(&d->lasting, d->cut);
+    sim_shmem_restart(&d->shmem, d->cut);
     d->dead = d->cut = d->unplugged = false;
     d->life++;
     d->files = 0;

@@ -1,8 +1,8 @@
-/* Private to storage/: what a process knew of its files when it ended.
+/* Write marks: how far a process had written each log when it ended. Private to storage/.
  *
- * A clean stop leaves Kafka's marker. A killed process leaves this: a piece of memory that lives as long as
- * the machine runs (base/io/lasting.h). In it each append notes, by plain stores, how large the files of its
- * log are. The next start relies on every completed write if all of this holds:
+ * A clean stop leaves Kafka's marker. A killed process leaves its write marks, in shared memory that lives as
+ * long as the machine runs (base/io/shmem.h). Each append notes there, by plain stores, how large the files
+ * of its log are. The next start relies on every completed write if all of this holds:
  *   - the memory is there: the machine has not been restarted;
  *   - the file system is mounted as it was (fs_mount_id): a disk that dropped out has lost what was not
  *     synced, and a disk that was put back may hold an older state;
@@ -21,32 +21,33 @@
  *
  * The memory notes the least that must be there: before something is removed it notes less, and after
  * something was written it notes more. So it is right whenever the process is killed. */
-#ifndef OTTLA_NODE_STORAGE_WITNESS_H
-#define OTTLA_NODE_STORAGE_WITNESS_H
+#ifndef OTTLA_NODE_STORAGE_WRITE_MARKS_H
+#define OTTLA_NODE_STORAGE_WRITE_MARKS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "base/hashmap.h"
 #include "base/io/file.h"
-#include "base/io/lasting.h"
+#include "base/io/shmem.h"
 #include "base/uuid.h"
+#include "base/vec.h"
 
 struct log;
 struct logdir;
-struct witness_entry; /* of a log */
+struct write_mark; /* of a log */
 
 /* The memory of this process for one directory. Protected by the directory's lock, except the content of an
  * entry (its log's lock), the epoch (the control thread), and `bound` (first_change). */
-struct witness {
-    struct lasting memory; /* at NULL: there is none, and a crash costs a recovery */
-    char name[LASTING_NAME];
-    bool bound;                          /* the directory names it */
-    uint32_t *spare, spare_n, spare_cap; /* entries that may be used again */
+struct write_marks {
+    struct shmem memory; /* at NULL: there is none, and a crash costs a recovery */
+    char name[SHMEM_NAME];
+    bool bound;          /* the directory names it */
+    VEC(uint32_t) spare; /* entries that may be used again */
 };
 
 /* What the previous process left. All zero: nothing that can be relied on. */
-struct witness_past {
+struct write_marks_past {
     bool holds;
     bool failed;        /* writes have failed: it says only where the logs ended */
     bool unmarked;      /* it had left no marker of a clean stop */
@@ -57,52 +58,52 @@ struct witness_past {
     struct hashmap logs; /* by inode */
 };
 
-/* At a start, call witness_look and witness_make before the logs are listed, then witness_enter for each log,
- * then witness_begin. */
-void witness_look(struct logdir *d, struct witness_past *p);
-void witness_make(struct logdir *d);
+/* At a start, call write_marks_load and write_marks_create before the logs are listed, then write_marks_enter
+ * for each log, then write_marks_begin. */
+void write_marks_load(struct logdir *d, struct write_marks_past *p);
+void write_marks_create(struct logdir *d);
 
 /* How a log was left. */
-enum witness_found {
-    WITNESS_WHOLE,   /* every completed write is there */
-    WITNESS_RESTS,   /* likewise, and nothing was written since a clean stop */
-    WITNESS_UNREAD,  /* a power cut left it, and nobody has read it since */
-    WITNESS_UNKNOWN, /* it came since, or was about to go: nothing was promised of it */
-    WITNESS_LESS     /* something of it is missing */
+enum log_left {
+    LEFT_WHOLE,     /* every completed write is there */
+    LEFT_UNCHANGED, /* likewise, and nothing was written since a clean stop */
+    LEFT_UNREAD,    /* a power cut left it, and nobody has read it since */
+    LEFT_UNKNOWN,   /* it came since, or was about to go: nothing was promised of it */
+    LEFT_SHORT      /* something of it is missing */
 };
 /* Gives the log its entry, and its end, if that is known without reading. clean: the directory was stopped
  * cleanly, so nothing is compared. */
-enum witness_found witness_enter(struct log *l, uint64_t inode, bool clean, struct witness_past *p);
+enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struct write_marks_past *p);
 /* Call when all logs are known: from now on the memory holds. Returns how many logs have disappeared since
  * the process before, and frees what it had left. */
-int witness_begin(struct logdir *d, struct witness_past *p);
+int write_marks_begin(struct logdir *d, struct write_marks_past *p);
 
 /* Makes the directory name the memory. Call before the first change, or when an epoch is to be kept. */
-int witness_bind(struct logdir *d);
-void witness_void(struct logdir *d);
+int write_marks_bind(struct logdir *d);
+void write_marks_void(struct logdir *d);
 /* stopped: the marker of a clean stop was written, and the memory is not needed. */
-void witness_end(struct logdir *d, bool stopped);
+void write_marks_end(struct logdir *d, bool stopped);
 /* Notes the recovery points that are there now, and those that are about to take their place: both count as
  * written by this process. */
-int witness_checkpoints(struct logdir *d);
+int write_marks_checkpoints(struct logdir *d);
 /* As logdir_set_broker_epoch and logdir_set_asking. */
-void witness_set_epoch(struct logdir *d, int64_t epoch, const struct uuid *asking);
+void write_marks_set_epoch(struct logdir *d, int64_t epoch, const struct uuid *asking);
 /* Notes that the directory has no marker of a clean stop that counts. If the next start finds one, it came
  * with a backup that was put back. */
-void witness_set_unmarked(struct logdir *d, bool unmarked);
+void write_marks_set_unmarked(struct logdir *d, bool unmarked);
 
 /* Call when a log's directory was made or taken back, and before it is removed. With the log's lock. */
-int witness_add(struct log *l);
-void witness_remove(struct log *l);
+int write_marks_add(struct log *l);
+void write_marks_remove(struct log *l);
 /* With the lock of the log, which is open: notes how large its files are now. */
-void witness_note(struct log *l);
-/* Call before files of the log are removed or cut, and witness_note afterwards. */
-void witness_expect_less(struct log *l);
+void write_marks_note(struct log *l);
+/* Call before files of the log are removed or cut, and write_marks_note afterwards. */
+void write_marks_expect_less(struct log *l);
 /* log_lacks_files is true from now on, also for the next process. */
-void witness_keep_lack(struct log *l);
+void write_marks_keep_lack(struct log *l);
 /* The log copies a gap from one that was compacted once. From now on, its gaps are no damage. */
-void witness_keep_gap(struct log *l);
+void write_marks_keep_gap(struct log *l);
 /* The log has started over: it lacks nothing, and has no gaps. */
-void witness_forget_lack(struct log *l);
+void write_marks_forget_lack(struct log *l);
 
 #endif

@@ -3,19 +3,19 @@
  * It is in memory (/dev/shm) if there is plenty, else in $TMPDIR or /tmp. The processes hold a lock on it,
  * and a small process of its own waits for that lock, then deletes the folder. If it was killed, too, the
  * next such process deletes all unlocked folders. */
-#ifndef OTTLA_BASE_IO_FLEETING_H
-#define OTTLA_BASE_IO_FLEETING_H
+#ifndef OTTLA_BASE_IO_EPHEMERAL_DIR_H
+#define OTTLA_BASE_IO_EPHEMERAL_DIR_H
 
 #include <stdbool.h>
 
-enum { FLEETING_PATH = 1024 };
+enum { EPHEMERAL_PATH = 1024 };
 
 /* The files of this process go with it: syncs do nothing, and nothing is noted for a process after this
  * one. */
-extern bool fleeting;
+extern bool files_are_ephemeral;
 
 /* Makes the folder for this process and those that it forks later. Call it before the first thread starts. 0,
  * or OE_IO or OE_LIMIT with errno set. */
-int fleeting_make(char path[FLEETING_PATH]);
+int ephemeral_dir_make(char path[EPHEMERAL_PATH]);
 
 #endif

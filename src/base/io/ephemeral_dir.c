@@ -3,7 +3,7 @@
  * The lock is on the folder itself (flock), so it belongs to the open descriptor, which processes share after
  * a fork, and ends with the last of them. The one that waits closes all inherited descriptors and reopens the
  * folder. */
-#include "base/io/fleeting.h"
+#include "base/io/ephemeral_dir.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -22,7 +22,7 @@
 #include "base/err.h"
 #include "base/io/space.h"
 
-bool fleeting;
+bool files_are_ephemeral;
 
 #define NAME "test-ottla-"
 #define PLENTY (INT64_C(1) << 30)
@@ -55,7 +55,7 @@ static void delete_when_free(const char *path, int how) {
 }
 
 static void delete_forgotten(const char *base) {
-    char path[FLEETING_PATH];
+    char path[EPHEMERAL_PATH];
     DIR *d = opendir(base);
     if (!d) return;
     for (struct dirent *e; (e = readdir(d));) {
@@ -87,19 +87,19 @@ static _Noreturn void wait_and_delete(const char *path, const char *base) {
 }
 
 /* A name that nobody looks for, until it is locked. */
-static int make_in(const char *base, char path[FLEETING_PATH]) {
-    char fresh[FLEETING_PATH - 8];
+static int make_in(const char *base, char path[EPHEMERAL_PATH]) {
+    char fresh[EPHEMERAL_PATH - 8];
     if (snprintf(fresh, sizeof fresh, "%s/new-" NAME "XXXXXX", base) >= (int)sizeof fresh) return OE_LIMIT;
     if (!mkdtemp(fresh)) return OE_IO;
     int fd = lock(fresh, LOCK_EX | LOCK_NB);
-    snprintf(path, FLEETING_PATH, "%s/%s", base, strrchr(fresh, '/') + sizeof "/new-" - 1);
+    snprintf(path, EPHEMERAL_PATH, "%s/%s", base, strrchr(fresh, '/') + sizeof "/new-" - 1);
     if (fd >= 0 && !rename(fresh, path)) return 0; /* the descriptor stays open until the process ends */
     if (fd >= 0) close(fd);
     rmdir(fresh);
     return OE_IO;
 }
 
-int fleeting_make(char path[FLEETING_PATH]) {
+int ephemeral_dir_make(char path[EPHEMERAL_PATH]) {
     const char *base = "/dev/shm", *chosen = getenv("TMPDIR");
     int64_t total, usable;
     bool plenty = !disk_space(base, &total, &usable) && usable >= PLENTY;
@@ -109,7 +109,7 @@ int fleeting_make(char path[FLEETING_PATH]) {
         err = make_in(base, path);
     }
     if (err) return err;
-    fleeting = true;
+    files_are_ephemeral = true;
     pid_t pid = fork();
     if (pid < 0) return OE_LIMIT;
     if (!pid) wait_and_delete(path, base);

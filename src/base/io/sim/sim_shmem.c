@@ -1,4 +1,4 @@
-#include "base/io/sim/sim_lasting.h"
+#include "base/io/sim/sim_shmem.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,12 +11,12 @@
 
 struct sim_piece {
     struct sim_piece *next;
-    struct lasting memory;
+    struct shmem memory;
     uint8_t *at_death; /* NULL while its process lives */
     bool held;
 };
 
-static struct sim_lasting *of(struct fs *fs) { return (struct sim_lasting *)(fs + 1); }
+static struct sim_shmem *of(struct fs *fs) { return (struct sim_shmem *)(fs + 1); }
 
 static struct sim_piece **find(struct fs *fs, const char *name) {
     struct sim_piece **p = &of(fs)->first;
@@ -42,15 +42,15 @@ static int sim_read(struct fs *fs, const char *name, size_t most, uint8_t **byte
     return 0;
 }
 
-static int sim_make(struct fs *fs, const char *name, size_t size, size_t limit, struct lasting *m) {
+static int sim_make(struct fs *fs, const char *name, size_t size, size_t limit, struct shmem *m) {
     struct sim_piece **before = find(fs, name);
     if (of(fs)->dead) return OE_IO;
     if (*before && (*before)->held) return OE_AGAIN;
     if (*before) drop(before);
     struct sim_piece *p = xcalloc(1, sizeof *p);
     void *at = mmap(NULL, limit, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    ASSERT(at != MAP_FAILED && strlen(name) < LASTING_NAME);
-    p->memory = (struct lasting){.at = at, .size = size, .limit = limit, .fd = -1};
+    ASSERT(at != MAP_FAILED && strlen(name) < SHMEM_NAME);
+    p->memory = (struct shmem){.at = at, .size = size, .limit = limit, .fd = -1};
     snprintf(p->memory.name, sizeof p->memory.name, "%s", name);
     p->held = true;
     p->next = of(fs)->first;
@@ -59,7 +59,7 @@ static int sim_make(struct fs *fs, const char *name, size_t size, size_t limit, 
     return 0;
 }
 
-static int sim_grow(struct fs *fs, struct lasting *m, size_t size) {
+static int sim_grow(struct fs *fs, struct shmem *m, size_t size) {
     if (size > m->limit) return OE_LIMIT;
     if (of(fs)->dead) return OE_IO;
     m->size = size;
@@ -68,7 +68,7 @@ static int sim_grow(struct fs *fs, struct lasting *m, size_t size) {
     return 0;
 }
 
-static int sim_rename(struct fs *fs, struct lasting *m, const char *name) {
+static int sim_rename(struct fs *fs, struct shmem *m, const char *name) {
     struct sim_piece **before = find(fs, name);
     if (of(fs)->dead) return OE_IO;
     ASSERT(!*before || !(*before)->held);
@@ -80,7 +80,7 @@ static int sim_rename(struct fs *fs, struct lasting *m, const char *name) {
     return 0;
 }
 
-static void sim_leave(struct fs *fs, struct lasting *m) {
+static void sim_leave(struct fs *fs, struct shmem *m) {
     struct sim_piece *p = *find(fs, m->name);
     if (p && p->memory.at == m->at) p->held = false;
     m->at = NULL;
@@ -98,10 +98,10 @@ static void sim_each(struct fs *fs, void (*each)(void *to, const char *name), vo
     }
 }
 
-const struct lasting_ops lasting_sim = {sim_read,  sim_make,   sim_grow, sim_rename,
-                                        sim_leave, sim_forget, sim_each};
+const struct shmem_ops shmem_sim = {sim_read,  sim_make,   sim_grow, sim_rename,
+                                    sim_leave, sim_forget, sim_each};
 
-void sim_lasting_died(struct sim_lasting *l) {
+void sim_shmem_died(struct sim_shmem *l) {
     if (l->dead) return;
     l->dead = true;
     for (struct sim_piece *p = l->first; p; p = p->next) {
@@ -110,7 +110,7 @@ void sim_lasting_died(struct sim_lasting *l) {
     }
 }
 
-void sim_lasting_restart(struct sim_lasting *l, bool lost) {
+void sim_shmem_restart(struct sim_shmem *l, bool lost) {
     while (lost && l->first) drop(&l->first);
     for (struct sim_piece *p = l->first; p; p = p->next) {
         if (p->at_death) memcpy(p->memory.at, p->at_death, p->memory.size);

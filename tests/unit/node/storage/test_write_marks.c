@@ -11,7 +11,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "base/io/lasting.h"
+#include "base/io/shmem.h"
 #include "kafka/record/batch.h"
 #include "node/storage/damage.h"
 #include "node/storage/logdir.h"
@@ -66,7 +66,7 @@ static struct log *make_log(struct env *e, int partition, int records) {
 
 static int setup(void **state) {
     struct env *e = calloc(1, sizeof *e);
-    strcpy(e->path, "/tmp/ottla-witness-XXXXXX");
+    strcpy(e->path, "/tmp/ottla-marks-XXXXXX");
     assert_non_null(mkdtemp(e->path));
     e->config = LOG_CONFIG_DEFAULT;
     e->config.segment_bytes = 2000;
@@ -350,7 +350,7 @@ static void a_copy_of_the_directory(void **state) {
 
 /* ---- the memory itself ---- */
 
-/* Pieces of lasting memory that are this directory's. Other programs of this machine come and go. */
+/* Pieces of shared memory that are this directory's. Other programs of this machine come and go. */
 static int pieces(const struct env *e) {
     char command[200];
     int n = 0;

@@ -1,5 +1,5 @@
-/* See witness.h: how the memory is laid out, kept up to date, and compared with the files at a start. */
-#include "node/storage/witness.h"
+/* See write_marks.h: how the memory is laid out, kept up to date, and compared with the files at a start. */
+#include "node/storage/write_marks.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>
@@ -9,7 +9,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/io/fleeting.h"
+#include "base/io/ephemeral_dir.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/storage/checkpoint.h"
@@ -37,7 +37,7 @@ struct header {
     struct checkpoint_id checkpoints[2];
     char mount[FS_MOUNT_ID];
     char path[LOG_DIR_PATH];
-    _Atomic uint32_t unmarked; /* witness_set_unmarked */
+    _Atomic uint32_t unmarked; /* write_marks_set_unmarked */
 };
 
 /* The sizes of KNOWN logs cover all that a controller counts on: a log with other replicas is opened as soon
@@ -49,7 +49,7 @@ enum state {
     UNREAD, /* a power cut left it, likewise */
     KNOWN   /* its files are at least as large as this says */
 };
-struct witness_entry {
+struct write_mark {
     uint64_t inode;              /* of the log's directory; 0: a link, which may lead to another disk */
     _Atomic int64_t active;      /* base offset of the segment that is written to */
     _Atomic int64_t below_bytes; /* of the segments below it */
@@ -62,16 +62,16 @@ struct witness_entry {
     uint32_t name;              /* a hash of the log's, because an inode may be used again; 0: not noted */
     _Atomic uint32_t epochs_noted; /* struct log has the same */
 };
-_Static_assert(sizeof(struct witness_entry) == 64, "a cache line: loops write to their logs' entries");
+_Static_assert(sizeof(struct write_mark) == 64, "a cache line: loops write to their logs' entries");
 _Static_assert(sizeof(struct header) <= HEADER, "the header fits");
 
 #define GET(x) atomic_load_explicit(&(x), memory_order_relaxed)
 #define SET(x, to) atomic_store_explicit(&(x), to, memory_order_release)
 
-static struct header *header_of(const struct witness *w) { return (struct header *)w->memory.at; }
+static struct header *header_of(const struct write_marks *w) { return (struct header *)w->memory.at; }
 
-static struct witness_entry *entry_at(uint8_t *bytes, uint32_t i) {
-    return (struct witness_entry *)(bytes + HEADER) + i;
+static struct write_mark *entry_at(uint8_t *bytes, uint32_t i) {
+    return (struct write_mark *)(bytes + HEADER) + i;
 }
 
 /* ---- the directory's side ---- */
@@ -91,7 +91,7 @@ static uint64_t inode_of(struct fs *fs, const char *path) {
 }
 
 /* The memory that a directory names. */
-static bool read_name(struct fs *fs, const char *dir, char name[LASTING_NAME], bool *older) {
+static bool read_name(struct fs *fs, const char *dir, char name[SHMEM_NAME], bool *older) {
     char path[LOG_PATH];
     uint8_t *text = NULL;
     size_t n;
@@ -123,9 +123,9 @@ static bool is_same(struct logdir *d, const struct header *h) {
     return false;
 }
 
-static void take(struct witness_past *p, size_t n) {
+static void index_past_marks(struct write_marks_past *p, size_t n) {
     const struct header *h = (const struct header *)p->bytes;
-    uint32_t entries = (uint32_t)((n - HEADER) / sizeof(struct witness_entry));
+    uint32_t entries = (uint32_t)((n - HEADER) / sizeof(struct write_mark));
     if (h->entries < entries) entries = h->entries;
     p->holds = true;
     p->unmarked = h->unmarked;
@@ -133,24 +133,24 @@ static void take(struct witness_past *p, size_t n) {
     p->asking = h->asking;
     hashmap_init(&p->logs, 0x6c6f6773);
     for (uint32_t i = 0; i < entries; i++) {
-        struct witness_entry *e = entry_at(p->bytes, i);
+        struct write_mark *e = entry_at(p->bytes, i);
         if (e->state != NOT_USED) hashmap_put(&p->logs, &e->inode, sizeof e->inode, e);
     }
 }
 
-void witness_look(struct logdir *d, struct witness_past *p) {
-    struct witness *w = &d->witness;
+void write_marks_load(struct logdir *d, struct write_marks_past *p) {
+    struct write_marks *w = &d->write_marks;
     size_t n;
-    *p = (struct witness_past){.epoch = -1};
+    *p = (struct write_marks_past){.epoch = -1};
     w->bound = read_name(d->fs, d->path, w->name, &p->older);
-    int err = w->bound ? lasting_read(d->fs, w->name, LIMIT, &p->bytes, &n) : OE_NOTFOUND;
+    int err = w->bound ? shmem_read(d->fs, w->name, LIMIT, &p->bytes, &n) : OE_NOTFOUND;
     if (err == OE_NOTFOUND) return;
     /* One of another directory, of which this is a copy, stays as it is. */
     bool own =
         !err && is_header(p->bytes, n) && ((struct header *)p->bytes)->inode == inode_of(d->fs, d->path);
     w->bound = own;
     if (own && is_same(d, (struct header *)p->bytes)) {
-        take(p, n);
+        index_past_marks(p, n);
         return;
     }
     free(p->bytes);
@@ -164,46 +164,46 @@ static void drop_leftover(void *to, const char *name) {
     struct fs *fs = to;
     uint8_t *bytes;
     size_t n;
-    char named[LASTING_NAME];
+    char named[SHMEM_NAME];
     bool older;
-    if (lasting_read(fs, name, HEADER, &bytes, &n)) return;
+    if (shmem_read(fs, name, HEADER, &bytes, &n)) return;
     const struct header *h = (const struct header *)bytes;
     bool named_by = is_header(bytes, n) &&
                     (h->path[0] != '/' || (read_name(fs, h->path, named, &older) && !strcmp(named, name)));
-    if (!named_by) lasting_forget(fs, name);
+    if (!named_by) shmem_forget(fs, name);
     free(bytes);
 }
 
 /* Under a name of its own: what the process before has left stays until this one knows as much, and may
  * itself be killed before that. */
 static int make_memory(struct logdir *d) {
-    struct witness *w = &d->witness;
-    char name[LASTING_NAME];
+    struct write_marks *w = &d->write_marks;
+    char name[SHMEM_NAME];
     do {
         struct uuid id = uuid_random(&d->random);
         uuid_format(&id, name);
     } while (w->bound && !strcmp(name, w->name)); /* in the simulator, where each run draws the same */
-    int err = lasting_make(d->fs, name, HEADER + PAGE, LIMIT, &w->memory);
+    int err = shmem_make(d->fs, name, HEADER + PAGE, LIMIT, &w->memory);
     if (!w->bound) memcpy(w->name, name, sizeof name);
     return err;
 }
 
 /* From now on the name stored in the directory refers to this process's memory. */
 static void take_name(struct logdir *d) {
-    struct witness *w = &d->witness;
-    if (!w->bound || !lasting_rename(d->fs, &w->memory, w->name)) return;
+    struct write_marks *w = &d->write_marks;
+    if (!w->bound || !shmem_rename(d->fs, &w->memory, w->name)) return;
     w->bound = false;
     memcpy(w->name, w->memory.name, sizeof w->name);
 }
 
-void witness_make(struct logdir *d) {
-    struct witness *w = &d->witness;
+void write_marks_create(struct logdir *d) {
+    struct write_marks *w = &d->write_marks;
     char mount[FS_MOUNT_ID];
-    if (fleeting) {
+    if (files_are_ephemeral) {
         w->bound = false; /* after a crash there is nobody to tell */
         return;
     }
-    lasting_each(d->fs, drop_leftover, d->fs);
+    shmem_each(d->fs, drop_leftover, d->fs);
     fs_mount_id(d->fs, d->path, mount);
     if (!mount[0] || make_memory(d)) {
         w->memory.at = NULL;
@@ -224,19 +224,19 @@ void witness_make(struct logdir *d) {
 /* Without it nothing is believed after a crash. */
 static void give_up(struct logdir *d) {
     LOG_WARN("storage", "%s: /dev/shm is full: after a crash the logs have to be recovered", d->path);
-    witness_void(d);
+    write_marks_void(d);
 }
 
 /* An entry that nobody uses; NULL: there is none. With the directory's lock. */
-static struct witness_entry *new_entry(struct logdir *d) {
-    struct witness *w = &d->witness;
+static struct write_mark *new_entry(struct logdir *d) {
+    struct write_marks *w = &d->write_marks;
     if (!w->memory.at) return NULL;
-    if (w->spare_n) return entry_at(w->memory.at, w->spare[--w->spare_n]);
+    if (w->spare.n) return entry_at(w->memory.at, w->spare.at[--w->spare.n]);
     struct header *h = header_of(w);
-    size_t end = HEADER + (h->entries + 1) * sizeof(struct witness_entry);
+    size_t end = HEADER + (h->entries + 1) * sizeof(struct write_mark);
     /* By an eighth: growing is a system call. */
     size_t more = (end + end / 8 + PAGE) / PAGE * PAGE;
-    if (end > w->memory.size && lasting_grow(d->fs, &w->memory, more < LIMIT ? more : LIMIT)) {
+    if (end > w->memory.size && shmem_grow(d->fs, &w->memory, more < LIMIT ? more : LIMIT)) {
         if (h->holds) give_up(d);
         return NULL;
     }
@@ -263,8 +263,8 @@ static int64_t unpack_decided(uint32_t packed, int64_t end) {
     return packed && behind < DECIDED_REACH ? end - behind : 0;
 }
 
-static void fill(struct log *l, uint64_t inode, enum state state, const struct witness_entry *from) {
-    struct witness_entry *e = l->entry;
+static void fill_mark(struct log *l, uint64_t inode, enum state state, const struct write_mark *from) {
+    struct write_mark *e = l->entry;
     e->inode = inode;
     e->name = hash_name(l);
     SET(e->epochs_noted, from && GET(from->epochs_noted));
@@ -299,7 +299,7 @@ static void add_segment(void *to, const struct fs_entry *e) {
     b->count++;
 }
 
-static bool has_older_segments(const struct log *l, const struct witness_entry *e) {
+static bool has_older_segments(const struct log *l, const struct write_mark *e) {
     char path[LOG_PATH];
     struct below b = {.fs = log_fs(l), .dir = path, .active = e->active};
     if (!e->below) return true;
@@ -307,7 +307,7 @@ static bool has_older_segments(const struct log *l, const struct witness_entry *
     return !fs_list_entries(b.fs, path, add_segment, &b) && b.count >= e->below && b.bytes >= e->below_bytes;
 }
 
-static bool is_whole(struct log *l, const struct witness_entry *e) {
+static bool is_whole(struct log *l, const struct write_mark *e) {
     struct fs_stat st;
     char path[LOG_PATH];
     if (e->active_bytes) {
@@ -321,54 +321,54 @@ static bool is_whole(struct log *l, const struct witness_entry *e) {
 
 /* Does the entry say where this log ended? While files are being removed, it has no sizes, and its end may be
  * out of date. */
-static bool tells_end(const struct log *l, const struct witness_entry *e, enum witness_found found) {
-    bool same_log = e->name ? e->name == hash_name(l) : found == WITNESS_WHOLE;
+static bool tells_end(const struct log *l, const struct write_mark *e, enum log_left found) {
+    bool same_log = e->name ? e->name == hash_name(l) : found == LEFT_WHOLE;
     return same_log && e->behind_end && (e->active_bytes || e->below);
 }
 
-enum witness_found witness_enter(struct log *l, uint64_t inode, bool clean, struct witness_past *p) {
+enum log_left write_marks_enter(struct log *l, uint64_t inode, bool clean, struct write_marks_past *p) {
     ASSERT(!l->entry && !l->open);
     bool compares = p->holds && !clean && inode;
-    struct witness_entry *before = compares ? hashmap_get(&p->logs, &inode, sizeof inode) : NULL;
-    enum witness_found found = WITNESS_UNKNOWN;
+    struct write_mark *before = compares ? hashmap_get(&p->logs, &inode, sizeof inode) : NULL;
+    enum log_left found = LEFT_UNKNOWN;
     if (before) {
         before->seen = true;
         l->lacks_files = before->lacks_files;
-        found = before->state == UNREAD  ? WITNESS_UNREAD
-                : !is_whole(l, before)   ? WITNESS_LESS
-                : before->state == RESTS ? WITNESS_RESTS
-                                         : WITNESS_WHOLE;
+        found = before->state == UNREAD  ? LEFT_UNREAD
+                : !is_whole(l, before)   ? LEFT_SHORT
+                : before->state == RESTS ? LEFT_UNCHANGED
+                                         : LEFT_WHOLE;
     }
-    if (p->failed && found == WITNESS_WHOLE) found = WITNESS_UNREAD;
-    if (found == WITNESS_LESS || found == WITNESS_UNREAD) l->end_known = false;
+    if (p->failed && found == LEFT_WHOLE) found = LEFT_UNREAD;
+    if (found == LEFT_SHORT || found == LEFT_UNREAD) l->end_known = false;
     if (before && tells_end(l, before, found)) {
         l->written = before->behind_end - 1;
-        if (found == WITNESS_WHOLE) l->decided = unpack_decided(before->decided, l->written);
+        if (found == LEFT_WHOLE) l->decided = unpack_decided(before->decided, l->written);
         /* Files that are shorter may be an older copy, and so may those of the epochs. */
-        l->epochs_noted = found == WITNESS_WHOLE && before->epochs_noted;
+        l->epochs_noted = found == LEFT_WHOLE && before->epochs_noted;
     }
     /* A missing tail is damage that a repair can name. What else is missing, the log cannot tell. */
-    if (found == WITNESS_LESS && (!l->written || !has_older_segments(l, before))) witness_keep_lack(l);
+    if (found == LEFT_SHORT && (!l->written || !has_older_segments(l, before))) write_marks_keep_lack(l);
 
     l->entry = new_entry(l->dir);
     if (!l->entry) return found;
     if (clean)
-        fill(l, inode, RESTS, NULL);
-    else if (found == WITNESS_WHOLE || found == WITNESS_RESTS)
-        fill(l, inode, (enum state)before->state, before);
+        fill_mark(l, inode, RESTS, NULL);
+    else if (found == LEFT_WHOLE || found == LEFT_UNCHANGED)
+        fill_mark(l, inode, (enum state)before->state, before);
     else
-        fill(l, inode, UNREAD, l->written ? before : NULL);
+        fill_mark(l, inode, UNREAD, l->written ? before : NULL);
     if (!l->decided) SET(l->entry->decided, 0);
     SET(l->entry->lacks_files, l->lacks_files);
     return found;
 }
 
-int witness_begin(struct logdir *d, struct witness_past *p) {
-    struct witness *w = &d->witness;
+int write_marks_begin(struct logdir *d, struct write_marks_past *p) {
+    struct write_marks *w = &d->write_marks;
     struct hashmap_entry *e;
     int gone = 0;
     for (size_t i = 0; p->holds && (e = hashmap_next(&p->logs, &i));)
-        gone += !((struct witness_entry *)e->value)->seen;
+        gone += !((struct write_mark *)e->value)->seen;
     if (p->holds) hashmap_free(&p->logs);
     free(p->bytes);
     if (!w->memory.at) return gone;
@@ -387,8 +387,8 @@ int witness_begin(struct logdir *d, struct witness_past *p) {
 
 /* ---- while it runs ---- */
 
-int witness_bind(struct logdir *d) {
-    struct witness *w = &d->witness;
+int write_marks_bind(struct logdir *d) {
+    struct write_marks *w = &d->write_marks;
     char path[LOG_PATH], text[64];
     if (w->bound) return 0;
     snprintf(path, sizeof path, "%s/" BOUND_BY, d->path);
@@ -401,74 +401,70 @@ int witness_bind(struct logdir *d) {
     return err == OE_NOTFOUND ? 0 : err;
 }
 
-void witness_void(struct logdir *d) {
-    if (d->witness.memory.at) SET(header_of(&d->witness)->holds, 0);
+void write_marks_void(struct logdir *d) {
+    if (d->write_marks.memory.at) SET(header_of(&d->write_marks)->holds, 0);
 }
 
-void witness_end(struct logdir *d, bool stopped) {
-    struct witness *w = &d->witness;
-    free(w->spare);
+void write_marks_end(struct logdir *d, bool stopped) {
+    struct write_marks *w = &d->write_marks;
+    vec_free(&w->spare);
     if (!w->memory.at) return;
-    lasting_leave(d->fs, &w->memory);
-    if (stopped || !w->bound || strcmp(w->memory.name, w->name)) lasting_forget(d->fs, w->memory.name);
+    shmem_leave(d->fs, &w->memory);
+    if (stopped || !w->bound || strcmp(w->memory.name, w->name)) shmem_forget(d->fs, w->memory.name);
 }
 
-int witness_checkpoints(struct logdir *d) {
+int write_marks_checkpoints(struct logdir *d) {
     struct checkpoint_id now, next;
     int err = identify(d, "", &now);
     if (!err) err = identify(d, ".tmp", &next);
-    if (err || !d->witness.memory.at) return err;
-    struct header *h = header_of(&d->witness);
+    if (err || !d->write_marks.memory.at) return err;
+    struct header *h = header_of(&d->write_marks);
     h->checkpoints[0] = now; /* which is the second as well, mostly */
     atomic_signal_fence(memory_order_seq_cst);
     h->checkpoints[1] = next;
     return 0;
 }
 
-void witness_set_epoch(struct logdir *d, int64_t epoch, const struct uuid *asking) {
-    if (!d->witness.memory.at) return;
-    struct header *h = header_of(&d->witness);
+void write_marks_set_epoch(struct logdir *d, int64_t epoch, const struct uuid *asking) {
+    if (!d->write_marks.memory.at) return;
+    struct header *h = header_of(&d->write_marks);
     SET(h->epoch, -1); /* not the one with the other's asking */
     h->asking = *asking;
     SET(h->epoch, epoch);
 }
 
-void witness_set_unmarked(struct logdir *d, bool unmarked) {
-    if (d->witness.memory.at) SET(header_of(&d->witness)->unmarked, unmarked);
+void write_marks_set_unmarked(struct logdir *d, bool unmarked) {
+    if (d->write_marks.memory.at) SET(header_of(&d->write_marks)->unmarked, unmarked);
 }
 
-int witness_add(struct log *l) {
+int write_marks_add(struct log *l) {
     struct logdir *d = l->dir;
     char path[LOG_PATH];
-    if (!d->witness.memory.at || l->entry) return 0;
+    if (!d->write_marks.memory.at || l->entry) return 0;
     log_path(l, path);
     uint64_t inode = inode_of(d->fs, path);
     if (!inode) return OE_IO;
     mutex_lock(&d->lock);
     l->entry = new_entry(d);
     mutex_unlock(&d->lock);
-    if (l->entry) fill(l, inode, l->unverified ? UNREAD : KNOWN, NULL);
+    if (l->entry) fill_mark(l, inode, l->unverified ? UNREAD : KNOWN, NULL);
     return 0;
 }
 
-void witness_remove(struct log *l) {
+void write_marks_remove(struct log *l) {
     struct logdir *d = l->dir;
-    struct witness *w = &d->witness;
+    struct write_marks *w = &d->write_marks;
     if (!l->entry) return;
     SET(l->entry->state, NOT_USED);
     mutex_lock(&d->lock);
-    ASSERT(w->spare_n < header_of(w)->entries);
-    if (w->spare_n == w->spare_cap) {
-        w->spare_cap = w->spare_cap ? 2 * w->spare_cap : 16;
-        w->spare = xrealloc(w->spare, w->spare_cap * sizeof *w->spare);
-    }
-    w->spare[w->spare_n++] = (uint32_t)(l->entry - entry_at(w->memory.at, 0));
+    ASSERT((uint32_t)w->spare.n < header_of(w)->entries);
+    vec_push(&w->spare, (uint32_t)(l->entry - entry_at(w->memory.at, 0)));
     mutex_unlock(&d->lock);
     l->entry = NULL;
 }
 
-void witness_note(struct log *l) {
-    struct witness_entry *e = l->entry;
+void write_marks_note(struct log *l) {
+    struct write_mark *e = l->entry;
     const struct log_open *o = l->open;
     ASSERT(o && log_is_locked(l));
     if (!e) return;
@@ -488,7 +484,7 @@ void witness_note(struct log *l) {
     SET(e->state, KNOWN);
 }
 
-void witness_expect_less(struct log *l) {
+void write_marks_expect_less(struct log *l) {
     ASSERT(log_is_locked(l));
     if (!l->entry) return;
     SET(l->entry->decided, 0);
@@ -514,18 +510,18 @@ static void make_mark(struct log *l, const char *name) {
     if (!err) fs_sync_dir(log_fs(l), path);
 }
 
-void witness_keep_lack(struct log *l) {
+void write_marks_keep_lack(struct log *l) {
     if (l->entry) SET(l->entry->lacks_files, 1);
     if (!l->lacks_files) make_mark(l, LACKS_FILE);
     l->lacks_files = true;
 }
 
-void witness_keep_gap(struct log *l) {
+void write_marks_keep_gap(struct log *l) {
     if (!l->has_gaps) make_mark(l, GAPS_FILE);
     l->has_gaps = true;
 }
 
-void witness_forget_lack(struct log *l) {
+void write_marks_forget_lack(struct log *l) {
     char path[LOG_PATH + 32];
     ASSERT(!l->size && l->start == l->end);
     mark_path(l, LACKS_FILE, path);

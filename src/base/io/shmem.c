@@ -1,4 +1,4 @@
-#include "base/io/lasting.h"
+#include "base/io/shmem.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -19,8 +19,8 @@
 #define FOLDER "/dev/shm"
 #define PREFIX "ottla-"
 
-static void path_of(const char *name, char path[sizeof FOLDER PREFIX + LASTING_NAME + 1]) {
-    snprintf(path, sizeof FOLDER PREFIX + LASTING_NAME + 1, FOLDER "/" PREFIX "%s", name);
+static void path_of(const char *name, char path[sizeof FOLDER PREFIX + SHMEM_NAME + 1]) {
+    snprintf(path, sizeof FOLDER PREFIX + SHMEM_NAME + 1, FOLDER "/" PREFIX "%s", name);
 }
 
 /* Anybody may create files in /dev/shm, so this accepts only files that nobody else can open, and that are in
@@ -34,7 +34,7 @@ static bool is_ours(int fd) {
 
 /* Opens and locks the file (LOCK_SH, LOCK_EX); a descriptor or an error. */
 static int open_locked(const char *name, int flags, int lock) {
-    char path[sizeof FOLDER PREFIX + LASTING_NAME + 1];
+    char path[sizeof FOLDER PREFIX + SHMEM_NAME + 1];
     path_of(name, path);
     int fd;
     do fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW | flags, 0600);
@@ -66,12 +66,12 @@ static int real_read(struct fs *fs, const char *name, size_t most, uint8_t **byt
 }
 
 static void real_forget(struct fs *fs, const char *name) {
-    char path[sizeof FOLDER PREFIX + LASTING_NAME + 1];
+    char path[sizeof FOLDER PREFIX + SHMEM_NAME + 1];
     path_of(name, path);
     unlink(path);
 }
 
-static int real_make(struct fs *fs, const char *name, size_t size, size_t limit, struct lasting *m) {
+static int real_make(struct fs *fs, const char *name, size_t size, size_t limit, struct shmem *m) {
     int fd = open_locked(name, O_CREAT, LOCK_EX);
     if (fd < 0) return fd;
     void *at = MAP_FAILED;
@@ -82,21 +82,21 @@ static int real_make(struct fs *fs, const char *name, size_t size, size_t limit,
         close(fd);
         return err ? err : OE_NOMEM;
     }
-    *m = (struct lasting){.at = at, .size = size, .limit = limit, .fd = fd};
+    *m = (struct shmem){.at = at, .size = size, .limit = limit, .fd = fd};
     snprintf(m->name, sizeof m->name, "%s", name);
     return 0;
 }
 
 /* Allocates all pages now. Otherwise a store could fail later, and only by a signal. */
-static int real_grow(struct fs *fs, struct lasting *m, size_t size) {
+static int real_grow(struct fs *fs, struct shmem *m, size_t size) {
     if (size > m->limit) return OE_LIMIT;
     if (posix_fallocate(m->fd, (off_t)m->size, (off_t)(size - m->size))) return OE_NOSPC;
     m->size = size;
     return 0;
 }
 
-static int real_rename(struct fs *fs, struct lasting *m, const char *name) {
-    char from[sizeof FOLDER PREFIX + LASTING_NAME + 1], to[sizeof from];
+static int real_rename(struct fs *fs, struct shmem *m, const char *name) {
+    char from[sizeof FOLDER PREFIX + SHMEM_NAME + 1], to[sizeof from];
     path_of(m->name, from);
     path_of(name, to);
     if (rename(from, to)) return OE_IO;
@@ -104,7 +104,7 @@ static int real_rename(struct fs *fs, struct lasting *m, const char *name) {
     return 0;
 }
 
-static void real_leave(struct fs *fs, struct lasting *m) {
+static void real_leave(struct fs *fs, struct shmem *m) {
     munmap(m->at, m->limit);
     close(m->fd);
     m->at = NULL;
@@ -115,10 +115,10 @@ static void real_each(struct fs *fs, void (*each)(void *to, const char *name), v
     if (!d) return;
     for (struct dirent *e; (e = readdir(d));)
         if (!strncmp(e->d_name, PREFIX, sizeof PREFIX - 1) &&
-            strlen(e->d_name) < sizeof PREFIX - 1 + LASTING_NAME)
+            strlen(e->d_name) < sizeof PREFIX - 1 + SHMEM_NAME)
             each(to, e->d_name + sizeof PREFIX - 1);
     closedir(d);
 }
 
-const struct lasting_ops lasting_real = {real_read,  real_make,   real_grow, real_rename,
-                                         real_leave, real_forget, real_each};
+const struct shmem_ops shmem_real = {real_read,  real_make,   real_grow, real_rename,
+                                     real_leave, real_forget, real_each};

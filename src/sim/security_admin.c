@@ -24,7 +24,7 @@
 #include "node/server/node.h"
 #include "sim/client.h"
 
-enum { ANSWER_MS = 8000, PAUSE_MS = 700, LIMIT = 16 << 20, LOOKS = 3, HASH = 32 };
+enum { ANSWER_MS = 8000, PAUSE_MS = 700, LIMIT = 16 << 20, CHECKS = 3, HASH = 32 };
 enum answer { NO, YES, NONE };
 #define GUARDED "guarded-"
 #define OWN "User:client"
@@ -40,42 +40,44 @@ static const struct step {
              {USER, .password = NULL}};
 enum { STEPS = sizeof story / sizeof *story };
 
-struct warden {
+struct security_admin {
     struct sim_client *c;
     struct arena memory;
     char name[32]; /* of this story's topic and user */
     int64_t since; /* the metadata at this offset has the last change; INT64_MAX: unknown */
 };
 
-static int some_broker(struct warden *w) {
+static int some_broker(struct security_admin *w) {
     return (int)sim_client_below(w->c, (uint64_t)w->c->cluster->brokers_n);
 }
 
-static bool ask(struct warden *w, int member, int16_t key, const void *request, void *response) {
+static bool call_broker(struct security_admin *w, int member, int16_t key, const void *request,
+                        void *response) {
     struct client_connection *k = sim_client_connect(w->c, member);
     return k && !sim_client_call(w->c, k, key, -1, request, response, &w->memory, ANSWER_MS);
 }
 
 /* ---- changes; true: acknowledged ---- */
 
-static bool give(struct warden *w, const char *principal, const char *topic, int8_t pattern) {
+static bool create_acl(struct security_admin *w, const char *principal, const char *topic, int8_t pattern) {
     struct create_acls_request_acl_creation rule = {ACL_TOPIC, kstr_of(topic), pattern,  kstr_of(principal),
                                                     KSTR("*"), ACL_DESCRIBE,   ACL_ALLOW};
     struct create_acls_request request = {&rule, 1};
     struct create_acls_response response;
-    return ask(w, some_broker(w), API_CREATE_ACLS, &request, &response) && !response.results[0].error_code;
+    return call_broker(w, some_broker(w), API_CREATE_ACLS, &request, &response) &&
+           !response.results[0].error_code;
 }
 
-static bool take(struct warden *w) {
+static bool delete_acl(struct security_admin *w) {
     struct delete_acls_request_delete_acls_filter rule = {ACL_TOPIC, kstr_of(w->name), ACL_LITERAL, KSTR(OWN),
                                                           KSTR("*"), ACL_DESCRIBE,     ACL_ALLOW};
     struct delete_acls_request request = {&rule, 1};
     struct delete_acls_response response;
-    return ask(w, some_broker(w), API_DELETE_ACLS, &request, &response) &&
+    return call_broker(w, some_broker(w), API_DELETE_ACLS, &request, &response) &&
            !response.filter_results[0].error_code;
 }
 
-static bool set_password(struct warden *w, const char *password) {
+static bool set_password(struct security_admin *w, const char *password) {
     static const uint8_t salt[] = "salt";
     uint8_t salted[HASH];
     struct alter_user_scram_credentials_request_scram_credential_deletion deletion = {kstr_of(w->name),
@@ -89,7 +91,7 @@ static bool set_password(struct warden *w, const char *password) {
     struct alter_user_scram_credentials_response response;
     if (password)
         PKCS5_PBKDF2_HMAC(password, -1, salt, sizeof salt, SCRAM_MIN_ITERATIONS, EVP_sha256(), HASH, salted);
-    return ask(w, some_broker(w), API_ALTER_USER_SCRAM_CREDENTIALS, &request, &response) &&
+    return call_broker(w, some_broker(w), API_ALTER_USER_SCRAM_CREDENTIALS, &request, &response) &&
            !response.results[0].error_code;
 }
 
@@ -104,12 +106,12 @@ static int turnover(const struct cluster *c) {
     return n;
 }
 
-static bool change(struct warden *w, const struct step *s) {
+static bool apply_step(struct security_admin *w, const struct step *s) {
     struct cluster *c = w->c->cluster;
     int before = turnover(c);
     bool done = s->about == USER ? set_password(w, s->password)
-                : s->may         ? give(w, OWN, w->name, ACL_LITERAL)
-                                 : take(w);
+                : s->may         ? create_acl(w, OWN, w->name, ACL_LITERAL)
+                                 : delete_acl(w);
     watch_note(c); /* the controller publishes a change before it answers */
     w->since = before >= 0 && turnover(c) == before ? c->watch.newest : INT64_MAX;
     return done;
@@ -117,7 +119,7 @@ static bool change(struct warden *w, const struct step *s) {
 
 /* ---- what a node does ---- */
 
-static enum answer describes(struct warden *w, int member) {
+static enum answer describes(struct security_admin *w, int member) {
     struct metadata_request_metadata_request_topic topic;
     struct metadata_request request;
     struct metadata_response response;
@@ -127,11 +129,11 @@ static enum answer describes(struct warden *w, int member) {
     request.topics = &topic;
     request.topics_n = 1;
     request.allow_auto_topic_creation = false;
-    if (!ask(w, member, API_METADATA, &request, &response)) return NONE;
+    if (!call_broker(w, member, API_METADATA, &request, &response)) return NONE;
     return response.topics[0].error_code == KERR_TOPIC_AUTHORIZATION_FAILED ? NO : YES;
 }
 
-static enum answer lets_in(struct warden *w, int member, const char *password) {
+static enum answer lets_in(struct security_admin *w, int member, const char *password) {
     struct client_security *guest = w->c->cluster->secured.guest;
     struct client_address to = {.port = CLUSTER_PORT};
     struct client_connection k;
@@ -146,7 +148,7 @@ static enum answer lets_in(struct warden *w, int member, const char *password) {
 
 /* Asks a node that has the change. The answer counts if it is still the same process: the next one begins
  * with older metadata. */
-static void look(struct warden *w, const struct step *s) {
+static void check_broker(struct security_admin *w, const struct step *s) {
     int member = some_broker(w);
     const struct member *m = &w->c->cluster->members[member];
     const char *password = sim_client_below(w->c, 2) ? "first" : "second";
@@ -164,21 +166,21 @@ static void look(struct warden *w, const struct step *s) {
 }
 
 /* false: the cluster finishes. */
-static bool rest(struct warden *w) {
+static bool pause_client(struct security_admin *w) {
     arena_reset(&w->memory);
     sim_client_pause(w->c, PAUSE_MS);
     return !w->c->cluster->finishing;
 }
 
-void sim_warden(struct sim_client *c) {
-    struct warden w = {.c = c};
+void sim_security_admin(struct sim_client *c) {
+    struct security_admin w = {.c = c};
     arena_init(&w.memory, LIMIT);
     /* With a rule for somebody else, these topics are no longer open to everybody. */
-    while (rest(&w) && !give(&w, "User:somebody", GUARDED, ACL_PREFIXED)) continue;
-    for (int n = 0; rest(&w); n++) {
+    while (pause_client(&w) && !create_acl(&w, "User:somebody", GUARDED, ACL_PREFIXED)) continue;
+    for (int n = 0; pause_client(&w); n++) {
         snprintf(w.name, sizeof w.name, GUARDED "%d", n);
-        for (int i = 0; i < STEPS && !c->cluster->finishing && change(&w, &story[i]); i++)
-            for (int k = 0; k < LOOKS && rest(&w); k++) look(&w, &story[i]);
+        for (int i = 0; i < STEPS && !c->cluster->finishing && apply_step(&w, &story[i]); i++)
+            for (int k = 0; k < CHECKS && pause_client(&w); k++) check_broker(&w, &story[i]);
     }
     arena_free(&w.memory);
 }
