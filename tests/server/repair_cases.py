@@ -241,4 +241,46 @@ def the_only_controller_repairs_its_metadata_while_it_runs():
         equal([name for name in names if nodes[1].partitions(name)], names, "the topics")
 
 
+def begin_transaction(c, name, value):
+    """Writes the value to t. Returns what names the transaction in requests."""
+    wait_for(lambda: not c.call("FindCoordinator", 3, keyType=1, key=name)["errorCode"], "a coordinator")
+    init = {"transactionalId": name, "transactionTimeoutMs": 600000}
+    made = wait_for(lambda: not (r := c.call("InitProducerId", 4, **init))["errorCode"] and r, "an id")
+    producer = {"producerId": made["producerId"], "producerEpoch": made["producerEpoch"]}
+    data = [{"name": "t", "partitionData": [{"index": 0, "records": batch([value], attributes=0x10, baseSequence=0, **producer)}]}]
+    equal(wire.errors_in(c.call("Produce", 12, acks=-1, timeoutMs=20000, transactionalId=name, topicData=data)), {0}, "produce")
+    return {"transactionalId": name, **producer}
+
+
+@case(seconds=120, needs=())
+def the_coordinator_knows_a_commit_that_the_only_copy_has_lost():
+    """An older transaction is open at the kill, so the log alone cannot tell that the newer one had ended."""
+    one_copy = {"transaction_state_log_replication_factor": 1, "transaction_state_log_min_isr": 1, "transaction_state_log_num_partitions": 2}
+    with Nodes(BOTH, **one_copy) as nodes:
+        nodes[1].ask("CreateTopics", 7, topics=[{"name": "t", "numPartitions": 1, "replicationFactor": 1}], timeoutMs=10000)
+        nodes.in_sync(nodes[1], "t", 1)
+        with wire.Connection(nodes[1].bootstrap) as c:
+            older, newer = begin_transaction(c, "older", b"aborted"), begin_transaction(c, "newer", b"committed")
+            equal(c.call("EndTxn", 5, committed=True, **newer)["errorCode"], 0, "the commit")
+            state = {"transactionalIds": ["newer"]}
+            wait_for(lambda: "CompleteCommit" in str(c.call("DescribeTransactions", 0, **state)), "the marker")
+
+        nodes[1].kill()
+        (path,) = segments(nodes[1])
+        path.write_bytes(path.read_bytes()[:-40] + bytes(40))
+        nodes[1].start()
+        nodes.complete()
+        wait_for(lambda: (nodes[1].ask("EndTxn", 5, committed=False, **older) or {}).get("errorCode") == 0, "the abort")
+
+        asked = [{"name": "t", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}]
+
+        def stable_offset():
+            answer = nodes[1].ask("ListOffsets", 7, replicaId=-1, isolationLevel=1, topics=asked)
+            return answer and answer["topics"][0]["partitions"][0]["offset"]
+
+        wait_for(lambda: stable_offset() == 4, "both transactions to have ended", 40)
+        read = run([ottla_binary(), "consume", "t", "-e", "--isolation", "read_committed", "-b", nodes[1].bootstrap])
+        equal(read, "committed\n", "the records")
+
+
 main()

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
+#include "node/storage/logdir.h"
 
 static void add_marker(struct lost_markers *m, const struct lost_marker *marker) {
     m->at = xrealloc(m->at, ((size_t)m->count + 1) * sizeof *m->at);
@@ -145,17 +146,32 @@ static int drop_aborted(struct log *l, struct segment *s, struct lost_markers *o
     return 0;
 }
 
+/* Of the transactions that were open before the hole and are not known to be aborted, `commits` gets those
+ * that have ended, and `doubtful` those that recovery may have left open only because it found no marker. */
 static int list_commits(struct log *l, const struct lost_part *part, const struct replay *before,
-                        struct lost_markers *commits) {
+                        struct lost_markers *commits, struct lost_markers *doubtful) {
     const struct producers *p = &before->producers;
     if (may_lack_an_index(l, part->from)) return 0;
 
     for (int i = 0; i < p->ongoing_count; i++) {
         struct lost_marker txn = marker_of(p, p->ongoing[i].producer_id);
         bool is_certain = txn.last_record >= before->damaged_until && has_seen(l, part, txn.last_record);
-        if (is_certain && has_ended(l, &txn)) add_marker(commits, &txn);
+        if (!is_certain) continue;
+
+        if (has_ended(l, &txn))
+            add_marker(commits, &txn);
+        else if (log_is_incomplete(l)) /* so it takes no marker while its coordinator is asked */
+            add_marker(doubtful, &txn);
     }
-    return drop_aborted(l, log_floor(l, part->range->segment), commits);
+
+    struct segment *s = log_floor(l, part->range->segment);
+    int err = drop_aborted(l, s, commits);
+    return err ? err : drop_aborted(l, s, doubtful);
+}
+
+/* A power cut takes what was not synced, perhaps an abort marker together with its entry in the index. */
+static bool may_have_lost_its_tail(const struct log *l) {
+    return !logdir_is_whole(l->dir) && log_config(l)->flush_messages > 1;
 }
 
 static int list_aborts(struct log *l, const struct lost_part *part, const struct producers *before,
@@ -175,10 +191,22 @@ static int list_aborts(struct log *l, const struct lost_part *part, const struct
 
 /* ---- for the repair ---- */
 
+/* Adds the doubtful transactions that their coordinators have ended to `commits`. Without the lock. */
+static int ask_coordinators(const struct lost_part *part, const struct lost_markers *doubtful,
+                            bool may_lack_an_abort, struct lost_markers *commits) {
+    for (int i = 0; i < doubtful->count; i++) {
+        const struct lost_marker *txn = &doubtful->at[i];
+        enum txn_report report = part->coordinator->ask(part->coordinator->ctx, txn->producer_id, txn->epoch);
+        if (report == TXN_NO_ANSWER) return OE_AGAIN;
+        if (report == TXN_COMMITTED || (report == TXN_ENDED && !may_lack_an_abort)) add_marker(commits, txn);
+    }
+    return 0;
+}
+
 int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_markers *found) {
     int64_t base = part->range->segment;
     struct replay replay = {.open = found};
-    struct lost_markers aborts = {0};
+    struct lost_markers aborts = {0}, doubtful = {0};
     struct verifier v;
     *found = (struct lost_markers){0};
     producers_init(&replay.producers, base);
@@ -188,9 +216,11 @@ int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_m
 
     log_lock(l);
     if (!err && (!l->open || !segment_view_holds(l, part->view))) err = OE_AGAIN;
-    if (!err) err = list_commits(l, part, &replay, found);
+    if (!err) err = list_commits(l, part, &replay, found, &doubtful);
     if (!err) err = list_aborts(l, part, &replay.producers, &aborts);
+    bool may_lack_an_abort = may_have_lost_its_tail(l);
     log_unlock(l);
+    if (!err) err = ask_coordinators(part, &doubtful, may_lack_an_abort, found);
 
     /* Transactions that only span the hole must not take the place of a marker that was there. */
     if (!err && found->count) err = replay_until(&replay, &v, UINT32_MAX);
@@ -199,6 +229,7 @@ int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_m
     for (int i = 0; i < aborts.count; i++) add_marker(found, &aborts.at[i]);
 
     free(aborts.at);
+    free(doubtful.at);
     verifier_end(&v);
     producers_free(&replay.producers);
     return err == OE_RANGE ? 0 : err;

@@ -6,7 +6,7 @@
  *   abort    the transaction index names its offset
  *   commit   the transaction was open before the damage, the index does not list it, and it has ended: the
  *            log no longer has it open, or the producer has a later epoch, or the process that was killed had
- *            noted that (log.decided)
+ *            noted that (log.decided), or its coordinator says so
  *
  * A wrong commit would show aborted records, so none is written in doubt: if other damage lies between the
  * producer's last record and the hole, if recovery has not seen that record, or if a file is missing whose
@@ -17,6 +17,7 @@
 #define OTTLA_NODE_STORAGE_LOST_MARKERS_H
 
 #include "node/storage/damage_internal.h"
+#include "node/storage/repair.h"
 
 struct lost_marker {
     int64_t producer_id;
@@ -36,10 +37,11 @@ struct lost_part {
     const struct damaged_range *range; /* in which they lie */
     const struct strbuf *before;       /* the batches that replace the range up to `from` */
     int64_t from, to;
+    const struct txn_inquiry *coordinator;
 };
 
-/* Reads the whole segment, and perhaps later ones. 0; OE_AGAIN: the log has changed; or an error of the disk.
- * [free] */
+/* Reads the whole segment, and perhaps later ones. 0; OE_AGAIN: the log has changed, or a coordinator does
+ * not answer; or an error of the disk. [free] */
 int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_markers *found);
 /* The index of the marker to write at this offset. If there is none: -1, and *until is lowered to the next
  * one's offset. */

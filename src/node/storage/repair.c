@@ -212,13 +212,13 @@ static void fill_hole(struct repair *r, int64_t to, struct lost_markers *markers
         add_empty_batch(r, to);
 }
 
-void repair_give_up(struct repair *r, int64_t to, bool deleted) {
+void repair_give_up(struct repair *r, int64_t to, bool deleted, const struct txn_inquiry *coordinator) {
     int64_t from = r->next;
     ASSERT(from < to && to <= r->range.to);
     if (salvage_epoch(r) || salvage_marker(r)) return;
 
     struct lost_markers markers = {0};
-    struct lost_part part = {&r->view, &r->range, &r->batches, from, to};
+    struct lost_part part = {&r->view, &r->range, &r->batches, from, to, coordinator};
     int err = strbuf_ok(&r->batches) ? lost_markers_find(r->log, &part, &markers) : OE_NOMEM;
     r->lacks_markers |= err != 0;
     if (err && err != OE_AGAIN)

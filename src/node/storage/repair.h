@@ -43,9 +43,23 @@ enum repair_verdict {
 enum repair_verdict repair_offer(struct repair *r, const struct repair_copy *copy);
 /* The first offset of the copy's first batch, if that is one of this range's; otherwise -1. Takes nothing. */
 int64_t repair_first_offered(const struct repair *r, const struct repair_copy *copy);
+
+/* What a coordinator says about the transaction that a producer had open in this partition. */
+enum txn_report {
+    TXN_MAY_BE_OPEN, /* or no coordinator knows the producer */
+    TXN_ENDED,
+    TXN_COMMITTED, /* it has ended, and the producer's latest transaction was committed */
+    TXN_NO_ANSWER  /* the repair waits: repair_apply returns OE_AGAIN */
+};
+struct txn_inquiry {
+    enum txn_report (*ask)(void *ctx, int64_t producer_id, int16_t epoch); /* may block; no lock is held */
+    void *ctx;
+};
 /* No replica has a whole copy of the records from repair_next to `to`. Empty batches take their place, as
- * after compaction. deleted: that is no loss, because retention has deleted them elsewhere. */
-void repair_give_up(struct repair *r, int64_t to, bool deleted);
+ * after compaction. deleted: that is no loss, because retention has deleted them elsewhere. The coordinator
+ * is asked only where the log cannot tell whether a marker was among them (lost_markers.h). */
+void repair_give_up(struct repair *r, int64_t to, bool deleted, const struct txn_inquiry *coordinator);
+
 /* Has it given up records above the high watermark? Then the log becomes incomplete, so that it forgets their
  * producers, and the caller must fail the requests that wait for them. */
 bool repair_loses_uncommitted(const struct repair *r);

@@ -3,10 +3,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/describe_transactions.h"
 #include "api/fetch.h"
+#include "api/list_transactions.h"
 #include "base/arena.h"
+#include "base/id_list.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "client/connection.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/replica.h"
@@ -130,4 +134,78 @@ enum copy_answer copies_fetch(struct copies *c, int32_t broker, const struct rep
                         clock_mono_ms() + FETCH_MS))
         return COPY_UNKNOWN;
     return read_answer(c, &response, copy);
+}
+
+/* ---- transactions ---- */
+
+/* Version 0, which every broker with KRaft has. The response lives until the arena is reset. */
+static bool exchange(struct copies *c, int32_t broker, int16_t key, const void *request, void *response) {
+    struct client_connection *connection = connection_to(c, broker);
+    c->why = connection->why;
+    return client_connection_is_open(connection) &&
+           !client_exchange(connection, key, 0, request, response, &c->arena, clock_mono_ms() + FETCH_MS);
+}
+
+static enum txn_report judge_transaction(const struct describe_transactions_response_transaction_state *txn,
+                                         const struct replica *p, int16_t epoch) {
+    if (txn->producer_epoch < epoch) return TXN_MAY_BE_OPEN; /* the coordinator has lost records itself */
+    if (kstr_is(txn->transaction_state, "CompleteCommit")) return TXN_COMMITTED;
+    if (kstr_is(txn->transaction_state, "Ongoing") && txn->producer_epoch > epoch) return TXN_ENDED;
+
+    /* These are the partitions that still wait for a marker. With the same epoch, the producer's next
+     * transaction looks just like the one before the hole. */
+    struct kstr name = {p->topic->name, p->topic->name_len};
+    for (int32_t i = 0; i < txn->topics_n; i++)
+        if (kstr_equal(txn->topics[i].topic, name) &&
+            id_list_has(txn->topics[i].partitions, txn->topics[i].partitions_n, p->index))
+            return TXN_MAY_BE_OPEN;
+    return TXN_ENDED;
+}
+
+/* True: this broker coordinates the producer, and *report is its answer. Otherwise *report changes only if
+ * the broker cannot say. */
+static bool ask_broker(struct copies *c, int32_t broker, const struct replica *p, int64_t producer_id,
+                       int16_t epoch, enum txn_report *report) {
+    struct list_transactions_request list = {.producer_id_filters = &producer_id,
+                                             .producer_id_filters_n = 1,
+                                             .duration_filter = -1,
+                                             .transactional_id_pattern = KSTR_NULL};
+    struct list_transactions_response listed;
+    arena_reset(&c->arena);
+    bool answers = exchange(c, broker, API_LIST_TRANSACTIONS, &list, &listed);
+    if (answers) c->why = kerr_name(listed.error_code);
+    if (!answers || listed.error_code) *report = TXN_NO_ANSWER;
+    if (!answers || listed.error_code || listed.transaction_states_n != 1) return false;
+
+    struct describe_transactions_request describe = {
+        .transactional_ids = &listed.transaction_states[0].transactional_id, .transactional_ids_n = 1};
+    struct describe_transactions_response described;
+    *report = TXN_NO_ANSWER;
+    if (!exchange(c, broker, API_DESCRIBE_TRANSACTIONS, &describe, &described)) return false;
+
+    c->why = "the transaction has just changed";
+    const struct describe_transactions_response_transaction_state *txn = described.transaction_states;
+    if (described.transaction_states_n != 1 || txn->error_code || txn->producer_id != producer_id)
+        return false;
+    *report = judge_transaction(txn, p, epoch);
+    return true;
+}
+
+/* The log has only the producer's id, not the name that leads to its coordinator. So all of them are
+ * asked. */
+enum txn_report copies_ask_coordinator(struct copies *c, const struct replica *p, int64_t producer_id,
+                                       int16_t epoch) {
+    struct kstr name = KSTR("__transaction_state");
+    const struct topic *states = image_topic_by_name(c->image, name.s, (size_t)name.len);
+    enum txn_report report = TXN_MAY_BE_OPEN;
+    VEC(int32_t) asked = {0};
+
+    const struct partition *shard;
+    for (int32_t i = 0; states && (shard = topic_partition(states, i)); i++) {
+        if (id_list_has(asked.at, asked.n, shard->leader)) continue;
+        vec_push(&asked, shard->leader); /* NO_LEADER counts as a broker that is not running */
+        if (ask_broker(c, shard->leader, p, producer_id, epoch, &report)) break;
+    }
+    vec_free(&asked);
+    return report;
 }

@@ -1,6 +1,6 @@
 /* Fetches records from the other replicas of a partition for a repair, from leaders and followers, ottla's or
- * Apache Kafka's. It keeps a connection to each broker that it has asked, and asks none again that did not
- * answer. Blocks; one owner. */
+ * Apache Kafka's; and asks coordinators about transactions whose markers no replica has. It keeps a
+ * connection to each broker that it has asked, and asks none again that did not answer. Blocks; one owner. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_COPIES_H
 #define OTTLA_NODE_SERVER_PARTITIONS_COPIES_H
 
@@ -26,7 +26,10 @@ void copies_close(struct copies *c);
 /* Asks the broker for the replica's records from this offset on. *copy is valid until the next call. */
 enum copy_answer copies_fetch(struct copies *c, int32_t broker, const struct replica *p, int64_t offset,
                               int32_t max_bytes, struct repair_copy *copy);
-/* Why the last answer was COPY_UNKNOWN, for the node's log. */
+/* Has the transaction ended that this producer had open in the replica's partition? */
+enum txn_report copies_ask_coordinator(struct copies *c, const struct replica *p, int64_t producer_id,
+                                       int16_t epoch);
+/* Why the last answer was COPY_UNKNOWN or TXN_NO_ANSWER, for the node's log. */
 const char *copies_why(const struct copies *c);
 
 #endif

@@ -111,6 +111,25 @@ static int64_t find_resumption(struct attempt *a, int32_t id, int64_t to, bool *
     return first > next && first < to ? first : to;
 }
 
+static enum txn_report ask_coordinator(void *ctx, int64_t producer_id, int16_t epoch) {
+    struct attempt *a = ctx;
+    enum txn_report report = copies_ask_coordinator(a->round->copies, a->replica, producer_id, epoch);
+    if (report == TXN_NO_ANSWER && !a->impatient) {
+        snprintf(
+            a->obstacle, sizeof a->obstacle,
+            "they may have ended a transaction of producer %lld, but its coordinator gives no answer: %s",
+            (long long)producer_id, copies_why(a->round->copies));
+        return TXN_NO_ANSWER;
+    }
+    if (report == TXN_ENDED || report == TXN_COMMITTED) return report;
+
+    LOG_WARN("replica",
+             "%s: the transaction of producer %lld stays open across the lost offsets. If its commit marker "
+             "was among them, it ends as the producer's next transaction does",
+             log_name(a->replica->log), (long long)producer_id);
+    return TXN_MAY_BE_OPEN;
+}
+
 /* Gives up the records that no replica has, up to the next one that some replica does have. */
 static bool give_up_some(struct attempt *a) {
     int64_t to = repair_to(a->repair);
@@ -127,8 +146,9 @@ static bool give_up_some(struct attempt *a) {
         deleted = begins_there;
     }
     if (a->obstacle[0]) return false;
-    repair_give_up(a->repair, to, deleted);
-    return true;
+
+    repair_give_up(a->repair, to, deleted, &(struct txn_inquiry){ask_coordinator, a});
+    return !a->obstacle[0];
 }
 
 /* True: the log's n-th range has become smaller, or is gone. */

@@ -215,11 +215,17 @@ static bool take_from(struct repair *r, struct copy *from) {
     return n > 0 && repair_offer(r, &(struct repair_copy){bytes, (size_t)n, INT64_MAX}) == REPAIR_USEFUL;
 }
 
+static enum txn_report ask_coordinator(void *copy, int64_t producer_id, int16_t epoch) {
+    return producer_id == 7 ? ((const struct copy *)copy)->coordinator_says : TXN_MAY_BE_OPEN;
+}
+
 void copy_repair(struct copy *c, struct copy *from) {
+    const struct txn_inquiry coordinator = {ask_coordinator, c};
     assert_int_equal(log_verify_suspect(c->l), 0);
     for (struct repair *r; (r = repair_begin(c->l, 0)); repair_end(r)) {
         while (!repair_is_full(r))
-            if (!take_from(r, from)) repair_give_up(r, from ? repair_next(r) + 1 : repair_to(r), false);
+            if (!take_from(r, from))
+                repair_give_up(r, from ? repair_next(r) + 1 : repair_to(r), false, &coordinator);
         assert_int_equal(repair_apply(r, COPY_NOW, "a test"), 0);
     }
     assert_int_equal(log_complete(c->l, COPY_NOW), 0);

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "node/storage/log.h"
+#include "node/storage/repair.h"
 
 enum { VALUE_BYTES = 60, BATCH_BYTES = 130 }; /* of each record, and of its batch */
 #define COPY_NOW INT64_C(1700000000000)
@@ -17,6 +18,7 @@ struct copy {
     struct log *l;
     struct log_config config;
     struct codec *codec;
+    enum txn_report coordinator_says; /* about producer 7; the others' transactions are open */
 };
 enum stop { STOP_CLEAN, STOP_KILL, STOP_POWER_CUT };
 

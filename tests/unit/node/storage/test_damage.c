@@ -501,6 +501,30 @@ static void after_a_power_cut_a_later_epoch_shows_the_commit(void **state) {
     copy_destroy(c);
 }
 
+/* Producer 1 has an older transaction open, so what a killed process has noted says nothing about 7. */
+static void where_the_log_cannot_tell_the_coordinator_does(void **state) {
+    static const struct {
+        enum stop how;
+        enum txn_report report;
+        bool commits;
+        const char *outcomes;
+    } rows[] = {
+        {STOP_KILL, TXN_COMMITTED, true, "oc|o"},      {STOP_KILL, TXN_ENDED, true, "oc|o"},
+        {STOP_KILL, TXN_MAY_BE_OPEN, true, "oo_o"},    {STOP_KILL, TXN_COMMITTED, false, "oa|o"},
+        {STOP_POWER_CUT, TXN_COMMITTED, true, "oc|o"}, {STOP_POWER_CUT, TXN_ENDED, true, "oo_o"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct copy *c = copy_create(SEGMENT);
+        append_in_transaction(c, 1, 0);
+        int64_t marker = append_transaction(c, rows[i].commits);
+        append_in_transaction(c, 1, 0);
+        c->coordinator_says = rows[i].report;
+        lose_batch(c, marker, rows[i].how);
+        assert_string_equal(outcomes(c), rows[i].outcomes);
+        copy_destroy(c);
+    }
+}
+
 /* Three transactions span the hole, and must not take the place of the one marker that was there. */
 static void a_transaction_that_spans_a_hole_ends_as_it_did(void **state) {
     for (enum stop how = STOP_CLEAN; how <= STOP_POWER_CUT; how++) {
@@ -744,6 +768,7 @@ int main(void) {
         cmocka_unit_test(a_destroyed_marker_is_written_again),
         cmocka_unit_test(the_last_transaction_stays_committed_without_its_marker),
         cmocka_unit_test(after_a_power_cut_a_later_epoch_shows_the_commit),
+        cmocka_unit_test(where_the_log_cannot_tell_the_coordinator_does),
         cmocka_unit_test(a_transaction_that_spans_a_hole_ends_as_it_did),
         cmocka_unit_test(a_lost_record_does_not_end_its_transaction),
         cmocka_unit_test(copies_that_are_damaged_at_different_places_repair_each_other),
