@@ -1,0 +1,72 @@
+"""Which tests there are: those that Meson knows, and the cases of the programs in the folders of tests/."""
+
+import concurrent.futures
+import glob
+import json
+import os
+import subprocess
+import sys
+
+from lib.case import ROOT
+
+TESTS = os.path.join(ROOT, "tests")
+GROUPS = ("formats", "server", "web", "clients", "compat", "cli", "packages", "apps", "cluster")
+SLOWER = float(os.environ.get("SLOWER", 1))  # times the limits of Meson's tests: a sanitizer's programs are slow
+
+
+class Test:
+    """name: group/program/case. command runs it. needs: names of fixtures."""
+
+    def __init__(self, name, command, seconds, needs=(), alone=False, env=None, cwd=ROOT):
+        self.name, self.command, self.seconds, self.needs = name, command, seconds, needs
+        self.alone, self.env, self.cwd = alone, env or {}, cwd
+
+    def is_among(self, patterns):
+        """A pattern is a group, a program or a whole name."""
+        return any((self.name + "/").startswith(p.rstrip("/") + "/") for p in patterns)
+
+
+def meson_tests(build):
+    """The tests of Meson, by their first suite."""
+    if not os.path.exists(os.path.join(build, "build.ninja")):
+        return
+    found = subprocess.run(
+        ["meson", "introspect", "--tests", build], capture_output=True, text=True, check=True
+    )
+    for test in json.loads(found.stdout):
+        suite = test["suite"][0].split(":")[-1] if test["suite"] else "other"
+        yield Test(
+            f"{suite}/{test['name']}",
+            test["cmd"],
+            (test["timeout"] or 600) * SLOWER,
+            env=test["env"],
+            cwd=test["workdir"] or build,
+            alone=not test["is_parallel"],
+        )
+
+
+def programs(group):
+    """{name: path} of the programs with cases in a folder."""
+    folder = os.path.join(TESTS, group)
+    paths = sorted(glob.glob(f"{folder}/*/cases.py") + glob.glob(f"{folder}/*_cases.py"))
+    return {os.path.relpath(p, TESTS).removesuffix("/cases.py").removesuffix("_cases.py"): p for p in paths}
+
+
+def cases(program, path):
+    env = {"PYTHONPATH": TESTS}
+    command = [sys.executable, path, "--list"]
+    listed = subprocess.run(command, capture_output=True, text=True, check=False, env={**os.environ, **env})
+    if listed.returncode:
+        return [Test(program, command, 60, env=env)]  # fails, and shows why
+
+    return [Test(f"{program}/{c['name']}", [sys.executable, path, c["name"]], c["seconds"], c["needs"], c["alone"], env)
+            for c in map(json.loads, listed.stdout.splitlines())]
+
+
+def find_tests(build, patterns):
+    """The tests that match a pattern; all, if there is none."""
+    wanted = {name: path for group in GROUPS for name, path in programs(group).items()
+              if not patterns or any(f"{name}/".startswith(f"{p}/") or p.startswith(f"{name}/") for p in patterns)}
+    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        found = [*meson_tests(build), *(test for some in pool.map(cases, wanted, wanted.values()) for test in some)]
+    return [test for test in found if not patterns or test.is_among(patterns)]
