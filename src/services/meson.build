@@ -1,7 +1,8 @@
 subdir('alerts')
 subdir('console')
 subdir('host')
+subdir('http')
 subdir('registry')
 subdir('rest')
 
-sources += files('web_process.c')
+sources += files('openapi.c', 'web_process.c')

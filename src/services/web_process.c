@@ -14,11 +14,11 @@
 #include "base/io/socket.h"
 #include "base/mem.h"
 #include "services/alerts/watch.h"
-#include "services/host/exchange.h"
-#include "services/host/https.h"
+#include "services/http/exchange.h"
+#include "services/http/https.h"
 #include "services/registry/service.h"
-#include "services/rest/v2/peers.h"
 #include "services/rest/v2/instance.h"
+#include "services/rest/v2/peers.h"
 
 enum {
     CONNECTIONS = 4096,     /* a listener */

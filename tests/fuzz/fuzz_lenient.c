@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "fuzz.h"
-#include "services/rest/lenient.h"
 #include "base/json/json_typed.h"
+#include "fuzz.h"
+#include "services/http/lenient.h"
 
 enum { MEMORY = 16 << 20 };
 

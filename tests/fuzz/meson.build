@@ -16,7 +16,7 @@ fuzz_targets = {
   'json_schema': files(),
   'protobuf': files(),
   'cel': files(),
-  'lenient': files('../../src/services/rest/lenient.c'),
+  'lenient': files('../../src/services/http/lenient.c'),
   'validation': files(),
   'produce_input': files(),
 }

@@ -3,7 +3,7 @@
 #include "base/strbuf.h"
 #include "client/admin/words.h"
 #include "services/alerts/rules.h"
-#include "services/host/target.h"
+#include "services/http/target.h"
 
 enum { TOPIC_MAX = 249 };
 

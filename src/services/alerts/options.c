@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/security.h"
-#include "services/host/target.h"
+#include "services/http/target.h"
 
 enum { NAME_MAX_BYTES = 200, SENTENCE_MAX = 8 << 10, HOUR_MS = 60 * 60 * 1000, VALID_INTERVALS = 120 };
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "services/alerts/checks.h"
-#include "services/host/target.h"
+#include "services/http/target.h"
 
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR, DAYS_MOST = 3650 };
 

@@ -1,1 +1,2 @@
+sources += files('files.c')
 subdir('api')

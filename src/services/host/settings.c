@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "kafka/config/rest.h"
-#include "services/host/target.h"
+#include "services/http/target.h"
 
 enum {
     DAY_MS = 24 * 60 * 60 * 1000,

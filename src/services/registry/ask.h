@@ -5,7 +5,7 @@
 #define OTTLA_SERVICES_REGISTRY_ASK_H
 
 #include "data/subjects/decide.h"
-#include "services/host/request.h"
+#include "services/http/request.h"
 
 struct ask {
     struct web_request *q;

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/random.h"
 #include "data/subjects/records.h"
-#include "services/host/route.h"
+#include "services/http/route.h"
 #include "services/registry/rights.h"
 
 enum { BATCH_MAX = 1000 };

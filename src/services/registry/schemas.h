@@ -8,7 +8,7 @@
 #define OTTLA_SERVICES_REGISTRY_SCHEMAS_H
 
 #include "data/subjects/decide.h"
-#include "services/host/request.h"
+#include "services/http/request.h"
 
 /* Zeroed if the call has failed. */
 struct web_schema {

@@ -9,8 +9,8 @@
 #include "base/io/thread.h"
 #include "client/schemas/schema_store.h"
 #include "kafka/config/config.h"
-#include "services/host/request.h"
 #include "services/host/users.h"
+#include "services/http/request.h"
 
 struct web_registry {
     const struct web_cluster *cluster;

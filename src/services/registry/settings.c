@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "data/subjects/records.h"
-#include "services/host/route.h"
+#include "services/http/route.h"
 #include "services/registry/call.h"
 #include "services/registry/rights.h"
 

@@ -4,7 +4,7 @@
 #include "data/subjects/contract.h"
 #include "data/subjects/subject.h"
 #include "data/subjects/tagging.h"
-#include "services/host/route.h"
+#include "services/http/route.h"
 #include "services/registry/call.h"
 #include "services/registry/rights.h"
 

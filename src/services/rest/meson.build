@@ -1,3 +1,3 @@
-sources += files('decoding.c', 'lenient.c', 'produce.c', 'serde.c')
+sources += files('decoding.c', 'produce.c', 'serde.c')
 subdir('v2')
 subdir('v3')

@@ -3,7 +3,7 @@
 #define OTTLA_SERVICES_REST_PRODUCE_H
 
 #include "kafka/record/batch.h"
-#include "services/host/request.h"
+#include "services/http/request.h"
 
 struct web_record {
     struct kbytes key, value; /* len -1: null */

@@ -9,7 +9,7 @@
 #include "base/json/json_typed.h"
 #include "data/formats/framing.h"
 #include "data/subjects/subject.h"
-#include "services/rest/lenient.h"
+#include "services/http/lenient.h"
 
 static const char names[][11] = {"AVRO", "JSONSCHEMA", "PROTOBUF", "BINARY", "JSON", "STRING"};
 

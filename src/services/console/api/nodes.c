@@ -1,6 +1,6 @@
 /* One broker: the logs on its disks, and the end of its life in the cluster. */
 #include "client/admin/brokers.h"
-#include "services/host/route.h"
+#include "services/http/route.h"
 
 enum { PATIENCE_MS = 10000 };
 

@@ -1,6 +1,6 @@
 /* What `ottla why` says, for the console (client/admin/explain.h). */
 #include "client/admin/explain.h"
-#include "services/host/route.h"
+#include "services/http/route.h"
 
 static void answer(struct web_request *q, int status, const struct explanation *x) {
     if (status) return;

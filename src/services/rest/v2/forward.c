@@ -12,9 +12,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/security/web.h"
-#include "services/host/route.h"
-#include "services/rest/v2/peers.h"
+#include "services/http/route.h"
 #include "services/rest/v2/instance.h"
+#include "services/rest/v2/peers.h"
 #include "services/rest/v2/v2.h"
 #include "services/rest/v3/v3.h"
 

@@ -7,7 +7,7 @@
 #ifndef OTTLA_SERVICES_REST_V2_FORWARD_H
 #define OTTLA_SERVICES_REST_V2_FORWARD_H
 
-#include "services/host/request.h"
+#include "services/http/request.h"
 
 struct forward;
 

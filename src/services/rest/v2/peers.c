@@ -20,7 +20,7 @@
 #include "kafka/config/rest.h"
 #include "kafka/security/tls_context.h"
 #include "kafka/wire/kerr.h"
-#include "services/host/target.h"
+#include "services/http/target.h"
 #include "services/rest/v2/member.h"
 
 enum { PLACES = 4096, ASK_MS = 10000, FAREWELL_MS = 500, SENTENCE = 2000, ANNOUNCEMENT = 700 };

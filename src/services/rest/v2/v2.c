@@ -3,7 +3,7 @@
 #include <jansson.h>
 #include <strings.h>
 
-#include "services/rest/lenient.h"
+#include "services/http/lenient.h"
 
 static const char types[][44] = {
     "application/vnd.kafka.avro.v2+json", "application/vnd.kafka.jsonschema.v2+json",

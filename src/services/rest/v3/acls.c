@@ -6,8 +6,8 @@
 #include "api/describe_acls.h"
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
-#include "services/host/route.h"
-#include "services/rest/lenient.h"
+#include "services/http/lenient.h"
+#include "services/http/route.h"
 #include "services/rest/v3/v3.h"
 
 enum { RULES_MAX = 10000 };

@@ -6,8 +6,8 @@
 #include "api/delete_topics.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
-#include "services/host/route.h"
-#include "services/rest/lenient.h"
+#include "services/http/lenient.h"
+#include "services/http/route.h"
 #include "services/rest/v3/v3.h"
 
 typedef struct create_topics_request_creatable_topic new_topic;

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
-#include "services/rest/lenient.h"
+#include "services/http/lenient.h"
 
 enum { PATH_MAX_BYTES = 64 << 10, PATIENCE_MS = 3000 };
 

@@ -4,7 +4,7 @@
 #define OTTLA_SERVICES_REST_V3_V3_H
 
 #include "api/metadata.h"
-#include "services/host/request.h"
+#include "services/http/request.h"
 
 /* Is the route's {cluster}, its first argument, the cluster behind this process? *id gets its id. false: an
  * error answer is set. */

@@ -1,7 +1,7 @@
 /* JSON as Confluent's REST proxy reads it. Its clients have come to rely on what Jackson's default
  * ObjectMapper and Guava let through. Pure. */
-#ifndef OTTLA_SERVICES_REST_LENIENT_H
-#define OTTLA_SERVICES_REST_LENIENT_H
+#ifndef OTTLA_SERVICES_HTTP_LENIENT_H
+#define OTTLA_SERVICES_HTTP_LENIENT_H
 
 #include <jansson.h>
 

@@ -4,12 +4,12 @@
  * from one thread that all such requests share. The connection ends with such an answer. But if the body is
  * complete before the first byte of the answer is due, as it is from most clients that send chunks, the HTTP
  * server gets the answer to send, and the connection stays open. */
-#ifndef OTTLA_SERVICES_HOST_DUPLEX_H
-#define OTTLA_SERVICES_HOST_DUPLEX_H
+#ifndef OTTLA_SERVICES_HTTP_DUPLEX_H
+#define OTTLA_SERVICES_HTTP_DUPLEX_H
 
 #include "base/io/worker.h"
-#include "services/host/holders.h"
-#include "services/host/request.h"
+#include "services/http/holders.h"
+#include "services/http/request.h"
 
 struct duplex;
 struct duplexes;

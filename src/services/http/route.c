@@ -1,10 +1,10 @@
-#include "services/host/route.h"
+#include "services/http/route.h"
 
 #include <string.h>
 
 const struct route routes[] = {
 #define ROUTE(method, path, function, flags, summary) {WEB_##method, path, function, flags, summary},
-#include "services/host/routes.h"
+#include "services/http/routes.h"
 #undef ROUTE
 };
 const int routes_n = sizeof routes / sizeof *routes;

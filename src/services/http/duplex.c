@@ -9,7 +9,7 @@
  *
  * One clock limits all waiting for the client. It starts over when the route has taken something, and when
  * the client has. */
-#include "services/host/duplex.h"
+#include "services/http/duplex.h"
 
 #include <stdlib.h>
 
@@ -18,7 +18,7 @@
 #include "base/io/socket.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
-#include "services/host/guard.h"
+#include "services/http/guard.h"
 
 enum {
     INBOX_FULL = 128 << 10,

@@ -1,4 +1,4 @@
-#include "services/rest/lenient.h"
+#include "services/http/lenient.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -8,7 +8,7 @@
 #include "base/base64.h"
 #include "base/utf8.h"
 #include "client/admin/times.h"
-#include "services/host/target.h"
+#include "services/http/target.h"
 
 enum { ESCAPE = sizeof "\\u0000" - 1, RESEMBLANCE_MIN = 3 /* letters */ };
 

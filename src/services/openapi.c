@@ -3,7 +3,7 @@
  * holds that against real requests. */
 #include <string.h>
 
-#include "services/host/route.h"
+#include "services/http/route.h"
 #include "services/rest/v2/v2.h"
 
 #define HISTORY_QUERY "span end points"
@@ -218,7 +218,7 @@ static const struct details {
 /* In the order of `routes`. */
 static const char *const operations[] = {
 #define ROUTE(method, path, function, flags, summary) #function,
-#include "services/host/routes.h"
+#include "services/http/routes.h"
 #undef ROUTE
 };
 

@@ -1,4 +1,4 @@
-#include "services/host/exchange.h"
+#include "services/http/exchange.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -10,9 +10,9 @@
 #include "base/io/clock.h"
 #include "base/io/socket.h"
 #include "base/mem.h"
-#include "services/host/route.h"
+#include "services/http/lenient.h"
+#include "services/http/route.h"
 #include "services/registry/service.h"
-#include "services/rest/lenient.h"
 
 enum {
     BODY_MAX = 1 << 20,

@@ -1,12 +1,12 @@
 /* The files of the console. They are in the program, compressed (gen/console.py). */
-#ifndef OTTLA_SERVICES_HOST_FILES_H
-#define OTTLA_SERVICES_HOST_FILES_H
+#ifndef OTTLA_SERVICES_CONSOLE_FILES_H
+#define OTTLA_SERVICES_CONSOLE_FILES_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "services/host/request.h"
+#include "services/http/request.h"
 
 struct file_in_program {
     const char *path, *type, *etag; /* "/ui/app.js"; etag with its quotes */

@@ -1,4 +1,4 @@
-#include "services/host/request.h"
+#include "services/http/request.h"
 
 #include <jansson.h>
 #include <stdarg.h>
@@ -11,7 +11,7 @@
 #include "client/admin/why.h"
 #include "kafka/wire/kerr.h"
 #include "services/host/users.h"
-#include "services/rest/lenient.h"
+#include "services/http/lenient.h"
 
 enum { SENTENCE = 2000 };
 

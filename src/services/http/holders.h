@@ -1,8 +1,8 @@
 /* The answers that hold much memory while they wait for their readers. Together they may hold only so much:
  * beyond that, the connections whose readers have taken nothing for the longest time are broken. So slow
  * readers cost nobody else an answer. Any thread. */
-#ifndef OTTLA_SERVICES_HOST_HOLDERS_H
-#define OTTLA_SERVICES_HOST_HOLDERS_H
+#ifndef OTTLA_SERVICES_HTTP_HOLDERS_H
+#define OTTLA_SERVICES_HTTP_HOLDERS_H
 
 #include <stddef.h>
 

@@ -1,4 +1,4 @@
-#include "services/host/guard.h"
+#include "services/http/guard.h"
 
 #include <string.h>
 

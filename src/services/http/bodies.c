@@ -1,4 +1,4 @@
-#include "services/host/bodies.h"
+#include "services/http/bodies.h"
 
 enum { USERS_MAX = 512 << 20, STRANGERS_MAX = 16 << 20, SHORT = 32 << 10 };
 

@@ -1,4 +1,4 @@
-#include "services/host/target.h"
+#include "services/http/target.h"
 
 #include "base/err.h"
 

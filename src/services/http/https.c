@@ -1,6 +1,6 @@
 /* One thread with a loop. A tunnel has two sockets, and a buffer for each direction: a side is read again
  * only after the other side has taken the previous bytes, so a slow reader slows down its writer. */
-#include "services/host/https.h"
+#include "services/http/https.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,12 +2,12 @@
  * cookie or from inside this machine. So the Host header must be one of the web process's names (a foreign
  * name may resolve to this address), and a foreign page may only link to it. Programs send none of the
  * headers that tell of a page, and are not restricted. Pure. */
-#ifndef OTTLA_SERVICES_HOST_GUARD_H
-#define OTTLA_SERVICES_HOST_GUARD_H
+#ifndef OTTLA_SERVICES_HTTP_GUARD_H
+#define OTTLA_SERVICES_HTTP_GUARD_H
 
 #include <stdbool.h>
 
-#include "services/host/request.h"
+#include "services/http/request.h"
 
 enum { GUARD_NAMES = 64 };
 

@@ -1,8 +1,8 @@
 /* HTTPS: takes connections, speaks TLS with them, and hands each to the HTTP server as a local socket with
  * the plain bytes. So the web process has the same TLS as the listeners of a node, with all their kinds of
  * stores, and a new certificate counts from the next connection on. */
-#ifndef OTTLA_SERVICES_HOST_HTTPS_H
-#define OTTLA_SERVICES_HOST_HTTPS_H
+#ifndef OTTLA_SERVICES_HTTP_HTTPS_H
+#define OTTLA_SERVICES_HTTP_HTTPS_H
 
 #include <stdbool.h>
 

@@ -1,14 +1,14 @@
 /* One HTTP request, as the function of its route sees it: what was asked, by whom, and the answer. That
  * function runs on a worker and may block; nothing else touches the request meanwhile. */
-#ifndef OTTLA_SERVICES_HOST_REQUEST_H
-#define OTTLA_SERVICES_HOST_REQUEST_H
+#ifndef OTTLA_SERVICES_HTTP_REQUEST_H
+#define OTTLA_SERVICES_HTTP_REQUEST_H
 
 #include "base/json/json.h"
 #include "client/admin/admin.h"
-#include "services/host/bodies.h"
 #include "services/host/budget.h"
-#include "services/host/target.h"
 #include "services/host/waiting.h"
+#include "services/http/bodies.h"
+#include "services/http/target.h"
 
 enum web_method { WEB_GET, WEB_POST, WEB_PUT, WEB_PATCH, WEB_DELETE, WEB_METHODS };
 
@@ -31,7 +31,7 @@ struct web_request {
      * from the arena lives only until it returns. */
     bool body_goes_on;
     size_t taken;
-    /* Values of another type are converted (services/rest/lenient.h), as programs expect of Confluent's APIs.
+    /* Values of another type are converted (services/http/lenient.h), as programs expect of Confluent's APIs.
      * The console gets an error instead, since there a person has typed them. */
     bool is_lenient;
     const char *host;                            /* of its own address, "localhost:8080" */

@@ -1,7 +1,7 @@
 /* The memory that the bodies of requests hold while they arrive, so that uploads which never finish keep
  * nobody else out. Any thread. */
-#ifndef OTTLA_SERVICES_HOST_BODIES_H
-#define OTTLA_SERVICES_HOST_BODIES_H
+#ifndef OTTLA_SERVICES_HTTP_BODIES_H
+#define OTTLA_SERVICES_HTTP_BODIES_H
 
 #include <stdatomic.h>
 #include <stdbool.h>

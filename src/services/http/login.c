@@ -2,8 +2,8 @@
 #include <jansson.h>
 
 #include "base/err.h"
-#include "services/host/route.h"
 #include "services/host/users.h"
+#include "services/http/route.h"
 
 enum { WHY_MAX = 2000 };
 

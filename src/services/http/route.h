@@ -1,13 +1,13 @@
-/* Which function answers which request: the table is services/host/routes.h. Pure. */
-#ifndef OTTLA_SERVICES_HOST_ROUTE_H
-#define OTTLA_SERVICES_HOST_ROUTE_H
+/* Which function answers which request: the table is services/http/routes.h. Pure. */
+#ifndef OTTLA_SERVICES_HTTP_ROUTE_H
+#define OTTLA_SERVICES_HTTP_ROUTE_H
 
-#include "services/host/request.h"
+#include "services/http/request.h"
 
 enum route_flags {
     ROUTE_OPEN = 1,  /* needs no login, and gets no client of the cluster */
     ROUTE_LARGE = 2, /* its body may be as large as a batch of records */
-    /* A chunked body is answered while it arrives (services/host/duplex.h). The function is first called
+    /* A chunked body is answered while it arrives (services/http/duplex.h). The function is first called
      * without a body, to check the request; then `more` is called whenever something has come. */
     ROUTE_STREAM = 4,
     ROUTE_CONSUMES = 8,  /* a GET that changes something */
@@ -26,7 +26,7 @@ struct route {
 
 /* The functions themselves. */
 #define ROUTE(method, path, function, flags, summary) void function(struct web_request *q);
-#include "services/host/routes.h"
+#include "services/http/routes.h"
 #undef ROUTE
 
 extern const struct route routes[];

@@ -1,4 +1,4 @@
-#include "services/host/files.h"
+#include "services/console/files.h"
 
 #include <string.h>
 

@@ -9,21 +9,21 @@
  *              if there was nothing to tell
  *   DUPLEX   instead of BODY and WORKING, for a request that is answered while it arrives (duplex.h)
  *
- * So a slow reader costs memory for one piece (services/host/holders.h), and no thread. A connection that is
+ * So a slow reader costs memory for one piece (services/http/holders.h), and no thread. A connection that is
  * suspended is the worker's; otherwise the request is that thread's. */
-#ifndef OTTLA_SERVICES_HOST_EXCHANGE_H
-#define OTTLA_SERVICES_HOST_EXCHANGE_H
+#ifndef OTTLA_SERVICES_HTTP_EXCHANGE_H
+#define OTTLA_SERVICES_HTTP_EXCHANGE_H
 
 #include "base/http/lobby.h"
 #include "base/io/thread.h"
 #include "base/io/worker.h"
-#include "services/host/duplex.h"
-#include "services/host/files.h"
-#include "services/host/guard.h"
-#include "services/host/holders.h"
+#include "services/console/files.h"
 #include "services/host/settings.h"
 #include "services/host/users.h"
 #include "services/host/waiting.h"
+#include "services/http/duplex.h"
+#include "services/http/guard.h"
+#include "services/http/holders.h"
 
 struct watch;
 

@@ -1,8 +1,8 @@
 /* The target of an HTTP request: its path and its query. The path is split at its slashes before it is
  * decoded, because names of groups and subjects may have an encoded slash. "+" is a blank in the query only.
  * Pure. */
-#ifndef OTTLA_SERVICES_HOST_TARGET_H
-#define OTTLA_SERVICES_HOST_TARGET_H
+#ifndef OTTLA_SERVICES_HTTP_TARGET_H
+#define OTTLA_SERVICES_HTTP_TARGET_H
 
 #include "base/arena.h"
 #include "base/kstr.h"

@@ -1,4 +1,4 @@
-#include "services/host/holders.h"
+#include "services/http/holders.h"
 
 #include "base/io/socket.h"
 #include "base/log.h"
