@@ -5,4 +5,4 @@ subdir('http')
 subdir('registry')
 subdir('rest')
 
-sources += files('openapi.c', 'web_process.c')
+sources += files('openapi.c', 'routes.c', 'web_process.c')

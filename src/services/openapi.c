@@ -3,8 +3,8 @@
  * holds that against real requests. */
 #include <string.h>
 
-#include "services/http/route.h"
 #include "services/rest/v2/v2.h"
+#include "services/routes.h"
 
 #define HISTORY_QUERY "span end points"
 #define ACL_QUERY "resource_type resource_name pattern_type principal host operation permission"
@@ -215,13 +215,6 @@ static const struct details {
     {v3_produce_batch, "207", "{'entries':[{'id':'a'," RECORD "}]}", "force"},
 };
 
-/* In the order of `routes`. */
-static const char *const operations[] = {
-#define ROUTE(method, path, function, flags, summary) #function,
-#include "services/http/routes.h"
-#undef ROUTE
-};
-
 /* Adds JSON that is written with ' for ". */
 static void add_literal(struct json *j, const char *key, const char *text) {
     json_key(j, key);
@@ -253,7 +246,7 @@ static void add_route(struct web_request *q, const struct route *r) {
         if (details[i].answer == r->answer) d = details[i];
     json_key(j, keys[r->method]);
     json_open(j, '{');
-    json_text(j, "operationId", operations[r - routes]);
+    json_text(j, "operationId", r->name);
     json_text(j, "summary", r->summary);
     if (r->flags & ROUTE_OPEN) add_literal(j, "security", "[]");
     json_key(j, "parameters");
@@ -265,12 +258,12 @@ static void add_route(struct web_request *q, const struct route *r) {
         add_parameter(j, (struct kstr){p, (int32_t)strcspn(p, " ")}, false);
     }
     json_close(j, ']');
-    if (d.body)
+    if (d.body) {
+        const char *type = strncmp(r->name, "v2_", 3) ? "application/json" : v2_media_type(FORMAT_JSON);
         add_literal(j, "requestBody",
-                    arena_printf(&q->admin.arena, "{'content':{'%s':{'schema':%s,'example':%s}}}",
-                                 strncmp(operations[r - routes], "v2_", 3) ? "application/json"
-                                                                           : v2_media_type(FORMAT_JSON),
+                    arena_printf(&q->admin.arena, "{'content':{'%s':{'schema':%s,'example':%s}}}", type,
                                  schema_of(q, r), d.body));
+    }
     add_literal(
         j, "responses",
         arena_printf(&q->admin.arena,
@@ -281,7 +274,7 @@ static void add_route(struct web_request *q, const struct route *r) {
 
 /* All methods of a path stand together, where its first one is in the table. */
 static bool is_first(const struct route *r) {
-    for (const struct route *before = routes; before < r; before++)
+    for (const struct route *before = web_routes; before < r; before++)
         if (!strcmp(before->path, r->path)) return false;
     return true;
 }
@@ -312,11 +305,11 @@ void web_openapi(struct web_request *q) {
     json_close(j, '}');
     json_key(j, "paths");
     json_open(j, '{');
-    for (const struct route *r = routes; r < routes + routes_n; r++) {
+    for (const struct route *r = web_routes; r < web_routes + web_routes_n; r++) {
         if (!is_first(r)) continue;
         json_key(j, r->path);
         json_open(j, '{');
-        for (const struct route *of = r; of < routes + routes_n; of++)
+        for (const struct route *of = r; of < web_routes + web_routes_n; of++)
             if (!strcmp(of->path, r->path)) add_route(q, of);
         json_close(j, '}');
     }

@@ -1,23 +1,20 @@
-/* The web process: it serves a cluster's console and REST API. It is started as `ottla web`, and
- * sees only what any Kafka client sees. */
+/* The web process, `ottla web`: it puts the services (registry, alerts, REST, console) on their host, and
+ * serves them by HTTP. It sees only what any Kafka client sees. One thread opens and closes it. */
 #ifndef OTTLA_SERVICES_WEB_PROCESS_H
 #define OTTLA_SERVICES_WEB_PROCESS_H
 
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
-#include "services/host/users.h"
+#include "services/http/server.h"
 
 struct web_process;
 
+/* What the cluster and the settings point to lives as long as the web process. */
 struct web_process_options {
-    const char *listeners;        /* "HTTP://host:port,HTTPS://…"; port 0: any free one */
-    struct web_cluster cluster;   /* what it points to lives as long as the web process */
-    struct config_layer settings; /* all that cluster.get knows; it lives as long, too */
-    /* The settings of the certificate for HTTPS, ssl.keystore.…, of what cluster.from points to. */
-    const char *(*certificate)(const void *from, const char *name);
-    const char *names; /* extra host names, separated by commas; NULL: none */
-    bool open_to_all;  /* serve other machines, too, though nobody logs in */
-    bool kept;         /* a server has started it, and would only start it again if it failed */
+    struct web_cluster cluster;
+    struct config_layer settings; /* all that cluster.get knows */
+    struct web_server_options http;
+    bool supervised; /* a server has started it, and would only start it again if it failed */
 };
 
 /* Listens and serves. 0, or an error with one line in *error. */

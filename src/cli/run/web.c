@@ -48,9 +48,9 @@ static int serve(const struct web_process_options *o) {
     int status = web_process_open(o, &web, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
     strbuf_free(&error);
     if (status) return status;
-    if (o->kept) live_with_server();
+    if (o->supervised) live_with_server();
     for (int i = 0; web_process_address(web, i); i++)
-        if (o->kept)
+        if (o->supervised)
             LOG_INFO("web", "console and REST on %s", web_process_address(web, i));
         else
             printf("%s\n", web_process_address(web, i));
@@ -76,19 +76,20 @@ static int run(struct cli *c) {
     const char *file = cli_get(c, "certificate");
     if (file) client_config_set(f, "https.ssl.keystore.type", "PEM", false);
     if (file) client_config_set(f, "https.ssl.keystore.location", file, false);
-    struct web_process_options o = {.listeners = listen ? listen : "HTTP://127.0.0.1:8080",
-                                    .cluster = {.bootstrap = admin_bootstrap(c),
+    struct web_process_options o = {.cluster = {.bootstrap = admin_bootstrap(c),
                                                 .get = client_config_get,
                                                 .from = f,
                                                 .outside = cli_outside()},
-                                    .certificate = certificate,
-                                    .names = cli_get(c, "name"),
-                                    .open_to_all = cli_has(c, "open-to-all"),
-                                    .kept = cli_has(c, "kept")};
+                                    .http = {.listeners = listen ? listen : "HTTP://127.0.0.1:8080",
+                                             .certificate = certificate,
+                                             .from = f,
+                                             .names = cli_get(c, "name"),
+                                             .open_to_all = cli_has(c, "open-to-all")},
+                                    .supervised = cli_has(c, "kept")};
     struct config_pair *pairs = xcalloc((size_t)f->n + 1, sizeof *pairs);
     for (int i = 0; i < f->n; i++) pairs[i] = (struct config_pair){f->items[i].name, f->items[i].value};
     o.settings = (struct config_layer){pairs, f->n};
-    if (o.kept) close(WEB_SETTINGS_FD); /* a program that gets alerts must not inherit it */
+    if (o.supervised) close(WEB_SETTINGS_FD); /* a program that gets alerts must not inherit it */
     status = serve(&o);
     free(pairs);
     return status;

@@ -1,9 +1,9 @@
 #include "services/alerts/advice.h"
 
+#include "base/number.h"
 #include "base/strbuf.h"
 #include "client/admin/words.h"
 #include "services/alerts/rules.h"
-#include "services/http/target.h"
 
 enum { TOPIC_MAX = 249 };
 

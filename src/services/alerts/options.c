@@ -7,8 +7,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "client/security.h"
-#include "services/http/target.h"
 
 enum { NAME_MAX_BYTES = 200, SENTENCE_MAX = 8 << 10, HOUR_MS = 60 * 60 * 1000, VALID_INTERVALS = 120 };
 

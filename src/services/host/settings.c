@@ -3,8 +3,8 @@
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/number.h"
 #include "kafka/config/rest.h"
-#include "services/http/target.h"
 
 enum {
     DAY_MS = 24 * 60 * 60 * 1000,

@@ -505,27 +505,6 @@ void web_user_digest(const struct web_users *u, const struct web_user *user, str
 
 /* ---- sessions ---- */
 
-const char *web_cookie_name(const char *host, char name[WEB_COOKIE]) {
-    const char *port = strrchr(host, ':');
-    bool has_port = port && !strchr(port, ']');
-    snprintf(name, WEB_COOKIE, "ottla%s%.5s", has_port ? "-" : "", has_port ? port + 1 : "");
-    return name;
-}
-
-const char *web_session_cookie(const char *cookies, const char *host, char token[WEB_TOKEN]) {
-    char name[WEB_COOKIE];
-    size_t len = strlen(web_cookie_name(host, name));
-    for (const char *p = cookies; p && *p; p += strcspn(p, ";"), p += strspn(p, "; ")) {
-        if (strncmp(p, name, len) != 0 || p[len] != '=') continue;
-        p += len + 1;
-        if (strcspn(p, ";") != WEB_TOKEN - 1) continue;
-        memcpy(token, p, WEB_TOKEN - 1);
-        token[WEB_TOKEN - 1] = 0;
-        return token;
-    }
-    return NULL;
-}
-
 static bool has_expired(const struct web_users *u, const struct session *s) {
     return clock_mono_ms() - s->began_ms >= u->settings->login_age_ms;
 }

@@ -79,11 +79,6 @@ struct client_security *web_user_security(const struct web_user *user);
 /* Appends the line of an HTTP header with which the user logs in at a peer, if there is a login. */
 void web_user_add_authorization(const struct web_user *user, struct strbuf *out);
 
-/* The name of its cookie: it includes the port, because browsers share cookies between ports. */
-enum { WEB_COOKIE = 16 };
-const char *web_cookie_name(const char *host, char name[WEB_COOKIE]);
-/* The token in the header Cookie; NULL: there is none. */
-const char *web_session_cookie(const char *cookies, const char *host, char token[WEB_TOKEN]);
 void web_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]);
 void web_session_end(struct web_users *u, const char *token);
 

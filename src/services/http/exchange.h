@@ -2,7 +2,7 @@
  *
  *   NEW      the header has come: is the request allowed at all? -> BODY, LOGIN, or refused at once
  *   LOGIN    a body is announced, and a worker checks the login before any of it is read -> BODY or REFUSED
- *   BODY     collects the body -> WORKING, or ANSWERING for a schema by id that needs no waiting
+ *   BODY     collects the body -> WORKING, or ANSWERING for a route that is answered at once
  *   REFUSED  the request has its answer before its body is complete; the rest of the body is dropped
  *   WORKING  the connection is suspended, and a worker has the request, or it pauses -> ANSWERING
  *   ANSWERING  sends; when a piece of a long answer has left, the worker makes the next one, after a pause
@@ -16,48 +16,40 @@
 
 #include "base/http/lobby.h"
 #include "base/io/thread.h"
-#include "base/io/worker.h"
-#include "services/console/files.h"
-#include "services/host/settings.h"
-#include "services/host/users.h"
-#include "services/host/waiting.h"
+#include "services/host/host.h"
 #include "services/http/duplex.h"
 #include "services/http/guard.h"
 #include "services/http/holders.h"
+#include "services/http/route.h"
 
-struct watch;
-
-/* What all requests share. */
+/* What all requests share. Begins as zeros. */
 struct exchanges {
+    struct service_host *host;
+    struct web_site site;
     struct microhttpd library;
-    struct workers *workers;
-    struct waiting *waiting;
     struct duplexes *duplexes;
-    struct instances *instances;
-    struct web_settings settings;
-    struct web_users *users;
-    struct watch *alerts;
-    struct web_registry *registry;
     struct guard guard;
     struct holders holders;
-    struct web_budget budget;
     struct bodies bodies;
-    struct mutex gate; /* of closing: with it, nothing is given to the workers any more */
-    bool closing;
+    struct mutex lock; /* of `draining`; held while a request is given to the workers */
+    bool draining;
 };
 
-/* The first argument of the callbacks below: of one listener. */
-struct exchange_way {
+/* The first argument of the callbacks below: one for each listener. */
+struct exchange_listener {
     struct exchanges *all;
     bool secure; /* by HTTPS */
     struct lobby lobby;
 };
 
-/* Makes what they need. 0 or OE_LIMIT. */
-int exchanges_open(struct exchanges *all);
-/* From now on requests are refused, and streaming answers end. */
-void exchanges_close(struct exchanges *all);
+/* These follow the four steps of server.h. */
+void exchanges_init(struct exchanges *all, struct service_host *host);
+void exchanges_start(struct exchanges *all, const struct web_site *site);
+void exchanges_drain(struct exchanges *all);
+void exchanges_free(struct exchanges *all);
 
+/* The callbacks of libmicrohttpd, on a listener's thread: the request line has come; the header has come, or
+ * a part of the body, or a suspended connection goes on; the request is over, answered or not. */
 void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c);
 enum MHD_Result exchange_step(void *arg, struct MHD_Connection *c, const char *url, const char *method,
                               const char *version, const char *body, size_t *body_n, void **state);

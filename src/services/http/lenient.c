@@ -6,9 +6,9 @@
 #include <strings.h>
 
 #include "base/base64.h"
+#include "base/number.h"
 #include "base/utf8.h"
 #include "client/admin/times.h"
-#include "services/http/target.h"
 
 enum { ESCAPE = sizeof "\\u0000" - 1, RESEMBLANCE_MIN = 3 /* letters */ };
 

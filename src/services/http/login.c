@@ -1,51 +1,154 @@
-/* Sessions: the console logs in with a Kafka user name and password, and keeps a cookie. */
+#include "services/http/login.h"
+
 #include <jansson.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "base/err.h"
-#include "services/host/users.h"
-#include "services/http/route.h"
 
-enum { WHY_MAX = 2000 };
+enum { WHY_MAX = 2000, COOKIE_NAME = 16 };
 
-static void add_user(struct web_request *q, const struct web_user *user) {
+/* ---- the cookie ---- */
+
+/* The name includes the port, because browsers share cookies between ports. */
+static const char *cookie_name(const char *host, char name[COOKIE_NAME]) {
+    const char *port = strrchr(host, ':');
+    bool has_port = port && !strchr(port, ']');
+    snprintf(name, COOKIE_NAME, "ottla%s%.5s", has_port ? "-" : "", has_port ? port + 1 : "");
+    return name;
+}
+
+/* The token in the request's header Cookie; NULL: there is none. */
+static const char *session_token(const struct web_request *q, char token[WEB_TOKEN]) {
+    char name[COOKIE_NAME];
+    size_t len = strlen(cookie_name(q->host, name));
+
+    for (const char *p = q->cookie; p && *p; p += strcspn(p, ";"), p += strspn(p, "; ")) {
+        if (strncmp(p, name, len) != 0 || p[len] != '=') continue;
+        p += len + 1;
+        if (strcspn(p, ";") != WEB_TOKEN - 1) continue;
+        memcpy(token, p, WEB_TOKEN - 1);
+        token[WEB_TOKEN - 1] = 0;
+        return token;
+    }
+    return NULL;
+}
+
+/* ---- the user of a request ---- */
+
+/* Where nobody logs in, Authorization is ignored, and all requests have the same user. */
+static bool uses_session(const struct web_request *q) {
+    return !q->authorization || !web_users_log_in(q->users);
+}
+
+static struct web_user *user_of_session(const struct web_request *q, enum web_proof proof) {
+    char token[WEB_TOKEN];
+    return web_users_by_session(q->users, session_token(q, token), proof);
+}
+
+static void demand_login(struct web_request *q, const char *why) {
+    web_refuse(q, 401, 40101, "%s", why);
+
+    /* This header makes a browser open a login window of its own, before the console can show its form. */
+    if (!q->by_script) web_add_header(q, "WWW-Authenticate", "Basic realm=\"Kafka\"");
+}
+
+/* The HTTP status for an error of web_users_by_password or web_users_by_authorization. */
+static int status_of_failed_login(int err) {
+    if (err == OE_INVALID) return 401;
+    if (err == OE_LIMIT) return 429;
+    return 502;
+}
+
+bool web_identify(struct web_request *q, enum web_proof proof) {
+    struct strbuf why;
+    int err = OE_INVALID;
+    strbuf_init(&why, WHY_MAX);
+
+    if (uses_session(q))
+        q->user = user_of_session(q, proof);
+    else
+        err = web_users_by_authorization(q->users, q->authorization, &(struct web_caller){q->client, proof},
+                                         &q->user, &why);
+
+    bool is_refused = !q->user && proof != WEB_PROOF_AT_ONCE;
+    if (is_refused && err == OE_INVALID)
+        demand_login(q, why.len ? strbuf_str(&why) : "log in first");
+    else if (is_refused)
+        web_refuse(q, status_of_failed_login(err), 0, "%s", strbuf_str(&why));
+
+    strbuf_free(&why);
+    return q->user != NULL;
+}
+
+void web_forget_user(struct web_request *q) {
+    web_user_release(q->users, q->user);
+    q->user = NULL;
+}
+
+bool web_confirm_login(struct web_request *q) {
+    if (!web_user_confirm(q->users, q->user, WEB_PROOF_RECENT)) return true;
+
+    demand_login(q, "the cluster no longer accepts this login");
+    return false;
+}
+
+bool web_is_still_logged_in(struct web_request *q) {
+    if (!uses_session(q)) return !web_user_confirm(q->users, q->user, WEB_PROOF_RECENT);
+
+    struct web_user *user = user_of_session(q, WEB_PROOF_RECENT);
+    web_user_release(q->users, user);
+    return user != NULL;
+}
+
+/* ---- the routes ---- */
+
+static void write_user(struct web_request *q, const struct web_user *user) {
     json_open(&q->json, '{');
     json_bool(&q->json, "login", web_users_log_in(q->users));
     json_text(&q->json, "user", user ? web_user_name(user) : NULL);
     json_close(&q->json, '}');
 }
 
-void web_show_session(struct web_request *q) { add_user(q, q->user); }
+void web_show_session(struct web_request *q) { write_user(q, q->user); }
+
+static void begin_session(struct web_request *q, struct web_user *user) {
+    char token[WEB_TOKEN], name[COOKIE_NAME];
+
+    web_session_begin(q->users, user, token);
+    web_add_header(q, "Set-Cookie",
+                   arena_printf(&q->admin.arena, "%s=%s; Path=/; HttpOnly; SameSite=Strict%s",
+                                cookie_name(q->host, name), token, q->secure ? "; Secure" : ""));
+}
 
 /* POST {"user":…,"password":…} */
 void web_log_in(struct web_request *q) {
     struct kstr name = KSTR_NULL, password = KSTR_NULL;
-    struct web_user *user;
-    struct strbuf why;
-    char token[WEB_TOKEN], cookie[WEB_COOKIE];
     json_t *body = web_body(q);
     if (!body || !web_member_text(q, body, "user", &name) || !web_member_text(q, body, "password", &password))
         return;
+
+    struct web_user *user;
+    struct strbuf why;
     strbuf_init(&why, WHY_MAX);
     int err = web_users_by_password(q->users, name, password,
                                     &(struct web_caller){q->client, WEB_PROOF_FRESH}, &user, &why);
     if (err) {
-        web_refuse(q, err == OE_INVALID ? 401 : err == OE_LIMIT ? 429 : 502, 0, "%s", strbuf_str(&why));
+        web_refuse(q, status_of_failed_login(err), 0, "%s", strbuf_str(&why));
     } else {
-        web_session_begin(q->users, user, token);
-        web_add_header(q, "Set-Cookie",
-                       arena_printf(&q->admin.arena, "%s=%s; Path=/; HttpOnly; SameSite=Strict%s",
-                                    web_cookie_name(q->host, cookie), token, q->secure ? "; Secure" : ""));
-        add_user(q, user);
+        begin_session(q, user);
+        write_user(q, user);
         web_user_release(q->users, user);
     }
     strbuf_free(&why);
 }
 
 void web_log_out(struct web_request *q) {
-    char token[WEB_TOKEN], cookie[WEB_COOKIE];
-    if (web_session_cookie(q->cookie, q->host, token)) web_session_end(q->users, token);
+    char token[WEB_TOKEN], name[COOKIE_NAME];
+
+    if (session_token(q, token)) web_session_end(q->users, token);
     web_add_header(q, "Set-Cookie",
                    arena_printf(&q->admin.arena, "%s=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict",
-                                web_cookie_name(q->host, cookie)));
+                                cookie_name(q->host, name)));
     q->status = 204;
 }

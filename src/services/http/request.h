@@ -40,16 +40,17 @@ struct web_request {
     const char *cookie, *authorization, *accept; /* or NULL */
     const char *forwarded_by; /* a peer has passed it on (services/rest/v2/forward.h), or NULL */
     int fd;                   /* of its connection */
-    struct instances *instances;
+    bool by_script;           /* it has X-Requested-With, as the requests of the console have */
+
     struct web_users *users;
     struct web_user *user;
+    struct instances *instances;
     struct watch *alerts;
     struct web_registry *registry;
     const char *context;      /* of the registry, if the path begins with /contexts/NAME/; or NULL */
     const char *content_type; /* of the body, or NULL */
-    struct admin
-        admin; /* asks the cluster as that user; its arena lives as long as the request, and what fails
-                           becomes the answer, with status 502 */
+    /* Asks the cluster as that user. Its arena lives as long as the request; a failure becomes the answer. */
+    struct admin admin;
     struct json_t *parsed;     /* web_body's */
     size_t afforded;           /* web_afford's, in bytes */
     struct web_budget *budget; /* the web process's */

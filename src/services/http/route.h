@@ -1,4 +1,9 @@
-/* Which function answers which request: the table is services/http/routes.h. Pure. */
+/* Which function answers which request. Each service lists its routes in its routes.h, as rows of
+ *
+ *     ROUTE(method, path, function, flags, summary)
+ *
+ * A new route is such a row, which also declares the function, and void function(struct web_request *q).
+ * services/routes.c joins the lists into one table. Pure. */
 #ifndef OTTLA_SERVICES_HTTP_ROUTE_H
 #define OTTLA_SERVICES_HTTP_ROUTE_H
 
@@ -7,13 +12,14 @@
 enum route_flags {
     ROUTE_OPEN = 1,  /* needs no login, and gets no client of the cluster */
     ROUTE_LARGE = 2, /* its body may be as large as a batch of records */
-    /* A chunked body is answered while it arrives (services/http/duplex.h). The function is first called
-     * without a body, to check the request; then `more` is called whenever something has come. */
+    /* A chunked body is answered while it arrives (duplex.h). The function is first called without a body, to
+     * check the request; then `more` is called whenever something has come. */
     ROUTE_STREAM = 4,
     ROUTE_CONSUMES = 8,  /* a GET that changes something */
     ROUTE_REGISTRY = 16, /* is also there under /contexts/NAME/ */
     /* Changes who gets in, so the login is checked first: its user may have just been deleted. */
     ROUTE_ACCESS = 32,
+    ROUTE_AT_ONCE = 64, /* web_site.answer_at_once is tried before a worker gets the request */
 };
 
 struct route {
@@ -21,22 +27,37 @@ struct route {
     const char *path; /* "/v3/clusters/{cluster}/topics": {…} stands for any text */
     void (*answer)(struct web_request *q);
     unsigned flags;
+    const char *name;    /* of the function */
     const char *summary; /* for people */
 };
 
-/* The functions themselves. */
-#define ROUTE(method, path, function, flags, summary) void function(struct web_request *q);
-#include "services/http/routes.h"
-#undef ROUTE
+/* What a list of routes is expanded with. */
+#define ROUTE_DECLARE(method, path, function, flags, summary) void function(struct web_request *q);
+#define ROUTE_ENTRY(method, path, function, flags, summary)                                                  \
+    {WEB_##method, path, function, flags, #function, summary},
 
-extern const struct route routes[];
-extern const int routes_n;
+/* All that an HTTP server serves. It calls the services only through this. */
+struct web_site {
+    const struct route *routes;
+    int routes_n;
 
-/* The first route that fits, with q->args set. NULL: none; then methods has a bit (1 << enum web_method) for
- * each method that the path has. */
-const struct route *route_find(struct web_request *q, unsigned *methods);
-/* "GET", …; -1: another one. HEAD is GET. */
-int web_method_parse(const char *text);
-const char *web_method_name(enum web_method m);
+    /* These two run on a listener's thread and must not block. false: they have not touched the request.
+     * answer_file is tried before the routes, with the headers Accept-Encoding and If-None-Match, or NULL.
+     * answer_at_once gets a request with a user, but without a body or a client of the cluster. */
+    bool (*answer_file)(struct web_request *q, const char *encodings, const char *seen);
+    bool (*answer_at_once)(struct web_request *q);
+
+    /* The services' state, which each request points at. */
+    struct instances *instances;
+    struct watch *alerts;
+    struct web_registry *registry;
+};
+
+/* The first route that fits, with q->args and q->context set. NULL: none; then *methods has a bit
+ * (1 << enum web_method) for each method that the path has. */
+const struct route *route_find(const struct web_site *site, struct web_request *q, unsigned *methods);
+/* HEAD counts as GET. An unknown method gives WEB_METHODS, which no route has. */
+enum web_method web_method_parse(const char *text);
+const char *web_method_name(enum web_method method);
 
 #endif

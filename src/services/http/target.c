@@ -67,21 +67,6 @@ struct kstr target_value(const struct target *t, const char *name) {
     return KSTR_NULL;
 }
 
-int number_parse(struct kstr text, int64_t min, int64_t max, int64_t *v) {
-    bool negative = text.len > 0 && text.s[0] == '-';
-    int64_t x = 0;
-    if (text.len <= negative) return OE_MALFORMED;
-    for (int32_t i = negative; i < text.len; i++) {
-        int add = text.s[i] - '0';
-        if (add < 0 || add > 9 || __builtin_mul_overflow(x, 10, &x) || __builtin_sub_overflow(x, add, &x))
-            return OE_MALFORMED;
-    }
-    if (!negative && __builtin_sub_overflow(0, x, &x)) return OE_MALFORMED; /* it was counted down */
-    if (x < min || x > max) return OE_MALFORMED;
-    *v = x;
-    return 0;
-}
-
 int target_number(const struct target *t, const char *name, int64_t min, int64_t max, int64_t standard,
                   int64_t *v) {
     struct kstr text = target_value(t, name);

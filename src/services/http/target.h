@@ -6,6 +6,7 @@
 
 #include "base/arena.h"
 #include "base/kstr.h"
+#include "base/number.h"
 
 enum { TARGET_PARTS = 16, TARGET_VALUES = 32 };
 
@@ -26,7 +27,5 @@ struct kstr target_value(const struct target *t, const char *name);
 /* As a whole number, or `standard` if there is none. OE_MALFORMED if not a number in [min, max]. */
 int target_number(const struct target *t, const char *name, int64_t min, int64_t max, int64_t standard,
                   int64_t *v);
-/* The same for any text. */
-int number_parse(struct kstr text, int64_t min, int64_t max, int64_t *v);
 
 #endif

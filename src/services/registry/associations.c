@@ -8,8 +8,8 @@
 #include "base/mem.h"
 #include "base/random.h"
 #include "data/subjects/records.h"
-#include "services/http/route.h"
 #include "services/registry/rights.h"
+#include "services/registry/routes.h"
 
 enum { BATCH_MAX = 1000 };
 

@@ -7,10 +7,10 @@
 #include "data/subjects/records.h"
 #include "data/subjects/settings.h"
 #include "data/subjects/subject.h"
-#include "services/http/route.h"
 #include "services/registry/associations.h"
 #include "services/registry/call.h"
 #include "services/registry/rights.h"
+#include "services/registry/routes.h"
 #include "services/registry/service.h"
 
 enum {

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "data/subjects/records.h"
-#include "services/http/route.h"
 #include "services/registry/call.h"
 #include "services/registry/rights.h"
+#include "services/registry/routes.h"
 
 /* The subject in the path, or else the request's context. An alias has settings of its own. */
 static const char *scope_of(struct ask *k, bool in_path) {

@@ -4,9 +4,9 @@
 #include "data/subjects/contract.h"
 #include "data/subjects/subject.h"
 #include "data/subjects/tagging.h"
-#include "services/http/route.h"
 #include "services/registry/call.h"
 #include "services/registry/rights.h"
+#include "services/registry/routes.h"
 
 static const char *subject_of(struct ask *k) { return ask_subject(k, k->q->args[0].s, true); }
 

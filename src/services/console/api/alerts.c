@@ -4,7 +4,7 @@
 
 #include "base/io/clock.h"
 #include "services/alerts/watch.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 
 void api_alerts(struct web_request *q) {
     struct board b = {&q->admin};

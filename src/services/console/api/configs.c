@@ -4,7 +4,7 @@
 #include "client/admin/retention.h"
 #include "client/admin/units.h"
 #include "kafka/record/own_topics.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 
 static void add_warning(struct json *j, const char *warning) {
     if (warning) json_text(j, NULL, warning);

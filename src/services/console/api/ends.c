@@ -5,7 +5,7 @@
 #include "api/list_groups.h"
 #include "base/io/clock.h"
 #include "client/admin/groups.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
 
 enum {

@@ -9,7 +9,7 @@
 #include "client/admin/shares.h"
 #include "client/admin/times.h"
 #include "kafka/wire/kerr.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 #include "services/rest/v2/peers.h"
 
 enum { TOPICS_MAX = 1000 };

@@ -17,7 +17,7 @@
 #include "api/describe_history.h"
 #include "base/err.h"
 #include "kafka/wire/kerr.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 
 enum { PATIENCE_MS = 2500, POINTS = 360, POINTS_MAX = 2000, TOP_ASKED = 50, TOP = 10, CONTROLLERS_MAX = 32 };
 enum { NONE = -1, LEFT_OUT = -2 }; /* node/server/observe/history/series.h */

@@ -26,7 +26,7 @@
 #include "client/admin/times.h"
 #include "client/scan/search.h"
 #include "kafka/wire/kerr.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 #include "services/rest/decoding.h"
 #include "services/rest/v3/v3.h"
 

@@ -5,7 +5,7 @@
 
 #include "client/admin/brokers.h"
 #include "client/admin/moves.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 
 enum { REPLICAS_MAX = INT16_MAX };
 static const int64_t rate_max = INT64_C(1) << 53;

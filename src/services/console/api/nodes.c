@@ -1,6 +1,6 @@
 /* One broker: the logs on its disks, and the end of its life in the cluster. */
 #include "client/admin/brokers.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 
 enum { PATIENCE_MS = 10000 };
 

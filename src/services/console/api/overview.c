@@ -6,7 +6,7 @@
 #include "client/admin/brokers.h"
 #include "client/admin/health.h"
 #include "client/admin/quorum.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 
 enum { PATIENCE_MS = 2000 };
 

@@ -8,8 +8,8 @@
 #include "client/admin/acls.h"
 #include "client/admin/users.h"
 #include "kafka/wire/kerr.h"
+#include "services/console/routes.h"
 #include "services/host/users.h"
-#include "services/http/route.h"
 
 enum { PARTS = 8, QUOTAS = 32 };
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "data/subjects/subject.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 #include "services/registry/call.h"
 #include "services/registry/rights.h"
 

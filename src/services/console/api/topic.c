@@ -4,7 +4,7 @@
 
 #include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
 
 enum { PATIENCE_MS = 3000 };

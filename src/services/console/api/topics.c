@@ -5,7 +5,7 @@
 #include "base/io/clock.h"
 #include "client/admin/brokers.h"
 #include "kafka/record/own_topics.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 
 enum { PATIENCE_MS = 3000 };
 

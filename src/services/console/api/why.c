@@ -1,6 +1,6 @@
 /* What `ottla why` says, for the console (client/admin/explain.h). */
 #include "client/admin/explain.h"
-#include "services/http/route.h"
+#include "services/console/routes.h"
 
 static void answer(struct web_request *q, int status, const struct explanation *x) {
     if (status) return;

@@ -4,7 +4,7 @@
 
 #include "base/hashmap.h"
 #include "kafka/wire/kerr.h"
-#include "services/http/route.h"
+#include "services/rest/routes.h"
 #include "services/rest/v2/assignor.h"
 #include "services/rest/v2/v2.h"
 #include "services/rest/v2/visit.h"

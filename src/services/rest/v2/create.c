@@ -7,7 +7,7 @@
 #include "base/io/clock.h"
 #include "kafka/config/rest.h"
 #include "kafka/wire/kerr.h"
-#include "services/http/route.h"
+#include "services/rest/routes.h"
 #include "services/rest/v2/forward.h"
 #include "services/rest/v2/instance.h"
 #include "services/rest/v2/v2.h"

@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/security/web.h"
-#include "services/http/route.h"
+#include "services/rest/routes.h"
 #include "services/rest/v2/instance.h"
 #include "services/rest/v2/peers.h"
 #include "services/rest/v2/v2.h"

@@ -14,13 +14,13 @@
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "client/admin/groups.h"
 #include "client/security.h"
 #include "kafka/config/alerts.h"
 #include "kafka/config/rest.h"
 #include "kafka/security/tls_context.h"
 #include "kafka/wire/kerr.h"
-#include "services/http/target.h"
 #include "services/rest/v2/member.h"
 
 enum { PLACES = 4096, ASK_MS = 10000, FAREWELL_MS = 500, SENTENCE = 2000, ANNOUNCEMENT = 700 };

@@ -17,7 +17,7 @@
 #include "base/mem.h"
 #include "client/admin/fetch.h"
 #include "kafka/wire/kerr.h"
-#include "services/http/route.h"
+#include "services/rest/routes.h"
 #include "services/rest/v2/v2.h"
 #include "services/rest/v2/visit.h"
 

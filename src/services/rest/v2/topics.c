@@ -4,7 +4,7 @@
 #include "client/admin/configs.h"
 #include "client/admin/offsets.h"
 #include "kafka/record/own_topics.h"
-#include "services/http/route.h"
+#include "services/rest/routes.h"
 #include "services/rest/v2/v2.h"
 #include "services/rest/v3/v3.h"
 

@@ -7,7 +7,7 @@
 #include "kafka/wire/acl.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
-#include "services/http/route.h"
+#include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"
 
 enum { RULES_MAX = 10000 };

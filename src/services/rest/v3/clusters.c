@@ -1,6 +1,6 @@
 /* GET /v3/clusters and what tells about brokers. */
 #include "kafka/wire/kerr.h"
-#include "services/http/route.h"
+#include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"
 
 static void add_cluster(struct web_request *q, const struct metadata_response *r) {

@@ -6,7 +6,7 @@
 #include "api/incremental_alter_configs.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
-#include "services/http/route.h"
+#include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, CHANGES_MAX = 1000, ONE_MAX = 64 << 20 };

@@ -4,7 +4,7 @@
 #include "api/list_partition_reassignments.h"
 #include "client/admin/offsets.h"
 #include "kafka/wire/kerr.h"
-#include "services/http/route.h"
+#include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"
 
 typedef struct metadata_response_metadata_response_partition partition;

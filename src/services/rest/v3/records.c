@@ -6,8 +6,8 @@
 #include "base/json/json_typed.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
-#include "services/http/route.h"
 #include "services/rest/produce.h"
+#include "services/rest/routes.h"
 #include "services/rest/serde.h"
 #include "services/rest/v3/v3.h"
 

@@ -7,7 +7,7 @@
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
-#include "services/http/route.h"
+#include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"
 
 typedef struct create_topics_request_creatable_topic new_topic;

@@ -1,0 +1,68 @@
+/* The routes that the console's pages call. services/http/route.h says what a row means. */
+#ifndef OTTLA_SERVICES_CONSOLE_ROUTES_H
+#define OTTLA_SERVICES_CONSOLE_ROUTES_H
+
+#include "services/http/route.h"
+
+/* clang-format off */
+#define CONSOLE_ROUTES(ROUTE) \
+    ROUTE(GET, "/api/overview", api_overview, 0, "the brokers, their disks, and the cluster's totals") \
+    ROUTE(GET, "/api/health", api_health, 0, "problems, and how to fix them") \
+    ROUTE(GET, "/api/topics", api_topics, 0, "the topics, with their sizes") \
+    ROUTE(GET, "/api/topics/{topic}/partitions", api_partitions, 0, \
+          "the partitions of a topic, with their replicas, offsets and sizes") \
+    ROUTE(GET, "/api/topics/{topic}/groups", api_readers, 0, \
+          "the groups that read a topic, with their lags") \
+    ROUTE(GET, "/api/subjects", api_subjects, 0, "the subjects, each with its format and newest version") \
+    ROUTE(GET, "/api/quorum", api_quorum, 0, "the controllers") \
+    ROUTE(GET, "/api/written", api_written, 0, "how many records were written to each topic") \
+    ROUTE(GET, "/api/lag", api_lag, 0, "how many records each group is behind") \
+    ROUTE(GET, "/api/nodes/{broker}/logs", api_node_logs, 0, "the logs on the disks of a broker") \
+    ROUTE(DELETE, "/api/nodes/{broker}", api_unregister_node, 0, "forget a broker that will not come back") \
+    ROUTE(GET, "/api/moves", api_moves, 0, "the moves of replicas, with their progress") \
+    ROUTE(POST, "/api/moves/plan", api_plan_moves, 0, "plan moves that balance the brokers, or empty one") \
+    ROUTE(POST, "/api/moves", api_begin_moves, ROUTE_LARGE, "start moves") \
+    ROUTE(PUT, "/api/moves/throttle", api_throttle_moves, 0, "limit the rate of moves, or remove the limit") \
+    ROUTE(DELETE, "/api/moves", api_cancel_moves, 0, "cancel all moves") \
+    ROUTE(DELETE, "/api/moves/{topic}/{partition}", api_cancel_move, 0, "cancel the move of a partition") \
+    ROUTE(POST, "/api/elections", api_elect, 0, "elect the preferred leaders") \
+    ROUTE(GET, "/api/acl/test", api_test_acl, 0, "whether a user may do something, and why") \
+    ROUTE(POST, "/api/configs/preview", api_preview_configs, 0, \
+          "convert units, and see what retention would delete") \
+    ROUTE(GET, "/api/users", api_users, 0, "the users whose passwords the cluster knows") \
+    ROUTE(POST, "/api/users", api_set_user, ROUTE_ACCESS, "add a user, or set the password") \
+    ROUTE(DELETE, "/api/users/{user}", api_delete_user, ROUTE_ACCESS, \
+          "delete a user's password, for all mechanisms") \
+    ROUTE(DELETE, "/api/users/{user}/{mechanism}", api_delete_credential, ROUTE_ACCESS, \
+          "delete it for one mechanism") \
+    ROUTE(GET, "/api/quotas", api_quotas, 0, "the quotas of users, clients and addresses") \
+    ROUTE(POST, "/api/quotas", api_set_quotas, 0, "set or remove quotas") \
+    ROUTE(GET, "/api/groups", api_groups, 0, "the groups of all kinds") \
+    ROUTE(GET, "/api/groups/{group}", api_group, 0, "a group with its members and lags") \
+    ROUTE(POST, "/api/groups/{group}/reset", api_reset_group, 0, "preview or apply new offsets for a group") \
+    ROUTE(DELETE, "/api/groups/{group}", api_delete_group, 0, "delete a group") \
+    ROUTE(GET, "/api/topics/{topic}/messages", api_messages, 0, "search the records of a topic") \
+    /* ---- history; the query may have span and end (ms), and points ---- */ \
+    ROUTE(GET, "/api/history", api_history, 0, "the cluster's figures over time, and its busiest topics") \
+    ROUTE(GET, "/api/nodes/{node}/history", api_node_history, 0, "a node's figures over time") \
+    ROUTE(GET, "/api/topics/{topic}/history", api_topic_history, 0, "a topic's traffic over time") \
+    ROUTE(GET, "/api/groups/{group}/history", api_group_history, 0, "a group's lag over time") \
+    /* ---- causes ---- */ \
+    ROUTE(GET, "/api/why/groups/{group}", api_why_group, 0, \
+          "why a group is behind, and its last rebalances") \
+    ROUTE(GET, "/api/why/topics/{topic}", api_why_topic, 0, "why replicas of a topic left the ISR") \
+    ROUTE(GET, "/api/why/nodes/{node}", api_why_node, 0, "why a broker is down or out of sync") \
+    ROUTE(GET, "/api/why/clients", api_why_clients, 0, "what clients were refused or throttled for") \
+    ROUTE(GET, "/api/why/addresses", api_why_addresses, 0, \
+          "clients that never arrived at an advertised address") \
+    /* ---- alerts ---- */ \
+    ROUTE(GET, "/api/alerts", api_alerts, 0, "the alerts, the silences, and the receivers") \
+    ROUTE(GET, "/api/alerts/rules", api_alert_rules, 0, "the rules and their settings") \
+    ROUTE(PATCH, "/api/alerts/rules/{rule}", api_set_alert_rule, 0, "change settings of a rule") \
+    ROUTE(POST, "/api/alerts/silences", api_silence, 0, "add a silence, or replace it") \
+    ROUTE(DELETE, "/api/alerts/silences/{silence}", api_unsilence, 0, "remove a silence")
+/* clang-format on */
+
+CONSOLE_ROUTES(ROUTE_DECLARE)
+
+#endif

@@ -1,0 +1,36 @@
+/* The host of the services: what each of them needs, whichever protocol its requests come by. That is the
+ * users with their logins and rights (users.h), threads for work and for waiting (waiting.h), and limits
+ * (settings.h, budget.h). It knows neither the services nor their fronts, such as services/http.
+ *
+ * One thread calls open, start, stop and free, in this order. Any thread may use the members. */
+#ifndef OTTLA_SERVICES_HOST_HOST_H
+#define OTTLA_SERVICES_HOST_HOST_H
+
+#include "base/io/worker.h"
+#include "services/host/budget.h"
+#include "services/host/settings.h"
+#include "services/host/users.h"
+#include "services/host/waiting.h"
+
+/* Begins as zeros, and must not move. */
+struct service_host {
+    struct web_settings settings;
+    struct web_users *users;
+    struct web_budget budget;
+    struct workers *workers; /* these two: after service_host_start */
+    struct waiting *waiting;
+};
+
+/* Reads the settings, and how users log in; does not connect. Borrows what the cluster and the settings point
+ * to. 0, or OE_INVALID with one line in *error. */
+int service_host_open(struct service_host *host, const struct web_cluster *cluster,
+                      const struct config_layer *settings, struct strbuf *error);
+/* Starts the threads. 0 or OE_LIMIT. */
+int service_host_start(struct service_host *host);
+/* Ends all waits, and returns when the workers have finished. The fronts must have stopped giving them work.
+ * This and service_host_free may also follow a failure. */
+void service_host_stop(struct service_host *host);
+/* After the services have released their users. */
+void service_host_free(struct service_host *host);
+
+#endif

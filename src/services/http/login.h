@@ -1,0 +1,29 @@
+/* The user of an HTTP request. A program names it in the header Authorization. The console logs in once, with
+ * a Kafka user name and password, and keeps the token of its session in a cookie. The host checks both
+ * (services/host/users.h). These functions may block, except with WEB_PROOF_AT_ONCE. */
+#ifndef OTTLA_SERVICES_HTTP_LOGIN_H
+#define OTTLA_SERVICES_HTTP_LOGIN_H
+
+#include "services/host/users.h"
+#include "services/http/route.h"
+
+/* clang-format off */
+#define LOGIN_ROUTES(ROUTE) \
+    ROUTE(GET, "/api/session", web_show_session, 0, "the logged-in user") \
+    ROUTE(POST, "/api/session", web_log_in, ROUTE_OPEN, "log in with a Kafka user name and password") \
+    ROUTE(DELETE, "/api/session", web_log_out, ROUTE_OPEN, "log out")
+/* clang-format on */
+
+LOGIN_ROUTES(ROUTE_DECLARE)
+
+/* Sets q->user, which is held until web_forget_user. false: there is none, and an error answer is set. With
+ * WEB_PROOF_AT_ONCE no answer is set, so that a worker can try again. */
+bool web_identify(struct web_request *q, enum web_proof proof);
+void web_forget_user(struct web_request *q);
+
+/* Does the cluster still accept the login of q->user? false: an error answer is set. */
+bool web_confirm_login(struct web_request *q);
+/* For an answer that has begun and may have no end: is its login, or its session, still valid? */
+bool web_is_still_logged_in(struct web_request *q);
+
+#endif

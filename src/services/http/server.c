@@ -1,0 +1,250 @@
+#include "services/http/server.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/http/listeners.h"
+#include "base/io/connect.h"
+#include "base/io/descriptors.h"
+#include "base/io/machine.h"
+#include "base/io/resolve.h"
+#include "base/io/socket.h"
+#include "base/mem.h"
+#include "services/http/exchange.h"
+#include "services/http/https.h"
+
+enum {
+    CONNECTIONS = 4096,     /* of one listener */
+    GRACE_SECONDS = 2,      /* a stream that is idle is told so before libmicrohttpd closes it */
+    HEADERS_MAX = 32 << 10, /* libmicrohttpd clears this much for each request */
+    NAME_MS = 1000,
+    ADDRESS = HTTP_HOST_MAX + 32,
+};
+
+struct web_server {
+    struct exchanges all;
+    int listeners_n; /* of the next three */
+    struct http_listener listeners[HTTP_LISTENERS];
+    struct exchange_listener contexts[HTTP_LISTENERS];
+    char addresses[HTTP_LISTENERS][ADDRESS];
+    struct https *https; /* NULL: no listener of that kind */
+    char machine[MACHINE_NAME], full_name[RESOLVE_NAME];
+    char *extra_names; /* a copy of the option, with NULs between the names */
+};
+
+/* ---- names and addresses ---- */
+
+static bool is_everywhere(const char *host) {
+    return !*host || !strcmp(host, "0.0.0.0") || !strcmp(host, "::");
+}
+
+static void format_address(const struct http_listener *l, char address[ADDRESS]) {
+    const char *scheme = l->secure ? "https" : "http";
+    const char *host = is_everywhere(l->host) ? "localhost" : l->host;
+
+    if (strchr(host, ':'))
+        snprintf(address, ADDRESS, "%s://[%s]:%d/", scheme, host, l->port);
+    else
+        snprintf(address, ADDRESS, "%s://%s:%d/", scheme, host, l->port);
+}
+
+/* Tells the guard what the header Host may say. 0, or OE_INVALID: too many names. */
+static int allow_host_names(struct web_server *server, const char *extra_names, struct strbuf *error) {
+    struct guard *guard = &server->all.guard;
+
+    machine_name(server->machine);
+    guard->names[guard->n++] = server->machine;
+    for (int i = 0; i < server->listeners_n; i++) {
+        const struct http_listener *l = &server->listeners[i];
+        if (!is_everywhere(l->host)) {
+            guard->names[guard->n++] = l->host;
+        } else if (!*server->full_name) {
+            resolve_own_name(server->full_name, NAME_MS);
+            guard->names[guard->n++] = server->full_name;
+        }
+    }
+
+    server->extra_names = xstrdup(extra_names ? extra_names : "");
+    for (char *rest = server->extra_names, *name; (name = strsep(&rest, ", "));) {
+        if (!*name) continue;
+        if (guard->n == GUARD_NAMES) {
+            strbuf_adds(error, "--name: too many names");
+            return OE_INVALID;
+        }
+        guard->names[guard->n++] = name;
+    }
+    return 0;
+}
+
+const char *web_server_address(const struct web_server *server, int i) {
+    return i < server->listeners_n ? server->addresses[i] : NULL;
+}
+
+/* Best is a listener that other machines can reach, and among those HTTPS. On loopback HTTP is better. */
+static int rank_listener(const struct http_listener *l) {
+    if (connect_is_loopback(l->host)) return l->secure ? 0 : 1;
+    return l->secure ? 3 : 2;
+}
+
+struct web_server_endpoint web_server_endpoint(const struct web_server *server) {
+    const struct http_listener *best = server->listeners;
+    for (int i = 1; i < server->listeners_n; i++)
+        if (rank_listener(&server->listeners[i]) > rank_listener(best)) best = &server->listeners[i];
+
+    bool everywhere = is_everywhere(best->host);
+    return (struct web_server_endpoint){everywhere ? server->full_name : best->host, best->port, best->secure,
+                                        everywhere};
+}
+
+/* ---- opening ---- */
+
+static int bind_listeners(struct web_server *server, const char *list, struct strbuf *error) {
+    int n = http_listeners_open(list, "--listen", true, server->listeners, error);
+    if (n < 0) return n;
+    if (!n) {
+        strbuf_adds(error, "--listen: there is no address");
+        return OE_INVALID;
+    }
+
+    server->listeners_n = n;
+    for (int i = 0; i < n; i++) format_address(&server->listeners[i], server->addresses[i]);
+    return 0;
+}
+
+/* Without logins, everybody who reaches the server has its rights. */
+static int require_loopback(const struct web_server *server, struct strbuf *error) {
+    for (int i = 0; i < server->listeners_n; i++) {
+        if (connect_is_loopback(server->listeners[i].host)) continue;
+        strbuf_addf(error,
+                    "visitors do not log in, so anyone who can reach %s could change the cluster; listen on "
+                    "127.0.0.1, or pass --open-to-all",
+                    server->addresses[i]);
+        return OE_INVALID;
+    }
+    return 0;
+}
+
+/* A request also needs a descriptor for the cluster, and with HTTPS two for the way to libmicrohttpd. */
+static int max_connections(bool is_secure) {
+    int affordable = descriptors_limit() / (is_secure ? 5 : 2);
+    return affordable < CONNECTIONS ? affordable : CONNECTIONS;
+}
+
+/* Gives libmicrohttpd the plain end of an HTTPS connection. */
+static bool add_plain_connection(void *ctx, int listener, int fd, const struct socket_peer *client) {
+    struct web_server *server = ctx;
+    _Alignas(8) char from[SOCKET_ADDRESS];
+    unsigned n = socket_peer_pack(client, from);
+
+    return server->all.library.add_connection(server->listeners[listener].daemon, fd, (void *)from, n) ==
+           MHD_YES;
+}
+
+static int open_https(struct web_server *server, const struct web_server_options *o, struct strbuf *error) {
+    struct https_options options = {o->certificate, o->from, add_plain_connection, server,
+                                    max_connections(true)};
+
+    for (int i = 0; i < server->listeners_n; i++) {
+        struct http_listener *l = &server->listeners[i];
+        if (!l->secure) continue;
+
+        int err = server->https ? 0 : https_create(&options, &server->https, error);
+        if (err) return err;
+        https_add(server->https, i, l->fd);
+        l->fd = -1;
+    }
+    return 0;
+}
+
+int web_server_open(const struct web_server_options *o, struct service_host *host, struct web_server **out,
+                    struct strbuf *error) {
+    struct web_server *server = *out = xcalloc(1, sizeof *server);
+    exchanges_init(&server->all, host);
+
+    const char *why = microhttpd_load(&server->all.library);
+    if (why) {
+        strbuf_addf(error, "the HTTP server cannot be loaded: %s", why);
+        return OE_UNSUPPORTED;
+    }
+
+    int err = bind_listeners(server, o->listeners, error);
+    if (!err) err = allow_host_names(server, o->names, error);
+    if (!err && !o->open_to_all && !web_users_log_in(host->users)) err = require_loopback(server, error);
+    if (!err) err = open_https(server, o, error);
+    return err;
+}
+
+/* ---- serving ---- */
+
+static void log_trouble(void *arg, const char *format, va_list args) {
+    microhttpd_on_trouble("web", false, format, args);
+}
+
+static bool start_listener(struct web_server *server, struct http_listener *l,
+                           struct exchange_listener *context) {
+    struct exchanges *all = &server->all;
+    *context = (struct exchange_listener){all, l->secure};
+    lobby_init(&context->lobby, &all->library, max_connections(l->secure));
+
+    /* With HTTPS libmicrohttpd gets no socket: its connections come by add_plain_connection. */
+    unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_ERROR_LOG;
+    if (l->secure) flags |= MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ITC;
+    struct MHD_OptionItem socket[] = {{l->secure ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, l->fd, NULL},
+                                      {MHD_OPTION_END, 0, NULL}};
+    unsigned idle_seconds = (unsigned)(all->host->settings.idle_ms / 1000 + GRACE_SECONDS);
+
+    /* clang-format off */
+    l->daemon = all->library.start_daemon(flags, 0, NULL, NULL, exchange_step, context,
+        MHD_OPTION_EXTERNAL_LOGGER, log_trouble, server,
+        MHD_OPTION_ARRAY, socket,
+        MHD_OPTION_URI_LOG_CALLBACK, exchange_begin, context,
+        MHD_OPTION_NOTIFY_COMPLETED, exchange_end, context,
+        MHD_OPTION_CONNECTION_LIMIT, lobby_connection_limit(&context->lobby),
+        MHD_OPTION_NOTIFY_CONNECTION, lobby_on_connection, &context->lobby,
+        MHD_OPTION_CONNECTION_TIMEOUT, idle_seconds,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HEADERS_MAX,
+        MHD_OPTION_END);
+    /* clang-format on */
+    if (!l->daemon) return false;
+
+    l->fd = -1; /* the daemon owns it now */
+    return true;
+}
+
+int web_server_start(struct web_server *server, const struct web_site *site, struct strbuf *error) {
+    exchanges_start(&server->all, site);
+
+    for (int i = 0; i < server->listeners_n; i++) {
+        if (start_listener(server, &server->listeners[i], &server->contexts[i])) continue;
+        strbuf_adds(error, "the HTTP server cannot be started");
+        return OE_IO;
+    }
+
+    if (server->https && https_start(server->https)) {
+        strbuf_adds(error, "cannot start a thread for HTTPS");
+        return OE_LIMIT;
+    }
+    return 0;
+}
+
+void web_server_drain(struct web_server *server) {
+    if (!server) return;
+    https_free(server->https);
+    exchanges_drain(&server->all);
+}
+
+void web_server_free(struct web_server *server) {
+    if (!server) return;
+    for (int i = 0; i < server->listeners_n; i++)
+        if (server->listeners[i].daemon) server->all.library.stop_daemon(server->listeners[i].daemon);
+    for (int i = 0; i < server->listeners_n && server->contexts[i].all; i++)
+        lobby_free(&server->contexts[i].lobby);
+
+    exchanges_free(&server->all);
+    http_listeners_close(server->listeners, server->listeners_n);
+    free(server->extra_names);
+    free(server);
+}

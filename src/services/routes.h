@@ -1,0 +1,21 @@
+/* All routes of the web process. The first one in the table that fits a request is taken. */
+#ifndef OTTLA_SERVICES_ROUTES_H
+#define OTTLA_SERVICES_ROUTES_H
+
+#include "services/console/routes.h"
+#include "services/http/login.h"
+#include "services/registry/routes.h"
+#include "services/rest/routes.h"
+
+/* clang-format off */
+#define ROOT_ROUTES(ROUTE) \
+    ROUTE(GET, "/", web_root, 0, "version and cluster") \
+    ROUTE(GET, "/openapi.json", web_openapi, ROUTE_OPEN, "this list")
+/* clang-format on */
+
+ROOT_ROUTES(ROUTE_DECLARE)
+
+extern const struct route web_routes[];
+extern const int web_routes_n;
+
+#endif
