@@ -28,7 +28,7 @@ LAYERS = {
     "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/security"]],
     "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
     "client": [["client"], ["client/admin"], ["client/scan", "client/schemas"]],
-    "services": [["services/host"], ["services/http", "services/alerts"], ["services/registry"], ["services/rest"],
+    "services": [["services/host"], ["services/http"], ["services/alerts", "services/registry"], ["services/rest"],
                  ["services/console"], ["services"]],
     "node": [
         ["node/storage", "node/quota", "node/cluster/image", "node/cluster/raft"],

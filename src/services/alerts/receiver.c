@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/secret.h"
 #include "kafka/security/web.h"
+#include "services/http/target.h"
 
 enum {
     PATIENCE_MS = 10000,
