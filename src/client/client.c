@@ -21,6 +21,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/known_brokers.h"
+#include "client/node_access.h"
 #include "kafka/wire/kerr.h"
 
 enum {
@@ -61,6 +62,7 @@ struct client {
     int16_t last_version;
     char why[CLIENT_WHY_MAX];
     int16_t refusal;
+    struct client_attachment attachment;
 };
 
 bool client_retriable(int16_t code) {
@@ -127,6 +129,7 @@ static void drop_nodes(struct client *c) {
 
 void client_destroy(struct client *c) {
     if (!c) return;
+    if (c->attachment.state) c->attachment.destroy(c->attachment.state);
     client_connection_close(&c->first);
     drop_nodes(c);
     free(c->ids);
@@ -136,6 +139,9 @@ void client_destroy(struct client *c) {
     free(c);
 }
 
+struct client_attachment *client_attachment(struct client *c) {
+    return &c->attachment;
+}
 const char *client_why(const struct client *c) { return c->why; }
 bool client_is_reached(const struct client *c) { return c->is_reached; }
 int16_t client_refusal(const struct client *c) { return c->refusal; }
@@ -478,6 +484,18 @@ static int choose(struct client *c, const struct client_call *call, int64_t dead
     snprintf(c->why, sizeof c->why, "there is no broker %d in the cluster, or it is not running", id);
     return target == CLIENT_NODE ? OE_NOTFOUND : OE_AGAIN; /* a coordinator is being elected */
 }
+
+int client_connect_node(struct client *c, int32_t id, int64_t deadline_ms) {
+    struct client_connection *connection;
+    return choose(c, &(struct client_call){.target = CLIENT_NODE, .node = id}, deadline_ms, &connection);
+}
+
+struct client_connection *client_node_connection(struct client *c, int32_t id) {
+    struct node *n = find_node(c, id);
+    return n && client_connection_is_open(&n->connection) ? &n->connection : NULL;
+}
+
+void client_forget_addresses(struct client *c) { c->is_stale = true; }
 
 /* After an error: forgets what must be looked up again. */
 static void forget(struct client *c, const struct client_call *call, int err) {

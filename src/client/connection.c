@@ -16,10 +16,15 @@
 #include "base/io/clock.h"
 #include "base/io/connect.h"
 #include "client/login.h"
+#include "client/node_access.h"
 #include "client/security.h"
 #include "kafka/wire/kerr.h"
 
-enum { REQUEST_MAX = 1 << 30, FRAME_FIRST = 4096 };
+enum {
+    REQUEST_MAX = 1 << 30,
+    FRAME_FIRST = 4096,
+    STALL_MS = 50, /* of sending, after which a response that has arrived is read first */
+};
 
 __attribute__((format(printf, 3, 4))) static int broken(struct client_connection *c, int err,
                                                         const char *format, ...) {
@@ -96,18 +101,27 @@ static int time_left(int64_t deadline_ms) {
     return left <= 0 ? 0 : left > 3600000 ? 3600000 : (int)left;
 }
 
-static int send_all(struct client_connection *c, const uint8_t *p, size_t n, int64_t deadline_ms) {
+static int send_all(struct client_connection *c, const uint8_t *p, size_t n, int64_t deadline_ms,
+                    client_drain *drain, void *ctx) {
     while (n > 0) {
         ssize_t sent = stream_send(&c->stream, p, n, false);
         if (sent > 0) {
             p += sent;
             n -= (size_t)sent;
-        } else if (sent != OE_AGAIN) {
-            return broken(c, OE_CLOSED, "the broker closed the connection");
-        } else {
-            int err = connect_wait(c->stream.fd, true, time_left(deadline_ms));
-            if (err) return broken(c, err, "cannot send to the broker (%s)", oerr_text(err));
+            continue;
         }
+        if (sent != OE_AGAIN) return broken(c, OE_CLOSED, "the broker closed the connection");
+
+        int wait_ms = time_left(deadline_ms);
+        bool may_drain = drain && c->pending_n > 0 && wait_ms > STALL_MS;
+        int err = connect_wait(c->stream.fd, true, may_drain ? STALL_MS : wait_ms);
+        if (err == OE_TIMEOUT && may_drain) {
+            bool has_response = connect_wait(c->stream.fd, false, 0) == 0;
+            err = has_response ? drain(ctx) : 0;
+        } else if (err) {
+            broken(c, err, "cannot send to the broker (%s)", oerr_text(err));
+        }
+        if (err) return err;
     }
     return 0;
 }
@@ -130,6 +144,11 @@ static int receive_all(struct client_connection *c, uint8_t *p, size_t n, int64_
 
 int client_send(struct client_connection *c, int16_t key, int16_t version, const void *request,
                 int64_t deadline_ms) {
+    return client_send_behind(c, key, version, request, deadline_ms, NULL, NULL);
+}
+
+int client_send_behind(struct client_connection *c, int16_t key, int16_t version, const void *request,
+                       int64_t deadline_ms, client_drain *drain, void *ctx) {
     ASSERT(client_connection_is_open(c));
     const struct api *api = api_find(key);
     ASSERT(api && api_has_version(api, version));
@@ -142,7 +161,7 @@ int client_send(struct client_connection *c, int16_t key, int16_t version, const
     if (err)
         snprintf(c->why, sizeof c->why, "%s request cannot be written: %s", api->name, oerr_text(err));
     else
-        err = send_all(c, w.buf, writer_len(&w), deadline_ms);
+        err = send_all(c, w.buf, writer_len(&w), deadline_ms, drain, ctx);
     writer_free(&w);
     if (err) return err;
     c->next_correlation = (int32_t)((uint32_t)c->next_correlation + 1) & INT32_MAX;

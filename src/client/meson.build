@@ -1,6 +1,8 @@
 sources += files(
-  'assertion.c', 'bearer.c', 'channel.c', 'client.c', 'connection.c', 'known_brokers.c', 'login.c', 'security.c',
+  'assertion.c', 'bearer.c', 'channel.c', 'client.c', 'connection.c', 'known_brokers.c', 'login.c', 'pipeline.c',
+  'security.c',
 )
 subdir('admin')
+subdir('producer')
 subdir('scan')
 subdir('schemas')

@@ -68,7 +68,8 @@ static bool encode(struct web_request *q, const struct production *p, size_t ind
 }
 
 /* Checks their shape before any schema is registered. */
-static bool read_partitions(struct web_request *q, json_t *list, int32_t standard, struct web_record *v) {
+static bool read_partitions(struct web_request *q, json_t *list, int32_t standard,
+                            struct producer_record *v) {
     int64_t now = clock_wall_ms();
     for (size_t i = 0; i < json_array_size(list); i++) {
         json_t *record = json_array_get(list, i);
@@ -76,13 +77,13 @@ static bool read_partitions(struct web_request *q, json_t *list, int32_t standar
         if (!v2_object(q, record, "key value partition") ||
             !v2_number(q, record, "partition", 0, INT32_MAX, &partition))
             return false;
-        v[i] = (struct web_record){.partition = (int32_t)partition, .timestamp = now};
+        v[i] = (struct producer_record){.partition = (int32_t)partition, .timestamp = now};
     }
     return true;
 }
 
 static bool encode_all(struct web_request *q, const struct production *p, const json_t *list,
-                       struct web_record *v) {
+                       struct producer_record *v) {
     const char *object = strchr(q->body.s, '{');
     struct kstr all =
         json_typed_member((struct kstr){object, (int32_t)(q->body.s + q->body.len - object)}, "records");
@@ -98,11 +99,11 @@ static bool encode_all(struct web_request *q, const struct production *p, const 
 
 static int code_of(int16_t error) {
     if (error == KERR_TOPIC_AUTHORIZATION_FAILED) return 40301;
-    if (web_record_is_invalid(error)) return 40002;
+    if (producer_error_is_invalid_record(error)) return 40002;
     return client_retriable(error) ? 50003 : 50002;
 }
 
-static void add_result(struct web_request *q, const struct web_record *r) {
+static void add_result(struct web_request *q, const struct producer_record *r) {
     struct json *j = &q->json;
     json_open(j, '{');
     if (r->error) {
@@ -120,7 +121,7 @@ static void add_result(struct web_request *q, const struct web_record *r) {
     json_close(j, '}');
 }
 
-static void add_results(struct web_request *q, const struct production *p, const struct web_record *v,
+static void add_results(struct web_request *q, const struct production *p, const struct producer_record *v,
                         int n) {
     json_open(&q->json, '{');
     json_key(&q->json, "offsets");
@@ -144,16 +145,18 @@ static json_t *list_of_body(struct web_request *q) {
     return json_array_size(list) || v2_missing(q, "records") ? list : NULL;
 }
 
-static void encode_and_write(struct web_request *q, struct production *p, json_t *list, int32_t partition) {
+static void encode_and_write(struct web_request *q, struct production *p, json_t *list,
+                             const struct metadata_response *metadata, int32_t partition) {
     int n = (int)json_array_size(list);
     if (!web_afford_or_refuse(q, (size_t)n * WEB_RECORD_BYTES)) return;
-    struct web_record *v = arena_calloc(&q->admin.arena, (size_t)n, sizeof *v);
-    if (!v)
+    struct producer_record *v = arena_calloc(&q->admin.arena, (size_t)n, sizeof *v);
+    if (!v) {
         web_refuse(q, 413, 0, "too many records");
-    else if (read_partitions(q, list, partition, v) && find_schema(q, p, q->parsed, KEY) &&
-             find_schema(q, p, q->parsed, VALUE) && encode_all(q, p, list, v) &&
-             web_produce(q, q->args[0], v, n))
+    } else if (read_partitions(q, list, partition, v) && find_schema(q, p, q->parsed, KEY) &&
+               find_schema(q, p, q->parsed, VALUE) && encode_all(q, p, list, v)) {
+        web_produce(q, q->args[0], metadata, v, n);
         add_results(q, p, v, n);
+    }
     web_schema_release(&p->schemas[KEY].schema);
     web_schema_release(&p->schemas[VALUE].schema);
 }
@@ -196,7 +199,7 @@ static void produce(struct web_request *q) {
     else if (code)
         web_refuse_kafka(q, q->args[0].s, code, KSTR_NULL);
     else if (!p->names_partition || (named = v2_partition(q, &r)))
-        encode_and_write(q, p, list, named ? named->partition_index : -1);
+        encode_and_write(q, p, list, &r, named ? named->partition_index : -1);
     if (!q->again) web_forget_body(q);
 }
 

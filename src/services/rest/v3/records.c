@@ -38,7 +38,7 @@ struct found {
 };
 
 struct entries {
-    struct web_record *records;
+    struct producer_record *records;
     struct entry *v;
     int n;
     struct found found[FOUND_MAX]; /* a ring: most records of a body share their schemas */
@@ -195,7 +195,7 @@ static bool read_header_value(struct web_request *q, const json_t *x, struct kby
     return out->len >= 0;
 }
 
-static const char *take_headers(struct web_request *q, json_t *list, struct web_record *r) {
+static const char *take_headers(struct web_request *q, json_t *list, struct producer_record *r) {
     static const char wrong[] = "headers must list objects with a name, and a value in base64";
     size_t i, n = json_array_size(list);
     json_t *h;
@@ -213,16 +213,16 @@ static const char *take_headers(struct web_request *q, json_t *list, struct web_
     return NULL;
 }
 
-static struct web_record *add_entry(struct entries *e) {
-    struct web_record *r = &e->records[e->n++];
-    *r = (struct web_record){.partition = -1, .timestamp = clock_wall_ms()};
+static struct producer_record *add_entry(struct entries *e) {
+    struct producer_record *r = &e->records[e->n++];
+    *r = (struct producer_record){.partition = -1, .timestamp = clock_wall_ms()};
     return r;
 }
 
 static void take_record(struct web_request *q, json_t *object, struct kstr typed, struct entries *e) {
     struct entry *to = &e->v[e->n];
     int64_t n;
-    struct web_record *r = add_entry(e);
+    struct producer_record *r = add_entry(e);
     const json_t *partition = json_object_get(object, "partition_id"), *id = json_object_get(object, "id");
     if (is_given(id)) to->id = keep(q, name_of(q, id));
     to->code = SERDE_BAD_REQUEST;
@@ -249,13 +249,22 @@ static void take_record(struct web_request *q, json_t *object, struct kstr typed
         r->partition = (int32_t)n;
 }
 
-/* Writes the valid records; the others keep their error. */
-static bool write_entries(struct web_request *q, struct entries *e) {
-    struct web_record *good = arena_calloc(&q->admin.arena, (size_t)e->n + 1, sizeof *good);
+/* Writes the valid records; the others keep their error. metadata NULL: the cluster is asked for it. */
+static bool write_entries(struct web_request *q, struct entries *e,
+                          const struct metadata_response *metadata) {
+    struct producer_record *good = arena_calloc(&q->admin.arena, (size_t)e->n + 1, sizeof *good);
+    if (!good) return false;
+
     int n = 0;
-    for (int i = 0; good && i < e->n; i++)
+    for (int i = 0; i < e->n; i++)
         if (!e->v[i].wrong) good[n++] = e->records[i];
-    if (!good || (n && !web_produce(q, q->args[1], good, n))) return false;
+    if (n == 0) return true;
+
+    struct metadata_response fresh;
+    bool has_topic = metadata ? v3_check_topic(q, q->args[1], metadata) : v3_metadata(q, q->args[1], &fresh);
+    if (!has_topic) return false;
+    web_produce(q, q->args[1], metadata ? metadata : &fresh, good, n);
+
     n = 0;
     for (int i = 0; i < e->n; i++)
         if (!e->v[i].wrong) e->records[i] = good[n++];
@@ -279,7 +288,7 @@ static void add_part(struct web_request *q, const char *name, const struct part 
 }
 
 static void add_place(struct web_request *q, struct kstr id, const struct entry *e,
-                      const struct web_record *r) {
+                      const struct producer_record *r) {
     char time[DATE_TEXT];
     json_str(&q->json, "cluster_id", id);
     json_str(&q->json, "topic_name", q->args[1]);
@@ -297,11 +306,11 @@ static int code_of(int16_t error) {
     case KERR_UNKNOWN_TOPIC_OR_PARTITION: return 404;
     case KERR_MESSAGE_TOO_LARGE:
     case KERR_RECORD_LIST_TOO_LARGE: return 413;
-    default: return web_record_is_invalid(error) ? 400 : client_retriable(error) ? 50003 : 50002;
+    default: return producer_error_is_invalid_record(error) ? 400 : client_retriable(error) ? 50003 : 50002;
     }
 }
 
-static void add_error(struct web_request *q, const struct entry *e, const struct web_record *r) {
+static void add_error(struct web_request *q, const struct entry *e, const struct producer_record *r) {
     json_int(&q->json, "error_code", e->wrong ? e->code : code_of(r->error));
     if (e->wrong)
         json_text(&q->json, "message", e->wrong);
@@ -325,7 +334,8 @@ static bool make_room(struct web_request *q, struct entries *e, int n) {
 /* Finds where the objects of a body end, and never goes back, however the body is cut. */
 struct row {
     struct kstr cluster;
-    size_t seen; /* bytes of the object that has begun */
+    const struct metadata_response *metadata; /* NULL in a stream, which may outlive it */
+    size_t seen;                              /* bytes of the object that has begun */
     int64_t depth;
     bool in_text, escaped;
     bool has_answered;
@@ -407,7 +417,7 @@ static const char *take_objects(struct web_request *q, struct row *s, struct ent
 }
 
 static void add_line(struct web_request *q, struct kstr cluster, const struct entry *e,
-                     const struct web_record *r) {
+                     const struct producer_record *r) {
     q->json.comma = false;
     json_open(&q->json, '{');
     if (e->wrong || r->error) {
@@ -446,7 +456,7 @@ static bool produce_more(struct web_request *q) {
     forget_schemas(&e);
     if (!e.n && !s->has_answered && (broken || !q->body_goes_on)) {
         web_refuse(q, 400, 400, "%s", broken ? broken : "there is no record in the body");
-    } else if (write_entries(q, &e)) {
+    } else if (write_entries(q, &e, s->metadata)) {
         for (int i = 0; i < e.n; i++) add_line(q, s->cluster, &e.v[i], &e.records[i]);
     } else if (s->has_answered) {
         repeat_refusal(q, e.n);
@@ -461,22 +471,28 @@ static bool produce_more(struct web_request *q) {
 /* The objects of the body, one after another; blanks between them are allowed. */
 void v3_produce(struct web_request *q) {
     struct row *s = q->state = arena_calloc(&q->admin.arena, 1, sizeof *s);
-    struct metadata_response topic;
-    if (!v3_cluster(q, &s->cluster) || !v3_may_change(q, q->args[1])) return;
-    if (!q->body_goes_on)
-        produce_more(q);
-    else if (v3_metadata(q, q->args[1], &topic))
-        q->more = produce_more;
+    struct metadata_response metadata;
+    if (!v3_cluster_and_topic(q, q->args[1], &metadata) || !v3_may_change(q, q->args[1])) return;
+
+    s->cluster = metadata.cluster_id;
+    if (q->body_goes_on) {
+        if (v3_check_topic(q, q->args[1], &metadata)) q->more = produce_more;
+        return;
+    }
+    s->metadata = &metadata;
+    produce_more(q);
+    s->metadata = NULL;
 }
 
 /* {"entries":[{"id":…, …},…]} */
 static void produce_batch(struct web_request *q) {
     struct entries e = {0};
-    struct kstr id;
+    struct metadata_response metadata;
     json_t *body = web_records_body(q), *list = NULL, *object;
     size_t i;
-    if (!body || !web_member_list(q, body, "entries", &list) || !v3_cluster(q, &id) ||
-        !v3_may_change(q, q->args[1]) || !make_room(q, &e, (int)json_array_size(list)))
+    if (!body || !web_member_list(q, body, "entries", &list) ||
+        !v3_cluster_and_topic(q, q->args[1], &metadata) || !v3_may_change(q, q->args[1]) ||
+        !make_room(q, &e, (int)json_array_size(list)))
         return;
     struct kstr typed = json_typed_member((struct kstr){strchr(q->body.s, '{'), q->body.len}, "entries");
     const char *at = list ? typed.s + 1 : NULL;
@@ -486,7 +502,7 @@ static void produce_batch(struct web_request *q) {
         web_refuse(q, 400, 400, "entries is missing or empty");
         return;
     }
-    if (!write_entries(q, &e)) return;
+    if (!write_entries(q, &e, &metadata)) return;
     q->status = 207;
     json_open(&q->json, '{');
     for (int failures = 0; failures < 2; failures++) {
@@ -500,7 +516,7 @@ static void produce_batch(struct web_request *q) {
             if (failed)
                 add_error(q, &e.v[k], &e.records[k]);
             else
-                add_place(q, id, &e.v[k], &e.records[k]);
+                add_place(q, metadata.cluster_id, &e.v[k], &e.records[k]);
             json_close(&q->json, '}');
         }
         json_close(&q->json, ']');

@@ -8,7 +8,7 @@
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
 
-enum { PATH_MAX_BYTES = 64 << 10, PATIENCE_MS = 3000 };
+enum { PATH_MAX_BYTES = 64 << 10 };
 
 /* ---- addresses ---- */
 
@@ -100,53 +100,41 @@ void v3_related(struct web_request *q, const char *key, struct kstr cluster, con
 /* ---- the cluster ---- */
 
 /* n: 0 no topic, 1 that one, -1 all */
-static void fill(struct metadata_request *m, struct metadata_request_metadata_request_topic *one,
-                 const struct kstr *topic, int32_t n) {
-    metadata_request_init(m);
-    metadata_request_metadata_request_topic_init(one);
-    m->allow_auto_topic_creation = false;
-    m->topics = one;
-    m->topics_n = n;
-    if (topic) one->name = *topic;
-}
-
-static bool ask_metadata(struct web_request *q, struct kstr *topic, int32_t n, struct metadata_response *r) {
-    struct metadata_request_metadata_request_topic one;
-    struct metadata_request m;
-    fill(&m, &one, topic, n);
+static bool ask_metadata(struct web_request *q, const struct kstr *topic, int32_t n,
+                         struct metadata_response *r) {
+    struct metadata_request_metadata_request_topic one = {.name = topic ? *topic : KSTR("")};
+    struct metadata_request m = {.topics = &one, .topics_n = n, .allow_auto_topic_creation = false};
     return web_call_any(q, API_METADATA, &m, r);
 }
 
-bool v3_try_metadata(struct web_request *q, struct kstr topic, struct arena *a, struct metadata_response *r) {
-    struct metadata_request_metadata_request_topic one;
-    struct metadata_request m;
-    fill(&m, &one, &topic, 1);
-    return !client_do(q->admin.client, &(struct client_call){.key = API_METADATA,
-                                                             .request = &m,
-                                                             .response = r,
-                                                             .arena = a,
-                                                             .timeout_ms = PATIENCE_MS}) &&
-           r->topics_n == 1 &&
-           (!r->topics[0].error_code || r->topics[0].error_code == KERR_LEADER_NOT_AVAILABLE);
+static bool check_cluster(struct web_request *q, struct kstr id) {
+    if (kstr_equal(id, q->args[0])) return true;
+    web_refuse(q, 404, 404, "this is cluster %.*s; there is no other one here", id.len, id.s);
+    return false;
 }
 
 bool v3_cluster(struct web_request *q, struct kstr *id) {
     struct metadata_response r;
     if (!ask_metadata(q, NULL, 0, &r)) return false;
     *id = r.cluster_id;
-    if (kstr_equal(*id, q->args[0])) return true;
-    web_refuse(q, 404, 404, "this is cluster %.*s; there is no other one here", id->len, id->s);
-    return false;
+    return check_cluster(q, *id);
 }
 
-bool v3_metadata(struct web_request *q, struct kstr topic, struct metadata_response *r) {
-    if (!ask_metadata(q, topic.len < 0 ? NULL : &topic, topic.len < 0 ? -1 : 1, r)) return false;
-    if (topic.len < 0) return true;
+bool v3_cluster_and_topic(struct web_request *q, struct kstr topic, struct metadata_response *r) {
+    return ask_metadata(q, &topic, 1, r) && check_cluster(q, r->cluster_id);
+}
+
+bool v3_check_topic(struct web_request *q, struct kstr topic, const struct metadata_response *r) {
     int16_t code = r->topics_n == 1 ? r->topics[0].error_code : KERR_UNKNOWN_TOPIC_OR_PARTITION;
     /* a topic without a leader is there all the same */
     if (!code || code == KERR_LEADER_NOT_AVAILABLE) return true;
     web_refuse_kafka(q, topic.s, code, KSTR_NULL);
     return false;
+}
+
+bool v3_metadata(struct web_request *q, struct kstr topic, struct metadata_response *r) {
+    if (topic.len < 0) return ask_metadata(q, NULL, -1, r);
+    return ask_metadata(q, &topic, 1, r) && v3_check_topic(q, topic, r);
 }
 
 const char *v3_why_stray(struct web_request *q, json_t *object, const char *known) {

@@ -9,6 +9,10 @@
 /* Is the route's {cluster}, its first argument, the cluster behind this process? *id gets its id. false: an
  * error answer is set. */
 bool v3_cluster(struct web_request *q, struct kstr *id);
+/* The same, and what the cluster says of a topic, in one request. The topic is not checked yet. */
+bool v3_cluster_and_topic(struct web_request *q, struct kstr topic, struct metadata_response *r);
+/* Does the topic exist, according to that response? false: an error answer is set. */
+bool v3_check_topic(struct web_request *q, struct kstr topic, const struct metadata_response *r);
 
 /* The running broker that the route's second argument names, in the arena. NULL: an error answer is set. */
 const struct metadata_response_metadata_response_broker *v3_broker(struct web_request *q);
@@ -32,8 +36,6 @@ const char *v3_path(struct web_request *q, const char *format, ...);
 /* Metadata of one topic, or, with name null, of all. false: an error answer is set, also for a topic that
  * does not exist. */
 bool v3_metadata(struct web_request *q, struct kstr topic, struct metadata_response *r);
-/* Of one topic, in the middle of an answer: false sets no error. */
-bool v3_try_metadata(struct web_request *q, struct kstr topic, struct arena *a, struct metadata_response *r);
 
 /* Keeps a request from changing one of ottla's own topics, or deleting one of Kafka's internal ones, unless
  * its query says force=true. That prevents accidents; the ACLs do the rest. false: an error answer is set. */

@@ -1,0 +1,1 @@
+sources += files('append.c', 'producer.c', 'write.c')

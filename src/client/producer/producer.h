@@ -1,0 +1,75 @@
+/* A producer: pipelined, idempotent (KIP-98) and, with a transactional id, transactional. It always waits for
+ * all replicas in sync. It has no thread and no buffer: the caller collects records, and each write returns
+ * when all of them have a result.
+ *
+ * Functions return 0 or Kafka's error code; a cluster that does not answer is KERR_NETWORK_EXCEPTION, and
+ * client_why says more. They block; one owner, on the thread of the producer's client. */
+#ifndef OTTLA_CLIENT_PRODUCER_PRODUCER_H
+#define OTTLA_CLIENT_PRODUCER_PRODUCER_H
+
+#include "api/metadata.h"
+#include "client/client.h"
+#include "kafka/record/batch.h"
+
+struct producer;
+
+struct producer_options {
+    const char *transactional_id; /* copied; NULL: no transactions */
+    int transaction_timeout_ms;
+    /* Write without a producer id if the cluster gives none: the login lacks IdempotentWrite (before Kafka
+     * 2.8), the topic has an old message format, or the controllers are down. A retry may then store records
+     * twice. Not with a transactional id. */
+    bool allows_duplicates;
+};
+
+struct producer_record {
+    struct kbytes key, value; /* p NULL: null, and then len is -1 */
+    struct record_header *headers;
+    int32_t headers_n;
+    int32_t partition; /* -1: as Java's producer chooses it; the choice is stored here */
+    int64_t timestamp; /* ms since 1970 */
+    /* the result */
+    int64_t offset;      /* -1: not known */
+    int16_t error;       /* 0: the record is stored. After a retriable error it may be stored nevertheless */
+    struct kstr message; /* about the error; may be null */
+};
+
+struct producer_write {
+    struct kstr topic;
+    struct producer_record *records;
+    int records_n;
+    struct arena *arena;    /* for bookkeeping, responses and the records' messages */
+    int request_timeout_ms; /* for one request */
+    int retry_ms;           /* no retry begins later than this after the start of the write */
+    /* Retry only after a broken connection or a change of leader, and report other retriable errors, such as
+     * too few replicas, at once. */
+    bool fails_fast;
+    /* What the cluster has just said about this one topic. NULL: the producer uses what it knows, or asks. */
+    const struct metadata_response *metadata;
+};
+
+/* Does not connect. The client is borrowed for the producer's life. */
+struct producer *producer_create(struct client *client, const struct producer_options *options);
+/* The cluster aborts an open transaction after its timeout. NULL is allowed. */
+void producer_destroy(struct producer *p);
+/* A producer that the client owns, so that a pool of clients keeps its producer ids. It allows duplicates. */
+struct producer *producer_of_client(struct client *client);
+
+/* Stores each record at most once, and in the given order within its partition. A record that the topic
+ * rejects costs the others nothing. Sets the result of every record, and returns the first error among
+ * them. A transactional producer writes only inside a transaction. */
+int16_t producer_write(struct producer *p, const struct producer_write *write);
+/* Does this error mean that the record itself is wrong, so that it will never be accepted? */
+bool producer_error_is_invalid_record(int16_t error);
+
+/* ---- transactions ---- */
+
+/* The first one fences earlier producers with the same transactional id, and aborts what they left open. */
+int16_t producer_begin(struct producer *p);
+/* If a record of the transaction has failed, this returns its error, and the caller must abort. After a
+ * retriable error of the commit itself the outcome is not known: commit again. After KERR_PRODUCER_FENCED or
+ * KERR_INVALID_PRODUCER_EPOCH the producer is of no more use. */
+int16_t producer_commit(struct producer *p);
+int16_t producer_abort(struct producer *p);
+
+#endif
