@@ -58,6 +58,13 @@ int16_t schema_refused(struct schema_client *c, int16_t code) {
                        kerr_message(code), kerr_name(code));
 }
 
+int16_t schema_call_failed(struct schema_client *c, int err) {
+    int16_t code = KERR_NETWORK_EXCEPTION;
+    if (err == OE_INVALID) code = KERR_INVALID_REQUEST;
+    if (err == OE_UNSUPPORTED) code = KERR_UNSUPPORTED_VERSION;
+    return schema_fail(c, code, "%s", client_why(c->admin.client));
+}
+
 static int16_t call_within(struct schema_client *c, int32_t node, int16_t key, const void *request,
                            void *response, int timeout_ms) {
     int err = client_do(c->admin.client, &(struct client_call){.key = key,
@@ -67,10 +74,7 @@ static int16_t call_within(struct schema_client *c, int32_t node, int16_t key, c
                                                                .response = response,
                                                                .timeout_ms = timeout_ms,
                                                                .arena = &c->admin.arena});
-    int16_t code = err == OE_INVALID       ? KERR_INVALID_REQUEST
-                   : err == OE_UNSUPPORTED ? KERR_UNSUPPORTED_VERSION
-                                           : KERR_NETWORK_EXCEPTION;
-    return err ? schema_fail(c, code, "%s", client_why(c->admin.client)) : 0;
+    return err ? schema_call_failed(c, err) : 0;
 }
 
 int16_t schema_call(struct schema_client *c, int32_t node, int16_t key, const void *request, void *response) {

@@ -35,6 +35,8 @@ struct schema_place {
 
 /* Sends a request to that node, or with -1 to any. */
 int16_t schema_call(struct schema_client *c, int32_t node, int16_t key, const void *request, void *response);
+/* The code for an error of client_do. */
+int16_t schema_call_failed(struct schema_client *c, int err);
 /* Returns the code, which is not 0. */
 int16_t schema_fail(struct schema_client *c, int16_t code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -19,9 +19,8 @@
 #include "api/describe_cluster.h"
 #include "api/describe_groups.h"
 #include "api/describe_producers.h"
-#include "api/produce.h"
-#include "base/io/clock.h"
 #include "client/admin/configs.h"
+#include "client/producer/append.h"
 #include "client/schemas/schema_topic.h"
 #include "data/subjects/records.h"
 #include "kafka/record/batch.h"
@@ -121,51 +120,33 @@ int16_t schema_writer_check_alone(struct schema_client *c) {
 
 /* ---- batches ---- */
 
-static int16_t produce(struct schema_client *c, const struct schema_place *p, struct krecords batch,
-                       int64_t *offset) {
-    struct produce_request_partition_produce_data partition = {.records = batch};
-    struct produce_request_topic_produce_data topic = {.name = KSTR(SCHEMAS_TOPIC),
-                                                       .topic_id = p->topic_id,
-                                                       .partition_data = &partition,
-                                                       .partition_data_n = 1};
-    struct produce_request q = {.transactional_id = KSTR_NULL,
-                                .acks = -1,
-                                .timeout_ms = c->admin.timeout_ms * 3 / 4, /* so that the answer is in time */
-                                .topic_data = &topic,
-                                .topic_data_n = 1};
-    struct produce_response r;
-    int16_t code = schema_call(c, p->leader, API_PRODUCE, &q, &r);
-    if (code) return code;
-    if (r.responses_n != 1 || r.responses->partition_responses_n != 1)
-        return schema_refused(c, KERR_UNKNOWN_SERVER_ERROR);
-    *offset = r.responses->partition_responses->base_offset;
-    return schema_refused(c, r.responses->partition_responses->error_code);
-}
-
 static int16_t send_records(struct schema_client *c, const struct schema_place *p,
                             const struct registry_record *records, int64_t *offset) {
-    struct batch_options options = BATCH_OPTIONS_NONE;
-    struct batch_builder b;
-    uint8_t *bytes = NULL;
+    struct producer_records batch = {0};
     size_t size = 0;
-    int err = 0;
-    for (const struct registry_record *r = records; r; r = r->next)
+    for (const struct registry_record *r = records; r; r = r->next) {
+        producer_records_add_text(&batch, r->key, r->value);
         size += 2 * strlen(r->key) + (r->value ? strlen(r->value) : 0);
-    struct codec *codec = size > PLAIN_MAX ? codec_create() : NULL;
-    if (codec) options.compression = COMPRESSION_ZSTD;
-    options.producer_id = SCHEMA_PRODUCER_ID;
-    options.producer_epoch = p->epoch;
-    options.base_sequence = p->sequence;
-    batch_builder_init(&b, &options, BATCH_MAX);
-    for (const struct registry_record *r = records; r && !err; r = r->next)
-        err = batch_builder_add(&b, clock_wall_ms(), r->key, strlen(r->key), r->value,
-                                r->value ? strlen(r->value) : 0);
-    if (!err) err = batch_builder_finish(&b, codec, &bytes, &size);
-    int16_t code = err ? KERR_MESSAGE_TOO_LARGE
-                       : produce(c, p, (struct krecords){.p = bytes, .len = (int32_t)size}, offset);
-    batch_builder_free(&b);
-    if (codec) codec_destroy(codec);
-    if (code != KERR_MESSAGE_TOO_LARGE && code != KERR_RECORD_LIST_TOO_LARGE) return code;
+    }
+
+    struct producer_append append = {.topic = KSTR(SCHEMAS_TOPIC),
+                                     .topic_id = p->topic_id,
+                                     .leader = p->leader,
+                                     .options = BATCH_OPTIONS_NONE,
+                                     .max_bytes = BATCH_MAX,
+                                     .timeout_ms = c->admin.timeout_ms};
+    append.options.producer_id = SCHEMA_PRODUCER_ID;
+    append.options.producer_epoch = p->epoch;
+    append.options.base_sequence = p->sequence;
+    if (size > PLAIN_MAX) append.options.compression = COMPRESSION_ZSTD;
+
+    int err = producer_append(c->admin.client, &append, &batch, &c->admin.arena);
+    vec_free(&batch);
+    if (err) return schema_call_failed(c, err);
+
+    *offset = append.offset;
+    if (append.error != KERR_MESSAGE_TOO_LARGE && append.error != KERR_RECORD_LIST_TOO_LARGE)
+        return schema_refused(c, append.error);
     return schema_fail(c, KERR_MESSAGE_TOO_LARGE,
                        "The change is too large for the topic " SCHEMAS_TOPIC
                        ": it has %zu bytes; raise max.message.bytes",

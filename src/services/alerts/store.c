@@ -2,31 +2,19 @@
 
 #include "api/create_topics.h"
 #include "api/describe_cluster.h"
-#include "api/produce.h"
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "client/admin/fetch.h"
 #include "client/admin/offsets.h"
+#include "client/producer/append.h"
 #include "kafka/wire/kerr.h"
 
-enum {
-    BY_NAME = 12,
-    REPLICAS = 3,
-    FETCH_BYTES = 1 << 20,
-    BATCH_MAX = 1 << 20,
-    PAUSE_MS = 100,
-    KEY_MAX = 200
-};
+enum { REPLICAS = 3, FETCH_BYTES = 1 << 20, BATCH_MAX = 1 << 20, PAUSE_MS = 100, KEY_MAX = 200 };
 
 static int call(struct store *s, int16_t key, const void *request, void *response) {
     return client_do(s->admin->client,
-                     &(struct client_call){.key = key,
-                                           .at_most = key == API_PRODUCE ? BY_NAME : 0,
-                                           .target = key == API_PRODUCE ? CLIENT_NODE : CLIENT_ANY,
-                                           .node = s->leader,
-                                           .request = request,
-                                           .response = response,
-                                           .arena = &s->admin->arena});
+                     &(struct client_call){
+                         .key = key, .request = request, .response = response, .arena = &s->admin->arena});
 }
 
 static bool has_silent_leader(struct store *s) { return s->is_silent && s->is_silent(s, s->leader); }
@@ -122,38 +110,21 @@ int16_t store_read(struct store *s, struct store_record **v, int *n, bool *is_ne
 
 /* ---- writing ---- */
 
-static int16_t send_batch(struct store *s, struct krecords batch) {
-    struct produce_request_partition_produce_data partition = {.records = batch};
-    struct produce_request_topic_produce_data topic = {
-        .name = KSTR(ALERTS_TOPIC), .partition_data = &partition, .partition_data_n = 1};
-    struct produce_request q = {.transactional_id = KSTR_NULL,
-                                .acks = -1,
-                                .timeout_ms =
-                                    s->admin->timeout_ms * 3 / 4, /* so that the answer is in time */
-                                .topic_data = &topic,
-                                .topic_data_n = 1};
-    struct produce_response r;
-    if (call(s, API_PRODUCE, &q, &r)) return KERR_NETWORK_EXCEPTION;
-    return r.responses_n == 1 && r.responses->partition_responses_n == 1
-               ? r.responses->partition_responses->error_code
-               : KERR_UNKNOWN_SERVER_ERROR;
-}
-
 int16_t store_write(struct store *s, const struct store_record *v, int n) {
-    struct batch_builder b;
-    uint8_t *bytes = NULL;
-    size_t size = 0;
-    int err = 0;
     int16_t code = locate(s);
     if (code) return code;
-    batch_builder_init(&b, &BATCH_OPTIONS_NONE, BATCH_MAX);
-    for (int i = 0; i < n && !err; i++)
-        err = batch_builder_add(&b, clock_wall_ms(), v[i].key, strlen(v[i].key), v[i].value,
-                                v[i].value ? strlen(v[i].value) : 0);
-    if (!err) err = batch_builder_finish(&b, NULL, &bytes, &size);
-    code = err ? KERR_MESSAGE_TOO_LARGE : send_batch(s, (struct krecords){.p = bytes, .len = (int32_t)size});
-    batch_builder_free(&b);
-    return settle(s, code);
+
+    struct producer_records batch = {0};
+    for (int i = 0; i < n; i++) producer_records_add_text(&batch, v[i].key, v[i].value);
+    struct producer_append append = {.topic = KSTR(ALERTS_TOPIC),
+                                     .leader = s->leader,
+                                     .options = BATCH_OPTIONS_NONE,
+                                     .max_bytes = BATCH_MAX,
+                                     .timeout_ms = s->admin->timeout_ms};
+
+    int err = producer_append(s->admin->client, &append, &batch, &s->admin->arena);
+    vec_free(&batch);
+    return settle(s, err ? KERR_NETWORK_EXCEPTION : append.error);
 }
 
 /* One replica in sync is enough, because alerts matter most when brokers are down. Small segments keep the
