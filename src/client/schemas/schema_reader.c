@@ -19,6 +19,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "client/admin/offsets.h"
+#include "client/admin/replay.h"
 #include "client/schemas/schema_topic.h"
 #include "data/subjects/records.h"
 #include "kafka/record/batch.h"
@@ -26,7 +27,6 @@
 #include "kafka/wire/kerr.h"
 
 enum {
-    FETCH_BYTES = 1 << 20,
     GLANCE_MS = 1000, /* for a replica that others can stand in for */
     SURVEY_MS = 5000,
     STAY_MS = 1000,
@@ -97,18 +97,22 @@ int16_t schema_describe(struct schema_client *c, int32_t node, const char *topic
     return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : schema_refused(c, code);
 }
 
-int16_t schema_fetch(struct schema_client *c, const struct schema_place *p, struct admin_fetch *f) {
+static void aim_fetch(struct admin_fetch *f, const struct schema_place *p) {
     f->topic = KSTR(SCHEMAS_TOPIC);
     f->topic_id = p->topic_id;
     f->leader = p->leader;
     f->leader_epoch = p->leader_epoch;
-    int16_t code = admin_fetch(&c->admin, f);
-    if (!code && f->withheld)
-        return schema_fail(c, KERR_KAFKA_STORAGE_ERROR, ADMIN_DAMAGED ", and waits for a repair",
-                           SCHEMAS_TOPIC, 0, (long long)f->damaged_offset);
+}
 
-    bool is_held_back = !code && f->next == f->from && f->from < f->last_stable && f->throttled;
-    return schema_refused(c, is_held_back ? KERR_THROTTLING_QUOTA_EXCEEDED : code);
+static int16_t explain_fetch(struct schema_client *c, const struct admin_fetch *f, int16_t code) {
+    if (!f->withheld) return schema_refused(c, code);
+    return schema_fail(c, code, ADMIN_DAMAGED ", and waits for a repair", SCHEMAS_TOPIC, 0,
+                       (long long)f->damaged_offset);
+}
+
+int16_t schema_fetch(struct schema_client *c, const struct schema_place *p, struct admin_fetch *f) {
+    aim_fetch(f, p);
+    return explain_fetch(c, f, replay_fetch(&c->admin, f));
 }
 
 /* ---- the leader ---- */
@@ -189,10 +193,10 @@ static bool still_leads(struct schema_reader *r) {
     return p && r->is_located;
 }
 
-static int16_t ask_offset(struct schema_reader *r, int64_t which, int64_t *offset) {
-    struct offset_at at = {KSTR(SCHEMAS_TOPIC), 0, r->place.leader, which};
-    int16_t code = offsets_ask(&r->client.admin, &at, 1, false) ? KERR_NETWORK_EXCEPTION : at.error;
-    *offset = at.offset;
+/* A new leader refuses this until it knows how much is committed. */
+static int16_t check_end_is_known(struct schema_reader *r) {
+    struct offset_at end = {KSTR(SCHEMAS_TOPIC), 0, r->place.leader, OFFSET_LATEST};
+    int16_t code = offsets_ask(&r->client.admin, &end, 1, false) ? KERR_NETWORK_EXCEPTION : end.error;
     return schema_refused(&r->client, code);
 }
 
@@ -222,7 +226,6 @@ static int16_t check_last_batch(struct schema_reader *r) {
 static int16_t locate(struct schema_reader *r) {
     struct schema_place *p = &r->place;
     struct metadata_response m;
-    int64_t end;
     int16_t code = describe(r, &m);
     if (code) return code;
     const struct metadata_response_metadata_response_topic *t = m.topics;
@@ -247,8 +250,7 @@ static int16_t locate(struct schema_reader *r) {
         return tell_unconfirmed(r, newest->leader_id);
     p->leader = newest->leader_id;
     p->leader_epoch = newest->leader_epoch;
-    code = p->leader < 0 ? schema_refused(&r->client, KERR_LEADER_NOT_AVAILABLE)
-                         : ask_offset(r, OFFSET_LATEST, &end);
+    code = p->leader < 0 ? schema_refused(&r->client, KERR_LEADER_NOT_AVAILABLE) : check_end_is_known(r);
     return code ? code : check_last_batch(r);
 }
 
@@ -304,33 +306,35 @@ static void pass_damage(struct schema_reader *r, const struct admin_fetch *f) {
     p->end = f->next;
 }
 
+static void restart_at(void *context, int64_t offset) { begin_again(context, offset); }
+
+static bool check_fetch(void *context, const struct admin_fetch *f) {
+    struct schema_reader *r = context;
+    if (f->unreadable) pass_damage(r, f);
+    return !r->has_gap && !r->lacks_memory;
+}
+
 static int16_t read_on(struct schema_reader *r) {
-    for (int64_t end = INT64_MAX; r->place.end < end || r->has_gap;) {
+    do {
         if (r->has_gap) begin_again(r, 0);
-        struct admin_fetch f = {.from = r->place.end,
-                                .to = INT64_MAX,
-                                .bytes = FETCH_BYTES,
-                                .each = take_record,
-                                .ctx = r,
-                                .each_batch = take_batch,
-                                .passes_holes = true};
-        int64_t start;
-        int16_t code = schema_fetch(&r->client, &r->place, &f);
-        if (code == KERR_OFFSET_OUT_OF_RANGE && !(code = ask_offset(r, OFFSET_EARLIEST, &start))) {
-            if (start == f.from) return schema_refused(&r->client, KERR_OFFSET_NOT_AVAILABLE);
-            begin_again(r, start);
-            continue;
-        }
-        if (code) return code;
-        if (f.unreadable) pass_damage(r, &f);
+        struct replay replay = {.fetch = {.from = r->place.end,
+                                          .each = take_record,
+                                          .ctx = r,
+                                          .each_batch = take_batch,
+                                          .passes_holes = true},
+                                .restart = restart_at,
+                                .fetched = check_fetch};
+        aim_fetch(&replay.fetch, &r->place);
+
+        int16_t code = replay_to_end(&r->client.admin, &replay);
+        if (code) return explain_fetch(&r->client, &replay.fetch, code);
         if (r->lacks_memory) {
             begin_again(r, 0);
             return schema_fail(&r->client, KERR_UNKNOWN_SERVER_ERROR,
                                "there is not enough memory for the schemas");
         }
-        if (end == INT64_MAX) end = f.last_stable;
-        if (f.next == f.from) break;
-    }
+    } while (r->has_gap);
+
     r->is_whole = true;
     return 0;
 }

@@ -4,12 +4,11 @@
 #include "api/describe_cluster.h"
 #include "base/io/clock.h"
 #include "base/log.h"
-#include "client/admin/fetch.h"
-#include "client/admin/offsets.h"
+#include "client/admin/replay.h"
 #include "client/producer/append.h"
 #include "kafka/wire/kerr.h"
 
-enum { REPLICAS = 3, FETCH_BYTES = 1 << 20, BATCH_MAX = 1 << 20, PAUSE_MS = 100, KEY_MAX = 200 };
+enum { REPLICAS = 3, BATCH_MAX = 1 << 20, PAUSE_MS = 100, KEY_MAX = 200 };
 
 static int call(struct store *s, int16_t key, const void *request, void *response) {
     return client_do(s->admin->client,
@@ -50,10 +49,10 @@ struct reading {
     struct arena *arena;
     struct store_record *v;
     int n, cap;
-    bool is_full;
+    bool is_full, is_new;
 };
 
-static void keep(void *ctx, const struct record *r) {
+static void keep_record(void *ctx, const struct record *r) {
     struct reading *to = ctx;
     if (r->key_len <= 0 || r->key_len > KEY_MAX || to->is_full) return;
     if (to->n == to->cap) {
@@ -70,41 +69,40 @@ static void keep(void *ctx, const struct record *r) {
     if (!to->is_full) to->v[to->n++] = one;
 }
 
-static int16_t fetch_all(struct store *s, struct admin_fetch *f) {
-    const struct reading *to = f->ctx;
-    for (int64_t end = INT64_MAX; f->from < end; f->from = f->next) {
-        int16_t code = admin_fetch(s->admin, f);
-        if (code || to->is_full) return code ? code : KERR_MESSAGE_TOO_LARGE;
-        if (f->withheld) return KERR_KAFKA_STORAGE_ERROR;
-        if (f->unreadable)
-            LOG_LIMITED(LOG_ERROR, "alerts", ADMIN_DAMAGED ", and is left out", ALERTS_TOPIC, 0,
-                        (long long)f->damaged_offset);
-        if (f->throttled && f->next == f->from) return KERR_THROTTLING_QUOTA_EXCEEDED;
-        if (end == INT64_MAX) end = f->last_stable;
-        if (f->next == f->from) break;
-    }
-    return 0;
+static void forget_records(void *ctx, int64_t offset) {
+    struct reading *to = ctx;
+    to->n = 0;
+    to->is_new = true;
+}
+
+static bool check_fetch(void *ctx, const struct admin_fetch *f) {
+    const struct reading *to = ctx;
+    if (f->unreadable)
+        LOG_LIMITED(LOG_ERROR, "alerts", ADMIN_DAMAGED ", and is left out", ALERTS_TOPIC, 0,
+                    (long long)f->damaged_offset);
+    return !to->is_full;
 }
 
 int16_t store_read(struct store *s, struct store_record **v, int *n, bool *is_new) {
-    struct reading to = {&s->admin->arena};
     int16_t code = locate(s);
     if (code) return code;
-    struct admin_fetch f = {KSTR(ALERTS_TOPIC), 0, s->leader, s->next, INT64_MAX, FETCH_BYTES, 0, keep, &to};
-    *is_new = s->next == 0;
-    code = fetch_all(s, &f);
-    if (code == KERR_OFFSET_OUT_OF_RANGE) { /* somebody has deleted records, or the whole topic */
-        struct offset_at start = {f.topic, 0, s->leader, OFFSET_EARLIEST};
-        if (offsets_try(s->admin, &start, 1) || start.error) return settle(s, code);
-        to.n = 0;
-        f.from = start.offset;
-        *is_new = true;
-        code = fetch_all(s, &f);
-    }
+
+    struct reading to = {.arena = &s->admin->arena, .is_new = s->next == 0};
+    struct replay replay = {.fetch = {.topic = KSTR(ALERTS_TOPIC),
+                                      .leader = s->leader,
+                                      .from = s->next,
+                                      .each = keep_record,
+                                      .ctx = &to},
+                            .restart = forget_records,
+                            .fetched = check_fetch};
+    code = replay_to_end(s->admin, &replay);
+    if (!code && to.is_full) code = KERR_MESSAGE_TOO_LARGE;
     if (code) return settle(s, code);
-    s->next = f.next;
+
+    s->next = replay.fetch.next;
     *v = to.v;
     *n = to.n;
+    *is_new = to.is_new;
     return 0;
 }
 
