@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "data/formats/json/value.h"
+#include "base/json/value.h"
 #include "data/cel/cel.h"
 #include "fuzz.h"
 

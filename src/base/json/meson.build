@@ -1,1 +1,1 @@
-sources += files('json.c', 'json_typed.c')
+sources += files('decimal.c', 'json.c', 'json_typed.c', 'read.c', 'value.c')

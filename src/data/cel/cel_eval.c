@@ -12,7 +12,7 @@
 #include "base/re2.h"
 #include "data/cel/cel_tree.h"
 #include "data/formats/format.h"
-#include "data/formats/json/value.h"
+#include "base/json/value.h"
 
 enum { BYTES_A_STEP = 16, MEMORY_MAX = 16 << 20, SURE_DIGITS = 18 /* fit an int */ };
 

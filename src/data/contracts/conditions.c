@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "data/cel/cel.h"
 #include "data/formats/format.h"
-#include "data/formats/json/value.h"
+#include "base/json/value.h"
 
 enum { CONDITIONS_MAX = 200, PATTERNS_MAX = 64 };
 enum {

@@ -1,4 +1,4 @@
-/* Makes trees from those of data/formats/json/value.h, and prints them. */
+/* Makes trees from those of base/json/value.h, and prints them. */
 #include "data/formats/avro/tree.h"
 
 #include <errno.h>
@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 #include "data/formats/format.h"
-#include "data/formats/json/value.h"
+#include "base/json/value.h"
 
 /* A union adds one level to each level of a value, and a record within a union four to a schema. */
 enum { TREE_DEPTH_MAX = 2 * DATA_DEPTH_MAX + 2 };

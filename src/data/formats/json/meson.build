@@ -1,4 +1,4 @@
 sources += files(
-  'compare.c', 'compare_objects.c', 'compare_values.c', 'decimal.c', 'json_schema.c', 'link.c', 'load.c', 'model.c',
-  'pattern.c', 'read.c', 'tags.c', 'uri.c', 'validate.c', 'value.c',
+  'compare.c', 'compare_objects.c', 'compare_values.c', 'json_schema.c', 'link.c', 'load.c', 'model.c', 'pattern.c',
+  'tags.c', 'uri.c', 'validate.c',
 )

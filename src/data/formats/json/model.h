@@ -10,7 +10,7 @@
 #define OTTLA_DATA_FORMATS_JSON_MODEL_H
 
 #include "base/hashmap.h"
-#include "data/formats/json/decimal.h"
+#include "base/json/decimal.h"
 #include "data/formats/json/pattern.h"
 
 enum draft { DRAFT_4, DRAFT_6, DRAFT_7, DRAFT_2019, DRAFT_2020 };

@@ -6,7 +6,7 @@
 
 #include "base/java/regex.h"
 #include "data/formats/json/budget.h"
-#include "data/formats/json/value.h"
+#include "base/json/value.h"
 
 struct pattern {
     const struct jvalue *text;

@@ -6,7 +6,7 @@
 
 #include "base/base64.h"
 #include "base/err.h"
-#include "data/formats/json/decimal.h"
+#include "base/json/decimal.h"
 #include "data/formats/protobuf/scalar.h"
 #include "data/formats/protobuf/steps.h"
 #include "data/formats/protobuf/well_known.h"

@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "data/cel/cel.h"
 #include "data/contracts/conditions.h"
-#include "data/formats/json/value.h"
+#include "base/json/value.h"
 
 static const char message[] =
     "{\"n\":7,\"big\":9007199254740993,\"x\":2.5,\"s\":\"gr\\u00fc\\u00dfe\",\"no\":null,"

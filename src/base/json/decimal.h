@@ -1,9 +1,9 @@
 /* Exact arithmetic on numbers as JSON writes them, however many digits they have: 0.3 is a multiple of 0.1.
  * Each call takes time in proportion to the digits. Pure. */
-#ifndef OTTLA_DATA_FORMATS_JSON_DECIMAL_H
-#define OTTLA_DATA_FORMATS_JSON_DECIMAL_H
+#ifndef OTTLA_BASE_JSON_DECIMAL_H
+#define OTTLA_BASE_JSON_DECIMAL_H
 
-#include "data/formats/json/value.h"
+#include "base/json/value.h"
 
 enum { DIVISOR_DIGITS_MAX = 37 };
 

@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/utf8.h"
 #include "data/formats/format.h"
-#include "data/formats/json/value.h"
+#include "base/json/value.h"
 
 enum { WAITING_INLINE = 64, FEW_MEMBERS = 12, EXPONENT_DIGITS_MAX = 15, TEXT_MAX = 1 << 30 };
 

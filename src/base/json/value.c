@@ -1,10 +1,10 @@
 /* Looks into, compares and prints the values that read.c has made. */
-#include "data/formats/json/value.h"
+#include "base/json/value.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "data/formats/json/decimal.h"
+#include "base/json/decimal.h"
 
 const struct jmember *jvalue_member(const struct jvalue *object, const struct jvalue *name) {
     if (!object || object->kind != J_OBJECT) return NULL;

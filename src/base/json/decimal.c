@@ -1,4 +1,4 @@
-#include "data/formats/json/decimal.h"
+#include "base/json/decimal.h"
 
 __extension__ typedef unsigned __int128 wide;
 

@@ -1,7 +1,7 @@
 /* JSON text as a tree that loses nothing: a number keeps its digits, and a string may hold any character.
  * jansson cannot do either, and allocates for each value, which is too slow for every record. Pure. */
-#ifndef OTTLA_DATA_FORMATS_JSON_VALUE_H
-#define OTTLA_DATA_FORMATS_JSON_VALUE_H
+#ifndef OTTLA_BASE_JSON_VALUE_H
+#define OTTLA_BASE_JSON_VALUE_H
 
 #include <string.h>
 
