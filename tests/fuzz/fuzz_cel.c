@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct jvalue message;
     struct arena arena;
     arena_init(&arena, MEMORY);
-    if (len == size || jvalue_parse(text + len + 1, size - len - 1, &arena, &message, &unread))
+    if (len == size || jvalue_parse(text + len + 1, size - len - 1, &arena, &message, unread.text))
         message = (struct jvalue){.kind = J_NULL};
     enum cel_outcome outcome = c ? cel_evaluate(c, &message, &steps, &why) : CEL_ERROR;
     ASSERT((outcome == CEL_ERROR) == (why.text[0] != 0));

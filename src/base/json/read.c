@@ -1,11 +1,11 @@
 /* Reads JSON text (RFC 8259) into the tree of value.h. The items and members of all containers that are open
  * wait on one stack, and move into the arena when their container ends. */
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/err.h"
 #include "base/utf8.h"
-#include "data/formats/format.h"
 #include "base/json/value.h"
 
 enum { WAITING_INLINE = 64, FEW_MEMBERS = 12, EXPONENT_DIGITS_MAX = 15, TEXT_MAX = 1 << 30 };
@@ -15,21 +15,24 @@ struct reader {
     struct arena *arena;
     struct jmember *waiting, *heap; /* `first`, until that is too small */
     size_t count, room;
-    int depth_max;
-    bool names_differ; /* must, within an object */
-    struct schema_problem *why;
+    struct jvalue_rules rules;
+    char *why;
     struct jmember first[WAITING_INLINE];
 };
 
 static int wrong(const struct reader *r, int error, const char *what) {
+    if (!r->why) return error;
+
     size_t line = 1, column = 1;
     for (const uint8_t *p = r->begin; p < r->at; p++) {
         line += *p == '\n';
         column = *p == '\n' ? 1 : column + ((*p & 0xc0) != 0x80);
     }
-    return schema_refuse(r->why, error, "%s JSON at line %zu, column %zu: %s",
-                         error == OE_MALFORMED ? "invalid" : "unsupported", line, column,
-                         r->at == r->end && error == OE_MALFORMED ? "the text ends too early" : what);
+
+    if (error == OE_MALFORMED && r->at == r->end) what = "the text ends too early";
+    snprintf(r->why, JVALUE_WHY, "%s JSON at line %zu, column %zu: %s",
+             error == OE_MALFORMED ? "invalid" : "unsupported", line, column, what);
+    return error;
 }
 
 static int too_large(const struct reader *r) { return wrong(r, OE_LIMIT, "it takes too much memory"); }
@@ -54,6 +57,11 @@ static size_t take_digits(struct reader *r) {
     return (size_t)(r->at - from);
 }
 
+static int copy_with_nul(struct reader *r, struct jvalue *v) {
+    v->text = arena_strndup(r->arena, v->text, v->len);
+    return v->text ? 0 : too_large(r);
+}
+
 static int read_number(struct reader *r, struct jvalue *out) {
     const uint8_t *from = r->at;
     take(r, '-');
@@ -65,8 +73,13 @@ static int read_number(struct reader *r, struct jvalue *out) {
         if (!digits) return wrong(r, OE_MALFORMED, "a digit is expected");
         if (digits > EXPONENT_DIGITS_MAX) return wrong(r, OE_LIMIT, "the exponent is too long");
     }
+
     *out = (struct jvalue){J_NUMBER, (uint32_t)(r->at - from), .text = (const char *)from};
-    return 0;
+    if (!r->rules.c_types) return 0;
+
+    int err = copy_with_nul(r, out);
+    if (!err && isinf(strtod(out->text, NULL))) err = wrong(r, OE_MALFORMED, "the number is too large");
+    return err;
 }
 
 /* The unit of the "\uXXXX" at p, or -1. */
@@ -83,13 +96,6 @@ static int32_t unit_at(const uint8_t *p, const uint8_t *end) {
             return -1;
     }
     return unit;
-}
-
-static uint8_t *put_character(uint8_t *to, int32_t c) {
-    int more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
-    *to++ = (uint8_t)(more ? 0xff80 >> more | c >> 6 * more : c);
-    while (more--) *to++ = (uint8_t)(0x80 | (c >> 6 * more & 63));
-    return to;
 }
 
 /* Replaces a string by a copy without escapes. */
@@ -115,7 +121,11 @@ static int unescape(struct reader *r, struct jvalue *s) {
             c = 0x10000 + ((c - 0xd800) << 10) + low - 0xdc00;
             p += 6;
         }
-        to = put_character(to, c);
+
+        if (r->rules.no_nul && !c) return wrong(r, OE_MALFORMED, "a string has a NUL");
+        if (r->rules.c_types && c >= 0xd800 && c < 0xe000)
+            return wrong(r, OE_MALFORMED, "a string has half a surrogate pair");
+        to += utf8_put((unsigned)c, (char *)to);
     }
     *s = (struct jvalue){J_STRING, (uint32_t)(to - copy), .text = (const char *)copy};
     return 0;
@@ -135,7 +145,9 @@ static int read_string(struct reader *r, struct jvalue *out) {
     if (!take(r, '"'))
         return wrong(r, OE_MALFORMED, p < end && *p < ' ' ? "a control character in a string" : "not UTF-8");
     *out = (struct jvalue){J_STRING, (uint32_t)(p - from), .text = (const char *)from};
-    return escaped ? unescape(r, out) : 0;
+    int err = escaped ? unescape(r, out) : 0;
+    if (!err && r->rules.c_types) err = copy_with_nul(r, out);
+    return err;
 }
 
 static bool push(struct reader *r, const struct jmember *m) {
@@ -182,7 +194,7 @@ static int end_object(struct reader *r, uint32_t n, struct jvalue *out) {
         struct jmember *last = &members[kept - 1];
         if (last->name.len != members[i].name.len || jvalue_order(&last->name, &members[i].name))
             members[kept++] = members[i];
-        else if (r->names_differ)
+        else if (r->rules.unique_names)
             return named_twice(r, &last->name);
         else
             last->value = members[i].value;
@@ -204,6 +216,8 @@ static int read_name(struct reader *r, struct jvalue *out) {
     if (peek(r) != '"') return wrong(r, OE_MALFORMED, "a name in double quotes is expected");
     int err = read_string(r, out);
     if (err) return err;
+    if (r->rules.c_types && !jvalue_text(out)) return wrong(r, OE_MALFORMED, "a name has a NUL");
+
     peek(r);
     return take(r, ':') ? 0 : wrong(r, OE_MALFORMED, "':' is expected");
 }
@@ -211,7 +225,7 @@ static int read_name(struct reader *r, struct jvalue *out) {
 static int read_value(struct reader *r, int depth, struct jvalue *out);
 
 static int read_container(struct reader *r, int depth, struct jvalue *out) {
-    if (depth >= r->depth_max) return wrong(r, OE_LIMIT, "it is nested too deeply");
+    if (depth >= r->rules.depth_max) return wrong(r, OE_LIMIT, "it is nested too deeply");
     bool object = *r->at++ == '{';
     uint8_t closing = object ? '}' : ']';
     size_t first = r->count;
@@ -250,8 +264,8 @@ static int read_value(struct reader *r, int depth, struct jvalue *out) {
     }
 }
 
-static int parse(const char *text, size_t len, int depth_max, bool names_differ, struct arena *arena,
-                 struct jvalue *out, struct schema_problem *why) {
+int jvalue_parse_with(const char *text, size_t len, struct jvalue_rules rules, struct arena *arena,
+                      struct jvalue *out, char *why) {
     struct reader r; /* not cleared: `first` is large */
     r.begin = r.at = (const uint8_t *)(len ? text : "");
     r.end = r.begin + len;
@@ -261,25 +275,15 @@ static int parse(const char *text, size_t len, int depth_max, bool names_differ,
     r.count = 0;
     r.room = WAITING_INLINE;
     r.why = why;
-    r.depth_max = depth_max;
-    r.names_differ = names_differ;
+    r.rules = rules;
+    if (!rules.depth_max) r.rules.depth_max = JVALUE_DEPTH_MAX;
+
     int err = len > TEXT_MAX ? too_large(&r) : read_value(&r, 0, out);
     if (!err && peek(&r) >= 0) err = wrong(&r, OE_MALFORMED, "more text follows the value");
     free(r.heap);
     return err;
 }
 
-int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out,
-                 struct schema_problem *why) {
-    return parse(text, len, DATA_DEPTH_MAX, false, arena, out, why);
-}
-
-int jvalue_parse_data(const char *text, size_t len, struct arena *arena, struct jvalue *out,
-                      struct schema_problem *why) {
-    return parse(text, len, DATA_DEPTH_MAX, true, arena, out, why);
-}
-
-int jvalue_parse_deep(const char *text, size_t len, int depth_max, struct arena *arena, struct jvalue *out,
-                      struct schema_problem *why) {
-    return parse(text, len, depth_max, false, arena, out, why);
+int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out, char *why) {
+    return jvalue_parse_with(text, len, (struct jvalue_rules){0}, arena, out, why);
 }

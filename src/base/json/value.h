@@ -1,12 +1,13 @@
 /* JSON text as a tree that loses nothing: a number keeps its digits, and a string may hold any character.
- * jansson cannot do either, and allocates for each value, which is too slow for every record. Pure. */
+ * jansson cannot do either, and allocates for each value, which is too slow for every record. Pure. A tree
+ * never changes: any number of threads may read it at once. */
 #ifndef OTTLA_BASE_JSON_VALUE_H
 #define OTTLA_BASE_JSON_VALUE_H
 
 #include <string.h>
 
 #include "base/arena.h"
-#include "data/formats/schema.h"
+#include "base/strbuf.h"
 
 enum jkind { J_NULL, J_FALSE, J_TRUE, J_NUMBER, J_STRING, J_ARRAY, J_OBJECT };
 
@@ -28,15 +29,39 @@ struct jmember {
     uint32_t position; /* grows with the member's place in the text */
 };
 
-/* The tree is in the arena and borrows from the text. OE_MALFORMED, OE_LIMIT. */
-int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out,
-                 struct schema_problem *why);
-/* The same, but OE_MALFORMED if an object has a name twice: readers differ in which value they take. */
-int jvalue_parse_data(const char *text, size_t len, struct arena *arena, struct jvalue *out,
-                      struct schema_problem *why);
-/* As jvalue_parse, with another limit than DATA_DEPTH_MAX. */
-int jvalue_parse_deep(const char *text, size_t len, int depth_max, struct arena *arena, struct jvalue *out,
-                      struct schema_problem *why);
+enum {
+    JVALUE_DEPTH_MAX = 500, /* arrays and objects within each other, unless the rules say otherwise */
+    JVALUE_WHY = 256,       /* bytes */
+};
+
+/* What a text must keep to beyond RFC 8259. */
+struct jvalue_rules {
+    int depth_max;     /* 0: JVALUE_DEPTH_MAX */
+    bool unique_names; /* within an object; readers differ in which of two values they take */
+    /* For callers that work with C's types. Each string, name and number is copied into the arena, with a NUL
+     * after it. Half a surrogate pair, a NUL in a name and a number beyond a double's range are malformed. */
+    bool c_types;
+    bool no_nul; /* a NUL in any string is malformed */
+};
+
+/* The tree is in the arena and borrows from the text. OE_MALFORMED or OE_LIMIT: `why`, which is NULL or has
+ * JVALUE_WHY bytes, gets a sentence with the line and column. */
+int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out, char *why);
+int jvalue_parse_with(const char *text, size_t len, struct jvalue_rules rules, struct arena *arena,
+                      struct jvalue *out, char *why);
+
+/* These four take NULL, and a value of any kind. */
+static inline bool jvalue_is(const struct jvalue *v, enum jkind kind) { return v && v->kind == kind; }
+static inline uint32_t jvalue_count(const struct jvalue *array) {
+    return jvalue_is(array, J_ARRAY) ? array->len : 0;
+}
+static inline const struct jvalue *jvalue_item(const struct jvalue *array, size_t i) {
+    return i < jvalue_count(array) ? &array->items[i] : NULL;
+}
+/* Only for a tree with c_types. NULL: it is no string, or has a NUL, so that C would see a shorter one. */
+static inline const char *jvalue_text(const struct jvalue *v) {
+    return jvalue_is(v, J_STRING) && strlen(v->text) == v->len ? v->text : NULL;
+}
 
 static inline struct jvalue jvalue_string(const char *text) {
     return (struct jvalue){J_STRING, (uint32_t)strlen(text), .text = text};

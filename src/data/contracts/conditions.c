@@ -2,7 +2,6 @@
  * it says so itself: whatever is missing or unknown in it makes it a condition that must be understood. */
 #include "data/contracts/conditions.h"
 
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,25 +24,25 @@ struct condition {
 };
 
 struct conditions {
-    json_t *source; /* of the texts */
+    struct arena source; /* the parsed rule set, which has the texts */
     size_t count, size;
     struct condition all[];
 };
 
-static const char *text_of(const json_t *rule, const char *key) {
-    const char *s = json_string_value(json_object_get(rule, key));
+static const char *text_of(const struct jvalue *rule, const char *key) {
+    const char *s = jvalue_text(jvalue_get(rule, key));
     return s ? s : "";
 }
 
-static bool applies(const json_t *rule) {
+static bool applies(const struct jvalue *rule) {
     const char *mode = text_of(rule, "mode"), *action = text_of(rule, "onFailure");
     /* With WRITEREAD there may be two actions, and the first is that of writing. */
     bool harmless = !strcmp(action, "NONE") || !strncmp(action, "NONE,", strlen("NONE,"));
-    return !harmless && !json_is_true(json_object_get(rule, "disabled")) && strcmp(mode, "READ") != 0 &&
+    return !harmless && !jvalue_is(jvalue_get(rule, "disabled"), J_TRUE) && strcmp(mode, "READ") != 0 &&
            strcmp(text_of(rule, "kind"), "TRANSFORM") != 0;
 }
 
-static int add(struct conditions *r, const json_t *rule, int *patterns, struct schema_problem *why) {
+static int add(struct conditions *r, const struct jvalue *rule, int *patterns, struct schema_problem *why) {
     const char *name = text_of(rule, "name"), *expression = text_of(rule, "expr"),
                *doc = text_of(rule, "doc");
     struct schema_problem problem;
@@ -62,17 +61,25 @@ static int add(struct conditions *r, const json_t *rule, int *patterns, struct s
 int conditions_compile(const char *rule_set, struct conditions **out, struct schema_problem *why) {
     *out = NULL;
     if (!rule_set) return 0;
-    json_t *source = json_loads(rule_set, 0, NULL);
-    const json_t *list = json_object_get(source, "domainRules");
-    size_t n = json_array_size(list);
+
+    struct arena source;
+    struct jvalue set;
+    struct jvalue_rules rules = {.c_types = true, .no_nul = true};
+    arena_init(&source, SIZE_MAX);
+    bool is_object =
+        !jvalue_parse_with(rule_set, strlen(rule_set), rules, &source, &set, NULL) && set.kind == J_OBJECT;
+    const struct jvalue *list = is_object ? jvalue_get(&set, "domainRules") : NULL;
+    size_t n = jvalue_count(list);
+
     struct conditions *r = xcalloc(1, sizeof *r + (n < CONDITIONS_MAX ? n : CONDITIONS_MAX) * sizeof *r->all);
     int patterns = PATTERNS_MAX, err = 0;
     r->source = source;
     r->size = strlen(rule_set);
-    if (!json_is_object(source) || (list && !json_is_array(list) && !json_is_null(list)))
+    if (!is_object || (list && list->kind != J_ARRAY && list->kind != J_NULL))
         err = schema_refuse(why, OE_MALFORMED, "the rule set is malformed");
     for (size_t i = 0; i < n && !err; i++)
-        if (applies(json_array_get(list, i))) err = add(r, json_array_get(list, i), &patterns, why);
+        if (applies(&list->items[i])) err = add(r, &list->items[i], &patterns, why);
+
     if (err || !r->count)
         conditions_free(r);
     else
@@ -83,7 +90,7 @@ int conditions_compile(const char *rule_set, struct conditions **out, struct sch
 void conditions_free(struct conditions *r) {
     if (!r) return;
     for (size_t i = 0; i < r->count; i++) cel_free(r->all[i].cel);
-    json_decref(r->source);
+    arena_free(&r->source);
     free(r);
 }
 
@@ -98,7 +105,8 @@ int conditions_check(const struct conditions *r, const char *message, size_t len
     struct schema_problem problem;
     int64_t steps = briefly ? CEL_STEPS / 32 : CEL_STEPS;
     arena_init_with(&arena, memory, sizeof memory, TREE_MAX);
-    int err = jvalue_parse_deep(message, len, TREE_DEPTH_MAX, &arena, &tree, &problem);
+    int err = jvalue_parse_with(message, len, (struct jvalue_rules){.depth_max = TREE_DEPTH_MAX}, &arena,
+                                &tree, problem.text);
     if (err) err = schema_refuse(why, OE_MALFORMED, "rules cannot read it: %s", problem.text);
     for (const struct condition *c = r->all; c < r->all + r->count && !err; c++) {
         enum cel_outcome outcome = cel_evaluate(c->cel, &tree, &steps, &problem);

@@ -2,7 +2,11 @@
 #ifndef OTTLA_DATA_FORMATS_FORMAT_H
 #define OTTLA_DATA_FORMATS_FORMAT_H
 
+#include "base/json/value.h"
 #include "data/formats/schema.h"
+
+_Static_assert((int)DATA_DEPTH_MAX == JVALUE_DEPTH_MAX, "JSON is nested as deeply as other data");
+_Static_assert(sizeof(struct schema_problem) >= JVALUE_WHY, "the JSON reader writes into a problem's text");
 
 struct format {
     /* The text is within SCHEMA_TEXT_MAX, and the references are of this format. The caller fills in the

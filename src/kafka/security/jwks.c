@@ -1,6 +1,5 @@
 #include "kafka/security/jwks.h"
 
-#include <jansson.h>
 #include <openssl/core_names.h>
 #include <openssl/ecdsa.h>
 #include <openssl/err.h>
@@ -12,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json/value.h"
 #include "base/base64.h"
 #include "base/charset.h"
 #include "base/err.h"
@@ -88,19 +88,19 @@ struct jwks {
     struct jwk keys[];
 };
 
-static const char *text_of(const json_t *object, const char *name) {
-    return json_string_value(json_object_get(object, name));
+static const char *text_of(const struct jvalue *object, const char *name) {
+    return jvalue_text(jvalue_get(object, name));
 }
 
 /* Initializes *bytes with the member's; false: it is missing or malformed. */
-static bool bytes_of(const json_t *object, const char *name, struct strbuf *bytes) {
+static bool bytes_of(const struct jvalue *object, const char *name, struct strbuf *bytes) {
     const char *text = text_of(object, name);
     strbuf_init(bytes, NUMBER_MAX);
     return text && !jose_decode(text, strlen(text), bytes) && bytes->len;
 }
 
 /* A number of an RSA key, or a coordinate. */
-static BIGNUM *number_of(const json_t *object, const char *name) {
+static BIGNUM *number_of(const struct jvalue *object, const char *name) {
     struct strbuf bytes;
     BIGNUM *n =
         bytes_of(object, name, &bytes) ? BN_bin2bn((const uint8_t *)bytes.s, (int)bytes.len, NULL) : NULL;
@@ -120,7 +120,7 @@ static EVP_PKEY *make_key(const char *type, OSSL_PARAM_BLD *b) {
     return key;
 }
 
-static EVP_PKEY *read_rsa(const json_t *object) {
+static EVP_PKEY *read_rsa(const struct jvalue *object) {
     BIGNUM *n = number_of(object, "n"), *e = number_of(object, "e");
     OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
     EVP_PKEY *key = NULL;
@@ -134,7 +134,7 @@ static EVP_PKEY *read_rsa(const json_t *object) {
     return key;
 }
 
-static EVP_PKEY *read_ec(const json_t *object, const char *curve) {
+static EVP_PKEY *read_ec(const struct jvalue *object, const char *curve) {
     const struct algorithm *a = find_curve(curve);
     if (!a) return NULL;
     uint8_t point[1 + 2 * FIELD_MAX] = {4}; /* not compressed */
@@ -152,7 +152,7 @@ static EVP_PKEY *read_ec(const json_t *object, const char *curve) {
     return key;
 }
 
-static EVP_PKEY *read_edwards(const json_t *object, const char *curve) {
+static EVP_PKEY *read_edwards(const struct jvalue *object, const char *curve) {
     struct strbuf x;
     EVP_PKEY *key = NULL;
     if (bytes_of(object, "x", &x) && (is(curve, "Ed25519") || is(curve, "Ed448")))
@@ -161,7 +161,7 @@ static EVP_PKEY *read_edwards(const json_t *object, const char *curve) {
     return key;
 }
 
-static EVP_PKEY *read_secret(const json_t *object, size_t *n) {
+static EVP_PKEY *read_secret(const struct jvalue *object, size_t *n) {
     struct strbuf k;
     EVP_PKEY *key = NULL;
     if (bytes_of(object, "k", &k))
@@ -193,8 +193,8 @@ static char *thumbprint(const X509 *certificate, const EVP_MD *hash) {
 }
 
 /* If the key comes with a certificate (x5c), that must be for the same key, and gives its thumbprints. */
-static bool read_certificate(const json_t *object, struct jwk *k) {
-    const char *text = json_string_value(json_array_get(json_object_get(object, "x5c"), 0));
+static bool read_certificate(const struct jvalue *object, struct jwk *k) {
+    const char *text = jvalue_text(jvalue_item(jvalue_get(object, "x5c"), 0));
     if (!text) return true;
 
     struct strbuf base64, der;
@@ -215,12 +215,12 @@ static bool read_certificate(const json_t *object, struct jwk *k) {
     return fits;
 }
 
-static bool is_for_signatures(const json_t *object) {
+static bool is_for_signatures(const struct jvalue *object) {
     const char *use = text_of(object, "use");
-    const json_t *operations = json_object_get(object, "key_ops");
-    bool verifies = !json_is_array(operations);
-    for (size_t i = 0; i < json_array_size(operations); i++)
-        verifies |= is(json_string_value(json_array_get(operations, i)), "verify");
+    const struct jvalue *operations = jvalue_get(object, "key_ops");
+    bool verifies = !jvalue_is(operations, J_ARRAY);
+    for (size_t i = 0; i < jvalue_count(operations); i++)
+        verifies |= is(jvalue_text(jvalue_item(operations, i)), "verify");
     return verifies && (!use || is(use, "sig"));
 }
 
@@ -233,7 +233,7 @@ static void jwk_free(struct jwk *k) {
     free(k->sha256);
 }
 
-static bool read_jwk(const json_t *object, struct jwk *k) {
+static bool read_jwk(const struct jvalue *object, struct jwk *k) {
     const char *type = text_of(object, "kty");
     *k = (struct jwk){.id = copy(text_of(object, "kid")),
                       .algorithm = copy(text_of(object, "alg")),
@@ -279,39 +279,42 @@ static void blank_trailing_commas(char *text, size_t n) {
     }
 }
 
-static json_t *load_json(const char *text, size_t n, json_error_t *why) {
+static int load_json(const char *text, size_t n, struct arena *arena, struct jvalue *root, char *why) {
     char *own = memcpy(xmalloc(n + 1), text, n);
     size_t mark = charset_utf8_mark(own, n);
     blank_trailing_commas(own, n);
-    json_t *root = json_loadb(own + mark, n - mark, JSON_DECODE_INT_AS_REAL, why);
+    struct jvalue_rules rules = {.c_types = true, .no_nul = true};
+    int err = jvalue_parse_with(own + mark, n - mark, rules, arena, root, why);
 
     OPENSSL_cleanse(own, n); /* it may have shared secrets */
     free(own);
-    return root;
+    return err;
 }
 
 int jwks_parse(const char *text, size_t n, struct jwks **out, struct strbuf *error) {
-    json_error_t why;
-    json_t *root = load_json(text, n, &why);
-    const json_t *keys = json_object_get(root, "keys");
+    char why[JVALUE_WHY] = "it has no \"keys\"";
+    struct arena arena;
+    struct jvalue root;
+    arena_init(&arena, SIZE_MAX);
+    const struct jvalue *keys = load_json(text, n, &arena, &root, why) ? NULL : jvalue_get(&root, "keys");
     *out = NULL;
-    if (!json_is_array(keys)) {
-        strbuf_addf(error, "is not a set of keys (JWKS): %s", root ? "it has no \"keys\"" : why.text);
-        json_decref(root);
+    if (!jvalue_is(keys, J_ARRAY)) {
+        strbuf_addf(error, "is not a set of keys (JWKS): %s", why);
+        arena_free(&arena);
         return OE_MALFORMED;
     }
 
-    struct jwks *k = xcalloc(1, sizeof *k + json_array_size(keys) * sizeof *k->keys);
+    struct jwks *k = xcalloc(1, sizeof *k + jvalue_count(keys) * sizeof *k->keys);
     atomic_init(&k->refs, 1);
-    for (size_t i = 0; i < json_array_size(keys); i++) {
-        const json_t *key = json_array_get(keys, i);
+    for (size_t i = 0; i < jvalue_count(keys); i++) {
+        const struct jvalue *key = jvalue_item(keys, i);
         if (!is_for_signatures(key)) continue;
         if (read_jwk(key, &k->keys[k->n]))
             k->n++;
         else
             k->unusable++;
     }
-    json_decref(root);
+    arena_free(&arena);
     *out = k;
     return 0;
 }

@@ -2,11 +2,11 @@
 
 #include <ctype.h>
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/json/value.h"
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -17,23 +17,17 @@ enum { PARTS = 3 };
 /* ---- members ---- */
 
 /* NULL: it is missing, or null, which counts as the same. */
-static const json_t *member(const json_t *object, const char *name) {
-    const json_t *v = json_object_get(object, name);
-    return json_is_null(v) ? NULL : v;
+static const struct jvalue *member(const struct jvalue *object, const char *name) {
+    const struct jvalue *v = jvalue_get(object, name);
+    return jvalue_is(v, J_NULL) ? NULL : v;
 }
 
-/* NULL: it is no string, or has a NUL, where C would take it for a shorter one. */
-static const char *text_value(const json_t *v) {
-    const char *text = json_string_value(v);
-    return text && strlen(text) == json_string_length(v) ? text : NULL;
-}
-
-static const char *text_of(const json_t *object, const char *name) {
-    return text_value(member(object, name));
+static const char *text_of(const struct jvalue *object, const char *name) {
+    return jvalue_text(member(object, name));
 }
 
 /* Are those of the members that it has strings? The names end with NULL. */
-static bool are_texts(const json_t *object, const char *const *names) {
+static bool are_texts(const struct jvalue *object, const char *const *names) {
     for (; *names; names++)
         if (member(object, *names) && !text_of(object, *names)) return false;
     return true;
@@ -50,25 +44,26 @@ static int refuse(struct strbuf *why, const char *text) {
 struct parts {
     struct strbuf decoded[PARTS];
     size_t signed_n;
-    json_t *header, *claims;
+    const struct jvalue *header, *claims;
+    struct arena arena; /* of these two */
 };
 
 static void parts_free(struct parts *p) {
     for (int i = 0; i < PARTS; i++) strbuf_free(&p->decoded[i]);
-    json_decref(p->header);
-    json_decref(p->claims);
+    arena_free(&p->arena);
 }
 
-static json_t *object_of(const struct strbuf *b) {
-    json_t *v = json_loadb(strbuf_str(b), b->len,
-                           JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
-    if (json_is_object(v)) return v;
-    json_decref(v);
-    return NULL;
+/* NULL: the text is not a JSON object. */
+static const struct jvalue *parse_object(const struct strbuf *text, struct arena *arena) {
+    struct jvalue_rules rules = {.unique_names = true, .c_types = true};
+    struct jvalue *v = arena_alloc(arena, sizeof *v);
+    if (!v || jvalue_parse_with(strbuf_str(text), text->len, rules, arena, v, NULL)) return NULL;
+    return v->kind == J_OBJECT ? v : NULL;
 }
 
 static bool split(const char *token, size_t n, struct parts *p) {
     *p = (struct parts){0};
+    arena_init(&p->arena, SIZE_MAX);
     for (int i = 0; i < PARTS; i++) strbuf_init(&p->decoded[i], n + 4);
     const char *at = token, *end = token + n;
     for (int i = 0; i < PARTS; i++) {
@@ -77,21 +72,21 @@ static bool split(const char *token, size_t n, struct parts *p) {
         if (i == 1) p->signed_n = (size_t)(dot - token);
         at = dot + 1;
     }
-    p->header = object_of(&p->decoded[0]);
-    p->claims = object_of(&p->decoded[1]);
+    p->header = parse_object(&p->decoded[0], &p->arena);
+    p->claims = parse_object(&p->decoded[1], &p->arena);
     return p->header && p->claims;
 }
 
 /* Of the extensions that a header can make mandatory (crit), only b64 is known, and only with its default. */
-static bool is_understood(const json_t *header) {
-    const json_t *critical = member(header, "crit");
+static bool is_understood(const struct jvalue *header) {
+    const struct jvalue *critical = member(header, "crit");
     const char *content = text_of(header, "cty");
     bool nested = content && (!strcasecmp(content, "jwt") || !strcasecmp(content, "application/jwt"));
-    if (nested || json_is_false(member(header, "b64")) || (critical && !json_is_array(critical)))
+    if (nested || jvalue_is(member(header, "b64"), J_FALSE) || (critical && !jvalue_is(critical, J_ARRAY)))
         return false;
 
-    for (size_t i = 0; i < json_array_size(critical); i++) {
-        const char *name = text_value(json_array_get(critical, i));
+    for (size_t i = 0; i < jvalue_count(critical); i++) {
+        const char *name = jvalue_text(jvalue_item(critical, i));
         if (!name || strcmp(name, "b64") != 0) return false;
     }
     return true;
@@ -113,17 +108,19 @@ static int check_signature(const struct parts *p, const char *token, const struc
 /* ---- claims ---- */
 
 /* A time in seconds. 0; OE_NOTFOUND; OE_INVALID. */
-static int time_of(const json_t *claims, const char *name, int64_t *ms) {
-    const json_t *v = member(claims, name);
-    double seconds = json_number_value(v);
+static int time_of(const struct jvalue *claims, const char *name, int64_t *ms) {
+    const struct jvalue *v = member(claims, name);
     if (!v) return OE_NOTFOUND;
-    if (!json_is_number(v) || seconds < -SECONDS_MAX || seconds > SECONDS_MAX) return OE_INVALID;
+    if (v->kind != J_NUMBER) return OE_INVALID;
+
+    double seconds = strtod(v->text, NULL);
+    if (seconds < -SECONDS_MAX || seconds > SECONDS_MAX) return OE_INVALID;
     *ms = (int64_t)(seconds * 1000);
     return 0;
 }
 
-static int check_times(const struct jwt_rules *r, const json_t *claims, int64_t now_ms, int64_t *expires_ms,
-                       struct strbuf *why) {
+static int check_times(const struct jwt_rules *r, const struct jvalue *claims, int64_t now_ms,
+                       int64_t *expires_ms, struct strbuf *why) {
     int64_t issued = INT64_MIN, from = INT64_MIN;
     int no_issue = time_of(claims, "iat", &issued), no_from = time_of(claims, "nbf", &from);
     if (time_of(claims, "exp", expires_ms)) return refuse(why, "it has no expiry time (exp)");
@@ -138,21 +135,22 @@ static int check_times(const struct jwt_rules *r, const json_t *claims, int64_t 
     return 0;
 }
 
-static bool is_one_of(const json_t *v, struct config_list list) {
-    for (int32_t i = 0; text_value(v) && i < list.n; i++)
-        if (!strcmp(json_string_value(v), list.items[i])) return true;
+static bool is_one_of(const struct jvalue *v, struct config_list list) {
+    for (int32_t i = 0; jvalue_text(v) && i < list.n; i++)
+        if (!strcmp(v->text, list.items[i])) return true;
     return false;
 }
 
-static int check_audience(const struct jwt_rules *r, const json_t *claims, struct strbuf *why) {
+static int check_audience(const struct jwt_rules *r, const struct jvalue *claims, struct strbuf *why) {
     static const char *const texts[] = {"iss", "sub", "jti", NULL};
     if (!are_texts(claims, texts)) return refuse(why, "its iss, sub or jti is not a string");
 
-    const json_t *aud = member(claims, "aud");
+    const struct jvalue *aud = member(claims, "aud");
     bool good = aud ? is_one_of(aud, r->audiences) : !r->audiences.n;
-    for (size_t i = 0; i < json_array_size(aud); i++) {
-        const json_t *one = json_array_get(aud, i);
-        if (!json_is_string(one) && !json_is_null(one)) return refuse(why, "its audience (aud) is malformed");
+    for (size_t i = 0; i < jvalue_count(aud); i++) {
+        const struct jvalue *one = jvalue_item(aud, i);
+        if (!jvalue_is(one, J_STRING) && !jvalue_is(one, J_NULL))
+            return refuse(why, "its audience (aud) is malformed");
         good |= is_one_of(one, r->audiences);
     }
     if (!good) return refuse(why, "its audience (aud) is not one of sasl.oauthbearer.expected.audience");
@@ -169,25 +167,24 @@ static bool is_blank(const char *s) {
 }
 
 /* In signed tokens: a list without blanks or duplicates. */
-static int check_scopes(const struct jwt_rules *r, const json_t *claims, struct strbuf *why) {
-    const json_t *scope = json_object_get(claims, r->scope_claim);
-    if (json_is_string(scope) && is_blank(json_string_value(scope))) return refuse(why, "its scope is empty");
-    for (size_t i = 0; i < json_array_size(scope); i++) {
-        const char *one = json_string_value(json_array_get(scope, i));
-        bool bad = !one || is_blank(one);
-        for (size_t k = 0; k < i && !bad; k++)
-            bad = json_equal(json_array_get(scope, i), json_array_get(scope, k));
+static int check_scopes(const struct jwt_rules *r, const struct jvalue *claims, struct strbuf *why) {
+    const struct jvalue *scope = jvalue_get(claims, r->scope_claim);
+    if (jvalue_is(scope, J_STRING) && is_blank(scope->text)) return refuse(why, "its scope is empty");
+    for (size_t i = 0; i < jvalue_count(scope); i++) {
+        const struct jvalue *one = &scope->items[i];
+        bool bad = one->kind != J_STRING || is_blank(one->text);
+        for (size_t k = 0; k < i && !bad; k++) bad = !jvalue_order(one, &scope->items[k]);
         if (bad) return refuse(why, "its scopes are malformed");
     }
     return 0;
 }
 
-static int need_scopes(const struct jwt_rules *r, const json_t *claims, struct strbuf *why) {
-    const json_t *scope = json_object_get(claims, r->scope_claim);
+static int need_scopes(const struct jwt_rules *r, const struct jvalue *claims, struct strbuf *why) {
+    const struct jvalue *scope = jvalue_get(claims, r->scope_claim);
     for (int32_t i = 0; i < r->scopes.n; i++) {
         struct config_list one = {&r->scopes.items[i], 1};
         bool has = is_one_of(scope, one);
-        for (size_t k = 0; k < json_array_size(scope); k++) has |= is_one_of(json_array_get(scope, k), one);
+        for (size_t k = 0; k < jvalue_count(scope); k++) has |= is_one_of(jvalue_item(scope, k), one);
         if (has) continue;
         strbuf_addf(why, "it lacks the scope %s", r->scopes.items[i]);
         return OE_RANGE;

@@ -80,11 +80,12 @@ int tree_parse(const char *text, size_t len, enum tree_source source, struct are
                struct schema_problem *why) {
     struct arena scratch;
     struct jvalue value;
+    struct jvalue_rules rules = {.depth_max = TREE_DEPTH_MAX};
     arena_init(&scratch, TREE_BYTES_MAX / 2);
     char *bare =
         source == TREE_SCHEMA && len && memchr(text, '/', len) ? arena_memdup(&scratch, text, len) : NULL;
     if (bare) blank_comments(bare, bare + len);
-    int err = jvalue_parse_deep(bare ? bare : text, len, TREE_DEPTH_MAX, &scratch, &value, why);
+    int err = jvalue_parse_with(bare ? bare : text, len, rules, &scratch, &value, why->text);
     if (!err) {
         *out = arena_calloc(a, 1, sizeof **out);
         err = *out ? convert(&value, source == TREE_SORTED, a, *out) : OE_LIMIT;

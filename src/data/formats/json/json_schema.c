@@ -56,8 +56,9 @@ static int parse(const struct schema_source *source, struct schema **out, struct
     hashmap_init(&d->patterns, seed);
     hashmap_init(&d->nodes, seed);
     const char *text = arena_strndup(&d->arena, source->len ? source->text : "", source->len);
-    int err = text && hold_references(d, source) ? jvalue_parse(text, source->len, &d->arena, &d->json, why)
-                                                 : schema_refuse(why, OE_NOMEM, "out of memory");
+    int err = text && hold_references(d, source)
+                  ? jvalue_parse(text, source->len, &d->arena, &d->json, why->text)
+                  : schema_refuse(why, OE_NOMEM, "out of memory");
     if (!err) err = document_load(d, source->stored, why);
     if (err)
         free_document(&d->schema);
@@ -128,7 +129,8 @@ static int pass(const struct document *d, const struct schema_data *data, struct
     struct arena arena;
     struct jvalue value;
     arena_init_with(&arena, memory, sizeof memory, DATA_MEMORY_MAX);
-    int err = jvalue_parse_data((const char *)data->bytes, data->len, &arena, &value, why);
+    int err = jvalue_parse_with((const char *)data->bytes, data->len,
+                                (struct jvalue_rules){.unique_names = true}, &arena, &value, why->text);
     if (!err) {
         int64_t steps = STEPS_ALWAYS + STEPS_PER_BYTE * (int64_t)data->len + STEPS_PER_WEIGHT * d->weight;
         struct budget budget = budget_of(data->briefly && steps > STEPS_BRIEF ? STEPS_BRIEF : steps);

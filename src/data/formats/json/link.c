@@ -171,7 +171,7 @@ static struct node *follow_pointer(struct loader *l, struct resource *r, char *p
 static struct node *any_schema(struct loader *l, struct resource *in) {
     static const char text[] = "{\"type\":[\"object\",\"boolean\"]}";
     struct jvalue *json = loader_alloc(l, 1, sizeof *json);
-    if (json) l->error = jvalue_parse(text, sizeof text - 1, &l->document->arena, json, l->why);
+    if (json) l->error = jvalue_parse(text, sizeof text - 1, &l->document->arena, json, l->why->text);
     return json && !l->error ? loader_node(l, json, in, NULL) : NULL;
 }
 

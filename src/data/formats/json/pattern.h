@@ -6,6 +6,7 @@
 
 #include "base/java/regex.h"
 #include "data/formats/json/budget.h"
+#include "data/formats/schema.h"
 #include "base/json/value.h"
 
 struct pattern {

@@ -52,7 +52,7 @@ static const char *text_of(struct encoder *e, const struct jvalue *v) {
 static bool number_of(struct encoder *e, const struct jvalue *v, struct jvalue *number) {
     *number = *v;
     if (v->kind == J_STRING && v->len && (*v->text == '-' || (*v->text >= '0' && *v->text <= '9')) &&
-        jvalue_parse(v->text, v->len, e->b.arena, number, &(struct schema_problem){0}))
+        jvalue_parse(v->text, v->len, e->b.arena, number, NULL))
         return false;
     return number->kind == J_NUMBER && number->len == v->len;
 }
@@ -341,7 +341,7 @@ int pb_encode(const struct pb_file *file, const struct pb_message *m, const stru
     strbuf_init(&e.bytes, json->len + 1);
     struct jvalue tree;
     size_t start = out->len;
-    e.b.err = jvalue_parse((const char *)json->bytes, json->len, &arena, &tree, why);
+    e.b.err = jvalue_parse((const char *)json->bytes, json->len, &arena, &tree, why->text);
     if (!e.b.err) write_message(&e, m, &tree, NULL);
     if (!strbuf_ok(out)) pb_fail(&e.b, OE_LIMIT, "the record is too large");
     /* Groups have a lower limit of depth than JSON. */

@@ -28,7 +28,7 @@ static const char *outcome_of(const char *text) {
     struct arena arena;
     struct jvalue j;
     arena_init(&arena, SIZE_MAX);
-    assert_int_equal(jvalue_parse(message, strlen(message), &arena, &j, &why), 0);
+    assert_int_equal(jvalue_parse(message, strlen(message), &arena, &j, NULL), 0);
     enum cel_outcome outcome = cel_evaluate(c, &j, &steps, &why);
     arena_free(&arena);
     cel_free(c);
