@@ -2,29 +2,23 @@
 
 #include <string.h>
 
+#include "base/base64.h"
+
 enum { JSON_MAX = 1 << 30 };
 
 void json_init(struct json *j) {
+    *j = (struct json){0};
     strbuf_init(&j->out, JSON_MAX);
-    j->comma = false;
 }
 
-static void before(struct json *j, const char *key) {
-    if (key) {
-        json_key(j, key);
-        j->comma = true;
-        return;
-    }
+void json_key_bytes(struct json *j, const char *key, size_t len) {
     if (j->comma) strbuf_add(&j->out, ",", 1);
-    j->comma = true;
-}
-
-void json_key(struct json *j, const char *key) {
-    if (j->comma) strbuf_add(&j->out, ",", 1);
-    strbuf_add_json(&j->out, key, strlen(key));
+    json_quote(&j->out, key, len, j->escapes);
     strbuf_add(&j->out, ":", 1);
     j->comma = false;
 }
+
+void json_key(struct json *j, const char *key) { json_key_bytes(j, key, strlen(key)); }
 
 void json_open(struct json *j, char bracket) {
     if (j->comma) strbuf_add(&j->out, ",", 1);
@@ -37,36 +31,41 @@ void json_close(struct json *j, char bracket) {
     j->comma = true;
 }
 
-void json_int(struct json *j, const char *key, int64_t v) {
-    before(j, key);
-    strbuf_add_int(&j->out, v);
+struct strbuf *json_begin_value(struct json *j, const char *key) {
+    if (key) json_key(j, key);
+    if (j->comma) strbuf_add(&j->out, ",", 1);
+    j->comma = true;
+    return &j->out;
 }
+
+void json_raw(struct json *j, const char *key, const char *json) {
+    strbuf_adds(json_begin_value(j, key), json);
+}
+
+void json_int(struct json *j, const char *key, int64_t v) { strbuf_add_int(json_begin_value(j, key), v); }
 
 void json_double(struct json *j, const char *key, double v) {
-    before(j, key);
-    strbuf_addf(&j->out, "%.3f", v);
+    strbuf_addf(json_begin_value(j, key), "%.3f", v);
 }
 
-void json_bool(struct json *j, const char *key, bool v) {
-    before(j, key);
-    strbuf_adds(&j->out, v ? "true" : "false");
-}
+void json_bool(struct json *j, const char *key, bool v) { json_raw(j, key, v ? "true" : "false"); }
 
-void json_nil(struct json *j, const char *key) {
-    before(j, key);
-    strbuf_adds(&j->out, "null");
-}
+void json_nil(struct json *j, const char *key) { json_raw(j, key, "null"); }
 
 void json_str(struct json *j, const char *key, struct kstr v) {
-    if (v.len < 0) {
+    if (v.len < 0)
         json_nil(j, key);
-        return;
-    }
-    before(j, key);
-    strbuf_add_json(&j->out, v.s ? v.s : "", (size_t)v.len);
+    else
+        json_quote(json_begin_value(j, key), v.s, (size_t)v.len, j->escapes);
 }
 
 void json_text(struct json *j, const char *key, const char *v) { json_str(j, key, kstr_of(v)); }
+
+void json_base64(struct json *j, const char *key, const void *bytes, size_t n) {
+    json_raw(j, key, "\"");
+    base64_add(&j->out, bytes, n);
+    strbuf_add(&j->out, "\"", 1);
+}
 
 void json_ints(struct json *j, const char *key, const int32_t *v, int32_t n) {
     if (n < 0) {

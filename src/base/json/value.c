@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/json/json.h"
 #include "base/json/decimal.h"
 
 const struct jmember *jvalue_member(const struct jvalue *object, const struct jvalue *name) {
@@ -75,80 +76,62 @@ bool jvalue_is_among(const struct jvalue *v, const struct jvalue *sorted_array, 
 
 /* ---- text ---- */
 
-/* With the escapes of Confluent's registry, because a schema's text is part of its identity there. */
-static void print_string(const struct jvalue *v, struct strbuf *out) {
-    static const char special[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
-    const uint8_t *s = (const uint8_t *)v->text;
-    uint32_t copied = 0;
-    strbuf_add(out, "\"", 1);
-    for (uint32_t i = 0; i < v->len; i++) {
-        bool surrogate = s[i] == 0xed && s[i + 1] >= 0xa0;
-        if (s[i] >= ' ' && s[i] != '"' && s[i] != '\\' && !surrogate) continue;
-        strbuf_add(out, s + copied, i - copied);
-        const char *known = memchr(special, s[i], sizeof special - 1);
-        if (known)
-            strbuf_addf(out, "\\%c", letters[known - special]);
-        else
-            strbuf_addf(out, "\\u%04X", surrogate ? 0xd000 | (s[i + 1] & 63) << 6 | (s[i + 2] & 63) : s[i]);
-        if (surrogate) i += 2;
-        copied = i + 1;
-    }
-    strbuf_add(out, s + copied, v->len - copied);
-    strbuf_add(out, "\"", 1);
-}
-
 static int by_position(const void *a, const void *b) {
     uint32_t x = ((const struct jmember *)a)->position, y = ((const struct jmember *)b)->position;
     return (x > y) - (x < y);
 }
 
-static void print_members(const struct jvalue *v, enum jprint how, struct strbuf *out) {
+static void write_value(struct json *j, const struct jvalue *v, enum jprint how);
+
+static void write_members(struct json *j, const struct jvalue *v, enum jprint how) {
     const struct jmember *members = v->members;
     struct jmember *copy = NULL;
     if (how == JPRINT_AS_WRITTEN && v->len > 1) {
         copy = malloc(v->len * sizeof *copy);
         if (!copy) {
-            out->failed = true;
+            j->out.failed = true;
             return;
         }
         qsort(memcpy(copy, members, v->len * sizeof *copy), v->len, sizeof *copy, by_position);
         members = copy;
     }
+
     for (uint32_t i = 0; i < v->len; i++) {
-        if (i) strbuf_add(out, ",", 1);
-        print_string(&members[i].name, out);
-        strbuf_add(out, ":", 1);
-        jvalue_print(&members[i].value, how, out);
+        json_key_bytes(j, members[i].name.text, members[i].name.len);
+        write_value(j, &members[i].value, how);
     }
     free(copy);
 }
 
-void jvalue_print(const struct jvalue *v, enum jprint how, struct strbuf *out) {
+static void write_value(struct json *j, const struct jvalue *v, enum jprint how) {
     switch (v->kind) {
-    case J_NULL: strbuf_adds(out, "null"); break;
-    case J_FALSE: strbuf_adds(out, "false"); break;
-    case J_TRUE: strbuf_adds(out, "true"); break;
-    case J_STRING: print_string(v, out); break;
+    case J_NULL: json_nil(j, NULL); break;
+    case J_FALSE:
+    case J_TRUE: json_bool(j, NULL, v->kind == J_TRUE); break;
+    case J_STRING: json_str(j, NULL, (struct kstr){v->text, (int32_t)v->len}); break;
     case J_NUMBER:
         if (how == JPRINT_BY_VALUE)
-            decimal_print(decimal_of(v), out);
+            decimal_print(decimal_of(v), json_begin_value(j, NULL));
         else
-            strbuf_add(out, v->text, v->len);
+            strbuf_add(json_begin_value(j, NULL), v->text, v->len);
         break;
     case J_ARRAY:
-        strbuf_add(out, "[", 1);
-        for (uint32_t i = 0; i < v->len; i++) {
-            if (i) strbuf_add(out, ",", 1);
-            jvalue_print(&v->items[i], how, out);
-        }
-        strbuf_add(out, "]", 1);
+        json_open(j, '[');
+        for (uint32_t i = 0; i < v->len; i++) write_value(j, &v->items[i], how);
+        json_close(j, ']');
         break;
     case J_OBJECT:
-        strbuf_add(out, "{", 1);
-        print_members(v, how, out);
-        strbuf_add(out, "}", 1);
+        json_open(j, '{');
+        write_members(j, v, how);
+        json_close(j, '}');
         break;
     }
+}
+
+void jvalue_print(const struct jvalue *v, enum jprint how, struct strbuf *out) {
+    struct json j = {*out, .escapes = ESCAPES_JACKSON};
+    write_value(&j, v, how);
+    *out = j.out;
 }
 
 int jvalue_shown(const struct jvalue *v) {

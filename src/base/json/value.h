@@ -90,7 +90,7 @@ enum jprint {
     JPRINT_BY_VALUE, /* that, and one spelling for each number */
 };
 
-/* Appends it without blanks. */
+/* Appends it without blanks, with ESCAPES_JACKSON (json.h). */
 void jvalue_print(const struct jvalue *v, enum jprint how, struct strbuf *out);
 
 /* For messages, as in printf("%.*s", JVALUE_SHOWN(v)): the beginning of a string or number. */

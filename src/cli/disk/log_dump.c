@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json/json.h"
 #include "base/base64.h"
 #include "base/crc32c.h"
 #include "base/err.h"
@@ -20,40 +21,44 @@ struct dump {
     bool deep, data;
     int64_t from, left; /* from: an offset; left: how many more batches to show, -1: all */
     struct codec *codec;
-    struct strbuf line;
+    struct json line; /* without --json, only its buffer is used */
 };
 
 static void put_line(struct dump *d) {
-    strbuf_adds(&d->line, "\n");
-    fwrite(strbuf_str(&d->line), 1, d->line.len, stdout);
-    strbuf_reset(&d->line);
+    strbuf_adds(&d->line.out, "\n");
+    fwrite(strbuf_str(&d->line.out), 1, d->line.out.len, stdout);
+    strbuf_reset(&d->line.out);
 }
 
 /* Prints "name: v " or "name":v, */
 static void add_number(struct dump *d, const char *name, int64_t v) {
     if (d->c->json)
-        strbuf_addf(&d->line, "%s\"%s\":%lld", d->line.len > 1 ? "," : "", name, (long long)v);
+        json_int(&d->line, name, v);
     else
-        strbuf_addf(&d->line, " %s: %lld", name, (long long)v);
+        strbuf_addf(&d->line.out, " %s: %lld", name, (long long)v);
 }
 static void add_word(struct dump *d, const char *name, const char *v) {
     if (d->c->json)
-        strbuf_addf(&d->line, "%s\"%s\":\"%s\"", d->line.len > 1 ? "," : "", name, v);
+        json_text(&d->line, name, v);
     else
-        strbuf_addf(&d->line, " %s: %s", name, v);
+        strbuf_addf(&d->line.out, " %s: %s", name, v);
 }
 static void add_bool(struct dump *d, const char *name, bool v) {
     if (d->c->json)
-        strbuf_addf(&d->line, ",\"%s\":%s", name, v ? "true" : "false");
+        json_bool(&d->line, name, v);
     else
-        strbuf_addf(&d->line, " %s: %s", name, v ? "true" : "false");
+        strbuf_addf(&d->line.out, " %s: %s", name, v ? "true" : "false");
 }
 static void begin_line(struct dump *d, const char *text) {
-    strbuf_reset(&d->line);
-    strbuf_adds(&d->line, d->c->json ? "{" : text);
+    strbuf_reset(&d->line.out);
+    d->line.comma = false;
+    if (d->c->json)
+        json_open(&d->line, '{');
+    else
+        strbuf_adds(&d->line.out, text);
 }
 static void end_line(struct dump *d) {
-    if (d->c->json) strbuf_adds(&d->line, "}");
+    if (d->c->json) json_close(&d->line, '}');
     put_line(d);
 }
 
@@ -62,40 +67,49 @@ static void end_line(struct dump *d) {
 static void add_bytes(struct dump *d, const char *name, const uint8_t *bytes, int32_t n) {
     bool text = bytes && utf8_is_valid(bytes, (size_t)n);
     if (d->c->json) {
-        strbuf_addf(&d->line, ",\"%s%s\":", name, bytes && !text ? "Base64" : "");
+        char other[32];
+        snprintf(other, sizeof other, "%sBase64", name);
         if (!bytes)
-            strbuf_adds(&d->line, "null");
+            json_nil(&d->line, name);
         else if (text)
-            strbuf_add_json(&d->line, (const char *)bytes, (size_t)n);
-    } else {
-        strbuf_addf(&d->line, " %s: ", name);
-        if (!bytes)
-            strbuf_adds(&d->line, "null");
-        else if (text)
-            strbuf_add(&d->line, bytes, (size_t)n);
+            json_str(&d->line, name, (struct kstr){(const char *)bytes, n});
         else
-            strbuf_adds(&d->line, "base64:");
+            json_base64(&d->line, other, bytes, (size_t)n);
+        return;
     }
-    if (!bytes || text) return;
-    if (d->c->json) strbuf_adds(&d->line, "\"");
-    base64_add(&d->line, bytes, (size_t)n);
-    if (d->c->json) strbuf_adds(&d->line, "\"");
+
+    strbuf_addf(&d->line.out, " %s: ", name);
+    if (!bytes) {
+        strbuf_adds(&d->line.out, "null");
+    } else if (text) {
+        strbuf_add(&d->line.out, bytes, (size_t)n);
+    } else {
+        strbuf_adds(&d->line.out, "base64:");
+        base64_add(&d->line.out, bytes, (size_t)n);
+    }
 }
 
 static void add_headers(struct dump *d, const struct record *r) {
     struct record_header h;
     const uint8_t *at = r->headers;
     int32_t left = r->header_count;
-    strbuf_adds(&d->line, d->c->json ? ",\"headerKeys\":[" : " headerKeys: [");
+    if (d->c->json) {
+        json_key(&d->line, "headerKeys");
+        json_open(&d->line, '[');
+    } else {
+        strbuf_adds(&d->line.out, " headerKeys: [");
+    }
+
     const uint8_t *end = at ? at + r->headers_len : NULL; /* messages of magic 0 and 1 have no headers */
     for (bool first = true; record_next_header(&at, end, &left, &h); first = false) {
-        if (!first) strbuf_adds(&d->line, ",");
-        if (d->c->json)
-            strbuf_add_json(&d->line, h.key, (size_t)h.key_len);
-        else
-            strbuf_add(&d->line, h.key, (size_t)h.key_len);
+        if (d->c->json) {
+            json_str(&d->line, NULL, (struct kstr){h.key, h.key_len});
+            continue;
+        }
+        if (!first) strbuf_adds(&d->line.out, ",");
+        strbuf_add(&d->line.out, h.key, (size_t)h.key_len);
     }
-    strbuf_adds(&d->line, "]");
+    json_close(&d->line, ']');
 }
 
 static void dump_record(struct dump *d, const struct record *r, bool control) {
@@ -110,9 +124,12 @@ static void dump_record(struct dump *d, const struct record *r, bool control) {
     strbuf_init(&decoded, LINE_MAX_BYTES);
     if (control && log_decode_control(r, &decoded, &type)) {
         add_word(d, "controlType", type);
-        strbuf_addf(&d->line, d->c->json ? ",\"payload\":%s" : " payload: %s", strbuf_str(&decoded));
+        if (d->c->json)
+            json_raw(&d->line, "payload", strbuf_str(&decoded));
+        else
+            strbuf_addf(&d->line.out, " payload: %s", strbuf_str(&decoded));
     } else if (!control && log_decode_record(d->decode, r, &decoded)) {
-        strbuf_addf(&d->line, d->c->json ? ",%s" : " {%s}", strbuf_str(&decoded));
+        strbuf_addf(&d->line.out, d->c->json ? ",%s" : " {%s}", strbuf_str(&decoded));
     } else if (d->data) {
         add_bytes(d, "key", r->key, r->key_len);
         add_bytes(d, "value", r->value, r->value_len);
@@ -250,12 +267,10 @@ static void dump_text(struct dump *d, const char *p, size_t n) {
         const char *line_end = memchr(p, '\n', (size_t)(end - p));
         size_t len = (size_t)((line_end ? line_end : end) - p);
         begin_line(d, "");
-        if (d->c->json) {
-            strbuf_adds(&d->line, "\"line\":");
-            strbuf_add_json(&d->line, p, len);
-        } else {
-            strbuf_add(&d->line, p, len);
-        }
+        if (d->c->json)
+            json_str(&d->line, "line", (struct kstr){p, (int32_t)len});
+        else
+            strbuf_add(&d->line.out, p, len);
         end_line(d);
         p += len + 1;
     }
@@ -298,12 +313,12 @@ int log_dump(struct cli *c) {
     if (c->failed) return c->failed;
     int status = CLI_DONE;
     d.codec = codec_create();
-    strbuf_init(&d.line, LINE_MAX_BYTES);
+    strbuf_init(&d.line.out, LINE_MAX_BYTES);
     for (int i = 0; i < c->args_n; i++) {
         int one = dump_file(&d, c->args[i]);
         if (one) status = one;
     }
-    strbuf_free(&d.line);
+    strbuf_free(&d.line.out);
     codec_destroy(d.codec);
     return status;
 }

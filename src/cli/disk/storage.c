@@ -3,6 +3,7 @@
  * new cluster id. */
 #include "cli/disk/storage.h"
 
+#include "base/json/json.h"
 #include "cli/command.h"
 
 #include "base/err.h"
@@ -229,33 +230,40 @@ static void add_problems(const struct directory *d, const struct directory *firs
 }
 
 static void print_json(const struct directories *d, const struct strbuf *problems) {
-    struct strbuf b;
+    struct json j;
     char id[UUID_TEXT];
-    strbuf_init(&b, 16 << 20);
-    strbuf_adds(&b, "{\"directories\":[");
+    json_init(&j);
+    json_open(&j, '{');
+
+    json_key(&j, "directories");
+    json_open(&j, '[');
     for (int32_t i = 0; i < d->n; i++) {
         const struct directory *x = &d->all[i];
-        strbuf_adds(&b, i ? ",{\"path\":" : "{\"path\":");
-        strbuf_add_json(&b, x->path, strlen(x->path));
-        strbuf_addf(&b, ",\"formatted\":%s", !x->err ? "true" : "false");
+        json_open(&j, '{');
+        json_text(&j, "path", x->path);
+        json_bool(&j, "formatted", !x->err);
         if (!x->err) {
-            strbuf_adds(&b, ",\"cluster.id\":");
-            strbuf_add_json(&b, x->identity.cluster_id, strlen(x->identity.cluster_id));
-            strbuf_addf(&b, ",\"node.id\":%d,\"version\":%d,\"directory.id\":\"%s\"", x->identity.node_id,
-                        x->identity.version, uuid_format(&x->identity.directory_id, id));
+            json_text(&j, "cluster.id", x->identity.cluster_id);
+            json_int(&j, "node.id", x->identity.node_id);
+            json_int(&j, "version", x->identity.version);
+            json_text(&j, "directory.id", uuid_format(&x->identity.directory_id, id));
         }
-        strbuf_adds(&b, "}");
+        json_close(&j, '}');
     }
-    strbuf_adds(&b, "],\"problems\":[");
+    json_close(&j, ']');
+
+    json_key(&j, "problems");
+    json_open(&j, '[');
     const char *p = strbuf_str(problems);
     for (size_t len; *p; p += len + 1) {
         len = strcspn(p, "\n");
-        if (p != strbuf_str(problems)) strbuf_adds(&b, ",");
-        strbuf_add_json(&b, p, len);
+        json_str(&j, NULL, (struct kstr){p, (int32_t)len});
     }
-    strbuf_adds(&b, "]}");
-    puts(strbuf_ok(&b) ? strbuf_str(&b) : "");
-    strbuf_free(&b);
+    json_close(&j, ']');
+
+    json_close(&j, '}');
+    puts(strbuf_ok(&j.out) ? strbuf_str(&j.out) : "");
+    strbuf_free(&j.out);
 }
 
 static void print_text(const struct directories *d, const struct directory *first,

@@ -3,28 +3,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
+#include "base/json/json.h"
 #include "base/kstr.h"
 #include "base/mem.h"
 #include "cli/records/produce.h"
 #include "cli/text.h"
 
-static void add_base64(struct strbuf *out, const char *name, const void *bytes, size_t n) {
-    strbuf_addf(out, "\"%sBase64\":\"", name);
-    base64_add(out, bytes, n);
-    strbuf_adds(out, "\"");
-}
+/* The members that describe a key, or a value. */
+struct part_names {
+    const char *text, *base64, *schema_id, *message;
+};
 
-static void add_bytes(struct strbuf *out, const char *name, const void *bytes, size_t n) {
-    if (!bytes) {
-        strbuf_addf(out, "\"%s\":null", name);
-    } else if (utf8_is_valid(bytes, n)) {
-        strbuf_addf(out, "\"%s\":", name);
-        strbuf_add_json(out, bytes, n);
-    } else {
-        add_base64(out, name, bytes, n);
-    }
-}
+static const struct part_names key_names = {"key", "keyBase64", "keySchemaId", "keyMessage"};
+static const struct part_names value_names = {"value", "valueBase64", "valueSchemaId", "valueMessage"};
 
 static struct record_part part_of(const struct consumed *c, bool is_key) {
     const struct record *r = &c->record;
@@ -35,22 +26,23 @@ static struct record_part part_of(const struct consumed *c, bool is_key) {
 
 /* The bytes follow their decoded form, for `ottla produce`: in another cluster the id means nothing, or
  * another schema. */
-static void add_json_part(struct strbuf *out, const struct consumed *c, bool is_key) {
-    const char *name = is_key ? "key" : "value";
+static void add_json_part(struct json *j, const struct consumed *c, bool is_key) {
+    const struct part_names *names = is_key ? &key_names : &value_names;
     struct record_part part = part_of(c, is_key);
     const struct decoded_part *d = c->schemas ? record_schemas_decode(c->schemas, &part) : NULL;
-    if (!d || !produce_can_parse(d->json.s, d->json.len)) {
-        add_bytes(out, name, part.bytes, part.len);
-        return;
+
+    if (d && produce_can_parse(d->json.s, d->json.len)) {
+        json_raw(j, names->text, strbuf_str(&d->json));
+        if (d->id) json_int(j, names->schema_id, d->id);
+        if (d->message.len) json_str(j, names->message, (struct kstr){d->message.s, (int32_t)d->message.len});
+        json_base64(j, names->base64, part.bytes, part.len);
+    } else if (!part.bytes) {
+        json_nil(j, names->text);
+    } else if (utf8_is_valid(part.bytes, part.len)) {
+        json_str(j, names->text, (struct kstr){(const char *)part.bytes, (int32_t)part.len});
+    } else {
+        json_base64(j, names->base64, part.bytes, part.len);
     }
-    strbuf_addf(out, "\"%s\":%s", name, strbuf_str(&d->json));
-    if (d->id) strbuf_addf(out, ",\"%sSchemaId\":%d", name, d->id);
-    if (d->message.len) {
-        strbuf_addf(out, ",\"%sMessage\":", name);
-        strbuf_add_json(out, d->message.s, d->message.len);
-    }
-    strbuf_adds(out, ",");
-    add_base64(out, name, part.bytes, part.len);
 }
 
 struct kbytes consume_readable(const struct consumed *c, bool is_key) {
@@ -64,15 +56,15 @@ static void add_bare_part(struct strbuf *out, const struct consumed *c, bool is_
     strbuf_add(out, part.p, (size_t)part.len);
 }
 
-static void add_header_value(struct strbuf *out, const void *value, size_t n) {
+static void add_header_value(struct json *j, const void *value, size_t n) {
     if (!value) {
-        strbuf_adds(out, "null");
+        json_nil(j, NULL);
     } else if (utf8_is_valid(value, n)) {
-        strbuf_add_json(out, value, n);
+        json_str(j, NULL, (struct kstr){value, (int32_t)n});
     } else {
-        strbuf_adds(out, "{\"base64\":\"");
-        base64_add(out, value, n);
-        strbuf_adds(out, "\"}");
+        json_open(j, '{');
+        json_base64(j, "base64", value, n);
+        json_close(j, '}');
     }
 }
 
@@ -87,32 +79,36 @@ static bool names_repeat(const struct record_header *h, size_t n) {
 }
 
 /* {"name":value,…}, or [["name",value],…] if a name occurs twice. */
-static void add_headers(struct strbuf *out, const struct record_header *h, size_t n) {
+static void add_headers(struct json *j, const struct record_header *h, size_t n) {
     bool pairs = names_repeat(h, n);
-    strbuf_adds(out, pairs ? ",\"headers\":[" : ",\"headers\":{");
+    json_key(j, "headers");
+    json_open(j, pairs ? '[' : '{');
     for (size_t i = 0; i < n; i++) {
-        if (i) strbuf_adds(out, ",");
-        if (pairs) strbuf_adds(out, "[");
-        strbuf_add_json(out, h[i].key, (size_t)h[i].key_len);
-        strbuf_adds(out, pairs ? "," : ":");
-        add_header_value(out, h[i].value, (size_t)h[i].value_len);
-        if (pairs) strbuf_adds(out, "]");
+        if (pairs) {
+            json_open(j, '[');
+            json_str(j, NULL, name_of(&h[i]));
+        } else {
+            json_key_bytes(j, h[i].key, (size_t)h[i].key_len);
+        }
+        add_header_value(j, h[i].value, (size_t)h[i].value_len);
+        if (pairs) json_close(j, ']');
     }
-    strbuf_adds(out, pairs ? "]" : "}");
+    json_close(j, pairs ? ']' : '}');
 }
 
 void consume_print_json(struct strbuf *out, const struct consumed *c) {
-    const struct record *r = &c->record;
-    strbuf_adds(out, "{\"topic\":");
-    strbuf_add_json(out, c->topic, strlen(c->topic));
-    strbuf_addf(out, ",\"partition\":%d,\"offset\":%lld,\"timestamp\":%lld,", c->partition,
-                (long long)r->offset, (long long)r->timestamp);
-    if (c->append_time) strbuf_adds(out, "\"timestampType\":\"LogAppendTime\",");
-    add_json_part(out, c, true);
-    strbuf_adds(out, ",");
-    add_json_part(out, c, false);
-    add_headers(out, c->headers, c->headers_n);
-    strbuf_adds(out, "}");
+    struct json j = {*out};
+    json_open(&j, '{');
+    json_text(&j, "topic", c->topic);
+    json_int(&j, "partition", c->partition);
+    json_int(&j, "offset", c->record.offset);
+    json_int(&j, "timestamp", c->record.timestamp);
+    if (c->append_time) json_text(&j, "timestampType", "LogAppendTime");
+    add_json_part(&j, c, true);
+    add_json_part(&j, c, false);
+    add_headers(&j, c->headers, c->headers_n);
+    json_close(&j, '}');
+    *out = j.out;
 }
 
 void consume_print(struct strbuf *out, const rd_kafka_message_t *m, enum consume_format format,

@@ -7,7 +7,6 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/err.h"
-#include "base/utf8.h"
 #include "data/subjects/contract.h"
 #include "data/subjects/subject.h"
 
@@ -15,62 +14,42 @@ enum { RECORD_MAX = 128 << 20 };
 
 /* ---- JSON ---- */
 
-static void dump_escape(const unsigned char *p, size_t n, struct strbuf *out) {
-    static const char special[] = "\b\t\n\f\r", letters[] = "btnfr";
-    const char *at = *p ? strchr(special, *p) : NULL;
-    if (at) {
-        strbuf_add(out, (char[]){'\\', letters[at - special]}, 2);
-    } else if (n == 4) {
-        unsigned c = ((p[0] & 7u) << 18 | (p[1] & 63u) << 12 | (p[2] & 63u) << 6 | (p[3] & 63u)) - 0x10000;
-        strbuf_addf(out, "\\u%04X\\u%04X", 0xd800 + (c >> 10), 0xdc00 + (c & 0x3ff));
-    } else {
-        strbuf_addf(out, "\\u%04X", *p);
-    }
-}
-
 void records_quote(const char *s, size_t len, struct strbuf *out) {
-    const unsigned char *p = (const unsigned char *)s;
-    strbuf_adds(out, "\"");
-    for (size_t i = 0, n; i < len; i += n ? n : 1) {
-        n = p[i] < 0x80 ? strbuf_add_printable(out, s + i, len - i)
-                        : strbuf_add_unicode(out, s + i, len - i, 3);
-        if (n) continue;
-        if (p[i] == 0x7f)
-            strbuf_add(out, s + i, 1);
-        else
-            dump_escape(p + i, n = p[i] < 0x80 ? 1 : utf8_sequence(p + i, len - i), out);
-    }
-    strbuf_adds(out, "\"");
+    json_quote(out, s, len, ESCAPES_JACKSON_BYTES);
 }
 
-void records_dump(const json_t *x, struct strbuf *out) {
-    const char *key, *between = "";
+static void write_value(struct json *j, const json_t *x) {
+    const char *key;
     json_t *value;
     size_t i;
     switch (json_typeof(x)) {
     case JSON_OBJECT:
-        strbuf_adds(out, "{");
+        json_open(j, '{');
         json_object_foreach((json_t *)x, key, value) {
-            strbuf_adds(out, between);
-            records_quote(key, strlen(key), out);
-            strbuf_adds(out, ":");
-            records_dump(value, out);
-            between = ",";
+            json_key(j, key);
+            write_value(j, value);
         }
-        strbuf_adds(out, "}");
+        json_close(j, '}');
         break;
     case JSON_ARRAY:
-        strbuf_adds(out, "[");
-        json_array_foreach(x, i, value) {
-            if (i) strbuf_adds(out, ",");
-            records_dump(value, out);
-        }
-        strbuf_adds(out, "]");
+        json_open(j, '[');
+        json_array_foreach(x, i, value) { write_value(j, value); }
+        json_close(j, ']');
         break;
-    case JSON_STRING: records_quote(json_string_value(x), json_string_length(x), out); break;
-    case JSON_INTEGER: strbuf_addf(out, "%lld", (long long)json_integer_value(x)); break;
-    default: strbuf_adds(out, json_is_true(x) ? "true" : json_is_false(x) ? "false" : "null");
+    case JSON_STRING:
+        json_str(j, NULL, (struct kstr){json_string_value(x), (int32_t)json_string_length(x)});
+        break;
+    case JSON_INTEGER: json_int(j, NULL, json_integer_value(x)); break;
+    case JSON_TRUE:
+    case JSON_FALSE: json_bool(j, NULL, json_is_true(x)); break;
+    default: json_nil(j, NULL);
     }
+}
+
+void records_dump(const json_t *x, struct strbuf *out) {
+    struct json j = {*out, .escapes = ESCAPES_JACKSON_BYTES};
+    write_value(&j, x);
+    *out = j.out;
 }
 
 const char *records_text(const json_t *x, struct arena *memory) {

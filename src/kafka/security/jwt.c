@@ -1,11 +1,11 @@
 #include "kafka/security/jwt.h"
 
 #include <ctype.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/json/json.h"
 #include "base/json/value.h"
 #include "base/base64.h"
 #include "base/err.h"
@@ -237,13 +237,15 @@ static void add_part(const char *text, struct strbuf *out) {
 }
 
 void jwt_write_unsigned(const char *subject, int64_t now_ms, int64_t lifetime_ms, struct strbuf *out) {
-    struct strbuf claims;
-    strbuf_init(&claims, SIZE_MAX / 2);
-    strbuf_adds(&claims, "{\"sub\":");
-    strbuf_add_json(&claims, subject, strlen(subject));
-    strbuf_addf(&claims, ",\"iat\":%" PRId64 ",\"exp\":%" PRId64 "}", now_ms / 1000,
-                (now_ms + lifetime_ms) / 1000);
+    struct json claims;
+    json_init(&claims);
+    json_open(&claims, '{');
+    json_text(&claims, "sub", subject);
+    json_int(&claims, "iat", now_ms / 1000);
+    json_int(&claims, "exp", (now_ms + lifetime_ms) / 1000);
+    json_close(&claims, '}');
+
     add_part("{\"alg\":\"none\"}", out);
-    add_part(strbuf_str(&claims), out);
-    strbuf_free(&claims);
+    add_part(strbuf_str(&claims.out), out);
+    strbuf_free(&claims.out);
 }

@@ -1,11 +1,10 @@
 /* Prints any message from its shape, as the reference's generated JsonConverter classes do: fields in the
  * schema's order, a tagged field only when it is not its default, uuids and bytes in base64, record data as
  * its size. Depth is bounded by the schema. */
-#include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 
-#include "base/base64.h"
+#include "base/json/json.h"
 #include "kafka/wire/message.h"
 
 static int32_t field_count(const struct field *f, const void *x) {
@@ -55,12 +54,6 @@ bool field_is_default(const struct field *f, const void *x) {
     }
 }
 
-static void add_base64(struct strbuf *out, const struct kbytes *b) {
-    strbuf_adds(out, "\"");
-    base64_add(out, b->p, b->len > 0 ? (size_t)b->len : 0);
-    strbuf_adds(out, "\"");
-}
-
 /* The shortest decimal that reads back as d, with a point, as Java prints it in the usual range. */
 static void add_double(struct strbuf *out, double d) {
     char text[40];
@@ -78,38 +71,33 @@ static void add_double(struct strbuf *out, double d) {
     if (!strpbrk(text, ".e")) strbuf_adds(out, ".0");
 }
 
-static void add_value(const struct field *f, const void *at, struct strbuf *out, int16_t version) {
+static void write_struct(struct json *j, const struct shape *s, const void *x, int16_t version);
+
+static void write_value(struct json *j, const struct field *f, const void *at, int16_t version) {
     char text[UUID_TEXT];
     switch ((enum field_type)f->type) {
-    case FIELD_BOOL: strbuf_adds(out, *(const bool *)at ? "true" : "false"); break;
-    case FIELD_FLOAT64: add_double(out, *(const double *)at); break;
-    case FIELD_UUID: strbuf_addf(out, "\"%s\"", uuid_format(at, text)); break;
-    case FIELD_STRING: {
-        const struct kstr *s = at;
-        if (s->len < 0)
-            strbuf_adds(out, "null");
-        else
-            strbuf_add_json(out, s->s, (size_t)s->len);
-        break;
-    }
+    case FIELD_BOOL: json_bool(j, NULL, *(const bool *)at); break;
+    case FIELD_FLOAT64: add_double(json_begin_value(j, NULL), *(const double *)at); break;
+    case FIELD_UUID: json_text(j, NULL, uuid_format(at, text)); break;
+    case FIELD_STRING: json_str(j, NULL, *(const struct kstr *)at); break;
     case FIELD_BYTES: {
         const struct kbytes *b = at;
         if (b->len < 0)
-            strbuf_adds(out, "null");
+            json_nil(j, NULL);
         else
-            add_base64(out, b);
+            json_base64(j, NULL, b->p, (size_t)b->len);
         break;
     }
     case FIELD_RECORDS: {
         const struct krecords *r = at;
         if (r->len < 0)
-            strbuf_adds(out, "null");
+            json_nil(j, NULL);
         else
-            strbuf_addf(out, "%" PRId32, r->len);
+            json_int(j, NULL, r->len);
         break;
     }
-    case FIELD_STRUCT: shape_json(f->of, at, out, version); break;
-    default: strbuf_addf(out, "%" PRId64, number(f->type, at)); break;
+    case FIELD_STRUCT: write_struct(j, f->of, at, version); break;
+    default: json_int(j, NULL, number(f->type, at)); break;
     }
 }
 
@@ -130,38 +118,44 @@ static size_t element_size(const struct field *f) {
     return f->type == FIELD_STRUCT ? f->of->size : sizes[f->type];
 }
 
-static void add_field(const struct field *f, const void *x, struct strbuf *out, int16_t version) {
+static void write_field(struct json *j, const struct field *f, const void *x, int16_t version) {
     const char *at = (const char *)x + f->offset;
     if (f->array || f->pointer) at = field_pointer(f, x);
     if (f->array ? field_count(f, x) < 0 : f->pointer && !at) {
-        strbuf_adds(out, "null");
+        json_nil(j, NULL);
     } else if (f->array) {
         size_t size = element_size(f);
-        strbuf_adds(out, "[");
-        for (int32_t i = 0, n = field_count(f, x); i < n && strbuf_ok(out); i++) {
-            if (i) strbuf_adds(out, ",");
-            add_value(f, at + (size_t)i * size, out, version);
-        }
-        strbuf_adds(out, "]");
+        json_open(j, '[');
+        for (int32_t i = 0, n = field_count(f, x); i < n && strbuf_ok(&j->out); i++)
+            write_value(j, f, at + (size_t)i * size, version);
+        json_close(j, ']');
     } else {
-        add_value(f, at, out, version);
+        write_value(j, f, at, version);
     }
 }
 
 /* Record data is printed as its size, under a name that says so. */
-static bool is_record_data(const struct field *f, const void *x) {
-    return f->type == FIELD_RECORDS && ((const struct krecords *)((const char *)x + f->offset))->len >= 0;
+static void write_name(struct json *j, const struct field *f, const void *x) {
+    char name[100];
+    bool is_size =
+        f->type == FIELD_RECORDS && ((const struct krecords *)((const char *)x + f->offset))->len >= 0;
+    if (is_size) snprintf(name, sizeof name, "%sSizeInBytes", f->name);
+    json_key(j, is_size ? name : f->name);
 }
 
-void shape_json(const struct shape *s, const void *x, struct strbuf *out, int16_t version) {
-    const char *separator = "";
-    strbuf_adds(out, "{");
+static void write_struct(struct json *j, const struct shape *s, const void *x, int16_t version) {
+    json_open(j, '{');
     for (int i = 0; i < s->n; i++) {
         const struct field *f = &s->fields[i];
         if (version < f->first || version > f->last || (f->tagged && field_is_default(f, x))) continue;
-        strbuf_addf(out, "%s\"%s%s\":", separator, f->name, is_record_data(f, x) ? "SizeInBytes" : "");
-        add_field(f, x, out, version);
-        separator = ",";
+        write_name(j, f, x);
+        write_field(j, f, x, version);
     }
-    strbuf_adds(out, "}");
+    json_close(j, '}');
+}
+
+void shape_json(const struct shape *s, const void *x, struct strbuf *out, int16_t version) {
+    struct json j = {*out};
+    write_struct(&j, s, x, version);
+    *out = j.out;
 }

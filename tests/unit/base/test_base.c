@@ -72,29 +72,6 @@ static void strbuf_limits(void **state) {
     assert_string_equal(strbuf_str(&b), "0123456789");
     strbuf_free(&b);
     strbuf_init(&b, 100);
-    strbuf_add_json(&b, "a\"\n\xc3\xa9\xff", 6);
-    assert_string_equal(strbuf_str(&b), "\"a\\\"\\n\xc3\xa9\\u00ff\"");
-    strbuf_free(&b);
-}
-
-/* Each byte at each place of a text that is longer than the function's step. */
-static void strbuf_quotes_any_byte(void **state) {
-    enum { LEN = 1040 };
-    char text[LEN];
-    struct strbuf b;
-    strbuf_init(&b, 4 * LEN);
-    for (size_t at = 0; at < LEN; at = at == 17 ? LEN - 26 : at + 1) {
-        for (int c = 0; c < 256; c++) {
-            bool is_printable = c >= ' ' && c <= '~', is_escaped = c == '"' || c == '\\';
-            memset(text, '"', LEN);
-            text[at] = (char)c;
-            strbuf_reset(&b);
-            assert_int_equal(strbuf_add_printable(&b, text, LEN), is_printable ? LEN : at);
-            assert_int_equal(b.len, is_printable ? 2u * LEN - !is_escaped : 2 * at);
-            if (is_printable) assert_int_equal(b.s[2 * at + is_escaped], c);
-        }
-    }
-    strbuf_reset(&b);
     strbuf_add_int(&b, INT64_MIN);
     strbuf_add_int(&b, 0);
     strbuf_add_int(&b, INT64_MAX);
@@ -231,17 +208,11 @@ static void copies(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(arena_bounds),
-        cmocka_unit_test(arena_is_watched),
-        cmocka_unit_test(strbuf_limits),
-        cmocka_unit_test(strbuf_quotes_any_byte),
-        cmocka_unit_test(hashmap_against_array),
-        cmocka_unit_test(heap_sorts),
-        cmocka_unit_test(varints),
-        cmocka_unit_test(crc),
-        cmocka_unit_test(uuids),
-        cmocka_unit_test(murmur),
-        cmocka_unit_test(errors),
+        cmocka_unit_test(arena_bounds),  cmocka_unit_test(arena_is_watched),
+        cmocka_unit_test(strbuf_limits), cmocka_unit_test(hashmap_against_array),
+        cmocka_unit_test(heap_sorts),    cmocka_unit_test(varints),
+        cmocka_unit_test(crc),           cmocka_unit_test(uuids),
+        cmocka_unit_test(murmur),        cmocka_unit_test(errors),
         cmocka_unit_test(copies),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

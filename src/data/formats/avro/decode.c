@@ -13,7 +13,7 @@ enum { JSON_FREE = 16 << 20, JSON_PER_BYTE = 64 };
 struct decoder {
     const uint8_t *at, *end;
     bool plain;
-    struct strbuf *out;
+    struct json json;
 };
 
 static int64_t take_long(struct decoder *d) {
@@ -27,37 +27,23 @@ static const uint8_t *take(struct decoder *d, size_t n) {
     return d->at - n;
 }
 
-static void add(struct decoder *d, char c) { strbuf_add(d->out, &c, 1); }
-
-static void add_key(struct decoder *d, const char *name) {
-    tree_print_string(name, strlen(name), d->out);
-    add(d, ':');
-}
-
-static void decode_string(struct decoder *d) {
-    size_t len = (size_t)take_long(d);
-    tree_print_string((const char *)take(d, len), len, d->out);
+static struct kstr take_string(struct decoder *d) {
+    int64_t len = take_long(d);
+    return (struct kstr){(const char *)take(d, (size_t)len), (int32_t)len};
 }
 
 static void decode_bytes(struct decoder *d, const struct avro_type *t) {
     size_t len = t->kind == AVRO_FIXED ? t->count : (size_t)take_long(d);
     const uint8_t *bytes = take(d, len);
-    if (!d->plain || !logical_show_bytes(t, bytes, len, d->out)) tree_print_bytes(bytes, len, d->out);
-}
-
-/* Rules decode every record, and printf is slow. */
-static void add_integer(struct decoder *d, int64_t value) {
-    char text[20], *end = text + sizeof text, *at = end;
-    uint64_t rest = value < 0 ? -(uint64_t)value : (uint64_t)value;
-    do *--at = (char)('0' + rest % 10);
-    while (rest /= 10);
-    if (value < 0) *--at = '-';
-    strbuf_add(d->out, at, (size_t)(end - at));
+    struct strbuf *out = json_begin_value(&d->json, NULL);
+    if (!d->plain || !logical_show_bytes(t, bytes, len, out))
+        json_quote(out, (const char *)bytes, len, ESCAPES_LATIN1);
 }
 
 static void decode_integer(struct decoder *d, const struct avro_type *t) {
     int64_t value = take_long(d);
-    if (!d->plain || !logical_show_time(t, value, d->out)) add_integer(d, value);
+    struct strbuf *out = json_begin_value(&d->json, NULL);
+    if (!d->plain || !logical_show_time(t, value, out)) strbuf_add_int(out, value);
 }
 
 static void decode_real(struct decoder *d, bool single) {
@@ -68,71 +54,66 @@ static void decode_real(struct decoder *d, bool single) {
         value = f;
     } else
         memcpy(&value, take(d, sizeof value), sizeof value);
-    tree_print_real(value, (single ? REAL_FLOAT : REAL_DOUBLE) | (d->plain ? REAL_SPELLED : 0), d->out);
+
+    unsigned style = (single ? REAL_FLOAT : REAL_DOUBLE) | (d->plain ? REAL_SPELLED : 0);
+    tree_print_real(value, style, json_begin_value(&d->json, NULL));
 }
 
 static void decode(struct decoder *d, const struct avro_type *t);
 
 static void decode_fields(struct decoder *d, const struct avro_type *t) {
-    add(d, '{');
-    for (uint32_t i = 0; i < t->count && strbuf_ok(d->out); i++) {
-        if (i) add(d, ',');
-        add_key(d, t->members[i].name);
+    json_open(&d->json, '{');
+    for (uint32_t i = 0; i < t->count && strbuf_ok(&d->json.out); i++) {
+        json_key(&d->json, t->members[i].name);
         decode(d, t->members[i].type);
     }
-    add(d, '}');
+    json_close(&d->json, '}');
 }
 
 static void decode_blocks(struct decoder *d, const struct avro_type *t) {
-    bool map = t->kind == AVRO_MAP, first = true;
-    add(d, map ? '{' : '[');
-    for (int64_t count; strbuf_ok(d->out) && (count = take_long(d));) {
+    bool map = t->kind == AVRO_MAP;
+    json_open(&d->json, map ? '{' : '[');
+    for (int64_t count; strbuf_ok(&d->json.out) && (count = take_long(d));) {
         if (count < 0) {
             count = -count;
-            take_long(d);
+            take_long(d); /* the block's size */
         }
-        for (; count && strbuf_ok(d->out); count--, first = false) {
-            if (!first) add(d, ',');
+        for (; count && strbuf_ok(&d->json.out); count--) {
             if (map) {
-                decode_string(d);
-                add(d, ':');
+                struct kstr key = take_string(d);
+                json_key_bytes(&d->json, key.s, (size_t)key.len);
             }
             decode(d, t->members->type);
         }
     }
-    add(d, map ? '}' : ']');
+    json_close(&d->json, map ? '}' : ']');
 }
 
 static void decode_union(struct decoder *d, const struct avro_type *t) {
     const struct avro_member *branch = &t->members[take_long(d)];
     bool wrapped = !d->plain && branch->kind != AVRO_NULL;
     if (wrapped) {
-        add(d, '{');
-        add_key(d, branch->name);
+        json_open(&d->json, '{');
+        json_key(&d->json, branch->name);
     }
     decode(d, branch->type);
-    if (wrapped) add(d, '}');
-}
-
-static void decode_symbol(struct decoder *d, const struct avro_type *t) {
-    const char *symbol = t->members[take_long(d)].name;
-    tree_print_string(symbol, strlen(symbol), d->out);
+    if (wrapped) json_close(&d->json, '}');
 }
 
 /* Once the output has failed, values are left unread, and so d->at means nothing. */
 static void decode(struct decoder *d, const struct avro_type *t) {
     switch (t->kind) {
-    case AVRO_NULL: strbuf_adds(d->out, "null"); break;
-    case AVRO_BOOLEAN: strbuf_adds(d->out, *take(d, 1) ? "true" : "false"); break;
+    case AVRO_NULL: json_nil(&d->json, NULL); break;
+    case AVRO_BOOLEAN: json_bool(&d->json, NULL, *take(d, 1)); break;
     case AVRO_INT:
     case AVRO_LONG: decode_integer(d, t); break;
     case AVRO_FLOAT:
     case AVRO_DOUBLE: decode_real(d, t->kind == AVRO_FLOAT); break;
     case AVRO_BYTES:
     case AVRO_FIXED: decode_bytes(d, t); break;
-    case AVRO_STRING: decode_string(d); break;
+    case AVRO_STRING: json_str(&d->json, NULL, take_string(d)); break;
     case AVRO_RECORD: decode_fields(d, t); break;
-    case AVRO_ENUM: decode_symbol(d, t); break;
+    case AVRO_ENUM: json_text(&d->json, NULL, t->members[take_long(d)].name); break;
     case AVRO_UNION: decode_union(d, t); break;
     default: decode_blocks(d, t);
     }
@@ -142,11 +123,14 @@ int avro_decode(const struct schema *s, const struct schema_data *data, enum jso
                 struct strbuf *out, struct schema_problem *why) {
     int err = avro_check(s, data, why);
     if (err) return err;
+
     const uint8_t *bytes = data->len ? data->bytes : (const uint8_t *)"";
-    struct decoder d = {bytes, bytes + data->len, style == JSON_PLAIN, out};
+    struct decoder d = {bytes, bytes + data->len, style == JSON_PLAIN, {*out, .escapes = ESCAPES_JACKSON}};
     size_t limit = out->limit, most = out->len + JSON_FREE + JSON_PER_BYTE * data->len;
-    if (most < limit) out->limit = most;
+    if (most < limit) d.json.out.limit = most;
     decode(&d, avro_of(s)->root.type);
+
+    *out = d.json.out;
     out->limit = limit;
     return strbuf_ok(out) ? 0 : schema_refuse(why, OE_LIMIT, "the value is too large as JSON");
 }

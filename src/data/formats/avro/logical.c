@@ -298,6 +298,14 @@ static bool show_big_decimal(const uint8_t *at, const uint8_t *end, struct strbu
 
 static bool dash_before(size_t byte) { return byte == 4 || byte == 6 || byte == 8 || byte == 10; }
 
+static void show_duration(const uint8_t *bytes, struct strbuf *out) {
+    struct json j = {*out};
+    json_open(&j, '{');
+    for (size_t i = 0; i < 3; i++) json_int(&j, duration_parts[i], __builtin_bswap32(get_u32(bytes + 4 * i)));
+    json_close(&j, '}');
+    *out = j.out;
+}
+
 bool logical_show_bytes(const struct avro_type *t, const uint8_t *bytes, size_t len, struct strbuf *out) {
     switch (t->logical) {
     case LOGICAL_DECIMAL: return show_decimal(bytes, len, t->scale, out);
@@ -307,12 +315,7 @@ bool logical_show_bytes(const struct avro_type *t, const uint8_t *bytes, size_t 
             strbuf_addf(out, "%s%02x", !i ? "\"" : dash_before(i) ? "-" : "", bytes[i]);
         strbuf_adds(out, "\"");
         return true;
-    case LOGICAL_DURATION:
-        for (size_t i = 0; i < 3; i++)
-            strbuf_addf(out, "%c\"%s\":%" PRIu32, i ? ',' : '{', duration_parts[i],
-                        __builtin_bswap32(get_u32(bytes + 4 * i)));
-        strbuf_adds(out, "}");
-        return true;
+    case LOGICAL_DURATION: show_duration(bytes, out); return true;
     default: return false;
     }
 }

@@ -244,14 +244,16 @@ static bool among(const struct tree *member, const char *words) {
 }
 
 static const char *read_properties(struct builder *b, const struct tree *json, const char *reserved) {
+    struct json j = {b->text, .escapes = ESCAPES_JACKSON};
     for (const struct tree *m = json->first; m; m = m->next) {
         if (among(m, reserved)) continue;
-        strbuf_adds(&b->text, b->text.len ? "," : "{");
-        tree_print_member(m, &b->text);
+        if (!j.out.len) json_open(&j, '{');
+        tree_write_member(&j, m);
     }
-    if (!b->text.len) return NULL;
-    strbuf_adds(&b->text, "}");
-    return keep_text(b);
+    if (j.out.len) json_close(&j, '}');
+
+    b->text = j.out;
+    return b->text.len ? keep_text(b) : NULL;
 }
 
 static const struct avro_notes *keep_notes(struct builder *b, const struct avro_notes *notes) {

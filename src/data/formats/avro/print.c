@@ -18,16 +18,19 @@ struct printer {
     bool resolve, sort, dotted;
     struct hashmap defined; /* full names */
     struct arena scratch;
-    struct strbuf *out;
+    struct json json;
 };
 
-static void add(struct printer *p, const char *text) { strbuf_adds(p->out, text); }
-
-static void add_string(struct printer *p, const char *text) { tree_print_string(text, strlen(text), p->out); }
+static void add_string(struct printer *p, const char *text) { json_text(&p->json, NULL, text); }
 
 /* json: the value, or NULL for none. */
 static void add_attribute(struct printer *p, const char *key, const char *json) {
-    if (json) strbuf_addf(p->out, ",\"%s\":%s", key, json);
+    if (json) json_raw(&p->json, key, json);
+}
+
+static void open_list(struct printer *p, const char *key) {
+    json_key(&p->json, key);
+    json_open(&p->json, '[');
 }
 
 /* Whether the first `len` bytes of a full name are the namespace of `in`, which may be NULL. */
@@ -46,7 +49,7 @@ static void add_name(struct printer *p, const char *full, const struct avro_type
         add_string(p, full);
     else {
         const char *name = arena_printf(&p->scratch, ".%s", full);
-        p->out->failed |= !name;
+        p->json.out.failed |= !name;
         if (name) add_string(p, name);
     }
 }
@@ -57,7 +60,7 @@ static struct tree *sorted_tree(struct printer *p, const char *json) {
     struct tree *t;
     arena_reset(&p->scratch);
     if (tree_parse(json, strlen(json), TREE_SORTED, &p->scratch, &t, &why)) {
-        p->out->failed = true;
+        p->json.out.failed = true;
         return NULL;
     }
     return t;
@@ -67,8 +70,7 @@ static struct tree *sorted_tree(struct printer *p, const char *json) {
 static void add_properties(struct printer *p, const char *json, const struct avro_type *of) {
     if (!json) return;
     if (!p->sort) {
-        add(p, ",");
-        strbuf_add(p->out, json + 1, strlen(json) - 2);
+        strbuf_add(json_begin_value(&p->json, NULL), json + 1, strlen(json) - 2); /* without the braces */
         return;
     }
     const struct tree *t = sorted_tree(p, json);
@@ -77,15 +79,9 @@ static void add_properties(struct printer *p, const char *json, const struct avr
     static const char leading[][12] = {"logicalType", "precision", "scale"};
     const struct tree *first[3] = {NULL};
     int count = !of || !of->logical ? 0 : of->logical != LOGICAL_DECIMAL ? 1 : of->scale ? 3 : 2;
-    for (int i = 0; i < count; i++) {
-        add(p, ",");
-        tree_print_member(first[i] = tree_get(t, leading[i]), p->out);
-    }
-    for (const struct tree *m = t->first; m; m = m->next) {
-        if (m == first[0] || m == first[1] || m == first[2]) continue;
-        add(p, ",");
-        tree_print_member(m, p->out);
-    }
+    for (int i = 0; i < count; i++) tree_write_member(&p->json, first[i] = tree_get(t, leading[i]));
+    for (const struct tree *m = t->first; m; m = m->next)
+        if (m != first[0] && m != first[1] && m != first[2]) tree_write_member(&p->json, m);
 }
 
 static int compare_names(const void *a, const void *b) {
@@ -97,17 +93,18 @@ static void add_aliases(struct printer *p, const struct avro_notes *notes, const
     if (!notes->alias_count) return;
     arena_reset(&p->scratch);
     const char **names = arena_memdup(&p->scratch, notes->aliases, notes->alias_count * sizeof *names);
-    p->out->failed |= !names;
+    p->json.out.failed |= !names;
     if (!names) return;
     if (p->sort) qsort(names, notes->alias_count, sizeof *names, compare_names);
+
+    open_list(p, "aliases");
     for (uint32_t i = 0; i < notes->alias_count; i++) {
-        add(p, i ? "," : ",\"aliases\":[");
         if (of)
             add_name(p, names[i], of, true);
         else
             add_string(p, names[i]);
     }
-    add(p, "]");
+    json_close(&p->json, ']');
 }
 
 static void add_default(struct printer *p, const struct avro_member *field) {
@@ -121,77 +118,69 @@ static void add_default(struct printer *p, const struct avro_member *field) {
     const struct avro_type *t = field->type;
     int kind = t->kind == AVRO_UNION && t->count ? t->members->kind : t->kind;
     if (value->kind == TREE_INTEGER && (kind == AVRO_FLOAT || kind == AVRO_DOUBLE)) value->kind = TREE_REAL;
-    add(p, ",\"default\":");
-    tree_print(value, p->out);
+    json_key(&p->json, "default");
+    tree_write(&p->json, value);
 }
 
 static void add_type(struct printer *p, const struct avro_type *t, const struct avro_type *in);
 
 static void add_fields(struct printer *p, const struct avro_type *t) {
-    add(p, ",\"fields\":[");
+    open_list(p, "fields");
     for (uint32_t i = 0; i < t->count; i++) {
         const struct avro_member *field = &t->members[i];
-        add(p, i ? ",{\"name\":" : "{\"name\":");
-        add_string(p, field->name);
-        add(p, ",\"type\":");
+        json_open(&p->json, '{');
+        json_text(&p->json, "name", field->name);
+        json_key(&p->json, "type");
         add_type(p, field->type, t);
         add_attribute(p, "doc", field->notes->doc);
         add_default(p, field);
         add_attribute(p, "order", field->notes->order);
         add_aliases(p, field->notes, NULL);
         add_properties(p, field->notes->properties, NULL);
-        add(p, "}");
+        json_close(&p->json, '}');
     }
-    add(p, "]");
+    json_close(&p->json, ']');
 }
 
 static void add_definition(struct printer *p, const struct avro_type *t, const struct avro_type *in) {
-    add(p, ",\"name\":");
-    add_string(p, t->short_name);
-    if (!in_space(t->name, avro_space_len(t), in)) {
-        add(p, ",\"namespace\":");
-        tree_print_string(t->name, avro_space_len(t), p->out);
-    }
+    json_text(&p->json, "name", t->short_name);
+    if (!in_space(t->name, avro_space_len(t), in))
+        json_str(&p->json, "namespace", (struct kstr){t->name, (int32_t)avro_space_len(t)});
     const char *doc = t->notes->doc;
     add_attribute(p, "doc", p->sort && doc && !strcmp(doc, "\"\"") ? NULL : doc);
     if (t->kind == AVRO_RECORD) add_fields(p, t);
-    if (t->kind == AVRO_FIXED) strbuf_addf(p->out, ",\"size\":%u", t->count);
+    if (t->kind == AVRO_FIXED) json_int(&p->json, "size", t->count);
     if (t->kind != AVRO_ENUM) return;
-    add(p, ",\"symbols\":[");
-    for (uint32_t i = 0; i < t->count; i++) {
-        if (i) add(p, ",");
-        add_string(p, t->members[i].name);
-    }
-    add(p, "]");
+
+    open_list(p, "symbols");
+    for (uint32_t i = 0; i < t->count; i++) add_string(p, t->members[i].name);
+    json_close(&p->json, ']');
     add_attribute(p, "default", t->notes->default_value);
 }
 
 /* in: the enclosing record, or NULL. */
 static void add_type(struct printer *p, const struct avro_type *t, const struct avro_type *in) {
     if (t->kind == AVRO_UNION) {
-        add(p, "[");
-        for (uint32_t i = 0; i < t->count; i++) {
-            if (i) add(p, ",");
-            add_type(p, t->members[i].type, in);
-        }
-        add(p, "]");
+        json_open(&p->json, '[');
+        for (uint32_t i = 0; i < t->count; i++) add_type(p, t->members[i].type, in);
+        json_close(&p->json, ']');
     } else if (t->kind < AVRO_RECORD && !t->notes->properties)
         add_string(p, t->name);
     else if (avro_named(t) && ((!p->resolve && t->owner != p->schema) ||
                                hashmap_put(&p->defined, t->name, strlen(t->name), p)))
         add_name(p, t->name, in, p->dotted);
     else {
-        add(p, "{\"type\":");
-        add_string(p, t->is_error && !p->sort ? "error" : avro_kind_name(t->kind));
+        json_open(&p->json, '{');
+        json_text(&p->json, "type", t->is_error && !p->sort ? "error" : avro_kind_name(t->kind));
         if (avro_named(t))
             add_definition(p, t, in);
         else if (t->members) {
-            add_attribute(p, t->members->name, "");
+            json_key(&p->json, t->members->name);
             add_type(p, t->members->type, in);
         }
         add_properties(p, t->notes->properties, t);
         add_aliases(p, t->notes, t);
-        add(p, "}");
+        json_close(&p->json, '}');
     }
 }
 
@@ -200,10 +189,11 @@ void avro_print(const struct schema *s, enum schema_form form, struct strbuf *ou
                         .resolve = form == FORM_RESOLVED || form == FORM_MEANING,
                         .sort = form == FORM_NORMALIZED || form == FORM_MEANING,
                         .dotted = form == FORM_MEANING || avro_of(s)->dotted,
-                        .out = out};
+                        .json = {*out, .escapes = ESCAPES_JACKSON}};
     hashmap_init(&p.defined, (uintptr_t)&p);
     arena_init(&p.scratch, TREE_BYTES_MAX);
     add_type(&p, p.schema->root.type, NULL);
+    *out = p.json.out;
     arena_free(&p.scratch);
     hashmap_free(&p.defined);
 }

@@ -121,33 +121,6 @@ const char *tree_kind_name(const struct tree *t) {
 
 /* ---- printing ---- */
 
-static void print_quoted(const uint8_t *p, size_t len, bool widen, struct strbuf *out) {
-    static const char special[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt", hex[] = "0123456789ABCDEF";
-    strbuf_add(out, "\"", 1);
-    for (const uint8_t *end = p + len; p < end; p++) {
-        const uint8_t *run = p;
-        while (p < end && *p >= 0x20 && *p != '"' && *p != '\\' && (*p < 0x80 || !widen)) p++;
-        strbuf_add(out, run, (size_t)(p - run));
-        if (p == end) break;
-        const char *known = memchr(special, *p, sizeof special - 1);
-        if (known)
-            strbuf_add(out, (char[]){'\\', letters[known - special]}, 2);
-        else if (*p < 0xa0)
-            strbuf_add(out, (char[]){'\\', 'u', '0', '0', hex[*p >> 4], hex[*p & 15]}, 6);
-        else
-            strbuf_add(out, (uint8_t[]){0xc0 | *p >> 6, 0x80 | (*p & 0x3f)}, 2);
-    }
-    strbuf_add(out, "\"", 1);
-}
-
-void tree_print_string(const char *utf8, size_t len, struct strbuf *out) {
-    print_quoted((const uint8_t *)utf8, len, false, out);
-}
-
-void tree_print_bytes(const uint8_t *bytes, size_t len, struct strbuf *out) {
-    print_quoted(bytes, len, true, out);
-}
-
 /* Writes the significant digits of a positive value, and returns the power of ten of the first. */
 static int shortest_digits(double value, bool single, char digits[static 32]) {
     /* Any value with up to 6 or 15 digits survives, so fewer need no trial unless it is subnormal. */
@@ -183,27 +156,33 @@ void tree_print_real(double value, unsigned style, struct strbuf *out) {
         strbuf_addf(out, "%s%.*s.0", digits, exponent + 1 - count, zeros);
 }
 
-void tree_print_member(const struct tree *t, struct strbuf *out) {
-    tree_print_string(t->key, t->key_len, out);
-    strbuf_add(out, ":", 1);
-    tree_print(t, out);
+void tree_write(struct json *j, const struct tree *t) {
+    double real;
+    if (t->kind == TREE_STRING) {
+        json_str(j, NULL, (struct kstr){t->text, (int32_t)t->len});
+    } else if (t->kind == TREE_REAL && isfinite(real = strtod(t->text, NULL))) {
+        tree_print_real(real, REAL_DOUBLE, json_begin_value(j, NULL));
+    } else if (t->kind == TREE_OBJECT) {
+        json_open(j, '{');
+        for (const struct tree *member = t->first; member; member = member->next)
+            tree_write_member(j, member);
+        json_close(j, '}');
+    } else if (t->kind == TREE_ARRAY) {
+        json_open(j, '[');
+        for (const struct tree *item = t->first; item; item = item->next) tree_write(j, item);
+        json_close(j, ']');
+    } else {
+        strbuf_add(json_begin_value(j, NULL), t->text, t->len);
+    }
+}
+
+void tree_write_member(struct json *j, const struct tree *t) {
+    json_key_bytes(j, t->key, t->key_len);
+    tree_write(j, t);
 }
 
 void tree_print(const struct tree *t, struct strbuf *out) {
-    double real;
-    if (t->kind == TREE_STRING)
-        tree_print_string(t->text, t->len, out);
-    else if (t->kind == TREE_REAL && isfinite(real = strtod(t->text, NULL)))
-        tree_print_real(real, REAL_DOUBLE, out);
-    else if (t->kind < TREE_STRING)
-        strbuf_add(out, t->text, t->len);
-    else {
-        bool object = t->kind == TREE_OBJECT;
-        strbuf_add(out, object ? "{" : "[", 1);
-        for (const struct tree *child = t->first; child; child = child->next) {
-            (object ? tree_print_member : tree_print)(child, out);
-            if (child->next) strbuf_add(out, ",", 1);
-        }
-        strbuf_add(out, object ? "}" : "]", 1);
-    }
+    struct json j = {*out, .escapes = ESCAPES_JACKSON};
+    tree_write(&j, t);
+    *out = j.out;
 }

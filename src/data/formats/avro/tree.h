@@ -3,6 +3,7 @@
 #ifndef OTTLA_DATA_FORMATS_AVRO_TREE_H
 #define OTTLA_DATA_FORMATS_AVRO_TREE_H
 
+#include "base/json/json.h"
 #include "base/arena.h"
 #include "data/formats/schema.h"
 
@@ -35,13 +36,11 @@ bool tree_integer(const struct tree *t, int64_t *value);
 /* "a string" */
 const char *tree_kind_name(const struct tree *t);
 
-void tree_print(const struct tree *t, struct strbuf *out);
+void tree_write(struct json *j, const struct tree *t);
 /* Of a member of an object: "key":value */
-void tree_print_member(const struct tree *t, struct strbuf *out);
-/* The text between quotes. */
-void tree_print_string(const char *utf8, size_t len, struct strbuf *out);
-/* The same with one character for each byte. */
-void tree_print_bytes(const uint8_t *bytes, size_t len, struct strbuf *out);
+void tree_write_member(struct json *j, const struct tree *t);
+/* As tree_write, with ESCAPES_JACKSON. */
+void tree_print(const struct tree *t, struct strbuf *out);
 
 enum real_style {
     REAL_DOUBLE = 0,

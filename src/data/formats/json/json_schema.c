@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "base/json/json.h"
 #include "base/err.h"
 #include "data/formats/json/model.h"
 
@@ -82,7 +83,7 @@ static void print_meaning(const struct document *d, size_t origin, struct hashma
     jvalue_print(&d->json, JPRINT_BY_VALUE, out);
     for (size_t i = 0; i < d->reference_count; i++) {
         const struct document *other = document_of(d->references[i].schema);
-        strbuf_add_json(out, d->references[i].name, strlen(d->references[i].name));
+        json_quote(out, d->references[i].name, strlen(d->references[i].name), ESCAPES_DEFAULT);
         size_t before = (size_t)hashmap_get(printed, &other->root, sizeof(struct node *));
         strbuf_addf(out, "(%zu ", before);
         if (!before) print_meaning(other, origin, printed, out);

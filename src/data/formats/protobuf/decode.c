@@ -4,7 +4,8 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "base/base64.h"
+#include "base/mem.h"
+#include "base/json/json.h"
 #include "base/err.h"
 #include "data/formats/protobuf/items.h"
 #include "data/formats/protobuf/scalar.h"
@@ -17,7 +18,7 @@ enum { OUTPUT_SPARE = 64 << 20, OUTPUT_FOR_EACH_BYTE = 16, FIELDS_MAX = 1 << 27,
 struct decoder {
     const struct pb_file *file;
     bool plain;
-    struct strbuf *out;
+    struct json json;
     size_t out_max;
     int64_t fields; /* that may still be looked at; an item, which takes memory, counts as several */
     int depth;
@@ -26,26 +27,15 @@ struct decoder {
 
 static int put_message(struct decoder *d, const struct pb_message *m, struct pb_items parts);
 
-static void put_comma(struct decoder *d) {
-    const char *last = strbuf_ok(d->out) ? d->out->s + d->out->len - 1 : "{";
-    if (*last != '{' && *last != '[') strbuf_adds(d->out, ",");
-}
-
 static void put_string(struct decoder *d, struct pb_datum text) {
-    strbuf_add_json(d->out, (const char *)text.bytes, text.n);
-}
-
-static void put_bytes(struct decoder *d, struct pb_datum bytes) {
-    strbuf_adds(d->out, "\"");
-    base64_add(d->out, bytes.bytes, bytes.n);
-    strbuf_adds(d->out, "\"");
+    json_str(&d->json, NULL, (struct kstr){(const char *)text.bytes, (int32_t)text.n});
 }
 
 static void put_word(struct decoder *d, const char *word, bool quoted) {
     if (quoted)
-        strbuf_add_json(d->out, word, strlen(word));
+        json_text(&d->json, NULL, word);
     else
-        strbuf_adds(d->out, word);
+        json_raw(&d->json, NULL, word);
 }
 
 static void put_scalar(struct decoder *d, const struct pb_field *f, struct pb_datum v) {
@@ -55,7 +45,7 @@ static void put_scalar(struct decoder *d, const struct pb_field *f, struct pb_da
     if (f->type == PB_STRING)
         put_string(d, v);
     else if (f->type == PB_BYTES)
-        put_bytes(d, v);
+        json_base64(&d->json, NULL, v.bytes, v.n);
     else if (c)
         put_word(d, pb_is_null_value(f->enumeration) ? "null" : c->name, !pb_is_null_value(f->enumeration));
     else if (!isfinite(x))
@@ -81,7 +71,7 @@ static int put_single(struct decoder *d, const struct pb_field *f, struct pb_ite
 }
 
 static int check_size(struct decoder *d) {
-    if (d->fields >= 0 && strbuf_ok(d->out) && d->out->len <= d->out_max) return 0;
+    if (d->fields >= 0 && strbuf_ok(&d->json.out) && d->json.out.len <= d->out_max) return 0;
     return schema_refuse(d->why, OE_LIMIT, "the record is too large to show as JSON");
 }
 
@@ -99,10 +89,10 @@ static int put_entry(struct decoder *d, const struct pb_message *entry, struct p
     const struct pb_field *key = entry->by_number.at[0], *value = entry->by_number.at[1];
     char text[PB_NUMBER_TEXT];
     if (key->type == PB_STRING)
-        put_string(d, item->key);
+        json_key_bytes(&d->json, (const char *)item->key.bytes, item->key.n);
     else
-        put_word(d, pb_number_text(key->type, item->key.n, text), true);
-    strbuf_adds(d->out, ":");
+        json_key(&d->json, pb_number_text(key->type, item->key.n, text));
+
     struct pb_items all;
     int err = gather(d, entry, (struct pb_items){item, 1}, &all);
     struct pb_items rest = all;
@@ -115,14 +105,23 @@ static int put_entry(struct decoder *d, const struct pb_message *entry, struct p
 static int put_field(struct decoder *d, const struct pb_field *f, struct pb_items items) {
     if (f->label != PB_REPEATED) return put_single(d, f, items);
     int err = 0;
-    strbuf_adds(d->out, pb_is_map(f) ? "{" : "[");
+    json_open(&d->json, pb_is_map(f) ? '{' : '[');
     for (size_t i = 0; i < items.count && !err && !(err = check_size(d)); i++) {
-        put_comma(d);
         err = pb_is_map(f) ? put_entry(d, f->message, items.at + i)
                            : put_single(d, f, (struct pb_items){items.at + i, 1});
     }
-    strbuf_adds(d->out, pb_is_map(f) ? "}" : "]");
+    json_close(&d->json, pb_is_map(f) ? '}' : ']');
     return err;
+}
+
+static void put_name(struct decoder *d, const struct pb_field *f) {
+    if (!f->extendee) {
+        json_key(&d->json, d->plain ? f->name : f->json_name);
+        return;
+    }
+    char *name = xasprintf("[%s]", f->full_name);
+    json_key(&d->json, name);
+    free(name);
 }
 
 /* Without the braces. */
@@ -136,12 +135,8 @@ static int put_members(struct decoder *d, const struct pb_message *m, struct pb_
             next++;
         struct pb_items items = pb_items_take(&rest, f);
         if (!items.count && f->has_presence) continue;
-        put_comma(d);
-        if (f->extendee)
-            strbuf_addf(d->out, "\"[%s]\"", f->full_name);
-        else
-            put_word(d, d->plain ? f->name : f->json_name, true);
-        strbuf_adds(d->out, ":");
+
+        put_name(d, f);
         err = put_field(d, f, items);
     }
     return err;
@@ -157,11 +152,11 @@ static struct pb_datum take_scalar(struct pb_items *rest, const struct pb_messag
 static int put_time(struct decoder *d, const struct pb_message *m, struct pb_items items) {
     struct pb_time t = {.seconds = (int64_t)take_scalar(&items, m, 0).n};
     t.nanos = (int32_t)take_scalar(&items, m, 1).n;
-    strbuf_adds(d->out, "\"");
-    if (!pb_time_print(m->special, t, d->out))
+    json_raw(&d->json, NULL, "\"");
+    if (!pb_time_print(m->special, t, &d->json.out))
         return schema_refuse(d->why, OE_MALFORMED, "%lld seconds and %d nanoseconds are not a valid %s",
                              (long long)t.seconds, t.nanos, m->full_name);
-    strbuf_adds(d->out, "\"");
+    strbuf_adds(&d->json.out, "\"");
     return 0;
 }
 
@@ -172,8 +167,8 @@ static void put_field_mask(struct decoder *d, struct pb_items paths) {
         if (i) strbuf_adds(&text, ",");
         pb_path_to_json(paths.at[i].value, &text);
     }
-    strbuf_add_json(d->out, text.s, text.len);
-    d->out->failed |= !strbuf_ok(&text);
+    json_str(&d->json, NULL, (struct kstr){text.s, (int32_t)text.len});
+    d->json.out.failed |= !strbuf_ok(&text);
     strbuf_free(&text);
 }
 
@@ -185,19 +180,19 @@ static int put_any(struct decoder *d, const struct pb_message *any, struct pb_it
     d->fields -= d->file->reach.count;
     int err = m ? pb_check(d->file, m, payload.value, d->why) : 0;
     if (err) return err;
-    strbuf_adds(d->out, "{");
+    json_open(&d->json, '{');
     if (url.n || payload.value.n) {
-        strbuf_adds(d->out, "\"@type\":");
+        json_key(&d->json, "@type");
         put_string(d, url);
-        if (!m || m->special) strbuf_adds(d->out, ",\"value\":");
+        if (!m || m->special) json_key(&d->json, "value");
         if (!m)
-            put_bytes(d, payload.value);
+            json_base64(&d->json, NULL, payload.value.bytes, payload.value.n);
         else if (m->special)
             err = put_message(d, m, parts);
         else if (!(err = gather(d, m, parts, &members)))
             err = put_members(d, m, members);
     }
-    strbuf_adds(d->out, "}");
+    json_close(&d->json, '}');
     free(members.at);
     return err;
 }
@@ -214,12 +209,12 @@ static int put_items(struct decoder *d, const struct pb_message *m, struct pb_it
         if (items.count)
             return put_field(d, items.at->field,
                              pb_items_take(&(struct pb_items){items.at, items.count}, items.at->field));
-        strbuf_adds(d->out, "null");
+        json_nil(&d->json, NULL);
         break;
     case PB_ORDINARY:
-        strbuf_adds(d->out, "{");
+        json_open(&d->json, '{');
         err = put_members(d, m, items);
-        strbuf_adds(d->out, "}");
+        json_close(&d->json, '}');
     }
     return err;
 }
@@ -240,11 +235,12 @@ int pb_decode(const struct pb_file *file, const struct pb_message *m, struct pb_
               enum json_style style, struct strbuf *out, struct schema_problem *why) {
     struct decoder d = {.file = file,
                         .plain = style == JSON_PLAIN,
-                        .out = out,
+                        .json = {*out},
                         .why = why,
                         .fields = FIELDS_MAX,
                         .out_max = out->len + OUTPUT_SPARE + OUTPUT_FOR_EACH_BYTE * data.n};
     int err = pb_check(file, m, data, why);
     if (!err) err = put_message(&d, m, (struct pb_items){&(struct pb_item){.value = data}, 1});
+    *out = d.json.out;
     return err ? err : check_size(&d);
 }

@@ -3,6 +3,7 @@
 #include "node/cluster/raft/quorum_state.h"
 
 #include "base/err.h"
+#include "base/json/json.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -62,17 +63,28 @@ int quorum_state_parse(const char *text, struct raft_election *e) {
 void quorum_state_format(const struct raft_election *e, int16_t version, const int32_t *voters, int32_t n,
                          struct strbuf *out) {
     char id[UUID_TEXT];
+    struct json j = {*out};
+    json_open(&j, '{');
+    if (version != 1) json_text(&j, "clusterId", "");
+    json_int(&j, "leaderId", e->leader);
+    json_int(&j, "leaderEpoch", e->epoch);
+    json_int(&j, "votedId", e->voted);
+
     if (version == 1) {
-        strbuf_addf(out,
-                    "{\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,\"votedDirectoryId\":\"%s\",\"data_"
-                    "version\":1}",
-                    e->leader, e->epoch, e->voted, uuid_format(&e->voted_directory, id));
-        return;
+        json_text(&j, "votedDirectoryId", uuid_format(&e->voted_directory, id));
+    } else {
+        json_int(&j, "appliedOffset", 0);
+        json_key(&j, "currentVoters");
+        json_open(&j, '[');
+        for (int32_t i = 0; i < n; i++) {
+            json_open(&j, '{');
+            json_int(&j, "voterId", voters[i]);
+            json_close(&j, '}');
+        }
+        json_close(&j, ']');
     }
-    strbuf_addf(out,
-                "{\"clusterId\":\"\",\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,\"appliedOffset\":0,"
-                "\"currentVoters\":[",
-                e->leader, e->epoch, e->voted);
-    for (int32_t i = 0; i < n; i++) strbuf_addf(out, "%s{\"voterId\":%d}", i ? "," : "", voters[i]);
-    strbuf_adds(out, "],\"data_version\":0}");
+
+    json_int(&j, "data_version", version == 1 ? 1 : 0);
+    json_close(&j, '}');
+    *out = j.out;
 }

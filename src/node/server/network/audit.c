@@ -6,6 +6,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
+#include "base/json/json.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/file.h"
@@ -98,49 +99,59 @@ static void add_line(struct audit *a, const struct strbuf *line) {
 
 /* ---- lines ---- */
 
-static void add_field(struct strbuf *b, const char *name, struct kstr value) {
-    strbuf_addf(b, ",\"%s\":", name);
-    strbuf_add_json(b, value.s, value.len > 0 ? (size_t)value.len : 0);
+/* What is missing is "", not null. */
+static void add_field(struct json *j, const char *name, struct kstr value) {
+    json_str(j, name, value.len < 0 ? kstr_of("") : value);
 }
 
-static void add_principal(struct strbuf *b, struct principal who) {
+static void add_principal(struct json *j, struct principal who) {
     struct strbuf text;
     strbuf_init(&text, LINE_MAX);
     strbuf_add(&text, who.type.s, (size_t)who.type.len);
     strbuf_adds(&text, ":");
     strbuf_add(&text, who.name.s, (size_t)who.name.len);
-    add_field(b, "principal", (struct kstr){strbuf_str(&text), (int32_t)text.len});
+    add_field(j, "principal", (struct kstr){strbuf_str(&text), (int32_t)text.len});
     strbuf_free(&text);
 }
 
-static void add_rule(struct strbuf *b, const struct verdict *v) {
+static void add_rule(struct json *j, const struct verdict *v) {
     const struct acl_rule *r = &v->rule;
     if (v->by != VERDICT_RULE) {
-        strbuf_addf(b, ",\"by\":\"%s\"}\n", v->by == VERDICT_SUPER_USER ? "super.users" : "default");
+        json_text(j, "by", v->by == VERDICT_SUPER_USER ? "super.users" : "default");
         return;
     }
-    strbuf_addf(b, ",\"by\":\"rule\",\"rule\":{\"permission\":\"%s\",\"operation\":\"%s\"",
-                acl_permission_name(r->permission), acl_operation_name(r->operation));
-    add_field(b, "principal", kstr_of(r->principal));
-    add_field(b, "host", kstr_of(r->host));
-    add_field(b, "pattern", kstr_of(acl_pattern_name(r->pattern)));
-    add_field(b, "resource", kstr_of(r->resource));
-    strbuf_adds(b, "}}\n");
+
+    json_text(j, "by", "rule");
+    json_key(j, "rule");
+    json_open(j, '{');
+    json_text(j, "permission", acl_permission_name(r->permission));
+    json_text(j, "operation", acl_operation_name(r->operation));
+    add_field(j, "principal", kstr_of(r->principal));
+    add_field(j, "host", kstr_of(r->host));
+    add_field(j, "pattern", kstr_of(acl_pattern_name(r->pattern)));
+    add_field(j, "resource", kstr_of(r->resource));
+    json_close(j, '}');
 }
 
 static void write_json(struct strbuf *b, const struct request *r, const struct acl_question *q,
                        const struct verdict *v, int32_t uses) {
-    strbuf_addf(b, "{\"time_ms\":%lld,\"allowed\":%s", (long long)clock_wall_ms(),
-                v->allowed ? "true" : "false");
-    add_principal(b, q->who);
-    add_field(b, "host", q->host);
-    add_field(b, "client_id", r->client_id);
-    add_field(b, "request", kstr_of(r->handler->name));
-    add_field(b, "operation", kstr_of(acl_operation_name((int)q->operation)));
-    add_field(b, "type", kstr_of(acl_resource_name((int)q->type)));
-    add_field(b, "resource", q->name);
-    strbuf_addf(b, ",\"uses\":%d", uses);
-    add_rule(b, v);
+    struct json j = {*b};
+    json_open(&j, '{');
+    json_int(&j, "time_ms", clock_wall_ms());
+    json_bool(&j, "allowed", v->allowed);
+    add_principal(&j, q->who);
+    add_field(&j, "host", q->host);
+    add_field(&j, "client_id", r->client_id);
+    add_field(&j, "request", kstr_of(r->handler->name));
+    add_field(&j, "operation", kstr_of(acl_operation_name((int)q->operation)));
+    add_field(&j, "type", kstr_of(acl_resource_name((int)q->type)));
+    add_field(&j, "resource", q->name);
+    json_int(&j, "uses", uses);
+    add_rule(&j, v);
+    json_close(&j, '}');
+
+    *b = j.out;
+    strbuf_adds(b, "\n");
 }
 
 /* SecurityUtils.resourceTypeName: TransactionalId */

@@ -3,24 +3,21 @@
  * has failed. */
 #include "node/server/observe/endpoints/health.h"
 
-#include <string.h>
-
-#include "base/strbuf.h"
+#include "base/json/json.h"
 #include "node/cluster/image/image.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
 #include "node/storage/logdir.h"
 
 struct report {
-    struct strbuf *checks, *causes;
+    struct json checks, causes; /* an open object, an open list */
     bool ready;
 };
 
 static void add(struct report *r, const char *check, bool ok, const char *cause) {
-    strbuf_addf(r->checks, "%s\"%s\":%s", r->checks->len ? "," : "", check, ok ? "true" : "false");
+    json_bool(&r->checks, check, ok);
     if (ok) return;
-    if (r->causes->len) strbuf_adds(r->causes, ",");
-    strbuf_add_json(r->causes, cause, strlen(cause));
+    json_text(&r->causes, NULL, cause);
     r->ready = false;
 }
 
@@ -46,17 +43,28 @@ static void look_at_directories(struct report *r, struct node *n) {
 }
 
 bool health_ready(struct node *n, bool leaving, struct strbuf *json) {
-    struct strbuf checks, causes;
-    strbuf_init(&checks, 4096);
-    strbuf_init(&causes, 128 << 10);
-    struct report r = {&checks, &causes, true};
+    struct report r = {.ready = true};
+    json_init(&r.checks);
+    json_init(&r.causes);
+    json_open(&r.checks, '{');
+    json_open(&r.causes, '[');
     add(&r, "listeners", n->endpoints_n > 0, "no listener is open");
     add(&r, "running", !leaving, "the node is stopping");
     look_at_metadata(&r, n);
     look_at_directories(&r, n);
-    strbuf_addf(json, "{\"status\":\"%s\",\"causes\":[%s],\"checks\":{%s}}\n",
-                r.ready ? "ready" : "not ready", strbuf_str(&causes), strbuf_str(&checks));
-    strbuf_free(&checks);
-    strbuf_free(&causes);
+    json_close(&r.checks, '}');
+    json_close(&r.causes, ']');
+
+    struct json j = {*json};
+    json_open(&j, '{');
+    json_text(&j, "status", r.ready ? "ready" : "not ready");
+    json_raw(&j, "causes", strbuf_str(&r.causes.out));
+    json_raw(&j, "checks", strbuf_str(&r.checks.out));
+    json_close(&j, '}');
+    *json = j.out;
+    strbuf_adds(json, "\n");
+
+    strbuf_free(&r.checks.out);
+    strbuf_free(&r.causes.out);
     return r.ready;
 }
