@@ -12,14 +12,13 @@
  */
 #include "node/server/observe/telemetry/otlp.h"
 
-#include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
-#include "base/protobuf.h"
 #include "base/strbuf.h"
+#include "data/formats/protobuf/wire.h"
 
 enum { GAUGE = 5, SUM = 7, HISTOGRAM = 9, EXPONENTIAL = 10, SUMMARY = 11 };
 enum { DELTA = 1, LABELS_MAX = 4096, POINT_ATTRIBUTES = 7, FIRST_ROOM = 64 };
@@ -33,12 +32,25 @@ struct work {
     bool bad;
 };
 
+/* false at the end of the message, and once anything was malformed. OTLP has no groups. */
+static bool next_field(struct work *w, struct pb_cursor *c) {
+    bool found = !w->bad && pb_next(c);
+    if (c->broken || (found && (c->tag & 7) == PB_START_GROUP)) w->bad = true;
+    return found && !w->bad;
+}
+
+static double double_of(struct pb_datum value) {
+    double d;
+    memcpy(&d, &value.n, sizeof d);
+    return d;
+}
+
 /* ---- labels ---- */
 
 /* Letters, digits and '_': what Prometheus takes; the rest becomes '_'. */
-static void add_key(struct strbuf *b, const struct protobuf_field *key) {
-    for (size_t i = 0; i < key->len; i++) {
-        uint8_t c = key->bytes[i];
+static void add_key(struct strbuf *b, struct pb_datum key) {
+    for (size_t i = 0; i < key.n; i++) {
+        uint8_t c = key.bytes[i];
         bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_';
         bool digit = c >= '0' && c <= '9' && i > 0;
         strbuf_add(b, letter || digit ? (const char *)&c : "_", 1);
@@ -56,31 +68,28 @@ static void add_text(struct strbuf *b, const uint8_t *s, size_t n) {
     }
 }
 
-static void add_value(struct work *w, struct strbuf *b, const struct protobuf_field *value) {
-    struct protobuf in = protobuf_message(value);
-    for (struct protobuf_field f; protobuf_next(&in, &f);) {
-        if (f.number == 1 && f.type == PROTOBUF_BYTES) add_text(b, f.bytes, f.len);
-        if (f.number == 2 && f.type == PROTOBUF_VARINT) strbuf_addf(b, "%s", f.value ? "true" : "false");
-        if (f.number == 3 && f.type == PROTOBUF_VARINT) strbuf_addf(b, "%" PRId64, (int64_t)f.value);
-        if (f.number == 4 && f.type == PROTOBUF_I64) strbuf_addf(b, "%.17g", protobuf_double(&f));
+static void add_value(struct work *w, struct strbuf *b, struct pb_datum value) {
+    for (struct pb_cursor c = pb_fields_of(value); next_field(w, &c);) {
+        if (c.tag == PB_TAG(1, PB_LEN)) add_text(b, c.value.bytes, c.value.n);
+        if (c.tag == PB_TAG(2, PB_VARINT)) strbuf_adds(b, c.value.n ? "true" : "false");
+        if (c.tag == PB_TAG(3, PB_VARINT)) strbuf_add_int(b, (int64_t)c.value.n);
+        if (c.tag == PB_TAG(4, PB_I64)) strbuf_addf(b, "%.17g", double_of(c.value));
     }
-    if (in.bad) w->bad = true;
 }
 
-static void add_label(struct work *w, struct strbuf *b, const struct protobuf_field *pair) {
-    struct protobuf in = protobuf_message(pair);
-    struct protobuf_field key = {0}, value = {0};
-    for (struct protobuf_field f; protobuf_next(&in, &f);) {
-        if (f.number == 1 && f.type == PROTOBUF_BYTES) key = f;
-        if (f.number == 2 && f.type == PROTOBUF_BYTES) value = f;
+static void add_label(struct work *w, struct strbuf *b, struct pb_datum pair) {
+    struct pb_datum key = {0}, value = {0};
+    for (struct pb_cursor c = pb_fields_of(pair); next_field(w, &c);) {
+        if (c.tag == PB_TAG(1, PB_LEN)) key = c.value;
+        if (c.tag == PB_TAG(2, PB_LEN)) value = c.value;
     }
-    if (in.bad) w->bad = true;
-    if (w->bad || key.len == 0) return;
-    if (b->len) strbuf_addf(b, ",");
-    add_key(b, &key);
-    strbuf_addf(b, "=\"");
-    if (value.type == PROTOBUF_BYTES) add_value(w, b, &value);
-    strbuf_addf(b, "\"");
+    if (w->bad || !key.n) return;
+
+    if (b->len) strbuf_adds(b, ",");
+    add_key(b, key);
+    strbuf_adds(b, "=\"");
+    add_value(w, b, value);
+    strbuf_adds(b, "\"");
 }
 
 /* ---- points ---- */
@@ -117,88 +126,82 @@ static uint32_t attributes_of(uint32_t what) {
     return what == HISTOGRAM ? 9 : what == EXPONENTIAL ? 1 : POINT_ATTRIBUTES;
 }
 
-static void read_point(struct work *w, const struct data *d, const struct protobuf_field *point) {
-    struct protobuf in = protobuf_message(point);
+static void read_point(struct work *w, const struct data *d, struct pb_datum point) {
     struct strbuf labels;
-    double value = 0, count = 0;
-    bool number = d->what == GAUGE || d->what == SUM, has_value = false, has_count = false;
     strbuf_init(&labels, LABELS_MAX);
     if (w->resource.len) strbuf_add(&labels, w->resource.s, w->resource.len);
     labels.failed |= w->resource.failed;
-    for (struct protobuf_field f; protobuf_next(&in, &f) && !w->bad;) {
-        if (f.number == attributes_of(d->what) && f.type == PROTOBUF_BYTES)
-            add_label(w, &labels, &f);
-        else if (f.type == PROTOBUF_I64 && f.number == 4 && !number)
-            count = (double)f.value, has_count = true;
-        else if (f.type == PROTOBUF_I64 && f.number == (number ? 4 : 5))
-            value = protobuf_double(&f), has_value = true;
-        else if (f.type == PROTOBUF_I64 && f.number == 6 && number)
-            value = (double)(int64_t)f.value, has_value = true;
+
+    double value = 0, count = 0;
+    bool number = d->what == GAUGE || d->what == SUM, has_value = false, has_count = false;
+    for (struct pb_cursor c = pb_fields_of(point); next_field(w, &c);) {
+        if (c.tag == PB_TAG(attributes_of(d->what), PB_LEN))
+            add_label(w, &labels, c.value);
+        else if (c.tag == PB_TAG(4, PB_I64) && !number)
+            count = (double)c.value.n, has_count = true;
+        else if (c.tag == PB_TAG(number ? 4 : 5, PB_I64))
+            value = double_of(c.value), has_value = true;
+        else if (c.tag == PB_TAG(6, PB_I64) && number)
+            value = (double)(int64_t)c.value.n, has_value = true;
     }
-    if (in.bad) w->bad = true;
+
     if (has_count) add_point(w, d->name, ".count", &labels, count, d->kind);
     if (has_value) add_point(w, d->name, number ? "" : ".sum", &labels, value, d->kind);
     strbuf_free(&labels);
 }
 
-static void read_data(struct work *w, const char *name, const struct protobuf_field *data) {
-    struct data d = {name, data->number, data->number == GAUGE ? OTLP_GAUGE : OTLP_TOTAL};
-    struct protobuf in = protobuf_message(data);
-    for (struct protobuf_field f; protobuf_next(&in, &f);) /* it may come after the points */
-        if (f.number == 2 && f.type == PROTOBUF_VARINT && f.value == DELTA) d.kind = OTLP_DELTA;
-    if (in.bad) w->bad = true;
-    in = protobuf_message(data);
-    for (struct protobuf_field f; !w->bad && protobuf_next(&in, &f);)
-        if (f.number == 1 && f.type == PROTOBUF_BYTES) read_point(w, &d, &f);
+static void read_data(struct work *w, const char *name, uint32_t what, struct pb_datum data) {
+    struct data d = {name, what, what == GAUGE ? OTLP_GAUGE : OTLP_TOTAL};
+    for (struct pb_cursor c = pb_fields_of(data); next_field(w, &c);) /* it may come after the points */
+        if (c.tag == PB_TAG(2, PB_VARINT) && c.value.n == DELTA) d.kind = OTLP_DELTA;
+
+    for (struct pb_cursor c = pb_fields_of(data); next_field(w, &c);)
+        if (c.tag == PB_TAG(1, PB_LEN)) read_point(w, &d, c.value);
 }
 
-static void read_metric(struct work *w, const struct protobuf_field *metric) {
-    struct protobuf in = protobuf_message(metric);
-    struct protobuf_field name = {0}, data = {0};
-    for (struct protobuf_field f; protobuf_next(&in, &f);) {
-        if (f.type != PROTOBUF_BYTES) continue;
-        if (f.number == 1) name = f;
-        if (f.number == GAUGE || f.number == SUM || (f.number >= HISTOGRAM && f.number <= SUMMARY)) data = f;
+static void read_metric(struct work *w, struct pb_datum metric) {
+    struct pb_datum name = {0}, data = {0};
+    uint32_t what = 0;
+    for (struct pb_cursor c = pb_fields_of(metric); next_field(w, &c);) {
+        uint32_t number = c.tag >> 3;
+        if ((c.tag & 7) != PB_LEN) continue;
+        if (number == 1) name = c.value;
+        if (number == GAUGE || number == SUM || (number >= HISTOGRAM && number <= SUMMARY)) {
+            what = number;
+            data = c.value;
+        }
     }
-    if (in.bad) w->bad = true;
-    if (w->bad || !data.number || name.len == 0 || memchr(name.bytes, 0, name.len)) return;
-    const char *text = arena_strndup(w->arena, (const char *)name.bytes, name.len);
+    if (w->bad || !what || !name.n || memchr(name.bytes, 0, name.n)) return;
+
+    const char *text = arena_strndup(w->arena, (const char *)name.bytes, name.n);
     if (!text) w->full = true;
-    read_data(w, text ? text : "", &data);
+    read_data(w, text ? text : "", what, data);
 }
 
-static void read_scope(struct work *w, const struct protobuf_field *scope) {
-    struct protobuf in = protobuf_message(scope);
-    for (struct protobuf_field f; !w->bad && protobuf_next(&in, &f);)
-        if (f.number == 2 && f.type == PROTOBUF_BYTES) read_metric(w, &f);
-    if (in.bad) w->bad = true;
+static void read_scope(struct work *w, struct pb_datum scope) {
+    for (struct pb_cursor c = pb_fields_of(scope); next_field(w, &c);)
+        if (c.tag == PB_TAG(2, PB_LEN)) read_metric(w, c.value);
 }
 
-static void read_resource(struct work *w, const struct protobuf_field *resource) {
-    struct protobuf in = protobuf_message(resource);
-    for (struct protobuf_field f; !w->bad && protobuf_next(&in, &f);)
-        if (f.number == 1 && f.type == PROTOBUF_BYTES) add_label(w, &w->resource, &f);
-    if (in.bad) w->bad = true;
+static void read_resource(struct work *w, struct pb_datum resource) {
+    for (struct pb_cursor c = pb_fields_of(resource); next_field(w, &c);)
+        if (c.tag == PB_TAG(1, PB_LEN)) add_label(w, &w->resource, c.value);
 }
 
-static void read_resource_metrics(struct work *w, const struct protobuf_field *all) {
-    struct protobuf in = protobuf_message(all);
+static void read_resource_metrics(struct work *w, struct pb_datum all) {
     strbuf_init(&w->resource, LABELS_MAX);
-    for (struct protobuf_field f; !w->bad && protobuf_next(&in, &f);)
-        if (f.number == 1 && f.type == PROTOBUF_BYTES) read_resource(w, &f);
-    if (in.bad) w->bad = true;
-    in = protobuf_message(all);
-    for (struct protobuf_field f; !w->bad && protobuf_next(&in, &f);)
-        if (f.number == 2 && f.type == PROTOBUF_BYTES) read_scope(w, &f);
+    for (struct pb_cursor c = pb_fields_of(all); next_field(w, &c);)
+        if (c.tag == PB_TAG(1, PB_LEN)) read_resource(w, c.value);
+
+    for (struct pb_cursor c = pb_fields_of(all); next_field(w, &c);)
+        if (c.tag == PB_TAG(2, PB_LEN)) read_scope(w, c.value);
     strbuf_free(&w->resource);
 }
 
 int otlp_read(const void *bytes, size_t n, struct arena *a, struct otlp_points *to) {
     struct work w = {.arena = a, .to = to};
-    struct protobuf in = protobuf_of(bytes, n);
     *to = (struct otlp_points){0};
-    for (struct protobuf_field f; !w.bad && protobuf_next(&in, &f);)
-        if (f.number == 1 && f.type == PROTOBUF_BYTES) read_resource_metrics(&w, &f);
-    if (in.bad) w.bad = true;
+    for (struct pb_cursor c = pb_fields_of((struct pb_datum){bytes, n}); next_field(&w, &c);)
+        if (c.tag == PB_TAG(1, PB_LEN)) read_resource_metrics(&w, c.value);
     return w.bad ? OE_MALFORMED : 0;
 }
