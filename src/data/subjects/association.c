@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/pmap.h"
@@ -123,10 +124,17 @@ static void index_in(struct pmap *all, enum association_index index, const char 
     struct item *set = set_create(index, name);
     const struct item *old = pmap_get(all, set->key, set->key_len);
     if (old) set->set = pmap_share(&old->set);
+    /* An association is in all indexes or in none, and leaves them before another takes its key. */
+    ASSERT(pmap_get(&set->set, x->key, x->key_len) == (adds ? NULL : x));
+
     pmap_del(all, set->key, set->key_len);
-    pmap_del(&set->set, x->key, x->key_len);
-    if (adds) item_hold(x);
-    if (adds) pmap_put(&set->set, x);
+    if (adds) {
+        item_hold(x);
+        pmap_put(&set->set, x);
+    } else {
+        pmap_del(&set->set, x->key, x->key_len);
+    }
+
     if (set->set.count)
         pmap_put(all, set);
     else

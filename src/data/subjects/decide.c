@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "data/subjects/association.h"
 #include "data/subjects/records.h"
 #include "data/subjects/state.h"
@@ -175,4 +176,8 @@ void registry_decide(const struct registry *r, const struct registry_change *c, 
     case CHANGE_ASSOCIATE: decide_associate(r, c->associations, a); break;
     }
     if (!a->code && !strbuf_ok(&a->body.out)) registry_refuse_memory(a);
+
+    /* A change that is refused says why, and writes nothing. */
+    ASSERT(!a->code || (a->message && !a->records));
+    ASSERT(!a->records == !a->last_record);
 }

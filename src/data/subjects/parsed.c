@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/io/thread.h"
@@ -124,6 +125,7 @@ static bool cache_get(struct parsed_cache *c, struct parsed *p, struct schema_pr
 
 /* With the lock. What it takes out is freed afterwards, by way of *gone. */
 static void evict(struct parsed_cache *c, struct cached *e, struct cached **gone) {
+    ASSERT(hashmap_get(&c->by_key, &e->parsed.key, sizeof e->parsed.key) == e && e->size <= c->size);
     hashmap_del(&c->by_key, &e->parsed.key, sizeof e->parsed.key);
     unlink_cached(c, e);
     c->size -= e->size;
@@ -148,6 +150,8 @@ static void cache_put(struct parsed_cache *c, const struct parsed *p, const char
         e->older = gone;
         gone = e;
     }
+    ASSERT(c->size <= CACHE_BYTES || c->by_key.count == 1); /* one schema alone may be larger */
+    ASSERT(!c->newest == !c->by_key.count && !c->oldest == !c->size);
     mutex_unlock(&c->lock);
     free_cached(gone);
 }

@@ -7,6 +7,7 @@
  *   5. It gets the id that the same schema has in another subject of the context, or else the next one. */
 #include <string.h>
 
+#include "base/assert.h"
 #include "data/subjects/records.h"
 #include "data/subjects/state.h"
 #include "data/subjects/subject.h"
@@ -100,6 +101,10 @@ static bool replace(struct candidate *c, const struct registry_version *old) {
 static void write_version(struct candidate *c, const struct registry_version *v) {
     const struct registry *r = c->registry;
     const struct registry_version *const *all;
+    ASSERT(v->version > 0);
+    /* Only an import may take the place of a version. */
+    ASSERT(c->imports || !registry_version(r, c->subject, v->version, true));
+
     if (subject_context_len(c->subject) && !registry_lists_context(r, c->subject))
         records_put_context(c->answer, c->subject, true);
     /* Or every new id would skip those of the lost records again. */

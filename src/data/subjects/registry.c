@@ -10,18 +10,28 @@
  *   configs, modes   subject       text
  *   associations                   as association.c keeps them
  *
- * One id may have any number of subjects, so the sets are persistent maps, too. */
+ * One id may have any number of subjects, so the sets are persistent maps, too.
+ *
+ * Records may come from another registry or be garbage, so replay checks them. Whatever they say:
+ *
+ *   1. A subject's versions are positive and strictly ascending. A subject without versions has no entry.
+ *   2. Each version is in the set of its id and in that of its guid, and no other of its name is.
+ *   3. A subject, its context and the registry each count their versions, and those that are not deleted.
+ *   4. No id is negative, or above the highest id of its context.
+ *   5. No entry has a later generation than a registry that has it. */
 #include "data/subjects/registry.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "base/pmap.h"
+#include "base/vec.h"
 #include "data/subjects/records.h"
 #include "data/subjects/state.h"
 #include "data/subjects/subject.h"
@@ -167,6 +177,10 @@ struct registry *registry_hold(struct registry *snapshot) {
 
 void registry_release(struct registry *r) {
     if (!r || atomic_fetch_sub(&r->holders, 1) != 1) return;
+
+    ASSERT(!r->count == !r->maps[SUBJECTS].count); /* 1, 3 */
+    ASSERT(r->maps[SUBJECTS].count <= r->count && r->maps[IDS].count <= r->count &&
+           r->maps[GUIDS].count <= r->count);
     for (int i = 0; i < MAPS; i++) pmap_free(&r->maps[i]);
     parsed_cache_release(r->cache);
     free(r);
@@ -397,8 +411,7 @@ bool registry_each_referrer(const struct registry *r, const struct registry_vers
 /* A search by breadth. */
 struct dependents {
     struct hashmap seen;
-    const struct registry_version **queue;
-    size_t count;
+    VEC(const struct registry_version *) queue;
     registry_visit *visit;
     void *context;
 };
@@ -408,8 +421,7 @@ static bool enqueue(void *context, const struct registry_version *v) {
     size_t len;
     const void *key = version_key(v, &len);
     if (hashmap_put(&d->seen, key, len, (void *)v)) return true;
-    if (!(d->count & (d->count - 1))) d->queue = xrealloc(d->queue, (2 * d->count + 1) * sizeof(void *));
-    d->queue[d->count++] = v;
+    vec_push(&d->queue, v);
     return d->visit(d->context, v);
 }
 
@@ -418,10 +430,10 @@ bool registry_each_dependent(const struct registry *r, const struct registry_ver
     struct dependents d = {.visit = visit, .context = context};
     hashmap_init(&d.seen, r->generation);
     bool goes_on = registry_each_referrer(r, v, enqueue, &d);
-    for (size_t i = 0; goes_on && i < d.count; i++)
-        goes_on = registry_each_referrer(r, d.queue[i], enqueue, &d);
+    for (int i = 0; goes_on && i < d.queue.n; i++)
+        goes_on = registry_each_referrer(r, d.queue.at[i], enqueue, &d);
     hashmap_free(&d.seen);
-    free(d.queue);
+    vec_free(&d.queue);
     return goes_on;
 }
 
@@ -465,7 +477,9 @@ static uint64_t next_serial(void) {
 /* The entry, which may be changed until the next snapshot. It is made if it is missing. */
 static struct entry *edit(struct registry *r, enum map map, const void *key, size_t len) {
     struct entry *old = pmap_get(&r->maps[map], key, len);
+    ASSERT(!old || old->generation <= r->generation); /* 5 */
     if (old && old->generation == r->generation) return old;
+
     struct entry *e = xcalloc(1, sizeof *e + len + 1);
     pmap_init(&e->set, &version_kind);
     if (old) {
@@ -491,6 +505,9 @@ static void index_in(struct registry *r, enum map map, const struct key *k, stru
     struct entry *e = edit(r, map, k->bytes, k->len);
     size_t len;
     const void *key = version_key(v, &len);
+    /* 2. A schema may name the same reference twice. */
+    ASSERT(map == REFERRERS || pmap_get(&e->set, key, len) == (adds ? NULL : v));
+
     if (adds) {
         version_hold(v);
         pmap_put(&e->set, v);
@@ -505,13 +522,17 @@ static void index_version(struct registry *r, struct entry *subject, struct vers
     const struct registry_schema *s = v->v.schema;
     struct entry *context = edit(r, CONTEXTS, v->subject, subject_context_len(v->subject));
     int step = adds ? 1 : -1, live = v->v.deleted ? 0 : step;
-    struct key k;
+    ASSERT(adds || (context->count > 0 && v->v.id <= context->max_id));       /* 3, 4 */
+    ASSERT(adds || v->v.deleted || (subject->live > 0 && context->live > 0)); /* 3 */
+
     r->count += (size_t)step;
     r->live += (size_t)live;
     context->count += (uint32_t)step;
     context->live += (uint32_t)live;
     subject->live += (uint32_t)live;
     if (v->v.id > context->max_id) context->max_id = v->v.id;
+
+    struct key k;
     index_in(r, IDS, key_in_context(&k, v->subject, &v->v.id, sizeof v->v.id), v, adds);
     index_in(r, GUIDS, key_in_context(&k, v->subject, s->guid, GUID_BYTES), v, adds);
     for (size_t i = 0; i < s->reference_count; i++) {
@@ -521,25 +542,43 @@ static void index_version(struct registry *r, struct entry *subject, struct vers
     }
 }
 
+/* Checks a subject after a change at the place `at`. It takes constant time, so that replay stays linear. */
+static void assert_subject(const struct registry *r, const struct entry *e, uint32_t at) {
+    for (uint32_t i = at ? at : 1; i <= at + 1 && i < e->count; i++)
+        ASSERT(e->versions[i - 1]->number < e->versions[i]->number); /* 1 */
+
+    const struct entry *context = context_of(r, e->key);
+    ASSERT(context && e->count <= context->count && context->count <= r->count); /* 3 */
+    ASSERT(e->live <= context->live && context->live <= r->live);
+    ASSERT(e->live <= e->count && context->live <= context->count && r->live <= r->count);
+}
+
 static void drop_version(struct registry *r, const char *subject, int32_t number) {
     if (!registry_version(r, subject, number, true)) return;
     struct entry *e = edit(r, SUBJECTS, subject, strlen(subject));
     uint32_t at = place_of(e, number);
+    ASSERT(at < e->count && e->versions[at]->number == number);
+
     struct version *v = e->versions[at];
     if (referrers_of(r, &v->v)) r->references = next_serial();
     index_version(r, e, v, false);
     memmove(e->versions + at, e->versions + at + 1, (--e->count - at) * sizeof(void *));
+    assert_subject(r, e, at);
+
     if (!e->count) pmap_del(&r->maps[SUBJECTS], v->subject, strlen(v->subject));
     version_release(v);
 }
 
 /* Stores a copy, which holds the schema. */
 static void put_version(struct registry *r, const struct registry_version *from, bool by_subject) {
+    ASSERT(from->version > 0 && from->id >= 0); /* 1, 4 */
+
     size_t len = strlen(from->subject);
     struct version *v = xmalloc(sizeof *v + len + 1);
     *v = (struct version){*from, 1, by_subject, from->version};
     v->v.subject = memcpy(v->subject, from->subject, len + 1);
     atomic_fetch_add(&body_of(from)->holders, 1);
+
     struct entry *e = edit(r, SUBJECTS, v->subject, len);
     uint32_t at = place_of(e, v->number);
     struct version *old = at < e->count && e->versions[at]->number == v->number ? e->versions[at] : NULL;
@@ -554,6 +593,7 @@ static void put_version(struct registry *r, const struct registry_version *from,
     }
     e->versions[at] = v;
     index_version(r, e, v, true);
+    assert_subject(r, e, at);
 }
 
 static size_t size_of_text(const char *text) { return text ? strlen(text) + 1 : 0; }
