@@ -96,6 +96,73 @@ static void compare(const json_t *request, json_t *answer) {
     json_object_set_new(answer, "conflicts", conflicts);
 }
 
+/* Prints the fields that schema_read_fields gives for the names of the request. */
+static int read_fields(const struct schema *s, const json_t *names, const struct schema_data *in,
+                       struct strbuf *out, struct schema_problem *why) {
+    struct field_set wanted = {0};
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const json_t *name = json_array_get(names, i);
+        field_set_add(&wanted, json_string_value(name), json_string_length(name));
+    }
+
+    struct arena arena;
+    struct jvalue fields;
+    arena_init(&arena, BYTES_MAX);
+    int err = schema_read_fields(s, in, &wanted, &arena, &fields, why);
+    if (!err) jvalue_print(&fields, JPRINT_AS_WRITTEN, out);
+    arena_free(&arena);
+    vec_free(&wanted);
+    return err;
+}
+
+/* Reads each `step`th field, from `first` on, and compares with the whole value. */
+static void compare_fields(const struct schema *s, const struct schema_data *in, const struct jvalue *whole,
+                           uint32_t first, uint32_t step, struct arena *arena) {
+    struct field_set wanted = {0};
+    uint32_t count = whole->kind == J_OBJECT ? whole->len : 0;
+    for (uint32_t i = first; i < count; i += step)
+        field_set_add(&wanted, whole->members[i].name.text, whole->members[i].name.len);
+
+    struct jvalue some;
+    int64_t steps = INT64_MAX;
+    int err = schema_read_fields(s, in, &wanted, arena, &some, &(struct schema_problem){0});
+    ASSERT(!err && some.kind == whole->kind);
+    ASSERT(count || !jvalue_compare(&some, whole, &steps));
+    vec_each (name, &wanted) ASSERT(jvalue_member(&some, name));
+    for (uint32_t i = 0; count && i < some.len; i++) {
+        const struct jmember *m = jvalue_member(whole, &some.members[i].name);
+        ASSERT(m && !jvalue_compare(&m->value, &some.members[i].value, &steps));
+    }
+    vec_free(&wanted);
+}
+
+/* Whatever a test decodes, schema_read_fields must agree with schema_decode. Large data is left out, because
+ * its tests cap time and memory. */
+static void check_fields(const struct schema *s, const struct schema_data *in) {
+    enum { SMALL = 16 << 10 };
+    struct schema_problem why, other;
+    struct strbuf json;
+    struct arena arena;
+    struct jvalue whole;
+    strbuf_init(&json, 16 * SMALL);
+    arena_init(&arena, BYTES_MAX);
+
+    int err = in->len <= SMALL ? schema_decode(s, in, JSON_PLAIN, &json, &why) : OE_LIMIT;
+    if (err == OE_MALFORMED) {
+        err = schema_read_fields(s, in, &(struct field_set){0}, &arena, &whole, &other);
+        ASSERT(err == OE_MALFORMED && !strcmp(why.text, other.text));
+    } else if (!err) {
+        struct jvalue_rules rules = {.depth_max = 4 * DATA_DEPTH_MAX};
+        err = jvalue_parse_with(json.s, json.len, rules, &arena, &whole, NULL);
+        ASSERT(!err);
+        compare_fields(s, in, &whole, 0, 1, &arena);
+        compare_fields(s, in, &whole, 0, 2, &arena);
+        compare_fields(s, in, &whole, 1, 2, &arena);
+    }
+    arena_free(&arena);
+    strbuf_free(&json);
+}
+
 static int perform(const json_t *request, const struct schema_data *in, json_t *answer, struct strbuf *out,
                    struct schema_problem *why) {
     const char *op = json_string_value(json_object_get(request, "op"));
@@ -103,7 +170,11 @@ static int perform(const json_t *request, const struct schema_data *in, json_t *
     struct schema **s = place_of(request, "id");
     if (!strcmp(op, "check")) return schema_check(*s, in, why);
     if (!strcmp(op, "encode")) return schema_encode(*s, in, out, why);
-    if (!strcmp(op, "decode")) return schema_decode(*s, in, in->plain ? JSON_PLAIN : JSON_STANDARD, out, why);
+    if (!strcmp(op, "fields")) return read_fields(*s, json_object_get(request, "names"), in, out, why);
+    if (!strcmp(op, "decode")) {
+        check_fields(*s, in);
+        return schema_decode(*s, in, in->plain ? JSON_PLAIN : JSON_STANDARD, out, why);
+    }
     if (!strcmp(op, "print"))
         schema_print(*s, (enum schema_form)number_of(request, "form"), out);
     else if (!strcmp(op, "name"))

@@ -69,6 +69,9 @@ class Schema:
     def decode(self, data, plain=False, message=()):
         return text(self.ask("decode", data, plain=plain, message=message)["out"])
 
+    def fields(self, data, *names):
+        return text(self.ask("fields", data, names=names)["out"])
+
     def encode(self, json_text, plain=False, message=()):
         return base64.b64decode(self.ask("encode", json_text, plain=plain, message=message)["out"])
 

@@ -7,6 +7,7 @@
 #include "data/formats/schema.h"
 
 struct cel;
+struct field_set;
 struct jvalue;
 
 enum {
@@ -20,6 +21,8 @@ struct cel *cel_compile(const char *text, size_t len, int *patterns, struct sche
 void cel_free(struct cel *c); /* c may be NULL */
 /* Roughly the bytes of memory that it takes. */
 size_t cel_size(const struct cel *c);
+/* Adds the fields of the message that it may read. The set borrows their names from c. */
+void cel_add_fields(const struct cel *c, struct field_set *fields);
 
 enum cel_outcome { CEL_HOLDS, CEL_FAILS, CEL_ERROR };
 

@@ -411,6 +411,29 @@ struct cel *cel_compile(const char *text, size_t len, int *patterns, struct sche
     return NULL;
 }
 
+static bool is_message(const struct cel_node *n) { return n->op == OP_VARIABLE && n->variable == 0; }
+
+static void add_fields(const struct cel_node *n, struct field_set *fields) {
+    if (!n) return;
+
+    if ((n->op == OP_SELECT || n->op == OP_HAS) && is_message(n->a)) {
+        field_set_add(fields, n->value.s, n->value.len);
+    } else if (is_message(n)) {
+        fields->all = true; /* as in size(message) */
+    } else if (n->op == OP_LIST) {
+        for (const struct cel_node *item = n->a; item; item = item->next) add_fields(item, fields);
+    } else {
+        add_fields(n->a, fields);
+        add_fields(n->b, fields);
+        add_fields(n->c, fields);
+    }
+}
+
+void cel_add_fields(const struct cel *c, struct field_set *fields) {
+    add_fields(c->guard, fields);
+    add_fields(c->condition, fields);
+}
+
 void cel_free(struct cel *c) {
     if (!c) return;
     for (const struct cel_node *n = c->last_pattern; n; n = n->earlier) re2_free(n->pattern);

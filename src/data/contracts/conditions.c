@@ -12,11 +12,6 @@
 #include "base/json/value.h"
 
 enum { CONDITIONS_MAX = 200, PATTERNS_MAX = 64 };
-enum {
-    TREE_INLINE = 4096,
-    TREE_MAX = 64 << 20,
-    TREE_DEPTH_MAX = 4 * DATA_DEPTH_MAX, /* a nested value may take several levels as JSON */
-};
 
 struct condition {
     const char *name, *text; /* text: its documentation, or else its expression */
@@ -25,6 +20,7 @@ struct condition {
 
 struct conditions {
     struct arena source; /* the parsed rule set, which has the texts */
+    struct field_set fields;
     size_t count, size;
     struct condition all[];
 };
@@ -55,6 +51,7 @@ static int add(struct conditions *r, const struct jvalue *rule, int *patterns, s
     if (!cel) return schema_refuse(why, OE_MALFORMED, "rule %s is not understood: %s", name, problem.text);
     r->all[r->count++] = (struct condition){name, *doc ? doc : expression, cel};
     r->size += cel_size(cel);
+    cel_add_fields(cel, &r->fields);
     return 0;
 }
 
@@ -91,30 +88,25 @@ void conditions_free(struct conditions *r) {
     if (!r) return;
     for (size_t i = 0; i < r->count; i++) cel_free(r->all[i].cel);
     arena_free(&r->source);
+    vec_free(&r->fields);
     free(r);
 }
 
 size_t conditions_size(const struct conditions *r) { return r ? r->size : 0; }
 
-/* Of a key that comes twice the last value counts, as it does for the decoders of consumers. */
-int conditions_check(const struct conditions *r, const char *message, size_t len, bool briefly,
+const struct field_set *conditions_fields(const struct conditions *r) { return &r->fields; }
+
+int conditions_check(const struct conditions *r, const struct jvalue *message, bool briefly,
                      struct schema_problem *why) {
-    uint64_t memory[TREE_INLINE / sizeof(uint64_t)];
-    struct arena arena;
-    struct jvalue tree;
     struct schema_problem problem;
     int64_t steps = briefly ? CEL_STEPS / 32 : CEL_STEPS;
-    arena_init_with(&arena, memory, sizeof memory, TREE_MAX);
-    int err = jvalue_parse_with(message, len, (struct jvalue_rules){.depth_max = TREE_DEPTH_MAX}, &arena,
-                                &tree, problem.text);
-    if (err) err = schema_refuse(why, OE_MALFORMED, "rules cannot read it: %s", problem.text);
+    int err = 0;
     for (const struct condition *c = r->all; c < r->all + r->count && !err; c++) {
-        enum cel_outcome outcome = cel_evaluate(c->cel, &tree, &steps, &problem);
+        enum cel_outcome outcome = cel_evaluate(c->cel, message, &steps, &problem);
         if (outcome == CEL_FAILS)
             err = schema_refuse(why, OE_MALFORMED, "rule %s does not hold: %s", c->name, c->text);
         if (outcome == CEL_ERROR)
             err = schema_refuse(why, OE_MALFORMED, "rule %s cannot be evaluated: %s", c->name, problem.text);
     }
-    arena_free(&arena);
     return err;
 }

@@ -4,20 +4,24 @@
 #ifndef OTTLA_DATA_CONTRACTS_CONDITIONS_H
 #define OTTLA_DATA_CONTRACTS_CONDITIONS_H
 
-#include "data/formats/schema.h"
+#include "data/formats/fields.h"
 
 struct conditions;
 
-enum { CONDITIONS_MESSAGE_MAX = 8 << 20 }; /* bytes of a message as JSON */
+enum {
+    CONDITIONS_MEMORY_MAX = (64 << 20) + FIELDS_TEXT_MAX
+}; /* bytes, for the tree of a message and its text */
 
 /* rule_set: JSON, or NULL. *out is NULL if there are no conditions. OE_MALFORMED: one is not understood. */
 int conditions_compile(const char *rule_set, struct conditions **out, struct schema_problem *why);
 void conditions_free(struct conditions *r);         /* r may be NULL */
 size_t conditions_size(const struct conditions *r); /* roughly its bytes of memory; r may be NULL */
+/* The fields that they read; the set lives with r. */
+const struct field_set *conditions_fields(const struct conditions *r);
 
-/* message: JSON. 0, or OE_MALFORMED with the first rule that does not hold or takes too many steps. briefly:
- * with a small part of the steps, for a network loop. */
-int conditions_check(const struct conditions *r, const char *message, size_t len, bool briefly,
+/* message: from schema_read_fields. 0, or OE_MALFORMED with the first rule that does not hold or takes too
+ * many steps. briefly: with a small part of the steps, for a network loop. */
+int conditions_check(const struct conditions *r, const struct jvalue *message, bool briefly,
                      struct schema_problem *why);
 
 #endif

@@ -253,15 +253,20 @@ static bool is_late(struct judge *j) {
     return now > *j->until;
 }
 
-/* Decoding finds all that checking would. */
+/* Reading the fields finds all that checking would. */
 static int check_rules(const struct contract *c, struct part *p) {
-    struct strbuf json;
-    strbuf_init(&json, CONDITIONS_MESSAGE_MAX);
-    int err = schema_decode(c->schema, &p->data, JSON_PLAIN, &json, &p->why);
-    if (!strbuf_ok(&json)) err = schema_refuse(&p->why, OE_LIMIT, "as JSON it is too large for rules");
-    if (!err) p->cause = CAUSE_BROKEN_RULE;
-    if (!err) err = conditions_check(c->conditions, strbuf_str(&json), json.len, p->data.briefly, &p->why);
-    strbuf_free(&json);
+    uint64_t memory[512]; /* enough for most records */
+    struct arena arena;
+    struct jvalue message;
+    arena_init_with(&arena, memory, sizeof memory, CONDITIONS_MEMORY_MAX);
+
+    int err =
+        schema_read_fields(c->schema, &p->data, conditions_fields(c->conditions), &arena, &message, &p->why);
+    if (!err) {
+        p->cause = CAUSE_BROKEN_RULE;
+        err = conditions_check(c->conditions, &message, p->data.briefly, &p->why);
+    }
+    arena_free(&arena);
     return err;
 }
 

@@ -2,7 +2,7 @@
 #ifndef OTTLA_DATA_FORMATS_FORMAT_H
 #define OTTLA_DATA_FORMATS_FORMAT_H
 
-#include "base/json/value.h"
+#include "data/formats/fields.h"
 #include "data/formats/schema.h"
 
 _Static_assert((int)DATA_DEPTH_MAX == JVALUE_DEPTH_MAX, "JSON is nested as deeply as other data");
@@ -20,12 +20,18 @@ struct format {
                   const struct schema_conflicts *to);
     bool (*name)(const struct schema *s, const struct message_indexes *message, struct strbuf *out);
     int (*check)(const struct schema *s, const struct schema_data *data, struct schema_problem *why);
+    /* It may leave out the fields that are not wanted. */
     int (*decode)(const struct schema *s, const struct schema_data *data, enum json_style style,
-                  struct strbuf *out, struct schema_problem *why);
+                  const struct field_set *wanted, struct strbuf *out, struct schema_problem *why);
     int (*encode)(const struct schema *s, const struct schema_data *json, struct strbuf *out,
                   struct schema_problem *why);
     struct schema_shortcut (*shortcut)(const struct schema *s); /* may be NULL */
+    /* For schema_read_fields, if checking builds the tree of the whole value anyway; or NULL. */
+    int (*read_tree)(const struct schema *s, const struct schema_data *data, struct arena *arena,
+                     struct jvalue *out, struct schema_problem *why);
 };
+
+const struct format *format_of(const struct schema *s);
 
 /* Writes the line, cut at a whole character if it is too long, and returns `error`. */
 int schema_refuse(struct schema_problem *why, int error, const char *format, ...)

@@ -18,6 +18,8 @@ static const struct format *const formats[SCHEMA_TYPES] = {
     [SCHEMA_PROTOBUF] = &protobuf_format,
 };
 
+const struct format *format_of(const struct schema *s) { return formats[s->type]; }
+
 const char *schema_type_name(enum schema_type type) {
     static const char *const names[SCHEMA_TYPES] = {"AVRO", "JSON", "PROTOBUF"};
     return names[type];
@@ -113,7 +115,7 @@ struct schema_shortcut schema_shortcut(const struct schema *s) {
 
 int schema_decode(const struct schema *s, const struct schema_data *data, enum json_style style,
                   struct strbuf *out, struct schema_problem *why) {
-    return formats[s->type]->decode(s, data, style, out, why);
+    return formats[s->type]->decode(s, data, style, &(struct field_set){.all = true}, out, why);
 }
 
 int schema_encode(const struct schema *s, const struct schema_data *json, struct strbuf *out,

@@ -177,6 +177,16 @@ static int walk(const struct avro_member *root, const uint8_t *at, size_t len, s
                          len);
 }
 
+const uint8_t *avro_skip(const struct avro_member *m, const uint8_t *at, const uint8_t *end) {
+    struct checker c; /* not cleared, as in walk */
+    c.end = end;
+    c.values = c.empty_items = INT64_MAX;
+    c.depth = 0;
+    at = check_value(&c, at, m);
+    ASSERT(at);
+    return at;
+}
+
 int avro_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why) {
     const struct avro_schema *a = avro_of(s);
     const uint8_t *at = data->len ? data->bytes : (const uint8_t *)"";

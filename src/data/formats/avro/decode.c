@@ -61,11 +61,17 @@ static void decode_real(struct decoder *d, bool single) {
 
 static void decode(struct decoder *d, const struct avro_type *t);
 
-static void decode_fields(struct decoder *d, const struct avro_type *t) {
+/* wanted NULL: all. */
+static void decode_fields(struct decoder *d, const struct avro_type *t, const struct field_set *wanted) {
     json_open(&d->json, '{');
     for (uint32_t i = 0; i < t->count && strbuf_ok(&d->json.out); i++) {
-        json_key(&d->json, t->members[i].name);
-        decode(d, t->members[i].type);
+        const struct avro_member *field = &t->members[i];
+        if (wanted && !field_set_has(wanted, field->name)) {
+            d->at = avro_skip(field, d->at, d->end);
+            continue;
+        }
+        json_key(&d->json, field->name);
+        decode(d, field->type);
     }
     json_close(&d->json, '}');
 }
@@ -112,7 +118,7 @@ static void decode(struct decoder *d, const struct avro_type *t) {
     case AVRO_BYTES:
     case AVRO_FIXED: decode_bytes(d, t); break;
     case AVRO_STRING: json_str(&d->json, NULL, take_string(d)); break;
-    case AVRO_RECORD: decode_fields(d, t); break;
+    case AVRO_RECORD: decode_fields(d, t, NULL); break;
     case AVRO_ENUM: json_text(&d->json, NULL, t->members[take_long(d)].name); break;
     case AVRO_UNION: decode_union(d, t); break;
     default: decode_blocks(d, t);
@@ -120,7 +126,7 @@ static void decode(struct decoder *d, const struct avro_type *t) {
 }
 
 int avro_decode(const struct schema *s, const struct schema_data *data, enum json_style style,
-                struct strbuf *out, struct schema_problem *why) {
+                const struct field_set *wanted, struct strbuf *out, struct schema_problem *why) {
     int err = avro_check(s, data, why);
     if (err) return err;
 
@@ -128,7 +134,12 @@ int avro_decode(const struct schema *s, const struct schema_data *data, enum jso
     struct decoder d = {bytes, bytes + data->len, style == JSON_PLAIN, {*out, .escapes = ESCAPES_JACKSON}};
     size_t limit = out->limit, most = out->len + JSON_FREE + JSON_PER_BYTE * data->len;
     if (most < limit) d.json.out.limit = most;
-    decode(&d, avro_of(s)->root.type);
+
+    const struct avro_type *root = avro_of(s)->root.type;
+    if (root->kind == AVRO_RECORD)
+        decode_fields(&d, root, wanted);
+    else
+        decode(&d, root);
 
     *out = d.json.out;
     out->limit = limit;

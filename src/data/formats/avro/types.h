@@ -132,9 +132,12 @@ void avro_print(const struct schema *s, enum schema_form form, struct strbuf *ou
 bool avro_reads(const struct schema *reader, const struct schema *writer, const struct schema_conflicts *to);
 int avro_check(const struct schema *s, const struct schema_data *data, struct schema_problem *why);
 int avro_decode(const struct schema *s, const struct schema_data *data, enum json_style style,
-                struct strbuf *out, struct schema_problem *why);
+                const struct field_set *wanted, struct strbuf *out, struct schema_problem *why);
 int avro_encode(const struct schema *s, const struct schema_data *json, struct strbuf *out,
                 struct schema_problem *why);
+
+/* Where the next value begins, in data that avro_check has accepted. */
+const uint8_t *avro_skip(const struct avro_member *m, const uint8_t *at, const uint8_t *end);
 
 /* 0 if the field's default is a value of its type. loosely: as Java judges it, for which any string is a
  * symbol, or a fixed value. *steps is the work that may still be done. OE_MALFORMED, OE_LIMIT, OE_NOMEM. */

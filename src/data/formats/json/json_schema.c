@@ -123,21 +123,29 @@ static bool name(const struct schema *s, const struct message_indexes *message, 
     return true;
 }
 
-/* Parses and checks the data, and prints it unless out is NULL. */
-static int pass(const struct document *d, const struct schema_data *data, struct strbuf *out,
+/* Parses and checks the data. */
+static int read_tree(const struct schema *s, const struct schema_data *data, struct arena *arena,
+                     struct jvalue *out, struct schema_problem *why) {
+    const struct document *d = document_of(s);
+    struct jvalue_rules rules = {.unique_names = true};
+    int err = jvalue_parse_with((const char *)data->bytes, data->len, rules, arena, out, why->text);
+    if (err) return err;
+
+    int64_t steps = STEPS_ALWAYS + STEPS_PER_BYTE * (int64_t)data->len + STEPS_PER_WEIGHT * d->weight;
+    struct budget budget = budget_of(data->briefly && steps > STEPS_BRIEF ? STEPS_BRIEF : steps);
+    err = node_validate(d->root, out, &budget, why);
+    budget_free(&budget);
+    return err;
+}
+
+/* Checks the data, and prints it unless out is NULL. */
+static int pass(const struct schema *s, const struct schema_data *data, struct strbuf *out,
                 struct schema_problem *why) {
     uint64_t memory[DATA_INLINE / sizeof(uint64_t)];
     struct arena arena;
     struct jvalue value;
     arena_init_with(&arena, memory, sizeof memory, DATA_MEMORY_MAX);
-    int err = jvalue_parse_with((const char *)data->bytes, data->len,
-                                (struct jvalue_rules){.unique_names = true}, &arena, &value, why->text);
-    if (!err) {
-        int64_t steps = STEPS_ALWAYS + STEPS_PER_BYTE * (int64_t)data->len + STEPS_PER_WEIGHT * d->weight;
-        struct budget budget = budget_of(data->briefly && steps > STEPS_BRIEF ? STEPS_BRIEF : steps);
-        err = node_validate(d->root, &value, &budget, why);
-        budget_free(&budget);
-    }
+    int err = read_tree(s, data, &arena, &value, why);
     if (!err && out) {
         jvalue_print(&value, JPRINT_AS_WRITTEN, out);
         if (!strbuf_ok(out)) err = schema_refuse(why, OE_LIMIT, "the value is too large");
@@ -147,18 +155,21 @@ static int pass(const struct document *d, const struct schema_data *data, struct
 }
 
 static int check(const struct schema *s, const struct schema_data *data, struct schema_problem *why) {
-    return pass(document_of(s), data, NULL, why);
-}
-
-static int encode(const struct schema *s, const struct schema_data *json, struct strbuf *out,
-                  struct schema_problem *why) {
-    return pass(document_of(s), json, out, why);
+    return pass(s, data, NULL, why);
 }
 
 static int decode(const struct schema *s, const struct schema_data *data, enum json_style style,
-                  struct strbuf *out, struct schema_problem *why) {
-    return pass(document_of(s), data, out, why);
+                  const struct field_set *wanted, struct strbuf *out, struct schema_problem *why) {
+    return pass(s, data, out, why);
 }
 
-const struct format json_schema_format = {parse, free_document, size,   print, reads,
-                                          name,  check,         decode, encode};
+const struct format json_schema_format = {.parse = parse,
+                                          .free = free_document,
+                                          .size = size,
+                                          .print = print,
+                                          .reads = reads,
+                                          .name = name,
+                                          .check = check,
+                                          .decode = decode,
+                                          .encode = pass,
+                                          .read_tree = read_tree};

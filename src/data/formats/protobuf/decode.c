@@ -18,6 +18,7 @@ enum { OUTPUT_SPARE = 64 << 20, OUTPUT_FOR_EACH_BYTE = 16, FIELDS_MAX = 1 << 27,
 struct decoder {
     const struct pb_file *file;
     bool plain;
+    const struct field_set *wanted; /* of the outermost message */
     struct json json;
     size_t out_max;
     int64_t fields; /* that may still be looked at; an item, which takes memory, counts as several */
@@ -124,6 +125,11 @@ static void put_name(struct decoder *d, const struct pb_field *f) {
     free(name);
 }
 
+/* A message is decoded even if nobody wants it: only that finds an invalid Timestamp, Duration or Any. */
+static bool may_skip(const struct decoder *d, const struct pb_field *f) {
+    return d->depth == 1 && !f->message && !f->extendee && !field_set_has(d->wanted, f->name);
+}
+
 /* Without the braces. */
 static int put_members(struct decoder *d, const struct pb_message *m, struct pb_items rest) {
     int err = 0;
@@ -134,7 +140,7 @@ static int put_members(struct decoder *d, const struct pb_message *m, struct pb_
         else
             next++;
         struct pb_items items = pb_items_take(&rest, f);
-        if (!items.count && f->has_presence) continue;
+        if ((!items.count && f->has_presence) || may_skip(d, f)) continue;
 
         put_name(d, f);
         err = put_field(d, f, items);
@@ -232,9 +238,11 @@ static int put_message(struct decoder *d, const struct pb_message *m, struct pb_
 }
 
 int pb_decode(const struct pb_file *file, const struct pb_message *m, struct pb_datum data,
-              enum json_style style, struct strbuf *out, struct schema_problem *why) {
+              enum json_style style, const struct field_set *wanted, struct strbuf *out,
+              struct schema_problem *why) {
     struct decoder d = {.file = file,
                         .plain = style == JSON_PLAIN,
+                        .wanted = wanted,
                         .json = {*out},
                         .why = why,
                         .fields = FIELDS_MAX,

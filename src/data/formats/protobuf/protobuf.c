@@ -172,9 +172,9 @@ static int check(const struct schema *s, const struct schema_data *data, struct 
 }
 
 static int decode(const struct schema *s, const struct schema_data *data, enum json_style style,
-                  struct strbuf *out, struct schema_problem *why) {
+                  const struct field_set *wanted, struct strbuf *out, struct schema_problem *why) {
     const struct pb_message *m = pb_find_message(pb_file_of(s), data->message);
-    return m ? pb_decode(pb_file_of(s), m, (struct pb_datum){data->bytes, data->len}, style, out, why)
+    return m ? pb_decode(pb_file_of(s), m, (struct pb_datum){data->bytes, data->len}, style, wanted, out, why)
              : no_message(s, why);
 }
 

@@ -32,7 +32,8 @@ bool pb_reads(const struct schema *reader, const struct schema *writer, const st
 int pb_check(const struct pb_file *file, const struct pb_message *m, struct pb_datum data,
              struct schema_problem *why);
 int pb_decode(const struct pb_file *file, const struct pb_message *m, struct pb_datum data,
-              enum json_style style, struct strbuf *out, struct schema_problem *why);
+              enum json_style style, const struct field_set *wanted, struct strbuf *out,
+              struct schema_problem *why);
 int pb_encode(const struct pb_file *file, const struct pb_message *m, const struct schema_data *json,
               struct strbuf *out, struct schema_problem *why);
 

@@ -133,6 +133,27 @@ static void size_and_work_are_bounded(void **state) {
     expect_repeated("[1,2,3,4,5,6,7,8,9].all(i, ", 7, "true", ") || true", "it takes too many steps");
 }
 
+/* As the broker checks a record. */
+static int check_record(const struct conditions *r, enum schema_type type, const char *schema,
+                        const char *bytes, size_t len, struct schema_problem *why) {
+    struct schema *s;
+    assert_int_equal(schema_parse(&(struct schema_source){type, schema, strlen(schema)}, &s, why), 0);
+
+    struct schema_data data = {NULL, (const uint8_t *)bytes, len};
+    struct arena arena;
+    struct jvalue fields;
+    arena_init(&arena, CONDITIONS_MEMORY_MAX);
+    int err = schema_read_fields(s, &data, conditions_fields(r), &arena, &fields, why);
+    if (!err) err = conditions_check(r, &fields, false, why);
+    arena_free(&arena);
+    schema_release(s);
+    return err;
+}
+
+static int check_json(const struct conditions *r, const char *json, struct schema_problem *why) {
+    return check_record(r, SCHEMA_JSON, "{}", json, strlen(json), why);
+}
+
 static void a_rule_is_left_out_only_if_it_says_so(void **state) {
     struct schema_problem why;
     struct conditions *r;
@@ -145,10 +166,14 @@ static void a_rule_is_left_out_only_if_it_says_so(void **state) {
     const char *set =
         "{\"domainRules\":[{\"name\":\"a\",\"type\":\"CEL\",\"expr\":\"message.a > 0\",\"doc\":\"why\"}]}";
     assert_int_equal(conditions_compile(set, &r, &why), 0);
-    const char *huge = "{\"a\":18446744073709551615}", *twice = "{\"a\":1,\"a\":0}", *zero = "{\"a\":0}";
-    assert_int_equal(conditions_check(r, huge, strlen(huge), false, &why), 0);
-    assert_int_equal(conditions_check(r, twice, strlen(twice), false, &why), OE_MALFORMED);
-    assert_int_equal(conditions_check(r, zero, strlen(zero), false, &why), OE_MALFORMED);
+    assert_int_equal(check_json(r, "{\"a\":18446744073709551615}", &why), 0);
+    assert_int_equal(check_json(r, "{\"a\":1,\"a\":0}", &why), OE_MALFORMED);
+    assert_int_equal(check_json(r, "{\"a\":0}", &why), OE_MALFORMED);
+
+    /* Avro allows a key twice, and the last value counts. */
+    const char *map = "{\"type\":\"map\",\"values\":\"int\"}";
+    assert_int_equal(check_record(r, SCHEMA_AVRO, map, "\4\2a\0\2a\2\0", 8, &why), 0);
+    assert_int_equal(check_record(r, SCHEMA_AVRO, map, "\4\2a\2\2a\0\0", 8, &why), OE_MALFORMED);
     assert_string_equal(why.text, "rule a does not hold: why");
     conditions_free(r);
 }
@@ -160,7 +185,7 @@ static const char *verdict_on(const char *expression, const char *json) {
     char set[400];
     snprintf(set, sizeof set, "{\"domainRules\":[{\"type\":\"CEL\",\"expr\":\"%s\"}]}", expression);
     assert_int_equal(conditions_compile(set, &r, &why), 0);
-    int err = conditions_check(r, json, strlen(json), false, &why);
+    int err = check_json(r, json, &why);
     conditions_free(r);
     return err ? why.text : "";
 }
@@ -174,12 +199,40 @@ static void a_huge_number_leaves_the_others_exact(void **state) {
 
 static void the_memory_for_a_message_is_bounded(void **state) {
     struct strbuf json;
-    strbuf_init(&json, CONDITIONS_MESSAGE_MAX);
+    strbuf_init(&json, FIELDS_TEXT_MAX);
     strbuf_adds(&json, "[");
-    while (json.len < CONDITIONS_MESSAGE_MAX - 6) strbuf_adds(&json, "{},");
+    while (json.len < FIELDS_TEXT_MAX - 6) strbuf_adds(&json, "{},");
     strbuf_adds(&json, "{}]");
     assert_non_null(strstr(verdict_on("true", strbuf_str(&json)), "it takes too much memory"));
     strbuf_free(&json);
+}
+
+static void expect_fields(const char *text, const char *wanted) {
+    struct schema_problem why;
+    struct field_set fields = {0};
+    struct strbuf names;
+    int patterns = 2;
+    struct cel *c = cel_compile(text, strlen(text), &patterns, &why);
+    assert_non_null(c);
+    cel_add_fields(c, &fields);
+
+    strbuf_init(&names, 100);
+    vec_each (name, &fields) strbuf_add(&names, name->text, name->len);
+    assert_string_equal(fields.all ? "all" : strbuf_str(&names), wanted);
+    strbuf_free(&names);
+    vec_free(&fields);
+    cel_free(c);
+}
+
+static void a_condition_knows_the_fields_that_it_reads(void **state) {
+    expect_fields("true", "");
+    expect_fields("has(message.c) ; message.b.x > message.a && message.b.y", "abc");
+    expect_fields("message.a ? message.b.matches('x') : 1 in [1, message.c, message.d[message.e]]", "abcde");
+    expect_fields("message.a.all(message, message.x == 1) && message.b.exists(i, i.y == message.c)", "abc");
+    expect_fields("message.a == 1 && size(message) == 2", "all");
+    expect_fields("message['a'] == 1", "all");
+    expect_fields("[1, message][1].a == 1", "all");
+    expect_fields("message.all(key, key != '')", "all");
 }
 
 int main(void) {
@@ -192,6 +245,7 @@ int main(void) {
         cmocka_unit_test(a_rule_is_left_out_only_if_it_says_so),
         cmocka_unit_test(a_huge_number_leaves_the_others_exact),
         cmocka_unit_test(the_memory_for_a_message_is_bounded),
+        cmocka_unit_test(a_condition_knows_the_fields_that_it_reads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
