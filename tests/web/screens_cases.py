@@ -137,7 +137,7 @@ def in_front_of_apache_kafka():
 @case(needs=())
 def under_100_kb():
     """All files of the console together, as a browser gets them."""
-    names = os.listdir(os.path.join(ROOT, "src", "web", "console"))
+    names = os.listdir(os.path.join(ROOT, "src", "services", "console", "pages"))
     size = 0
     with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
         for name in names:
