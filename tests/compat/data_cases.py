@@ -492,17 +492,15 @@ def fetch_waits(peer):
         ask(connection, at, 600, 1)
         answer = readable(connection.receive())
         yield f"v{v} nothing comes", answer
-        yield f"v{v} it waited", {"long": 0.5 < time.monotonic() - start < 3}
-        start = time.monotonic()
-        ask(connection, at, 10000, 1)
+        yield f"v{v} it waited", {"long": time.monotonic() - start > 0.5}
+        ask(connection, at, 600000, 1)  # only the record can end this wait
         time.sleep(0.2)
         peer.produce(topic, batch([b"comes"], now=NOW))
         yield f"v{v} something comes", readable(connection.receive())
-        yield f"v{v} at once", {"soon": time.monotonic() - start < 3}
         start = time.monotonic()
         ask(connection, at, 600, 100000)
         yield f"v{v} not enough", readable(connection.receive())
-        yield f"v{v} it waited for more", {"long": 0.5 < time.monotonic() - start < 3}
+        yield f"v{v} it waited for more", {"long": time.monotonic() - start > 0.5}
 
 
 @exchange(seconds=90)

@@ -136,8 +136,7 @@ def distribution(suite: str) -> None:
         raise Skip("debootstrap is not installed")
     with tempfile.TemporaryDirectory() as root:
         got = subprocess.run(["debootstrap", "--foreign", "--variant=minbase", suite, root], capture_output=True, text=True, check=False)
-        if got.returncode:
-            raise Skip(f"Debian {suite} cannot be had: {(got.stdout + got.stderr).strip().splitlines()[-1]}")
+        check(got.returncode == 0, f"debootstrap {suite} failed: {(got.stdout + got.stderr)[-2000:]}")
         shutil.copy(release(), f"{root}/ottla")
         works(enter(root))
 

@@ -252,7 +252,7 @@ def unknown_topic_does_not_end_a_wait():
                 "Fetch", 12, maxWaitMs=wait, minBytes=1, maxBytes=1 << 20, sessionEpoch=-1, topics=wanted
             )
             took = time.monotonic() - start
-            check(least <= took < 5, f"{len(wanted)} topics took {took:.3f} s")
+            check(took >= least, f"{len(wanted)} topics took {took:.3f} s")
             equal(
                 sorted((t["topic"], t["partitions"][0]["errorCode"]) for t in answer["responses"]),
                 sorted((t["topic"], 3 if t["topic"] == "missing" else 0) for t in wanted),
