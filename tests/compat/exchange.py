@@ -5,10 +5,19 @@ it against the reference and the broker under test at the same time and fails wi
 answer is a dict, or 'closed' when the broker closed the connection. Differences that are allowed between
 two correct brokers are declared here, each with its reason.
 
+Where answers/ has the reference's answers to a scenario, the case compares with those and needs no JVM. A second
+case, NAME-live, then compares with the running reference. `RECORD=1 tests/run compat/PROGRAM/NAME-live` records the
+answers again; for a new scenario, leave out `-live`. Do not record one whose answers depend on the time, the machine,
+or the hash of a name.
 """
 
+import ast
+import lzma
 import os
+import pathlib
+import sys
 import threading
+import types
 
 from lib import wire
 from lib.case import Failure, case, check, wait_for
@@ -47,6 +56,7 @@ ZERO = "00" * 16
 # What the reference says when an exception of its own was not caught: any error is as right as that, a
 # success is not.
 UNKNOWN = -1
+PREFIX_MARK = "<prefix>"  # in recorded answers, for the part of names that differs from run to run
 
 
 class Peer:
@@ -224,15 +234,18 @@ def compare(kafka, other):
     return lines, steps
 
 
-def side_by_side(scenario, peers):
-    """Runs the scenario against both brokers at once. Returns the lines that differ, and how many responses
-    there were."""
-    sides = [Side(peer, scenario) for peer in peers]
+def run_and_compare(*sides):
     for side in sides:
         side.start()
     for side in sides:
         side.join()
     return compare(*sides)
+
+
+def side_by_side(scenario, peers):
+    """Runs the scenario against both brokers at once. Returns the lines that differ, and how many responses
+    there were."""
+    return run_and_compare(*(Side(peer, scenario) for peer in peers))
 
 
 def agree(lines, steps):
@@ -244,16 +257,51 @@ def agree(lines, steps):
     print(f"{steps} answers are the same")
 
 
+def answers_file(name):
+    program = pathlib.Path(sys.argv[0]).stem.removesuffix("_cases")
+    return pathlib.Path(__file__).with_name("answers") / program / f"{name}.xz"
+
+
+def record_answers(path, side):
+    """A Python literal in each line, for xzless and xzdiff."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    text = "".join(f"{step!r}\n" for step in side.steps).replace(side.peer.prefix, PREFIX_MARK)
+    path.write_bytes(lzma.compress(text.encode()))
+
+
+def recorded_side(path, prefix):
+    lines = lzma.decompress(path.read_bytes()).decode().replace(PREFIX_MARK, prefix).split("\n")[:-1]
+    return types.SimpleNamespace(steps=[ast.literal_eval(line) for line in lines], failure=None)
+
+
 def exchange(seconds=60, alone=False, texts=False):
     """Makes a test case of a scenario. texts: the words of error messages must be equal, too."""
 
     def mark(scenario):
-        def run():
-            prefix = f"{scenario.__name__.replace('_', '-')}-{os.getpid()}"
-            brokers = (("kafka", os.environ["REFERENCE"]), (os.environ.get("BROKER", "ottla"), os.environ["BOOTSTRAP"]))
-            agree(*side_by_side(scenario, [Peer(kind, at, prefix, texts) for kind, at in brokers]))
+        name = scenario.__name__.replace("_", "-")
+        prefix, answers = f"{name}-{os.getpid():07d}", answers_file(name)  # its length shows in sizes
 
-        run.__name__, run.__module__ = scenario.__name__, scenario.__module__
-        return case(seconds=seconds, needs=["reference", "broker"], alone=alone)(run)
+        def tested_side():
+            return Side(Peer(os.environ.get("BROKER", "ottla"), os.environ["BOOTSTRAP"], prefix, texts), scenario)
+
+        def with_reference():
+            kafka, tested = Side(Peer("kafka", os.environ["REFERENCE"], prefix, texts), scenario), tested_side()
+            agree(*run_and_compare(kafka, tested))
+            if os.environ.get("RECORD"):
+                record_answers(answers, kafka)
+
+        def with_recording():
+            tested = tested_side()
+            tested.run()
+            agree(*compare(recorded_side(answers, prefix), tested))
+
+        def register(run, suffix, needs):
+            run.__name__, run.__module__ = scenario.__name__ + suffix, scenario.__module__
+            return case(seconds=seconds, needs=needs, alone=alone)(run)
+
+        if not answers.exists():
+            return register(with_reference, "", ["reference", "broker"])
+        register(with_reference, "_live", ["reference", "broker"])
+        return register(with_recording, "", ["broker"])
 
     return mark
