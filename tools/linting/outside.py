@@ -1,15 +1,17 @@
 """External checkers: clang-format, clang-tidy (rules in .clang-tidy), cppcheck, gofmt and go vet. Clean results are kept in the build folder under
 a hash of everything that they depend on, so a second run looks only at what changed."""
+import functools
 import hashlib
 import os
 import re
 import shutil
 import subprocess
-import threading
-import time
+from collections.abc import Iterator
+
+import revision
 
 from .products import Cache, in_parallel
-from .tree import Problem, check
+from .tree import Problem, Tree, check
 
 # What cppcheck says and we do not want: GNU C defines it (shifts); clang's analyzer sees it better, which knows that ASSERT and fail()
 # do not return (null pointers, uninitialized variables); or it is about cppcheck itself.
@@ -77,59 +79,64 @@ def needs_of(tree, commands):
     return found
 
 
-@check("tidy", "clang-tidy finds nothing (rules in .clang-tidy)", slow=True)
-def tidy(tree):
+def run_tidy(tree: Tree, name: str, checks: str, most: int | None) -> Iterator[Problem]:
+    """Runs some of the rules of .clang-tidy on each source, or on today's share of `most` sources."""
     tool = program("clang-tidy", "14", "15", "16", "18", "19")
     if not tool:
         yield absent("clang-tidy")
         return
-    commands, contents = tree.commands(), {}
+    commands = tree.commands()
     needs = needs_of(tree, commands)
     version = subprocess.run([tool, "--version"], capture_output=True, text=True, check=True).stdout
     rules = tree.text(".clang-tidy") if ".clang-tidy" in tree.files else ""
-    cache, lock = Cache(tree, "tidy"), threading.Lock()
 
+    @functools.cache
     def content(path):
-        if path not in contents:
-            with open(path, encoding="utf-8", errors="replace") as f:
-                contents[path] = digest(f.read())
-        return contents[path]
+        with open(path, encoding="utf-8", errors="replace") as f:
+            return digest(f.read())
 
     def key(path):
         return digest(version, rules, commands[path][0], *[content(p) for p in needs.get(path, [os.path.join(tree.root, path)])])
 
-    keys = {p: key(p) for p in commands if p.startswith("src/") and p in tree.files}
-    known = {p: k for p, k in keys.items() if cache.kept.get(p) == k}
-    end = time.monotonic() + tree.seconds if tree.seconds else float("inf")
-
     def look(path):
-        if time.monotonic() > end:
-            return path, None
         # GCC finds prelude.h as a precompiled header (meson.build); clang needs its source.
         prelude = "--extra-arg=-idirafter" + os.path.join(tree.root, "src", "base")
-        got = subprocess.run([tool, "--quiet", "-p", tree.build, "--extra-arg=-Wno-unknown-warning-option", prelude,
-                              os.path.join(tree.root, path)], cwd=tree.root, capture_output=True, text=True, check=False)
+        got = subprocess.run([tool, "--quiet", "-p", tree.build, f"--checks={checks}", "--extra-arg=-Wno-unknown-warning-option",
+                              prelude, os.path.join(tree.root, path)], cwd=tree.root, capture_output=True, text=True, check=False)
         found = re.findall(r"^(\S+?):(\d+):\d+: (?:error|warning): (.*)$", got.stdout, re.M)
         if got.returncode and not found:
             found = [(path, 0, (got.stderr.strip().splitlines() or ["clang-tidy failed"])[-1])]
-        if not found:
-            with lock:
-                known[path] = keys[path]
         return path, found
 
-    left, said = 0, set()
-    for path, found in in_parallel(look, sorted(set(keys) - set(known))):
-        left += found is None
-        for where, line, text in found or ():
+    cache = Cache(tree, name)
+    keys = {p: key(p) for p in commands if p.startswith("src/") and p in tree.files}
+    clean = {p: k for p, k in keys.items() if cache.kept.get(p) == k}
+    chosen = list(keys)
+    if most and most < len(keys):
+        chosen = revision.todays_share(dict.fromkeys(keys, 1), revision.changed_paths(), most)
+        print(f"lint: {name} looks at {len(chosen)} of {len(keys)} files, changed ones and others in rotation; --analyzed 0: at all")
+
+    said = set()
+    for path, found in in_parallel(look, sorted(set(chosen) - set(clean))):
+        if not found:
+            clean[path] = keys[path]
+        for where, line, text in found:
             where = os.path.relpath(os.path.normpath(os.path.join(tree.build, where)), tree.root)
             text = text.replace(",-warnings-as-errors", "")
             if (where, line, text) not in said:
                 said.add((where, line, text))
                 yield Problem(where, int(line), text)
-    cache.save(known)
-    if left:
-        yield Problem("lint", 0, f"clang-tidy: {left} of {len(keys)} files not looked at within {tree.seconds:g} s; the next run goes on",
-                      warning=True)
+    cache.save(clean)
+
+
+@check("tidy", "clang-tidy finds nothing in any file (rules in .clang-tidy)", slow=True)
+def tidy(tree: Tree) -> Iterator[Problem]:
+    return run_tidy(tree, "tidy", "-clang-analyzer-*", None)
+
+
+@check("analyzer", "clang's analyzer finds nothing; it takes seconds a file, so it sees a share of them", slow=True)
+def analyzer(tree: Tree) -> Iterator[Problem]:
+    return run_tidy(tree, "analyzer", "-bugprone-*", tree.analyzed)
 
 
 @check("cppcheck", "cppcheck finds no error", slow=True)

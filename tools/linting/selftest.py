@@ -66,7 +66,8 @@ BAD = [
     ("globals", {"src/base/b.c": "int b(void);\nint b(void) { static _Thread_local int n = 3; return ++n; }\n"}, "n is state"),
     ("twice", {"src/base/b.c": A}, "is defined in"),
     ("format", {"src/base/b.c": "int  f( int x ){return x;}\n"}, "clang-format"),
-    ("tidy", {"src/base/b.c": "int b(void);\nint b(void) {\n    int *p = 0;\n    return *p;\n}\n"}, "Dereference of null"),
+    ("tidy", {"src/base/b.c": "void b(int n);\nvoid b(int n) {\n    int i = 0;\n    while (i < n) {}\n}\n"}, "loop is infinite"),
+    ("analyzer", {"src/base/b.c": "int b(void);\nint b(void) {\n    int *p = 0;\n    return *p;\n}\n"}, "Dereference of null"),
     ("cppcheck", {"src/base/b.c": "int b(void);\nint b(void) {\n    int x[2] = {0, 0};\n    return x[2];\n}\n"}, "out of bounds"),
     ("go", {"packages/b.go": "package b\n\nfunc  b() {}\n"}, "gofmt"),
     ("go", {"packages/go.mod": "module b\n", "packages/b.go": 'package b\n\nimport "fmt"\n\nfunc b() { fmt.Printf("%d", "x") }\n'}, "%d"),
@@ -74,7 +75,7 @@ BAD = [
 EXCEPTED = {"tools/lint-exceptions": "banned src/base/b.c:atoi because this is a test\n",
             "src/base/b.c": "int f(char *a) { return atoi(a); }\n"}
 UNUSED = {"tools/lint-exceptions": "banned src/base/b.c:atoi because this is a test\n"}
-PRODUCTS = ("headers", "globals", "twice", "tidy")
+PRODUCTS = ("headers", "globals", "twice", "tidy", "analyzer")
 
 
 def make(root, files):

@@ -39,10 +39,10 @@ COMMENTS = re.compile(r'("(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\')|/\*.*?\*/|/
 
 
 class Tree:
-    """root: the project. build: its build folder. seconds: what clang-tidy may take, 0 for no limit."""
+    """root: the project. build: its build folder. analyzed: how many files clang's analyzer sees, 0 for all."""
 
-    def __init__(self, root, build="build", seconds=0):
-        self.root, self.build, self.seconds = root, os.path.join(root, build), seconds
+    def __init__(self, root, build="build", analyzed=0):
+        self.root, self.build, self.analyzed = root, os.path.join(root, build), analyzed
         self.format_is_error = True
         self.texts, self.codes = {}, {}
         self.files = self.find_files()
