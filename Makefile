@@ -1,13 +1,16 @@
 # The few commands of the project; the build itself is Meson's. `make run` and `make test` do all the set-up.
 #
 #   make run                 install what is missing, build, start a node on 127.0.0.1:9092 with data in ./data
-#   make test                install, build, run every test; TESTS="unit clients/kcat" runs some; what has not begun after
-#                            TEST_MINUTES=60 counts as failed
+#   make test                install, build, run the quick tests: under ten minutes; TESTS="unit clients/kcat" runs all of these;
+#                            what has not begun after TEST_MINUTES=60 counts as failed
+#   make test-share          the slow tests that CI runs for this commit, SHARE_MINUTES=8 of them
+#   make test-all            every test: hours
 #   make test-apps           whole applications (tests/apps), minutes each, 20 at most; TESTS="apps/streams" runs some
 #   make test-cluster        clusters of ottla and Apache Kafka nodes in every mixture, under load and trouble, for CLUSTER_MINUTES=5;
 #                            skipped where network namespaces are not allowed
 #   make cluster             three nodes on this machine, data in ./data-cluster; says where they listen and what to try
-#   make check               what a compiler does not see: borders, lengths, banned functions, clang-tidy, cppcheck, ruff, mypy and others
+#   make check               what a compiler does not see: borders, lengths, banned functions, clang-tidy, cppcheck, ruff, mypy and others;
+#                            clang's analyzer sees ANALYZED=60 files, 0 for all
 #   make build               build/ottla, and the programs of tests and benchmarks
 #   make release             one file that runs on any Linux with glibc 2.28 or newer, its checksum, and the list of what is in it:
 #                            build/release/; MACHINE=aarch64: for arm64, with Debian's cross compiler
@@ -27,13 +30,14 @@
 #   make clean               remove what was built (not ./data)
 #
 # WERROR=true makes warnings errors in a new build folder (.ci/run does; a compiler that is newer than we are may warn of more).
-# SAN=address|undefined|thread builds into build-$(SAN), without packages of its own; `make test SAN=address` runs the unit, wire,
-# crash and fuzz tests under it. CC=clang takes another compiler (into a build folder that does not exist yet).
+# SAN=address|undefined|thread builds into build-$(SAN), without packages of its own; `make test SAN=address` runs the quick unit,
+# wire and fuzz tests and some whole nodes under it. CC=clang takes another compiler (into a build folder that does not exist yet).
 PREFIX ?= /usr/local
 DEPS ?= 1
 QUICK ?=
 SECONDS ?= 60
-CHECK_SECONDS ?= 60
+ANALYZED ?= 60
+SHARE_MINUTES ?= 8
 TEST_MINUTES ?= 60
 CLUSTER_MINUTES ?= 5
 FORMAT ?= 1
@@ -61,10 +65,10 @@ ifneq ($(SAN),)
 SAN_ENV := SLOWER=10 ASAN_OPTIONS=abort_on_error=1:detect_leaks=1 UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1
 # `ottla server --test` exits without joining its threads, to be gone at once.
 SAN_ENV += TSAN_OPTIONS=halt_on_error=1:report_thread_leaks=0
-TESTS := $(or $(TESTS),unit wire crash sim fuzz)
+TESTS := $(or $(TESTS),--quick unit wire fuzz sim/nodes server/broker)
 endif
 
-.PHONY: all build program release deb rpm image packages run cluster test test-apps test-cluster check bench bench-cluster sim soak fuzz install deps deps-build deps-check deps-test format lint clean
+.PHONY: all build program release deb rpm image packages run cluster test test-share test-all test-apps test-cluster check bench bench-cluster sim soak fuzz install deps deps-build deps-check deps-test format lint clean
 all: build
 
 deps: deps-build deps-check deps-test
@@ -102,6 +106,12 @@ run: program
 test: build deps-test
 	@$(SAN_ENV) tests/run --build $(B) --minutes $(if $(SAN),90,$(TEST_MINUTES)) $(TESTS)
 
+test-share: build deps-test
+	@tests/run --build $(B) --minutes $(TEST_MINUTES) --share $(SHARE_MINUTES)
+
+test-all: build deps-test
+	@CLUSTER_MINUTES=$(CLUSTER_MINUTES) tests/run --build $(B) --minutes 1440 --all
+
 cluster: build
 	@tools/cluster $(B)/ottla
 
@@ -114,7 +124,7 @@ test-apps: build deps-test
 
 check: build deps-check
 	@tools/lint --self-test
-	@tools/lint --build $(B) --seconds $(CHECK_SECONDS) --format $(if $(filter 1,$(FORMAT)),error,warning)
+	@tools/lint --build $(B) --analyzed $(ANALYZED) --format $(if $(filter 1,$(FORMAT)),error,warning)
 
 bench-cluster: build
 	@bench/cluster $(if $(QUICK),--quick) $(BENCH)

@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""planted.py BUILD [NAME...]: plants bugs into the node, one at a time, which a simulation must find. Each is a change of
+"""Plants bugs into the node, one at a time, which a simulation must find. Each is a change of
 one line in the sources, or of the lines that guard the same thing. The changed files are compiled, and linked before the
 other objects of the build folder."""
 import json
@@ -107,16 +106,28 @@ def link_command(build, program):
     return shlex.split(every.stdout.strip().splitlines()[-1])
 
 
-def compile_changed(build, name, source, path, changes):
-    """Compiles a changed copy of a file; returns the object."""
+def changes_of(name):
+    """{path: [(original text, replacement)]}"""
+    planted, changes = EVERY[name], {}
+    for i in (0, *range(4, len(planted), 3)):
+        changes.setdefault(planted[i], []).append(planted[i + 1:i + 3])
+    return changes
+
+
+def changed_text(name, path, changes):
     with open(os.path.join(ROOT, path), encoding="utf-8") as f:
         text = f.read()
     for old, new in changes:
         if text.count(old) != 1:
             sys.exit(f"{name}: {old!r} stands {text.count(old)} times in {path}")
         text = text.replace(old, new)
+    return text
+
+
+def compile_changed(build, name, source, path, changes):
+    """Compiles a changed copy of a file; returns the object."""
     with open(source, "w", encoding="utf-8") as f:
-        f.write(text)
+        f.write(changed_text(name, path, changes))
     compile_it = shlex.split(commands(build)[os.path.join(ROOT, path)]["command"])
     compile_it[compile_it.index("-c") + 1] = source
     compile_it[compile_it.index("-o") + 1] = source + ".o"
@@ -126,17 +137,13 @@ def compile_changed(build, name, source, path, changes):
 
 def plant(build, name, number):
     """Links the program with the bug; returns its path."""
-    planted = EVERY[name]
     folder = os.path.join(build, "planted")
     os.makedirs(folder, exist_ok=True)
     target = os.path.join(folder, f"ottla-{number}")
     link = link_command(build, "tests/crash/test_crash" if name in STORAGE else "ottla")
     at = link.index("-o")
     link[at + 1] = target
-    changes = {}
-    for i in (0, *range(4, len(planted), 3)):
-        changes.setdefault(planted[i], []).append(planted[i + 1:i + 3])
-    for path, those in changes.items():
+    for path, those in changes_of(name).items():
         link.insert(at + 2, compile_changed(build, name, os.path.join(folder, f"{number}-{len(link)}.c"), path, those))
     subprocess.run(link, cwd=build, check=True)
     return target
@@ -158,19 +165,11 @@ def unplug(program):
     yield from subprocess.run([program, "unplug"], capture_output=True, text=True, check=False).stderr.splitlines()
 
 
-def main():
-    build, names = os.path.abspath(sys.argv[1]), sys.argv[2:] or list(EVERY)
-    missed = []
-    for name in names:
-        program = plant(build, name, list(EVERY).index(name))
+def find(build, name):
+    """Plants the bug and looks for it. Returns the line that tells of it, or None."""
+    program = plant(build, name, list(EVERY).index(name))
+    try:
         said = unplug(program) if name in STORAGE else simulate(program, "3" if name in CLUSTER else "1")
-        broken = next((line for line in said if EVERY[name][3] in line), None)
-        print(f"{name}: {broken[:150] if broken else 'NOT FOUND'}", flush=True)
-        if not broken:
-            missed.append(name)
+        return next((line for line in said if EVERY[name][3] in line), None)
+    finally:
         os.unlink(program)
-    if missed:
-        sys.exit(f"{len(missed)} planted bugs are not found")
-
-
-main()

@@ -75,10 +75,10 @@ class Processors:
         self.last = self.ticks()
 
     def ticks(self):
-        """How long they have been idle (or busy with niced work), and how long they have been up."""
+        """How long they have been idle, and how long they have been up."""
         with open("/proc/stat", encoding="ascii") as f:
             rows = [[int(n) for n in row[1:9]] for row in map(str.split, f) if row[0] in self.names]
-        return sum(row[1] + row[3] + row[4] for row in rows), sum(map(sum, rows))
+        return sum(row[3] + row[4] for row in rows), sum(map(sum, rows))
 
     def idle(self):
         """How many of them were idle, on average, since the last call."""

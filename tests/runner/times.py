@@ -22,6 +22,7 @@ def read(path):
     return {name: Time(float(wall), float(cpu)) for wall, cpu, name in rows}
 
 
-def write(path, times):
+def update(path, measured):
+    times = read(path) | measured
     with open(path, "w", encoding="utf-8") as f:
         f.writelines(f"{t.wall:.1f}\t{t.cpu:.1f}\t{name}\n" for name, t in sorted(times.items()))

@@ -1,0 +1,93 @@
+"""Which tests run when.
+
+    quick     `make test`: everything that is not slow
+    slow      CI runs a share of fixed size: tests whose paths have changed, and the others in rotation
+    by hand   only `make test-all`, or when they are named: they take hours together
+
+Both loops keep their length as tests are added: the share has a budget, and so has the quick tier (check_budget)."""
+
+import os
+import sys
+
+from lib.case import ROOT
+from runner import times
+
+sys.path.insert(0, os.path.join(ROOT, "tools"))
+import revision  # noqa: E402
+
+QUICK_BUDGET = 780  # seconds of processor time, by tests/times; two cores have 1,200 in ten minutes
+QUICK_CPU, QUICK_WALL = 6, 40  # seconds; a test that takes more is slow
+QUICK_FIXTURES = {"broker", "python", "librdkafka"}  # the others start a JVM, or build a client in another language
+
+NODE = ("src/node/", "src/kafka/", "src/base/")
+# The paths that a group or program of tests is about, beside its own folder. The first entry that matches counts.
+PATHS = {
+    "packages": ("packages", "packaging/", "pyproject.toml", "package.json", "tools/releas", "meson.build", "src/cli/run/"),
+    "formats": ("src/data/", "src/base/json/"),
+    "web": ("src/services/", "src/client/", "src/data/"),
+    "cli": ("src/cli/", "src/client/"),
+    "sim": ("src/sim/", *NODE),
+    "nodes": ("src/sim/", *NODE),
+    "": (*NODE, "spec/", "gen/"),
+}
+ALWAYS_QUICK = ("sim/nodes", "sim/nodes-clusters", "nodes/planted/texts")
+ALWAYS_SLOW = ("packages", "cluster/mixtures", "nodes", "sim/more-nodes", "sim/more-clusters")
+IN_EVERY_SHARE = ("nodes/commit",)
+BY_HAND = ("apps", "cluster/coordinators", "cluster/migration", "cluster/secured")
+
+TIMES = times.read(times.RECORDED)
+
+
+def is_quick(test):
+    """A new test is quick until its times are recorded."""
+    if test.is_among(ALWAYS_QUICK):
+        return True
+    if test.is_among(ALWAYS_SLOW + BY_HAND) or not QUICK_FIXTURES.issuperset(test.needs):
+        return False
+    took = TIMES.get(test.name)
+    return not took or (took.cpu <= QUICK_CPU and took.wall <= (QUICK_CPU if test.alone else QUICK_WALL))
+
+
+def cost(test):
+    """The seconds of processor time that it takes from a run on two cores."""
+    took = TIMES.get(test.name)
+    if not took:
+        return min(test.seconds / 4, 300)
+    if test.alone:
+        return 2 * took.wall
+    shares_a_jvm = {"reference", "java"}.intersection(test.needs)
+    return max(took.cpu, took.wall / (2 if shares_a_jvm else 4), 0.1)
+
+
+def is_affected(test, changed):
+    paths = next(paths for group, paths in PATHS.items() if not group or test.is_among([group]))
+    own = "tests/" + test.name.split("/")[0] + "/"
+    return any(path.startswith((own, *paths)) for path in changed)
+
+
+def share_of_slow(tests, seconds):
+    """About as many slow tests as two cores run in that time. Says what it leaves out."""
+    slow = {t.name: t for t in tests if not is_quick(t) and not t.is_among(BY_HAND + IN_EVERY_SHARE)}
+    changed = revision.changed_paths()
+    affected = {name for name, test in slow.items() if is_affected(test, changed)}
+    chosen = revision.todays_share({name: cost(test) for name, test in slow.items()}, affected, 2 * seconds)
+
+    print(f"{len(chosen)} of {len(slow)} slow tests; changed paths concern {len(affected)}, of which "
+          f"{len(affected - set(chosen))} do not fit. `make test-all` runs them all.")
+    return [slow[name] for name in chosen] + [t for t in tests if t.is_among(IN_EVERY_SHARE)]
+
+
+def check_budget(quick):
+    """What is wrong with the size of the quick tier, or None."""
+    cpu = sum(TIMES[t.name].cpu for t in quick if t.name in TIMES)
+    unknown = [t.name for t in quick if t.name not in TIMES]
+    if cpu > QUICK_BUDGET:
+        return f"the quick tests take {cpu:.0f} s of a processor, more than {QUICK_BUDGET}: make some faster, or lower QUICK_CPU"
+    if len(unknown) > len(quick) / 20:
+        return f"tests/times lacks {len(unknown)} tests, such as {unknown[0]}: record them with `tests/run --save-times`"
+    return None
+
+
+def longest_first(tests):
+    """So that no long test begins when the others have ended."""
+    return sorted(tests, key=lambda t: -TIMES[t.name].wall if t.name in TIMES else -t.seconds / 4)
