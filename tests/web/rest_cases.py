@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import pathlib
 import re
 
 from lib.broker import Broker, ottla_binary
@@ -12,10 +13,10 @@ from lib.sasl import Guarded
 
 
 def routes():
-    """Method and path of each row of the table."""
-    with open(os.path.join(ROOT, "src", "web", "routes.h"), encoding="utf-8") as f:
-        text = re.sub(r'"\s*\n\s*"', "", f.read())  # a long path stands on two lines
-    return re.findall(r'^ROUTE\((\w+),\s*"([^"]+)"', text, re.MULTILINE)
+    """Method and path of each row of the services' tables."""
+    text = "".join(path.read_text(encoding="utf-8") for path in sorted(pathlib.Path(ROOT, "src", "services").rglob("*.h")))
+    text = re.sub(r'"\s*"', "", text.replace("\\\n", ""))  # a long path stands on two lines
+    return re.findall(r'\bROUTE\((\w+),\s*"([^"]+)"', text)
 
 
 def a_day(door, bootstrap):
