@@ -1,11 +1,11 @@
 #include "client/bearer.h"
 
 #include <ctype.h>
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/json/value.h"
 #include "base/base64.h"
 #include "base/charset.h"
 #include "base/err.h"
@@ -236,10 +236,23 @@ static int write_form(const struct bearer *b, struct strbuf *out, struct strbuf 
     return err;
 }
 
+/* NULL: it is not JSON. */
+static const struct jvalue *parse_json(const struct strbuf *text, struct arena *arena) {
+    struct jvalue_rules rules = {.c_types = true, .no_nul = true};
+    struct jvalue *v = arena_alloc(arena, sizeof *v);
+    return v && !jvalue_parse_with(strbuf_str(text), text->len, rules, arena, v, NULL) ? v : NULL;
+}
+
+/* 0: it is missing, or no number. */
+static double number_of(const struct jvalue *object, const char *name) {
+    const struct jvalue *v = jvalue_get(object, name);
+    return jvalue_is(v, J_NUMBER) ? strtod(v->text, NULL) : 0;
+}
+
 /* The provider says why (RFC 6749, 5.2), and nothing secret. */
-static void say_refused(const char *url, int status, const json_t *said, struct strbuf *error) {
-    const char *what = json_string_value(json_object_get(said, "error")),
-               *more = json_string_value(json_object_get(said, "error_description"));
+static void say_refused(const char *url, int status, const struct jvalue *said, struct strbuf *error) {
+    const char *what = jvalue_text(jvalue_get(said, "error")),
+               *more = jvalue_text(jvalue_get(said, "error_description"));
     strbuf_addf(error, "%s answers with status %d", url, status);
     if (what) strbuf_addf(error, ": %.*s", SAID_MAX, what);
     if (more) strbuf_addf(error, " (%.*s)", SAID_MAX, more);
@@ -247,9 +260,11 @@ static void say_refused(const char *url, int status, const json_t *said, struct 
 
 static int take_answer(const char *url, int status, const struct strbuf *text, struct strbuf *out,
                        struct strbuf *error) {
-    json_t *root = json_loadb(strbuf_str(text), text->len, 0, NULL);
-    const char *token = json_string_value(json_object_get(root, "access_token"));
-    if (!token || !*token) token = json_string_value(json_object_get(root, "id_token"));
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    const struct jvalue *root = parse_json(text, &arena);
+    const char *token = jvalue_text(jvalue_get(root, "access_token"));
+    if (!token || !*token) token = jvalue_text(jvalue_get(root, "id_token"));
     bool good = status == 200 || status == 201;
     if (!good)
         say_refused(url, status, root, error);
@@ -257,7 +272,7 @@ static int take_answer(const char *url, int status, const struct strbuf *text, s
         strbuf_addf(error, "%s answers without an access_token", url);
     else
         strbuf_adds(out, token);
-    json_decref(root);
+    arena_free(&arena);
     return out->len                                                                     ? 0
            : !good && (status < 400 || status >= 500 || status == 408 || status == 429) ? OE_AGAIN
                                                                                         : OE_INVALID;
@@ -296,12 +311,14 @@ static void read_times_of(const char *token, int64_t now, int64_t *begins, int64
     struct strbuf text;
     strbuf_init(&text, TOKEN_MAX);
     bool good = end && !base64_decode_url(dot + 1, (size_t)(end - dot - 1), &text);
-    json_t *claims = good ? json_loadb(strbuf_str(&text), text.len, 0, NULL) : NULL;
-    double exp = json_number_value(json_object_get(claims, "exp")),
-           iat = json_number_value(json_object_get(claims, "iat"));
+
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    const struct jvalue *claims = good ? parse_json(&text, &arena) : NULL;
+    double exp = number_of(claims, "exp"), iat = number_of(claims, "iat");
     *ends = exp > 0 && exp < 1e12 ? (int64_t)(exp * 1000) : now;
     *begins = iat > 0 && iat < 1e12 ? (int64_t)(iat * 1000) : now;
-    json_decref(claims);
+    arena_free(&arena);
     wipe(&text);
 }
 

@@ -10,17 +10,19 @@
 #include "client/scan/filter.h"
 
 #include <ctype.h>
-#include <jansson.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/arena.h"
+#include "base/json/value.h"
 #include "base/mem.h"
 #include "client/admin/times.h"
 
 enum { TEXT_MOST = 2048, DEPTH_MOST = 32, PATTERN_MOST = 256, JSON_MOST = 16 << 20, NUMBER_TEXT = 48 };
+enum { JSON_DEPTH_MOST = 2048 };
 
 enum source { KEY, VALUE, HEADER, PARTITION, OFFSET, TIMESTAMP, SOURCES };
 enum { BELOW = 1, SAME = 2, ABOVE = 4 };
@@ -247,33 +249,51 @@ void where_free(struct where *w) {
 struct subject {
     int32_t partition;
     const struct record *record;
-    json_t *json[VALUE + 1]; /* NULL: it is not JSON */
+    struct jvalue json[VALUE + 1]; /* null also if it is not JSON */
     bool parsed[VALUE + 1];
+    struct arena arena; /* of json */
 };
 
 static struct scalar of_bytes(const void *bytes, int32_t n) {
     return (struct scalar){bytes ? BYTES : MISSING, {bytes, n}};
 }
 
-static json_t *parse_json(struct kstr text) {
-    json_error_t e;
-    size_t flags = JSON_DECODE_ANY | JSON_ALLOW_NUL;
-    if (!text.s || text.len > JSON_MOST) return NULL;
-    json_t *x = json_loadb(text.s, (size_t)text.len, flags, &e);
-    if (x || json_error_code(&e) != json_error_numeric_overflow) return x;
-    return json_loadb(text.s, (size_t)text.len, flags | JSON_DECODE_INT_AS_REAL, &e);
+static struct jvalue parse_json(struct kstr text, struct arena *arena) {
+    struct jvalue_rules rules = {.depth_max = JSON_DEPTH_MOST, .c_types = true};
+    struct jvalue x;
+    if (!text.s || text.len > JSON_MOST ||
+        jvalue_parse_with(text.s, (size_t)text.len, rules, arena, &x, NULL))
+        return (struct jvalue){J_NULL};
+    return x;
 }
 
-static struct scalar of_json(const json_t *x, const struct path *p) {
-    for (; x && p; p = p->next)
-        x = p->name.len < 0 ? json_array_get(x, p->index)
-                            : json_object_getn(x, p->name.s, (size_t)p->name.len);
-    if (!x || json_is_null(x)) return (struct scalar){MISSING};
-    if (json_is_string(x))
-        return (struct scalar){STRING, {json_string_value(x), (int32_t)json_string_length(x)}};
-    if (json_is_integer(x)) return (struct scalar){NUMBER, .number = json_integer_value(x)};
-    if (json_is_real(x)) return (struct scalar){NUMBER, .number = json_real_value(x)};
-    return (struct scalar){json_is_boolean(x) ? BOOLEAN : OTHER, .number = json_is_true(x)};
+/* An integer of 64 bits is exact. Any other number is a double. */
+static real number_of(const char *text) {
+    char *end;
+    errno = 0;
+    long long whole = strtoll(text, &end, 10);
+    if (!errno && !*end) return whole;
+    return strtod(text, NULL);
+}
+
+static const struct jvalue *step_into(const struct jvalue *x, const struct path *p) {
+    if (p->name.len < 0) return jvalue_item(x, p->index);
+    const struct jmember *m =
+        jvalue_member(x, &(struct jvalue){J_STRING, (uint32_t)p->name.len, .text = p->name.s});
+    return m ? &m->value : NULL;
+}
+
+static struct scalar of_json(const struct jvalue *x, const struct path *p) {
+    for (; x && p; p = p->next) x = step_into(x, p);
+
+    switch (x ? x->kind : J_NULL) {
+    case J_NULL: return (struct scalar){MISSING};
+    case J_STRING: return (struct scalar){STRING, {x->text, (int32_t)x->len}};
+    case J_NUMBER: return (struct scalar){NUMBER, .number = number_of(x->text)};
+    case J_FALSE:
+    case J_TRUE: return (struct scalar){BOOLEAN, .number = x->kind == J_TRUE};
+    default: return (struct scalar){OTHER};
+    }
 }
 
 /* The last of that name, as Headers.lastHeader has it. */
@@ -295,9 +315,9 @@ static struct scalar field_of(struct subject *s, const struct term *t) {
                                                                         : r->timestamp};
     struct scalar whole = t->source == KEY ? of_bytes(r->key, r->key_len) : of_bytes(r->value, r->value_len);
     if (!t->path) return whole;
-    if (!s->parsed[t->source]) s->json[t->source] = parse_json(whole.text);
+    if (!s->parsed[t->source]) s->json[t->source] = parse_json(whole.text, &s->arena);
     s->parsed[t->source] = true;
-    return of_json(s->json[t->source], t->path);
+    return of_json(&s->json[t->source], t->path);
 }
 
 /* Bytes have no type: they are a text, or the number that they spell. */
@@ -364,9 +384,10 @@ static enum truth evaluate(struct subject *s, const struct term *t) {
 }
 
 bool where_holds(const struct where *w, int32_t partition, const struct record *r) {
+    uint64_t memory[512]; /* enough for most records */
     struct subject s = {partition, r};
+    arena_init_with(&s.arena, memory, sizeof memory, SIZE_MAX);
     bool holds = evaluate(&s, w->root) == YES;
-    json_decref(s.json[KEY]);
-    json_decref(s.json[VALUE]);
+    arena_free(&s.arena);
     return holds;
 }
