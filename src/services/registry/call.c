@@ -227,10 +227,7 @@ static void put_references(struct ask *k, const struct registry_version *v, bool
 }
 
 static void put_object(struct json *j, const char *key, const char *text) {
-    if (!text) return;
-    json_key(j, key);
-    strbuf_adds(&j->out, text);
-    j->comma = true;
+    if (text) json_raw(j, key, text);
 }
 
 static void put_tags(struct ask *k, const struct registry_version *v) {
@@ -256,8 +253,7 @@ bool call_put_version(struct ask *k, const struct registry_version *v, unsigned 
         put_references(k, v, !strcmp(call_text(q, "referenceFormat", ""), "qualified"));
     put_object(j, "metadata", v->schema->metadata);
     put_object(j, "ruleSet", v->schema->rule_set);
-    json_key(j, "schema");
-    j->comma = true;
+    json_begin_value(j, "schema");
     if (!add_text(k, v, parts & WITH_FORMAT ? call_text(q, "format", "") : "", true)) return false;
     if (parts & WITH_TAGS && call_text(q, "findTags", NULL)) put_tags(k, v);
     json_int(j, "ts", v->timestamp);

@@ -36,11 +36,15 @@ static void delete_config(struct ask *k, const char *subject) {
 static void show_mode(struct ask *k, const char *subject) {
     if (!subject || !rights_need(k, subject, ACL_DESCRIBE)) return;
     const char *mode = registry_mode(k->snapshot, subject, call_flag(k->q, "defaultToGlobal"));
-    if (mode)
-        strbuf_addf(&k->q->json.out, "{\"mode\":\"%s\"}", mode);
-    else
+    if (!mode) {
         registry_refuse(&k->answer, REGISTRY_NO_MODE,
                         "Subject '%s' does not have subject-level mode configured", subject);
+        return;
+    }
+
+    json_open(&k->q->json, '{');
+    json_text(&k->q->json, "mode", mode);
+    json_close(&k->q->json, '}');
 }
 
 static void set_mode(struct ask *k, const char *subject) {
@@ -100,10 +104,17 @@ void sr_cluster_id(struct web_request *q) {
     struct metadata_response r;
     metadata_request_init(&m);
     if (!call_negotiate(q) || !web_call_any(q, API_METADATA, &m, &r)) return;
-    strbuf_adds(&q->json.out, "{\"scope\":{\"path\":[],\"clusters\":{");
-    json_str(&q->json, "kafka-cluster", r.cluster_id);
-    json_text(&q->json, "schema-registry-cluster", "schema-registry");
-    strbuf_adds(&q->json.out, "}}}");
+
+    struct json *j = &q->json;
+    json_open(j, '{');
+    json_key(j, "scope");
+    json_open(j, '{');
+    json_raw(j, "path", "[]");
+    json_key(j, "clusters");
+    json_open(j, '{');
+    json_str(j, "kafka-cluster", r.cluster_id);
+    json_text(j, "schema-registry-cluster", "schema-registry");
+    for (int i = 0; i < 3; i++) json_close(j, '}');
 }
 
 void sr_release(struct web_request *q) {

@@ -193,8 +193,7 @@ static double together(struct history *h, const series *const *of, enum rule rul
 
 /* With no more digits than a node keeps. */
 static void add_value(struct json *j, double v) {
-    if (j->comma) strbuf_adds(&j->out, ",");
-    j->comma = true;
+    json_begin_value(j, NULL);
     if (v < 0)
         strbuf_adds(&j->out, "null");
     else
