@@ -1,5 +1,5 @@
 /* The host of the services: what each of them needs, whichever protocol its requests come by. That is the
- * users with their logins and rights (users.h), threads for work and for waiting (waiting.h), and limits
+ * users with their logins and rights (users.h), threads for work and for waiting, and limits
  * (settings.h, budget.h). It knows neither the services nor their fronts, such as services/http.
  *
  * One thread calls open, start, stop and free, in this order. Any thread may use the members. */
@@ -10,7 +10,7 @@
 #include "services/host/budget.h"
 #include "services/host/settings.h"
 #include "services/host/users.h"
-#include "services/host/waiting.h"
+#include "base/io/waiting.h"
 
 /* Begins as zeros, and must not move. */
 struct service_host {

@@ -1,1 +1,1 @@
-sources += files('budget.c', 'host.c', 'lockout.c', 'settings.c', 'users.c', 'waiting.c')
+sources += files('budget.c', 'host.c', 'lockout.c', 'settings.c', 'users.c')

@@ -6,7 +6,7 @@
 #include "base/json/json.h"
 #include "client/admin/admin.h"
 #include "services/host/budget.h"
-#include "services/host/waiting.h"
+#include "base/io/waiting.h"
 #include "services/http/bodies.h"
 #include "services/http/target.h"
 

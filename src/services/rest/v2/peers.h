@@ -14,7 +14,7 @@
 #include "base/io/worker.h"
 #include "services/host/settings.h"
 #include "services/host/users.h"
-#include "services/host/waiting.h"
+#include "base/io/waiting.h"
 
 #define WEB_PEERS_GROUP "__ottla_doors"
 

@@ -1,5 +1,5 @@
 /* A connection to a broker for requests that the broker answers late: JoinGroup, SyncGroup, Fetch. A worker
- * sends one, the socket waits in services/host/waiting.h, and a worker reads the answer. One owner; begins as
+ * sends one, the socket waits in base/io/waiting.h, and a worker reads the answer. One owner; begins as
  * zeros. */
 #ifndef OTTLA_SERVICES_REST_V2_UPLINK_H
 #define OTTLA_SERVICES_REST_V2_UPLINK_H

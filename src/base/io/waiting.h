@@ -1,7 +1,7 @@
 /* What waits for a socket or for some time, such as a long poll or the live view of an idle topic. It waits
  * here and not on a worker, of which there are few. Any thread. */
-#ifndef OTTLA_SERVICES_HOST_WAITING_H
-#define OTTLA_SERVICES_HOST_WAITING_H
+#ifndef OTTLA_BASE_IO_WAITING_H
+#define OTTLA_BASE_IO_WAITING_H
 
 #include "base/io/loop.h"
 

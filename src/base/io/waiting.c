@@ -1,5 +1,5 @@
 /* One thread with a loop; a waiter reaches it as mail. */
-#include "services/host/waiting.h"
+#include "base/io/waiting.h"
 
 #include <stdlib.h>
 
