@@ -60,7 +60,7 @@ static void release(void *owner) {
         uplink_close(&s->link);
         free(s);
     }
-    web_user_release(in->login.users, in->login.user);
+    login_release(in->login);
     arena_free(&in->positions.memory);
     free(in->member_id);
     free(in);
@@ -93,7 +93,7 @@ int instance_add(struct instances *all, struct web_user *user, const char *group
         struct instance *in = *out = xcalloc(1, sizeof *in + n);
         *in = (struct instance){.all = all,
                                 .o = *o,
-                                .login = {all->o.users, web_user_hold(all->o.users, user)},
+                                .login = login_hold(v2_login(all->o.users, user)),
                                 .generation = -1,
                                 .holders = 2,
                                 .visitors = 1,
@@ -172,9 +172,9 @@ int instance_take(struct instance *in, struct web_user *user, struct admin *a) {
     int err = take(in);
     if (err) return err;
     if (!web_user_same_password(user, in->login.user)) {
-        web_user_release(in->login.users, in->login.user);
-        in->login.user = web_user_hold(in->login.users, user);
-        if (in->member) member_set_user(in->member, user);
+        login_release(in->login);
+        in->login = login_hold(v2_login(in->all->o.users, user));
+        if (in->member) member_set_login(in->member, in->login);
     }
     instance_follow_member(in, a);
     return 0;
@@ -271,6 +271,7 @@ bool instance_subscribe(struct instance *in, struct admin *a, const struct kstr 
     in->member = member_begin(&(struct member_options){.workers = all->o.workers,
                                                        .waiting = all->o.waiting,
                                                        .login = in->login,
+                                                       .log_area = "web",
                                                        .group = in->group,
                                                        .client_id = in->name,
                                                        .protocol_type = "consumer",

@@ -8,6 +8,7 @@
 
 #include "services/host/settings.h"
 #include "services/rest/serde.h"
+#include "services/rest/v2/login.h"
 #include "services/rest/v2/member.h"
 #include "services/rest/v2/positions.h"
 

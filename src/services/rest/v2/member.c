@@ -34,7 +34,7 @@ enum {
 };
 
 struct member {
-    struct member_options o; /* login.user: with the lock */
+    struct member_options o; /* login: with the lock */
     struct arena memory;     /* of the options */
     atomic_int holders;      /* its owner, and its steps */
 
@@ -66,7 +66,7 @@ static const char lane; /* of all members: requests cannot hold up heartbeats */
 
 static void drop(struct member *m) {
     if (atomic_fetch_sub(&m->holders, 1) > 1) return;
-    web_user_release(m->o.login.users, m->o.login.user);
+    login_release(m->o.login);
     regex_free(m->o.pattern);
     strbuf_free(&m->assignment);
     arena_free(&m->led_memory);
@@ -200,7 +200,8 @@ static int64_t on_error(struct member *m, int16_t code) {
     default:
         uplink_close(&m->link);
         if (client_retriable(code)) return RETRY_MS;
-        LOG_LIMITED(LOG_INFO, "web", "a member of the group %s is refused: %s", m->o.group, kerr_name(code));
+        LOG_LIMITED(LOG_INFO, m->o.log_area, "a member of the group %s is refused: %s", m->o.group,
+                    kerr_name(code));
         mutex_lock(&m->lock);
         m->group_error = code;
         mutex_unlock(&m->lock);
@@ -348,7 +349,7 @@ static void work(struct job *j) {
     struct member *m = container_of(j, struct member, job);
     struct admin a;
     mutex_lock(&m->lock);
-    struct login who = {m->o.login.users, web_user_hold(m->o.login.users, m->o.login.user)};
+    struct login who = login_hold(m->o.login);
     bool is_leaving = m->is_leaving, has_left = m->has_left;
     mutex_unlock(&m->lock);
     login_borrow(who, &a);
@@ -357,7 +358,7 @@ static void work(struct job *j) {
     /* a step that was under way may have joined again */
     if (is_leaving && *m->id && (!has_left || m->must_join)) member_remove(&a, m->o.group, kstr_of(m->id));
     login_return(who, &a);
-    web_user_release(who.users, who.user);
+    login_release(who);
     if (is_leaving || !waiting_add(m->o.waiting, &m->waiter, &wait)) end_steps(m);
 }
 
@@ -386,7 +387,7 @@ struct member *member_begin(const struct member_options *o) {
         free(m);
         return NULL;
     }
-    web_user_hold(o->login.users, o->login.user);
+    login_hold(o->login);
     mutex_init(&m->lock);
     strbuf_init(&m->assignment, MEMORY_MAX);
     m->holders = 2;
@@ -397,7 +398,7 @@ struct member *member_begin(const struct member_options *o) {
     m->job = (struct job){.work = work, .lane = &lane};
     m->waiter.due = on_due;
     if (waiting_add(o->waiting, &m->waiter, &(struct wait){0})) return m;
-    m->holders = 1; /* the web process closes: there will be no steps */
+    m->holders = 1; /* the process is ending: there will be no steps */
     if (o->ended) o->ended(o->owner);
     return m;
 }
@@ -413,13 +414,13 @@ void member_leave(struct member *m, struct admin *a) {
     drop(m);
 }
 
-void member_set_user(struct member *m, struct web_user *user) {
-    web_user_hold(m->o.login.users, user);
+void member_set_login(struct member *m, struct login who) {
+    login_hold(who);
     mutex_lock(&m->lock);
-    struct web_user *old = m->o.login.user;
-    m->o.login.user = user;
+    struct login old = m->o.login;
+    m->o.login = who;
     mutex_unlock(&m->lock);
-    web_user_release(m->o.login.users, old);
+    login_release(old);
 }
 
 void member_look(struct member *m, uint64_t known_serial, struct arena *a, struct member_view *v) {

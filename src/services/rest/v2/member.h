@@ -17,8 +17,8 @@ struct member_options {
     struct waiting *waiting;
     struct login login;
     const char *group, *client_id;
-    const char *protocol_type; /* a literal */
-    const struct kstr *topics; /* sorted */
+    const char *protocol_type, *log_area; /* literals */
+    const struct kstr *topics;            /* sorted */
     int32_t topics_n;
     struct regex *pattern; /* instead of topics; the member takes it over */
     int32_t session_ms;
@@ -36,7 +36,7 @@ struct member *member_begin(const struct member_options *o);
 /* Leaves the group, and gives up the caller's hold. Blocks briefly. a NULL: it leaves in its next step. */
 void member_leave(struct member *m, struct admin *a);
 /* New connections log in as this user. */
-void member_set_user(struct member *m, struct web_user *user);
+void member_set_login(struct member *m, struct login who);
 
 struct member_view {
     uint64_t serial; /* changes with the assignment */

@@ -21,6 +21,7 @@
 #include "kafka/config/rest.h"
 #include "kafka/security/tls_context.h"
 #include "kafka/wire/kerr.h"
+#include "services/rest/v2/login.h"
 #include "services/rest/v2/member.h"
 
 enum { PLACES = 4096, ASK_MS = 10000, FAREWELL_MS = 500, SENTENCE = 2000, ANNOUNCEMENT = 700 };
@@ -51,8 +52,11 @@ static bool has_login(struct web_peers *peers) {
     if (peers->has_tried_login) return peers->login.user != NULL;
     peers->has_tried_login = true;
     strbuf_init(&why, SENTENCE);
-    if (!web_users_create(&peers->o.own, peers->o.settings, &peers->login.users, &why))
-        peers->login.user = web_users_by_session(peers->login.users, NULL, WEB_PROOF_AT_ONCE);
+    struct web_users *users = NULL;
+    struct web_user *user = NULL;
+    if (!web_users_create(&peers->o.own, peers->o.settings, &users, &why))
+        user = web_users_by_session(users, NULL, WEB_PROOF_AT_ONCE);
+    peers->login = v2_login(users, user);
     if (!peers->login.user)
         LOG_WARN("web",
                  "consumer instances are not shared with other REST servers: %s; or set " CONFIG_REST "peers",
@@ -72,6 +76,7 @@ void web_peers_announce(struct web_peers *peers) {
             member_begin(&(struct member_options){.workers = peers->o.workers,
                                                   .waiting = peers->o.waiting,
                                                   .login = peers->login,
+                                                  .log_area = "web",
                                                   .group = WEB_PEERS_GROUP,
                                                   .client_id = text,
                                                   .protocol_type = "ottla-doors",

@@ -15,21 +15,21 @@ enum {
 
 bool uplink_open(struct uplink *l, struct login who, const char *client_id, struct kstr host, int32_t port) {
     struct client_address to = {.port = port};
-    client_connection_init(&l->connection, client_id, RESPONSE_MAX, web_user_security(who.user));
+    client_connection_init(&l->connection, client_id, RESPONSE_MAX, who.ops->security(who.user));
     if (host.len <= 0 || host.len >= CLIENT_HOST_MAX) return false;
     memcpy(to.host, host.s, (size_t)host.len);
     if (client_connection_open(&l->connection, &to, clock_mono_ms() + BRIEF_MS)) {
         client_connection_close(&l->connection);
         return false;
     }
-    l->login = (struct login){who.users, web_user_hold(who.users, who.user)};
+    l->login = login_hold(who);
     return true;
 }
 
 void uplink_close(struct uplink *l) {
     if (!uplink_is_open(l)) return;
     client_connection_close(&l->connection);
-    web_user_release(l->login.users, l->login.user);
+    login_release(l->login);
     l->login.user = NULL;
 }
 
@@ -58,12 +58,12 @@ static void ignore(struct admin *a, const char *line) {}
 
 void login_borrow(struct login who, struct admin *a) {
     *a = (struct admin){
-        .client = web_user_client(who.users, who.user), .timeout_ms = BRIEF_MS, .fail = ignore};
+        .client = who.ops->borrow_client(who.users, who.user), .timeout_ms = BRIEF_MS, .fail = ignore};
     arena_init(&a->arena, MEMORY_MAX);
 }
 
 void login_return(struct login who, struct admin *a) {
-    web_user_return(who.users, who.user, a->client);
+    who.ops->return_client(who.users, who.user, a->client);
     arena_free(&a->arena);
 }
 

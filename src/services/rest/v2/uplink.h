@@ -5,13 +5,30 @@
 #define OTTLA_SERVICES_REST_V2_UPLINK_H
 
 #include "client/admin/admin.h"
-#include "services/host/users.h"
+
+/* What a consumer needs of the owner of its users. Any thread may call these. */
+struct login_ops {
+    /* A user is counted, and its settings live until the last release. */
+    void (*hold)(void *users, void *user);
+    void (*release)(void *users, void *user);
+    struct client_security *(*security)(void *user); /* NULL: in the clear */
+    /* A client that is logged in as the user, for one thread until it is given back. */
+    struct client *(*borrow_client)(void *users, void *user);
+    void (*return_client)(void *users, void *user, struct client *client);
+};
 
 /* Whose requests they are. */
 struct login {
-    struct web_users *users;
-    struct web_user *user;
+    const struct login_ops *ops;
+    void *users, *user;
 };
+
+static inline struct login login_hold(struct login who) {
+    who.ops->hold(who.users, who.user);
+    return who;
+}
+
+static inline void login_release(struct login who) { who.ops->release(who.users, who.user); }
 
 struct uplink {
     struct login login; /* held while it is open; user NULL: it is closed */
@@ -34,7 +51,7 @@ bool uplink_receive(struct uplink *l, void *response, struct arena *a);
 /* Of a busy link: the answer has begun to arrive, or it is overdue. Only then call uplink_receive. */
 bool uplink_is_due(const struct uplink *l);
 
-/* For requests that are answered at once, outside of an HTTP request: a client from the user's pool. */
+/* For requests that are answered at once: a client from the user's pool. */
 void login_borrow(struct login who, struct admin *a);
 void login_return(struct login who, struct admin *a);
 
