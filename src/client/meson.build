@@ -3,6 +3,7 @@ sources += files(
   'security.c',
 )
 subdir('admin')
+subdir('consumer')
 subdir('producer')
 subdir('scan')
 subdir('schemas')

@@ -27,7 +27,7 @@ LAYERS = {
     "base": [["base"], ["base/java", "base/json", "base/metrics"], ["base/io"], ["base/http"]],
     "kafka": [["kafka/wire", "kafka/features"], ["kafka/record", "kafka/config"], ["kafka/security"]],
     "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
-    "client": [["client"], ["client/admin"], ["client/scan", "client/schemas"]],
+    "client": [["client"], ["client/admin"], ["client/consumer", "client/scan", "client/schemas"]],
     "services": [["services/host"], ["services/http"], ["services/alerts", "services/registry"], ["services/rest"],
                  ["services/console"], ["services"]],
     "node": [

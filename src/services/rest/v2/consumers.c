@@ -5,7 +5,7 @@
 #include "base/hashmap.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/routes.h"
-#include "services/rest/v2/assignor.h"
+#include "client/consumer/assignor.h"
 #include "services/rest/v2/v2.h"
 #include "services/rest/v2/visit.h"
 

@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
-#include "services/rest/v2/assignor.h"
+#include "client/consumer/assignor.h"
 #include "services/rest/v2/peers.h"
 
 enum {

@@ -9,8 +9,8 @@
 #include "services/host/settings.h"
 #include "services/rest/serde.h"
 #include "services/rest/v2/login.h"
-#include "services/rest/v2/member.h"
-#include "services/rest/v2/positions.h"
+#include "client/consumer/member.h"
+#include "client/consumer/positions.h"
 
 struct web_peers;
 struct instances;

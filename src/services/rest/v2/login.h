@@ -3,7 +3,7 @@
 #define OTTLA_SERVICES_REST_V2_LOGIN_H
 
 #include "services/host/users.h"
-#include "services/rest/v2/uplink.h"
+#include "client/consumer/uplink.h"
 
 /* Does not hold the user. */
 struct login v2_login(struct web_users *users, struct web_user *user);

@@ -22,7 +22,7 @@
 #include "kafka/security/tls_context.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/v2/login.h"
-#include "services/rest/v2/member.h"
+#include "client/consumer/member.h"
 
 enum { PLACES = 4096, ASK_MS = 10000, FAREWELL_MS = 500, SENTENCE = 2000, ANNOUNCEMENT = 700 };
 enum word { TAG, ID, SCHEME, HOST, PORT, EVERYWHERE, MACHINE, WORDS };

@@ -1,8 +1,8 @@
 /* A connection to a broker for requests that the broker answers late: JoinGroup, SyncGroup, Fetch. A worker
  * sends one, the socket waits in base/io/waiting.h, and a worker reads the answer. One owner; begins as
  * zeros. */
-#ifndef OTTLA_SERVICES_REST_V2_UPLINK_H
-#define OTTLA_SERVICES_REST_V2_UPLINK_H
+#ifndef OTTLA_CLIENT_CONSUMER_UPLINK_H
+#define OTTLA_CLIENT_CONSUMER_UPLINK_H
 
 #include "client/admin/admin.h"
 

@@ -4,7 +4,7 @@
  *   otherwise:  Heartbeat, and now and then Metadata, to notice new topics and partitions
  *
  * Any error closes the connection, and the next step asks for the coordinator again. */
-#include "services/rest/v2/member.h"
+#include "client/consumer/member.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
-#include "services/rest/v2/assignor.h"
+#include "client/consumer/assignor.h"
 
 enum {
     BEATS = 10,           /* in a session, at least */

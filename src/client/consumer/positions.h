@@ -1,7 +1,7 @@
 /* The partitions that a consumer reads, how far it has come in each, and its group's committed offsets. One
  * owner. Functions with an admin block briefly, and return 0 or Kafka's error code. */
-#ifndef OTTLA_SERVICES_REST_V2_POSITIONS_H
-#define OTTLA_SERVICES_REST_V2_POSITIONS_H
+#ifndef OTTLA_CLIENT_CONSUMER_POSITIONS_H
+#define OTTLA_CLIENT_CONSUMER_POSITIONS_H
 
 #include "client/admin/offsets.h"
 

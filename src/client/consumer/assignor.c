@@ -1,7 +1,7 @@
 /* "range" gives each member a run of each topic's partitions; the others deal them out in turn. Under
  * "cooperative-sticky" a partition that another member still owns goes to nobody: its owner gives it up and
  * joins again, and the next round, which deals in the same way, hands it on (KIP-429). */
-#include "services/rest/v2/assignor.h"
+#include "client/consumer/assignor.h"
 
 #include <stdlib.h>
 

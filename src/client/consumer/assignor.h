@@ -1,7 +1,7 @@
 /* The work of a classic group's leader: which member reads which partitions. It knows the strategies that
  * other clients use by default, so that they can be in the same group. Pure. */
-#ifndef OTTLA_SERVICES_REST_V2_ASSIGNOR_H
-#define OTTLA_SERVICES_REST_V2_ASSIGNOR_H
+#ifndef OTTLA_CLIENT_CONSUMER_ASSIGNOR_H
+#define OTTLA_CLIENT_CONSUMER_ASSIGNOR_H
 
 #include "api/join_group.h"
 #include "api/metadata.h"

@@ -1,13 +1,13 @@
 /* A member of a classic group. It joins, sends heartbeats and takes part in rebalances by itself, whether or
  * not anybody reads, so a client that does not poll holds up nobody. It has no thread: each step is a job for
  * a worker, and between the steps it waits in base/io/waiting.h. Any thread. */
-#ifndef OTTLA_SERVICES_REST_V2_MEMBER_H
-#define OTTLA_SERVICES_REST_V2_MEMBER_H
+#ifndef OTTLA_CLIENT_CONSUMER_MEMBER_H
+#define OTTLA_CLIENT_CONSUMER_MEMBER_H
 
 #include "base/io/worker.h"
 #include "base/java/regex.h"
 #include "base/io/waiting.h"
-#include "services/rest/v2/uplink.h"
+#include "client/consumer/uplink.h"
 
 struct member;
 

@@ -1,4 +1,4 @@
-#include "services/rest/v2/uplink.h"
+#include "client/consumer/uplink.h"
 
 #include "api/find_coordinator.h"
 #include "base/io/clock.h"

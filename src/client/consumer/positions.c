@@ -1,11 +1,11 @@
-#include "services/rest/v2/positions.h"
+#include "client/consumer/positions.h"
 
 #include <stdlib.h>
 
 #include "api/offset_commit.h"
 #include "api/offset_fetch.h"
 #include "kafka/wire/kerr.h"
-#include "services/rest/v2/uplink.h"
+#include "client/consumer/uplink.h"
 
 enum { COMMIT_BY_NAME = 9, FETCH_ONE_GROUP = 7 }; /* the last versions of that kind */
 

@@ -1,0 +1,1 @@
+sources += files('assignor.c', 'member.c', 'positions.c', 'uplink.c')
