@@ -55,11 +55,7 @@ static void release(void *owner) {
     bool is_last = !--in->holders;
     mutex_unlock(&in->all->lock);
     if (!is_last) return;
-    for (struct source *s = in->sources, *next; s; s = next) {
-        next = s->next;
-        uplink_close(&s->link);
-        free(s);
-    }
+    fetcher_free(&in->fetcher);
     login_release(in->login);
     arena_free(&in->positions.memory);
     free(in->member_id);

@@ -9,12 +9,12 @@
 #include "services/host/settings.h"
 #include "services/rest/serde.h"
 #include "services/rest/v2/login.h"
+#include "client/consumer/fetcher.h"
 #include "client/consumer/member.h"
 #include "client/consumer/positions.h"
 
 struct web_peers;
 struct instances;
-struct source;
 
 enum { INSTANCE_NAME_MAX = 255, POLL_MAX_MS = 60000 };
 
@@ -45,9 +45,7 @@ struct instance {
     struct positions positions;
     int64_t commit_at_ms;
 
-    /* of the request that reads */
-    struct source *sources;
-    uint32_t turn;
+    struct fetcher fetcher; /* of the request that reads */
 
     /* private */
     int holders, visitors;
@@ -55,18 +53,6 @@ struct instance {
     bool is_taken, is_wanted, is_read, is_new, is_gone;
     size_t key_n;
     char key[]; /* user, group and name, each with a NUL */
-};
-
-/* A connection of an instance to a leader. */
-struct source {
-    struct uplink link;
-    struct source *next;
-    int32_t node;
-    struct client_address address;
-    uint64_t epoch;  /* of the positions when its fetch was sent */
-    bool is_fresh;   /* the request at hand has sent that fetch */
-    bool is_awaited; /* and the broker answers it at once */
-    bool is_dry;     /* the request at hand has got all that this leader had */
 };
 
 struct instances_options {

@@ -1,0 +1,266 @@
+#include "client/consumer/fetcher.h"
+
+#include <stdlib.h>
+
+#include "api/fetch.h"
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "client/admin/fetch.h"
+#include "kafka/wire/kerr.h"
+
+enum {
+    BY_NAME = 12, /* the last version of Fetch with the names of topics */
+    PARTITION_BYTES = 1 << 20,
+    RETRY_MS = 200,
+};
+
+/* The connection to a leader. */
+struct source {
+    struct uplink link;
+    struct source *next;
+    int32_t node;
+    struct client_address address; /* port 0: it must be looked up */
+    uint64_t epoch;                /* of the positions when its fetch was sent */
+    bool is_fresh;                 /* this poll has sent that fetch */
+    bool is_awaited;               /* and the broker answers it at once */
+    bool is_dry;                   /* this poll has got all that the leader had */
+};
+
+void fetcher_free(struct fetcher *f) {
+    while (f->sources) {
+        struct source *s = f->sources;
+        f->sources = s->next;
+        uplink_close(&s->link);
+        free(s);
+    }
+}
+
+void fetcher_begin_poll(struct fetcher *f) {
+    struct source *first = f->sources, **end = &f->sources;
+    f->turn++;
+    for (; *end; end = &(*end)->next) (*end)->is_fresh = (*end)->is_awaited = (*end)->is_dry = false;
+
+    /* The leaders take turns at being first, like the partitions. */
+    if (!first || !first->next) return;
+    f->sources = first->next;
+    *end = first;
+    first->next = NULL;
+}
+
+int fetcher_sockets(const struct fetcher *f, int *fds, int max) {
+    int n = 0;
+    for (const struct source *s = f->sources; s && n < max; s = s->next)
+        if (uplink_is_busy(&s->link)) fds[n++] = s->link.connection.stream.fd;
+    return n;
+}
+
+/* ---- leaders ---- */
+
+static struct source *find_source(const struct fetcher *f, int32_t node) {
+    struct source *s = f->sources;
+    while (s && s->node != node) s = s->next;
+    return s;
+}
+
+static bool knows_address(const struct fetcher *f, int32_t node) {
+    const struct source *s = find_source(f, node);
+    return s && s->address.port;
+}
+
+static void set_address(struct fetcher *f, const struct metadata_response_metadata_response_broker *broker) {
+    if (broker->host.len <= 0 || broker->host.len >= CLIENT_HOST_MAX) return;
+
+    struct source *s = find_source(f, broker->node_id);
+    if (!s) {
+        s = xcalloc(1, sizeof *s);
+        s->node = broker->node_id;
+        s->next = f->sources;
+        f->sources = s;
+    }
+    s->address = (struct client_address){.port = broker->port};
+    memcpy(s->address.host, broker->host.s, (size_t)broker->host.len);
+}
+
+static int16_t look_up_leaders(struct fetcher_poll *poll) {
+    struct positions *all = poll->positions;
+    struct metadata_response r;
+    int16_t code = positions_ask_leaders(poll->admin, all->v, all->n, &r);
+    if (code) return code;
+
+    for (int32_t i = 0; i < all->n; i++) {
+        int32_t leader = all->v[i].leader;
+        for (int32_t k = 0; k < r.brokers_n && !knows_address(poll->fetcher, leader); k++)
+            if (r.brokers[k].node_id == leader) set_address(poll->fetcher, &r.brokers[k]);
+    }
+    return 0;
+}
+
+bool fetcher_look_up(struct fetcher_poll *poll, bool may_ask) {
+    struct positions *all = poll->positions;
+    bool lacks_leader = false, lacks_offset = false;
+    for (int32_t i = 0; i < all->n; i++) {
+        if (!knows_address(poll->fetcher, all->v[i].leader)) all->v[i].leader = -1;
+        lacks_leader |= all->v[i].leader < 0;
+        lacks_offset |= all->v[i].offset < 0;
+    }
+    if (!lacks_leader && !lacks_offset) return true;
+    if (!may_ask || clock_mono_ms() < poll->look_up_ms) return false;
+
+    int16_t code = lacks_leader ? look_up_leaders(poll) : 0;
+    if (lacks_offset && !code) code = positions_resolve(all, poll->admin, poll->group, poll->reset);
+    if (code && !client_retriable(code)) poll->error = code;
+
+    /* A leader may have partitions now that it has not been asked for. */
+    for (struct source *s = poll->fetcher->sources; s; s = s->next) s->is_dry = false;
+    poll->look_up_ms = clock_mono_ms() + RETRY_MS;
+    return false;
+}
+
+static void forget_leader(struct fetcher_poll *poll, struct source *s) {
+    struct positions *all = poll->positions;
+    uplink_close(&s->link);
+    s->is_awaited = false;
+    s->address.port = 0;
+    for (int32_t i = 0; i < all->n; i++)
+        if (all->v[i].leader == s->node) all->v[i].leader = -1;
+
+    /* After an earlier poll's fetch, the broker has only closed an idle connection: no need to back off. */
+    if (s->is_fresh) poll->look_up_ms = clock_mono_ms() + RETRY_MS;
+}
+
+/* ---- receiving ---- */
+
+struct partition_reader {
+    struct fetcher_poll *poll;
+    const struct position *position;
+    struct admin_fetch fetch;
+};
+
+static void deliver_record(void *ctx, const struct record *record) {
+    struct partition_reader *reader = ctx;
+    if (reader->poll->add_record(reader->poll, reader->position, record)) return;
+    reader->poll->is_full = true;
+    reader->fetch.to = record->offset;
+}
+
+/* Returns whether the partition has more. */
+static bool read_partition(struct fetcher_poll *poll, struct position *at,
+                           const struct fetch_response_partition_data *data) {
+    if (data->error_code == KERR_OFFSET_OUT_OF_RANGE) {
+        if (at->taken == at->offset) at->offset = at->taken = poll->reset; /* else in the next poll */
+        return at->taken < 0;
+    }
+    if (data->error_code) {
+        at->leader = -1;
+        poll->look_up_ms = clock_mono_ms() + RETRY_MS;
+        if (!client_retriable(data->error_code)) poll->error = data->error_code;
+        return false;
+    }
+
+    struct partition_reader reader = {poll, at};
+    struct admin_fetch *fetch = &reader.fetch;
+    *fetch = (struct admin_fetch){
+        .from = at->taken, .to = INT64_MAX, .each = deliver_record, .ctx = &reader, .passes_holes = true};
+    admin_fetch_read(fetch, data);
+
+    int64_t next = fetch->next < fetch->to ? fetch->next : fetch->to;
+    if (fetch->unreadable && !poll->is_full) poll->add_damage(poll, at, fetch->damaged_offset, next - 1);
+    if (next <= at->taken) return false;
+    at->taken = next;
+    return next < (poll->read_committed ? data->last_stable_offset : data->high_watermark);
+}
+
+static void read_answer(struct fetcher_poll *poll, struct source *s) {
+    struct positions *all = poll->positions;
+    struct fetch_response r;
+    struct arena memory;
+
+    arena_init(&memory, poll->admin->arena.limit);
+    if (!uplink_receive(&s->link, &r, &memory) || r.error_code) {
+        forget_leader(poll, s);
+        r.responses_n = 0;
+    }
+
+    bool has_more = !s->is_fresh; /* records may have come since an earlier poll's fetch was answered */
+    for (int32_t t = 0; t < r.responses_n; t++) {
+        for (int32_t i = 0; i < r.responses[t].partitions_n && !poll->is_full; i++) {
+            const struct fetch_response_partition_data *data = &r.responses[t].partitions[i];
+            struct position *at = positions_find(all->v, all->n, r.responses[t].topic, data->partition_index);
+            if (at && at->leader == s->node && at->taken >= 0) has_more |= read_partition(poll, at, data);
+        }
+    }
+    s->is_awaited = false;
+    s->is_dry = !has_more;
+    arena_free(&memory);
+}
+
+void fetcher_receive(struct fetcher_poll *poll) {
+    for (struct source *s = poll->fetcher->sources; s && !poll->is_full; s = s->next) {
+        if (!uplink_is_busy(&s->link)) continue;
+
+        if (s->epoch != poll->positions->epoch) {
+            uplink_close(&s->link);
+            s->is_awaited = s->is_dry = false;
+        } else if (uplink_is_due(&s->link)) {
+            read_answer(poll, s);
+        }
+    }
+}
+
+/* ---- sending ---- */
+
+/* It begins with another partition in each poll, so that a busy one does not starve the others. false: the
+ * leader has none to read. */
+static bool add_partitions(struct fetcher_poll *poll, int32_t leader, struct fetch_request *request) {
+    const struct positions *all = poll->positions;
+    struct arena *arena = &poll->admin->arena;
+    struct fetch_request_fetch_partition *partition =
+        arena_calloc(arena, (size_t)all->n + 1, sizeof *partition);
+    request->topics = arena_calloc(arena, (size_t)all->n + 1, sizeof *request->topics);
+    if (!partition || !request->topics) return false;
+
+    struct fetch_request_fetch_topic *topic = NULL;
+    for (int32_t i = 0; i < all->n; i++) {
+        const struct position *at = &all->v[(poll->fetcher->turn + (uint32_t)i) % (uint32_t)all->n];
+        if (at->leader != leader || at->taken < 0) continue;
+
+        if (!topic || topic->topic.s != at->topic.s) {
+            topic = &request->topics[request->topics_n++];
+            *topic = (struct fetch_request_fetch_topic){.topic = at->topic, .partitions = partition};
+        }
+        fetch_request_fetch_partition_init(partition);
+        partition->partition = at->partition;
+        partition->fetch_offset = at->taken;
+        partition->partition_max_bytes = PARTITION_BYTES;
+        partition++;
+        topic->partitions_n++;
+    }
+    return topic != NULL;
+}
+
+static void send_fetch(struct fetcher_poll *poll, struct source *s, int32_t max_bytes, int32_t wait_ms) {
+    struct fetch_request request;
+    fetch_request_init(&request);
+    request.min_bytes = 1;
+    request.max_bytes = max_bytes;
+    request.max_wait_ms = wait_ms;
+    request.isolation_level = poll->read_committed;
+    if (!add_partitions(poll, s->node, &request)) return;
+
+    s->epoch = poll->positions->epoch;
+    s->is_fresh = true;
+    s->is_awaited = wait_ms == 0;
+    bool is_open = uplink_is_open(&s->link) || uplink_open(&s->link, *poll->login, poll->client_id,
+                                                           kstr_of(s->address.host), s->address.port);
+    if (!is_open || !uplink_send(&s->link, API_FETCH, BY_NAME, &request, wait_ms)) forget_leader(poll, s);
+}
+
+bool fetcher_send(struct fetcher_poll *poll, int32_t max_bytes, bool asks_for_more, int32_t wait_ms) {
+    bool awaits = false;
+    for (struct source *s = poll->fetcher->sources; s; s = s->next) {
+        bool is_wanted = s->is_dry ? wait_ms > 0 : asks_for_more;
+        if (is_wanted && !uplink_is_busy(&s->link)) send_fetch(poll, s, max_bytes, s->is_dry ? wait_ms : 0);
+        awaits |= s->is_awaited;
+    }
+    return awaits;
+}
