@@ -34,26 +34,30 @@
 /* ---- the log's directory ---- */
 
 static int make_directory(struct log *l) {
-    char path[LOG_PATH];
     if (l->on_disk) return 0;
     ASSERT(!l->deleted); /* the name may be another topic's by now */
+
+    char path[LOG_PATH];
     log_path(l, path);
     int err = logdir_await_name(l);
     if (!err) err = fs_mkdir(log_fs(l), path);
     if (err && err != OE_EXISTS) return err;
     l->on_disk = true;
     l->open->dir_unsynced = true;
-    if (logdir_has_gone(l->dir, l->name) && (err = log_begin_anew(l))) return err;
+
+    err = logdir_has_gone(l->dir, l->name) ? log_begin_anew(l) : 0;
+    if (err) return err;
     return write_marks_add(l);
 }
 
-static int add_active(struct log *l, int64_t base, int64_t now_ms) {
+static int add_active_segment(struct log *l, int64_t base, int64_t now_ms) {
     struct segment *s = log_add_segment(l, base);
     int err = segment_create(l, s);
     if (err) {
         l->open->count--;
         return err;
     }
+
     l->open->active_since = now_ms;
     l->open->dir_unsynced = true;
     return 0;
@@ -61,16 +65,24 @@ static int add_active(struct log *l, int64_t base, int64_t now_ms) {
 
 int log_prepare(struct log *l, int64_t now_ms) {
     int err = log_open(l, now_ms);
+    if (!err) err = logdir_begin_changes(l->dir); /* a flush may have opened the segment before */
     if (err) return err;
+
     struct log_open *o = l->open;
-    if ((err = logdir_begin_changes(l->dir))) return err; /* a flush may have opened the segment before */
     if (o->count && l->metadata && segment_can_be_written(log_active(l))) return 0;
-    if ((err = make_directory(l)) || (err = identity_write(l))) return err;
-    if (!o->count) return add_active(l, o->next_offset, now_ms);
-    struct segment *s = log_active(l);
-    if ((err = segment_open(l, s, true)) || (err = segment_index(l, s))) return err;
-    segment_max_timestamp(l, s, &err);
-    segment_rest_index(s);
+
+    /* A log gets its directory and its first segment only when something is written. */
+    err = make_directory(l);
+    if (!err) err = identity_write(l);
+    if (err) return err;
+    if (!o->count) return add_active_segment(l, o->next_offset, now_ms);
+
+    struct segment *active = log_active(l);
+    err = segment_open(l, active, true);
+    if (!err) err = segment_index(l, active);
+    if (err) return err;
+    segment_max_timestamp(l, active, &err);
+    segment_rest_index(active);
     return err;
 }
 
@@ -83,49 +95,70 @@ static int64_t segment_age_limit(const struct log *l) {
     return compact ? c->max_compaction_lag_ms : c->segment_ms;
 }
 
+/* Does a batch of this size, with this newest timestamp and last offset, need a new segment? */
 static bool roll_due(struct log *l, uint32_t bytes, int64_t max_timestamp, int64_t last_offset,
                      int64_t now_ms) {
     struct segment *s = log_active(l);
-    const struct log_config *c = l->config;
-    int err;
+    const struct log_config *config = l->config;
     uint64_t size = (uint64_t)s->size + l->open->queued_bytes;
-    if (!size) return last_offset - s->base > INT32_MAX;
-    if (size + bytes > (uint64_t)c->segment_bytes || last_offset - s->base > INT32_MAX) return true;
-    if (s->files->offsets.count >= (uint32_t)c->segment_index_bytes / OFFSET_ENTRY) return true;
-    if (s->files->times.count + 1 >= (uint32_t)c->segment_index_bytes / TIME_ENTRY) return true;
-    int64_t first = segment_first_timestamp(l, s, &err);
-    int64_t waited = first >= 0 ? max_timestamp - first : now_ms - l->open->active_since;
-    return waited > segment_age_limit(l) - l->open->jitter_ms;
+
+    /* Indexes hold offsets as 32 bits, relative to the segment's base. */
+    if (last_offset - s->base > INT32_MAX) return true;
+    if (!size) return false;
+
+    if (size + bytes > (uint64_t)config->segment_bytes) return true;
+    if (s->files->offsets.count >= (uint32_t)config->segment_index_bytes / OFFSET_ENTRY) return true;
+    /* The time index needs room for the last entry, which segment_finish adds. */
+    if (s->files->times.count + 1 >= (uint32_t)config->segment_index_bytes / TIME_ENTRY) return true;
+
+    /* The age is measured in the records' time. The clock counts only if the first batch has none. */
+    int ignored;
+    int64_t first_timestamp = segment_first_timestamp(l, s, &ignored);
+    int64_t age_ms = first_timestamp >= 0 ? max_timestamp - first_timestamp : now_ms - l->open->active_since;
+    return age_ms > segment_age_limit(l) - l->open->jitter_ms;
+}
+
+/* Completes the indexes of the active segment, and gives back what was preallocated for it. */
+static int finish_active(struct log *l) {
+    struct segment *s = log_active(l);
+    int err = segment_index(l, s);
+    if (!err) segment_max_timestamp(l, s, &err);
+    if (!err) err = log_persist(l, false);
+    if (!err) err = segment_finish(l, s);
+    if (!err) err = segment_trim(l, s);
+    return err;
 }
 
 int log_roll_at(struct log *l, int64_t base, int64_t now_ms) {
     struct log_open *o = l->open;
     int err = log_write_queue(l, now_ms);
     if (err) return err;
-    ASSERT(!o->queued && !o->abort_count); /* they belong to the old segment */
+    ASSERT(!o->queued && !o->aborts.n); /* they belong to the old segment */
+
     if (o->count) {
-        struct segment *s = log_active(l);
-        ASSERT(base > s->base && base >= l->end);
-        if ((err = segment_index(l, s))) return err;
-        segment_max_timestamp(l, s, &err);
-        if (err || (err = log_persist(l, false)) || (err = segment_finish(l, s)) ||
-            (err = segment_trim(l, s)))
-            return err;
+        ASSERT(base > log_active(l)->base && base >= l->end);
+        err = finish_active(l);
+        if (err) return err;
     }
+
+    /* With a snapshot at its base, the new segment can be recovered without reading the older ones. */
     char dir[LOG_PATH];
     log_path(l, dir);
     o->producers.end_offset = base;
-    if ((err = producers_snapshot_begin(&o->producers, log_fs(l), dir, false))) return err;
+    err = producers_snapshot_begin(&o->producers, log_fs(l), dir, false);
+    if (err) return err;
     o->since_snapshot = 0;
+
     o->rolled = true;
     logdir_flush_at(l, log_flush_due(l));
-    return add_active(l, base, now_ms);
+    return add_active_segment(l, base, now_ms);
 }
 
 int log_roll(struct log *l, int64_t now_ms) {
     int err = log_prepare(l, now_ms);
     if (err) return log_failed(l, err, "rolling");
     if (!log_active(l)->size && !l->open->queued) return 0;
+
     err = log_roll_at(l, l->open->next_offset, now_ms);
     return err ? log_failed(l, err, "rolling") : 0;
 }
@@ -138,17 +171,20 @@ void log_drop_queue(struct log *l) {
     o->queue = NULL;
     o->queued = 0;
     o->queued_bytes = 0;
-    o->abort_count = 0;
+
+    o->aborts.n = 0;
     file_unref(o->txn_index);
     o->txn_index = NULL;
+
     o->next_offset = l->end;
 }
 
-static void enqueue(struct log *l, uint8_t *bytes, size_t n, int64_t next_offset, int64_t now_ms) {
+static void enqueue_batch(struct log *l, uint8_t *bytes, size_t n, int64_t next_offset, int64_t now_ms) {
     struct log_open *o = l->open;
     struct segment *s = log_active(l);
     ASSERT(o->queued < QUEUE_MAX && next_offset > o->next_offset);
     ASSERT(s->files && s->files->writable && s->base < next_offset);
+
     if (!o->queue) o->queue = xmalloc(QUEUE_MAX * sizeof *o->queue);
     if (!s->size && !o->queued) s->first_timestamp = batch_max_timestamp(bytes);
     o->queue[o->queued++] = (struct iovec){bytes, n};
@@ -157,14 +193,11 @@ static void enqueue(struct log *l, uint8_t *bytes, size_t n, int64_t next_offset
     if (o->unflushed_since == INT64_MAX) o->unflushed_since = now_ms;
 }
 
-static void remember_end(struct log_open *o, const struct txn_end *t) {
-    if (!t->happened || !t->aborted) return;
-    ASSERT(o->txn_index); /* it could not be refused any more */
-    if (o->abort_count == o->abort_cap) {
-        o->abort_cap = o->abort_cap ? 2 * o->abort_cap : 2;
-        o->aborts = xrealloc(o->aborts, (size_t)o->abort_cap * sizeof *o->aborts);
-    }
-    o->aborts[o->abort_count++] = *t;
+/* If the batch has aborted a transaction, the next write adds that to the transaction index. */
+static void enqueue_abort(struct log_open *o, const struct txn_end *end) {
+    if (!end->happened || !end->aborted) return;
+    ASSERT(o->txn_index); /* make_room has opened it, while the batch could still be refused */
+    vec_push(&o->aborts, *end);
 }
 
 /* Each batch may add an entry to the indexes, after those that an earlier write or a recovery has left. */
@@ -174,7 +207,7 @@ static int make_room_in_index(struct log *l) {
     return tail + (uint32_t)l->open->queued + 1 > INDEX_TAIL_MAX ? log_flush_index(l, s) : 0;
 }
 
-/* The transaction index is there if the batch ends a transaction that is aborted. */
+/* Opens the transaction index if the batch is an abort marker. */
 static int open_txn_index(struct log *l, const uint8_t *b, size_t n) {
     struct control_record c;
     if (l->open->txn_index || batch_magic(b) < 2 || !batch_is_control(b)) return 0;
@@ -182,20 +215,22 @@ static int open_txn_index(struct log *l, const uint8_t *b, size_t n) {
     return segment_open_aborts(l, log_active(l), &l->open->txn_index);
 }
 
-/* Room in the queue and in the segment for a batch of n bytes more. Whatever must be opened for it is opened
+/* Makes room in the queue and the segment for a batch of n bytes. Whatever must be opened for it is opened
  * here: later the producers know of it, and it cannot be refused any more. */
-static int make_room(struct log *l, const uint8_t *b, size_t n, int64_t first, int64_t last, int64_t now_ms) {
-    int64_t max_timestamp = batch_max_timestamp(b);
+static int make_room(struct log *l, const uint8_t *batch, size_t n, int64_t first, int64_t last,
+                     int64_t now_ms) {
     int err = 0;
-    if (roll_due(l, (uint32_t)n, max_timestamp, last, now_ms)) {
+    if (roll_due(l, (uint32_t)n, batch_max_timestamp(batch), last, now_ms)) {
         struct segment *s = log_active(l);
         /* An empty segment whose base is too far below what comes is replaced. */
         if (s->size || l->open->queued || first > s->base) err = log_roll_at(l, first, now_ms);
     } else if (l->open->queued == QUEUE_MAX) {
         err = log_write_queue(l, now_ms);
     }
+
     if (!err) err = make_room_in_index(l);
-    return err ? err : open_txn_index(l, b, n);
+    if (!err) err = open_txn_index(l, batch, n);
+    return err;
 }
 
 /* ---- writing ---- */
@@ -206,12 +241,15 @@ static void note_recent(struct log_open *o, const uint8_t *b, uint32_t position,
                               batch_magic(b)};
 }
 
-static void note_all(struct log *l, struct segment *s, const uint8_t *b, size_t n) {
+/* Adds batches that were just written to the segment's size and indexes, and to the recent ones. */
+static void index_batches(struct log *l, struct segment *s, const uint8_t *bytes, size_t n) {
     for (size_t at = 0; at < n;) {
-        int64_t size = batch_size(b + at);
+        const uint8_t *batch = bytes + at;
+        int64_t size = batch_size(batch);
         ASSERT(size > 0 && (uint64_t)size <= n - at);
-        segment_note((uint32_t)l->config->index_interval_bytes, s, b + at, s->size, (uint32_t)size);
-        note_recent(l->open, b + at, s->size, (uint32_t)size);
+
+        segment_note((uint32_t)l->config->index_interval_bytes, s, batch, s->size, (uint32_t)size);
+        note_recent(l->open, batch, s->size, (uint32_t)size);
         s->size += (uint32_t)size;
         at += (size_t)size;
     }
@@ -220,18 +258,24 @@ static void note_all(struct log *l, struct segment *s, const uint8_t *b, size_t 
 int log_flush_index(struct log *l, struct segment *s) {
     char dir[LOG_PATH];
     log_path(l, dir);
+
+    /* Epochs first (step 3): recovery does not look for them before the last index entry. */
     int err = epochs_note(&l->open->epochs, log_fs(l), dir);
-    return err || !s || !s->files || !s->files->indexed ? err : segment_flush_index(l, s);
+    if (err) return err;
+
+    if (!s || !s->files || !s->files->indexed) return 0;
+    return segment_flush_index(l, s);
 }
 
 int log_persist(struct log *l, bool snapshot) {
     struct log_open *o = l->open;
-    char dir[LOG_PATH];
-    log_path(l, dir);
     int err = log_flush_index(l, o->count ? log_active(l) : NULL);
     if (err) return err;
     o->unpersisted = 0;
     if (!snapshot) return 0;
+
+    char dir[LOG_PATH];
+    log_path(l, dir);
     ASSERT(!o->queued);
     o->producers.end_offset = l->end;
     err = producers_snapshot(&o->producers, log_fs(l), dir, true);
@@ -245,66 +289,82 @@ static int save_producers(struct log *l, bool due) {
     char dir[LOG_PATH];
     log_path(l, dir);
     if (!due) return producers_snapshot_some(&o->producers, log_fs(l), dir);
+
     int err = producers_snapshot_begin(&o->producers, log_fs(l), dir, true);
     if (!err) o->since_snapshot = 0;
     return err;
 }
 
+/* Steps 3 to 5, often enough to bound what a recovery must read. */
 static int persist_if_due(struct log *l, size_t bytes, int64_t batches) {
     struct log_open *o = l->open;
     o->unpersisted += (int64_t)bytes;
     o->since_snapshot += (int64_t)bytes + batches * SNAPSHOT_PER_BATCH;
-    bool due = o->since_snapshot >= SNAPSHOT_BYTES && !o->producers.writer;
-    int err = due || o->unpersisted >= PERSIST_BYTES ? log_persist(l, false) : 0;
-    if (!err && (due || o->producers.writer)) err = save_producers(l, due);
-    return err == OE_DESCRIPTORS ? 0 : err; /* with the next write: this one is done */
+    bool snapshot_due = o->since_snapshot >= SNAPSHOT_BYTES && !o->producers.writer;
+
+    int err = 0;
+    if (snapshot_due || o->unpersisted >= PERSIST_BYTES) err = log_persist(l, false);
+    if (!err && (snapshot_due || o->producers.writer)) err = save_producers(l, snapshot_due);
+
+    /* The batches are written. Without a descriptor, the rest waits for the next write. */
+    return err == OE_DESCRIPTORS ? 0 : err;
 }
 
 static int write_queue(struct log *l) {
     struct log_open *o = l->open;
     struct segment *s = log_active(l);
-    struct iovec iov[QUEUE_MAX];
     ASSERT(l->on_disk && o->queued > 0);
     ASSERT(s->files->indexed && (uint64_t)s->size + o->queued_bytes <= INT32_MAX);
+
+    /* Steps 1 and 2. file_pwritev may change its vector, and the queue is needed afterwards. */
+    struct iovec iov[QUEUE_MAX];
     memcpy(iov, o->queue, (size_t)o->queued * sizeof *iov);
     int err = segment_open(l, s, true);
     if (!err) err = file_pwritev(s->files->data, iov, o->queued, s->size);
+    if (!err && o->aborts.n) err = aborts_append(o->txn_index, o->aborts.at, o->aborts.n);
     if (err) return err;
-    if (o->abort_count && (err = aborts_append(o->txn_index, o->aborts, o->abort_count))) return err;
-    uint32_t before = s->size, bytes = o->queued_bytes;
+
+    uint32_t size_before = s->size, bytes = o->queued_bytes;
     int64_t batches = o->queued;
-    for (int i = 0; i < o->queued; i++) note_all(l, s, o->queue[i].iov_base, o->queue[i].iov_len);
-    ASSERT(s->size == before + bytes && o->next_offset > l->end);
+    for (int i = 0; i < o->queued; i++) index_batches(l, s, o->queue[i].iov_base, o->queue[i].iov_len);
+    ASSERT(s->size == size_before + bytes && o->next_offset > l->end);
+
+    /* Only now does the log end move. */
     l->size += bytes;
     l->end = s->files->written = o->next_offset;
     o->producers.end_offset = l->end;
     write_marks_note(l);
     log_drop_queue(l);
+
     return persist_if_due(l, bytes, batches);
 }
 
 int log_write_queue(struct log *l, int64_t now_ms) {
     ASSERT(log_is_locked(l));
     if (!l->open || !l->open->queued) return 0;
+
     int err = logdir_is_offline(l->dir) ? OE_OFFLINE : write_queue(l);
     if (err) {
         if (l->open->queued) log_drop_queue(l);
         if (l->keys) key_notes_clear(l->keys);
         return log_failed(l, err, "appending");
     }
+
     logdir_flush_at(l, log_flush_due(l));
     log_check(l);
     return 0;
 }
 
-/* log_set_replicated: the records below `end` are about to be queued. */
+/* The records below `end` are about to be queued. A log with other replicas saves their epoch before it
+ * writes them (log_set_replicated). */
 static int note_new_epoch(struct log *l, int64_t end) {
-    return epochs_are_noted(&l->open->epochs, end) || !l->replicated ? 0 : log_flush_index(l, NULL);
+    if (epochs_are_noted(&l->open->epochs, end) || !l->replicated) return 0;
+    return log_flush_index(l, NULL);
 }
 
 /* ---- append as leader ---- */
 
-static int refuse(struct log_append_result *r, enum append_fault fault, const char *message) {
+static int reject_batch(struct log_append_result *r, enum append_fault fault, const char *message) {
     r->fault = fault;
     r->message = message;
     return OE_INVALID;
@@ -327,41 +387,45 @@ struct record_rules log_rules(const struct log_config *c) {
                                  .max_bytes = c->max_message_bytes};
 }
 
-static int validate(struct log *l, const struct log_append_args *a, struct validation *v,
-                    struct log_append_result *r) {
-    const struct log_config *c = l->config;
-    struct record_rules rules = log_rules(c);
-    if (a->ignore_size) rules.max_bytes = 0;
-    if (a->checked)
-        *v = *a->checked;
-    else
-        *v = (struct validation){.len = a->len,
-                                 .key_hashes = l->keys ? key_notes_room(l->keys, a->bytes, a->len) : NULL};
-    v->bytes = a->bytes;
+/* Checks the records and gives them their offsets. v->bytes may be a recompressed copy afterwards. */
+static int validate_batch(struct log *l, const struct log_append_args *args, struct validation *v,
+                          struct log_append_result *result) {
+    struct record_rules rules = log_rules(l->config);
+    if (args->ignore_size) rules.max_bytes = 0;
+
+    if (args->checked) {
+        *v = *args->checked;
+    } else {
+        *v = (struct validation){.len = args->len};
+        if (l->keys) v->key_hashes = key_notes_room(l->keys, args->bytes, args->len);
+    }
+    v->bytes = args->bytes;
     v->rules = &rules;
     v->partition = l->name;
-    v->origin = a->origin;
-    v->leader_epoch = a->leader_epoch;
+    v->origin = args->origin;
+    v->leader_epoch = args->leader_epoch;
     v->offset = l->open->next_offset;
-    v->now_ms = a->now_ms;
-    v->arena = a->arena;
-    v->codec = a->codec;
-    int err = a->checked ? record_prepare(v) : record_validate(v);
-    v->rules = NULL;
-    if (!err && v->len > (uint64_t)c->segment_bytes) {
+    v->now_ms = args->now_ms;
+    v->arena = args->arena;
+    v->codec = args->codec;
+
+    int err = args->checked ? record_prepare(v) : record_validate(v);
+    v->rules = NULL; /* they are on this stack */
+    if (!err && v->len > (uint64_t)l->config->segment_bytes) {
         v->fault = FAULT_LIST_TOO_LARGE;
         v->message = "the batch is larger than segment.bytes";
         err = OE_INVALID;
     }
     if (!err) return 0;
-    r->errors = v->errors;
-    r->error_count = v->error_count;
-    r->bad_offsets = v->bad_offsets;
-    r->no_key = v->no_key;
-    return refuse(r, v->fault, v->message);
+
+    result->errors = v->errors;
+    result->error_count = v->error_count;
+    result->bad_offsets = v->bad_offsets;
+    result->no_key = v->no_key;
+    return reject_batch(result, v->fault, v->message);
 }
 
-static const char *producer_text(enum append_fault f) {
+static const char *producer_fault_text(enum append_fault f) {
     switch (f) {
     case FAULT_OUT_OF_ORDER_SEQUENCE: return "the sequence number does not follow the producer's last one";
     case FAULT_SEQUENCE_USED:
@@ -374,65 +438,88 @@ static const char *producer_text(enum append_fault f) {
 }
 
 void log_foresee(struct log *l, const uint8_t *batch, size_t len, int64_t now_ms,
-                 struct log_append_result *r) {
-    struct producer_change change;
-    *r = (struct log_append_result){.fault = FAULT_NONE};
+                 struct log_append_result *result) {
+    *result = (struct log_append_result){.fault = FAULT_NONE};
     if (batch_producer_id(batch) < 0) return;
-    struct producers *p = &l->open->producers;
-    enum append_fault f =
-        producers_check(p, batch, len, &(struct producer_check){.origin = APPEND_CLIENT}, &change);
-    if (f != FAULT_NONE) refuse(r, f, producer_text(f));
-    r->duplicate = change.duplicate;
-    if (f == FAULT_NONE && !change.entry && !batch_base_sequence(batch))
-        producers_expect(p, batch_producer_id(batch), batch_producer_epoch(batch), now_ms);
+
+    struct producers *producers = &l->open->producers;
+    struct producer_check how = {.origin = APPEND_CLIENT};
+    struct producer_change change;
+    enum append_fault fault = producers_check(producers, batch, len, &how, &change);
+    if (fault != FAULT_NONE) reject_batch(result, fault, producer_fault_text(fault));
+    result->duplicate = change.duplicate;
+
+    bool is_first_batch = fault == FAULT_NONE && !change.entry && !batch_base_sequence(batch);
+    if (is_first_batch)
+        producers_expect(producers, batch_producer_id(batch), batch_producer_epoch(batch), now_ms);
 }
 
-int log_append(struct log *l, const struct log_append_args *a, struct log_append_result *r) {
-    ASSERT(a->origin == APPEND_CLIENT || a->origin == APPEND_COORDINATOR);
-    *r = (struct log_append_result){
-        .first_offset = -1, .last_offset = -1, .append_time = -1, .max_timestamp = -1};
-    if (logdir_is_full(l->dir)) return refuse(r, FAULT_IO, "the disk is full");
-    int err = log_prepare(l, a->now_ms);
-    if (err) return io_fault(l, r, err, "opening");
-    if (log_is_incomplete(l)) return refuse(r, FAULT_IO, "the log is damaged, and waits for its repair");
-    struct log_open *o = l->open;
-    struct validation v;
-    r->log_start = l->start;
-    if ((err = validate(l, a, &v, r))) return err;
-    int64_t last = v.next_offset - 1;
-    struct producer_change change = {.entry = NULL};
-    bool producer = batch_producer_id(v.bytes) >= 0;
-    if (producer) {
-        struct producer_check how = {a->origin, a->transaction_version, a->verify, a->guard};
-        enum append_fault f = producers_check(&o->producers, v.bytes, v.len, &how, &change);
-        if (f != FAULT_NONE) return refuse(r, f, producer_text(f));
-        if (change.duplicate) {
-            r->duplicate = true;
-            r->last_offset = change.seen.last_offset;
-            r->first_offset = change.forgotten ? -1 : change.seen.last_offset - change.seen.offset_delta;
-            r->append_time = r->max_timestamp = change.seen.timestamp;
-            return 0;
-        }
-        if (v.only_duplicate) return refuse(r, FAULT_NOT_NOW, "the log has changed while the batch waited");
+/* Checks the batch's epoch, sequence numbers and transaction. A duplicate is no error: it is answered with
+ * the offsets that it got the first time. */
+static int check_producer(struct log *l, const struct log_append_args *args, const struct validation *v,
+                          struct producer_change *change, struct log_append_result *result) {
+    struct producer_check how = {args->origin, args->transaction_version, args->verify, args->guard};
+    enum append_fault fault = producers_check(&l->open->producers, v->bytes, v->len, &how, change);
+    if (fault != FAULT_NONE) return reject_batch(result, fault, producer_fault_text(fault));
+
+    if (change->duplicate) {
+        result->duplicate = true;
+        result->last_offset = change->seen.last_offset;
+        result->first_offset = change->forgotten ? -1 : change->seen.last_offset - change->seen.offset_delta;
+        result->append_time = result->max_timestamp = change->seen.timestamp;
+        return 0;
     }
-    if ((err = make_room(l, v.bytes, v.len, v.offset, last, a->now_ms)))
-        return io_fault(l, r, err, "rolling");
+    if (v->only_duplicate)
+        return reject_batch(result, FAULT_NOT_NOW, "the log has changed while the batch waited");
+    return 0;
+}
+
+int log_append(struct log *l, const struct log_append_args *args, struct log_append_result *result) {
+    ASSERT(args->origin == APPEND_CLIENT || args->origin == APPEND_COORDINATOR);
+    *result = (struct log_append_result){
+        .first_offset = -1, .last_offset = -1, .append_time = -1, .max_timestamp = -1};
+
+    if (logdir_is_full(l->dir)) return reject_batch(result, FAULT_IO, "the disk is full");
+    int err = log_prepare(l, args->now_ms);
+    if (err) return io_fault(l, result, err, "opening");
+    if (log_is_incomplete(l))
+        return reject_batch(result, FAULT_IO, "the log is damaged, and waits for its repair");
+    struct log_open *o = l->open;
+    result->log_start = l->start;
+
+    /* Check the records, then their producer. */
+    struct validation v;
+    err = validate_batch(l, args, &v, result);
+    if (err) return err;
+    struct producer_change change = {.entry = NULL};
+    bool has_producer = batch_producer_id(v.bytes) >= 0;
+    if (has_producer) err = check_producer(l, args, &v, &change, result);
+    if (err || result->duplicate) return err;
+
+    /* Whatever can still refuse the batch comes before the producer's state changes. */
+    int64_t last_offset = v.next_offset - 1;
+    err = make_room(l, v.bytes, v.len, v.offset, last_offset, args->now_ms);
+    if (err) return io_fault(l, result, err, "rolling");
     ASSERT(v.offset == o->next_offset && v.next_offset > v.offset);
-    epochs_assign(&o->epochs, a->leader_epoch, v.offset);
-    if ((err = note_new_epoch(l, v.next_offset))) return io_fault(l, r, err, "noting epochs");
-    if (producer) {
+    epochs_assign(&o->epochs, args->leader_epoch, v.offset);
+    err = note_new_epoch(l, v.next_offset);
+    if (err) return io_fault(l, result, err, "noting epochs");
+
+    /* The batch is accepted. */
+    if (has_producer) {
         struct txn_end end;
         producers_apply(&o->producers, v.bytes, &change, &end);
-        remember_end(o, &end);
+        enqueue_abort(o, &end);
     }
     if (v.key_hashes) key_notes_add(l, v.bytes, (uint32_t)v.len, v.keys);
-    enqueue(l, v.bytes, v.len, v.next_offset, a->now_ms);
-    r->first_offset = v.offset;
-    r->last_offset = last;
-    r->max_timestamp = v.max_timestamp;
-    r->append_time = l->config->log_append_time ? a->now_ms : -1;
-    r->bytes = v.len;
-    r->count = v.count;
+    enqueue_batch(l, v.bytes, v.len, v.next_offset, args->now_ms);
+
+    result->first_offset = v.offset;
+    result->last_offset = last_offset;
+    result->max_timestamp = v.max_timestamp;
+    result->append_time = l->config->log_append_time ? args->now_ms : -1;
+    result->bytes = v.len;
+    result->count = v.count;
     return 0;
 }
 
@@ -440,74 +527,100 @@ int log_append(struct log *l, const struct log_append_args *a, struct log_append
 
 /* One whole batch whose offsets are given. It may be larger than segment.bytes, which may have become smaller
  * since the leader took it: then it has a segment of its own. */
-static int check_follower(const struct log_append_args *a, const uint8_t *b, size_t n, int64_t next,
-                          struct log_append_result *r) {
-    if (batch_check(b, n)) return refuse(r, FAULT_CORRUPT, "wrong length or CRC of a batch");
-    bool v2 = batch_magic(b) >= 2;
-    if (a->origin == APPEND_RAFT_LEADER && (!v2 || batch_leader_epoch(b) != a->leader_epoch))
-        return refuse(r, FAULT_INVALID_RECORD, "a batch of another leader epoch");
-    if ((v2 ? batch_base_offset(b) : batch_last_offset(b)) < next ||
-        batch_last_offset(b) < batch_base_offset(b))
-        return refuse(r, FAULT_OFFSETS, "the offsets of a batch are below the log end");
+static int check_replicated_batch(const struct log_append_args *args, const uint8_t *batch, size_t n,
+                                  int64_t next_offset, struct log_append_result *result) {
+    if (batch_check(batch, n)) return reject_batch(result, FAULT_CORRUPT, "wrong length or CRC of a batch");
+
+    bool v2 = batch_magic(batch) >= 2;
+    if (args->origin == APPEND_RAFT_LEADER && (!v2 || batch_leader_epoch(batch) != args->leader_epoch))
+        return reject_batch(result, FAULT_INVALID_RECORD, "a batch of another leader epoch");
+
+    /* The header of an older format has only the last offset. */
+    int64_t lowest_known = v2 ? batch_base_offset(batch) : batch_last_offset(batch);
+    if (lowest_known < next_offset || batch_last_offset(batch) < batch_base_offset(batch))
+        return reject_batch(result, FAULT_OFFSETS, "the offsets of a batch are below the log end");
     return 0;
 }
 
 /* R-225. Saves at once what the batches could not tell after a kill: that an epoch began before its first
  * batch, or that an empty epoch which began here was dropped. */
-static int take_epoch(struct log *l, const uint8_t *b) {
+static int adopt_batch_epoch(struct log *l, const uint8_t *batch) {
     struct log_open *o = l->open;
-    int32_t before = epochs_latest(&o->epochs);
-    if (batch_leader_epoch(b) >= 0) epochs_assign(&o->epochs, batch_leader_epoch(b), o->next_offset);
-    bool in_gap = batch_base_offset(b) > o->next_offset && epochs_latest(&o->epochs) != before;
-    return o->epochs.taken || in_gap ? log_flush_index(l, NULL) : note_new_epoch(l, batch_last_offset(b) + 1);
+    int32_t latest_before = epochs_latest(&o->epochs);
+    if (batch_leader_epoch(batch) >= 0) epochs_assign(&o->epochs, batch_leader_epoch(batch), o->next_offset);
+
+    bool began_in_gap =
+        batch_base_offset(batch) > o->next_offset && epochs_latest(&o->epochs) != latest_before;
+    if (o->epochs.taken || began_in_gap) return log_flush_index(l, NULL);
+    return note_new_epoch(l, batch_last_offset(batch) + 1);
 }
 
-static int append_given(struct log *l, const struct log_append_args *a, uint8_t *b, size_t n,
-                        struct log_append_result *r) {
+/* The base of a new segment, if the batch needs one. An older format does not tell its first offset: then it
+ * is the lowest base from which an index can still reach the last one. */
+static int64_t segment_base_for(const struct log_open *o, const uint8_t *batch) {
+    int64_t first = batch_magic(batch) >= 2 ? batch_base_offset(batch) : 0;
+    if (batch_magic(batch) < 2 && batch_last_offset(batch) > INT32_MAX)
+        first = batch_last_offset(batch) - INT32_MAX;
+    return first > o->next_offset ? first : o->next_offset;
+}
+
+static int append_replicated_batch(struct log *l, const struct log_append_args *args, uint8_t *batch,
+                                   size_t n, struct log_append_result *result) {
     struct log_open *o = l->open;
-    int64_t last = batch_last_offset(b);
-    int64_t first = batch_magic(b) >= 2 ? batch_base_offset(b) : last > INT32_MAX ? last - INT32_MAX : 0;
-    if (first < o->next_offset) first = o->next_offset;
+    bool v2 = batch_magic(batch) >= 2;
+    int64_t first = segment_base_for(o, batch), last = batch_last_offset(batch);
     ASSERT(last >= first);
-    if (first > o->next_offset && batch_magic(b) >= 2 && !l->config->cleanup_compact) write_marks_keep_gap(l);
-    int err = make_room(l, b, n, first, last, a->now_ms);
-    if (err) return io_fault(l, r, err, "rolling");
-    if (batch_magic(b) >= 2) {
+
+    /* The leader's log was compacted once. Recovery must not take the gap for damage. */
+    if (first > o->next_offset && v2 && !l->config->cleanup_compact) write_marks_keep_gap(l);
+    int err = make_room(l, batch, n, first, last, args->now_ms);
+    if (err) return io_fault(l, result, err, "rolling");
+
+    if (v2) {
+        err = adopt_batch_epoch(l, batch);
+        if (err) return io_fault(l, result, err, "noting epochs");
+
         struct txn_end end;
-        if ((err = take_epoch(l, b))) return io_fault(l, r, err, "noting epochs");
-        producers_replay(&o->producers, b, n, &end);
-        remember_end(o, &end);
-        r->count += batch_count(b);
+        producers_replay(&o->producers, batch, n, &end);
+        enqueue_abort(o, &end);
+        result->count += batch_count(batch);
     } else {
-        epochs_clear(&o->epochs);
-        r->count++;
+        epochs_clear(&o->epochs); /* older formats have no leader epochs */
+        result->count++;
     }
-    enqueue(l, b, n, last + 1, a->now_ms);
-    if (r->first_offset < 0) r->first_offset = batch_base_offset(b);
-    r->last_offset = last;
-    r->bytes += n;
-    if (batch_max_timestamp(b) > r->max_timestamp) r->max_timestamp = batch_max_timestamp(b);
+    enqueue_batch(l, batch, n, last + 1, args->now_ms);
+
+    if (result->first_offset < 0) result->first_offset = batch_base_offset(batch);
+    result->last_offset = last;
+    result->bytes += n;
+    if (batch_max_timestamp(batch) > result->max_timestamp)
+        result->max_timestamp = batch_max_timestamp(batch);
     return 0;
 }
 
-int log_append_follower(struct log *l, const struct log_append_args *a, struct log_append_result *r) {
-    ASSERT(a->origin == APPEND_REPLICATION || a->origin == APPEND_RAFT_LEADER);
-    *r = (struct log_append_result){
+int log_append_follower(struct log *l, const struct log_append_args *args, struct log_append_result *result) {
+    ASSERT(args->origin == APPEND_REPLICATION || args->origin == APPEND_RAFT_LEADER);
+    *result = (struct log_append_result){
         .first_offset = -1, .last_offset = -1, .append_time = -1, .max_timestamp = -1};
-    int err = log_prepare(l, a->now_ms);
-    if (err) return io_fault(l, r, err, "opening");
-    r->log_start = l->start;
-    for (size_t at = 0; at < a->len;) {
-        uint8_t *b = a->bytes + at;
-        int64_t size = batch_peek(b, a->len - at);
-        if (size < 0) return refuse(r, FAULT_CORRUPT, "bytes that are not a batch");
-        if (!size || (uint64_t)size > a->len - at) break; /* a response may end within a batch */
+
+    int err = log_prepare(l, args->now_ms);
+    if (err) return io_fault(l, result, err, "opening");
+    result->log_start = l->start;
+
+    for (size_t at = 0; at < args->len;) {
+        uint8_t *batch = args->bytes + at;
+        int64_t size = batch_peek(batch, args->len - at);
+        if (size < 0) return reject_batch(result, FAULT_CORRUPT, "bytes that are not a batch");
+        if (!size || (uint64_t)size > args->len - at) break; /* a response may end within a batch */
+
         /* A leader that was replaced: batches of a later epoch than ours are fetched again from the new
          * leader. */
-        if (a->origin == APPEND_REPLICATION && batch_magic(b) >= 2 && batch_leader_epoch(b) > a->leader_epoch)
-            break;
-        if ((err = check_follower(a, b, (size_t)size, l->open->next_offset, r))) return err;
-        if ((err = append_given(l, a, b, (size_t)size, r))) return err;
+        bool of_later_epoch = batch_magic(batch) >= 2 && batch_leader_epoch(batch) > args->leader_epoch;
+        if (args->origin == APPEND_REPLICATION && of_later_epoch) break;
+
+        err = check_replicated_batch(args, batch, (size_t)size, l->open->next_offset, result);
+        if (!err) err = append_replicated_batch(l, args, batch, (size_t)size, result);
+        if (err) return err;
         at += (size_t)size;
     }
     return 0;

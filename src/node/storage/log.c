@@ -103,7 +103,7 @@ void log_free_open(struct log *l) {
     if (o->segments) free(o->segments - o->gone);
     free(o->verified);
     free(o->queue);
-    free(o->aborts);
+    vec_free(&o->aborts);
     file_unref(o->txn_index);
     free(o);
     l->open = NULL;
@@ -194,7 +194,7 @@ void log_check(const struct log *l) {
     ASSERT(!l->cleaning || !l->future); /* a copy is cleaned when it has taken its place */
     if (!o) return;
     ASSERT(l->known && !l->unverified && !l->must_be_read);
-    ASSERT((o->queued == 0) == (o->queued_bytes == 0) && (o->queued || !o->abort_count));
+    ASSERT((o->queued == 0) == (o->queued_bytes == 0) && (o->queued || !o->aborts.n));
     ASSERT(o->bound_offset <= l->end);
     ASSERT(o->producers.snapshot_at <= o->producers.end_offset);
     ASSERT(o->next_offset >= l->end && (o->queued > 0 || o->next_offset == l->end));

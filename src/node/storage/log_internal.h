@@ -20,6 +20,7 @@
 #define OTTLA_NODE_STORAGE_LOG_INTERNAL_H
 
 #include "base/io/thread.h"
+#include "base/vec.h"
 #include "node/storage/epochs.h"
 #include "node/storage/log.h"
 #include "node/storage/producers.h"
@@ -76,8 +77,7 @@ struct log_open {
     int64_t next_offset; /* after what is queued */
     struct producers producers;
     struct epochs epochs;
-    struct txn_end *aborts; /* for the transaction index, with the next write */
-    int abort_count, abort_cap;
+    VEC(struct txn_end) aborts;          /* for the transaction index, with the next write */
     struct file *txn_index;              /* while there may be some */
     int64_t unpersisted, since_snapshot; /* bytes */
     int64_t jitter_ms;

@@ -15,126 +15,165 @@
 
 enum { SUSPICIOUS_READS = 3, SUSPICIOUS_MS = 500, SUSPECT_AGAIN_MS = 60000 }; /* of the same old records */
 
-/* Bytes of the segment that lie below the bound. */
+static int64_t first_offset_in(const struct segment *s, int64_t from) {
+    return s->base > from ? s->base : from;
+}
+
+/* How many bytes of the segment lie below the bound. */
 static int bytes_below(struct log *l, struct segment *s, int64_t bound, uint32_t *bytes) {
     struct log_open *o = l->open;
     *bytes = s->size;
     if (bound >= log_segment_end(l, s)) return 0;
     *bytes = 0;
     if (bound <= s->base) return 0;
+
+    /* Most reads have the same bound, the high watermark, so the last answer is kept. */
     if (o->bound_offset == bound && o->bound_base == s->base) {
         *bytes = o->bound_position;
         return 0;
     }
-    struct batch_place p;
-    int found = segment_translate(l, s, bound, &p);
+
+    struct batch_place place;
+    int found = segment_translate(l, s, bound, &place);
     if (found == OE_CORRUPT) log_suspect(l, bound);
     if (found < 0) return found;
-    *bytes = found ? p.position : s->size;
+    *bytes = found ? place.position : s->size;
     ASSERT(*bytes <= s->size);
+
     o->bound_offset = bound;
     o->bound_base = s->base;
     o->bound_position = *bytes;
     return 0;
 }
 
+/* ---- aborted transactions ---- */
+
 /* Adds the segment's aborted transactions that overlap [from, upper); 1: no later segment has any. */
-static int add_aborted(struct log *l, struct segment *s, int64_t from, int64_t upper, struct arena *a,
+static int add_aborted(struct log *l, struct segment *s, int64_t from, int64_t upper, struct arena *arena,
                        struct log_slice *out) {
-    struct abort_entry *e = NULL;
-    int n = 0, complete = 0, matches = 0;
-    int err = segment_read_aborts(l, s, &e, &n);
+    struct abort_entry *entries = NULL;
+    int n = 0;
+    int err = segment_read_aborts(l, s, &entries, &n);
     if (err || !n) {
-        free(e);
+        free(entries);
         return err;
     }
-    struct aborted_txn *all = arena_alloc(a, ((size_t)out->aborted_count + (size_t)n) * sizeof *all);
+
+    struct aborted_txn *all = arena_alloc(arena, ((size_t)out->aborted_count + (size_t)n) * sizeof *all);
     if (!all) {
-        free(e);
+        free(entries);
         return OE_LIMIT;
     }
     if (out->aborted_count) memcpy(all, out->aborted, (size_t)out->aborted_count * sizeof *all);
-    for (int i = 0; i < n && !complete; i++) {
-        if (e[i].last_offset >= from && e[i].first_offset < upper)
-            all[out->aborted_count + matches++] = (struct aborted_txn){e[i].producer_id, e[i].first_offset};
-        complete = e[i].last_stable >= upper;
-    }
-    free(e);
     out->aborted = all;
-    out->aborted_count += matches;
+
+    bool complete = false;
+    for (const struct abort_entry *e = entries; e < entries + n && !complete; e++) {
+        if (e->last_offset >= from && e->first_offset < upper)
+            all[out->aborted_count++] = (struct aborted_txn){e->producer_id, e->first_offset};
+        /* Every transaction that began below `upper` had ended by this abort. */
+        complete = e->last_stable >= upper;
+    }
+    free(entries);
     return complete;
 }
 
-static int collect_aborted(struct log *l, struct segment *s, int64_t from, struct log_slice *out,
-                           struct arena *a) {
-    struct log_open *o = l->open;
-    struct index_entry e;
-    uint32_t n = 0;
-    int64_t upper = log_segment_end(l, s);
+/* An offset that no record of the slice reaches: from the offset index, so that no batch is read for it. */
+static int find_upper_offset(struct log *l, struct segment *s, const struct log_slice *slice,
+                             int64_t *upper) {
+    *upper = log_segment_end(l, s);
     int err = segment_offsets(l, s);
-    int found =
-        err ? err : index_floor(&s->files->offsets, BY_POSITION, out->position + out->len - 1, &e, &n);
+    if (err) return err;
+
+    struct index *offsets = &s->files->offsets;
+    struct index_entry entry;
+    uint32_t floor = 0;
+    int found = index_floor(offsets, BY_POSITION, slice->position + slice->len - 1, &entry, &floor);
     if (found < 0) return found;
-    n = found ? n + 1 : 0; /* the first entry at or after the slice's end */
-    if (n < s->files->offsets.count) {
-        if ((err = index_get(&s->files->offsets, n, &e))) return err;
-        upper = s->base + e.offset;
-    }
+
+    uint32_t next = found ? floor + 1 : 0; /* the first entry at or after the slice's end */
+    if (next >= offsets->count) return 0;
+    err = index_get(offsets, next, &entry);
+    if (!err) *upper = s->base + entry.offset;
+    return err;
+}
+
+/* Lists the aborted transactions that may have records in the slice, for a read_committed consumer. */
+static int collect_aborted(struct log *l, struct segment *s, int64_t from, struct log_slice *out,
+                           struct arena *arena) {
+    struct log_open *o = l->open;
+    int64_t upper;
+    int err = find_upper_offset(l, s, out, &upper);
+    if (err) return err;
+
+    /* A transaction is in the index of the segment with its marker, which may be a later one. */
     for (; s < o->segments + o->count && s->base <= o->last_aborts; s++) {
-        int done = add_aborted(l, s, from, upper, a, out);
-        if (done) return done < 0 ? done : 0;
+        int complete = add_aborted(l, s, from, upper, arena, out);
+        if (complete < 0) return complete;
+        if (complete) break;
     }
     return 0;
 }
 
-static int fill(struct log *l, struct segment *s, const struct batch_place *p, uint32_t max_bytes,
-                int64_t bound, bool min_one, struct log_slice *out) {
-    uint32_t below;
-    int err = bytes_below(l, s, bound, &below);
+/* ---- slices ---- */
+
+/* Makes the slice that begins with the batch at `first`. It stays empty if that batch does not fit. */
+static int fill_slice(struct log *l, struct segment *s, const struct batch_place *first, uint32_t max_bytes,
+                      int64_t bound, bool min_one, struct log_slice *out) {
+    uint32_t limit;
+    int err = bytes_below(l, s, bound, &limit);
     if (err) return err;
-    const struct damaged_range *damage = l->damage ? damage_from(l, s, p->position + 1) : NULL;
-    if (damage && damage->position < below) {
-        below = damage->position;
+
+    const struct damaged_range *damage = l->damage ? damage_from(l, s, first->position + 1) : NULL;
+    if (damage && damage->position < limit) {
+        limit = damage->position;
         out->segment_ends = true;
     }
-    out->offset = p->base_offset;
-    if (p->position >= below) return 0;
-    uint32_t len = below - p->position;
-    if (min_one && max_bytes < p->size) max_bytes = p->size;
+    out->offset = first->base_offset;
+    if (first->position >= limit) return 0;
+
+    uint32_t len = limit - first->position;
+    if (min_one && max_bytes < first->size) max_bytes = first->size;
     if (len > max_bytes) len = max_bytes;
-    out->position = p->position;
-    out->legacy = p->magic < 2;
-    out->old = !p->recent;
+    out->position = first->position;
+    out->legacy = first->magic < 2;
+    out->old = !first->recent;
     if (!len) return 0;
-    out->first_batch_len = p->size;
-    if (len < p->size) return 0;
-    if ((err = segment_open(l, s, false))) return err;
+    out->first_batch_len = first->size;
+    if (len < first->size) return 0;
+
+    err = segment_open(l, s, false);
+    if (err) return err;
     out->file = file_ref(s->files->data);
     out->len = len;
     ASSERT((uint64_t)out->position + out->len <= s->size);
     return 0;
 }
 
-/* Finds the first batch whose last offset is ≥ offset, from *s on: 1, its segment and its place; 0; or an
- * error. verified: the headers that it passes must be. */
-static int find_batch(struct log *l, int64_t offset, bool verified, struct segment **s,
-                      struct batch_place *p) {
-    for (;; ++*s) {
-        int found = segment_translate(l, *s, offset, p);
-        if (found == OE_AGAIN && verified && segment_is_verified(l, *s, 0, (*s)->size))
-            segment_distrust(l, *s);
+/* Finds the first batch whose last offset is ≥ offset, from *segment on. Returns 1, with its segment and its
+ * place; 0 if there is none; or an error. verified: the headers that it passes must have been verified. */
+static int find_batch(struct log *l, int64_t offset, bool verified, struct segment **segment,
+                      struct batch_place *place) {
+    for (;; ++*segment) {
+        struct segment *s = *segment;
+        int found = segment_translate(l, s, offset, place);
+        if (found == OE_AGAIN && verified && segment_is_verified(l, s, 0, s->size)) segment_distrust(l, s);
 
         /* A header that was damaged after it was verified may hide its batch. */
-        if (found > 0 && verified && p->base_offset > offset && !log_may_have_gap(l, p->base_offset)) {
-            int err = segment_verify_up_to(l, *s, offset);
-            found = err ? err : segment_translate(l, *s, offset, p);
+        if (found > 0 && verified && place->base_offset > offset &&
+            !log_may_have_gap(l, place->base_offset)) {
+            int err = segment_verify_up_to(l, s, offset);
+            found = err ? err : segment_translate(l, s, offset, place);
         }
         if (found) return found;
-        if (verified && !segment_is_verified(l, *s, p->walked_from, (*s)->size)) return OE_UNVERIFIED;
-        if (*s == log_active(l)) return 0;
-        if (!verified || log_may_have_gap(l, (*s)[1].base)) continue;
-        log_suspect(l, offset > (*s)->base ? offset : (*s)->base); /* its file ends too early */
-        return OE_CORRUPT;
+
+        /* The segment ends before the offset. */
+        if (verified && !segment_is_verified(l, s, place->walked_from, s->size)) return OE_UNVERIFIED;
+        if (s == log_active(l)) return 0;
+        if (verified && !log_may_have_gap(l, s[1].base)) { /* its file ends too early */
+            log_suspect(l, first_offset_in(s, offset));
+            return OE_CORRUPT;
+        }
     }
 }
 
@@ -169,32 +208,37 @@ static int read_slice(struct log *l, int64_t offset, uint32_t max_bytes, int64_t
     *out = (struct log_slice){.offset = offset};
     int err = log_open(l, l->last_used);
     if (err) return err;
+
     if (offset < l->start || offset > l->end) return OE_RANGE;
     if (bound > l->end) bound = l->end;
     if (offset >= bound) return 0;
     struct segment *s = log_floor(l, offset);
     if (!s) return OE_RANGE;
 
-    struct batch_place p;
-    int found = find_batch(l, offset, verified, &s, &p);
-    if (found == OE_UNVERIFIED && s->base > offset) out->offset = s->base;
-    if (found == OE_UNVERIFIED || !found) return found;
-    if (found < 0) return log_read_failed(l, s->base > offset ? s->base : offset, found, "reading");
-    if (p.damaged) return OE_CORRUPT;
-    ASSERT(p.last_offset >= offset && p.position < s->size);
+    struct batch_place first;
+    int found = find_batch(l, offset, verified, &s, &first);
+    if (!found) return 0;
+    if (found == OE_UNVERIFIED) {
+        out->offset = first_offset_in(s, offset);
+        return found;
+    }
+    if (found < 0) return log_read_failed(l, first_offset_in(s, offset), found, "reading");
+    if (first.damaged) return OE_CORRUPT;
+    ASSERT(first.last_offset >= offset && first.position < s->size);
 
     out->segment_ends = s != log_active(l) && bound >= s[1].base;
-    err = fill(l, s, &p, max_bytes, bound, min_one, out);
+    err = fill_slice(l, s, &first, max_bytes, bound, min_one, out);
 
-    if (!err && verified && !p.recent && max_bytes + (uint64_t)out->len > 0) {
-        err = check_verified(l, s, &p, out);
+    bool wants_bytes = max_bytes > 0 || out->len > 0;
+    if (!err && verified && !first.recent && wants_bytes) {
+        err = check_verified(l, s, &first, out);
         if (!err && out->len) notice_repeated_reads(l, offset);
     }
     if (!err && aborted_to && out->len) err = collect_aborted(l, s, offset, out, aborted_to);
     if (!err) return 0;
 
     file_unref(out->file);
-    *out = (struct log_slice){.offset = s->base > offset ? s->base : offset};
+    *out = (struct log_slice){.offset = first_offset_in(s, offset)};
     return err == OE_UNVERIFIED ? err : log_read_failed(l, offset, err, "reading");
 }
 
@@ -208,29 +252,38 @@ int log_read_verified(struct log *l, int64_t offset, uint32_t max_bytes, int64_t
     return read_slice(l, offset, max_bytes, bound, min_one, true, aborted_to, out);
 }
 
-/* Position of an offset among all bytes of the log. */
-static int64_t absolute(struct log *l, int64_t offset) {
-    struct log_open *o = l->open;
-    int64_t before = 0;
+/* ---- sizes ---- */
+
+/* The position of an offset among all bytes of the log, or an error. */
+static int64_t position_in_log(struct log *l, int64_t offset) {
     struct segment *s = log_floor(l, offset);
     if (!s) return 0;
-    for (struct segment *b = o->segments; b < s; b++) before += b->size;
+
+    int64_t before = 0;
+    for (struct segment *older = l->open->segments; older < s; older++) before += older->size;
     if (offset >= l->end) return before + s->size;
-    struct batch_place p;
-    int found = segment_translate(l, s, offset, &p);
-    return found < 0 ? found : before + (found ? p.position : s->size);
+
+    struct batch_place place;
+    int found = segment_translate(l, s, offset, &place);
+    if (found < 0) return found;
+    return before + (found ? place.position : s->size);
 }
 
 int64_t log_bytes_between(struct log *l, int64_t from, int64_t to) {
     int err = log_open(l, l->last_used);
     if (err) return err;
     if (from >= to) return 0;
-    struct log_open *o = l->open;
-    if (o->count && from >= log_active(l)->base && to >= l->end) { /* the usual case: one look-up */
-        struct batch_place p;
-        int found = segment_translate(l, log_active(l), from, &p);
-        return found < 0 ? found : found ? (int64_t)log_active(l)->size - p.position : 0;
+
+    /* The usual case, from within the active segment to the log end, needs one look-up. */
+    if (l->open->count && from >= log_active(l)->base && to >= l->end) {
+        struct batch_place place;
+        int found = segment_translate(l, log_active(l), from, &place);
+        if (found <= 0) return found;
+        return (int64_t)log_active(l)->size - place.position;
     }
-    int64_t a = absolute(l, from), b = absolute(l, to);
-    return a < 0 ? a : b < 0 ? b : b - a;
+
+    int64_t begin = position_in_log(l, from);
+    int64_t end = position_in_log(l, to);
+    if (begin < 0) return begin;
+    return end < 0 ? end : end - begin;
 }

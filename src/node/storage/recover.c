@@ -52,6 +52,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/hole.h"
 #include "node/storage/damage_internal.h"
@@ -64,15 +65,17 @@ struct recovery {
     bool in_order;      /* of struct verify_limits */
     int64_t epochs_end; /* the epochs that were read are right below this offset */
     bool rebuild_epochs;
-    bool again;                  /* row 17 */
-    struct damaged_range *saved; /* its ranges */
+    bool was_incomplete;         /* row 17 */
+    struct damaged_range *saved; /* the damage that was known then */
     int saved_count;
 };
 
-/* verifier_next, unless the log is about to be deleted, so that its content is not needed, or the node stops,
- * and its next start goes on. */
+/* The log is about to be deleted, so that its content is not needed; or the node stops, and its next start
+ * goes on. */
+static bool is_cancelled(const struct log *l) { return l->given_up || !logdir_verifies(l->dir); }
+
 static int next_stretch(const struct log *l, struct verifier *v, struct stretch *found) {
-    return l->given_up || !logdir_verifies(l->dir) ? OE_OFFLINE : verifier_next(v, found);
+    return is_cancelled(l) ? OE_OFFLINE : verifier_next(v, found);
 }
 
 /* Row 16. What is derived from the batches after it cannot be relied on, unless no record is missing. */
@@ -80,7 +83,8 @@ static int note_damage(struct log *l, const struct segment *s, const struct stre
     damage_add(l, s, found);
     bool harmless = found->from == found->to || found->to <= l->start;
     bool known = log_is_incomplete(l) && l->damage->incomplete <= s->base;
-    return harmless || known ? 0 : damage_make_incomplete(l, s->base);
+    if (harmless || known) return 0;
+    return damage_make_incomplete(l, s->base);
 }
 
 /* ---- reading batches of one segment ---- */
@@ -94,8 +98,7 @@ struct reading {
     bool past_hole;             /* it has passed damage, or records that were given up */
     struct abort_entry *aborts; /* what the segment's transaction index has */
     int abort_count;
-    struct txn_end *rebuilt; /* out: what it is to have */
-    int rebuilt_count, rebuilt_cap;
+    VEC(struct txn_end) rebuilt; /* out: what it is to have */
 };
 
 static bool was_saved_as_damaged(const struct recovery *c, int64_t offset) {
@@ -104,7 +107,8 @@ static bool was_saved_as_damaged(const struct recovery *c, int64_t offset) {
     return false;
 }
 
-static struct verify_limits limits_of(const struct recovery *c, const struct segment *s) {
+/* What the verifier may assume of a segment, to tell a torn tail from damage. */
+static struct verify_limits verify_limits_of(const struct recovery *c, const struct segment *s) {
     const struct log *l = c->log;
     struct verify_limits limits = {.base = s->base,
                                    .size = s->size,
@@ -127,35 +131,29 @@ static struct verify_limits limits_of(const struct recovery *c, const struct seg
     return limits;
 }
 
-static void add_rebuilt_abort(struct reading *r, const struct txn_end *end) {
-    if (r->rebuilt_count == r->rebuilt_cap) {
-        r->rebuilt_cap = r->rebuilt_cap ? 2 * r->rebuilt_cap : 16;
-        r->rebuilt = xrealloc(r->rebuilt, (size_t)r->rebuilt_cap * sizeof *r->rebuilt);
-    }
-    r->rebuilt[r->rebuilt_count++] = *end;
-}
-
 /* The old index knows of markers that are damaged or lost. Without them, a producer's transactions would be
  * taken for one, and end as the last of them did. */
-static void add_abort_as_before(struct reading *r, struct txn_end *end) {
+static void add_rebuilt_abort(struct reading *r, struct txn_end *end) {
     for (int i = 0; r->past_hole && i < r->abort_count; i++) {
         const struct abort_entry *e = &r->aborts[i];
         bool same = e->last_offset == end->last_offset && e->producer_id == end->producer_id;
         if (same && e->first_offset > end->first_offset && e->first_offset < e->last_offset)
             end->first_offset = e->first_offset;
     }
-    add_rebuilt_abort(r, end);
+    vec_push(&r->rebuilt, *end);
 }
 
+/* Aborts whose markers lie in the damage are copied from the old index. */
 static void keep_damaged_aborts(struct reading *r, const struct stretch *damage) {
     for (int i = 0; i < r->abort_count; i++) {
         const struct abort_entry *e = &r->aborts[i];
         struct txn_end end = {e->producer_id, e->first_offset, e->last_offset, e->last_stable, true, true};
-        if (damage->from <= e->last_offset && e->last_offset < damage->to) add_rebuilt_abort(r, &end);
+        if (damage->from <= e->last_offset && e->last_offset < damage->to) vec_push(&r->rebuilt, end);
     }
 }
 
-static int take_batch(struct log *l, struct segment *s, const struct stretch *batch, struct reading *r) {
+/* Derives index entries, epochs and producers from a good batch, as its append did. */
+static int replay_batch(struct log *l, struct segment *s, const struct stretch *batch, struct reading *r) {
     struct log_open *o = l->open;
     const uint8_t *b = batch->head;
     int err = index_tail_full(&s->files->offsets) ? log_flush_index(l, s) : 0;
@@ -171,7 +169,7 @@ static int take_batch(struct log *l, struct segment *s, const struct stretch *ba
     struct txn_end end;
     producers_replay(&o->producers, b, batch->head_size, &end);
     o->producers.end_offset = batch->to;
-    if (end.happened && end.aborted) add_abort_as_before(r, &end);
+    if (end.happened && end.aborted) add_rebuilt_abort(r, &end);
     return 0;
 }
 
@@ -183,7 +181,7 @@ static int read_batches(struct recovery *c, struct segment *s, uint32_t position
     int err = segment_open(l, s, false), step;
     if (err) return err;
 
-    struct verify_limits limits = limits_of(c, s);
+    struct verify_limits limits = verify_limits_of(c, s);
     struct verifier v;
     struct stretch found;
     r->size = s->size;
@@ -195,13 +193,18 @@ static int read_batches(struct recovery *c, struct segment *s, uint32_t position
         } else if (step == VERIFY_TORN) {
             r->torn = true;
             r->size = found.position;
+        } else if (step == VERIFY_BATCH) {
+            err = replay_batch(l, s, &found, r);
+            r->past_hole |= batch_is_hole(found.head);
+            r->behind = found.to;
         } else {
-            err = step == VERIFY_BATCH ? take_batch(l, s, &found, r) : note_damage(l, s, &found);
-            if (step != VERIFY_BATCH) keep_damaged_aborts(r, &found);
-            r->past_hole |= step != VERIFY_BATCH || batch_is_hole(found.head);
+            err = note_damage(l, s, &found);
+            keep_damaged_aborts(r, &found);
+            r->past_hole = true;
             r->behind = found.to;
         }
     }
+
     r->end = v.next;
     c->rebuild_epochs |= s == log_active(l) && !v.epoch_agreed; /* the last batches contradict the list */
     verifier_end(&v);
@@ -227,6 +230,7 @@ static int cut_tail(const struct recovery *c, struct segment *s, const struct re
 
 /* ---- rows 1, 2, 4, 5: the active segment ---- */
 
+/* Row 4. */
 static int rebuild_active(struct recovery *c, struct segment *s, struct reading *r) {
     struct log *l = c->log;
     int err = logdir_begin_changes(l->dir);
@@ -253,9 +257,12 @@ static int read_tail(struct recovery *c, struct segment *s, struct reading *r) {
     /* A good entry names a good batch. */
     if (position != last.position) return OE_CORRUPT;
     r->behind = position ? -1 : s->base;
-    if ((err = read_batches(c, s, position, next, r))) return err;
-    if (r->torn && r->size == position && position > 0) return OE_CORRUPT;
-    return r->torn ? cut_tail(c, s, r) : 0;
+    err = read_batches(c, s, position, next, r);
+    if (err || !r->torn) return err;
+
+    /* Entries are written after their batches, so the one that an entry names cannot be torn. */
+    if (r->size == position && position > 0) return OE_CORRUPT;
+    return cut_tail(c, s, r);
 }
 
 static int recover_active(struct recovery *c) {
@@ -272,22 +279,23 @@ static int recover_active(struct recovery *c) {
 
 /* ---- rows 3 and 17: whole segments ---- */
 
-static int recover_one(struct recovery *c, struct segment *s, struct reading *r) {
+/* Reads a whole segment, and rebuilds its indexes. */
+static int recover_whole_segment(struct recovery *c, struct segment *s, struct reading *r) {
     struct log *l = c->log;
     damage_remove_segment(l, s->base); /* what is still there is found again */
     int err = segment_open(l, s, false);
+    /* After a failed sync the page cache may hold bytes that the disk does not. */
     if (!err && l->trust == TRUST_FLUSHED) file_forget(s->files->data);
     if (!err) err = segment_reset_index(l, s);
 
     /* The old transaction index stays until the end: it may be all that knows of a damaged marker. */
     if (!err) err = segment_read_aborts(l, s, &r->aborts, &r->abort_count);
     if (!err) err = read_batches(c, s, 0, s->base, r);
-    if (!err) err = segment_replace_aborts(l, s, r->rebuilt, r->rebuilt_count);
+    if (!err) err = segment_replace_aborts(l, s, r->rebuilt.at, r->rebuilt.n);
+    vec_free(&r->rebuilt);
     free(r->aborts);
-    free(r->rebuilt);
     r->aborts = NULL;
-    r->rebuilt = NULL;
-    r->abort_count = r->rebuilt_count = r->rebuilt_cap = 0;
+    r->abort_count = 0;
 
     if (!err && r->torn) err = cut_tail(c, s, r);
     if (!err) err = log_flush_index(l, s);
@@ -315,19 +323,20 @@ static bool gap_may_stay(struct log *l, const struct segment *s) {
 }
 
 /* Why the segment cannot follow what was read; NULL: it can. */
-static const char *why_not_next(const struct recovery *c, const struct reading *r, const struct segment *s) {
+static const char *reason_to_cut(const struct recovery *c, const struct reading *r, const struct segment *s) {
     if (s->base < r->end) return "their offsets overlap with those before them";
     if (c->in_order || s->base <= c->written) return NULL;
     if (r->torn) return "they come after a torn batch";
-    return s->base == r->end || gap_may_stay(c->log, s) ? NULL : "offsets are missing before them";
+    if (s->base == r->end || gap_may_stay(c->log, s)) return NULL;
+    return "offsets are missing before them";
 }
 
 /* Files may have been removed below the recovery point. An earlier run may have noticed that, and lost the
  * knowledge in a power cut. */
-static int look_for_holes(struct log *l, int segments) {
+static int find_missing_segments(struct log *l, int segments) {
     int err = 0;
     for (struct segment *s = l->open->segments; s < l->open->segments + segments && !err; s++) {
-        if (l->given_up || !logdir_verifies(l->dir)) return OE_OFFLINE;
+        if (is_cancelled(l)) return OE_OFFLINE;
         if (!log_may_have_gap(l, s[1].base)) err = segment_verify_up_to(l, s, s[1].base - 1);
         segment_rest_index(s);
     }
@@ -346,15 +355,16 @@ static int recover_from(struct recovery *c, int64_t offset) {
     l->end = o->segments[i].base;
     epochs_truncate_end(&o->epochs, c->epochs_end > l->end ? c->epochs_end : l->end);
     int err = logdir_begin_changes(l->dir);
-    if (!err && l->trust == TRUST_FLUSHED) err = look_for_holes(l, i);
+    if (!err && l->trust == TRUST_FLUSHED) err = find_missing_segments(l, i);
     if (!err) err = recover_producers(l, l->end, c->now_ms, false);
 
     for (struct reading r = {.producers = true, .behind = l->end}; !err; i++) {
-        if ((err = recover_one(c, &o->segments[i], &r))) break;
+        err = recover_whole_segment(c, &o->segments[i], &r);
+        if (err) break;
         l->end = o->producers.end_offset = r.end;
         if (i + 1 == o->count) break;
 
-        const char *why = why_not_next(c, &r, &o->segments[i + 1]);
+        const char *why = reason_to_cut(c, &r, &o->segments[i + 1]);
         if (why) return cut_segments(c, i + 1, why);
         l->end = o->producers.end_offset = o->segments[i + 1].base;
         err = producers_snapshot(&o->producers, log_fs(l), dir, false);
@@ -369,7 +379,9 @@ struct known_aborts {
     int64_t last;
 };
 
-static int add_abort(struct log *l, struct segment *s, const struct txn_end *t, struct known_aborts *k) {
+/* Adds an abort to the transaction index unless it is there: a kill may have come between the two writes. */
+static int add_missing_abort(struct log *l, struct segment *s, const struct txn_end *t,
+                             struct known_aborts *k) {
     if (k->segment != s) {
         struct abort_entry *e;
         int n, err = segment_read_aborts(l, s, &e, &n);
@@ -384,9 +396,10 @@ static int add_abort(struct log *l, struct segment *s, const struct txn_end *t, 
 
 static int replay_segment(struct log *l, struct segment *s, int64_t to, bool add_aborts) {
     struct producers *producers = &l->open->producers;
+    if (producers->end_offset >= log_segment_end(l, s)) return 0;
+
     uint32_t position;
     int64_t next;
-    if (producers->end_offset >= log_segment_end(l, s)) return 0;
     int err = segment_anchor(l, s, producers->end_offset, &position, &next), step;
     if (err) return err;
 
@@ -406,7 +419,7 @@ static int replay_segment(struct log *l, struct segment *s, int64_t to, bool add
         } else {
             producers_replay(producers, found.head, found.head_size, &end);
             producers->end_offset = found.to;
-            if (add_aborts && end.happened && end.aborted) err = add_abort(l, s, &end, &known);
+            if (add_aborts && end.happened && end.aborted) err = add_missing_abort(l, s, &end, &known);
         }
     }
     verifier_end(&v);
@@ -421,6 +434,7 @@ int recover_producers(struct log *l, int64_t to, int64_t now_ms, bool add_aborts
     int err = producers_load(&o->producers, log_fs(l), dir, l->start, to, now_ms,
                              l->config->producer_id_expiration_ms);
     if (err) return err;
+
     struct segment *s = o->count ? log_floor(l, o->producers.end_offset) : NULL;
     if (!s) s = o->segments;
     for (; o->count && s < o->segments + o->count && s->base < to && !err; s++) {
@@ -441,7 +455,9 @@ static int epochs_from_batches(struct log *l) {
     epochs_clear(&o->epochs);
 
     for (struct segment *s = o->segments; s < o->segments + o->count && !step; s++) {
-        if ((step = segment_open(l, s, false))) break;
+        step = segment_open(l, s, false);
+        if (step) break;
+
         struct verify_limits limits = segment_limits(l, s);
         struct verifier v;
         struct stretch found;
@@ -456,6 +472,7 @@ static int epochs_from_batches(struct log *l) {
         }
         verifier_end(&v);
     }
+
     o->epochs.dirty = true;
     o->epochs.same = 0;
     return step;
@@ -465,6 +482,7 @@ static int read_epochs(struct recovery *c) {
     struct log *l = c->log;
     char dir[LOG_PATH];
     log_path(l, dir);
+
     bool noted = l->noted || l->trust == TRUST_WRITES || (l->written && l->epochs_noted && !l->known);
     int err = epochs_read(&l->open->epochs, log_fs(l), dir, noted);
     c->epochs_end = l->written && l->epochs_noted ? c->written : l->recovery_point;
@@ -481,7 +499,7 @@ static int read_epochs(struct recovery *c) {
 /* ---- the whole log ---- */
 
 /* Rows 7 and 8. */
-static int empty_log(struct log *l, int64_t now_ms) {
+static int reset_to_empty(struct log *l, int64_t now_ms) {
     struct log_open *o = l->open;
     char dir[LOG_PATH];
     log_path(l, dir);
@@ -499,7 +517,7 @@ static int empty_log(struct log *l, int64_t now_ms) {
 }
 
 /* Row 8. Every write is there, so the checkpoint is wrong. Followers would delete their records, too. */
-static void disbelieve_start(struct log *l) {
+static void reset_log_start(struct log *l) {
     LOG_ERROR("storage", "%s: log-start-offset-checkpoint is damaged: it names offset %lld, beyond the end",
               l->name, (long long)l->start);
     l->start = l->open->segments[0].base;
@@ -511,7 +529,10 @@ static void disbelieve_start(struct log *l) {
 static int stand_in_for_segments(struct log *l) {
     l->end = l->start;
     int err = logdir_begin_changes(l->dir);
-    if (!err && (err = segment_create(l, log_add_segment(l, l->start)))) l->open->count = 0;
+    if (err) return err;
+
+    err = segment_create(l, log_add_segment(l, l->start));
+    if (err) l->open->count = 0;
     return err;
 }
 
@@ -531,7 +552,8 @@ static void drop_stray_snapshots(struct log *l) {
 static int64_t unreliable_from(const struct recovery *c) {
     const struct log *l = c->log;
     int64_t from = l->trust == TRUST_FLUSHED ? l->recovery_point - 1 : INT64_MAX;
-    return c->again && l->damage->incomplete < from ? l->damage->incomplete : from;
+    if (c->was_incomplete && l->damage->incomplete < from) from = l->damage->incomplete;
+    return from;
 }
 
 /* Finds the log's end, and everything else that its segments say. */
@@ -539,34 +561,42 @@ static int recover_segments(struct recovery *c) {
     struct log *l = c->log;
     struct log_open *o = l->open;
     int64_t from = unreliable_from(c);
-    int err = !o->count && c->written > l->start ? stand_in_for_segments(l) : 0;
-    if (!err && o->count) err = from == INT64_MAX ? recover_active(c) : recover_from(c, from);
-    if (!err && o->count && l->end < l->start && l->trust != TRUST_FLUSHED) disbelieve_start(l);
-    if (!err && (!o->count || l->end < l->start)) err = empty_log(l, c->now_ms);
+    bool only_tail = from == INT64_MAX;
+
+    int err = 0;
+    if (!o->count && c->written > l->start) err = stand_in_for_segments(l);
+    if (!err && o->count) err = only_tail ? recover_active(c) : recover_from(c, from);
+    if (err) return err;
+
+    /* Rows 7 to 9. */
+    if (o->count && l->end < l->start && l->trust != TRUST_FLUSHED) reset_log_start(l);
+    if (!o->count || l->end < l->start) err = reset_to_empty(l, c->now_ms);
     if (!err && c->rebuild_epochs) err = epochs_from_batches(l);
     if (err) return err;
 
+    /* Fit what the checkpoints said to what was found. */
     if (l->trust == TRUST_ALL && !l->known) l->recovery_point = l->end;
     if (l->recovery_point > l->end) l->recovery_point = l->end;
     ASSERT(!o->count || l->end >= log_active(l)->base);
     epochs_truncate_end(&o->epochs, l->end);
     if (o->count && l->start < o->segments[0].base) l->start = o->segments[0].base;
     epochs_truncate_start(&o->epochs, l->start);
+
     l->size = 0;
     for (int i = 0; i < o->count; i++) l->size += o->segments[i].size;
-
     drop_stray_snapshots(l);
     if (!o->count) return 0;
-    /* A crash must not cost the same work again. */
-    if (from != INT64_MAX) return log_persist(l, true);
-    return recover_producers(l, l->end, c->now_ms, l->trust == TRUST_WRITES);
+
+    if (only_tail) return recover_producers(l, l->end, c->now_ms, l->trust == TRUST_WRITES);
+    /* recover_from has rebuilt the producers. A crash must not cost the same work again. */
+    return log_persist(l, true);
 }
 
 /* Rows 16 and 17, when everything has been read. */
 static int conclude_damage(const struct recovery *c) {
     struct log *l = c->log;
     if (!l->damage) return 0;
-    if (c->again && !damage_blocks_recovery(l)) return damage_make_complete(l);
+    if (c->was_incomplete && !damage_blocks_recovery(l)) return damage_make_complete(l);
 
     int err = damage_save(l);
     return err ? err : log_seal_damaged_tail(l, c->now_ms);
@@ -575,13 +605,13 @@ static int conclude_damage(const struct recovery *c) {
 int recover_log(struct log *l, int64_t now_ms) {
     struct recovery c = {.log = l, .now_ms = now_ms};
     if (log_is_former(l)) return logdir_shed_former(l);
-    int err = recover_files(l, &c.again);
+    int err = recover_files(l, &c.was_incomplete);
     if (err) return err;
 
     c.written = l->written > l->recovery_point ? l->written : l->recovery_point;
     c.in_order = l->trust != TRUST_FLUSHED && !l->written;
     err = read_epochs(&c);
-    if (!err && c.again) err = damage_load(l, &c.saved, &c.saved_count);
+    if (!err && c.was_incomplete) err = damage_load(l, &c.saved, &c.saved_count);
     if (!err) err = recover_segments(&c);
     if (!err) err = conclude_damage(&c);
     free(c.saved);
