@@ -9,7 +9,9 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "node/cluster/image/image.h"
 #include "node/replica/fetching.h"
 #include "node/replica/internal.h"
@@ -19,90 +21,104 @@ enum { STACK = 512 << 10 };
 
 struct order {
     struct replica *replica; /* a reference */
-    int32_t leader, epoch;   /* leader -1: it is forgotten */
+    int32_t leader, epoch;   /* leader -1: stop following it */
 };
 
+/* All that the control thread has gathered for one fetcher, sent as one mail. */
 struct orders {
     struct mail mail;
     struct fetcher *fetcher;
     struct address *addresses; /* NULL: as before */
     int32_t addresses_n;
-    size_t n, cap;
-    struct order *v;
+    VEC(struct order) list;
 };
 
 /* ---- a fetcher's thread ---- */
 
-static void drop(struct follow *f) {
-    void *was = hashmap_del(&f->fetcher->follows, &f->key, sizeof f->key);
-    ASSERT(was == f);
-    link_remove(f);
+/* If a flush has already posted its mail, that mail frees it instead. */
+static void release_follow(struct follow *f) {
     if (follow_end(f)) return;
     replica_unref(f->replica);
     free(f);
 }
 
-static void obey(struct fetcher *t, const struct order *o) {
-    struct follow_key key = {.topic = o->replica->topic->id, .partition = o->replica->index};
-    struct follow *f = hashmap_get(&t->follows, &key, sizeof key);
-    if (f) drop(f);
-    if (o->leader < 0) return;
-    f = xcalloc(1, sizeof *f);
+static void stop_following(struct follow *f) {
+    void *removed = hashmap_del(&f->fetcher->follows, &f->key, sizeof f->key);
+    ASSERT(removed == f);
+    link_remove(f);
+    release_follow(f);
+}
+
+static void apply_order(struct fetcher *fetcher, const struct order *order) {
+    struct follow_key key = {.topic = order->replica->topic->id, .partition = order->replica->index};
+    struct follow *old = hashmap_get(&fetcher->follows, &key, sizeof key);
+    if (old) stop_following(old);
+    if (order->leader < 0) return;
+
+    struct follow *f = xcalloc(1, sizeof *f);
     *f = (struct follow){.key = key,
-                         .replica = replica_ref(o->replica),
-                         .fetcher = t,
-                         .epoch = o->epoch,
+                         .replica = replica_ref(order->replica),
+                         .fetcher = fetcher,
+                         .epoch = order->epoch,
                          .last_epoch = -1,
                          .timer.on_due = follow_timer};
-    void *before = hashmap_put(&t->follows, &f->key, sizeof f->key, f);
+    void *before = hashmap_put(&fetcher->follows, &f->key, sizeof f->key, f);
     ASSERT(!before); /* one fetcher per partition: two would append duplicates */
-    link_add(link_of(t, o->leader), f);
+
+    link_add(link_of(fetcher, order->leader), f);
     follow_begin(f);
 }
 
-static void free_orders(struct orders *o) {
-    for (size_t i = 0; i < o->n; i++) replica_unref(o->v[i].replica);
-    free(o->v);
-    free(o);
+static void free_orders(struct orders *orders) {
+    vec_each (order, &orders->list) replica_unref(order->replica);
+    vec_free(&orders->list);
+    free(orders);
 }
 
-static void on_orders(struct mail *m) {
-    struct orders *o = (struct orders *)m;
-    struct fetcher *t = o->fetcher;
-    if (o->addresses) {
-        free(t->addresses);
-        t->addresses = o->addresses;
-        t->addresses_n = o->addresses_n;
-        for (struct link *l = t->links; l; l = l->next) link_locate(l);
+static void on_orders(struct mail *mail) {
+    struct orders *orders = container_of(mail, struct orders, mail);
+    struct fetcher *fetcher = orders->fetcher;
+
+    if (orders->addresses) {
+        free(fetcher->addresses);
+        fetcher->addresses = orders->addresses;
+        fetcher->addresses_n = orders->addresses_n;
+        for (struct link *l = fetcher->links; l; l = l->next) link_locate(l);
     }
-    for (size_t i = 0; i < o->n; i++) obey(t, &o->v[i]);
-    free_orders(o);
-    for (struct link *l = t->links; l; l = l->next) link_send(l);
+
+    vec_each (order, &orders->list) apply_order(fetcher, order);
+    free_orders(orders);
+
+    /* Only now, so that one request names all the new partitions of a leader. */
+    for (struct link *l = fetcher->links; l; l = l->next) link_send(l);
 }
 
-static void *run(void *arg) {
-    loop_run(((struct fetcher *)arg)->loop);
+static void *fetcher_main(void *arg) {
+    struct fetcher *fetcher = arg;
+    loop_run(fetcher->loop);
     return NULL;
 }
 
+/* ---- the control thread ---- */
+
 static int threads_in_all(const struct fetchers *fs) { return fs->settings.threads * fs->settings.dirs; }
 
-static void start(struct fetchers *fs) {
+static void start_missing_threads(struct fetchers *fs) {
     fs->fetchers = xrealloc(fs->fetchers, (size_t)threads_in_all(fs) * sizeof *fs->fetchers);
+
     for (int i = fs->made; i < threads_in_all(fs); i++) {
-        struct fetcher *t = fs->fetchers[i] = xcalloc(1, sizeof *t);
+        struct fetcher *fetcher = fs->fetchers[i] = xcalloc(1, sizeof *fetcher);
+        fetcher->all = fs;
+        fetcher->loop = loop_create();
+        hashmap_init(&fetcher->follows, clock_entropy());
+
         char name[24]; /* thread_start cuts it */
-        t->all = fs;
-        t->loop = loop_create();
-        hashmap_init(&t->follows, clock_entropy());
         snprintf(name, sizeof name, "fetcher-%d", i);
-        int err = thread_start(&t->thread, name, STACK, run, t);
+        int err = thread_start(&fetcher->thread, name, STACK, fetcher_main, fetcher);
         ASSERT(err == 0);
         fs->made++;
     }
 }
-
-/* ---- the control thread ---- */
 
 static struct orders *orders_of(struct fetchers *fs, int i) {
     if (!fs->orders[i]) {
@@ -112,69 +128,75 @@ static struct orders *orders_of(struct fetchers *fs, int i) {
     return fs->orders[i];
 }
 
-/* The thread for a partition that is not followed yet. */
-static int choose(struct fetchers *fs, const struct replica *p) {
-    struct follow_key key = {.topic = p->topic->id, .partition = p->index};
-    int of_dir = (int)(hash_bytes(&key, sizeof key, 0) % (uint64_t)fs->settings.threads), dir = 0;
+/* The thread for a partition: one of its log directory's, by a hash. */
+static int choose_thread(struct fetchers *fs, const struct replica *p) {
+    int dir = 0;
     while (dir < fs->dirs_n && fs->dirs[dir] != log_dir(p->log)) dir++;
     if (dir == fs->dirs_n) fs->dirs[fs->dirs_n++] = log_dir(p->log);
     ASSERT(dir < fs->settings.dirs);
-    return of_dir * fs->settings.dirs + dir;
+
+    /* In this order, threads keep their numbers when more are configured. */
+    struct follow_key key = {.topic = p->topic->id, .partition = p->index};
+    int within_dir = (int)(hash_bytes(&key, sizeof key, 0) % (uint64_t)fs->settings.threads);
+    return within_dir * fs->settings.dirs + dir;
 }
 
-static void give(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch) {
-    struct orders *o = orders_of(fs, p->fetcher);
-    if (o->n == o->cap) {
-        o->cap = o->cap ? 2 * o->cap : 16;
-        o->v = xrealloc(o->v, o->cap * sizeof *o->v);
-    }
-    o->v[o->n++] = (struct order){replica_ref(p), leader, epoch};
+static void queue_order(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch) {
+    struct orders *orders = orders_of(fs, p->fetcher);
+    vec_push(&orders->list, (struct order){replica_ref(p), leader, epoch});
 }
 
 void fetchers_follow(struct fetchers *fs, struct replica *p, int32_t leader, int32_t epoch) {
     ASSERT(leader >= 0);
     if (fs->stopped || !fs->settings.threads) return;
-    if (p->fetcher < 0) p->fetcher = choose(fs, p);
-    give(fs, p, leader, epoch);
+
+    if (p->fetcher < 0) p->fetcher = choose_thread(fs, p);
+    queue_order(fs, p, leader, epoch);
 }
 
 void fetchers_forget(struct fetchers *fs, struct replica *p) {
-    if (p->fetcher >= 0 && !fs->stopped) give(fs, p, -1, -1);
+    if (p->fetcher >= 0 && !fs->stopped) queue_order(fs, p, -1, -1);
     p->fetcher = -1;
 }
 
 void fetchers_moved(struct fetchers *fs, struct replica *p) {
     int32_t epoch, leader = replica_led_by(p, &epoch);
-    if (p->fetcher < 0 || fs->stopped || choose(fs, p) == p->fetcher) return;
+    if (p->fetcher < 0 || fs->stopped || choose_thread(fs, p) == p->fetcher) return;
+
     fetchers_forget(fs, p);
     if (leader >= 0 && leader != fs->all->node_id) fetchers_follow(fs, p, leader, epoch);
 }
 
-void fetchers_brokers(struct fetchers *fs, const struct image *image) {
+/* The other brokers' addresses, in a new array that goes with the orders. */
+static void set_addresses(const struct fetchers *fs, struct orders *orders, const struct image *image) {
     int32_t n = image_brokers_n(image);
-    if (fs->stopped) return;
-    for (int i = 0; i < threads_in_all(fs); i++) {
-        struct orders *o = orders_of(fs, i);
-        free(o->addresses);
-        o->addresses = xcalloc((size_t)n + 1, sizeof *o->addresses);
-        o->addresses_n = 0;
-        for (int32_t k = 0; k < n; k++) {
-            const struct broker *b = image_broker_at(image, k);
-            const struct endpoint *e = broker_endpoint(b, fs->settings.listener);
-            if (!e || b->id == fs->all->node_id) continue;
-            struct address *a = &o->addresses[o->addresses_n++];
-            a->id = b->id;
-            a->at.port = e->port;
-            snprintf(a->at.host, sizeof a->at.host, "%s", e->host);
-        }
+    free(orders->addresses);
+    orders->addresses = xcalloc((size_t)n + 1, sizeof *orders->addresses);
+    orders->addresses_n = 0;
+
+    for (int32_t i = 0; i < n; i++) {
+        const struct broker *broker = image_broker_at(image, i);
+        const struct endpoint *endpoint = broker_endpoint(broker, fs->settings.listener);
+        if (!endpoint || broker->id == fs->all->node_id) continue;
+
+        struct address *address = &orders->addresses[orders->addresses_n++];
+        address->id = broker->id;
+        address->at.port = endpoint->port;
+        snprintf(address->at.host, sizeof address->at.host, "%s", endpoint->host);
     }
+}
+
+void fetchers_brokers(struct fetchers *fs, const struct image *image) {
+    if (fs->stopped) return;
+    for (int i = 0; i < threads_in_all(fs); i++) set_addresses(fs, orders_of(fs, i), image);
 }
 
 void fetchers_send(struct fetchers *fs) {
     bool follows = fs->made > 0;
-    for (int i = 0; i < fs->orders_n; i++) follows |= fs->orders[i] && fs->orders[i]->n;
+    for (int i = 0; i < fs->orders_n; i++) follows |= fs->orders[i] && fs->orders[i]->list.n;
     if (!follows || fs->stopped) return; /* addresses wait until a partition needs them */
-    if (fs->made < threads_in_all(fs)) start(fs);
+
+    if (fs->made < threads_in_all(fs)) start_missing_threads(fs);
     for (int i = 0; i < fs->made; i++) {
         struct orders *o = fs->orders[i];
         fs->orders[i] = NULL;
@@ -184,7 +206,7 @@ void fetchers_send(struct fetchers *fs) {
     }
 }
 
-/* ---- life ---- */
+/* ---- creating and stopping ---- */
 
 struct fetchers *fetchers_create(struct replicas *all, const struct fetcher_settings *settings) {
     struct fetchers *fs = xcalloc(1, sizeof *fs);
@@ -200,34 +222,35 @@ void fetchers_spread(struct fetchers *fs, int threads) {
     fs->settings.threads = threads;
     int in_all = threads_in_all(fs);
     if (in_all <= fs->orders_n) return;
+
     fs->orders = xrealloc(fs->orders, (size_t)in_all * sizeof *fs->orders);
     while (fs->orders_n < in_all) fs->orders[fs->orders_n++] = NULL;
 }
 
 int fetchers_threads(const struct fetchers *fs) { return fs->settings.threads; }
 
-static void end_thread(struct fetcher *t) {
-    struct hashmap_entry *e;
-    while (loop_deliver(t->loop))
-        ; /* orders, and those that have been flushed */
-    for (struct link *l = t->links, *next; l; l = next) {
+/* Its thread has ended. */
+static void destroy_fetcher(struct fetcher *fetcher) {
+    while (loop_deliver(fetcher->loop)) continue; /* orders, and flushes that have ended */
+
+    for (struct link *l = fetcher->links, *next; l; l = next) {
         next = l->next;
         link_free(l);
     }
-    t->links = NULL;
-    for (size_t i = 0; (e = hashmap_next(&t->follows, &i));) {
-        struct follow *f = e->value;
+    fetcher->links = NULL;
+
+    struct hashmap_entry *entry;
+    for (size_t i = 0; (entry = hashmap_next(&fetcher->follows, &i));) {
+        struct follow *f = entry->value;
         f->link = NULL;
-        if (follow_end(f)) continue;
-        replica_unref(f->replica);
-        free(f);
+        release_follow(f);
     }
-    hashmap_free(&t->follows);
-    while (loop_deliver(t->loop))
-        ;
-    free(t->addresses);
-    loop_destroy(t->loop);
-    free(t);
+    hashmap_free(&fetcher->follows);
+    while (loop_deliver(fetcher->loop)) continue; /* frees those that release_follow has left */
+
+    free(fetcher->addresses);
+    loop_destroy(fetcher->loop);
+    free(fetcher);
 }
 
 void fetchers_stop(struct fetchers *fs) {
@@ -239,12 +262,13 @@ void fetchers_stop(struct fetchers *fs) {
 
 void fetchers_destroy(struct fetchers *fs) {
     if (!fs) return;
-    for (int i = 0; i < fs->made; i++) end_thread(fs->fetchers[i]);
-    for (int i = 0; i < fs->orders_n; i++)
-        if (fs->orders[i]) {
-            free(fs->orders[i]->addresses);
-            free_orders(fs->orders[i]);
-        }
+    for (int i = 0; i < fs->made; i++) destroy_fetcher(fs->fetchers[i]);
+    for (int i = 0; i < fs->orders_n; i++) {
+        if (!fs->orders[i]) continue;
+        free(fs->orders[i]->addresses);
+        free_orders(fs->orders[i]);
+    }
+
     free(fs->orders);
     free(fs->dirs);
     free(fs->fetchers);

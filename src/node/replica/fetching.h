@@ -47,8 +47,8 @@ struct follow {
     int64_t leader_start, leader_end; /* FOLLOW_RESETS; -1: not known */
     struct commit_waiter flushed;
     struct mail mail;
-    bool failed;  /* it is counted among those in the session */
-    bool dropped; /* freed when its letter has arrived */
+    bool failed;  /* it is counted in followers_failed */
+    bool dropped; /* freed when its mail has arrived */
 };
 
 /* One broker. At most one request is in flight: a fetch, or one of the two questions of a reset. */
@@ -123,7 +123,7 @@ void follow_take(struct follow *f, const struct fetch_response_partition_data *r
 void follow_reset(struct follow *f);
 void follow_back_off(struct follow *f);
 void follow_timer(struct timer *t);
-/* Cancels everything that it waits for. true: a letter is on its way, and frees it. */
+/* Cancels everything that it waits for. true: the mail of a flush is in flight, and frees it. */
 bool follow_end(struct follow *f);
 
 #endif

@@ -31,7 +31,7 @@ static bool still_follows(const struct follow *f) {
 
 /* ---- waiting ---- */
 
-static void wait_for(struct follow *f, int64_t ms) {
+static void retry_after(struct follow *f, int64_t ms) {
     follow_set(f, FOLLOW_WAITS);
     loop_timer_set(f->fetcher->loop, &f->timer, loop_now(f->fetcher->loop) + ms);
 }
@@ -40,19 +40,24 @@ void follow_back_off(struct follow *f) {
     int32_t most = f->fetcher->all->settings.backoff_ms;
     f->backoff_ms = f->backoff_ms ? 2 * f->backoff_ms : FIRST_BACKOFF_MS;
     if (f->backoff_ms > most) f->backoff_ms = most > 0 ? most : 1;
-    wait_for(f, f->backoff_ms);
+    retry_after(f, f->backoff_ms);
 }
 
 static bool is_throttled(const struct follow *f) {
     return atomic_load(&f->replica->throttled) & THROTTLED_AS_FOLLOWER;
 }
 
-/* Does it wait until the rate allows more? Only if it is throttled and behind. It checks again periodically,
- * because the rate may change. */
+static bool is_behind(const struct follow *f) {
+    return atomic_load_explicit(&f->replica->lag, memory_order_relaxed) > 0;
+}
+
+/* Makes it wait if it is throttled and behind, and the rate is used up; true if so. It checks again
+ * periodically, because the rate may change. */
 static bool hold_back(struct follow *f) {
-    if (!is_throttled(f) || atomic_load_explicit(&f->replica->lag, memory_order_relaxed) <= 0) return false;
+    if (!is_throttled(f) || !is_behind(f)) return false;
+
     int64_t ms = pace_wait_ms(&f->replica->all->fetched, loop_now(f->fetcher->loop));
-    if (ms) wait_for(f, ms < RATE_MS ? ms : RATE_MS);
+    if (ms) retry_after(f, ms < RATE_MS ? ms : RATE_MS);
     return ms > 0;
 }
 
@@ -77,29 +82,33 @@ static void after_flush(struct mail *m) {
         free(f);
         return;
     }
+
     follow_begin(f); /* a failure of the disk shows there */
     link_send(l);
 }
 
 bool follow_end(struct follow *f) {
-    bool on_its_way = false;
     atomic_store_explicit(&f->replica->lag, -1, memory_order_relaxed);
     if (f->failed) atomic_fetch_sub(&f->replica->all->counts.followers_failed, 1);
     loop_timer_cancel(f->fetcher->loop, &f->timer);
     if (!f->mail.deliver) return false;
+
+    /* It waits for a flush. If it is too late to cancel that wait, after_flush will be called. */
     log_lock(f->replica->log);
-    on_its_way = !replica_forget(f->replica, &f->flushed);
+    bool mail_in_flight = !replica_forget(f->replica, &f->flushed);
     log_unlock(f->replica->log);
     f->dropped = true;
-    return on_its_way;
+    return mail_in_flight;
 }
 
-/* True: what was written must be on the disk before the leader hears of it. */
-static bool must_flush(struct follow *f) {
+/* With the log's lock held. If what was written must be on the disk before the leader hears of it, this
+ * begins the wait for that, and returns true. */
+static bool await_flush_if_needed(struct follow *f) {
     struct replica *p = f->replica;
     int64_t end = log_end_offset(p->log);
     ASSERT(!f->mail.deliver && !f->flushed.in);
     if (replica_has_flushed(p, end)) return false;
+
     f->flushed = (struct commit_waiter){.offset = end, .committed = on_flushed};
     f->mail.deliver = after_flush;
     replica_await_disk(p, &f->flushed);
@@ -117,7 +126,7 @@ static void find_position(struct follow *f) {
     ASSERT(f->log_start <= f->offset);
 }
 
-static void fail(struct follow *f, const char *doing, int err) {
+static void mark_failed(struct follow *f, const char *doing, int err) {
     follow_set(f, FOLLOW_FAILED);
     f->failed = true;
     atomic_fetch_add(&f->replica->all->counts.followers_failed, 1);
@@ -129,12 +138,15 @@ static void fail(struct follow *f, const char *doing, int err) {
 static int open_log(struct follow *f, int64_t now_ms) {
     struct log *log = f->replica->log;
     int err = replica_open(f->replica, now_ms);
+
     if (!err && log_lacks_files(log)) {
         LOG_WARN("replica", "%s: files were removed after a crash: rebuilding the log from broker %d",
                  log_name(log), f->link->leader);
         log_put_aside(log, log_start_offset(log), now_ms, "the log is rebuilt");
         err = log_truncate_fully(log, 0, now_ms);
     }
+
+    /* Without epochs the leader cannot find a divergence, so only what is committed stays. */
     if (!err && log_latest_epoch(log) < 0 && log_end_offset(log) > log_high_watermark(log)) {
         log_put_aside(log, log_high_watermark(log), now_ms, "the log has no leader epochs");
         err = log_truncate_to(log, log_high_watermark(log), now_ms);
@@ -144,45 +156,53 @@ static int open_log(struct follow *f, int64_t now_ms) {
 
 void follow_begin(struct follow *f) {
     struct replica *p = f->replica;
-    int err = 0;
     ASSERT(!f->dropped && f->link);
     f->mail.deliver = NULL;
     if (replica_recovers(p)) {
-        wait_for(f, RECOVERY_MS);
+        retry_after(f, RECOVERY_MS);
         return;
     }
+
     log_lock(p->log);
-    if (log_latest_epoch(p->log) < 0) log_await_flush(p->log); /* */
+    if (log_latest_epoch(p->log) < 0) log_await_flush(p->log); /* open_log may truncate */
     bool follows = still_follows(f), flushes = false;
-    if (follows) err = open_log(f, loop_wall(f->fetcher->loop));
-    if (follows && !err) find_position(f);
-    /* The previous process may have ended between writing and flushing, and the first fetch says that all of
-     * it is here. */
-    if (follows && !err) flushes = must_flush(f);
+    int err = follows ? open_log(f, loop_wall(f->fetcher->loop)) : 0;
+    if (follows && !err) {
+        find_position(f);
+        /* The previous process may have ended between writing and flushing, and the first fetch says that
+         * all of it is here. */
+        flushes = await_flush_if_needed(f);
+    }
     log_unlock(p->log);
-    if (err)
-        fail(f, "its log cannot be opened", err);
-    else if (flushes)
+
+    if (err) {
+        mark_failed(f, "its log cannot be opened", err);
+    } else if (!follows) {
+        follow_set(f, FOLLOW_FAILED);
+    } else if (flushes) {
         follow_set(f, FOLLOW_FLUSHES);
-    else
-        follow_set(f, follows ? FOLLOW_FETCHES : FOLLOW_FAILED);
-    if (f->state == FOLLOW_FETCHES) link_changed(f); /* it may have been that before */
+    } else {
+        follow_set(f, FOLLOW_FETCHES);
+        link_changed(f); /* the position is new, even if the state is not */
+    }
 }
 
 /* ---- truncation ---- */
 
 /* Where to cut when the leader's `epoch` ends at `end`: at the lower of the two ends of that epoch. If this
  * log does not know the epoch, cut at the end of the next lower one, and ask again. */
-static int64_t cut_at(const struct log *log, int32_t epoch, int64_t end) {
+static int64_t truncation_offset(const struct log *log, int32_t epoch, int64_t end) {
     int32_t own_epoch = -1;
-    int64_t own_end = -1, log_end = log_end_offset(log);
+    int64_t own_end = -1;
     if (epoch >= 0) log_epoch_end(log, epoch, &own_epoch, &own_end);
-    int64_t at = own_end < 0 ? end : own_epoch != epoch || own_end < end ? own_end : end;
-    return at < log_end ? at : log_end;
+
+    int64_t offset = end;
+    if (own_end >= 0 && (own_epoch != epoch || own_end < end)) offset = own_end;
+    return offset < log_end_offset(log) ? offset : log_end_offset(log);
 }
 
 /* With the log's lock held. */
-static int truncate(struct follow *f, int64_t to, const char *why) {
+static int truncate_log(struct follow *f, int64_t to, const char *why) {
     struct log *log = f->replica->log;
     ASSERT(still_follows(f) && to <= log_end_offset(log));
     if (to < log_end_offset(log))
@@ -203,23 +223,25 @@ static int begin_at_batch(struct follow *f, const struct krecords *records) {
     struct log *log = f->replica->log;
     int64_t end = log_end_offset(log);
     if (end != log_start_offset(log) || records->len < BATCH_HEADER) return 0;
+
     int64_t base = batch_base_offset(records->p);
     if (base >= end || base < 0 || batch_last_offset(records->p) < end) return 0;
     return log_truncate_fully(log, base, loop_wall(f->fetcher->loop));
 }
 
 /* With the log's lock held. OE_INVALID: the records are invalid; a retry may succeed. */
-static int append(struct follow *f, const struct krecords *records) {
+static int append_records(struct follow *f, const struct krecords *records) {
     struct log *log = f->replica->log;
     int64_t now_ms = loop_wall(f->fetcher->loop);
     ASSERT(still_follows(f) && f->offset == log_end_offset(log));
+    if (logdir_is_full(log_dir(log))) return OE_INVALID; /* there may be room later */
+
     struct log_append_result result;
     struct log_append_args args = {.bytes = (uint8_t *)(uintptr_t)records->p,
                                    .len = (size_t)records->len,
                                    .leader_epoch = f->epoch,
                                    .origin = APPEND_REPLICATION,
                                    .now_ms = now_ms};
-    if (logdir_is_full(log_dir(log))) return OE_INVALID; /* later, perhaps */
     int err = begin_at_batch(f, records);
     if (!err) err = log_append_follower(log, &args, &result);
     if (err == OE_INVALID)
@@ -227,18 +249,23 @@ static int append(struct follow *f, const struct krecords *records) {
                     log_name(log), f->link->leader, (long long)f->offset,
                     result.message ? result.message : "");
     atomic_fetch_add_explicit(&f->replica->all->counts.bytes_fetched, records->len, memory_order_relaxed);
-    int written = log_write_queue(log, now_ms); /* what came before the first that is wrong is right */
-    return written ? written : err;
+
+    /* The batches before an invalid one are good, and are written. */
+    int write_err = log_write_queue(log, now_ms);
+    return write_err ? write_err : err;
 }
 
-/* The mark never goes back: what was committed stays so. */
-static void adopt_marks(struct follow *f, int64_t high_watermark, int64_t log_start) {
-    struct replica *p = f->replica;
-    int64_t mark = log_high_watermark(p->log), start = log_start_offset(p->log);
-    if (high_watermark > mark) log_set_high_watermark(p->log, high_watermark);
-    if (log_start > start && log_start <= log_high_watermark(p->log)) log_delete_records(p->log, log_start);
-    ASSERT(log_high_watermark(p->log) >= mark && log_start_offset(p->log) >= start);
-    if (log_high_watermark(p->log) != mark || log_start_offset(p->log) != start) replica_wake(p);
+/* The high watermark never goes back: what was committed stays so. */
+static void adopt_leader_offsets(struct follow *f, int64_t high_watermark, int64_t log_start) {
+    struct log *log = f->replica->log;
+    int64_t old_watermark = log_high_watermark(log), old_start = log_start_offset(log);
+
+    if (high_watermark > old_watermark) log_set_high_watermark(log, high_watermark);
+    if (log_start > old_start && log_start <= log_high_watermark(log)) log_delete_records(log, log_start);
+    ASSERT(log_high_watermark(log) >= old_watermark && log_start_offset(log) >= old_start);
+
+    bool moved = log_high_watermark(log) != old_watermark || log_start_offset(log) != old_start;
+    if (moved) replica_wake(f->replica);
 }
 
 static void set_lag(struct follow *f, int64_t high_watermark) {
@@ -248,72 +275,89 @@ static void set_lag(struct follow *f, int64_t high_watermark) {
 
 /* R-222: a truncation waits for a running flush, and the replica may lead before that is over. So the caller
  * waits first, and then checks its role. */
-static bool may_cut(const struct log *log, const struct fetch_response_partition_data *r) {
+static bool may_truncate(const struct log *log, const struct fetch_response_partition_data *r) {
     return r->diverging_epoch.epoch >= 0 || log_end_offset(log) == log_start_offset(log);
 }
 
 /* With the log's lock held. */
-static int take(struct follow *f, const struct fetch_response_partition_data *r) {
-    struct log *log = f->replica->log;
-    if (r->diverging_epoch.epoch >= 0) {
-        if (r->diverging_epoch.end_offset < 0) return OE_INVALID;        /* no leader says that */
-        int err = replica_open(f->replica, loop_wall(f->fetcher->loop)); /* closed since, as idle */
-        return err ? err
-                   : truncate(f, cut_at(log, r->diverging_epoch.epoch, r->diverging_epoch.end_offset),
-                              "the leader's log diverges there");
-    }
-    int err = r->records.len > 0 ? append(f, &r->records) : 0;
-    if (!err) adopt_marks(f, r->high_watermark, r->log_start_offset);
+static int truncate_at_divergence(struct follow *f, int32_t epoch, int64_t end_offset) {
+    if (end_offset < 0) return OE_INVALID; /* no leader says that */
+
+    /* An idle log may have been closed in the meantime. */
+    int err = replica_open(f->replica, loop_wall(f->fetcher->loop));
+    if (err) return err;
+    return truncate_log(f, truncation_offset(f->replica->log, epoch, end_offset),
+                        "the leader's log diverges there");
+}
+
+/* With the log's lock held. */
+static int apply_to_log(struct follow *f, const struct fetch_response_partition_data *r) {
+    if (r->diverging_epoch.epoch >= 0)
+        return truncate_at_divergence(f, r->diverging_epoch.epoch, r->diverging_epoch.end_offset);
+
+    int err = r->records.len > 0 ? append_records(f, &r->records) : 0;
+    if (!err) adopt_leader_offsets(f, r->high_watermark, r->log_start_offset);
     return err;
 }
 
-static void count_fetched(struct follow *f, int64_t bytes) {
-    bool behind = atomic_load_explicit(&f->replica->lag, memory_order_relaxed) > 0;
-    if (is_throttled(f))
-        (behind ? pace_take : pace_take_freely)(&f->replica->all->fetched, bytes, loop_now(f->fetcher->loop));
+static void charge_throttle(struct follow *f, int64_t bytes) {
+    if (!is_throttled(f)) return;
+
+    if (is_behind(f))
+        pace_take(&f->replica->all->fetched, bytes, loop_now(f->fetcher->loop));
+    else
+        pace_take_freely(&f->replica->all->fetched, bytes, loop_now(f->fetcher->loop));
 }
 
-static void take_data(struct follow *f, const struct fetch_response_partition_data *r) {
+/* Applies an answer without an error code, and decides what the partition does next. */
+static void handle_fetched(struct follow *f, const struct fetch_response_partition_data *r) {
     struct replica *p = f->replica;
-    int64_t offset = f->offset, start = f->log_start, flush_due = INT64_MAX;
+    int64_t old_offset = f->offset, old_start = f->log_start, flush_due = INT64_MAX;
     bool flushes = false;
     int err = 0;
     ASSERT(f->state == FOLLOW_FETCHES);
+
     log_lock(p->log);
-    if (may_cut(p->log, r)) log_await_flush(p->log);
-    bool follows = still_follows(f), moved = follows && log_end_offset(p->log) != offset;
-    if (follows && !moved) {
-        err = take(f, r);
+    if (may_truncate(p->log, r)) log_await_flush(p->log);
+    bool follows = still_follows(f);
+    bool stale = follows && log_end_offset(p->log) != old_offset;
+    if (follows && !stale) {
+        err = apply_to_log(f, r);
         find_position(f);
         set_lag(f, r->high_watermark);
-        flushes = !err && f->offset > offset && must_flush(f);
+        flushes = !err && f->offset > old_offset && await_flush_if_needed(f);
         flush_due = log_flush_due(p->log);
     }
     log_unlock(p->log);
+
     if (flush_due != INT64_MAX) p->all->ops.flush_due(p->all->ops.arg, flush_due);
-    count_fetched(f, r->records.len);
+    charge_throttle(f, r->records.len);
+
+    /* A fetch session names a partition only if its fetch has changed. */
+    bool changed = f->offset != old_offset || f->log_start != old_start || r->diverging_epoch.epoch >= 0;
     if (!follows)
         follow_set(f, FOLLOW_FAILED);
-    else if (moved)
+    else if (stale)
         follow_begin(f); /* the log was truncated or replaced in the meantime */
     else if (err == OE_INVALID)
         follow_back_off(f);
     else if (err)
-        fail(f, "writing", err);
+        mark_failed(f, "writing", err);
     else if (flushes)
         follow_set(f, FOLLOW_FLUSHES);
-    else if (!hold_back(f) && (f->offset != offset || f->log_start != start || r->diverging_epoch.epoch >= 0))
+    else if (!hold_back(f) && changed)
         link_changed(f);
+
     if (!err) f->backoff_ms = 0;
 }
 
 void follow_take(struct follow *f, const struct fetch_response_partition_data *r) {
     switch (r->error_code) {
-    case KERR_NONE: take_data(f, r); return;
+    case KERR_NONE: handle_fetched(f, r); return;
     case KERR_OFFSET_OUT_OF_RANGE: follow_set(f, FOLLOW_RESETS); return;
-    case KERR_FENCED_LEADER_EPOCH:
+    case KERR_FENCED_LEADER_EPOCH: /* newer metadata will bring another order */
         follow_set(f, FOLLOW_FAILED);
-        return; /* the metadata has more to say */
+        return;
     case KERR_UNKNOWN_LEADER_EPOCH:
     case KERR_NOT_LEADER_OR_FOLLOWER:
     case KERR_UNKNOWN_TOPIC_OR_PARTITION:
@@ -326,7 +370,7 @@ void follow_take(struct follow *f, const struct fetch_response_partition_data *r
     follow_back_off(f);
 }
 
-/* ---- R-223 ---- */
+/* ---- an offset out of range (R-223) ---- */
 
 /* With the log's lock held. No checksum covers a batch's leader epoch, and after a power cut nothing else
  * tells the last batch's. Returns where that batch begins, if no leader can have written it; otherwise -1. */
@@ -343,31 +387,37 @@ static int64_t find_impossible_batch(const struct follow *f, int64_t now_ms) {
     return last.file && log_epoch_for_offset(log, last.offset - 1) <= f->epoch ? from : -1;
 }
 
+/* With the log's lock held. Cuts what the leader does not have, or starts over where the leader's log does. */
+static int fit_to_leader(struct follow *f, int64_t now_ms) {
+    struct log *log = f->replica->log;
+    int64_t end = log_end_offset(log);
+
+    int64_t impossible = find_impossible_batch(f, now_ms);
+    if (impossible >= 0) return truncate_log(f, impossible, "its leader epoch is damaged");
+    if (f->leader_end < end) return truncate_log(f, f->leader_end, "the leader's log ends there");
+    if (f->leader_start <= end) return 0;
+
+    LOG_INFO("replica", "%s: starts over at offset %lld, where the leader's log starts", log_name(log),
+             (long long)f->leader_start);
+    return log_truncate_fully(log, f->leader_start, now_ms);
+}
+
 void follow_reset(struct follow *f) {
-    struct replica *p = f->replica;
+    struct log *log = f->replica->log;
     int64_t now_ms = loop_wall(f->fetcher->loop);
-    int err = 0;
     ASSERT(f->state == FOLLOW_RESETS);
     if (f->leader_start < 0 || f->leader_end < 0) {
         follow_back_off(f);
         return;
     }
-    log_lock(p->log);
-    log_await_flush(p->log);
-    bool follows = still_follows(f);
-    int64_t end = log_end_offset(p->log), impossible = follows ? find_impossible_batch(f, now_ms) : -1;
-    if (impossible >= 0)
-        err = truncate(f, impossible, "its leader epoch is damaged");
-    else if (follows && f->leader_end < end)
-        err = truncate(f, f->leader_end, "the leader's log ends there");
-    else if (follows && f->leader_start > end) {
-        LOG_INFO("replica", "%s: starts over at offset %lld, where the leader's log starts", log_name(p->log),
-                 (long long)f->leader_start);
-        err = log_truncate_fully(p->log, f->leader_start, now_ms);
-    }
-    log_unlock(p->log);
+
+    log_lock(log);
+    log_await_flush(log); /* */
+    int err = still_follows(f) ? fit_to_leader(f, now_ms) : 0;
+    log_unlock(log);
+
     if (err)
-        fail(f, "truncating", err);
+        mark_failed(f, "truncating", err);
     else
         follow_begin(f);
 }

@@ -28,6 +28,7 @@ static void leading_check(const struct replica *p) {
     int32_t isr_n = 1;
     ASSERT(p->leads && l->n == p->replicas_n - 1);
     ASSERT(l->epoch_start <= l->end || l->end < 0);
+
     for (int32_t i = 0; i < l->n; i++) {
         const struct follower *f = &l->followers[i];
         isr_n += f->in_isr;
@@ -39,20 +40,21 @@ static void leading_check(const struct replica *p) {
     ASSERT(isr_n == p->isr_n);
 }
 
-static struct follower *find(const struct leading *l, int32_t id) {
+static struct follower *find_follower(const struct leading *l, int32_t id) {
     for (int32_t i = 0; l && i < l->n; i++)
         if (l->followers[i].broker->id == id) return (struct follower *)&l->followers[i];
     return NULL;
 }
 
-/* "1,2,3" for the log: the ISR, as committed or as requested. */
-static const char *isr_text(const struct replica *p, bool wished, char text[ISR_TEXT]) {
+static bool is_in_requested_isr(const struct follower *f) { return (f->in_isr || f->joining) && !f->leaving; }
+
+/* The requested ISR as "1,2,3", for the log. */
+static const char *requested_isr_text(const struct replica *p, char text[ISR_TEXT]) {
     const struct leading *l = p->leading;
     int n = snprintf(text, ISR_TEXT, "%d", p->all->node_id);
     for (int32_t i = 0; i < l->n && n < ISR_TEXT - 16; i++) {
         const struct follower *f = &l->followers[i];
-        if (wished ? (f->in_isr || f->joining) && !f->leaving : f->in_isr)
-            n += snprintf(text + n, (size_t)(ISR_TEXT - n), ",%d", f->broker->id);
+        if (is_in_requested_isr(f)) n += snprintf(text + n, (size_t)(ISR_TEXT - n), ",%d", f->broker->id);
     }
     return text;
 }
@@ -63,7 +65,7 @@ static const char *isr_text(const struct replica *p, bool wished, char text[ISR_
  * that it may lag; the others hold nothing back. **Stricter**: the reference keeps what it knew when this
  * node led before. But another node may have led in between, and the follower may have truncated our records
  * to match that node. */
-static void reset(struct follower *f, int64_t now_ms) {
+static void reset_follower(struct follower *f, int64_t now_ms) {
     f->end = f->log_start = f->leader_end = -1;
     f->broker_epoch = EPOCH_NOT_HEARD;
     f->heard = false;
@@ -71,33 +73,40 @@ static void reset(struct follower *f, int64_t now_ms) {
     f->caught_up_ms = f->in_isr ? now_ms : NEVER;
 }
 
-static void count_missing(struct follower *f, bool missing) {
-    int32_t before = f->missing == missing ? 0 : atomic_fetch_add(&f->broker->missing, missing ? 1 : -1);
-    ASSERT(missing || f->missing == missing || before > 0);
+/* Each broker has a count of the partitions that it has not fetched from this leader in their epoch. */
+static void set_missing(struct follower *f, bool missing) {
+    if (f->missing == missing) return;
+
+    int32_t before = atomic_fetch_add(&f->broker->missing, missing ? 1 : -1);
+    ASSERT(missing || before > 0);
     f->missing = missing;
 }
 
 static void free_leading(struct leading *l) {
-    for (int32_t i = 0; i < l->n; i++) count_missing(&l->followers[i], false);
+    for (int32_t i = 0; i < l->n; i++) set_missing(&l->followers[i], false);
     free(l);
 }
 
 /* The follower has left the ISR at this leader's request. Its fetches name a partition only when its offset
  * there has moved. */
-static void tell_lag(const struct replica *p, const struct follower *f, int64_t end, int64_t now_ms) {
-    int64_t most = p->all->ops.lag_max_ms;
-    bool is_silent = now_ms - atomic_load(&f->broker->fetched_ms) > most,
-         stands = !f->heard || now_ms - f->fetched_ms > most;
-    struct event e = event_new(EVENTS_REPLICA, is_silent ? "not-fetching" : stands ? "stalled" : "too-slow");
+static void report_isr_exit(const struct replica *p, const struct follower *f, int64_t end, int64_t now_ms) {
+    int64_t lag_max_ms = p->all->ops.lag_max_ms;
+    const char *cause = "too-slow", *why = "it fetched, but did not catch up";
+    if (now_ms - atomic_load(&f->broker->fetched_ms) > lag_max_ms) {
+        cause = "not-fetching";
+        why = "it sent no fetch to the leader";
+    } else if (!f->heard || now_ms - f->fetched_ms > lag_max_ms) {
+        cause = "stalled";
+        why = "it fetched, but made no progress in this partition";
+    }
+
     char text[LAG_TEXT], behind[48] = "";
     if (f->heard && end > f->end)
         snprintf(behind, sizeof behind, "; records behind: %lld", (long long)(end - f->end));
     snprintf(text, sizeof text, "broker %d left the ISR: %s within replica.lag.time.max.ms (%lld ms)%s",
-             f->broker->id,
-             is_silent ? "it sent no fetch to the leader"
-             : stands  ? "it fetched, but made no progress in this partition"
-                       : "it fetched, but did not catch up",
-             (long long)most, behind);
+             f->broker->id, why, (long long)lag_max_ms, behind);
+
+    struct event e = event_new(EVENTS_REPLICA, cause);
     e.resource_type = ACL_TOPIC;
     e.resource = (struct kstr){p->topic->name, p->topic->name_len};
     e.partition = p->index;
@@ -107,48 +116,73 @@ static void tell_lag(const struct replica *p, const struct follower *f, int64_t 
     event_note(&p->all->ops.events, &e);
 }
 
-void leading_update(struct replica *p, const struct partition *now, bool again) {
-    struct leading *old = p->leading, *l = NULL;
-    int64_t now_ms = replicas_now(p->all);
-    p->isr_n = 1;
-    if (now->replicas_n > 1) {
-        l = xcalloc(1, sizeof *l + (size_t)(now->replicas_n - 1) * sizeof *l->followers);
-        l->epoch_start = old && again ? old->epoch_start : -1;
-        l->end = old ? old->end : -1;
-        l->last_wish = old ? old->last_wish : 0;
-    }
-    for (int32_t i = 0; l && i < now->replicas_n; i++) {
-        if (now->replicas[i] == p->all->node_id) continue;
+/* The followers as the metadata lists them, with what p->leading knows of them. A requested ISR change is not
+ * carried over: the metadata has settled it. */
+static struct leading *new_leading(struct replica *p, const struct partition *now, bool same_epoch,
+                                   int64_t now_ms) {
+    const struct leading *old = p->leading;
+    struct leading *l = xcalloc(1, sizeof *l + (size_t)(now->replicas_n - 1) * sizeof *l->followers);
+    l->epoch_start = old && same_epoch ? old->epoch_start : -1;
+    l->end = old ? old->end : -1;
+    l->last_wish = old ? old->last_wish : 0;
+
+    for (int32_t i = 0; i < now->replicas_n; i++) {
+        int32_t id = now->replicas[i];
+        if (id == p->all->node_id) continue;
+
         struct follower *f = &l->followers[l->n++];
-        const struct follower *before = find(old, now->replicas[i]);
+        const struct follower *before = find_follower(old, id);
         if (before) *f = *before;
-        f->broker = brokers_get(&p->all->brokers, now->replicas[i]);
-        f->missing = false;
+        f->broker = brokers_get(&p->all->brokers, id);
+        f->missing = false; /* the old entry takes its own count back when it is freed */
         f->lost_epoch =
             brokers_have_dir(f->broker, &now->directories[i]) ? -1 : atomic_load(&f->broker->epoch);
-        f->in_isr = id_list_has(now->isr, now->isr_n, now->replicas[i]);
-        if (f->leaving && !f->in_isr) tell_lag(p, f, l->end, now_ms);
+
+        f->in_isr = id_list_has(now->isr, now->isr_n, id);
+        if (f->leaving && !f->in_isr) report_isr_exit(p, f, l->end, now_ms);
         f->joining = f->leaving = false;
         p->isr_n += f->in_isr;
-        if (!before || !again) reset(f, now_ms);
-        count_missing(f, !f->heard);
-        if (f->heard) continue;
-        atomic_store(&f->broker->expected_ms, now_ms + EXPECTED_MS);
-        f->broker->tell = true;
-    }
-    p->leading = l;
-    if (old) { /* waits for the low watermark continue; fewer replicas may be enough */
-        for (struct commit_waiter *w; (w = old->low.first);) {
-            replica_forget(p, w);
-            if (l)
-                waits_add(&l->low, w);
-            else
-                w->committed(w, 0);
+
+        if (!before || !same_epoch) reset_follower(f, now_ms);
+        set_missing(f, !f->heard);
+        if (!f->heard) {
+            atomic_store(&f->broker->expected_ms, now_ms + EXPECTED_MS);
+            f->broker->tell = true;
         }
+    }
+    return l;
+}
+
+/* Waits for the low watermark go on with the new followers. Without any, they are over. */
+static void move_low_waiters(struct replica *p, struct leading *from, struct leading *to) {
+    for (struct commit_waiter *w; (w = from->low.first);) {
+        replica_forget(p, w);
+        if (to)
+            waits_add(&to->low, w);
+        else
+            w->committed(w, 0);
+    }
+}
+
+static void wake_low_waiters(struct replica *p) {
+    if (p->leading->low.first) waits_reached(&p->leading->low, leading_low_watermark(p), 0);
+}
+
+void leading_update(struct replica *p, const struct partition *now, bool again) {
+    struct leading *old = p->leading;
+    int64_t now_ms = replicas_now(p->all);
+
+    /* A partition with one replica has no struct leading. */
+    p->isr_n = 1;
+    struct leading *l = now->replicas_n > 1 ? new_leading(p, now, again, now_ms) : NULL;
+    p->leading = l;
+    if (old) {
+        move_low_waiters(p, old, l);
         free_leading(old);
     }
     if (!l) return;
-    if (l->low.first) waits_reached(&l->low, leading_low_watermark(p), 0);
+
+    wake_low_waiters(p); /* the follower that held them back may be gone */
     if (!p->watched) laggards_watch(p->all, p);
     leading_check(p);
 }
@@ -170,7 +204,9 @@ void leading_begin(struct replica *p) {
 void leading_appended(struct replica *p) {
     struct leading *l = p->leading;
     int64_t end = log_end_offset(p->log);
-    for (int32_t i = 0; end != l->end && i < l->n; i++) {
+    if (end == l->end) return;
+
+    for (int32_t i = 0; i < l->n; i++) {
         struct follower *f = &l->followers[i];
         int64_t fetched_ms = atomic_load_explicit(&f->broker->fetched_ms, memory_order_relaxed);
         if (f->end == l->end && fetched_ms > f->caught_up_ms) f->caught_up_ms = fetched_ms;
@@ -178,7 +214,7 @@ void leading_appended(struct replica *p) {
     l->end = end;
 }
 
-/* ---- what follows from the followers ---- */
+/* ---- watermarks ---- */
 
 /* May it join the ISR, as far as the metadata says? */
 static bool is_eligible(const struct follower *f) {
@@ -187,7 +223,7 @@ static bool is_eligible(const struct follower *f) {
     return f->broker_epoch == -1 || f->broker_epoch == epoch;
 }
 
-/* */
+/* it is at the log end, or was caught up within replica.lag.time.max.ms. */
 static bool is_caught_up(const struct replica *p, const struct follower *f, int64_t end, int64_t now_ms) {
     if (f->end == end) return true;
     return f->caught_up_ms != NEVER && now_ms - f->caught_up_ms <= p->all->ops.lag_max_ms;
@@ -198,9 +234,13 @@ int64_t leading_least_end(const struct replica *p, int64_t end) {
     int64_t log_end = log_end_offset(p->log), now_ms = NEVER;
     ASSERT(end <= log_end);
     if (!replica_enough_in_sync(p)) return -1;
+
     for (int32_t i = 0; i < l->n; i++) {
         const struct follower *f = &l->followers[i];
         if (f->end >= end) continue;
+
+        /* One outside the ISR counts if it is about to join: otherwise it might never reach the high
+         * watermark (Partition.maybeIncrementLeaderHW). */
         if (!f->in_isr && !f->joining) {
             if (now_ms == NEVER) now_ms = replicas_now(p->all);
             if (!is_caught_up(p, f, log_end, now_ms) || !is_eligible(f)) continue;
@@ -235,7 +275,7 @@ void leading_await_low(struct replica *p, struct commit_waiter *w) {
 }
 
 bool leading_has_in_sync(const struct replica *p, int32_t id) {
-    const struct follower *f = find(p->leading, id);
+    const struct follower *f = find_follower(p->leading, id);
     return f && f->in_isr;
 }
 
@@ -252,6 +292,7 @@ int32_t leading_closest(const struct replica *p, int64_t offset, bool (*is_near)
     const struct leading *l = p->leading;
     const struct follower *best = NULL;
     if (!l || is_near(arg, p->all->node_id)) return -1;
+
     for (int32_t i = 0; i < l->n; i++) {
         const struct follower *f = &l->followers[i];
         if (!f->in_isr || f->end < offset || f->log_start > offset || !is_near(arg, f->broker->id)) continue;
@@ -260,12 +301,13 @@ int32_t leading_closest(const struct replica *p, int64_t offset, bool (*is_near)
     return best ? best->broker->id : -1;
 }
 
-/* ---- wishes ---- */
+/* ---- changes of the ISR ---- */
 
-static void begin_wish(struct replica *p) {
+static void request_isr_change(struct replica *p) {
     struct leading *l = p->leading;
     ASSERT(!l->wish); /* one change at a time */
-    if (!++l->last_wish) l->last_wish = 1;
+
+    if (!++l->last_wish) l->last_wish = 1; /* 0 means none */
     l->wish = l->last_wish;
     isr_wish(p->all->isr, p, l->wish);
     leading_check(p);
@@ -281,10 +323,10 @@ static bool may_join(const struct replica *p, const struct follower *f) {
 
 void leading_look_for_joiners(struct replica *p) {
     struct leading *l = p->leading;
-    char text[ISR_TEXT];
-    int32_t joining = 0;
     if (!l || l->wish || l->epoch_start < 0) return;
     if (l->not_before_ms && l->not_before_ms > replicas_now(p->all)) return;
+
+    int32_t joining = 0;
     for (int32_t i = 0; i < l->n; i++) {
         struct follower *f = &l->followers[i];
         f->joining = may_join(p, f);
@@ -292,36 +334,43 @@ void leading_look_for_joiners(struct replica *p) {
         joining += f->joining;
     }
     if (!joining) return;
-    begin_wish(p);
+
+    char text[ISR_TEXT];
+    request_isr_change(p);
     LOG_LIMITED(LOG_INFO, "replica", "%s: replicas in sync: %s (caught up)", log_name(p->log),
-                isr_text(p, true, text));
+                requested_isr_text(p, text));
 }
 
 bool leading_look_for_laggards(struct replica *p, int64_t now_ms) {
     struct leading *l = p->leading;
-    char text[ISR_TEXT];
     int64_t end = log_end_offset(p->log);
-    int32_t behind = 0, leaving = 0;
     if (!l) return false;
     if (log_is_incomplete(p->log)) return true; /* it answers no fetch, which is not the followers' fault */
+
     /* Time, or a fence, may have ended the wait for a follower that is not in sync, and no other event may
      * ever report that. */
     if (log_is_open(p->log) && p->begun) replica_move_mark(p);
-    if (l->low.first) waits_reached(&l->low, leading_low_watermark(p), 0);
+    wake_low_waiters(p);
     leading_look_for_joiners(p);
     if (l->wish) return true;
+
+    bool any_behind = false, any_leaving = false;
     for (int32_t i = 0; i < l->n; i++) {
         struct follower *f = &l->followers[i];
-        behind += !f->in_isr || f->end != end;
-        if (!f->in_isr || f->end == end || is_caught_up(p, f, end, now_ms)) continue;
+        if (!f->in_isr || f->end != end) any_behind = true;
+        if (!f->in_isr || is_caught_up(p, f, end, now_ms)) continue;
+
         LOG_LIMITED(LOG_INFO, "replica", "%s: broker %d is no longer in sync: it is at offset %lld of %lld",
                     log_name(p->log), f->broker->id, (long long)f->end, (long long)end);
         f->leaving = f->lags = true;
-        leaving++;
+        any_leaving = true;
     }
-    if (!leaving) return behind > 0;
-    begin_wish(p);
-    LOG_LIMITED(LOG_INFO, "replica", "%s: replicas in sync: %s", log_name(p->log), isr_text(p, true, text));
+    if (!any_leaving) return any_behind;
+
+    char text[ISR_TEXT];
+    request_isr_change(p);
+    LOG_LIMITED(LOG_INFO, "replica", "%s: replicas in sync: %s", log_name(p->log),
+                requested_isr_text(p, text));
     return true;
 }
 
@@ -330,9 +379,11 @@ int32_t leading_wished_isr(const struct replica *p, int64_t own_epoch, int32_t *
     int32_t n = 1;
     ids[0] = p->all->node_id;
     epochs[0] = own_epoch;
+
     for (int32_t i = 0; i < l->n; i++) {
         const struct follower *f = &l->followers[i];
-        if ((!f->in_isr && !f->joining) || f->leaving) continue;
+        if (!is_in_requested_isr(f)) continue;
+
         ids[n] = f->broker->id;
         int64_t epoch = f->joining ? f->joining_epoch : f->broker_epoch;
         epochs[n++] = epoch == EPOCH_NOT_HEARD ? -1 : epoch;
@@ -341,27 +392,29 @@ int32_t leading_wished_isr(const struct replica *p, int64_t own_epoch, int32_t *
     return n;
 }
 
-static void end_wish(struct leading *l) {
+static void end_isr_change(struct leading *l) {
     l->wish = 0;
     for (int32_t i = 0; i < l->n; i++) l->followers[i].joining = l->followers[i].leaving = false;
 }
 
-/* Does a replica leave the ISR by it? */
-static bool count_change(const struct replica *p) {
-    bool leaves = false;
-    for (int32_t i = 0; i < p->leading->n; i++) leaves |= p->leading->followers[i].leaving;
-    atomic_fetch_add(leaves ? &p->all->counts.isr_shrinks : &p->all->counts.isr_expands, 1);
-    return leaves;
+static bool is_shrinking(const struct leading *l) {
+    for (int32_t i = 0; i < l->n; i++)
+        if (l->followers[i].leaving) return true;
+    return false;
 }
 
 /* A replica that leaves still counts until the metadata says that it has left. Before that record, the
  * metadata may require more replicas in sync than we know of. This one is then still eligible, and must have
  * everything (R-203). */
-static void adopt(struct replica *p, const struct isr_answer *a) {
+static void adopt_isr(struct replica *p, const struct isr_answer *a) {
     struct leading *l = p->leading;
     ASSERT(l && l->wish && a->leader_epoch == p->leader_epoch);
-    if (count_change(p) && a->partition_epoch > p->partition_epoch) return;
-    end_wish(l);
+
+    bool shrinks = is_shrinking(l);
+    atomic_fetch_add(shrinks ? &p->all->counts.isr_shrinks : &p->all->counts.isr_expands, 1);
+    if (shrinks && a->partition_epoch > p->partition_epoch) return;
+
+    end_isr_change(l);
     p->partition_epoch = a->partition_epoch;
     p->isr_n = 1;
     for (int32_t i = 0; i < l->n; i++) {
@@ -370,8 +423,9 @@ static void adopt(struct replica *p, const struct isr_answer *a) {
         p->isr_n += f->in_isr;
     }
     leading_check(p);
+
     if (!log_is_open(p->log) || !p->begun) return;
-    replica_move_mark(p); /* fewer may have to have it now */
+    replica_move_mark(p); /* a smaller ISR may have more in common */
     leading_look_for_joiners(p);
 }
 
@@ -379,14 +433,15 @@ bool leading_answered(struct replica *p, uint32_t wish, const struct isr_answer 
     struct leading *l = p->leading;
     if (!l || l->wish != wish) return false; /* the metadata was faster */
     if (a->error) atomic_fetch_add(&p->all->counts.isr_failed, 1);
+
     switch (a->error) {
     case KERR_NONE:
-        /* Of another epoch: newer metadata is on its way, and until then the request stands. */
-        if (a->leader_epoch == p->leader_epoch && a->partition_epoch >= p->partition_epoch) adopt(p, a);
+        /* Of another epoch: newer metadata will come, and until then the request stands. */
+        if (a->leader_epoch == p->leader_epoch && a->partition_epoch >= p->partition_epoch) adopt_isr(p, a);
         return false;
     case KERR_INELIGIBLE_REPLICA:
     case KERR_OPERATION_NOT_ATTEMPTED: /* it was not done, and will not be */
-        end_wish(l);
+        end_isr_change(l);
         l->not_before_ms = replicas_now(p->all) + REFUSED_MS;
         return false;
     case KERR_UNKNOWN_TOPIC_OR_PARTITION:
@@ -395,51 +450,62 @@ bool leading_answered(struct replica *p, uint32_t wish, const struct isr_answer 
     case KERR_INVALID_UPDATE_VERSION:
     case KERR_INVALID_REQUEST:
     case KERR_NEW_LEADER_ELECTED: return false; /* the metadata will say what has become of it */
-    default: return true;
+    default: return true;                       /* it may or may not have been done: ask again */
     }
 }
 
 /* ---- fetches ---- */
 
 int leading_knows(const struct replica *p, const struct follower_fetch *fetch) {
-    const struct follower *f = find(p->leading, fetch->id);
+    const struct follower *f = find_follower(p->leading, fetch->id);
     if (!f) return OE_NOTFOUND;
     if (fetch->broker_epoch == -1) return 0;
+
     /* The next incarnation may have been here before the metadata said so. */
     int64_t newest = atomic_load(&f->broker->epoch);
     if (f->broker_epoch > newest) newest = f->broker_epoch;
     return newest > fetch->broker_epoch ? OE_NOT_LEADER : 0;
 }
 
-void leading_heard(struct replica *p, const struct follower_fetch *fetch) {
-    struct leading *l = p->leading;
-    struct follower *f = find(l, fetch->id);
-    int64_t end = log_end_offset(p->log);
-    ASSERT(f && fetch->offset <= end);
-    int64_t before = f->end, start = f->log_start;
-    if (fetch->offset >= end) {
+/* Under steady writes a follower never fetches at the log end. If it has reached the log end of its previous
+ * fetch, it was caught up at the time of that fetch (Replica.updateFetchStateOrThrow). */
+static void record_fetch(struct follower *f, const struct follower_fetch *fetch, int64_t log_end) {
+    if (fetch->offset >= log_end) {
         if (fetch->now_ms > f->caught_up_ms) f->caught_up_ms = fetch->now_ms;
-    } else if (fetch->offset >= f->leader_end && f->fetched_ms > f->caught_up_ms)
-        f->caught_up_ms = f->fetched_ms;
+    } else if (fetch->offset >= f->leader_end) {
+        if (f->fetched_ms > f->caught_up_ms) f->caught_up_ms = f->fetched_ms;
+    }
+
     f->end = fetch->offset;
     f->log_start = fetch->log_start;
-    if (end > f->leader_end) f->leader_end = end;
+    if (log_end > f->leader_end) f->leader_end = log_end;
     f->fetched_ms = fetch->now_ms;
     f->broker_epoch = fetch->broker_epoch;
     f->heard = true;
     f->lags = false;
     ASSERT(f->end <= f->leader_end);
-    count_missing(f, false);
-    if (l->low.first && start != f->log_start) waits_reached(&l->low, leading_low_watermark(p), 0);
+    set_missing(f, false);
+}
+
+void leading_heard(struct replica *p, const struct follower_fetch *fetch) {
+    struct follower *f = find_follower(p->leading, fetch->id);
+    int64_t log_end = log_end_offset(p->log);
+    ASSERT(f && fetch->offset <= log_end);
+
+    int64_t old_end = f->end, old_start = f->log_start;
+    record_fetch(f, fetch, log_end);
+
+    if (f->log_start != old_start) wake_low_waiters(p);
     if (!f->in_isr && !f->joining) leading_look_for_joiners(p);
-    if (f->end != before) replica_move_mark(p);
+    if (f->end != old_end) replica_move_mark(p);
+
     /* This may be an earlier request that came late over another connection; a follower that is further will
      * say so again. */
-    if (f->end < before) replica_wake(p);
+    if (f->end < old_end) replica_wake(p);
 }
 
 bool leading_remembers(const struct replica *p, const struct follower_fetch *fetch) {
-    const struct follower *f = find(p->leading, fetch->id);
+    const struct follower *f = find_follower(p->leading, fetch->id);
     ASSERT(f);
     return f->end >= fetch->offset;
 }

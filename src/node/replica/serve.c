@@ -25,66 +25,87 @@ static int16_t error_of(int err) {
 static int16_t check_follower(const struct replica *p, const struct serve_request *q) {
     int err = leading_knows(p, &q->from);
     if (!err) return KERR_NONE;
-    return err == OE_NOTFOUND && q->leader_epoch >= 0 ? KERR_UNKNOWN_LEADER_EPOCH
-                                                      : KERR_NOT_LEADER_OR_FOLLOWER;
+    if (err == OE_NOTFOUND && q->leader_epoch >= 0) return KERR_UNKNOWN_LEADER_EPOCH;
+    return KERR_NOT_LEADER_OR_FOLLOWER;
 }
 
-/* Where the follower's log leaves ours. */
+/* The follower's log is a prefix of ours if we have its last epoch, at least up to its fetch offset.
+ * Otherwise the answer says where that epoch, or the next lower one, ends here. */
 static int16_t check_divergence(const struct log *log, const struct serve_request *q,
                                 struct serve_answer *a) {
+    if (q->last_epoch < 0) return KERR_NONE;
+
     int32_t epoch = -1;
     int64_t end = -1;
-    if (q->last_epoch < 0) return KERR_NONE;
     log_epoch_end(log, q->last_epoch, &epoch, &end);
     if (end < 0 || epoch < 0 || q->from.offset < a->log_start) return KERR_OFFSET_OUT_OF_RANGE;
     if (epoch >= q->last_epoch && end >= q->from.offset) return KERR_NONE;
+
     a->diverging_epoch = epoch;
     a->diverging_end = end;
     return KERR_NONE;
 }
 
-/* It is throttled, and the rate is used up: it gets nothing this time. */
-static bool is_held_back(const struct replica *p, const struct serve_request *q) {
-    if (!(atomic_load_explicit(&p->throttled, memory_order_relaxed) & THROTTLED_AS_LEADER)) return false;
-    return pace_wait_ms(&p->all->sent, q->from.now_ms) && !leading_has_in_sync(p, q->from.id);
+static bool is_throttled(const struct replica *p) {
+    return atomic_load_explicit(&p->throttled, memory_order_relaxed) & THROTTLED_AS_LEADER;
 }
 
-static void tell_marks(const struct log *log, struct serve_answer *a) {
+/* It is throttled, and the rate is used up: it gets nothing this time. */
+static bool is_held_back(const struct replica *p, const struct serve_request *q) {
+    return is_throttled(p) && pace_wait_ms(&p->all->sent, q->from.now_ms) &&
+           !leading_has_in_sync(p, q->from.id);
+}
+
+/* The bytes of a follower in sync count toward the rate, too, though it is never held back. */
+static void charge_throttle(struct replica *p, const struct serve_request *q, uint32_t bytes) {
+    if (!bytes || !is_throttled(p)) return;
+
+    if (leading_has_in_sync(p, q->from.id))
+        pace_take_freely(&p->all->sent, bytes, q->from.now_ms);
+    else
+        pace_take(&p->all->sent, bytes, q->from.now_ms);
+}
+
+static void report_offsets(const struct log *log, struct serve_answer *a) {
     a->high_watermark = log_high_watermark(log);
     a->last_stable = log_last_stable_offset(log);
     a->log_start = log_start_offset(log);
 }
 
-static int16_t serve(struct replica *p, const struct serve_request *q, struct serve_answer *a) {
+static int16_t serve_partition(struct replica *p, const struct serve_request *q, struct serve_answer *a) {
     struct log *log = p->log;
     int16_t error = replica_check_leader(p, q->leader_epoch < 0 ? -1 : q->leader_epoch);
     if (!error) error = check_follower(p, q);
     if (!error) error = error_of(replica_open(p, q->wall_ms));
     if (error) return error;
+
     /* The follower may lead next, and this replica is in sync then: it must not start over. */
     if (log_lacks_files(log)) log_keep_gaps(log);
-    tell_marks(log, a);
+
+    /* The fetch offset counts as progress only if the follower's log is a prefix of ours. */
+    report_offsets(log, a);
     error = check_divergence(log, q, a);
     if (error || a->diverging_epoch >= 0) return error;
     int64_t end = log_end_offset(log), offset = q->from.offset;
     if (offset > end || offset < a->log_start) return KERR_OFFSET_OUT_OF_RANGE;
+
     if (!q->heard || !leading_remembers(p, &q->from)) {
         leading_heard(p, &q->from);
-        tell_marks(log, a);
+        report_offsets(log, a); /* this fetch may have moved the high watermark */
     }
+
     a->more = offset < end;
-    if (a->more && is_held_back(p, q)) return KERR_NONE;
-    return a->more ? error_of(replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice))
-                   : KERR_NONE;
+    if (!a->more || is_held_back(p, q)) return KERR_NONE;
+    return error_of(replica_read(p, offset, q->max_bytes, end, q->min_one, NULL, &a->slice));
 }
 
 void serve_follower(struct replica *p, const struct serve_request *q, struct serve_answer *a) {
     *a = (struct serve_answer){.diverging_epoch = -1, .diverging_end = -1};
-    a->error = serve(p, q, a);
-    if (a->slice.len && atomic_load_explicit(&p->throttled, memory_order_relaxed) & THROTTLED_AS_LEADER)
-        (leading_has_in_sync(p, q->from.id) ? pace_take_freely : pace_take)(&p->all->sent, a->slice.len,
-                                                                            q->from.now_ms);
-    if (!a->error) return;
-    a->high_watermark = a->last_stable = a->log_start = a->diverging_epoch = -1;
-    a->more = false;
+    a->error = serve_partition(p, q, a);
+    charge_throttle(p, q, a->slice.len);
+
+    if (a->error) {
+        a->high_watermark = a->last_stable = a->log_start = a->diverging_epoch = -1;
+        a->more = false;
+    }
 }
