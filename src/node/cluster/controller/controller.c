@@ -1,4 +1,12 @@
-/* See controller.h. Here: its life, what the commands share, what time brings, producer ids. */
+/* See controller.h. Here: creating it, becoming the leader, what the commands share, periodic tasks, and
+ * producer ids.
+ *
+ * The image may come from records that Apache Kafka wrote, so the controller asserts nothing about what is in
+ * it. It asserts what it keeps beside the image, and what it decides (partition_change.c, heartbeat.c).
+ * Invariants while it leads, which controller_check asserts:
+ *   1. The index of in-sync sets matches the image on which it decides.
+ *   2. No cached topic rules are from an earlier image.
+ *   3. A broker has at most one session, and the sessions are in the order of their brokers. */
 #include "node/cluster/controller/controller.h"
 
 #include "api/allocate_producer_ids.h"
@@ -26,11 +34,13 @@ struct controller *controller_new(const struct controller_config *config) {
     if (config->voters_n)
         memcpy((void *)(uintptr_t)own->voters, config->voters,
                (size_t)config->voters_n * sizeof *config->voters);
+
     if (own->latest_mv == 0) own->latest_mv = MV_LATEST;
     if (own->max_partitions_per_batch == 0) own->max_partitions_per_batch = MAX_PARTITIONS_PER_BATCH;
     if (own->session_timeout_ms == 0) own->session_timeout_ms = SESSION_TIMEOUT_MS;
     if (own->unclean_check_ms == 0) own->unclean_check_ms = UNCLEAN_CHECK_MS;
     if (own->token_check_ms == 0) own->token_check_ms = TOKEN_CHECK_MS;
+
     own->token_secret = NULL; /* the index has it */
     random_seed(&c->random, config->seed);
     token_index_init(&c->tokens, config->token_secret, config->seed);
@@ -44,26 +54,36 @@ void controller_free(struct controller *c) {
     token_index_free(&c->tokens);
     free((char *)(uintptr_t)c->config.cluster_id);
     free((void *)(uintptr_t)c->config.voters);
-    free(c->sessions);
+    vec_free(&c->sessions);
     free(c);
 }
 
-/* What has to match the newest image. */
-static void follow(struct controller *c, struct image *image) {
+/* Call when the image has changed. */
+static void controller_check(const struct controller *c) {
+    ASSERT(c->image && c->isrs.image == c->image);
+    ASSERT(!c->rules.topic);
+    for (int i = 1; i < c->sessions.n; i++) ASSERT(c->sessions.at[i - 1].broker < c->sessions.at[i].broker);
+}
+
+static void update_indexes(struct controller *c, struct image *image) {
     isr_index_follow(&c->isrs, image);
     token_index_follow(&c->tokens, image);
 }
 
 void controller_set_image(struct controller *c, struct image *image) {
     ASSERT(c->image && image->offset >= c->image->offset);
-    follow(c, image);
+    update_indexes(c, image);
+
     struct image *old = c->image;
     c->image = image_ref(image);
     c->rules.topic = NULL;
     image_unref(old);
+    controller_check(c);
 }
 
 const struct image *controller_image(const struct controller *c) { return c->image; }
+
+/* ---- what the commands share ---- */
 
 struct api_error api_error_of(int16_t code) {
     return (struct api_error){code, kerr_message(code)};
@@ -84,15 +104,14 @@ struct api_error api_error_printf(struct arena *a, int16_t code, const char *for
 const char *topic_config(const struct controller *c, const struct topic *t, const char *name) {
     char node[16];
     snprintf(node, sizeof node, "%d", c->config.node_id);
-    const char *v = image_config(c->image, CONFIG_TOPIC, t->name, name);
-    if (!v) v = image_config(c->image, CONFIG_BROKER, node, name);
-    return v ? v : image_config(c->image, CONFIG_BROKER, "", name);
+
+    const char *value = image_config(c->image, CONFIG_TOPIC, t->name, name);
+    if (!value) value = image_config(c->image, CONFIG_BROKER, node, name);
+    if (!value) value = image_config(c->image, CONFIG_BROKER, "", name); /* the cluster's default */
+    return value;
 }
 
-static void add_begin(struct record_list *records) {
-    struct begin_transaction_record begin = {.name = KSTR("Bootstrap records")};
-    record_add_begin_transaction(records, 0, &begin);
-}
+/* ---- becoming the leader ---- */
 
 /* The level of a feature among bootstrap records; 0: none. */
 static int16_t bootstrap_level(const struct record_list *bootstrap, const char *name) {
@@ -102,6 +121,7 @@ static int16_t bootstrap_level(const struct record_list *bootstrap, const char *
         int32_t type, version;
         int head = meta_record_head(m->data, m->len, &type, &version);
         if (head < 0 || type != METADATA_FEATURE_LEVEL) continue;
+
         struct reader in = reader_of(m->data + head, m->len - (size_t)head);
         struct feature_level_record rec;
         uint8_t memory[64];
@@ -115,11 +135,15 @@ static int16_t bootstrap_level(const struct record_list *bootstrap, const char *
 }
 
 /* The records of an empty log. Features below 3.6 have no transactions: then all is one batch. */
-static void activate_empty(struct controller *c, const struct record_list *bootstrap,
-                           struct record_list *records) {
+static void add_bootstrap_records(struct controller *c, const struct record_list *bootstrap,
+                                  struct record_list *records) {
     bool transaction = bootstrap_level(bootstrap, METADATA_VERSION) >= MV_3_6_IV1;
-    if (transaction) add_begin(records);
+    if (transaction) {
+        struct begin_transaction_record begin = {.name = KSTR("Bootstrap records")};
+        record_add_begin_transaction(records, 0, &begin);
+    }
     records->atomic = !transaction;
+
     for (int32_t i = 0; i < bootstrap->n; i++)
         record_add_raw(records, bootstrap->v[i].data, bootstrap->v[i].len);
     if (bootstrap_level(bootstrap, ELR_VERSION) > 0) {
@@ -128,66 +152,77 @@ static void activate_empty(struct controller *c, const struct record_list *boots
         struct config_record rec = {CONFIG_BROKER, KSTR(""), KSTR("min.insync.replicas"), kstr_of(min_isr)};
         record_add_config(records, 0, &rec);
     }
+
     if (transaction) record_add_end_transaction(records, 0, &(struct end_transaction_record){0});
 }
 
 void controller_follow(struct controller *c, struct image *image) {
     ASSERT(!c->image);
-    follow(c, image);
+    update_indexes(c, image);
+}
+
+/* This controller has heard from nobody yet, so each unfenced broker gets a whole session timeout. */
+static void begin_sessions(struct controller *c, int64_t now_ms) {
+    c->silence_ms = INT64_MAX;
+    for (int32_t i = 0; i < image_brokers_n(c->image); i++) {
+        const struct broker *b = image_broker_at(c->image, i);
+        if (b->fenced) continue;
+
+        struct session *s = session_begin(c, b->id, b->epoch, false, now_ms);
+        s->alive = true; /* as far as the previous leader knew */
+        s->cut = true;   /* it has no connection to this one yet */
+    }
 }
 
 void controller_claim(struct controller *c, const struct controller_context *x, struct image *image,
                       bool in_transaction, const struct record_list *bootstrap, struct record_list *records) {
     controller_resign(c);
     c->image = image_ref(image);
-    follow(c, image);
-    c->silence_ms = INT64_MAX;
-    for (int32_t i = 0; i < image_brokers_n(image); i++) { /* */
-        const struct broker *b = image_broker_at(image, i);
-        if (b->fenced) continue;
-        struct session *s = session_begin(c, b->id, b->epoch, false, x->mono_ms);
-        s->alive = s->cut =
-            true; /* by what the leader before knew; no connection has told this one anything */
-    }
+    update_indexes(c, image);
+    begin_sessions(c, x->mono_ms);
+    controller_check(c);
+
     c->balance_ms = x->mono_ms + c->config.balance_check_ms;
     c->unclean_ms = x->mono_ms + c->config.unclean_check_ms;
     c->expiry_ms = x->mono_ms + c->config.token_check_ms;
     c->idle_ms = x->mono_ms + c->config.max_idle_ms;
+
     if (in_transaction) {
         struct abort_transaction_record abort = {.reason = KSTR("Controller failover")};
         record_add_abort_transaction(records, 0, &abort);
     }
-    if (image->metadata_version == 0) activate_empty(c, bootstrap, records);
+    if (image->metadata_version == 0) add_bootstrap_records(c, bootstrap, records);
 }
 
 void controller_resign(struct controller *c) {
     image_unref(c->image);
     c->image = NULL;
     c->rules.topic = NULL;
-    c->sessions_n = 0;
+    c->sessions.n = 0;
 }
 
-/* ---- what time brings ---- */
+/* ---- periodic tasks ---- */
 
 /* An idle cluster writes records to show that it is alive, for monitoring of the metadata's age; a single
  * node does not. */
-static bool idle_matters(const struct controller *c) {
+static bool writes_no_ops(const struct controller *c) {
     return c->config.max_idle_ms > 0 &&
            (image_brokers_n(c->image) > 1 || image_controllers_n(c->image) > 1 || c->config.voters_n > 1);
 }
 
 int64_t controller_due_ms(const struct controller *c) {
     if (!c->image) return INT64_MAX;
+
     int64_t due = c->silence_ms == INT64_MAX ? INT64_MAX : c->silence_ms + 1;
     if (c->config.balance_check_ms > 0 && isr_index_members(&c->isrs, OTHER_LEADS) > 0 && c->balance_ms < due)
         due = c->balance_ms;
     if (isr_index_members(&c->isrs, NO_LEADER) > 0 && c->unclean_ms < due) due = c->unclean_ms;
     if (c->image->tokens.count > 0 && c->expiry_ms < due) due = c->expiry_ms;
-    if (idle_matters(c) && c->idle_ms < due) due = c->idle_ms;
+    if (writes_no_ops(c) && c->idle_ms < due) due = c->idle_ms;
     return due;
 }
 
-/* When to look again: soon, if so much was done that there may be more. */
+/* When a task runs next: soon, if it has reached its limit, because there may be more to do. */
 static int64_t next_check(const struct controller_context *x, int32_t done, int32_t most, int64_t interval) {
     return x->mono_ms + (done < most ? interval : AGAIN_MS);
 }
@@ -196,24 +231,32 @@ void controller_catch_up(struct controller *c) { c->expiry_ms = INT64_MIN; }
 
 void controller_tick(struct controller *c, const struct controller_context *x, struct record_list *records) {
     records->atomic = false;
-    if (!c->image || sessions_fence_silent(c, x, records)) return;
+    if (!c->image) return;
+
+    /* A task that changes leaders ends the tick: the next task must decide on an image with its records. */
+    if (sessions_fence_silent(c, x, records)) return;
     if (c->config.balance_check_ms > 0 && x->mono_ms >= c->balance_ms) {
-        int32_t n = elections_add_preferred(c, records);
-        c->balance_ms = next_check(x, n, MAX_ELECTIONS, c->config.balance_check_ms);
-        if (n > 0) LOG_INFO("control", "%d partitions return to their preferred leaders", n);
+        int32_t elected = elections_add_preferred(c, records);
+        c->balance_ms = next_check(x, elected, MAX_ELECTIONS, c->config.balance_check_ms);
+        if (elected > 0) LOG_INFO("control", "%d partitions return to their preferred leaders", elected);
     }
-    if (records->n > 0) return; /* what follows must see it */
-    if (x->mono_ms >= c->unclean_ms)
-        c->unclean_ms =
-            next_check(x, elections_add_unclean(c, records), MAX_ELECTIONS, c->config.unclean_check_ms);
-    if (x->mono_ms >= c->expiry_ms)
-        c->expiry_ms =
-            next_check(x, tokens_add_expired(c, x, records), MAX_EXPIRED, c->config.token_check_ms);
-    if (idle_matters(c) && x->mono_ms >= c->idle_ms) {
+    if (records->n > 0) return;
+
+    if (x->mono_ms >= c->unclean_ms) {
+        int32_t elected = elections_add_unclean(c, records);
+        c->unclean_ms = next_check(x, elected, MAX_ELECTIONS, c->config.unclean_check_ms);
+    }
+    if (x->mono_ms >= c->expiry_ms) {
+        int32_t expired = tokens_add_expired(c, x, records);
+        c->expiry_ms = next_check(x, expired, MAX_EXPIRED, c->config.token_check_ms);
+    }
+    if (writes_no_ops(c) && x->mono_ms >= c->idle_ms) {
         c->idle_ms = x->mono_ms + c->config.max_idle_ms;
         if (records->n == 0) record_add_no_op(records, 0, &(struct no_op_record){0});
     }
 }
+
+/* ---- producer ids ---- */
 
 void controller_allocate_producer_ids(struct controller *c, const struct controller_context *x,
                                       const struct allocate_producer_ids_request *request,
@@ -222,11 +265,13 @@ void controller_allocate_producer_ids(struct controller *c, const struct control
     allocate_producer_ids_response_init(response);
     response->error_code = broker_check_epoch(c->image, request->broker_id, request->broker_epoch);
     if (response->error_code) return;
+
     int64_t first = c->image->next_producer_id < 0 ? 0 : c->image->next_producer_id;
     if (first > INT64_MAX - PRODUCER_ID_BLOCK) {
         response->error_code = KERR_UNKNOWN_SERVER_ERROR;
         return;
     }
+
     struct producer_ids_record rec = {.broker_id = request->broker_id,
                                       .broker_epoch = request->broker_epoch,
                                       .next_producer_id = first + PRODUCER_ID_BLOCK};

@@ -2,26 +2,33 @@
  * by request (electLeaders). What becomes of a partition is in partition_change.c. */
 #include "api/elect_leaders.h"
 #include "base/assert.h"
+#include "base/id_list.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/partition_change.h"
 
 #include <stdlib.h>
 
-/* The partition as it becomes when one of the three happens, with the election that its topic allows. */
-static void change(struct controller *c, const struct topic *t, int32_t index, int32_t remove, int32_t add,
-                   int32_t unclean, struct record_list *records) {
+static bool is_in_sync(const struct partition *p, int32_t broker) {
+    return id_list_has(p->isr, p->isr_n, broker);
+}
+
+/* Changes a partition because a broker leaves (remove), is unfenced (add), or has returned from a crash
+ * (unclean). The other two are NO_LEADER. The election is unclean if it must be and the topic allows it. */
+static void change_for_broker(struct controller *c, const struct topic *t, int32_t index, int32_t remove,
+                              int32_t add, int32_t unclean, struct record_list *records) {
     struct partition_change x;
     partition_change_init(&x, c, t, index, records);
     x.remove = remove;
     x.add = add;
     x.unclean = unclean;
     if (unclean_election_allowed(c, t)) x.election = ELECTION_UNCLEAN;
+
     int32_t gone = remove != NO_LEADER ? remove : unclean;
     if (broker_ids_have(x.isr, gone)) x.isr = broker_ids_without(x.arena, x.isr, broker_ids_of(&gone, 1));
     partition_change_add(&x, records);
 }
 
-/* The partitions of a list, with their topics: for (…; refs_next(&r);) uses r.t, r.p and r.index. */
+/* Iterates over one list of the index (isr_index.h). Each refs_next sets t, p and index. */
 struct refs {
     const struct image *image;
     const struct partition_ref *v;
@@ -38,58 +45,73 @@ static struct refs refs_of(struct controller *c, int32_t broker) {
 
 static bool refs_next(struct refs *r) {
     if (r->at == r->n) return false;
+
     const struct partition_ref *ref = &r->v[r->at++];
     if (!r->t || !uuid_equal(&r->t->id, &ref->topic)) r->t = image_topic_by_id(r->image, &ref->topic);
     ASSERT(r->t);
     r->index = ref->index;
     r->p = topic_partition(r->t, ref->index);
-    ASSERT(r->p);
+    ASSERT(r->p); /* the index matches the image */
     return true;
 }
 
 void elections_add(struct controller *c, int32_t remove, int32_t add, int32_t unclean,
                    struct record_list *records) {
     ASSERT((remove != NO_LEADER) + (add != NO_LEADER) + (unclean != NO_LEADER) == 1);
-    for (struct refs r = refs_of(c, remove != NO_LEADER ? remove : unclean); refs_next(&r);) {
+
+    /* A broker that is unfenced matters only to partitions without a leader: the list of NO_LEADER. */
+    int32_t list = remove != NO_LEADER ? remove : unclean;
+    for (struct refs r = refs_of(c, list); refs_next(&r);) {
         /* A broker that is fenced or stops remains eligible; one that has crashed does not. */
-        if (remove != NO_LEADER && !broker_ids_have(broker_ids_of(r.p->isr, r.p->isr_n), remove)) continue;
-        change(c, r.t, r.index, remove, add, unclean, records);
+        if (remove != NO_LEADER && !is_in_sync(r.p, remove)) continue;
+        change_for_broker(c, r.t, r.index, remove, add, unclean, records);
     }
 }
 
 void elections_add_restarted(struct controller *c, const struct broker *b, struct record_list *records) {
-    for (struct refs r = refs_of(c, b->id); refs_next(&r);)
+    for (struct refs r = refs_of(c, b->id); refs_next(&r);) {
         for (int32_t i = 0; i < r.p->replicas_n; i++) {
             if (r.p->replicas[i] != b->id) continue;
+
+            /* A clean stop says nothing about a replica whose directory has not come back. */
             if (!broker_has_dir(b, &r.p->directories[i]))
-                change(c, r.t, r.index, NO_LEADER, NO_LEADER, b->id, records);
-            else if (broker_ids_have(broker_ids_of(r.p->isr, r.p->isr_n), b->id))
+                change_for_broker(c, r.t, r.index, NO_LEADER, NO_LEADER, b->id, records);
+            else if (is_in_sync(r.p, b->id))
                 election_add(c, r.t, r.index, b->id, records);
         }
+    }
 }
 
 void election_add(struct controller *c, const struct topic *t, int32_t index, int32_t remove,
                   struct record_list *records) {
     ASSERT(remove != NO_LEADER);
-    change(c, t, index, remove, NO_LEADER, NO_LEADER, records);
+    change_for_broker(c, t, index, remove, NO_LEADER, NO_LEADER, records);
 }
 
 void elections_add_offline(struct controller *c, int32_t broker, const struct uuid *dirs, int32_t n,
                            struct record_list *records) {
-    for (struct refs r = refs_of(c, broker); refs_next(&r);)
+    for (struct refs r = refs_of(c, broker); refs_next(&r);) {
+        if (!is_in_sync(r.p, broker)) continue;
+
         for (int32_t i = 0; i < r.p->replicas_n; i++)
-            if (r.p->replicas[i] == broker && uuids_have(dirs, n, &r.p->directories[i]) &&
-                broker_ids_have(broker_ids_of(r.p->isr, r.p->isr_n), broker))
+            if (r.p->replicas[i] == broker && uuids_have(dirs, n, &r.p->directories[i]))
                 election_add(c, r.t, r.index, broker, records);
+    }
+}
+
+/* False: it changes nothing. */
+static bool run_election(struct controller *c, const struct topic *t, int32_t index, enum election election,
+                         struct record_list *records) {
+    struct partition_change x;
+    partition_change_init(&x, c, t, index, records);
+    x.election = election;
+    return partition_change_add(&x, records);
 }
 
 int32_t elections_add_preferred(struct controller *c, struct record_list *records) {
     int32_t before = records->n;
     for (struct refs r = refs_of(c, OTHER_LEADS); records->n - before < MAX_ELECTIONS && refs_next(&r);) {
-        struct partition_change x;
-        partition_change_init(&x, c, r.t, r.index, records);
-        x.election = ELECTION_PREFERRED;
-        partition_change_add(&x, records);
+        run_election(c, r.t, r.index, ELECTION_PREFERRED, records);
     }
     return records->n - before;
 }
@@ -97,11 +119,7 @@ int32_t elections_add_preferred(struct controller *c, struct record_list *record
 int32_t elections_add_unclean(struct controller *c, struct record_list *records) {
     int32_t before = records->n;
     for (struct refs r = refs_of(c, NO_LEADER); records->n - before < MAX_ELECTIONS && refs_next(&r);) {
-        struct partition_change x;
-        if (!unclean_election_allowed(c, r.t)) continue;
-        partition_change_init(&x, c, r.t, r.index, records);
-        x.election = ELECTION_UNCLEAN;
-        partition_change_add(&x, records);
+        if (unclean_election_allowed(c, r.t)) run_election(c, r.t, r.index, ELECTION_UNCLEAN, records);
     }
     return records->n - before;
 }
@@ -113,13 +131,16 @@ void eligible_keep(struct controller *c, const struct topic *t, int32_t index, i
                    struct record_list *records) {
     const struct partition *p = topic_partition(t, index);
     struct broker_ids elr = broker_ids_of(p->elr, p->elr_n);
-    struct partition_change_record rec;
     if (p->elr_n + p->last_known_elr_n == 0) return;
-    if (p->isr_n > 0 && p->isr_n >= (min_isr < p->replicas_n ? min_isr : p->replicas_n)) return;
+    int32_t enough = min_isr < p->replicas_n ? min_isr : p->replicas_n;
+    if (p->isr_n > 0 && p->isr_n >= enough) return;
+
     if (min_isr <= 1 && elr.n > 1) {
         bool last = p->last_known_elr_n == 1 && broker_ids_have(elr, p->last_known_elr[0]);
         elr = broker_ids_one(&records->arena, last ? p->last_known_elr[0] : elr.v[0]);
     }
+
+    struct partition_change_record rec;
     partition_change_record_init(&rec);
     rec.topic_id = t->id;
     rec.partition_id = index;
@@ -135,8 +156,10 @@ int16_t controller_recovered(struct controller *c, int32_t broker, int64_t epoch
     int16_t code = broker_check_epoch(c->image, broker, epoch);
     if (code) return code;
     records->atomic = false;
+
     for (struct refs r = refs_of(c, broker); refs_next(&r);) {
         if (r.p->leader != broker || r.p->leader_recovery_state != RECOVERING) continue;
+
         struct partition_change_record rec;
         partition_change_record_init(&rec);
         rec.topic_id = r.t->id;
@@ -159,7 +182,7 @@ struct work {
     int8_t type;
 };
 
-static struct api_error elect_one(struct work *w, struct kstr name, int32_t index) {
+static struct api_error elect_partition(struct work *w, struct kstr name, int32_t index) {
     const struct topic *t = image_topic_by_name(w->c->image, name.s, (size_t)name.len);
     const struct partition *p = t ? topic_partition(t, index) : NULL;
     if (!t)
@@ -168,14 +191,16 @@ static struct api_error elect_one(struct work *w, struct kstr name, int32_t inde
     if (!p)
         return api_error_printf(w->arena, KERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition as %s-%d",
                                 t->name, index);
-    if (w->type == PREFERRED ? p->leader == p->replicas[0] : p->leader != NO_LEADER)
-        return api_error_of(KERR_ELECTION_NOT_NEEDED);
-    struct partition_change x;
-    partition_change_init(&x, w->c, t, index, w->records);
-    x.election = w->type == PREFERRED ? ELECTION_PREFERRED : ELECTION_UNCLEAN;
-    if (partition_change_add(&x, w->records)) return API_OK;
-    return api_error_of(w->type == PREFERRED ? KERR_PREFERRED_LEADER_NOT_AVAILABLE
-                                             : KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
+
+    if (w->type == PREFERRED) {
+        if (p->leader == p->replicas[0]) return api_error_of(KERR_ELECTION_NOT_NEEDED);
+        if (run_election(w->c, t, index, ELECTION_PREFERRED, w->records)) return API_OK;
+        return api_error_of(KERR_PREFERRED_LEADER_NOT_AVAILABLE);
+    }
+
+    if (p->leader != NO_LEADER) return api_error_of(KERR_ELECTION_NOT_NEEDED);
+    if (run_election(w->c, t, index, ELECTION_UNCLEAN, w->records)) return API_OK;
+    return api_error_of(KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
 }
 
 /* The results of one topic; false: no memory. quiet: those that need no election are left out. */
@@ -187,10 +212,12 @@ static bool elect_topic(struct work *w, struct kstr name, const int32_t *partiti
     to->partition_result = arena_calloc(w->arena, (size_t)n, sizeof *to->partition_result);
     if (!to->partition_result) return false;
     w->response->replica_election_results_n++;
+
     for (int32_t i = 0; i < n; i++) {
         int32_t index = partitions ? partitions[i] : i;
-        struct api_error e = elect_one(w, name, index);
+        struct api_error e = elect_partition(w, name, index);
         if (quiet && e.code == KERR_ELECTION_NOT_NEEDED) continue;
+
         struct elect_leaders_response_partition_result *p = &to->partition_result[to->partition_result_n++];
         elect_leaders_response_partition_result_init(p);
         p->partition_id = index;
@@ -200,7 +227,7 @@ static bool elect_topic(struct work *w, struct kstr name, const int32_t *partiti
     return true;
 }
 
-static bool room_for_topics(struct work *w, size_t n) {
+static bool alloc_results(struct work *w, size_t n) {
     struct elect_leaders_response *out = w->response;
     out->replica_election_results = arena_calloc(w->arena, n, sizeof *out->replica_election_results);
     return out->replica_election_results != NULL;
@@ -208,7 +235,8 @@ static bool room_for_topics(struct work *w, size_t n) {
 
 static bool elect_all(struct work *w) {
     struct pmap_iter it;
-    if (!room_for_topics(w, image_topics_n(w->c->image))) return false;
+    if (!alloc_results(w, image_topics_n(w->c->image))) return false;
+
     pmap_iterate(&w->c->image->topics_by_id, &it);
     for (const struct topic *t; (t = pmap_next(&it));) {
         struct kstr name = {arena_strndup(w->arena, t->name, (size_t)t->name_len), t->name_len};
@@ -218,7 +246,7 @@ static bool elect_all(struct work *w) {
 }
 
 static bool elect_named(struct work *w, const struct elect_leaders_request *request) {
-    if (!room_for_topics(w, (size_t)request->topic_partitions_n)) return false;
+    if (!alloc_results(w, (size_t)request->topic_partitions_n)) return false;
     for (int32_t i = 0; i < request->topic_partitions_n; i++) {
         const struct elect_leaders_request_topic_partitions *t = &request->topic_partitions[i];
         if (!elect_topic(w, t->topic, t->partitions, t->partitions_n, false)) return false;
@@ -226,12 +254,13 @@ static bool elect_named(struct work *w, const struct elect_leaders_request *requ
     return true;
 }
 
-/* All that was asked for, with the error that concerns all. */
+/* Drops the records, and answers every partition of the request with the same error. */
 static void fail_all(struct work *w, const struct elect_leaders_request *request, struct api_error e) {
     record_list_truncate(w->records, 0);
     elect_leaders_response_init(w->response);
     w->response->error_code = e.code;
-    if (request->topic_partitions_n <= 0 || !room_for_topics(w, (size_t)request->topic_partitions_n)) return;
+    if (request->topic_partitions_n <= 0 || !alloc_results(w, (size_t)request->topic_partitions_n)) return;
+
     for (int32_t i = 0; i < request->topic_partitions_n; i++) {
         const struct elect_leaders_request_topic_partitions *t = &request->topic_partitions[i];
         struct elect_leaders_response_replica_election_result *to =
@@ -256,10 +285,12 @@ void controller_elect_leaders(struct controller *c, const struct controller_cont
                  api_error_printf(x->arena, KERR_INVALID_REQUEST, "Unknown election type %d", w.type));
         return;
     }
+
+    /* A null list means every partition. */
     bool ok = request->topic_partitions_n < 0 ? elect_all(&w) : elect_named(&w, request);
-    if (ok && records->n > MAX_RECORDS_PER_OP)
-        fail_all(&w, request, api_error_of(KERR_POLICY_VIOLATION));
-    else if (!ok)
+    if (!ok)
         fail_all(&w, request, api_error_of(KERR_UNKNOWN_SERVER_ERROR));
+    else if (records->n > MAX_RECORDS_PER_OP)
+        fail_all(&w, request, api_error_of(KERR_POLICY_VIOLATION));
     records->atomic = false;
 }

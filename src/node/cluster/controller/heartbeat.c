@@ -19,7 +19,6 @@
 #include "api/broker_heartbeat.h"
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/state.h"
 #include "records/metadata.h"
@@ -36,10 +35,10 @@ enum { DOUBT_MS = 100 };
 /* ---- sessions ---- */
 
 static int32_t place_of(const struct controller *c, int32_t broker) {
-    int32_t lo = 0, hi = c->sessions_n;
+    int32_t lo = 0, hi = c->sessions.n;
     while (lo < hi) {
         int32_t mid = lo + (hi - lo) / 2;
-        if (c->sessions[mid].broker < broker)
+        if (c->sessions.at[mid].broker < broker)
             lo = mid + 1;
         else
             hi = mid;
@@ -49,34 +48,30 @@ static int32_t place_of(const struct controller *c, int32_t broker) {
 
 struct session *session_find(const struct controller *c, int32_t broker, int64_t epoch) {
     int32_t at = place_of(c, broker);
-    struct session *s = at < c->sessions_n ? &c->sessions[at] : NULL;
+    struct session *s = at < c->sessions.n ? &c->sessions.at[at] : NULL;
     return s && s->broker == broker && s->epoch == epoch ? s : NULL;
 }
 
 /* A session may end after that time. */
-static void look_after(struct controller *c, int64_t ms) {
+static void check_sessions_at(struct controller *c, int64_t ms) {
     if (ms < c->silence_ms) c->silence_ms = ms;
 }
 
-static void heard(struct controller *c, struct session *s, int64_t now_ms) {
+static void renew_session(struct controller *c, struct session *s, int64_t now_ms) {
     s->heard_ms = now_ms;
     s->doubted_ms = 0;
-    if (!s->own) look_after(c, now_ms + c->config.session_timeout_ms);
+    if (!s->own) check_sessions_at(c, now_ms + c->config.session_timeout_ms);
 }
 
 struct session *session_begin(struct controller *c, int32_t broker, int64_t epoch, bool own, int64_t now_ms) {
     int32_t at = place_of(c, broker);
-    if (at == c->sessions_n || c->sessions[at].broker != broker) {
-        if (c->sessions_n == c->sessions_cap) {
-            c->sessions_cap = c->sessions_cap ? c->sessions_cap * 2 : 4;
-            c->sessions = xrealloc(c->sessions, (size_t)c->sessions_cap * sizeof *c->sessions);
-        }
-        memmove(c->sessions + at + 1, c->sessions + at, (size_t)(c->sessions_n++ - at) * sizeof *c->sessions);
-    }
-    struct session *s = &c->sessions[at];
+    if (at == c->sessions.n || c->sessions.at[at].broker != broker)
+        vec_insert(&c->sessions, at, (struct session){0});
+
+    struct session *s = &c->sessions.at[at];
     *s = (struct session){
         .broker = broker, .epoch = epoch, .metadata = -1, .shutdown = -1, .alive = own, .own = own};
-    heard(c, s, now_ms);
+    renew_session(c, s, now_ms);
     return s;
 }
 
@@ -98,7 +93,9 @@ static int64_t lowest_active_offset(const struct controller *c, int64_t committe
         const struct broker *b = image_broker_at(c->image, i);
         const struct session *s = session_find(c, b->id, b->epoch);
         if (b->fenced || (s && s->shutdown >= 0)) continue;
-        int64_t has = !s ? -1 : s->own ? committed : s->metadata;
+
+        int64_t has = -1;
+        if (s) has = s->own ? committed : s->metadata;
         if (has < lowest) lowest = has;
     }
     return lowest;
@@ -112,17 +109,32 @@ static enum broker_state next_state(const struct controller *c, const struct con
         if (b->in_controlled_shutdown) return FENCED;
         return !want_fence && q->current_metadata_offset >= b->registered ? UNFENCED : FENCED;
     }
+
     bool leads = isr_index_leads(&c->isrs, b->id) > 0;
-    if (s->shutdown >= 0)
-        return leads || s->shutdown > lowest_active_offset(c, x->committed) ? CONTROLLED_SHUTDOWN
-                                                                            : SHUTDOWN_NOW;
+    if (s->shutdown >= 0) {
+        bool must_wait = leads || s->shutdown > lowest_active_offset(c, x->committed);
+        return must_wait ? CONTROLLED_SHUTDOWN : SHUTDOWN_NOW;
+    }
     if (want_fence) return q->want_shut_down ? SHUTDOWN_NOW : FENCED;
     if (!q->want_shut_down) return UNFENCED;
     return leads ? CONTROLLED_SHUTDOWN : SHUTDOWN_NOW;
 }
 
-static void enter(struct controller *c, const struct broker *b, enum broker_state next,
-                  struct record_list *records) {
+/* The table at the top of this file, and R-152. */
+static void check_next_state(const struct controller *c, const struct broker *b, enum broker_state next,
+                             const struct broker_heartbeat_request *q, bool want_fence, bool lost_dir) {
+    bool unfences = b->fenced && next == UNFENCED;
+    bool stops_in_order = !b->fenced && !want_fence && next == SHUTDOWN_NOW;
+
+    ASSERT(!unfences ||
+           (q->current_metadata_offset >= b->registered && !b->in_controlled_shutdown && !lost_dir));
+    ASSERT(next != UNFENCED || (!want_fence && !q->want_shut_down));
+    ASSERT(next != CONTROLLED_SHUTDOWN || !b->fenced);
+    ASSERT(!stops_in_order || isr_index_leads(&c->isrs, b->id) == 0);
+}
+
+static void add_state_records(struct controller *c, const struct broker *b, enum broker_state next,
+                              struct record_list *records) {
     int16_t code = 0;
     if (next == UNFENCED)
         code = controller_unfence_broker(c, b->id, b->epoch, records);
@@ -133,7 +145,7 @@ static void enter(struct controller *c, const struct broker *b, enum broker_stat
     ASSERT(code == 0);
 }
 
-static void tell(const struct broker *b, const struct session *s, enum broker_state next) {
+static void log_next_state(const struct broker *b, const struct session *s, enum broker_state next) {
     if (next == UNFENCED && b->fenced)
         LOG_INFO("control", "broker %d (epoch %lld) is unfenced", b->id, (long long)b->epoch);
     else if (next == CONTROLLED_SHUTDOWN && s->shutdown < 0)
@@ -177,19 +189,24 @@ void controller_heartbeat(struct controller *c, const struct controller_context 
     broker_heartbeat_response_init(response);
     response->error_code = broker_check_epoch(c->image, request->broker_id, request->broker_epoch);
     if (response->error_code) return;
+
     const struct broker *b = image_broker(c->image, request->broker_id);
     struct uuid *left = arena_alloc(&records->arena, (size_t)(b->dirs_n + 1) * sizeof *left);
     ASSERT(left);
     int32_t left_n, offline = newly_offline(c, b, request, left, &left_n);
     struct session *s = session_of(c, b, x->mono_ms);
     bool no_disk = offline > 0 && left_n == 0;
-    enum broker_state next = next_state(c, x, b, s, request, request->want_fence || no_disk);
+    bool want_fence = request->want_fence || no_disk;
+
+    enum broker_state next = next_state(c, x, b, s, request, want_fence);
     /* R-152, **stricter**: a fenced broker that has just lost a directory is not unfenced with the same
      * records that say so, for it could be elected for what it has lost. It asks again. */
     if (offline > 0 && b->fenced && next == UNFENCED) next = FENCED;
-    tell(b, s, next);
+    check_next_state(c, b, next, request, want_fence, offline > 0);
+    log_next_state(b, s, next);
+
     records->atomic = false;
-    enter(c, b, next, records);
+    add_state_records(c, b, next, records);
     if (offline > 0 && !no_disk) {
         /* In the other states it leaves everything anyway. */
         if (next == UNFENCED)
@@ -200,7 +217,8 @@ void controller_heartbeat(struct controller *c, const struct controller_context 
     if (request->cordoned_log_dirs_n >= 0)
         controller_cordon(c, b->id, b->epoch, request->cordoned_log_dirs, request->cordoned_log_dirs_n,
                           records);
-    heard(c, s, x->mono_ms);
+
+    renew_session(c, s, x->mono_ms);
     s->cut = false;
     s->alive = next != SHUTDOWN_NOW;
     s->metadata = request->current_metadata_offset;
@@ -208,6 +226,7 @@ void controller_heartbeat(struct controller *c, const struct controller_context 
         s->shutdown = -1;
     else if (s->shutdown < 0)
         s->shutdown = x->next_offset + records->n - 1;
+
     response->is_caught_up = request->current_metadata_offset >= b->registered;
     response->is_fenced = next == FENCED || next == SHUTDOWN_NOW;
     response->should_shut_down = next == SHUTDOWN_NOW;
@@ -232,12 +251,12 @@ void controller_cut(struct controller *c, int32_t broker, int64_t epoch) {
 
 /* A silent broker is checked twice. If this process itself was paused for a while, it reads in between what
  * brokers have sent. */
-static bool is_gone(struct controller *c, struct session *s, int64_t now_ms) {
+static bool has_expired(struct controller *c, struct session *s, int64_t now_ms) {
     int64_t end = s->heard_ms + c->config.session_timeout_ms;
     if (s->own) return false;
     if (now_ms > end && !s->doubted_ms) s->doubted_ms = now_ms;
     if (s->doubted_ms) end = s->doubted_ms + DOUBT_MS;
-    if (now_ms <= end) look_after(c, end);
+    if (now_ms <= end) check_sessions_at(c, end);
     return now_ms > end;
 }
 
@@ -249,14 +268,16 @@ bool sessions_fence_silent(struct controller *c, const struct controller_context
     for (int32_t i = 0; i < image_brokers_n(c->image); i++) {
         const struct broker *b = image_broker_at(c->image, i);
         if (b->fenced) continue;
-        if (!is_gone(c, session_of(c, b, x->mono_ms), x->mono_ms)) continue;
+        if (!has_expired(c, session_of(c, b, x->mono_ms), x->mono_ms)) continue;
         if (silent)
-            look_after(c, x->mono_ms - 1); /* one at a time, so that the next sees what became of it */
+            check_sessions_at(c, x->mono_ms - 1); /* one at a time, so that the next sees what became of it */
         else
             silent = b;
     }
     if (!silent) return false;
+
     struct session *s = session_find(c, silent->id, silent->epoch);
+    ASSERT(s && !s->own); /* a broker in this process sends no heartbeats */
     LOG_WARN("control", "broker %d is fenced: it has sent no heartbeat for %lld ms", silent->id,
              (long long)(x->mono_ms - s->heard_ms));
     s->alive = false;

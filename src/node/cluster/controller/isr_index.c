@@ -8,7 +8,6 @@
 
 #include "base/assert.h"
 #include "base/id_list.h"
-#include "base/mem.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -24,10 +23,10 @@ static bool belongs(const struct partition *p, int32_t broker) {
 
 /* Where the list of the broker is, or belongs. */
 static int32_t place_of(const struct isr_index *x, int32_t broker) {
-    int32_t lo = 0, hi = x->n;
+    int32_t lo = 0, hi = x->lists.n;
     while (lo < hi) {
         int32_t mid = lo + (hi - lo) / 2;
-        if (x->lists[mid].broker < broker)
+        if (x->lists.at[mid].broker < broker)
             lo = mid + 1;
         else
             hi = mid;
@@ -35,21 +34,16 @@ static int32_t place_of(const struct isr_index *x, int32_t broker) {
     return lo;
 }
 
-static const struct isr_list *find(const struct isr_index *x, int32_t broker) {
+static const struct isr_list *find_list(const struct isr_index *x, int32_t broker) {
     int32_t at = place_of(x, broker);
-    return at < x->n && x->lists[at].broker == broker ? &x->lists[at] : NULL;
+    return at < x->lists.n && x->lists.at[at].broker == broker ? &x->lists.at[at] : NULL;
 }
 
 static struct isr_list *list_of(struct isr_index *x, int32_t broker) {
     int32_t at = place_of(x, broker);
-    if (at < x->n && x->lists[at].broker == broker) return &x->lists[at];
-    if (x->n == x->cap) {
-        x->cap = x->cap ? x->cap * 2 : 8;
-        x->lists = xrealloc(x->lists, (size_t)x->cap * sizeof *x->lists);
-    }
-    memmove(x->lists + at + 1, x->lists + at, (size_t)(x->n++ - at) * sizeof *x->lists);
-    x->lists[at] = (struct isr_list){.broker = broker};
-    return &x->lists[at];
+    if (at < x->lists.n && x->lists.at[at].broker == broker) return &x->lists.at[at];
+    vec_insert(&x->lists, at, (struct isr_list){.broker = broker});
+    return &x->lists.at[at];
 }
 
 /* ---- following ---- */
@@ -61,24 +55,20 @@ struct change {
     const struct partition *before, *after; /* or NULL */
 };
 
-static void join(const struct change *c, int32_t broker) {
+static void add_member(const struct change *c, int32_t broker) {
     if (belongs(c->before, broker)) return;
     struct isr_list *l = list_of(c->index, broker);
-    if (l->n == l->cap) {
-        l->cap = l->cap ? l->cap * 2 : 16;
-        l->refs = xrealloc(l->refs, (size_t)l->cap * sizeof *l->refs);
-    }
-    l->refs[l->n++] = (struct partition_ref){*c->topic, c->partition};
+    vec_push(&l->refs, (struct partition_ref){*c->topic, c->partition});
     l->members++;
 }
 
-static void leave(const struct change *c, int32_t broker) {
+static void remove_member(const struct change *c, int32_t broker) {
     if (!belongs(c->after, broker)) list_of(c->index, broker)->members--;
 }
 
 /* Every broker to which p belongs. */
-static void each(const struct change *c, const struct partition *p,
-                 void (*call)(const struct change *c, int32_t broker)) {
+static void each_member(const struct change *c, const struct partition *p,
+                        void (*call)(const struct change *c, int32_t broker)) {
     if (!p) return;
     for (int32_t i = 0; i < p->isr_n; i++)
         if (!id_list_has(p->isr, i, p->isr[i])) call(c, p->isr[i]);
@@ -97,8 +87,8 @@ static void topic_changed(void *ctx, void *before, void *after) {
         c.before = c.partition < was_n ? was->partitions[c.partition] : NULL;
         c.after = c.partition < is_n ? is->partitions[c.partition] : NULL;
         if (c.before == c.after) continue;
-        each(&c, c.before, leave);
-        each(&c, c.after, join);
+        each_member(&c, c.before, remove_member);
+        each_member(&c, c.after, add_member);
         if (c.before) list_of(c.index, c.before->leader)->leads--;
         if (c.after) list_of(c.index, c.after->leader)->leads++;
     }
@@ -113,58 +103,62 @@ static int by_partition(const void *a, const void *b) {
 }
 
 /* Leaves what is true, once. */
-static void tidy(struct isr_list *l, const struct image *image) {
+static void drop_stale_entries(struct isr_list *l, const struct image *image) {
     const struct topic *t = NULL;
     int32_t n = 0;
-    for (int32_t i = 0; i < l->n && l->members > 0; i++) {
-        const struct partition_ref *r = &l->refs[i];
+    for (int32_t i = 0; i < l->refs.n && l->members > 0; i++) {
+        const struct partition_ref *r = &l->refs.at[i];
         if (!t || !uuid_equal(&t->id, &r->topic)) t = image_topic_by_id(image, &r->topic);
-        if (t && belongs(topic_partition(t, r->index), l->broker)) l->refs[n++] = *r;
+        if (t && belongs(topic_partition(t, r->index), l->broker)) l->refs.at[n++] = *r;
     }
-    l->n = n;
+    l->refs.n = n;
     if (n > l->members) {
-        qsort(l->refs, (size_t)n, sizeof *l->refs, by_partition);
-        l->n = 0;
+        qsort(l->refs.at, (size_t)n, sizeof *l->refs.at, by_partition);
+        l->refs.n = 0;
         for (int32_t i = 0; i < n; i++)
-            if (i == 0 || by_partition(&l->refs[i], &l->refs[l->n - 1]) != 0) l->refs[l->n++] = l->refs[i];
+            if (i == 0 || by_partition(&l->refs.at[i], &l->refs.at[l->refs.n - 1]) != 0)
+                l->refs.at[l->refs.n++] = l->refs.at[i];
     }
-    ASSERT(l->n == l->members);
+    ASSERT(l->refs.n == l->members);
 }
 
 void isr_index_follow(struct isr_index *x, struct image *image) {
     const struct pmap none = {.kind = image->topics_by_id.kind};
     struct image *before = x->image;
-    ASSERT(before || x->n == 0);
+    ASSERT(before || x->lists.n == 0);
     pmap_diff(before ? &before->topics_by_id : &none, &image->topics_by_id, topic_changed, x);
     x->image = image_ref(image);
     image_unref(before);
-    for (int32_t i = 0; i < x->n; i++)
-        if (x->lists[i].n / 2 > x->lists[i].members + SLACK) tidy(&x->lists[i], image);
+
+    vec_each (l, &x->lists) {
+        ASSERT(l->leads >= 0 && l->members <= l->refs.n);
+        if (l->refs.n / 2 > l->members + SLACK) drop_stale_entries(l, image);
+    }
 }
 
 void isr_index_free(struct isr_index *x) {
-    for (int32_t i = 0; i < x->n; i++) free(x->lists[i].refs);
-    free(x->lists);
+    vec_each (l, &x->lists) vec_free(&l->refs);
+    vec_free(&x->lists);
     image_unref(x->image);
     *x = (struct isr_index){0};
 }
 
 int32_t isr_index_leads(const struct isr_index *x, int32_t broker) {
-    const struct isr_list *l = find(x, broker);
+    const struct isr_list *l = find_list(x, broker);
     return l ? l->leads : 0;
 }
 
 int32_t isr_index_members(const struct isr_index *x, int32_t broker) {
-    const struct isr_list *l = find(x, broker);
+    const struct isr_list *l = find_list(x, broker);
     return l ? l->members : 0;
 }
 
 const struct partition_ref *isr_index_get(struct isr_index *x, int32_t broker, int32_t *n) {
     int32_t at = place_of(x, broker);
     *n = 0;
-    if (at == x->n || x->lists[at].broker != broker) return NULL;
-    struct isr_list *l = &x->lists[at];
-    if (l->n != l->members) tidy(l, x->image);
-    *n = l->n;
-    return l->refs;
+    if (at == x->lists.n || x->lists.at[at].broker != broker) return NULL;
+    struct isr_list *l = &x->lists.at[at];
+    if (l->refs.n != l->members) drop_stale_entries(l, x->image);
+    *n = l->refs.n;
+    return l->refs.at;
 }

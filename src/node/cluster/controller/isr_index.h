@@ -5,6 +5,7 @@
 #ifndef OTTLA_NODE_CLUSTER_CONTROLLER_ISR_INDEX_H
 #define OTTLA_NODE_CLUSTER_CONTROLLER_ISR_INDEX_H
 
+#include "base/vec.h"
 #include "node/cluster/image/image.h"
 
 /* A pseudo broker for partitions that are not led by their preferred replica, including those without a
@@ -18,15 +19,13 @@ struct partition_ref {
 
 struct isr_list {
     int32_t broker;
-    int32_t members, leads;     /* how many partitions it belongs to, and leads */
-    struct partition_ref *refs; /* all of those, besides some that it has left, and some twice */
-    int32_t n, cap;
+    int32_t members, leads;         /* how many partitions it belongs to, and leads */
+    VEC(struct partition_ref) refs; /* all of those, besides some that it has left, and some twice */
 };
 
 struct isr_index {
-    struct image *image;    /* the image that it matches; a reference. NULL: it is empty */
-    struct isr_list *lists; /* in order of brokers */
-    int32_t n, cap;
+    struct image *image;        /* the image that it matches; a reference. NULL: it is empty */
+    VEC(struct isr_list) lists; /* in order of brokers */
 };
 
 /* Updates it to another image, of which it takes a reference. The cost depends on the difference, which is

@@ -5,59 +5,65 @@
  * acceptable: active, with its directory online. If no replica is left, there is no leader, and the last one
  * is remembered. It may return, even after a crash, as the only choice, which counts as unclean. The rules
  * are R-120 to R-127 and R-140 to R-143 of docs/replication.md; comments mark where we are stricter than the
- * reference. */
+ * reference.
+ *
+ * Invariants, which check_decision asserts. They follow from the decision alone, whatever the image holds:
+ *   1. A leader that the record names is acceptable, and in the in-sync set.
+ *   2. An election is unclean only if the caller allows that, or if the last leader returns. The leader is
+ *      then alone in the in-sync set and recovering, and nobody is eligible.
+ *   3. Replicas are eligible only while too few are in sync. None of them is in sync, leads, or has just
+ *      returned from a crash. */
 #include "node/cluster/controller/partition_change.h"
 
 #include "base/assert.h"
+#include "base/id_list.h"
 #include "base/log.h"
 #include "kafka/features/version.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-static bool same(struct broker_ids a, const int32_t *v, int32_t n) {
+static bool same_ids(struct broker_ids a, const int32_t *v, int32_t n) {
     return a.n == n && (n == 0 || memcmp(a.v, v, (size_t)n * sizeof *v) == 0);
 }
 
-static struct broker_ids ids_room(struct arena *a, int32_t n) {
+static struct broker_ids alloc_ids(struct arena *a, int32_t n) {
     struct broker_ids l = {arena_alloc(a, (size_t)(n + 1) * sizeof(int32_t)), 0};
     ASSERT(l.v);
     return l;
 }
 
-bool broker_ids_have(struct broker_ids l, int32_t id) {
-    for (int32_t i = 0; i < l.n; i++)
-        if (l.v[i] == id) return true;
-    return false;
-}
+bool broker_ids_have(struct broker_ids l, int32_t id) { return id_list_has(l.v, l.n, id); }
 
-static struct broker_ids pick(struct arena *a, struct broker_ids from, struct broker_ids by, bool have) {
-    struct broker_ids l = ids_room(a, from.n);
+static struct broker_ids filter_ids(struct arena *a, struct broker_ids from, struct broker_ids by,
+                                    bool have) {
+    struct broker_ids l = alloc_ids(a, from.n);
     for (int32_t i = 0; i < from.n; i++)
         if (broker_ids_have(by, from.v[i]) == have) l.v[l.n++] = from.v[i];
     return l;
 }
 
 struct broker_ids broker_ids_without(struct arena *a, struct broker_ids l, struct broker_ids gone) {
-    return pick(a, l, gone, false);
+    return filter_ids(a, l, gone, false);
 }
 
 struct broker_ids broker_ids_within(struct arena *a, struct broker_ids l, struct broker_ids kept) {
-    return pick(a, l, kept, true);
+    return filter_ids(a, l, kept, true);
 }
 
 struct broker_ids broker_ids_one(struct arena *a, int32_t id) {
-    struct broker_ids l = ids_room(a, 1);
+    struct broker_ids l = alloc_ids(a, 1);
     l.v[l.n++] = id;
     return l;
 }
 
-/* ---- what the topic wants ---- */
+/* ---- the topic's configuration ---- */
 
 /* Partitions of a topic come one after another, so the answer is kept for the next. min.insync.replicas
  * counts as far as the first partition has replicas (getTopicEffectiveMinIsr). */
-static void know_rules(struct controller *c, const struct topic *t) {
+static void load_topic_rules(struct controller *c, const struct topic *t) {
     if (c->rules.topic == t) return;
+
     const char *min = topic_config(c, t, "min.insync.replicas");
     const char *unclean = topic_config(c, t, "unclean.leader.election.enable");
     const struct partition *first = topic_partition(t, 0);
@@ -68,15 +74,16 @@ static void know_rules(struct controller *c, const struct topic *t) {
 }
 
 bool unclean_election_allowed(struct controller *c, const struct topic *t) {
-    know_rules(c, t);
+    load_topic_rules(c, t);
     return c->rules.unclean;
 }
 
 void partition_change_init(struct partition_change *x, struct controller *c, const struct topic *t,
                            int32_t index, struct record_list *records) {
     const struct partition *p = topic_partition(t, index);
-    ASSERT(p);
-    know_rules(c, t);
+    ASSERT(p && c->isrs.image == c->image);
+    load_topic_rules(c, t);
+
     *x = (struct partition_change){.image = c->image,
                                    .topic = t,
                                    .p = p,
@@ -111,37 +118,47 @@ bool directory_online(const struct image *image, const struct partition *p, int3
     return false;
 }
 
-/* R-155, **stricter**: if there is no leader, the directory in which the replica appears counts, not the
- * former one. */
-static bool acceptable(const struct partition_change *x, int32_t id) {
+/* Can the broker lead, whatever records it has? */
+static bool is_acceptable(const struct partition_change *x, int32_t id) {
     if (id == x->remove || id == x->unclean) return false;
+    /* The image does not show yet that x->add is being unfenced. */
     if (id != x->add && !broker_is_active(x->image, id)) return false;
+
+    /* R-155, **stricter**: without a leader, the directory in which the replica appears counts. Otherwise the
+     * present one does, even if the replica moves with this change. */
     if (id == x->moved && x->p->leader == NO_LEADER)
         return broker_has_dir(image_broker(x->image, id), &x->moved_to);
-    return directory_online(x->image, x->p,
-                            id); /* as it is now, also when the replica moves with this change */
+    return directory_online(x->image, x->p, id);
 }
 
 static bool may_lead(const struct partition_change *x, int32_t id) {
     bool candidate = broker_ids_have(x->isr, id) || (x->isr.n == 0 && broker_ids_have(x->elr, id));
-    return candidate && acceptable(x, id);
+    return candidate && is_acceptable(x, id);
 }
 
-static int32_t elect(const struct partition_change *x, bool *unclean) {
-    const struct partition *p = x->p;
-    *unclean = false;
-    if (x->election == ELECTION_PREFERRED && x->replicas.n > 0 && may_lead(x, x->replicas.v[0]))
-        return x->replicas.v[0];                  /* */
-    if (may_lead(x, p->leader)) return p->leader; /* */
+/* A replica that has every committed record, or NO_LEADER. */
+static int32_t elect_clean(const struct partition_change *x) {
+    bool wants_first = x->election == ELECTION_PREFERRED && x->replicas.n > 0;
+    if (wants_first && may_lead(x, x->replicas.v[0])) return x->replicas.v[0]; /* */
+    if (may_lead(x, x->p->leader)) return x->p->leader;                        /* */
+
     for (int32_t i = 0; i < x->replicas.n; i++)
         if (may_lead(x, x->replicas.v[i])) return x->replicas.v[i];
-    *unclean = true;
-    if (x->elr_on && x->elr.n == 0 && x->isr.n == 0 && p->last_known_elr_n == 1 &&
-        acceptable(x, p->last_known_elr[0]))
-        return p->last_known_elr[0];                                               /* */
-    for (int32_t i = 0; x->election == ELECTION_UNCLEAN && i < x->replicas.n; i++) /* */
-        if (acceptable(x, x->replicas.v[i])) return x->replicas.v[i];
-    *unclean = false;
+    return NO_LEADER;
+}
+
+/* A replica that may lack committed records, or NO_LEADER. */
+static int32_t elect_unclean(const struct partition_change *x) {
+    const struct partition *p = x->p;
+
+    /* if nobody is in sync or eligible, the last leader may return, whatever the topic allows. */
+    bool none_left = x->elr_on && x->elr.n == 0 && x->isr.n == 0;
+    if (none_left && p->last_known_elr_n == 1 && is_acceptable(x, p->last_known_elr[0]))
+        return p->last_known_elr[0];
+
+    if (x->election != ELECTION_UNCLEAN) return NO_LEADER; /* */
+    for (int32_t i = 0; i < x->replicas.n; i++)
+        if (is_acceptable(x, x->replicas.v[i])) return x->replicas.v[i];
     return NO_LEADER;
 }
 
@@ -153,11 +170,12 @@ static int by_id(const void *a, const void *b) {
 /* R-122: the members that were in sync or eligible, are not in sync any more, and did not crash, while too
  * few are in sync. **Stricter**: the reference also keeps members that are no longer replicas, which R-121
  * forbids. */
-static void target_elr(struct partition_change *x) {
+static void compute_elr(struct partition_change *x) {
     const struct partition *p = x->p;
     if (!x->elr_on) return;
-    x->elr = ids_room(x->arena, p->elr_n + p->isr_n);
+    x->elr = alloc_ids(x->arena, p->elr_n + p->isr_n);
     if (x->isr.n >= x->min_isr) return;
+
     for (int32_t i = 0; i < p->elr_n + p->isr_n; i++) {
         int32_t id = i < p->elr_n ? p->elr[i] : p->isr[i - p->elr_n];
         if (!broker_ids_have(x->isr, id) && !broker_ids_have(x->elr, id) && id != x->unclean &&
@@ -167,21 +185,30 @@ static void target_elr(struct partition_change *x) {
     qsort(x->elr.v, (size_t)x->elr.n, sizeof(int32_t), by_id);
 }
 
-/* Sets the leader in the record when it changes. */
-static void set_leader(struct partition_change *x, struct partition_change_record *rec) {
-    bool unclean;
-    int32_t leader = elect(x, &unclean);
-    if (leader == x->p->leader) return;
+/* Sets the leader in the record if it changes. True: by an unclean election. */
+static bool set_leader(struct partition_change *x, struct partition_change_record *rec) {
+    int32_t leader = elect_clean(x);
+    bool unclean = false;
+    if (leader == NO_LEADER) {
+        leader = elect_unclean(x);
+        unclean = leader != NO_LEADER;
+    }
+    if (leader == x->p->leader) return false;
+    rec->leader = leader;
+
+    /* An eligible replica that is elected moves to the in-sync set. */
     if (broker_ids_have(x->elr, leader)) {
         x->isr = broker_ids_one(x->arena, leader);
         x->elr = broker_ids_without(x->arena, x->elr, x->isr);
         if (x->min_isr <= 1) x->elr.n = 0; /* it is enough alone, and the others will fall behind */
     }
-    rec->leader = leader;
-    if (!unclean) return;
-    rec->isr = broker_ids_one(x->arena, leader).v;
-    rec->isr_n = 1;
-    if (x->p->leader_recovery_state != RECOVERING) rec->leader_recovery_state = RECOVERING;
+
+    if (unclean) {
+        rec->isr = broker_ids_one(x->arena, leader).v;
+        rec->isr_n = 1;
+        if (x->p->leader_recovery_state != RECOVERING) rec->leader_recovery_state = RECOVERING;
+    }
+    return unclean;
 }
 
 /* The last leader is remembered when the partition loses it, and forgotten when there is one again. */
@@ -208,35 +235,44 @@ static bool all_in(struct broker_ids some, struct broker_ids all) {
  * in sync remains, and, if the number of replicas shrinks, all remaining ones are in sync. **Stricter**: it
  * also waits if the remaining ones in sync would be fewer than min.insync.replicas, and fewer than now
  * (R-143). */
-static void end_reassignment(struct partition_change *x) {
+static void complete_reassignment(struct partition_change *x) {
     if (x->adding.n == 0 && x->removing.n == 0) return;
+
     struct broker_ids isr = broker_ids_without(x->arena, x->isr, x->removing);
     struct broker_ids left = broker_ids_without(x->arena, x->replicas, x->removing);
     int32_t enough = x->min_isr < left.n ? x->min_isr : left.n;
+
     if (x->removing.n > 0 && (isr.n == 0 || left.n == 0)) return;
-    if (!all_in(x->adding, isr) || (x->adding.n < x->removing.n && !all_in(left, isr))) return;
+    if (!all_in(x->adding, isr)) return;
+    if (x->adding.n < x->removing.n && !all_in(left, isr)) return;
     if (isr.n < enough && isr.n < x->isr.n) return;
+
     x->isr = isr;
     x->replicas = left;
     x->adding.n = x->removing.n = 0;
 }
 
-/* The directory of each replica: as it was, or the default of the new one. */
+/* A replica keeps its directory unless it moves. A new replica gets its broker's default. */
+static struct uuid directory_of(const struct partition_change *x, int32_t id) {
+    if (id == x->moved) return x->moved_to;
+
+    int32_t place = id_list_find(x->p->replicas, x->p->replicas_n, id);
+    return place >= 0 ? x->p->directories[place] : broker_default_dir(x->image, id);
+}
+
 static void set_directories(const struct partition_change *x, struct partition_change_record *rec) {
     const struct partition *p = x->p;
-    if (x->moved == NO_LEADER && same(x->replicas, p->replicas, p->replicas_n)) return;
+    if (x->moved == NO_LEADER && same_ids(x->replicas, p->replicas, p->replicas_n)) return;
+
     struct uuid *dirs = arena_alloc(x->arena, (size_t)(x->replicas.n + 1) * sizeof *dirs);
     ASSERT(dirs);
     bool changed = x->replicas.n != p->replicas_n;
     for (int32_t i = 0; i < x->replicas.n; i++) {
-        int32_t was = 0, id = x->replicas.v[i];
-        while (was < p->replicas_n && p->replicas[was] != id) was++;
-        dirs[i] = id == x->moved        ? x->moved_to
-                  : was < p->replicas_n ? p->directories[was]
-                                        : broker_default_dir(x->image, id);
+        dirs[i] = directory_of(x, x->replicas.v[i]);
         changed |= i < p->replicas_n && !uuid_equal(&dirs[i], &p->directories[i]);
     }
     if (!changed) return;
+
     rec->directories = dirs;
     rec->directories_n = x->replicas.n;
 }
@@ -244,45 +280,83 @@ static void set_directories(const struct partition_change *x, struct partition_c
 static void set_assignment(const struct partition_change *x, struct partition_change_record *rec) {
     const struct partition *p = x->p;
     if (x->replicas.n > 0 && x->image->metadata_version >= MV_3_7_IV2) set_directories(x, rec);
-    if (x->replicas.n > 0 && !same(x->replicas, p->replicas, p->replicas_n)) {
+    if (x->replicas.n > 0 && !same_ids(x->replicas, p->replicas, p->replicas_n)) {
         rec->replicas = x->replicas.v;
         rec->replicas_n = x->replicas.n;
     }
-    if (!same(x->removing, p->removing, p->removing_n)) {
+    if (!same_ids(x->removing, p->removing, p->removing_n)) {
         rec->removing_replicas = x->removing.v;
         rec->removing_replicas_n = x->removing.n;
     }
-    if (!same(x->adding, p->adding, p->adding_n)) {
+    if (!same_ids(x->adding, p->adding, p->adding_n)) {
         rec->adding_replicas = x->adding.v;
         rec->adding_replicas_n = x->adding.n;
     }
 }
 
-/* ---- all of it ---- */
+/* ---- the record ---- */
 
-static bool nothing_in(const struct partition_change_record *r) {
+static bool is_empty_record(const struct partition_change_record *r) {
     return r->isr_n < 0 && r->leader == LEADER_STAYS && r->eligible_leader_replicas_n < 0 &&
            r->last_known_elr_n < 0 && r->leader_recovery_state == -1 && r->replicas_n < 0 &&
            r->adding_replicas_n < 0 && r->removing_replicas_n < 0 && r->directories_n < 0;
 }
 
-/* Both sets, once the leader is known. */
-static void set_isr(struct partition_change *x, struct partition_change_record *rec) {
+/* Sets the in-sync and the eligible replicas, once the leader is known. */
+static void set_isr(struct partition_change *x, struct partition_change_record *rec, bool unclean) {
     const struct partition *p = x->p;
-    bool clean = rec->isr_n < 0;
-    if (!clean || !x->elr_on) x->elr.n = 0;
-    if (!same(x->elr, p->elr, p->elr_n)) {
+
+    /* After an unclean election, the new leader's log counts, and no other replica is known to have it. */
+    if (unclean || !x->elr_on) x->elr.n = 0;
+    if (!same_ids(x->elr, p->elr, p->elr_n)) {
         rec->eligible_leader_replicas = x->elr.v;
         rec->eligible_leader_replicas_n = x->elr.n;
     }
+
     /* Without eligible replicas the last one stays in sync. */
-    if (clean && (x->isr.n > 0 || x->elr_on) && !same(x->isr, p->isr, p->isr_n)) {
+    if (!unclean && (x->isr.n > 0 || x->elr_on) && !same_ids(x->isr, p->isr, p->isr_n)) {
         rec->isr = x->isr.v;
         rec->isr_n = x->isr.n;
     }
-    struct broker_ids now =
-        rec->isr_n < 0 ? broker_ids_of(p->isr, p->isr_n) : broker_ids_of(rec->isr, rec->isr_n);
-    ASSERT(rec->leader < 0 || (broker_ids_have(now, rec->leader) && !broker_ids_have(x->elr, rec->leader)));
+}
+
+static struct broker_ids isr_after(const struct partition *p, const struct partition_change_record *rec) {
+    return rec->isr_n < 0 ? broker_ids_of(p->isr, p->isr_n) : broker_ids_of(rec->isr, rec->isr_n);
+}
+
+/* a replica that leaves the assignment needs a new leader epoch, even if the leader stays. */
+static bool drops_replica(const struct partition_change *x) {
+    return !all_in(broker_ids_of(x->p->replicas, x->p->replicas_n), x->replicas);
+}
+
+/* before 3.6, so does a smaller in-sync set (KAFKA-15021). */
+static bool shrinks_isr_before_3_6(const struct partition_change *x,
+                                   const struct partition_change_record *rec) {
+    if (x->image->metadata_version >= MV_3_6_IV1 - 1) return false;
+    return !all_in(broker_ids_of(x->p->isr, x->p->isr_n), isr_after(x->p, rec));
+}
+
+/* The invariants at the top of this file. */
+static void check_decision(const struct partition_change *x, const struct partition_change_record *rec,
+                           bool unclean) {
+    const struct partition *p = x->p;
+
+    ASSERT(rec->leader < 0 ||
+           (is_acceptable(x, rec->leader) && broker_ids_have(isr_after(p, rec), rec->leader)));
+
+    if (unclean) {
+        bool was_last_leader = p->last_known_elr_n == 1 && rec->leader == p->last_known_elr[0];
+        ASSERT(x->election == ELECTION_UNCLEAN || was_last_leader);
+        ASSERT(rec->isr_n == 1 && x->elr.n == 0);
+        ASSERT(rec->leader_recovery_state == RECOVERING || p->leader_recovery_state == RECOVERING);
+    }
+
+    ASSERT(x->elr.n == 0 || x->isr.n < x->min_isr);
+    for (int32_t i = 0; i < x->elr.n; i++) {
+        int32_t id = x->elr.v[i];
+        ASSERT(broker_ids_have(x->replicas, id) && !broker_ids_have(x->isr, id));
+        ASSERT(id != x->unclean && (rec->leader < 0 || id != rec->leader));
+    }
 }
 
 bool partition_change_add(struct partition_change *x, struct record_list *records) {
@@ -291,22 +365,23 @@ bool partition_change_add(struct partition_change *x, struct record_list *record
     partition_change_record_init(rec);
     rec->topic_id = x->topic->id;
     rec->partition_id = x->index;
-    end_reassignment(x);
-    target_elr(x);
-    set_leader(x, rec);
-    bool unclean = rec->isr_n >= 0;
-    /* R-120: a replica that leaves the assignment, and before 3.6 a smaller in-sync set (KAFKA-15021), need a
-     * new leader epoch, too. */
-    if (rec->leader == LEADER_STAYS && !all_in(broker_ids_of(p->replicas, p->replicas_n), x->replicas))
-        rec->leader = p->leader;
-    set_isr(x, rec);
-    if (x->image->metadata_version < MV_3_6_IV1 - 1 && rec->leader == LEADER_STAYS && rec->isr_n >= 0 &&
-        !all_in(broker_ids_of(p->isr, p->isr_n), broker_ids_of(rec->isr, rec->isr_n)))
-        rec->leader = p->leader;
+
+    /* Each step needs the result of the one before: the replicas, the eligible ones, the leader, the ISR. */
+    complete_reassignment(x);
+    compute_elr(x);
+    bool unclean = set_leader(x, rec);
+    set_isr(x, rec, unclean);
+
+    /* A record that names a leader raises the leader epoch, even if it is the same one. */
+    if (rec->leader == LEADER_STAYS && drops_replica(x)) rec->leader = p->leader;
+    check_decision(x, rec, unclean);
+    if (rec->leader == LEADER_STAYS && shrinks_isr_before_3_6(x, rec)) rec->leader = p->leader;
+
     set_last_leader(x, rec);
     set_assignment(x, rec);
     if (!unclean && x->recovery != p->leader_recovery_state) rec->leader_recovery_state = x->recovery;
-    if (nothing_in(rec)) return false;
+    if (is_empty_record(rec)) return false;
+
     if (unclean && x->replicas.n > 1) /* an only replica has all that there is */
         LOG_LIMITED(LOG_WARN, "control", "%s-%d: unclean election of broker %d; records may be lost",
                     x->topic->name, x->index, rec->leader);

@@ -3,6 +3,7 @@
 #define OTTLA_NODE_CLUSTER_CONTROLLER_STATE_H
 
 #include "base/kstr.h"
+#include "base/vec.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/controller/controller.h"
 #include "node/cluster/controller/isr_index.h"
@@ -26,11 +27,10 @@ struct controller {
     struct controller_config config;
     struct image *image; /* NULL: we do not lead */
     struct random random;
-    struct isr_index isrs;     /* also while we do not lead */
-    struct token_index tokens; /* likewise */
-    struct session *sessions;  /* in order of brokers */
-    int32_t sessions_n, sessions_cap;
-    int64_t silence_ms; /* no session ends before; monotonic, as are the next four */
+    struct isr_index isrs;        /* also while we do not lead */
+    struct token_index tokens;    /* likewise */
+    VEC(struct session) sessions; /* in order of brokers */
+    int64_t silence_ms;           /* no session ends before; monotonic, as are the next four */
     int64_t balance_ms, unclean_ms, expiry_ms, idle_ms; /* when it is time for these */
     struct { /* of the topic that was asked for last in this image */
         const struct topic *topic;
