@@ -12,6 +12,7 @@
 #include "base/io/sim/sim_host.h"
 #include "base/mem.h"
 #include "base/random.h"
+#include "base/vec.h"
 
 enum { VALUE_LEAST = 8 };
 
@@ -29,7 +30,7 @@ void history_init(struct history *h, const char *name, int partitions) {
 void history_free(struct history *h) {
     for (int p = 0; p < h->partitions_n; p++) {
         free(h->partitions[p].at);
-        free(h->partitions[p].sequences);
+        vec_free(&h->partitions[p].sequences);
     }
     free(h->records);
 }
@@ -133,11 +134,10 @@ static void check_once(struct history *h, uint32_t number, const struct history_
 /* A leader accepts any first sequence number of a producer that it does not know, as the reference does. In a
  * cluster this may happen, because the batch before was refused for lack of replicas. */
 static struct history_sequence *sequence_of(struct history_partition *p, int64_t id, int32_t first) {
-    for (int i = 0; i < p->sequences_n; i++)
-        if (p->sequences[i].id == id) return &p->sequences[i];
-    p->sequences = xrealloc(p->sequences, (size_t)(p->sequences_n + 1) * sizeof *p->sequences);
-    p->sequences[p->sequences_n] = (struct history_sequence){.id = id, .next = first};
-    return &p->sequences[p->sequences_n++];
+    for (int i = 0; i < p->sequences.n; i++)
+        if (p->sequences.at[i].id == id) return &p->sequences.at[i];
+    vec_push(&p->sequences, (struct history_sequence){.id = id, .next = first});
+    return &p->sequences.at[p->sequences.n - 1];
 }
 
 static void check_whole(struct history *h, const struct history_seen *r) {
@@ -165,7 +165,7 @@ void history_read(struct history *h, const struct history_seen *r) {
 
 void history_whole_begin(struct history *h, int32_t partition) {
     h->partitions[partition].next = 0;
-    h->partitions[partition].sequences_n = 0;
+    h->partitions[partition].sequences.n = 0;
 }
 
 void history_whole_end(struct history *h, int32_t partition) {

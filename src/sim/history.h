@@ -32,6 +32,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/vec.h"
+
 enum { HISTORY_PARTITIONS = 8, HISTORY_GROUPS = 8, HISTORY_VALUE_MAX = 4096, HISTORY_UNKNOWN = 256 };
 
 struct sent_record {
@@ -53,8 +55,7 @@ struct history_partition {
     int64_t end; /* the offset after the last acknowledged record */
     /* While the whole partition is read: */
     int64_t next; /* the next offset */
-    struct history_sequence *sequences;
-    int sequences_n;
+    VEC(struct history_sequence) sequences;
 };
 
 struct history_group {

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/record/record.h"
 #include "node/cluster/image/snapshot.h"
 #include "node/cluster/log/node.h"
@@ -27,7 +28,7 @@ void watch_free(struct watch *w) {
     for (int t = 0; t < WATCH_TOPICS; t++)
         for (int p = 0; p < HISTORY_PARTITIONS; p++) {
             free(w->partitions[t][p].batches);
-            free(w->partitions[t][p].leaders);
+            vec_free(&w->partitions[t][p].leaders);
         }
     free(w->images);
     free(w->epochs);
@@ -66,11 +67,10 @@ struct look {
 
 static void check_leader(const struct look *l, int t, int32_t index, const struct partition *p) {
     struct watch_partition *known = &l->w->partitions[t][index];
-    while (known->leaders_n <= p->leader_epoch) {
-        known->leaders = xrealloc(known->leaders, (size_t)(known->leaders_n + 1) * sizeof *known->leaders);
-        known->leaders[known->leaders_n++] = LEADER_UNKNOWN;
+    while (known->leaders.n <= p->leader_epoch) {
+        vec_push(&known->leaders, LEADER_UNKNOWN);
     }
-    int32_t *leader = &known->leaders[p->leader_epoch];
+    int32_t *leader = &known->leaders.at[p->leader_epoch];
     if (*leader != LEADER_UNKNOWN && *leader != p->leader)
         history_broken(l->h, "C1: epoch %d of %s-%d is led by %d, node %d says by %d", p->leader_epoch,
                        watch_topics[t], index, *leader, l->n->id, p->leader);

@@ -17,6 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/vec.h"
 #include "sim/history.h"
 
 struct cluster;
@@ -30,9 +31,8 @@ extern const bool watch_is_compacted[WATCH_TOPICS];
 struct watch_partition {
     uint64_t *batches; /* hashes of batches (or records) by first offset; 0: none, or unknown */
     size_t cap;
-    int64_t end;      /* the highest high watermark so far */
-    int32_t *leaders; /* by epoch; LEADER_UNKNOWN: not reported yet */
-    int32_t leaders_n;
+    int64_t end;          /* the highest high watermark so far */
+    VEC(int32_t) leaders; /* by epoch; LEADER_UNKNOWN: not reported yet */
 };
 
 /* An epoch of the quorum, as reported by the nodes; 0: not reported. */

@@ -6,6 +6,7 @@
 #include "base/io/clock.h"
 #include "base/io/loop.h"
 #include "base/io/thread.h"
+#include "base/vec.h"
 #include "node/quota/pace.h"
 #include "node/replica/brokers.h"
 #include "node/replica/replica.h"
@@ -13,6 +14,10 @@
 
 struct fetchers;
 struct isr;
+
+struct replica_list {
+    VEC_OF(struct replica *);
+};
 
 struct replicas {
     struct rwlock lock; /* protects by_name, by_id and each topic's `replicas` */
@@ -33,9 +38,8 @@ struct replicas {
     struct laggards {
         struct mutex lock; /* of the list */
         /* partitions led here with a follower that may be behind; each with a reference */
-        struct replica **all;
-        size_t n, cap;
-        bool posted;        /* the timer runs, or the letter that sets it is on its way */
+        struct replica_list watched;
+        bool posted;        /* the timer runs, or the mail that sets it is in flight */
         struct timer timer; /* control thread */
         struct mail mail;
         bool stopped;

@@ -7,43 +7,35 @@
 
 #include "base/assert.h"
 #include "base/container_of.h"
-#include "base/mem.h"
+#include "base/vec.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
 #include "node/storage/log.h"
 
 enum { LOCKS_MS = 50 };
 
-static void add(struct laggards *l, struct replica *p) {
-    if (l->n == l->cap) {
-        l->cap = l->cap ? 2 * l->cap : 16;
-        l->all = xrealloc(l->all, l->cap * sizeof *l->all);
-    }
-    l->all[l->n++] = p;
-}
-
 void laggards_watch(struct replicas *rs, struct replica *p) {
     struct laggards *l = &rs->laggards;
     ASSERT(!p->watched && p->leading);
     p->watched = true;
     mutex_lock(&l->lock);
-    add(l, replica_ref(p));
+    vec_push(&l->watched, replica_ref(p));
     bool post = !l->posted;
     l->posted = true;
     mutex_unlock(&l->lock);
     if (post) loop_post(rs->ops.control, &l->mail);
 }
 
-static void arm(struct replicas *rs) {
+static void set_timer(struct replicas *rs) {
     struct loop *c = rs->ops.control;
     int64_t every = rs->ops.lag_max_ms / 2;
     if (!rs->laggards.stopped) loop_timer_set(c, &rs->laggards.timer, loop_now(c) + (every > 0 ? every : 1));
 }
 
-static void on_mail(struct mail *m) { arm(container_of(m, struct replicas, laggards.mail)); }
+static void on_mail(struct mail *m) { set_timer(container_of(m, struct replicas, laggards.mail)); }
 
 /* True: it stays in the list. */
-static bool look(struct replica *p, int64_t now_ms, int wait_ms) {
+static bool check_partition(struct replica *p, int64_t now_ms, int wait_ms) {
     if (log_must_be_read(p->log)) return true; /* its lock may be held for long, and no follower was served */
     if (!log_lock_within(p->log, wait_ms)) return true;
     bool behind = p->leading && leading_look_for_laggards(p, now_ms);
@@ -55,24 +47,27 @@ static bool look(struct replica *p, int64_t now_ms, int wait_ms) {
 void laggards_look(struct replicas *rs) {
     struct laggards *l = &rs->laggards;
     int64_t now_ms = replicas_now(rs);
+
+    /* The list is taken out, because laggards_watch takes its lock while it holds a log's. */
     mutex_lock(&l->lock);
-    struct replica **all = l->all;
-    size_t n = l->n, kept = 0;
-    l->all = NULL;
-    l->n = l->cap = 0;
+    struct replica_list taken = l->watched;
+    l->watched = (struct replica_list){0};
     mutex_unlock(&l->lock);
-    for (size_t i = 0; i < n; i++) {
+
+    int kept = 0;
+    vec_each (p, &taken) {
         /* Many logs may be on a disk that hangs: they share one time limit. */
         int64_t left = now_ms + LOCKS_MS - replicas_now(rs);
-        if (look(all[i], now_ms, left > 0 ? (int)left : 0))
-            all[kept++] = all[i];
+        if (check_partition(*p, now_ms, left > 0 ? (int)left : 0))
+            taken.at[kept++] = *p;
         else
-            replica_unref(all[i]);
+            replica_unref(*p);
     }
+
     mutex_lock(&l->lock);
-    for (size_t i = 0; i < kept; i++) add(l, all[i]);
+    for (int i = 0; i < kept; i++) vec_push(&l->watched, taken.at[i]);
     mutex_unlock(&l->lock);
-    free(all);
+    vec_free(&taken);
 }
 
 static void on_timer(struct timer *t) {
@@ -80,9 +75,9 @@ static void on_timer(struct timer *t) {
     struct laggards *l = &rs->laggards;
     laggards_look(rs);
     mutex_lock(&l->lock);
-    bool again = l->posted = l->n > 0;
+    bool again = l->posted = l->watched.n > 0;
     mutex_unlock(&l->lock);
-    if (again) arm(rs);
+    if (again) set_timer(rs);
 }
 
 void laggards_init(struct replicas *rs) {
@@ -97,9 +92,7 @@ void laggards_stop(struct replicas *rs) {
 }
 
 void laggards_free(struct replicas *rs) {
-    for (size_t i = 0; i < rs->laggards.n; i++) replica_unref(rs->laggards.all[i]);
-    free(rs->laggards.all);
-    rs->laggards.all = NULL;
-    rs->laggards.n = rs->laggards.cap = 0;
+    vec_each (p, &rs->laggards.watched) replica_unref(*p);
+    vec_free(&rs->laggards.watched);
     mutex_destroy(&rs->laggards.lock);
 }

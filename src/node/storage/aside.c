@@ -12,6 +12,7 @@
 #include "base/io/space.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "node/storage/logdir_internal.h"
 
 #define CUT_PREFIX ".ottla-cut-"
@@ -36,8 +37,7 @@ struct aside_file {
 
 static void list_add(struct logdir *d, const struct aside_file *f) {
     mutex_lock(&d->lock);
-    d->aside = xrealloc(d->aside, ((size_t)d->aside_count + 1) * sizeof *f);
-    d->aside[d->aside_count++] = *f;
+    vec_push(&d->aside, *f);
     mutex_unlock(&d->lock);
 }
 
@@ -60,8 +60,8 @@ void aside_found(struct logdir *d, const char *name) {
 }
 
 void aside_free(struct logdir *d) {
-    for (int i = 0; i < d->aside_count; i++) free(d->aside[i].records.path);
-    free(d->aside);
+    for (int i = 0; i < d->aside.n; i++) free(d->aside.at[i].records.path);
+    vec_free(&d->aside);
 }
 
 /* Takes a file out of the list that is too old, or the oldest cut one if those are too many. NULL: none. */
@@ -69,18 +69,18 @@ static char *take_surplus(struct logdir *d, int64_t now_ms) {
     int64_t cut_bytes = 0;
     int cut_files = 0, oldest_cut = -1, surplus = -1;
     mutex_lock(&d->lock);
-    for (int i = 0; i < d->aside_count; i++) {
-        const struct aside_file *f = &d->aside[i];
+    for (int i = 0; i < d->aside.n; i++) {
+        const struct aside_file *f = &d->aside.at[i];
         if (now_ms - f->records.time_ms > KEPT_MS) surplus = i;
         if (f->lost) continue;
         cut_bytes += f->size;
         cut_files++;
-        if (oldest_cut < 0 || f->records.time_ms < d->aside[oldest_cut].records.time_ms) oldest_cut = i;
+        if (oldest_cut < 0 || f->records.time_ms < d->aside.at[oldest_cut].records.time_ms) oldest_cut = i;
     }
     if (cut_bytes > CUT_BYTES || cut_files > CUT_FILES) surplus = oldest_cut;
 
-    char *path = surplus < 0 ? NULL : d->aside[surplus].records.path;
-    if (path) d->aside[surplus] = d->aside[--d->aside_count];
+    char *path = surplus < 0 ? NULL : d->aside.at[surplus].records.path;
+    if (path) vec_swap_remove(&d->aside, surplus);
     mutex_unlock(&d->lock);
     return path;
 }
@@ -92,11 +92,11 @@ void aside_trim(struct logdir *d, int64_t now_ms) {
 void logdir_each_loss(struct logdir *d, void (*each)(void *to, const struct lost_records *lost), void *to) {
     int count = 0;
     mutex_lock(&d->lock);
-    struct lost_records *losses = xcalloc((size_t)d->aside_count + 1, sizeof *losses);
-    for (int i = 0; i < d->aside_count; i++) {
-        if (!d->aside[i].lost) continue;
-        losses[count] = d->aside[i].records;
-        losses[count++].path = xstrdup(d->aside[i].records.path);
+    struct lost_records *losses = xcalloc((size_t)d->aside.n + 1, sizeof *losses);
+    for (int i = 0; i < d->aside.n; i++) {
+        if (!d->aside.at[i].lost) continue;
+        losses[count] = d->aside.at[i].records;
+        losses[count++].path = xstrdup(d->aside.at[i].records.path);
     }
     mutex_unlock(&d->lock);
 
@@ -177,7 +177,7 @@ static bool is_known_loss(struct log *l, int64_t from, int64_t to) {
     struct logdir *d = l->dir;
     bool known = false;
     mutex_lock(&d->lock);
-    for (const struct aside_file *f = d->aside; f != d->aside + d->aside_count; f++)
+    for (const struct aside_file *f = d->aside.at; f != d->aside.at + d->aside.n; f++)
         known |= f->lost && uuid_equal(&f->records.topic_id, &l->topic_id) &&
                  f->records.partition == l->partition && f->records.from == from && f->records.to == to;
     mutex_unlock(&d->lock);

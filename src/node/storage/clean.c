@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "node/storage/clean_internal.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/logdir.h"
@@ -100,15 +101,14 @@ static int find_aborts(struct cleaning *c) {
         struct abort_entry *e;
         int n, err = segment_read_aborts(l, &l->open->segments[i], &e, &n);
         if (err) return err;
-        if (n) c->aborts = xrealloc(c->aborts, (size_t)(c->abort_count + n) * sizeof *e);
         for (int k = 0; k < n && !complete; k++) {
             if (e[k].last_offset >= l->start && e[k].first_offset < c->first_uncleanable)
-                c->aborts[c->abort_count++] = e[k];
+                vec_push(&c->aborts, e[k]);
             complete = e[k].last_stable >= c->first_uncleanable;
         }
         free(e);
     }
-    if (c->abort_count) qsort(c->aborts, (size_t)c->abort_count, sizeof *c->aborts, by_first_offset);
+    if (c->aborts.n) qsort(c->aborts.at, (size_t)c->aborts.n, sizeof *c->aborts.at, by_first_offset);
     return 0;
 }
 
@@ -192,7 +192,7 @@ static int clean_group(struct cleaning *c, struct clean_txns *txns, int first, i
     f.last = last;
     if (!err) err = clean_segment_write(c, &f, first, count, &new);
     if (!err) err = clean_swap(c, first, count, &new);
-    free(f.aborts);
+    vec_free(&f.aborts);
     free(last);
     c->stats->segments_before += count;
     c->stats->segments_after++;
@@ -203,7 +203,7 @@ static int clean_groups(struct cleaning *c) {
     struct clean_txns txns;
     int count = 0, err = 0;
     while (count < c->count && c->sources[count].base <= c->map.latest) count++;
-    clean_txns_init(&txns, c->aborts, c->abort_count);
+    clean_txns_init(&txns, c->aborts.at, c->aborts.n);
     for (int i = 0; i < count && !err;) {
         int n = group_size(c, i, count);
         err = clean_group(c, &txns, i, n);
@@ -287,7 +287,7 @@ int cleaner_clean(struct clean_pick *p, const struct clean_options *o, struct cl
     offset_map_free(&c.map);
     codec_destroy(c.codec);
     free(c.sources);
-    free(c.aborts);
+    vec_free(&c.aborts);
     err = conclude(p->log, err, s);
     logdir_release(p->log);
     p->log = NULL;

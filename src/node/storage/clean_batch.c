@@ -19,7 +19,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/record/hole.h"
 #include "kafka/record/record.h"
 
@@ -40,12 +40,8 @@ struct kept {
 };
 
 static void keep_abort(struct clean_filter *f, const struct abort_entry *a) {
-    if (f->abort_count == f->abort_cap) {
-        f->abort_cap = f->abort_cap ? 2 * f->abort_cap : 8;
-        f->aborts = xrealloc(f->aborts, (size_t)f->abort_cap * sizeof *f->aborts);
-    }
-    f->aborts[f->abort_count++] =
-        (struct txn_end){a->producer_id, a->first_offset, a->last_offset, a->last_stable, true, true};
+    vec_push(&f->aborts,
+             (struct txn_end){a->producer_id, a->first_offset, a->last_offset, a->last_stable, true, true});
 }
 
 static bool is_last_of_producer(const struct clean_filter *f, const uint8_t *b) {

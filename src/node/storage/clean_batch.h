@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "base/strbuf.h"
+#include "base/vec.h"
 #include "kafka/record/compress.h"
 #include "node/storage/clean_txns.h"
 #include "node/storage/cleaner.h"
@@ -30,8 +31,7 @@ struct clean_filter {
     struct codec *codec;
     struct clean_stats *stats;
     /* the aborted transactions whose markers are kept */
-    struct txn_end *aborts;
-    int abort_count, abort_cap;
+    VEC(struct txn_end) aborts;
 };
 
 /* Appends what remains of the batch (whole, checked) to out. 0, OE_CORRUPT, OE_LIMIT, OE_NOMEM,

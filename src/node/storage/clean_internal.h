@@ -2,6 +2,7 @@
 #ifndef OTTLA_NODE_STORAGE_CLEAN_INTERNAL_H
 #define OTTLA_NODE_STORAGE_CLEAN_INTERNAL_H
 
+#include "base/vec.h"
 #include "node/storage/clean_batch.h"
 #include "node/storage/cleaner.h"
 #include "node/storage/log_internal.h"
@@ -39,8 +40,7 @@ struct cleaning {
     int64_t decided; /* every marker that the last stable offset results from lies below it */
     struct clean_source *sources;
     int count;
-    struct abort_entry *aborts; /* ascending by first offset */
-    int abort_count;
+    VEC(struct abort_entry) aborts; /* ascending by first offset */
     struct offset_map map;
     struct codec *codec;
     int64_t old_horizon_ms; /* for messages that cannot have one */

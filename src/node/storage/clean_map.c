@@ -70,9 +70,9 @@ int clean_map_build(struct cleaning *c) {
     while (first < c->count && c->sources[first].end <= c->first_dirty) first++;
     if (first == c->count) return 0;
     /* Transactions that ended below would be taken for open ones. */
-    struct abort_entry *aborts = xcalloc((size_t)c->abort_count + 1, sizeof *aborts);
-    for (int i = 0; i < c->abort_count; i++)
-        if (c->aborts[i].last_offset >= c->sources[first].base) aborts[skip++] = c->aborts[i];
+    struct abort_entry *aborts = xcalloc((size_t)c->aborts.n + 1, sizeof *aborts);
+    for (int i = 0; i < c->aborts.n; i++)
+        if (c->aborts.at[i].last_offset >= c->sources[first].base) aborts[skip++] = c->aborts.at[i];
     clean_txns_init(&txns, aborts, skip);
     for (int i = first; i < c->count && !more; i++) more = add_segment(c, &txns, i);
     clean_txns_free(&txns);

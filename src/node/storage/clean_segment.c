@@ -109,8 +109,8 @@ static int finish(struct cleaning *c, struct clean_filter *f, struct segment *s)
         segment_add_time(s);
         err = flush_indexes(s);
     }
-    if (!err && f->abort_count && !(err = create(c, 3, s->base, &txns))) {
-        err = aborts_append(txns, f->aborts, f->abort_count);
+    if (!err && f->aborts.n && !(err = create(c, 3, s->base, &txns))) {
+        err = aborts_append(txns, f->aborts.at, f->aborts.n);
         s->has_aborts = true;
     }
     ASSERT(err ||

@@ -17,7 +17,7 @@
 #include "base/err.h"
 #include "base/io/thread.h"
 #include "base/log.h"
-#include "base/mem.h"
+#include "base/vec.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
 
@@ -30,8 +30,7 @@ struct part {
 
 struct work {
     struct file *active; /* .log */
-    struct part *parts;
-    int count, cap;
+    VEC(struct part) parts;
     int64_t target;
     char *epochs; /* NULL: they are durable */
     bool dir, metadata;
@@ -42,11 +41,7 @@ struct work {
 };
 
 static void add(struct work *w, int64_t base, const char *suffix) {
-    if (w->count == w->cap) {
-        w->cap = w->cap ? 2 * w->cap : 4;
-        w->parts = xrealloc(w->parts, (size_t)w->cap * sizeof *w->parts);
-    }
-    w->parts[w->count++] = (struct part){base, suffix};
+    vec_push(&w->parts, (struct part){base, suffix});
 }
 
 /* With the lock: what is to be synced. */
@@ -91,7 +86,7 @@ static int sync_part(struct fs *fs, struct work *w, const struct part *p) {
 /* Without the lock. */
 static int sync_all(struct fs *fs, const char *parent, struct work *w) {
     int err = w->epochs ? epochs_sync(fs, w->path, w->epochs) : 0;
-    for (int i = 0; i < w->count && !err; i++) err = sync_part(fs, w, &w->parts[i]);
+    for (int i = 0; i < w->parts.n && !err; i++) err = sync_part(fs, w, &w->parts.at[i]);
     if (!err && w->active) err = file_datasync(w->active);
     if (!err && w->metadata) err = identity_sync(fs, w->path);
     if (!err && w->dir) err = fs_sync_dir(fs, w->path);
@@ -156,7 +151,7 @@ static int run_flush(struct log *l, int64_t now_ms) {
         ASSERT(l->recovery_point >= w.target && l->recovery_point <= l->end);
     }
     file_unref(w.active);
-    free(w.parts);
+    vec_free(&w.parts);
     cond_broadcast(&o->flushed);
     return err ? log_failed(l, err, "flushing") : 0;
 }

@@ -21,6 +21,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "node/storage/key_internal.h"
 #include "node/storage/logdir.h"
 
@@ -103,16 +104,14 @@ void key_index_leave(struct log *l) {
 /* ---- files that are not needed ---- */
 
 struct bases {
-    int64_t *at;
-    size_t n, cap;
+    VEC_OF(int64_t);
 };
 
 static void see_name(void *to, const char *name, bool is_dir) {
     struct bases *all = to;
     if (strncmp(name, KEYS_FILE "-", sizeof KEYS_FILE) != 0) return;
-    if (all->n == all->cap) all->at = xrealloc(all->at, (all->cap = 2 * all->cap + 16) * sizeof *all->at);
     int64_t base = strtoll(name + sizeof KEYS_FILE, NULL, 10);
-    if (base >= 0) all->at[all->n++] = base;
+    if (base >= 0) vec_push(all, base);
 }
 
 static bool is_usable(const struct log *l) {
@@ -137,12 +136,12 @@ static void sweep(struct log *l, const struct key_step *step) {
     log_unlock(l);
     fs_list(log_fs(l), dir, see_name, &all);
     log_lock(l);
-    for (size_t i = 0; i < all.n && is_usable(l); i++) {
+    for (int i = 0; i < all.n && is_usable(l); i++) {
         if (is_expired(l->keys, step) || (l->open && !has_segment(l, all.at[i])))
             key_index_drop(l, all.at[i]);
         if (i % 16 == 15) log_let_others(l);
     }
-    free(all.at);
+    vec_free(&all);
     l->keys->swept = true;
 }
 

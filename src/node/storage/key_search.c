@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/record/key_hash.h"
 #include "node/storage/key_internal.h"
 
@@ -34,8 +35,7 @@ struct visit {
     struct place at, end; /* what is before `at` has been answered */
     bool rolled, damaged;
     int64_t unknown; /* bytes */
-    struct stretch *noted;
-    int noted_n, noted_cap;
+    VEC(struct stretch) noted;
 };
 
 static void add_range(struct key_search *s, struct key_range r) {
@@ -77,11 +77,8 @@ static void search_drafts(struct visit *v, const struct key_draft *d) {
         struct place from = {d->first_offset, d->span.from};
         keys += d->keys;
         for (int b = 0; b < d->span.blocks_n; b++) {
-            if (v->noted_n == v->noted_cap)
-                v->noted =
-                    xrealloc(v->noted, (size_t)(v->noted_cap += KEY_BLOCKS + v->noted_n) * sizeof *v->noted);
-            v->noted[v->noted_n++] =
-                (struct stretch){from, end_of(v, &d->span.blocks[b]), key_draft_has(d, b, v->hash)};
+            vec_push(&v->noted,
+                     (struct stretch){from, end_of(v, &d->span.blocks[b]), key_draft_has(d, b, v->hash)});
             from = end_of(v, &d->span.blocks[b]);
         }
     }
@@ -122,12 +119,12 @@ static void search_segment(struct log *l, const struct segment *s, struct visit 
         search_pieces(v, index, data);
     file_unref(index);
     file_unref(data);
-    for (const struct stretch *n = v->noted; n && n < v->noted + v->noted_n; n++) {
+    vec_each (n, &v->noted) {
         advance(v, n->from, UNKNOWN);
         advance(v, n->to, n->may ? MAYBE : ABSENT);
     }
     advance(v, v->end, v->end.position ? UNKNOWN : ABSENT);
-    free(v->noted);
+    vec_free(&v->noted);
     log_lock(l);
 }
 

@@ -26,6 +26,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "node/storage/logdir_internal.h"
 #include "node/storage/open_files.h"
 
@@ -302,8 +303,8 @@ static void free_all(struct logdir *d, bool stopped) {
     logdir_free_names(d);
     logdir_free_strays(d);
     aside_free(d);
-    for (int i = 0; i < d->doomed_count; i++) free(d->doomed[i].path);
-    free(d->doomed);
+    for (int i = 0; i < d->doomed.n; i++) free(d->doomed.at[i].path);
+    vec_free(&d->doomed);
     file_unref(d->lock_file);
     open_files_free(d->own_files);
     mutex_destroy(&d->lock);

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/logdir_internal.h"
 #include "node/storage/move.h"
@@ -30,11 +31,7 @@ enum { GATHER_MS = 1000 };
 void logdir_doom(struct logdir *d, char *path, int64_t due_ms, bool directory) {
     ASSERT(!strncmp(path, d->path, strlen(d->path)) && path[strlen(d->path)] == '/');
     mutex_lock(&d->lock);
-    if (d->doomed_count == d->doomed_cap) {
-        d->doomed_cap = d->doomed_cap ? 2 * d->doomed_cap : 8;
-        d->doomed = xrealloc(d->doomed, (size_t)d->doomed_cap * sizeof *d->doomed);
-    }
-    d->doomed[d->doomed_count++] = (struct doomed){path, due_ms, directory};
+    vec_push(&d->doomed, (struct doomed){path, due_ms, directory});
     mutex_unlock(&d->lock);
 }
 
@@ -64,17 +61,17 @@ static struct doomed *take_due(struct logdir *d, int64_t now_ms, int *count, int
     *count = 0;
     *next = INT64_MAX;
     mutex_lock(&d->lock);
-    struct doomed *due = xmalloc(((size_t)d->doomed_count + 1) * sizeof *due);
-    for (int i = 0; i < d->doomed_count; i++) {
-        struct doomed x = d->doomed[i];
+    struct doomed *due = xmalloc(((size_t)d->doomed.n + 1) * sizeof *due);
+    for (int i = 0; i < d->doomed.n; i++) {
+        struct doomed x = d->doomed.at[i];
         if (x.due_ms <= now_ms) {
             due[(*count)++] = x;
             continue;
         }
-        d->doomed[kept++] = x;
+        d->doomed.at[kept++] = x;
         if (x.due_ms < *next) *next = x.due_ms;
     }
-    d->doomed_count = kept;
+    d->doomed.n = kept;
     mutex_unlock(&d->lock);
     return due;
 }
@@ -173,8 +170,8 @@ void logdir_free_names(struct logdir *d) {
     struct hashmap_entry *e;
     for (size_t i = 0; (e = hashmap_next(&d->taken, &i));) free(e->value);
     hashmap_free(&d->taken);
-    for (int i = 0; i < d->renamed_count; i++) free(d->renamed[i]);
-    free(d->renamed);
+    for (int i = 0; i < d->renamed.n; i++) free(d->renamed.at[i]);
+    vec_free(&d->renamed);
 }
 
 /* ---- deletion ---- */
@@ -191,11 +188,7 @@ static char *unique_name(struct logdir *d, const struct log *l, const char *suff
 /* Its name is free after the next logdir_end_deletes. */
 static void add_renamed(struct logdir *d, const struct log *l, bool was_there) {
     mutex_lock(&d->lock);
-    if (d->renamed_count == d->renamed_cap) {
-        d->renamed_cap = d->renamed_cap ? 2 * d->renamed_cap : 8;
-        d->renamed = xrealloc(d->renamed, (size_t)d->renamed_cap * sizeof *d->renamed);
-    }
-    d->renamed[d->renamed_count++] = xstrdup(l->name);
+    vec_push(&d->renamed, xstrdup(l->name));
     if (was_there) logdir_add_gone(d, l->name);
     mutex_unlock(&d->lock);
 }
@@ -260,10 +253,10 @@ static int forget_names(struct logdir *d) {
 
 int logdir_end_deletes(struct logdir *d) {
     mutex_lock(&d->lock);
-    char **names = d->renamed;
-    int count = d->renamed_count;
-    d->renamed = NULL;
-    d->renamed_count = d->renamed_cap = 0;
+    char **names = d->renamed.at;
+    int count = d->renamed.n;
+    d->renamed.at = NULL;
+    d->renamed.n = d->renamed.cap = 0;
     mutex_unlock(&d->lock);
     int err = forget_names(d);
     mutex_lock(&d->lock);

@@ -14,6 +14,7 @@
 #include "base/hashmap.h"
 #include "base/io/thread.h"
 #include "base/random.h"
+#include "base/vec.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"
 #include "node/storage/write_marks.h"
@@ -41,8 +42,7 @@ struct logdir {
     void (*on_damage)(void *owner, struct logdir *d);
     void *owner;
     _Atomic int64_t damage_found, bytes_repaired;
-    struct aside_file *aside;
-    int aside_count;
+    VEC(struct aside_file) aside;
     struct hashmap logs; /* by directory name */
     struct heap flushes; /* of logs that want one, by time */
     int64_t idle_seen;   /* when all logs were looked at for idle ones, wall clock */
@@ -51,10 +51,8 @@ struct logdir {
     /* Names of logs that are gone, but that the checkpoints on disk still list: those gone since the last
      * checkpoints began, and earlier ones. */
     struct hashmap gone, gone_before;
-    struct log **strays;
-    int stray_count;
-    struct doomed *doomed;
-    int doomed_count, doomed_cap;
+    VEC(struct log *) strays;
+    VEC(struct doomed) doomed;
     struct random random;
     bool was_clean, whole;
     int64_t marked_epoch; /* by the marker of a clean stop */
@@ -80,8 +78,7 @@ struct logdir {
     /* logdir_delete.c */
     struct hashmap taken; /* names of logs that were given up, until the disk has forgotten them */
     struct cond name_freed;
-    char **renamed; /* of those the names that the next logdir_end_deletes frees */
-    int renamed_count, renamed_cap;
+    VEC(char *) renamed;   /* of those the names that the next logdir_end_deletes frees */
     _Atomic bool deleting; /* something was renamed since the last one */
 };
 

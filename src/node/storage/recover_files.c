@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/record/batch.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/key_internal.h"
@@ -26,8 +26,7 @@ struct name {
     enum state state;
 };
 struct names {
-    struct name *at;
-    int count, cap;
+    VEC_OF(struct name);
     bool any, cut, lacks, gaps, keys, incomplete;
 };
 
@@ -61,11 +60,7 @@ static void see_name(void *to, const char *s, bool is_dir) {
     all->incomplete |= !strcmp(s, INCOMPLETE_FILE);
     all->keys |= !strncmp(s, KEYS_FILE, sizeof KEYS_FILE - 1);
     if (is_dir || strlen(s) < 20 || !parse_name(s, &n)) return;
-    if (all->count == all->cap) {
-        all->cap = all->cap ? 2 * all->cap : 16;
-        all->at = xrealloc(all->at, (size_t)all->cap * sizeof *all->at);
-    }
-    all->at[all->count++] = n;
+    vec_push(all, n);
 }
 
 static int by_base(const void *a, const void *b) {
@@ -81,12 +76,12 @@ static void name_path(const struct log *l, const struct name *n, enum state stat
 
 static int delete_name(struct log *l, struct names *all, int i) {
     char path[LOG_PATH];
-    ASSERT(i >= 0 && i < all->count);
+    ASSERT(i >= 0 && i < all->n);
     int err = logdir_begin_changes(l->dir);
     if (err) return err;
     name_path(l, &all->at[i], all->at[i].state, path);
     err = fs_unlink(log_fs(l), path);
-    all->at[i] = all->at[--all->count];
+    vec_swap_remove(all, i);
     return err == OE_NOTFOUND ? 0 : err;
 }
 
@@ -95,9 +90,9 @@ static int delete_name(struct log *l, struct names *all, int i) {
 static int drop_leftovers(struct log *l, struct names *all) {
     int64_t cleaned = INT64_MAX;
     int err = 0;
-    for (int i = 0; i < all->count; i++)
+    for (int i = 0; i < all->n; i++)
         if (all->at[i].state == CLEANED && all->at[i].base < cleaned) cleaned = all->at[i].base;
-    for (int i = all->count - 1; i >= 0 && !err; i--) {
+    for (int i = all->n - 1; i >= 0 && !err; i--) {
         enum state s = all->at[i].state;
         if (s == DELETED || s == CLEANED || (s == SWAP && all->at[i].base >= cleaned))
             err = delete_name(l, all, i);
@@ -127,7 +122,7 @@ static int swap_end(struct log *l, int64_t base, int64_t *end) {
 static int finish_swaps(struct log *l, struct names *all) {
     int64_t from = INT64_MAX, to = INT64_MIN, end;
     int err = 0;
-    for (int i = 0; i < all->count; i++) {
+    for (int i = 0; i < all->n; i++) {
         const struct name *n = &all->at[i];
         if (n->state != SWAP || n->kind != LOG) continue;
         if ((err = swap_end(l, n->base, &end))) return err;
@@ -135,11 +130,11 @@ static int finish_swaps(struct log *l, struct names *all) {
         if (end == n->base) end++; /* all of its records are gone: the old one at its base goes, too */
         if (end > to) to = end;
     }
-    for (int i = all->count - 1; i >= 0 && !err; i--) {
+    for (int i = all->n - 1; i >= 0 && !err; i--) {
         const struct name *n = &all->at[i];
         if (n->state == LIVE && n->base >= from && n->base < to) err = delete_name(l, all, i);
     }
-    for (int i = 0; i < all->count && !err; i++) {
+    for (int i = 0; i < all->n && !err; i++) {
         char old[LOG_PATH], new[LOG_PATH];
         if (all->at[i].state != SWAP) continue;
         if ((err = logdir_begin_changes(l->dir))) return err;
@@ -161,8 +156,8 @@ static struct segment *with_base(struct log *l, int64_t base) {
 static int add_segments(struct log *l, struct names *all) {
     struct log_open *o = l->open;
     int err = 0;
-    if (all->count) qsort(all->at, (size_t)all->count, sizeof *all->at, by_base);
-    for (int i = 0; i < all->count && !err; i++) {
+    if (all->n) qsort(all->at, (size_t)all->n, sizeof *all->at, by_base);
+    for (int i = 0; i < all->n && !err; i++) {
         const struct name *n = &all->at[i];
         if (n->kind == SNAPSHOT) producers_found_snapshot(&o->producers, n->base);
         if (n->kind != LOG) continue;
@@ -174,7 +169,7 @@ static int add_segments(struct log *l, struct names *all) {
         if (st.size > INT32_MAX) return OE_CORRUPT;
         s->size = s->unverified = (uint32_t)st.size;
     }
-    for (int i = all->count - 1; i >= 0 && !err; i--) {
+    for (int i = all->n - 1; i >= 0 && !err; i--) {
         const struct name *n = &all->at[i];
         if (n->kind == LOG || n->kind == SNAPSHOT) continue;
         struct segment *s = with_base(l, n->base);
@@ -232,6 +227,6 @@ int recover_files(struct log *l, bool *incomplete) {
     if (!err) err = finish_swaps(l, &all);
     if (!err) err = add_segments(l, &all);
     *incomplete = all.incomplete;
-    free(all.at);
+    vec_free(&all);
     return err;
 }

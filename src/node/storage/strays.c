@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "base/mem.h"
+#include "base/vec.h"
 #include "node/storage/logdir_internal.h"
 #include "node/storage/move.h"
 
@@ -16,13 +16,12 @@ void logdir_add_stray(struct logdir *d, const char *name) {
     l->unverified = true;
     l->must_be_read = true;
     l->trust = TRUST_FLUSHED;
-    d->strays = xrealloc(d->strays, (size_t)(d->stray_count + 1) * sizeof *d->strays);
-    d->strays[d->stray_count++] = l;
+    vec_push(&d->strays, l);
 }
 
 void logdir_free_strays(struct logdir *d) {
-    for (int i = 0; i < d->stray_count; i++) log_free(d->strays[i]);
-    free(d->strays);
+    for (int i = 0; i < d->strays.n; i++) log_free(d->strays.at[i]);
+    vec_free(&d->strays);
 }
 
 static void add_size(void *to, const char *name, bool is_dir) {
@@ -51,17 +50,17 @@ static bool is_of(struct log *l, const char *name, const struct uuid *topic) {
 
 struct log *logdir_take_back(struct logdir *d, const char *name, const struct uuid *topic) {
     int found = -1;
-    for (int i = 0; i < d->stray_count && !logdir_is_offline(d); i++) {
-        if (!is_of(d->strays[i], name, topic)) continue;
+    for (int i = 0; i < d->strays.n && !logdir_is_offline(d); i++) {
+        if (!is_of(d->strays.at[i], name, topic)) continue;
         if (found >= 0) {
-            measure(d->strays[found]);
-            measure(d->strays[i]);
+            measure(d->strays.at[found]);
+            measure(d->strays.at[i]);
         }
-        if (found < 0 || d->strays[i]->size > d->strays[found]->size) found = i;
+        if (found < 0 || d->strays.at[i]->size > d->strays.at[found]->size) found = i;
     }
     if (found < 0) return NULL;
-    struct log *l = d->strays[found];
-    d->strays[found] = d->strays[--d->stray_count];
+    struct log *l = d->strays.at[found];
+    vec_swap_remove(&d->strays, found);
     LOG_WARN("storage", "%s/%s was put aside, and is taken back: the metadata places it here", d->path,
              l->name);
     l->size = 0;

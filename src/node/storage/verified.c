@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/logdir.h"
 
@@ -157,8 +158,7 @@ struct verification_run {
     struct segment_view view;
     struct span span; /* from: where the verifier begins */
     uint32_t until;   /* a position; it ends with the batch that reaches it */
-    struct stretch *damage;
-    int damage_count;
+    VEC(struct stretch) damage;
 };
 
 /* With the lock. again: what is verified counts as not verified. */
@@ -194,8 +194,7 @@ static int read_run(struct verification_run *r) {
     while (step > VERIFY_END && (v.position < r->until || v.position == v.limits.size)) {
         step = verifier_next(&v, &found);
         if (step != VERIFY_DAMAGE && step != VERIFY_TORN) continue;
-        r->damage = xrealloc(r->damage, ((size_t)r->damage_count + 1) * sizeof found);
-        r->damage[r->damage_count++] = found;
+        vec_push(&r->damage, found);
     }
     r->span.to = v.position;
     r->span.next = v.next;
@@ -207,7 +206,7 @@ static int read_run(struct verification_run *r) {
 static void end_run(struct log *l, const struct verification_run *r) {
     if (!l->open || !segment_view_holds(l, &r->view)) return;
     struct segment *s = log_floor(l, r->span.segment);
-    for (int i = 0; i < r->damage_count; i++) damage_add(l, s, &r->damage[i]);
+    for (int i = 0; i < r->damage.n; i++) damage_add(l, s, &r->damage.at[i]);
     add_span(l, s, r->span);
 }
 
@@ -225,7 +224,7 @@ static int verify(struct log *l, int64_t offset, uint32_t bytes, bool again) {
     }
     if (!err) end_run(l, &r);
     segment_view_close(&r.view);
-    free(r.damage);
+    vec_free(&r.damage);
     return err ? log_failed(l, err, "verifying") : 0;
 }
 

@@ -6,6 +6,7 @@
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "base/random.h"
+#include "base/vec.h"
 
 enum { SECTOR = 512 };
 
@@ -42,11 +43,11 @@ static void apply(struct names *n, const struct change *c) {
 }
 
 void node_drop_changes(struct node *dir) {
-    for (int i = 0; i < dir->change_count; i++) {
-        free(dir->changes[i].from);
-        free(dir->changes[i].to);
+    for (int i = 0; i < dir->changes.n; i++) {
+        free(dir->changes.at[i].from);
+        free(dir->changes.at[i].to);
     }
-    dir->change_count = 0;
+    dir->changes.n = 0;
 }
 
 void node_names_free(struct names *n) {
@@ -56,17 +57,13 @@ void node_names_free(struct names *n) {
 }
 
 void node_change(struct node *dir, const char *from, const char *to, struct node *node) {
-    if (dir->change_count == dir->change_cap) {
-        dir->change_cap = dir->change_cap ? 2 * dir->change_cap : 8;
-        dir->changes = xrealloc(dir->changes, (size_t)dir->change_cap * sizeof *dir->changes);
-    }
     struct change c = {from ? xstrdup(from) : NULL, to ? xstrdup(to) : NULL, node};
-    dir->changes[dir->change_count++] = c;
+    vec_push(&dir->changes, c);
     apply(&dir->names, &c);
 }
 
 void node_sync_names(struct node *dir) {
-    for (int i = 0; i < dir->change_count; i++) apply(&dir->durable_names, &dir->changes[i]);
+    for (int i = 0; i < dir->changes.n; i++) apply(&dir->durable_names, &dir->changes.at[i]);
     node_drop_changes(dir);
 }
 
@@ -135,8 +132,8 @@ void node_cut_bytes(struct node *n, struct random *random, bool lies) {
 }
 
 void node_cut_names(struct node *n, struct random *random) {
-    int keep = (int)random_below(random, (uint64_t)n->change_count + 1);
-    for (int i = 0; i < keep; i++) apply(&n->durable_names, &n->changes[i]);
+    int keep = (int)random_below(random, (uint64_t)n->changes.n + 1);
+    for (int i = 0; i < keep; i++) apply(&n->durable_names, &n->changes.at[i]);
     node_drop_changes(n);
     node_names_free(&n->names);
     for (int i = 0; i < n->durable_names.count; i++)
@@ -192,7 +189,7 @@ void node_go_back(struct node *n) {
 void node_free(struct node *n) {
     forget(n);
     node_drop_changes(n);
-    free(n->changes);
+    vec_free(&n->changes);
     node_names_free(&n->names);
     node_names_free(&n->durable_names);
     free(n->now);

@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/vec.h"
+
 struct random;
 
 struct name {
@@ -39,8 +41,7 @@ struct node {
     bool failed; /* a background write has, and no sync of the file has reported that yet */
     int open;    /* files */
     struct names names, durable_names;
-    struct change *changes;
-    int change_count, change_cap;
+    VEC(struct change) changes;
     struct node_past *past; /* node_remember */
 };
 

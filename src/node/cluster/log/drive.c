@@ -37,9 +37,9 @@ static struct raft_end view_epoch_end(void *ctx, int32_t epoch) {
 }
 
 static bool snapshot_at(const struct kraft *k, int32_t i, struct raft_end *id) {
-    if (k->snapshots_n == 0) return false;
-    ASSERT(k->snapshots[0].offset >= k->start); /* */
-    *id = (struct raft_end){k->snapshots[i].offset, k->snapshots[i].epoch};
+    if (k->snapshots.n == 0) return false;
+    ASSERT(k->snapshots.at[0].offset >= k->start); /* */
+    *id = (struct raft_end){k->snapshots.at[i].offset, k->snapshots.at[i].epoch};
     return true;
 }
 
@@ -47,7 +47,7 @@ static bool view_oldest(void *ctx, struct raft_end *id) { return snapshot_at(ctx
 
 static bool view_newest(void *ctx, struct raft_end *id) {
     struct kraft *k = ctx;
-    return snapshot_at(k, k->snapshots_n - 1, id);
+    return snapshot_at(k, k->snapshots.n - 1, id);
 }
 
 static int64_t view_size(void *ctx, struct raft_end id) {

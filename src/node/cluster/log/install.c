@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 
 #include <stdlib.h>
 
@@ -45,9 +46,8 @@ static int empty_log(struct kraft *k, struct snapshot_id id) {
     k->flush_wanted = -1; /* earlier requests to flush are obsolete */
     k->bytes_since_snapshot = 0;
     k->last_snapshot_ms = kraft_mono_ms(k);
-    int32_t older = k->snapshots_n;
-    k->snapshots = xrealloc(k->snapshots, (size_t)(older + 1) * sizeof *k->snapshots);
-    k->snapshots[k->snapshots_n++] = id;
+    int32_t older = k->snapshots.n;
+    vec_push(&k->snapshots, id);
     kraft_drop_snapshots(k, older);
     return 0;
 }

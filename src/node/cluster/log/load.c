@@ -63,10 +63,10 @@ int kraft_load_snapshot(struct kraft *k, const char *path, struct snapshot_id id
 
 /* Renames a damaged snapshot, so that it is not given to other nodes either. */
 static int put_aside(struct kraft *k, int32_t at) {
-    char *path = kraft_snapshot_path(k, k->snapshots[at]), *aside = xasprintf("%s.damaged", path);
+    char *path = kraft_snapshot_path(k, k->snapshots.at[at]), *aside = xasprintf("%s.damaged", path);
     int err = fs_rename(k->o.fs, path, aside);
-    ASSERT(at == k->snapshots_n - 1);
-    if (!err) k->snapshots_n--;
+    ASSERT(at == k->snapshots.n - 1);
+    if (!err) k->snapshots.n--;
     free(path);
     free(aside);
     return err;
@@ -75,15 +75,16 @@ static int put_aside(struct kraft *k, int32_t at) {
 /* *image: from the newest undamaged snapshot; NULL: there is none. */
 static int load_newest(struct kraft *k, struct image **image, char **why) {
     struct snapshot_read s;
-    int err = snapshot_list(k->o.fs, k->dir, &k->snapshots, &k->snapshots_n);
+    int err = snapshot_list(k->o.fs, k->dir, &k->snapshots.at, &k->snapshots.n);
+    k->snapshots.cap = k->snapshots.n; /* the array has room for at least these */
     if (err) return kraft_why(why, err, "%s cannot be read: %s", k->dir, oerr_text(err));
-    while (k->snapshots_n > 0 && !*image && !err) {
-        struct snapshot_id id = k->snapshots[k->snapshots_n - 1];
+    while (k->snapshots.n > 0 && !*image && !err) {
+        struct snapshot_id id = k->snapshots.at[k->snapshots.n - 1];
         char *path = kraft_snapshot_path(k, id);
         err = kraft_load_snapshot(k, path, id, image, &s);
         if (err == OE_CORRUPT) {
             LOG_ERROR("kraft", "%s is damaged: put aside", path);
-            err = put_aside(k, k->snapshots_n - 1);
+            err = put_aside(k, k->snapshots.n - 1);
         }
         if (err) kraft_why(why, err, "%s: %s", path, oerr_text(err));
         free(path);
@@ -284,7 +285,7 @@ static int open_log(struct kraft *k, struct snapshot_id snapshot, char **why) {
  * when the log no longer begins at 0. */
 static void drop_covered(struct kraft *k) {
     int32_t n = 0;
-    while (n < k->snapshots_n && k->snapshots[n].offset < k->start) n++;
+    while (n < k->snapshots.n && k->snapshots.at[n].offset < k->start) n++;
     kraft_drop_snapshots(k, n);
 }
 
@@ -293,7 +294,7 @@ int kraft_load(struct kraft *k, char **why) {
     k->last_snapshot_ms = kraft_mono_ms(k); /* the interval begins with the process, as in the reference */
     int err = load_newest(k, &k->image, why);
     if (err) return err;
-    if (k->image) from = k->snapshots[k->snapshots_n - 1];
+    if (k->image) from = k->snapshots.at[k->snapshots.n - 1];
     if (!k->image) k->image = image_empty();
     if ((err = open_log(k, from, why)) || (err = kraft_find_damage(k, from.offset, why))) return err;
     drop_covered(k);

@@ -14,6 +14,7 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/raft/quorum_state.h"
 
@@ -353,7 +354,7 @@ static void free_node(struct kraft *k) {
     file_unref(k->piece);
     mutex_destroy(&k->status_lock);
     if (k->codec) codec_destroy(k->codec);
-    free(k->snapshots);
+    vec_free(&k->snapshots);
     free((char *)k->o.dir);
     free((char *)k->o.voters);
     free((char *)k->o.listener);

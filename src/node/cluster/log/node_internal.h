@@ -12,6 +12,7 @@
 #include "base/io/file.h"
 #include "base/io/thread.h"
 #include "base/strbuf.h"
+#include "base/vec.h"
 #include "node/cluster/log/node.h"
 #include "node/cluster/log/snapshot_file.h"
 #include "node/cluster/raft/raft.h"
@@ -39,8 +40,7 @@ struct kraft {
     struct raft *raft;
     struct raft_history history; /* only while loading; then the core has it */
     struct record_list bootstrap;
-    struct snapshot_id *snapshots; /* complete ones, oldest first; the log begins at the first, or at 0 */
-    int32_t snapshots_n;
+    VEC(struct snapshot_id) snapshots; /* complete ones, oldest first; the log begins at the first, or at 0 */
 
     /* About the log, which may be closed while it is idle. last_epoch: the epoch of its last record, or of
      * the snapshot at which it begins, or 0. */

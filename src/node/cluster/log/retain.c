@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "node/cluster/image/snapshot.h"
 
 #include <stdlib.h>
@@ -19,7 +20,8 @@
 
 /* Would a new snapshot contain anything new? */
 static bool has_news(const struct kraft *k) {
-    int64_t end = image_end(k->image), newest = k->snapshots_n ? k->snapshots[k->snapshots_n - 1].offset : 0;
+    int64_t end = image_end(k->image),
+            newest = k->snapshots.n ? k->snapshots.at[k->snapshots.n - 1].offset : 0;
     return k->settled && !k->in_transaction && end > newest && end > k->start;
 }
 
@@ -56,14 +58,14 @@ static bool snapshot_too_old(const struct kraft *k, struct snapshot_id id) {
 
 void kraft_drop_snapshots(struct kraft *k, int32_t n) {
     for (int32_t i = 0; i < n; i++) {
-        char *path = kraft_snapshot_path(k, k->snapshots[i]);
+        char *path = kraft_snapshot_path(k, k->snapshots.at[i]);
         int err = fs_unlink(k->o.fs, path);
         if (err && err != OE_NOTFOUND)
             LOG_WARN("kraft", "%s cannot be deleted: %s; the next start tries again", path, oerr_text(err));
         free(path);
     }
-    k->snapshots_n -= n;
-    if (n) memmove(k->snapshots, k->snapshots + n, (size_t)k->snapshots_n * sizeof *k->snapshots);
+    k->snapshots.n -= n;
+    if (n) memmove(k->snapshots.at, k->snapshots.at + n, (size_t)k->snapshots.n * sizeof *k->snapshots.at);
 }
 
 /* Deletes the log up to the end of a snapshot. */
@@ -82,21 +84,21 @@ static int move_start(struct kraft *k, int64_t start) {
 
 /* Deletes the oldest snapshot, and the log up to the end of the next one. */
 static int drop_oldest(struct kraft *k) {
-    ASSERT(k->snapshots_n >= 2);
-    int err = move_start(k, k->snapshots[1].offset);
+    ASSERT(k->snapshots.n >= 2);
+    int err = move_start(k, k->snapshots.at[1].offset);
     if (!err) kraft_drop_snapshots(k, 1);
     return err;
 }
 
 static int clean(struct kraft *k) {
-    for (int err; k->snapshots_n >= 2;) {
+    for (int err; k->snapshots.n >= 2;) {
         log_lock(k->log);
         int64_t size = (err = log_open(k->log, kraft_wall_ms(k))) ? 0 : log_size(k->log);
         log_unlock(k->log);
         if (err) return err;
-        for (int32_t i = 0; i < k->snapshots_n; i++) size += snapshot_size(k, k->snapshots[i]);
+        for (int32_t i = 0; i < k->snapshots.n; i++) size += snapshot_size(k, k->snapshots.at[i]);
         bool large = k->o.retention_bytes >= 0 && size > k->o.retention_bytes;
-        if (!large && !snapshot_too_old(k, k->snapshots[0])) break;
+        if (!large && !snapshot_too_old(k, k->snapshots.at[0])) break;
         if ((err = drop_oldest(k))) return err;
     }
     return 0;
@@ -127,8 +129,7 @@ int kraft_snapshot(struct kraft *k) {
     int err = clean(k);
     if (!err) err = write_image(k, id);
     if (!err) {
-        k->snapshots = xrealloc(k->snapshots, (size_t)(k->snapshots_n + 1) * sizeof *k->snapshots);
-        k->snapshots[k->snapshots_n++] = id;
+        vec_push(&k->snapshots, id);
         kraft_step(k, &(struct raft_event){.kind = RAFT_ON_TRIMMED, .end = id.offset});
         LOG_DEBUG("kraft", "snapshot %lld-%d of the metadata was written", (long long)id.offset, id.epoch);
     }
@@ -138,10 +139,10 @@ int kraft_snapshot(struct kraft *k) {
 
 /* Replaces a damaged newest snapshot by one of the current image. */
 static int replace_newest(struct kraft *k) {
-    struct snapshot_id old = k->snapshots[k->snapshots_n - 1], id = {image_end(k->image), k->image->epoch};
+    struct snapshot_id old = k->snapshots.at[k->snapshots.n - 1], id = {image_end(k->image), k->image->epoch};
     int err = write_image(k, id);
     if (err) return err;
-    k->snapshots[k->snapshots_n - 1] = id;
+    k->snapshots.at[k->snapshots.n - 1] = id;
     if (id.offset == old.offset) return 0;
     char *path = kraft_snapshot_path(k, old);
     fs_unlink(k->o.fs, path); /* if this fails, the next start puts the file aside */
@@ -152,9 +153,8 @@ static int replace_newest(struct kraft *k) {
 int kraft_replace_snapshots(struct kraft *k) {
     struct snapshot_id id = {image_end(k->image), k->image->epoch};
     int err = write_image(k, id);
-    if (!err && (!k->snapshots_n || k->snapshots[k->snapshots_n - 1].offset < id.offset)) {
-        k->snapshots = xrealloc(k->snapshots, (size_t)(k->snapshots_n + 1) * sizeof *k->snapshots);
-        k->snapshots[k->snapshots_n++] = id;
+    if (!err && (!k->snapshots.n || k->snapshots.at[k->snapshots.n - 1].offset < id.offset)) {
+        vec_push(&k->snapshots, id);
     }
     if (!err) err = move_start(k, id.offset);
     if (err) {
@@ -162,7 +162,7 @@ int kraft_replace_snapshots(struct kraft *k) {
         return err;
     }
 
-    kraft_drop_snapshots(k, k->snapshots_n - 1);
+    kraft_drop_snapshots(k, k->snapshots.n - 1);
     k->bytes_since_snapshot = 0;
     return kraft_step(k, &(struct raft_event){.kind = RAFT_ON_TRIMMED, .end = id.offset});
 }
@@ -176,7 +176,7 @@ bool kraft_check_snapshot(struct kraft *k, struct snapshot_id id) {
     if (err) LOG_LIMITED(LOG_ERROR, "kraft", "%s cannot be read: %s", path, oerr_text(err));
     free(path);
     if (!err) return true;
-    bool newest = k->snapshots_n > 0 && k->snapshots[k->snapshots_n - 1].offset == id.offset;
+    bool newest = k->snapshots.n > 0 && k->snapshots.at[k->snapshots.n - 1].offset == id.offset;
     if (newest && !k->in_transaction && (err = replace_newest(k)))
         LOG_LIMITED(LOG_ERROR, "kraft", "a snapshot of the metadata failed: %s", oerr_text(err));
     return false;

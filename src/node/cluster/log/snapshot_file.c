@@ -7,6 +7,7 @@
 #include "base/io/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "records/control.h"
 
 #include <stdio.h>
@@ -23,10 +24,8 @@ void snapshot_name(struct snapshot_id id, char name[SNAPSHOT_NAME]) {
 }
 
 struct listing {
-    struct snapshot_id *ids;
-    int32_t n;
-    char **parts;
-    int32_t parts_n;
+    VEC(struct snapshot_id) ids;
+    VEC(char *) parts;
 };
 
 static bool digits(const char *s, int n, int64_t *v) {
@@ -48,15 +47,13 @@ static void see_name(void *to, const char *name, bool is_dir) {
     int64_t offset, epoch;
     if (is_dir) return;
     if (ends_with(name, part) || ends_with(name, deleted)) {
-        l->parts = xrealloc(l->parts, (size_t)(l->parts_n + 1) * sizeof *l->parts);
-        l->parts[l->parts_n++] = xstrdup(name);
+        vec_push(&l->parts, xstrdup(name));
         return;
     }
     if (strlen(name) != 31 + sizeof suffix - 1 || strcmp(name + 31, suffix) != 0) return;
     if (!digits(name, 20, &offset) || name[20] != '-' || !digits(name + 21, 10, &epoch) || epoch > INT32_MAX)
         return;
-    l->ids = xrealloc(l->ids, (size_t)(l->n + 1) * sizeof *l->ids);
-    l->ids[l->n++] = (struct snapshot_id){offset, (int32_t)epoch};
+    vec_push(&l->ids, (struct snapshot_id){offset, (int32_t)epoch});
 }
 
 static int by_offset(const void *a, const void *b) {
@@ -68,16 +65,16 @@ static int by_offset(const void *a, const void *b) {
 int snapshot_list(struct fs *fs, const char *dir, struct snapshot_id **ids, int32_t *n) {
     struct listing l = {0};
     int err = fs_list(fs, dir, see_name, &l);
-    for (int32_t i = 0; i < l.parts_n; i++) {
-        char *path = xasprintf("%s/%s", dir, l.parts[i]);
+    for (int32_t i = 0; i < l.parts.n; i++) {
+        char *path = xasprintf("%s/%s", dir, l.parts.at[i]);
         if (!err && fs_unlink(fs, path)) LOG_WARN("kraft", "%s cannot be deleted", path);
         free(path);
-        free(l.parts[i]);
+        free(l.parts.at[i]);
     }
-    free(l.parts);
-    if (l.n) qsort(l.ids, (size_t)l.n, sizeof *l.ids, by_offset);
-    *ids = l.ids;
-    *n = l.n;
+    vec_free(&l.parts);
+    if (l.ids.n) qsort(l.ids.at, (size_t)l.ids.n, sizeof *l.ids.at, by_offset);
+    *ids = l.ids.at;
+    *n = l.ids.n;
     return err == OE_NOTFOUND ? 0 : err;
 }
 

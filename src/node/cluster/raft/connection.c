@@ -4,19 +4,19 @@
 #include "node/cluster/raft/state.h"
 
 #include "base/assert.h"
-#include "base/mem.h"
+#include "base/vec.h"
 
 #include <string.h>
 
 static struct connection *find(const struct raft *r, int32_t id) {
-    for (int32_t i = 0; i < r->connections_n; i++)
-        if (r->connections[i].id == id) return &r->connections[i];
+    for (int32_t i = 0; i < r->connections.n; i++)
+        if (r->connections.at[i].id == id) return &r->connections.at[i];
     return NULL;
 }
 
-static void drop(struct raft *r, struct connection *c) { *c = r->connections[--r->connections_n]; }
+static void drop(struct raft *r, struct connection *c) { *c = r->connections.at[--r->connections.n]; }
 
-void raft_forget_connections(struct raft *r) { r->connections_n = 0; }
+void raft_forget_connections(struct raft *r) { r->connections.n = 0; }
 
 void raft_forget_connection(struct raft *r, int32_t id) {
     struct connection *c = find(r, id);
@@ -35,21 +35,20 @@ bool raft_connection_backs_off(const struct raft *r, int32_t id) {
 
 bool raft_any_in_flight(struct raft *r) {
     bool any = false;
-    for (int32_t i = r->connections_n; i-- > 0;) {
-        struct connection *c = &r->connections[i];
+    for (int32_t i = r->connections.n; i-- > 0;) {
+        struct connection *c = &r->connections.at[i];
         if (r->now_ms >= c->over_ms)
             drop(r, c);
         else
             any |= c->state == CONNECTION_WAITING;
-        if (any && i < r->connections_n) raft_wake_at(r, r->connections[i].over_ms);
+        if (any && i < r->connections.n) raft_wake_at(r, r->connections.at[i].over_ms);
     }
     return any;
 }
 
 static struct connection *add(struct raft *r, int32_t id) {
-    r->connections = xrealloc(r->connections, (size_t)(r->connections_n + 1) * sizeof *r->connections);
-    r->connections[r->connections_n] = (struct connection){.id = id};
-    return &r->connections[r->connections_n++];
+    vec_push(&r->connections, (struct connection){.id = id});
+    return &r->connections.at[r->connections.n - 1];
 }
 
 bool raft_send(struct raft *r, const struct raft_peer *to, const struct raft_request *q) {
@@ -82,8 +81,8 @@ bool raft_send_to_voter(struct raft *r, int32_t id, const struct raft_request *q
 }
 
 struct connection *raft_expected(struct raft *r, uint64_t ticket) {
-    for (int32_t i = 0; i < r->connections_n; i++) {
-        struct connection *c = &r->connections[i];
+    for (int32_t i = 0; i < r->connections.n; i++) {
+        struct connection *c = &r->connections.at[i];
         if (c->state == CONNECTION_WAITING && c->ticket == ticket) return c;
     }
     return NULL;
@@ -126,6 +125,6 @@ const struct raft_peer *raft_ready_bootstrap(struct raft *r) {
         const struct connection *c = find(r, to->id);
         if (!c || r->now_ms >= c->over_ms) return to;
     }
-    for (int32_t i = 0; i < r->connections_n; i++) raft_wake_at(r, r->connections[i].over_ms);
+    for (int32_t i = 0; i < r->connections.n; i++) raft_wake_at(r, r->connections.at[i].over_ms);
     return NULL;
 }

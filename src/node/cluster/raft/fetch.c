@@ -4,7 +4,7 @@
 #include "node/cluster/raft/state.h"
 
 #include "base/assert.h"
-#include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/wire/kerr.h"
 
 #include <stdlib.h>
@@ -60,16 +60,15 @@ static int16_t refuse(const struct raft *r, const struct raft_request *q) {
 
 static bool must_wait(const struct raft *r, const struct raft_request *q) {
     return q->max_wait_ms > 0 && q->last.offset >= r->end && q->high_watermark >= r->high_watermark &&
-           r->waiters_n < RAFT_WAITERS_MAX;
+           r->waiters.n < RAFT_WAITERS_MAX;
 }
 
 static void wait(struct raft *r, uint64_t ticket, const struct raft_request *q) {
-    r->waiters = xrealloc(r->waiters, (size_t)(r->waiters_n + 1) * sizeof *r->waiters);
-    r->waiters[r->waiters_n++] = (struct waiter){.ticket = ticket,
-                                                 .offset = q->last.offset,
-                                                 .due_ms = r->now_ms + q->max_wait_ms,
-                                                 .high_watermark = q->high_watermark,
-                                                 .max_bytes = q->max_bytes};
+    vec_push(&r->waiters, (struct waiter){.ticket = ticket,
+                                          .offset = q->last.offset,
+                                          .due_ms = r->now_ms + q->max_wait_ms,
+                                          .high_watermark = q->high_watermark,
+                                          .max_bytes = q->max_bytes});
 }
 
 void raft_on_fetch(struct raft *r, uint64_t ticket, const struct raft_request *q) {
@@ -87,36 +86,34 @@ void raft_on_fetch(struct raft *r, uint64_t ticket, const struct raft_request *q
 }
 
 static void answer_waiter(struct raft *r, int32_t i) {
-    struct waiter w = r->waiters[i];
+    struct waiter w = r->waiters.at[i];
     struct raft_response p = leader_response(r, 0);
     if (w.offset < r->end) p.read_offset = w.offset; /* still right: a leader's log only grows */
     p.max_bytes = w.max_bytes;
-    r->waiters[i] = r->waiters[--r->waiters_n];
+    vec_swap_remove(&r->waiters, i);
     raft_answer(r, w.ticket, &p);
 }
 
 void raft_answer_waiters(struct raft *r, bool all) {
-    for (int32_t i = r->waiters_n; i-- > 0;)
-        if (all || r->waiters[i].offset < r->end) answer_waiter(r, i);
+    for (int32_t i = r->waiters.n; i-- > 0;)
+        if (all || r->waiters.at[i].offset < r->end) answer_waiter(r, i);
 }
 
 void raft_expire_waiters(struct raft *r) {
-    for (int32_t i = r->waiters_n; i-- > 0;) {
-        if (r->now_ms >= r->waiters[i].due_ms)
+    for (int32_t i = r->waiters.n; i-- > 0;) {
+        if (r->now_ms >= r->waiters.at[i].due_ms)
             answer_waiter(r, i);
         else
-            raft_wake_at(r, r->waiters[i].due_ms);
+            raft_wake_at(r, r->waiters.at[i].due_ms);
     }
 }
 
 void raft_refuse_waiters(struct raft *r, int16_t error) {
-    for (int32_t i = 0; i < r->waiters_n; i++) {
+    for (int32_t i = 0; i < r->waiters.n; i++) {
         struct raft_response p = leader_response(r, error);
-        raft_answer(r, r->waiters[i].ticket, &p);
+        raft_answer(r, r->waiters.at[i].ticket, &p);
     }
-    free(r->waiters);
-    r->waiters = NULL;
-    r->waiters_n = 0;
+    vec_free(&r->waiters);
 }
 
 void raft_on_fetch_snapshot(struct raft *r, uint64_t ticket, const struct raft_request *q) {

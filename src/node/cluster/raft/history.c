@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/vec.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,75 +20,75 @@ void raft_history_init(struct raft_history *h, const struct voters *configured) 
 }
 
 void raft_history_clear(struct raft_history *h) {
-    for (int32_t i = 0; i < h->voters_n; i++) free(h->voters[i].voters);
-    h->voters_n = h->versions_n = 0;
+    for (int32_t i = 0; i < h->voters.n; i++) free(h->voters.at[i].voters);
+    h->voters.n = h->versions.n = 0;
 }
 
 void raft_history_free(struct raft_history *h) {
     raft_history_clear(h);
     free(h->configured);
-    free(h->voters);
-    free(h->versions);
+    vec_free(&h->voters);
+    vec_free(&h->versions);
     *h = (struct raft_history){0};
 }
 
 void raft_history_add_voters(struct raft_history *h, int64_t offset, const struct voters *v) {
-    int32_t n = h->voters_n;
-    ASSERT(v->n > 0 && (n == 0 || h->voters[n - 1].offset <= offset));
-    if (n > 0 && h->voters[n - 1].offset == offset) {
-        voters_copy(h->voters[n - 1].voters, v);
+    int32_t n = h->voters.n;
+    ASSERT(v->n > 0 && (n == 0 || h->voters.at[n - 1].offset <= offset));
+    if (n > 0 && h->voters.at[n - 1].offset == offset) {
+        voters_copy(h->voters.at[n - 1].voters, v);
         return;
     }
-    h->voters = xrealloc(h->voters, (size_t)(n + 1) * sizeof *h->voters);
-    h->voters[h->voters_n++] = (struct voters_entry){offset, copy(v)};
+    vec_push(&h->voters, (struct voters_entry){offset, copy(v)});
 }
 
 void raft_history_add_version(struct raft_history *h, int64_t offset, int16_t version) {
-    int32_t n = h->versions_n;
-    ASSERT(n == 0 || h->versions[n - 1].offset <= offset);
-    if (n == 0 || h->versions[n - 1].offset < offset) {
-        h->versions = xrealloc(h->versions, (size_t)(n + 1) * sizeof *h->versions);
-        h->versions_n = ++n;
-    }
-    h->versions[n - 1] = (struct version_entry){offset, version};
+    int32_t n = h->versions.n;
+    ASSERT(n == 0 || h->versions.at[n - 1].offset <= offset);
+    if (n > 0 && h->versions.at[n - 1].offset == offset)
+        h->versions.at[n - 1].version = version;
+    else
+        vec_push(&h->versions, (struct version_entry){offset, version});
 }
 
 void raft_history_truncate(struct raft_history *h, int64_t end) {
-    while (h->voters_n > 0 && h->voters[h->voters_n - 1].offset >= end) free(h->voters[--h->voters_n].voters);
-    while (h->versions_n > 0 && h->versions[h->versions_n - 1].offset >= end) h->versions_n--;
+    while (h->voters.n > 0 && h->voters.at[h->voters.n - 1].offset >= end)
+        free(h->voters.at[--h->voters.n].voters);
+    while (h->versions.n > 0 && h->versions.at[h->versions.n - 1].offset >= end) h->versions.n--;
 }
 
 void raft_history_forget(struct raft_history *h, int64_t offset) {
     int32_t gone = 0;
-    while (gone + 1 < h->voters_n && h->voters[gone + 1].offset <= offset) free(h->voters[gone++].voters);
-    h->voters_n -= gone;
-    if (gone) memmove(h->voters, h->voters + gone, (size_t)h->voters_n * sizeof *h->voters);
+    while (gone + 1 < h->voters.n && h->voters.at[gone + 1].offset <= offset)
+        free(h->voters.at[gone++].voters);
+    h->voters.n -= gone;
+    if (gone) memmove(h->voters.at, h->voters.at + gone, (size_t)h->voters.n * sizeof *h->voters.at);
     gone = 0;
-    while (gone + 1 < h->versions_n && h->versions[gone + 1].offset <= offset) gone++;
-    h->versions_n -= gone;
-    if (gone) memmove(h->versions, h->versions + gone, (size_t)h->versions_n * sizeof *h->versions);
+    while (gone + 1 < h->versions.n && h->versions.at[gone + 1].offset <= offset) gone++;
+    h->versions.n -= gone;
+    if (gone) memmove(h->versions.at, h->versions.at + gone, (size_t)h->versions.n * sizeof *h->versions.at);
 }
 
 const struct voters_entry *raft_history_entry(const struct raft_history *h) {
-    return h->voters_n > 0 ? &h->voters[h->voters_n - 1] : NULL;
+    return h->voters.n > 0 ? &h->voters.at[h->voters.n - 1] : NULL;
 }
 
 const struct voters *raft_history_last(const struct raft_history *h) {
-    return h->voters_n > 0 ? h->voters[h->voters_n - 1].voters : h->configured;
+    return h->voters.n > 0 ? h->voters.at[h->voters.n - 1].voters : h->configured;
 }
 
 int16_t raft_history_version(const struct raft_history *h) {
-    return h->versions_n > 0 ? h->versions[h->versions_n - 1].version : 0;
+    return h->versions.n > 0 ? h->versions.at[h->versions.n - 1].version : 0;
 }
 
 const struct voters *raft_history_at(const struct raft_history *h, int64_t offset) {
-    for (int32_t i = h->voters_n; i-- > 0;)
-        if (h->voters[i].offset <= offset) return h->voters[i].voters;
+    for (int32_t i = h->voters.n; i-- > 0;)
+        if (h->voters.at[i].offset <= offset) return h->voters.at[i].voters;
     return NULL;
 }
 
 int16_t raft_history_version_at(const struct raft_history *h, int64_t offset) {
-    for (int32_t i = h->versions_n; i-- > 0;)
-        if (h->versions[i].offset <= offset) return h->versions[i].version;
+    for (int32_t i = h->versions.n; i-- > 0;)
+        if (h->versions.at[i].offset <= offset) return h->versions.at[i].version;
     return 0;
 }

@@ -3,6 +3,7 @@
 #ifndef OTTLA_NODE_CLUSTER_RAFT_HISTORY_H
 #define OTTLA_NODE_CLUSTER_RAFT_HISTORY_H
 
+#include "base/vec.h"
 #include "node/cluster/raft/voters.h"
 
 struct voters_entry {
@@ -18,10 +19,8 @@ struct version_entry {
 
 struct raft_history {
     struct voters *configured; /* controller.quorum.voters; n 0: none */
-    struct voters_entry *voters;
-    int32_t voters_n;
-    struct version_entry *versions;
-    int32_t versions_n;
+    VEC(struct voters_entry) voters;
+    VEC(struct version_entry) versions;
 };
 
 /* configured: copied; NULL: none. */

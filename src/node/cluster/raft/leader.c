@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/record/control.h"
 #include "kafka/wire/kerr.h"
 
@@ -15,21 +16,20 @@
 enum { OBSERVER_SESSION_MS = 300000 };
 
 static struct replica *add_replica(struct raft *r, struct raft_key key) {
-    r->replicas = xrealloc(r->replicas, (size_t)(r->replicas_n + 1) * sizeof *r->replicas);
-    struct replica *p = &r->replicas[r->replicas_n++];
-    *p = (struct replica){.key = key, .end = -1, .fetched_ms = -1, .fetched_end = -1, .caught_up_ms = -1};
-    return p;
+    struct replica added = {.key = key, .end = -1, .fetched_ms = -1, .fetched_end = -1, .caught_up_ms = -1};
+    vec_push(&r->replicas, added);
+    return &r->replicas.at[r->replicas.n - 1];
 }
 
 struct replica *raft_replica(struct raft *r, struct raft_key key, bool make) {
     for (int pass = 0; pass < 2; pass++) /* voters first: a voter without a directory matches any */
-        for (int32_t i = 0; i < r->replicas_n; i++) {
-            struct replica *p = &r->replicas[i];
+        for (int32_t i = 0; i < r->replicas.n; i++) {
+            struct replica *p = &r->replicas.at[i];
             if (pass == 0 ? p->voter && raft_key_matches(p->key, key)
                           : !p->voter && raft_key_equal(p->key, key))
                 return p;
         }
-    return make && r->replicas_n < VOTERS_MAX + RAFT_OBSERVERS_MAX ? add_replica(r, key) : NULL;
+    return make && r->replicas.n < VOTERS_MAX + RAFT_OBSERVERS_MAX ? add_replica(r, key) : NULL;
 }
 
 static bool is_self(const struct raft *r, const struct replica *p) {
@@ -38,10 +38,10 @@ static bool is_self(const struct raft *r, const struct replica *p) {
 
 /* Forgets observers that have not fetched for a long time. */
 static void forget_observers(struct raft *r) {
-    for (int32_t i = r->replicas_n; i-- > 0;) {
-        const struct replica *p = &r->replicas[i];
+    for (int32_t i = r->replicas.n; i-- > 0;) {
+        const struct replica *p = &r->replicas.at[i];
         if (!p->voter && !is_self(r, p) && r->now_ms - p->fetched_ms >= OBSERVER_SESSION_MS)
-            r->replicas[i] = r->replicas[--r->replicas_n];
+            vec_swap_remove(&r->replicas, i);
     }
 }
 
@@ -53,11 +53,11 @@ void raft_sync_replicas(struct raft *r) {
         struct replica *p = raft_replica(r, voter_key(&voters->v[i]), false);
         if (!p) p = add_replica(r, voter_key(&voters->v[i]));
         p->key = voter_key(&voters->v[i]); /* the voters record may have added its directory */
-        stays[p - r->replicas] = true;
+        stays[p - r->replicas.at] = true;
     }
-    for (int32_t i = 0; i < r->replicas_n; i++) {
-        if (r->replicas[i].voter && !stays[i]) r->replicas[i].fetched = false;
-        r->replicas[i].voter = stays[i]; /* */
+    for (int32_t i = 0; i < r->replicas.n; i++) {
+        if (r->replicas.at[i].voter && !stays[i]) r->replicas.at[i].fetched = false;
+        r->replicas.at[i].voter = stays[i]; /* */
     }
 }
 
@@ -69,8 +69,8 @@ static int by_end(const void *a, const void *b) {
 /* The voters by descending end. */
 static int32_t ranked(const struct raft *r, const struct replica *to[VOTERS_MAX]) {
     int32_t n = 0;
-    for (int32_t i = 0; i < r->replicas_n; i++)
-        if (r->replicas[i].voter) to[n++] = &r->replicas[i];
+    for (int32_t i = 0; i < r->replicas.n; i++)
+        if (r->replicas.at[i].voter) to[n++] = &r->replicas.at[i];
     qsort(to, (size_t)n, sizeof *to, by_end);
     return n;
 }
@@ -144,7 +144,7 @@ static void begin_epoch(struct raft *r) {
 }
 
 void raft_lead(struct raft *r) {
-    ASSERT(r->replicas_n == 0 && r->waiters_n == 0 && r->pending.kind == PENDING_NONE);
+    ASSERT(r->replicas.n == 0 && r->waiters.n == 0 && r->pending.kind == PENDING_NONE);
     r->resign = false;
     r->requested_version = -1;
     r->check_ms = r->now_ms + (int64_t)r->o.fetch_timeout_ms * 3 / 2;
@@ -163,9 +163,7 @@ void raft_end_leading(struct raft *r) {
     ASSERT(r->state == RAFT_LEADER);
     raft_end_pending(r, KERR_NOT_LEADER_OR_FOLLOWER, NULL);
     raft_refuse_waiters(r, KERR_NOT_LEADER_OR_FOLLOWER);
-    free(r->replicas);
-    r->replicas = NULL;
-    r->replicas_n = 0;
+    vec_free(&r->replicas);
     free(r->volatile_voters);
     r->volatile_voters = NULL;
 }
@@ -175,13 +173,13 @@ void raft_count_for_quorum(struct raft *r, struct raft_key key) {
     if (p && p->voter) p->fetched = true;
     int32_t voters = 0, fetched = 0;
     bool self = false;
-    for (int32_t i = 0; i < r->replicas_n; i++) {
-        voters += r->replicas[i].voter;
-        fetched += r->replicas[i].voter && r->replicas[i].fetched;
-        self |= r->replicas[i].voter && is_self(r, &r->replicas[i]);
+    for (int32_t i = 0; i < r->replicas.n; i++) {
+        voters += r->replicas.at[i].voter;
+        fetched += r->replicas.at[i].voter && r->replicas.at[i].fetched;
+        self |= r->replicas.at[i].voter && is_self(r, &r->replicas.at[i]);
     }
     if (fetched < raft_majority(voters) - self) return;
-    for (int32_t i = 0; i < r->replicas_n; i++) r->replicas[i].fetched = false;
+    for (int32_t i = 0; i < r->replicas.n; i++) r->replicas.at[i].fetched = false;
     r->check_ms = r->now_ms + (int64_t)r->o.fetch_timeout_ms * 3 / 2;
 }
 
@@ -212,8 +210,8 @@ static int by_role_and_id(const void *a, const void *b) {
 int32_t raft_describe(const struct raft *r, int64_t now_ms, struct raft_replica *to, int32_t room) {
     int32_t n = 0;
     for (int pass = 0; pass < 2; pass++)
-        for (int32_t i = 0; r->state == RAFT_LEADER && i < r->replicas_n; i++) {
-            const struct replica *p = &r->replicas[i];
+        for (int32_t i = 0; r->state == RAFT_LEADER && i < r->replicas.n; i++) {
+            const struct replica *p = &r->replicas.at[i];
             if (p->voter != (pass == 0) ||
                 (!p->voter && !is_self(r, p) && now_ms - p->fetched_ms >= OBSERVER_SESSION_MS))
                 continue;

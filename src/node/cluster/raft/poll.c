@@ -190,8 +190,8 @@ static bool poll_resigned(struct raft *r) {
 
 static void begin_epochs(struct raft *r) { /* */
     int64_t period = r->o.fetch_timeout_ms / 2;
-    for (int32_t i = 0; i < r->replicas_n; i++) {
-        const struct replica *p = &r->replicas[i];
+    for (int32_t i = 0; i < r->replicas.n; i++) {
+        const struct replica *p = &r->replicas.at[i];
         bool silent = p->fetched_ms < 0 || r->now_ms - p->fetched_ms >= period;
         if (!p->voter || p->key.id == r->o.self.id || !silent) continue;
         struct raft_request q = {.api = RAFT_BEGIN_EPOCH,
@@ -207,8 +207,8 @@ static void begin_epochs(struct raft *r) { /* R-31 */
 /* Before this node stops, another voter must have its whole log and be able to lead. */
 static bool may_leave(const struct raft *r) {
     bool found = raft_is_only_voter(r) || r->now_ms >= r->leave_ms;
-    for (int32_t i = 0; i < r->replicas_n && !found; i++) {
-        const struct replica *p = &r->replicas[i];
+    for (int32_t i = 0; i < r->replicas.n && !found; i++) {
+        const struct replica *p = &r->replicas.at[i];
         found = p->voter && p->key.id != r->o.self.id && p->end == r->end;
     }
     return found;

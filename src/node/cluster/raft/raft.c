@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/raft/state.h"
 
@@ -47,8 +48,8 @@ bool raft_may_stand(const struct raft *r) {
     if (!r->o.may_vote) return false; /* without the controller role it cannot lead */
     if (r->o.reached.offset && raft_end_compare(raft_log_end(r), r->o.reached) < 0) return false; /* */
     if (raft_is_voter(r)) return true;
-    if (!e || r->o.self.id < 0 || r->history.voters_n < 2 || e->offset < r->committed) return false;
-    return voters_find_key(r->history.voters[r->history.voters_n - 2].voters, raft_self(r)) !=
+    if (!e || r->o.self.id < 0 || r->history.voters.n < 2 || e->offset < r->committed) return false;
+    return voters_find_key(r->history.voters.at[r->history.voters.n - 2].voters, raft_self(r)) !=
            NULL; /* */
 }
 
@@ -117,13 +118,13 @@ static void check_state(const struct raft *r) {
 
 static void check_leader(const struct raft *r) {
     bool leads = r->state == RAFT_LEADER;
-    ASSERT(leads == (r->replicas_n > 0));
-    ASSERT(leads || (r->waiters_n == 0 && r->pending.kind == PENDING_NONE && !r->volatile_voters));
+    ASSERT(leads == (r->replicas.n > 0));
+    ASSERT(leads || (r->waiters.n == 0 && r->pending.kind == PENDING_NONE && !r->volatile_voters));
     if (!leads) return;
     int32_t voters = 0;
-    for (int32_t i = 0; i < r->replicas_n; i++) {
-        ASSERT(r->replicas[i].end <= r->end);
-        voters += r->replicas[i].voter;
+    for (int32_t i = 0; i < r->replicas.n; i++) {
+        ASSERT(r->replicas.at[i].end <= r->end);
+        voters += r->replicas.at[i].voter;
     }
     ASSERT(voters == raft_history_last(&r->history)->n);
     ASSERT(r->high_watermark < 0 || r->high_watermark > r->epoch_start);
@@ -219,10 +220,10 @@ void raft_free(struct raft *r) {
     free((char *)r->o.listener);
     free(r->bootstrap);
     free(r->actions.v);
-    free(r->replicas);
+    vec_free(&r->replicas);
     free(r->volatile_voters);
-    free(r->waiters);
-    free(r->connections);
+    vec_free(&r->waiters);
+    vec_free(&r->connections);
     free(r);
 }
 

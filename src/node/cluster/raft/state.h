@@ -15,6 +15,7 @@
 
 #include "base/arena.h"
 #include "base/random.h"
+#include "base/vec.h"
 #include "node/cluster/raft/raft.h"
 
 enum { RAFT_OBSERVERS_MAX = 1024, RAFT_WAITERS_MAX = 1024, RAFT_BOOTSTRAP_MAX = 64 };
@@ -108,23 +109,20 @@ struct raft {
 
     /* Leader */
     int64_t epoch_start;
-    struct replica *replicas;
-    int32_t replicas_n;
+    VEC(struct replica) replicas;
     int64_t check_ms; /* when check-quorum ends */
     int64_t begin_ms; /* when to send the next BeginQuorumEpoch */
     bool resign;
     struct pending pending;
     struct voters *volatile_voters; /* kraft.version 0: as UpdateVoter reported them; NULL: none */
     int16_t requested_version;      /* of an upgrade whose record is already in the log; −1: none */
-    struct waiter *waiters;
-    int32_t waiters_n;
+    VEC(struct waiter) waiters;
 
     /* Resigned */
     struct raft_key unacked[VOTERS_MAX], ranks[VOTERS_MAX];
     int32_t unacked_n, ranks_n;
 
-    struct connection *connections;
-    int32_t connections_n;
+    VEC(struct connection) connections;
     uint64_t last_ticket;
     struct raft_peer *bootstrap;
 };

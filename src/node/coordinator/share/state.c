@@ -20,6 +20,7 @@
 #include "base/hashmap.h"
 #include "base/heap.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/record/shard_topics.h"
 #include "kafka/wire/kerr.h"
 #include "kafka/wire/reader.h"
@@ -64,8 +65,7 @@ struct share_state {
     int64_t prune_at, cold_at; /* monotonic */
     size_t cold_from;          /* where snapshot_cold goes on; 0: it begins */
     struct arena scratch;      /* of the running step, and its records */
-    struct shard_record *records;
-    int32_t records_n, records_cap;
+    VEC(struct shard_record) records;
     struct state_batches merged; /* kept for its memory */
 };
 
@@ -97,7 +97,7 @@ void share_state_free(struct share_state *s) {
     heap_free(&s->snapshots);
     state_batches_free(&s->merged);
     arena_free(&s->scratch);
-    free(s->records);
+    vec_free(&s->records);
     free(s);
 }
 
@@ -274,7 +274,7 @@ void share_state_loaded(struct share_state *s, struct shard_now now) {
 
 static void begin_step(struct share_state *s, struct shard_result *result) {
     arena_reset(&s->scratch);
-    s->records_n = 0;
+    s->records.n = 0;
     *result = (struct shard_result){.replay = true};
 }
 
@@ -300,13 +300,8 @@ static bool encode_key(struct share_state *s, struct kbytes *to, int16_t type, s
 }
 
 static struct shard_record *add_record(struct share_state *s) {
-    if (s->records_n == s->records_cap) {
-        s->records_cap = s->records_cap ? 2 * s->records_cap : 8;
-        s->records = xrealloc(s->records, (size_t)s->records_cap * sizeof *s->records);
-    }
-    struct shard_record *r = &s->records[s->records_n++];
-    *r = (struct shard_record){.value = KBYTES_NULL};
-    return r;
+    vec_push(&s->records, (struct shard_record){.value = KBYTES_NULL});
+    return &s->records.at[s->records.n - 1];
 }
 
 static bool write_tombstone(struct share_state *s, const struct entry *e) {
@@ -494,21 +489,21 @@ void share_state_step(struct share_state *s, enum share_state_api api, const str
     out->error = check(s, api, in, e, &out->why);
     if (out->error) return;
     if (!act(s, api, in, e, arena, out, now)) {
-        s->records_n = 0;
+        s->records.n = 0;
         out->error = KERR_UNKNOWN_SERVER_ERROR;
         out->why = "the state is too large";
         return;
     }
-    result->records = s->records;
-    result->records_n = s->records_n;
+    result->records = s->records.at;
+    result->records_n = s->records.n;
     result->atomic = true;
 }
 
 /* ---- on its own ---- */
 
 static void hand_over(struct share_state *s, struct shard_result *result) {
-    result->records = s->records;
-    result->records_n = s->records_n;
+    result->records = s->records.at;
+    result->records_n = s->records.n;
 }
 
 void share_state_topics_deleted(struct share_state *s, const struct shard_topics *deleted,
@@ -517,7 +512,7 @@ void share_state_topics_deleted(struct share_state *s, const struct shard_topics
     begin_step(s, result);
     for (size_t i = 0; (h = hashmap_next(&s->entries, &i));) {
         const struct entry *e = h->value;
-        if (shard_topic_with_id(deleted, &e->topic) && !write_tombstone(s, e)) s->records_n--;
+        if (shard_topic_with_id(deleted, &e->topic) && !write_tombstone(s, e)) s->records.n--;
     }
     hand_over(s, result);
 }
@@ -536,16 +531,16 @@ static bool any_warm(const struct share_state *s) {
 static bool snapshot_cold(struct share_state *s, struct shard_now now) {
     struct hashmap_entry *h;
     if (!s->cold_from && !any_warm(s)) return false;
-    while (s->records_n < COLD_SLICE && (h = hashmap_next(&s->entries, &s->cold_from))) {
+    while (s->records.n < COLD_SLICE && (h = hashmap_next(&s->entries, &s->cold_from))) {
         const struct entry *e = h->value;
         int64_t age = now.wall - e->known.written_ms; /* negative: the clock was set back, and nobody knows */
         if (age >= 0 && age < s->config->cold_interval_ms) continue;
         struct known k = e->known;
         k.snapshot_epoch++;
         k.written_ms = now.wall;
-        if (!write_snapshot(s, e->group, &e->topic, e->partition, &k)) s->records_n--;
+        if (!write_snapshot(s, e->group, &e->topic, e->partition, &k)) s->records.n--;
     }
-    if (s->records_n == COLD_SLICE) return true;
+    if (s->records.n == COLD_SLICE) return true;
     s->cold_from = 0;
     return false;
 }
