@@ -58,7 +58,8 @@ static void count(struct auditor *a, int32_t partition, const uint8_t *batch, si
     record_iter_end(&it);
 }
 
-static void take(struct auditor *a, int32_t partition, const struct fetch_response_partition_data *r) {
+static void audit_records(struct auditor *a, int32_t partition,
+                          const struct fetch_response_partition_data *r) {
     bool ended[ABORTED_MAX] = {0};
     const uint8_t *p = r->records.p;
     ASSERT(r->aborted_transactions_n <= ABORTED_MAX);
@@ -104,7 +105,7 @@ static void read_some(struct auditor *a, int32_t partition, struct arena *memory
         sim_client_code(a->c, API_FETCH, response.responses[0].partitions[0].error_code))
         sim_client_forget(a->c, partition);
     else if (!lost_power(a))
-        take(a, partition, response.responses[0].partitions);
+        audit_records(a, partition, response.responses[0].partitions);
 }
 
 static void delete_some(struct auditor *a, int32_t partition, struct arena *memory) {

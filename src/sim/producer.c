@@ -166,7 +166,7 @@ static void start_over(struct producer *p, struct client_connection *k) {
 }
 
 /* Handles the response for the first batch in flight. false: send it again. */
-static bool take(struct producer *p, int16_t code, int64_t offset) {
+static bool handle_response(struct producer *p, int16_t code, int64_t offset) {
     struct history *h = &p->c->cluster->history;
     const struct flight *f = &p->flights[0];
     sim_client_code(p->c, API_PRODUCE, code);
@@ -198,7 +198,7 @@ static bool receive(struct producer *p, struct client_connection *k) {
     if (ok && response.responses_n == 1 && response.responses[0].partition_responses_n == 1) {
         const struct produce_response_partition_produce_response *r =
             response.responses[0].partition_responses;
-        ok = take(p, r->error_code, r->base_offset);
+        ok = handle_response(p, r->error_code, r->base_offset);
     } else
         ok = false;
     arena_free(&a);

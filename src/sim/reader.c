@@ -71,7 +71,7 @@ static void take_records(struct cluster *c, const struct member *from, struct as
 }
 
 /* Sends one fetch. false: no response. */
-static bool ask(struct sim_client *c, struct asked *q, int16_t at_most, struct arena *a) {
+static bool fetch_once(struct sim_client *c, struct asked *q, int16_t at_most, struct arena *a) {
     bool anywhere = !q->whole && at_most >= FIRST_VERSION_OF_FOLLOWERS;
     int member;
     struct client_connection *k = sim_client_replica(c, q->partition, anywhere, &member);
@@ -127,7 +127,7 @@ static bool ask(struct sim_client *c, struct asked *q, int16_t at_most, struct a
 static bool read_once(struct sim_client *c, struct asked *q, int16_t at_most) {
     struct arena a;
     arena_init(&a, LIMIT);
-    bool ok = ask(c, q, at_most, &a) && (!q->code || q->code == KERR_OFFSET_OUT_OF_RANGE);
+    bool ok = fetch_once(c, q, at_most, &a) && (!q->code || q->code == KERR_OFFSET_OUT_OF_RANGE);
     arena_free(&a);
     if (!ok) {
         sim_client_forget(c, q->partition);

@@ -130,8 +130,8 @@ static bool has_records(const struct krecords *r, int64_t first, int64_t last) {
     return first > last;
 }
 
-static void take(struct sharer *m, int node, const struct share_fetch_response_partition_data *r,
-                 struct shared_delivery d) {
+static void handle_acquired(struct sharer *m, int node, const struct share_fetch_response_partition_data *r,
+                            struct shared_delivery d) {
     struct cluster *c = m->c->cluster;
     uint64_t lease = sharing_lease(c, node, d.partition);
     if (lease != d.lease) d.lease = 0;
@@ -196,7 +196,7 @@ static void fetch_from(struct sharer *m, int node, struct arena *a) {
             if (sim_client_code(c, API_SHARE_FETCH, r->error_code)) sim_client_forget(c, p);
             failed |= r->error_code != 0;
             asked[p].lock_ms = response.acquisition_lock_timeout_ms;
-            take(m, node, r, asked[p]);
+            handle_acquired(m, node, r, asked[p]);
         }
     if (!failed) return;
     end_session(m, node);

@@ -64,7 +64,7 @@ static void compare(struct sharing *s, const struct shared_record *r, const stru
 /* 9/10, because the leader's clock may be fast. */
 static int64_t locked_until(const struct shared_delivery *d) { return d->asked + d->lock_ms * 9 / 10; }
 
-static void give(struct cluster *c, const struct shared_delivery *d, int64_t offset) {
+static void check_delivery(struct cluster *c, const struct shared_delivery *d, int64_t offset) {
     struct shared_record *r = slot(&c->sharing, d->partition, offset);
     bool same = d->lease && d->lease == r->lease;
     if (r->accepted && d->asked > r->accepted && d->epoch >= r->accepted_in)
@@ -86,7 +86,7 @@ static void give(struct cluster *c, const struct shared_delivery *d, int64_t off
 }
 
 void sharing_given(struct cluster *c, const struct shared_delivery *d) {
-    for (int64_t o = d->first; o <= d->last; o++) give(c, d, o);
+    for (int64_t o = d->first; o <= d->last; o++) check_delivery(c, d, o);
     c->sharing.deliveries += d->last - d->first + 1;
 }
 

@@ -40,8 +40,8 @@ static struct client_connection *find(struct transactor *t, int *coordinator, co
     return *coordinator < 0 ? NULL : sim_client_connect(t->c, *coordinator);
 }
 
-static int16_t ask(struct transactor *t, int16_t key, int16_t at_most, const void *request, void *response,
-                   struct arena *a) {
+static int16_t call_coordinator(struct transactor *t, int16_t key, int16_t at_most, const void *request,
+                                void *response, struct arena *a) {
     struct client_connection *k = find(t, &t->coordinator, ID);
     if (k && !sim_client_call(t->c, k, key, at_most, request, response, a, ANSWER_MS)) return KERR_NONE;
     t->coordinator = -1;
@@ -56,7 +56,7 @@ static bool initialize(struct transactor *t, struct arena *a) {
     init_producer_id_request_init(&request);
     request.transactional_id = KSTR(ID);
     request.transaction_timeout_ms = 20000;
-    int16_t code = ask(t, API_INIT_PRODUCER_ID, 4, &request, &response, a);
+    int16_t code = call_coordinator(t, API_INIT_PRODUCER_ID, 4, &request, &response, a);
     if (code || sim_client_code(t->c, API_INIT_PRODUCER_ID, response.error_code)) {
         t->coordinator = -1;
         return false;
@@ -106,7 +106,7 @@ static int16_t add_partitions(struct transactor *t, int32_t partition, struct ar
     request.v3_and_below_producer_epoch = t->epoch;
     request.v3_and_below_topics = &topic;
     request.v3_and_below_topics_n = 1;
-    int16_t code = ask(t, API_ADD_PARTITIONS_TO_TXN, 3, &request, &response, a);
+    int16_t code = call_coordinator(t, API_ADD_PARTITIONS_TO_TXN, 3, &request, &response, a);
     if (code || response.results_by_topic_v3_and_below_n != 1) return SIM_NO_ANSWER;
     const struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result *r =
         response.results_by_topic_v3_and_below;
@@ -164,7 +164,7 @@ static int16_t add_group(struct transactor *t, int32_t partition, struct arena *
                                                  .producer_epoch = t->epoch,
                                                  .group_id = KSTR(GROUP)};
     struct add_offsets_to_txn_response response;
-    int16_t code = ask(t, API_ADD_OFFSETS_TO_TXN, 3, &request, &response, a);
+    int16_t code = call_coordinator(t, API_ADD_OFFSETS_TO_TXN, 3, &request, &response, a);
     return code ? code : response.error_code;
 }
 
@@ -200,7 +200,7 @@ static int16_t end(struct transactor *t, bool commit, struct arena *a) {
     struct end_txn_request request = {
         .transactional_id = KSTR(ID), .producer_id = t->id, .producer_epoch = t->epoch, .committed = commit};
     struct end_txn_response response;
-    int16_t code = ask(t, API_END_TXN, t->adds ? 4 : 5, &request, &response, a);
+    int16_t code = call_coordinator(t, API_END_TXN, t->adds ? 4 : 5, &request, &response, a);
     if (!code) code = sim_client_code(t->c, API_END_TXN, response.error_code);
     LOG_INFO("sim", "number %d, epoch %d: %s: %s", t->number, t->epoch, commit ? "commit" : "abort",
              code < 0 ? "no answer" : kerr_name(code));

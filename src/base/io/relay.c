@@ -41,7 +41,7 @@ void relay_free(struct relay *r) {
 /* ---- taking over; with the lock ---- */
 
 /* True: the loop was left, and the caller has it now. */
-static bool take(struct relay *r) {
+static bool claim_loop(struct relay *r) {
     uint32_t left = atomic_load(&r->turns);
     if (!(left & 1) || !atomic_compare_exchange_strong(&r->turns, &left, left + 1)) return false;
     atomic_fetch_add(&r->away, 1);
@@ -57,7 +57,7 @@ static void set_free(struct relay *r) {
 static void take_over(struct relay *r) {
     mutex_lock(&r->lock);
     bool wanted = atomic_load(&r->wanted);
-    if ((wanted || r->others < RELAY_MOST) && take(r)) {
+    if ((wanted || r->others < RELAY_MOST) && claim_loop(r)) {
         set_free(r);
         if (!wanted && !r->ops.help(r->ops.help_arg)) r->others++;
     }
@@ -67,7 +67,7 @@ static void take_over(struct relay *r) {
 /* ---- the watch ---- */
 
 /* Has any loop been left since the last look? Takes over those that had already been left by then. */
-static bool look(struct relay_watch *w) {
+static bool check_loops(struct relay_watch *w) {
     bool active = false;
     for (struct relay *r = w->first; r; r = r->next) {
         uint32_t turns = atomic_load(&r->turns);
@@ -82,12 +82,12 @@ static void *run(void *arg) {
     struct relay_watch *w = arg;
     mutex_lock(&w->lock);
     while (!w->stopping) {
-        if (look(w)) {
+        if (check_loops(w)) {
             cond_wait_until(&w->wake, &w->lock, clock_mono_ns() + RELAY_MS * INT64_C(1000000));
             continue;
         }
         atomic_store(&w->asleep, true);
-        if (!look(w)) cond_wait(&w->wake, &w->lock); /* a loop may have been left just before */
+        if (!check_loops(w)) cond_wait(&w->wake, &w->lock); /* a loop may have been left just before */
         atomic_store(&w->asleep, false);
     }
     mutex_unlock(&w->lock);
@@ -135,7 +135,7 @@ void relay_rouse(struct relay *r) {
 static void wait_for_it(struct relay *r, bool returning) {
     atomic_fetch_add(&r->wanted, 1);
     r->returning += returning;
-    while (!(r->free && (returning || !r->returning)) && !(returning && take(r))) {
+    while (!(r->free && (returning || !r->returning)) && !(returning && claim_loop(r))) {
         if (returning) r->ops.wake(r->ops.wake_arg);
         cond_wait(&r->changed, &r->lock);
     }

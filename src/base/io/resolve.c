@@ -55,7 +55,7 @@ static void *answer(void *arg) {
 }
 
 /* False: there was no answer in time, and the thread will free q. */
-static bool ask(struct question *q, int timeout_ms) {
+static bool resolve_in_thread(struct question *q, int timeout_ms) {
     int64_t deadline_ns = clock_mono_ns() + (int64_t)timeout_ms * 1000000;
     if (thread_start_detached("resolve", 0, answer, q)) {
         free_question(q);
@@ -83,7 +83,7 @@ int resolve_in_time(const char *host, int port, int timeout_ms, struct addrinfo 
     *found = NULL;
     if (connect_is_numeric(host))
         look_up_host(q); /* needs no name server */
-    else if (!ask(q, timeout_ms))
+    else if (!resolve_in_thread(q, timeout_ms))
         return EAI_AGAIN;
     int error = q->error;
     *found = q->found;
@@ -128,7 +128,7 @@ void resolve_own_name(char name[RESOLVE_NAME], int timeout_ms) {
     machine_name(name);
     if (simulated()) return;
     struct question *q = new_question(look_up_own_name, name);
-    if (!ask(q, timeout_ms)) return;
+    if (!resolve_in_thread(q, timeout_ms)) return;
     /* Java says localhost where /etc/hosts gives both names to one address, but other machines cannot use
      * that. */
     if (*q->name && strncmp(q->name, "localhost", 9) != 0)

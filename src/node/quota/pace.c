@@ -12,7 +12,7 @@ void pace_set(struct pace *p, int64_t rate) {
 static int64_t latest(int64_t a, int64_t b) { return a > b ? a : b; }
 
 /* most_us: how far ahead this may use up the rate. */
-static void take(struct pace *p, int64_t bytes, int64_t now_ms, int64_t most_us) {
+static void spend_bytes(struct pace *p, int64_t bytes, int64_t now_ms, int64_t most_us) {
     int64_t rate = atomic_load_explicit(&p->rate, memory_order_relaxed);
     if (rate == INT64_MAX || bytes <= 0) return;
     int64_t takes = (int64_t)((double)bytes * 1e6 / (double)(rate > 0 ? rate : 1));
@@ -23,9 +23,13 @@ static void take(struct pace *p, int64_t bytes, int64_t now_ms, int64_t most_us)
     } while (!atomic_compare_exchange_weak(&p->spent_us, &before, after));
 }
 
-void pace_take(struct pace *p, int64_t bytes, int64_t now_ms) { take(p, bytes, now_ms, INT64_MAX / 2); }
+void pace_take(struct pace *p, int64_t bytes, int64_t now_ms) {
+    spend_bytes(p, bytes, now_ms, INT64_MAX / 2);
+}
 
-void pace_take_freely(struct pace *p, int64_t bytes, int64_t now_ms) { take(p, bytes, now_ms, FREE_US); }
+void pace_take_freely(struct pace *p, int64_t bytes, int64_t now_ms) {
+    spend_bytes(p, bytes, now_ms, FREE_US);
+}
 
 int64_t pace_wait_ms(const struct pace *p, int64_t now_ms) {
     if (atomic_load_explicit(&p->rate, memory_order_relaxed) == INT64_MAX) return 0;

@@ -45,7 +45,7 @@ static void delete_one(struct deletion *d, struct replica *p) {
     if (log_dir(p->log) != d->dir) logdir_end_deletes(log_dir(p->log)); /* it was moved there just before */
 }
 
-static struct replica *take(struct deletion *d) {
+static struct replica *dequeue_all(struct deletion *d) {
     mutex_lock(&d->all->deletions.lock);
     struct replica *first = d->first;
     d->first = NULL;
@@ -57,7 +57,7 @@ static struct replica *take(struct deletion *d) {
 
 static void work(struct job *j) {
     struct deletion *d = container_of(j, struct deletion, job);
-    for (struct replica *first; (first = take(d));) {
+    for (struct replica *first; (first = dequeue_all(d));) {
         for (struct replica *p = first; p; p = p->next_deleted) delete_one(d, p);
         logdir_end_deletes(d->dir); /* logs its failure */
         d->all->ops.logs_deleted(d->all->ops.arg);

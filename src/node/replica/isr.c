@@ -196,7 +196,7 @@ static struct wish **find(struct isr *s, const struct uuid *topic, int32_t parti
     return NULL;
 }
 
-static bool tell(const struct wish *w, const struct alter_partition_response_partition_data *r) {
+static bool deliver_answer(const struct wish *w, const struct alter_partition_response_partition_data *r) {
     struct isr_answer a = {.error = r->error_code,
                            .leader_epoch = r->leader_epoch,
                            .partition_epoch = r->partition_epoch,
@@ -223,7 +223,8 @@ static void on_answer(void *arg, int err, const struct alter_partition_response 
     for (int32_t t = 0; !err && !error && t < r->topics_n; t++)
         for (int32_t i = 0; i < r->topics[t].partitions_n; i++) {
             struct wish **w = find(s, &r->topics[t].topic_id, r->topics[t].partitions[i].partition_index);
-            if (w && !decided[w - s->sent]) decided[w - s->sent] = !tell(*w, &r->topics[t].partitions[i]);
+            if (w && !decided[w - s->sent])
+                decided[w - s->sent] = !deliver_answer(*w, &r->topics[t].partitions[i]);
         }
     bool all = true;
     for (int32_t i = 0; i < s->sent_n; i++) {

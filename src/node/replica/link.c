@@ -332,8 +332,8 @@ static void on_offsets(struct channel_call *call, int err, struct reader *body) 
     end_request(l);
 }
 
-static void ask(struct link *l, struct channel_call *call, int16_t key, const void *request,
-                void (*done)(struct channel_call *, int, struct reader *)) {
+static void send_request(struct link *l, struct channel_call *call, int16_t key, const void *request,
+                         void (*done)(struct channel_call *, int, struct reader *)) {
     const struct fetcher_settings *s = &l->fetcher->all->settings;
     *call = (struct channel_call){.key = key,
                                   .at_most = -1,
@@ -352,12 +352,12 @@ void link_send(struct link *l) {
         for (struct follow *f = l->first; f; f = f->next) f->leader_start = f->leader_end = -1;
         fill_question(l, &l->end, LATEST);
         fill_question(l, &l->start, EARLIEST);
-        ask(l, &l->ask_end, API_LIST_OFFSETS, &l->end, on_offsets);
-        ask(l, &l->ask_start, API_LIST_OFFSETS, &l->start, on_offsets);
+        send_request(l, &l->ask_end, API_LIST_OFFSETS, &l->end, on_offsets);
+        send_request(l, &l->ask_start, API_LIST_OFFSETS, &l->start, on_offsets);
         return;
     }
     fill(l);
-    ask(l, &l->call, API_FETCH, &l->fetch, on_fetched);
+    send_request(l, &l->call, API_FETCH, &l->fetch, on_fetched);
 }
 
 /* ---- life ---- */

@@ -29,7 +29,7 @@ static bool is_candidate(const struct log *l, int64_t now_ms) {
 }
 
 /* With the lock. */
-static void look(struct picking *p, struct log *l) {
+static void consider_log(struct picking *p, struct log *l) {
     struct clean_range r;
     bool was_open = l->open != NULL;
     int64_t used = l->last_used;
@@ -61,7 +61,7 @@ static void look(struct picking *p, struct log *l) {
 static void each(void *to, struct log *l) {
     struct picking *p = to;
     log_lock(l);
-    if (is_candidate(l, p->now_ms)) look(p, l);
+    if (is_candidate(l, p->now_ms)) consider_log(p, l);
     log_unlock(l);
 }
 

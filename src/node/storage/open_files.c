@@ -21,7 +21,7 @@ struct closing {
     int n;
 };
 
-static void take(struct closing *x, struct file **f) {
+static void queue_for_closing(struct closing *x, struct file **f) {
     ASSERT(x->n < AT_ONCE * FILES);
     if (*f) x->files[x->n++] = *f;
     *f = NULL;
@@ -34,10 +34,10 @@ static bool close_one(struct open_files *c, struct segment_files *f, const struc
     ASSERT(f->in == c);
     if (l != own && !mutex_trylock(&l->lock)) return false;
     bool idle = !f->data || atomic_load(&f->data->refs) == 1; /* else it is being sent */
-    take(x, &f->offsets.file);
-    take(x, &f->times.file);
+    queue_for_closing(x, &f->offsets.file);
+    queue_for_closing(x, &f->times.file);
     if (idle) {
-        take(x, &f->data);
+        queue_for_closing(x, &f->data);
         heap_remove(&c->by_age, &f->age);
         segment_was_closed(l, f);
     }

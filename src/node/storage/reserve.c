@@ -23,7 +23,7 @@ static void empty(struct logdir *d, const char *path) {
 }
 
 /* Reserves this much of the disk, or nothing. */
-static int take(struct logdir *d, const char *path, int64_t bytes) {
+static int allocate_reserve(struct logdir *d, const char *path, int64_t bytes) {
     struct file *f = NULL;
     int err = fs_open(d->fs, path, FS_WRITE | FS_CREATE | FS_TRUNC, &f);
     if (!err) err = file_allocate(f, bytes);
@@ -38,7 +38,7 @@ static bool has_room(struct logdir *d, int64_t bytes) {
     int64_t total, usable;
     if (disk_space(d->path, &total, &usable) || usable >= bytes) return true;
     snprintf(path, sizeof path, "%s/" RESERVE ".try", d->path);
-    bool room = !take(d, path, bytes);
+    bool room = !allocate_reserve(d, path, bytes);
     fs_unlink(d->fs, path);
     return room;
 }
@@ -64,7 +64,8 @@ void reserve_keep(struct logdir *d) {
     int64_t total, usable;
     if (d->reserved || files_are_ephemeral || logdir_is_offline(d)) return;
     snprintf(path, sizeof path, "%s/" RESERVE, d->path);
-    if (disk_space(d->path, &total, &usable) || usable < ENOUGH || take(d, path, RESERVE_BYTES)) return;
+    if (disk_space(d->path, &total, &usable) || usable < ENOUGH || allocate_reserve(d, path, RESERVE_BYTES))
+        return;
     d->reserved = true;
     if (atomic_exchange(&d->full, false)) LOG_INFO("storage", "%s has room again", d->path);
 }

@@ -179,7 +179,7 @@ static bool collect(struct work *w, const struct update_features_request *reques
     return w->all != NULL;
 }
 
-static void refuse(struct work *w, struct api_error e, struct update_features_response *response) {
+static void reject_update(struct work *w, struct api_error e, struct update_features_response *response) {
     record_list_truncate(w->records, 0);
     response->error_code = e.code;
     response->error_message = kstr_of(arena_printf(
@@ -200,7 +200,7 @@ void controller_update_features(struct controller *c, const struct controller_co
     if (!api_failed(e)) elr_records(c, w.all, w.n, records);
     for (int32_t k = 0; k < w.n && !api_failed(e); k++) e = update_one(&w, &w.all[k]);
     if (api_failed(e)) {
-        refuse(&w, e, response);
+        reject_update(&w, e, response);
         return;
     }
     records->atomic = true;

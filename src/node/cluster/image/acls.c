@@ -99,7 +99,7 @@ static bool matches(const struct acl_filter *f, const struct acl *a) {
            is_text(f->host, a->host) && includes(f, a);
 }
 
-static int32_t look(const struct image *i, const struct acl_filter *f, const struct acl **to) {
+static int32_t collect_matches(const struct image *i, const struct acl_filter *f, const struct acl **to) {
     struct pmap_iter it;
     int32_t n = 0;
     pmap_iterate(&i->acls, &it);
@@ -120,9 +120,9 @@ const struct acl **acls_find(const struct image *i, const struct acl_filter *f, 
         *n = *found && matches(f, *found); /* a text with a NUL has the key of others */
         return found;
     }
-    *n = look(i, f, NULL);
+    *n = collect_matches(i, f, NULL);
     const struct acl **found = arena_calloc(a, (size_t)*n + 1, sizeof *found);
-    if (found && *n) look(i, f, found);
+    if (found && *n) collect_matches(i, f, found);
     return found;
 }
 

@@ -17,7 +17,7 @@
 #define METADATA_LOG "__cluster_metadata-0"
 #define FIRST_SNAPSHOT "00000000000000000000-0000000000.checkpoint"
 
-static int refuse(char **why, char *line) {
+static int reject_directories(char **why, char *line) {
     *why = line;
     return OE_INVALID;
 }
@@ -137,7 +137,7 @@ static int find_twins(const struct directories *d, char **why) {
     for (int32_t i = 0; i < d->n; i++)
         for (int32_t k = 0; k < i; k++)
             if (is_same(&d->all[i], &d->all[k]))
-                return refuse(
+                return reject_directories(
                     why, xasprintf("log.dirs names one directory twice, as %s and as %s: remove one of them",
                                    d->all[k].path, d->all[i].path));
     return 0;
@@ -151,7 +151,7 @@ static int find_metadata(struct directories *d, char **why) {
     for (int32_t i = 0; i < d->n; i++) {
         if (!d->all[i].has_metadata_log) continue;
         if (found >= 0)
-            return refuse(
+            return reject_directories(
                 why, xasprintf("%s and %s both have a metadata log (" METADATA_LOG
                                "): move away the one that was created by a start with different settings",
                                d->all[found].path, d->all[i].path));
@@ -160,9 +160,9 @@ static int find_metadata(struct directories *d, char **why) {
     if (found < 0 || found == d->metadata) return 0;
     const char *path = d->all[found].path;
     if (d->config->metadata_log_dir)
-        return refuse(why, xasprintf("the metadata log of this node is in %s, not in %s: set "
-                                     "metadata.log.dir=%s",
-                                     path, configured, path));
+        return reject_directories(why, xasprintf("the metadata log of this node is in %s, not in %s: set "
+                                                 "metadata.log.dir=%s",
+                                                 path, configured, path));
     LOG_INFO("kraft", "the metadata log stays in %s; Apache Kafka finds it only with metadata.log.dir=%s",
              path, path);
     d->metadata = found;
@@ -303,7 +303,7 @@ static int refuse_unformatted(const struct directories *d, const char *path, con
     else
         advise_first_format(c, &b);
 
-    int err = refuse(why, xstrdup(strbuf_str(&b)));
+    int err = reject_directories(why, xstrdup(strbuf_str(&b)));
     strbuf_free(&b);
     return err;
 }
@@ -312,21 +312,24 @@ static int check_identity(const struct directories *d, const struct directory *x
                           char **why) {
     const struct meta_properties *m = &x->identity;
     if (m->node_id != d->config->id)
-        return refuse(why, xasprintf("%s belongs to node %d, but node.id=%d: use that node's directory or id",
-                                     x->path, m->node_id, d->config->id));
+        return reject_directories(
+            why, xasprintf("%s belongs to node %d, but node.id=%d: use that node's directory or id", x->path,
+                           m->node_id, d->config->id));
     if (!uuid_is_zero(&m->directory_id) && directory_is_reserved(&m->directory_id))
-        return refuse(why, xasprintf("%s/meta.properties: its directory.id is reserved; format it with "
-                                     "another",
-                                     x->path));
+        return reject_directories(
+            why, xasprintf("%s/meta.properties: its directory.id is reserved; format it with "
+                           "another",
+                           x->path));
     if (strcmp(id, m->cluster_id) != 0)
-        return refuse(why, xasprintf("%s belongs to cluster %s, the other directories to %s", x->path,
-                                     m->cluster_id, id));
+        return reject_directories(why, xasprintf("%s belongs to cluster %s, the other directories to %s",
+                                                 x->path, m->cluster_id, id));
     for (const struct directory *o = d->all; o < x; o++)
         if (!o->err && !uuid_is_zero(&m->directory_id) &&
             uuid_equal(&m->directory_id, &o->identity.directory_id))
-            return refuse(why, xasprintf("%s and %s have the same directory.id: one is a copy of the other, "
-                                         "remove it from log.dirs",
-                                         o->path, x->path));
+            return reject_directories(
+                why, xasprintf("%s and %s have the same directory.id: one is a copy of the other, "
+                               "remove it from log.dirs",
+                               o->path, x->path));
     return 0;
 }
 
@@ -336,15 +339,17 @@ static int check_beginning(const struct directories *d, char **why) {
     char *path;
     int err = find_partition(d, &path);
     if (err)
-        err = refuse(why, xasprintf("%s has no metadata log yet, and %s, which may have it, cannot be read: "
-                                    "give this user access to it, or repair it",
-                                    metadata, path));
+        err = reject_directories(
+            why, xasprintf("%s has no metadata log yet, and %s, which may have it, cannot be read: "
+                           "give this user access to it, or repair it",
+                           metadata, path));
     else if (path)
-        err = refuse(why, xasprintf("%s has no metadata log yet, but there is %s, which a new cluster would "
-                                    "not know about: mount the disk with " METADATA_LOG
-                                    " and name it in metadata.log.dir; for a new cluster move the partitions "
-                                    "away",
-                                    metadata, path));
+        err = reject_directories(
+            why, xasprintf("%s has no metadata log yet, but there is %s, which a new cluster would "
+                           "not know about: mount the disk with " METADATA_LOG
+                           " and name it in metadata.log.dir; for a new cluster move the partitions "
+                           "away",
+                           metadata, path));
     free(path);
     return err;
 }
@@ -356,8 +361,9 @@ int directories_check(const struct directories *d, char **why) {
     for (int32_t i = d->n; i--;)
         if (!d->all[i].err) id = d->all[i].identity.cluster_id;
     if (metadata->err && metadata->err != OE_NOTFOUND)
-        return refuse(why, xasprintf("%s has the metadata, but its meta.properties cannot be read: %s",
-                                     metadata->path, oerr_text(metadata->err)));
+        return reject_directories(why,
+                                  xasprintf("%s has the metadata, but its meta.properties cannot be read: %s",
+                                            metadata->path, oerr_text(metadata->err)));
     for (int32_t i = 0; !err && i < d->n; i++) {
         const struct directory *x = &d->all[i];
         if (x->err == OE_NOTFOUND)

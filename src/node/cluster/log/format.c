@@ -53,13 +53,13 @@ struct format {
     bool sealed;
 };
 
-static int refuse(struct plan *p, int err, char *line) {
+static int fail_format(struct plan *p, int err, char *line) {
     free(*p->why);
     *p->why = line;
     return err;
 }
 
-static void say(const struct plan *p, char *line) {
+static void print_line(const struct plan *p, char *line) {
     if (p->o->say) p->o->say(p->o->ctx, line);
     free(line);
 }
@@ -69,21 +69,21 @@ static void say(const struct plan *p, char *line) {
 static int check_options(struct plan *p) {
     const struct format_options *o = p->o;
     if (o->node_id < 0)
-        return refuse(p, OE_INVALID, xstrdup("You must specify a valid non-negative node ID."));
+        return fail_format(p, OE_INVALID, xstrdup("You must specify a valid non-negative node ID."));
     if (!o->cluster_id || !*o->cluster_id)
-        return refuse(p, OE_INVALID, xstrdup("You must specify the cluster id."));
+        return fail_format(p, OE_INVALID, xstrdup("You must specify the cluster id."));
     if (strlen(o->cluster_id) >= sizeof((struct meta_properties *)0)->cluster_id)
-        return refuse(p, OE_INVALID, xstrdup("The cluster id is too long."));
+        return fail_format(p, OE_INVALID, xstrdup("The cluster id is too long."));
     if (o->dirs_n <= 0)
-        return refuse(p, OE_INVALID, xstrdup("You must specify at least one directory to format"));
+        return fail_format(p, OE_INVALID, xstrdup("You must specify at least one directory to format"));
     bool found = !o->metadata_dir;
     for (int32_t i = 0; i < o->dirs_n; i++)
         found |= o->metadata_dir && strcmp(o->metadata_dir, o->dirs[i]) == 0;
     if (!found)
-        return refuse(p, OE_INVALID,
-                      xasprintf("The specified metadata log directory, %s was not one of the given "
-                                "directories",
-                                o->metadata_dir));
+        return fail_format(p, OE_INVALID,
+                           xasprintf("The specified metadata log directory, %s was not one of the given "
+                                     "directories",
+                                     o->metadata_dir));
     return 0;
 }
 
@@ -91,37 +91,37 @@ static int release(struct plan *p) {
     const struct format_options *o = p->o;
     p->mv = o->unstable_features ? MV_TESTING : MV_LATEST;
     if (o->release_version && !(p->mv = metadata_version_parse(o->release_version)))
-        return refuse(p, OE_INVALID,
-                      xasprintf("Unknown metadata.version '%s'. Supported metadata.version are: %s",
-                                o->release_version, metadata_version_names()));
+        return fail_format(p, OE_INVALID,
+                           xasprintf("Unknown metadata.version '%s'. Supported metadata.version are: %s",
+                                     o->release_version, metadata_version_names()));
     for (int32_t i = 0; i < o->features_n; i++) {
         if (strcmp(o->features[i].name, METADATA_VERSION) != 0) continue;
         if (o->release_version)
-            return refuse(
+            return fail_format(
                 p, OE_INVALID,
                 xstrdup("Use --release-version instead of --feature metadata.version=X to avoid ambiguity."));
         p->mv = o->features[i].level;
         if (!metadata_version_name(p->mv))
-            return refuse(
+            return fail_format(
                 p, OE_INVALID,
                 xasprintf("No MetadataVersion with feature level %d. Valid feature levels are from %d to %d.",
                           p->mv, MV_FIRST, MV_TESTING));
     }
     if (p->mv > MV_LATEST && !o->unstable_features)
-        return refuse(p, OE_INVALID,
-                      xasprintf("metadata.version %s is not stable yet", metadata_version_name(p->mv)));
+        return fail_format(p, OE_INVALID,
+                           xasprintf("metadata.version %s is not stable yet", metadata_version_name(p->mv)));
     return 0;
 }
 
 static int check_kraft_version(struct plan *p, int16_t level) {
     if (level == 0 && p->o->dynamic_quorum)
-        return refuse(
+        return fail_format(
             p, OE_INVALID,
             xstrdup("Cannot set kraft.version to 0 if controller.quorum.voters is empty and one of the flags "
                     "--standalone, --initial-controllers, or --no-initial-controllers is used. For dynamic "
                     "controllers support, try removing the --feature flag for kraft.version."));
     if (level > 0 && !p->o->dynamic_quorum)
-        return refuse(
+        return fail_format(
             p, OE_INVALID,
             xasprintf(
                 "Cannot set kraft.version to %d unless controller.quorum.voters is empty and one of the "
@@ -145,10 +145,11 @@ static int levels(struct plan *p) {
         int at = feature_place(o->features[i].name);
         if (strcmp(o->features[i].name, METADATA_VERSION) == 0) continue;
         if (at < 0)
-            return refuse(p, OE_INVALID,
-                          xasprintf("Unsupported feature: %s. Supported features are: %s, %s, %s, %s, %s, %s",
-                                    o->features[i].name, ELR_VERSION, GROUP_VERSION, KRAFT_VERSION,
-                                    SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION));
+            return fail_format(
+                p, OE_INVALID,
+                xasprintf("Unsupported feature: %s. Supported features are: %s, %s, %s, %s, %s, %s",
+                          o->features[i].name, ELR_VERSION, GROUP_VERSION, KRAFT_VERSION, SHARE_VERSION,
+                          STREAMS_VERSION, TRANSACTION_VERSION));
         p->levels[at] = o->features[i].level;
     }
     int err = check_kraft_version(p, p->levels[kraft]);
@@ -156,12 +157,13 @@ static int levels(struct plan *p) {
         const struct feature *f = &features[i];
         int16_t level = p->levels[i];
         if (level < 0 || level > f->latest)
-            err = refuse(p, OE_INVALID, xasprintf("No feature:%s with feature level %d", f->name, level));
-        else if (f->needs_mv[level] > p->mv)
             err =
-                refuse(p, OE_INVALID,
-                       xasprintf("%s could not be set to %d because it depends on metadata.version level %d",
-                                 f->name, level, f->needs_mv[level]));
+                fail_format(p, OE_INVALID, xasprintf("No feature:%s with feature level %d", f->name, level));
+        else if (f->needs_mv[level] > p->mv)
+            err = fail_format(
+                p, OE_INVALID,
+                xasprintf("%s could not be set to %d because it depends on metadata.version level %d",
+                          f->name, level, f->needs_mv[level]));
     }
     return err;
 }
@@ -176,12 +178,12 @@ static int bootstrap(struct plan *p) {
         record_add_feature_level(&p->records, 0, &rec);
     }
     if (p->o->scram_n > 0 && p->mv < MV_3_5_IV2)
-        return refuse(p, OE_INVALID,
-                      xstrdup("SCRAM is only supported in metadata.version 3.5-IV2 or later."));
+        return fail_format(p, OE_INVALID,
+                           xstrdup("SCRAM is only supported in metadata.version 3.5-IV2 or later."));
     int err = 0;
     for (int32_t i = 0; i < p->o->scram_n && !err; i++)
         err = scram_argument_add(p->o->scram[i], p->o->random, &p->records, p->why);
-    if (!err && !record_list_ok(&p->records)) err = refuse(p, OE_LIMIT, xstrdup("too many users"));
+    if (!err && !record_list_ok(&p->records)) err = fail_format(p, OE_LIMIT, xstrdup("too many users"));
     return err;
 }
 
@@ -190,13 +192,14 @@ static int initial_controllers(struct plan *p) {
     const struct format_options *o = p->o;
     char id[UUID_TEXT];
     if (voters_parse_initial(o->initial_controllers, o->controller_listener, p->voters))
-        return refuse(p, OE_INVALID,
-                      xasprintf("%s is not a list of id@host:port:directory-id", o->initial_controllers));
+        return fail_format(
+            p, OE_INVALID,
+            xasprintf("%s is not a list of id@host:port:directory-id", o->initial_controllers));
     for (int32_t i = 0; i < p->voters->n; i++)
         if (directory_is_reserved(&p->voters->v[i].directory))
-            return refuse(p, OE_INVALID,
-                          xasprintf("Invalid reserved directory ID %s of controller %d",
-                                    uuid_format(&p->voters->v[i].directory, id), p->voters->v[i].id));
+            return fail_format(p, OE_INVALID,
+                               xasprintf("Invalid reserved directory ID %s of controller %d",
+                                         uuid_format(&p->voters->v[i].directory, id), p->voters->v[i].id));
     return 0;
 }
 
@@ -219,24 +222,25 @@ static int survey(struct plan *p) {
         int err = meta_properties_read(o->fs, o->dirs[i], &m);
         if (err == OE_NOTFOUND) continue;
         if (err)
-            return refuse(
+            return fail_format(
                 p, err,
                 xasprintf("I/O error trying to read log directory %s: %s", o->dirs[i], oerr_text(err)));
         p->formatted[i] = true;
         if (strcmp(m.cluster_id, o->cluster_id) != 0)
-            return refuse(p, OE_INVALID,
-                          xasprintf("Invalid cluster.id in: %s/meta.properties. Expected %s, but read %s",
-                                    o->dirs[i], o->cluster_id, m.cluster_id));
+            return fail_format(
+                p, OE_INVALID,
+                xasprintf("Invalid cluster.id in: %s/meta.properties. Expected %s, but read %s", o->dirs[i],
+                          o->cluster_id, m.cluster_id));
         if (m.node_id != o->node_id)
-            return refuse(
+            return fail_format(
                 p, OE_INVALID,
                 xasprintf("Stored node id %d doesn't match previous node id %d in %s/meta.properties",
                           m.node_id, o->node_id, o->dirs[i]));
         if (!o->ignore_formatted)
-            return refuse(p, OE_EXISTS,
-                          xasprintf("Log directory %s is already formatted. Use --ignore-formatted to "
-                                    "ignore this directory and format the others.",
-                                    o->dirs[i]));
+            return fail_format(p, OE_EXISTS,
+                               xasprintf("Log directory %s is already formatted. Use --ignore-formatted to "
+                                         "ignore this directory and format the others.",
+                                         o->dirs[i]));
     }
     return 0;
 }
@@ -341,14 +345,14 @@ static int stage_dir(struct plan *p, const char *dir) {
     s->identity.directory_id = self ? self->directory : uuid_random(o->random);
     snprintf(s->identity.cluster_id, sizeof s->identity.cluster_id, "%s", o->cluster_id);
     struct snapshot_content c = {.records = &p->records};
-    say(p, xasprintf("Formatting %s %s with metadata.version %s.", description(metadata, dynamic, self), dir,
-                     metadata_version_name(p->mv)));
+    print_line(p, xasprintf("Formatting %s %s with metadata.version %s.",
+                            description(metadata, dynamic, self), dir, metadata_version_name(p->mv)));
     int err = make_path(o->fs, dir, &s->before);
     if (!err) err = check_unused(p, dir);
-    if (err == OE_AGAIN) return refuse(p, err, xasprintf("%s is in use by another process", dir));
+    if (err == OE_AGAIN) return fail_format(p, err, xasprintf("%s is in use by another process", dir));
     if (!err) err = snapshot_write(o->fs, dir, "bootstrap.checkpoint", 0, &c, o->now_ms, false);
     if (!err && metadata && dynamic) err = write_voters(p, dir);
-    return err ? refuse(p, err, xasprintf("%s cannot be formatted: %s", dir, oerr_text(err))) : 0;
+    return err ? fail_format(p, err, xasprintf("%s cannot be formatted: %s", dir, oerr_text(err))) : 0;
 }
 
 int format_stage(const struct format_options *o, struct format **out, char **why) {
@@ -370,7 +374,7 @@ int format_stage(const struct format_options *o, struct format **out, char **why
     for (int32_t i = 0; i < o->dirs_n && !err; i++) {
         if (!p.formatted[i]) err = stage_dir(&p, o->dirs[i]);
     }
-    if (!err && !p.f->n) say(&p, xstrdup("All of the log directories are already formatted."));
+    if (!err && !p.f->n) print_line(&p, xstrdup("All of the log directories are already formatted."));
     record_list_free(&p.records);
     free(p.formatted);
     free(p.voters);

@@ -116,7 +116,7 @@ void kraft_look(struct kraft *k, struct kraft_status *s) {
 /* ---- what the owner's loop brings ---- */
 
 /* The answer to all requests after kraft_quit. */
-static void refuse(struct kraft *k, uint64_t ticket, enum raft_api api) {
+static void answer_not_leader(struct kraft *k, uint64_t ticket, enum raft_api api) {
     struct raft_response p = {
         .api = api, .error = KERR_NOT_LEADER_OR_FOLLOWER, .epoch = kraft_epoch(k), .leader = RAFT_NO_NODE};
     k->o.answer(k->o.ctx, ticket, &p, NULL, 0);
@@ -125,7 +125,7 @@ static void refuse(struct kraft *k, uint64_t ticket, enum raft_api api) {
 void kraft_request(struct kraft *k, uint64_t ticket, const struct raft_request *q) {
     ASSERT(k->settled);
     if (k->quit) {
-        refuse(k, ticket, q->api);
+        answer_not_leader(k, ticket, q->api);
         return;
     }
     kraft_step(k, &(struct raft_event){.kind = RAFT_ON_REQUEST, .ticket = ticket, .request = q});

@@ -27,7 +27,7 @@ struct given {
     int salt_len, salted_len, rounds;
 };
 
-static int refuse(char **why, char *line) {
+static int reject_argument(char **why, char *line) {
     free(*why);
     *why = line;
     return OE_INVALID;
@@ -43,9 +43,10 @@ static int decode64(const char *text, uint8_t to[VALUE_MAX]) {
 }
 
 /* Parses one "key=value" of the list. The value may be in quotes. */
-static int take(struct given *g, char *component, char **why) {
+static int parse_component(struct given *g, char *component, char **why) {
     char *value = strchr(component, '=');
-    if (!value) return refuse(why, xasprintf("No equals sign found in SCRAM component: %s", component));
+    if (!value)
+        return reject_argument(why, xasprintf("No equals sign found in SCRAM component: %s", component));
     *value++ = 0;
     size_t n = strlen(value);
     if (n >= 2 && value[0] == '"' && value[n - 1] == '"') {
@@ -63,52 +64,57 @@ static int take(struct given *g, char *component, char **why) {
     else if (strcmp(component, "iterations") == 0)
         g->iterations = value;
     else
-        return refuse(why, xasprintf("Unknown SCRAM configurations: %s", component));
+        return reject_argument(why, xasprintf("Unknown SCRAM configurations: %s", component));
     return 0;
 }
 
 static int split(struct given *g, char *text, char **why) {
     while (*text == ' ') text++;
     char *list = strchr(text, '=');
-    if (!list) return refuse(why, xasprintf("Failed to find equals sign in SCRAM argument '%s'", text));
+    if (!list)
+        return reject_argument(why, xasprintf("Failed to find equals sign in SCRAM argument '%s'", text));
     *list++ = 0;
     for (size_t i = 0; i < sizeof mechanisms / sizeof mechanisms[0]; i++)
         if (strcmp(text, mechanisms[i].name) == 0) g->mechanism = &mechanisms[i];
-    if (!g->mechanism) return refuse(why, xasprintf("The add-scram mechanism %s is not supported.", text));
+    if (!g->mechanism)
+        return reject_argument(why, xasprintf("The add-scram mechanism %s is not supported.", text));
     size_t n = strlen(list);
-    if (*list != '[') return refuse(why, xstrdup("Expected configuration string to start with ["));
-    if (list[n - 1] != ']') return refuse(why, xstrdup("Expected configuration string to end with ]"));
+    if (*list != '[') return reject_argument(why, xstrdup("Expected configuration string to start with ["));
+    if (list[n - 1] != ']')
+        return reject_argument(why, xstrdup("Expected configuration string to end with ]"));
     list[n - 1] = 0;
     int err = 0;
     char *rest, *part = strtok_r(list + 1, ",", &rest);
-    for (; part && !err; part = strtok_r(NULL, ",", &rest)) err = take(g, part, why);
+    for (; part && !err; part = strtok_r(NULL, ",", &rest)) err = parse_component(g, part, why);
     return err;
 }
 
 static int check(struct given *g, struct random *random, char **why) {
     char *end = NULL;
-    if (!g->name) return refuse(why, xstrdup("You must supply 'name' to add-scram"));
+    if (!g->name) return reject_argument(why, xstrdup("You must supply 'name' to add-scram"));
     if (!g->password && !g->salted)
-        return refuse(why, xstrdup("You must supply one of 'password' or 'saltedpassword' to add-scram"));
-    if (g->password && g->salted) return refuse(why, xstrdup("Unknown SCRAM configurations: saltedpassword"));
+        return reject_argument(why,
+                               xstrdup("You must supply one of 'password' or 'saltedpassword' to add-scram"));
+    if (g->password && g->salted)
+        return reject_argument(why, xstrdup("Unknown SCRAM configurations: saltedpassword"));
     if (g->salted && !g->salt)
-        return refuse(why, xstrdup("You must supply 'salt' with 'saltedpassword' to add-scram"));
+        return reject_argument(why, xstrdup("You must supply 'salt' with 'saltedpassword' to add-scram"));
     g->salt_len = SALT_BYTES;
     if (g->salt)
         g->salt_len = decode64(g->salt, g->salt_bytes);
     else
         random_bytes(random, g->salt_bytes, SALT_BYTES);
-    if (g->salt_len < 0) return refuse(why, xasprintf("Failed to decode given salt: %s", g->salt));
+    if (g->salt_len < 0) return reject_argument(why, xasprintf("Failed to decode given salt: %s", g->salt));
     if (g->salted && (g->salted_len = decode64(g->salted, g->salted_bytes)) < 0)
-        return refuse(why, xstrdup("Failed to decode given saltedPassword"));
+        return reject_argument(why, xstrdup("Failed to decode given saltedPassword"));
     long rounds = g->iterations ? strtol(g->iterations, &end, 10) : ITERATIONS_MIN;
     if (end && (*end || end == g->iterations))
-        return refuse(why, xasprintf("Failed to parse iterations count: %s", g->iterations));
+        return reject_argument(why, xasprintf("Failed to parse iterations count: %s", g->iterations));
     if (rounds < ITERATIONS_MIN || rounds > ITERATIONS_MAX)
-        return refuse(why, xasprintf("The 'iterations' value must be %s %d for add-scram using %s",
-                                     rounds < ITERATIONS_MIN ? ">=" : "<=",
-                                     rounds < ITERATIONS_MIN ? ITERATIONS_MIN : ITERATIONS_MAX,
-                                     g->mechanism->name));
+        return reject_argument(why, xasprintf("The 'iterations' value must be %s %d for add-scram using %s",
+                                              rounds < ITERATIONS_MIN ? ">=" : "<=",
+                                              rounds < ITERATIONS_MIN ? ITERATIONS_MIN : ITERATIONS_MAX,
+                                              g->mechanism->name));
     g->rounds = (int)rounds;
     return 0;
 }
@@ -131,7 +137,7 @@ int scram_argument_add(const char *argument, struct random *random, struct recor
     int err = split(&g, copy, why);
     if (!err) err = check(&g, random, why);
     if (!err && !keys(&g, stored, server))
-        err = refuse(why, xstrdup("the keys of a SCRAM user cannot be computed"));
+        err = reject_argument(why, xstrdup("the keys of a SCRAM user cannot be computed"));
     if (!err) {
         struct user_scram_credential_record rec = {.name = kstr_of(g.name),
                                                    .mechanism = g.mechanism->type,

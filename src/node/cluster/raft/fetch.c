@@ -50,7 +50,7 @@ static struct raft_response leader_response(const struct raft *r, int16_t error)
     return p;
 }
 
-static int16_t refuse(const struct raft *r, const struct raft_request *q) {
+static int16_t check_fetch(const struct raft *r, const struct raft_request *q) {
     if (q->max_wait_ms < 0 || q->last.offset < 0 || q->last.epoch < 0 || q->last.epoch > q->epoch)
         return KERR_INVALID_REQUEST;
     int16_t error = raft_refuse_leader_request(r, q->epoch);
@@ -63,7 +63,7 @@ static bool must_wait(const struct raft *r, const struct raft_request *q) {
            r->waiters.n < RAFT_WAITERS_MAX;
 }
 
-static void wait(struct raft *r, uint64_t ticket, const struct raft_request *q) {
+static void add_waiter(struct raft *r, uint64_t ticket, const struct raft_request *q) {
     vec_push(&r->waiters, (struct waiter){.ticket = ticket,
                                           .offset = q->last.offset,
                                           .due_ms = r->now_ms + q->max_wait_ms,
@@ -72,13 +72,13 @@ static void wait(struct raft *r, uint64_t ticket, const struct raft_request *q) 
 }
 
 void raft_on_fetch(struct raft *r, uint64_t ticket, const struct raft_request *q) {
-    struct raft_response p = leader_response(r, refuse(r, q));
+    struct raft_response p = leader_response(r, check_fetch(r, q));
     if (!p.error && look_up(r, q->last, &p)) {
         raft_fetched(r, q->from, q->last.offset);
         p.high_watermark = r->high_watermark; /* it may have moved since the request came */
         p.max_bytes = q->max_bytes;
         if (must_wait(r, q)) {
-            wait(r, ticket, q);
+            add_waiter(r, ticket, q);
             return;
         }
     }

@@ -25,14 +25,14 @@ static bool *at(struct sharing *s, int32_t p, int32_t m) {
     return &s->given[(size_t)p * (size_t)s->members_n + (size_t)m];
 }
 
-static void give(struct sharing *s, int32_t p, int32_t m) {
+static void assign_partition(struct sharing *s, int32_t p, int32_t m) {
     ASSERT(!*at(s, p, m));
     *at(s, p, m) = true;
     s->sharers[p]++;
     s->has[m]++;
 }
 
-static void take(struct sharing *s, int32_t p, int32_t m) {
+static void unassign_partition(struct sharing *s, int32_t p, int32_t m) {
     ASSERT(*at(s, p, m));
     *at(s, p, m) = false;
     s->sharers[p]--;
@@ -56,17 +56,17 @@ static void keep(struct sharing *s, const int32_t *topic_of) {
         for (int32_t p = 0; p < s->partitions_n; p++) {
             const struct assign_topic *t = &s->in->topics[topic_of[s->partitions[p]]];
             if (assigned_get(s->in->members[s->members[m]].current, &t->id, s->partitions[p] - t->first))
-                give(s, p, m);
+                assign_partition(s, p, m);
         }
 }
 
 static void revoke(struct sharing *s) {
     for (int32_t m = 0; m < s->members_n; m++)
         for (int32_t p = 0; p < s->partitions_n && s->has[m] > s->wants[m]; p++)
-            if (*at(s, p, m)) take(s, p, m);
+            if (*at(s, p, m)) unassign_partition(s, p, m);
     for (int32_t p = 0; p < s->partitions_n; p++)
         for (int32_t m = 0; m < s->members_n && s->sharers[p] > s->most; m++)
-            if (*at(s, p, m)) take(s, p, m);
+            if (*at(s, p, m)) unassign_partition(s, p, m);
 }
 
 /* Round and round the members that want more; one that has the partition already is passed over. */
@@ -76,7 +76,7 @@ static void fill(struct sharing *s) {
         for (int32_t tried = 0; s->sharers[p] < s->most && tried < s->members_n;
              next = (next + 1) % s->members_n) {
             if (s->has[next] < s->wants[next] && !*at(s, p, next)) {
-                give(s, p, next);
+                assign_partition(s, p, next);
                 tried = 0;
             } else {
                 tried++;

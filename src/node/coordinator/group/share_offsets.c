@@ -57,7 +57,7 @@ static int16_t check(const struct group_shard *s, struct kstr group, bool may_be
     return g->modern->members.count ? KERR_NON_EMPTY_GROUP : 0;
 }
 
-static void refuse(struct group_shard *s, const struct group_event *e, int16_t error) {
+static void answer_error(struct group_shard *s, const struct group_event *e, int16_t error) {
     step_answer(s, refused(error, e->arena));
 }
 
@@ -101,7 +101,7 @@ void share_offsets_alter_step(struct group_shard *s, const struct group_event *e
     const struct share_group *g = share_find(s, q->group);
     int16_t error = check(s, q->group, true);
     if (error) {
-        refuse(s, e, error);
+        answer_error(s, e, error);
         return;
     }
     struct group_share_offsets *o = new_answer(s, e, 0);
@@ -158,7 +158,7 @@ void share_offsets_delete_step(struct group_shard *s, const struct group_event *
     const struct share_group *g = share_find(s, q->group);
     int16_t error = check(s, q->group, false);
     if (error) {
-        refuse(s, e, error);
+        answer_error(s, e, error);
         return;
     }
     struct group_share_offsets *o = new_answer(s, e, q->topics_n);
@@ -209,7 +209,7 @@ void share_offsets_clear_step(struct group_shard *s, const struct group_event *e
     const struct group_share_states *q = e->request;
     const struct share_group *g = share_find(s, q->group);
     if (g && g->m.members.count) {
-        refuse(s, e, KERR_NON_EMPTY_GROUP);
+        answer_error(s, e, KERR_NON_EMPTY_GROUP);
         return;
     }
     const struct assigned *all = g && g->has_states ? all_of(s, g) : NULL;

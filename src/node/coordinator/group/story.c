@@ -23,7 +23,7 @@ static struct event event_of(struct kstr group, struct story_member m, const cha
     return e;
 }
 
-static void tell(const struct group_shard *s, struct event e, struct kstr reason) {
+static void note_event(const struct group_shard *s, struct event e, struct kstr reason) {
     e.detail = reason;
     event_note(&s->config->events, &e);
 }
@@ -33,11 +33,11 @@ void story_came(struct group_shard *s, struct kstr group, struct story_member m)
     struct group *g = group_find(s, group);
     if (g && group_is_empty(g) && group_elapsed(s->now, g->story.left_ms, s->config->patience_ms))
         g->story.awake_ms = s->now.wall;
-    tell(s, event_of(group, m, "joined", "joined"), KSTR_NULL);
+    note_event(s, event_of(group, m, "joined", "joined"), KSTR_NULL);
 }
 
 void story_returned(struct group_shard *s, struct kstr group, struct story_member m) {
-    tell(s, event_of(group, m, "returned", "took its place as a static member again"), KSTR_NULL);
+    note_event(s, event_of(group, m, "returned", "took its place as a static member again"), KSTR_NULL);
 }
 
 void story_left(struct group_shard *s, struct kstr group, struct story_member m, enum story_exit why,
@@ -59,12 +59,12 @@ void story_left(struct group_shard *s, struct kstr group, struct story_member m,
     if (exits[why].setting)
         snprintf(text, sizeof text, "was removed: it %s within %s (%d ms)", exits[why].text,
                  exits[why].setting, timeout_ms);
-    tell(s, event_of(group, m, exits[why].cause, exits[why].setting ? text : exits[why].text), reason);
+    note_event(s, event_of(group, m, exits[why].cause, exits[why].setting ? text : exits[why].text), reason);
 }
 
 void story_asked(struct group_shard *s, struct kstr group, struct story_member m, const char *what,
                  struct kstr reason) {
-    tell(s, event_of(group, m, "changed", what), reason);
+    note_event(s, event_of(group, m, "changed", what), reason);
 }
 
 void story_topics_changed(struct group_shard *s, struct kstr group) {
@@ -88,7 +88,7 @@ void story_ended(struct group_shard *s, struct group *g, int32_t generation, int
              members, members == 1 ? "" : "s");
     struct event e = event_of(g->id, (struct story_member){0}, "rebalanced", text);
     e.amount = generation;
-    tell(s, e, KSTR_NULL);
+    note_event(s, e, KSTR_NULL);
 }
 
 /* Asking for the state stops at the first member that is not there yet, so a large group pays little. */

@@ -124,7 +124,7 @@ static int32_t least_loaded_member(const struct sticky *s, int32_t process) {
 
 /* ---- giving ---- */
 
-static void give(struct sticky *s, int32_t member, struct task_place *t, bool active) {
+static void assign_task(struct sticky *s, int32_t member, struct task_place *t, bool active) {
     ASSERT(active ? t->active == NOBODY : t->standbys_n < s->in->standbys && t->standbys_n < s->processes_n);
     if (active)
         t->active = member;
@@ -169,17 +169,17 @@ static struct task_place **tasks_by_partition(struct sticky *s) {
 static void assign_active(struct sticky *s, struct task_place **order) {
     for (int32_t i = 0; i < s->tasks_n; i++) {
         int32_t m = order[i]->was_active;
-        if (m != NOBODY && s->has[m] < s->active.each) give(s, m, order[i], true);
+        if (m != NOBODY && s->has[m] < s->active.each) assign_task(s, m, order[i], true);
     }
     for (int32_t i = 0; i < s->tasks_n; i++) {
         int32_t m = order[i]->active == NOBODY ? former_standby(s, order[i], false) : NOBODY;
-        if (m != NOBODY && s->has[m] < s->active.each) give(s, m, order[i], true);
+        if (m != NOBODY && s->has[m] < s->active.each) assign_task(s, m, order[i], true);
     }
     queue_fill(s);
     for (int32_t i = 0; i < s->tasks_n; i++) {
         if (s->tasks[i].active != NOBODY) continue;
         int32_t process = queue_take(s);
-        give(s, least_loaded_member(s, process), &s->tasks[i], true);
+        assign_task(s, least_loaded_member(s, process), &s->tasks[i], true);
         queue_put(s, process);
     }
 }
@@ -188,13 +188,13 @@ static void assign_active(struct sticky *s, struct task_place **order) {
 static bool assign_standby_sticky(struct sticky *s, struct task_place *t) {
     int32_t m = t->was_active;
     if (m != NOBODY && !process_has(s, s->process_of[m], t) && s->has[m] < s->all.each) {
-        give(s, m, t, false);
+        assign_task(s, m, t, false);
         return true;
     }
     m = former_standby(s, t, true);
     if (m == NOBODY || s->has[m] >= s->all.each) return false;
     ASSERT(!process_has(s, s->process_of[m], t));
-    give(s, m, t, false);
+    assign_task(s, m, t, false);
     return true;
 }
 
@@ -209,7 +209,7 @@ static bool assign_standby_anywhere(struct sticky *s, struct task_place *t, int3
             process = p;
     }
     if (process != NOBODY) {
-        give(s, least_loaded_member(s, process), t, false);
+        assign_task(s, least_loaded_member(s, process), t, false);
         queue_put(s, process);
     }
     while (n) queue_put(s, aside[--n]);

@@ -149,7 +149,7 @@ static struct group_event event_of(struct coord_op *op) {
     };
 }
 
-static void take(struct group_place *g, const struct group_result *from, struct shard_result *to) {
+static void convert_result(struct group_place *g, const struct group_result *from, struct shard_result *to) {
     if (from->records_n > g->cap) {
         g->cap = 2 * from->records_n;
         free(g->records);
@@ -179,13 +179,13 @@ static void step(void *shard, struct coord_op *op, struct shard_now now, struct 
     struct group_event e = event_of(op);
     struct group_result r;
     group_shard_step(of(shard), &e, at(now), &r);
-    take(shard, &r, result);
+    convert_result(shard, &r, result);
 }
 
 static bool tick(void *shard, struct shard_now now, struct shard_result *result) {
     struct group_result r;
     bool any = group_shard_tick(of(shard), at(now), &r);
-    if (any) take(shard, &r, result);
+    if (any) convert_result(shard, &r, result);
     return any;
 }
 
@@ -193,7 +193,7 @@ static void topics_deleted(void *shard, const struct shard_topics *deleted, stru
                            struct shard_result *result) {
     struct group_result r;
     group_shard_topics_deleted(of(shard), deleted, at(now), &r);
-    take(shard, &r, result);
+    convert_result(shard, &r, result);
 }
 
 static void metadata(void *shard, struct image *image, const struct shard_topics *changed, bool added) {
@@ -207,7 +207,7 @@ static void written(void *shard, void *after, int16_t error, struct shard_now no
 static void job_done(void *shard, struct shard_job *job, struct shard_now now, struct shard_result *result) {
     struct group_result r;
     group_shard_job_done(of(shard), job, at(now), &r);
-    take(shard, &r, result);
+    convert_result(shard, &r, result);
 }
 
 static int64_t deadline(const void *shard) { return group_shard_deadline(of(shard)); }

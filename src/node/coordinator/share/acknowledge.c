@@ -103,7 +103,7 @@ static void finish_write(struct share_partition *p, struct share_write *w) {
 
 /* ---- acknowledging ---- */
 
-static int16_t refuse(struct change *c, int16_t code, const char *why) {
+static int16_t reject_change(struct change *c, int16_t code, const char *why) {
     c->why = why;
     return code;
 }
@@ -117,13 +117,13 @@ static int16_t move_one(struct change *c, struct delivery *d, int8_t type) {
     };
     if (type == SHARE_RENEW) {
         if (!c->l->renew)
-            return refuse(c, KERR_INVALID_RECORD_STATE, "locks cannot be renewed in this group");
+            return reject_change(c, KERR_INVALID_RECORD_STATE, "locks cannot be renewed in this group");
         delivery_lock(c->p, d, c->now + c->l->lock_duration_ms);
         return 0;
     }
     ASSERT(type >= SHARE_GAP && type <= SHARE_REJECT);
     if (!delivery_begin(c->p, d, becomes[type], c->l->delivery_count_limit, c->w->id))
-        return refuse(c, KERR_INVALID_RECORD_STATE, "the record cannot change to that state");
+        return reject_change(c, KERR_INVALID_RECORD_STATE, "the record cannot change to that state");
     note(c->w, d);
     count_complete(c->p, d);
     return 0;
@@ -140,8 +140,8 @@ static int16_t acknowledge_offsets(struct change *c, struct in_flight_batch *b,
     for (int64_t at = first > b->first ? first : b->first; at <= end; at++) {
         struct delivery *d = in_flight_at(b, at);
         if (d->state != RECORD_ACQUIRED)
-            return refuse(c, KERR_INVALID_RECORD_STATE, "the record is not acquired");
-        if (!holds(c, d)) return refuse(c, KERR_INVALID_RECORD_STATE, "another member has the record");
+            return reject_change(c, KERR_INVALID_RECORD_STATE, "the record is not acquired");
+        if (!holds(c, d)) return reject_change(c, KERR_INVALID_RECORD_STATE, "another member has the record");
         int16_t error = move_one(c, d, a->types[a->types_n > 1 ? at - a->first : 0]);
         if (error) return error;
     }
@@ -150,8 +150,8 @@ static int16_t acknowledge_offsets(struct change *c, struct in_flight_batch *b,
 
 /* A batch with one state belongs to one member as a whole. */
 static int16_t check_whole(struct change *c, const struct delivery *d) {
-    if (!d->member) return refuse(c, KERR_INVALID_RECORD_STATE, "the records are not acquired");
-    if (!holds(c, d)) return refuse(c, KERR_INVALID_RECORD_STATE, "another member has the records");
+    if (!d->member) return reject_change(c, KERR_INVALID_RECORD_STATE, "the records are not acquired");
+    if (!holds(c, d)) return reject_change(c, KERR_INVALID_RECORD_STATE, "another member has the records");
     ASSERT(d->state == RECORD_ACQUIRED && !d->write);
     return 0;
 }
@@ -174,10 +174,12 @@ static int16_t acknowledge_one(struct change *c, const struct share_acknowledgem
     if (a->last < c->p->start) return 0; /* the log has moved on */
     struct in_flight_batch *b = in_flight_floor(f, a->first);
     if (!b && a->first < c->p->start) b = in_flight_floor(f, c->p->start);
-    if (!b) return refuse(c, KERR_INVALID_RECORD_STATE, "there are no such records in flight");
+    if (!b) return reject_change(c, KERR_INVALID_RECORD_STATE, "there are no such records in flight");
     struct in_flight_batch *end = in_flight_floor(f, a->last);
-    if (end->last < a->first) return refuse(c, KERR_INVALID_REQUEST, "the first offset was not acquired");
-    if (a->last > end->last) return refuse(c, KERR_INVALID_REQUEST, "the last offset was not acquired");
+    if (end->last < a->first)
+        return reject_change(c, KERR_INVALID_REQUEST, "the first offset was not acquired");
+    if (a->last > end->last)
+        return reject_change(c, KERR_INVALID_REQUEST, "the last offset was not acquired");
     int16_t error = 0;
     for (; !error && b && b->first <= a->last; b = in_flight_next(b)) error = acknowledge_batch(c, b, a);
     return error;
