@@ -78,7 +78,7 @@ static void start_clients(struct run *r, struct cluster *c) {
     start_client(r, c, "transactor", 1, sim_transactor);
     start_client(r, c, "auditor", 0, sim_auditor);
     if (c->members_n > 1) start_client(r, c, "operator", 0, sim_operator);
-    if (c->secured.asks_for_login) start_client(r, c, "warden", 0, sim_security_admin);
+    if (c->secured.asks_for_login) start_client(r, c, "security", 0, sim_security_admin);
 }
 
 /* Clients begin nothing new. What they have begun must finish, now that there are no faults. */
