@@ -387,7 +387,7 @@ static int64_t find_impossible_batch(const struct follow *f, int64_t now_ms) {
     return last.file && log_epoch_for_offset(log, last.offset - 1) <= f->epoch ? from : -1;
 }
 
-/* With the log's lock held. Cuts what the leader does not have, or starts over where the leader's log does. */
+/* With the log's lock held. Cuts what the leader does not have, or starts over at the leader's log start. */
 static int fit_to_leader(struct follow *f, int64_t now_ms) {
     struct log *log = f->replica->log;
     int64_t end = log_end_offset(log);

@@ -48,7 +48,7 @@ void laggards_look(struct replicas *rs) {
     struct laggards *l = &rs->laggards;
     int64_t now_ms = replicas_now(rs);
 
-    /* The list is taken out, because laggards_watch takes its lock while it holds a log's. */
+    /* No log is locked under the list's lock: laggards_watch takes the two in the other order. */
     mutex_lock(&l->lock);
     struct replica_list taken = l->watched;
     l->watched = (struct replica_list){0};

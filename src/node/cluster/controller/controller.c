@@ -233,7 +233,7 @@ void controller_tick(struct controller *c, const struct controller_context *x, s
     records->atomic = false;
     if (!c->image) return;
 
-    /* A task that changes leaders ends the tick: the next task must decide on an image with its records. */
+    /* Fencing and preferred elections end the tick: the next election needs an image with their records. */
     if (sessions_fence_silent(c, x, records)) return;
     if (c->config.balance_check_ms > 0 && x->mono_ms >= c->balance_ms) {
         int32_t elected = elections_add_preferred(c, records);

@@ -126,7 +126,7 @@ static void split_current_topic(struct reconcile *r, struct difference *d, const
     }
 }
 
-/* One step toward the target. member_epoch: the epoch at which it stays if it must give up partitions first. */
+/* member_epoch: the epoch at which the member stays if it must give up partitions first. */
 static void step_toward_target(struct reconcile *r, int32_t member_epoch) {
     struct consumer_member *m = r->m;
     struct assigned_builder empty = assigned_begin(&r->st->s->scratch);
