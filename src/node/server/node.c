@@ -72,7 +72,7 @@
 #include "node/server/network/network.h"
 #include "node/server/network/request.h"
 #include "node/server/network/throttle.h"
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 #include "node/server/observe/history/recorder.h"
 #include "node/server/observe/telemetry/client_metrics.h"
 #include "node/server/partitions/assignments.h"
@@ -327,11 +327,11 @@ static int loops_wanted(const struct config *c) {
  * change below that bound. */
 static void use_loops(struct node *n, int wanted) {
     struct network *net = n->network;
-    int most = net->nets_n - (net->door != net->nets[0]), used = wanted < most ? wanted : most;
+    int most = net->nets_n - (net->accept_net != net->nets[0]), used = wanted < most ? wanted : most;
     if (atomic_exchange(&net->nets_used, used) == used) return;
     LOG_INFO("server", "num.network.threads=%d: %d network loops take connections", wanted, used);
     for (int i = used; i < net->nets_n; i++)
-        if (net->nets[i] != net->door) net_retire(net->nets[i]);
+        if (net->nets[i] != net->accept_net) net_retire(net->nets[i]);
 }
 
 void node_reconfigure(struct node *n) {
@@ -391,13 +391,13 @@ static bool listens_for_controllers(const struct config *c) {
 
 static void make_nets(struct node *n) {
     struct network *net = n->network;
-    bool own_door = listens_for_controllers(n->config);
+    bool has_controller_loop = listens_for_controllers(n->config);
     net->relays = relay_watch_create();
     net->nets_used = loops_wanted(n->config);
-    net->nets_n = (net->nets_used > machine_cores() ? net->nets_used : machine_cores()) + own_door;
+    net->nets_n = (net->nets_used > machine_cores() ? net->nets_used : machine_cores()) + has_controller_loop;
     net->nets = xcalloc((size_t)net->nets_n, sizeof(struct net *));
     for (int i = 0; i < net->nets_n; i++) net->nets[i] = net_create(n, i);
-    net->door = net->nets[own_door ? net->nets_n - 1 : 0];
+    net->accept_net = net->nets[has_controller_loop ? net->nets_n - 1 : 0];
 }
 
 static void make_parts(struct node *n) {
@@ -415,11 +415,11 @@ static void make_parts(struct node *n) {
                         machine_memory());
     n->workers = workers_create(WORKERS);
     n->network->readers = workers_create(READERS);
-    n->network->greeters = workers_create_quiet(machine_cores());
+    n->network->handshake_workers = workers_create_quiet(machine_cores());
     n->network->hosts = hosts_create(n->seed + 6);
     int slots = (int)config_int(c, CFG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
     n->network->arrivals = arrivals_create(n);
-    n->journal = journal_create(n->seed + 7);
+    n->event_log = event_log_create(n->seed + 7);
     n->client_metrics = client_metrics_create(n->seed + 3);
     n->partitions->fetch_sessions = fetch_sessions_create(slots, SESSION_ITEMS, SESSION_EVICTION_MS, n->seed);
     n->partitions->follower_sessions = follower_sessions_create(n, SESSION_ITEMS, n->seed + 5);
@@ -498,7 +498,7 @@ bool node_may_close(const struct node *n, const struct logdir *d) {
 /* stopped: the node ran, its directories are marked clean; else they stay as they were found, and there is no
  * guard. */
 static void free_parts(struct node *n, bool stopped, struct stop_guard *g) {
-    if (n->network->greeters) workers_destroy(n->network->greeters);
+    if (n->network->handshake_workers) workers_destroy(n->network->handshake_workers);
     if (n->network->readers) workers_destroy(n->network->readers);
     if (n->workers) workers_destroy(n->workers);
     recorder_free(n->recorder);
@@ -538,7 +538,7 @@ static void free_parts(struct node *n, bool stopped, struct stop_guard *g) {
     if (n->partitions->fetch_sessions) fetch_sessions_destroy(n->partitions->fetch_sessions);
     client_metrics_destroy(n->client_metrics);
     arrivals_free(n->network->arrivals);
-    journal_free(n->journal);
+    event_log_free(n->event_log);
     topic_errors_free(n->topic_errors);
     for (int i = 0; i < n->endpoints_n; i++) free((char *)(uintptr_t)n->endpoints[i].host);
     free(n->endpoints);
@@ -637,10 +637,10 @@ void node_stop(struct node *n) {
     if (n->coordinators) coordinators_end(n->coordinators);
     shares_settle(n->shares);
     settle(n);
-    workers_destroy(n->network->greeters);
+    workers_destroy(n->network->handshake_workers);
     workers_destroy(n->network->readers);
     workers_destroy(n->workers);
-    n->network->greeters = n->network->readers = n->workers = NULL;
+    n->network->handshake_workers = n->network->readers = n->workers = NULL;
     settle(n);
     if (n->coordinators) coordinators_destroy(n->coordinators);
     n->coordinators = NULL;

@@ -16,7 +16,7 @@ struct control;
 struct coordinators;
 struct format;
 struct image_delta;
-struct journal;
+struct event_log;
 struct network;
 struct node_dirs;
 struct partitions;
@@ -56,7 +56,7 @@ struct node {
     /* The parts, each with the header of its folder. */
     struct access *access; /* NULL: there is no authorizer */
     struct client_metrics *client_metrics;
-    struct journal *journal;
+    struct event_log *event_log;
     struct network *network;
     struct node_dirs *dirs;
     struct control *control;

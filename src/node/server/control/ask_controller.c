@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "node/server/control/ask_quorum.h"
 #include "node/server/control/control.h"
-#include "node/server/control/parcel.h"
+#include "node/server/control/forwarding.h"
 #include "node/server/control/services.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/network/acceptor.h"
@@ -35,7 +35,7 @@ struct question {
     struct mail mail;
     struct decision decision;
     struct controller_call call;
-    struct parcel parcel;
+    struct forwarding forwarding;
     struct change_quota quota;
     struct request *request;
     const void *in;
@@ -96,7 +96,7 @@ static void answered(struct controller_call *call, int err, const void *response
     } else if (p->error_code == KERR_UNSUPPORTED_VERSION) { /* the client should ask for the versions again */
         q->failed = "the active controller does not speak this version";
         request_resume(q->request, end);
-    } else if (p->error_code || parcel_open(&q->parcel, p->response_data, q->out)) {
+    } else if (p->error_code || forwarding_decode_response(&q->forwarding, p->response_data, q->out)) {
         refuse(q, KERR_UNKNOWN_SERVER_ERROR, NULL);
     } else {
         q->sent = true;
@@ -109,14 +109,14 @@ static void came_here(struct controller_call *call) { ask(container_of(call, str
 static void forward(struct question *q) {
     const struct node *n = q->request->node;
     if (!q->call.deadline_ms) {
-        parcel_fill(&q->parcel, q->in, n->network->max_request_bytes);
+        forwarding_encode_request(&q->forwarding, q->in, n->network->max_request_bytes);
         q->call = (struct controller_call){.key = API_ENVELOPE,
-                                           .request = &q->parcel.envelope,
+                                           .request = &q->forwarding.envelope,
                                            .deadline_ms = clock_mono_ms() + FORWARD_MS,
                                            .done = answered,
                                            .here = came_here};
     }
-    if (q->parcel.envelope.request_data.len > 0)
+    if (q->forwarding.envelope.request_data.len > 0)
         to_controller_ask(n->control->to, &q->call);
     else
         refuse(q, KERR_UNKNOWN_SERVER_ERROR, NULL);
@@ -200,7 +200,7 @@ void ask_controller_for(struct request *r, const void *in, void *out, void (*fin
     *q = (struct question){.mail.deliver = on_asked, .request = r, .in = in, .out = out, .finish = finish};
     if (strict != NO_QUOTA) change_quota_begin(&q->quota, r, strict);
     if (r->handler->listener == API_BROKER)
-        parcel_begin(&q->parcel, r, r->handler->key, r->version, &r->arena);
+        forwarding_begin(&q->forwarding, r, r->handler->key, r->version, &r->arena);
     if (access_on(r->node)) request_keep_host(r);
     r->asked = q;
     loop_post(r->node->control->loop, &q->mail);

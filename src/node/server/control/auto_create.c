@@ -18,7 +18,7 @@
 #include "kafka/wire/api.h"
 #include "kafka/wire/kerr.h"
 #include "node/server/control/control.h"
-#include "node/server/control/parcel.h"
+#include "node/server/control/forwarding.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/control/topic_errors.h"
 #include "node/server/network/access.h"
@@ -34,7 +34,7 @@ enum {
 struct auto_create {
     struct mail mail;
     struct controller_call call;
-    struct parcel parcel; /* of auto_create_submit_for; without an arena: the node itself asks */
+    struct forwarding forwarding; /* of auto_create_submit_for; without an arena: the node itself asks */
     struct node *node;
     struct arena arena;
     struct create_topics_request in;
@@ -265,7 +265,7 @@ static void on_returned(struct controller_call *call, int err, const void *respo
     const struct envelope_response *p = response;
     struct create_topics_response out;
     if (!err && p->error_code) err = OE_UNSUPPORTED;
-    on_created(call, err ? err : parcel_open(&c->parcel, p->response_data, &out), &out);
+    on_created(call, err ? err : forwarding_decode_response(&c->forwarding, p->response_data, &out), &out);
 }
 
 /* The node itself asks; or the controller is here, and what the client may is known. */
@@ -286,11 +286,12 @@ static void create(struct mail *m) { /* control thread */
     }
     c->in.timeout_ms = (int32_t)timeout_ms;
     c->call = (struct controller_call){.key = API_ENVELOPE,
-                                       .request = &c->parcel.envelope,
+                                       .request = &c->forwarding.envelope,
                                        .deadline_ms = clock_mono_ms() + timeout_ms,
                                        .done = on_returned,
                                        .here = ask};
-    if (c->parcel.arena && parcel_fill(&c->parcel, &c->in, c->node->network->max_request_bytes))
+    if (c->forwarding.arena &&
+        forwarding_encode_request(&c->forwarding, &c->in, c->node->network->max_request_bytes))
         to_controller_send(c->node, &c->call);
     else
         ask(&c->call);
@@ -307,6 +308,7 @@ void auto_create_submit(struct auto_create *c) {
 
 void auto_create_submit_for(struct auto_create *c, struct request *r) {
     if (c->in.topics_n && access_on(r->node))
-        parcel_begin(&c->parcel, r, API_CREATE_TOPICS, api_find(API_CREATE_TOPICS)->stable, &c->arena);
+        forwarding_begin(&c->forwarding, r, API_CREATE_TOPICS, api_find(API_CREATE_TOPICS)->stable,
+                         &c->arena);
     auto_create_submit(c);
 }

@@ -8,7 +8,7 @@
 #include "kafka/wire/acl.h"
 #include "node/cluster/image/delta.h"
 #include "node/server/node.h"
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 
 enum { KINDS_MAX = 16, TEXT = 240 };
 
@@ -68,7 +68,7 @@ static void flush(struct tally *t) {
         e.broker = k->broker;
         e.amount = k->partitions;
         e.text = kstr_of(text);
-        journal_note(t->node->journal, &e);
+        event_log_note(t->node->event_log, &e);
     }
     t->n = 0;
 }
@@ -147,7 +147,7 @@ static void tell_broker(struct node *n, int32_t id, enum change change) {
     snprintf(text, sizeof text, "broker %d %s", id, changes[change].text);
     e.broker = id;
     e.text = kstr_of(text);
-    journal_note(n->journal, &e);
+    event_log_note(n->event_log, &e);
 }
 
 static bool serves(const struct broker *b) { return b && !b->fenced && !b->in_controlled_shutdown; }

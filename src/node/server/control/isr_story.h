@@ -1,4 +1,4 @@
-/* Tells the journal why replicas leave their ISRs, as far as the metadata shows it, and which brokers stop
+/* Tells the event log why replicas leave their ISRs, as far as the metadata shows it, and which brokers stop
  * and return. Of a partition only its leader tells; that a follower has lagged, it tells from
  * node/replica/leader.c. */
 #ifndef OTTLA_NODE_SERVER_CONTROL_ISR_STORY_H

@@ -6,7 +6,7 @@
 #include "base/io/socket.h"
 #include "node/coordinator/runtime/kind.h"
 #include "node/server/coordination/coord_asks.h"
-#include "node/server/coordination/sight.h"
+#include "node/server/coordination/topic_access.h"
 #include "node/server/network/access.h"
 #include "node/server/node.h"
 
@@ -25,7 +25,7 @@ struct coord_call *coord_call_begin(struct request *r, enum coordinator_kind kin
     struct coord_call *c = request_array(r, 1, sizeof *c + (size_t)n * sizeof c->ops[0]);
     if (!c) return NULL;
     struct kstr host = java_address(r);
-    const struct group_client *client = kind == COORDINATOR_GROUP ? sight_of(r) : NULL;
+    const struct group_client *client = kind == COORDINATOR_GROUP ? topic_access_of(r) : NULL;
     c->request = r;
     c->kind = kind;
     c->n = c->left = n;

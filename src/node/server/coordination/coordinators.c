@@ -37,7 +37,7 @@
 #include "node/server/coordination/verification.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/own_append.h"
 #include "node/server/partitions/partitions.h"
@@ -411,7 +411,7 @@ static void send_markers(void *arg, const struct txn_markers *m) {
 static void set_up(struct coordinators *c, const struct config *k) {
     c->group = group_settings(k);
     c->group.counters = &c->counters;
-    c->group.events = journal_sink(c->node->journal);
+    c->group.events = event_log_sink(c->node->event_log);
     c->group.patience_ms = config_group_patience_ms(k);
     c->txn = txn_config_load(k);
     c->txn_env = (struct txn_env){c, take_producer_id, transaction_version, send_markers};

@@ -1,6 +1,6 @@
 /* DescribeCauses, a request of ottla's own: what this node knows of the causes of symptoms. Each part of the
  * request is optional:
- *   chapters, about  events of the journal (node/server/observe/events/journal.h)
+ *   chapters, about  events of the event log (node/server/observe/events/event_log.h)
  *   groupId          the progress of a group that this node coordinates; needs DESCRIBE on it
  *   positions        the records at these offsets, without their contents; needs DESCRIBE on their topics
  *   visitor          whether this host has arrived here (network/arrivals.h); needs CLUSTER_ACTION
@@ -21,7 +21,7 @@
 #include "node/server/network/arrivals.h"
 #include "node/server/network/net.h"
 #include "node/server/network/principal.h"
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 #include "node/server/partitions/lookup.h"
 #include "node/storage/log.h"
 
@@ -41,7 +41,7 @@ static bool is_from(const struct event *e, struct kstr name) {
 /* A search by name must not reveal the name of a hidden resource either: whether such an event is in the
  * answer depends only on who caused it. */
 static void add_event(struct request *r, const struct describe_causes_request *in,
-                      const struct journal_entry *j, struct describe_causes_response *out) {
+                      const struct event_log_entry *j, struct describe_causes_response *out) {
     const struct event *e = &j->event;
     bool is_own = r->who && identity_is(r->who, e->user.s, (size_t)e->user.len);
     bool is_named = sees(r, e->resource_type, e->resource);
@@ -71,11 +71,11 @@ static void add_event(struct request *r, const struct describe_causes_request *i
 
 static bool add_events(struct request *r, const struct describe_causes_request *in,
                        struct describe_causes_response *out) {
-    struct journal_entry *v[EVENT_CHAPTERS];
+    struct event_log_entry *v[EVENT_CHAPTERS];
     int32_t n[EVENT_CHAPTERS] = {0}, all = 0;
     for (int c = 0; c < EVENT_CHAPTERS; all += n[c++])
         if (in->chapters & 1 << c &&
-            !journal_read(r->node->journal, (enum event_chapter)c, in->about, &r->arena, &v[c], &n[c]))
+            !event_log_read(r->node->event_log, (enum event_chapter)c, in->about, &r->arena, &v[c], &n[c]))
             return false;
     out->events = request_array(r, (size_t)all + 1, sizeof *out->events);
     for (int c = 0; out->events && c < EVENT_CHAPTERS; c++)
@@ -155,7 +155,7 @@ void handle_describe_causes(struct request *r, const struct describe_causes_requ
     struct describe_causes_response *out = request_alloc(r, sizeof *out);
     describe_causes_response_init(out);
     out->node_id = r->node->id;
-    out->since_ms = journal_since_ms(r->node->journal);
+    out->since_ms = event_log_since_ms(r->node->event_log);
     out->partial = !access_allowed_quietly(r, ACL_DESCRIBE, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME));
     if (in->visitor && access_cluster(r, ACL_CLUSTER_ACTION))
         out->arrived = arrivals_have(r->node->network->arrivals, in->visitor->listener, in->visitor->host);

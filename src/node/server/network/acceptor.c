@@ -55,7 +55,7 @@ struct tls_listener *acceptor_tls(const struct acceptor *a) {
 }
 const struct sasl_listener *acceptor_sasl(const struct acceptor *a) { return a->sasl; }
 
-static struct loop *home(const struct acceptors *a) { return a->node->network->door->loop; }
+static struct loop *home(const struct acceptors *a) { return a->node->network->accept_net->loop; }
 static int64_t now_of(const struct acceptors *a) { return loop_now(home(a)); }
 
 static bool is_protected(const struct acceptor *l) {
@@ -178,10 +178,10 @@ static void on_handover(struct mail *m) {
 static void hand_over(struct acceptor *from, int fd, const struct socket_peer *peer) {
     struct network *all = from->all->node->network;
     struct net *to = from->kind == API_CONTROLLER
-                         ? all->door
+                         ? all->accept_net
                          : all->nets[from->all->next_net++ % (unsigned)atomic_load(&all->nets_used)];
     socket_buffers(fd, from->all->send_bytes, from->all->receive_bytes);
-    if (to == all->door) { /* this loop */
+    if (to == all->accept_net) { /* this loop */
         connection_open(to, from, fd, peer);
         return;
     }

@@ -5,7 +5,7 @@
  * connection closes. When connections come faster than the listener or the node allows, the newest one waits,
  * and so do those behind it. When an address connects too fast, its connection is closed after the time that
  * it should have waited (node/server/network/connection_rates.h). Accepting runs on one network loop,
- * node->door.
+ * network->accept_net.
  */
 #ifndef OTTLA_NODE_SERVER_NETWORK_ACCEPTORS_H
 #define OTTLA_NODE_SERVER_NETWORK_ACCEPTORS_H

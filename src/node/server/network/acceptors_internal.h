@@ -38,14 +38,14 @@ struct acceptor {
     bool accepting;                   /* the socket is looked at, or will be again */
     bool waiting;                     /* for room: the socket is not looked at */
     struct acceptor *next_waiting;
-    struct mail begin, end;     /* from the control thread to the door's loop */
+    struct mail begin, end;     /* from the control thread to the accepting loop */
     struct tls_listener *tls;   /* NULL: plain */
     struct sasl_listener *sasl; /* NULL: nobody has to log in */
     char *name;
     _Atomic int64_t logins[LOGINS]; /* by enum login_outcome */
 };
 
-/* The door's loop (network->door) watches all sockets and owns everything here but the list. */
+/* The accepting loop (network->accept_net) watches all sockets and owns everything here but the list. */
 struct acceptors {
     struct node *node;
     struct connection_limits limits[2]; /* brokers' and controllers' listeners are counted apart: limits_of */
@@ -55,7 +55,7 @@ struct acceptors {
     unsigned next_net;
     struct acceptor *waiting; /* those that wait for room */
     _Atomic int waiting_n;
-    struct mail wake; /* to the door's loop: a connection has closed */
+    struct mail wake; /* to the accepting loop: a connection has closed */
     atomic_bool wake_posted;
     struct refused *refused;
     int refused_n;
@@ -72,11 +72,11 @@ struct acceptor *acceptor_open(struct acceptors *a, const struct listener *l, co
 void acceptor_begin(struct acceptor *l);
 /* Any thread, when it is in no list any more: closes its socket and its connections, and gives it back. */
 void acceptor_end(struct acceptor *l);
-/* The door's loop, or when it has ended: closes the listening socket. */
+/* The accepting loop, or when it has ended: closes the listening socket. */
 void acceptor_close(struct acceptor *l);
 /* Any thread: there may be room. */
 void acceptors_look_for_room(struct acceptors *a);
-/* When the door's loop has ended. */
+/* When the accepting loop has ended. */
 void acceptors_drop_refused(struct acceptors *a);
 
 #endif

@@ -24,7 +24,7 @@
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 
 enum {
     HOSTS_MAX = 4096,
@@ -151,7 +151,7 @@ static void report(struct arrivals *a, struct watch *w) {
         event.host = kstr_of(w->is.host);
         event.text = kstr_of(strbuf_str(&text));
         event.detail = kstr_of(strbuf_str(&mend));
-        journal_note(a->node->journal, &event);
+        event_log_note(a->node->event_log, &event);
     }
     if (e && !w->is_reported)
         LOG_LIMITED(
@@ -168,7 +168,7 @@ static void report(struct arrivals *a, struct watch *w) {
 static void settle(struct arrivals *a, struct watch *w, enum absence answer) {
     if (answer == ABSENCE_REAL) report(a, w);
     if (answer == ABSENCE_ARRIVED && w->is_reported) {
-        journal_forget(a->node->journal, EVENTS_ADDRESS, kstr_of(w->is.host), kstr_of(w->is.listener));
+        event_log_forget(a->node->event_log, EVENTS_ADDRESS, kstr_of(w->is.host), kstr_of(w->is.listener));
         LOG_LIMITED(LOG_INFO, "server", "a client at %s has arrived at listener %s after all", w->is.host,
                     w->is.listener);
     }

@@ -14,7 +14,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/principal.h"
 #include "node/server/node.h"
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 
 enum { OF_ONE_RESPONSE = 4 };
 
@@ -45,7 +45,7 @@ void complain_of_peer(struct node *n, const struct socket_peer *peer, const char
     va_end(args);
     e.host = kstr_of(peer->host);
     e.text = kstr_of(text);
-    journal_note(n->journal, &e);
+    event_log_note(n->event_log, &e);
 }
 
 /* The broker that has passed a request on sees its answer, and is the node that tools can ask. */
@@ -58,7 +58,7 @@ void complain_of_denial(struct request *r, enum acl_operation op, enum acl_resou
     e.resource_type = (int8_t)type;
     e.resource = name;
     r->is_denial_told = true;
-    journal_note(r->node->journal, &e);
+    event_log_note(r->node->event_log, &e);
 }
 
 void complain_of_quota(const struct request *r, enum quota_type type, int32_t ms) {
@@ -66,7 +66,7 @@ void complain_of_quota(const struct request *r, enum quota_type type, int32_t ms
     e.request = NULL;
     e.text = KSTR("it exceeded its quota, and had to wait");
     e.amount = ms;
-    journal_note(r->node->journal, &e);
+    event_log_note(r->node->event_log, &e);
 }
 
 void complain_of_dead_letters(const struct request *r, const char *topic, int32_t partition, int32_t records,
@@ -78,7 +78,7 @@ void complain_of_dead_letters(const struct request *r, const char *topic, int32_
     e.resource = kstr_of(topic);
     e.partition = partition;
     e.amount = records;
-    journal_note(r->node->journal, &e);
+    event_log_note(r->node->event_log, &e);
 }
 
 /* ---- errors in responses ---- */
@@ -160,7 +160,7 @@ static void tell(struct search *s, const struct place *where, int16_t code) {
     for (const struct place *p = where; p && !e.resource_type; p = p->within) name_resource(&e, p, image);
     if (e.resource_type && message && !kstr_equal(*message, e.text)) e.detail = *message;
     if (e.resource_type == ACL_TOPIC && partition) e.partition = *partition;
-    journal_note(r->node->journal, &e);
+    event_log_note(r->node->event_log, &e);
     image_unref(image);
     s->left =
         e.resource_type == ACL_GROUP ? 0 : s->left - 1; /* a group's error is repeated for each partition */

@@ -1,4 +1,4 @@
-/* Tells the journal what clients were refused or throttled for. The functions are called only when that
+/* Tells the event log what clients were refused or throttled for. The functions are called only when that
  * happens, but for complain_of_response. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_COMPLAINTS_H
 #define OTTLA_NODE_SERVER_NETWORK_COMPLAINTS_H

@@ -31,7 +31,9 @@ struct connection_rates {
 
 /* ---- counting ---- */
 
-static int64_t now_of(const struct connection_rates *r) { return loop_now(r->node->network->door->loop); }
+static int64_t now_of(const struct connection_rates *r) {
+    return loop_now(r->node->network->accept_net->loop);
+}
 
 int32_t connection_rates_wait(struct connection_rates *r, struct connection_source *l, bool exempt) {
     mutex_lock(&r->lock);

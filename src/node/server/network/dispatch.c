@@ -30,7 +30,7 @@
 /* A request's memory holds a copy of its bytes, its decoded form and its answer: several times its size, or
  * far more for a small request that asks for everything. */
 enum { ARENA_LEAST = 64 << 20, ARENA_PER_BYTE = 16, ARENA_MOST = 256 << 20, HEADER_MIN = 8 };
-enum { CLIENT_ID_KEPT = 132 }; /* a little more than the journal keeps, which cuts between characters */
+enum { CLIENT_ID_KEPT = 132 }; /* a little more than the event log keeps, which cuts between characters */
 
 static void refuse(struct connection *c, const char *what, int16_t key, int16_t version) {
     LOG_LIMITED(LOG_WARN, "server", "%s:%d: %s (api key %d, version %d); connection closed", c->peer.host,

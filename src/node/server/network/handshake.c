@@ -107,7 +107,7 @@ static void finish(struct handshake *h) {
     c->stream.tls = h->tls;
     c->handshake = NULL;
     bool known = name_client(c, h->listener);
-    net_greeted(c->net);
+    net_count_handshake(c->net);
     free(h);
     if (known)
         connection_ready(c);
@@ -153,7 +153,7 @@ static void on_events(struct loop_fd *f, uint32_t events) {
     /* A lane of its own, because it may wait for a revocation list. */
     h->job =
         (struct job){.work = compute, .reply_to = n->loop, .mail.deliver = computed, .lane = h->listener};
-    workers_submit(n->node->network->greeters, &h->job);
+    workers_submit(n->node->network->handshake_workers, &h->job);
 }
 
 void handshake_begin(struct connection *c, struct tls_listener *l) {

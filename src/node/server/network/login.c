@@ -482,7 +482,7 @@ static void begin_long_step(struct login *l, struct request *r, const struct sas
                             .step = next_step(l, in->auth_bytes, newest)};
     strbuf_init(&s->answer, 2 * SASL_MESSAGE_MAX);
     l->exchange = NULL;
-    workers_submit(r->node->network->greeters, &s->job);
+    workers_submit(r->node->network->handshake_workers, &s->job);
 }
 
 /* A token is verified with the keys that are there. Only if none of them fits does it wait for newer ones. */

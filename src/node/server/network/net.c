@@ -31,7 +31,7 @@ enum {
     RETRY_AT_ONCE = 16,
     SETTLED_AT_ONCE = 256,
     PRESSURE_MS = 1000,
-    MANY_GREETED = 100,
+    MANY_HANDSHAKES = 100,
     CALM_MS = 1000
 };
 
@@ -184,7 +184,7 @@ static void on_turn_timer(struct timer *t) {
     if (n->turn) connection_turn_over(n->turn);
 }
 
-static void give_memory_back(struct job *j) { /* greeter */
+static void give_memory_back(struct job *j) { /* on a handshake worker */
     process_give_memory_back();
     free(j);
 }
@@ -192,13 +192,14 @@ static void give_memory_back(struct job *j) { /* greeter */
 static void on_calm_timer(struct timer *t) {
     struct net *n = container_of(t, struct net, calm_timer);
     struct job *j = xcalloc(1, sizeof *j);
-    n->greeted = 0;
+    n->handshakes = 0;
     j->work = give_memory_back;
-    workers_submit(n->node->network->greeters, j);
+    workers_submit(n->node->network->handshake_workers, j);
 }
 
-void net_greeted(struct net *n) {
-    if (++n->greeted >= MANY_GREETED) loop_timer_set(n->loop, &n->calm_timer, loop_now(n->loop) + CALM_MS);
+void net_count_handshake(struct net *n) {
+    if (++n->handshakes >= MANY_HANDSHAKES)
+        loop_timer_set(n->loop, &n->calm_timer, loop_now(n->loop) + CALM_MS);
 }
 
 void net_hold(struct net *n, int64_t bytes) {

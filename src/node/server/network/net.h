@@ -62,7 +62,7 @@ struct net {
     struct timer pressure_timer;
     struct connection *turn; /* the connection of this loop that has the turn (request_memory) */
     struct timer turn_timer;
-    int greeted; /* handshakes since memory was given back */
+    int handshakes; /* handshakes since memory was given back */
     struct timer calm_timer;
     _Atomic int connections;
     struct mail retire;
@@ -87,7 +87,7 @@ void net_retry_soon(struct net *n);
 void net_watch_idle(struct net *n);
 /* A handshake is over. After a wave of handshakes, their memory is returned to the system: it lies scattered
  * between the connections, and would double the cost of each. */
-void net_greeted(struct net *n);
+void net_count_handshake(struct net *n);
 /* The answers were sent, or are to be dropped: forgets them, and their references to files. */
 void burst_out_reset(struct burst *b);
 /* Any thread: m is delivered at the end of the running burst, or soon. Letters that arrive together are

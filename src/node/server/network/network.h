@@ -21,12 +21,12 @@ struct network {
     int nets_n;            /* as many as may ever be used; all of them run */
     _Atomic int nets_used; /* num.network.threads: the others get no connections */
     /* The loop that accepts connections. If there are listeners of controllers it serves their connections
-     * and no others, so that the quorum and heartbeats never wait behind a client. Otherwise the first loop.
-     * */
-    struct net *door;
-    struct relay_watch *relays; /* of the loops */
-    struct workers *readers;    /* for old records, which may have to come from the disk */
-    struct workers *greeters;   /* for handshakes of TLS */
+     * and no others, so that the quorum and heartbeats never wait behind a client. Otherwise it is the first
+     * loop. */
+    struct net *accept_net;
+    struct relay_watch *relays;        /* of the loops */
+    struct workers *readers;           /* for old records, which may have to come from the disk */
+    struct workers *handshake_workers; /* for TLS handshakes and the steps of SASL */
     /* how this node connects to others (client/security.h); NULL: in the clear */
     struct client_security *to_brokers, *to_controllers;
     struct stores_watch *stores; /* server/control; NULL: no TLS */

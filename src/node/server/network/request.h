@@ -108,7 +108,7 @@ struct request {
     bool done, silent, orphan;
     bool off_loop; /* its handler runs off the loop */
     bool failed;   /* done, and the connection closes after it */
-    /* network/complaints: a Produce or Fetch has an error; the journal has its denial */
+    /* network/complaints: a Produce or Fetch has an error; the event log has its denial */
     bool has_errors, is_denial_told;
     struct kstr group; /* likewise: the group that it is about, or empty */
     bool watched;      /* metered, or timed */

@@ -1,6 +1,6 @@
-/* Each log directory has a keeper, whose disk may hang without the others' noticing. Its timer on the control
- * loop is set to whatever is due first. The work is done by one job at a time, on a worker. An idle node
- * starts no worker just for high watermarks. */
+/* Each log directory has its own scheduler, so a disk that hangs does not delay the others. Its timer on the
+ * control loop is set to whatever is due first. The work is done by one job at a time, on a worker. An idle
+ * node starts no worker just for high watermarks. */
 #include "node/server/partitions/housekeeping.h"
 
 #include <stdatomic.h>
@@ -31,7 +31,7 @@ enum {
     WORKED_MS = 5     /* processor time that may have left memory worth giving back */
 };
 
-struct keeper {
+struct dir_scheduler {
     struct housekeeping *all;
     struct logdir *dir;
     struct timer timer;
@@ -51,16 +51,16 @@ struct housekeeping {
     struct mail mail, due_mail;
     _Atomic bool wake_posted, due_posted;
     int64_t retention_every, checkpoint_every, marks_every, expiry_every;
-    /* monotonic; processor time: see give_memory_back, which only the first keeper calls */
+    /* monotonic; processor time: see give_memory_back, which only the first scheduler calls */
     int64_t looked_ms, looked_cpu_ms, given_cpu_ms;
     bool stopping, told; /* told: that nothing is left to be recovered */
-    int keepers_n;
-    struct keeper keepers[];
+    int schedulers_n;
+    struct dir_scheduler schedulers[];
 };
 
 /* ---- the work, on a worker ---- */
 
-static void retention(const struct keeper *k, int64_t now) {
+static void retention(const struct dir_scheduler *k, int64_t now) {
     size_t count;
     struct replica **all = replicas_all(k->all->node->partitions->replicas, &count);
     for (size_t i = 0; i < count; i++) {
@@ -73,7 +73,7 @@ static void retention(const struct keeper *k, int64_t now) {
 
 /* Apart from retention: a producer whose records are older than producer.id.expiration.ms is forgotten while
  * it writes, and with it what is needed to know a repetition. */
-static void expire_producers(const struct keeper *k, int64_t now) {
+static void expire_producers(const struct dir_scheduler *k, int64_t now) {
     size_t count;
     struct replica **all = replicas_all(k->all->node->partitions->replicas, &count);
     for (size_t i = 0; i < count; i++) {
@@ -89,9 +89,9 @@ static void expire_producers(const struct keeper *k, int64_t now) {
 
 void housekeeping_catch_up(struct housekeeping *h) {
     int64_t now = clock_wall_ms();
-    for (int i = 0; i < h->keepers_n; i++) {
-        retention(&h->keepers[i], now);
-        expire_producers(&h->keepers[i], now);
+    for (int i = 0; i < h->schedulers_n; i++) {
+        retention(&h->schedulers[i], now);
+        expire_producers(&h->schedulers[i], now);
     }
 }
 
@@ -109,13 +109,13 @@ static void give_memory_back(struct housekeeping *h) {
 static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
 
 static void work(struct job *j) {
-    struct keeper *k = container_of(j, struct keeper, job);
+    struct dir_scheduler *k = container_of(j, struct dir_scheduler, job);
     struct housekeeping *h = k->all;
     int64_t now = clock_wall_ms();
     k->next_tick = INT64_MAX;
     if (now >= k->next_retention) {
         retention(k, now);
-        if (k == h->keepers) give_memory_back(h);
+        if (k == h->schedulers) give_memory_back(h);
         k->next_retention = now + h->retention_every;
     }
     if (now >= k->next_expiry) {
@@ -137,13 +137,13 @@ static void work(struct job *j) {
 /* ---- when; on the control loop ---- */
 
 /* The next thing but high watermarks. */
-static int64_t next_work(const struct keeper *k) {
+static int64_t next_work(const struct dir_scheduler *k) {
     return least(least(k->next_retention, k->next_checkpoint), least(k->next_expiry, k->next_tick));
 }
 
 /* What is due comes as much sooner as the clock was set back: a machine that had begun with a clock ahead
  * would keep all records until the time that it had thought it was. */
-static void follow_clock(struct keeper *k, int64_t now) {
+static void follow_clock(struct dir_scheduler *k, int64_t now) {
     int64_t back = k->seen - now;
     k->seen = now;
     if (back <= 0) return;
@@ -155,7 +155,7 @@ static void follow_clock(struct keeper *k, int64_t now) {
 
 /* housekeeping_due may run meanwhile. It sets `wanted`, then looks at `armed`; this sets `armed`, then looks
  * at `wanted`. So one of them sees what the other wants. */
-static void arm(struct keeper *k) {
+static void arm(struct dir_scheduler *k) {
     int64_t now = clock_wall_ms(), due;
     follow_clock(k, now);
     do {
@@ -167,7 +167,7 @@ static void arm(struct keeper *k) {
     loop_timer_set(k->all->node->control->loop, &k->timer, clock_mono_ms() + (in < LONG_MS ? in : LONG_MS));
 }
 
-static void run(struct keeper *k) {
+static void run(struct dir_scheduler *k) {
     if (k->all->stopping) return;
     k->again = k->running;
     if (k->running) return;
@@ -176,14 +176,14 @@ static void run(struct keeper *k) {
 }
 
 static void tell_recovered(struct housekeeping *h) {
-    for (int i = 0; i < h->keepers_n; i++)
-        if (!h->keepers[i].recovered) return;
+    for (int i = 0; i < h->schedulers_n; i++)
+        if (!h->schedulers[i].recovered) return;
     if (!h->told && !h->stopping) control_recovered(h->node->control);
     h->told = true;
 }
 
 static void on_done(struct mail *m) {
-    struct keeper *k = container_of(m, struct keeper, job.mail);
+    struct dir_scheduler *k = container_of(m, struct dir_scheduler, job.mail);
     k->running = false;
     k->recovered |= !k->recovering;
     tell_recovered(k->all);
@@ -194,7 +194,7 @@ static void on_done(struct mail *m) {
 }
 
 /* Are only high watermarks due, none of which has moved? */
-static bool nothing_to_do(struct keeper *k) {
+static bool nothing_to_do(struct dir_scheduler *k) {
     int64_t now = clock_wall_ms();
     if (k->running || now >= next_work(k) || logdir_marks_moved(k->dir)) return false;
     k->next_marks = now + k->all->marks_every;
@@ -202,7 +202,7 @@ static bool nothing_to_do(struct keeper *k) {
 }
 
 static void on_timer(struct timer *t) {
-    struct keeper *k = container_of(t, struct keeper, timer);
+    struct dir_scheduler *k = container_of(t, struct dir_scheduler, timer);
     if (nothing_to_do(k))
         arm(k);
     else
@@ -212,20 +212,20 @@ static void on_timer(struct timer *t) {
 static void on_wake(struct mail *m) {
     struct housekeeping *h = container_of(m, struct housekeeping, mail);
     atomic_store(&h->wake_posted, false);
-    for (int i = 0; i < h->keepers_n; i++) run(&h->keepers[i]);
+    for (int i = 0; i < h->schedulers_n; i++) run(&h->schedulers[i]);
 }
 
 static void on_due_mail(struct mail *m) {
     struct housekeeping *h = container_of(m, struct housekeeping, due_mail);
     atomic_store(&h->due_posted, false);
-    for (int i = 0; i < h->keepers_n; i++)
-        if (!h->keepers[i].running && !h->stopping)
-            arm(&h->keepers[i]); /* a job that runs arms when it is done */
+    for (int i = 0; i < h->schedulers_n; i++)
+        if (!h->schedulers[i].running && !h->stopping)
+            arm(&h->schedulers[i]); /* a job that runs arms when it is done */
 }
 
 void housekeeping_due(struct housekeeping *h, int64_t at) {
     bool sooner = false;
-    for (struct keeper *k = h->keepers; k < h->keepers + h->keepers_n; k++) {
+    for (struct dir_scheduler *k = h->schedulers; k < h->schedulers + h->schedulers_n; k++) {
         int64_t wanted = atomic_load(&k->wanted);
         while (at < wanted && !atomic_compare_exchange_weak(&k->wanted, &wanted, at))
             ;
@@ -245,7 +245,7 @@ static int64_t interval(const struct node *n, enum cfg_id key) {
     return ms > 0 && ms < never ? ms : never;
 }
 
-static void start_keeper(struct housekeeping *h, struct keeper *k, struct logdir *d) {
+static void start_scheduler(struct housekeeping *h, struct dir_scheduler *k, struct logdir *d) {
     int64_t now = clock_wall_ms();
     k->all = h;
     k->dir = d;
@@ -264,7 +264,7 @@ static void start_keeper(struct housekeeping *h, struct keeper *k, struct logdir
 
 struct housekeeping *housekeeping_start(struct node *n) {
     int dirs = n->dirs->logdirs_n;
-    struct housekeeping *h = xcalloc(1, sizeof *h + (size_t)dirs * sizeof *h->keepers);
+    struct housekeeping *h = xcalloc(1, sizeof *h + (size_t)dirs * sizeof *h->schedulers);
     h->node = n;
     h->mail.deliver = on_wake;
     h->due_mail.deliver = on_due_mail;
@@ -273,14 +273,15 @@ struct housekeeping *housekeeping_start(struct node *n) {
                                 interval(n, CFG_LOG_FLUSH_START_OFFSET_CHECKPOINT_INTERVAL_MS));
     h->marks_every = interval(n, CFG_REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS);
     h->expiry_every = config_int(n->config, CFG_PRODUCER_ID_EXPIRATION_CHECK_INTERVAL_MS);
-    h->keepers_n = dirs;
-    for (int i = 0; i < dirs; i++) start_keeper(h, &h->keepers[i], n->dirs->logdirs[i]);
+    h->schedulers_n = dirs;
+    for (int i = 0; i < dirs; i++) start_scheduler(h, &h->schedulers[i], n->dirs->logdirs[i]);
     return h;
 }
 
 void housekeeping_stop(struct housekeeping *h) {
     h->stopping = true;
-    for (int i = 0; i < h->keepers_n; i++) loop_timer_cancel(h->node->control->loop, &h->keepers[i].timer);
+    for (int i = 0; i < h->schedulers_n; i++)
+        loop_timer_cancel(h->node->control->loop, &h->schedulers[i].timer);
 }
 
 void housekeeping_destroy(struct housekeeping *h) { free(h); }

@@ -25,7 +25,7 @@
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 #include "node/server/partitions/assignments.h"
 #include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/housekeeping.h"
@@ -304,7 +304,7 @@ void node_replicas_open(struct node *n) {
                                .control = n->control->loop,
                                .lag_max_ms = config_int(n->config, CFG_REPLICA_LAG_TIME_MAX_MS),
                                .fetching = &fetching,
-                               .events = journal_sink(n->journal),
+                               .events = event_log_sink(n->event_log),
                                .expect = expect,
                                .led_late = led_late,
                                .flush_due = flush_due,

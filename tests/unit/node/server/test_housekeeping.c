@@ -14,13 +14,13 @@ static void nothing_waits_for_a_clock_that_was_ahead(void **state) {
     struct control control = {.loop = loop_create()};
     struct node n = {.control = &control};
     struct housekeeping h = {.node = &n};
-    struct keeper k = {.all = &h,
-                       .seen = then,
-                       .next_retention = due,
-                       .next_checkpoint = due,
-                       .next_marks = due,
-                       .next_expiry = due,
-                       .next_tick = INT64_MAX};
+    struct dir_scheduler k = {.all = &h,
+                              .seen = then,
+                              .next_retention = due,
+                              .next_checkpoint = due,
+                              .next_marks = due,
+                              .next_expiry = due,
+                              .next_tick = INT64_MAX};
     atomic_init(&k.wanted, INT64_MAX);
     arm(&k);
     int64_t latest = clock_wall_ms() + EVERY_MS;

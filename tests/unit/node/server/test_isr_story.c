@@ -10,7 +10,7 @@
 #include "node/cluster/image/record.h"
 #include "node/server/control/isr_story.h"
 #include "node/server/node.h"
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 
 enum { AS_IT_IS = -2 };
 
@@ -62,7 +62,7 @@ static int begin(void **state) {
     struct partition_record p;
     node.id = 1;
     node.broker_epoch = 1;
-    node.journal = journal_create(1);
+    node.event_log = event_log_create(1);
     node.image = image_empty();
     record_list_init(&records);
     for (int32_t id = 1; id <= 3; id++) add_broker(id, id, false);
@@ -81,17 +81,17 @@ static int begin(void **state) {
 static int end(void **state) {
     record_list_free(&records);
     image_unref(node.image);
-    journal_free(node.journal);
+    event_log_free(node.event_log);
     return 0;
 }
 
 /* The newest event of that broker; cause NULL: there is none. */
 static void assert_told(enum event_chapter chapter, int32_t broker, const char *cause, const char *words) {
-    struct journal_entry *v;
+    struct event_log_entry *v;
     struct arena a;
     int32_t n;
     arena_init(&a, 1 << 20);
-    assert_true(journal_read(node.journal, chapter, KSTR_NULL, &a, &v, &n));
+    assert_true(event_log_read(node.event_log, chapter, KSTR_NULL, &a, &v, &n));
     while (n && v[n - 1].event.broker != broker) n--;
     assert_int_equal(n > 0, cause != NULL);
     if (n && cause) {

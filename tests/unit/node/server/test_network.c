@@ -69,7 +69,7 @@ static int begin(void **state) {
     f->network.nets = &f->net;
     f->network.nets_n = 1;
     f->network.nets_used = 1;
-    f->network.door = f->net;
+    f->network.accept_net = f->net;
     f->network.acceptors = acceptors_create(&f->node);
     for (int i = 0; i < LISTENERS; i++)
         assert_int_equal(acceptors_listen(f->network.acceptors, &config_listeners(f->node.config)->items[i],

@@ -1,4 +1,4 @@
 sources += files(
   'health.c', 'http.c', 'scrape.c', 'scrape_causes.c', 'scrape_clients.c', 'scrape_coordinators.c', 'scrape_damage.c',
-  'scrape_groups.c', 'scrape_journal.c', 'scrape_node.c', 'scrape_replicas.c', 'scrape_traffic.c',
+  'scrape_groups.c', 'scrape_events.c', 'scrape_node.c', 'scrape_replicas.c', 'scrape_traffic.c',
 )

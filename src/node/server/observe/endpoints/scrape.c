@@ -32,7 +32,7 @@ static const struct part {
     {scrape_following, true, 1},    {scrape_logs, true, 0},     {scrape_directories, false, 0},
     {scrape_cluster, false, 1},     {scrape_groups, true, 0},   {scrape_causes, true, 0},
     {scrape_coordinators, true, 0}, {scrape_shares, true, 0},   {scrape_quotas, false, 0},
-    {scrape_clients, false, 0},     {scrape_journal, false, 0}, {scrape_validation, true, 0},
+    {scrape_clients, false, 0},     {scrape_events, false, 0},  {scrape_validation, true, 0},
     {scrape_damage, false, 0},      {scrape_process, false, 0}, {scrape_connections, false, 1},
 };
 enum { PARTS = sizeof parts / sizeof *parts };

@@ -112,7 +112,7 @@ bool scrape_threads(struct scrape *s);
 bool scrape_quotas(struct scrape *s);
 bool scrape_clients(struct scrape *s);
 bool scrape_causes(struct scrape *s); /* after scrape_groups */
-bool scrape_journal(struct scrape *s);
+bool scrape_events(struct scrape *s);
 bool scrape_process(struct scrape *s);
 
 #endif

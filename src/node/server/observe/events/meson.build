@@ -1,1 +1,1 @@
-sources += files('journal.c')
+sources += files('event_log.c')

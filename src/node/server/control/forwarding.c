@@ -1,5 +1,5 @@
-/* See parcel.h. */
-#include "node/server/control/parcel.h"
+/* See forwarding.h. */
+#include "node/server/control/forwarding.h"
 
 #include "base/arena.h"
 #include "base/err.h"
@@ -38,16 +38,17 @@ static struct kbytes write_address(struct request *r, struct arena *a) {
     return copy ? (struct kbytes){copy, (int32_t)n} : (struct kbytes){0};
 }
 
-void parcel_begin(struct parcel *p, struct request *r, int16_t key, int16_t version, struct arena *a) {
+void forwarding_begin(struct forwarding *p, struct request *r, int16_t key, int16_t version,
+                      struct arena *a) {
     struct kstr id = r->client_id;
     const char *copy = id.len > 0 ? arena_strndup(a, id.s, (size_t)id.len) : NULL;
     if (copy) id.s = copy;
-    *p = (struct parcel){.arena = a, .header = {key, version, r->correlation_id, copy ? id : KSTR("")}};
+    *p = (struct forwarding){.arena = a, .header = {key, version, r->correlation_id, copy ? id : KSTR("")}};
     p->envelope.client_host_address = write_address(r, a);
     p->envelope.request_principal = write_principal(r, a);
 }
 
-bool parcel_fill(struct parcel *p, const void *in, int32_t most) {
+bool forwarding_encode_request(struct forwarding *p, const void *in, int32_t most) {
     int16_t key = p->header.request_api_key, version = p->header.request_api_version;
     struct writer w;
     writer_init(&w, most > 2 * ENVELOPE_ROOM ? (size_t)(most - ENVELOPE_ROOM) : REQUEST_MAX);
@@ -58,7 +59,7 @@ bool parcel_fill(struct parcel *p, const void *in, int32_t most) {
     return p->envelope.request_data.len > 0;
 }
 
-int parcel_open(struct parcel *p, struct kbytes answer, void *out) {
+int forwarding_decode_response(struct forwarding *p, struct kbytes answer, void *out) {
     int16_t key = p->header.request_api_key, version = p->header.request_api_version;
     const uint8_t *copy = answer.len > 0 ? arena_memdup(p->arena, answer.p, (size_t)answer.len) : NULL;
     struct response_header h;

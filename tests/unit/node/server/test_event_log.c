@@ -1,4 +1,4 @@
-/* The journal: what it counts, and what a flood pushes out. */
+/* The event log: what it counts, and what a flood pushes out. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,19 +7,19 @@
 #include <stdio.h>
 
 #include "base/arena.h"
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 
-static struct journal *journal;
+static struct event_log *event_log;
 static struct arena arena;
 
 static int begin(void **state) {
-    journal = journal_create(1);
+    event_log = event_log_create(1);
     arena_init(&arena, 64 << 20);
     return 0;
 }
 
 static int end(void **state) {
-    journal_free(journal);
+    event_log_free(event_log);
     arena_free(&arena);
     return 0;
 }
@@ -29,18 +29,18 @@ static void note(enum event_chapter chapter, const char *cause, const char *host
     e.host = kstr_of(host);
     e.resource = kstr_of(resource);
     e.amount = 5;
-    journal_note(journal, &e);
+    event_log_note(event_log, &e);
 }
 
-static int32_t entries(enum event_chapter chapter, const char *name, struct journal_entry **v) {
-    struct journal_entry *ignored;
+static int32_t entries(enum event_chapter chapter, const char *name, struct event_log_entry **v) {
+    struct event_log_entry *ignored;
     int32_t n;
-    assert_true(journal_read(journal, chapter, kstr_of(name), &arena, v ? v : &ignored, &n));
+    assert_true(event_log_read(event_log, chapter, kstr_of(name), &arena, v ? v : &ignored, &n));
     return n;
 }
 
 static void a_repeated_event_is_counted_and_becomes_the_newest(void **state) {
-    struct journal_entry *v;
+    struct event_log_entry *v;
     note(EVENTS_THROTTLE, "a", "h", "");
     note(EVENTS_THROTTLE, "b", "h", "");
     note(EVENTS_THROTTLE, "a", "h", "");
@@ -51,7 +51,7 @@ static void a_repeated_event_is_counted_and_becomes_the_newest(void **state) {
 }
 
 static void a_flood_pushes_out_only_its_own(void **state) {
-    struct journal_total totals[JOURNAL_CAUSES];
+    struct event_log_total totals[EVENT_LOG_CAUSES];
     char name[32];
     note(EVENTS_GROUP, "joined", "h", "calm");
     note(EVENTS_REFUSAL, "a", "calm", "t");
@@ -66,14 +66,14 @@ static void a_flood_pushes_out_only_its_own(void **state) {
     assert_int_equal(entries(EVENTS_REFUSAL, "calm", NULL), 1);
     assert_int_equal(entries(EVENTS_CONNECTION, NULL, NULL), 256);
     assert_int_equal(entries(EVENTS_CONNECTION, "9999", NULL), 1);
-    assert_int_equal(journal_totals(journal, EVENTS_REFUSAL, totals), 1);
+    assert_int_equal(event_log_totals(event_log, EVENTS_REFUSAL, totals), 1);
     assert_int_equal(totals[0].count, 10001);
 }
 
 /* A part of a name might match the ACLs of another resource. */
 static void long_names_are_cut_but_not_those_of_resources(void **state) {
     char name[401] = "x";
-    struct journal_entry *v;
+    struct event_log_entry *v;
     for (size_t i = 1; i < 399; i += 2) memcpy(name + i, "ä", 2);
     note(EVENTS_REFUSAL, "a", name, name);
     assert_int_equal(entries(EVENTS_REFUSAL, NULL, &v), 1);

@@ -1,7 +1,7 @@
 /* An entry is in two lists, both from the oldest to the newest: its chapter's and its subject's. When either
  * is full, its oldest entry goes. A repeated event is found by a hash of what identifies it, and becomes the
  * newest. */
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 
 #include <stdlib.h>
 
@@ -35,7 +35,7 @@ struct subject {
 };
 
 struct entry {
-    struct journal_entry is; /* its strings are in `text` */
+    struct event_log_entry is; /* its strings are in `text` */
     uint64_t key;
     struct subject *subject;
     struct entry *older[LISTS], *newer[LISTS];
@@ -46,12 +46,12 @@ struct chapter {
     struct mutex lock;
     struct list list;
     struct hashmap entries, subjects; /* by their keys */
-    struct journal_total *totals;     /* JOURNAL_CAUSES; NULL before the first event */
+    struct event_log_total *totals;   /* EVENT_LOG_CAUSES; NULL before the first event */
     int totals_n;
     uint64_t noted;
 };
 
-struct journal {
+struct event_log {
     uint64_t seed;
     int64_t since_ms;
     struct chapter chapters[EVENT_CHAPTERS];
@@ -159,14 +159,14 @@ static uint64_t key_of(const struct event *e, uint64_t subject) {
 
 static void count(struct chapter *c, const char *cause) {
     int i = 0;
-    if (!c->totals) c->totals = xcalloc(JOURNAL_CAUSES, sizeof *c->totals);
+    if (!c->totals) c->totals = xcalloc(EVENT_LOG_CAUSES, sizeof *c->totals);
     while (i < c->totals_n && strcmp(c->totals[i].cause, cause)) i++;
-    if (i == JOURNAL_CAUSES) return;
+    if (i == EVENT_LOG_CAUSES) return;
     if (i == c->totals_n) c->totals[c->totals_n++].cause = cause;
     c->totals[i].count++;
 }
 
-void journal_note(struct journal *j, const struct event *event) {
+void event_log_note(struct event_log *j, const struct event *event) {
     if (!j) return;
     struct chapter *c = &j->chapters[event->chapter];
     struct event is = bounded(*event);
@@ -174,7 +174,7 @@ void journal_note(struct journal *j, const struct event *event) {
     uint64_t subject = subject_of(&is, j->seed);
     int64_t now = clock_wall_ms();
     move_strings(&is, e->text);
-    e->is = (struct journal_entry){.event = is, .first_ms = now, .last_ms = now, .count = 1};
+    e->is = (struct event_log_entry){.event = is, .first_ms = now, .last_ms = now, .count = 1};
     e->key = key_of(&is, subject);
     mutex_lock(&c->lock);
     c->noted++;
@@ -191,7 +191,8 @@ void journal_note(struct journal *j, const struct event *event) {
     mutex_unlock(&c->lock);
 }
 
-void journal_forget(struct journal *j, enum event_chapter chapter, struct kstr host, struct kstr resource) {
+void event_log_forget(struct event_log *j, enum event_chapter chapter, struct kstr host,
+                      struct kstr resource) {
     struct chapter *c = &j->chapters[chapter];
     mutex_lock(&c->lock);
     for (struct entry *e = c->list.oldest, *next; e; e = next) {
@@ -209,8 +210,8 @@ static bool has_name(const struct event *e, struct kstr name) {
            kstr_equal(e->user, short_name) || kstr_equal(e->host, name);
 }
 
-bool journal_read(struct journal *j, enum event_chapter chapter, struct kstr name, struct arena *a,
-                  struct journal_entry **v, int32_t *n) {
+bool event_log_read(struct event_log *j, enum event_chapter chapter, struct kstr name, struct arena *a,
+                    struct event_log_entry **v, int32_t *n) {
     struct chapter *c = &j->chapters[chapter];
     size_t all = 0;
     *n = 0;
@@ -231,7 +232,8 @@ bool journal_read(struct journal *j, enum event_chapter chapter, struct kstr nam
     return fits;
 }
 
-int journal_totals(struct journal *j, enum event_chapter chapter, struct journal_total to[JOURNAL_CAUSES]) {
+int event_log_totals(struct event_log *j, enum event_chapter chapter,
+                     struct event_log_total to[EVENT_LOG_CAUSES]) {
     struct chapter *c = &j->chapters[chapter];
     mutex_lock(&c->lock);
     int n = c->totals_n;
@@ -242,8 +244,8 @@ int journal_totals(struct journal *j, enum event_chapter chapter, struct journal
 
 /* ---- life ---- */
 
-struct journal *journal_create(uint64_t seed) {
-    struct journal *j = xcalloc(1, sizeof *j);
+struct event_log *event_log_create(uint64_t seed) {
+    struct event_log *j = xcalloc(1, sizeof *j);
     j->seed = seed;
     j->since_ms = clock_wall_ms();
     for (int i = 0; i < EVENT_CHAPTERS; i++) {
@@ -254,7 +256,7 @@ struct journal *journal_create(uint64_t seed) {
     return j;
 }
 
-void journal_free(struct journal *j) {
+void event_log_free(struct event_log *j) {
     for (int i = 0; j && i < EVENT_CHAPTERS; i++) {
         struct chapter *c = &j->chapters[i];
         for (struct entry *e = c->list.oldest, *next; e; e = next) {
@@ -269,10 +271,10 @@ void journal_free(struct journal *j) {
     free(j);
 }
 
-int64_t journal_since_ms(const struct journal *j) { return j->since_ms; }
+int64_t event_log_since_ms(const struct event_log *j) { return j->since_ms; }
 
-static void note(void *arg, const struct event *e) { journal_note(arg, e); }
+static void note(void *arg, const struct event *e) { event_log_note(arg, e); }
 
-struct event_sink journal_sink(struct journal *j) {
+struct event_sink event_log_sink(struct event_log *j) {
     return (struct event_sink){note, j};
 }

@@ -1,12 +1,12 @@
-/* The node's journal (node/server/observe/events/journal.h): a sample for each entry, and totals by cause.
- * The journal is bounded, and so are these families; a sample ends when its entry is pushed out. */
+/* The node's event log (node/server/observe/events/event_log.h): a sample for each entry, and totals by
+ * cause. The event log is bounded, and so are these families; a sample ends when its entry is pushed out. */
 #include <stdio.h>
 
 #include "base/io/clock.h"
 #include "kafka/wire/acl.h"
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/scrape.h"
-#include "node/server/observe/events/journal.h"
+#include "node/server/observe/events/event_log.h"
 
 enum { MEMORY_MAX = 64 << 20, NUMBER_TEXT = 16 };
 
@@ -14,7 +14,7 @@ static struct kstr number(char text[NUMBER_TEXT], int32_t n) {
     return n < 0 ? KSTR("") : (struct kstr){text, snprintf(text, NUMBER_TEXT, "%d", n)};
 }
 
-static void add_entry(struct scrape *s, enum metric_id id, const struct journal_entry *j) {
+static void add_entry(struct scrape *s, enum metric_id id, const struct event_log_entry *j) {
     const struct event *e = &j->event;
     char partition[NUMBER_TEXT], broker[NUMBER_TEXT];
     const struct metric_label client = {"client", e->client}, user = {"user", e->user},
@@ -42,17 +42,17 @@ static void add_entry(struct scrape *s, enum metric_id id, const struct journal_
 }
 
 static void add_totals(struct scrape *s) {
-    struct journal_total totals[JOURNAL_CAUSES];
+    struct event_log_total totals[EVENT_LOG_CAUSES];
     metric_head(&s->out, METRIC_EVENTS);
     for (int c = 0; c < EVENT_CHAPTERS; c++)
-        for (int i = 0, n = journal_totals(s->node->journal, (enum event_chapter)c, totals); i < n; i++) {
+        for (int i = 0, n = event_log_totals(s->node->event_log, (enum event_chapter)c, totals); i < n; i++) {
             const struct metric_label labels[] = {
                 {"kind", kstr_of(event_chapter_name(c))}, {"cause", kstr_of(totals[i].cause)}, {0}};
             metric_int(&s->out, METRIC_EVENTS, labels, totals[i].count);
         }
 }
 
-bool scrape_journal(struct scrape *s) {
+bool scrape_events(struct scrape *s) {
     static const struct {
         enum event_chapter chapter;
         enum metric_id id;
@@ -61,7 +61,7 @@ bool scrape_journal(struct scrape *s) {
                  {EVENTS_REFUSAL, METRIC_CLIENT_REFUSALS},
                  {EVENTS_THROTTLE, METRIC_CLIENT_THROTTLED},
                  {EVENTS_ADDRESS, METRIC_CLIENT_NEVER_ARRIVED}};
-    struct journal_entry *v;
+    struct event_log_entry *v;
     struct arena memory;
     int32_t n;
     int i = s->family++;
@@ -71,7 +71,7 @@ bool scrape_journal(struct scrape *s) {
     }
     if (!i || parts[i].id != parts[i - 1].id) metric_head(&s->out, parts[i].id);
     arena_init(&memory, MEMORY_MAX);
-    s->missing += !journal_read(s->node->journal, parts[i].chapter, KSTR_NULL, &memory, &v, &n);
+    s->missing += !event_log_read(s->node->event_log, parts[i].chapter, KSTR_NULL, &memory, &v, &n);
     for (int32_t k = 0; k < n; k++) add_entry(s, parts[i].id, &v[k]);
     arena_free(&memory);
     return true;
