@@ -13,6 +13,7 @@
 #include "base/random.h"
 #include "base/strbuf.h"
 #include "node/cluster/image/image.h"
+#include "node/server/lifecycle/lifecycle.h"
 #include "node/server/node.h"
 #include "sim/settings.h"
 

@@ -2,6 +2,7 @@
 file needs more than its folder may see, move the file, or move what it needs to a lower folder."""
 import os
 import re
+import subprocess
 from collections.abc import Iterator
 
 from .tree import Problem, Tree, check
@@ -35,6 +36,7 @@ LAYERS = {
         ["node/cluster/log", "node/cluster/controller", "node/replica"],
         ["node/coordinator/group", "node/coordinator/share", "node/coordinator/txn"],
         ["node/coordinator/runtime"],
+        ["node/server"],  # struct node, with a pointer to each part and the hooks by which they call upwards
         ["node/server/observe/events", "node/server/observe/telemetry"],
         ["node/server/network"],
         ["node/server/control"],
@@ -42,7 +44,8 @@ LAYERS = {
         ["node/server/coordination"],
         ["node/server/share_fetch", "node/server/validation"],
         ["node/server/observe/history"],
-        ["node/server"],
+        ["node/server/handlers"],
+        ["node/server/lifecycle"],
         ["node/server/observe/endpoints"],
     ],
 }
@@ -61,9 +64,6 @@ SYSTEM_CALLERS = ("src/base/io/", "src/cli/", "src/main.c")
 
 # These return enum oerr. Kafka's error codes are made above them.
 NO_KERR = {"kafka/record", "node/storage"}
-
-# What all folders of the server may see: who the node is, with a pointer to each part, and what they tell those above them.
-SEEN_FROM_BELOW = {"node/server/node.h", "node/server/above.h"}
 
 # Headers that the build makes, and the folder that they belong to.
 GENERATED = [(r"(api|records)/\w+\.h|kerr_list\.h", "kafka/wire"), (r"config_\w+\.h", "kafka/config"),
@@ -111,8 +111,6 @@ def forbidden_include(tree: Tree, path: str, name: str) -> str | None:
     folder, other = folder_of(path.removeprefix("src/")), included_folder(tree, name)
     if other is None:
         return "it is neither in src/ nor a header that the build makes"
-    if name in SEEN_FROM_BELOW and folder.startswith("node/server/"):
-        return None
     if name == "kafka/wire/kerr.h" and folder in NO_KERR:
         return f"{folder}/ returns enum oerr; Kafka's error codes are made above it"
     if folder == other == "node/server/handlers" and os.path.basename(name) not in (os.path.basename(path)[:-1] + "h", "handlers.h"):
@@ -135,6 +133,34 @@ def borders(tree: Tree) -> Iterator[Problem]:
                     yield Problem(path, line, f'"{name}": {why}')
             elif SYSTEM_HEADERS.fullmatch(name) and not path.startswith(SYSTEM_CALLERS) and not tree.excepted("borders", f"{path}:{name}"):
                 yield Problem(path, line, f"<{name}>: only base/io calls the operating system")
+
+
+@check("links", "the symbols that a file uses are defined in folders that it may include", slow=True)
+def links(tree: Tree) -> Iterator[Problem]:
+    """A header of a lower folder can declare what a higher folder defines. Only the objects show that."""
+    library = os.path.join(tree.build, "libottla.a")
+    got = subprocess.run(["nm", "-A", "--extern-only", library], capture_output=True, text=True, check=False)
+    if got.returncode:
+        yield Problem(library, 0, got.stderr.strip() or "nm failed")
+
+    source_of = {path.replace("/", "_") + ".o": path for path in tree.named(".c", under="src/")}
+    defined_in, uses = {}, []
+    for line in got.stdout.splitlines():
+        place, _, symbol = line.rpartition(":")
+        path = source_of.get(os.path.basename(place.rpartition(":")[2]))
+        if not path or not symbol.strip():
+            continue  # a generated file, or the name of an object
+        kind, name = symbol.split()[-2:]
+        if kind == "U":
+            uses.append((path, name))
+        else:
+            defined_in[name] = path
+
+    for path, name in uses:
+        other = defined_in.get(name)
+        why = other and crossed_border(folder_of(path.removeprefix("src/")), folder_of(other.removeprefix("src/")))
+        if why:
+            yield Problem(path, 0, f"uses {name} of {other}: {why}")
 
 
 @check("cycles", "no header includes itself by way of others")

@@ -36,6 +36,8 @@ BAD = [
     ("borders", {"src/node/storage/b.c": "#include <unistd.h>\n"}, "only base/io"),
     ("borders", {"src/odd/b.c": "int x;\n"}, "not in the table"),
     ("borders", {"src/node/odd/b.c": "int x;\n"}, "not in the table"),
+    ("links", {"src/base/b.c": "int c(void);\nint b(void) { return c(); }\n", "src/base/io/c.c": "int c(void) { return 0; }\n"},
+     "uses c of src/base/io/c.c"),
     ("cycles", {"src/base/b.h": '#include "base/c.h"\n', "src/base/c.h": '#include "base/b.h"\n'}, "includes itself"),
     ("banned", {"src/base/b.c": "void f(char *a) { strcpy(a, 0); }\n"}, "strcpy"),
     ("banned", {"src/base/b.c": "int f(char *a) { return atoi (a); }\n"}, "atoi"),
@@ -75,7 +77,7 @@ BAD = [
 EXCEPTED = {"tools/lint-exceptions": "banned src/base/b.c:atoi because this is a test\n",
             "src/base/b.c": "int f(char *a) { return atoi(a); }\n"}
 UNUSED = {"tools/lint-exceptions": "banned src/base/b.c:atoi because this is a test\n"}
-PRODUCTS = ("headers", "globals", "twice", "tidy", "analyzer")
+PRODUCTS = ("headers", "globals", "twice", "links", "tidy", "analyzer")
 
 
 def make(root, files):

@@ -1,5 +1,5 @@
-/* How far tests have moved time forward (node/server/advance.h). The wall clock goes with it (clock_wall_ms),
- * and so do the sessions, transactions and locks of clients, whose time is clock_mono_ms() +
+/* How far tests have moved time forward (node/server/lifecycle/advance.h). The wall clock goes with it
+ * (clock_wall_ms), and so do the sessions, transactions and locks of clients, whose time is clock_mono_ms() +
  * clock_ahead_ms(). Timeouts of connections, requests and other nodes use plain clock_mono_ms(). */
 #ifndef OTTLA_BASE_IO_AHEAD_H
 #define OTTLA_BASE_IO_AHEAD_H

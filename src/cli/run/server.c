@@ -13,6 +13,7 @@
 #include "cli/run/test_server.h"
 #include "cli/run/web_keeper.h"
 #include "kafka/config/config.h"
+#include "node/server/lifecycle/lifecycle.h"
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/http.h"
 

@@ -37,7 +37,7 @@
 #include "kafka/config/properties.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/log/format.h"
-#include "node/server/advance.h"
+#include "node/server/lifecycle/advance.h"
 #include "node/server/node.h"
 
 enum { LINE = 8192, ADDRESS = 300, OWN_SETTINGS = 16, CALL_MS = 10000, RESPONSE_MAX = 64 << 20 };

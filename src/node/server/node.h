@@ -1,4 +1,5 @@
-/* A node: everything that belongs to one `ottla server` process, created and stopped in order. */
+/* A node: everything that belongs to one `ottla server` process. This is the lowest layer of server/: it says
+ * who the node is and points to each part, but knows none of them. lifecycle/ starts and stops the parts. */
 #ifndef OTTLA_NODE_SERVER_NODE_H
 #define OTTLA_NODE_SERVER_NODE_H
 
@@ -10,18 +11,22 @@
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
 
+struct absentee;
 struct access;
 struct client_metrics;
+struct connection;
 struct control;
 struct coordinators;
+struct event_log;
 struct format;
 struct image_delta;
-struct event_log;
 struct network;
+struct node;
 struct node_dirs;
 struct partitions;
 struct producer_ids;
 struct recorder;
+struct replica;
 struct shares;
 struct topic_errors;
 struct validator;
@@ -34,7 +39,36 @@ struct node_endpoint { /* an advertised listener, with the port that was bound *
     bool controller; /* for other nodes and for operators; not part of the broker's registration */
 };
 
+/* The only way for a folder of server/ to call one above it. lifecycle/hooks.c fills it in. */
+struct node_hooks {
+    /* Control thread: a commit has changed the metadata. Makes it visible to every thread before it
+     * returns. */
+    void (*metadata_changed)(struct node *n, const struct image_delta *delta);
+    /* Control thread: the running parts apply the configuration that is in force (node_config). */
+    void (*config_changed)(struct node *n);
+    /* Control thread: the broker has caught up with the metadata, so its replicas are opened. */
+    void (*broker_caught_up)(struct node *n);
+    /* Control thread: the broker is unfenced, so clients are let in. */
+    void (*broker_unfenced)(struct node *n);
+    /* Control thread: a log directory may have failed, or is cordoned. */
+    void (*directories_changed)(struct node *n);
+    /* Control thread: this broker begins to lead the partition later than the metadata says, because its log
+     * had to be recovered first. */
+    void (*led_late)(struct node *n, const struct replica *p);
+
+    /* Network loop: the connection has ended. It is freed when this returns. */
+    void (*connection_ended)(struct node *n, const struct connection *c);
+    /* Network loop: a client that was sent to other brokers keeps asking for them (network/arrivals.h). */
+    void (*client_is_absent)(struct node *n, const struct absentee *a);
+
+    /* Any thread: a log must be flushed at this time (wall clock, ms). */
+    void (*flush_due)(struct node *n, int64_t at);
+    /* Any thread, with the log's lock: a log needs a repair. */
+    void (*log_damaged)(struct node *n);
+};
+
 struct node {
+    const struct node_hooks *hooks;
     struct config *config;      /* the configuration of the start: for keys that cannot change at run time */
     struct config_cell current; /* the configuration in force: node_config() */
     int32_t id;
@@ -69,39 +103,13 @@ struct node {
     struct validator *validator;
 };
 
-struct logdir;
-struct strbuf;
-
-/* Control thread: the running parts apply the configuration that is in force (node_config). */
-void node_reconfigure(struct node *n);
-
 /* Any thread: the configuration that is in force, with a reference (config_unref). */
 static inline struct config *node_config(struct node *n) { return config_cell_get(&n->current); }
-
-/* Opens the directories, loads the metadata, listens. A node that is the only voter serves when this returns.
- * Any other continues on the control thread: it finds the controller, fetches the metadata, registers, and
- * serves once it is unfenced. NULL with one line in *error; then nothing is left running. Takes over the
- * caller's reference to config. */
-struct node *node_start(struct config *config, struct strbuf *error);
-/* A clean stop: other brokers take over the partitions that this node leads, if there are any; no new
- * connections are accepted, running requests end, everything is flushed, and the directories are marked
- * clean. */
-void node_stop(struct node *n);
-
-/* Control thread; server/control/broker_life calls them. The metadata is there: replicas are opened. The
- * broker is unfenced: clients are let in. */
-void node_open_broker(struct node *n);
-void node_serve_broker(struct node *n);
-
-/* May the directory be closed as after a clean stop? */
-bool node_may_close(const struct node *n, const struct logdir *d);
 
 /* Any thread: the newest metadata, with a reference (image_unref). */
 struct image *node_image(struct node *n);
 /* Control thread: sets the metadata without publishing it (at the start). Takes its own reference. */
 void node_set_image(struct node *n, struct image *image);
-/* Control thread: a commit has changed the metadata. Makes it visible to every thread before it returns. */
-void node_publish(struct node *n, const struct image_delta *delta);
 /* The latest metadata.version that may be finalized here (unstable.feature.versions.enable). */
 int16_t node_latest_mv(const struct node *n);
 /* The endpoint of a listener, for answers on connections that came through it; NULL: it is not advertised. */

@@ -2,8 +2,8 @@
  * listener of a broker, it is sent to the active controller in an Envelope; or it is refused. In each case a
  * letter brings it back to its own loop.
  *
- * Called by the handlers and by node/server/handlers.c. It continues in server/control/control, or in
- * server/control/to_controller and the other node's handlers/envelope.c. */
+ * Called by the handlers and by node/server/handlers/handlers.c. It continues in server/control/control, or
+ * in server/control/to_controller and the other node's handlers/envelope.c. */
 #include "node/server/control/ask_controller.h"
 
 #include <stdatomic.h>

@@ -21,7 +21,6 @@
 #include "kafka/features/version.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
-#include "node/server/above.h"
 #include "node/server/control/control.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/control/registration.h"
@@ -325,11 +324,11 @@ static void heard(struct broker_life *l, const struct broker_heartbeat_response 
     l->offline_since = 0;
     if (l->state == STARTING && p->is_caught_up) {
         l->state = RECOVERY;
-        if (!l->ready) node_open_broker(l->node);
+        if (!l->ready) l->node->hooks->broker_caught_up(l->node);
     }
     if (l->state == RECOVERY && l->ready && !p->is_fenced) {
         l->state = RUNNING;
-        node_serve_broker(l->node);
+        l->node->hooks->broker_unfenced(l->node);
     }
     if (l->state == LEAVING && p->should_shut_down)
         end(l);
@@ -431,7 +430,7 @@ void broker_life_moved(struct broker_life *l) {
 static void on_look(struct mail *m) {
     struct broker_life *l = container_of(m, struct broker_life, look);
     atomic_store(&l->look_posted, false);
-    above_directories_changed(l->node);
+    l->node->hooks->directories_changed(l->node);
     if (l->registered && l->state != OVER) say_now(l);
 }
 

@@ -254,7 +254,7 @@ static void on_published(void *arg, const struct image_delta *delta) {
     refresh(c); /* the callback may ask for more */
     if (c->controller && !c->active) controller_follow(c->controller, delta->after);
     if (delta->brokers_changed) note_gone(c->node, delta);
-    node_publish(c->node, delta);
+    c->node->hooks->metadata_changed(c->node, delta);
     if (c->suspects && delta->brokers_changed) suspects_meet(c->suspects, delta->after);
     if (c->registration) registration_look(c->registration);
     if (c->life) broker_life_published(c->life, delta->after);

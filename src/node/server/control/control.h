@@ -71,7 +71,7 @@ void control_start(struct control *c);
 void control_leave(struct control *c);
 /* Ends the thread; a broker that is alone leaves after that. No more requests go to a controller. */
 void control_stop(struct control *c);
-/* Any thread that may block: the clock was moved (node/server/advance.h). */
+/* Any thread that may block: the clock was moved (node/server/lifecycle/advance.h). */
 void control_catch_up(struct control *c);
 /* Closes the metadata log. */
 void control_destroy(struct control *c);

@@ -57,7 +57,7 @@ static void put_in_force(struct node *n, const struct image *image) {
     struct config *next = config_with_dynamic(n->config, all, all_n, own, own_n, &error);
     if (next) {
         config_cell_set(&n->current, next);
-        node_reconfigure(n);
+        n->hooks->config_changed(n);
     } else
         LOG_ERROR("config", "the dynamic configuration stays as it is: %s", strbuf_str(&error));
     strbuf_free(&error);

@@ -22,7 +22,6 @@
 #include "node/cluster/log/directories.h"
 #include "node/cluster/log/format.h"
 #include "node/cluster/log/node.h"
-#include "node/server/above.h"
 #include "node/server/control/broker_life.h"
 #include "node/server/control/control.h"
 #include "node/server/control/topic_settings.h"
@@ -51,7 +50,10 @@ static void dir_offline(void *owner, struct logdir *d, int err) {
     broker_life_directories(n->control->life);
 }
 
-static void log_damaged(void *owner, struct logdir *d) { above_log_damaged(owner); }
+static void log_damaged(void *owner, struct logdir *d) {
+    struct node *n = owner;
+    n->hooks->log_damaged(n);
+}
 
 /* ---- the first start ---- */
 

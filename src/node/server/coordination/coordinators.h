@@ -47,8 +47,8 @@ void coordinators_apply(struct coordinators *c, const struct image_delta *delta)
 void coordinators_led_late(struct coordinators *c, const struct replica *p);
 /* Any thread: the shards apply the settings that may change at run time from the configuration in force. */
 void coordinators_reconfigure(struct coordinators *c);
-/* Any thread that may block: the clock was moved (node/server/advance.h). Returns when sessions, transactions
- * and whatever else is over by now have ended. */
+/* Any thread that may block: the clock was moved (node/server/lifecycle/advance.h). Returns when sessions,
+ * transactions and whatever else is over by now have ended. */
 void coordinators_catch_up(struct coordinators *c);
 
 /* Any thread. Is this node the cluster's only broker? Then it leads every partition that has a leader, and no

@@ -18,6 +18,7 @@
 #include "node/server/network/quirks.h"
 #include "node/server/node.h"
 #include "node/server/observe/telemetry/client_metrics.h"
+#include "node/server/network/network.h"
 
 enum { FIRST_VERSION_WITH_LEVEL_0 = 4, KEPT_MOST = 256 };
 
@@ -47,7 +48,7 @@ static void list_apis(struct request *r, struct api_versions_response *out) {
     bool metrics = client_metrics_wanted(r->node->client_metrics), own = is_own_tool(r);
     out->api_keys = request_array(r, HANDLER_KEYS, sizeof *out->api_keys);
     for (int16_t key = 0; out->api_keys && key < HANDLER_KEYS; key++) {
-        const struct handler *h = handler_find(r->handler->listener, key);
+        const struct handler *h = handler_find(r->node->network->handlers, r->handler->listener, key);
         if (!h || (is_for_metrics(key) && !metrics) || (key >= API_OWN && !own)) continue;
         struct api_versions_response_api_version *a = &out->api_keys[out->api_keys_n++];
         api_versions_response_api_version_init(a);

@@ -18,6 +18,8 @@
 #include "node/server/network/refusal.h"
 #include "node/server/network/throttle.h"
 #include "records/principal.h"
+#include "node/server/network/network.h"
+#include "node/server/node.h"
 
 enum { HEADER_MIN = 8, ANSWER_MAX = 128 << 20 };
 
@@ -112,7 +114,7 @@ static int16_t read_request(struct kbytes from, struct request *r, void **body) 
     if (request_header_decode(&h, &in, api_request_header_version(key, version), &r->arena))
         return KERR_UNSUPPORTED_VERSION;
     if (!is_forwardable(key)) return KERR_INVALID_REQUEST;
-    r->handler = handler_find(API_CONTROLLER, key);
+    r->handler = handler_find(r->node->network->handlers, API_CONTROLLER, key);
     if (!r->handler || version < r->handler->min_version || version > r->handler->max_version)
         return KERR_UNSUPPORTED_VERSION;
     r->version = version;

@@ -5,6 +5,9 @@
 
 #include "node/server/network/request.h"
 
+/* The caller frees it. unstable: include versions that may still change (unstable.api.versions.enable). */
+struct handler_table *handler_table_create(bool unstable);
+
 #define API(key, name, flags)                                                                                \
     struct name##_request;                                                                                   \
     void handle_##name(struct request *r, const struct name##_request *in);

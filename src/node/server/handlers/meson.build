@@ -7,7 +7,7 @@ sources += files(
   'describe_log_dirs.c', 'describe_producers.c', 'describe_share_group_offsets.c', 'describe_topic_partitions.c',
   'describe_transactions.c', 'describe_user_scram_credentials.c', 'end_txn.c', 'envelope.c',
   'expire_delegation_token.c', 'fetch.c', 'find_coordinator.c', 'get_telemetry_subscriptions.c', 'group_describe.c',
-  'heartbeat.c', 'incremental_alter_configs.c', 'init_producer_id.c', 'join_group.c', 'leave_group.c',
+  'handlers.c', 'heartbeat.c', 'incremental_alter_configs.c', 'init_producer_id.c', 'join_group.c', 'leave_group.c',
   'list_config_resources.c', 'list_groups.c', 'list_offsets.c', 'list_transactions.c', 'locate_key.c', 'measure_lags.c',
   'metadata.c', 'offset_commit.c', 'offset_delete.c', 'offset_fetch.c', 'offset_for_leader_epoch.c', 'produce.c',
   'push_telemetry.c', 'renew_delegation_token.c', 'sasl_authenticate.c', 'sasl_handshake.c', 'scrub_logs.c',

@@ -3,7 +3,6 @@
 
 #include "base/io/loop.h"
 #include "node/replica/replica.h"
-#include "node/server/above.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
 #include "node/storage/log.h"
@@ -26,7 +25,7 @@ static void write_queue(const struct appender *a, struct replica *p, struct appe
     for (; t != end; t = t->next)
         if (t->queued) t->written(t, err);
     int64_t due = err ? INT64_MAX : log_flush_due(p->log); /* flush.ms, or a segment that has just ended */
-    if (due != INT64_MAX) above_flush_due(a->net->node, due);
+    if (due != INT64_MAX) a->net->node->hooks->flush_due(a->net->node, due);
 }
 
 /* Appends the tasks for one replica that follow each other; the first that is left. */

@@ -19,7 +19,6 @@
 #include "base/strbuf.h"
 #include "kafka/config/config.h"
 #include "node/cluster/image/image.h"
-#include "node/server/above.h"
 #include "node/server/network/acceptor.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
@@ -349,7 +348,7 @@ void arrivals_sent(struct request *r, const struct destinations *to) {
     struct absentee absentee = w->is;
     mutex_unlock(&a->lock);
     if (waits) watch_stay(a, r, id);
-    if (asks_others) above_client_is_absent(r->node, &absentee);
+    if (asks_others) r->node->hooks->client_is_absent(r->node, &absentee);
 }
 
 void arrivals_end(struct connection *c) {

@@ -49,7 +49,7 @@ void arrivals_end(struct connection *c);
 
 /* Has the host arrived here? Also true if there are too many hosts to tell, or `a` is NULL. */
 bool arrivals_have(struct arrivals *a, struct kstr listener, struct kstr host);
-/* The other brokers' answer about an absentee (above_client_is_absent). */
+/* The other brokers' answer about an absentee (node_hooks.client_is_absent). */
 enum absence { ABSENCE_REAL, ABSENCE_ARRIVED, ABSENCE_UNKNOWN };
 void arrivals_settle(struct arrivals *a, uint64_t id, enum absence answer);
 

@@ -34,7 +34,6 @@
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "node/server/above.h"
 #include "node/server/network/acceptor.h"
 #include "node/server/network/arrivals.h"
 #include "node/server/network/complaints.h"
@@ -241,8 +240,9 @@ static void run_requests(struct connection *c) {
             c->has_more = true;
             return;
         }
-        const struct handler *h =
-            size >= 2 ? handler_find(c->listener, get_i16(b->bytes + b->from + 4)) : NULL;
+        const struct handler *h = size >= 2 ? handler_find(c->net->node->network->handlers, c->listener,
+                                                           get_i16(b->bytes + b->from + 4))
+                                            : NULL;
         if (c->first && !may_begin(c, h)) {
             appender_flush(&burst_here()->appender); /* what the earlier ones wait for may be just this */
             drain(c);
@@ -474,7 +474,7 @@ void connection_close(struct connection *c, const char *why) {
     throttle_free(n, c->throttle);
     quirk_transaction_ends(c);
     forget(c);
-    above_connection_ended(n->node, c);
+    n->node->hooks->connection_ended(n->node, c);
     identity_unref(c->who);
     arrivals_end(c);
     free(c->client_id);

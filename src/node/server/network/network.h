@@ -1,5 +1,5 @@
 /* What a node has for its clients' connections: the loops, the listeners, and what is shared between them.
- * Made and freed by node/server/node.c. */
+ * Made and freed by node/server/lifecycle. */
 #ifndef OTTLA_NODE_SERVER_NETWORK_NETWORK_H
 #define OTTLA_NODE_SERVER_NETWORK_NETWORK_H
 
@@ -9,6 +9,7 @@
 struct acceptors;
 struct arrivals;
 struct client_security;
+struct handler_table;
 struct hosts;
 struct image;
 struct net;
@@ -17,6 +18,7 @@ struct stores_watch;
 struct workers;
 
 struct network {
+    struct handler_table *handlers;
     struct net **nets;
     int nets_n;            /* as many as may ever be used; all of them run */
     _Atomic int nets_used; /* num.network.threads: the others get no connections */

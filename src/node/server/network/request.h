@@ -70,11 +70,20 @@ struct handler {
 };
 
 enum { HANDLER_KEYS = 128 };
-/* Fills the table. unstable: include versions that may still change (unstable.api.versions.enable). Call
- * once, before the first connection. */
-void handlers_init(bool unstable);
+
+/* The APIs that a node serves; made by handlers/handlers.c, and constant afterwards. */
+struct handler_table {
+    struct handler of_brokers[HANDLER_KEYS], of_controllers[HANDLER_KEYS];
+};
+
 /* NULL: this kind of listener does not serve the API. */
-const struct handler *handler_find(enum api_listener listener, int16_t key);
+static inline const struct handler *handler_find(const struct handler_table *table,
+                                                 enum api_listener listener, int16_t key) {
+    if (key < 0 || key >= HANDLER_KEYS) return NULL;
+
+    const struct handler *h = listener == API_BROKER ? &table->of_brokers[key] : &table->of_controllers[key];
+    return h->handle ? h : NULL;
+}
 
 /* The client of a request that another broker has passed on inside an Envelope. */
 struct sender {

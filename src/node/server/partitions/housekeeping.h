@@ -19,8 +19,8 @@ void housekeeping_wake(struct housekeeping *h);
 /* Any thread: a log must be flushed at `at` (wall clock), perhaps earlier than all others that wait
  * (flush.ms). */
 void housekeeping_due(struct housekeeping *h, int64_t at);
-/* Any thread that may block: the clock was moved (node/server/advance.h). Deletes what is too old by now,
- * before it returns. */
+/* Any thread that may block: the clock was moved (node/server/lifecycle/advance.h). Deletes what is too old
+ * by now, before it returns. */
 void housekeeping_catch_up(struct housekeeping *h);
 /* After the control loop has ended: no new job begins. */
 void housekeeping_stop(struct housekeeping *h);

@@ -17,7 +17,6 @@
 #include "node/replica/fetcher.h"
 #include "node/replica/replica.h"
 #include "node/replica/replicas.h"
-#include "node/server/above.h"
 #include "node/server/control/control.h"
 #include "node/server/control/isr_call.h"
 #include "node/server/control/node_dirs.h"
@@ -169,13 +168,19 @@ static void throttled_of(void *arg, const char *topic, const struct image *image
 
 /* ---- notices ---- */
 
-static void led_late(void *arg, const struct replica *p) { above_led_late(arg, p); }
+static void led_late(void *arg, const struct replica *p) {
+    struct node *n = arg;
+    n->hooks->led_late(n, p);
+}
 
 static void expect(void *arg, int32_t broker) {
     follower_sessions_hurry(((struct node *)arg)->partitions->follower_sessions, broker);
 }
 
-static void flush_due(void *arg, int64_t at) { above_flush_due(arg, at); }
+static void flush_due(void *arg, int64_t at) {
+    struct node *n = arg;
+    n->hooks->flush_due(n, at);
+}
 
 static int64_t broker_epoch(void *arg) { return ((struct node *)arg)->broker_epoch; }
 

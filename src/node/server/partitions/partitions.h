@@ -1,5 +1,5 @@
 /* What a broker has for its partitions: the replicas, and the parts that work on them. Made and freed by
- * node/server/node.c; a node that is only a controller has none of the parts. */
+ * node/server/lifecycle; a node that is only a controller has none of the parts. */
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_PARTITIONS_H
 #define OTTLA_NODE_SERVER_PARTITIONS_PARTITIONS_H
 

@@ -85,7 +85,8 @@ void shares_settle(struct shares *s);
 void shares_destroy(struct shares *s);
 /* Control thread: the metadata has changed. */
 void shares_apply(struct shares *s, const struct image_delta *delta);
-/* Any thread: the clock was moved (node/server/advance.h). Ends the locks whose time is over by now. */
+/* Any thread: the clock was moved (node/server/lifecycle/advance.h). Ends the locks whose time is over by
+ * now. */
 void shares_catch_up(struct shares *s);
 /* The time of locks, ms. */
 int64_t shares_now(void);

@@ -1,4 +1,4 @@
-/* Starts and stops the parts of validation. Called by server/node and server/validation/screening. */
+/* Starts and stops the parts of validation. Called by server/lifecycle and server/validation/screening. */
 #include "node/server/validation/validator.h"
 
 #include <stdlib.h>

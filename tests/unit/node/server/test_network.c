@@ -18,6 +18,8 @@
 #include "kafka/config/config.h"
 #include "kafka/config/listeners.h"
 #include "kafka/wire/api.h"
+#include "node/server/handlers/handlers.h"
+#include "node/server/lifecycle/hooks.h"
 #include "node/server/network/acceptors_internal.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
@@ -57,6 +59,7 @@ static int begin(void **state) {
     struct strbuf error;
     strbuf_init(&error, 1000);
     f->stop.deliver = stop;
+    f->node.hooks = &lifecycle_hooks;
     f->node.network = &f->network;
     f->node.config = config_load(NULL, settings, sizeof settings / sizeof *settings, NULL, &error);
     if (!f->node.config) fail_msg("%s", strbuf_str(&error));
@@ -76,7 +79,7 @@ static int begin(void **state) {
                                           &f->ports[i], &error),
                          0);
     strbuf_free(&error);
-    handlers_init(false);
+    f->network.handlers = handler_table_create(false);
     alarm(SECONDS);
     *state = f;
     return 0;
@@ -91,6 +94,7 @@ static int end(void **state) {
     acceptors_destroy(f->network.acceptors);
     net_destroy(f->net);
     relay_watch_destroy(f->network.relays);
+    free(f->network.handlers);
     config_cell_free(&f->node.current);
     config_unref(f->node.config);
     free(f);

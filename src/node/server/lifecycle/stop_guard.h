@@ -5,9 +5,12 @@
  *
  * The stop is made of parts. Each is done either by the thread that stops the node, in this order, or, once
  * the guard has taken over, by the guard. */
-#ifndef OTTLA_NODE_SERVER_STOP_GUARD_H
-#define OTTLA_NODE_SERVER_STOP_GUARD_H
+#ifndef OTTLA_NODE_SERVER_LIFECYCLE_STOP_GUARD_H
+#define OTTLA_NODE_SERVER_LIFECYCLE_STOP_GUARD_H
 
+#include <stdbool.h>
+
+struct logdir;
 struct node;
 struct stop_guard;
 
@@ -16,6 +19,9 @@ enum {
     STOP_METADATA,    /* control_destroy, which closes the metadata log */
     STOP_DIRECTORY_0, /* the first of log.dirs; the others follow */
 };
+
+/* May the directory be closed as after a clean stop? */
+bool node_may_close(const struct node *n, const struct logdir *d);
 
 /* NULL in a simulation, where a stop has no time limit. The other functions do nothing then. */
 struct stop_guard *stop_guard_begin(struct node *n);

@@ -1,5 +1,5 @@
 /* First those who write (sessions and transactions end), then what deletes records. */
-#include "node/server/advance.h"
+#include "node/server/lifecycle/advance.h"
 
 #include "base/io/ahead.h"
 #include "node/server/control/control.h"

@@ -7,8 +7,8 @@
  * Time limits within the cluster and of connections do not follow: a node that has sent its heartbeat in time
  * is not late, a request is not timed out, an idle connection stays. Otherwise every move would be a failure
  * of the whole cluster. */
-#ifndef OTTLA_NODE_SERVER_ADVANCE_H
-#define OTTLA_NODE_SERVER_ADVANCE_H
+#ifndef OTTLA_NODE_SERVER_LIFECYCLE_ADVANCE_H
+#define OTTLA_NODE_SERVER_LIFECYCLE_ADVANCE_H
 
 #include <stdint.h>
 

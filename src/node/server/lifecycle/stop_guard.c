@@ -1,5 +1,5 @@
 /* See stop_guard.h. */
-#include "node/server/stop_guard.h"
+#include "node/server/lifecycle/stop_guard.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
@@ -14,6 +14,7 @@
 #include "node/server/control/control.h"
 #include "node/server/control/node_dirs.h"
 #include "node/server/node.h"
+#include "node/server/partitions/partitions.h"
 #include "node/storage/logdir.h"
 
 enum { PATIENCE_MS = 10000, CLOSE_MS = 60000, STACK = 512 << 10 };
@@ -37,6 +38,13 @@ struct stop_guard {
     enum state *parts;
     struct closing dirs[];
 };
+
+/* After a crash its logs are read before the directory is marked clean. Whether a gap in a log is a loss, or
+ * was left by compaction, depends on the topic's configuration. A node that does not know its topics yet
+ * leaves the directory as after a kill. */
+bool node_may_close(const struct node *n, const struct logdir *d) {
+    return !logdir_is_offline(d) && (logdir_was_clean(d) || !n->is_broker || n->partitions->replicas);
+}
 
 /* ---- when the guard has taken over; with the lock ---- */
 

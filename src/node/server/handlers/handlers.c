@@ -1,14 +1,16 @@
 /* The table of handlers: the rows of api_list.h, once for the listeners of brokers and once for those of
  * controllers, each with the generated decoder and encoder of its API. */
+#include "node/server/handlers/handlers.h"
+
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/mem.h"
 #include "kafka/wire/api.h"
 #include "kafka/wire/message.h"
 #include "node/server/api_headers.h"
 #include "node/server/control/ask_controller.h"
 #include "node/server/control/ask_quorum.h"
-#include "node/server/handlers/handlers.h"
 #include "node/server/network/request.h"
 
 #define API(key, name, flags)                                                                                \
@@ -41,39 +43,39 @@ static const struct row {
 #undef CONTROLLER
 };
 
-static struct handler table[API_CONTROLLER + 1][HANDLER_KEYS]; /* by enum api_listener */
-
 static int throttle_at(const struct shape *response) {
     for (int i = 0; i < response->n; i++)
         if (!strcmp(response->fields[i].name, "throttleTimeMs")) return response->fields[i].offset;
     return -1;
 }
 
-static void fill(const struct row *row, enum api_listener listener, bool unstable) {
+static struct handler make_handler(const struct row *row, enum api_listener listener, bool unstable) {
     const struct api *api = api_find(row->key);
     ASSERT(api && api->listeners & listener);
-    table[listener][row->key] = (struct handler){.name = api->name,
-                                                 .in_size = api->request->shape->size,
-                                                 .out_size = api->response->shape->size,
-                                                 .decode = api->request->decode,
-                                                 .encode = api->response->encode,
-                                                 .handle = row->handle,
-                                                 .flags = row->flags,
-                                                 .key = row->key,
-                                                 .min_version = api->first,
-                                                 .max_version = unstable ? api->last : api->stable,
-                                                 .flexible = api->flexible,
-                                                 .listener = listener,
-                                                 .throttle_at = throttle_at(api->response->shape)};
+    return (struct handler){.name = api->name,
+                            .in_size = api->request->shape->size,
+                            .out_size = api->response->shape->size,
+                            .decode = api->request->decode,
+                            .encode = api->response->encode,
+                            .handle = row->handle,
+                            .flags = row->flags,
+                            .key = row->key,
+                            .min_version = api->first,
+                            .max_version = unstable ? api->last : api->stable,
+                            .flexible = api->flexible,
+                            .listener = listener,
+                            .throttle_at = throttle_at(api->response->shape)};
 }
 
-void handlers_init(bool unstable) {
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        if (!(rows[i].flags & API_ON_CONTROLLERS)) fill(&rows[i], API_BROKER, unstable);
-        if (rows[i].flags & (API_ON_CONTROLLERS | API_EVERYWHERE)) fill(&rows[i], API_CONTROLLER, unstable);
+struct handler_table *handler_table_create(bool unstable) {
+    struct handler_table *table = xcalloc(1, sizeof *table);
+
+    for (const struct row *row = rows; row < rows + sizeof rows / sizeof *rows; row++) {
+        ASSERT(row->key < HANDLER_KEYS);
+        if (!(row->flags & API_ON_CONTROLLERS))
+            table->of_brokers[row->key] = make_handler(row, API_BROKER, unstable);
+        if (row->flags & (API_ON_CONTROLLERS | API_EVERYWHERE))
+            table->of_controllers[row->key] = make_handler(row, API_CONTROLLER, unstable);
     }
-}
-
-const struct handler *handler_find(enum api_listener listener, int16_t key) {
-    return key >= 0 && key < HANDLER_KEYS && table[listener][key].handle ? &table[listener][key] : NULL;
+    return table;
 }

@@ -1,0 +1,51 @@
+/* See broker.h. */
+#include "node/server/lifecycle/broker.h"
+
+#include "base/assert.h"
+#include "node/server/control/broker_life.h"
+#include "node/server/control/control.h"
+#include "node/server/control/node_dirs.h"
+#include "node/server/coordination/coordinators.h"
+#include "node/server/lifecycle/listeners.h"
+#include "node/server/network/acceptors.h"
+#include "node/server/network/network.h"
+#include "node/server/node.h"
+#include "node/server/observe/telemetry/client_metrics.h"
+#include "node/server/partitions/cleaners.h"
+#include "node/server/partitions/housekeeping.h"
+#include "node/server/partitions/key_indexer.h"
+#include "node/server/partitions/node_replicas.h"
+#include "node/server/partitions/partitions.h"
+#include "node/server/partitions/repairer.h"
+#include "node/storage/logdir.h"
+
+/* In a log that was opened before there were replicas. */
+static bool has_found_damage(const struct node *n) {
+    for (int i = 0; i < n->dirs->logdirs_n; i++)
+        if (logdir_damage_found(n->dirs->logdirs[i])) return true;
+    return false;
+}
+
+void node_start_broker_parts(struct node *n) {
+    ASSERT(n->partitions->replicas && !n->partitions->open);
+
+    client_metrics_configure(n->client_metrics, n->image);
+    n->partitions->key_indexer = key_indexer_create(n);
+    n->partitions->housekeeping = housekeeping_start(n);
+    n->partitions->cleaners = cleaners_start(n);
+    n->coordinators = coordinators_start(n, n->image);
+    n->partitions->open = true;
+
+    if (has_found_damage(n)) repairer_wake(n->partitions->repairer);
+    broker_life_ready(n->control->life);
+}
+
+void node_open_broker(struct node *n) {
+    node_replicas_open(n);
+    node_start_broker_parts(n);
+}
+
+void node_serve_broker(struct node *n) {
+    acceptors_start(n->network->acceptors, API_BROKER);
+    node_announce_ready(n);
+}

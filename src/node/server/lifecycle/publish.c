@@ -1,0 +1,106 @@
+/* The order of publishing: first the dynamic configuration, which new replicas use; then the replicas; then
+ * the image, so that every partition that a client can see can be written; last, replicas that have moved to
+ * other nodes are removed. */
+#include "node/server/lifecycle/publish.h"
+
+#include "base/id_list.h"
+#include "node/cluster/image/delta.h"
+#include "node/replica/replicas.h"
+#include "node/server/control/broker_life.h"
+#include "node/server/control/control.h"
+#include "node/server/control/dynamic_config.h"
+#include "node/server/control/isr_story.h"
+#include "node/server/coordination/coordinators.h"
+#include "node/server/lifecycle/listeners.h"
+#include "node/server/network/acceptors.h"
+#include "node/server/network/access.h"
+#include "node/server/network/network.h"
+#include "node/server/network/throttle.h"
+#include "node/server/node.h"
+#include "node/server/observe/telemetry/client_metrics.h"
+#include "node/server/partitions/assignments.h"
+#include "node/server/partitions/housekeeping.h"
+#include "node/server/partitions/node_replicas.h"
+#include "node/server/partitions/partitions.h"
+#include "node/server/share_fetch/shares.h"
+#include "node/server/validation/validator.h"
+
+static void reconfigure_replicas(struct node *n, const struct image_delta *delta, bool new_defaults,
+                                 bool raises) {
+    if (new_defaults) {
+        replicas_reconfigure(n->partitions->replicas, delta->after, NULL, raises);
+        return;
+    }
+
+    for (int32_t i = 0; i < delta->configs_n; i++) {
+        const struct config_change *c = &delta->configs[i];
+        if (c->type == CONFIG_TOPIC)
+            replicas_reconfigure(n->partitions->replicas, delta->after, c->resource, raises);
+    }
+}
+
+static void publish_to_replicas(struct node *n, const struct image_delta *delta, bool new_defaults) {
+    reconfigure_replicas(n, delta, new_defaults, true);
+    replicas_apply(n->partitions->replicas, delta);
+    reconfigure_replicas(n, delta, new_defaults, false);
+}
+
+/* The new leader was neither in sync nor eligible (PartitionRegistration.electionWasClean). It is then alone
+ * in the ISR, unlike a new replica that joins it and takes over at the end of a reassignment. */
+static bool is_unclean_election(const struct partition *was, const struct partition *is) {
+    if (!was || !is || is == was || is->leader == NO_LEADER) return false;
+    return is->isr_n == 1 && !id_list_has(was->isr, was->isr_n, is->leader) &&
+           !id_list_has(was->elr, was->elr_n, is->leader);
+}
+
+static void count_unclean_elections(struct node *n, const struct image_delta *delta) {
+    for (int32_t t = 0; t < delta->topics_n; t++) {
+        const struct topic_change *c = &delta->topics[t];
+        if (!c->before || !c->after) continue;
+
+        for (int32_t i = 0; i < c->before->partitions_n && i < c->after->partitions_n; i++)
+            if (is_unclean_election(c->before->partitions[i], c->after->partitions[i]))
+                counter_add(&n->control->unclean_elections, 1);
+    }
+}
+
+static bool changes_client_metrics(const struct image_delta *delta) {
+    for (int32_t i = 0; i < delta->configs_n; i++)
+        if (delta->configs[i].type == CONFIG_CLIENT_METRICS) return true;
+    return false;
+}
+
+void node_publish(struct node *n, const struct image_delta *delta) {
+    struct partitions *partitions = n->partitions;
+
+    if (n->control->active) count_unclean_elections(n, delta);
+    bool new_defaults = dynamic_config_apply(n, delta);
+    isr_story_apply(n, delta);
+    if (partitions->replicas) publish_to_replicas(n, delta, new_defaults);
+    if (partitions->assignments) assignments_apply(partitions->assignments, delta);
+    if (delta->quotas_changed) {
+        throttle_load(n, delta->after);
+        if (n->network->acceptors) acceptors_limit_addresses(n->network->acceptors, delta->after);
+    }
+    if (n->access && delta->acls_changed) access_follow(n->access, delta->after);
+
+    node_set_image(n, delta->after); /* from here on, requests see the change */
+
+    if (partitions->replicas) replicas_leave(partitions->replicas, delta);
+    if (n->coordinators) coordinators_apply(n->coordinators, delta);
+    if (n->shares) shares_apply(n->shares, delta);
+    validator_apply(n->validator, delta);
+    if (partitions->housekeeping && delta->configs_n)
+        housekeeping_wake(partitions->housekeeping); /* flush.ms may be less */
+    if (changes_client_metrics(delta)) client_metrics_configure(n->client_metrics, delta->after);
+}
+
+void node_reconfigure(struct node *n) {
+    struct config *config = node_config(n);
+    node_resize_loops(n, config);
+    if (n->network->acceptors) acceptors_reconfigure(n->network->acceptors);
+    if (n->coordinators) coordinators_reconfigure(n->coordinators);
+    if (n->partitions->replicas) node_replicas_reconfigure(n, config);
+    if (n->control->life) broker_life_directories(n->control->life);
+    config_unref(config);
+}

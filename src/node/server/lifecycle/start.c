@@ -1,0 +1,189 @@
+/* The start of a node, in order. If a step fails, it has undone nothing that was on disk:
+ *   1. Listeners are bound, so that a port in use ends the start before anything is touched. Connections wait
+ *      until step 6.
+ *   2. Log directories: all are read (cluster/log/directories.h), then formatted (without a configuration
+ *      file they are staged, cluster/log/format.h), locked, opened; recovery is lazy.
+ *   3. The metadata log is replayed into the image, as far as it is known to be committed.
+ *   4. Replicas are created for all partitions in the image, in memory only; logs that the metadata does not
+ *      know are put aside (node/server/partitions/node_replicas.c).
+ *   5. The broker registers with the ports of its listeners.
+ *   6. Coordinators and housekeeping start; the broker is unfenced; connections are accepted.
+ *
+ * A node that is the only voter leads its quorum after step 3 and takes all steps before node_start returns.
+ * What steps 3 to 6 have written is made durable at once; on a first start the node answers already while
+ * that happens (node/server/control/control.h). Any other broker registers from the control thread
+ * (node/server/control/broker_life.h), which takes step 4 and the rest of 6 when the controller says that the
+ * broker has caught up, and lets clients in when it is unfenced. The listeners of controllers, which the
+ * quorum needs, accept connections from step 3 on. A node that is not a broker skips steps 4 to 6. */
+#include "node/server/lifecycle/lifecycle.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/descriptors.h"
+#include "base/io/machine.h"
+#include "base/io/relay.h"
+#include "base/io/worker.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/strbuf.h"
+#include "kafka/config/config.h"
+#include "node/cluster/log/directories.h"
+#include "node/server/control/broker_life.h"
+#include "node/server/control/control.h"
+#include "node/server/control/node_dirs.h"
+#include "node/server/control/producer_ids.h"
+#include "node/server/control/stores_watch.h"
+#include "node/server/control/topic_errors.h"
+#include "node/server/handlers/handlers.h"
+#include "node/server/lifecycle/broker.h"
+#include "node/server/lifecycle/hooks.h"
+#include "node/server/lifecycle/listeners.h"
+#include "node/server/lifecycle/metadata_log.h"
+#include "node/server/lifecycle/stop.h"
+#include "node/server/network/acceptors.h"
+#include "node/server/network/access.h"
+#include "node/server/network/arrivals.h"
+#include "node/server/network/hosts.h"
+#include "node/server/network/net.h"
+#include "node/server/network/network.h"
+#include "node/server/network/throttle.h"
+#include "node/server/node.h"
+#include "node/server/observe/events/event_log.h"
+#include "node/server/observe/history/recorder.h"
+#include "node/server/observe/telemetry/client_metrics.h"
+#include "node/server/partitions/fetch_session.h"
+#include "node/server/partitions/follower_session.h"
+#include "node/server/partitions/node_replicas.h"
+#include "node/server/partitions/partitions.h"
+#include "node/server/partitions/repairer.h"
+#include "node/server/partitions/scrubber.h"
+#include "node/server/share_fetch/shares.h"
+#include "node/server/validation/validator.h"
+
+enum { WORKERS = 8, READERS = 8, SESSION_ITEMS = 1 << 20, SESSION_EVICTION_MS = 120000 };
+
+/* Other selectors are classes that only a JVM has. */
+static bool is_rack_aware(const struct config *c) {
+    if (config_is_null(c, CFG_REPLICA_SELECTOR_CLASS)) return false;
+    const char *name = config_string(c, CFG_REPLICA_SELECTOR_CLASS);
+    if (!strcmp(name, "org.apache.kafka.common.replica.RackAwareReplicaSelector")) return true;
+    if (*name)
+        LOG_WARN("server", "replica.selector.class=%s is not known: consumers read from leaders", name);
+    return false;
+}
+
+static struct node *create_node(struct config *config) {
+    struct node *n = xcalloc(1, sizeof *n);
+    n->hooks = &lifecycle_hooks;
+    n->network = xcalloc(1, sizeof *n->network);
+    n->dirs = xcalloc(1, sizeof *n->dirs);
+    n->partitions = xcalloc(1, sizeof *n->partitions);
+    mutex_init(&n->image_lock);
+
+    n->config = config;
+    config_cell_init(&n->current, config_ref(config));
+    n->seed = clock_entropy();
+    n->id = config_node(config)->id;
+    n->is_broker = config_node(config)->broker;
+    n->is_controller = config_node(config)->controller;
+    n->broker_epoch = -1;
+    n->controller_id = -1;
+    return n;
+}
+
+/* In memory only: nothing here can fail. */
+static void create_parts(struct node *n) {
+    const struct config *c = n->config;
+    struct network *network = n->network;
+    struct partitions *partitions = n->partitions;
+
+    network->handlers = handler_table_create(config_bool(c, CFG_UNSTABLE_API_VERSIONS_ENABLE));
+    network->max_request_bytes = (int32_t)config_int(c, CFG_SOCKET_REQUEST_MAX_BYTES);
+    network->connections_max_idle_ms = config_int(c, CFG_CONNECTIONS_MAX_IDLE_MS);
+    partitions->fetch_max_bytes = (int32_t)config_int(c, CFG_FETCH_MAX_BYTES);
+    partitions->rack_aware = is_rack_aware(c);
+    request_memory_init(&network->request_memory, config_int(c, CFG_QUEUED_MAX_REQUEST_BYTES),
+                        machine_memory());
+
+    n->workers = workers_create(WORKERS);
+    network->readers = workers_create(READERS);
+    network->handshake_workers = workers_create_quiet(machine_cores());
+
+    network->hosts = hosts_create(n->seed + 6);
+    network->arrivals = arrivals_create(n);
+    n->event_log = event_log_create(n->seed + 7);
+    n->client_metrics = client_metrics_create(n->seed + 3);
+
+    int slots = (int)config_int(c, CFG_MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
+    partitions->fetch_sessions = fetch_sessions_create(slots, SESSION_ITEMS, SESSION_EVICTION_MS, n->seed);
+    partitions->follower_sessions = follower_sessions_create(n, SESSION_ITEMS, n->seed + 5);
+    n->shares = shares_create(n);
+    n->validator = validator_create(n);
+
+    n->control = control_create(n);
+    partitions->repairer = repairer_create(n);
+    n->producer_ids = producer_ids_create(n);
+    n->topic_errors = topic_errors_create(n->seed + 4);
+
+    node_create_loops(n);
+    throttle_init(n);
+}
+
+/* Steps 4 to 6. Unless the node is the only voter, they only begin here. */
+static int begin_broker(struct node *n, struct strbuf *error) {
+    bool only_voter = n->control->active;
+    if (only_voter) node_replicas_open(n);
+
+    char *why = NULL;
+    n->control->life = broker_life_create(n);
+    int err = broker_life_begin(n->control->life, &why);
+    if (err) strbuf_addf(error, "%s", why ? why : oerr_text(err));
+    free(why);
+
+    if (!err && only_voter) node_start_broker_parts(n);
+    return err;
+}
+
+/* All steps that can fail. */
+static int open_parts(struct node *n, struct strbuf *error) {
+    int err = config_check_served(n->config, error);
+    if (!err && !access_create(n, error)) err = OE_INVALID;
+    if (!err && !(n->recorder = recorder_create(n, error))) err = OE_INVALID;
+    if (!err) err = node_load_client_security(n, error);
+    if (!err) err = node_bind_listeners(n, error);
+    if (err) return err;
+
+    struct directories dirs;
+    err = node_dirs_open(n, &dirs, error);
+    if (!err) err = node_open_metadata_log(n, &dirs, error);
+    directories_free(&dirs);
+
+    if (!err && n->is_broker) err = begin_broker(n, error);
+    return err;
+}
+
+struct node *node_start(struct config *config, struct strbuf *error) {
+    descriptors_raise();
+    struct node *n = create_node(config);
+    create_parts(n);
+    if (open_parts(n, error)) {
+        node_abandon(n);
+        return NULL;
+    }
+
+    acceptors_start(n->network->acceptors, API_CONTROLLER);
+    node_dirs_watch(n);
+    n->partitions->scrubber = scrubber_start(n);
+    n->network->stores = stores_watch_start(n);
+
+    control_start(n->control);
+    for (int i = 0; i < n->network->nets_n; i++) net_start(n->network->nets[i]);
+    relay_watch_start(n->network->relays);
+    recorder_begin(n->recorder);
+
+    if (!n->is_broker) node_announce_ready(n);
+    return n;
+}
