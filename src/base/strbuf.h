@@ -23,14 +23,6 @@ void strbuf_add(struct strbuf *b, const void *bytes, size_t n);
 void strbuf_adds(struct strbuf *b, const char *s);
 void strbuf_addf(struct strbuf *b, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void strbuf_add_int(struct strbuf *b, int64_t v); /* in decimal */
-/* Adds the printable ASCII that the text begins with, and a backslash before each quote and backslash.
- * Returns the bytes taken. */
-size_t strbuf_add_printable(struct strbuf *b, const char *s, size_t n);
-/* Adds the well-formed characters beyond ASCII, of up to `longest` bytes, that the text begins with. Returns
- * the bytes taken. */
-size_t strbuf_add_unicode(struct strbuf *b, const char *s, size_t n, size_t longest);
-/* The text as JSON between quotes, control characters and invalid UTF-8 escaped. */
-void strbuf_add_json(struct strbuf *b, const char *s, size_t n);
 /* The memory, NUL-ended, which the caller now owns and frees; never NULL unless failed. */
 char *strbuf_detach(struct strbuf *b);
 static inline bool strbuf_ok(const struct strbuf *b) { return !b->failed; }
