@@ -1,5 +1,6 @@
 """Checks that need the build folder: headers that compile alone, no state outside of structs."""
 import concurrent.futures
+import functools
 import json
 import os
 import re
@@ -7,7 +8,7 @@ import shlex
 import subprocess
 import tempfile
 
-from .tree import Problem, check
+from .tree import Problem, Tree, check
 
 
 class Cache:
@@ -75,6 +76,13 @@ def headers(tree):
     cache.save(clean)
 
 
+@functools.cache
+def source_of(tree: Tree, object_file: str) -> str:
+    """Meson names an object after its source's path, with _ for /."""
+    name = os.path.basename(object_file).removesuffix(".o")
+    return next((path for path in tree.named(".c", ".cc", under="src/") if path.replace("/", "_") == name), name)
+
+
 MUTABLE = re.compile(r"\.(data|bss|tbss|tdata)(?!\.rel\.ro)\b")
 
 
@@ -88,7 +96,7 @@ def global_state(tree):
     source = library
     for line in got.stdout.splitlines():
         if line.endswith("file format elf64-x86-64") or ":     file format" in line:
-            source = os.path.basename(line.split(":")[0]).removesuffix(".o").replace("_", "/", 2)
+            source = source_of(tree, line.split(":")[0])
         found = re.match(r"[0-9a-f]+ .{6}[O ] (\S+)\s+(?!0+ )[0-9a-f]+ (?:\.hidden )?(\S+)", line)
         if not found or not MUTABLE.match(found.group(1)):
             continue
@@ -112,6 +120,6 @@ def defined_twice(tree):
         if not symbol.strip():
             continue  # the name of the file
         kind, name = symbol.split()[-2:]
-        source = os.path.basename(place.rpartition(":")[2]).removesuffix(".o").replace("_", "/", 2)
+        source = source_of(tree, place.rpartition(":")[2])
         if kind in "TDBR" and first.setdefault(name, source) != source:
             yield Problem(source, 0, f"{name} is defined in {first[name]}, too")
