@@ -181,8 +181,10 @@ int damage_load(struct log *l, struct damaged_range **saved, int *count) {
     if (err) return err;
 
     /* If this file is damaged, too, the whole log is read. */
+    bool is_news = !log_is_incomplete(l);
     int64_t from = strtoll((char *)text, &at, 10);
-    announce_damage(l)->incomplete = from > 0 && *at == '\n' ? from : 0;
+    announce_damage(l)->is_inherited |= is_news;
+    l->damage->incomplete = from > 0 && *at == '\n' ? from : 0;
     for (;; at = end) {
         struct damaged_range r = {.from = strtoll(at, &at, 10)};
         r.to = strtoll(at, &end, 10);

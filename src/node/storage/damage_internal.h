@@ -16,6 +16,7 @@ struct log_damage {
     int64_t incomplete; /* the offset from which the log must be recovered again; -1: it is complete */
     /* Offsets between which records have been repaired since then: the producers' state lacks them. */
     int64_t unseen_from, unseen_to;
+    bool is_inherited; /* an earlier process has left it incomplete */
 };
 
 /* ---- damage.c ---- */

@@ -146,6 +146,14 @@ static int drop_aborted(struct log *l, struct segment *s, struct lost_markers *o
     return 0;
 }
 
+/* Can a coordinator's word that a transaction has ended be taken for a commit? The log must take no marker
+ * meanwhile. And it must have every abort: a power cut takes what was not synced, perhaps a marker together
+ * with its entry in the index. An earlier start may have followed one. */
+static bool may_ask_coordinator(const struct log *l) {
+    if (!log_is_incomplete(l)) return false;
+    return log_config(l)->flush_messages == 1 || (logdir_is_whole(l->dir) && !l->damage->is_inherited);
+}
+
 /* Of the transactions that were open before the hole and are not known to be aborted, `commits` gets those
  * that have ended, and `doubtful` those that recovery may have left open only because it found no marker. */
 static int list_commits(struct log *l, const struct lost_part *part, const struct replay *before,
@@ -160,18 +168,13 @@ static int list_commits(struct log *l, const struct lost_part *part, const struc
 
         if (has_ended(l, &txn))
             add_marker(commits, &txn);
-        else if (log_is_incomplete(l)) /* so it takes no marker while its coordinator is asked */
+        else if (may_ask_coordinator(l))
             add_marker(doubtful, &txn);
     }
 
     struct segment *s = log_floor(l, part->range->segment);
     int err = drop_aborted(l, s, commits);
     return err ? err : drop_aborted(l, s, doubtful);
-}
-
-/* A power cut takes what was not synced, perhaps an abort marker together with its entry in the index. */
-static bool may_have_lost_its_tail(const struct log *l) {
-    return !logdir_is_whole(l->dir) && log_config(l)->flush_messages > 1;
 }
 
 static int list_aborts(struct log *l, const struct lost_part *part, const struct producers *before,
@@ -193,12 +196,12 @@ static int list_aborts(struct log *l, const struct lost_part *part, const struct
 
 /* Adds the doubtful transactions that their coordinators have ended to `commits`. Without the lock. */
 static int ask_coordinators(const struct lost_part *part, const struct lost_markers *doubtful,
-                            bool may_lack_an_abort, struct lost_markers *commits) {
+                            struct lost_markers *commits) {
     for (int i = 0; i < doubtful->count; i++) {
         const struct lost_marker *txn = &doubtful->at[i];
         enum txn_report report = part->coordinator->ask(part->coordinator->ctx, txn->producer_id, txn->epoch);
         if (report == TXN_NO_ANSWER) return OE_AGAIN;
-        if (report == TXN_COMMITTED || (report == TXN_ENDED && !may_lack_an_abort)) add_marker(commits, txn);
+        if (report == TXN_ENDED) add_marker(commits, txn);
     }
     return 0;
 }
@@ -218,9 +221,8 @@ int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_m
     if (!err && (!l->open || !segment_view_holds(l, part->view))) err = OE_AGAIN;
     if (!err) err = list_commits(l, part, &replay, found, &doubtful);
     if (!err) err = list_aborts(l, part, &replay.producers, &aborts);
-    bool may_lack_an_abort = may_have_lost_its_tail(l);
     log_unlock(l);
-    if (!err) err = ask_coordinators(part, &doubtful, may_lack_an_abort, found);
+    if (!err) err = ask_coordinators(part, &doubtful, found);
 
     /* Transactions that only span the hole must not take the place of a marker that was there. */
     if (!err && found->count) err = replay_until(&replay, &v, UINT32_MAX);

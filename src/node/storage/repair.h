@@ -46,10 +46,9 @@ int64_t repair_first_offered(const struct repair *r, const struct repair_copy *c
 
 /* What a coordinator says about the transaction that a producer had open in this partition. */
 enum txn_report {
-    TXN_MAY_BE_OPEN, /* or no coordinator knows the producer */
+    TXN_IN_DOUBT, /* it may be open or aborted, or no coordinator knows the producer */
     TXN_ENDED,
-    TXN_COMMITTED, /* it has ended, and the producer's latest transaction was committed */
-    TXN_NO_ANSWER  /* the repair waits: repair_apply returns OE_AGAIN */
+    TXN_NO_ANSWER /* the repair waits: repair_apply returns OE_AGAIN */
 };
 struct txn_inquiry {
     enum txn_report (*ask)(void *ctx, int64_t producer_id, int16_t epoch); /* may block; no lock is held */

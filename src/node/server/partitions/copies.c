@@ -148,17 +148,20 @@ static bool exchange(struct copies *c, int32_t broker, int16_t key, const void *
 
 static enum txn_report judge_transaction(const struct describe_transactions_response_transaction_state *txn,
                                          const struct replica *p, int16_t epoch) {
-    if (txn->producer_epoch < epoch) return TXN_MAY_BE_OPEN; /* the coordinator has lost records itself */
-    if (kstr_is(txn->transaction_state, "CompleteCommit")) return TXN_COMMITTED;
-    if (kstr_is(txn->transaction_state, "Ongoing") && txn->producer_epoch > epoch) return TXN_ENDED;
+    if (txn->producer_epoch < epoch) return TXN_IN_DOUBT; /* the coordinator has lost records itself */
+    if (kstr_is(txn->transaction_state, "CompleteCommit")) return TXN_ENDED;
 
-    /* These are the partitions that still wait for a marker. With the same epoch, the producer's next
-     * transaction looks just like the one before the hole. */
+    /* An abort should be in the log's index. If this one is ours after all, a commit would be wrong. */
+    if (!kstr_is(txn->transaction_state, "Ongoing") && !kstr_is(txn->transaction_state, "PrepareCommit"))
+        return TXN_IN_DOUBT;
+
+    /* These partitions still wait for a marker. The producer's next transaction looks just like the one
+     * before the hole, even with a higher epoch: fencing raises that first. */
     struct kstr name = {p->topic->name, p->topic->name_len};
     for (int32_t i = 0; i < txn->topics_n; i++)
         if (kstr_equal(txn->topics[i].topic, name) &&
             id_list_has(txn->topics[i].partitions, txn->topics[i].partitions_n, p->index))
-            return TXN_MAY_BE_OPEN;
+            return TXN_IN_DOUBT;
     return TXN_ENDED;
 }
 
@@ -174,6 +177,12 @@ static bool ask_broker(struct copies *c, int32_t broker, const struct replica *p
     arena_reset(&c->arena);
     bool answers = exchange(c, broker, API_LIST_TRANSACTIONS, &list, &listed);
     if (answers) c->why = kerr_name(listed.error_code);
+
+    /* A single node need not be able to reach its own advertised address, and waiting would not change
+     * that. */
+    const struct broker *self = broker == c->node->id ? image_broker(c->image, broker) : NULL;
+    if (!answers && self && !self->fenced) return false;
+
     if (!answers || listed.error_code) *report = TXN_NO_ANSWER;
     if (!answers || listed.error_code || listed.transaction_states_n != 1) return false;
 
@@ -197,7 +206,7 @@ enum txn_report copies_ask_coordinator(struct copies *c, const struct replica *p
                                        int16_t epoch) {
     struct kstr name = KSTR("__transaction_state");
     const struct topic *states = image_topic_by_name(c->image, name.s, (size_t)name.len);
-    enum txn_report report = TXN_MAY_BE_OPEN;
+    enum txn_report report = TXN_IN_DOUBT;
     VEC(int32_t) asked = {0};
 
     const struct partition *shard;

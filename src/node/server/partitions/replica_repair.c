@@ -113,7 +113,12 @@ static int64_t find_resumption(struct attempt *a, int32_t id, int64_t to, bool *
 
 static enum txn_report ask_coordinator(void *ctx, int64_t producer_id, int16_t epoch) {
     struct attempt *a = ctx;
-    enum txn_report report = copies_ask_coordinator(a->round->copies, a->replica, producer_id, epoch);
+
+    /* With other replicas, the marker may be in a part of the log that this one has not fetched yet. */
+    enum txn_report report = TXN_IN_DOUBT;
+    if (a->partition->replicas_n == 1)
+        report = copies_ask_coordinator(a->round->copies, a->replica, producer_id, epoch);
+
     if (report == TXN_NO_ANSWER && !a->impatient) {
         snprintf(
             a->obstacle, sizeof a->obstacle,
@@ -121,13 +126,13 @@ static enum txn_report ask_coordinator(void *ctx, int64_t producer_id, int16_t e
             (long long)producer_id, copies_why(a->round->copies));
         return TXN_NO_ANSWER;
     }
-    if (report == TXN_ENDED || report == TXN_COMMITTED) return report;
+    if (report == TXN_ENDED) return report;
 
     LOG_WARN("replica",
              "%s: the transaction of producer %lld stays open across the lost offsets. If its commit marker "
              "was among them, it ends as the producer's next transaction does",
              log_name(a->replica->log), (long long)producer_id);
-    return TXN_MAY_BE_OPEN;
+    return TXN_IN_DOUBT;
 }
 
 /* Gives up the records that no replica has, up to the next one that some replica does have. */

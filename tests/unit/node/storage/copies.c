@@ -216,7 +216,7 @@ static bool take_from(struct repair *r, struct copy *from) {
 }
 
 static enum txn_report ask_coordinator(void *copy, int64_t producer_id, int16_t epoch) {
-    return producer_id == 7 ? ((const struct copy *)copy)->coordinator_says : TXN_MAY_BE_OPEN;
+    return producer_id == 7 ? ((const struct copy *)copy)->coordinator_says : TXN_IN_DOUBT;
 }
 
 void copy_repair(struct copy *c, struct copy *from) {

@@ -509,9 +509,10 @@ static void where_the_log_cannot_tell_the_coordinator_does(void **state) {
         bool commits;
         const char *outcomes;
     } rows[] = {
-        {STOP_KILL, TXN_COMMITTED, true, "oc|o"},      {STOP_KILL, TXN_ENDED, true, "oc|o"},
-        {STOP_KILL, TXN_MAY_BE_OPEN, true, "oo_o"},    {STOP_KILL, TXN_COMMITTED, false, "oa|o"},
-        {STOP_POWER_CUT, TXN_COMMITTED, true, "oc|o"}, {STOP_POWER_CUT, TXN_ENDED, true, "oo_o"},
+        {STOP_KILL, TXN_ENDED, true, "oc|o"},
+        {STOP_KILL, TXN_IN_DOUBT, true, "oo_o"},
+        {STOP_KILL, TXN_ENDED, false, "oa|o"},
+        {STOP_POWER_CUT, TXN_ENDED, true, "oo_o"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct copy *c = copy_create(SEGMENT);
@@ -523,6 +524,22 @@ static void where_the_log_cannot_tell_the_coordinator_does(void **state) {
         assert_string_equal(outcomes(c), rows[i].outcomes);
         copy_destroy(c);
     }
+}
+
+static void a_restart_does_not_make_a_power_cut_forgotten(void **state) {
+    struct copy *c = copy_create(SEGMENT);
+    append_in_transaction(c, 1, 0);
+    int64_t marker = append_transaction(c, true);
+    append_in_transaction(c, 1, 0);
+    assert_int_equal(log_flush(c->l, COPY_NOW), 0);
+    copy_stop(c, STOP_POWER_CUT);
+    copy_overwrite(c, 0, "damage", 6, marker + 45);
+    copy_start(c);
+
+    c->coordinator_says = TXN_ENDED;
+    lose_batch(c, marker, STOP_KILL);
+    assert_string_equal(outcomes(c), "oo_o");
+    copy_destroy(c);
 }
 
 /* Three transactions span the hole, and must not take the place of the one marker that was there. */
@@ -769,6 +786,7 @@ int main(void) {
         cmocka_unit_test(the_last_transaction_stays_committed_without_its_marker),
         cmocka_unit_test(after_a_power_cut_a_later_epoch_shows_the_commit),
         cmocka_unit_test(where_the_log_cannot_tell_the_coordinator_does),
+        cmocka_unit_test(a_restart_does_not_make_a_power_cut_forgotten),
         cmocka_unit_test(a_transaction_that_spans_a_hole_ends_as_it_did),
         cmocka_unit_test(a_lost_record_does_not_end_its_transaction),
         cmocka_unit_test(copies_that_are_damaged_at_different_places_repair_each_other),
