@@ -1,5 +1,6 @@
 """The producer of src/client against real nodes, by itself (producer_shell.c) and behind REST."""
 
+import base64
 import contextlib
 import json
 import os
@@ -12,8 +13,9 @@ import threading
 from lib import bound, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.door import Door
+from lib.door import AUTHORIZER, SCRAM, Door, allow
 from lib.nodes import BOTH, Nodes
+from lib.sasl import Guarded
 
 PRODUCE, INIT_PRODUCER_ID, END_TXN = 0, 22, 26
 LARGE = 100_000  # bytes of a value; nine of them fill a batch
@@ -143,9 +145,8 @@ def a_new_leader_keeps_the_order():
         equal(stored(next(node for node in nodes.all if node.alive())), list(range(80)), "keys")
 
 
-@case(seconds=120, needs=())
-def commit_and_abort():
-    with cluster(partitions=2) as (nodes, proxies), Producer(proxies, "x") as producer:
+def transactions(**settings):
+    with cluster(partitions=2, **settings) as (nodes, proxies), Producer(proxies, "x") as producer:
         producer.write(0, 1, error="INVALID_TXN_STATE")
         for first, end in ((0, "commit"), (4, "abort"), (8, "commit")):
             producer.do("begin")
@@ -166,6 +167,16 @@ def commit_and_abort():
         producer.do("commit")
         wait_for(lambda: [stored(nodes[1], p) for p in (0, 1)] == [[0, 2, 8, 10, 14], [1, 3, 9, 11, 15]], "the committed keys")
         equal(stored(nodes[1], 0, "read_uncommitted"), [0, 2, 4, 6, 8, 10, 12, 14], "all keys")
+
+
+@case(seconds=120, needs=())
+def commit_and_abort():
+    transactions()
+
+
+@case(seconds=240, needs=("java",))
+def commit_and_abort_with_apache_kafka():
+    transactions(kafka=1)
 
 
 @case(seconds=120, needs=())
@@ -215,6 +226,42 @@ def rest_writes_without_a_producer_id():
         equal(stored(nodes[1]), list(range(20)), "keys")
         with Producer(proxies) as strict:
             strict.write(20, 1, error="CLUSTER_AUTHORIZATION_FAILED")
+
+
+@case(needs=())
+def rest_keeps_its_producer_between_requests():
+    """Its sequence must survive a rejected record, and a new topic of the same name."""
+    with cluster() as (nodes, proxies), rest(proxies) as door:
+        equal(post(door, [0, 1]), [0, 1], "at first")
+        equal(post(door, [-1], 2 << 20), [-413], "too large")
+        equal(post(door, [2]), [2], "after a rejected record")
+
+        equal(door.v3("topics/t", "DELETE")[0], 204, "delete")
+        wait_for(lambda: door.v3("topics/t")[0] == 404, "the topic to be gone")
+        door.create("t")
+        with proxies.losing(PRODUCE, 1):
+            equal(post(door, [3, 4]), [0, 1], "in the new topic")
+        equal(stored(nodes[1]), [3, 4], "keys")
+
+
+@case(needs=())
+def write_on_the_topic_is_the_only_right_that_rest_needs():
+    with Guarded(**AUTHORIZER).start() as broker, Door(broker.bootstrap) as admin, Door(broker.guarded, *SCRAM) as door:
+        admin.create("t")
+        door.id, door.login = admin.id, "Basic " + base64.b64encode(b"alice:secret").decode()
+        write = allow("User:alice", "WRITE", "t")
+
+        def set_rights(path, method, body, count):
+            check(admin.v3(path, method, body)[0] < 300, f"{method} {path}")
+            wait_for(lambda: len(admin.v3("acls")[1]["data"]) == count, "the ACLs")
+
+        set_rights("acls", "POST", write, 1)
+        equal(post(door, [0, 1]), [0, 1], "with Write")
+        set_rights("acls", "POST", allow("User:alice", "DESCRIBE", "t"), 2)
+        set_rights("acls?resource_type=TOPIC&pattern_type=ANY&operation=WRITE&permission=ANY", "DELETE", None, 1)
+        equal(post(door, [2, 3]), [-403, -403], "with Describe")
+        set_rights("acls", "POST", write, 2)
+        equal(post(door, [4]), [2], "with Write again, after a gap in the sequence")
 
 
 if __name__ == "__main__":
