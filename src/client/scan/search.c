@@ -18,6 +18,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "client/admin/configs.h"
 #include "client/admin/fetch.h"
 #include "client/admin/offsets.h"
@@ -40,6 +41,11 @@ enum {
 
 enum { FAILED = KERR_UNKNOWN_SERVER_ERROR - 1 }; /* in the place of Kafka's error: SEARCH_FAILED */
 
+struct line {
+    size_t at; /* in its cursor's `found` */
+    int64_t timestamp, offset;
+};
+
 struct cursor {
     int32_t partition, leader;
     int64_t at, end;     /* forwards: reads [at, end) */
@@ -50,11 +56,7 @@ struct cursor {
     struct located located;
     int64_t located_ms;
     struct strbuf found; /* records of the window, the oldest first; the newest go first */
-    struct line {
-        size_t at; /* in found */
-        int64_t timestamp, offset;
-    } * lines;
-    int lines_n, lines_cap;
+    VEC(struct line) lines;
 };
 
 struct search {
@@ -82,7 +84,7 @@ static bool is_reading(const struct cursor *c) { return c->until >= 0; }
 /* Is there nothing to do for it now? */
 static bool is_over(const struct search *s, const struct cursor *c) {
     if (!s->back) return c->at >= c->end;
-    return !is_reading(c) && (c->lines_n || c->at <= c->low);
+    return !is_reading(c) && (c->lines.n || c->at <= c->low);
 }
 
 /* ---- questions besides Fetch ---- */
@@ -205,14 +207,14 @@ static void locate(struct search *s, int64_t now) {
 
 /* The older half is read again, with the next windows, which are smaller. */
 static void leave_oldest(struct cursor *c) {
-    int gone = c->lines_n / 2;
-    size_t bytes = c->lines[gone].at;
+    int gone = c->lines.n / 2;
+    size_t bytes = c->lines.at[gone].at;
     memmove(c->found.s, c->found.s + bytes, c->found.len - bytes);
     c->found.len -= bytes;
-    c->lines_n -= gone;
-    memmove(c->lines, c->lines + gone, sizeof *c->lines * (size_t)c->lines_n);
-    for (int i = 0; i < c->lines_n; i++) c->lines[i].at -= bytes;
-    c->at = c->lines[0].offset;
+    c->lines.n -= gone;
+    memmove(c->lines.at, c->lines.at + gone, sizeof *c->lines.at * (size_t)c->lines.n);
+    for (int i = 0; i < c->lines.n; i++) c->lines.at[i].at -= bytes;
+    c->at = c->lines.at[0].offset;
     c->window = c->until - c->at;
 }
 
@@ -228,13 +230,9 @@ static void on_record(void *ctx, const struct record *r) {
         s->o.format(s->o.ctx, s->out, c->partition, r);
         return;
     }
-    if (c->lines_n == c->lines_cap) {
-        c->lines_cap = c->lines_cap ? 2 * c->lines_cap : 64;
-        c->lines = xrealloc(c->lines, sizeof *c->lines * (size_t)c->lines_cap);
-    }
-    c->lines[c->lines_n++] = (struct line){c->found.len, r->timestamp, r->offset};
+    vec_push(&c->lines, (struct line){c->found.len, r->timestamp, r->offset});
     s->o.format(s->o.ctx, &c->found, c->partition, r);
-    if (c->found.len > s->share && c->lines_n > 1) leave_oldest(c);
+    if (c->found.len > s->share && c->lines.n > 1) leave_oldest(c);
 }
 
 /* The newest record that has been found backwards, and is not shown yet. *is_certain: no partition that has
@@ -244,8 +242,9 @@ static struct cursor *newest_found(const struct search *s, bool *is_certain) {
     *is_certain = true;
     for (struct cursor *c = s->cursors; c < s->cursors + s->n; c++) {
         *is_certain &= is_over(s, c);
-        if (!c->lines_n || is_reading(c)) continue;
-        if (!newest || c->lines[c->lines_n - 1].timestamp > newest->lines[newest->lines_n - 1].timestamp)
+        if (!c->lines.n || is_reading(c)) continue;
+        if (!newest ||
+            c->lines.at[c->lines.n - 1].timestamp > newest->lines.at[newest->lines.n - 1].timestamp)
             newest = c;
     }
     return newest;
@@ -268,13 +267,13 @@ static bool narrow(struct search *s, int64_t timestamp) {
 static bool show_found(struct search *s) {
     bool scans = s->by_index ? s->report.scanned : filter_is_set(&s->o.filter), is_certain;
     for (struct cursor *c; s->report.shown < s->o.limit && (c = newest_found(s, &is_certain));) {
-        const struct line *l = &c->lines[c->lines_n - 1];
+        const struct line *l = &c->lines.at[c->lines.n - 1];
         if (!is_certain && !scans) break;
         if (!is_certain && s->o.newest)
             return s->narrowed || l->timestamp < 0 || l->timestamp == INT64_MAX || narrow(s, l->timestamp);
         strbuf_add(s->out, c->found.s + l->at, c->found.len - l->at);
         c->found.len = l->at;
-        c->lines_n--;
+        c->lines.n--;
         s->report.shown++;
     }
     return true;
@@ -530,7 +529,7 @@ void search_end(struct search *s) {
     if (!s) return;
     for (int i = 0; i < s->n; i++) {
         strbuf_free(&s->cursors[i].found);
-        free(s->cursors[i].lines);
+        vec_free(&s->cursors[i].lines);
         free(s->cursors[i].located.ranges);
     }
     free(s->cursors);

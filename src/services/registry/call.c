@@ -172,9 +172,7 @@ bool page_takes(struct page *p) { return p->skip-- <= 0 && p->room-- > 0; }
 bool versions_collect(void *versions, const struct registry_version *v) {
     struct versions *list = versions;
     if (v->deleted && !list->deleted) return true;
-    if (!(list->count & (list->count - 1)))
-        list->all = xrealloc(list->all, (2 * list->count + 1) * sizeof(void *));
-    list->all[list->count++] = v;
+    vec_push(list, v);
     return true;
 }
 

@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "base/vec.h"
 #include "services/registry/ask.h"
 
 /* Defines the function of a route. The block after it has `k`, an ask that has begun, and `q`. It writes the
@@ -62,8 +63,7 @@ void call_answer_text(struct ask *k, const struct registry_version *v);
 
 /* Versions in an array that grows; the caller frees it. */
 struct versions {
-    const struct registry_version **all;
-    size_t count;
+    VEC_OF(const struct registry_version *);
     bool deleted; /* those are collected, too */
 };
 bool versions_collect(void *versions, const struct registry_version *v);

@@ -93,24 +93,24 @@ static void list_uses(struct ask *k, bool with_versions) {
     size_t n = 0;
     if (!v || !page_read(k, &page)) return;
     registry_each_with_id(k->snapshot, v, versions_collect, &list);
-    if (list.count) qsort(list.all, list.count, sizeof(void *), by_place);
-    const char **names = xcalloc(list.count + 1, sizeof *names);
-    for (size_t i = 0; i < list.count; i++)
-        if (!n || strcmp(names[n - 1], list.all[i]->subject) != 0) names[n++] = list.all[i]->subject;
+    if (list.n) qsort(list.at, (size_t)list.n, sizeof(void *), by_place);
+    const char **names = xcalloc((size_t)list.n + 1, sizeof *names);
+    for (int i = 0; i < list.n; i++)
+        if (!n || strcmp(names[n - 1], list.at[i]->subject) != 0) names[n++] = list.at[i]->subject;
     if (!rights_filter(k, names, &n)) n = 0;
     json_open(j, '[');
-    for (size_t i = 0, at = 0; i < list.count && at < n; i++) {
-        if (list.all[i]->subject != names[at]) continue;
+    for (size_t i = 0, at = 0; i < (size_t)list.n && at < n; i++) {
+        if (list.at[i]->subject != names[at]) continue;
         at++;
         if (!page_takes(&page)) continue;
         if (with_versions) json_open(j, '{');
-        json_text(j, with_versions ? "subject" : NULL, list.all[i]->subject);
-        if (with_versions) json_int(j, "version", list.all[i]->version);
+        json_text(j, with_versions ? "subject" : NULL, list.at[i]->subject);
+        if (with_versions) json_int(j, "version", list.at[i]->version);
         if (with_versions) json_close(j, '}');
     }
     json_close(j, ']');
     free(names);
-    free(list.all);
+    vec_free(&list);
 }
 
 REGISTRY_ROUTE(sr_subjects_of_id) { list_uses(k, false); }

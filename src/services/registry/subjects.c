@@ -143,13 +143,13 @@ REGISTRY_ROUTE(sr_referenced_by) {
     struct page page;
     if (!v || !page_read(k, &page)) return;
     registry_each_referrer(k->snapshot, v, versions_collect, &list);
-    if (list.count) qsort(list.all, list.count, sizeof(void *), by_id);
+    if (list.n) qsort(list.at, (size_t)list.n, sizeof(void *), by_id);
     json_open(&q->json, '[');
-    for (size_t i = 0; i < list.count; i++)
-        if ((!i || list.all[i]->id != list.all[i - 1]->id) && page_takes(&page))
-            json_int(&q->json, NULL, list.all[i]->id);
+    for (int i = 0; i < list.n; i++)
+        if ((!i || list.at[i]->id != list.at[i - 1]->id) && page_takes(&page))
+            json_int(&q->json, NULL, list.at[i]->id);
     json_close(&q->json, ']');
-    free(list.all);
+    vec_free(&list);
 }
 
 /* ---- compatibility ---- */
