@@ -117,6 +117,7 @@ static void delete_some(struct auditor *a, int32_t partition, struct arena *memo
         .name = KSTR(CLUSTER_TRANSACTIONS), .partitions = &part, .partitions_n = 1};
     struct delete_records_request request = {.topics = &topic, .topics_n = 1, .timeout_ms = ANSWER_MS / 2};
     struct delete_records_response response;
+    watch_deletion(&a->c->cluster->watch, partition, part.offset);
     if (!k || sim_client_call(a->c, k, API_DELETE_RECORDS, -1, &request, &response, memory, ANSWER_MS) ||
         response.topics_n != 1 || response.topics[0].partitions_n != 1)
         return;

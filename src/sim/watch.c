@@ -7,6 +7,7 @@
 #include "base/hashmap.h"
 #include "base/mem.h"
 #include "base/vec.h"
+#include "kafka/record/hole.h"
 #include "kafka/record/record.h"
 #include "node/cluster/image/snapshot.h"
 #include "node/cluster/log/node.h"
@@ -184,8 +185,19 @@ static void check_records(const struct look *l, int t, int32_t index, const uint
     record_iter_end(&it);
 }
 
+void watch_deletion(struct watch *w, int32_t index, int64_t offset) {
+    struct watch_partition *p = &w->partitions[1][index]; /* CLUSTER_TRANSACTIONS */
+    if (offset > p->deletable) p->deletable = offset;
+}
+
 static void check_batch(const struct look *l, int t, int32_t index, const uint8_t *batch, size_t size) {
     if (damage_remains(l->m, t, index)) return; /* it may have been done during the read */
+
+    /* A deletion that timed out may have reached only the replicas that a repair asks. The hole keeps its
+     * markers. */
+    bool may_fill_a_hole = batch_is_hole(batch) || batch_is_control(batch);
+    if (may_fill_a_hole && batch_last_offset(batch) < l->w->partitions[t][index].deletable) return;
+
     if (watch_is_compacted[t])
         check_records(l, t, index, batch, size);
     else

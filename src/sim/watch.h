@@ -2,7 +2,7 @@
  *  C1. The leader epoch of a partition has one leader, on all nodes and forever (R-120).
  *  C2. The metadata at an offset is the same on all nodes, and a node never goes back in it (R-6, R-100).
  *  C3. Below a high watermark the batches are the same on all nodes, and forever (R-200, R-201); in a
- *      compacted log, the records.
+ *      compacted log, the records. A repair may leave a hole for records that the others have deleted.
  *  C4. Every running node that the newest metadata has in a partition's ISR has everything that was ever
  *      below a high watermark, so every elected leader has it (R-202).
  *  C5. An epoch of the quorum has one leader, and each node has one vote in it, whatever it forgets; a node
@@ -32,6 +32,7 @@ struct watch_partition {
     uint64_t *batches; /* hashes of batches (or records) by first offset; 0: none, or unknown */
     size_t cap;
     int64_t end;          /* the highest high watermark so far */
+    int64_t deletable;    /* somebody has asked to delete the records below it */
     VEC(int32_t) leaders; /* by epoch; LEADER_UNKNOWN: not reported yet */
 };
 
@@ -65,5 +66,7 @@ void watch_look(struct member *m, struct watch_place *at);
 /* Checks C5. Call it often, because a node that has forgotten a vote may soon have the current epoch
  * again. */
 void watch_quorum(struct member *m);
+/* A client is about to delete the records of a partition of CLUSTER_TRANSACTIONS below this offset. */
+void watch_deletion(struct watch *w, int32_t index, int64_t offset);
 
 #endif
