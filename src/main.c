@@ -1,6 +1,6 @@
 /* ottla: one binary. The first argument is the verb, and the verb's file in cli/ does the rest. */
 #include "cli/cli.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/outside.h"
 #include "cli/terminal.h"
 
@@ -36,7 +36,7 @@ int main(int argc, char **argv) {
     int status;
     cli_hide_secrets(argc, argv);
     cli_follow_jvm_options();
-    if (argc > 0 && names_run(argc, argv, &status)) return status;
+    if (argc > 0 && kafka_tools_dispatch(argc, argv, &status)) return status;
     if (argc < 2) {
         print_help(stderr);
         return CLI_USAGE;
@@ -56,7 +56,7 @@ int main(int argc, char **argv) {
         return CLI_DONE;
     }
     terminal_guard(name);
-    if (!strcmp(name, "install-kafka-names")) return names_install(argc - 1, argv + 1);
+    if (!strcmp(name, "install-kafka-names")) return kafka_tools_install(argc - 1, argv + 1);
     for (const struct verb *v = verbs; v->name; v++)
         if (!strcmp(v->name, name)) return v->run(argc - 1, argv + 1);
     return cli_unknown_verb(argc, argv);

@@ -7,7 +7,7 @@
 #include "api/create_acls.h"
 #include "api/delete_acls.h"
 #include "api/describe_acls.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/terminal.h"
 #include "kafka/wire/acl.h"
@@ -479,4 +479,4 @@ static const struct tool_option options[] = {
 };
 static const struct tool tool = {"kafka-acls", "This tool helps to manage acls on kafka.", options};
 
-int names_acls(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_acls_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

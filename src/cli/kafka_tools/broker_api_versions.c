@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "api/api_versions.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "kafka/wire/api.h"
 
@@ -75,4 +75,4 @@ static const struct tool_option options[] = {TOOL_CONNECTION, {0}};
 static const struct tool tool = {"kafka-broker-api-versions",
                                  "This tool helps to retrieve broker version information.", options};
 
-int names_broker_api_versions(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_broker_api_versions_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

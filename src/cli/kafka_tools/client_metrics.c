@@ -5,7 +5,7 @@
 #include "base/random.h"
 #include "base/uuid.h"
 #include "cli/kafka_tools/configs.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/terminal.h"
 
 enum { CALL_MS = 30000 };
@@ -158,4 +158,4 @@ static const struct tool tool = {"kafka-client-metrics",
                                  "This tool helps to manipulate and describe client metrics configurations.",
                                  options};
 
-int names_client_metrics(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_client_metrics_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

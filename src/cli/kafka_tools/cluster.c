@@ -3,7 +3,7 @@
 
 #include "api/describe_cluster.h"
 #include "api/unregister_broker.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 
 enum { CALL_MS = 60000, ENDPOINT_BROKER = 1, ENDPOINT_CONTROLLER = 2 };
@@ -113,4 +113,4 @@ static bool run(struct tool_run *r) {
                                   : list_endpoints(r, controllers);
 }
 
-int names_cluster(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_cluster_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

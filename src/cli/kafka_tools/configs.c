@@ -10,7 +10,7 @@
 #include "api/list_groups.h"
 #include "base/io/file.h"
 #include "cli/input.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/manage/group.h"
 #include "cli/terminal.h"
@@ -523,4 +523,4 @@ static bool run(struct tool_run *r) {
     return false;
 }
 
-int names_configs(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_configs_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

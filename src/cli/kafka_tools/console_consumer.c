@@ -5,7 +5,7 @@
 #include "base/io/clock.h"
 #include "base/random.h"
 #include "cli/kafka_tools/console_format.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/records/kafka.h"
 
 enum { POLL_MS = 100, HEADERS_MAX = 1000 };
@@ -213,4 +213,4 @@ static const struct tool tool = {
     "kafka-console-consumer",
     "This tool helps to read data from Kafka topics and outputs it to standard output.", options};
 
-int names_console_consumer(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_console_consumer_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

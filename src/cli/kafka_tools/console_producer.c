@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "cli/kafka_tools/console.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/records/lines.h"
 #include "cli/records/refused_batch.h"
 
@@ -325,4 +325,4 @@ static bool run(struct tool_run *r) {
     return ok;
 }
 
-int names_console_producer(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_console_producer_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "cli/kafka_tools/console_format.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/share_tool.h"
 #include "cli/records/kafka.h"
 #include "cli/records/share_consumer.h"
@@ -127,4 +127,4 @@ static const struct tool tool = {
     "This tool helps to read data from Kafka topics using share groups and outputs it to standard output.",
     options};
 
-int names_console_share_consumer(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_console_share_consumer_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -6,7 +6,7 @@
 
 #include "api/list_groups.h"
 #include "base/re2.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/terminal.h"
 
 /* ---- list ---- */
@@ -176,4 +176,4 @@ static bool run(struct tool_run *r) {
     return true;
 }
 
-int names_consumer_groups(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_consumer_groups_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -5,7 +5,7 @@
 
 #include "base/io/clock.h"
 #include "base/random.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/perf.h"
 #include "cli/records/kafka.h"
 
@@ -157,4 +157,4 @@ static const struct tool_option options[] = {
 static const struct tool tool = {"kafka-consumer-perf-test",
                                  "This tool is used to verify the consumer performance.", options};
 
-int names_consumer_perf(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_consumer_perf_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

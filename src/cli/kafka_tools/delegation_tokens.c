@@ -7,7 +7,7 @@
 #include "api/expire_delegation_token.h"
 #include "api/renew_delegation_token.h"
 #include "base/base64.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/terminal.h"
 
@@ -230,4 +230,4 @@ static const struct tool tool = {"kafka-delegation-tokens",
                                  "This tool helps to create, renew, expire, or describe delegation tokens.",
                                  options};
 
-int names_delegation_tokens(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_delegation_tokens_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -5,7 +5,7 @@
 
 #include "api/delete_records.h"
 #include "cli/input.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
 #include "kafka/wire/kerr.h"
 
@@ -136,4 +136,4 @@ static const struct tool tool = {
     "kafka-delete-records",
     "This tool helps to delete records of the given partitions down to the specified offset.", options};
 
-int names_delete_records(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_delete_records_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -9,8 +9,8 @@
 #include "base/base64.h"
 #include "base/java/jstring.h"
 #include "base/mem.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/dump_log.h"
-#include "cli/kafka_tools/names.h"
 #include "kafka/record/control.h"
 
 enum { LINE_MAX_BYTES = 1 << 30, COMPLAINTS_MAX = 64 << 20, SNAPSHOT_NAME = 31 };
@@ -429,4 +429,4 @@ static const struct tool tool = {"kafka-dump-log",
                                  "useful for debugging a seemingly corrupt log segment.",
                                  options};
 
-int names_dump_log(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_dump_log_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/random.h"
 #include "cli/kafka_tools/console.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/records/kafka.h"
 #include "kafka/wire/kerr.h"
 
@@ -297,7 +297,7 @@ static bool is_named(int argc, char **argv) {
     return false;
 }
 
-int names_e2e_latency(int argc, char **argv) {
+int kafka_e2e_latency_main(int argc, char **argv) {
     char names[NAMED + 1][32], *named[2 * (NAMED + 1) + 1] = {argv[0]};
     if (argc == 1 || is_named(argc, argv)) return tool_main(&tool, argc, argv, run);
     if (argc != 6 && argc != 7) {

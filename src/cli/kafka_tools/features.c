@@ -4,7 +4,7 @@
 
 #include "api/api_versions.h"
 #include "api/update_features.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "kafka/features/version.h"
 
@@ -274,4 +274,4 @@ static bool run(struct tool_run *r) {
     return tool_connect_either(r, CALL_MS) && (!strcmp(r->command, "describe") ? describe(r) : change(r));
 }
 
-int names_features(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_features_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

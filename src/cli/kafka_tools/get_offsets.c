@@ -4,7 +4,7 @@
 
 #include "base/java/regex.h"
 #include "base/mem.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
 #include "client/admin/offsets.h"
 #include "kafka/wire/kerr.h"
@@ -178,4 +178,4 @@ static bool run(struct tool_run *r) {
     return ok;
 }
 
-int names_get_offsets(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_get_offsets_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

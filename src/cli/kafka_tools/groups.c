@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "api/list_groups.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/manage/group.h"
 #include "cli/terminal.h"
@@ -80,4 +80,4 @@ static bool run(struct tool_run *r) {
            tool_complain(r, "Error while executing groups command : ");
 }
 
-int names_groups(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_groups_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

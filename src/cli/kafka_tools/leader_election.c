@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "api/elect_leaders.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/reassign.h"
 #include "kafka/wire/kerr.h"
 
@@ -175,4 +175,4 @@ static const struct tool tool = {"kafka-leader-election",
                                  "preferred replicas and unclean replicas.",
                                  options};
 
-int names_leader_election(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_leader_election_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -4,7 +4,7 @@
 
 #include "api/describe_log_dirs.h"
 #include "base/id_list.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/output.h"
 #include "kafka/wire/kerr.h"
@@ -128,4 +128,4 @@ static const struct tool_option options[] = {
 static const struct tool tool = {
     "kafka-log-dirs", "This tool helps to query log directory usage on the specified brokers.", options};
 
-int names_log_dirs(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_log_dirs_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -6,7 +6,7 @@
 #include "api/describe_quorum.h"
 #include "base/io/clock.h"
 #include "base/uuid.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/quorum_voters.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/output.h"
@@ -164,4 +164,4 @@ static bool run(struct tool_run *r) {
     return ask(r, &q) && (brief ? status(r, &q) : replication(r, &q));
 }
 
-int names_metadata_quorum(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_metadata_quorum_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -8,7 +8,7 @@
 #include "base/random.h"
 #include "base/uuid.h"
 #include "cli/input.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/perf.h"
 
 enum { SAMPLES = 500000, FLUSH_MS = 1000, PAYLOADS_MAX = 256 << 20, TRANSACTION_MS = 3000 };
@@ -330,4 +330,4 @@ static const struct tool tool = {"kafka-producer-perf-test",
                                  "This tool is used to verify the producer performance.", options,
                                  .argparse = true};
 
-int names_producer_perf(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_producer_perf_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

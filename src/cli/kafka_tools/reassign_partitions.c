@@ -6,7 +6,7 @@
 #include "api/alter_partition_reassignments.h"
 #include "base/io/clock.h"
 #include "base/random.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/reassign.h"
 #include "cli/output.h"
 #include "kafka/wire/kerr.h"
@@ -548,4 +548,4 @@ static const struct tool_option options[] = {
 static const struct tool tool = {"kafka-reassign-partitions",
                                  "This tool helps to move topic partitions between replicas.", options};
 
-int names_reassign_partitions(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_reassign_partitions_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -8,7 +8,7 @@
 #include "api/fetch.h"
 #include "base/io/clock.h"
 #include "base/java/regex.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/perf.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/records/kafka.h"
@@ -281,4 +281,4 @@ static const struct tool tool = {"kafka-replica-verification",
                                  "Validate that all replicas for a set of topics have the same data.",
                                  options};
 
-int names_replica_verification(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_replica_verification_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -17,7 +17,7 @@
 #include "base/mem.h"
 #include "base/strbuf.h"
 #include "cli/cli.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/outside.h"
 #include "kafka/config/properties.h"
@@ -52,7 +52,7 @@ static int detach(const char *command) {
     return 0;
 }
 
-int names_server_start(int argc, char **argv) {
+int kafka_server_start_main(int argc, char **argv) {
     bool background = argc > 1 && !strcmp(argv[1], "-daemon");
     char *command = argv[0];
     if (argc < 2) {
@@ -194,7 +194,7 @@ static int signal_number(const char *name) {
     return 0;
 }
 
-int names_server_stop(int argc, char **argv) {
+int kafka_server_stop_main(int argc, char **argv) {
     const char *name = getenv("SIGNAL");
     struct wanted w = {0};
     int number = signal_number(name && *name ? name : "TERM"), status = 0;

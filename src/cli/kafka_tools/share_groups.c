@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "api/share_group_describe.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/group_tool.h"
-#include "cli/kafka_tools/names.h"
 #include "cli/manage/share.h"
 #include "cli/terminal.h"
 #include "kafka/wire/kerr.h"
@@ -416,4 +416,4 @@ static const struct tool_option options[] = {
 static const struct tool tool = {
     "kafka-share-groups", "This tool helps to list, describe, reset and delete share groups.", options};
 
-int names_share_groups(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_share_groups_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -4,15 +4,15 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 
-int names_storage(int argc, char **argv) {
+int kafka_storage_main(int argc, char **argv) {
     if (argc > 1 && (!strcmp(argv[1], "version-mapping") || !strcmp(argv[1], "feature-dependencies"))) {
         for (int i = 2; i < argc; i++) {
             if (!strcmp(argv[i], "-r")) argv[i] = (char *)"--release-version";
             if (!strcmp(argv[i], "-f")) argv[i] = (char *)"--feature";
         }
-        return names_features(argc, argv);
+        return kafka_features_main(argc, argv);
     }
     argv[0] = (char *)"storage";
     return cli_storage(argc, argv) == CLI_DONE ? 0 : 1;

@@ -4,7 +4,7 @@
 
 #include "api/leave_group.h"
 #include "cli/input.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/streams_groups.h"
 #include "cli/kafka_tools/topics.h"
 
@@ -378,4 +378,4 @@ static const struct tool tool = {"kafka-streams-application-reset",
                                  "too, and try --dry-run first.",
                                  options};
 
-int names_streams_application_reset(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_streams_application_reset_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

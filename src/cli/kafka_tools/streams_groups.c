@@ -5,7 +5,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
 #include "kafka/wire/kerr.h"
 
@@ -330,4 +330,4 @@ static const struct tool_option options[] = {
 static const struct tool tool = {"kafka-streams-groups",
                                  "This tool helps to list, or describe streams groups.", options};
 
-int names_streams_groups(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_streams_groups_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

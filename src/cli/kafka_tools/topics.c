@@ -7,7 +7,7 @@
 #include "api/create_topics.h"
 #include "base/java/regex.h"
 #include "base/uuid.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
@@ -392,4 +392,4 @@ static bool run(struct tool_run *r) {
            (act(r) || tool_complain(r, "Error while executing topic command : "));
 }
 
-int names_topics(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_topics_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

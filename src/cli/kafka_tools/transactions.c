@@ -4,7 +4,7 @@
 
 #include "api/init_producer_id.h"
 #include "base/io/clock.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/manage/txn.h"
 #include "cli/output.h"
@@ -273,4 +273,4 @@ static bool run(struct tool_run *r) {
     return commands[i].run(r);
 }
 
-int names_transactions(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_transactions_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "cli/kafka_tools/console.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/verifiable.h"
 #include "cli/records/kafka.h"
 
@@ -232,4 +232,4 @@ static const struct tool tool = {"verifiable-consumer",
                                  "messages, and offsets committed) as JSON objects to STDOUT.",
                                  options, .argparse = true};
 
-int names_verifiable_consumer(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_verifiable_consumer_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

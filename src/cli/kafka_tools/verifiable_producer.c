@@ -5,7 +5,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/perf.h"
 #include "cli/kafka_tools/verifiable.h"
 #include "cli/records/kafka.h"
@@ -152,4 +152,4 @@ static const struct tool tool = {
     "\"send\" request, making externally visible which messages have been acked and which have not.",
     options, .argparse = true};
 
-int names_verifiable_producer(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_verifiable_producer_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 #include "cli/kafka_tools/configs.h"
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/share_tool.h"
 #include "cli/kafka_tools/verifiable.h"
 #include "cli/records/kafka.h"
@@ -161,4 +161,4 @@ static const struct tool tool = {
     "(e.g. share consumer startup, received messages, and offsets acknowledged) as JSON objects to STDOUT.",
     options, .argparse = true};
 
-int names_verifiable_share_consumer(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }
+int kafka_verifiable_share_consumer_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

@@ -15,7 +15,7 @@
 #include "kafka/wire/kerr.h"
 #include "services/alerts/board.h"
 #include "services/alerts/ledger.h"
-#include "services/alerts/pulse.h"
+#include "services/alerts/prober.h"
 #include "services/alerts/survey.h"
 
 enum {
@@ -71,8 +71,8 @@ static int end(struct session *s, int status) {
 static void keep_quiet(struct admin *a, const char *line) {}
 
 static int look(struct cli *c, struct session *s, struct judge *j, const char **notice) {
-    struct pulser *pulser = pulser_create(admin_bootstrap(c), s->admin.security, PATIENCE_MS);
-    const struct pulse *p = pulse_take(pulser, 0);
+    struct prober *prober = prober_create(admin_bootstrap(c), s->admin.security, PATIENCE_MS);
+    const struct probe_result *p = prober_run(prober, 0);
     struct moment now = {clock_mono_ms(), clock_wall_ms()};
     struct group_choice groups = {.any = true};
     struct surveyor surveyor;
@@ -82,7 +82,7 @@ static int look(struct cli *c, struct session *s, struct judge *j, const char **
         j->values[i] = s->book.values[i];
         groups.all |= (alert_rules[i].flags & RULE_GROUPS) && j->values[i].all;
     }
-    judge_pulse(j, p, now);
+    judge_probe(j, p, now);
     surveyor_init(&surveyor);
     s->admin.fail = keep_quiet; /* about single groups */
     bool failed = p->reached && survey_take(&surveyor, &s->admin, p->nodes, p->nodes_n, &groups, &seen);
@@ -90,7 +90,7 @@ static int look(struct cli *c, struct session *s, struct judge *j, const char **
     if (p->reached && !failed) judge_survey(j, &seen, now);
     *notice = surveyor_notice(&surveyor);
     surveyor_free(&surveyor);
-    pulser_free(pulser);
+    prober_free(prober);
     return failed ? cli_fail("the topics cannot be listed: %s", client_why(s->admin.client)) : 0;
 }
 

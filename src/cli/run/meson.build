@@ -1,1 +1,1 @@
-sources += files('server.c', 'sim.c', 'test_server.c', 'web.c', 'web_keeper.c')
+sources += files('server.c', 'sim.c', 'test_server.c', 'web.c', 'web_supervisor.c')

@@ -11,7 +11,7 @@
 #include "cli/input.h"
 #include "cli/outside.h"
 #include "cli/run/test_server.h"
-#include "cli/run/web_keeper.h"
+#include "cli/run/web_supervisor.h"
 #include "kafka/config/config.h"
 #include "node/server/lifecycle/lifecycle.h"
 #include "node/server/node.h"
@@ -74,11 +74,11 @@ static int serve(struct config *c, bool has_file) {
     int number;
     server_block_signals(&signals);
     if (server_start(c, has_file, &served)) return CLI_FAILED;
-    struct web_keeper *web = web_keeper_start(served.node->config);
+    struct web_supervisor *web = web_supervisor_start(served.node->config);
     sigwait(&signals, &number);
     LOG_INFO("server", "stopping (%s)", strsignal(number));
     supervisor_tell("STOPPING=1");
-    web_keeper_stop(web);
+    web_supervisor_stop(web);
     server_stop(&served);
     return CLI_DONE;
 }

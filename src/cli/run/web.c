@@ -14,7 +14,7 @@
 #include "cli/client_config.h"
 #include "cli/outside.h"
 #include "cli/run/web.h"
-#include "cli/run/web_keeper.h"
+#include "cli/run/web_supervisor.h"
 #include "services/web_process.h"
 
 enum { SENTENCE_MAX = 8 << 10, KEPT_MEMORY = 1 << 30 };

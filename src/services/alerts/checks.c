@@ -61,12 +61,12 @@ static const struct trend *follow(struct look *l, const struct subject *s, int64
 /* ---- nodes ---- */
 
 void check_unreachable(struct look *l) {
-    if (!l->pulse->reached) look_found(l, &(struct subject){0}, "no broker answers", l->pulse->why, NULL);
+    if (!l->probe->reached) look_found(l, &(struct subject){0}, "no broker answers", l->probe->why, NULL);
 }
 
 void check_no_controller(struct look *l) {
-    l->is_blind = !l->pulse->reached;
-    if (l->is_blind || l->pulse->quorum != QUORUM_SILENT) return;
+    l->is_blind = !l->probe->reached;
+    if (l->is_blind || l->probe->quorum != QUORUM_SILENT) return;
     look_found(l, &(struct subject){0}, "no active controller answers",
                "a majority of the controllers is down or cut off, so no leader is elected and nothing can be "
                "changed",
@@ -74,16 +74,16 @@ void check_no_controller(struct look *l) {
 }
 
 void check_two_controllers(struct look *l) {
-    l->is_blind = !l->pulse->reached;
-    for (int i = 0; i < l->pulse->nodes_n; i++) {
-        const struct seen_node *n = &l->pulse->nodes[i];
+    l->is_blind = !l->probe->reached;
+    for (int i = 0; i < l->probe->nodes_n; i++) {
+        const struct seen_node *n = &l->probe->nodes[i];
         if (!n->strays) continue;
         look_found(
             l, &(struct subject){0}, "two controllers act as the active one",
             look_text(l,
                       "broker %d follows controller %d, but controller %d has replaced it: the network "
                       "is split, or the nodes disagree on the voters",
-                      n->id, n->old_controller, l->pulse->controller),
+                      n->id, n->old_controller, l->probe->controller),
             look_text(l, "ottla cluster quorum  # and restart controller %d", n->old_controller));
         return;
     }
@@ -91,9 +91,9 @@ void check_two_controllers(struct look *l) {
 
 void check_node_down(struct look *l) {
     /* Only the active controller knows about nodes that are no brokers. */
-    l->is_blind = !l->pulse->reached || l->pulse->quorum == QUORUM_SILENT;
-    for (int i = 0; i < l->pulse->nodes_n; i++) {
-        const struct seen_node *n = &l->pulse->nodes[i];
+    l->is_blind = !l->probe->reached || l->probe->quorum == QUORUM_SILENT;
+    for (int i = 0; i < l->probe->nodes_n; i++) {
+        const struct seen_node *n = &l->probe->nodes[i];
         const char *cause = n->fenced ? "the controller has fenced it: it has stopped, or sends no heartbeats"
                             : n->reply == REPLY_MISSING ? n->why
                             : n->late                   ? "it does not fetch from the active controller"
@@ -108,9 +108,9 @@ void check_node_down(struct look *l) {
 }
 
 void check_certificate(struct look *l) {
-    l->is_blind = !l->pulse->reached;
-    for (int i = 0; i < l->pulse->nodes_n; i++) {
-        const struct seen_node *n = &l->pulse->nodes[i];
+    l->is_blind = !l->probe->reached;
+    for (int i = 0; i < l->probe->nodes_n; i++) {
+        const struct seen_node *n = &l->probe->nodes[i];
         if (n->reply != REPLY_CAME) blind_to_node(l, n->id);
         if (n->reply != REPLY_CAME || !n->certificate_end || n->certificate_days >= l->values->threshold)
             continue;

@@ -216,8 +216,8 @@ static void run_rules(struct judge *j, enum rule_source source, struct look comm
     }
 }
 
-void judge_pulse(struct judge *j, const struct pulse *p, struct moment now) {
-    run_rules(j, FROM_PULSE, (struct look){.pulse = p, .now = now});
+void judge_probe(struct judge *j, const struct probe_result *p, struct moment now) {
+    run_rules(j, FROM_PROBE, (struct look){.probe = p, .now = now});
 }
 
 void judge_survey(struct judge *j, const struct survey *s, struct moment now) {

@@ -46,7 +46,7 @@ struct judge {
 void judge_init(struct judge *j, uint64_t seed);
 void judge_free(struct judge *j);
 /* Runs the rules of that source. now: when the look began. Borrows nothing. */
-void judge_pulse(struct judge *j, const struct pulse *p, struct moment now);
+void judge_probe(struct judge *j, const struct probe_result *p, struct moment now);
 void judge_survey(struct judge *j, const struct survey *s, struct moment now);
 /* The earliest time (monotonic) at which another look of that source may change an alert that is on its way
  * to firing or to clearing; INT64_MAX: there is none. */
@@ -68,7 +68,7 @@ bool judge_is_over(const struct judge *j, const struct alert *a, int64_t since_m
 /* ---- for the rules' functions ---- */
 
 struct look {
-    const struct pulse *pulse; /* by the rule's source */
+    const struct probe_result *probe; /* by the rule's source */
     const struct survey *survey;
     const struct rule_values *values;
     struct moment now;

@@ -1,4 +1,4 @@
 sources += files(
-  'advice.c', 'alert.c', 'board.c', 'book.c', 'checks.c', 'judge.c', 'ledger.c', 'options.c', 'pulse.c', 'receiver.c',
+  'advice.c', 'alert.c', 'board.c', 'book.c', 'checks.c', 'judge.c', 'ledger.c', 'options.c', 'prober.c', 'receiver.c',
   'rules.c', 'store.c', 'survey.c', 'survey_groups.c', 'watch.c',
 )

@@ -7,7 +7,7 @@
 
 enum { RULES = 21, SETTING_TEXT = 24 };
 
-enum rule_source { FROM_PULSE, FROM_SURVEY };
+enum rule_source { FROM_PROBE, FROM_SURVEY };
 
 struct rule_values {
     enum severity severity;

@@ -1,12 +1,12 @@
 /* What a client can see of a cluster: all that the rules judge. Plain data, so that a test can make it up.
- * The pulse is cheap and taken often; the survey grows with the cluster and is taken seldom. */
+ * The probe is cheap and taken often; the survey grows with the cluster and is taken seldom. */
 #ifndef OTTLA_SERVICES_ALERTS_SEEN_H
 #define OTTLA_SERVICES_ALERTS_SEEN_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* ---- the pulse ---- */
+/* ---- the probe ---- */
 
 enum node_reply { REPLY_UNKNOWN, REPLY_CAME, REPLY_MISSING };
 
@@ -26,7 +26,7 @@ struct seen_node {
 
 enum quorum_reply { QUORUM_SILENT, QUORUM_ANSWERS, QUORUM_HIDDEN /* by the ACLs, or there is none */ };
 
-struct pulse {
+struct probe_result {
     bool reached;    /* some broker answers; otherwise only `why` is set */
     const char *why; /* the last failure */
     enum quorum_reply quorum;

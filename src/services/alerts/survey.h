@@ -49,7 +49,7 @@ void surveyor_free(struct surveyor *s);
 /* What an operator should mend, by the last survey: a static text, or NULL. */
 const char *surveyor_notice(const struct surveyor *s);
 
-/* nodes: of a recent pulse; only those that have answered are asked. The result is in the asker's arena. 0,
+/* nodes: of a recent probe; only those that have answered are asked. The result is in the asker's arena. 0,
  * or ADMIN_FAILED if the topics cannot be listed; what else fails is marked as unknown in the result. */
 int survey_take(struct surveyor *s, struct admin *a, const struct seen_node *nodes, int nodes_n,
                 const struct group_choice *groups, struct survey *out);

@@ -1,6 +1,6 @@
 /* Each thread blocks on something else, so that none of them delays the others:
  *
- *   pulse     the nodes, once an interval
+ *   probe     the nodes, once an interval
  *   survey    partitions, disks and groups, every 15 intervals, and sooner after a node has come or gone
  *   keeper    the topic: reads it, updates the ledgers, writes leases and notes
  *   courier   one for each receiver
@@ -20,7 +20,7 @@
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/options.h"
-#include "services/alerts/pulse.h"
+#include "services/alerts/prober.h"
 #include "services/alerts/survey.h"
 
 enum {
@@ -69,15 +69,15 @@ struct watch {
     int threads_n;
     atomic_bool closing;
     struct mutex lock;
-    struct cond pulse_due, survey_due, keeper_due, delivery_due, caught_up;
+    struct cond probe_due, survey_due, keeper_due, delivery_due, caught_up;
 
     struct judge judge;
     struct book book;
     struct courier couriers[RECEIVERS_MAX];
     int couriers_n;
 
-    /* from the pulse */
-    bool has_pulse;
+    /* from the probe */
+    bool has_probe;
     char *addresses, *cluster;
     struct seen_node *nodes; /* only their ids and replies */
     int nodes_n;
@@ -177,9 +177,9 @@ static void asker_free(struct asker *k) {
     free(k->addresses);
 }
 
-/* ---- the pulse ---- */
+/* ---- the probe ---- */
 
-static void keep_pulse(struct watch *w, const struct pulser *pulser, const struct pulse *p,
+static void keep_probe(struct watch *w, const struct prober *prober, const struct probe_result *p,
                        int64_t began_ms) {
     bool has_changed = w->nodes_n != p->nodes_n, is_first = !w->cluster;
     for (int i = 0; !has_changed && i < p->nodes_n; i++)
@@ -193,16 +193,16 @@ static void keep_pulse(struct watch *w, const struct pulser *pulser, const struc
         w->unsettled = is_first ? 0 : 2;
         cond_signal(&w->survey_due);
     }
-    if (*pulser_cluster(pulser)) set_text(&w->cluster, pulser_cluster(pulser));
-    if (set_text(&w->addresses, *pulser_addresses(pulser) ? pulser_addresses(pulser) : NULL)) wake_keeper(w);
-    w->has_pulse = true;
+    if (*prober_cluster(prober)) set_text(&w->cluster, prober_cluster(prober));
+    if (set_text(&w->addresses, *prober_addresses(prober) ? prober_addresses(prober) : NULL)) wake_keeper(w);
+    w->has_probe = true;
     w->headless_ms = p->reached && p->quorum != QUORUM_SILENT ? INT64_MAX : sooner(w->headless_ms, began_ms);
 }
 
-static void *take_pulses(void *arg) {
+static void *take_probes(void *arg) {
     struct watch *w = arg;
-    struct pulser *pulser =
-        pulser_create(w->options.bootstrap, w->options.security, (int)w->options.timeout_ms);
+    struct prober *prober =
+        prober_create(w->options.bootstrap, w->options.security, (int)w->options.timeout_ms);
     int64_t interval = w->options.interval_ms;
     mutex_lock(&w->lock);
     for (unsigned n = 1; !w->closing; n++) {
@@ -210,16 +210,16 @@ static void *take_pulses(void *arg) {
         int64_t days = w->judge.values[rule_find("CertificateExpiring")].threshold;
         mutex_unlock(&w->lock);
         if (n % SURVEY == 0) alerts_options_follow(&w->options);
-        const struct pulse *p = pulse_take(pulser, days);
+        const struct probe_result *p = prober_run(prober, days);
         mutex_lock(&w->lock);
-        keep_pulse(w, pulser, p, began.mono_ms);
-        judge_pulse(&w->judge, p, began);
-        int64_t due = sooner(began.mono_ms + interval, judge_due(&w->judge, FROM_PULSE));
-        while (wait_until(w, &w->pulse_due,
+        keep_probe(w, prober, p, began.mono_ms);
+        judge_probe(&w->judge, p, began);
+        int64_t due = sooner(began.mono_ms + interval, judge_due(&w->judge, FROM_PROBE));
+        while (wait_until(w, &w->probe_due,
                           due > began.mono_ms + interval / 2 ? due : began.mono_ms + interval / 2)) {}
     }
     mutex_unlock(&w->lock);
-    pulser_free(pulser);
+    prober_free(prober);
     return NULL;
 }
 
@@ -435,7 +435,7 @@ static void *keep(void *arg) {
         if (k.is_last && (!w->has_topic || w->failing_ms != INT64_MAX)) break;
         w->has_work = false;
         w->rounds_begun++;
-        if (w->has_pulse) keep_once(&k);
+        if (w->has_probe) keep_once(&k);
         w->rounds_ended++;
         cond_broadcast(&w->caught_up);
     }
@@ -507,7 +507,7 @@ static void *carry(void *arg) {
 /* ---- the web process's side ---- */
 
 #define EACH_COND(w)                                                                                         \
-    { &(w)->pulse_due, &(w)->survey_due, &(w)->keeper_due, &(w)->delivery_due, &(w)->caught_up }
+    { &(w)->probe_due, &(w)->survey_due, &(w)->keeper_due, &(w)->delivery_due, &(w)->caught_up }
 enum { CONDS = 5 };
 
 static int start(struct watch *w, const char *name, void *(*run)(void *arg), void *arg) {
@@ -527,7 +527,7 @@ static int start_all(struct watch *w) {
     }
     mutex_lock(&w->lock);
     int err = start(w, "alerts-keeper", keep, w); /* the first to start is the last to end */
-    if (!err) err = start(w, "alerts-pulse", take_pulses, w);
+    if (!err) err = start(w, "alerts-probe", take_probes, w);
     if (!err) err = start(w, "alerts-survey", take_surveys, w);
     for (int i = 0; !err && i < w->couriers_n; i++) err = start(w, "alerts-courier", carry, &w->couriers[i]);
     mutex_unlock(&w->lock);

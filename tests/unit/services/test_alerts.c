@@ -33,7 +33,7 @@ static struct {
     struct seen_topic topics[TOPICS];
     struct seen_position position;
     struct seen_reader reader;
-    struct pulse pulse;
+    struct probe_result probe;
     struct survey survey;
     void (*each_second)(void);
     bool receiver_is_down;
@@ -67,7 +67,7 @@ static void be_well(void) {
     w.topics[0] = (struct seen_topic){"orders", .partitions = 1, .offline_replicas = "", .refusing_lack = ""};
     w.position = (struct seen_position){0, 10, 10};
     w.reader = (struct seen_reader){"billing", "orders", .positions = &w.position, .positions_n = 1};
-    w.pulse = (struct pulse){true, "refused", QUORUM_ANSWERS, 1, w.nodes, 2};
+    w.probe = (struct probe_result){true, "refused", QUORUM_ANSWERS, 1, w.nodes, 2};
     w.survey = (struct survey){&w.broker, &w.disk, w.topics, &w.reader, 1, 1, 1, 1, true};
     w.each_second = NULL;
 }
@@ -149,8 +149,8 @@ static void deliver(struct door *d) {
 }
 
 static void look(struct door *d) {
-    judge_pulse(&d->judge, &w.pulse, (struct moment){w.now, w.now});
-    if (w.now < d->survey_ms || !w.pulse.reached) return;
+    judge_probe(&d->judge, &w.probe, (struct moment){w.now, w.now});
+    if (w.now < d->survey_ms || !w.probe.reached) return;
     judge_survey(&d->judge, &w.survey, (struct moment){w.now, w.now});
     d->survey_ms = w.now + 30 * SECOND;
 }
@@ -185,8 +185,8 @@ static void silence(const char *rule, struct subject subject, const char *durati
 
 static void fault(int which) {
     switch (which) {
-    case 0: w.pulse = (struct pulse){.why = "refused"}; break;
-    case 1: w.pulse.quorum = QUORUM_SILENT; break;
+    case 0: w.probe = (struct probe_result){.why = "refused"}; break;
+    case 1: w.probe.quorum = QUORUM_SILENT; break;
     case 2: w.nodes[1].strays = true; break;
     case 3: w.nodes[1].fenced = true; break;
     case 4: w.nodes[1] = (struct seen_node){2, true, .reply = REPLY_MISSING, .why = "refused"}; break;

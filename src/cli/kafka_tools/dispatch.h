@@ -1,8 +1,8 @@
 /* Kafka's command line tools under their own names: options, output and exit status are those of the tools of
  * Apache Kafka 4.3.1 (org.apache.kafka.tools, kafka.admin, kafka.tools), so that existing scripts work.
  * docs/kafka-names.md lists the differences. */
-#ifndef OTTLA_CLI_KAFKA_TOOLS_NAMES_H
-#define OTTLA_CLI_KAFKA_TOOLS_NAMES_H
+#ifndef OTTLA_CLI_KAFKA_TOOLS_DISPATCH_H
+#define OTTLA_CLI_KAFKA_TOOLS_DISPATCH_H
 
 #include <stdbool.h>
 
@@ -12,8 +12,8 @@
 
 /* If ottla was started by one of Kafka's names (argv[0], with or without a path and .sh), runs that tool and
  * returns true with its exit status. */
-bool names_run(int argc, char **argv, int *status);
+bool kafka_tools_dispatch(int argc, char **argv, int *status);
 /* `ottla install-kafka-names DIR`: makes links with the names of the tools. */
-int names_install(int argc, char **argv);
+int kafka_tools_install(int argc, char **argv);
 
 #endif

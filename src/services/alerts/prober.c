@@ -1,4 +1,4 @@
-/* A pulse has three steps:
+/* A probe has three steps:
  *   1. All open connections get an ApiVersions request at once, so that brokers that hang share one timeout.
  *   2. Closed connections are opened, for as long as there is time. The others have their turn next time.
  *   3. One broker, another one each time, is asked for the quorum and for the list of brokers. A broker that
@@ -6,7 +6,7 @@
  *
  * Between the last two, brokers that are new or due are asked for their certificates.
  * The bootstrap servers are asked only while no known broker answers. */
-#include "services/alerts/pulse.h"
+#include "services/alerts/prober.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,9 +30,9 @@ enum {
     BROKERS_MAX = 4096,
     ADDRESSES = 16,
     LISTENER_TEXT = 64,
-    /* Certificates are looked at after this many pulses. Apache Kafka shows them only to a new connection. */
-    TLS_PULSES = 1800,
-    EXPIRING_PULSES = 30,
+    /* Certificates are looked at after this many probes. Apache Kafka shows them only to a new connection. */
+    TLS_PROBES = 1800,
+    EXPIRING_PROBES = 30,
     LISTS_FENCED = 2, /* the version of DescribeCluster */
 };
 
@@ -43,11 +43,11 @@ struct broker {
     char certificate_end[AUTHORITY_DATE], certificate_listener[LISTENER_TEXT];
     enum { UNASKED, TELLS, SHOWS_ONE } certificates; /* it tells those of all its listeners, or not */
     int64_t listed_ms;
-    int age;    /* of what is known of its certificates, in pulses */
-    bool hangs; /* it has used up its patience in this pulse */
+    int age;    /* of what is known of its certificates, in probes */
+    bool hangs; /* it has used up its patience in this probe */
 };
 
-struct pulser {
+struct prober {
     const char *bootstrap;
     struct client_security *security;
     int timeout_ms;
@@ -60,14 +60,14 @@ struct pulser {
     int64_t hidden_until_ms;
     char cluster[64], why[CLIENT_WHY_MAX];
     struct strbuf addresses;
-    struct arena arena; /* of one pulse */
-    struct pulse pulse;
+    struct arena arena; /* of one probe */
+    struct probe_result probe;
 };
 
 static const char client_id[] = "ottla-alerts";
 
-struct pulser *pulser_create(const char *bootstrap, struct client_security *security, int timeout_ms) {
-    struct pulser *p = xcalloc(1, sizeof *p);
+struct prober *prober_create(const char *bootstrap, struct client_security *security, int timeout_ms) {
+    struct prober *p = xcalloc(1, sizeof *p);
     p->bootstrap = bootstrap;
     p->security = security;
     p->timeout_ms = timeout_ms;
@@ -81,7 +81,7 @@ static void free_broker(struct broker *b) {
     free(b);
 }
 
-void pulser_free(struct pulser *p) {
+void prober_free(struct prober *p) {
     if (!p) return;
     for (int i = 0; i < p->n; i++) free_broker(p->brokers[i]);
     free(p->brokers);
@@ -91,12 +91,12 @@ void pulser_free(struct pulser *p) {
     free(p);
 }
 
-const char *pulser_addresses(const struct pulser *p) { return strbuf_str(&p->addresses); }
-const char *pulser_cluster(const struct pulser *p) { return p->cluster; }
+const char *prober_addresses(const struct prober *p) { return strbuf_str(&p->addresses); }
+const char *prober_cluster(const struct prober *p) { return p->cluster; }
 
 /* ---- the list of brokers ---- */
 
-static struct broker *broker_of(struct pulser *p, int32_t id) {
+static struct broker *broker_of(struct prober *p, int32_t id) {
     int at = 0;
     while (at < p->n && p->brokers[at]->seen.id < id) at++;
     if (at < p->n && p->brokers[at]->seen.id == id) return p->brokers[at];
@@ -115,7 +115,7 @@ static void reset_broker(struct broker *b, bool fenced) {
 }
 
 /* Before Kafka 4.0 a fenced broker just vanishes from the list, so it counts as fenced for a day. */
-static void keep_list(struct pulser *p, const struct describe_cluster_response *r, int version) {
+static void keep_list(struct prober *p, const struct describe_cluster_response *r, int version) {
     int64_t now = clock_mono_ms();
     int kept = 0;
     if (!kstr_is(r->cluster_id, p->cluster)) p->epoch = 0;
@@ -153,7 +153,7 @@ static struct describe_cluster_request list_request(void) {
 }
 
 /* Returns whether one of them has answered. */
-static bool ask_bootstrap(struct pulser *p) {
+static bool ask_bootstrap(struct prober *p) {
     struct describe_cluster_request q = list_request();
     struct describe_cluster_response r;
     struct client_call call = {
@@ -179,7 +179,7 @@ static void note_reply(struct broker *b, int err) {
     if (err) b->seen.strays = false;
 }
 
-static void ping_all(struct pulser *p, int64_t expiring_days) {
+static void ping_all(struct prober *p, int64_t expiring_days) {
     struct api_versions_request q;
     struct api_versions_response r;
     int64_t deadline = clock_mono_ms() + p->timeout_ms;
@@ -187,9 +187,9 @@ static void ping_all(struct pulser *p, int64_t expiring_days) {
     for (int i = 0; i < p->n; i++) {
         struct broker *b = p->brokers[i];
         b->hangs = false;
-        b->age += client_connection_is_open(&b->connection) && b->age <= TLS_PULSES;
+        b->age += client_connection_is_open(&b->connection) && b->age <= TLS_PROBES;
         if (b->seen.certificate_end && b->certificates != TELLS &&
-            b->age > (b->seen.certificate_days < expiring_days ? EXPIRING_PULSES : TLS_PULSES))
+            b->age > (b->seen.certificate_days < expiring_days ? EXPIRING_PROBES : TLS_PROBES))
             client_connection_close(&b->connection);
         if (client_connection_is_open(&b->connection))
             client_send(&b->connection, API_API_VERSIONS, 0, &q, deadline);
@@ -202,7 +202,7 @@ static void ping_all(struct pulser *p, int64_t expiring_days) {
     }
 }
 
-static void open_one(const struct pulser *p, struct broker *b) {
+static void open_one(const struct prober *p, struct broker *b) {
     int err = client_connection_open(&b->connection, &b->address, clock_mono_ms() + p->timeout_ms);
     if (err) client_connection_close(&b->connection);
     note_reply(b, err);
@@ -217,7 +217,7 @@ static void open_one(const struct pulser *p, struct broker *b) {
 }
 
 /* Returns whether any broker is connected. */
-static bool open_closed(struct pulser *p) {
+static bool open_closed(struct prober *p) {
     int64_t end = clock_mono_ms() + p->timeout_ms;
     bool any = false;
     for (int i = 0; i < p->n && clock_mono_ms() < end; i++) {
@@ -231,7 +231,7 @@ static bool open_closed(struct pulser *p) {
 /* ---- the controller ---- */
 
 /* 0, or as client_exchange. */
-static int ask(struct pulser *p, struct broker *b, int16_t key, const void *request, void *response) {
+static int ask(struct prober *p, struct broker *b, int16_t key, const void *request, void *response) {
     int version = client_version(&b->connection, key, -1);
     return version < 0 ? version
                        : client_exchange(&b->connection, key, (int16_t)version, request, response, &p->arena,
@@ -239,7 +239,7 @@ static int ask(struct pulser *p, struct broker *b, int16_t key, const void *requ
 }
 
 /* A broker of ottla also tells those of the listeners that this client does not connect to. */
-static void ask_certificates(struct pulser *p, struct broker *b) {
+static void ask_certificates(struct prober *p, struct broker *b) {
     struct describe_causes_request q;
     struct describe_causes_response r;
     describe_causes_request_init(&q);
@@ -260,18 +260,18 @@ static void ask_certificates(struct pulser *p, struct broker *b) {
     }
 }
 
-static void ask_all_certificates(struct pulser *p) {
+static void ask_all_certificates(struct prober *p) {
     int64_t end = clock_mono_ms() + p->timeout_ms;
     for (int i = 0; i < p->n && clock_mono_ms() < end; i++) {
         struct broker *b = p->brokers[i];
         if (client_connection_is_open(&b->connection) &&
-            (b->certificates == UNASKED || (b->certificates == TELLS && b->age > EXPIRING_PULSES)))
+            (b->certificates == UNASKED || (b->certificates == TELLS && b->age > EXPIRING_PROBES)))
             ask_certificates(p, b);
     }
 }
 
 /* An answer with an epoch that is older than one before proves that two controllers have been active. */
-static enum quorum_reply ask_quorum(struct pulser *p, struct broker *b, struct quorum_view *q) {
+static enum quorum_reply ask_quorum(struct prober *p, struct broker *b, struct quorum_view *q) {
     struct quorum_question question;
     if (clock_mono_ms() < p->hidden_until_ms) return QUORUM_HIDDEN;
     quorum_begin(&question, q);
@@ -294,7 +294,7 @@ static enum quorum_reply ask_quorum(struct pulser *p, struct broker *b, struct q
     return QUORUM_ANSWERS;
 }
 
-static struct broker *next_connected(struct pulser *p) {
+static struct broker *next_connected(struct prober *p) {
     for (int i = 0; i < p->n; i++) {
         struct broker *b = p->brokers[p->to_ask++ % (unsigned)p->n];
         if (client_connection_is_open(&b->connection)) return b;
@@ -302,7 +302,7 @@ static struct broker *next_connected(struct pulser *p) {
     return NULL;
 }
 
-static enum quorum_reply ask_around(struct pulser *p, struct quorum_view *q) {
+static enum quorum_reply ask_around(struct prober *p, struct quorum_view *q) {
     struct describe_cluster_request list = list_request();
     struct describe_cluster_response r;
     enum quorum_reply reply = QUORUM_SILENT;
@@ -329,52 +329,52 @@ static enum quorum_reply ask_around(struct pulser *p, struct quorum_view *q) {
 
 /* ---- the result ---- */
 
-static void add_voters(struct pulse *pulse, const struct quorum_view *q) {
+static void add_voters(struct probe_result *probe, const struct quorum_view *q) {
     for (int32_t i = 0; i < q->metadata->current_voters_n; i++) {
         const struct describe_quorum_response_replica_state *v = &q->metadata->current_voters[i];
         int at = 0;
-        while (at < pulse->nodes_n && pulse->nodes[at].id != v->replica_id) at++;
-        if (at == pulse->nodes_n) pulse->nodes[pulse->nodes_n++] = (struct seen_node){.id = v->replica_id};
-        pulse->nodes[at].is_voter = true;
-        pulse->nodes[at].late = v != q->leader && v->last_fetch_timestamp < quorum_now(q) - LATE_MS;
+        while (at < probe->nodes_n && probe->nodes[at].id != v->replica_id) at++;
+        if (at == probe->nodes_n) probe->nodes[probe->nodes_n++] = (struct seen_node){.id = v->replica_id};
+        probe->nodes[at].is_voter = true;
+        probe->nodes[at].late = v != q->leader && v->last_fetch_timestamp < quorum_now(q) - LATE_MS;
     }
 }
 
-static void list_nodes(struct pulser *p, const struct quorum_view *q) {
-    struct pulse *pulse = &p->pulse;
+static void list_nodes(struct prober *p, const struct quorum_view *q) {
+    struct probe_result *probe = &p->probe;
     int32_t voters = q ? q->metadata->current_voters_n : 0;
-    pulse->nodes = arena_calloc(&p->arena, (size_t)p->n + (size_t)voters + 1, sizeof *pulse->nodes);
-    for (int i = 0, named = 0; pulse->nodes && i < p->n; i++) {
+    probe->nodes = arena_calloc(&p->arena, (size_t)p->n + (size_t)voters + 1, sizeof *probe->nodes);
+    for (int i = 0, named = 0; probe->nodes && i < p->n; i++) {
         const struct broker *b = p->brokers[i];
-        pulse->nodes[pulse->nodes_n++] = b->seen;
+        probe->nodes[probe->nodes_n++] = b->seen;
         if (b->seen.reply == REPLY_CAME && named++ < ADDRESSES)
             strbuf_addf(&p->addresses, strchr(b->address.host, ':') ? "[%s]:%d," : "%s:%d,", b->address.host,
                         b->address.port);
     }
-    if (q && pulse->nodes) add_voters(pulse, q);
+    if (q && probe->nodes) add_voters(probe, q);
 }
 
-const struct pulse *pulse_take(struct pulser *p, int64_t expiring_days) {
+const struct probe_result *prober_run(struct prober *p, int64_t expiring_days) {
     struct quorum_view q;
     arena_reset(&p->arena);
     strbuf_reset(&p->addresses);
-    p->pulse = (struct pulse){.why = p->why, .controller = p->leader};
+    p->probe = (struct probe_result){.why = p->why, .controller = p->leader};
     ping_all(p, expiring_days);
-    p->pulse.reached = open_closed(p);
-    if (!p->pulse.reached && ask_bootstrap(p)) {
-        p->pulse.reached = open_closed(p);
+    p->probe.reached = open_closed(p);
+    if (!p->probe.reached && ask_bootstrap(p)) {
+        p->probe.reached = open_closed(p);
         snprintf(p->why, sizeof p->why,
                  "the bootstrap servers answer, but no broker does at its advertised address");
     }
-    if (!p->pulse.reached) {
+    if (!p->probe.reached) {
         p->epoch = 0; /* it may come back with empty disks */
-        return &p->pulse;
+        return &p->probe;
     }
     client_destroy(p->first);
     p->first = NULL;
     ask_all_certificates(p);
-    p->pulse.quorum = ask_around(p, &q);
-    p->pulse.controller = p->leader;
-    list_nodes(p, p->pulse.quorum == QUORUM_ANSWERS ? &q : NULL);
-    return &p->pulse;
+    p->probe.quorum = ask_around(p, &q);
+    p->probe.controller = p->leader;
+    list_nodes(p, p->probe.quorum == QUORUM_ANSWERS ? &q : NULL);
+    return &p->probe;
 }

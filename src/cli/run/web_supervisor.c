@@ -1,6 +1,6 @@
 /* The child is this program as `ottla web --kept`. Its settings go to it as a file without a name, which no
  * other user can open; its standard input is a pipe that ends with this process, however that ends. */
-#include "cli/run/web_keeper.h"
+#include "cli/run/web_supervisor.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -32,13 +32,13 @@ enum {
     NAME_MS = 1000,
 };
 
-struct web_keeper {
+struct web_supervisor {
     struct thread thread;
     struct mutex lock; /* of all that follows */
     struct cond changed;
     char *listeners, *settings;
     pid_t child; /* 0: none runs */
-    bool leaving;
+    bool stopping;
 };
 
 /* ---- settings ---- */
@@ -51,7 +51,7 @@ static void add_escaped(struct strbuf *b, const char *text) {
     }
 }
 
-static void add(struct strbuf *b, const char *name, const char *value) {
+static void add_setting(struct strbuf *b, const char *name, const char *value) {
     if (!value) return;
     add_escaped(b, name);
     strbuf_adds(b, "=");
@@ -60,7 +60,7 @@ static void add(struct strbuf *b, const char *name, const char *value) {
 }
 
 /* The listener that clients use: not the one between the brokers, if there is another. */
-static const struct listener *for_clients(const struct config *c) {
+static const struct listener *listener_for_clients(const struct config *c) {
     const struct listeners *all = config_listeners(c);
     const struct listener *found = NULL;
     for (int32_t i = 0; i < all->n; i++) {
@@ -71,7 +71,7 @@ static const struct listener *for_clients(const struct config *c) {
 }
 
 /* The first mechanism that users with passwords can use. */
-static const char *mechanism(const struct config *c, const struct listener *l) {
+static const char *password_mechanism(const struct config *c, const struct listener *l) {
     static const char *const known[] = {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"};
     const char *enabled = config_for_listener(c, l->name, NULL, CFG_SASL_ENABLED_MECHANISMS);
     for (size_t i = 0; enabled && i < sizeof known / sizeof *known; i++)
@@ -88,7 +88,7 @@ static void add_address(struct strbuf *b, const char *name, const struct listene
 
 static void add_under(struct strbuf *b, const char *prefix, const char *name, const char *value) {
     if (value) strbuf_adds(b, prefix);
-    add(b, name, value);
+    add_setting(b, name, value);
 }
 
 /* The login may be in a JAAS file, in a section that no client looks at. */
@@ -140,7 +140,7 @@ static int add_alerts(struct strbuf *b, const struct config *c) {
     for (const struct config_pair *p = fixed.pairs; p < fixed.pairs + fixed.n; p++) {
         if (strncmp(p->name, CONFIG_ALERTS, strlen(CONFIG_ALERTS)) != 0) continue;
         has_login |= !strncmp(p->name, ALERTS_CLIENT, strlen(ALERTS_CLIENT));
-        if (b) add(b, p->name, p->value);
+        if (b) add_setting(b, p->name, p->value);
         n++;
     }
     if (b && !has_login) add_node_login(b, ALERTS_CLIENT, c);
@@ -156,34 +156,34 @@ static char *settings_of(const struct config *c, const struct listener *l) {
     struct strbuf b;
     strbuf_init(&b, SETTINGS_MAX);
     add_address(&b, "bootstrap.servers", l, "127.0.0.1");
-    add(&b, "security.protocol", security_protocol_name(l->protocol));
+    add_setting(&b, "security.protocol", security_protocol_name(l->protocol));
     if (l->protocol == PROTOCOL_SSL || l->protocol == PROTOCOL_SASL_SSL)
         for (size_t i = 0; i < sizeof trust / sizeof *trust; i++)
-            add(&b, config_def(trust[i])->name, config_for_listener(c, l->name, NULL, trust[i]));
+            add_setting(&b, config_def(trust[i])->name, config_for_listener(c, l->name, NULL, trust[i]));
     for (size_t i = 0; i < sizeof own / sizeof *own; i++) {
         char name[128];
         snprintf(name, sizeof name, "https.%s", config_def(own[i])->name);
-        add(&b, name, config_for_listener(c, l->name, NULL, own[i]));
+        add_setting(&b, name, config_for_listener(c, l->name, NULL, own[i]));
     }
     if (l->protocol == PROTOCOL_SASL_PLAINTEXT || l->protocol == PROTOCOL_SASL_SSL)
-        add(&b, "sasl.mechanism", mechanism(c, l));
+        add_setting(&b, "sasl.mechanism", password_mechanism(c, l));
     add_alerts(&b, c);
     add_node_login(&b, CONFIG_SCHEMAS_CLIENT, c);
     struct config_layer fixed = config_layer(c, SOURCE_STATIC);
     for (const struct config_pair *p = fixed.pairs; p < fixed.pairs + fixed.n; p++)
-        if (config_rest_name(p->name)) add(&b, p->name, p->value);
+        if (config_rest_name(p->name)) add_setting(&b, p->name, p->value);
     return strbuf_detach(&b);
 }
 
 /* ---- the child ---- */
 
 /* With the lock. *life gets the end of the pipe that must stay open. 0 or an errno. */
-static int start_child(struct web_keeper *k, int *life) {
-    char *argv[] = {"ottla", "web", "--kept", "--config-file", "/dev/fd/3", "--listen", k->listeners, NULL};
+static int start_child(struct web_supervisor *s, int *life) {
+    char *argv[] = {"ottla", "web", "--kept", "--config-file", "/dev/fd/3", "--listen", s->listeners, NULL};
     posix_spawn_file_actions_t files;
     posix_spawnattr_t how;
     sigset_t none;
-    int settings = program_input(k->settings), ends[2] = {-1, -1};
+    int settings = program_input(s->settings), ends[2] = {-1, -1};
     if (settings < 0 || pipe2(ends, O_CLOEXEC)) {
         if (settings >= 0) close(settings);
         return errno;
@@ -196,63 +196,63 @@ static int start_child(struct web_keeper *k, int *life) {
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_adddup2(&files, ends[0], STDIN_FILENO);
     posix_spawn_file_actions_adddup2(&files, settings, WEB_SETTINGS_FD);
-    int err = posix_spawn(&k->child, "/proc/self/exe", &files, &how, argv, environ);
+    int err = posix_spawn(&s->child, "/proc/self/exe", &files, &how, argv, environ);
     posix_spawn_file_actions_destroy(&files);
     posix_spawnattr_destroy(&how);
     close(settings);
     close(ends[0]);
     *life = ends[1];
     if (err) {
-        k->child = 0;
+        s->child = 0;
         close(ends[1]);
     }
     return err;
 }
 
 /* Returns when it has ended. */
-static void wait_for_child(struct web_keeper *k, pid_t child) {
+static void wait_for_child(struct web_supervisor *s, pid_t child) {
     int status = 0;
     while (waitpid(child, &status, 0) < 0 && errno == EINTR) {}
-    mutex_lock(&k->lock);
-    k->child = 0;
-    cond_broadcast(&k->changed);
-    if (!k->leaving)
+    mutex_lock(&s->lock);
+    s->child = 0;
+    cond_broadcast(&s->changed);
+    if (!s->stopping)
         LOG_WARN("web", "the console has ended (%s %d); restarting it",
                  WIFSIGNALED(status) ? "signal" : "status",
                  WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
-    mutex_unlock(&k->lock);
+    mutex_unlock(&s->lock);
 }
 
-static void *keep(void *arg) {
-    struct web_keeper *k = arg;
+static void *supervise(void *arg) {
+    struct web_supervisor *s = arg;
     int pause = PAUSE_FIRST_MS, life;
-    mutex_lock(&k->lock);
-    while (!k->leaving) {
+    mutex_lock(&s->lock);
+    while (!s->stopping) {
         int64_t began = clock_mono_ms();
-        int err = start_child(k, &life);
+        int err = start_child(s, &life);
         if (err) {
             LOG_ERROR("web", "the console cannot be started: %s", strerror(err));
         } else {
-            pid_t child = k->child;
-            mutex_unlock(&k->lock);
-            wait_for_child(k, child);
+            pid_t child = s->child;
+            mutex_unlock(&s->lock);
+            wait_for_child(s, child);
             close(life);
-            mutex_lock(&k->lock);
+            mutex_lock(&s->lock);
         }
         int64_t now = clock_mono_ms();
         if (now - began > PAUSE_MOST_MS) pause = PAUSE_FIRST_MS; /* it had run well */
-        while (!k->leaving && cond_wait_until(&k->changed, &k->lock, (now + pause) * 1000000)) {}
+        while (!s->stopping && cond_wait_until(&s->changed, &s->lock, (now + pause) * 1000000)) {}
         pause = pause * 2 < PAUSE_MOST_MS ? pause * 2 : PAUSE_MOST_MS;
     }
-    mutex_unlock(&k->lock);
+    mutex_unlock(&s->lock);
     return NULL;
 }
 
 /* ---- the server's side ---- */
 
-struct web_keeper *web_keeper_start(const struct config *c) {
+struct web_supervisor *web_supervisor_start(const struct config *c) {
     const char *listeners = config_web_listeners(c);
-    const struct listener *l = for_clients(c);
+    const struct listener *l = listener_for_clients(c);
     if (!*listeners && add_alerts(NULL, c))
         LOG_WARN("web", CONFIG_ALERTS "… has no effect without ottla.web.listeners");
     if (!*listeners) return NULL;
@@ -260,34 +260,34 @@ struct web_keeper *web_keeper_start(const struct config *c) {
         LOG_ERROR("web", "ottla.web.listeners has no effect on a node that is only a controller");
         return NULL;
     }
-    struct web_keeper *k = xcalloc(1, sizeof *k);
-    k->listeners = xstrdup(listeners);
-    k->settings = settings_of(c, l);
-    mutex_init(&k->lock);
-    cond_init(&k->changed);
-    if (!thread_start(&k->thread, "web-keeper", 0, keep, k)) return k;
+    struct web_supervisor *s = xcalloc(1, sizeof *s);
+    s->listeners = xstrdup(listeners);
+    s->settings = settings_of(c, l);
+    mutex_init(&s->lock);
+    cond_init(&s->changed);
+    if (!thread_start(&s->thread, "web-supervisor", 0, supervise, s)) return s;
     LOG_ERROR("web", "the console cannot be started: cannot start a thread");
-    free(k->listeners);
-    free(k->settings);
-    free(k);
+    free(s->listeners);
+    free(s->settings);
+    free(s);
     return NULL;
 }
 
-void web_keeper_stop(struct web_keeper *k) {
-    if (!k) return;
-    mutex_lock(&k->lock);
-    k->leaving = true;
-    cond_broadcast(&k->changed);
+void web_supervisor_stop(struct web_supervisor *s) {
+    if (!s) return;
+    mutex_lock(&s->lock);
+    s->stopping = true;
+    cond_broadcast(&s->changed);
     int64_t end = clock_mono_ns() + STOP_MS * INT64_C(1000000);
-    if (k->child) kill(k->child, SIGTERM);
-    while (k->child && cond_wait_until(&k->changed, &k->lock, end)) {}
-    if (k->child) kill(k->child, SIGKILL);
-    mutex_unlock(&k->lock);
-    thread_join(&k->thread);
-    cond_destroy(&k->changed);
-    mutex_destroy(&k->lock);
-    explicit_bzero(k->settings, strlen(k->settings));
-    free(k->settings);
-    free(k->listeners);
-    free(k);
+    if (s->child) kill(s->child, SIGTERM);
+    while (s->child && cond_wait_until(&s->changed, &s->lock, end)) {}
+    if (s->child) kill(s->child, SIGKILL);
+    mutex_unlock(&s->lock);
+    thread_join(&s->thread);
+    cond_destroy(&s->changed);
+    mutex_destroy(&s->lock);
+    explicit_bzero(s->settings, strlen(s->settings));
+    free(s->settings);
+    free(s->listeners);
+    free(s);
 }

@@ -1,6 +1,6 @@
 /* Finds out by which of Kafka's names ottla was started; and `ottla install-kafka-names`, which makes the
  * links. */
-#include "cli/kafka_tools/names.h"
+#include "cli/kafka_tools/dispatch.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -14,23 +14,23 @@
 
 enum { PATH_MAX_BYTES = 4096 };
 
-static const struct name {
+static const struct tool_entry {
     const char *name, *summary;
     int (*run)(int argc, char **argv);
-} names[] = {
+} tools[] = {
 #define NAME(name, function, summary) {name, summary, function},
 #include "cli/kafka_tools/list.h"
 #undef NAME
     {NULL, NULL, NULL},
 };
 
-bool names_run(int argc, char **argv, int *status) {
+bool kafka_tools_dispatch(int argc, char **argv, int *status) {
     const char *slash = strrchr(argv[0], '/'), *base = slash ? slash + 1 : argv[0];
     if (strncmp(base, "kafka-", 6) != 0) return false;
     base += 6;
     size_t n = strlen(base);
     if (n > 3 && !strcmp(base + n - 3, ".sh")) n -= 3;
-    for (const struct name *t = names; t->name; t++)
+    for (const struct tool_entry *t = tools; t->name; t++)
         if (strlen(t->name) == n && !memcmp(t->name, base, n)) {
             terminal_guard(t->name);
             *status = t->run(argc, argv);
@@ -44,7 +44,7 @@ bool names_run(int argc, char **argv, int *status) {
 /* ---- install-kafka-names ---- */
 
 /* Makes one link to this binary. Replaces an existing link, but no other file. */
-static int install(const char *binary, const char *folder, const char *name, const char *suffix) {
+static int install_link(const char *binary, const char *folder, const char *name, const char *suffix) {
     char path[PATH_MAX_BYTES], target[PATH_MAX_BYTES];
     snprintf(path, sizeof path, "%s/kafka-%s%s", folder, name, suffix);
     if (readlink(path, target, sizeof target) >= 0 && unlink(path))
@@ -69,14 +69,14 @@ static int make_folder(const char *path) {
     return 0;
 }
 
-static void print_names(const char *folder) {
+static void print_installed(const char *folder) {
     struct json j;
     json_init(&j);
     json_open(&j, '{');
     json_text(&j, "folder", folder);
     json_key(&j, "tools");
     json_open(&j, '[');
-    for (const struct name *t = names; t->name; t++) json_text(&j, NULL, t->name);
+    for (const struct tool_entry *t = tools; t->name; t++) json_text(&j, NULL, t->name);
     json_close(&j, ']');
     json_close(&j, '}');
     json_print(&j);
@@ -89,14 +89,14 @@ static int run_install(struct cli *c) {
     if (n < 0) return cli_fail("/proc/self/exe: %s", strerror(errno));
     binary[n] = 0;
     status = make_folder(c->args[0]);
-    for (const struct name *t = names; t->name && !status; t++) {
-        status = install(binary, c->args[0], t->name, ".sh");
-        if (!status) status = install(binary, c->args[0], t->name, "");
+    for (const struct tool_entry *t = tools; t->name && !status; t++) {
+        status = install_link(binary, c->args[0], t->name, ".sh");
+        if (!status) status = install_link(binary, c->args[0], t->name, "");
         made += !status;
     }
     if (status) return status;
     if (c->json)
-        print_names(c->args[0]);
+        print_installed(c->args[0]);
     else
         printf("%s: %d of Kafka's tools, each with and without .sh\n", c->args[0], made);
     return CLI_DONE;
@@ -117,4 +117,4 @@ static const struct cli_command command = {
     .least = 1,
     .most = 1};
 
-int names_install(int argc, char **argv) { return cli_run(&command, argc, argv); }
+int kafka_tools_install(int argc, char **argv) { return cli_run(&command, argc, argv); }
