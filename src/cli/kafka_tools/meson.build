@@ -6,6 +6,7 @@ sources += files(
   'group_tool_reset.c', 'groups.c', 'leader_election.c', 'log_dirs.c', 'metadata_quorum.c', 'perf.c', 'producer_perf.c',
   'quorum_voters.c', 'reassign_moves.c', 'reassign_partitions.c', 'reassign_plan.c', 'replica_verification.c',
   'server.c', 'share_consumer_perf.c', 'share_groups.c', 'share_tool.c', 'storage.c', 'streams_application_reset.c',
-  'streams_groups.c', 'streams_groups_describe.c', 'tool.c', 'topics.c', 'topics_describe.c', 'transactions.c',
-  'verifiable.c', 'verifiable_consumer.c', 'verifiable_producer.c', 'verifiable_share_consumer.c',
+  'streams_groups.c', 'streams_groups_describe.c', 'tool.c', 'tool_client.c', 'tool_java.c', 'tool_options.c',
+  'topics.c', 'topics_describe.c', 'transactions.c', 'verifiable.c', 'verifiable_consumer.c', 'verifiable_producer.c',
+  'verifiable_share_consumer.c',
 )

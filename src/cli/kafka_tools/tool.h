@@ -10,6 +10,8 @@
 #include "base/strbuf.h"
 #include "cli/admin.h"
 
+enum { TOOL_RESPONSE_MAX = 256 << 20 }; /* bytes */
+
 enum tool_value {
     TOOL_FLAG,     /* no value */
     TOOL_TEXT,     /* a value */
@@ -33,9 +35,9 @@ struct tool {
     const struct tool_option *options; /* ends with a {0} */
     bool late;                         /* tool_numbers, not tool_begin, rejects wrong numbers */
     bool argparse;                     /* uses argparse4j: no --version, and status 0 without arguments */
-    const char
-        *commands; /* "describe upgrade": a tool that argparse4j reads; its first argument is one of them,
-                    * --help goes to stdout with status 0 */
+    /* "describe upgrade": a tool that argparse4j reads. Its first argument is one of them, and --help goes to
+     * stdout with status 0. */
+    const char *commands;
 };
 
 #define TOOL_CONNECTION                                                                                      \
@@ -60,9 +62,27 @@ struct tool_run {
     char why[1000];      /* its text */
 };
 
+/* ---- running and failing: tool.c ---- */
+
 /* Runs a whole tool: parses the command line and calls `run`. If that returns false, it has either set
  * r->status, or r->why is printed to stderr, with status 1. */
 int tool_main(const struct tool *t, int argc, char **argv, bool (*run)(struct tool_run *r));
+/* Stores an error of Kafka's in r->code and r->why; true for code 0. message: from the broker, may be
+ * null. */
+bool tool_check(struct tool_run *r, int16_t code, struct kstr message);
+/* For tools that print errors to stdout: prints r->why with this prefix, sets the status to 1, and returns
+ * false. */
+bool tool_complain(struct tool_run *r, const char *front);
+/* Stores a text in r->why; returns false. */
+bool tool_fail(struct tool_run *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* The Java client's exception for an error code, "UnknownTopicOrPartitionException". text: provided by the
+ * caller. */
+const char *tool_exception(int16_t code, char text[100]);
+/* r->why with the full name of the exception in front, as an ExecutionException has it. From the arena. */
+const char *tool_execution_text(struct tool_run *r);
+
+/* ---- the command line: tool_options.c ---- */
+
 /* Parses the command line. false: it is wrong, or has --help or --version; r->status is the exit status. Call
  * tool_end in either case. */
 bool tool_begin(struct tool_run *r, const struct tool *t, int argc, char **argv);
@@ -77,6 +97,8 @@ const char *tool_next(const struct tool_run *r, const char *option, int *at);
 bool tool_numbers(struct tool_run *r);
 int64_t tool_number(const struct tool_run *r, const char *option, int64_t standard);
 double tool_real(const struct tool_run *r, const char *option, double standard);
+/* Like admin_parse_ints, but rejects spaces, as the reference's Integer.parseInt does. */
+int tool_parse_ints(struct tool_run *r, const char *text, int32_t **v, int32_t *n);
 
 /* Prints one sentence and the options to stderr; sets r->status to 1 and returns false. */
 bool tool_usage(struct tool_run *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -85,11 +107,11 @@ bool tool_required(struct tool_run *r, const char *options);
 /* If `used` is given, forbids these space-separated options. If one is given, too, calls tool_usage. */
 bool tool_excludes(struct tool_run *r, const char *used, const char *options);
 
+/* ---- the client: tool_client.c ---- */
+
 /* Makes the client r->admin, with --bootstrap-server (or the given servers) and --command-config. timeout_ms:
  * for each call. false: r->why. */
 bool tool_connect(struct tool_run *r, const char *bootstrap, int timeout_ms);
-/* Like admin_parse_ints, but rejects spaces, as the reference's Integer.parseInt does. */
-int tool_parse_ints(struct tool_run *r, const char *text, int32_t **v, int32_t *n);
 /* Was --bootstrap-controller given? Then the client talks to the quorum, and its nodes are the
  * controllers. */
 bool tool_asks_controllers(const struct tool_run *r);
@@ -111,18 +133,6 @@ bool tool_ask_node(struct tool_run *r, int32_t node, int16_t key, const void *re
 struct api_versions_response;
 /* Gets the ApiVersions of a node, or of any (-1). */
 bool tool_ask_versions(struct tool_run *r, int32_t node, struct api_versions_response *a);
-/* Stores an error of Kafka's in r->code and r->why; true for code 0. message: from the broker, may be
- * null. */
-bool tool_check(struct tool_run *r, int16_t code, struct kstr message);
-/* For tools that print errors to stdout: prints r->why with this prefix, sets the status to 1, and returns
- * false. */
-bool tool_complain(struct tool_run *r, const char *front);
-/* Stores a text in r->why; returns false. */
-bool tool_fail(struct tool_run *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Prints and frees a table as the reference's ToolsUtils does, with a tab after each column. */
-struct table;
-void tool_table(struct table *t);
-
 /* Finds the coordinator of a group or a transaction (FindCoordinator's key types). */
 enum tool_key { TOOL_KEY_GROUP, TOOL_KEY_TRANSACTION };
 struct tool_node {
@@ -131,11 +141,11 @@ struct tool_node {
 };
 bool tool_coordinator(struct tool_run *r, const char *name, enum tool_key type, struct tool_node *node);
 
-/* The Java client's exception for an error code, "UnknownTopicOrPartitionException". text: provided by the
- * caller. */
-const char *tool_exception(int16_t code, char text[100]);
-/* r->why with the full name of the exception in front, as an ExecutionException has it. From the arena. */
-const char *tool_execution_text(struct tool_run *r);
+/* ---- as Java does it: tool_java.c ---- */
+
+/* Prints and frees a table as the reference's ToolsUtils does, with a tab after each column. */
+struct table;
+void tool_table(struct table *t);
 
 /* Finds topics by a pattern, as org.apache.kafka.server.util.TopicFilter.IncludeList does: a list of regular
  * expressions. NULL: r->why. */
