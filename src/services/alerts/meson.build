@@ -1,4 +1,5 @@
 sources += files(
   'advice.c', 'alert.c', 'board.c', 'book.c', 'checks.c', 'judge.c', 'ledger.c', 'options.c', 'prober.c', 'receiver.c',
-  'rules.c', 'store.c', 'survey.c', 'survey_groups.c', 'watch.c',
+  'rules.c', 'store.c', 'survey.c', 'survey_groups.c', 'watch.c', 'watch_cluster.c', 'watch_sender.c', 'watch_state.c',
+  'watch_topic.c',
 )

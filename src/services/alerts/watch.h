@@ -11,10 +11,10 @@
 struct watch;
 
 /* Starts the threads; the arguments are those of alerts_options_read. 0, or an error with one line. A login
- * that cannot be set up only switches alerts off, unless there are receivers and the web process is not kept
- * by a server. */
-int watch_open(const struct web_cluster *c, const struct config_layer *all, bool users_log_in, bool kept,
-               const char *console, struct watch **out, struct strbuf *error);
+ * that cannot be set up only switches alerts off, unless there are receivers and the web process is not
+ * supervised by a server. */
+int watch_open(const struct web_cluster *c, const struct config_layer *all, bool users_log_in,
+               bool supervised, const char *console, struct watch **out, struct strbuf *error);
 /* Waits for requests and deliveries that are under way. NULL is allowed. */
 void watch_close(struct watch *w);
 

@@ -1,0 +1,163 @@
+/* The two threads that look at the cluster, and show the judge what they see (watch_state.h). */
+#include "base/log.h"
+#include "services/alerts/prober.h"
+#include "services/alerts/survey.h"
+#include "services/alerts/watch_state.h"
+
+enum {
+    SURVEY_INTERVALS = 15,     /* between two surveys, at most */
+    SURVEY_SOON_INTERVALS = 3, /* and at least */
+    UNSETTLED_SURVEYS = 2,     /* come soon after the nodes have changed */
+};
+
+/* ---- the probe ---- */
+
+static bool nodes_have_changed(const struct watch *w, const struct probe_result *seen) {
+    if (w->nodes.n != seen->nodes_n) return true;
+
+    for (int i = 0; i < seen->nodes_n; i++)
+        if (w->nodes.at[i].id != seen->nodes[i].id || w->nodes.at[i].reply != seen->nodes[i].reply)
+            return true;
+    return false;
+}
+
+/* Tells the other threads what they need of a probe. */
+static void publish_probe(struct watch *w, const struct prober *prober, const struct probe_result *seen,
+                          int64_t began_ms) {
+    if (nodes_have_changed(w, seen)) {
+        w->nodes.n = 0;
+        for (int i = 0; i < seen->nodes_n; i++) {
+            const struct seen_node *n = &seen->nodes[i];
+            vec_push(&w->nodes, (struct seen_node){n->id, n->is_broker, .reply = n->reply});
+        }
+        bool is_first = !w->cluster;
+        w->unsettled = is_first ? 0 : UNSETTLED_SURVEYS;
+        cond_signal(&w->survey_due);
+    }
+
+    const char *cluster = prober_cluster(prober), *addresses = prober_addresses(prober);
+    if (*cluster) replace_text(&w->cluster, cluster);
+    if (replace_text(&w->addresses, *addresses ? addresses : NULL)) watch_wake_topic(w);
+
+    bool has_controller = seen->reached && seen->quorum != QUORUM_SILENT;
+    w->headless_ms = has_controller ? INT64_MAX : sooner(w->headless_ms, began_ms);
+    w->has_probe = true;
+}
+
+/* After an interval, or sooner if an alert is about to fire, but not before half of it. */
+static int64_t next_probe_ms(struct watch *w, int64_t began_ms) {
+    int64_t earliest = began_ms + w->options.interval_ms / 2;
+    int64_t due = sooner(began_ms + w->options.interval_ms, judge_due(&w->judge, FROM_PROBE));
+    return due > earliest ? due : earliest;
+}
+
+void *watch_run_probes(void *arg) {
+    struct watch *w = arg;
+    struct prober *prober =
+        prober_create(w->options.bootstrap, w->options.security, (int)w->options.timeout_ms);
+
+    mutex_lock(&w->lock);
+    for (unsigned n = 1; !w->closing; n++) {
+        struct moment began = moment_now();
+        int64_t expiring_days = w->judge.values[rule_find("CertificateExpiring")].threshold;
+
+        mutex_unlock(&w->lock);
+        if (n % SURVEY_INTERVALS == 0) alerts_options_follow(&w->options);
+        const struct probe_result *seen = prober_run(prober, expiring_days);
+        mutex_lock(&w->lock);
+
+        publish_probe(w, prober, seen, began.mono_ms);
+        judge_probe(&w->judge, seen, began);
+
+        int64_t due = next_probe_ms(w, began.mono_ms);
+        while (watch_wait_until(w, &w->probe_due, due)) {}
+    }
+    mutex_unlock(&w->lock);
+
+    prober_free(prober);
+    return NULL;
+}
+
+/* ---- the survey ---- */
+
+/* The groups that the rules ask for, and those that have an alert. */
+static struct group_choice choose_groups(const struct watch *w, struct admin *a) {
+    struct group_choice choice = {0};
+    for (int i = 0; i < RULES; i++) {
+        if (!(alert_rules[i].flags & RULE_GROUPS) || w->judge.values[i].disabled) continue;
+        choice.any = true;
+        choice.all |= w->judge.values[i].all;
+    }
+
+    struct judge_cursor cursor = {0};
+    size_t alerts_n = 0;
+    while (judge_next(&w->judge, &cursor)) alerts_n++;
+    choice.also = arena_calloc(&a->arena, alerts_n + 1, sizeof *choice.also);
+    if (!choice.also) return choice;
+
+    cursor = (struct judge_cursor){0};
+    for (const struct judged *j; (j = judge_next(&w->judge, &cursor));) {
+        const char *group = j->alert.subject.labels[LABEL_GROUP];
+        if (group) choice.also[choice.also_n++] = admin_cstr(a, kstr_of(group));
+    }
+    return choice;
+}
+
+static void survey_once(struct watch *w, struct surveyor *surveyor, struct watch_client *client) {
+    struct admin *a = &client->admin;
+    struct moment began = moment_now();
+    struct group_choice choice = choose_groups(w, a);
+
+    /* A copy, because the probe may change them while the lock is released. */
+    int nodes_n = w->nodes.n;
+    const struct seen_node *nodes = arena_memdup(&a->arena, w->nodes.at, sizeof *nodes * (size_t)nodes_n);
+
+    struct survey seen;
+    mutex_unlock(&w->lock);
+    int status = survey_take(surveyor, a, nodes, nodes ? nodes_n : 0, &choice, &seen);
+    mutex_lock(&w->lock);
+
+    /* A failure or a notice is logged only when it is new. */
+    if (replace_text(&w->survey_failure, status ? client->failure : NULL) && status)
+        LOG_WARN("alerts", "partitions, disks and groups cannot be checked: %s", client->failure);
+    const char *notice = surveyor_notice(surveyor);
+    if (notice && notice != w->survey_notice) LOG_WARN("alerts", "%s", notice);
+    w->survey_notice = notice;
+
+    if (!status && !w->closing) judge_survey(&w->judge, &seen, began);
+    arena_reset(&a->arena);
+}
+
+static void wait_for_next_survey(struct watch *w) {
+    int64_t now = clock_mono_ms(), interval = w->options.interval_ms;
+    int64_t earliest = now + SURVEY_SOON_INTERVALS * interval;
+    int64_t due = sooner(now + SURVEY_INTERVALS * interval, judge_due(&w->judge, FROM_SURVEY));
+
+    /* The probe may set `unsettled` during the wait. */
+    while (watch_wait_until(w, &w->survey_due, w->unsettled || due < earliest ? earliest : due)) {}
+}
+
+void *watch_run_surveys(void *arg) {
+    struct watch *w = arg;
+    struct surveyor surveyor;
+    struct watch_client client;
+    surveyor_init(&surveyor);
+    surveyor.end = &w->closing;
+    watch_client_init(&client, 3 * (int)w->options.timeout_ms);
+
+    mutex_lock(&w->lock);
+    while (!w->closing) {
+        if (!watch_client_update(&client, w)) {
+            watch_wait_until(w, &w->survey_due, clock_mono_ms() + SURVEY_INTERVALS * w->options.interval_ms);
+            continue;
+        }
+        if (w->unsettled) w->unsettled--;
+        survey_once(w, &surveyor, &client);
+        wait_for_next_survey(w);
+    }
+    mutex_unlock(&w->lock);
+
+    watch_client_free(&client);
+    surveyor_free(&surveyor);
+    return NULL;
+}

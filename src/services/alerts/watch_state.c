@@ -1,0 +1,77 @@
+#include "services/alerts/watch_state.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/container_of.h"
+#include "base/mem.h"
+
+enum { RESPONSE_MAX = 256 << 20, MEMORY_MAX = 512 << 20 };
+
+bool replace_text(char **to, const char *text) {
+    bool is_same = *to && text ? !strcmp(*to, text) : *to == text;
+    if (is_same) return false;
+
+    free(*to);
+    *to = text ? xstrdup(text) : NULL;
+    return true;
+}
+
+bool watch_wait_until(struct watch *w, struct cond *c, int64_t mono_ms) {
+    if (w->closing || clock_mono_ms() >= mono_ms) return false;
+
+    if (mono_ms == INT64_MAX)
+        cond_wait(c, &w->lock);
+    else
+        cond_wait_until(c, &w->lock, mono_ms * 1000000);
+    return !w->closing;
+}
+
+void watch_wake_topic(struct watch *w) {
+    w->has_work = true;
+    cond_signal(&w->topic_due);
+}
+
+struct ledger_facts watch_facts(struct watch *w) {
+    const char *cluster = w->options.cluster_name;
+    if (!cluster) cluster = w->cluster;
+    if (!cluster) cluster = w->options.bootstrap;
+
+    return (struct ledger_facts){&w->judge, &w->book, cluster, moment_now(), w->alone};
+}
+
+bool watch_has_receivers(const struct watch *w) { return w->senders[0].receiver->kind != RECEIVER_NOBODY; }
+
+/* ---- clients ---- */
+
+static void save_failure(struct admin *a, const char *line) {
+    struct watch_client *c = container_of(a, struct watch_client, admin);
+    snprintf(c->failure, sizeof c->failure, "%s", line);
+}
+
+void watch_client_init(struct watch_client *c, int timeout_ms) {
+    *c = (struct watch_client){.admin = {.timeout_ms = timeout_ms, .fail = save_failure}};
+    arena_init(&c->admin.arena, MEMORY_MAX);
+}
+
+bool watch_client_update(struct watch_client *c, const struct watch *w) {
+    if (replace_text(&c->addresses, w->addresses)) {
+        client_destroy(c->admin.client);
+        c->admin.client = NULL;
+    }
+
+    struct client_options o = {.bootstrap = c->addresses,
+                               .client_id = "ottla-alerts",
+                               .timeout_ms = c->admin.timeout_ms,
+                               .max_response = RESPONSE_MAX,
+                               .security = w->options.security};
+    if (c->addresses && !c->admin.client && client_create(&o, &c->admin.client))
+        replace_text(&c->addresses, NULL);
+    return c->addresses != NULL;
+}
+
+void watch_client_free(struct watch_client *c) {
+    client_destroy(c->admin.client);
+    arena_free(&c->admin.arena);
+    free(c->addresses);
+}

@@ -1,0 +1,232 @@
+/* The thread that keeps the book and the ledgers in step with the topic (watch_state.h). In each round it
+ * reads the topic to its end, and then writes the leases and notes that are due. */
+#include "base/container_of.h"
+#include "base/log.h"
+#include "kafka/wire/kerr.h"
+#include "services/alerts/watch_state.h"
+
+enum {
+    /* The pause between two rounds is an interval, except */
+    DENIED_INTERVALS = 150, /* while the ACLs deny the topic, */
+    BUSY_MS = 500,          /* while a lease is wanted, */
+    FAILING_MS = 100,       /* and for the first seconds in which the topic fails. */
+
+    /* A web process goes on alone when the topic has failed for topic.timeout.ms. It does so sooner if there
+     * is no controller that could give it a new leader. */
+    HEADLESS_MS = 4000,
+
+    MISSING_READS = 3, /* one broker may not have heard of the topic yet */
+    RESTING_FAILURES = 3,
+    WRITE_RECORDS = 1024,
+    WRITE_BYTES = 512 << 10,
+};
+
+struct topic_thread {
+    struct watch *watch;
+    struct watch_client client;
+    struct store store;
+    int missing;         /* reads in a row that have found no topic */
+    int16_t write_error; /* of the last write, until anybody's record is read */
+    bool has_missed;     /* the last read has failed */
+    bool is_denied;      /* by the ACLs; asking often would fill the brokers' logs */
+    bool is_busy;        /* a lease is wanted */
+    bool is_last;        /* the round in which it saves what the senders have delivered last */
+};
+
+/* The store calls it, so the lock is not held. */
+static bool is_node_silent(struct store *store, int32_t id) {
+    struct topic_thread *t = container_of(store, struct topic_thread, store);
+    struct watch *w = t->watch;
+    bool is_silent = false;
+
+    mutex_lock(&w->lock);
+    vec_each (node, &w->nodes) is_silent |= node->id == id && node->reply == REPLY_MISSING;
+    mutex_unlock(&w->lock);
+    return is_silent;
+}
+
+/* ---- reading and writing; each returns 0 or Kafka's error code ---- */
+
+static void forget_topic(struct watch *w) {
+    book_free(&w->book);
+    book_init(&w->book, clock_entropy());
+    for (int i = 0; i < w->senders_n; i++) ledger_start_over(&w->senders[i].ledger);
+}
+
+static void apply_records(struct watch *w, const struct store_record *records, int n) {
+    struct moment now = moment_now();
+
+    for (int i = 0; i < n; i++) {
+        book_apply(&w->book, &records[i], now.wall_ms);
+        for (int s = 0; s < w->senders_n; s++)
+            ledger_apply(&w->senders[s].ledger, &w->judge, &records[i], now.mono_ms);
+    }
+    memcpy(w->judge.values, w->book.values, sizeof w->judge.values);
+}
+
+static int16_t read_topic(struct topic_thread *t) {
+    struct watch *w = t->watch;
+    struct store_record *records = NULL;
+    int n = 0;
+    bool is_new = false;
+
+    mutex_unlock(&w->lock);
+    int16_t code = store_read(&t->store, &records, &n, &is_new);
+    mutex_lock(&w->lock);
+
+    /* A topic that was there counts as deleted only after several reads have missed it. */
+    t->missing = code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? t->missing + 1 : 0;
+    bool has_vanished = w->has_topic && t->missing;
+    if (has_vanished && t->missing < MISSING_READS) return KERR_LEADER_NOT_AVAILABLE;
+
+    if (is_new || has_vanished) forget_topic(w);
+    if (t->missing) t->store.next = 0;
+    if (!code || t->missing) w->has_topic = !code;
+
+    if (n) t->write_error = 0;
+    apply_records(w, records, n);
+    return code;
+}
+
+/* Only a web process with receivers needs the topic. */
+static int16_t create_topic_if_needed(struct topic_thread *t) {
+    struct watch *w = t->watch;
+    if (!watch_has_receivers(w) || w->closing || clock_mono_ms() < w->judge.quiet_until_ms) return 0;
+
+    mutex_unlock(&w->lock);
+    int16_t code = store_create(&t->store);
+    mutex_lock(&w->lock);
+
+    t->is_busy = !code;
+    return code;
+}
+
+/* Updates the ledgers, and returns how many records are to be written. */
+static int gather_records(struct topic_thread *t, struct store_record *records) {
+    struct watch *w = t->watch;
+    struct arena *arena = &t->client.admin.arena;
+    struct ledger_facts facts = watch_facts(w);
+    int64_t now = facts.now.mono_ms;
+    int n = 0;
+    facts.alone = false;
+
+    for (struct sender *s = w->senders; s < w->senders + w->senders_n; s++) {
+        /* If its receiver cannot be reached, the lease runs out between attempts, so that a peer tries. */
+        bool rests = s->failures >= RESTING_FAILURES && now < s->retry_ms;
+        bool has_news = ledger_update(&s->ledger, &facts);
+        bool wants_lease = has_news || (s->ledger.notes.count && !rests);
+        if (now < w->judge.quiet_until_ms || !(wants_lease || t->is_last)) continue;
+
+        t->is_busy = true;
+        records[n] =
+            t->is_last ? ledger_resign(&s->ledger, arena, now) : ledger_lease(&s->ledger, arena, now);
+        if (records[n].key) n++;
+    }
+
+    size_t room = WRITE_BYTES;
+    for (int i = 0; i < w->senders_n; i++)
+        n += ledger_unsaved(&w->senders[i].ledger, arena, records + n, WRITE_RECORDS - n, &room);
+    return n;
+}
+
+static int16_t write_topic(struct topic_thread *t) {
+    struct watch *w = t->watch;
+    struct store_record records[WRITE_RECORDS];
+
+    int n = gather_records(t, records);
+    if (!n) return t->is_busy ? t->write_error : 0;
+
+    mutex_unlock(&w->lock);
+    int16_t code = t->write_error = store_write(&t->store, records, n);
+    mutex_lock(&w->lock);
+
+    for (int i = 0; i < w->senders_n; i++) ledger_saved(&w->senders[i].ledger, !code);
+    if (!code) w->has_work = true; /* to read them back */
+    return code;
+}
+
+static int16_t sync_topic(struct topic_thread *t) {
+    struct watch *w = t->watch;
+
+    int16_t code = read_topic(t);
+    if (!code && t->has_missed)
+        for (int i = 0; i < w->senders_n; i++) ledger_resume(&w->senders[i].ledger, clock_mono_ms());
+    t->has_missed = code && w->has_topic;
+    t->is_busy = false;
+
+    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION) return create_topic_if_needed(t);
+    return code ? code : write_topic(t);
+}
+
+/* ---- rounds ---- */
+
+static void run_round(struct topic_thread *t) {
+    struct watch *w = t->watch;
+    int64_t began = clock_mono_ms();
+
+    bool is_reached = watch_client_update(&t->client, w);
+    int16_t code = is_reached ? sync_topic(t) : KERR_NETWORK_EXCEPTION;
+
+    /* Has the topic failed for too long to wait for it? */
+    struct ledger_facts facts = watch_facts(w);
+    int64_t now = facts.now.mono_ms;
+    w->failing_ms = code ? sooner(w->failing_ms, began) : INT64_MAX;
+    bool is_lost =
+        code && (now - w->options.topic_timeout_ms >= w->failing_ms || now - HEADLESS_MS >= w->headless_ms);
+
+    const char *why = NULL;
+    if (is_lost) why = is_reached ? store_why(&t->store, code) : "no broker answers";
+    replace_text(&w->trouble, why);
+
+    /* Then the senders go on without leases. */
+    facts.alone = is_lost && watch_has_receivers(w);
+    if (facts.alone && !w->alone)
+        LOG_WARN("alerts",
+                 "topic " ALERTS_TOPIC " cannot be used (%s); until it can, alerts may be sent twice", why);
+    w->alone = facts.alone;
+
+    for (struct sender *s = w->senders; s < w->senders + w->senders_n; s++) {
+        if (facts.alone) ledger_update(&s->ledger, &facts);
+        if (s->ledger.notes.count) cond_broadcast(&w->delivery_due);
+    }
+
+    t->is_denied = code == KERR_TOPIC_AUTHORIZATION_FAILED && !watch_has_receivers(w);
+    if (code) t->is_busy = !is_lost && !t->is_denied;
+    arena_reset(&t->client.admin.arena);
+}
+
+static int64_t pause_ms(const struct topic_thread *t) {
+    const struct watch *w = t->watch;
+    int64_t usual = w->options.interval_ms * (t->is_denied ? DENIED_INTERVALS : 1);
+
+    if (!t->is_busy) return usual;
+    return sooner(usual, w->failing_ms == INT64_MAX ? BUSY_MS : FAILING_MS);
+}
+
+void *watch_run_topic(void *arg) {
+    struct watch *w = arg;
+    struct topic_thread t = {.watch = w};
+    watch_client_init(&t.client, (int)w->options.timeout_ms);
+    t.store = (struct store){&t.client.admin, is_node_silent};
+
+    mutex_lock(&w->lock);
+    while (!t.is_last) {
+        int64_t due = clock_mono_ms() + pause_ms(&t);
+        while (!w->has_work && watch_wait_until(w, &w->topic_due, due)) {}
+
+        /* The last round comes after all other threads have ended, and only if the topic works. */
+        while (w->closing && w->threads_n > 1) cond_wait(&w->topic_due, &w->lock);
+        t.is_last = w->closing;
+        if (t.is_last && (!w->has_topic || w->failing_ms != INT64_MAX)) break;
+
+        w->has_work = false;
+        w->rounds_begun++;
+        if (w->has_probe) run_round(&t);
+        w->rounds_ended++;
+        cond_broadcast(&w->caught_up);
+    }
+    mutex_unlock(&w->lock);
+
+    watch_client_free(&t.client);
+    return NULL;
+}
