@@ -24,7 +24,7 @@ static void wipe(char *s) {
 
 static struct client_setting *find(const struct client_config *f, const char *name) {
     for (int i = 0; i < f->n; i++)
-        if (!strcmp(f->items[i].name, name)) return &f->items[i];
+        if (!strcmp(f->at[i].name, name)) return &f->at[i];
     return NULL;
 }
 
@@ -34,16 +34,12 @@ void client_config_set(struct client_config *f, const char *name, const char *va
         if (!s) return;
         free(s->name);
         wipe(s->value);
-        *s = f->items[--f->n];
+        vec_swap_remove(f, (int)(s - f->at));
         return;
     }
     if (!s) {
-        if (f->n == f->cap) {
-            f->cap = f->cap ? 2 * f->cap : 16;
-            f->items = xrealloc(f->items, sizeof *f->items * (size_t)f->cap);
-        }
-        s = &f->items[f->n++];
-        *s = (struct client_setting){.name = xstrdup(name)};
+        vec_push(f, (struct client_setting){.name = xstrdup(name)});
+        s = &f->at[f->n - 1];
     }
     wipe(s->value);
     s->value = xstrdup(value);
@@ -58,10 +54,10 @@ const char *client_config_get(const void *f, const char *name) {
 void client_config_free(struct client_config *f) {
     if (!f) return;
     for (int i = 0; i < f->n; i++) {
-        free(f->items[i].name);
-        wipe(f->items[i].value);
+        free(f->at[i].name);
+        wipe(f->at[i].value);
     }
-    free(f->items);
+    vec_free(f);
     free(f);
 }
 

@@ -5,6 +5,8 @@
 
 #include <stdbool.h>
 
+#include "base/vec.h"
+
 struct cli;
 struct client_security;
 struct strbuf;
@@ -15,8 +17,7 @@ struct client_setting {
 };
 
 struct client_config {
-    struct client_setting *items;
-    int n, cap;
+    VEC_OF(struct client_setting);
 };
 
 /* The command's settings, read once and then kept until cli_free. 0, or an exit status after one line. */

@@ -26,11 +26,7 @@ static void add_cell(struct table *t, const char *text, size_t n) {
     strbuf_init(&cell, PRINTABLE_MAX);
     add_printable(&cell, text, n, "");
 
-    if (t->cells_n == t->cap) {
-        t->cap = t->cap ? t->cap * 2 : 64;
-        t->cells = xrealloc(t->cells, (size_t)t->cap * sizeof *t->cells);
-    }
-    t->cells[t->cells_n++] = xstrdup(strbuf_str(&cell));
+    vec_push(&t->cells, xstrdup(strbuf_str(&cell)));
     strbuf_free(&cell);
 }
 
@@ -66,17 +62,17 @@ static void print_cell(const char *s, int width, bool right, bool last) {
 }
 
 void table_print(struct table *t) {
-    ASSERT(t->cells_n % t->columns == 0);
+    ASSERT(t->cells.n % t->columns == 0);
     int *widths = xcalloc((size_t)t->columns, sizeof *widths);
     for (int i = 0; i < t->columns; i++) widths[i] = width_of(t->headings[i]) - (t->headings[i][0] == '-');
-    for (int i = 0; i < t->cells_n; i++) {
-        int w = width_of(t->cells[i]), *widest = &widths[i % t->columns];
+    for (int i = 0; i < t->cells.n; i++) {
+        int w = width_of(t->cells.at[i]), *widest = &widths[i % t->columns];
         if (w > *widest) *widest = w;
     }
-    for (int i = -t->columns; i < t->cells_n; i++) {
+    for (int i = -t->columns; i < t->cells.n; i++) {
         int column = (i + t->columns) % t->columns;
         bool right = t->headings[column][0] == '-';
-        const char *s = i < 0 ? t->headings[column] + right : t->cells[i];
+        const char *s = i < 0 ? t->headings[column] + right : t->cells.at[i];
         print_cell(s, widths[column], right, column == t->columns - 1);
     }
     free(widths);
@@ -84,10 +80,8 @@ void table_print(struct table *t) {
 }
 
 void table_free(struct table *t) {
-    for (int i = 0; i < t->cells_n; i++) free(t->cells[i]);
-    free(t->cells);
-    t->cells = NULL;
-    t->cells_n = t->cap = 0;
+    for (int i = 0; i < t->cells.n; i++) free(t->cells.at[i]);
+    vec_free(&t->cells);
 }
 
 /* ---- JSON ---- */

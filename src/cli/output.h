@@ -8,13 +8,14 @@
 #include "base/json/json.h"
 #include "base/kstr.h"
 #include "base/strbuf.h"
+#include "base/vec.h"
 #include "client/admin/words.h"
 
 /* Rows of text cells below headings. Each column is as wide as its widest cell. */
 struct table {
     const char *const *headings; /* those that begin with "-" are for numbers, aligned to the right */
-    int columns, cells_n, cap;
-    char **cells;
+    int columns;
+    VEC(char *) cells;
 };
 
 void table_init(struct table *t, const char *const *headings, int columns);

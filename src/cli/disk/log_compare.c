@@ -13,12 +13,13 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "cli/disk/log.h"
 
 /* Reads the batches of one replica, segment by segment. */
 struct replica_side {
-    char **segments; /* paths, in order of offsets */
-    int n, next;
+    VEC(char *) segments; /* paths, in order of offsets */
+    int next;
     struct log_batches in;
     bool open;
     const char *path;     /* of the current segment */
@@ -47,8 +48,7 @@ static void add_segment(void *to, const char *name, bool is_dir) {
     struct replica_side *s = names->side;
     size_t n = strlen(name);
     if (is_dir || n < 4 || strcmp(name + n - 4, ".log") != 0 || log_name_offset(name) < 0) return;
-    s->segments = xrealloc(s->segments, (size_t)(s->n + 1) * sizeof *s->segments);
-    s->segments[s->n++] = xasprintf("%s/%s", names->dir, name);
+    vec_push(&s->segments, xasprintf("%s/%s", names->dir, name));
 }
 
 static int by_name(const void *a, const void *b) { return strcmp(*(char *const *)a, *(char *const *)b); }
@@ -61,8 +61,8 @@ static int step(struct replica_side *s) {
         s->batch = NULL;
         if (s->open) log_batches_close(&s->in);
         s->open = false;
-        if (s->next == s->n) return 0;
-        s->path = s->segments[s->next++];
+        if (s->next == s->segments.n) return 0;
+        s->path = s->segments.at[s->next++];
         int status = log_batches_open(&s->in, s->path);
         if (status) return status;
         s->open = true;
@@ -72,14 +72,14 @@ static int step(struct replica_side *s) {
 static int begin(struct replica_side *s, const char *dir) {
     struct segment_names names = {dir, s};
     if (fs_list(fs_real(), dir, add_segment, &names)) return cli_fail("%s cannot be read", dir);
-    if (s->n) qsort(s->segments, (size_t)s->n, sizeof *s->segments, by_name);
+    if (s->segments.n) qsort(s->segments.at, (size_t)s->segments.n, sizeof *s->segments.at, by_name);
     return step(s);
 }
 
 static void end(struct replica_side *s) {
     if (s->open) log_batches_close(&s->in);
-    for (int i = 0; i < s->n; i++) free(s->segments[i]);
-    free(s->segments);
+    for (int i = 0; i < s->segments.n; i++) free(s->segments.at[i]);
+    vec_free(&s->segments);
 }
 
 /* ---- batches ---- */
@@ -236,15 +236,13 @@ static bool is_partition(const char *name) {
 }
 
 struct partition_names {
-    char **v;
-    int n;
+    VEC_OF(char *);
 };
 
 static void add_partition(void *to, const char *name, bool is_dir) {
     struct partition_names *names = to;
     if (!is_dir || !is_partition(name)) return;
-    names->v = xrealloc(names->v, (size_t)(names->n + 1) * sizeof *names->v);
-    names->v[names->n++] = xstrdup(name);
+    vec_push(names, xstrdup(name));
 }
 
 static bool is_dir(const char *path) {
@@ -265,14 +263,14 @@ int log_compare(struct verify *v, struct codec *codec, const char *path, const c
         return status;
     }
     if (fs_list(fs_real(), path, add_partition, &names)) status = cli_fail("%s cannot be read", path);
-    if (names.n) qsort(names.v, (size_t)names.n, sizeof *names.v, by_name);
+    if (names.n) qsort(names.at, (size_t)names.n, sizeof *names.at, by_name);
     for (int i = 0; i < names.n; i++) {
-        char *one = xasprintf("%s/%s", path, names.v[i]), *two = xasprintf("%s/%s", other, names.v[i]);
+        char *one = xasprintf("%s/%s", path, names.at[i]), *two = xasprintf("%s/%s", other, names.at[i]);
         if (!status && is_dir(two)) status = compare_partition(v, codec, one, two, sum);
         free(one);
         free(two);
-        free(names.v[i]);
+        free(names.at[i]);
     }
-    free(names.v);
+    vec_free(&names);
     return status;
 }

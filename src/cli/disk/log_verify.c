@@ -19,6 +19,7 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "cli/disk/log.h"
 #include "cli/output.h"
 
@@ -355,18 +356,12 @@ static int verify_small(struct verify *v, const char *path, enum log_kind kind) 
 /* ---- directories ---- */
 
 struct names {
-    char **v;
-    bool *dirs;
-    int n, cap;
+    VEC_OF(char *);
 };
 
 static void add_name(void *to, const char *name, bool is_dir) {
     struct names *names = to;
-    if (names->n == names->cap) {
-        names->cap = names->cap ? names->cap * 2 : 64;
-        names->v = xrealloc(names->v, (size_t)names->cap * sizeof *names->v);
-    }
-    names->v[names->n++] = xasprintf("%c%s", is_dir ? 'd' : 'f', name); /* sorts files after directories */
+    vec_push(names, xasprintf("%c%s", is_dir ? 'd' : 'f', name)); /* sorts files after directories */
 }
 
 static int compare_names(const void *a, const void *b) {
@@ -380,18 +375,18 @@ static int verify_dir(struct verify *v, const char *dir, int depth) {
     int64_t last = -1;
     int status = 0;
     if (fs_list(fs_real(), dir, add_name, &names)) status = cli_fail("%s cannot be read", dir);
-    if (names.n) qsort(names.v, (size_t)names.n, sizeof *names.v, compare_names);
+    if (names.n) qsort(names.at, (size_t)names.n, sizeof *names.at, compare_names);
     for (int i = 0; i < names.n && !status; i++) {
-        char *path = xasprintf("%s/%s", dir, names.v[i] + 1);
+        char *path = xasprintf("%s/%s", dir, names.at[i] + 1);
         enum log_kind kind = log_kind_of(path);
         bool with_segment =
             kind == LOG_OFFSET_INDEX || kind == LOG_TIME_INDEX; /* these are compared with their segment */
-        if (names.v[i][0] == 'd' ? depth < DEPTH_MAX : kind != LOG_UNKNOWN && !with_segment)
+        if (names.at[i][0] == 'd' ? depth < DEPTH_MAX : kind != LOG_UNKNOWN && !with_segment)
             status = verify_path(v, path, depth + 1, &last);
         free(path);
     }
-    for (int i = 0; i < names.n; i++) free(names.v[i]);
-    free(names.v);
+    for (int i = 0; i < names.n; i++) free(names.at[i]);
+    vec_free(&names);
     return status;
 }
 

@@ -67,7 +67,7 @@ static bool set_all(struct tool_run *r, rd_kafka_conf_t *conf, const struct clie
     struct strbuf error;
     bool ok = true;
     for (int i = 0; ok && i < f->n; i++)
-        ok = rdk_secures(f->items[i].name) || console_set(r, conf, f->items[i].name, f->items[i].value);
+        ok = rdk_secures(f->at[i].name) || console_set(r, conf, f->at[i].name, f->at[i].value);
     strbuf_init(&error, sizeof r->why);
     if (ok && rdk_secure(conf, client_config_get, f, &error)) ok = tool_fail(r, "%s", strbuf_str(&error));
     strbuf_free(&error);

@@ -42,10 +42,10 @@ static int64_t print_some(struct tool_run *r, const struct console_format *f, st
                       : tool_has(r, "release") ? SHARE_RELEASE
                                                : SHARE_ACCEPT;
     int64_t n = 0;
-    for (int i = 0; i < c->records_n && *ok && (most < 0 || n < most); i++, n++) {
-        bool printed = print_record(r, f, &c->records[i]);
+    for (int i = 0; i < c->records.n && *ok && (most < 0 || n < most); i++, n++) {
+        bool printed = print_record(r, f, &c->records.at[i]);
         *ok = printed || tool_has(r, "reject-message-on-error");
-        if (*ok) *c->records[i].decision = printed ? decision : SHARE_REJECT;
+        if (*ok) *c->records.at[i].decision = printed ? decision : SHARE_REJECT;
     }
     fflush(stdout);
     return n;

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/random.h"
 #include "base/uuid.h"
+#include "base/vec.h"
 #include "cli/input.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/perf.h"
@@ -24,17 +25,18 @@ struct stats {
     int32_t window_latency_max;
 };
 
+struct line {
+    const uint8_t *s; /* points into `payloads` */
+    size_t n;
+};
+
 struct perf {
     struct tool_run *r;
     int64_t records, warmup, size;
     struct stats all, steady;
     bool has_steady;
     uint8_t *payloads; /* the content of --payload-file */
-    struct line {
-        const uint8_t *s; /* points into `payloads` */
-        size_t n;
-    } * lines;
-    size_t lines_n;
+    VEC(struct line) lines;
     char *payload; /* with --record-size */
     struct random random;
     bool transactional;
@@ -109,7 +111,7 @@ static void print_total(struct stats *s) {
 static bool read_payloads(struct perf *p) {
     const char *path = tool_get(p->r, "payload-file"), *given = tool_get(p->r, "payload-delimiter");
     const char *delimiter = given && *given && strcmp(given, "\\n") != 0 ? given : "\n";
-    size_t n = 0, cap = 0, between = strlen(delimiter);
+    size_t n = 0, between = strlen(delimiter);
     if (!path) return true;
     printf("Reading payloads from: %s\n", tool_absolute(p->r, path));
     if (input_read_text(path, PAYLOADS_MAX, &p->payloads, &n) || !n)
@@ -117,18 +119,17 @@ static bool read_payloads(struct perf *p) {
     for (const uint8_t *at = p->payloads, *end = at + n, *stop; at < end; at = stop + between) {
         stop = memmem(at, (size_t)(end - at), delimiter, between);
         if (!stop) stop = end;
-        if (p->lines_n == cap) p->lines = xrealloc(p->lines, (cap = cap * 2 + 64) * sizeof *p->lines);
-        p->lines[p->lines_n++] = (struct line){at, (size_t)(stop - at)};
+        vec_push(&p->lines, (struct line){at, (size_t)(stop - at)});
         if (stop == end) break;
     }
-    printf("Number of records read: %zu\n", p->lines_n);
+    printf("Number of records read: %d\n", p->lines.n);
     return true;
 }
 
 /* Payload number i, which is valid until the next call. */
 static const void *payload(struct perf *p, int64_t i, size_t *n, char number[24]) {
-    if (p->lines_n) {
-        const struct line *line = &p->lines[random_u64(&p->random) % p->lines_n];
+    if (p->lines.n) {
+        const struct line *line = &p->lines.at[random_u64(&p->random) % (uint64_t)p->lines.n];
         *n = line->n;
         return line->s;
     }
@@ -298,7 +299,7 @@ static bool measure(struct perf *p) {
 static bool run(struct tool_run *r) {
     struct perf p;
     bool ok = check(r, &p) && measure(&p);
-    free(p.lines);
+    vec_free(&p.lines);
     free(p.payloads);
     free(p.payload);
     free(p.all.latencies);

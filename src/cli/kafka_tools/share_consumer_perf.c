@@ -55,10 +55,10 @@ static bool consume(struct perf *p) {
             if (share_commit(c) || share_poll(c, POLL_MS / p->n + 1) < 0)
                 return tool_fail(p->r, "%s", c->why);
             now = clock_wall_ms();
-            if (c->records_n) last = now;
-            for (int k = 0; k < c->records_n; k++) {
-                *c->records[k].decision = SHARE_ACCEPT;
-                take(p, &c->records[k].record, now, i);
+            if (c->records.n) last = now;
+            for (int k = 0; k < c->records.n; k++) {
+                *c->records.at[k].decision = SHARE_ACCEPT;
+                take(p, &c->records.at[k].record, now, i);
             }
         }
     return true;

@@ -11,11 +11,11 @@
 
 /* The headings count as the first row. */
 static const char *cell_at(const struct table *t, int i) {
-    return i < t->columns ? t->headings[i] : t->cells[i - t->columns];
+    return i < t->columns ? t->headings[i] : t->cells.at[i - t->columns];
 }
 
 void tool_table(struct table *t) {
-    int n = t->columns + t->cells_n;
+    int n = t->columns + t->cells.n;
     int *widths = xcalloc((size_t)t->columns, sizeof *widths);
 
     for (int i = 0; i < n; i++) {

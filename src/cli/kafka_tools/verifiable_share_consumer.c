@@ -24,12 +24,13 @@ struct consumer {
 static void put_offsets(struct json *j, const struct consumer *c, int32_t partition) {
     int64_t count = 0;
     verifiable_place(j, kstr_of(c->share.topic), partition);
-    for (int i = 0; i < c->share.records_n; i++) count += c->share.records[i].partition == partition;
+    for (int i = 0; i < c->share.records.n; i++) count += c->share.records.at[i].partition == partition;
     json_int(j, "count", count);
     json_key(j, "offsets");
     json_open(j, '[');
-    for (int i = 0; i < c->share.records_n; i++)
-        if (c->share.records[i].partition == partition) json_int(j, NULL, c->share.records[i].record.offset);
+    for (int i = 0; i < c->share.records.n; i++)
+        if (c->share.records.at[i].partition == partition)
+            json_int(j, NULL, c->share.records.at[i].record.offset);
     json_close(j, ']');
     json_close(j, '}');
 }
@@ -40,12 +41,12 @@ static int64_t put_partitions(struct json *j, const struct consumer *c, int16_t 
     int64_t n = 0;
     json_key(j, "partitions");
     json_open(j, '[');
-    for (int i = 0; i < c->share.records_n; i++) {
-        const struct share_record *s = &c->share.records[i];
+    for (int i = 0; i < c->share.records.n; i++) {
+        const struct share_record *s = &c->share.records.at[i];
         bool again = false;
         if (*s->error != error) continue;
         n++;
-        for (int k = 0; k < i && !again; k++) again = c->share.records[k].partition == s->partition;
+        for (int k = 0; k < i && !again; k++) again = c->share.records.at[k].partition == s->partition;
         if (!again) put_offsets(j, c, s->partition);
     }
     json_close(j, ']');
@@ -66,24 +67,24 @@ static void put_record(const struct consumer *c, const struct share_record *s) {
 
 static void put_consumed(const struct consumer *c) {
     struct json j;
-    for (int i = 0; tool_has(c->r, "verbose") && i < c->share.records_n; i++)
-        put_record(c, &c->share.records[i]);
+    for (int i = 0; tool_has(c->r, "verbose") && i < c->share.records.n; i++)
+        put_record(c, &c->share.records.at[i]);
     verifiable_begin(&j, "records_consumed");
-    json_int(&j, "count", c->share.records_n);
+    json_int(&j, "count", c->share.records.n);
     put_partitions(&j, c, 0);
     verifiable_end(&j);
 }
 
 /* Prints one event for each result. */
 static void put_acknowledged(struct consumer *c) {
-    for (int i = 0; i < c->share.records_n; i++) {
-        int16_t error = *c->share.records[i].error;
+    for (int i = 0; i < c->share.records.n; i++) {
+        int16_t error = *c->share.records.at[i].error;
         bool again = false;
         struct json j;
-        for (int k = 0; k < i && !again; k++) again = *c->share.records[k].error == error;
+        for (int k = 0; k < i && !again; k++) again = *c->share.records.at[k].error == error;
         if (again) continue;
         int64_t n = 0;
-        for (int k = i; k < c->share.records_n; k++) n += *c->share.records[k].error == error;
+        for (int k = i; k < c->share.records.n; k++) n += *c->share.records.at[k].error == error;
         verifiable_begin(&j, "offsets_acknowledged");
         json_int(&j, "count", n);
         put_partitions(&j, c, error);
@@ -97,7 +98,7 @@ static void put_acknowledged(struct consumer *c) {
 /* ---- the run ---- */
 
 static bool acknowledge(struct consumer *c) {
-    for (int i = 0; i < c->share.records_n; i++) *c->share.records[i].decision = SHARE_ACCEPT;
+    for (int i = 0; i < c->share.records.n; i++) *c->share.records.at[i].decision = SHARE_ACCEPT;
     if (share_commit(&c->share)) return tool_fail(c->r, "%s", c->share.why);
     put_acknowledged(c);
     return true;
@@ -106,7 +107,7 @@ static bool acknowledge(struct consumer *c) {
 static bool consume(struct consumer *c) {
     while ((c->most < 0 || c->acknowledged < c->most) && !kafka_interrupted()) {
         if (share_poll(&c->share, POLL_MS) < 0) return tool_fail(c->r, "%s", c->share.why);
-        if (!c->share.records_n) continue;
+        if (!c->share.records.n) continue;
         put_consumed(c);
         if (!acknowledge(c)) return false;
     }

@@ -114,26 +114,19 @@ void consume_print_json(struct strbuf *out, const struct consumed *c) {
 void consume_print(struct strbuf *out, const rd_kafka_message_t *m, enum consume_format format,
                    const char *delimiter, size_t delimiter_len, struct record_schemas *schemas) {
     rd_kafka_timestamp_type_t type;
-    rd_kafka_headers_t *all = NULL;
-    struct record_header *h = NULL;
-    const char *name;
-    const void *value;
-    size_t n = 0, cap = 0, len;
     struct record r = {
         m->offset,      rdk()->message_timestamp(m, &type), m->key, m->payload, (int32_t)m->key_len,
         (int32_t)m->len};
-    if (format == CONSUME_JSON || schemas) rdk()->message_headers(m, &all);
-    for (; all && !rdk()->header_get_all(all, n, &name, &value, &len); n++) {
-        if (n == cap) h = xrealloc(h, (cap = 2 * cap + 8) * sizeof *h);
-        h[n] = (struct record_header){name, value, (int32_t)strlen(name), (int32_t)len};
-    }
+    struct message_headers headers = {0};
+    if (format == CONSUME_JSON || schemas) headers = message_headers_of(m);
     struct consumed c = {rdk()->topic_name(m->rkt),
                          m->partition,
                          r,
-                         h,
-                         n,
+                         headers.at,
+                         (size_t)headers.n,
                          type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME,
                          schemas};
+
     if (format == CONSUME_JSON) {
         consume_print_json(out, &c);
     } else {
@@ -144,5 +137,5 @@ void consume_print(struct strbuf *out, const rd_kafka_message_t *m, enum consume
         add_bare_part(out, &c, false);
     }
     strbuf_adds(out, "\n");
-    free(h);
+    vec_free(&headers);
 }

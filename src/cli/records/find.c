@@ -12,6 +12,7 @@
 #include "base/io/clock.h"
 #include "base/io/date.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "cli/admin.h"
 #include "cli/output.h"
 #include "cli/records/consume_print.h"
@@ -25,11 +26,10 @@ enum { PAUSE_MS = 200, KEY_MOST = 1 << 20, STOPPED = 128 + SIGINT };
 
 struct finder {
     struct cli *c;
-    struct filter on_bytes, on_text; /* the conditions before and after decoding */
-    struct record_schemas *schemas;  /* NULL: nothing is decoded */
-    bool insists;                    /* on decoding: without the registry it ends */
-    struct record_header *headers;   /* of the record at hand */
-    size_t room;
+    struct filter on_bytes, on_text;   /* the conditions before and after decoding */
+    struct record_schemas *schemas;    /* NULL: nothing is decoded */
+    bool insists;                      /* on decoding: without the registry it ends */
+    VEC(struct record_header) headers; /* of the record at hand */
 };
 
 /* ---- a record ---- */
@@ -38,12 +38,12 @@ struct finder {
 static struct consumed open_record(struct finder *f, int32_t partition, const struct record *r) {
     const uint8_t *at = r->headers;
     struct record_header h;
-    size_t n = 0;
-    for (int32_t left = r->header_count; record_next_header(&at, r->headers + r->headers_len, &left, &h);) {
-        if (n == f->room) f->headers = xrealloc(f->headers, (f->room = 2 * n + 8) * sizeof h);
-        f->headers[n++] = h;
-    }
-    return (struct consumed){f->c->args[0], partition, *r, f->headers, n, .schemas = f->schemas};
+
+    f->headers.n = 0;
+    for (int32_t left = r->header_count; record_next_header(&at, r->headers + r->headers_len, &left, &h);)
+        vec_push(&f->headers, h);
+    return (struct consumed){f->c->args[0],        partition, *r, f->headers.at, (size_t)f->headers.n,
+                             .schemas = f->schemas};
 }
 
 static struct record readable(const struct consumed *c, bool with_key) {
@@ -251,7 +251,7 @@ static int find(struct cli *c) {
     o.newest = o.limit == 1 || (o.filter.key.len >= 0 && !cli_has(c, "history") && !cli_has(c, "count"));
     if (!status) status = search_topic(c, &o);
     record_schemas_free(f.schemas);
-    free(f.headers);
+    vec_free(&f.headers);
     where_free(o.filter.where);
     strbuf_free(&key);
     return status;

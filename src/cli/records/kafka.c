@@ -112,7 +112,7 @@ static int set_all(rd_kafka_conf_t *conf, const struct client_config *f) {
     char why[300];
     int status = 0;
     for (int i = 0; i < f->n && !status; i++) {
-        const struct client_setting *s = &f->items[i];
+        const struct client_setting *s = &f->at[i];
         if (rdk_secures(s->name) || !strcmp(s->name, "bootstrap.servers")) continue;
         if (s->from_file)
             rdk()->conf_set(conf, s->name, s->value, why, sizeof why);

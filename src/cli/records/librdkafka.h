@@ -7,6 +7,8 @@
 
 #include <librdkafka/rdkafka.h>
 
+#include "base/vec.h"
+
 /* The functions that ottla uses, without the prefix rd_kafka_. */
 #define LIBRDKAFKA_FUNCTIONS(F)                                                                              \
     F(assign)                                                                                                \
@@ -92,5 +94,13 @@ struct librdkafka {
 /* For one thread only. If the library cannot be loaded, prints one line and ends the process with
  * CLI_FAILED. */
 const struct librdkafka *rdk(void);
+
+struct record_header;
+struct message_headers {
+    VEC_OF(struct record_header);
+};
+
+/* The headers of a message, which they borrow from. Call vec_free. */
+struct message_headers message_headers_of(const rd_kafka_message_t *m);
 
 #endif

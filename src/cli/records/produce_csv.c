@@ -26,7 +26,7 @@ void csv_reader_init(struct csv_reader *c, struct lines *lines) {
 
 void csv_reader_free(struct csv_reader *c) {
     free(c->header);
-    free(c->cells);
+    vec_free(&c->cells);
     strbuf_free(&c->bytes);
 }
 
@@ -62,11 +62,7 @@ static enum read_result read_quoted(struct csv_reader *c, const char **at, bool 
 }
 
 static void add_cell(struct csv_reader *c, struct csv_cell cell) {
-    if (c->cells_n == c->cells_cap) {
-        c->cells_cap = 2 * c->cells_cap + 8;
-        c->cells = xrealloc(c->cells, (size_t)c->cells_cap * sizeof *c->cells);
-    }
-    c->cells[c->cells_n++] = cell;
+    vec_push(&c->cells, cell);
     strbuf_add(&c->bytes, "", 1);
 }
 
@@ -74,7 +70,7 @@ static void add_cell(struct csv_reader *c, struct csv_cell cell) {
 static enum read_result split_row(struct csv_reader *c, char separator, bool is_header) {
     struct lines *l = c->lines;
     c->line = l->number;
-    c->cells_n = 0;
+    c->cells.n = 0;
     strbuf_reset(&c->bytes);
 
     for (const char *at = l->text;; at++) {
@@ -97,7 +93,7 @@ static enum read_result split_row(struct csv_reader *c, char separator, bool is_
 
         size_t len = c->bytes.len - start;
         add_cell(c, (struct csv_cell){start, len, !is_quoted && !len});
-        if (!strbuf_ok(&c->bytes) || c->cells_n > CELLS_MAX)
+        if (!strbuf_ok(&c->bytes) || c->cells.n > CELLS_MAX)
             return lines_fail(l, "line %lld: the row is too large", (long long)c->line);
         if (at == line_end(c)) return READ_OK;
     }
@@ -105,7 +101,7 @@ static enum read_result split_row(struct csv_reader *c, char separator, bool is_
 
 /* The text of a cell without the blanks around it, which are cut off in place. */
 static const char *trimmed(struct csv_reader *c, int index) {
-    char *text = c->bytes.s + c->cells[index].at;
+    char *text = c->bytes.s + c->cells.at[index].at;
     size_t n = strlen(text);
     while (n && (text[n - 1] == ' ' || text[n - 1] == '\t')) text[--n] = 0;
     return text + strspn(text, " \t");
@@ -130,7 +126,7 @@ static bool is_header(struct csv_reader *c, char separator, int *widest) {
     bool has_value = false;
     if (split_row(c, separator, true)) return false;
 
-    for (int i = 0; i < c->cells_n; i++) {
+    for (int i = 0; i < c->cells.n; i++) {
         enum csv_column column = column_named(trimmed(c, i));
         filled += *trimmed(c, i) != 0;
         known += column < CSV_COLUMNS;
@@ -146,7 +142,7 @@ static enum read_result take_header(struct csv_reader *c, char separator) {
     struct lines *l = c->lines;
     for (int column = 0; column < CSV_COLUMNS; column++) c->columns[column] = -1;
 
-    for (int i = 0; i < c->cells_n; i++) {
+    for (int i = 0; i < c->cells.n; i++) {
         const char *name = trimmed(c, i);
         enum csv_column column = column_named(name);
         if (*name) c->width = i + 1;
@@ -197,13 +193,13 @@ static enum read_result read_header(struct csv_reader *c) {
 static const char *text_of(const struct csv_reader *c, enum csv_column column, size_t *len) {
     int index = c->columns[column];
     *len = 0;
-    if (index < 0 || c->cells[index].is_null) return NULL;
+    if (index < 0 || c->cells.at[index].is_null) return NULL;
 
     /* The export puts an apostrophe before what a spreadsheet would take for a formula. */
-    const char *text = c->bytes.s + c->cells[index].at;
+    const char *text = c->bytes.s + c->cells.at[index].at;
     size_t apostrophes = strspn(text, "'");
     bool is_guarded = apostrophes && text[apostrophes] && strchr("=+-@\t\r", text[apostrophes]);
-    *len = c->cells[index].len - is_guarded;
+    *len = c->cells.at[index].len - is_guarded;
     return text + is_guarded;
 }
 
@@ -227,8 +223,8 @@ static enum read_result take_place(struct csv_reader *c, struct produce_record *
 }
 
 static enum read_result take_record(struct csv_reader *c, struct produce_record *r) {
-    int filled = c->cells_n;
-    while (filled > c->width && c->cells[filled - 1].is_null) filled--;
+    int filled = c->cells.n;
+    while (filled > c->width && c->cells.at[filled - 1].is_null) filled--;
     if (filled != c->width)
         return lines_reject(c->lines, "it has %d cell%s, and the header %d", filled, filled == 1 ? "" : "s",
                             c->width);

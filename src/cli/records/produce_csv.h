@@ -3,6 +3,7 @@
 #ifndef OTTLA_CLI_RECORDS_PRODUCE_CSV_H
 #define OTTLA_CLI_RECORDS_PRODUCE_CSV_H
 
+#include "base/vec.h"
 #include "cli/records/lines.h"
 #include "cli/records/produce.h"
 
@@ -31,9 +32,8 @@ struct csv_reader {
     int width;                /* cells, up to the last that has a name */
     char *header;
 
-    struct csv_cell *cells; /* of the last row */
-    int cells_n, cells_cap;
-    struct strbuf bytes; /* their texts, each with a NUL after it */
+    VEC(struct csv_cell) cells; /* of the last row */
+    struct strbuf bytes;        /* their texts, each with a NUL after it */
 };
 
 void csv_reader_init(struct csv_reader *c, struct lines *lines);

@@ -30,21 +30,10 @@ static int64_t timestamp_of(const rd_kafka_message_t *m) {
 }
 
 static int add_message(struct refused_batch *b, const rd_kafka_message_t *m) {
-    rd_kafka_headers_t *list = NULL;
-    struct record_header *headers = NULL;
-    const char *name;
-    const void *value;
-    size_t n = 0, len;
-
-    rdk()->message_headers(m, &list);
-    for (; list && !rdk()->header_get_all(list, n, &name, &value, &len); n++) {
-        headers = xrealloc(headers, (n + 1) * sizeof *headers);
-        headers[n] = (struct record_header){name, value, (int32_t)strlen(name), (int32_t)len};
-    }
-
+    struct message_headers headers = message_headers_of(m);
     int err = batch_builder_add_full(&b->builder, b->n, timestamp_of(m), m->key, m->key_len, m->payload,
-                                     m->len, headers, (int)n);
-    free(headers);
+                                     m->len, headers.at, headers.n);
+    vec_free(&headers);
     return err;
 }
 

@@ -185,8 +185,8 @@ static void *copy(struct share_consumer *c, const void *bytes, size_t n) {
 }
 
 static struct share_held *held_at(struct share_consumer *c, int from, int64_t offset) {
-    for (int i = from; i < c->held_n; i++)
-        if (c->held[i].first <= offset && offset <= c->held[i].last) return &c->held[i];
+    for (int i = from; i < c->held.n; i++)
+        if (c->held.at[i].first <= offset && offset <= c->held.at[i].last) return &c->held.at[i];
     return NULL;
 }
 
@@ -195,12 +195,12 @@ static int keep_record(struct share_consumer *c, const struct record *r, const u
                        const FETCHED *p) {
     struct share_held *h = held_at(c, from, r->offset);
     if (!h) return 0;
-    if (c->records_n % RECORDS == 0)
-        c->records = xrealloc(c->records, (size_t)(c->records_n + RECORDS) * sizeof *c->records);
-    struct share_record *to = &c->records[c->records_n++];
+
+    vec_reserve(&c->records, 1);
+    struct share_record *to = &c->records.at[c->records.n++];
     *to = (struct share_record){.record = *r,
                                 .partition = p->partition_index,
-                                .deliveries = p->acquired_records[h - (c->held + from)].delivery_count,
+                                .deliveries = p->acquired_records[h - (c->held.at + from)].delivery_count,
                                 .decision = &h->decisions[r->offset - h->first]};
     to->time_type = batch_attrs(batch) & BATCH_LOG_APPEND_TIME ? "LogAppendTime" : "CreateTime";
     to->record.key = copy(c, r->key, (size_t)(r->key ? r->key_len : 0));
@@ -228,7 +228,7 @@ static int fail_damaged(struct share_consumer *c, int32_t partition, int64_t off
 }
 
 static int keep_partition(struct share_consumer *c, const FETCHED *p) {
-    int from = c->held_n, err = 0;
+    int from = c->held.n, err = 0;
     if (p->error_code) {
         c->beat_ms = 0; /* heartbeat at once, and find the leader again */
         return find_leaders(c);
@@ -237,12 +237,8 @@ static int keep_partition(struct share_consumer *c, const FETCHED *p) {
         const struct share_fetch_response_acquired_records *a = &p->acquired_records[i];
         if (a->last_offset < a->first_offset || a->last_offset - a->first_offset > MEMORY_MAX)
             return fail(c, OE_MALFORMED, "an invalid range of acquired records");
-        if (c->held_n == c->held_cap) {
-            c->held_cap = c->held_cap * 2 + 16;
-            c->held = xrealloc(c->held, (size_t)c->held_cap * sizeof *c->held);
-        }
-        struct share_held *h = &c->held[c->held_n++];
-        *h = (struct share_held){p->partition_index, a->first_offset, a->last_offset};
+        vec_push(&c->held, (struct share_held){p->partition_index, a->first_offset, a->last_offset});
+        struct share_held *h = &c->held.at[c->held.n - 1];
         h->decisions = arena_calloc(&c->arena, (size_t)(a->last_offset - a->first_offset) + 1, 1);
         if (!h->decisions) return fail(c, OE_NOMEM, "too many records at once");
     }
@@ -300,7 +296,7 @@ int share_poll(struct share_consumer *c, int64_t timeout_ms) {
     int64_t deadline = clock_mono_ms() + timeout_ms, left = timeout_ms;
     int err = 0;
     arena_reset(&c->arena);
-    c->records_n = c->held_n = 0;
+    c->records.n = c->held.n = 0;
     do {
         arena_reset(&c->calls);
         if ((err = beat_when_due(c))) return err;
@@ -312,15 +308,15 @@ int share_poll(struct share_consumer *c, int64_t timeout_ms) {
         for (int i = 0; i < c->nodes_n && !err; i++)
             err = fetch(c, &c->nodes[i], left > WAIT_MS ? WAIT_MS : left > 0 ? left : 0);
         left = deadline - clock_mono_ms();
-    } while (!err && !c->records_n && left > 0);
+    } while (!err && !c->records.n && left > 0);
     /* The arrays no longer move, so pointers into them are safe. */
-    for (int i = 0; i < c->records_n; i++)
-        for (int k = 0; k < c->held_n; k++)
-            if (c->held[k].partition == c->records[i].partition &&
-                c->held[k].first <= c->records[i].record.offset &&
-                c->records[i].record.offset <= c->held[k].last)
-                c->records[i].error = &c->held[k].error;
-    return err ? err : c->records_n;
+    for (int i = 0; i < c->records.n; i++)
+        for (int k = 0; k < c->held.n; k++)
+            if (c->held.at[k].partition == c->records.at[i].partition &&
+                c->held.at[k].first <= c->records.at[i].record.offset &&
+                c->records.at[i].record.offset <= c->held.at[k].last)
+                c->records.at[i].error = &c->held.at[k].error;
+    return err ? err : c->records.n;
 }
 
 /* ---- acknowledging ---- */
@@ -341,8 +337,8 @@ static int fill_partition(struct share_consumer *c, int32_t partition, ACK_PARTI
     ACK_BATCH b;
     for (int pass = 0; pass < 2; pass++) {
         p->acknowledgement_batches_n = 0;
-        for (int i = 0; i < c->held_n; i++)
-            for (int64_t at = 0; c->held[i].partition == partition && next_run(&c->held[i], &at, &b);) {
+        for (int i = 0; i < c->held.n; i++)
+            for (int64_t at = 0; c->held.at[i].partition == partition && next_run(&c->held.at[i], &at, &b);) {
                 if (pass) p->acknowledgement_batches[p->acknowledgement_batches_n] = b;
                 p->acknowledgement_batches_n++;
             }
@@ -355,8 +351,8 @@ static int fill_partition(struct share_consumer *c, int32_t partition, ACK_PARTI
 }
 
 static void settle(struct share_consumer *c, int32_t partition, int16_t error) {
-    for (int i = 0; i < c->held_n; i++) {
-        struct share_held *h = &c->held[i];
+    for (int i = 0; i < c->held.n; i++) {
+        struct share_held *h = &c->held.at[i];
         if (h->partition != partition) continue;
         h->error = error;
         for (int64_t k = 0; k <= h->last - h->first; k++)
@@ -422,8 +418,8 @@ void share_close(struct share_consumer *c) {
     if (c->epoch) beat(c, FINAL, &a);
     free_nodes(c);
     free(c->partitions);
-    free(c->records);
-    free(c->held);
+    vec_free(&c->records);
+    vec_free(&c->held);
     arena_free(&c->calls);
     arena_free(&c->arena);
 }

@@ -9,6 +9,7 @@
 
 #include "base/arena.h"
 #include "base/uuid.h"
+#include "base/vec.h"
 #include "client/client.h"
 #include "kafka/record/record.h"
 
@@ -42,10 +43,8 @@ struct share_consumer {
     int32_t epoch; /* of the member; 0: it has not joined */
     int64_t beat_ms;
     struct arena arena, calls; /* arena: for the records; calls: for single requests */
-    struct share_record *records;
-    int records_n;
-    struct share_held *held; /* acquired ranges */
-    int held_n, held_cap;
+    VEC(struct share_record) records;
+    VEC(struct share_held) held;       /* acquired ranges */
     int32_t *partitions, partitions_n; /* assigned */
     struct share_node *nodes;          /* their leaders, with the sessions */
     int nodes_n;

@@ -87,7 +87,7 @@ static int run(struct cli *c) {
                                              .open_to_all = cli_has(c, "open-to-all")},
                                     .supervised = cli_has(c, "kept")};
     struct config_pair *pairs = xcalloc((size_t)f->n + 1, sizeof *pairs);
-    for (int i = 0; i < f->n; i++) pairs[i] = (struct config_pair){f->items[i].name, f->items[i].value};
+    for (int i = 0; i < f->n; i++) pairs[i] = (struct config_pair){f->at[i].name, f->at[i].value};
     o.settings = (struct config_layer){pairs, f->n};
     if (o.supervised) close(WEB_SETTINGS_FD); /* a program that gets alerts must not inherit it */
     status = serve(&o);

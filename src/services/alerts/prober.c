@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "client/admin/quorum.h"
 #include "kafka/security/authority.h"
 #include "kafka/wire/kerr.h"
@@ -42,21 +43,21 @@ struct broker {
     struct client_connection connection;
     char certificate_end[AUTHORITY_DATE], certificate_listener[LISTENER_TEXT];
     enum { UNASKED, TELLS, SHOWS_ONE } certificates; /* it tells those of all its listeners, or not */
-    int64_t listed_ms;
-    int age;    /* of what is known of its certificates, in probes */
-    bool hangs; /* it has used up its patience in this probe */
+    bool is_listed;                                  /* in the newest list of brokers */
+    int64_t listed_ms;                               /* when it last was */
+    int age;                                         /* of what is known of its certificates, in probes */
+    bool hangs;                                      /* it has used up its patience in this probe */
 };
 
 struct prober {
     const char *bootstrap;
     struct client_security *security;
     int timeout_ms;
-    struct client *first; /* for the bootstrap servers; NULL while a known broker answers */
-    struct broker **brokers;
-    int n;
-    unsigned to_open, to_ask; /* whose turn it is */
-    int32_t epoch, leader;    /* of the newest controller that has answered, */
-    int64_t epoch_ms;         /* and when it last did */
+    struct client *bootstrap_client; /* NULL while a known broker answers */
+    VEC(struct broker *) brokers;    /* in the order of their ids */
+    unsigned to_open, to_ask;        /* whose turn it is */
+    int32_t epoch, leader;           /* of the newest controller that has answered, */
+    int64_t epoch_ms;                /* and when it last did */
     int64_t hidden_until_ms;
     char cluster[64], why[CLIENT_WHY_MAX];
     struct strbuf addresses;
@@ -83,9 +84,9 @@ static void free_broker(struct broker *b) {
 
 void prober_free(struct prober *p) {
     if (!p) return;
-    for (int i = 0; i < p->n; i++) free_broker(p->brokers[i]);
-    free(p->brokers);
-    client_destroy(p->first);
+    for (int i = 0; i < p->brokers.n; i++) free_broker(p->brokers.at[i]);
+    vec_free(&p->brokers);
+    client_destroy(p->bootstrap_client);
     strbuf_free(&p->addresses);
     arena_free(&p->arena);
     free(p);
@@ -98,12 +99,12 @@ const char *prober_cluster(const struct prober *p) { return p->cluster; }
 
 static struct broker *broker_of(struct prober *p, int32_t id) {
     int at = 0;
-    while (at < p->n && p->brokers[at]->seen.id < id) at++;
-    if (at < p->n && p->brokers[at]->seen.id == id) return p->brokers[at];
-    if (p->n == BROKERS_MAX) return NULL;
-    p->brokers = xrealloc(p->brokers, sizeof(struct broker *) * (size_t)(p->n + 1));
-    memmove(p->brokers + at + 1, p->brokers + at, sizeof(struct broker *) * (size_t)(p->n++ - at));
-    struct broker *b = p->brokers[at] = xcalloc(1, sizeof *b);
+    while (at < p->brokers.n && p->brokers.at[at]->seen.id < id) at++;
+    if (at < p->brokers.n && p->brokers.at[at]->seen.id == id) return p->brokers.at[at];
+    if (p->brokers.n == BROKERS_MAX) return NULL;
+
+    struct broker *b = xcalloc(1, sizeof *b);
+    vec_insert(&p->brokers, at, b);
     b->seen = (struct seen_node){.id = id, .is_broker = true};
     client_connection_init(&b->connection, client_id, RESPONSE_MAX, p->security);
     return b;
@@ -114,35 +115,45 @@ static void reset_broker(struct broker *b, bool fenced) {
     b->seen = (struct seen_node){.id = b->seen.id, .is_broker = true, .fenced = fenced};
 }
 
-/* Before Kafka 4.0 a fenced broker just vanishes from the list, so it counts as fenced for a day. */
-static void keep_list(struct prober *p, const struct describe_cluster_response *r, int version) {
+static void mark_listed(struct prober *p,
+                        const struct describe_cluster_response_describe_cluster_broker *listed, int64_t now) {
+    struct broker *b = broker_of(p, listed->broker_id);
+    if (!b) return;
+
+    struct client_address address = {.port = listed->port};
+    snprintf(address.host, sizeof address.host, "%.*s", listed->host.len, listed->host.s);
+    bool has_moved = address.port != b->address.port || strcmp(address.host, b->address.host) != 0;
+    if (has_moved || listed->is_fenced != b->seen.fenced) reset_broker(b, listed->is_fenced);
+
+    b->address = address;
+    b->is_listed = true;
+    b->listed_ms = now;
+}
+
+/* Brings the probed brokers in line with the cluster's answer to that version of DescribeCluster. */
+static void update_brokers(struct prober *p, const struct describe_cluster_response *r, int version) {
     int64_t now = clock_mono_ms();
-    int kept = 0;
+
     if (!kstr_is(r->cluster_id, p->cluster)) p->epoch = 0;
     snprintf(p->cluster, sizeof p->cluster, "%.*s", r->cluster_id.len, r->cluster_id.s);
-    for (int i = 0; i < p->n; i++)
-        if (p->brokers[i]->listed_ms == now) p->brokers[i]->listed_ms--;
-    for (int32_t i = 0; i < r->brokers_n; i++) {
-        const struct describe_cluster_response_describe_cluster_broker *listed = &r->brokers[i];
-        struct client_address at = {.port = listed->port};
-        struct broker *b = broker_of(p, listed->broker_id);
-        if (!b) continue;
-        snprintf(at.host, sizeof at.host, "%.*s", listed->host.len, listed->host.s);
-        if (listed->is_fenced != b->seen.fenced || at.port != b->address.port ||
-            strcmp(at.host, b->address.host))
-            reset_broker(b, listed->is_fenced);
-        b->address = at;
-        b->listed_ms = now;
-    }
-    for (int i = 0; i < p->n; i++) {
-        struct broker *b = p->brokers[i];
-        if (b->listed_ms != now) reset_broker(b, true);
-        if (b->listed_ms == now || (version < LISTS_FENCED && now - b->listed_ms < VANISHED_MS))
-            p->brokers[kept++] = b;
+
+    for (int i = 0; i < p->brokers.n; i++) p->brokers.at[i]->is_listed = false;
+    for (int32_t i = 0; i < r->brokers_n; i++) mark_listed(p, &r->brokers[i], now);
+
+    /* Before Kafka 4.0 a fenced broker vanishes from the list, so a missing one counts as fenced for a
+     * day. */
+    int kept = 0;
+    for (int i = 0; i < p->brokers.n; i++) {
+        struct broker *b = p->brokers.at[i];
+        bool may_be_fenced = version < LISTS_FENCED && now - b->listed_ms < VANISHED_MS;
+
+        if (!b->is_listed) reset_broker(b, true);
+        if (b->is_listed || may_be_fenced)
+            p->brokers.at[kept++] = b;
         else
             free_broker(b);
     }
-    p->n = kept;
+    p->brokers.n = kept;
 }
 
 static struct describe_cluster_request list_request(void) {
@@ -158,15 +169,16 @@ static bool ask_bootstrap(struct prober *p) {
     struct describe_cluster_response r;
     struct client_call call = {
         .key = API_DESCRIBE_CLUSTER, .request = &q, .response = &r, .arena = &p->arena};
-    if (!p->first)
+    if (!p->bootstrap_client)
         client_create(&(struct client_options){p->bootstrap, client_id, p->timeout_ms, RESPONSE_MAX, false,
                                                p->security},
-                      &p->first);
-    int err = client_do(p->first, &call);
+                      &p->bootstrap_client);
+    int err = client_do(p->bootstrap_client, &call);
     if (err || r.error_code)
-        snprintf(p->why, sizeof p->why, "%s", err ? client_why(p->first) : kerr_name(r.error_code));
+        snprintf(p->why, sizeof p->why, "%s",
+                 err ? client_why(p->bootstrap_client) : kerr_name(r.error_code));
     else
-        keep_list(p, &r, client_last_version(p->first));
+        update_brokers(p, &r, client_last_version(p->bootstrap_client));
     return !err && !r.error_code;
 }
 
@@ -184,8 +196,8 @@ static void ping_all(struct prober *p, int64_t expiring_days) {
     struct api_versions_response r;
     int64_t deadline = clock_mono_ms() + p->timeout_ms;
     api_versions_request_init(&q);
-    for (int i = 0; i < p->n; i++) {
-        struct broker *b = p->brokers[i];
+    for (int i = 0; i < p->brokers.n; i++) {
+        struct broker *b = p->brokers.at[i];
         b->hangs = false;
         b->age += client_connection_is_open(&b->connection) && b->age <= TLS_PROBES;
         if (b->seen.certificate_end && b->certificates != TELLS &&
@@ -194,15 +206,15 @@ static void ping_all(struct prober *p, int64_t expiring_days) {
         if (client_connection_is_open(&b->connection))
             client_send(&b->connection, API_API_VERSIONS, 0, &q, deadline);
     }
-    for (int i = 0; i < p->n; i++) {
-        struct broker *b = p->brokers[i];
+    for (int i = 0; i < p->brokers.n; i++) {
+        struct broker *b = p->brokers.at[i];
         if (!client_connection_is_open(&b->connection) || !b->connection.pending_n) continue;
         int err = client_receive(&b->connection, &r, &p->arena, deadline);
         if (err != OE_CLOSED) note_reply(b, err); /* a login that has expired also ends a connection */
     }
 }
 
-static void open_one(const struct prober *p, struct broker *b) {
+static void connect_broker(const struct prober *p, struct broker *b) {
     int err = client_connection_open(&b->connection, &b->address, clock_mono_ms() + p->timeout_ms);
     if (err) client_connection_close(&b->connection);
     note_reply(b, err);
@@ -217,21 +229,21 @@ static void open_one(const struct prober *p, struct broker *b) {
 }
 
 /* Returns whether any broker is connected. */
-static bool open_closed(struct prober *p) {
+static bool connect_brokers(struct prober *p) {
     int64_t end = clock_mono_ms() + p->timeout_ms;
     bool any = false;
-    for (int i = 0; i < p->n && clock_mono_ms() < end; i++) {
-        struct broker *b = p->brokers[p->to_open++ % (unsigned)p->n];
-        if (!b->seen.fenced && !b->hangs && !client_connection_is_open(&b->connection)) open_one(p, b);
+    for (int i = 0; i < p->brokers.n && clock_mono_ms() < end; i++) {
+        struct broker *b = p->brokers.at[p->to_open++ % (unsigned)p->brokers.n];
+        if (!b->seen.fenced && !b->hangs && !client_connection_is_open(&b->connection)) connect_broker(p, b);
     }
-    for (int i = 0; i < p->n; i++) any |= client_connection_is_open(&p->brokers[i]->connection);
+    for (int i = 0; i < p->brokers.n; i++) any |= client_connection_is_open(&p->brokers.at[i]->connection);
     return any;
 }
 
 /* ---- the controller ---- */
 
 /* 0, or as client_exchange. */
-static int ask(struct prober *p, struct broker *b, int16_t key, const void *request, void *response) {
+static int call_broker(struct prober *p, struct broker *b, int16_t key, const void *request, void *response) {
     int version = client_version(&b->connection, key, -1);
     return version < 0 ? version
                        : client_exchange(&b->connection, key, (int16_t)version, request, response, &p->arena,
@@ -244,7 +256,7 @@ static void ask_certificates(struct prober *p, struct broker *b) {
     struct describe_causes_response r;
     describe_causes_request_init(&q);
     q.wants_certificates = true;
-    b->certificates = ask(p, b, API_DESCRIBE_CAUSES, &q, &r) || r.partial ? SHOWS_ONE : TELLS;
+    b->certificates = call_broker(p, b, API_DESCRIBE_CAUSES, &q, &r) || r.partial ? SHOWS_ONE : TELLS;
     if (b->certificates != TELLS) return;
     b->age = 0;
     b->seen.certificate_end = NULL;
@@ -262,8 +274,8 @@ static void ask_certificates(struct prober *p, struct broker *b) {
 
 static void ask_all_certificates(struct prober *p) {
     int64_t end = clock_mono_ms() + p->timeout_ms;
-    for (int i = 0; i < p->n && clock_mono_ms() < end; i++) {
-        struct broker *b = p->brokers[i];
+    for (int i = 0; i < p->brokers.n && clock_mono_ms() < end; i++) {
+        struct broker *b = p->brokers.at[i];
         if (client_connection_is_open(&b->connection) &&
             (b->certificates == UNASKED || (b->certificates == TELLS && b->age > EXPIRING_PROBES)))
             ask_certificates(p, b);
@@ -275,7 +287,7 @@ static enum quorum_reply ask_quorum(struct prober *p, struct broker *b, struct q
     struct quorum_question question;
     if (clock_mono_ms() < p->hidden_until_ms) return QUORUM_HIDDEN;
     quorum_begin(&question, q);
-    int err = ask(p, b, API_DESCRIBE_QUORUM, &question.request, &q->answer);
+    int err = call_broker(p, b, API_DESCRIBE_QUORUM, &question.request, &q->answer);
     b->seen.strays = false;
     if (err == OE_UNSUPPORTED || (!err && q->answer.error_code == KERR_CLUSTER_AUTHORIZATION_FAILED)) {
         p->hidden_until_ms = clock_mono_ms() + HIDDEN_MS;
@@ -295,21 +307,21 @@ static enum quorum_reply ask_quorum(struct prober *p, struct broker *b, struct q
 }
 
 static struct broker *next_connected(struct prober *p) {
-    for (int i = 0; i < p->n; i++) {
-        struct broker *b = p->brokers[p->to_ask++ % (unsigned)p->n];
+    for (int i = 0; i < p->brokers.n; i++) {
+        struct broker *b = p->brokers.at[p->to_ask++ % (unsigned)p->brokers.n];
         if (client_connection_is_open(&b->connection)) return b;
     }
     return NULL;
 }
 
-static enum quorum_reply ask_around(struct prober *p, struct quorum_view *q) {
+static enum quorum_reply ask_quorum_and_brokers(struct prober *p, struct quorum_view *q) {
     struct describe_cluster_request list = list_request();
     struct describe_cluster_response r;
     enum quorum_reply reply = QUORUM_SILENT;
     int version = -1;
-    for (int i = 0; i < p->n; i++) /* its turn may be far off */
-        if (p->brokers[i]->seen.strays && client_connection_is_open(&p->brokers[i]->connection))
-            ask_quorum(p, p->brokers[i], q);
+    for (int i = 0; i < p->brokers.n; i++) /* its turn may be far off */
+        if (p->brokers.at[i]->seen.strays && client_connection_is_open(&p->brokers.at[i]->connection))
+            ask_quorum(p, p->brokers.at[i], q);
     const struct broker *asked = NULL;
     for (int attempt = 0; attempt < 2 && reply == QUORUM_SILENT; attempt++) {
         struct describe_cluster_response got;
@@ -317,13 +329,13 @@ static enum quorum_reply ask_around(struct prober *p, struct quorum_view *q) {
         if (!b || b == asked) break;
         asked = b;
         int known = client_version(&b->connection, API_DESCRIBE_CLUSTER, -1);
-        if (ask(p, b, API_DESCRIBE_CLUSTER, &list, &got) || got.error_code) continue;
+        if (call_broker(p, b, API_DESCRIBE_CLUSTER, &list, &got) || got.error_code) continue;
         reply = ask_quorum(p, b, q);
         if (reply == QUORUM_SILENT && version >= 0) continue;
         r = got;
         version = known;
     }
-    if (version >= 0) keep_list(p, &r, version);
+    if (version >= 0) update_brokers(p, &r, version);
     return reply;
 }
 
@@ -343,9 +355,9 @@ static void add_voters(struct probe_result *probe, const struct quorum_view *q) 
 static void list_nodes(struct prober *p, const struct quorum_view *q) {
     struct probe_result *probe = &p->probe;
     int32_t voters = q ? q->metadata->current_voters_n : 0;
-    probe->nodes = arena_calloc(&p->arena, (size_t)p->n + (size_t)voters + 1, sizeof *probe->nodes);
-    for (int i = 0, named = 0; probe->nodes && i < p->n; i++) {
-        const struct broker *b = p->brokers[i];
+    probe->nodes = arena_calloc(&p->arena, (size_t)p->brokers.n + (size_t)voters + 1, sizeof *probe->nodes);
+    for (int i = 0, named = 0; probe->nodes && i < p->brokers.n; i++) {
+        const struct broker *b = p->brokers.at[i];
         probe->nodes[probe->nodes_n++] = b->seen;
         if (b->seen.reply == REPLY_CAME && named++ < ADDRESSES)
             strbuf_addf(&p->addresses, strchr(b->address.host, ':') ? "[%s]:%d," : "%s:%d,", b->address.host,
@@ -359,10 +371,11 @@ const struct probe_result *prober_run(struct prober *p, int64_t expiring_days) {
     arena_reset(&p->arena);
     strbuf_reset(&p->addresses);
     p->probe = (struct probe_result){.why = p->why, .controller = p->leader};
+
     ping_all(p, expiring_days);
-    p->probe.reached = open_closed(p);
+    p->probe.reached = connect_brokers(p);
     if (!p->probe.reached && ask_bootstrap(p)) {
-        p->probe.reached = open_closed(p);
+        p->probe.reached = connect_brokers(p);
         snprintf(p->why, sizeof p->why,
                  "the bootstrap servers answer, but no broker does at its advertised address");
     }
@@ -370,10 +383,11 @@ const struct probe_result *prober_run(struct prober *p, int64_t expiring_days) {
         p->epoch = 0; /* it may come back with empty disks */
         return &p->probe;
     }
-    client_destroy(p->first);
-    p->first = NULL;
+
+    client_destroy(p->bootstrap_client);
+    p->bootstrap_client = NULL;
     ask_all_certificates(p);
-    p->probe.quorum = ask_around(p, &q);
+    p->probe.quorum = ask_quorum_and_brokers(p, &q);
     p->probe.controller = p->leader;
     list_nodes(p, p->probe.quorum == QUORUM_ANSWERS ? &q : NULL);
     return &p->probe;

@@ -56,7 +56,7 @@ static void forget_topics(struct surveyor *s, bool all) {
         if (!all && t->survey == s->surveys) continue;
         hashmap_del(&s->topics, t->name, strlen(t->name));
         free(t->name);
-        free(t->partitions);
+        vec_free(&t->partitions);
         free(t);
         i--;
     }
@@ -118,10 +118,9 @@ static struct topic_past *past_of(struct surveyor *s, const topic *t, const char
         past->name = xstrdup(name);
         hashmap_put(&s->topics, past->name, strlen(name), past);
     }
-    if (!uuid_equal(&past->id, &t->topic_id)) past->n = 0;
-    if (past->n < t->partitions_n)
-        past->partitions = xrealloc(past->partitions, sizeof *past->partitions * (size_t)t->partitions_n);
-    while (past->n < t->partitions_n) past->partitions[past->n++] = (struct partition_past){-1, -1, -1, -1};
+    if (!uuid_equal(&past->id, &t->topic_id)) past->partitions.n = 0;
+    while (past->partitions.n < t->partitions_n)
+        vec_push(&past->partitions, (struct partition_past){-1, -1, -1, -1});
     past->id = t->topic_id;
     past->internal = is_internal(t);
     past->survey = s->surveys;
@@ -195,8 +194,9 @@ static int see_topics(struct taking *w) {
         *t = (struct seen_topic){admin_cstr(w->a, from->name), is_internal(from), from->partitions_n};
         struct topic_past *past = past_of(w->s, from, t->name);
         for (const partition *p = from->partitions; p < from->partitions + from->partitions_n; p++, end++)
-            if (p->partition_index >= 0 && p->partition_index < past->n)
-                see_partition(w, t, p, &past->partitions[p->partition_index], end->error ? -1 : end->offset);
+            if (p->partition_index >= 0 && p->partition_index < past->partitions.n)
+                see_partition(w, t, p, &past->partitions.at[p->partition_index],
+                              end->error ? -1 : end->offset);
     }
     forget_topics(w->s, false);
     return 0;

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "base/hashmap.h"
+#include "base/vec.h"
 #include "client/admin/admin.h"
 #include "services/alerts/seen.h"
 
@@ -23,8 +24,7 @@ struct topic_past {
     struct uuid id;
     uint32_t survey; /* the last one that has seen it */
     bool internal;
-    int32_t n;
-    struct partition_past *partitions; /* by index */
+    VEC(struct partition_past) partitions; /* by index */
 };
 
 struct surveyor {

@@ -54,8 +54,8 @@ static void add_topic(struct gathering *g, struct seen_reader r, const committed
     for (int32_t i = 0; is_known && i < t->partitions_n; i++) {
         int32_t index = t->partitions[i].partition_index;
         int64_t offset = t->partitions[i].committed_offset;
-        if (offset < 0 || index < 0 || index >= past->n) continue;
-        const struct partition_past *p = &past->partitions[index];
+        if (offset < 0 || index < 0 || index >= past->partitions.n) continue;
+        const struct partition_past *p = &past->partitions.at[index];
         is_known = p->end >= 0;
         r.positions[r.positions_n++] = (struct seen_position){index, offset, p->end};
         if (offset >= p->end) continue;
