@@ -6,7 +6,7 @@
 
 #include "cli/terminal.h"
 
-static void say(const char *format, va_list args) {
+static void print_message(const char *format, va_list args) {
     fflush(stdout); /* keeps the order when both go to one terminal */
     fputs("ottla: ", stderr);
     vfprint_escaped(stderr, format, args);
@@ -16,7 +16,7 @@ static void say(const char *format, va_list args) {
 int cli_fail(const char *format, ...) {
     va_list args;
     va_start(args, format);
-    say(format, args);
+    print_message(format, args);
     va_end(args);
     return CLI_FAILED;
 }
@@ -24,7 +24,7 @@ int cli_fail(const char *format, ...) {
 int cli_wrong_usage(const char *format, ...) {
     va_list args;
     va_start(args, format);
-    say(format, args);
+    print_message(format, args);
     va_end(args);
     return CLI_USAGE;
 }

@@ -137,7 +137,8 @@ static int read_line(FILE *from, char text[INPUT_SECRET_MAX]) {
 
 /* Ctrl-C only ends the line, like Return, so that the terminal's echo is restored before the signal takes
  * effect. */
-static int ask(int terminal, const char *question, const char *of, char text[INPUT_SECRET_MAX]) {
+static int read_without_echo(int terminal, const char *question, const char *of,
+                             char text[INPUT_SECRET_MAX]) {
     struct termios shown, hidden;
     if (tcgetattr(terminal, &shown)) return cli_fail("the terminal cannot be read: %s", strerror(errno));
     hidden = shown;
@@ -156,8 +157,8 @@ static int ask(int terminal, const char *question, const char *of, char text[INP
 int input_secret(const char *of, char secret[INPUT_SECRET_MAX]) {
     char again[INPUT_SECRET_MAX];
     if (!isatty(STDIN_FILENO)) return read_line(stdin, secret);
-    int status = ask(STDIN_FILENO, "password for %s: ", of, secret);
-    if (!status) status = ask(STDIN_FILENO, "again: ", of, again);
+    int status = read_without_echo(STDIN_FILENO, "password for %s: ", of, secret);
+    if (!status) status = read_without_echo(STDIN_FILENO, "again: ", of, again);
     if (!status && strcmp(secret, again) != 0) status = cli_wrong_usage("the passwords do not match");
     explicit_bzero(again, sizeof again);
     return status;
@@ -169,7 +170,7 @@ int input_secret_of_login(const char *user, char secret[INPUT_SECRET_MAX]) {
         return cli_wrong_usage("there is no terminal to ask for the password of %s: use --login-file FILE or "
                                "$OTTLA_PASSWORD",
                                user);
-    int status = ask(terminal, "password of %s: ", user, secret);
+    int status = read_without_echo(terminal, "password of %s: ", user, secret);
     close(terminal);
     return status;
 }

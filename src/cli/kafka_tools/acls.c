@@ -255,7 +255,7 @@ static bool wanted(struct tool_run *r, struct resources *all) {
 /* ---- list ---- */
 
 /* Adds the existing entries that match the filter (NULL: all). */
-static bool ask(struct tool_run *r, const struct resource *filter, struct resources *all) {
+static bool list_matching(struct tool_run *r, const struct resource *filter, struct resources *all) {
     struct describe_acls_request q;
     struct describe_acls_response a;
     describe_acls_request_init(&q);
@@ -300,9 +300,9 @@ static bool list(struct tool_run *r) {
     struct resources filters = {0}, all = {0};
     const char *principal;
     if (!resources_of(r, &filters) || !check_principals(r, "principal")) return false;
-    if (!filters.n && !ask(r, NULL, &all)) return false;
+    if (!filters.n && !list_matching(r, NULL, &all)) return false;
     for (int32_t i = 0; i < filters.n; i++)
-        if (!ask(r, &filters.v[i], &all)) return false;
+        if (!list_matching(r, &filters.v[i], &all)) return false;
     sort(&all);
     if (!tool_has(r, "principal")) print_acls(r, &all, NULL);
     for (int at = 0; (principal = tool_next(r, "principal", &at));) {
@@ -336,7 +336,7 @@ static bool create(struct tool_run *r, const struct resource *x, const struct en
 static bool add_one(struct tool_run *r, struct resource *x) {
     struct resources found = {0};
     int32_t kept = 0;
-    if (!ask(r, x, &found)) return false;
+    if (!list_matching(r, x, &found)) return false;
     for (int32_t i = 0; i < x->n; i++)
         if (found.n && has_entry(&found.v[0], &x->v[i]))
             print_escaped("Acl (pattern=%s, entry=%s) already exists.\n", resource_text(r, x),

@@ -44,8 +44,8 @@ static bool alter(struct tool_run *r, struct changes *c) {
     return true;
 }
 
-static bool ask(struct tool_run *r, struct kstr name,
-                struct describe_configs_response_describe_configs_result *d) {
+static bool describe_subscription(struct tool_run *r, struct kstr name,
+                                  struct describe_configs_response_describe_configs_result *d) {
     struct describe_configs_response a;
     if (!configs_ask(r, CONFIG_CLIENT_METRICS, name, &a)) return false;
     *d = a.results[0];
@@ -55,7 +55,7 @@ static bool ask(struct tool_run *r, struct kstr name,
 static bool remove_one(struct tool_run *r, struct changes *c) {
     const char *name = tool_get(r, "name");
     struct describe_configs_response_describe_configs_result d;
-    if (!ask(r, kstr_of(name), &d)) return false;
+    if (!describe_subscription(r, kstr_of(name), &d)) return false;
     for (int32_t i = 0; i < d.configs_n && i < CONFIGS_MAX; i++)
         c->removed[c->removed_n++] = admin_cstr(&r->admin, d.configs[i].name);
     if (!configs_alter(r, CONFIG_CLIENT_METRICS, name, c)) return false;
@@ -66,7 +66,7 @@ static bool remove_one(struct tool_run *r, struct changes *c) {
 static bool describe_one(struct tool_run *r, struct kstr name) {
     struct describe_configs_response_describe_configs_result d;
     print_escaped("Client metrics configs for %.*s are:\n", name.len, name.s);
-    if (!ask(r, name, &d)) return false;
+    if (!describe_subscription(r, name, &d)) return false;
     uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)d.configs_n + 1, sizeof *hashes);
     for (int32_t i = 0; hashes && i < d.configs_n; i++) hashes[i] = tool_hash(d.configs[i].name);
     const int32_t *order = hashes ? tool_hash_order(r, hashes, d.configs_n, 0) : NULL;

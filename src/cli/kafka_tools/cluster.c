@@ -13,7 +13,8 @@ static const char *either(const struct tool_run *r, const char *name, const char
     return value ? value : tool_get(r, letter);
 }
 
-static bool ask(struct tool_run *r, bool controllers, bool fenced, struct describe_cluster_response *a) {
+static bool request_description(struct tool_run *r, bool controllers, bool fenced,
+                                struct describe_cluster_response *a) {
     struct describe_cluster_request q;
     describe_cluster_request_init(&q);
     q.endpoint_type = controllers ? ENDPOINT_CONTROLLER : ENDPOINT_BROKER;
@@ -23,7 +24,7 @@ static bool ask(struct tool_run *r, bool controllers, bool fenced, struct descri
 
 static bool cluster_id(struct tool_run *r, bool controllers) {
     struct describe_cluster_response a;
-    if (!ask(r, controllers, false, &a)) return false;
+    if (!request_description(r, controllers, false, &a)) return false;
     printf("Cluster ID: %.*s\n", a.cluster_id.len, a.cluster_id.s);
     return true;
 }
@@ -53,7 +54,7 @@ static bool list_endpoints(struct tool_run *r, bool controllers) {
     if (fenced && controllers)
         return tool_fail(
             r, "The option --include-fenced-brokers is only supported with --bootstrap-server option");
-    if (!ask(r, controllers, fenced, &a)) return false;
+    if (!request_description(r, controllers, fenced, &a)) return false;
     for (int32_t i = 0; i < a.brokers_n; i++) {
         if (a.brokers[i].host.len > host) host = a.brokers[i].host.len;
         if (a.brokers[i].rack.len > rack) rack = a.brokers[i].rack.len;

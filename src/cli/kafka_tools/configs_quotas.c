@@ -26,7 +26,8 @@ static const char *quota_type(const char *type) {
     return !strcmp(type, "users") ? "user" : !strcmp(type, "clients") ? "client-id" : "ip";
 }
 
-static bool ask(struct tool_run *r, const struct entities *e, struct describe_client_quotas_response *a) {
+static bool describe_quotas(struct tool_run *r, const struct entities *e,
+                            struct describe_client_quotas_response *a) {
     struct describe_client_quotas_request_component_data v[ENTITIES_MAX];
     struct describe_client_quotas_request q;
     if (e->names_n > e->types_n) return tool_fail(r, "More entity names specified than entity types");
@@ -91,7 +92,7 @@ static void print_entry(struct tool_run *r, const struct describe_client_quotas_
 
 bool configs_describe_quotas(struct tool_run *r, const struct entities *e) {
     struct describe_client_quotas_response a;
-    if (!ask(r, e, &a)) return false;
+    if (!describe_quotas(r, e, &a)) return false;
     for (int32_t i = 0; i < a.entries_n; i++) print_entry(r, &a.entries[i]);
     return true;
 }
@@ -100,7 +101,7 @@ static bool check_removed(struct tool_run *r, const struct entities *e, const st
     struct describe_client_quotas_response a;
     char wrong[500] = "";
     size_t at = 0;
-    if (!ask(r, e, &a)) return false;
+    if (!describe_quotas(r, e, &a)) return false;
     for (int i = 0; i < c->removed_n; i++) {
         bool there = false;
         for (int32_t k = 0; a.entries_n > 0 && k < a.entries[0].values_n; k++)

@@ -191,7 +191,7 @@ static bool has_new(const rd_kafka_topic_partition_list_t *before,
 
 /* Finds the topics that match. librdkafka could do that, but its patterns differ from Java's. Java's consumer
  * looks only every five minutes; this one does each second, or less often if listing them is slow. */
-static void look(struct console_topics *t) {
+static void refresh_topics(struct console_topics *t) {
     const struct rd_kafka_metadata *m;
     int64_t began_ms = clock_mono_ms();
     bool failed = rdk()->metadata(t->rk, 1, NULL, &m, LOOK_TIMEOUT_MS) != 0;
@@ -216,7 +216,7 @@ bool console_subscribe(struct tool_run *r, struct console_topics *t, rd_kafka_t 
     if (include) {
         if (regex_compile(REGEX_JAVA, include, strlen(include), &t->include, why))
             return tool_fail(r, "%s is an invalid regex: %s", include, why);
-        look(t);
+        refresh_topics(t);
         return true;
     }
     rdk()->topic_partition_list_add(t->found, topic, RD_KAFKA_PARTITION_UA);
@@ -230,7 +230,7 @@ void console_unsubscribe(struct console_topics *t) {
 }
 
 rd_kafka_message_t *console_poll(struct console_topics *t, int timeout_ms) {
-    if (t->include && clock_mono_ms() >= t->look_ms) look(t);
+    if (t->include && clock_mono_ms() >= t->look_ms) refresh_topics(t);
     return rdk()->consumer_poll(t->rk, timeout_ms);
 }
 

@@ -48,7 +48,7 @@ static void print_progress(struct perf *p, int64_t now) {
     fflush(stdout);
 }
 
-static void take(struct perf *p, const rd_kafka_message_t *m, int64_t now) {
+static void count_record(struct perf *p, const rd_kafka_message_t *m, int64_t now) {
     struct perf_read *d = &p->read;
     d->records++;
     d->bytes += (int64_t)(m->key_len + m->len);
@@ -69,7 +69,7 @@ static bool consume(struct perf *p, struct console_topics *t) {
         now = clock_wall_ms();
         if (m && !m->err) {
             last = now;
-            take(p, m, now);
+            count_record(p, m, now);
         }
         bool is_damage = m && kafka_is_damage(m, p->r->why, sizeof p->r->why);
         if (m) rdk()->message_destroy(m);

@@ -49,7 +49,8 @@ static bool partitions(struct tool_run *r, struct plan *p) {
 
 static int16_t code_of(const void *a) { return ((const struct elect_leaders_response *)a)->error_code; }
 
-static bool ask(struct tool_run *r, const struct plan *p, bool unclean, struct elect_leaders_response *a) {
+static bool request_election(struct tool_run *r, const struct plan *p, bool unclean,
+                             struct elect_leaders_response *a) {
     struct elect_leaders_request q;
     elect_leaders_request_init(&q);
     q.election_type = unclean;
@@ -156,7 +157,7 @@ static bool run(struct tool_run *r) {
              "--command-config instead.");
     return tool_connect_with(r, tool_get(r, "bootstrap-server"), old ? old : tool_get(r, "command-config"),
                              CALL_MS) &&
-           ask(r, &p, unclean, &a) && show(r, &a, unclean ? "UNCLEAN" : "PREFERRED");
+           request_election(r, &p, unclean, &a) && show(r, &a, unclean ? "UNCLEAN" : "PREFERRED");
 }
 
 static const struct tool_option options[] = {

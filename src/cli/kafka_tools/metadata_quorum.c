@@ -21,7 +21,7 @@ struct quorum {
     const REPLICA *leader;
 };
 
-static bool ask(struct tool_run *r, struct quorum *q) {
+static bool request_description(struct tool_run *r, struct quorum *q) {
     struct describe_quorum_request_partition_data partition = {0};
     struct describe_quorum_request_topic_data topic = {KSTR("__cluster_metadata"), &partition, 1};
     struct describe_quorum_request request = {.topics = &topic, .topics_n = 1};
@@ -161,7 +161,7 @@ static bool run(struct tool_run *r) {
         return tool_fail(r, "One of --status or --replication must be specified with describe sub-command");
     if (brief && tool_has(r, "human-readable"))
         return tool_fail(r, "The option --human-readable is only supported along with --replication");
-    return ask(r, &q) && (brief ? status(r, &q) : replication(r, &q));
+    return request_description(r, &q) && (brief ? status(r, &q) : replication(r, &q));
 }
 
 int kafka_metadata_quorum_main(int argc, char **argv) { return tool_main(&tool, argc, argv, run); }

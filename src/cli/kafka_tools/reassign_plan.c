@@ -164,7 +164,7 @@ void plan_sort(struct plan *p) {
 
 /* ---- printing ---- */
 
-static const char *keep(struct tool_run *r, struct strbuf *b) {
+static const char *move_to_arena(struct tool_run *r, struct strbuf *b) {
     const char *text = arena_strndup(&r->admin.arena, strbuf_str(b), b->len);
     strbuf_free(b);
     return text ? text : "";
@@ -191,7 +191,7 @@ const char *plan_json(struct tool_run *r, const struct plan *p) {
     }
     json_close(&j, ']');
     json_close(&j, '}');
-    return keep(r, &j.out);
+    return move_to_arena(r, &j.out);
 }
 
 const char *plan_names(struct tool_run *r, const struct plan *p) {
@@ -200,5 +200,5 @@ const char *plan_names(struct tool_run *r, const struct plan *p) {
     for (int32_t i = 0; i < p->n; i++)
         strbuf_addf(&b, "%s%.*s-%d", i ? "," : "", p->parts[i].topic.len, p->parts[i].topic.s,
                     p->parts[i].partition);
-    return keep(r, &b);
+    return move_to_arena(r, &b);
 }

@@ -109,7 +109,7 @@ static struct replica *find(struct verification *v, struct kstr topic, int32_t p
     return NULL;
 }
 
-static void keep(struct verification *v, const struct fetch_response *a, int32_t broker) {
+static void store_fetched(struct verification *v, const struct fetch_response *a, int32_t broker) {
     for (int32_t t = 0; t < a->responses_n; t++)
         for (int32_t i = 0; i < a->responses[t].partitions_n; i++) {
             const struct fetch_response_partition_data *p = &a->responses[t].partitions[i];
@@ -151,7 +151,7 @@ static bool fetch(struct verification *v, int32_t broker) {
                                                                         .request = &q,
                                                                         .response = &a,
                                                                         .arena = &v->round}))
-        keep(v, &a, broker);
+        store_fetched(v, &a, broker);
     return true;
 }
 

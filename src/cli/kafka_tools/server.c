@@ -161,7 +161,7 @@ static char *joined(char **words, int n) {
     return text;
 }
 
-static void look(struct wanted *w, const char *pid) {
+static void match_process(struct wanted *w, const char *pid) {
     char *text = xmalloc(COMMAND_LINE_MAX), **arguments = xcalloc(ARGUMENTS_MAX, sizeof *arguments);
     char path[PATH_BYTES], folder[PATH_BYTES];
     int n = server_arguments(pid, text, COMMAND_LINE_MAX, arguments), first = first_argument(arguments, n);
@@ -207,7 +207,7 @@ int kafka_server_stop_main(int argc, char **argv) {
     DIR *processes = opendir("/proc");
     if (!processes) return cli_fail("/proc: %s", strerror(errno));
     for (struct dirent *e; (e = readdir(processes));)
-        if (isdigit((unsigned char)e->d_name[0])) look(&w, e->d_name);
+        if (isdigit((unsigned char)e->d_name[0])) match_process(&w, e->d_name);
     closedir(processes);
     if (!w.n) {
         puts("No kafka server to stop");

@@ -33,7 +33,7 @@ static void print_progress(const struct perf *p, const struct perf_read *d, int6
     fflush(stdout);
 }
 
-static void take(struct perf *p, const struct record *m, int64_t now, int index) {
+static void count_record(struct perf *p, const struct record *m, int64_t now, int index) {
     struct perf_read *d = &p->reads[index];
     int64_t bytes = (m->key ? m->key_len : 0) + (m->value ? m->value_len : 0);
     d->records++;
@@ -58,7 +58,7 @@ static bool consume(struct perf *p) {
             if (c->records.n) last = now;
             for (int k = 0; k < c->records.n; k++) {
                 *c->records.at[k].decision = SHARE_ACCEPT;
-                take(p, &c->records.at[k].record, now, i);
+                count_record(p, &c->records.at[k].record, now, i);
             }
         }
     return true;

@@ -22,7 +22,7 @@ static int16_t describe_code(const void *response) {
     return r->groups_n == 1 ? r->groups[0].error_code : 0;
 }
 
-static bool ask(struct tool_run *r, struct kstr name, DESCRIBED *d) {
+static bool fetch_description(struct tool_run *r, struct kstr name, DESCRIBED *d) {
     struct group_describe_request q;
     struct group_describe_response a;
     group_describe_request_init(&q);
@@ -204,7 +204,7 @@ static bool describe(struct tool_run *r, const struct group_kind *k) {
     if (!d) return tool_fail(r, "too many groups");
     if (n) qsort(names, (size_t)n, sizeof *names, compare_names);
     for (int32_t i = 0; i < n; i++)
-        if (!ask(r, names[i], &d[i])) return false;
+        if (!fetch_description(r, names[i], &d[i])) return false;
     for (int32_t i = 0; i < n; i++)
         if (i && kstr_equal(names[i], names[i - 1]))
             continue;
@@ -228,7 +228,7 @@ static bool check_topic(struct tool_run *r, const ANSWER *a, struct kstr topic) 
 }
 
 /* Prints the first error. */
-static void say(struct tool_run *r) {
+static void print_error(struct tool_run *r) {
     if (r->code == KERR_INVALID_GROUP_ID || r->code == KERR_GROUP_ID_NOT_FOUND ||
         r->code == KERR_GROUP_AUTHORIZATION_FAILED || r->code == KERR_NON_EMPTY_GROUP)
         group_tool_error("%s", r->why);
@@ -258,7 +258,7 @@ static bool forget(struct tool_run *r) {
     const int32_t *order = tool_hash_order(r, hashes, n, 0);
     int32_t first = 0;
     while (order && first < n && check_topic(r, &a, topics[order[first]])) first++;
-    if (first < n) say(r);
+    if (first < n) print_error(r);
     printf("\n%-*s STATUS", width, "TOPIC");
     for (int32_t i = 0; i < n; i++) {
         bool ok = check_topic(r, &a, topics[i]);
@@ -334,7 +334,7 @@ static const struct group_kind kind = {.word = "share",
 static bool reset(struct tool_run *r) {
     DESCRIBED d;
     const char *name = tool_get(r, "group");
-    bool there = ask(r, kstr_of(name), &d);
+    bool there = fetch_description(r, kstr_of(name), &d);
     if (there && !kstr_is(d.group_state, "Empty") && !kstr_is(d.group_state, "Dead")) {
         fprintf(stderr, "Share group '%s' is not empty.\n", name);
         r->status = 1;

@@ -94,7 +94,7 @@ static struct part *part_of(struct consumer *c, const rd_kafka_message_t *m) {
 }
 
 /* Takes the record, unless the limit is reached. */
-static void take(struct consumer *c, const rd_kafka_message_t *m) {
+static void consume_record(struct consumer *c, const rd_kafka_message_t *m) {
     if (c->most >= 0 && c->consumed >= c->most) return;
     struct part *p = part_of(c, m);
     p->count++;
@@ -134,7 +134,7 @@ static bool consume(struct consumer *c) {
         c->parts_n = 0;
         for (; m; m = count < POLL_RECORDS && !is_damage ? rdk()->consumer_poll(c->rk, 0) : NULL) {
             if (!m->err) {
-                take(c, m);
+                consume_record(c, m);
                 count++;
             }
             is_damage = kafka_is_damage(m, c->r->why, sizeof c->r->why);

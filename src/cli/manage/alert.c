@@ -70,7 +70,7 @@ static int end(struct session *s, int status) {
 
 static void keep_quiet(struct admin *a, const char *line) {}
 
-static int look(struct cli *c, struct session *s, struct judge *j, const char **notice) {
+static int judge_cluster(struct cli *c, struct session *s, struct judge *j, const char **notice) {
     struct prober *prober = prober_create(admin_bootstrap(c), s->admin.security, PATIENCE_MS);
     const struct probe_result *p = prober_run(prober, 0);
     struct moment now = {clock_mono_ms(), clock_wall_ms()};
@@ -138,7 +138,7 @@ static int alert_list(struct cli *c) {
     struct board b = {&s.admin, .is_own = true};
     judge_init(&j, clock_entropy());
     int status = begin(c, &s);
-    if (!status) status = look(c, &s, &j, &b.notice);
+    if (!status) status = judge_cluster(c, &s, &j, &b.notice);
     if (!status && !board_begin(&b, RULES * (ALERTS_OF_A_RULE + 1) + s.records_n, &s.book, clock_wall_ms()))
         status = cli_fail("there are too many alerts");
     for (const struct judged *a; !status && (a = judge_next(&j, &at));)

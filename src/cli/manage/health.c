@@ -15,7 +15,7 @@ struct report {
     struct json j; /* the same, as JSON */
 };
 
-static void say(void *ctx, enum health_severity severity, const char *problem) {
+static void add_problem(void *ctx, enum health_severity severity, const char *problem) {
     struct report *r = ctx;
     r->said[severity]++;
     strbuf_addf(&r->lines[severity], "%-7s  %s\n", health_severities[severity], problem);
@@ -32,14 +32,14 @@ static void free_report(struct report *r) {
     strbuf_free(&r->j.out);
 }
 
-static int look(struct admin *a, struct health_watch *w, struct report *r) {
+static int make_report(struct admin *a, struct health_watch *w, struct report *r) {
     free_report(r);
     *r = (struct report){0};
     for (int i = 0; i < HEALTH_SEVERITIES; i++) strbuf_init(&r->lines[i], LINES_MAX);
     json_init(&r->j);
     json_open(&r->j, '[');
     arena_reset(&a->arena);
-    int status = health_look(a, w, say, r);
+    int status = health_look(a, w, add_problem, r);
     json_close(&r->j, ']');
     return status;
 }
@@ -51,7 +51,7 @@ int cluster_health(struct cli *c) {
     struct admin a;
     int status = admin_begin(c, &a);
     while (!status) {
-        status = look(&a, &w, &r);
+        status = make_report(&a, &w, &r);
         if (r.said[HEALTH_ERROR] + r.said[HEALTH_WARNING] == 0 || clock_mono_ms() >= w.end) break;
         clock_sleep_ms(PAUSE_MS);
     }

@@ -227,7 +227,7 @@ static int look_at_node(struct secure *s, const char *host) {
     return status;
 }
 
-static int look(struct secure *s) {
+static int scan_folder(struct secure *s) {
     char path[PATH];
     DIR *d = opendir(s->folder);
     int status = d ? 0 : cli_fail("%s cannot be read: %s", s->folder, strerror(errno));
@@ -424,7 +424,7 @@ static int run(struct cli *c) {
 
     int status = find_new_nodes(&s);
     if (!status) status = make_folder(s.folder);
-    if (!status) status = look(&s);
+    if (!status) status = scan_folder(&s);
     if (!status && !s.names_n && !c->args_n) status = cli_wrong_usage("secure: name the hosts of the nodes");
     if (!status) status = open_authority(&s);
     if (!status) status = plan_cluster(&s);

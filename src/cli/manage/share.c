@@ -21,7 +21,7 @@
 
 /* ---- describe ---- */
 
-static int ask(struct admin *a, const char *name, DESCRIBED_GROUP **g) {
+static int fetch_offsets(struct admin *a, const char *name, DESCRIBED_GROUP **g) {
     struct describe_share_group_offsets_response r;
     int status = admin_done(a, share_ask_offsets(a, name, &r));
     if (status) return status;
@@ -90,7 +90,7 @@ static int share_describe(struct cli *c) {
     json_open(&j, '[');
     for (int i = 0; !status && i < c->args_n; i++) {
         DESCRIBED_GROUP *g = NULL;
-        int one = ask(&a, c->args[i], &g);
+        int one = fetch_offsets(&a, c->args[i], &g);
         if (one)
             result = one;
         else

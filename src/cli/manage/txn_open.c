@@ -12,7 +12,7 @@
 
 enum { MINUTE_MS = 60000, STANDARD_MINUTES = 15 };
 
-static bool take(struct admin *a, struct txn_finding *f, const struct txn_found *x) {
+static bool add_found(struct admin *a, struct txn_finding *f, const struct txn_found *x) {
     if (f->open_only && (x->p.current_txn_start_offset < 0 || x->p.last_timestamp >= f->before_ms))
         return true;
     if (f->n == f->cap) {
@@ -48,7 +48,7 @@ static int ask_partition(struct admin *a, struct txn_finding *f, struct kstr top
     const struct describe_producers_response_partition_response *p = &r.topics[0].partitions[0];
     if (p->error_code) return admin_refused(name, p->error_code, p->error_message);
     for (int32_t i = 0; i < p->active_producers_n; i++)
-        if (!take(a, f, &(struct txn_found){topic, index, node, p->active_producers[i]}))
+        if (!add_found(a, f, &(struct txn_found){topic, index, node, p->active_producers[i]}))
             return cli_fail("too many producers");
     return 0;
 }

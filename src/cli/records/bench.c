@@ -224,7 +224,7 @@ static int start_consumer(struct bench *b, int64_t from) {
 }
 
 /* Handles at most one message. Returns how many partitions have reached their end (0 or 1). */
-static int take(struct bench *b, int wait_ms, bool stamped) {
+static int poll_message(struct bench *b, int wait_ms, bool stamped) {
     rd_kafka_message_t *m = rdk()->consumer_poll(b->consumer, wait_ms);
     int ends = 0;
     int64_t sent;
@@ -254,7 +254,7 @@ static void consume_all(struct bench *b) {
     b->started_ns = clock_mono_ns();
     while (ends < b->partitions && b->received < b->count && !kafka_interrupted()) {
         int64_t before = b->received;
-        ends += take(b, SHORT_MS * 100, false);
+        ends += poll_message(b, SHORT_MS * 100, false);
         if (b->received != before) idle = clock_mono_ms() + IDLE_MS;
         if (b->error && clock_mono_ms() > idle) break;
         show(b, b->received);
@@ -265,13 +265,13 @@ static void consume_all(struct bench *b) {
 static void both(struct bench *b) {
     rd_kafka_topic_t *t = rdk()->topic_new(b->producer, b->topic, NULL);
     int64_t deadline = INT64_MAX;
-    for (int ends = 0; ends < b->partitions && !kafka_interrupted();) ends += take(b, SHORT_MS, true);
+    for (int ends = 0; ends < b->partitions && !kafka_interrupted();) ends += poll_message(b, SHORT_MS, true);
     b->started_ns = clock_mono_ns();
     while (b->received + b->failed < b->count && clock_mono_ms() < deadline && !kafka_interrupted()) {
         if (b->sent < b->count && is_due(b)) send_one(b, t, b->sent);
         if (b->sent == b->count && deadline == INT64_MAX) deadline = clock_mono_ms() + DRAIN_MS;
         rdk()->poll(b->producer, 0);
-        take(b, until_due_ms(b), true);
+        poll_message(b, until_due_ms(b), true);
         show(b, b->received);
     }
     rdk()->topic_destroy(t);

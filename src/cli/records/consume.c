@@ -240,7 +240,7 @@ static bool at_end(struct consumer *k, const rd_kafka_message_t *m) {
 }
 
 /* 0: continue; 1: finished; 2: failed. */
-static int take(struct consumer *k, const rd_kafka_message_t *m) {
+static int handle_message(struct consumer *k, const rd_kafka_message_t *m) {
     if (m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) return k->until_end && at_end(k, m);
     if (m->err) {
         bool passing = m->err == RD_KAFKA_RESP_ERR__TRANSPORT ||
@@ -300,7 +300,7 @@ static int read_all(struct consumer *k) {
         int wait_ms = is_waiting ? POLL_MS : 0;
         rd_kafka_message_t *m =
             k->group ? rdk()->consumer_poll(k->rk, wait_ms) : rdk()->consume_queue(k->queue, wait_ms);
-        if (m) state = take(k, m);
+        if (m) state = handle_message(k, m);
         if (!m || state || k->out.len >= WRITE_AT) status = write_out(k);
         if (m ? is_news(m) : !is_waiting) heard_ms = clock_mono_ms(); /* writing takes time, too */
         if (!m && !status && reader_has_exited()) status = SEEN_ENOUGH;

@@ -53,8 +53,8 @@ enum { LINE_FLAGS = JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_INT_AS
 /* Takes the bytes of a field: those of a string, null, or any other value as typed. base64: decodes a
  * field with that suffix. *at gets an offset in r->bytes rather than a pointer, because the buffer may
  * still move. */
-static int take(struct produce_record *r, json_t *v, struct kstr typed, bool base64, const void **bytes,
-                size_t *n, long *at) {
+static int decode_field(struct produce_record *r, json_t *v, struct kstr typed, bool base64,
+                        const void **bytes, size_t *n, long *at) {
     *at = -1;
     if (json_is_null(v)) return 0;
     if (json_is_string(v) && !base64) {
@@ -96,7 +96,8 @@ static bool is_of_api(const json_t *record) {
 static int take_wrapped(struct produce_record *r, json_t *v, const void **bytes, size_t *n, long *at) {
     json_t *base64 = json_object_get(v, "base64"), *text = json_object_get(v, "text");
     if (json_number_value(json_object_get(v, "size")) > 0) return OE_LIMIT;
-    return take(r, json_is_string(text) ? text : base64, KSTR_NULL, !json_is_string(text), bytes, n, at);
+    return decode_field(r, json_is_string(text) ? text : base64, KSTR_NULL, !json_is_string(text), bytes, n,
+                        at);
 }
 
 /* ---- the members of a record ---- */
@@ -108,7 +109,7 @@ static int take_header(struct produce_record *r, const char *name, size_t name_l
     struct produce_header *h = &r->headers[r->headers_n++];
     *h = (struct produce_header){.name = name, .name_len = name_len};
     if (is_wrapped(v)) return take_wrapped(r, v, &h->value, &h->value_len, &h->at);
-    return take(r, v, KSTR_NULL, false, &h->value, &h->value_len, &h->at);
+    return decode_field(r, v, KSTR_NULL, false, &h->value, &h->value_len, &h->at);
 }
 
 static int take_headers(struct produce_record *r, json_t *headers) {
@@ -193,10 +194,10 @@ static int take_field(struct produce_record *r, const char *name, json_t *v, str
     if (!strcmp(name, "key") && r->key_schema.is_bytes) return 0;
     if (!strcmp(name, "value") && r->value_schema.is_bytes) return 0;
     if (!strcmp(name, "key") || !strcmp(name, "keyBase64"))
-        return take(r, v, typed, name[3] != 0, &r->key, &r->key_len, &at->key);
+        return decode_field(r, v, typed, name[3] != 0, &r->key, &r->key_len, &at->key);
     if (!strcmp(name, "value") || !strcmp(name, "valueBase64")) {
         at->has_value = true;
-        return take(r, v, typed, name[5] != 0, &r->value, &r->value_len, &at->value);
+        return decode_field(r, v, typed, name[5] != 0, &r->value, &r->value_len, &at->value);
     }
     if (!strcmp(name, "headers")) return take_headers(r, v);
     if (!strcmp(name, "cut")) return json_is_true(v) ? OE_LIMIT : 0;
@@ -228,7 +229,7 @@ static const char *usual_name(const json_t *record, const char *name) {
     return name;
 }
 
-static int refuse(char why[PRODUCE_WHY], const char *text) {
+static int reject_record(char why[PRODUCE_WHY], const char *text) {
     snprintf(why, PRODUCE_WHY, "%s", text);
     return OE_MALFORMED;
 }
@@ -237,15 +238,15 @@ int produce_parse_json(struct produce_record *r, const char *line, size_t n, cha
     json_error_t error;
     const char *name, *member = line + strspn(line, " \t\r\n");
     if (*member != '{')
-        return refuse(why, "it must be an object: {\"key\": …, \"value\": …}; for CSV, use -f csv");
+        return reject_record(why, "it must be an object: {\"key\": …, \"value\": …}; for CSV, use -f csv");
     json_t *v, *top = r->json = json_loadb(line, n, LINE_FLAGS, &error);
-    if (!top) return refuse(why, error.text);
+    if (!top) return reject_record(why, error.text);
 
     struct places at = {-1, -1, false};
     member++;
     json_object_foreach(top, name, v) { /* in the order of the line */
         int err = take_field(r, usual_name(top, name), v, json_typed_next(&member), &at);
-        if (err == OE_LIMIT) return refuse(why, PRODUCE_CUT);
+        if (err == OE_LIMIT) return reject_record(why, PRODUCE_CUT);
         if (!err) continue;
         snprintf(why, PRODUCE_WHY, "\"%s\" has the wrong type", name);
         return OE_MALFORMED;
@@ -256,8 +257,9 @@ int produce_parse_json(struct produce_record *r, const char *line, size_t n, cha
                          (json_object_get(top, "end") && json_object_get(top, "seen"));
         return is_report
                    ? PRODUCE_NO_RECORD
-                   : refuse(why,
-                            "it has no \"value\" and no \"valueBase64\"; \"value\": null makes a tombstone");
+                   : reject_record(
+                         why,
+                         "it has no \"value\" and no \"valueBase64\"; \"value\": null makes a tombstone");
     }
     point_into_buffer(r, &at);
     return 0;
@@ -276,14 +278,14 @@ int produce_decode_cells(struct produce_record *r, const char *headers, char why
     struct places at = {-1, -1, true};
     if ((r->key_schema.is_bytes && decode_cell(r, r->key, &r->key_len, &at.key)) ||
         (r->value_schema.is_bytes && decode_cell(r, r->value, &r->value_len, &at.value)))
-        return refuse(why, "a cell is not base64, although the column 'encoding' says so");
+        return reject_record(why, "a cell is not base64, although the column 'encoding' says so");
 
     if (*headers) {
         r->json = json_loads(headers, LINE_FLAGS, NULL);
         int err = r->json ? take_headers(r, r->json) : OE_MALFORMED;
         if (err)
-            return refuse(why,
-                          err == OE_LIMIT ? PRODUCE_CUT : "the headers must be JSON: {\"name\": \"value\"}");
+            return reject_record(why, err == OE_LIMIT ? PRODUCE_CUT
+                                                      : "the headers must be JSON: {\"name\": \"value\"}");
     }
     point_into_buffer(r, &at);
     return 0;

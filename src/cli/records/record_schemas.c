@@ -130,7 +130,8 @@ static bool may_ask(struct record_schemas *s, const struct schema_request *q, in
     return is_likely;
 }
 
-static struct known *ask(struct record_schemas *s, struct schema_request *q, const struct record_part *part) {
+static struct known *look_up_schema(struct record_schemas *s, struct schema_request *q,
+                                    const struct record_part *part) {
     if (!may_ask(s, q, &s->credit_ms[part->is_key])) return NULL;
     char *subject = xasprintf("%s-%s", part->topic, name_of(part->is_key));
     int32_t id;
@@ -164,7 +165,7 @@ static const struct known *find(struct record_schemas *s, struct schema_request 
     else
         strbuf_add(&s->scratch, &q->number, sizeof q->number);
     const struct known *k = hashmap_get(&s->known, s->scratch.s, s->scratch.len);
-    if (!k) k = ask(s, q, part);
+    if (!k) k = look_up_schema(s, q, part);
     return k && k->schema ? k : NULL;
 }
 

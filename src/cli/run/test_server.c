@@ -214,7 +214,7 @@ static int format(const struct test *t) {
 
 /* ---- what is said ---- */
 
-static void say(struct json *j) {
+static void print_line(struct json *j) {
     json_print(j);
     fflush(stdout);
 }
@@ -225,7 +225,7 @@ static void say_number(const char *what, int64_t number) {
     json_open(&j, '{');
     json_int(&j, what, number);
     json_close(&j, '}');
-    say(&j);
+    print_line(&j);
 }
 
 static void say_error(const char *why) {
@@ -234,7 +234,7 @@ static void say_error(const char *why) {
     json_open(&j, '{');
     json_text(&j, "error", why);
     json_close(&j, '}');
-    say(&j);
+    print_line(&j);
 }
 
 static char *bootstrap_of(const struct test *t) {
@@ -271,7 +271,7 @@ static void say_serves(const struct test *t) {
     }
     json_close(&j, ']');
     json_close(&j, '}');
-    say(&j);
+    print_line(&j);
     free(bootstrap);
 }
 
@@ -375,7 +375,7 @@ static void clear(const struct test *t) {
     if (status)
         strbuf_free(&j.out);
     else
-        say(&j);
+        print_line(&j);
     client_destroy(a.client);
     arena_free(&a.arena);
     free(bootstrap);

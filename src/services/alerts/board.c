@@ -53,7 +53,8 @@ struct rights {
     struct hashmap topics, groups; /* the names that may be described */
 };
 
-static bool ask(struct rights *r, int16_t key, int16_t at_most, const void *request, void *response) {
+static bool call_cluster(struct rights *r, int16_t key, int16_t at_most, const void *request,
+                         void *response) {
     struct admin *a = r->board->admin;
     struct client_call call = {.key = key,
                                .at_most = at_most,
@@ -92,7 +93,7 @@ static void ask_topics(struct rights *r) {
     const struct kstr *names = names_of(r->board, LABEL_TOPIC, &q.topics_n);
     q.topics = names ? arena_calloc(&r->board->admin->arena, (size_t)q.topics_n, sizeof *q.topics) : NULL;
     for (int32_t i = 0; q.topics && i < q.topics_n; i++) q.topics[i].name = names[i];
-    if (!q.topics || !ask(r, API_METADATA, 0, &q, &answer)) return;
+    if (!q.topics || !call_cluster(r, API_METADATA, 0, &q, &answer)) return;
     for (int32_t i = 0; i < answer.topics_n; i++)
         if (answer.topics[i].error_code != KERR_TOPIC_AUTHORIZATION_FAILED && answer.topics[i].name.len > 0)
             hashmap_put(&r->topics, answer.topics[i].name.s, (size_t)answer.topics[i].name.len, r);
@@ -109,7 +110,7 @@ static void ask_groups(struct rights *r) {
         offset_fetch_request_offset_fetch_request_group_init(&q.groups[i]);
         q.groups[i].group_id = names[i];
     }
-    if (!q.groups || !ask(r, API_OFFSET_FETCH, BY_NAME, &q, &answer)) return;
+    if (!q.groups || !call_cluster(r, API_OFFSET_FETCH, BY_NAME, &q, &answer)) return;
     for (int32_t i = 0; i < answer.groups_n; i++)
         if (answer.groups[i].error_code != KERR_GROUP_AUTHORIZATION_FAILED &&
             answer.groups[i].group_id.len > 0)
@@ -121,7 +122,7 @@ static void ask_cluster(struct rights *r) {
     struct describe_cluster_response answer;
     describe_cluster_request_init(&q);
     q.include_cluster_authorized_operations = true;
-    r->cluster = ask(r, API_DESCRIBE_CLUSTER, 0, &q, &answer) &&
+    r->cluster = call_cluster(r, API_DESCRIBE_CLUSTER, 0, &q, &answer) &&
                  (uint32_t)answer.cluster_authorized_operations >> ACL_DESCRIBE & 1;
 }
 

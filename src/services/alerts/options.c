@@ -32,7 +32,7 @@ static const char *of_client(const void *from, const char *name) {
     return value || strcmp(name, "sasl.mechanism") != 0 ? value : "SCRAM-SHA-512";
 }
 
-static int refuse(struct strbuf *error, const char *name, const char *why) {
+static int reject_setting(struct strbuf *error, const char *name, const char *why) {
     strbuf_addf(error, CONFIG_ALERTS "%s: %s", name, why);
     return OE_INVALID;
 }
@@ -46,8 +46,8 @@ static int check_names(const struct config_layer *all, bool *has_client, struct 
         if (!key_after(name, "client.") && !key_after(name, "ssl.") &&
             alert_name_index(lists, sizeof lists / sizeof *lists, name) < 0 &&
             alert_name_index(others, sizeof others / sizeof *others, name) < 0)
-            return refuse(error, name,
-                          "there is no such setting; receivers are alertmanagers, webhooks and programs");
+            return reject_setting(
+                error, name, "there is no such setting; receivers are alertmanagers, webhooks and programs");
     }
     return 0;
 }
@@ -66,12 +66,12 @@ static int read_receivers(struct alerts_options *o, enum receiver_kind kind, str
         size_t n = strcspn(p, ",");
         while (p[n - 1] == ' ' || p[n - 1] == '\t') n--;
         if (o->receivers_n == RECEIVERS_MAX)
-            return refuse(error, lists[kind], "there are too many receivers");
+            return reject_setting(error, lists[kind], "there are too many receivers");
         struct receiver *r = &o->receivers[o->receivers_n++];
         const char *wrong = receiver_init(r, kind, p, n);
         for (const struct receiver *other = o->receivers; !wrong && other < r; other++)
             if (!strcmp(other->id, r->id)) wrong = "a receiver is listed twice";
-        if (wrong) return refuse(error, lists[kind], wrong);
+        if (wrong) return reject_setting(error, lists[kind], wrong);
     }
     return 0;
 }
@@ -95,7 +95,7 @@ static int open_tls(struct alerts_options *o, struct strbuf *error) {
 static int open_client(struct alerts_options *o, struct strbuf *error) {
     struct client *c;
     int err = client_create(&(struct client_options){.bootstrap = o->bootstrap, .client_id = ""}, &c);
-    if (err) err = refuse(error, "client.bootstrap.servers", client_why(c));
+    if (err) err = reject_setting(error, "client.bootstrap.servers", client_why(c));
     client_destroy(c);
     if (err) return err;
     err = client_security_read(&o->security, of_client, o->cluster, o->cluster->outside, error);
@@ -120,7 +120,7 @@ int alerts_options_read(struct alerts_options *o, const struct web_cluster *c, c
                                  .cluster = c};
     int err = check_names(all, &has_client, error);
     if (!err && !o->enabled && strcasecmp(enable, "false") != 0)
-        err = refuse(error, "enable", "write true or false");
+        err = reject_setting(error, "enable", "write true or false");
     if (!err) err = read_ms(c, "interval.ms", 10, &o->interval_ms, error);
     if (!err) err = read_ms(c, "timeout.ms", 100, &o->timeout_ms, error);
     if (!err) err = read_ms(c, "topic.timeout.ms", 0, &o->topic_timeout_ms, error);
@@ -132,8 +132,8 @@ int alerts_options_read(struct alerts_options *o, const struct web_cluster *c, c
     o->lacks_login = users_log_in && !has_client;
     o->shares_login = !users_log_in && !has_client;
     if (o->lacks_login && o->receivers_n)
-        return refuse(error, "client.sasl.username",
-                      "alerts need a login of their own; set this key and its password");
+        return reject_setting(error, "client.sasl.username",
+                              "alerts need a login of their own; set this key and its password");
     if (!o->receivers_n) receiver_init(&o->receivers[o->receivers_n++], RECEIVER_NOBODY, "", 0);
     err = open_tls(o, error);
     return err || o->lacks_login ? err : open_client(o, error);

@@ -118,7 +118,7 @@ static void take_answer(struct duplex *d) {
     q->status = 200;
 }
 
-static void refuse(struct duplex *d, int status, const char *why) {
+static void end_with_error(struct duplex *d, int status, const char *why) {
     web_refuse(d->q, status, 0, "%s", why);
     take_answer(d);
     d->is_finished = true;
@@ -169,14 +169,14 @@ static void on_worked(struct mail *m) {
     d->is_checked = true;
     d->is_finished = !d->goes_on || !d->q->body_goes_on;
     take_answer(d);
-    if (d->unread.len > d->all->o.unread_max) refuse(d, 413, "a record is too large");
+    if (d->unread.len > d->all->o.unread_max) end_with_error(d, 413, "a record is too large");
     advance(d);
 }
 
 static void begin_turn(struct duplex *d, const struct strbuf *news, bool body_ended) {
     strbuf_add(&d->unread, strbuf_str(news), news->len);
     if (!count_unread(d) || !strbuf_ok(news) || !strbuf_ok(&d->unread)) {
-        refuse(d, 503, "the server is busy; try again");
+        end_with_error(d, 503, "the server is busy; try again");
         return;
     }
     d->q->body_goes_on = !body_ended;
@@ -287,7 +287,7 @@ static void on_patience(struct timer *t) {
     else if (d->is_finished || d->out.len)
         d->is_broken = true;
     else
-        refuse(d, 408, "no complete record has arrived for too long (ottla.rest.idle.timeout.ms)");
+        end_with_error(d, 408, "no complete record has arrived for too long (ottla.rest.idle.timeout.ms)");
     advance(d);
 }
 
