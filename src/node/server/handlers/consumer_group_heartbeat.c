@@ -1,4 +1,5 @@
-/* ConsumerGroupHeartbeat: KafkaApis.handleConsumerGroupHeartbeat. */
+/* ConsumerGroupHeartbeat (KIP-848). The handler checks the protocol and the client's rights; the group's
+ * coordinator (node/coordinator/group) does the rest. KafkaApis.handleConsumerGroupHeartbeat. */
 #include "node/server/handlers/handlers.h"
 
 #include "api/consumer_group_heartbeat.h"
@@ -7,32 +8,45 @@
 #include "node/server/network/connection.h"
 #include "node/server/network/quirks.h"
 
-static void finish(struct request *r) {
-    const struct consumer_group_heartbeat_response *out = coord_call_response(r);
-    if (!out) return;
-    if (r->conn && r->conn->quirks & QUIRK_FORGETS_TO_JOIN && out->assignment)
-        quirk_finish_later(r, out);
-    else
-        request_finish(r, out);
+/* quirks.h describes this bug of some clients, and both ways around it. */
+static bool forgets_to_join(const struct request *r) {
+    return r->conn && (r->conn->quirks & QUIRK_FORGETS_TO_JOIN);
 }
 
-static void refuse(struct request *r, int16_t error) {
+static int16_t check_heartbeat(struct request *r, const struct consumer_group_heartbeat_request *in) {
+    if (!group_protocol_enabled(r, "consumer", GROUP_VERSION)) return KERR_UNSUPPORTED_VERSION;
+    if (!access_allowed(r, ACL_READ, ACL_GROUP, in->group_id)) return KERR_GROUP_AUTHORIZATION_FAILED;
+    if (!member_sees(r, in->subscribed_topic_names, in->subscribed_topic_names_n))
+        return KERR_TOPIC_AUTHORIZATION_FAILED;
+
+    /* The coordinator would call this join invalid, and the client would give up. This error makes it start
+     * over. */
+    bool joins_without_settings = in->member_epoch == 0 && in->rebalance_timeout_ms == -1;
+    if (joins_without_settings && forgets_to_join(r)) return KERR_UNKNOWN_MEMBER_ID;
+    return KERR_NONE;
+}
+
+static void reject_heartbeat(struct request *r, int16_t error) {
     struct consumer_group_heartbeat_response *out = request_alloc(r, sizeof *out);
     consumer_group_heartbeat_response_init(out);
     out->error_code = error;
     request_finish(r, out);
 }
 
-void handle_consumer_group_heartbeat(struct request *r, const struct consumer_group_heartbeat_request *in) {
-    if (!group_protocol_enabled(r, "consumer", GROUP_VERSION))
-        refuse(r, KERR_UNSUPPORTED_VERSION);
-    else if (!access_allowed(r, ACL_READ, ACL_GROUP, in->group_id))
-        refuse(r, KERR_GROUP_AUTHORIZATION_FAILED);
-    else if (!member_sees(r, in->subscribed_topic_names, in->subscribed_topic_names_n))
-        refuse(r, KERR_TOPIC_AUTHORIZATION_FAILED);
-    else if (r->conn && r->conn->quirks & QUIRK_FORGETS_TO_JOIN && !in->member_epoch &&
-             in->rebalance_timeout_ms == -1)
-        refuse(r, KERR_UNKNOWN_MEMBER_ID);
+static void on_coordinator_response(struct request *r) {
+    const struct consumer_group_heartbeat_response *out = coord_call_response(r);
+    if (!out) return; /* no memory: the request has failed */
+
+    if (out->assignment && forgets_to_join(r))
+        quirk_finish_later(r, out);
     else
-        group_call_one(r, GROUP_API_CONSUMER_HEARTBEAT, in, finish);
+        request_finish(r, out);
+}
+
+void handle_consumer_group_heartbeat(struct request *r, const struct consumer_group_heartbeat_request *in) {
+    int16_t error = check_heartbeat(r, in);
+    if (error)
+        reject_heartbeat(r, error);
+    else
+        group_call_one(r, GROUP_API_CONSUMER_HEARTBEAT, in, on_coordinator_response);
 }

@@ -8,10 +8,10 @@
  * replica (KIP-392), and may read from a replica that does not lead.
  *
  * States: read → enough data, an error, or no time to wait: answered; otherwise waiting → (an append, a
- * deletion, the time limit) → read. Each look reads all partitions again: the data that was not enough is a
- * prefix of what is there now. Slices hold references to their files; those of a look that did not lead to an
- * answer are given back. The first look reads only what is in the page cache and verified. If that is not
- * enough, a worker looks.
+ * deletion, the time limit) → read. Each time, all partitions are read again: the data that was not enough is
+ * a prefix of what is there now. Slices hold references to their files, which are given back if the read does
+ * not lead to an answer. A consumer's first read takes only what is in the page cache and verified. If it
+ * needs more, a worker reads.
  *
  * Called by server/network/dispatch; uses server/partitions/fetch_session and fetch_read.
  * server/network/connection sends the slices. */
@@ -47,47 +47,51 @@ enum {
     FIRST_VERSION_WITH_IDS = 13,
     FIRST_VERSION_WITH_LEADERS = 16,
     FIRST_VERSION_WITH_RACKS = 11,
+    FIRST_VERSION_WITH_SESSIONS = 7,
     /* in which followers identify themselves: server/partitions/follower_fetch */
     FIRST_VERSION_OF_FOLLOWERS = 15,
     LAST_VERSION_WITHOUT_STORAGE_ERROR = 5,
     READ_UNCOMMITTED = 0,
     READ_COMMITTED = 1,
     CONSUMER = -1,
-    MOST_DISKS = 20 /* that a look waits for in turn, before it waits for all of them at once */
+    MOST_DISKS = 20 /* that workers wait for in turn, before one waits for all of them */
 };
 
 struct fetch {
-    struct job job;        /* a look that has to wait for the disk */
+    struct job job;        /* a read that has to wait for the disk */
     struct replica **kept; /* references meanwhile; the last one NULL */
     struct request *request;
     struct fetch_context context;
     struct fetch_wait *wait; /* NULL: not waiting */
     struct fetch_read read;
-    int32_t readable_n; /* parts that are not unlisted, or soon not */
+    int32_t readable_n; /* parts that are listed, or will be once their logs are recovered */
     int32_t min_bytes;
     bool by_id;
-    bool stranger; /* it says that it is a broker, and may not */
-    bool gone;     /* the client, during a look that waits for the disk */
-    int disks;     /* that such looks have waited for */
+    bool unauthorized; /* it claims to be a broker, without the right to */
+    bool gone;         /* the client has left while a worker reads */
+    int disks;         /* that workers have waited for */
     int64_t began, deadline;
 };
 
 /* ---- reading ---- */
 
-/* hurries: the disk is not waited for. */
-static void look(struct fetch *f, bool hurries) {
+/* Leaves the loop meanwhile. hurries: reads only from the page cache, and sets read.cold if that is not
+ * enough. */
+static void read_on_loop(struct fetch *f, bool hurries) {
     struct loop *loop = f->request->net->loop;
+
     uint32_t left = loop_leave(loop);
     thread_hurries = hurries;
     fetch_read(&f->read);
     thread_hurries = false;
     loop_return(loop, left);
+
     f->read.heard |= !f->read.cold;
 }
 
 /* ---- answering ---- */
 
-static int16_t shown_error(const struct fetch *f, int16_t error) {
+static int16_t error_for_version(const struct fetch *f, int16_t error) {
     if (error == KERR_KAFKA_STORAGE_ERROR && f->request->version <= LAST_VERSION_WITHOUT_STORAGE_ERROR)
         return KERR_NOT_LEADER_OR_FOLLOWER;
     return error;
@@ -95,11 +99,13 @@ static int16_t shown_error(const struct fetch *f, int16_t error) {
 
 static void answer_aborted(struct fetch *f, const struct fetched *p,
                            struct fetch_response_partition_data *a) {
-    a->aborted_transactions_n = p->unlisted ? 0 : -1;
+    a->aborted_transactions_n = p->unlisted ? 0 : -1; /* -1: null */
     if (!f->read.read_committed || p->error || p->diverging_epoch >= 0) return;
-    if (p->slice.first_batch_len && !p->slice.len) return; /* too large */
+    if (p->slice.first_batch_len && !p->slice.len) return; /* its first batch did not fit */
+
     a->aborted_transactions_n = 0;
     if (!p->slice.aborted_count) return;
+
     a->aborted_transactions =
         request_array(f->request, (size_t)p->slice.aborted_count, sizeof *a->aborted_transactions);
     for (int i = 0; a->aborted_transactions && i < p->slice.aborted_count; i++) {
@@ -112,7 +118,7 @@ static void answer_aborted(struct fetch *f, const struct fetched *p,
 static void answer_part(struct fetch *f, struct fetched *p, struct fetch_response_partition_data *a) {
     fetch_response_partition_data_init(a);
     a->partition_index = p->item->partition;
-    a->error_code = shown_error(f, p->error);
+    a->error_code = error_for_version(f, p->error);
     if (a->error_code) f->request->has_errors = true;
     a->high_watermark = p->high_watermark;
     a->last_stable_offset = p->last_stable;
@@ -121,28 +127,32 @@ static void answer_part(struct fetch *f, struct fetched *p, struct fetch_respons
     a->diverging_epoch.end_offset = p->diverging_epoch >= 0 ? p->diverging_end : -1;
     a->preferred_read_replica = p->preferred;
     answer_aborted(f, p, a);
+
     a->records = (struct krecords){0};
     if (p->slice.file)
         a->records = (struct krecords){.len = (int32_t)p->slice.len,
                                        .file = p->slice.file,
                                        .pos = p->slice.position,
                                        .old = p->slice.old};
-    p->slice.file = NULL; /* the answer's now */
+    p->slice.file = NULL; /* the answer has the reference now */
 }
 
 static bool same_topic(const struct fetch *f, const struct fetch_item *a, const struct fetch_item *b) {
     return f->by_id ? uuid_equal(&a->topic_id, &b->topic_id) : kstr_equal(a->topic, b->topic);
 }
 
+/* Must the client fetch elsewhere: from an earlier offset, or from another replica? */
+static bool sends_elsewhere(const struct fetched *p) { return p->diverging_epoch >= 0 || p->preferred >= 0; }
+
 /* The parts that the answer names, unlisted ones last; parts of one topic are neighbours. */
-static int32_t choose(struct fetch *f, struct fetched **chosen) {
+static int32_t choose_parts(struct fetch *f, struct fetched **chosen) {
     int32_t n = 0;
     for (int pass = 0; pass < 2; pass++)
         for (int32_t i = 0; i < f->read.parts_n; i++) {
             struct fetched *p = &f->read.parts[i];
             if (p->unlisted != (pass == 1)) continue;
             if (fetch_item_says(&f->context, p->item, p->error, p->high_watermark, p->log_start,
-                                p->slice.len > 0, p->diverging_epoch >= 0 || p->preferred >= 0))
+                                p->slice.len > 0, sends_elsewhere(p)))
                 chosen[n++] = p;
         }
     return n;
@@ -155,31 +165,34 @@ static void measure_part(struct request *r, const struct fetched *p, bool replic
         counter_add(&m->bytes_replicated, p->slice.len);
         return;
     }
+
     counter_add(&m->fetched, 1);
     if (p->error) counter_add(&m->fetch_failed, 1);
+
     struct replica *of = p->replica ? p->replica
                                     : lookup_to_count(r->node, at->topic.len > 0 ? NULL : &at->topic_id,
                                                       at->topic, at->partition);
     if (of) atomic_fetch_add_explicit(&of->fetched, 1, memory_order_relaxed);
     if (of && p->error) atomic_fetch_add_explicit(&of->fetch_failed, 1, memory_order_relaxed);
+
     if (!p->slice.len) return;
     counter_add(&m->bytes_out, p->slice.len);
     if (p->replica) atomic_fetch_add_explicit(&p->replica->bytes_out, p->slice.len, memory_order_relaxed);
 }
 
 /* The answer is sent, so the session remembers its content. */
-static void remember(struct fetch *f) {
+static void record_answer(struct fetch *f) {
     struct measures *m = f->request->net->measures;
     for (int32_t i = 0; i < f->read.parts_n; i++) {
         struct fetched *p = &f->read.parts[i];
         fetch_item_answer(&f->context, p->item, p->error, p->high_watermark, p->log_start, p->slice.len > 0,
-                          p->diverging_epoch >= 0 || p->preferred >= 0);
+                          sends_elsewhere(p));
         if (m) measure_part(f->request, p, f->read.replica_id >= 0);
     }
 }
 
 /* A quota is exceeded: the answer is empty, and the session remembers nothing. */
-static void take_back(struct fetch_response *out) {
+static void empty_response(struct fetch_response *out) {
     for (int32_t t = 0; t < out->responses_n; t++)
         for (int32_t i = 0; i < out->responses[t].partitions_n; i++)
             file_unref(out->responses[t].partitions[i].records.file);
@@ -187,18 +200,20 @@ static void take_back(struct fetch_response *out) {
 }
 
 /* Is it a consumer that will go to another node at once? */
-static bool redirects(const struct fetch *f) {
-    bool any = false;
+static bool is_redirected(const struct fetch *f) {
     if (!f->read.failed || f->read.replica_id >= 0 || f->request->version < FIRST_VERSION_WITH_LEADERS)
         return false;
-    for (int32_t i = 0; i < f->read.parts_n; i++) any |= error_names_leader(f->read.parts[i].error);
-    return any;
+
+    for (int32_t i = 0; i < f->read.parts_n; i++)
+        if (error_names_leader(f->read.parts[i].error)) return true;
+    return false;
 }
 
 /* Where to go instead (KIP-951). */
 static void name_leaders(struct fetch *f, struct fetch_response *out) {
     struct request *r = f->request;
     struct leader_nodes nodes = {0};
+
     for (int32_t t = 0; t < out->responses_n; t++)
         for (int32_t i = 0; i < out->responses[t].partitions_n; i++) {
             struct fetch_response_partition_data *a = &out->responses[t].partitions[i];
@@ -207,6 +222,7 @@ static void name_leaders(struct fetch *f, struct fetch_response *out) {
                            &a->current_leader.leader_id, &a->current_leader.leader_epoch);
             leader_nodes_add(r, &nodes, a->current_leader.leader_id);
         }
+
     if (f->read.replica_id >= 0) return; /* brokers know where the others are */
     out->node_endpoints = request_array(r, (size_t)nodes.n, sizeof *out->node_endpoints);
     for (int32_t i = 0; out->node_endpoints && i < nodes.n; i++)
@@ -214,14 +230,16 @@ static void name_leaders(struct fetch *f, struct fetch_response *out) {
             nodes.v[i].id, nodes.v[i].host, nodes.v[i].port, nodes.v[i].rack};
 }
 
-static bool fill(struct fetch *f, struct fetch_response *out) {
+/* Consecutive partitions of one topic share an entry. False: no memory. */
+static bool fill_response(struct fetch *f, struct fetch_response *out) {
     struct request *r = f->request;
     size_t room = (size_t)f->read.parts_n;
     struct fetched **chosen = request_array(r, room, sizeof *chosen);
     struct fetch_response_partition_data *answers = request_array(r, room, sizeof *answers);
     out->responses = request_array(r, room, sizeof *out->responses);
     if (!chosen || !answers || !out->responses) return false;
-    int32_t n = choose(f, chosen);
+
+    int32_t n = choose_parts(f, chosen);
     for (int32_t i = 0; i < n; i++) {
         answer_part(f, chosen[i], &answers[i]);
         if (i == 0 || !same_topic(f, chosen[i]->item, chosen[i - 1]->item)) {
@@ -233,46 +251,55 @@ static bool fill(struct fetch *f, struct fetch_response *out) {
         }
         out->responses[out->responses_n - 1].partitions_n++;
     }
+
     if (f->read.failed && r->version >= FIRST_VERSION_WITH_LEADERS) name_leaders(f, out);
     return true;
 }
 
-/* Clients' quotas are not followers'. */
-static bool quotas_hold(struct fetch *f) {
+/* Client quotas do not apply to brokers. Marks a broker's request, so that its time is not counted either. */
+static bool is_under_quotas(struct fetch *f) {
     if (!throttle_on(f->request->node)) return false;
     bool broker = f->read.replica_id >= 0 || f->read.for_repair;
-    f->request->charged |= broker; /* nor is its time counted */
+    f->request->charged |= broker;
     return !broker;
 }
 
-static void end(struct fetch *f) {
+static void stop_waiting(struct fetch *f) {
     if (f->wait) fetch_wait_end(f->wait);
     f->wait = NULL;
 }
 
-static void answer(struct request *r) {
+/* The names belong to the session, which another request may change before the answer is encoded. */
+static void copy_topic_names(struct request *r, struct fetch_response *out) {
+    for (int32_t i = 0; i < out->responses_n; i++) {
+        struct kstr *name = &out->responses[i].topic;
+        char *copy = name->len > 0 ? arena_strndup(&r->arena, name->s, (size_t)name->len) : NULL;
+        *name = copy ? (struct kstr){.s = copy, .len = name->len} : KSTR("");
+    }
+}
+
+static void send_response(struct request *r) {
     struct fetch *f = r->state;
+    struct fetch_sessions *sessions = r->node->partitions->fetch_sessions;
+    ASSERT(!f->wait);
+
     struct fetch_response *out = request_alloc(r, sizeof *out);
     fetch_response_init(out);
-    bool ok = fill(f, out);
+    bool ok = fill_response(f, out);
     out->session_id = f->context.session ? f->context.session->id : 0;
-    bool throttled = ok && quotas_hold(f) && throttle_fetch(r, 4 + fetch_response_size(out, r->version));
+
+    bool throttled = ok && is_under_quotas(f) && throttle_fetch(r, 4 + fetch_response_size(out, r->version));
     if (throttled)
-        take_back(out);
+        empty_response(out);
     else
-        remember(f);
-    if (ok && !throttled && f->context.full && r->version >= 7)
-        out->session_id = fetch_context_keep(r->node->partitions->fetch_sessions, &f->context, f->by_id,
-                                             loop_now(r->net->loop));
+        record_answer(f);
+    if (ok && !throttled && f->context.full && r->version >= FIRST_VERSION_WITH_SESSIONS)
+        out->session_id = fetch_context_keep(sessions, &f->context, f->by_id, loop_now(r->net->loop));
+
     fetch_read_drop(&f->read);
-    if (f->context.session && ok) { /* names are the session's, which another request may change after this */
-        for (int32_t i = 0; i < out->responses_n; i++) {
-            struct kstr *t = &out->responses[i].topic;
-            char *copy = t->len > 0 ? arena_strndup(&r->arena, t->s, (size_t)t->len) : NULL;
-            *t = (struct kstr){.s = copy ? copy : "", .len = copy ? t->len : 0};
-        }
-    }
-    fetch_context_end(r->node->partitions->fetch_sessions, &f->context);
+    if (ok && f->context.session) copy_topic_names(r, out);
+    fetch_context_end(sessions, &f->context);
+
     if (ok)
         request_finish(r, out);
     else
@@ -282,59 +309,66 @@ static void answer(struct request *r) {
 static void on_cancel(struct request *r) { /* the client has gone */
     struct fetch *f = r->state;
     fetch_read_drop(&f->read);
-    end(f);
+    stop_waiting(f);
     fetch_context_end(r->node->partitions->fetch_sessions, &f->context);
     request_finish_silent(r);
 }
 
-static void finish(struct fetch *f) {
-    end(f);
-    if (!redirects(f)) {
-        answer(f->request);
+static void finish_fetch(struct fetch *f) {
+    stop_waiting(f);
+    if (!is_redirected(f)) {
+        send_response(f->request);
         return;
     }
-    for (int32_t i = 0; i < f->read.parts_n; i++)
-        f->read.parts[i].replica = NULL; /* it may be gone by then */
-    redirect(f->request, answer, on_cancel);
+
+    /* The answer may be delayed, and the replicas may be gone by then. */
+    for (int32_t i = 0; i < f->read.parts_n; i++) f->read.parts[i].replica = NULL;
+    redirect(f->request, send_response, on_cancel);
 }
 
 /* ---- waiting ---- */
 
-static void on_look(struct request *r, bool expired) {
+static bool has_enough(const struct fetch *f) { return f->read.at_once || f->read.bytes >= f->min_bytes; }
+
+static void on_signal(struct request *r, bool expired) {
     struct fetch *f = r->state;
-    look(f, false); /* it has looked before, so the disk is hardly needed */
-    if (expired || f->read.at_once || f->read.bytes >= f->min_bytes)
-        finish(f);
+    read_on_loop(f, false); /* it has read before, so the disk is hardly needed */
+    if (expired || has_enough(f))
+        finish_fetch(f);
     else
         fetch_read_drop(&f->read);
 }
 
-static void wait(struct fetch *f) {
+static void wait_for_records(struct fetch *f) {
     struct request *r = f->request;
+    ASSERT(!f->wait);
+
     struct replica **replicas = request_array(r, (size_t)f->read.parts_n, sizeof(struct replica *));
-    if (!replicas) {
-        finish(f);
+    if (!replicas) { /* no memory to wait: answer with what there is */
+        finish_fetch(f);
         return;
     }
+
     int n = 0;
     for (int32_t i = 0; i < f->read.parts_n; i++)
         if (f->read.parts[i].replica) replicas[n++] = f->read.parts[i].replica;
+
     fetch_read_drop(&f->read);
     r->cancel = on_cancel;
-    f->wait = fetch_wait_begin(r, replicas, n, f->read.replica_id >= 0, f->deadline, on_look);
+    f->wait = fetch_wait_begin(r, replicas, n, f->read.replica_id >= 0, f->deadline, on_signal);
 }
 
-static void decide(struct fetch *f) {
-    if (f->read.at_once || f->read.bytes >= f->min_bytes || f->deadline <= f->began || !f->readable_n)
-        finish(f);
+static void answer_or_wait(struct fetch *f) {
+    if (has_enough(f) || f->deadline <= f->began || !f->readable_n)
+        finish_fetch(f);
     else
-        wait(f);
+        wait_for_records(f);
 }
 
 /* ---- from the disk ---- */
 
-static void look_slowly(struct job *j) { /* on a thread for reading */
-    struct fetch *f = (struct fetch *)j;
+static void read_on_worker(struct job *j) {
+    struct fetch *f = container_of(j, struct fetch, job);
     f->read.waits_for = f->disks++ < MOST_DISKS ? j->lane : NULL;
     f->read.on_worker = true;
     fetch_read(&f->read);
@@ -342,92 +376,114 @@ static void look_slowly(struct job *j) { /* on a thread for reading */
     f->read.heard |= !f->read.cold;
 }
 
-static void submit(struct fetch *f);
+static void submit_read(struct fetch *f);
 
-static void on_looked(struct mail *m) {
+static void on_worker_done(struct mail *m) {
     struct fetch *f = container_of(m, struct fetch, job.mail);
-    struct replica **kept = f->kept;
+    struct replica **kept = f->kept;         /* f may be freed before they are given back */
     struct connection *c = f->request->conn; /* NULL: it is gone */
     if (f->read.cold && !f->gone) {
-        submit(f);
+        submit_read(f);
         return;
     }
+
     f->request->cancel = NULL;
     if (c) connection_enter(c);
     if (f->gone)
         on_cancel(f->request);
     else
-        decide(f);
+        answer_or_wait(f);
     if (c) connection_leave(c);
+
     for (struct replica **p = kept; *p; p++) replica_unref(*p);
     free(kept);
 }
 
-static void on_gone(struct request *r) { ((struct fetch *)r->state)->gone = true; }
+static void on_cancel_during_read(struct request *r) { ((struct fetch *)r->state)->gone = true; }
 
 /* The job waits for one disk: if there is more to wait for on another one, it goes on there. */
-static void submit(struct fetch *f) {
+static void submit_read(struct fetch *f) {
     struct request *r = f->request;
     fetch_read_drop(&f->read);
-    f->job = (struct job){
-        .work = look_slowly, .reply_to = r->net->loop, .mail.deliver = on_looked, .lane = f->read.cold};
+    f->job = (struct job){.work = read_on_worker,
+                          .reply_to = r->net->loop,
+                          .mail.deliver = on_worker_done,
+                          .lane = f->read.cold};
     workers_submit(r->node->network->readers, &f->job);
 }
 
-static void send_to_disk(struct fetch *f) {
+static void hand_to_worker(struct fetch *f) {
     struct request *r = f->request;
     struct replica **last = f->kept = xcalloc((size_t)f->read.parts_n + 1, sizeof(struct replica *));
     for (int32_t i = 0; i < f->read.parts_n; i++)
         if (f->read.parts[i].replica) *last++ = replica_ref(f->read.parts[i].replica);
-    r->cancel = on_gone;
-    submit(f);
+    r->cancel = on_cancel_during_read;
+    submit_read(f);
 }
 
 /* ---- the request ---- */
 
-/* For the partitions from this one on, as far as they are of its topic; 0: they may be read. */
+/* Checks the right to the topic of this item, for all its consecutive partitions. 0: they may be read. */
 static int16_t check_topic(struct fetch *f, const struct fetch_item *first) {
-    int32_t n = 0;
     if (f->read.for_repair) return KERR_NONE;
-    if (f->read.replica_id >= 0) return f->stranger ? KERR_TOPIC_AUTHORIZATION_FAILED : KERR_NONE;
+    if (f->read.replica_id >= 0) return f->unauthorized ? KERR_TOPIC_AUTHORIZATION_FAILED : KERR_NONE;
+
+    int32_t n = 0;
     for (const struct fetch_item *i = first; i && same_topic(f, first, i); i = i->next) n++;
     return rights_on_topic(f->request, ACL_READ, f->by_id ? &first->topic_id : NULL, first->topic, n);
 }
 
-static struct replica *find(struct fetch *f, const struct fetch_item *i, int16_t *error) {
+static struct replica *find_replica(struct fetch *f, const struct fetch_item *i, int16_t *error) {
     struct node *n = f->request->node;
     return f->by_id ? lookup_by_id(n, &i->topic_id, i->partition, error)
                     : lookup_by_name(n, i->topic, i->partition, error);
 }
 
+/* Finds the part's replica, or the reason why it cannot be read. denied: the error of its topic, or 0. */
+static void resolve_part(struct fetch *f, struct fetched *p, int16_t denied) {
+    struct fetch_item *i = p->item;
+
+    p->diverging_epoch = p->preferred = -1;
+    p->error = denied;
+    if (!denied) p->replica = find_replica(f, i, &p->error);
+
+    /* An id that the session has known before belongs to a topic that was deleted. */
+    if (f->by_id && p->error == KERR_UNKNOWN_TOPIC_ID && i->known) p->error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    i->known |= p->error != KERR_UNKNOWN_TOPIC_ID;
+
+    /* A partition whose log is being recovered is waited for, like one without records. */
+    bool recovering =
+        p->error == KERR_NOT_LEADER_OR_FOLLOWER &&
+        lookup_is_ours(f->request->node, f->by_id ? &i->topic_id : NULL, i->topic, i->partition);
+    bool unknown = p->error == KERR_UNKNOWN_TOPIC_ID || p->error == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+    p->unlisted = recovering || denied || unknown;
+    if (!p->unlisted || recovering) f->readable_n++;
+
+    if (p->error) {
+        fetched_failed(p, p->error);
+        f->read.failed = true;
+    }
+}
+
+/* Makes a part of each item of the session or request. False: no memory. */
 static bool list_parts(struct fetch *f) {
     struct request *r = f->request;
-    int16_t denied = KERR_NONE;
     f->read.parts = request_array(r, (size_t)f->context.items_n, sizeof *f->read.parts);
     if (!f->read.parts) return false;
-    for (struct fetch_item *i = f->context.first; i; i = i->next) {
+
+    int16_t denied = KERR_NONE;
+    for (struct fetch_item *i = f->context.first, *previous = NULL; i; previous = i, i = i->next) {
+        if (access_on(r->node) && (!previous || !same_topic(f, i, previous))) denied = check_topic(f, i);
+
+        ASSERT(f->read.parts_n < f->context.items_n);
         struct fetched *p = &f->read.parts[f->read.parts_n++];
         p->item = i;
-        p->diverging_epoch = p->preferred = -1;
-        if (access_on(r->node) && (i == f->context.first || !same_topic(f, i, p[-1].item)))
-            denied = check_topic(f, i);
-        p->error = denied;
-        if (!denied) p->replica = find(f, i, &p->error);
-        if (f->by_id && p->error == KERR_UNKNOWN_TOPIC_ID && i->known)
-            p->error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
-        i->known |= p->error != KERR_UNKNOWN_TOPIC_ID;
-        bool recovers = p->error == KERR_NOT_LEADER_OR_FOLLOWER &&
-                        lookup_is_ours(r->node, f->by_id ? &i->topic_id : NULL, i->topic, i->partition);
-        p->unlisted = recovers || denied || p->error == KERR_UNKNOWN_TOPIC_ID ||
-                      p->error == KERR_UNKNOWN_TOPIC_OR_PARTITION;
-        f->readable_n += !p->unlisted || recovers; /* which is waited for like one without records */
-        if (p->error) fetched_failed(p, p->error);
-        f->read.failed |= p->error != KERR_NONE;
+        resolve_part(f, p, denied);
     }
     return true;
 }
 
-static void finish_error(struct request *r, int16_t error) {
+static void reject_session(struct request *r, int16_t error) {
     struct fetch_response *out = request_alloc(r, sizeof *out);
     fetch_response_init(out);
     out->error_code = error;
@@ -435,16 +491,18 @@ static void finish_error(struct request *r, int16_t error) {
 }
 
 /* FetchRequest.getErrorResponse: before version 13 each partition repeats the error. */
-static void refuse(struct request *r, const struct fetch_request *in, int16_t error) {
+static void reject_fetch(struct request *r, const struct fetch_request *in, int16_t error) {
     struct fetch_response *out = request_alloc(r, sizeof *out);
     fetch_response_init(out);
     out->error_code = error;
+
     int32_t n = r->version < FIRST_VERSION_WITH_IDS ? in->topics_n : 0;
     out->responses = request_array(r, (size_t)n, sizeof *out->responses);
     for (int32_t t = 0; out->responses && t < n; t++) {
         struct fetch_response_fetchable_topic_response *o = &out->responses[out->responses_n++];
         fetch_response_fetchable_topic_response_init(o);
         o->topic = in->topics[t].topic;
+
         o->partitions = request_array(r, (size_t)in->topics[t].partitions_n, sizeof *o->partitions);
         for (int32_t i = 0; o->partitions && i < in->topics[t].partitions_n; i++) {
             struct fetch_response_partition_data *a = &o->partitions[o->partitions_n++];
@@ -455,6 +513,7 @@ static void refuse(struct request *r, const struct fetch_request *in, int16_t er
             a->records = (struct krecords){0};
         }
     }
+
     request_finish(r, out);
 }
 
@@ -464,27 +523,32 @@ static const char *copy_listener(struct request *r) {
     return memcpy(request_alloc(r, n), name, n);
 }
 
-/* The requester, and its limits. */
-static void begin(struct fetch *f, const struct fetch_request *in) {
+/* Notes who fetches, and the limits of time and size. */
+static void init_fetch(struct fetch *f, const struct fetch_request *in) {
     struct request *r = f->request;
     const struct partitions *own = r->node->partitions;
     struct fetch_read *read = &f->read;
+
     f->by_id = r->version >= FIRST_VERSION_WITH_IDS;
     f->began = loop_now(r->net->loop);
     f->deadline = f->began + (in->max_wait_ms > 0 ? in->max_wait_ms : 0);
+
     read->request = r;
     read->read_committed = in->isolation_level == READ_COMMITTED;
-    read->replica_id = r->version >= 15 ? in->replica_state.replica_id : in->replica_id;
-    read->replica_epoch = r->version >= 15 ? in->replica_state.replica_epoch : -1;
+    read->replica_id =
+        r->version >= FIRST_VERSION_OF_FOLLOWERS ? in->replica_state.replica_id : in->replica_id;
+    read->replica_epoch = r->version >= FIRST_VERSION_OF_FOLLOWERS ? in->replica_state.replica_epoch : -1;
     read->for_repair = read->replica_id == FETCH_FOR_REPAIR && access_cluster(r, ACL_CLUSTER_ACTION);
+
     read->only_leader =
         read->replica_id >= 0 || (read->replica_id == CONSUMER && r->version < FIRST_VERSION_WITH_RACKS);
     if (read->replica_id < 0 && r->version >= FIRST_VERSION_WITH_RACKS && own->rack_aware) {
         read->rack = in->rack_id;
         read->listener = copy_listener(r);
     }
+
     read->max_bytes = in->max_bytes < own->fetch_max_bytes ? in->max_bytes : own->fetch_max_bytes;
-    if (quotas_hold(f)) {
+    if (is_under_quotas(f)) {
         int32_t most = throttle_fetch_most(r);
         if (read->max_bytes > most) read->max_bytes = most;
     }
@@ -493,29 +557,32 @@ static void begin(struct fetch *f, const struct fetch_request *in) {
 
 void handle_fetch(struct request *r, const struct fetch_request *in) {
     if (in->isolation_level != READ_UNCOMMITTED && in->isolation_level != READ_COMMITTED) {
-        refuse(r, in, KERR_UNKNOWN_SERVER_ERROR);
+        reject_fetch(r, in, KERR_UNKNOWN_SERVER_ERROR);
         return;
     }
-    bool named = r->version >= FIRST_VERSION_OF_FOLLOWERS;
-    bool follows = (named ? in->replica_state.replica_id : in->replica_id) >= 0;
-    bool stranger = follows && !access_cluster(r, ACL_CLUSTER_ACTION);
-    r->timing.of_follower = follows && !stranger;
-    if (named && follows && !stranger) {
+
+    bool has_replica_state = r->version >= FIRST_VERSION_OF_FOLLOWERS;
+    bool follows = (has_replica_state ? in->replica_state.replica_id : in->replica_id) >= 0;
+    bool unauthorized = follows && !access_cluster(r, ACL_CLUSTER_ACTION);
+    r->timing.of_follower = follows && !unauthorized;
+    if (has_replica_state && follows && !unauthorized) {
         follower_fetch(r, in);
         return;
     }
+
     struct fetch *f = request_alloc(r, sizeof *f);
     r->state = f;
     f->request = r;
-    f->stranger = stranger;
-    begin(f, in);
+    f->unauthorized = unauthorized;
+    init_fetch(f, in);
+
     if (fetch_context_begin(r->node->partitions->fetch_sessions, in, r->version, f->began, &r->arena,
                             &f->context)) {
         request_fail(r, "the request is too large for its memory");
         return;
     }
     if (f->context.error) {
-        finish_error(r, f->context.error);
+        reject_session(r, f->context.error);
         return;
     }
     if (!list_parts(f)) {
@@ -523,9 +590,10 @@ void handle_fetch(struct request *r, const struct fetch_request *in) {
         request_fail(r, "the request is too large for its memory");
         return;
     }
-    look(f, f->read.replica_id < 0);
+
+    read_on_loop(f, f->read.replica_id < 0);
     if (f->read.cold)
-        send_to_disk(f);
+        hand_to_worker(f);
     else
-        decide(f);
+        answer_or_wait(f);
 }

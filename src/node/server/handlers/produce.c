@@ -1,5 +1,5 @@
-/* Produce. Each partition is checked and becomes a task of the burst's appender. It is answered when that
- * has written it (and it is on the disk, if flush.messages asks for it); with acks=all when the high
+/* Produce. Each partition's batch is checked and becomes a task of the burst's appender. It is answered when
+ * it is written (and on the disk, if flush.messages asks for it); with acks=all when the high
  * watermark has passed it. KafkaApis.handleProduceRequest, ReplicaManager.appendRecords, DelayedProduce.
  *
  * A request is finished when all its partitions are settled (server/partitions/commit_wait). Without
@@ -8,7 +8,7 @@
  * with REQUEST_TIMED_OUT.
  *
  * The first batch of a transaction in a partition waits until the transaction coordinator knows of it
- * (server/coordinators/first_batches), and so does the connection's next request.
+ * (server/coordination/first_batches), and so does the connection's next request.
  *
  * If its topic asks for validation, a batch is screened first (server/validation/screening). That, too, may
  * make it wait, and it comes before the coordinator is asked.
@@ -52,8 +52,12 @@ enum {
     FIRST_VERSION_WITH_ABORTABLE = 11, /* knows TRANSACTION_ABORTABLE */
     FIRST_VERSION_WITH_LEADERS = 10,
     FIRST_VERSION_WITH_ZSTD = 7,
-    LEAST_LENGTH = 14,
+    LEAST_LENGTH = 14, /* of a message in the oldest format */
+    ACKS_ALL = -1,
 };
+
+typedef struct produce_response_topic_produce_response topic_answer;
+typedef struct produce_response_partition_produce_response partition_answer;
 
 struct produce;
 
@@ -62,7 +66,7 @@ struct produce_slot {
     struct append_task task;
     struct awaited wait;
     struct produce *produce;
-    struct produce_response_partition_produce_response *answer;
+    partition_answer *answer;
     uint8_t *bytes; /* of the batch */
     size_t n;
     uint64_t guard;                   /* of log_verification_begin */
@@ -84,7 +88,7 @@ struct produce {
     struct screening *screening;  /* NULL: no batch waits for its verdict */
 };
 
-static void fail(struct produce_response_partition_produce_response *a, int16_t code) {
+static void set_error(partition_answer *a, int16_t code) {
     a->error_code = code;
     a->base_offset = -1;
     a->log_append_time_ms = -1;
@@ -100,13 +104,15 @@ static bool any_failed(const struct produce_response *out) {
     return false;
 }
 
-static void measure(struct request *r, const struct produce_response *out) {
+static void count_partitions(struct request *r, const struct produce_response *out) {
     struct measures *m = r->net->measures;
     for (int32_t t = 0; t < out->responses_n; t++) {
-        const struct produce_response_topic_produce_response *of = &out->responses[t];
+        const topic_answer *of = &out->responses[t];
         counter_add(&m->produced, of->partition_responses_n);
+
         for (int32_t i = 0; i < of->partition_responses_n; i++) {
             if (!of->partition_responses[i].error_code) continue;
+
             const struct uuid *id = r->version >= FIRST_VERSION_WITH_IDS ? &of->topic_id : NULL;
             struct replica *p = lookup_to_count(r->node, id, of->name, of->partition_responses[i].index);
             counter_add(&m->produce_failed, 1);
@@ -119,27 +125,32 @@ static void measure(struct request *r, const struct produce_response *out) {
 static void name_leaders(struct request *r, struct produce_response *out) {
     struct leader_nodes nodes = {0};
     bool ids = r->version >= FIRST_VERSION_WITH_IDS;
+
     for (int32_t t = 0; t < out->responses_n; t++)
         for (int32_t i = 0; i < out->responses[t].partition_responses_n; i++) {
-            struct produce_response_partition_produce_response *a = &out->responses[t].partition_responses[i];
+            partition_answer *a = &out->responses[t].partition_responses[i];
             if (a->error_code != KERR_NOT_LEADER_OR_FOLLOWER) continue;
             current_leader(r, ids ? &out->responses[t].topic_id : NULL, out->responses[t].name, a->index,
                            &a->current_leader.leader_id, &a->current_leader.leader_epoch);
             leader_nodes_add(r, &nodes, a->current_leader.leader_id);
         }
+
     out->node_endpoints = request_array(r, (size_t)nodes.n, sizeof *out->node_endpoints);
     for (int32_t i = 0; out->node_endpoints && i < nodes.n; i++)
         out->node_endpoints[out->node_endpoints_n++] = (struct produce_response_node_endpoint){
             nodes.v[i].id, nodes.v[i].host, nodes.v[i].port, nodes.v[i].rack};
 }
 
-static void answer(struct request *r) {
+static void send_response(struct request *r) {
     struct produce *p = r->state;
     if (atomic_load_explicit(&p->redirects, memory_order_relaxed) && r->version >= FIRST_VERSION_WITH_LEADERS)
         name_leaders(r, &p->out);
-    if (r->net->measures) measure(r, &p->out);
+
+    if (r->net->measures) count_partitions(r, &p->out);
     r->has_errors = any_failed(&p->out);
     if (r->has_errors && !p->acks) complain_of_response(r, &p->out);
+
+    /* With acks=0 there is no answer, so closing the connection is the only way to report an error. */
     if (p->out_of_memory)
         request_fail(r, "the request is too large for its memory");
     else if (p->acks)
@@ -150,22 +161,26 @@ static void answer(struct request *r) {
         request_finish_silent(r);
 }
 
-static void finish(struct request *r) {
+static void on_all_settled(struct request *r) {
     struct produce *p = r->state;
     commit_wait_end(&p->wait); /* it may still be detached, when its answer waits for earlier ones */
+
     if (atomic_load_explicit(&p->redirects, memory_order_relaxed))
-        redirect(r, answer, answer);
+        redirect(r, send_response, send_response);
     else
-        answer(r);
+        send_response(r);
 }
 
-/* The names in the answer point into the connection's buffer. */
-static void detach(struct request *r) {
+/* The request outlives its burst: its time limit begins, and the names in the answer, which point into the
+ * connection's buffer, are copied. */
+static void detach_from_buffer(struct request *r) {
     struct produce *p = r->state;
     commit_wait_limit(&p->wait, p->timeout_ms);
+
     for (int32_t t = 0; t < p->out.responses_n; t++) {
         struct kstr *name = &p->out.responses[t].name;
         if (name->len <= 0) continue;
+
         char *copy = arena_strndup(&r->arena, name->s, (size_t)name->len);
         if (copy)
             name->s = copy;
@@ -177,27 +192,30 @@ static void detach(struct request *r) {
 static void on_settled(struct awaited *a, int err) { /* any thread */
     struct produce_slot *s = container_of(a, struct produce_slot, wait);
     int16_t code = err ? kerr_of_commit(err) : s->code;
+
     s->answer->error_code = code; /* the offsets stay: it was appended */
-    if (code == KERR_KAFKA_STORAGE_ERROR) fail(s->answer, code);
+    if (code == KERR_KAFKA_STORAGE_ERROR) set_error(s->answer, code);
     if (code == KERR_NOT_LEADER_OR_FOLLOWER)
         atomic_store_explicit(&s->produce->redirects, true, memory_order_relaxed);
 }
 
-/* For the high watermark, or (acks=1) for this node's disk. */
-static void wait_if_needed(struct produce *p, struct replica *replica, struct produce_slot *s) {
-    bool all = p->acks == -1;
+/* With acks=all the batch waits for the high watermark; otherwise for this node's disk, if it must be
+ * flushed. */
+static void await_acks(struct produce *p, struct replica *replica, struct produce_slot *s) {
+    bool all = p->acks == ACKS_ALL;
     int64_t end = s->wait.in_replica.offset;
     if (all ? replica_has_committed(replica, end) : replica_has_flushed(replica, end)) return;
+
     s->wait.settled = on_settled;
     commit_wait_begin(&p->wait, &s->wait, replica, all ? replica_await : replica_await_disk);
 }
 
 static void on_written(struct append_task *t, int err) {
-    struct produce_slot *s = (struct produce_slot *)t;
+    struct produce_slot *s = container_of(t, struct produce_slot, task);
     if (err)
-        fail(s->answer, kerr_of_storage(err));
+        set_error(s->answer, kerr_of_storage(err));
     else
-        wait_if_needed(s->produce, t->replica, s);
+        await_acks(s->produce, t->replica, s);
 }
 
 /* ---- one partition ---- */
@@ -205,42 +223,49 @@ static void on_written(struct append_task *t, int err) {
 /* ProduceRequest.validateRecords: 0, or the code. */
 static int16_t check_records(int16_t version, const struct krecords *records) {
     if (records->len <= 0) return KERR_INVALID_RECORD;
+
     int64_t size = batch_peek(records->p, (size_t)records->len);
     if (size <= 0 || size > records->len) return size < 0 ? KERR_CORRUPT_MESSAGE : KERR_INVALID_RECORD;
+
     if (batch_magic(records->p) != 2) return KERR_INVALID_RECORD;
     if (size < BATCH_HEADER) return KERR_CORRUPT_MESSAGE;
     if (version < FIRST_VERSION_WITH_ZSTD && batch_compression(records->p) == COMPRESSION_ZSTD)
         return KERR_UNSUPPORTED_COMPRESSION_TYPE;
+
+    /* A partition may have only one batch in a request. */
     if (size < records->len && batch_peek(records->p + size, (size_t)(records->len - size)) > 0)
         return KERR_INVALID_RECORD;
     return 0;
 }
 
 /* The reference's reader of batches fails on such records, and only then the answer has an error text. */
-static bool not_even_framed(const struct krecords *records) {
+static bool is_not_a_batch(const struct krecords *records) {
     return records->len >= BATCH_PREFIX &&
            (batch_magic(records->p) > 2 || batch_length(records->p) < LEAST_LENGTH);
 }
 
-static int16_t check(const struct produce *p, const struct replica *replica, int16_t version,
-                     const struct krecords *records) {
+static int16_t check_batch(const struct produce *p, const struct replica *replica, int16_t version,
+                           const struct krecords *records) {
     int16_t code = check_records(version, records);
     if (code) return code;
-    if (p->acks < -1 || p->acks > 1) return KERR_INVALID_REQUIRED_ACKS;
+
+    if (p->acks < ACKS_ALL || p->acks > 1) return KERR_INVALID_REQUIRED_ACKS;
     if (replica->topic->internal && !kstr_is(p->request->client_id, "__admin_client"))
         return KERR_INVALID_TOPIC_EXCEPTION;
     return 0;
 }
 
-static void refused(struct request *r, struct replica *replica, const struct log_append_result *result,
-                    struct produce_response_partition_produce_response *a) {
-    fail(a, kerr_of_fault(result->fault));
+static void report_append_fault(struct request *r, struct replica *replica,
+                                const struct log_append_result *result, partition_answer *a) {
+    set_error(a, kerr_of_fault(result->fault));
     if (result->fault == FAULT_CORRUPT || result->fault == FAULT_TOO_LARGE ||
         result->fault == FAULT_LIST_TOO_LARGE || result->fault == FAULT_IO)
         return;
+
     a->log_start_offset = log_start_offset(replica->log);
     if (result->fault == FAULT_NOT_NOW) a->error_message = kstr_of(result->message);
     if (!result->error_count) return;
+
     a->record_errors = request_array(r, (size_t)result->error_count, sizeof *a->record_errors);
     for (int i = 0; a->record_errors && i < result->error_count; i++) {
         const struct record_error *e = &result->errors[i];
@@ -251,7 +276,7 @@ static void refused(struct request *r, struct replica *replica, const struct log
     a->error_message = result->message ? kstr_of(result->message) : KSTR_NULL;
 }
 
-static void measure_refused(struct measures *m, const struct log_append_result *result, size_t bytes) {
+static void count_rejected(struct measures *m, const struct log_append_result *result, size_t bytes) {
     enum append_fault f = result->fault;
     if (f == FAULT_TOO_LARGE || f == FAULT_LIST_TOO_LARGE) counter_add(&m->bytes_rejected, (int64_t)bytes);
     if (f == FAULT_CORRUPT) counter_add(&m->bad_crc, 1);
@@ -259,98 +284,118 @@ static void measure_refused(struct measures *m, const struct log_append_result *
     counter_add(&m->no_key, result->no_key);
 }
 
-static void measure_append(struct measures *m, const struct log_append_result *result) {
+static void count_appended(struct measures *m, const struct log_append_result *result) {
     counter_add(&m->bytes_in, (int64_t)result->bytes);
     counter_add(&m->messages_in, result->count);
 }
 
-static void refuse(struct produce *p, struct produce_response_partition_produce_response *a, int16_t code) {
-    fail(a, code);
+static void reject_partition(struct produce *p, partition_answer *a, int16_t code) {
+    set_error(a, code);
     if (code == KERR_NOT_LEADER_OR_FOLLOWER) atomic_store_explicit(&p->redirects, true, memory_order_relaxed);
 }
 
-/* Queues one batch; true when it waits for the gathered write. */
-static bool append(struct append_task *t) {
-    struct produce_slot *s = (struct produce_slot *)t;
-    struct produce *p = s->produce;
-    struct request *r = p->request;
-    struct replica *replica = t->replica;
-    struct produce_response_partition_produce_response *a = s->answer;
-    if (r->net->measures) counter_add(&replica->produced, 1);
+/* May the replica take a batch now? If not, the answer says why. With the log's lock. */
+static bool check_leader(struct produce *p, struct replica *replica, partition_answer *a) {
     if (!replica_leads(replica)) {
-        refuse(p, a, replica_refusal(replica));
+        reject_partition(p, a, replica_refusal(replica));
         return false;
     }
-    if (log_is_incomplete(replica->log)) {
-        fail(a, KERR_NOT_LEADER_OR_FOLLOWER);
+    if (log_is_incomplete(replica->log)) { /* no other node leads, so there is none to redirect to */
+        set_error(a, KERR_NOT_LEADER_OR_FOLLOWER);
         return false;
     }
-    if (p->acks == -1 && !replica_enough_in_sync(replica)) {
-        fail(a, KERR_NOT_ENOUGH_REPLICAS);
+    if (p->acks == ACKS_ALL && !replica_enough_in_sync(replica)) {
+        set_error(a, KERR_NOT_ENOUGH_REPLICAS);
         a->log_start_offset = log_start_offset(replica->log);
         return false;
     }
+    return true;
+}
+
+/* Queues one batch in its log. True: on_written is to follow. Off the loop, with the log's lock. */
+static bool append_batch(struct append_task *t) {
+    struct produce_slot *s = container_of(t, struct produce_slot, task);
+    struct produce *p = s->produce;
+    struct request *r = p->request;
+    struct replica *replica = t->replica;
+    partition_answer *a = s->answer;
+
+    if (r->net->measures) counter_add(&replica->produced, 1);
+    if (!check_leader(p, replica, a)) return false;
+
+    struct log_append_args args = {.bytes = s->bytes,
+                                   .len = s->n,
+                                   .leader_epoch = replica->leader_epoch,
+                                   .origin = APPEND_CLIENT,
+                                   .now_ms = loop_wall(r->net->loop),
+                                   .verify = p->first.verify,
+                                   .guard = s->guard,
+                                   .arena = &r->arena,
+                                   .codec = burst_here()->codec,
+                                   .checked = s->checked};
     struct log_append_result *result = &s->result;
-    int err = log_append(replica->log,
-                         &(struct log_append_args){.bytes = s->bytes,
-                                                   .len = s->n,
-                                                   .leader_epoch = replica->leader_epoch,
-                                                   .origin = APPEND_CLIENT,
-                                                   .now_ms = loop_wall(r->net->loop),
-                                                   .verify = p->first.verify,
-                                                   .guard = s->guard,
-                                                   .arena = &r->arena,
-                                                   .codec = burst_here()->codec,
-                                                   .checked = s->checked},
-                         result);
-    if (err) {
+    if (log_append(replica->log, &args, result)) {
         if (result->fault == FAULT_NONE) result->fault = FAULT_IO;
-        refused(r, replica, result, a);
+        report_append_fault(r, replica, result, a);
         return false;
     }
+
     if (r->net->measures && !result->duplicate) {
         counter_add(&replica->bytes_in, (int64_t)result->bytes);
         counter_add(&replica->messages_in, result->count);
     }
+
     /* Clients treat this error as a success with an unknown offset. */
     s->code = a->error_code = result->first_offset < 0 ? KERR_DUPLICATE_SEQUENCE_NUMBER : KERR_NONE;
     a->base_offset = result->first_offset;
     a->log_append_time_ms = result->append_time;
     a->log_start_offset = result->log_start;
+
+    /* A duplicate writes nothing, but it is acknowledged no sooner than its original. */
     s->wait.in_replica.offset = result->last_offset + 1;
     return !result->duplicate || !replica_has_committed(replica, s->wait.in_replica.offset);
 }
 
 static void on_done(struct append_task *t) {
-    struct produce_slot *s = (struct produce_slot *)t;
+    struct produce_slot *s = container_of(t, struct produce_slot, task);
     struct produce *p = s->produce;
     struct measures *m = p->request->net->measures;
+
     if (m && s->result.fault)
-        measure_refused(m, &s->result, s->n);
+        count_rejected(m, &s->result, s->n);
     else if (m && !s->result.duplicate)
-        measure_append(m, &s->result);
+        count_appended(m, &s->result);
+
     commit_wait_settle(&p->wait);
 }
 
 /* A test has advanced the time, but its producers do not know: their records would expire at once. An
  * incomplete batch is left as it is, and refused later. */
-static void move_time(uint8_t *b, size_t n, uint64_t ms) {
+static void advance_timestamps(uint8_t *b, size_t n, uint64_t ms) {
     if (n < BATCH_HEADER || batch_magic(b) != 2 || batch_check(b, n) || batch_base_timestamp(b) < 0) return;
-    put_i64(b + 27, (int64_t)((uint64_t)batch_base_timestamp(b) + ms));
-    put_i64(b + 35, (int64_t)((uint64_t)batch_max_timestamp_v2(b) + ms));
+
+    enum { AT_BASE_TIMESTAMP = 27, AT_MAX_TIMESTAMP = 35 };
+    put_i64(b + AT_BASE_TIMESTAMP, (int64_t)((uint64_t)batch_base_timestamp(b) + ms));
+    put_i64(b + AT_MAX_TIMESTAMP, (int64_t)((uint64_t)batch_max_timestamp_v2(b) + ms));
     put_u32(b + BATCH_AT_CRC, crc32c(0, b + BATCH_AT_ATTRIBUTES, n - BATCH_AT_ATTRIBUTES));
 }
 
-/* The bytes live until the appender's next flush. */
-static void append_slot(struct produce *p, struct replica *replica, uint8_t *bytes, size_t n, uint64_t guard,
+/* Hands the batch to the burst's appender. The bytes must live until its next flush. */
+static void queue_batch(struct produce *p, struct replica *replica, uint8_t *bytes, size_t n, uint64_t guard,
                         struct produce_slot *slot) {
-    slot->task =
-        (struct append_task){.replica = replica, .append = append, .written = on_written, .done = on_done};
-    if (clock_wall_ahead_ms() && !slot->checked) move_time(bytes, n, (uint64_t)clock_wall_ahead_ms());
+    ASSERT(slot->produce == p && !slot->bytes); /* a slot is queued once */
+
+    /* screen_batch has advanced those that were checked. */
+    if (clock_wall_ahead_ms() && !slot->checked)
+        advance_timestamps(bytes, n, (uint64_t)clock_wall_ahead_ms());
+
+    slot->task = (struct append_task){
+        .replica = replica, .append = append_batch, .written = on_written, .done = on_done};
     slot->bytes = bytes;
     slot->n = n;
     slot->guard = guard;
-    commit_wait_add(&p->wait);
+
+    commit_wait_add(&p->wait); /* on_done settles it */
     appender_add(&burst_here()->appender, &slot->task);
 }
 
@@ -361,22 +406,23 @@ static enum verification_kind verification_of(int16_t version) {
     return version >= FIRST_VERSION_WITH_ABORTABLE ? VERIFY_ONLY : VERIFY_OLD;
 }
 
-/* true: it waits for the coordinator, or has got its error. */
-static bool defer(struct produce *p, struct replica *replica, const uint8_t *batch, size_t n,
-                  struct produce_slot *slot) {
+/* True: the batch waits for the coordinator, or has its error. False: it may be appended now. */
+static bool hold_for_coordinator(struct produce *p, struct replica *replica, const uint8_t *batch, size_t n,
+                                 struct produce_slot *slot) {
     if (!p->first.last)
         first_batches_init(&p->first, p->request, verification_of(p->request->version), p->transactional_id,
                            batch);
+
     int err = first_batches_hold(&p->first, replica, batch, n, slot);
     p->out_of_memory |= err == OE_NOMEM;
     if (err && err != OE_AGAIN)
-        fail(slot->answer, err == OE_INVALID ? KERR_INVALID_PRODUCER_EPOCH : kerr_of_storage(err));
+        set_error(slot->answer, err == OE_INVALID ? KERR_INVALID_PRODUCER_EPOCH : kerr_of_storage(err));
     return err;
 }
 
 /* Maps the coordinator's error for the client. One that older clients do not expect here becomes one that
  * they retry without asking for metadata. */
-static int16_t for_producer(const struct produce *p, int16_t error) {
+static int16_t error_for_producer(const struct produce *p, int16_t error) {
     switch (error) {
     case KERR_NETWORK_EXCEPTION:
     case KERR_COORDINATOR_LOAD_IN_PROGRESS:
@@ -388,10 +434,9 @@ static int16_t for_producer(const struct produce *p, int16_t error) {
     }
 }
 
-static void not_verified(const struct produce *p, struct produce_response_partition_produce_response *a,
-                         int16_t error) {
-    int16_t shown = for_producer(p, error);
-    fail(a, shown);
+static void report_verification_error(const struct produce *p, partition_answer *a, int16_t error) {
+    int16_t shown = error_for_producer(p, error);
+    set_error(a, shown);
     if (shown == KERR_INVALID_TXN_STATE)
         a->error_message = KSTR("the partition was not added to the transaction");
     else if (shown != error)
@@ -400,14 +445,16 @@ static void not_verified(const struct produce *p, struct produce_response_partit
 
 static void on_verified(struct first_batches *f) {
     struct produce *p = container_of(f, struct produce, first);
+
     for (struct first_batch *b = f->first; b; b = b->next) {
         struct produce_slot *slot = b->owner;
         int16_t error = first_batches_error(f, b);
         if (error)
-            not_verified(p, slot->answer, error);
+            report_verification_error(p, slot->answer, error);
         else
-            append_slot(p, b->replica, b->bytes, b->n, b->guard, slot);
+            queue_batch(p, b->replica, b->bytes, b->n, b->guard, slot);
     }
+
     appender_flush(&burst_here()->appender);
     commit_wait_limit(&p->wait, p->timeout_ms);
     first_batches_free(f);
@@ -417,20 +464,22 @@ static void on_verified(struct first_batches *f) {
 /* From now on the coordinator's thread allocates from the request's memory, so the names are copied now and
  * not at the end of the burst. */
 static void ask_coordinator(struct produce *p) {
-    detach(p->request);
+    detach_from_buffer(p->request);
     p->request->detach = NULL;
     first_batches_ask(&p->first, on_verified);
 }
 
-static void append_or_defer(struct produce *p, struct replica *replica, uint8_t *batch, size_t n,
-                            struct produce_slot *slot) {
-    if (batch_is_transactional(batch) && batch_producer_id(batch) >= 0 && defer(p, replica, batch, n, slot))
+static void queue_or_hold(struct produce *p, struct replica *replica, uint8_t *batch, size_t n,
+                          struct produce_slot *slot) {
+    if (batch_is_transactional(batch) && batch_producer_id(batch) >= 0 &&
+        hold_for_coordinator(p, replica, batch, n, slot))
         return;
-    append_slot(p, replica, batch, n, 0, slot);
+    queue_batch(p, replica, batch, n, 0, slot);
 }
 
-/* No batch waits for its verdict any more. */
-static void go_on(struct produce *p) {
+/* No batch waits for validation. The request's own part is settled now, or when the coordinator has
+ * answered. */
+static void verify_or_settle(struct produce *p) {
     if (p->first.first)
         ask_coordinator(p);
     else
@@ -439,33 +488,34 @@ static void go_on(struct produce *p) {
 
 /* ---- validation ---- */
 
-/* A refusal takes the way of a batch, too: the leader's other errors come first. */
+/* A rejected batch is queued like an accepted one, so that the errors of check_leader take precedence. */
 static void on_verdict(void *owner, struct replica *replica, const struct validation *v) {
     struct produce_slot *slot = owner;
     slot->checked = v;
     if (v->fault)
-        append_slot(slot->produce, replica, v->bytes, v->len, 0, slot);
+        queue_batch(slot->produce, replica, v->bytes, v->len, 0, slot);
     else
-        append_or_defer(slot->produce, replica, v->bytes, v->len, slot);
+        queue_or_hold(slot->produce, replica, v->bytes, v->len, slot);
 }
 
 static void on_screened(struct request *r) {
     struct produce *p = r->state;
     commit_wait_limit(&p->wait, p->timeout_ms);
-    go_on(p);
+    verify_or_settle(p);
 }
 
-static void screen(struct produce *p, struct replica *replica, uint8_t *bytes, size_t n,
-                   struct produce_slot *slot) {
+static void screen_batch(struct produce *p, struct replica *replica, uint8_t *bytes, size_t n,
+                         struct produce_slot *slot) {
     struct to_screen batch = {
         .replica = replica, .bytes = bytes, .len = n, .acks = p->acks, .verdict = on_verdict, .owner = slot};
-    if (clock_wall_ahead_ms()) move_time(bytes, n, (uint64_t)clock_wall_ahead_ms());
+    if (clock_wall_ahead_ms()) advance_timestamps(bytes, n, (uint64_t)clock_wall_ahead_ms());
     if (!screening_add(&p->screening, p->request, &batch)) return;
+
     p->out_of_memory = true;
-    fail(slot->answer, KERR_UNKNOWN_SERVER_ERROR);
+    set_error(slot->answer, KERR_UNKNOWN_SERVER_ERROR);
 }
 
-static void keep(struct request *r, struct kstr *text) {
+static void copy_to_arena(struct request *r, struct kstr *text) {
     if (text->len > 0) text->s = memcpy(request_alloc(r, (size_t)text->len), text->s, (size_t)text->len);
 }
 
@@ -474,11 +524,13 @@ static void keep(struct request *r, struct kstr *text) {
 static void await_verdicts(struct produce *p) {
     struct request *r = p->request;
     appender_flush(&burst_here()->appender);
-    detach(r);
+
+    detach_from_buffer(r);
     r->detach = NULL;
-    keep(r, &r->client_id);
-    keep(r, &p->transactional_id);
+    copy_to_arena(r, &r->client_id);
+    copy_to_arena(r, &p->transactional_id);
     p->first.call.add.id = p->transactional_id;
+
     r->silent = !p->acks;
     screening_await(p->screening, p->timeout_ms, on_screened);
 }
@@ -486,59 +538,78 @@ static void await_verdicts(struct produce *p) {
 /* ---- the request ---- */
 
 static void produce_partition(struct produce *p, const struct produce_request_topic_produce_data *topic,
-                              const struct produce_request_partition_produce_data *in,
-                              struct produce_response_partition_produce_response *a,
+                              const struct produce_request_partition_produce_data *in, partition_answer *a,
                               struct produce_slot *slot) {
     produce_response_partition_produce_response_init(a);
     a->index = in->index;
+
     struct request *r = p->request;
     int16_t code = 0;
     struct replica *replica = r->version >= FIRST_VERSION_WITH_IDS
                                   ? lookup_by_id(r->node, &topic->topic_id, in->index, &code)
                                   : lookup_by_name(r->node, topic->name, in->index, &code);
-    if (replica) code = check(p, replica, r->version, &in->records);
+    if (replica) code = check_batch(p, replica, r->version, &in->records);
     if (code) {
-        refuse(p, a, code);
-        if (code == KERR_CORRUPT_MESSAGE && not_even_framed(&in->records))
+        reject_partition(p, a, code);
+        if (code == KERR_CORRUPT_MESSAGE && is_not_a_batch(&in->records))
             a->error_message = KSTR("the bytes are not a record batch");
         return;
     }
+
     *slot = (struct produce_slot){.produce = p, .answer = a};
     uint8_t *bytes = (uint8_t *)(uintptr_t)in->records.p;
     if (replica->topic->config->validation.on)
-        screen(p, replica, bytes, (size_t)in->records.len, slot);
+        screen_batch(p, replica, bytes, (size_t)in->records.len, slot);
     else
-        append_or_defer(p, replica, bytes, (size_t)in->records.len, slot);
+        queue_or_hold(p, replica, bytes, (size_t)in->records.len, slot);
 }
 
-static bool produce_topic(struct produce *p, const struct produce_request_topic_produce_data *in,
-                          struct produce_response_topic_produce_response *out) {
-    struct request *r = p->request;
-    size_t n = (size_t)(in->partition_data_n > 0 ? in->partition_data_n : 0);
+/* Makes room for an answer to each partition of the topic. False: no memory. */
+static bool begin_topic_answer(struct request *r, const struct produce_request_topic_produce_data *in,
+                               topic_answer *out) {
+    int32_t n = in->partition_data_n > 0 ? in->partition_data_n : 0;
+
     produce_response_topic_produce_response_init(out);
     out->name = in->name;
     out->topic_id = in->topic_id;
-    out->partition_responses = request_array(r, n, sizeof *out->partition_responses);
-    struct produce_slot *slots = request_array(r, n, sizeof *slots);
-    if (!out->partition_responses || !slots) return false;
-    out->partition_responses_n = (int32_t)n;
-    for (size_t i = 0; i < n; i++)
+    out->partition_responses = request_array(r, (size_t)n, sizeof *out->partition_responses);
+    if (!out->partition_responses) return false;
+
+    out->partition_responses_n = n;
+    return true;
+}
+
+/* False: no memory. */
+static bool produce_topic(struct produce *p, const struct produce_request_topic_produce_data *in,
+                          topic_answer *out) {
+    if (!begin_topic_answer(p->request, in, out)) return false;
+    struct produce_slot *slots = request_array(p->request, (size_t)out->partition_responses_n, sizeof *slots);
+    if (!slots) {
+        out->partition_responses_n = 0;
+        return false;
+    }
+
+    for (int32_t i = 0; i < out->partition_responses_n; i++)
         produce_partition(p, in, &in->partition_data[i], &out->partition_responses[i], &slots[i]);
     return true;
 }
 
-/* What the whole request is refused for. */
+/* Transactional batches need the right to the transactional id, and must all be of one producer. An error
+ * rejects the whole request. */
 static int16_t check_transaction(struct request *r, const struct produce_request *in) {
     int64_t id = NO_PRODUCER_ID;
     int16_t epoch = NO_PRODUCER_EPOCH;
     bool allowed = false;
+
     for (int32_t t = 0; t < in->topic_data_n; t++)
         for (int32_t i = 0; i < in->topic_data[t].partition_data_n; i++) {
             const struct krecords *b = &in->topic_data[t].partition_data[i].records;
             if (b->len < BATCH_HEADER || batch_magic(b->p) != 2 || !batch_is_transactional(b->p)) continue;
+
             allowed = allowed || (in->transactional_id.len >= 0 &&
                                   access_allowed(r, ACL_WRITE, ACL_TRANSACTIONAL_ID, in->transactional_id));
             if (!allowed) return KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+
             if (batch_producer_id(b->p) < 0) continue;
             bool other = batch_producer_id(b->p) != id || batch_producer_epoch(b->p) != epoch;
             if (id != NO_PRODUCER_ID && other) return KERR_INVALID_PRODUCER_ID_MAPPING;
@@ -553,51 +624,62 @@ static int16_t check_topic(struct request *r, const struct produce_request_topic
     return rights_on_topic(r, ACL_WRITE, id, in->name, in->partition_data_n);
 }
 
-static bool refuse_topic(struct request *r, const struct produce_request_topic_produce_data *in,
-                         struct produce_response_topic_produce_response *out, int16_t code) {
-    size_t n = (size_t)(in->partition_data_n > 0 ? in->partition_data_n : 0);
-    produce_response_topic_produce_response_init(out);
-    out->name = in->name;
-    out->topic_id = in->topic_id;
-    out->partition_responses = request_array(r, n, sizeof *out->partition_responses);
-    for (size_t i = 0; out->partition_responses && i < n; i++) {
-        struct produce_response_partition_produce_response *a = &out->partition_responses[i];
+/* False: no memory. */
+static bool reject_topic(struct request *r, const struct produce_request_topic_produce_data *in,
+                         topic_answer *out, int16_t code) {
+    if (!begin_topic_answer(r, in, out)) return false;
+
+    for (int32_t i = 0; i < out->partition_responses_n; i++) {
+        partition_answer *a = &out->partition_responses[i];
         produce_response_partition_produce_response_init(a);
         a->index = in->partition_data[i].index;
-        fail(a, code);
+        set_error(a, code);
         if (code == KERR_INVALID_PRODUCER_ID_MAPPING)
             a->error_message = KSTR("the request has transactional records of more than one producer");
     }
-    out->partition_responses_n = (int32_t)n;
-    return out->partition_responses;
+    return true;
+}
+
+/* False: no memory. */
+static bool produce_topics(struct produce *p, const struct produce_request *in, int16_t transaction_error) {
+    struct request *r = p->request;
+    int32_t n = in->topic_data_n > 0 ? in->topic_data_n : 0;
+    p->out.responses = request_array(r, (size_t)n, sizeof *p->out.responses);
+    if (!p->out.responses) return false;
+
+    for (int32_t i = 0; i < n; i++) {
+        const struct produce_request_topic_produce_data *topic = &in->topic_data[i];
+        topic_answer *out = &p->out.responses[p->out.responses_n++];
+
+        /* The order of errors: the right to the transactional id, the right to the topic, the producers. */
+        int16_t code = KERR_NONE;
+        if (transaction_error != KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED) code = check_topic(r, topic);
+        if (!code) code = transaction_error;
+
+        bool ok = code ? reject_topic(r, topic, out, code) : produce_topic(p, topic, out);
+        if (!ok) return false;
+    }
+    return true;
 }
 
 void handle_produce(struct request *r, const struct produce_request *in) {
     struct produce *p = request_alloc(r, sizeof *p);
-    int16_t refused_code = check_transaction(r, in);
+    int16_t transaction_error = check_transaction(r, in);
+
     produce_response_init(&p->out);
     p->request = r;
     p->acks = in->acks;
     p->timeout_ms = in->timeout_ms;
     p->transactional_id = in->transactional_id;
-    commit_wait_init(&p->wait, r, WAIT_PRODUCE, finish);
+    commit_wait_init(&p->wait, r, WAIT_PRODUCE, on_all_settled);
     r->state = p;
-    r->detach = detach;
-    size_t n = (size_t)(in->topic_data_n > 0 ? in->topic_data_n : 0);
-    p->out.responses = request_array(r, n, sizeof *p->out.responses);
-    bool ok = p->out.responses != NULL;
-    for (size_t i = 0; ok && i < n; i++) {
-        int16_t code = refused_code;
-        int16_t denied =
-            code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED ? code : check_topic(r, &in->topic_data[i]);
-        if (denied) code = denied;
-        p->out.responses_n = (int32_t)i + 1;
-        ok = code ? refuse_topic(r, &in->topic_data[i], &p->out.responses[i], code)
-                  : produce_topic(p, &in->topic_data[i], &p->out.responses[i]);
-    }
-    p->out_of_memory |= !ok; /* what was queued is written, and the client sees its connection end */
+    r->detach = detach_from_buffer;
+
+    /* Without memory, what is queued by then is still written, and the client sees its connection end. */
+    if (!produce_topics(p, in, transaction_error)) p->out_of_memory = true;
+
     if (p->screening)
         await_verdicts(p);
     else
-        go_on(p);
+        verify_or_settle(p);
 }

@@ -1,6 +1,7 @@
-/* See appender.h. handlers/produce.c begins and adds, the end of a burst (net.c) flushes. */
+/* See appender.h. handlers/produce.c adds tasks; connection.c and net.c flush them when a burst ends. */
 #include "node/server/network/appender.h"
 
+#include "base/assert.h"
 #include "base/io/loop.h"
 #include "node/replica/replica.h"
 #include "node/server/network/net.h"
@@ -12,47 +13,58 @@ enum { WRITTEN_TOGETHER = 64 };
 void appender_init(struct appender *a, struct net *n) { *a = (struct appender){.net = n, .last = &a->first}; }
 
 void appender_add(struct appender *a, struct append_task *t) {
+    ASSERT(t->replica && t->append && t->written && t->done);
+
     t->next = NULL;
     *a->last = t;
     a->last = &t->next;
 }
 
-/* With the log's lock. */
-static void write_queue(const struct appender *a, struct replica *p, struct append_task *t,
-                        const struct append_task *end) {
+/* Writes what the tasks from `first` up to `end` have queued, and tells them. With the log's lock. */
+static void write_queued(const struct appender *a, struct replica *p, struct append_task *first,
+                         const struct append_task *end) {
     int err = log_write_queue(p->log, loop_wall(a->net->loop));
     if (!err) replica_advance(p);
-    for (; t != end; t = t->next)
+
+    for (struct append_task *t = first; t != end; t = t->next)
         if (t->queued) t->written(t, err);
-    int64_t due = err ? INT64_MAX : log_flush_due(p->log); /* flush.ms, or a segment that has just ended */
-    if (due != INT64_MAX) a->net->node->hooks->flush_due(a->net->node, due);
+    if (err) return;
+
+    struct node *node = a->net->node;
+    int64_t due = log_flush_due(p->log); /* flush.ms, or a segment that has just ended */
+    if (due != INT64_MAX) node->hooks->flush_due(node, due);
 }
 
-/* Appends the tasks for one replica that follow each other; the first that is left. */
-static struct append_task *append_some(const struct appender *a, struct append_task *first) {
+/* Appends consecutive tasks of one replica, with one lock and one write. Returns the first task that is
+ * left. */
+static struct append_task *append_to_one_replica(const struct appender *a, struct append_task *first) {
     struct replica *p = first->replica;
     struct append_task *t = first;
     int queued = 0;
+
     log_lock(p->log);
     replica_open(p, loop_wall(a->net->loop)); /* a failure shows in log_append */
     for (; t && t->replica == p && queued < WRITTEN_TOGETHER; t = t->next) {
         t->queued = t->append(t);
         queued += t->queued;
     }
-    if (queued) write_queue(a, p, first, t);
+    if (queued) write_queued(a, p, first, t);
     log_unlock(p->log);
+
     return t;
 }
 
 void appender_flush(struct appender *a) {
     struct append_task *first = a->first;
     if (!first) return;
-    appender_init(a, a->net);
+    appender_init(a, a->net); /* `done` may add tasks, or flush again */
+
     uint32_t left = loop_leave(a->net->loop);
-    for (struct append_task *t = first; t;) t = append_some(a, t);
+    for (struct append_task *t = first; t;) t = append_to_one_replica(a, t);
     loop_return(a->net->loop, left);
+
     for (struct append_task *t = first, *next; t; t = next) {
-        next = t->next;
+        next = t->next; /* `done` may free the task */
         t->done(t);
     }
 }

@@ -51,25 +51,35 @@
 #include "node/server/node.h"
 
 enum { MAX_IN_FLIGHT = 256, REQUESTS_AT_ONCE = 256, NEWCOMER_REQUESTS = 6 };
+enum { LENGTH_BYTES = 4 }; /* in front of each frame */
 
 #define UNWATCHED UINT32_MAX /* as interest */
 
-static void update_interest(struct connection *c) {
-    bool waits = c->out.reading || (!c->out.first && c->retry_listed);
+static uint32_t wanted_events(const struct connection *c) {
+    if (c->out.reading) return 0; /* a worker fetches the next bytes to send from the disk */
+    if (c->out.first) return LOOP_WRITE;
+    if (c->retry_listed) return 0; /* it waits for memory */
+
     /* With more to run or to decrypt, it waits for writability, which triggers the next call at once. */
-    bool more = c->has_more || stream_has_more(&c->stream);
-    uint32_t want = waits ? 0 : c->out.first || more ? LOOP_WRITE : LOOP_READ;
-    bool unwatched = c->interest == UNWATCHED;
-    if (want == c->interest) return;
-    c->interest = want;
-    if (!unwatched)
-        loop_change(c->net->loop, &c->io, want);
-    else if (loop_add(c->net->loop, &c->io, want))
+    if (c->has_more || stream_has_more(&c->stream)) return LOOP_WRITE;
+    return LOOP_READ;
+}
+
+/* May close the connection. */
+static void update_interest(struct connection *c) {
+    uint32_t wanted = wanted_events(c);
+    if (wanted == c->interest) return;
+
+    bool watched = c->interest != UNWATCHED;
+    c->interest = wanted;
+    if (watched)
+        loop_change(c->net->loop, &c->io, wanted);
+    else if (loop_add(c->net->loop, &c->io, wanted))
         connection_close(c, "epoll failed");
 }
 
 /* Takes it out of the loop until the next update_interest. */
-static void look_away(struct connection *c) {
+static void unwatch(struct connection *c) {
     if (c->interest != UNWATCHED) loop_remove(c->net->loop, &c->io);
     c->interest = UNWATCHED;
 }
@@ -77,13 +87,14 @@ static void look_away(struct connection *c) {
 /* It is entered, and a request has begun. */
 static void count_newcomer_request(struct connection *c) {
     if (++c->first_requests < NEWCOMER_REQUESTS) return;
-    look_away(c);
+
+    unwatch(c);
     c->io.yields = false;
 }
 
 /* ---- memory ---- */
 
-static void begin_slice(struct connection *c) {
+static void renew_turn(struct connection *c) {
     struct net *n = c->net;
     c->turn_bytes = 0;
     loop_timer_set(n->loop, &n->turn_timer, loop_now(n->loop) + TURN_MS);
@@ -93,30 +104,41 @@ static bool take_turn(struct connection *c) {
     struct net *n = c->net;
     if (c->has_turn) return true;
     if (!request_memory_take_turn(&n->node->network->request_memory, c)) return false;
+
     ASSERT(!n->turn);
     n->turn = c;
     c->has_turn = true;
     c->turn_used = false;
-    begin_slice(c);
+    renew_turn(c);
     return true;
 }
 
 static void end_turn(struct connection *c) {
     struct net *n = c->net;
     if (!c->has_turn) return;
+
     ASSERT(n->turn == c);
     c->has_turn = false;
     n->turn = NULL;
     loop_timer_cancel(n->loop, &n->turn_timer);
+
     request_memory_end_turn(&n->node->network->request_memory, c);
     net_retry_soon(n);
 }
 
 void connection_turn_over(struct connection *c) {
-    bool works = c->first || c->busy, fast = !works && c->in && c->turn_bytes >= TURN_BYTES;
-    if (fast || (works && ++c->turns < TURNS))
-        begin_slice(c);
-    else if (!works && c->in && ++c->turns >= TURNS)
+    bool running = c->first || c->busy;
+    bool receiving = !running && c->in;
+
+    if (receiving && c->turn_bytes >= TURN_BYTES) { /* fast enough to keep the turn */
+        renew_turn(c);
+        return;
+    }
+
+    if (running || receiving) c->turns++;
+    if (running && c->turns < TURNS)
+        renew_turn(c);
+    else if (receiving && c->turns >= TURNS)
         connection_close(c, "its request came too slowly while memory was short");
     else
         end_turn(c);
@@ -129,15 +151,15 @@ bool connection_is_stalled(const struct connection *c) {
 }
 
 /* Do the received bytes look like a part of a small request? */
-static bool small_part(const struct inbuf *b) {
-    return !b || b->to - b->from < 4 || get_i32(b->bytes + b->from) <= SMALL_FRAME;
+static bool begins_small_request(const struct inbuf *b) {
+    return !b || b->to - b->from < LENGTH_BYTES || get_i32(b->bytes + b->from) <= SMALL_FRAME;
 }
 
 /* How many bytes may be read now; 0: none, memory is short. */
 static size_t may_receive(struct connection *c) {
     enum memory_state state = request_memory_state(&c->net->node->network->request_memory);
     if (state == MEMORY_FREE || c->has_turn) return SIZE_MAX;
-    if (state == MEMORY_SCARCE && small_part(c->in)) return SMALL_FRAME;
+    if (state == MEMORY_SCARCE && begins_small_request(c->in)) return SMALL_FRAME;
     return take_turn(c) ? SIZE_MAX : 0;
 }
 
@@ -154,12 +176,27 @@ static void wait_for_memory(struct connection *c) {
 
 /* ---- answering ---- */
 
+/* Its answer is encoded, or it needs none. */
+static void remove_first_request(struct connection *c) {
+    struct request *r = c->first;
+
+    c->first = r->next;
+    if (!c->first) c->last = &c->first;
+    c->in_flight--;
+    ASSERT((c->in_flight == 0) == (c->first == NULL));
+
+    if (c->alone == r) c->alone = NULL;
+    net_request_free(c->net, r);
+}
+
 /* Takes the finished requests off the front, in order, and sends their answers; even if a later request makes
- * the connection close. It is entered. */
-static void drain(struct connection *c) {
+ * the connection close. */
+static void send_answers(struct connection *c) {
     struct net *n = c->net;
     struct burst *b = burst_here();
     int64_t now = n->measures && c->first && c->first->done ? clock_mono_ns() : 0;
+    ASSERT(c->busy);
+
     for (struct request *r; (r = c->first) && r->done && !r->failed;) {
         if (n->measures) measure_answered(n->measures, r, now);
         if (!r->silent && dispatch_encode(r, &b->out)) {
@@ -167,13 +204,10 @@ static void drain(struct connection *c) {
             burst_out_reset(b);
             return;
         }
-        c->first = r->next;
-        if (!c->first) c->last = &c->first;
-        c->in_flight--;
-        if (c->alone == r) c->alone = NULL;
-        net_request_free(n, r);
+        remove_first_request(c);
     }
     if (n->measures && c->first) measure_held_up(c->first);
+
     if (!writer_len(&b->out)) return;
     if (outbox_put(&c->out, &b->out)) c->closing = true;
     burst_out_reset(b);
@@ -189,23 +223,26 @@ static void detach_waiting(struct connection *c) {
 
 /* ---- receiving ---- */
 
-/* May another request begin? */
+/* h may be NULL: the API is not served. */
+static bool is_pipelined(const struct handler *h) { return h && (h->flags & API_PIPELINED); }
+
+/* May a request of that API begin? Only pipelined requests are in flight together. */
 static bool may_begin(const struct connection *c, const struct handler *h) {
     if (!c->first) return true;
-    if (c->alone) return false;
-    if (!h || !(h->flags & API_PIPELINED) || c->in_flight >= MAX_IN_FLIGHT) return false;
-    return (c->first->handler->flags & API_PIPELINED) != 0; /* nothing starts after an exclusive request */
+    if (c->alone || c->in_flight >= MAX_IN_FLIGHT) return false;
+    return is_pipelined(h) && is_pipelined(c->first->handler);
 }
 
-static int32_t max_frame(const struct connection *c) {
+static int32_t max_frame_bytes(const struct connection *c) {
     return c->login ? login_max_bytes(c) : c->net->node->network->max_request_bytes;
 }
 
 /* What cannot be a request ends its connection. */
-static void refuse_frame(struct connection *c, int32_t size) {
-    int32_t most = max_frame(c), all = c->net->node->network->max_request_bytes;
+static void reject_frame(struct connection *c, int32_t size) {
+    int32_t most = max_frame_bytes(c), all = c->net->node->network->max_request_bytes;
     enum { TLS_HANDSHAKE = 0x1603 }; /* how a client begins that speaks TLS */
     bool is_tls = size >> 16 == TLS_HANDSHAKE;
+
     char text[COMPLAINT_TEXT];
     if (is_tls) { /* each kind has its own limit in the log, so that one does not hide the other */
         snprintf(text, sizeof text,
@@ -218,60 +255,78 @@ static void refuse_frame(struct connection *c, int32_t size) {
                  most < all ? "sasl.server.max.receive.size" : "socket.request.max.bytes", most);
         LOG_LIMITED(LOG_WARN, "server", "%s:%d %s; closed", c->peer.host, c->peer.port, text);
     }
+
     complain_of_peer(c->net->node, &c->peer, is_tls ? "wrong-protocol" : "too-large", "%s", text);
     c->closing = true;
 }
 
-/* Runs the whole requests of the buffer as far as they may begin. */
+/* A frame begins with its API's key. NULL: it is too short for one, or the API is not served. */
+static const struct handler *handler_of_frame(const struct connection *c, const uint8_t *frame,
+                                              int32_t size) {
+    if (size < 2) return NULL;
+    return handler_find(c->net->node->network->handlers, c->listener, get_i16(frame));
+}
+
+/* Runs the whole requests of the buffer as far as they may begin. If one must wait, `held`, `whole_waits` or
+ * `has_more` says why. */
 static void run_requests(struct connection *c) {
-    int left = REQUESTS_AT_ONCE;
+    int budget = REQUESTS_AT_ONCE;
     c->held = c->whole_waits = c->has_more = false;
+
     while (c->in && !c->closing && !c->out.first && !c->throttled) {
         struct inbuf *b = c->in;
         size_t have = b->to - b->from;
-        if (have < 4) return;
+        if (have < LENGTH_BYTES) return;
+
         int32_t size = get_i32(b->bytes + b->from);
-        if (size < 0 || size > max_frame(c)) {
-            refuse_frame(c, size);
+        if (size < 0 || size > max_frame_bytes(c)) {
+            reject_frame(c, size);
             return;
         }
-        if (have - 4 < (size_t)size) return;
-        if (!left--) {
+        if (have - LENGTH_BYTES < (size_t)size) return;
+
+        if (!budget--) { /* the loop's other connections come first */
             c->has_more = true;
             return;
         }
-        const struct handler *h = size >= 2 ? handler_find(c->net->node->network->handlers, c->listener,
-                                                           get_i16(b->bytes + b->from + 4))
-                                            : NULL;
-        if (c->first && !may_begin(c, h)) {
-            appender_flush(&burst_here()->appender); /* what the earlier ones wait for may be just this */
-            drain(c);
+
+        /* The earlier requests may only be waiting for their batches to be written. */
+        const struct handler *h = handler_of_frame(c, b->bytes + b->from + LENGTH_BYTES, size);
+        if (!may_begin(c, h)) {
+            appender_flush(&burst_here()->appender);
+            send_answers(c);
             c->held = !may_begin(c, h);
             if (c->closing || c->held || c->out.first) return;
         }
+
         if (!may_take_memory(c, (size_t)size)) {
             c->whole_waits = true;
             wait_for_memory(c);
             return;
         }
-        if (!h || !(h->flags & API_PIPELINED)) appender_flush(&burst_here()->appender);
+
+        if (!is_pipelined(h)) appender_flush(&burst_here()->appender);
         c->turn_used = true;
         c->turns = 0;
         if (c->io.yields) count_newcomer_request(c);
-        dispatch_frame(c, b->bytes + b->from + 4, (size_t)size);
-        b->from += 4 + (size_t)size;
+
+        dispatch_frame(c, b->bytes + b->from + LENGTH_BYTES, (size_t)size);
+        b->from += LENGTH_BYTES + (size_t)size;
     }
 }
 
-static void touch(struct connection *c) {
+/* Moves the connection to the newest end of its loop's list, or adds it there if it is new. */
+static void mark_active(struct connection *c) {
     struct net *n = c->net;
     c->active_ms = loop_now(n->loop);
     if (n->newest == c) return;
+
     if (c->older)
         c->older->newer = c->newer;
     else if (n->oldest == c)
         n->oldest = c->newer;
     if (c->newer) c->newer->older = c->older;
+
     c->older = n->newest;
     c->newer = NULL;
     if (n->newest)
@@ -284,6 +339,7 @@ static void touch(struct connection *c) {
 void connection_enter(struct connection *c) {
     struct burst *b = burst_here();
     ASSERT(!c->busy);
+
     c->within = b->connection;
     b->connection = c;
     c->busy = true;
@@ -291,9 +347,14 @@ void connection_enter(struct connection *c) {
 }
 
 void connection_leave(struct connection *c) {
-    burst_here()->connection = c->within;
+    struct burst *b = burst_here();
+    ASSERT(c->busy && b->connection == c);
+
+    b->connection = c->within;
     c->busy = false;
     if (c->turn_used && !c->first) end_turn(c);
+
+    /* What was put off while it was entered. */
     if (c->closing)
         connection_close(c, NULL);
     else if (c->again || (c->first && c->first->done))
@@ -303,29 +364,32 @@ void connection_leave(struct connection *c) {
 }
 
 /* Runs what is in the buffer, writes, answers. The connection may be closed after it. */
-static void process(struct connection *c) {
+static void run_burst(struct connection *c) {
     struct net *n = c->net;
     connection_enter(c);
+
     if (n->measures) measure_burst(n->measures, &c->read_ns);
     run_requests(c);
+
     int64_t since = throttle_clock(c);
     appender_flush(&burst_here()->appender);
-    drain(c);
+    send_answers(c);
     if (since) throttle_spent(c, since);
+
     detach_waiting(c);
     if (c->in) inbuf_give_back(&c->in, n);
     connection_leave(c);
 }
 
-/* Something is in flight that must not be overtaken: the bytes stay in the socket. */
-static bool muted(const struct connection *c) {
+/* It is throttled, or a request is in flight that must not be overtaken: the bytes stay in the socket. */
+static bool is_muted(const struct connection *c) {
     if (c->throttled) return true;
-    return c->first && (c->held || c->alone || !(c->first->handler->flags & API_PIPELINED) ||
-                        c->in_flight >= MAX_IN_FLIGHT);
+    if (!c->first) return false;
+    return c->held || c->alone || !is_pipelined(c->first->handler) || c->in_flight >= MAX_IN_FLIGHT;
 }
 
 /* Sends what the socket accepts now. Once everything is sent, the requests that waited are run. */
-static void go_on_sending(struct connection *c) {
+static void resume_sending(struct connection *c) {
     connection_enter(c);
     if (outbox_send(&c->out)) c->closing = true;
     c->again |= !c->out.first;
@@ -336,46 +400,19 @@ void connection_go_on(struct connection *c) {
     if (!c->busy) update_interest(c);
 }
 
-static void on_events(struct loop_fd *f, uint32_t events) {
-    struct connection *c = container_of(f, struct connection, io);
+static void receive_requests(struct connection *c, bool hung_up) {
     struct net *n = c->net;
-    /* Epoll would report its events again and again. A client that waits for no answer may have gone, and its
-     * later requests still count. */
-    if (c->busy || (c->alone && c->alone->silent)) {
-        look_away(c);
-        return;
-    }
-    /* Requests that came before the end count: a client that asked for no answer does not send them again. */
-    bool over = events & LOOP_HANGUP, unread = c->has_more || stream_has_more(&c->stream);
-    if (over && ((!(events & LOOP_READ) && !unread) || muted(c))) {
-        connection_close(c, NULL);
-        return;
-    }
-    if (events & LOOP_WRITE && (c->out.first || c->has_more)) {
-        touch(c);
-        go_on_sending(c);
-        net_burst_end(n);
-        return;
-    }
-    if (muted(c)) { /* do not be told again before it is answered */
-        if (stream_peer_gone(&c->stream)) {
-            connection_close(c, NULL);
-            return;
-        }
-        c->interest = 0;
-        loop_change(n->loop, &c->io, 0);
-        return;
-    }
+
     size_t most = may_receive(c);
-    if (!most && over) {
-        connection_close(c, NULL);
-        return;
-    }
     if (!most) {
-        wait_for_memory(c);
+        if (hung_up)
+            connection_close(c, NULL);
+        else
+            wait_for_memory(c);
         return;
     }
-    touch(c);
+
+    mark_active(c);
     if (!c->in) c->read_ns = 0;
     ssize_t got = inbuf_receive(&c->in, n, &c->stream, most);
     if (got < 0) {
@@ -383,8 +420,42 @@ static void on_events(struct loop_fd *f, uint32_t events) {
         return;
     }
     c->turn_bytes += (size_t)got;
-    process(c);
+
+    run_burst(c);
     net_burst_end(n);
+}
+
+static void on_events(struct loop_fd *f, uint32_t events) {
+    struct connection *c = container_of(f, struct connection, io);
+    struct net *n = c->net;
+
+    /* Nothing can be done now, and epoll would report the events again and again. A hang-up must wait, too: a
+     * client that expects no answer may have gone, and its later requests still count. */
+    if (c->busy || (c->alone && c->alone->silent)) {
+        unwatch(c);
+        return;
+    }
+
+    /* Requests that came before a hang-up still run: a client that expects no answer will not repeat them. */
+    bool hung_up = events & LOOP_HANGUP;
+    bool has_input = (events & LOOP_READ) || c->has_more || stream_has_more(&c->stream);
+    if (hung_up && (!has_input || is_muted(c))) {
+        connection_close(c, NULL);
+        return;
+    }
+
+    if ((events & LOOP_WRITE) && (c->out.first || c->has_more)) {
+        mark_active(c);
+        resume_sending(c);
+        net_burst_end(n);
+    } else if (!is_muted(c)) {
+        receive_requests(c, hung_up);
+    } else if (stream_peer_gone(&c->stream)) {
+        connection_close(c, NULL);
+    } else { /* no more events until it is unmuted */
+        c->interest = 0;
+        loop_change(n->loop, &c->io, 0);
+    }
 }
 
 /* ---- life ---- */
@@ -402,10 +473,12 @@ void connection_open(struct net *n, struct acceptor *from, int fd, const struct 
     c->last = &c->first;
     outbox_init(&c->out, c);
     c->interest = UNWATCHED;
+
     n->connections++;
     if (n->measures) counter_add(&n->measures->connections, 1);
-    touch(c);
+    mark_active(c);
     net_watch_idle(n);
+
     if (acceptor_sasl(from)) login_begin(c, acceptor_sasl(from));
     if (acceptor_tls(from))
         handshake_begin(c, acceptor_tls(from));
@@ -424,16 +497,17 @@ void connection_retry(struct connection *c) {
     if (c->busy)
         c->again = true;
     else if (c->whole_waits && !c->out.first) {
-        process(c);
+        run_burst(c);
         net_burst_end(n);
     } else
         update_interest(c);
 }
 
-static void forget(struct connection *c) {
+static void remove_from_loop(struct connection *c) {
     struct net *n = c->net;
     if (c->retry_listed) net_retry_forget(n, c);
     end_turn(c);
+
     if (c->older)
         c->older->newer = c->newer;
     else
@@ -442,39 +516,51 @@ static void forget(struct connection *c) {
         c->newer->older = c->older;
     else
         n->newest = c->older;
-    n->connections--;
+
+    int before = n->connections--;
+    ASSERT(before > 0);
     acceptor_closed(c->acceptor, &c->peer, c->told_to_leave);
+}
+
+/* Finished requests are freed. The others are cancelled, or run on, and are freed when they finish. */
+static void orphan_requests(struct connection *c) {
+    for (struct request *r = c->first, *next; r; r = next) {
+        next = r->next;
+        r->conn = NULL;
+        r->next = NULL;
+
+        if (r->done) {
+            net_request_free(c->net, r);
+        } else {
+            r->orphan = true;
+            if (r->cancel) r->cancel(r);
+        }
+    }
 }
 
 void connection_close(struct connection *c, const char *why) {
     struct net *n = c->net;
     c->closing = true;
     if (c->busy) return; /* the thread that entered closes it */
+
     if (why) LOG_LIMITED(LOG_INFO, "server", "closing %s:%d: %s", c->peer.host, c->peer.port, why);
     if (n->measures) counter_add(&n->measures->connections_closed, 1);
+
     if (!c->handshake || !handshake_abandon(c)) {
-        look_away(c);
+        unwatch(c);
         stream_end(&c->stream);
         socket_close(c->stream.fd);
     }
     outbox_free(&c->out);
     inbuf_free(c->in, n);
-    for (struct request *r = c->first, *next; r; r = next) {
-        next = r->next;
-        r->conn = NULL;
-        r->next = NULL;
-        if (r->done)
-            net_request_free(n, r);
-        else {
-            r->orphan = true;
-            if (r->cancel) r->cancel(r);
-        }
-    }
+    orphan_requests(c);
+
     login_end(c);
     throttle_free(n, c->throttle);
     quirk_transaction_ends(c);
-    forget(c);
+    remove_from_loop(c);
     n->node->hooks->connection_ended(n->node, c);
+
     identity_unref(c->who);
     arrivals_end(c);
     free(c->client_id);
@@ -487,21 +573,23 @@ void connection_close(struct connection *c, const char *why) {
 void connection_finish(struct connection *c, struct request *last, const void *answer) {
     connection_enter(c);
     request_finish(last, answer);
-    drain(c);
+    send_answers(c);
     c->closing = true;
     connection_leave(c);
 }
 
 void connection_answer(struct connection *c) {
-    if (c->busy) {
+    if (c->busy) { /* connection_leave sends it */
         c->again |= burst_here()->connection != c;
         return;
     }
+
     if (c->in && !c->out.first) {
-        process(c);
+        run_burst(c);
         return;
     }
+
     connection_enter(c);
-    drain(c);
+    send_answers(c);
     connection_leave(c);
 }

@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/log.h"
@@ -32,7 +33,7 @@
 enum { ARENA_LEAST = 64 << 20, ARENA_PER_BYTE = 16, ARENA_MOST = 256 << 20, HEADER_MIN = 8 };
 enum { CLIENT_ID_KEPT = 132 }; /* a little more than the event log keeps, which cuts between characters */
 
-static void refuse(struct connection *c, const char *what, int16_t key, int16_t version) {
+static void reject_frame(struct connection *c, const char *what, int16_t key, int16_t version) {
     LOG_LIMITED(LOG_WARN, "server", "%s:%d: %s (api key %d, version %d); connection closed", c->peer.host,
                 c->peer.port, what, key, version);
     complain_of_peer(c->net->node, &c->peer, "bad-request", "sent %s (api key %d, version %d)", what, key,
@@ -47,13 +48,17 @@ static int read_header(struct reader *in, struct request *r) {
     return in->err;
 }
 
-static size_t arena_limit(const struct node *node, size_t n) {
-    size_t spare = (size_t)node->network->request_memory.limit;
-    size_t base = spare < ARENA_LEAST ? ARENA_LEAST : spare < ARENA_MOST ? spare : ARENA_MOST;
-    return n + (n < (ARENA_MOST - base) / ARENA_PER_BYTE ? base + n * ARENA_PER_BYTE : ARENA_MOST);
+static size_t arena_limit(const struct node *node, size_t frame_bytes) {
+    size_t base = (size_t)node->network->request_memory.limit;
+    if (base < ARENA_LEAST) base = ARENA_LEAST;
+    if (base > ARENA_MOST) base = ARENA_MOST;
+
+    if (frame_bytes >= (ARENA_MOST - base) / ARENA_PER_BYTE) return frame_bytes + ARENA_MOST;
+    return frame_bytes + base + frame_bytes * ARENA_PER_BYTE;
 }
 
 static void link_request(struct connection *c, struct request *r) {
+    ASSERT(!*c->last);
     r->conn = c;
     *c->last = r;
     c->last = &r->next;
@@ -61,102 +66,122 @@ static void link_request(struct connection *c, struct request *r) {
 }
 
 /* One of the first requests of a connection. */
-static void meet(struct connection *c, struct request *r, const void *body) {
+static void note_early_request(struct connection *c, struct request *r, const void *body) {
     size_t len = r->client_id.len < CLIENT_ID_KEPT ? (size_t)r->client_id.len : CLIENT_ID_KEPT;
     if (!c->client_id && r->client_id.len > 0) c->client_id = xstrndup(r->client_id.s, len);
     arrivals_see(r, body);
 }
 
-/* ApiVersions in an unknown version: an answer in version 0 tells the client the supported ones. */
-static bool unknown_api_versions(const struct handler *h, int16_t version) {
-    return h->key == API_API_VERSIONS && (version < h->min_version || version > h->max_version);
-}
-
 /* With metrics, or while quotas are set. */
-static void handle_watched(struct request *r, void *body, size_t bytes) {
-    bool known = !r->conn->login || r->who, of_broker = r->handler->listener == API_BROKER;
-    bool metered = throttle_on(r->node) && of_broker && known; /* nodes are not made to wait */
+static void run_measured(struct request *r, void *body, size_t bytes) {
     struct measures *m = r->net->measures;
+
+    /* Quotas need to know the user, and never apply on the listeners of controllers. */
+    bool logged_in = !r->conn->login || r->who;
+    bool metered = throttle_on(r->node) && r->handler->listener == API_BROKER && logged_in;
+
     r->watched = true;
     if (m) measure_begin(m, r, r->conn->read_ns, bytes);
     if (metered) throttle_begin(r, bytes);
+
     request_run(r, body);
+
     if (r->metered) throttle_handled(r);
     if (m) measure_handled(m, r);
 }
 
+/* The request may outlive the connection's buffer, so it gets a copy of its frame. NULL: no memory. */
+static const uint8_t *copy_frame(struct request *r, const uint8_t *frame, size_t n) {
+    const uint8_t *copy = arena_memdup(&r->arena, frame, n);
+    if (r->handler->key == API_SASL_AUTHENTICATE)
+        explicit_bzero((void *)(uintptr_t)frame, n); /* a password */
+    return copy;
+}
+
 void dispatch_frame(struct connection *c, const uint8_t *frame, size_t n) {
+    ASSERT(c->busy);
     if (c->login && login_takes(c, frame, n)) return;
     if (n < HEADER_MIN) {
-        refuse(c, "a frame without a header", -1, -1);
+        reject_frame(c, "a frame without a header", -1, -1);
         return;
     }
+
     int16_t key = get_i16(frame), version = get_i16(frame + 2);
     const struct handler *h = handler_find(c->net->node->network->handlers, c->listener, key);
     if (!h) {
-        refuse(c, "an API that is not served", key, version);
+        reject_frame(c, "an API that is not served", key, version);
         return;
     }
-    bool unknown_version = unknown_api_versions(h, version);
-    if (!unknown_version && (version < h->min_version || version > h->max_version)) {
-        refuse(c, "a version that is not served", key, version);
+    bool version_served = h->min_version <= version && version <= h->max_version;
+    if (!version_served && key != API_API_VERSIONS) {
+        reject_frame(c, "a version that is not served", key, version);
         return;
     }
+
     struct request *r = net_request_new(c->net);
     r->handler = h;
     r->version = version;
     r->correlation_id = get_i32(frame + 4);
     r->arena.limit = arena_limit(r->node, n);
     r->who = identity_ref(c->who);
-    if (!(h->flags & API_PIPELINED)) {
-        const uint8_t *from = frame;
-        frame = arena_memdup(&r->arena, frame, n);
-        if (key == API_SASL_AUTHENTICATE) explicit_bzero((void *)(uintptr_t)from, n); /* a password */
-        if (!frame) {
-            net_request_free(c->net, r);
-            refuse(c, "no memory for a request", key, version);
-            return;
-        }
-    }
-    struct reader in = reader_of(frame + HEADER_MIN, n - HEADER_MIN);
-    void *body = request_alloc(r, h->in_size);
-    if (unknown_version) {
-        r->version = 0;
-        r->state = r; /* tells the handler */
-    } else if (read_header(&in, r) || h->decode(body, &in, version, &r->arena)) {
+
+    if (!(h->flags & API_PIPELINED)) frame = copy_frame(r, frame, n);
+    if (!frame) {
         net_request_free(c->net, r);
-        refuse(c, "a request that does not decode", key, version);
+        reject_frame(c, "no memory for a request", key, version);
         return;
     }
+
+    struct reader in = reader_of(frame + HEADER_MIN, n - HEADER_MIN);
+    void *body = request_alloc(r, h->in_size);
+    if (!version_served) {
+        /* ApiVersions: an answer in version 0 tells the client which versions are served. */
+        r->version = 0;
+        r->state = r; /* any state tells the handler so */
+    } else if (read_header(&in, r) || h->decode(body, &in, version, &r->arena)) {
+        net_request_free(c->net, r);
+        reject_frame(c, "a request that does not decode", key, version);
+        return;
+    }
+
     link_request(c, r);
-    if (!c->has_arrived) meet(c, r, body);
+    if (!c->has_arrived) note_early_request(c, r, body);
     if (c->net->measures || throttle_on(r->node))
-        handle_watched(r, body, n);
+        run_measured(r, body, n);
     else
         request_run(r, body);
 }
 
 int dispatch_write(const struct request *r, struct writer *w) {
+    /* The header of ApiVersions never has tagged fields: a client must read it before it knows the
+     * versions. */
+    bool has_tags = r->version >= r->handler->flexible && r->handler->key != API_API_VERSIONS;
     write_i32(w, r->correlation_id);
-    if (r->version >= r->handler->flexible && r->handler->key != API_API_VERSIONS) write_uvarint(w, 0);
+    if (has_tags) write_uvarint(w, 0);
+
     int err = r->write ? r->write(r, w) : r->handler->encode(r->out, w, r->version);
     return err ? err : w->err;
 }
 
 int dispatch_encode(struct request *r, struct writer *w) {
-    size_t start = writer_len(w), total = writer_total(w);
-    write_i32(w, 0);
-    uint32_t left = 0;
-    bool large = r->handler->flags & API_OFF_LOOP;
-    if (large) left = loop_leave(r->net->loop);
+    ASSERT(r->done && !r->silent);
+
+    size_t length_at = writer_len(w), total_before = writer_total(w);
+    write_i32(w, 0); /* the length, once it is known */
+
+    bool off_loop = r->handler->flags & API_OFF_LOOP; /* such answers may be large */
+    uint32_t left = off_loop ? loop_leave(r->net->loop) : 0;
     int err = dispatch_write(r, w);
-    if (large) loop_return(r->net->loop, left);
-    if (!err && writer_total(w) - total - 4 > INT32_MAX) err = OE_LIMIT;
+    if (off_loop) loop_return(r->net->loop, left);
+
+    size_t length = writer_total(w) - total_before - 4;
+    if (!err && length > INT32_MAX) err = OE_LIMIT;
     if (err) {
         LOG_LIMITED(LOG_ERROR, "server", "%s v%d: the answer cannot be written: %s", r->handler->name,
                     r->version, oerr_text(err));
         return err;
     }
-    writer_patch_i32(w, start, (int32_t)(writer_total(w) - total - 4));
+
+    writer_patch_i32(w, length_at, (int32_t)length);
     return 0;
 }

@@ -1,13 +1,13 @@
 /* States:
  *
- *     QUIET → CALLED (its letter is on the way) → LOOKING → QUIET
- *                                                 LOOKING → CALLED_AGAIN → LOOKING
+ *     IDLE → SIGNALLED (its letter is on the way) → CHECKING → IDLE
+ *                                                   CHECKING → SIGNALLED_AGAIN → CHECKING
  *
- * `look` may leave the loop (base/io/relay.h), so its connection is entered, and a call meanwhile only marks
- * the wait.
+ * `check` may leave the loop (base/io/relay.h), so its connection is entered, and a signal meanwhile only
+ * marks the wait.
  *
- * A wait is freed when it has ended, no replica knows it, and it is QUIET. When the client has gone, a worker
- * takes the wait out of its replicas, so that closing a connection never waits for a log's lock. */
+ * A wait is freed when it has ended, is registered with no replica, and is IDLE. When the client has gone, a
+ * worker unregisters the wait, so that closing a connection never waits for a log's lock. */
 #include "node/server/network/fetch_wait.h"
 
 #include <stdatomic.h>
@@ -34,64 +34,68 @@ struct fetch_waiter {
     struct replica *replica;
 };
 
-enum state { QUIET, CALLED, LOOKING, CALLED_AGAIN };
+enum state { IDLE, SIGNALLED, CHECKING, SIGNALLED_AGAIN };
 
 struct fetch_wait {
     struct request *request; /* NULL: ended */
     struct net *net;
-    void (*look)(struct request *r, bool expired);
+    void (*check)(struct request *r, bool expired);
     struct timer timer;
     struct mail mail;
     _Atomic int state;
-    bool expired;   /* its time is over */
-    bool known;     /* to replicas */
-    struct job job; /* takes it out of them */
+    bool expired;    /* its time is over */
+    bool registered; /* with its replicas */
+    struct job job;  /* unregisters it */
     enum measured_wait kind;
     int n;
     struct fetch_waiter waiters[];
 };
 
 /* more: +1 or −1. */
-static void measure(const struct fetch_wait *w, int more) {
+static void count_waiting(const struct fetch_wait *w, int more) {
     struct measures *m = w->net->measures;
     if (!m) return;
     counter_add(&m->waiting[w->kind], more);
     counter_add(&m->watched[w->kind], (int64_t)more * w->n);
 }
 
-/* ---- called ---- */
+/* ---- signalling ---- */
 
 void fetch_wait_signal(struct fetch_wait *w) {
     int state = atomic_load(&w->state), next;
     do {
-        if (state == CALLED || state == CALLED_AGAIN) return;
-        next = state == QUIET ? CALLED : CALLED_AGAIN;
+        if (state == SIGNALLED || state == SIGNALLED_AGAIN) return;
+        next = state == IDLE ? SIGNALLED : SIGNALLED_AGAIN;
     } while (!atomic_compare_exchange_weak(&w->state, &state, next));
-    if (next == CALLED) net_settled(w->net, &w->mail);
+
+    if (next == SIGNALLED) net_settled(w->net, &w->mail);
 }
 
-static void wake(struct waiter *in_replica) { /* any thread, log lock held */
-    fetch_wait_signal(((struct fetch_waiter *)in_replica)->owner);
+static void on_append(struct waiter *in_replica) { /* any thread, log lock held */
+    fetch_wait_signal(container_of(in_replica, struct fetch_waiter, in_replica)->owner);
 }
 
-/* ---- looked at ---- */
+/* ---- checking ---- */
 
-static void free_if_over(struct fetch_wait *w) {
-    if (!w->request && !w->known && atomic_load(&w->state) == QUIET) free(w);
+static void free_if_unused(struct fetch_wait *w) {
+    if (!w->request && !w->registered && atomic_load(&w->state) == IDLE) free(w);
 }
 
 static void on_mail(struct mail *m) {
     struct fetch_wait *w = container_of(m, struct fetch_wait, mail);
     struct connection *c = w->request ? w->request->conn : NULL;
+    ASSERT(atomic_load(&w->state) == SIGNALLED);
     if (c) connection_enter(c);
-    for (int state = CALLED;
-         state != LOOKING;) { /* CALLED_AGAIN: no letter is on the way, so it must not be QUIET */
-        atomic_store(&w->state, LOOKING);
-        if (w->request) w->look(w->request, w->expired);
-        state = LOOKING;
-        atomic_compare_exchange_strong(&w->state, &state, QUIET);
-    }
-    free_if_over(w);
+
+    /* A signal during the check sends no letter, so the check is repeated here. */
+    int expected;
+    do {
+        atomic_store(&w->state, CHECKING);
+        if (w->request) w->check(w->request, w->expired);
+        expected = CHECKING;
+    } while (!atomic_compare_exchange_strong(&w->state, &expected, IDLE));
+
+    free_if_unused(w);
     if (c) connection_leave(c);
 }
 
@@ -104,35 +108,43 @@ static void on_timer(struct timer *t) {
 
 /* ---- begin and end ---- */
 
+static enum measured_wait kind_of_wait(const struct request *r, bool at_end) {
+    if (r->handler->key == API_SHARE_FETCH) return WAIT_SHARE_FETCH;
+    return at_end ? WAIT_FOLLOWER : WAIT_FETCH;
+}
+
 struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas, int n, bool at_end,
-                                    int64_t until, void (*look)(struct request *r, bool expired)) {
+                                    int64_t until, void (*check)(struct request *r, bool expired)) {
     struct fetch_wait *w = xcalloc(1, sizeof *w + (size_t)n * sizeof *w->waiters);
     w->request = r;
     w->net = r->net;
-    w->look = look;
+    w->check = check;
     w->timer.on_due = on_timer;
     w->mail.deliver = on_mail;
     w->n = n;
-    w->kind = r->handler->key == API_SHARE_FETCH ? WAIT_SHARE_FETCH : at_end ? WAIT_FOLLOWER : WAIT_FETCH;
-    atomic_init(&w->state, CALLED);
-    measure(w, 1);
-    uint32_t left = loop_leave(w->net->loop); /* a write that hangs has its log's lock */
+    w->kind = kind_of_wait(r, at_end);
+    atomic_init(&w->state, SIGNALLED); /* its first letter is sent below */
+    count_waiting(w, 1);
+
+    uint32_t left = loop_leave(w->net->loop); /* a write that hangs holds its log's lock */
     for (int i = 0; i < n; i++) {
         struct fetch_waiter *f = &w->waiters[i];
-        *f = (struct fetch_waiter){
-            .in_replica = {.wake = wake, .at_end = at_end}, .owner = w, .replica = replica_ref(replicas[i])};
+        *f = (struct fetch_waiter){.in_replica = {.wake = on_append, .at_end = at_end},
+                                   .owner = w,
+                                   .replica = replica_ref(replicas[i])};
         log_lock(replicas[i]->log);
         replica_wait(replicas[i], &f->in_replica);
         log_unlock(replicas[i]->log);
     }
     loop_return(w->net->loop, left);
-    w->known = n > 0;
+    w->registered = n > 0;
+
     loop_timer_set(w->net->loop, &w->timer, until);
     net_settled(w->net, &w->mail);
     return w;
 }
 
-static void leave_replicas(struct fetch_wait *w) {
+static void unregister(struct fetch_wait *w) {
     for (int i = 0; i < w->n; i++) {
         struct replica *p = w->waiters[i].replica;
         log_lock(p->log);
@@ -142,30 +154,37 @@ static void leave_replicas(struct fetch_wait *w) {
     }
 }
 
-static void leave_slowly(struct job *j) { leave_replicas(container_of(j, struct fetch_wait, job)); }
+static void unregister_on_worker(struct job *j) { unregister(container_of(j, struct fetch_wait, job)); }
 
-static void on_left(struct mail *m) {
+static void on_unregistered(struct mail *m) {
     struct fetch_wait *w = container_of(m, struct fetch_wait, job.mail);
-    w->known = false;
-    free_if_over(w);
+    w->registered = false;
+    free_if_unused(w);
 }
 
 void fetch_wait_end(struct fetch_wait *w) {
-    bool gone = w->request->orphan;
+    ASSERT(w->request);
+    bool client_gone = w->request->orphan;
+
     loop_timer_cancel(w->net->loop, &w->timer);
-    measure(w, -1);
+    count_waiting(w, -1);
     w->request = NULL;
-    if (gone && w->known && w->net->node->workers) {
-        w->job = (struct job){
-            .work = leave_slowly, .reply_to = w->net->loop, .mail.deliver = on_left, .lane = w->net->node};
+
+    /* The loop must not be left while a connection is being closed, so a worker takes the locks. */
+    if (client_gone && w->registered && w->net->node->workers) {
+        w->job = (struct job){.work = unregister_on_worker,
+                              .reply_to = w->net->loop,
+                              .mail.deliver = on_unregistered,
+                              .lane = w->net->node};
         workers_submit(w->net->node->workers, &w->job);
         return;
     }
-    if (w->known) { /* the loop is not left in the middle of a connection's end */
+
+    if (w->registered) {
         uint32_t left = loop_leave(w->net->loop);
-        leave_replicas(w);
+        unregister(w);
         loop_return(w->net->loop, left);
     }
-    w->known = false;
-    free_if_over(w);
+    w->registered = false;
+    free_if_unused(w);
 }

@@ -1,7 +1,7 @@
 /* A fetch that waits for more bytes: the replicas that it reads, its time limit, and how it is woken.
  *
  * The request's network loop owns it. Threads that append only mark it (with a replica's log lock held) and
- * send it to its loop. At the end of a burst the loop calls `look`, which decides: call fetch_wait_end() and
+ * send it to its loop. At the end of a burst the loop calls `check`, which decides: call fetch_wait_end() and
  * answer, or keep waiting.
  *
  * All but the signal may leave the loop (base/io/relay.h), with the request's connection entered. */
@@ -17,11 +17,12 @@ struct replica;
 struct request;
 
 /* Starts to wait on n replicas (takes a reference to each) until `until` (monotonic ms). at_end: wake it at
- * every append, as followers need it. `look` is first called at the end of this burst, because bytes may have
- * arrived between the caller's read and this call. */
+ * every append, as followers need it. `check` is first called at the end of this burst, because bytes may
+ * have arrived between the caller's read and this call. */
 struct fetch_wait *fetch_wait_begin(struct request *r, struct replica **replicas, int n, bool at_end,
-                                    int64_t until, void (*look)(struct request *r, bool expired));
-/* Any thread: look again, for a reason other than an append. The caller knows that the wait has not ended. */
+                                    int64_t until, void (*check)(struct request *r, bool expired));
+/* Any thread: check again, for a reason other than an append. The caller knows that the wait has not
+ * ended. */
 void fetch_wait_signal(struct fetch_wait *w);
 /* Ends the waiting and frees it. */
 void fetch_wait_end(struct fetch_wait *w);

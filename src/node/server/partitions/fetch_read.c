@@ -1,6 +1,7 @@
 /* Called by handlers/fetch. Calls storage/log and, for brokers, replica/serve. */
 #include "node/server/partitions/fetch_read.h"
 
+#include "base/assert.h"
 #include "base/err.h"
 #include "base/io/file.h"
 #include "base/io/thread.h"
@@ -29,6 +30,7 @@ static int16_t check_divergence(struct fetched *p, struct log *log) {
     int64_t end = -1;
     log_epoch_end(log, p->item->last_fetched_epoch, &epoch, &end);
     if (end < 0 || epoch < 0 || p->item->fetch_offset < p->log_start) return KERR_OFFSET_OUT_OF_RANGE;
+
     if (epoch < p->item->last_fetched_epoch || end < p->item->fetch_offset) {
         p->diverging_epoch = epoch;
         p->diverging_end = end;
@@ -39,10 +41,11 @@ static int16_t check_divergence(struct fetched *p, struct log *log) {
 /* May this node serve the partition to this client? With the log's lock held. */
 static int16_t check_role(const struct fetch_read *f, const struct fetched *p) {
     const struct replica *r = p->replica;
-    if (r->deleted && !r->moved_away) return KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (r->deleted) return KERR_NOT_LEADER_OR_FOLLOWER;
+    if (r->deleted) return r->moved_away ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+
     int16_t error = replica_check_epoch(r, p->item->leader_epoch < 0 ? -1 : p->item->leader_epoch);
-    return error || r->leads || !f->only_leader ? error : KERR_NOT_LEADER_OR_FOLLOWER;
+    if (error) return error;
+    return f->only_leader && !r->leads ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_NONE;
 }
 
 static int16_t read_for_follower(struct fetch_read *f, struct fetched *p, uint32_t limit, bool min_one) {
@@ -59,6 +62,7 @@ static int16_t read_for_follower(struct fetch_read *f, struct fetched *p, uint32
                               .wall_ms = loop_wall(f->request->net->loop)};
     struct serve_answer a;
     serve_follower(p->replica, &q, &a);
+
     p->high_watermark = a.high_watermark;
     p->last_stable = a.last_stable;
     p->log_start = a.log_start;
@@ -69,7 +73,7 @@ static int16_t read_for_follower(struct fetch_read *f, struct fetched *p, uint32
 }
 
 /* Is the broker in the consumer's rack, and can it be reached as this one was? */
-static bool is_near(void *arg, int32_t broker) {
+static bool is_in_consumers_rack(void *arg, int32_t broker) {
     struct fetch_read *f = arg;
     const struct broker *b = image_broker(request_image(f->request), broker);
     return b && !b->fenced && b->rack && kstr_is(f->rack, b->rack) && broker_endpoint(b, f->listener);
@@ -83,14 +87,15 @@ static bool is_damaged(const struct log *log, int64_t offset) {
     return false;
 }
 
-/* Old records are verified on a worker before they are sent. The first look takes the request there; a look
- * of a request that waits has the replica do it. */
+/* Old records are verified on a worker before they are sent. The first read of a request sends the request
+ * there; a later read, of a request that waits, has the replica do it. */
 static int16_t read_verified(struct fetch_read *f, struct fetched *p, uint32_t limit, int64_t bound,
                              bool min_one) {
     struct log *log = p->replica->log;
     struct arena *aborted_to = f->read_committed ? &f->request->arena : NULL;
     int64_t offset = p->item->fetch_offset;
     if (offset >= bound) return KERR_NONE;
+
     if (!thread_hurries && !f->on_worker)
         return kerr_of_storage(
             replica_read(p->replica, offset, limit, bound, min_one, aborted_to, &p->slice));
@@ -108,6 +113,8 @@ static int16_t read_verified(struct fetch_read *f, struct fetched *p, uint32_t l
 static int open_log(struct fetch_read *f, struct replica *r) {
     int err = replica_open(r, loop_wall(f->request->net->loop));
     if (err == OE_AGAIN) f->cold = log_dir(r->log);
+
+    /* For a repair, even a replica that may not serve clients gives what it has. */
     if (f->for_repair) return err == OE_NOT_LEADER ? 0 : err;
     return !err && log_is_incomplete(r->log) ? OE_NOT_LEADER : err;
 }
@@ -116,69 +123,96 @@ static int open_log(struct fetch_read *f, struct replica *r) {
 static int16_t read_locked(struct fetch_read *f, struct fetched *p, uint32_t limit, bool min_one) {
     struct log *log = p->replica->log;
     if (f->replica_id >= 0) return read_for_follower(f, p, limit, min_one);
+
     int16_t error = check_role(f, p);
     if (error) return error;
     int err = open_log(f, p->replica);
     if (err) return kerr_of_storage(err);
+
     p->high_watermark = log_high_watermark(log);
     p->last_stable = log_last_stable_offset(log);
     p->log_start = log_start_offset(log);
-    if (f->rack.len > 0) p->preferred = leading_closest(p->replica, p->item->fetch_offset, is_near, f);
+
+    if (f->rack.len > 0)
+        p->preferred = leading_closest(p->replica, p->item->fetch_offset, is_in_consumers_rack, f);
     if (p->preferred >= 0) return KERR_NONE;
+
     if (p->item->last_fetched_epoch >= 0) error = check_divergence(p, log);
     if (error || p->diverging_epoch >= 0) return error;
     if (p->item->fetch_offset > log_end_offset(log) || p->item->fetch_offset < p->log_start)
         return KERR_OFFSET_OUT_OF_RANGE;
+
     int64_t bound = f->read_committed ? p->last_stable : p->high_watermark;
-    return read_verified(f, p, limit, f->for_repair ? log_end_offset(log) : bound, min_one);
+    if (f->for_repair) bound = log_end_offset(log);
+    return read_verified(f, p, limit, bound, min_one);
 }
 
-/* False: another thread keeps the lock, perhaps because its disk hangs, and this one must not wait for it. */
-static bool lock(struct fetch_read *f, struct log *log) {
+/* A worker waits for one disk only (waits_for); on any other it hurries. False: the log is on another disk,
+ * and a thread keeps its lock, perhaps because that disk hangs. */
+static bool lock_log(struct fetch_read *f, struct log *log) {
     if (f->waits_for) thread_hurries = log_dir(log) != f->waits_for;
     if (!f->waits_for || !thread_hurries) {
         log_lock(log);
         return true;
     }
+
     bool locked = log_lock_within(log, HELD_MS);
     if (!locked) f->cold = log_dir(log);
     return locked;
 }
 
+/* Reads, and if the records are not verified yet, verifies them without the lock and reads again. */
+static void read_replica(struct fetch_read *f, struct fetched *p, uint32_t limit, bool min_one) {
+    struct log *log = p->replica->log;
+
+    while (lock_log(f, log)) {
+        p->unverified = false;
+        p->error = read_locked(f, p, limit, min_one);
+        log_unlock(log);
+        if (!p->unverified || f->cold) break;
+
+        p->error = kerr_of_storage(log_verify_slice(log, p->slice.offset, limit));
+        if (p->error) break;
+    }
+
+    if (f->waits_for) thread_hurries = false; /* lock_log may have set it */
+}
+
+/* *left: the bytes that the answer still has room for. *min_one: it has no records yet, so its first batch is
+ * sent whatever its size (KIP-74). */
 static void read_part(struct fetch_read *f, struct fetched *p, int64_t *left, bool *min_one) {
+    ASSERT(!p->slice.file); /* fetch_read_drop has given it back */
     p->slice = (struct log_slice){0};
     p->diverging_epoch = p->preferred = -1;
     if (!p->replica) {
         f->at_once |= !p->unlisted;
         return;
     }
+
     int64_t limit = p->item->max_bytes < *left ? p->item->max_bytes : *left;
-    if (limit < 0) limit = 0;
-    while (lock(f, p->replica->log)) {
-        p->unverified = false;
-        p->error = read_locked(f, p, (uint32_t)limit, *min_one);
-        log_unlock(p->replica->log);
-        if (!p->unverified || f->cold) break;
-        if ((p->error = kerr_of_storage(log_verify_slice(p->replica->log, p->slice.offset, (uint32_t)limit))))
-            break;
-    }
-    if (f->waits_for) thread_hurries = false;
-    if (f->cold) {
+    read_replica(f, p, limit > 0 ? (uint32_t)limit : 0, *min_one);
+    if (f->cold) { /* not an error: a worker reads it again */
         p->error = KERR_NONE;
         return;
     }
-    if (p->error) fetched_failed(p, p->error);
-    f->failed |= p->error != KERR_NONE;
+
+    if (p->error) {
+        fetched_failed(p, p->error);
+        f->failed = true;
+    }
     if (p->error || p->diverging_epoch >= 0 || p->preferred >= 0 || p->slice.segment_ends) f->at_once = true;
-    if (!p->slice.len) return;
-    *min_one = false;
-    *left -= p->slice.len;
-    f->bytes += p->slice.len;
+
+    if (p->slice.len) {
+        *min_one = false;
+        *left -= p->slice.len;
+        f->bytes += p->slice.len;
+    }
 }
 
 void fetch_read(struct fetch_read *f) {
     int64_t left = f->max_bytes;
     bool min_one = true;
+
     f->bytes = 0;
     f->at_once = false;
     f->cold = NULL;
