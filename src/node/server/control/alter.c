@@ -31,11 +31,11 @@ struct check {
     bool replace, validate_only;
 };
 
-static bool refuse(struct check *k, int16_t error, const char *format, ...)
+static bool fail_check(struct check *k, int16_t error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Always false, for `return refuse(…)`. */
-static bool refuse(struct check *k, int16_t error, const char *format, ...) {
+/* Always false, for `return fail_check(…)`. */
+static bool fail_check(struct check *k, int16_t error, const char *format, ...) {
     char *text;
     va_list args;
     va_start(args, format);
@@ -74,8 +74,8 @@ static bool refuse_duplicates(struct request *r, struct alter_resource *resource
         if (!other) continue;
         struct check first = {.request = r, .resource = other},
                      again = {.request = r, .resource = &resources[i]};
-        refuse(&first, KERR_INVALID_REQUEST, "%s", twice);
-        refuse(&again, KERR_INVALID_REQUEST, "%s", twice);
+        fail_check(&first, KERR_INVALID_REQUEST, "%s", twice);
+        fail_check(&again, KERR_INVALID_REQUEST, "%s", twice);
     }
     hashmap_free(&seen);
     return room;
@@ -88,8 +88,8 @@ static bool texts_are_whole(struct check *k) {
     bool nul = has_nul(k->resource->name);
     for (int32_t i = 0; !nul && i < k->resource->items_n; i++)
         nul = has_nul(k->resource->items[i].name) || has_nul(k->resource->items[i].value);
-    return !nul ||
-           refuse(k, KERR_INVALID_REQUEST, "A NUL is not allowed in the names and values of configurations");
+    return !nul || fail_check(k, KERR_INVALID_REQUEST,
+                              "A NUL is not allowed in the names and values of configurations");
 }
 
 static bool keys_are_unique(struct check *k) {
@@ -101,7 +101,7 @@ static bool keys_are_unique(struct check *k) {
         unique = !hashmap_put(&seen, name.s ? name.s : "", (size_t)name.len, k);
     }
     hashmap_free(&seen);
-    return unique || refuse(k, KERR_INVALID_REQUEST, "Error due to duplicate config keys");
+    return unique || fail_check(k, KERR_INVALID_REQUEST, "Error due to duplicate config keys");
 }
 
 static bool values_are_there(struct check *k) {
@@ -113,7 +113,7 @@ static bool values_are_there(struct check *k) {
             strbuf_addf(&names, "%s%.*s", names.len ? ", " : "", item->name.len, item->name.s);
     }
     bool all = !names.s;
-    if (!all) refuse(k, KERR_INVALID_REQUEST, "Null value not supported for : %s", strbuf_str(&names));
+    if (!all) fail_check(k, KERR_INVALID_REQUEST, "Null value not supported for : %s", strbuf_str(&names));
     strbuf_free(&names);
     return all;
 }
@@ -174,10 +174,10 @@ static bool change(struct check *k, struct values *v, const struct alter_item *i
     }
     int id = config_find(name);
     const struct config_def *def = id < 0 ? NULL : config_def((enum cfg_id)id);
-    if (!def || def->dynamic_only) return refuse(k, KERR_INVALID_CONFIG, "Unknown config name: %s", name);
+    if (!def || def->dynamic_only) return fail_check(k, KERR_INVALID_CONFIG, "Unknown config name: %s", name);
     if (def->type != CONFIG_TYPE_LIST)
-        return refuse(k, KERR_INVALID_CONFIG, "Config value %s is not allowed for config key: %s",
-                      append ? "append" : "subtract", name);
+        return fail_check(k, KERR_INVALID_CONFIG, "Config value %s is not allowed for config key: %s",
+                          append ? "append" : "subtract", name);
     const char *before = current(v, name);
     if (!before) before = def->fallback ? def->fallback : "";
     put(v, name, changed_list(k, before, value, append));
@@ -188,7 +188,7 @@ static bool operations_are_known(struct check *k) {
     for (int32_t i = 0; i < k->resource->items_n; i++) {
         int8_t op = k->resource->items[i].op;
         if (op < ALTER_SET || op > ALTER_SUBTRACT)
-            return refuse(k, KERR_INVALID_REQUEST, "Unknown operations type %d", op);
+            return fail_check(k, KERR_INVALID_REQUEST, "Unknown operations type %d", op);
     }
     return true;
 }
@@ -197,10 +197,10 @@ static bool names_this_node(struct check *k) {
     const char *name = text_of(k, k->resource->name);
     int64_t id;
     if (!text_integer(name, INT32_MIN, INT32_MAX, &id))
-        return refuse(k, KERR_INVALID_REQUEST, "Node id must be an integer, but it is: %s", name);
+        return fail_check(k, KERR_INVALID_REQUEST, "Node id must be an integer, but it is: %s", name);
     return id == k->request->node->id ||
-           refuse(k, KERR_INVALID_REQUEST, "Unexpected broker id, expected %d, but received %s",
-                  k->request->node->id, name);
+           fail_check(k, KERR_INVALID_REQUEST, "Unexpected broker id, expected %d, but received %s",
+                      k->request->node->id, name);
 }
 
 static bool change_all(struct check *k, const struct config_set *before, struct values *v) {
@@ -261,7 +261,7 @@ static bool broker_takes(struct check *k) {
     strbuf_init(&error, SENTENCE_MAX);
     bool fine = !config_check_dynamic(config, own, v.pairs, v.n, &error) &&
                 !check_stores(k->request, config, own, &v, &error);
-    if (!fine) refuse(k, KERR_INVALID_REQUEST, "%s", strbuf_str(&error));
+    if (!fine) fail_check(k, KERR_INVALID_REQUEST, "%s", strbuf_str(&error));
     strbuf_free(&error);
     config_unref(config);
     return fine;
@@ -273,23 +273,26 @@ static bool level_allowed(struct check *k, const struct alter_item *item) {
     static const char *const refused[] = {[ALTER_APPEND] = "APPEND", [ALTER_SUBTRACT] = "SUBTRACT"};
     const char *name = text_of(k, item->name), *value = text_of(k, item->value);
     if (item->op == ALTER_APPEND || item->op == ALTER_SUBTRACT)
-        return refuse(k, KERR_INVALID_REQUEST, "%s operation is not allowed for the BROKER_LOGGER resource",
-                      refused[item->op]);
+        return fail_check(k, KERR_INVALID_REQUEST,
+                          "%s operation is not allowed for the BROKER_LOGGER resource", refused[item->op]);
     if (item->op != ALTER_SET && item->op != ALTER_DELETE)
-        return refuse(k, KERR_INVALID_REQUEST,
-                      "Unknown operation type %d is not allowed for the BROKER_LOGGER resource", item->op);
-    if (log_logger_find(name) < 0) return refuse(k, KERR_INVALID_CONFIG, "Logger %s does not exist!", name);
+        return fail_check(k, KERR_INVALID_REQUEST,
+                          "Unknown operation type %d is not allowed for the BROKER_LOGGER resource",
+                          item->op);
+    if (log_logger_find(name) < 0)
+        return fail_check(k, KERR_INVALID_CONFIG, "Logger %s does not exist!", name);
     if (item->op == ALTER_DELETE)
         return strcmp(name, LOG_ROOT) != 0 ||
-               refuse(k, KERR_INVALID_REQUEST,
-                      "Removing the log level of the " LOG_ROOT " logger is not allowed");
+               fail_check(k, KERR_INVALID_REQUEST,
+                          "Removing the log level of the " LOG_ROOT " logger is not allowed");
     int level = log_level_parse(value);
     return (level >= 0 && !strcmp(value, log_level_name((enum log_level)level))) ||
-           refuse(k, KERR_INVALID_CONFIG,
-                  "Cannot set the log level of %s to %s as it is not a supported log level. Valid log levels "
-                  "are DEBUG, ERROR, FATAL, "
-                  "INFO, TRACE, WARN",
-                  name, value);
+           fail_check(
+               k, KERR_INVALID_CONFIG,
+               "Cannot set the log level of %s to %s as it is not a supported log level. Valid log levels "
+               "are DEBUG, ERROR, FATAL, "
+               "INFO, TRACE, WARN",
+               name, value);
 }
 
 /* The reference's brokers leave out the message of this error. */
@@ -297,7 +300,7 @@ static bool may_set_levels(struct check *k) {
     bool by_controllers = k->request->handler->listener == API_CONTROLLER;
     int16_t error = KERR_CLUSTER_AUTHORIZATION_FAILED;
     if (access_cluster(k->request, by_controllers ? ACL_CLUSTER_ACTION : ACL_ALTER_CONFIGS)) return true;
-    refuse(k, error, "%s", kerr_message(error));
+    fail_check(k, error, "%s", kerr_message(error));
     if (!by_controllers) k->resource->message = KSTR_NULL;
     return false;
 }
@@ -307,12 +310,12 @@ static void set_levels(struct check *k) {
     int64_t id;
     if (!may_set_levels(k)) return;
     if (!text_integer(name, INT32_MIN, INT32_MAX, &id)) {
-        refuse(k, KERR_INVALID_REQUEST, "Node id must be an integer, but it is: %s", name);
+        fail_check(k, KERR_INVALID_REQUEST, "Node id must be an integer, but it is: %s", name);
         return;
     }
     if (id != k->request->node->id) {
-        refuse(k, KERR_INVALID_REQUEST, "Unexpected node id. Expected %d, but received %d",
-               k->request->node->id, (int)id);
+        fail_check(k, KERR_INVALID_REQUEST, "Unexpected node id. Expected %d, but received %d",
+                   k->request->node->id, (int)id);
         return;
     }
     for (int32_t i = 0; i < k->resource->items_n; i++)
@@ -355,7 +358,7 @@ static void check_one(struct check *k) {
         }
         break;
     }
-    refuse(k, KERR_INVALID_REQUEST, "Unknown resource type %d", k->resource->type);
+    fail_check(k, KERR_INVALID_REQUEST, "Unknown resource type %d", k->resource->type);
 }
 
 /* Brokers and loggers have refused an unknown operation before. For all other resources the reference's

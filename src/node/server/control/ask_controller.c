@@ -79,7 +79,7 @@ static void answer(struct question *q, const void *p) {
     request_resume(r, end);
 }
 
-static void refuse(struct question *q, int16_t error, const char *message) {
+static void reject_question(struct question *q, int16_t error, const char *message) {
     struct request *r = q->request;
     answer(q, refusal(r->handler->key, q->in, error, message, &r->arena));
 }
@@ -92,12 +92,12 @@ static void answered(struct controller_call *call, int err, const void *response
     struct question *q = container_of(call, struct question, call);
     const struct envelope_response *p = response;
     if (err) {
-        refuse(q, err == OE_TIMEOUT ? KERR_REQUEST_TIMED_OUT : KERR_UNKNOWN_SERVER_ERROR, NULL);
+        reject_question(q, err == OE_TIMEOUT ? KERR_REQUEST_TIMED_OUT : KERR_UNKNOWN_SERVER_ERROR, NULL);
     } else if (p->error_code == KERR_UNSUPPORTED_VERSION) { /* the client should ask for the versions again */
         q->failed = "the active controller does not speak this version";
         request_resume(q->request, end);
     } else if (p->error_code || forwarding_decode_response(&q->forwarding, p->response_data, q->out)) {
-        refuse(q, KERR_UNKNOWN_SERVER_ERROR, NULL);
+        reject_question(q, KERR_UNKNOWN_SERVER_ERROR, NULL);
     } else {
         q->sent = true;
         request_resume(q->request, end);
@@ -119,7 +119,7 @@ static void forward(struct question *q) {
     if (q->forwarding.envelope.request_data.len > 0)
         to_controller_ask(n->control->to, &q->call);
     else
-        refuse(q, KERR_UNKNOWN_SERVER_ERROR, NULL);
+        reject_question(q, KERR_UNKNOWN_SERVER_ERROR, NULL);
 }
 
 /* ---- here ---- */
@@ -129,7 +129,7 @@ static void decided(struct decision *d, int err) {
     if (err == OE_CLOSED && q->request->handler->listener == API_BROKER) {
         forward(q);
     } else if (err == OE_CLOSED) {
-        refuse(q, KERR_NOT_CONTROLLER, "No controller appears to be active.");
+        reject_question(q, KERR_NOT_CONTROLLER, "No controller appears to be active.");
     } else if (err) {
         q->failed = err == OE_LIMIT ? "the change is too large for one metadata batch" : oerr_text(err);
         request_resume(q->request, end);

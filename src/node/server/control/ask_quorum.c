@@ -98,7 +98,7 @@ static bool list_nodes(struct request *r, const struct voters *voters, struct de
 }
 
 /* The error stands at the partition alone. */
-static void *refuse(struct request *r, const struct describe_quorum_request *in, int16_t error) {
+static void *reject_describe(struct request *r, const struct describe_quorum_request *in, int16_t error) {
     struct describe_quorum_response *out = refusal(API_DESCRIBE_QUORUM, in, error, NULL, &r->arena);
     if (!out) return NULL;
     out->error_code = 0;
@@ -109,8 +109,8 @@ static void *refuse(struct request *r, const struct describe_quorum_request *in,
 /* A leader describes what it sees; NULL: no memory. */
 static void *describe(struct request *r, const struct describe_quorum_request *in, const struct kraft *k) {
     const struct raft *core = kraft_core(k);
-    if (!asks_for_metadata(in)) return refuse(r, in, KERR_UNKNOWN_TOPIC_OR_PARTITION);
-    if (raft_state(core) != RAFT_LEADER) return refuse(r, in, KERR_NOT_LEADER_OR_FOLLOWER);
+    if (!asks_for_metadata(in)) return reject_describe(r, in, KERR_UNKNOWN_TOPIC_OR_PARTITION);
+    if (raft_state(core) != RAFT_LEADER) return reject_describe(r, in, KERR_NOT_LEADER_OR_FOLLOWER);
     struct describe_quorum_response *out = request_alloc(r, sizeof *out);
     struct describe_quorum_response_partition_data *p = request_alloc(r, sizeof *p);
     describe_quorum_response_init(out);

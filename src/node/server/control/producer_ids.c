@@ -92,7 +92,7 @@ static void on_answer(struct controller_call *call, int err, const void *respons
 }
 
 /* With the lock held. */
-static void ask(struct producer_ids *p) {
+static void request_block(struct producer_ids *p) {
     if (p->asking) return;
     p->asking = true;
     allocate_producer_ids_request_init(&p->in);
@@ -106,21 +106,21 @@ static void ask(struct producer_ids *p) {
 }
 
 /* With the lock held. −1: there is none. */
-static int64_t take(struct producer_ids *p) {
+static int64_t take_next_id(struct producer_ids *p) {
     if (p->next == p->end) {
         p->next = p->after_next;
         p->end = p->after_end;
         p->after_next = p->after_end = 0;
     }
     int64_t id = p->next < p->end ? p->next++ : -1;
-    if (p->end - p->next < SHORT && p->after_next == p->after_end) ask(p);
+    if (p->end - p->next < SHORT && p->after_next == p->after_end) request_block(p);
     return id;
 }
 
 int64_t producer_ids_take(struct node *n) {
     struct producer_ids *p = n->producer_ids;
     mutex_lock(&p->lock);
-    int64_t id = take(p);
+    int64_t id = take_next_id(p);
     mutex_unlock(&p->lock);
     return id;
 }
@@ -134,7 +134,7 @@ static void wait_for_block(struct producer_ids *p, struct request *r, const stru
     w->next = p->waiting;
     r->state = w;
     p->waiting = w;
-    ask(p);
+    request_block(p);
 }
 
 /* The block has come, or none does. More may have waited than it has ids. */
@@ -152,7 +152,7 @@ static void on_block(struct request *r) {
 void producer_ids_next(struct request *r, void (*then)(struct request *r, int64_t id)) {
     struct producer_ids *p = r->node->producer_ids;
     mutex_lock(&p->lock);
-    int64_t id = take(p);
+    int64_t id = take_next_id(p);
     if (id < 0) wait_for_block(p, r, &(struct waiting){.then = then});
     mutex_unlock(&p->lock);
     if (id >= 0) then(r, id);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/vec.h"
 #include "base/arena.h"
 #include "base/container_of.h"
 #include "base/err.h"
@@ -38,10 +39,8 @@ struct peer {
 
 struct quorum {
     struct quorum_options o;
-    struct peer **peers;
-    int32_t peers_n;
-    struct channel **former; /* to former addresses; closed by the timer */
-    int32_t former_n;
+    VEC(struct peer *) peers;
+    VEC(struct channel *) former; /* to former addresses; closed by the timer */
     struct timer sweep;
 };
 
@@ -137,26 +136,25 @@ static void open_channel(struct quorum *q, struct peer *p) {
 
 static void sweep(struct timer *t) {
     struct quorum *q = container_of(t, struct quorum, sweep);
-    struct channel **all = q->former;
-    int32_t n = q->former_n;
-    q->former = NULL;
-    q->former_n = 0;
-    for (int32_t i = 0; i < n; i++) channel_destroy(all[i]); /* its answers may bring other addresses */
-    free(all);
+
+    /* The answers of a channel that is destroyed may bring other addresses, and add to q->former. */
+    typeof(q->former) closing = q->former;
+    q->former = (typeof(q->former)){0};
+    vec_each (c, &closing) channel_destroy(*c);
+    vec_free(&closing);
 }
 
 /* An answer of this very channel, or a step of the core, may have brought the new address: neither bears to
  * be told of lost answers now. */
 static void close_later(struct quorum *q, struct channel *c) {
-    q->former = xrealloc(q->former, (size_t)(q->former_n + 1) * sizeof(struct channel *));
-    q->former[q->former_n++] = c;
+    vec_push(&q->former, c);
     loop_timer_set(q->o.loop, &q->sweep, clock_mono_ms());
 }
 
 /* The peer, at that address from now on. */
-static struct peer *find(struct quorum *q, const struct raft_peer *at) {
-    for (int32_t i = 0; i < q->peers_n; i++) {
-        struct peer *p = q->peers[i];
+static struct peer *find_peer(struct quorum *q, const struct raft_peer *at) {
+    for (int32_t i = 0; i < q->peers.n; i++) {
+        struct peer *p = q->peers.at[i];
         if (p->at.id != at->id) continue;
         if (p->at.port == at->port && !strcmp(p->at.host, at->host)) return p;
         p->at = *at;
@@ -168,8 +166,7 @@ static struct peer *find(struct quorum *q, const struct raft_peer *at) {
     struct peer *p = xcalloc(1, sizeof *p);
     *p = (struct peer){.quorum = q, .at = *at};
     open_channel(q, p);
-    q->peers = xrealloc(q->peers, (size_t)(q->peers_n + 1) * sizeof *q->peers);
-    q->peers[q->peers_n++] = p;
+    vec_push(&q->peers, p);
     return p;
 }
 
@@ -185,17 +182,17 @@ void quorum_destroy(struct quorum *q) {
     q->o.answered = NULL;
     loop_timer_cancel(q->o.loop, &q->sweep);
     sweep(&q->sweep);
-    for (int32_t i = 0; i < q->peers_n; i++) {
-        channel_destroy(q->peers[i]->channel);
-        free(q->peers[i]);
+    for (int32_t i = 0; i < q->peers.n; i++) {
+        channel_destroy(q->peers.at[i]->channel);
+        free(q->peers.at[i]);
     }
-    free(q->peers);
+    vec_free(&q->peers);
     free(q);
 }
 
 void quorum_send(struct quorum *q, uint64_t ticket, const struct raft_peer *to,
                  const struct raft_request *request) {
-    struct peer *p = find(q, to);
+    struct peer *p = find_peer(q, to);
     struct question *k = xcalloc(1, sizeof *k);
     k->quorum = q;
     k->peer = p;

@@ -51,7 +51,7 @@ static void to_broker(struct coord_asks *x, enum coordinator_kind kind, struct c
     gather_add(kind == COORDINATOR_TXN ? x->txn : x->share[op->api], broker, &a->link);
 }
 
-static void refuse(enum coordinator_kind kind, struct coord_op *op) {
+static void fail_unavailable(enum coordinator_kind kind, struct coord_op *op) {
     op->response = kind_of(kind)->error_response(op, KERR_COORDINATOR_NOT_AVAILABLE);
     op->done(op);
 }
@@ -78,7 +78,7 @@ static void sort(struct mail *m) { /* coordinators' thread */
         if (leader == n->id)
             coord_submit(coordinators_get(n->coordinators, s->kind), op, 1);
         else if (leader < 0)
-            refuse(s->kind, op);
+            fail_unavailable(s->kind, op);
         else
             to_broker(coordinators_asks(n->coordinators), s->kind, op, leader);
     }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "api/offset_fetch.h"
+#include "base/vec.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 #include "base/mem.h"
@@ -50,8 +51,7 @@ struct gathering {
     struct lags_options o;
     struct group_lags *lags;
     struct awaited awaited;
-    struct question *questions;
-    int32_t questions_n;
+    VEC(struct question) questions;
 };
 
 static void arrived(struct awaited *a) { /* coordinator's thread */
@@ -126,12 +126,11 @@ static void ask_later(struct gathering *g, const struct topic *t, size_t place) 
         lag->partition >= 0 && lag->partition < t->partitions_n ? t->partitions[lag->partition] : NULL;
     if (!p || p->leader == NO_LEADER || p->leader == g->node->id) return;
     int32_t i = 0;
-    while (i < g->questions_n && g->questions[i].call.broker != p->leader) i++;
-    if (i == g->questions_n) {
-        g->questions = xrealloc(g->questions, (size_t)++g->questions_n * sizeof *g->questions);
-        g->questions[i] = (struct question){.call.broker = p->leader, .awaited = &g->awaited};
-    }
-    struct question *q = &g->questions[i];
+    while (i < g->questions.n && g->questions.at[i].call.broker != p->leader) i++;
+    if (i == g->questions.n)
+        vec_push(&g->questions, (struct question){.call.broker = p->leader, .awaited = &g->awaited});
+
+    struct question *q = &g->questions.at[i];
     if ((size_t)q->in.positions_n == q->room) {
         q->room = q->room ? q->room * 2 : 64;
         q->in.positions = xrealloc(q->in.positions, q->room * sizeof *q->in.positions);
@@ -169,8 +168,8 @@ static void take_answers(struct gathering *g, const struct question *q) {
 }
 
 static void ask_leaders(struct gathering *g) {
-    g->awaited.left = g->questions_n;
-    for (struct question *q = g->questions; q != g->questions + g->questions_n; q++) {
+    g->awaited.left = g->questions.n;
+    vec_each (q, &g->questions) {
         q->call = (struct peer_call){.broker = q->call.broker,
                                      .key = API_MEASURE_LAGS,
                                      .request = &q->in,
@@ -179,14 +178,14 @@ static void ask_leaders(struct gathering *g) {
         peers_send(coordinators_lag_peers(g->node->coordinators), &q->call);
     }
     await(&g->awaited);
-    for (struct question *q = g->questions; q != g->questions + g->questions_n; q++) {
+    vec_each (q, &g->questions) {
         if (q->answers) take_answers(g, q);
         g->lags->incomplete |= !q->answers;
         free(q->answers);
         free(q->places);
         free(q->in.positions);
     }
-    free(g->questions);
+    vec_free(&g->questions);
 }
 
 /* ---- committed offsets ---- */
@@ -318,7 +317,7 @@ struct group_lags *group_lags_gather(struct node *n, const struct lags_options *
         ask_offsets(&g, &l->groups[i], count);
         if (o->progress) ask_progress(&g, i, count);
     }
-    if (g.questions_n) ask_leaders(&g);
+    if (g.questions.n) ask_leaders(&g);
     cond_destroy(&g.awaited.all);
     mutex_destroy(&g.awaited.lock);
     lag_times_end(o->times);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/vec.h"
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/container_of.h"
@@ -39,8 +40,7 @@ struct peers {
     struct loop *loop;
     const char *listener; /* inter.broker.listener.name; the configuration's */
     char client_id[32];
-    struct peer *all;
-    int32_t n;
+    VEC(struct peer) all;
     bool stopped;
     struct mail changed;
     atomic_bool changing; /* the letter is on its way */
@@ -82,11 +82,11 @@ static bool same_address(const struct client_address *a, const struct client_add
 static void on_changed(struct mail *m) {
     struct peers *p = container_of(m, struct peers, changed);
     atomic_store(&p->changing, false);
-    for (int32_t i = 0; i < p->n; i++) {
-        struct channel *c = p->all[i].channel;
+    for (int32_t i = 0; i < p->all.n; i++) {
+        struct channel *c = p->all.at[i].channel;
         struct client_address at;
-        if (!c || (find_address(p, p->all[i].id, &at) && same_address(&at, channel_address(c)))) continue;
-        p->all[i].channel = NULL;
+        if (!c || (find_address(p, p->all.at[i].id, &at) && same_address(&at, channel_address(c)))) continue;
+        p->all.at[i].channel = NULL;
         channel_destroy(c);
     }
 }
@@ -98,12 +98,11 @@ void peers_changed(struct peers *p) {
 /* Not within a channel's `done`: the address may be another one now. */
 static struct channel *channel_to(struct peers *p, int32_t id, const struct client_address *at) {
     struct peer *peer = NULL;
-    for (int32_t i = 0; i < p->n && !peer; i++)
-        if (p->all[i].id == id) peer = &p->all[i];
+    for (int32_t i = 0; i < p->all.n && !peer; i++)
+        if (p->all.at[i].id == id) peer = &p->all.at[i];
     if (!peer) {
-        p->all = xrealloc(p->all, (size_t)(p->n + 1) * sizeof *p->all);
-        peer = &p->all[p->n++];
-        *peer = (struct peer){.id = id};
+        vec_push(&p->all, (struct peer){.id = id});
+        peer = &p->all.at[p->all.n - 1];
     }
     if (peer->channel && same_address(channel_address(peer->channel), at)) return peer->channel;
     channel_destroy(peer->channel);
@@ -111,8 +110,8 @@ static struct channel *channel_to(struct peers *p, int32_t id, const struct clie
 }
 
 static const char *why_not(const struct peers *p, int32_t id, int err) {
-    for (int32_t i = 0; err == OE_CLOSED && i < p->n; i++)
-        if (p->all[i].id == id && p->all[i].channel) return channel_why(p->all[i].channel);
+    for (int32_t i = 0; err == OE_CLOSED && i < p->all.n; i++)
+        if (p->all.at[i].id == id && p->all.at[i].channel) return channel_why(p->all.at[i].channel);
     return oerr_text(err);
 }
 
@@ -177,14 +176,14 @@ struct peers *peers_create(struct node *n, struct loop *loop) {
 
 void peers_stop(struct peers *p) {
     p->stopped = true;
-    for (int32_t i = 0; i < p->n; i++) channel_destroy(p->all[i].channel);
-    p->n = 0;
+    for (int32_t i = 0; i < p->all.n; i++) channel_destroy(p->all.at[i].channel);
+    p->all.n = 0;
 }
 
 void peers_destroy(struct peers *p) {
     if (!p) return;
-    ASSERT(!p->n);
-    free(p->all);
+    ASSERT(!p->all.n);
+    vec_free(&p->all);
     arena_free(&p->memory);
     free(p);
 }

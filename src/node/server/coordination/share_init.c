@@ -45,7 +45,7 @@ struct init {
     struct init *next, *prev; /* of those that wait */
 };
 
-static void ask(struct init *j);
+static void initialize_states(struct init *j);
 
 static void end(struct init *j) {
     j->owner->running--;
@@ -72,7 +72,7 @@ static void list_out(struct init *j) {
 static void on_again(struct timer *t) {
     struct init *j = container_of(t, struct init, timer);
     list_out(j);
-    ask(j);
+    initialize_states(j);
 }
 
 static bool try_again(struct init *j, int16_t error) {
@@ -108,7 +108,7 @@ static void on_answer(struct coord_op *op) {
     tell(j, !error);
 }
 
-static void ask(struct init *j) {
+static void initialize_states(struct init *j) {
     j->left = j->n;
     for (int32_t i = 0; i < j->n; i++)
         j->ops[i] = (struct coord_op){.api = SHARE_STATE_INITIALIZE,
@@ -125,7 +125,7 @@ static void on_begin(struct mail *m) {
     if (j->owner->stopped)
         end(j);
     else
-        ask(j);
+        initialize_states(j);
 }
 
 static bool copy_topics(struct init *j, const struct group_share_states *what) {

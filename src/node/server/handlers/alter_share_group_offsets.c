@@ -31,7 +31,7 @@ struct altering {
     int32_t n;
 };
 
-static void refuse(struct request *r, int16_t error) {
+static void reject_request(struct request *r, int16_t error) {
     struct alter_share_group_offsets_response *out = request_alloc(r, sizeof *out);
     alter_share_group_offsets_response_init(out);
     out->error_code = error;
@@ -106,7 +106,7 @@ static void on_altered(struct request *r) {
     if (!o)
         request_fail(r, "out of memory");
     else if (o->error)
-        refuse(r, o->error);
+        reject_request(r, o->error);
     else if (!a->n)
         request_finish(r, a->out);
     else {
@@ -204,15 +204,15 @@ static bool list(struct request *r, struct altering *a) {
 
 void handle_alter_share_group_offsets(struct request *r, const struct alter_share_group_offsets_request *in) {
     if (!share_groups_enabled(request_image(r))) {
-        refuse(r, KERR_UNSUPPORTED_VERSION);
+        reject_request(r, KERR_UNSUPPORTED_VERSION);
         return;
     }
     if (!access_allowed(r, ACL_READ, ACL_GROUP, in->group_id)) {
-        refuse(r, KERR_GROUP_AUTHORIZATION_FAILED);
+        reject_request(r, KERR_GROUP_AUTHORIZATION_FAILED);
         return;
     }
     if (in->group_id.len <= 0) {
-        refuse(r, KERR_INVALID_GROUP_ID);
+        reject_request(r, KERR_INVALID_GROUP_ID);
         return;
     }
     struct altering *a = request_alloc(r, sizeof *a);

@@ -24,7 +24,7 @@ struct deleting {
     const struct group_share_states *gone; /* of them, what the group coordinator says */
 };
 
-static void refuse(struct request *r, int16_t error) {
+static void reject_request(struct request *r, int16_t error) {
     struct delete_share_group_offsets_response *out = request_alloc(r, sizeof *out);
     delete_share_group_offsets_response_init(out);
     out->error_code = error;
@@ -130,7 +130,7 @@ static void on_noted(struct request *r) {
         return;
     }
     if (o->error) {
-        refuse(r, o->error);
+        reject_request(r, o->error);
         return;
     }
     d->gone = &o->states;
@@ -185,15 +185,15 @@ static bool list(struct request *r, struct deleting *d) {
 void handle_delete_share_group_offsets(struct request *r,
                                        const struct delete_share_group_offsets_request *in) {
     if (!share_groups_enabled(request_image(r))) {
-        refuse(r, KERR_UNSUPPORTED_VERSION);
+        reject_request(r, KERR_UNSUPPORTED_VERSION);
         return;
     }
     if (!access_allowed(r, ACL_DELETE, ACL_GROUP, in->group_id)) {
-        refuse(r, KERR_GROUP_AUTHORIZATION_FAILED);
+        reject_request(r, KERR_GROUP_AUTHORIZATION_FAILED);
         return;
     }
     if (in->group_id.len <= 0) {
-        refuse(r, KERR_INVALID_GROUP_ID);
+        reject_request(r, KERR_INVALID_GROUP_ID);
         return;
     }
     struct deleting *d = request_alloc(r, sizeof *d);

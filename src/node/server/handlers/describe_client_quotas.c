@@ -21,7 +21,7 @@ struct filter {
 
 /* ---- the filter ---- */
 
-static bool refuse(struct describe_client_quotas_response *out, int16_t code, const char *message) {
+static bool reject_filter(struct describe_client_quotas_response *out, int16_t code, const char *message) {
     out->error_code = code;
     out->error_message = kstr_of(message);
     out->entries_n = -1;
@@ -31,16 +31,17 @@ static bool refuse(struct describe_client_quotas_response *out, int16_t code, co
 static bool check_match(const struct describe_client_quotas_request_component_data *in, struct arena *a,
                         struct describe_client_quotas_response *out) {
     if (in->match_type == MATCH_EXACT && in->match.len < 0)
-        return refuse(out, KERR_INVALID_REQUEST,
-                      "Request specified MATCH_TYPE_EXACT, but set match string to null.");
+        return reject_filter(out, KERR_INVALID_REQUEST,
+                             "Request specified MATCH_TYPE_EXACT, but set match string to null.");
     if (in->match_type == MATCH_DEFAULT && in->match.len >= 0)
-        return refuse(out, KERR_INVALID_REQUEST,
-                      "Request specified MATCH_TYPE_DEFAULT, but also specified a match string.");
+        return reject_filter(out, KERR_INVALID_REQUEST,
+                             "Request specified MATCH_TYPE_DEFAULT, but also specified a match string.");
     if (in->match_type == MATCH_ANY && in->match.len >= 0)
-        return refuse(out, KERR_INVALID_REQUEST,
-                      "Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.");
+        return reject_filter(out, KERR_INVALID_REQUEST,
+                             "Request specified MATCH_TYPE_SPECIFIED, but also specified a match string.");
     if (in->match_type < MATCH_EXACT || in->match_type > MATCH_ANY)
-        return refuse(out, KERR_INVALID_REQUEST, arena_printf(a, "Unknown match type %d", in->match_type));
+        return reject_filter(out, KERR_INVALID_REQUEST,
+                             arena_printf(a, "Unknown match type %d", in->match_type));
     return true;
 }
 
@@ -49,12 +50,12 @@ static bool add(struct filter *f, const struct describe_client_quotas_request_co
     struct kstr type = in->entity_type;
     int at = 0;
     while (at < TYPES && !kstr_is(type, types[at])) at++;
-    if (!type.len) return refuse(out, KERR_INVALID_REQUEST, "Invalid empty entity type.");
+    if (!type.len) return reject_filter(out, KERR_INVALID_REQUEST, "Invalid empty entity type.");
     if (at == TYPES)
-        return refuse(out, KERR_UNSUPPORTED_VERSION,
-                      arena_printf(a, "Unsupported entity type %.*s", type.len, type.s));
+        return reject_filter(out, KERR_UNSUPPORTED_VERSION,
+                             arena_printf(a, "Unsupported entity type %.*s", type.len, type.s));
     if (f->of[at])
-        return refuse(
+        return reject_filter(
             out, KERR_INVALID_REQUEST,
             arena_printf(a, "Entity type %s cannot appear more than once in the filter.", types[at]));
     if (!check_match(in, a, out)) return false;
@@ -69,9 +70,10 @@ static bool read_filter(struct filter *f, const struct describe_client_quotas_re
     for (int32_t i = 0; i < in->components_n; i++)
         if (!add(f, &in->components[i], a, out)) return false;
     if (f->of[2] && f->n > 1)
-        return refuse(out, KERR_INVALID_REQUEST,
-                      "Invalid entity filter component combination. IP filter component should not be used "
-                      "with user or clientId filter component.");
+        return reject_filter(
+            out, KERR_INVALID_REQUEST,
+            "Invalid entity filter component combination. IP filter component should not be used "
+            "with user or clientId filter component.");
     return true;
 }
 
@@ -113,8 +115,8 @@ void handle_describe_client_quotas(struct request *r, const struct describe_clie
     struct filter f;
     bool room = true;
     describe_client_quotas_response_init(out);
-    bool may =
-        access_cluster(r, ACL_DESCRIBE_CONFIGS) || refuse(out, KERR_CLUSTER_AUTHORIZATION_FAILED, NULL);
+    bool may = access_cluster(r, ACL_DESCRIBE_CONFIGS) ||
+               reject_filter(out, KERR_CLUSTER_AUTHORIZATION_FAILED, NULL);
     if (!may || !read_filter(&f, in, &r->arena, out)) {
         request_finish(r, out);
         return;

@@ -15,7 +15,8 @@ enum endpoint_type { ENDPOINT_BROKER = 1, ENDPOINT_CONTROLLER = 2 };
 
 static const char *type_name(int8_t type) { return type == ENDPOINT_BROKER ? "BROKER" : "CONTROLLER"; }
 
-static void refuse(struct request *r, int8_t asked, int8_t own, struct describe_cluster_response *out) {
+static void reject_endpoint_type(struct request *r, int8_t asked, int8_t own,
+                                 struct describe_cluster_response *out) {
     bool known = asked == ENDPOINT_BROKER || asked == ENDPOINT_CONTROLLER;
     out->error_code = r->version == 0 ? KERR_INVALID_REQUEST
                       : known         ? KERR_MISMATCHED_ENDPOINT_TYPE
@@ -75,7 +76,7 @@ void handle_describe_cluster(struct request *r, const struct describe_cluster_re
         out->error_message =
             KSTR("Direct-to-controller communication is not supported with the current MetadataVersion.");
     } else if (in->endpoint_type != own) {
-        refuse(r, in->endpoint_type, own, out);
+        reject_endpoint_type(r, in->endpoint_type, own, out);
     } else {
         if (in->include_cluster_authorized_operations)
             out->cluster_authorized_operations = rights_cluster_operations(r);

@@ -43,17 +43,17 @@ static bool known_type(int8_t type) {
 
 /* ---- what cannot be described ---- */
 
-static void refuse(struct query *q, int16_t error, const char *message) {
+static void reject_resource(struct query *q, int16_t error, const char *message) {
     q->to->error_code = error;
     q->to->error_message = kstr_of(message);
 }
 
-#define REFUSE(q, ...) refuse(q, KERR_INVALID_REQUEST, arena_printf((q)->arena, __VA_ARGS__))
+#define REFUSE(q, ...) reject_resource(q, KERR_INVALID_REQUEST, arena_printf((q)->arena, __VA_ARGS__))
 
 static void check_topic(struct query *q, const struct image *image) {
     const char *problem = topic_name_problem(q->asked->resource_name, q->arena);
     if (problem)
-        refuse(q, KERR_INVALID_TOPIC_EXCEPTION, problem);
+        reject_resource(q, KERR_INVALID_TOPIC_EXCEPTION, problem);
     else if (!image_topic_by_name(image, q->name, strlen(q->name)))
         q->to->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION; /* without a message, as the reference */
 }
@@ -194,7 +194,8 @@ static void describe(struct query *q) {
 /* ---- the answer ---- */
 
 /* With its name as C has it. */
-static void ask(struct query *q, int32_t i, struct describe_configs_response_describe_configs_result *to) {
+static void begin_resource(struct query *q, int32_t i,
+                           struct describe_configs_response_describe_configs_result *to) {
     q->asked = &q->in->resources[i];
     q->to = to;
     q->name = arena_strndup(q->arena, q->asked->resource_name.s, (size_t)q->asked->resource_name.len);
@@ -213,7 +214,7 @@ static int write_answer(const struct request *r, struct writer *w) {
     write_length(w, out->results_n, flexible, false);
     for (int32_t i = 0; !q.full && !w->err && i < out->results_n; i++) {
         struct describe_configs_response_describe_configs_result one = out->results[i];
-        ask(&q, i, &one);
+        begin_resource(&q, i, &one);
         if (!q.full && !one.error_code) describe(&q);
         if (!q.full) describe_configs_response_describe_configs_result_write(&one, w, r->version);
         arena_reset(&arena);
@@ -254,14 +255,14 @@ void handle_describe_configs(struct request *r, const struct describe_configs_re
         describe_configs_response_describe_configs_result_init(to);
         to->resource_type = in->resources[i].resource_type;
         to->resource_name = in->resources[i].resource_name;
-        ask(&q, i, to);
+        begin_resource(&q, i, to);
         int16_t denied = known && access_on(r->node) ? may_describe(r, q.asked) : 0;
         if (denied)
-            refuse(&q, denied, kerr_message(denied));
+            reject_resource(&q, denied, kerr_message(denied));
         else if (!q.full && known)
             check(&q, image);
         else
-            refuse(&q, KERR_INVALID_REQUEST, kerr_message(KERR_INVALID_REQUEST));
+            reject_resource(&q, KERR_INVALID_REQUEST, kerr_message(KERR_INVALID_REQUEST));
     }
     r->state = (void *)(uintptr_t)in;
     r->write = write_answer;

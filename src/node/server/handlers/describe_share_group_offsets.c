@@ -242,7 +242,7 @@ static int32_t count(const struct describe_share_group_offsets_response *out) {
     return n;
 }
 
-static void ask(struct request *r, struct describing *d, int32_t n) {
+static void request_summaries(struct request *r, struct describing *d, int32_t n) {
     struct coord_call *call = share_state_call_begin(r, SHARE_STATE_SUMMARY, n);
     if (!call) return;
     call->context = d;
@@ -267,7 +267,7 @@ static void ask_states(struct request *r, struct describing *d) {
     if (!d->answers)
         request_fail(r, "out of memory");
     else if (n)
-        ask(r, d, n);
+        request_summaries(r, d, n);
     else
         request_finish(r, d->out);
 }

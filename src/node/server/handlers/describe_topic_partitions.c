@@ -152,7 +152,7 @@ static void fill(struct page *p) {
     }
 }
 
-static void refuse(struct page *p, struct kstr name, int16_t error) {
+static void reject_topic(struct page *p, struct kstr name, int16_t error) {
     struct describe_topic_partitions_response_describe_topic_partitions_response_topic *o =
         &p->out->topics[p->out->topics_n++];
     describe_topic_partitions_response_describe_topic_partitions_response_topic_init(o);
@@ -176,8 +176,8 @@ void handle_describe_topic_partitions(struct request *r, const struct describe_t
     }
     if (!error) fill(&p);
     for (int32_t i = 0; error && i < in->topics_n; i++) /* DescribeTopicPartitionsRequest.getErrorResponse */
-        refuse(&p, in->topics[i].name, error);
+        reject_topic(&p, in->topics[i].name, error);
     for (int32_t i = 0; !error && !p.all && i < p.denied_n; i++)
-        refuse(&p, p.names[p.n + i], KERR_TOPIC_AUTHORIZATION_FAILED);
+        reject_topic(&p, p.names[p.n + i], KERR_TOPIC_AUTHORIZATION_FAILED);
     request_finish(r, p.out);
 }

@@ -65,7 +65,7 @@ static void collect(struct work *w, const struct describe_user_scram_credentials
 }
 
 /* As the reference does it: with an error for each user, but without their names. */
-static void refuse(struct describe_user_scram_credentials_response *out, int32_t users) {
+static void deny_users(struct describe_user_scram_credentials_response *out, int32_t users) {
     out->error_code = KERR_CLUSTER_AUTHORIZATION_FAILED;
     out->error_message = KSTR_NULL;
     for (; out->results_n < users; out->results_n++) {
@@ -88,7 +88,7 @@ void handle_describe_user_scram_credentials(struct request *r,
         return;
     }
     if (!access_cluster(r, ACL_DESCRIBE)) {
-        refuse(out, in->users_n);
+        deny_users(out, in->users_n);
         request_finish(r, out);
         return;
     }

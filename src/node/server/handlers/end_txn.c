@@ -31,7 +31,9 @@ static void finish(struct request *r) {
     answer(r, e);
 }
 
-static void ask(struct request *r) { coord_call_one(r, COORDINATOR_TXN, TXN_API_END, r->state, finish); }
+static void call_coordinator(struct request *r) {
+    coord_call_one(r, COORDINATOR_TXN, TXN_API_END, r->state, finish);
+}
 
 void handle_end_txn(struct request *r, const struct end_txn_request *in) {
     if (r->conn) quirk_transaction_ends(r->conn);
@@ -47,7 +49,7 @@ void handle_end_txn(struct request *r, const struct end_txn_request *in) {
                           .commit = in->committed};
     r->state = e;
     if (in->producer_epoch >= INT16_MAX - 1)
-        producer_ids_ensure(r, ask); /* the epoch is used up: the coordinator needs a new id */
+        producer_ids_ensure(r, call_coordinator); /* the epoch is used up: the coordinator needs a new id */
     else
-        ask(r);
+        call_coordinator(r);
 }

@@ -182,7 +182,7 @@ static bool answer(struct request *r, const struct find_coordinator_request *in,
     return true;
 }
 
-static void look(struct timer *t) {
+static void on_retry_timer(struct timer *t) {
     struct waiting *w = container_of(t, struct waiting, timer);
     struct request *r = w->request;
     int64_t now = loop_now(r->net->loop);
@@ -200,7 +200,7 @@ void handle_find_coordinator(struct request *r, const struct find_coordinator_re
     }
     struct waiting *w = request_alloc(r, sizeof *w);
     create_topic(r, in->key_type);
-    *w = (struct waiting){.timer.on_due = look, .request = r, .in = in};
+    *w = (struct waiting){.timer.on_due = on_retry_timer, .request = r, .in = in};
     w->until = loop_now(r->net->loop) + WAIT_MS;
     r->state = w;
     r->cancel = stop_waiting;

@@ -96,7 +96,7 @@ static void finish(struct request *r) {
 }
 
 /* The same error for all. */
-static void refuse(struct request *r, struct describe *d, int16_t error) {
+static void reject_groups(struct request *r, struct describe *d, int16_t error) {
     for (int32_t i = 0; i < d->in->group_ids_n; i++) {
         group_describe_response_described_group_init(&d->out.groups[i]);
         d->out.groups[i].group_id = d->in->group_ids[i];
@@ -118,7 +118,7 @@ void handle_group_describe(struct request *r, const struct group_describe_reques
         return;
     }
     if (!enabled) {
-        refuse(r, d, KERR_UNSUPPORTED_VERSION);
+        reject_groups(r, d, KERR_UNSUPPORTED_VERSION);
         return;
     }
     if (in->group_ids_n == 0) {

@@ -31,7 +31,9 @@ static void finish(struct request *r) {
     request_finish(r, out);
 }
 
-static void ask(struct request *r) { coord_call_one(r, COORDINATOR_TXN, TXN_API_INIT, r->state, finish); }
+static void call_coordinator(struct request *r) {
+    coord_call_one(r, COORDINATOR_TXN, TXN_API_INIT, r->state, finish);
+}
 
 /* 0, or the error. A client that may write to any topic may do so idempotently. */
 static int16_t check_rights(struct request *r, const struct init_producer_id_request *in) {
@@ -58,6 +60,6 @@ void handle_init_producer_id(struct request *r, const struct init_producer_id_re
         producer_ids_next(r, give);
     } else {
         r->state = (void *)(uintptr_t)in;
-        producer_ids_ensure(r, ask); /* the coordinator may need one */
+        producer_ids_ensure(r, call_coordinator); /* the coordinator may need one */
     }
 }

@@ -34,7 +34,7 @@ static void finish(struct request *r) {
     if (out) request_finish(r, out);
 }
 
-static void refuse(struct request *r, int16_t error) {
+static void reject_request(struct request *r, int16_t error) {
     struct list_transactions_response *out = request_alloc(r, sizeof *out);
     list_transactions_response_init(out);
     out->error_code = error;
@@ -47,7 +47,7 @@ void handle_list_transactions(struct request *r, const struct list_transactions_
     l->asked.request = in;
     if (pattern.len > 0) {
         if (regex_compile(REGEX_RE2, pattern.s, (size_t)pattern.len, &l->pattern, NULL)) {
-            refuse(r, KERR_INVALID_REGULAR_EXPRESSION);
+            reject_request(r, KERR_INVALID_REGULAR_EXPRESSION);
             return;
         }
         l->asked.matches = matches;

@@ -212,7 +212,7 @@ static int16_t problem(const struct request *r, const struct metadata_request *i
 }
 
 /* MetadataRequest.getErrorResponse: the topics with the error, and nothing else. */
-static bool refuse(struct query *q, int16_t error) {
+static bool reject_topics(struct query *q, int16_t error) {
     q->out->topics = request_array(q->request, (size_t)q->in->topics_n, sizeof *q->out->topics);
     for (int32_t i = 0; q->out->topics && i < q->in->topics_n; i++) {
         const struct metadata_request_metadata_request_topic *asked = &q->in->topics[i];
@@ -252,7 +252,7 @@ void handle_metadata(struct request *r, const struct metadata_request *in) {
     bool all = in->topics_n < 0 || (r->version == 0 && in->topics_n == 0), ok;
     int16_t error = all ? 0 : problem(r, in);
     if (error)
-        ok = refuse(&q, error);
+        ok = reject_topics(&q, error);
     else {
         if (in->allow_auto_topic_creation && auto_create_enabled(r->node)) q.create = auto_create_begin(r);
         out->cluster_id = kstr_of(r->node->cluster_id);

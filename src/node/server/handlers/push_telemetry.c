@@ -13,7 +13,8 @@
 enum { POINTS_MEMORY = 8 << 20 };
 
 /* Reads and keeps the payload; false: it cannot be read. */
-static bool take(struct request *r, const struct push_telemetry_request *in, int64_t max, int64_t now_ms) {
+static bool store_payload(struct request *r, const struct push_telemetry_request *in, int64_t max,
+                          int64_t now_ms) {
     struct strbuf plain;
     struct arena a;
     struct otlp_points points;
@@ -42,7 +43,7 @@ void handle_push_telemetry(struct request *r, const struct push_telemetry_reques
     push_telemetry_response_init(out);
     out->error_code = client_metrics_push(r->node->client_metrics, &who, &push, now, &made);
     telemetry_owns(r, &push.instance, made);
-    if (!out->error_code && in->metrics.len > 0 && !take(r, in, push.max_size, now))
+    if (!out->error_code && in->metrics.len > 0 && !store_payload(r, in, push.max_size, now))
         out->error_code = KERR_INVALID_RECORD;
     request_finish(r, out);
 }

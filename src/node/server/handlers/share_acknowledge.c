@@ -21,7 +21,7 @@ struct acknowledge {
     struct share_acks acks;
 };
 
-static void refuse(struct request *r, int16_t error) {
+static void reject_request(struct request *r, int16_t error) {
     struct share_acknowledge_response *out = request_alloc(r, sizeof *out);
     share_acknowledge_response_init(out);
     out->error_code = error;
@@ -115,7 +115,7 @@ void handle_share_acknowledge(struct request *r, const struct share_acknowledge_
         error = share_sessions_acknowledge(shares_sessions(r->node->shares), in->group_id, in->member_id,
                                            in->share_session_epoch, &session);
     if (error) {
-        refuse(r, error);
+        reject_request(r, error);
         return;
     }
     struct acknowledge *k = request_alloc(r, sizeof *k);

@@ -45,7 +45,7 @@ struct share_fetching {
 
 /* ---- answering ---- */
 
-static void refuse(struct request *r, int16_t error) {
+static void reject_fetch(struct request *r, int16_t error) {
     struct share_fetch_response *out = request_alloc(r, sizeof *out);
     share_fetch_response_init(out);
     out->error_code = error;
@@ -280,7 +280,7 @@ static struct share_fetching *of_idle(struct timer *t) {
 static void on_idle(struct timer *t) {
     struct request *r = of_idle(t)->request;
     r->cancel = NULL;
-    refuse(r, KERR_SHARE_SESSION_LIMIT_REACHED);
+    reject_fetch(r, KERR_SHARE_SESSION_LIMIT_REACHED);
 }
 
 static void on_idle_cancel(struct request *r) {
@@ -313,7 +313,7 @@ static int16_t check(struct request *r, const struct share_fetch_request *in) {
 void handle_share_fetch(struct request *r, const struct share_fetch_request *in) {
     int16_t error = check(r, in);
     if (error) {
-        refuse(r, error);
+        reject_fetch(r, error);
         return;
     }
     struct share_fetching *f = request_alloc(r, sizeof *f);
@@ -335,7 +335,7 @@ void handle_share_fetch(struct request *r, const struct share_fetch_request *in)
         return;
     }
     if (f->context.error) {
-        refuse(r, f->context.error);
+        reject_fetch(r, f->context.error);
         return;
     }
     if (!list_parts(f) || (acknowledges && !collect_acks(f))) {

@@ -21,7 +21,7 @@ static void finish(struct request *r) {
     request_finish(r, &a->response);
 }
 
-static void refuse(struct request *r, int16_t error) {
+static void reject_heartbeat(struct request *r, int16_t error) {
     struct share_group_heartbeat_response *out = request_alloc(r, sizeof *out);
     share_group_heartbeat_response_init(out);
     out->error_code = error;
@@ -31,13 +31,13 @@ static void refuse(struct request *r, int16_t error) {
 void handle_share_group_heartbeat(struct request *r, const struct share_group_heartbeat_request *in) {
     int64_t length = jstring_length(in->member_id.s, (size_t)in->member_id.len);
     if (image_feature(request_image(r), SHARE_VERSION) < 1)
-        refuse(r, KERR_UNSUPPORTED_VERSION);
+        reject_heartbeat(r, KERR_UNSUPPORTED_VERSION);
     else if (!access_allowed(r, ACL_READ, ACL_GROUP, in->group_id))
-        refuse(r, KERR_GROUP_AUTHORIZATION_FAILED);
+        reject_heartbeat(r, KERR_GROUP_AUTHORIZATION_FAILED);
     else if (!length || length > MEMBER_ID_MAX)
-        refuse(r, KERR_INVALID_REQUEST);
+        reject_heartbeat(r, KERR_INVALID_REQUEST);
     else if (!member_sees(r, in->subscribed_topic_names, in->subscribed_topic_names_n))
-        refuse(r, KERR_TOPIC_AUTHORIZATION_FAILED);
+        reject_heartbeat(r, KERR_TOPIC_AUTHORIZATION_FAILED);
     else
         group_call_one(r, GROUP_API_SHARE_HEARTBEAT, in, finish);
 }

@@ -104,7 +104,7 @@ static bool take_batches(struct request *r, const struct share_group_state_reque
     return b;
 }
 
-static void refuse(struct request *r, const struct share_group_state_request *in) {
+static void deny_request(struct request *r, const struct share_group_state_request *in) {
     struct share_group_state_response *out =
         refusal(r->handler->key, in, KERR_CLUSTER_AUTHORIZATION_FAILED, NULL, &r->arena);
     for (int32_t t = 0; out && t < out->results_n; t++)
@@ -120,7 +120,7 @@ void handle_share_group_state(struct request *r, const struct share_group_state_
     enum share_state_api api = api_of(r);
     int32_t n = count(in, api), at = 0;
     if (!access_cluster(r, ACL_CLUSTER_ACTION)) {
-        refuse(r, in);
+        deny_request(r, in);
         return;
     }
     if (!n) {

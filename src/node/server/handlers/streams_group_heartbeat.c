@@ -19,7 +19,7 @@
 
 enum { TEXT_MAX = 64 << 10, ERRORS_NAMED = 3 };
 
-static void refuse(struct request *r, int16_t error, const char *message) {
+static void reject_heartbeat(struct request *r, int16_t error, const char *message) {
     struct streams_group_heartbeat_response *out = request_alloc(r, sizeof *out);
     streams_group_heartbeat_response_init(out);
     out->error_code = error;
@@ -49,7 +49,7 @@ static bool is_hidden(struct request *r, struct kstr name) {
     return !access_allowed(r, ACL_DESCRIBE, ACL_TOPIC, name);
 }
 
-static void look(struct bad_names *b, struct kstr name) {
+static void check_name(struct bad_names *b, struct kstr name) {
     if (!b->bad(b->request, name)) return;
     if (hashmap_put(&b->seen, name.s, (size_t)name.len, b)) return;
     strbuf_addf(&b->text, "%s%.*s", b->seen.count > 1 ? "," : "", name.len, name.s);
@@ -58,11 +58,13 @@ static void look(struct bad_names *b, struct kstr name) {
 static void look_at_all(struct bad_names *b, const struct streams_group_heartbeat_request_topology *t) {
     for (int32_t i = 0; i < t->subtopologies_n; i++) {
         const struct streams_group_heartbeat_request_subtopology *s = &t->subtopologies[i];
-        for (int32_t k = 0; k < s->source_topics_n; k++) look(b, s->source_topics[k]);
-        for (int32_t k = 0; k < s->repartition_sink_topics_n; k++) look(b, s->repartition_sink_topics[k]);
+        for (int32_t k = 0; k < s->source_topics_n; k++) check_name(b, s->source_topics[k]);
+        for (int32_t k = 0; k < s->repartition_sink_topics_n; k++)
+            check_name(b, s->repartition_sink_topics[k]);
         for (int32_t k = 0; k < s->repartition_source_topics_n; k++)
-            look(b, s->repartition_source_topics[k].name);
-        for (int32_t k = 0; k < s->state_changelog_topics_n; k++) look(b, s->state_changelog_topics[k].name);
+            check_name(b, s->repartition_source_topics[k].name);
+        for (int32_t k = 0; k < s->state_changelog_topics_n; k++)
+            check_name(b, s->state_changelog_topics[k].name);
     }
 }
 
@@ -153,29 +155,29 @@ static void finish(struct request *r) {
 
 void handle_streams_group_heartbeat(struct request *r, const struct streams_group_heartbeat_request *in) {
     if (!group_protocol_enabled(r, "streams", STREAMS_VERSION)) {
-        refuse(r, KERR_UNSUPPORTED_VERSION, NULL);
+        reject_heartbeat(r, KERR_UNSUPPORTED_VERSION, NULL);
         return;
     }
     if (!access_allowed(r, ACL_READ, ACL_GROUP, in->group_id)) {
-        refuse(r, KERR_GROUP_AUTHORIZATION_FAILED, NULL);
+        reject_heartbeat(r, KERR_GROUP_AUTHORIZATION_FAILED, NULL);
         return;
     }
     const char *bad = in->topology ? bad_names(r, in->topology, is_internal) : NULL;
     if (bad) {
-        refuse(r, KERR_STREAMS_INVALID_TOPOLOGY,
-               arena_printf(&r->arena,
-                            "Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.",
-                            bad));
+        reject_heartbeat(
+            r, KERR_STREAMS_INVALID_TOPOLOGY,
+            arena_printf(&r->arena,
+                         "Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.", bad));
         return;
     }
     bad = in->topology ? bad_names(r, in->topology, is_invalid) : NULL;
     if (bad) {
-        refuse(r, KERR_STREAMS_INVALID_TOPOLOGY,
-               arena_printf(&r->arena, "Topic names %s are not valid topic names.", bad));
+        reject_heartbeat(r, KERR_STREAMS_INVALID_TOPOLOGY,
+                         arena_printf(&r->arena, "Topic names %s are not valid topic names.", bad));
         return;
     }
     if (in->topology && access_on(r->node) && bad_names(r, in->topology, is_hidden))
-        refuse(r, KERR_TOPIC_AUTHORIZATION_FAILED, NULL);
+        reject_heartbeat(r, KERR_TOPIC_AUTHORIZATION_FAILED, NULL);
     else
         group_call_one(r, GROUP_API_STREAMS_HEARTBEAT, in, finish);
 }

@@ -68,7 +68,7 @@ static bool take_topic(struct request *r, struct commit *c,
     return true;
 }
 
-static bool take(struct request *r, struct commit *c) {
+static bool build_group_commit(struct request *r, struct commit *c) {
     const struct txn_offset_commit_request *in = c->in;
     struct offset_commit_request *q = &c->to_group.commit;
     offset_commit_request_init(q);
@@ -191,7 +191,7 @@ void handle_txn_offset_commit(struct request *r, const struct txn_offset_commit_
     struct commit *c = request_alloc(r, sizeof *c);
     txn_offset_commit_response_init(&c->out);
     c->in = in;
-    if (!take(r, c))
+    if (!build_group_commit(r, c))
         request_fail(r, "out of memory");
     else if (!c->to_group.commit.topics_n)
         request_finish(r, &c->out);

@@ -207,7 +207,7 @@ static void close_refused(struct timer *t) {
     end_refused(r->all, r);
 }
 
-static void refuse(struct acceptors *a, int fd, int32_t ms) {
+static void reject_socket(struct acceptors *a, int fd, int32_t ms) {
     if (a->refused_n == REFUSED_MAX) {
         socket_close(fd);
         return;
@@ -236,7 +236,7 @@ static void admit(struct acceptor *l, int fd, const struct socket_peer *peer) {
                     peer->host, peer->port);
         complain_of_peer(l->all->node, peer, "connection_creation_rate",
                          "opens connections faster than its quota allows");
-        refuse(l->all, fd, ms);
+        reject_socket(l->all, fd, ms);
     } else if (enter(l, peer))
         hand_over(l, fd, peer);
     else

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/vec.h"
 #include "base/container_of.h"
 #include "base/io/connect.h"
 #include "base/io/loop.h"
@@ -93,20 +94,23 @@ static const struct quota_value *rate_of(const struct quota_entity *q) {
 }
 
 /* As far as hosts' addresses are known. The caller frees the array; what it holds is the image's. */
-static struct address_quota *gather(const struct connection_rates *r, const struct image *image, size_t *n) {
-    struct address_quota *all = NULL;
+static struct address_quota *collect_quotas(const struct connection_rates *r, const struct image *image,
+                                            size_t *n) {
+    VEC(struct address_quota) all = {0};
     struct pmap_iter it;
-    *n = 0;
+
     pmap_iterate(&image->quotas, &it);
     for (const struct quota_entity *q; (q = pmap_next(&it));) {
         const struct quota_value *rate = is_of_address(q) ? rate_of(q) : NULL;
         if (!rate) continue;
-        all = xrealloc(all, (*n + 1) * sizeof *all);
-        struct address_quota *a = &all[(*n)++];
-        *a = (struct address_quota){.host = q->parts[0].name, .rate = (int32_t)rate->value};
-        a->known = !a->host || hosts_find(r->node->network->hosts, a->host, &a->address);
+
+        struct address_quota a = {.host = q->parts[0].name, .rate = (int32_t)rate->value};
+        a.known = !a.host || hosts_find(r->node->network->hosts, a.host, &a.address);
+        vec_push(&all, a);
     }
-    return all;
+
+    *n = (size_t)all.n;
+    return all.at;
 }
 
 static void put_in_force(struct connection_rates *r, const struct address_quota *all, size_t n) {
@@ -130,25 +134,25 @@ static struct image *next_named(struct connection_rates *r) {
 
 static void ask_for_hosts(struct connection_rates *r, const struct image *image) {
     size_t n;
-    struct address_quota *all = gather(r, image, &n);
+    struct address_quota *all = collect_quotas(r, image, &n);
     for (size_t i = 0; i < n; i++)
         if (all[i].host && !hosts_ask(r->node->network->hosts, all[i].host))
             LOG_WARN("server", "the connection quota of %s has no effect: the name cannot be resolved",
                      all[i].host);
     free(all);
-    all = gather(r, image, &n);
+    all = collect_quotas(r, image, &n);
     put_in_force(r, all, n);
     free(all);
 }
 
-static void ask(struct job *j) { /* on a worker */
+static void resolve_on_worker(struct job *j) {
     struct connection_rates *r = container_of(j, struct connection_rates, ask);
     for (struct image *image; (image = next_named(r)); image_unref(image)) ask_for_hosts(r, image);
 }
 
 void connection_rates_set_addresses(struct connection_rates *r, struct image *image) {
     size_t n;
-    struct address_quota *all = gather(r, image, &n);
+    struct address_quota *all = collect_quotas(r, image, &n);
     bool names = false;
     for (size_t i = 0; i < n; i++) names |= all[i].host && !connect_is_numeric(all[i].host);
     put_in_force(r, all, n);
@@ -171,7 +175,7 @@ struct connection_rates *connection_rates_create(struct node *n) {
     struct rate_window window = {(int32_t)config_int(n->config, CFG_QUOTA_WINDOW_NUM),
                                  config_int(n->config, CFG_QUOTA_WINDOW_SIZE_SECONDS) * 1000};
     r->node = n;
-    r->ask.work = ask;
+    r->ask.work = resolve_on_worker;
     r->counted = connections_new(&window, n->seed);
     mutex_init(&r->lock);
     return r;

@@ -68,7 +68,7 @@ static void on_due(struct timer *t) {
 }
 
 /* The request, if there is one, gets the answer, if there is one. */
-static void refuse(struct login *l, struct request *r, const void *answer, const char *why) {
+static void fail_login(struct login *l, struct request *r, const void *answer, const char *why) {
     const struct socket_peer *peer = &l->connection->peer;
     const char *hint = l->exchange ? l->exchange->hint : NULL;
     LOG_LIMITED(LOG_INFO, "server", "Failed %sauthentication with %s:%d on listener %s (%s%s%s)",
@@ -234,7 +234,7 @@ static bool refuse_other(struct login *l, struct request *r) {
              "SASL mechanism '%s' requested by client is not supported for re-authentication of mechanism "
              "'%s'",
              l->other, sasl_mechanism_name(l->way->mechanism));
-    refuse(l, r, NULL, why);
+    fail_login(l, r, NULL, why);
     return true;
 }
 
@@ -254,7 +254,7 @@ static void take_token(struct login *l, struct kbytes token) {
         write_raw(w, answer.s, answer.len);
     } else {
         reason(l, why);
-        refuse(l, NULL, NULL, why);
+        fail_login(l, NULL, NULL, why);
     }
     strbuf_free(&answer);
 }
@@ -284,10 +284,10 @@ int32_t login_max_bytes(const struct connection *c) {
 /* Lets the APIs pass that the state has a place for. */
 static bool takes_other_than(struct login *l, int16_t key, int16_t one, int16_t or_one) {
     if (key == one || key == or_one) return false;
-    refuse(l, NULL, NULL,
-           l->state == VERSIONS ? "it sent a request without logging in: does it have "
-                                  "security.protocol=SASL_PLAINTEXT or SASL_SSL?"
-                                : "an unexpected request during the login");
+    fail_login(l, NULL, NULL,
+               l->state == VERSIONS ? "it sent a request without logging in: does it have "
+                                      "security.protocol=SASL_PLAINTEXT or SASL_SSL?"
+                                    : "an unexpected request during the login");
     return true;
 }
 
@@ -354,7 +354,7 @@ bool login_handshake(struct request *r, const struct sasl_handshake_request *in)
     out->error_code = KERR_UNSUPPORTED_SASL_MECHANISM;
     const char *why =
         arena_printf(&r->arena, "Unsupported SASL mechanism %.*s", (int)in->mechanism.len, in->mechanism.s);
-    refuse(l, r, out, why ? why : "Unsupported SASL mechanism");
+    fail_login(l, r, out, why ? why : "Unsupported SASL mechanism");
     return true;
 }
 
@@ -413,7 +413,7 @@ static void answer_token(struct login *l, struct request *r, int err, const stru
         out->error_code = KERR_SASL_AUTHENTICATION_FAILED;
         reason(l, why);
         out->error_message = kstr_of(arena_strndup(&r->arena, why, strlen(why)));
-        refuse(l, r, out, why);
+        fail_login(l, r, out, why);
     }
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "api/assign_replicas_to_dirs.h"
+#include "base/vec.h"
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/container_of.h"
@@ -33,7 +34,7 @@ enum {
     GATHER_MS = 10 /* replicas that move come one by one, and each question is a commit */
 };
 
-struct one {
+struct assignment {
     struct uuid topic, dir;
     int32_t partition;
 };
@@ -43,10 +44,9 @@ struct assignments {
     struct timer soon, retry;
     struct controller_call call;
     struct assign_replicas_to_dirs_request in;
-    struct arena arena;    /* of the request */
-    bool armed, under_way; /* armed: soon */
-    struct one *waiting;   /* of one directory and topic mostly together */
-    size_t n, cap;
+    struct arena arena;             /* of the request */
+    bool armed, under_way;          /* armed: soon */
+    VEC(struct assignment) waiting; /* of one directory and topic mostly together */
 };
 
 static const struct uuid *directory_of(const struct node *n, const struct log *log) {
@@ -55,21 +55,18 @@ static const struct uuid *directory_of(const struct node *n, const struct log *l
     return NULL;
 }
 
-static void add(struct assignments *a, const struct topic *t, int32_t index, const struct uuid *dir) {
-    if (a->n == a->cap) {
-        a->cap = a->cap ? 2 * a->cap : 16;
-        a->waiting = xrealloc(a->waiting, a->cap * sizeof *a->waiting);
-    }
-    a->waiting[a->n++] = (struct one){t->id, *dir, index};
+static void add_assignment(struct assignments *a, const struct topic *t, int32_t index,
+                           const struct uuid *dir) {
+    vec_push(&a->waiting, (struct assignment){t->id, *dir, index});
 }
 
-static void ask_in(struct assignments *a, int64_t ms) {
-    if (!a->n || a->armed || a->under_way) return;
+static void send_after(struct assignments *a, int64_t ms) {
+    if (!a->waiting.n || a->armed || a->under_way) return;
     a->armed = true;
     loop_timer_set(a->node->control->loop, &a->soon, clock_mono_ms() + ms);
 }
 
-static void look(struct assignments *a, const struct topic *t, int32_t index) {
+static void check_partition(struct assignments *a, const struct topic *t, int32_t index) {
     const struct partition *p = t->partitions[index];
     enum replica_missing why;
     int32_t place = 0;
@@ -78,7 +75,8 @@ static void look(struct assignments *a, const struct topic *t, int32_t index) {
     struct replica *r = replicas_find_by_id(a->node->partitions->replicas, &t->id, index, &why);
     const struct uuid *dir = r && !r->moving ? directory_of(a->node, r->log) : NULL;
     if (dir && r->steps_aside) dir = &directory_lost;
-    if (dir && !uuid_is_zero(dir) && !uuid_equal(dir, &p->directories[place])) add(a, t, index, dir);
+    if (dir && !uuid_is_zero(dir) && !uuid_equal(dir, &p->directories[place]))
+        add_assignment(a, t, index, dir);
 }
 
 /* Apache Kafka's controller elects a replica whose directory is back only when it is told so a second
@@ -90,13 +88,13 @@ static void repeat_if_leaderless(struct assignments *a, const struct topic *befo
     for (int32_t i = 0; i < is->replicas_n; i++)
         if (is->replicas[i] == a->node->id && uuid_equal(&was->directories[i], &directory_lost) &&
             !directory_is_reserved(&is->directories[i]))
-            add(a, t, index, &is->directories[i]);
+            add_assignment(a, t, index, &is->directories[i]);
 }
 
 void assignments_look(struct assignments *a, const struct topic *t, int32_t index) {
     if (a->node->image->metadata_version < MV_3_7_IV2) return;
-    look(a, t, index);
-    ask_in(a, 0);
+    check_partition(a, t, index);
+    send_after(a, 0);
 }
 
 void assignments_load(struct assignments *a, const struct image *image) {
@@ -104,8 +102,8 @@ void assignments_load(struct assignments *a, const struct image *image) {
     if (image->metadata_version < MV_3_7_IV2) return;
     pmap_iterate(&image->topics_by_id, &it);
     for (const struct topic *t; (t = pmap_next(&it));)
-        for (int32_t i = 0; i < t->partitions_n; i++) look(a, t, i);
-    ask_in(a, 0);
+        for (int32_t i = 0; i < t->partitions_n; i++) check_partition(a, t, i);
+    send_after(a, 0);
 }
 
 void assignments_apply(struct assignments *a, const struct image_delta *delta) {
@@ -115,43 +113,44 @@ void assignments_apply(struct assignments *a, const struct image_delta *delta) {
         for (int32_t k = 0; after && k < after->partitions_n; k++) {
             bool existed = before && k < before->partitions_n;
             if (existed && before->partitions[k] == after->partitions[k]) continue;
-            look(a, after, k);
+            check_partition(a, after, k);
             if (existed) repeat_if_leaderless(a, before, after, k);
         }
     }
-    ask_in(a, 0);
+    send_after(a, 0);
 }
 
 void assignments_tell(struct assignments *a, const struct topic *t, int32_t index, const struct uuid *dir) {
-    add(a, t, index, dir);
-    ask_in(a, GATHER_MS);
+    add_assignment(a, t, index, dir);
+    send_after(a, GATHER_MS);
 }
 
 /* ---- the question ---- */
 
 static int by_place(const void *x, const void *y) {
-    const struct one *a = x, *b = y;
+    const struct assignment *a = x, *b = y;
     int c = memcmp(&a->dir, &b->dir, sizeof a->dir);
     if (!c) c = memcmp(&a->topic, &b->topic, sizeof a->topic);
     return c ? c : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
 /* The request: directories, in them topics, in them partitions, of which each kind is one piece. */
-static void fill(struct assignments *a) {
+static void fill_request(struct assignments *a) {
     struct arena *m = &a->arena;
     struct assign_replicas_to_dirs_request *r = &a->in;
     struct assign_replicas_to_dirs_request_directory_data *d = NULL;
-    struct assign_replicas_to_dirs_request_topic_data *topics = arena_calloc(m, a->n, sizeof *topics),
+    struct assign_replicas_to_dirs_request_topic_data *topics = arena_calloc(m, (size_t)a->waiting.n,
+                                                                             sizeof *topics),
                                                       *t = NULL;
     struct assign_replicas_to_dirs_request_partition_data *partitions =
-        arena_calloc(m, a->n, sizeof *partitions);
+        arena_calloc(m, (size_t)a->waiting.n, sizeof *partitions);
     assign_replicas_to_dirs_request_init(r);
     r->broker_id = a->node->id;
     r->broker_epoch = a->node->broker_epoch;
     r->directories = arena_calloc(m, (size_t)a->node->dirs->logdirs_n + 1, sizeof *r->directories); /* LOST */
-    qsort(a->waiting, a->n, sizeof *a->waiting, by_place);
-    for (size_t i = 0; i < a->n; i++) {
-        const struct one *x = &a->waiting[i];
+    qsort(a->waiting.at, (size_t)a->waiting.n, sizeof *a->waiting.at, by_place);
+    for (int i = 0; i < a->waiting.n; i++) {
+        const struct assignment *x = &a->waiting.at[i];
         if (i && !by_place(x - 1, x)) continue; /* it was told again */
         bool other = !d || !uuid_equal(&d->id, &x->dir);
         if (other) {
@@ -170,7 +169,7 @@ static void fill(struct assignments *a) {
     }
 }
 
-static void ask(struct assignments *a);
+static void send_request(struct assignments *a);
 
 static void answered(struct controller_call *call, int err, const void *response) {
     struct assignments *a = container_of(call, struct assignments, call);
@@ -182,14 +181,14 @@ static void answered(struct controller_call *call, int err, const void *response
                     "the controller could not be told yet which directories hold replicas: %s",
                     err ? oerr_text(err) : kerr_name(p->error_code));
         loop_timer_set(a->node->control->loop, &a->retry, clock_mono_ms() + RETRY_MS);
-    } else if (a->n)
-        ask(a);
+    } else if (a->waiting.n)
+        send_request(a);
 }
 
-static void ask(struct assignments *a) {
+static void send_request(struct assignments *a) {
     arena_reset(&a->arena);
-    fill(a);
-    a->n = 0;
+    fill_request(a);
+    a->waiting.n = 0;
     a->under_way = true;
     int64_t patience = config_int(a->node->config, CFG_REQUEST_TIMEOUT_MS);
     a->call = (struct controller_call){.key = API_ASSIGN_REPLICAS_TO_DIRS,
@@ -202,7 +201,7 @@ static void ask(struct assignments *a) {
 static void on_soon(struct timer *t) {
     struct assignments *a = container_of(t, struct assignments, soon);
     a->armed = false;
-    if (a->n && !a->under_way) ask(a);
+    if (a->waiting.n && !a->under_way) send_request(a);
 }
 
 static void on_retry(struct timer *t) {
@@ -211,7 +210,7 @@ static void on_retry(struct timer *t) {
         loop_timer_set(a->node->control->loop, t, clock_mono_ms() + RETRY_MS);
         return;
     }
-    a->n = 0;
+    a->waiting.n = 0;
     assignments_load(a, a->node->image);
 }
 
@@ -228,6 +227,6 @@ void assignments_destroy(struct assignments *a) {
     if (!a) return;
     ASSERT(!a->under_way);
     arena_free(&a->arena);
-    free(a->waiting);
+    vec_free(&a->waiting);
     free(a);
 }

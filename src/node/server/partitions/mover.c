@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/vec.h"
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/err.h"
@@ -402,16 +403,13 @@ int16_t mover_move(struct mover *m, struct kstr topic, int32_t partition, struct
 
 /* ---- life ---- */
 
-struct found {
-    struct log **logs;
-    size_t n;
+struct logs {
+    VEC_OF(struct log *);
 };
 
-static void see(void *to, struct log *l) {
-    struct found *f = to;
-    if (!log_is_future(l)) return;
-    f->logs = xrealloc(f->logs, (f->n + 1) * sizeof(struct log *));
-    f->logs[f->n++] = l;
+static void collect_future_log(void *to, struct log *l) {
+    struct logs *found = to;
+    if (log_is_future(l)) vec_push(found, l);
 }
 
 static void forget_left(struct mover *m, struct log *copy) {
@@ -474,12 +472,12 @@ static void load_one(struct mover *m, struct log *copy) {
 void mover_load(struct mover *m) {
     for (int i = 0; i < m->node->dirs->logdirs_n; i++) {
         struct logdir *d = m->node->dirs->logdirs[i];
-        struct found f = {0};
+        struct logs found = {0};
         if (logdir_is_offline(d)) continue;
-        logdir_each(d, see, &f);
-        for (size_t k = 0; k < f.n; k++) load_one(m, f.logs[k]);
+        logdir_each(d, collect_future_log, &found);
+        vec_each (copy, &found) load_one(m, *copy);
         logdir_end_deletes(d);
-        free(f.logs);
+        vec_free(&found);
     }
 }
 

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/id_list.h"
+#include "base/vec.h"
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
@@ -238,44 +240,44 @@ static void quiesce(void *arg, void (*then)(void *), void *then_arg) {
 
 /* ---- opening ---- */
 
+struct strays {
+    struct node *node;
+    VEC(struct log *) logs;
+};
+
 /* A log whose topic id is not the metadata's (or unknown there), or that is on other nodes now, is a stray.
  */
 static void find_stray(void *to, struct log *log) {
-    struct node *n = ((void **)to)[0];
-    struct strays {
-        struct log **logs;
-        size_t n;
-    } *strays = ((void **)to)[1];
+    struct strays *strays = to;
+    struct node *n = strays->node;
     size_t len = 0;
     const char *topic = log_topic(log, &len);
     if (len == 18 && !memcmp(topic, "__cluster_metadata", 18)) return;
+
     /* While a node was down, its topic may have been deleted and another one created with the same name; the
      * old records would be taken for the new topic's. That cannot happen while the only voter is down. */
     struct uuid id = n->control->alone ? log_topic_id(log) : log_find_topic_id(log);
     const struct topic *t = image_topic_by_name(n->image, topic, len);
     const struct partition *p = t ? topic_partition(t, log_partition(log)) : NULL;
-    bool ours = false;
-    for (int32_t i = 0; p && i < p->replicas_n; i++) ours |= p->replicas[i] == n->id;
+    bool ours = p && id_list_has(p->replicas, p->replicas_n, n->id);
     if (ours && (uuid_is_zero(&id) || uuid_equal(&id, &t->id))) return;
-    strays->logs = xrealloc(strays->logs, (strays->n + 1) * sizeof(struct log *));
-    strays->logs[strays->n++] = log;
+
+    vec_push(&strays->logs, log);
 }
 
 static void put_strays_aside(struct node *n) {
     for (int i = 0; i < n->dirs->logdirs_n; i++) {
-        struct {
-            struct log **logs;
-            size_t n;
-        } strays = {0};
-        void *to[] = {n, &strays};
-        logdir_each(n->dirs->logdirs[i], find_stray, to);
-        for (size_t k = 0; k < strays.n; k++) {
-            LOG_WARN("storage", "%s/%s is not in the metadata: put aside as -stray",
-                     logdir_path(n->dirs->logdirs[i]), log_name(strays.logs[k]));
-            logdir_stray_log(strays.logs[k]);
+        struct logdir *dir = n->dirs->logdirs[i];
+        struct strays strays = {.node = n};
+        logdir_each(dir, find_stray, &strays);
+
+        vec_each (log, &strays.logs) {
+            LOG_WARN("storage", "%s/%s is not in the metadata: put aside as -stray", logdir_path(dir),
+                     log_name(*log));
+            logdir_stray_log(*log);
         }
-        logdir_end_deletes(n->dirs->logdirs[i]);
-        free(strays.logs);
+        logdir_end_deletes(dir);
+        vec_free(&strays.logs);
     }
 }
 

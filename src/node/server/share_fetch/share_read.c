@@ -19,7 +19,7 @@ struct window {
 };
 
 /* n ≤ WINDOW bytes at `at`; NULL: the slice ends before. */
-static const uint8_t *look(struct window *w, uint32_t at, uint32_t n, int *err) {
+static const uint8_t *window_bytes(struct window *w, uint32_t at, uint32_t n, int *err) {
     if (at > w->slice->len || n > w->slice->len - at) return NULL;
     if (at >= w->at && at + n <= w->at + w->len) return w->bytes + (at - w->at);
     uint32_t want = w->slice->len - at < WINDOW ? w->slice->len - at : WINDOW;
@@ -47,7 +47,7 @@ static bool reserve(struct share_batches *b, size_t *cap, struct arena *a) {
 
 static bool is_abort_marker(struct window *w, uint32_t at, uint32_t size, int *err) {
     struct control_record c;
-    const uint8_t *bytes = size <= CONTROL_MAX ? look(w, at, size, err) : NULL;
+    const uint8_t *bytes = size <= CONTROL_MAX ? window_bytes(w, at, size, err) : NULL;
     return bytes && !control_read(bytes, size, &c) && c.type == CONTROL_ABORT;
 }
 
@@ -64,12 +64,12 @@ static struct share_source describe(const uint8_t *h) {
 
 /* The header of the batch at `at`, when the whole batch is in the slice; else NULL. */
 static const uint8_t *header(struct window *w, uint32_t at, uint32_t *size, int *err) {
-    const uint8_t *h = look(w, at, BATCH_PREFIX, err);
+    const uint8_t *h = window_bytes(w, at, BATCH_PREFIX, err);
     int64_t n = h ? batch_peek(h, BATCH_PREFIX) : 0;
     if (n < 0) *err = (int)n;
     if (n <= 0 || n > (int64_t)(w->slice->len - at)) return NULL;
     *size = (uint32_t)n;
-    return look(w, at, n < BATCH_HEADER ? (uint32_t)n : BATCH_HEADER, err);
+    return window_bytes(w, at, n < BATCH_HEADER ? (uint32_t)n : BATCH_HEADER, err);
 }
 
 int share_batches_read(const struct log_slice *s, int64_t reach, struct arena *a, struct share_batches *b) {

@@ -70,7 +70,7 @@ static void count(const struct replica *p, enum validation_outcome outcome, int3
 }
 
 /* message: NULL if there was no memory for it. */
-static void refuse(struct validation *v, enum append_fault fault, const char *message) {
+static void reject_batch(struct validation *v, enum append_fault fault, const char *message) {
     v->fault = fault;
     v->message = message ? message : "the broker is short of memory";
     v->errors = NULL;
@@ -78,7 +78,7 @@ static void refuse(struct validation *v, enum append_fault fault, const char *me
 }
 
 static void postpone(struct held *h, const char *message) {
-    refuse(h->checked, FAULT_NOT_NOW, message);
+    reject_batch(h->checked, FAULT_NOT_NOW, message);
     count(h->batch.replica, OUTCOME_POSTPONED, batch_count(h->batch.bytes));
     LOG_LIMITED(LOG_WARN, "validation", "a producer of %s must try again: %s", h->checked->partition,
                 h->checked->message);
@@ -99,10 +99,10 @@ static void reject(struct held *h, const char *obstacle) {
         !obstacle ? ""
                   : arena_printf(v->arena, " (and %s" DEAD_LETTERS_SUFFIX " cannot take them: %s)", j->topic,
                                  obstacle);
-    refuse(v, FAULT_INVALID_RECORD,
-           arena_printf(v->arena, "%d of %d records for %s refused%s, the first: %s", j->finding_count,
-                        batch_count(h->batch.bytes), v->partition, besides ? besides : "",
-                        j->findings->text));
+    reject_batch(v, FAULT_INVALID_RECORD,
+                 arena_printf(v->arena, "%d of %d records for %s refused%s, the first: %s", j->finding_count,
+                              batch_count(h->batch.bytes), v->partition, besides ? besides : "",
+                              j->findings->text));
     v->errors = arena_calloc(v->arena, (size_t)n, sizeof *v->errors);
     for (; v->errors && v->error_count < n; v->error_count++) {
         const struct finding *f = &j->findings[v->error_count];
@@ -140,7 +140,7 @@ static void decide(struct held *h, int err) {
         reject(h, NULL);
     else if (err != OE_INVALID && (err || (err = set_aside(h)))) {
         if (err == OE_LIMIT)
-            refuse(h->checked, FAULT_TOO_LARGE, "the batch is too large for its validation");
+            reject_batch(h->checked, FAULT_TOO_LARGE, "the batch is too large for its validation");
         else
             postpone(h, NULL);
     }
@@ -314,11 +314,11 @@ static bool foresee(const struct to_screen *b, struct validation *v) {
     struct replica *p = b->replica;
     struct log_append_result result;
     if (!replica_leads(p) || replica_open(p, v->now_ms) || (b->acks == -1 && !replica_enough_in_sync(p))) {
-        refuse(v, FAULT_NOT_NOW, "the partition cannot be written now");
+        reject_batch(v, FAULT_NOT_NOW, "the partition cannot be written now");
         return true;
     }
     log_foresee(p->log, v->bytes, v->len, v->now_ms, &result);
-    if (result.fault) refuse(v, result.fault, result.message);
+    if (result.fault) reject_batch(v, result.fault, result.message);
     if (result.duplicate) {
         v->only_duplicate = v->thinned = true; /* so that it is not built again */
         v->max_timestamp = batch_max_timestamp_v2(v->bytes);

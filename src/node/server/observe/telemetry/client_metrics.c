@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/vec.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/crc32c.h"
@@ -180,20 +181,21 @@ static void order_subscriptions(struct subscription *v, int32_t n) {
 
 void client_metrics_configure(struct client_metrics *m, const struct image *image) {
     struct pmap_iter it;
-    int32_t n = 0, room = 0;
-    struct subscription *v = NULL;
+    VEC(struct subscription) all = {0};
+
     pmap_iterate(&image->configs, &it);
     for (const struct config_set *s; (s = pmap_next(&it));) {
         if (s->type != CONFIG_CLIENT_METRICS || s->n == 0) continue;
-        if (n == room) v = xrealloc(v, (size_t)(room = room * 2 + 8) * sizeof *v);
-        subscription_init(&v[n++], s);
+        vec_reserve(&all, 1);
+        subscription_init(&all.at[all.n++], s);
     }
-    order_subscriptions(v, n);
+    order_subscriptions(all.at, all.n);
+
     mutex_lock(&m->lock);
     struct subscription *old = m->subscriptions;
     int32_t old_n = m->subscriptions_n;
-    m->subscriptions = v;
-    m->subscriptions_n = n;
+    m->subscriptions = all.at;
+    m->subscriptions_n = all.n;
     m->version++;
     mutex_unlock(&m->lock);
     subscriptions_free(old, old_n);
@@ -210,10 +212,8 @@ bool client_metrics_wanted(struct client_metrics *m) {
 
 static void evaluate(struct client_metrics *m, struct instance *i) {
     bool all = false;
-    int32_t room = 0;
-    free_names(i->metrics, i->metrics_n);
-    i->metrics = NULL;
-    i->metrics_n = 0;
+    VEC(char *) names = {0};
+
     i->interval_ms = INTERVAL_DEFAULT;
     for (int32_t k = 0; k < m->subscriptions_n; k++) {
         const struct subscription *s = &m->subscriptions[k];
@@ -221,12 +221,13 @@ static void evaluate(struct client_metrics *m, struct instance *i) {
         if (s->interval_ms < i->interval_ms) i->interval_ms = s->interval_ms;
         for (int32_t j = 0; j < s->metrics_n; j++) {
             all |= strcmp(s->metrics[j], "*") == 0;
-            if (has(i->metrics, i->metrics_n, s->metrics[j])) continue;
-            if (i->metrics_n == room)
-                i->metrics = xrealloc(i->metrics, (size_t)(room = room * 2 + 8) * sizeof *i->metrics);
-            i->metrics[i->metrics_n++] = xstrdup(s->metrics[j]);
+            if (!has(names.at, names.n, s->metrics[j])) vec_push(&names, xstrdup(s->metrics[j]));
         }
     }
+
+    free_names(i->metrics, i->metrics_n);
+    i->metrics = names.at;
+    i->metrics_n = names.n;
     if (all) { /* everything: the rest says nothing more */
         free_names(i->metrics, i->metrics_n);
         i->metrics = xcalloc(1, sizeof *i->metrics);
