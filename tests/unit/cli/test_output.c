@@ -21,7 +21,7 @@ static void one_is_printed_and_both_are_freed(void **state) {
         table_add(&t, "%d", 3);
         output_print(json, &j, &t);
         assert_null(j.out.s);
-        assert_null(t.cells);
+        assert_null(t.cells.at);
     }
 }
 
