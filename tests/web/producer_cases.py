@@ -242,6 +242,8 @@ def rest_keeps_its_producer_between_requests():
         with proxies.losing(PRODUCE, 1):
             equal(post(door, [3, 4]), [0, 1], "in the new topic")
         equal(stored(nodes[1]), [3, 4], "keys")
+        # A cluster that was formatted again looks the same, and may have given the old id to somebody else.
+        equal(proxies.requests.count(INIT_PRODUCER_ID), 2, "requests for a producer id")
 
 
 @case(needs=())

@@ -106,6 +106,10 @@ int16_t producer_update_topic(struct producer *p, struct producer_topic *topic,
     if (metadata->error_code && metadata->error_code != KERR_LEADER_NOT_AVAILABLE)
         return metadata->error_code;
 
+    /* So may a cluster that was formatted again with the same id. All of its topics have new ids. */
+    if (!uuid_equal(&topic->id, &metadata->topic_id) && !p->options.transactional_id) p->needs_id = true;
+    topic->id = metadata->topic_id;
+
     topic->partitions_n = metadata->partitions_n;
     while (topic->partitions.n < topic->partitions_n)
         vec_push(&topic->partitions, (struct producer_partition){.epoch = p->epoch});

@@ -2,6 +2,7 @@
 #ifndef OTTLA_CLIENT_PRODUCER_STATE_H
 #define OTTLA_CLIENT_PRODUCER_STATE_H
 
+#include "base/uuid.h"
 #include "base/vec.h"
 #include "client/producer/producer.h"
 
@@ -17,6 +18,7 @@ struct producer_partition {
 
 struct producer_topic {
     char *name;
+    struct uuid id; /* zero: not known yet, or the brokers are too old to say */
     /* By index. It never shrinks, since a broker that lags may report fewer than have been written to. */
     VEC(struct producer_partition) partitions;
     int32_t partitions_n; /* as last reported */

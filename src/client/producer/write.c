@@ -15,6 +15,7 @@
  *   4. New batches reuse the sequences of rewound ones only if each request with those was answered.
  *      Otherwise one may still arrive, and a new epoch fences it. */
 #include "api/produce.h"
+#include "base/err.h"
 #include "base/io/clock.h"
 #include "client/pipeline.h"
 #include "client/producer/append.h"
@@ -55,6 +56,11 @@ struct queue {
     bool is_acknowledged;                 /* rule 2 */
     struct batch window[PIPELINE_DEPTH];
     int window_n;
+
+    /* why its leader's connection has failed, and in how many rounds in a row */
+    int connection_error, connection_failures;
+    int32_t failing_leader;
+    bool has_reconnected; /* since the last round without a failure */
 };
 
 /* The requests of one round to one broker. */
@@ -283,6 +289,16 @@ static struct leader *find_leader(struct leaders *leaders, int32_t node) {
     return NULL;
 }
 
+static void note_connection(struct queue *queue, const struct pipeline *pipeline) {
+    if (!pipeline->err || pipeline->node != queue->failing_leader) queue->connection_failures = 0;
+    if (pipeline->err)
+        queue->connection_failures++;
+    else
+        queue->has_reconnected = false;
+    queue->connection_error = pipeline->err;
+    queue->failing_leader = pipeline->node;
+}
+
 /* Sends what the windows hold. Batches for which the pipelines have no room stay PENDING. */
 static void exchange_batches(struct job *job) {
     struct leaders leaders = {0};
@@ -312,6 +328,7 @@ static void exchange_batches(struct job *job) {
     for (int i = 0; i < job->queues_n; i++) {
         struct queue *queue = &job->queues[i];
         const struct leader *leader = find_leader(&leaders, partition_of(job, queue)->leader);
+        if (leader) note_connection(queue, &leader->pipeline);
 
         for (struct batch *batch = queue->window; batch < queue->window + queue->window_n; batch++) {
             /* Without this, each few batches for a silent leader would wait out a timeout of their own. */
@@ -340,6 +357,18 @@ static bool is_worth_retrying(const struct job *job, int16_t error) {
     default:
         return !job->write->fails_fast && client_retriable(error) && !producer_error_is_invalid_record(error);
     }
+}
+
+static bool may_try_again(const struct job *job, const struct queue *queue, int16_t error) {
+    if (error != KERR_NETWORK_EXCEPTION) return has_time_to_retry(job);
+
+    /* Waiting does not fix an unknown host or a refused login. Only another leader may. */
+    int err = queue->connection_error;
+    bool is_permanent = err == OE_NOTFOUND || err == OE_INVALID || err == OE_UNSUPPORTED;
+    if (is_permanent && queue->connection_failures > 1) return false;
+
+    /* A kept connection may have been closed long ago, so it is opened again even if the time is over. */
+    return has_time_to_retry(job) || (err == OE_CLOSED && !queue->has_reconnected);
 }
 
 /* Fails the records that the leader has named. false: it has named none, or one that is not there. */
@@ -372,10 +401,11 @@ static bool settle_failure(struct job *job, struct queue *queue) {
     int16_t error = batch->error;
 
     if (is_worth_retrying(job, error)) {
-        if (has_time_to_retry(job))
+        if (may_try_again(job, queue, error))
             job->must_retry = true;
         else
             fail_queue(job, queue, error, batch->message);
+        queue->has_reconnected = true;
         return false;
     }
 
