@@ -1,10 +1,10 @@
+/* The release replaces this whole file (tools/releasing/linked.c), so it defines nothing but rdk(). */
 #include "cli/records/librdkafka.h"
 
 #include <dlfcn.h>
 #include <stdlib.h>
 
 #include "cli/cli.h"
-#include "kafka/record/batch.h"
 
 #define LIBRARY "librdkafka.so.1"
 
@@ -30,17 +30,4 @@ const struct librdkafka *rdk(void) {
     static struct librdkafka library;
     if (!library.conf_new) load(&library);
     return &library;
-}
-
-struct message_headers message_headers_of(const rd_kafka_message_t *m) {
-    struct message_headers headers = {0};
-    rd_kafka_headers_t *list = NULL;
-    const char *name;
-    const void *value;
-    size_t len;
-
-    rdk()->message_headers(m, &list);
-    while (list && !rdk()->header_get_all(list, (size_t)headers.n, &name, &value, &len))
-        vec_push(&headers, (struct record_header){name, value, (int32_t)strlen(name), (int32_t)len});
-    return headers;
 }

@@ -1,5 +1,6 @@
 sources += files(
   'bench.c', 'consume.c', 'consume_print.c', 'find.c', 'histogram.c', 'kafka.c', 'librdkafka.c', 'librdkafka_carrier.c',
-  'librdkafka_security.c', 'lines.c', 'produce.c', 'produce_csv.c', 'produce_json.c', 'produce_record.c',
+  'librdkafka_security.c',
+  'librdkafka_headers.c', 'lines.c', 'produce.c', 'produce_csv.c', 'produce_json.c', 'produce_record.c',
   'produce_sender.c', 'record_schemas.c', 'refused_batch.c', 'share_consumer.c',
 )
