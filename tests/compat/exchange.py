@@ -20,6 +20,7 @@ import threading
 import types
 
 from lib import wire
+from lib.broker import NO_RETENTION, Broker
 from lib.case import Failure, case, check, wait_for
 
 # Never the same, or of no meaning to a client.
@@ -274,25 +275,41 @@ def recorded_side(path, prefix):
     return types.SimpleNamespace(steps=[ast.literal_eval(line) for line in lines], failure=None)
 
 
+def start_coordinators(peer):
+    """The reference had them running when its answers were recorded."""
+    for kind, key, topic in ((0, "g", "__consumer_offsets"), (1, "t", "__transaction_state"), (2, f"g:{'A' * 21}Q:0", "__share_group_state")):
+        asked = {"keyType": kind, "coordinatorKeys": [key]}
+        wait_for(lambda a=asked: wire.errors_in(peer.must("FindCoordinator", 6, **a)) == {0}, f"a coordinator in {topic}", pause=0.01)
+        peer.ready(topic, len(peer.must("Metadata", 12, topics=[{"name": topic}])["topics"][0]["partitions"]))
+
+    for api in ("ListGroups", "ListTransactions"):
+        wait_for(lambda a=api: not peer.must(a, 0)["errorCode"], "the coordinators to load", pause=0.01)
+    peer.close()
+
+
 def exchange(seconds=60, alone=False, texts=False):
     """Makes a test case of a scenario. texts: the words of error messages must be equal, too."""
 
     def mark(scenario):
         name = scenario.__name__.replace("_", "-")
         prefix, answers = f"{name}-{os.getpid():07d}", answers_file(name)  # its length shows in sizes
+        kind = os.environ.get("BROKER", "ottla")
 
-        def tested_side():
-            return Side(Peer(os.environ.get("BROKER", "ottla"), os.environ["BOOTSTRAP"], prefix, texts), scenario)
+        def side(kind, bootstrap):
+            return Side(Peer(kind, bootstrap, prefix, texts), scenario)
 
         def with_reference():
-            kafka, tested = Side(Peer("kafka", os.environ["REFERENCE"], prefix, texts), scenario), tested_side()
-            agree(*run_and_compare(kafka, tested))
+            kafka = side("kafka", os.environ["REFERENCE"])
+            agree(*run_and_compare(kafka, side(kind, os.environ["BOOTSTRAP"])))
             if os.environ.get("RECORD"):
                 record_answers(answers, kafka)
 
         def with_recording():
-            tested = tested_side()
-            tested.run()
+            """On a broker of its own: a recording cannot know what other cases have done, as to the group without a name."""
+            with Broker(kind, extra=NO_RETENTION).start() as broker:
+                start_coordinators(Peer(kind, broker.bootstrap, prefix))
+                tested = side(kind, broker.bootstrap)
+                tested.run()
             agree(*compare(recorded_side(answers, prefix), tested))
 
         def register(run, suffix, needs):
@@ -302,6 +319,6 @@ def exchange(seconds=60, alone=False, texts=False):
         if not answers.exists():
             return register(with_reference, "", ["reference", "broker"])
         register(with_reference, "_live", ["reference", "broker"])
-        return register(with_recording, "", ["broker"])
+        return register(with_recording, "", [])
 
     return mark

@@ -27,6 +27,8 @@ KINDS = ("ottla", "kafka")
 
 
 HELD = []  # files whose locks say which ports this process has taken; they end with it
+# Many cases write records with a fixed time in the past. A round of retention would delete them in the middle of a case.
+NO_RETENTION = {"log.initial.task.delay.ms": 24 * 3600 * 1000}
 
 
 def is_held(port):

@@ -7,12 +7,10 @@ import tempfile
 import threading
 
 from lib import tools
-from lib.broker import Broker, reference
+from lib.broker import NO_RETENTION, Broker, reference
 from lib.case import ROOT
 
 TAIL = 60  # lines shown of a failed test, and half as many of its broker's log
-# Many cases write records with a fixed time in the past. A round of retention would delete them in the middle of a case.
-NO_RETENTION = {"log.initial.task.delay.ms": 24 * 3600 * 1000}
 
 
 class Unavailable(Exception):

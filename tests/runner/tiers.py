@@ -52,7 +52,7 @@ def cost(test):
     """The seconds of processor time that it takes from a run on two cores."""
     took = TIMES.get(test.name)
     if not took:
-        return min(test.seconds / 4, 300)
+        return test.seconds / 6  # a guess from its limit
     if test.alone:
         return 2 * took.wall
     shares_a_jvm = {"reference", "java"}.intersection(test.needs)

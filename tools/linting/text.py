@@ -172,6 +172,6 @@ def dead(tree):
             yield Problem(path, 0, "no meson.build names this file: it is not built")
     for path in tree.named(".md"):
         for number, line in enumerate(tree.text(path).splitlines(), 1):
-            for name in re.findall(r"`((?:src|tests|tools|gen|schema|bench|docs|\.ci)/[\w./-]*\w/?)`", line):
+            for name in re.findall(r"`((?:src|tests|tools|gen|spec|bench|docs|\.ci)/[\w./-]*\w/?)`", line):
                 if not os.path.exists(os.path.join(tree.root, name)) and not tree.excepted("dead", f"{path}:{name}"):
                     yield Problem(path, number, f"there is no {name}")
