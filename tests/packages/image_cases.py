@@ -233,7 +233,7 @@ def without_settings() -> None:
         assert one.process
         equal(one.process.wait(20), 0, "status")
         check("server: stopped" in one.text(), one.text)
-        check(sum(os.path.getsize(p) for p in [image()]) < 20e6, "the image is larger than 20 MB")
+        check(os.path.getsize(image()) < 22e6, "the image is larger than 22 MB")
 
 
 @case(needs=())

@@ -484,7 +484,7 @@ static void format(struct member *m, const char *voters, bool voter) {
 
 static void make_member(struct world *w, int32_t id) {
     struct member *m = member_of(w, id);
-    char host[8];
+    char host[16];
     snprintf(host, sizeof host, "n%d", id);
     *m = (struct member){.world = w, .id = id, .start_ms = INT64_MAX};
     m->disk = sim_disk_create(random_u64(&w->random));
