@@ -212,7 +212,7 @@ static void end_run(struct log *l, const struct verification_run *r) {
 
 /* With the lock, which it releases while it reads. */
 static int verify(struct log *l, int64_t offset, uint32_t bytes, bool again) {
-    struct verification_run r = {.damage = NULL};
+    struct verification_run r = {.damage = {0}};
     int err = l->deleted ? OE_OFFLINE : log_open(l, l->last_used);
     if (err) return err;
 
