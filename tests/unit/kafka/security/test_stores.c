@@ -13,6 +13,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include "base/arena.h"
 #include "base/err.h"
 #include "base/io/file.h"
 #include "base/strbuf.h"
@@ -347,6 +348,9 @@ static void test_a_session_does_not_outlive_its_certificate(void **state) {
 
 /* Where a private key is kept, OpenSSL also keeps the one that each connection made for its handshake. */
 static void test_protected_memory_lasts_for_many_connections(void **state) {
+#ifdef ARENA_WATCHED /* under AddressSanitizer, keystore.c does without protected memory */
+    skip();
+#endif
     enum { CONNECTIONS = 50000, KEY = 48 };
     const struct keystore_settings pem = {.type = "PEM", .location = path("all.pem")};
     struct keystore *k = opens(&pem, true);
