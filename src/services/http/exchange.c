@@ -598,6 +598,7 @@ void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c) {
     q->alerts = all->site.alerts;
     q->registry = all->site.registry;
 
+    arena_init(&q->body_arena, MEMORY_MAX);
     arena_init(&q->admin.arena, MEMORY_MAX);
     q->admin.fail = web_fail;
     q->admin.timeout_ms = CALL_MS;

@@ -51,7 +51,9 @@ struct web_request {
     const char *content_type; /* of the body, or NULL */
     /* Asks the cluster as that user. Its arena lives as long as the request; a failure becomes the answer. */
     struct admin admin;
-    struct json_t *parsed;     /* web_body's */
+    struct json_t *parsed; /* web_body's */
+    /* For the body as a tree (base/json/value.h), until web_forget_body. web_afford comes first. */
+    struct arena body_arena;
     size_t afforded;           /* web_afford's, in bytes */
     struct web_budget *budget; /* the web process's */
     struct body_account account;
