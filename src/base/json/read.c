@@ -75,11 +75,16 @@ static int read_number(struct reader *r, struct jvalue *out) {
     }
 
     *out = (struct jvalue){J_NUMBER, (uint32_t)(r->at - from), .text = (const char *)from};
-    if (!r->rules.c_types) return 0;
+    if (!r->rules.c_strings) return 0;
 
     int err = copy_with_nul(r, out);
-    if (!err && isinf(strtod(out->text, NULL))) err = wrong(r, OE_MALFORMED, "the number is too large");
-    return err;
+    if (err) return err;
+
+    int64_t integer;
+    bool is_too_large = r->rules.c_types && isinf(jvalue_real(out));
+    if (r->rules.int64_only && jvalue_is_integer(out))
+        is_too_large = !jvalue_integer(out, INT64_MIN, INT64_MAX, &integer);
+    return is_too_large ? wrong(r, OE_MALFORMED, "the number is too large") : 0;
 }
 
 /* The unit of the "\uXXXX" at p, or -1. */
@@ -123,7 +128,7 @@ static int unescape(struct reader *r, struct jvalue *s) {
         }
 
         if (r->rules.no_nul && !c) return wrong(r, OE_MALFORMED, "a string has a NUL");
-        if (r->rules.c_types && c >= 0xd800 && c < 0xe000)
+        if (r->rules.c_strings && c >= 0xd800 && c < 0xe000)
             return wrong(r, OE_MALFORMED, "a string has half a surrogate pair");
         to += utf8_put((unsigned)c, (char *)to);
     }
@@ -146,7 +151,7 @@ static int read_string(struct reader *r, struct jvalue *out) {
         return wrong(r, OE_MALFORMED, p < end && *p < ' ' ? "a control character in a string" : "not UTF-8");
     *out = (struct jvalue){J_STRING, (uint32_t)(p - from), .text = (const char *)from};
     int err = escaped ? unescape(r, out) : 0;
-    if (!err && r->rules.c_types) err = copy_with_nul(r, out);
+    if (!err && r->rules.c_strings) err = copy_with_nul(r, out);
     return err;
 }
 
@@ -167,7 +172,7 @@ static bool push(struct reader *r, const struct jmember *m) {
 static int by_name(const void *x, const void *y) {
     const struct jmember *a = x, *b = y;
     int order = jvalue_order(&a->name, &b->name);
-    return order ? order : a->position < b->position ? -1 : 1;
+    return order ? order : a->written < b->written ? -1 : 1;
 }
 
 __attribute__((noinline)) static int named_twice(struct reader *r, const struct jvalue *name) {
@@ -177,28 +182,61 @@ __attribute__((noinline)) static int named_twice(struct reader *r, const struct 
     return wrong(r, OE_MALFORMED, what);
 }
 
-/* This and the next take the n that have just left the stack. */
-static int end_object(struct reader *r, uint32_t n, struct jvalue *out) {
-    const struct jmember *from = r->waiting + r->count;
-    struct jmember *members = arena_alloc(r->arena, n * sizeof *members);
-    if (!members) return too_large(r);
-    if (n > FEW_MEMBERS) qsort(memcpy(members, from, n * sizeof *from), n, sizeof *from, by_name);
-    for (uint32_t i = 0; n <= FEW_MEMBERS && i < n; i++) {
+/* Fills `members` with the n at `from`, sorted by name, and returns how many names there are. *twice gets one
+ * that is repeated, if any. `from` is scratch memory afterwards. */
+static uint32_t sort_members(struct jmember *from, uint32_t n, struct jmember *members,
+                             const struct jvalue **twice) {
+    enum { DROPPED = INT32_MAX };
+
+    /* Until the last paragraph, `written` is the member's own place in `from`. */
+    for (uint32_t i = 0; i < n; i++) {
         uint32_t at = i;
-        for (; at && jvalue_order(&members[at - 1].name, &from[i].name) > 0; at--)
+        for (; n <= FEW_MEMBERS && at && jvalue_order(&members[at - 1].name, &from[i].name) > 0; at--)
             members[at] = members[at - 1];
         members[at] = from[i];
+        members[at].written = i;
+        from[i].written = DROPPED;
     }
+    if (n > FEW_MEMBERS) qsort(members, n, sizeof *members, by_name);
+
     uint32_t kept = n > 0;
     for (uint32_t i = 1; i < n; i++) {
         struct jmember *last = &members[kept - 1];
-        if (last->name.len != members[i].name.len || jvalue_order(&last->name, &members[i].name))
+        if (last->name.len != members[i].name.len || jvalue_order(&last->name, &members[i].name)) {
             members[kept++] = members[i];
-        else if (r->rules.unique_names)
-            return named_twice(r, &last->name);
-        else
-            last->value = members[i].value;
+            continue;
+        }
+        if (!*twice) *twice = &last->name;
+        last->value = members[i].value;
+        last->offset = members[i].offset;
     }
+
+    for (uint32_t i = 0; i < kept; i++) from[members[i].written].written = i;
+    for (uint32_t i = 0, place = 0; i < n; i++)
+        if (from[i].written != DROPPED) members[place++].written = from[i].written;
+    return kept;
+}
+
+const struct jvalue *jvalue_object(struct jmember *members, size_t n, struct arena *arena) {
+    struct jvalue *object = arena_alloc(arena, sizeof *object);
+    struct jmember *sorted = arena_alloc(arena, n * sizeof *sorted);
+    if (!object || !sorted) return NULL;
+
+    const struct jvalue *twice = NULL;
+    *object =
+        (struct jvalue){J_OBJECT, sort_members(members, (uint32_t)n, sorted, &twice), .members = sorted};
+    return object;
+}
+
+/* This and the next take the n that have just left the stack. */
+static int end_object(struct reader *r, uint32_t n, struct jvalue *out) {
+    struct jmember *members = arena_alloc(r->arena, n * sizeof *members);
+    if (!members) return too_large(r);
+
+    const struct jvalue *twice = NULL;
+    uint32_t kept = sort_members(r->waiting + r->count, n, members, &twice);
+    if (twice && r->rules.unique_names) return named_twice(r, twice);
+
     *out = (struct jvalue){J_OBJECT, kept, .members = members};
     return 0;
 }
@@ -230,17 +268,19 @@ static int read_container(struct reader *r, int depth, struct jvalue *out) {
     uint8_t closing = object ? '}' : ']';
     size_t first = r->count;
     struct jmember m = {0};
-    for (; peek(r) != closing; m.position++) {
-        if (m.position && !take(r, ','))
+    uint32_t n = 0;
+    for (; peek(r) != closing; n++) {
+        if (n && !take(r, ','))
             return wrong(r, OE_MALFORMED, object ? "',' or '}' is expected" : "',' or ']' is expected");
         int err = object ? read_name(r, &m.name) : 0;
+        m.offset = (uint32_t)(r->at - r->begin);
         if (!err) err = read_value(r, depth + 1, &m.value);
         if (err) return err;
         if (!push(r, &m)) return too_large(r);
     }
     r->at++;
     r->count = first;
-    return (object ? end_object : end_array)(r, m.position, out);
+    return (object ? end_object : end_array)(r, n, out);
 }
 
 static int read_word(struct reader *r, const char *word, enum jkind kind, struct jvalue *out) {
@@ -276,12 +316,26 @@ int jvalue_parse_with(const char *text, size_t len, struct jvalue_rules rules, s
     r.room = WAITING_INLINE;
     r.why = why;
     r.rules = rules;
+    r.rules.c_strings |= rules.c_types || rules.int64_only;
     if (!rules.depth_max) r.rules.depth_max = JVALUE_DEPTH_MAX;
 
     int err = len > TEXT_MAX ? too_large(&r) : read_value(&r, 0, out);
     if (!err && peek(&r) >= 0) err = wrong(&r, OE_MALFORMED, "more text follows the value");
     free(r.heap);
     return err;
+}
+
+const struct jvalue *jvalue_load(const char *text, size_t len, struct jvalue_rules rules, struct arena *arena,
+                                 char *why) {
+    rules.c_types = true;
+    if (!rules.depth_max) rules.depth_max = JVALUE_LOAD_DEPTH_MAX;
+
+    struct jvalue parsed;
+    if (jvalue_parse_with(text, len, rules, arena, &parsed, why)) return NULL;
+
+    const struct jvalue *root = arena_memdup(arena, &parsed, sizeof parsed);
+    if (!root && why) snprintf(why, JVALUE_WHY, "the JSON takes too much memory");
+    return root;
 }
 
 int jvalue_parse(const char *text, size_t len, struct arena *arena, struct jvalue *out, char *why) {

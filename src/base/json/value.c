@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/json/json.h"
 #include "base/json/decimal.h"
+#include "base/number.h"
 
 const struct jmember *jvalue_member(const struct jvalue *object, const struct jvalue *name) {
     if (!object || object->kind != J_OBJECT) return NULL;
@@ -25,6 +25,40 @@ const struct jvalue *jvalue_get(const struct jvalue *object, const char *name) {
     struct jvalue key = jvalue_string(name);
     const struct jmember *m = jvalue_member(object, &key);
     return m ? &m->value : NULL;
+}
+
+bool jvalue_is_integer(const struct jvalue *v) {
+    if (!jvalue_is(v, J_NUMBER)) return false;
+
+    for (uint32_t i = 0; i < v->len; i++)
+        if (v->text[i] == '.' || v->text[i] == 'e' || v->text[i] == 'E') return false;
+    return true;
+}
+
+bool jvalue_integer(const struct jvalue *v, int64_t min, int64_t max, int64_t *out) {
+    return jvalue_is(v, J_NUMBER) && !number_parse((struct kstr){v->text, (int32_t)v->len}, min, max, out);
+}
+
+double jvalue_real(const struct jvalue *v) { return jvalue_is(v, J_NUMBER) ? strtod(v->text, NULL) : 0; }
+
+/* ---- making values ---- */
+
+const struct jvalue *jvalue_merge(const struct jvalue *under, const struct jvalue *over,
+                                  struct arena *arena) {
+    size_t under_n = jvalue_is(under, J_OBJECT) ? under->len : 0;
+    size_t over_n = jvalue_is(over, J_OBJECT) ? over->len : 0;
+    struct jmember *both = arena_calloc(arena, under_n + over_n, sizeof *both);
+    if (!both) return NULL;
+
+    for (size_t i = 0; i < under_n; i++) both[i] = *jvalue_member_at(under, i);
+    for (size_t i = 0; i < over_n; i++) both[under_n + i] = *jvalue_member_at(over, i);
+    return jvalue_object(both, under_n + over_n, arena);
+}
+
+const struct jvalue *jvalue_with(const struct jvalue *object, const char *name, struct jvalue value,
+                                 struct arena *arena) {
+    struct jmember member = {jvalue_string(name), value};
+    return jvalue_merge(object, &(struct jvalue){J_OBJECT, 1, .members = &member}, arena);
 }
 
 /* ---- order ---- */
@@ -76,33 +110,6 @@ bool jvalue_is_among(const struct jvalue *v, const struct jvalue *sorted_array, 
 
 /* ---- text ---- */
 
-static int by_position(const void *a, const void *b) {
-    uint32_t x = ((const struct jmember *)a)->position, y = ((const struct jmember *)b)->position;
-    return (x > y) - (x < y);
-}
-
-static void write_value(struct json *j, const struct jvalue *v, enum jprint how);
-
-static void write_members(struct json *j, const struct jvalue *v, enum jprint how) {
-    const struct jmember *members = v->members;
-    struct jmember *copy = NULL;
-    if (how == JPRINT_AS_WRITTEN && v->len > 1) {
-        copy = malloc(v->len * sizeof *copy);
-        if (!copy) {
-            j->out.failed = true;
-            return;
-        }
-        qsort(memcpy(copy, members, v->len * sizeof *copy), v->len, sizeof *copy, by_position);
-        members = copy;
-    }
-
-    for (uint32_t i = 0; i < v->len; i++) {
-        json_key_bytes(j, members[i].name.text, members[i].name.len);
-        write_value(j, &members[i].value, how);
-    }
-    free(copy);
-}
-
 static void write_value(struct json *j, const struct jvalue *v, enum jprint how) {
     switch (v->kind) {
     case J_NULL: json_nil(j, NULL); break;
@@ -122,7 +129,11 @@ static void write_value(struct json *j, const struct jvalue *v, enum jprint how)
         break;
     case J_OBJECT:
         json_open(j, '{');
-        write_members(j, v, how);
+        for (uint32_t i = 0; i < v->len; i++) {
+            const struct jmember *m = how == JPRINT_AS_WRITTEN ? jvalue_member_at(v, i) : &v->members[i];
+            json_key_bytes(j, m->name.text, m->name.len);
+            write_value(j, &m->value, how);
+        }
         json_close(j, '}');
         break;
     }
@@ -132,6 +143,30 @@ void jvalue_print(const struct jvalue *v, enum jprint how, struct strbuf *out) {
     struct json j = {*out, .escapes = ESCAPES_JACKSON};
     write_value(&j, v, how);
     *out = j.out;
+}
+
+void json_value(struct json *j, const char *key, const struct jvalue *v) {
+    if (key) json_key(j, key);
+    write_value(j, v ? v : &(struct jvalue){J_NULL}, JPRINT_AS_WRITTEN);
+}
+
+void jvalue_print_source(struct kstr text, uint32_t offset, struct strbuf *out) {
+    const char *p = text.s + offset, *copied = p, *end = text.s + text.len;
+
+    for (int depth = 0; p < end; p++) {
+        if (*p == '"') {
+            for (p++; *p != '"'; p++) p += *p == '\\';
+        } else if (*p == '{' || *p == '[') {
+            depth++;
+        } else if (*p == '}' || *p == ']' || *p == ',') {
+            if (!depth) break;
+            depth -= *p != ',';
+        } else if (*p <= ' ') {
+            strbuf_add(out, copied, (size_t)(p - copied));
+            copied = p + 1;
+        }
+    }
+    strbuf_add(out, copied, (size_t)(p - copied));
 }
 
 int jvalue_shown(const struct jvalue *v) {

@@ -90,6 +90,8 @@ static void each_rule_refuses_what_it_names(void **state) {
     expect_refused("[\"\\udc00\"]", c_types, OE_MALFORMED, "half a surrogate pair");
     expect_refused("{\"a\\u0000\":1}", c_types, OE_MALFORMED, "a name has a NUL");
     expect_refused("[-1e999]", c_types, OE_MALFORMED, "too large");
+    expect_refused("[9223372036854775808]", (struct jvalue_rules){.int64_only = true}, OE_MALFORMED,
+                   "too large");
 }
 
 static void c_types_outlive_the_text(void **state) {
@@ -109,11 +111,80 @@ static void c_types_outlive_the_text(void **state) {
     arena_free(&arena);
 }
 
+static void expect_printed(const struct jvalue *v, const char *expected) {
+    struct json j;
+    json_init(&j);
+    json_value(&j, NULL, v);
+    assert_string_equal(j.out.s, expected);
+    strbuf_free(&j.out);
+}
+
+static void members_keep_their_first_place_and_last_value(void **state) {
+    struct arena arena;
+    arena_init(&arena, 1 << 20);
+    const char *few = "{\"z\":1,\"a\":2,\"z\":3,\"m\":4}";
+    const char *many =
+        "{\"n\":0,\"m\":0,\"l\":0,\"k\":0,\"j\":0,\"i\":0,\"n\":1,\"h\":0,\"g\":0,\"f\":0,\"e\":0,"
+        "\"d\":0,\"c\":0,\"a\":0}";
+    const struct jvalue *a = jvalue_load(few, strlen(few), (struct jvalue_rules){0}, &arena, NULL);
+    const struct jvalue *b = jvalue_load(many, strlen(many), (struct jvalue_rules){0}, &arena, NULL);
+
+    expect_printed(a, "{\"z\":3,\"a\":2,\"m\":4}");
+    expect_printed(jvalue_with(a, "a", jvalue_string("x"), &arena), "{\"z\":3,\"a\":\"x\",\"m\":4}");
+    expect_printed(jvalue_merge(a, b, &arena),
+                   "{\"z\":3,\"a\":0,\"m\":0,\"n\":1,\"l\":0,\"k\":0,\"j\":0,\"i\":0,"
+                   "\"h\":0,\"g\":0,\"f\":0,\"e\":0,\"d\":0,\"c\":0}");
+    assert_null(jvalue_member_at(a, 3));
+    arena_free(&arena);
+}
+
+static void integers_are_exact(void **state) {
+    const char *text =
+        "[-9223372036854775808, 9223372036854775807, 9223372036854775808, 1.0, 1e0, \"1\", -0]";
+    struct arena arena;
+    arena_init(&arena, 1 << 20);
+    const struct jvalue *list = jvalue_load(text, strlen(text), (struct jvalue_rules){0}, &arena, NULL);
+
+    int64_t n;
+    assert_true(jvalue_integer(jvalue_item(list, 0), INT64_MIN, 0, &n) && n == INT64_MIN);
+    assert_true(jvalue_integer(jvalue_item(list, 1), 0, INT64_MAX, &n) && n == INT64_MAX);
+    assert_false(jvalue_integer(jvalue_item(list, 1), 0, INT64_MAX - 1, &n));
+    for (size_t i = 2; i < 6; i++)
+        assert_false(jvalue_integer(jvalue_item(list, i), INT64_MIN, INT64_MAX, &n));
+    assert_true(jvalue_integer(jvalue_item(list, 6), 0, 0, &n) && n == 0);
+    arena_free(&arena);
+}
+
+static void a_member_is_printed_as_it_was_typed(void **state) {
+    struct kstr text =
+        KSTR(" {\"a\": 1, \"b\" : 1.50 , \"a\": { \"\\u0078\": [\"\\\" }\", 2], \"x\": null } }\n");
+    struct arena arena;
+    struct strbuf out;
+    arena_init(&arena, 1 << 20);
+    strbuf_init(&out, 1 << 20);
+    const struct jvalue *v = jvalue_load(text.s, (size_t)text.len, (struct jvalue_rules){0}, &arena, NULL);
+
+    jvalue_print_source(text, jvalue_member_at(v, 0)->offset, &out);
+    jvalue_print_source(text, jvalue_member_at(v, 1)->offset, &out);
+    assert_string_equal(out.s, "{\"\\u0078\":[\"\\\" }\",2],\"x\":null}1.50");
+
+    strbuf_reset(&out);
+    jvalue_print_source(text, 0, &out);
+    assert_string_equal(out.s, "{\"a\":1,\"b\":1.50,\"a\":{\"\\u0078\":[\"\\\" }\",2],\"x\":null}}");
+    strbuf_free(&out);
+    arena_free(&arena);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_style_has_its_spelling), cmocka_unit_test(any_byte_is_quoted_at_any_place),
-        cmocka_unit_test(commas_go_between_values),    cmocka_unit_test(each_rule_refuses_what_it_names),
+        cmocka_unit_test(each_style_has_its_spelling),
+        cmocka_unit_test(any_byte_is_quoted_at_any_place),
+        cmocka_unit_test(commas_go_between_values),
+        cmocka_unit_test(each_rule_refuses_what_it_names),
         cmocka_unit_test(c_types_outlive_the_text),
+        cmocka_unit_test(members_keep_their_first_place_and_last_value),
+        cmocka_unit_test(integers_are_exact),
+        cmocka_unit_test(a_member_is_printed_as_it_was_typed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -37,10 +37,6 @@ static int copy_text(const struct jvalue *v, struct arena *a, const char **text,
     return (*text = arena_strndup(a, v->text, v->len)) ? 0 : OE_LIMIT;
 }
 
-static int compare_positions(const void *a, const void *b) {
-    return ((const struct tree *)a)->position < ((const struct tree *)b)->position ? -1 : 1;
-}
-
 static int convert(const struct jvalue *v, bool sorted, struct arena *a, struct tree *t);
 
 static int convert_children(const struct jvalue *v, bool sorted, struct arena *a, struct tree *t) {
@@ -48,13 +44,12 @@ static int convert_children(const struct jvalue *v, bool sorted, struct arena *a
     struct tree *children = t->first = arena_calloc(a, v->len, sizeof *children);
     if (!children) return OE_LIMIT;
     for (uint32_t i = 0; i < v->len; i++) {
-        const struct jmember *m = v->kind == J_OBJECT ? &v->members[i] : NULL;
+        const struct jmember *m = sorted && v->kind == J_OBJECT ? &v->members[i] : jvalue_member_at(v, i);
         int err = m ? copy_text(&m->name, a, &children[i].key, &children[i].key_len) : 0;
         if (!err) err = convert(m ? &m->value : &v->items[i], sorted, a, &children[i]);
         if (err) return err;
-        children[i].position = m ? m->position : i;
+        children[i].position = i;
     }
-    if (v->kind == J_OBJECT && !sorted) qsort(children, v->len, sizeof *children, compare_positions);
     for (uint32_t i = 1; i < v->len; i++) children[i - 1].next = &children[i];
     return 0;
 }
