@@ -1,4 +1,5 @@
 """What CI needs to know about the commit, to choose its share of the slow tests and checks."""
+import hashlib
 import os
 import subprocess
 import time
@@ -32,21 +33,29 @@ def changed_paths() -> set[str]:
     return set((base and git("diff", "--name-only", base) or "").splitlines())
 
 
+def place_of(name: str) -> int:
+    return int.from_bytes(hashlib.sha256(name.encode()).digest()[:8], "big")
+
+
+def rotation_days(costs: dict[str, float], budget: float) -> int:
+    """The days in which a third of the budget goes through all names. It is a power of two: when it doubles, each name keeps
+    every other one of its days."""
+    days = 1
+    while days * budget / 3 < sum(costs.values()):
+        days *= 2
+    return days
+
+
 def todays_share(costs: dict[str, float], changed: set[str], budget: float) -> list[str]:
-    """Chooses names whose costs fit the budget.
+    """Chooses names whose costs fit the budget, unless those that are due exceed it.
 
-    All names form a ring, and each day takes the next third of a budget from it, so each has its turn. What is left of
-    the budget goes to the changed ones, and then to those that follow in the ring."""
-    ring, place = [], 0.0
-    for name in sorted(costs):
-        ring.append((place, name))
-        place += costs[name]
-    start = commit_time() // DAY * (budget / 3) % (place or 1)
-    ahead = sorted(((at - start) % place, name) for at, name in ring)
+    Each name is due on one day of the rotation. That day follows from the name alone, so that new names and new costs do not
+    move it. What is left of the budget goes to the changed ones and then to the others, in another order each day."""
+    today, days = commit_time() // DAY, rotation_days(costs, budget)
+    chosen = [name for name in sorted(costs) if place_of(name) % days == today % days]
 
-    chosen = [name for distance, name in ahead if distance < budget / 3]
     left = budget - sum(costs[name] for name in chosen)
-    for _, name in sorted(ahead[len(chosen):], key=lambda entry: entry[1] not in changed):
+    for name in sorted(costs.keys() - chosen, key=lambda name: (name not in changed, place_of(f"{today} {name}"))):
         if costs[name] <= left:
             chosen.append(name)
             left -= costs[name]
