@@ -64,9 +64,14 @@ def cases(program, path):
 
 
 def find_tests(build, patterns):
-    """The tests that match a pattern; all, if there is none."""
+    """The tests that match a pattern; all, if there is none. Exits if a pattern matches no test."""
     wanted = {name: path for group in GROUPS for name, path in programs(group).items()
               if not patterns or any(f"{name}/".startswith(f"{p}/") or p.startswith(f"{name}/") for p in patterns)}
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         found = [*meson_tests(build), *(test for some in pool.map(cases, wanted, wanted.values()) for test in some)]
+
+    for pattern in patterns:
+        if not any(test.is_among([pattern]) for test in found):
+            unlisted = [test.name for test in found if pattern.startswith(f"{test.name}/")]
+            sys.exit(f"there is no test {pattern}: see `tests/run {unlisted[0] if unlisted else '--all --list'}`")
     return [test for test in found if not patterns or test.is_among(patterns)]
