@@ -40,8 +40,8 @@ static void arena_bounds(void **state) {
 }
 
 /* Only AddressSanitizer can see this. */
-static void arena_is_watched(void **state) {
 #ifdef ARENA_WATCHED
+static void arena_is_watched(void **state) {
     uint64_t memory[16];
     struct arena a;
     arena_init_with(&a, memory, sizeof memory, 10000);
@@ -57,10 +57,8 @@ static void arena_is_watched(void **state) {
     assert_true(__asan_address_is_poisoned(first));
     arena_free(&a);
     assert_null(__asan_region_is_poisoned(memory, sizeof memory));
-#else
-    skip();
-#endif
 }
+#endif
 
 static void strbuf_limits(void **state) {
     struct strbuf b;
@@ -208,11 +206,18 @@ static void copies(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(arena_bounds),  cmocka_unit_test(arena_is_watched),
-        cmocka_unit_test(strbuf_limits), cmocka_unit_test(hashmap_against_array),
-        cmocka_unit_test(heap_sorts),    cmocka_unit_test(varints),
-        cmocka_unit_test(crc),           cmocka_unit_test(uuids),
-        cmocka_unit_test(murmur),        cmocka_unit_test(errors),
+#ifdef ARENA_WATCHED
+        cmocka_unit_test(arena_is_watched),
+#endif
+        cmocka_unit_test(arena_bounds),
+        cmocka_unit_test(strbuf_limits),
+        cmocka_unit_test(hashmap_against_array),
+        cmocka_unit_test(heap_sorts),
+        cmocka_unit_test(varints),
+        cmocka_unit_test(crc),
+        cmocka_unit_test(uuids),
+        cmocka_unit_test(murmur),
+        cmocka_unit_test(errors),
         cmocka_unit_test(copies),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -347,10 +347,8 @@ static void test_a_session_does_not_outlive_its_certificate(void **state) {
 }
 
 /* Where a private key is kept, OpenSSL also keeps the one that each connection made for its handshake. */
+#ifndef ARENA_WATCHED /* under AddressSanitizer, keystore.c does without protected memory */
 static void test_protected_memory_lasts_for_many_connections(void **state) {
-#ifdef ARENA_WATCHED /* under AddressSanitizer, keystore.c does without protected memory */
-    skip();
-#endif
     enum { CONNECTIONS = 50000, KEY = 48 };
     const struct keystore_settings pem = {.type = "PEM", .location = path("all.pem")};
     struct keystore *k = opens(&pem, true);
@@ -363,6 +361,7 @@ static void test_protected_memory_lasts_for_many_connections(void **state) {
     free(keys);
     keystore_free(k);
 }
+#endif
 
 int main(int n, char **arguments) {
     const struct CMUnitTest tests[] = {
@@ -377,7 +376,9 @@ int main(int n, char **arguments) {
         cmocka_unit_test(test_who_signed_it_is_asked),
         cmocka_unit_test(test_names_stay_when_a_store_is_replaced),
         cmocka_unit_test(test_a_session_does_not_outlive_its_certificate),
+#ifndef ARENA_WATCHED
         cmocka_unit_test(test_protected_memory_lasts_for_many_connections),
+#endif
     };
     assert_int_equal(n, 2);
     folder = arguments[1];
