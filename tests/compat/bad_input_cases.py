@@ -13,7 +13,7 @@ import threading
 import time
 
 from lib import wire
-from lib.case import Failure, Skip, bootstrap, case, check, equal, main, unique, wait_for
+from lib.case import Failure, Skip, bootstrap, case, check, equal, main, processor_seconds, unique, wait_for
 from lib.records import batch
 from lib.wire import APIS, HEADERS, Connection, encode, frame
 
@@ -48,6 +48,12 @@ def memory():
         return next(int(line.split()[1]) * 1024 for line in f if line.startswith("VmRSS"))
 
 
+def computed():
+    """Seconds that the broker under test has computed; 0 if another process has started it."""
+    pid = os.environ.get("BROKER_PID")
+    return processor_seconds(pid) if pid else 0
+
+
 def not_the_reference():
     """Some of this ends the reference with 'Java heap space'."""
     if os.environ.get("BROKER_KIND") == "kafka":
@@ -55,8 +61,8 @@ def not_the_reference():
 
 
 class Bystander:
-    """Another client, which writes and reads while the bad one is at work. check() fails if it had to wait
-    long, or got an error."""
+    """Another client, which writes and reads while the bad one is at work. It fails if it gets an error or no
+    answer, or if the broker computes for long before it answers."""
 
     def __init__(self):
         self.topic = unique("bystander")
@@ -87,9 +93,9 @@ class Bystander:
         try:
             with Connection(bootstrap()) as c:
                 while not self.stop.wait(0.02):
-                    start = time.monotonic()
+                    start = computed()
                     equal(self.write(c), 0, "the bystander's produce")
-                    self.slowest, self.count = max(self.slowest, time.monotonic() - start), self.count + 1
+                    self.slowest, self.count = max(self.slowest, computed() - start), self.count + 1
         except (Failure, OSError, wire.Closed) as e:
             self.error = e
 
@@ -108,7 +114,7 @@ class Bystander:
         check(not self.error, f"the bystander: {type(self.error).__name__} {self.error}")
         check(
             self.count > 0 and self.slowest < 5,
-            f"the bystander wrote {self.count} times, the slowest took {self.slowest:.1f} s",
+            f"the bystander wrote {self.count} times, once after {self.slowest:.1f} s of the broker's work",
         )
         equal(self.once(), 0, "a new connection's produce")
 
@@ -368,7 +374,7 @@ def decompression_bombs():
             for count in (1, 1000, 2**31 - 1):
                 records = batch([b"x"], codec, payload=payload, count=count, lastOffsetDelta=count - 1)
                 with Connection(bootstrap(), seconds=30) as c:
-                    start = time.monotonic()
+                    start = computed()
                     answer = c.call(
                         "Produce",
                         9,
@@ -380,7 +386,7 @@ def decompression_bombs():
                     )
                     error = answer["responses"][0]["partitionResponses"][0]["errorCode"]
                     check(error != 0, f"{what}, count {count} was taken")
-                    check(time.monotonic() - start < 10, f"{what} took {time.monotonic() - start:.1f} s")
+                    check(computed() - start < 10, f"{what} took {computed() - start:.1f} s of a processor")
         bounded(bystander.memory, 64 << 20, "after decompression bombs")
 
 

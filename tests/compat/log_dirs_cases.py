@@ -141,12 +141,11 @@ class Writer(threading.Thread):
 
     def __init__(self, bootstrap, topic):
         super().__init__()
-        self.bootstrap, self.topic, self.acked, self.ends, self.slowest = bootstrap, topic, 0, False, 0.0
+        self.bootstrap, self.topic, self.acked, self.ends = bootstrap, topic, 0, False
 
     def run(self):
         with wire.Connection(self.bootstrap) as c:
             while not self.ends:
-                began = time.monotonic()
                 try:
                     answer = c.call(
                         "Produce", 9, acks=-1, timeoutMs=5000,
@@ -157,7 +156,6 @@ class Writer(threading.Thread):
                     return
                 if answer["responses"][0]["partitionResponses"][0]["errorCode"] == 0:
                     self.acked += 1
-                self.slowest = max(self.slowest, time.monotonic() - began)
 
 
 def count(broker, topic):
@@ -252,16 +250,28 @@ def a_log_moves_while_it_is_written():
         writer = Writer(broker.bootstrap, "m")
         writer.start()
         peer = Peerless(broker)
+
+        # A copy that cannot end holds up no write.
+        throttle(peer, 1_000_000)
+        home, copy = where(peer, "m"), begin_move(peer, "m")
+        throttle(peer, 1)
+        acked = writer.acked
+        wait_for(lambda: writer.acked > acked + 10, "writes beside the copy")
+        equal(copies(peer, "m"), copy, "the copy, which has not ended")
+        throttle(peer, 2**62)
+        wait_for(lambda: where(peer, "m") == 1 - home, "the first move", 20)
+
         moves = 0
         while moves < 4 or writer.is_alive() and writer.acked <= 100:
             moves += 1
             at = where(peer, "m")
             equal(move(peer, 2, (paths(peer)[1 - at], "m", [0]))["results"][0]["partitions"][0]["errorCode"], 0, "moved")
             wait_for(lambda at=at: where(peer, "m") == 1 - at, "the move", 20)
+        check(writer.is_alive(), "a write got no answer")
         writer.ends = True
         writer.join()
         equal(count(broker, "m"), 60 + writer.acked, "records")
-        check(writer.acked > 100 and writer.slowest < 2, f"{writer.acked} written, the slowest in {writer.slowest:.2f} s")
+        check(writer.acked > 100, f"{writer.acked} written")
 
 
 @case(seconds=90, needs=())

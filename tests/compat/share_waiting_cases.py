@@ -10,7 +10,7 @@ from lib.broker import Broker
 from lib.case import case, check, main
 from share import ack, filled, filled_again, member_of, produce, read, summary
 
-LONG_MS, SOON = 8000, 6
+WAIT_MS = {"kafka": 8000, "ottla": 3_600_000}
 SMALL = {
     "group.share.max.size": "3",
     "group.share.max.share.sessions": "3",
@@ -21,25 +21,21 @@ SMALL = {
 
 
 class Waiting(threading.Thread):
-    """Sends a fetch, which is answered as soon as there are records. (The reference may answer only when the
-    time is over, because released records do not always wake it.)"""
+    """Sends a fetch, which is answered as soon as there are records. ottla may wait longer than the test does, so an answer
+    proves that the records woke it. Released records do not always wake the reference."""
 
     def __init__(self, member):
         super().__init__()
-        self.member, self.answer, self.seconds = member, None, None
+        self.member, self.answer = member, None
         self.start()
         time.sleep(0.5)
 
     def run(self):
-        began = time.monotonic()
-        self.answer = self.member.fetch(wait=LONG_MS)
-        self.seconds = time.monotonic() - began
+        self.answer = self.member.fetch(wait=WAIT_MS[self.member.peer.kind])
 
     def end(self):
         self.join()
-        print(f"{self.member.peer.kind}: {self.seconds:.1f} s")
-        slow = self.member.peer.kind == "ottla" and self.seconds > SOON
-        check(not slow, f"a fetch waited {self.seconds:.1f} s")
+        check(self.answer, f"{self.member.peer.kind}: nothing woke the fetch")
         return self.answer
 
 

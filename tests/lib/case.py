@@ -100,6 +100,11 @@ def running(pid):
         return False
 
 
+def processor_seconds(pid):
+    """How long the process has computed. Unlike the wall clock, this does not depend on what else the machine does."""
+    return time.clock_gettime(~pid << 3 | 2)  # the id that clock_getcpuclockid makes, which Python lacks
+
+
 def run(command, stdin=None, seconds=60, status=0, env=None, cwd=None):
     """Runs a command to its end and returns its standard output. Fails if the exit status is another one
     (None: any)."""
