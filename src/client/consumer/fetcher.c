@@ -146,7 +146,7 @@ static void deliver_record(void *ctx, const struct record *record) {
 /* Returns whether the partition has more. */
 static bool read_partition(struct fetcher_poll *poll, struct position *at,
                            const struct fetch_response_partition_data *data) {
-    if (data->error_code == KERR_OFFSET_OUT_OF_RANGE) {
+    if (data->error_code == KERR_OFFSET_OUT_OF_RANGE && !poll->reports_out_of_range) {
         if (at->taken == at->offset) at->offset = at->taken = poll->reset; /* else in the next poll */
         return at->taken < 0;
     }

@@ -33,6 +33,7 @@ struct fetcher_poll {
     const char *group, *client_id; /* the latter outlives the fetcher */
     int64_t reset;                 /* as for positions_resolve */
     bool read_committed;
+    bool reports_out_of_range; /* as an error; otherwise such a position goes to `reset` */
     /* Gets each record in order. false: the poll has no room for it, and is full. */
     bool (*add_record)(struct fetcher_poll *poll, const struct position *at, const struct record *record);
     /* A damaged batch, which begins at `offset`, has been passed up to and including `last_offset`. */

@@ -226,18 +226,14 @@ int16_t positions_commit_list(struct admin *a, const struct committer *who, cons
     return code ? code : commit_error(&r);
 }
 
-static bool has_moved(const struct position *one) {
-    return one->offset >= 0 && one->offset != one->committed;
-}
-
 int16_t positions_commit(struct positions *p, struct admin *a, const struct committer *who) {
     struct position *moved = arena_calloc(&a->arena, (size_t)p->n + 1, sizeof *moved);
     int32_t n = 0;
     if (!moved) return KERR_UNKNOWN_SERVER_ERROR;
     for (int32_t i = 0; i < p->n; i++)
-        if (has_moved(&p->v[i])) moved[n++] = p->v[i];
+        if (position_has_moved(&p->v[i])) moved[n++] = p->v[i];
     int16_t code = positions_commit_list(a, who, moved, n);
     for (int32_t i = 0; i < p->n && !code; i++)
-        if (has_moved(&p->v[i])) p->v[i].committed = p->v[i].offset;
+        if (position_has_moved(&p->v[i])) p->v[i].committed = p->v[i].offset;
     return code;
 }

@@ -17,6 +17,10 @@ struct position {
     struct kstr metadata; /* only in lists of a request */
 };
 
+static inline bool position_has_moved(const struct position *one) {
+    return one->offset >= 0 && one->offset != one->committed;
+}
+
 struct positions {
     struct arena memory;
     struct position *v; /* by topic and partition */

@@ -4,9 +4,11 @@
  * partition to the transaction before it writes there. */
 #include "client/producer/producer.h"
 
+#include "api/add_offsets_to_txn.h"
 #include "api/add_partitions_to_txn.h"
 #include "api/end_txn.h"
 #include "api/init_producer_id.h"
+#include "api/txn_offset_commit.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
@@ -22,6 +24,7 @@ enum {
     OPTIONAL_ID_RETRY_MS = 60000,     /* until the cluster is asked again after it has given none */
     RESPONSE_MEMORY = 64 << 20,       /* bytes */
     ADD_PARTITIONS_FROM_CLIENTS = 3,  /* later versions are for brokers */
+    COMMIT_WITH_ADDED_OFFSETS = 4,    /* later versions mean KIP-890 */
     END_TXN_WITHOUT_EPOCH_CHANGE = 4, /* later versions mean KIP-890 */
 };
 
@@ -148,14 +151,18 @@ static int16_t as_retriable(int16_t code) {
     return code == KERR_CONCURRENT_TRANSACTIONS ? KERR_COORDINATOR_LOAD_IN_PROGRESS : code;
 }
 
-/* Asks the transaction's coordinator, or any broker if there are no transactions. Only the numbers in the
- * response outlive the call. */
+/* Asks the coordinator of the group in call.name, or else that of the transaction, or any broker if there are
+ * no transactions. Only the numbers in the response outlive the call. */
 static int16_t call_coordinator(struct producer *p, struct client_call call) {
     struct arena arena;
     arena_init(&arena, RESPONSE_MEMORY);
     call.arena = &arena;
-    call.name = p->options.transactional_id;
-    call.target = call.name ? CLIENT_TRANSACTION : CLIENT_ANY;
+    if (call.name) {
+        call.target = CLIENT_GROUP;
+    } else if (p->options.transactional_id) {
+        call.target = CLIENT_TRANSACTION;
+        call.name = p->options.transactional_id;
+    }
 
     int16_t code = call_cluster(p, &call);
     arena_free(&arena);
@@ -259,6 +266,75 @@ int16_t producer_add_to_transaction(struct producer *p, struct producer_topic *t
     p->has_added_partitions = true;
     for (int32_t i = 0; i < n; i++) topic->partitions.at[partitions[i]].is_in_transaction = true;
     return 0;
+}
+
+static int16_t add_offsets_error(const void *response) {
+    return as_retriable(((const struct add_offsets_to_txn_response *)response)->error_code);
+}
+
+static int16_t add_group_to_transaction(struct producer *p, const char *group) {
+    struct add_offsets_to_txn_request request = {kstr_of(p->options.transactional_id), p->id, p->epoch,
+                                                 kstr_of(group)};
+    struct add_offsets_to_txn_response response;
+
+    int16_t code = call_coordinator(p, (struct client_call){.key = API_ADD_OFFSETS_TO_TXN,
+                                                            .request = &request,
+                                                            .response = &response,
+                                                            .error = add_offsets_error});
+    if (!code) p->has_added_partitions = true;
+    return code;
+}
+
+static int16_t offsets_error(const void *response) {
+    const struct txn_offset_commit_response *r = response;
+    for (int32_t t = 0; t < r->topics_n; t++) {
+        for (int32_t i = 0; i < r->topics[t].partitions_n; i++)
+            if (r->topics[t].partitions[i].error_code)
+                return as_retriable(r->topics[t].partitions[i].error_code);
+    }
+    return 0;
+}
+
+static int16_t send_offsets(struct producer *p, const struct producer_offsets *offsets) {
+    struct txn_offset_commit_request request = {.transactional_id = kstr_of(p->options.transactional_id),
+                                                .group_id = kstr_of(offsets->group),
+                                                .producer_id = p->id,
+                                                .producer_epoch = p->epoch,
+                                                .generation_id = offsets->generation,
+                                                .member_id = kstr_of(offsets->member),
+                                                .group_instance_id = KSTR_NULL};
+    struct txn_offset_commit_response response;
+    struct txn_offset_commit_request_txn_offset_commit_request_partition *partitions =
+        xcalloc((size_t)offsets->n, sizeof *partitions);
+    request.topics = xcalloc((size_t)offsets->n, sizeof *request.topics);
+
+    for (int i = 0; i < offsets->n; i++) {
+        const struct producer_offset *one = &offsets->at[i];
+        if (i == 0 || !kstr_equal(one->topic, offsets->at[i - 1].topic))
+            request.topics[request.topics_n++] = (typeof(*request.topics)){one->topic, &partitions[i]};
+        request.topics[request.topics_n - 1].partitions_n++;
+        partitions[i] = (typeof(*partitions)){
+            .partition_index = one->partition, .committed_offset = one->offset, .committed_leader_epoch = -1};
+    }
+
+    int16_t code = call_coordinator(p, (struct client_call){.key = API_TXN_OFFSET_COMMIT,
+                                                            .at_most = COMMIT_WITH_ADDED_OFFSETS,
+                                                            .name = offsets->group,
+                                                            .request = &request,
+                                                            .response = &response,
+                                                            .error = offsets_error});
+    free(request.topics);
+    free(partitions);
+    return code;
+}
+
+int16_t producer_commit_offsets(struct producer *p, const struct producer_offsets *offsets) {
+    if (p->transaction != TRANSACTION_OPEN) return KERR_INVALID_TXN_STATE;
+    if (offsets->n == 0) return p->transaction_error;
+
+    if (!p->transaction_error) p->transaction_error = add_group_to_transaction(p, offsets->group);
+    if (!p->transaction_error) p->transaction_error = send_offsets(p, offsets);
+    return p->transaction_error;
 }
 
 static int16_t end_error(const void *response) {

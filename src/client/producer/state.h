@@ -38,7 +38,7 @@ struct producer {
 
     enum { TRANSACTION_NONE, TRANSACTION_OPEN, TRANSACTION_ENDING } transaction;
     bool has_added_partitions; /* so the coordinator may know of the transaction */
-    int16_t transaction_error; /* of its first record that has failed */
+    int16_t transaction_error; /* of its first record or offset that has failed */
 };
 
 /* These return 0 or Kafka's error code. */

@@ -155,7 +155,7 @@ static void subscribe(struct web_request *q, struct instance *in) {
 static void show_subscription(struct web_request *q, struct instance *in) {
     struct kstr *topics = NULL;
     int32_t n = 0;
-    int16_t code = in->member ? member_topics(in->member, &q->admin, &topics, &n) : 0;
+    int16_t code = in->consumer.member ? member_topics(in->consumer.member, &q->admin, &topics, &n) : 0;
     open_list(q, "topics");
     for (int32_t i = 0; i < n && !code; i++) json_str(&q->json, NULL, topics[i]);
     close_list(q);
@@ -165,7 +165,7 @@ static void show_subscription(struct web_request *q, struct instance *in) {
 /* ---- assignment ---- */
 
 static void unassign(struct web_request *q, struct instance *in) {
-    if (in->member)
+    if (in->consumer.member)
         refuse_mixture(q);
     else
         unsubscribe(q, in);
@@ -177,12 +177,12 @@ static void assign(struct web_request *q, struct instance *in) {
     if (!v || !has_room(q)) return;
     if (!n) {
         unsubscribe(q, in);
-    } else if (in->member) {
+    } else if (in->consumer.member) {
         refuse_mixture(q);
     } else {
         instance_auto_commit(in, &q->admin);
         q->status = 204;
-        if (positions_assign(&in->positions, v, n, true))
+        if (positions_assign(&in->consumer.positions, v, n, true))
             in->reads = READS_ASSIGNED;
         else
             refuse_size(q);
@@ -191,8 +191,8 @@ static void assign(struct web_request *q, struct instance *in) {
 
 static void show_assignment(struct web_request *q, struct instance *in) {
     open_list(q, "partitions");
-    for (int32_t i = 0; i < in->positions.n; i++) {
-        open_partition(q, &in->positions.v[i]);
+    for (int32_t i = 0; i < in->consumer.positions.n; i++) {
+        open_partition(q, &in->consumer.positions.v[i]);
         json_close(&q->json, '}');
     }
     close_list(q);
@@ -202,8 +202,10 @@ static void show_assignment(struct web_request *q, struct instance *in) {
 
 static bool are_assigned(struct web_request *q, struct instance *in, const struct position *v, int32_t n) {
     for (int32_t i = 0; i < n; i++) {
-        if (positions_find(in->positions.v, in->positions.n, v[i].topic, v[i].partition)) continue;
-        if (in->may_read || in->error || !visit_again(q, FOR_REBALANCE)) /* a rebalance may still bring it */
+        if (positions_find(in->consumer.positions.v, in->consumer.positions.n, v[i].topic, v[i].partition))
+            continue;
+        if (in->consumer.may_read || in->consumer.error ||
+            !visit_again(q, FOR_REBALANCE)) /* a rebalance may still bring it */
             refuse_state(q, arena_printf(&q->admin.arena, "No current assignment for partition %s-%d",
                                          v[i].topic.s, v[i].partition));
         return false;
@@ -246,9 +248,10 @@ static bool find_times(struct web_request *q, struct position *v, int32_t n) {
 
 static void move(struct instance *in, const struct position *v, int32_t n) {
     for (int32_t i = 0; i < n; i++)
-        positions_seek(&in->positions,
-                       positions_find(in->positions.v, in->positions.n, v[i].topic, v[i].partition),
-                       v[i].offset);
+        positions_seek(
+            &in->consumer.positions,
+            positions_find(in->consumer.positions.v, in->consumer.positions.n, v[i].topic, v[i].partition),
+            v[i].offset);
 }
 
 static bool lacks_end(struct positions *p, const struct position *v, int32_t n) {
@@ -259,7 +262,7 @@ static bool lacks_end(struct positions *p, const struct position *v, int32_t n) 
 
 /* A partition that does not exist yet ends where it will begin. */
 static int16_t find_ends(struct admin *a, struct instance *in) {
-    struct positions *p = &in->positions;
+    struct positions *p = &in->consumer.positions;
     struct metadata_response r;
     int16_t code = positions_ask_leaders(a, p->v, p->n, &r);
     if (code) return code;
@@ -273,10 +276,10 @@ static int16_t find_ends(struct admin *a, struct instance *in) {
 /* The ends of the partitions in the list are looked up now if possible, so that what is written after this
  * request is read. The request does not wait for the instance's other partitions. */
 static void end_seeking(struct web_request *q, struct instance *in, const struct position *v, int32_t n) {
-    int16_t code = lacks_end(&in->positions, v, n) ? find_ends(&q->admin, in) : 0;
+    int16_t code = lacks_end(&in->consumer.positions, v, n) ? find_ends(&q->admin, in) : 0;
     if (code && !client_retriable(code))
         web_refuse_kafka(q, "offsets", code, KSTR_NULL);
-    else if (!lacks_end(&in->positions, v, n) || !visit_again(q, FOR_BROKER))
+    else if (!lacks_end(&in->consumer.positions, v, n) || !visit_again(q, FOR_BROKER))
         q->status = 204;
 }
 
@@ -299,8 +302,8 @@ static void seek_edge(struct web_request *q, struct instance *in, int64_t edge) 
     struct position *v = read_partitions(q, &n);
     if (!v || !are_assigned(q, in, v, n)) return;
     if (!n) {
-        v = in->positions.v;
-        n = in->positions.n;
+        v = in->consumer.positions.v;
+        n = in->consumer.positions.n;
     }
 
     for (int32_t i = 0; i < n; i++) v[i].offset = edge;
@@ -320,31 +323,33 @@ static bool is_about_membership(int16_t code) {
 
 /* A list names the last records that the client has dealt with, so the offsets after them are committed. */
 static int16_t commit_list(struct web_request *q, struct instance *in, struct position *v, int32_t n) {
-    struct committer who = instance_committer(in);
+    struct committer who = consumer_committer(&in->consumer);
     for (int32_t i = 0; i < n; i++) v[i].offset++;
     int16_t code = positions_commit_list(&q->admin, &who, v, n);
     for (int32_t i = 0; i < n && !code; i++) {
-        struct position *own = positions_find(in->positions.v, in->positions.n, v[i].topic, v[i].partition);
+        struct position *own =
+            positions_find(in->consumer.positions.v, in->consumer.positions.n, v[i].topic, v[i].partition);
         if (own) own->committed = v[i].offset;
     }
     return code;
 }
 
 static void commit(struct web_request *q, struct instance *in) {
-    struct committer who = instance_committer(in);
+    struct committer who = consumer_committer(&in->consumer);
     int32_t n;
     struct position *v = read_list(q, v2_body(q, "offsets", true), "offsets", WITH_OFFSET, &n);
     if (!v) return;
-    int16_t code = n < 0 ? positions_commit(&in->positions, &q->admin, &who) : commit_list(q, in, v, n);
+    int16_t code =
+        n < 0 ? positions_commit(&in->consumer.positions, &q->admin, &who) : commit_list(q, in, v, n);
     bool is_passing = code != KERR_UNKNOWN_TOPIC_OR_PARTITION && client_retriable(code);
     if (!code)
         strbuf_adds(&q->json.out, "[]");
-    else if ((is_passing || (is_about_membership(code) && in->member)) &&
+    else if ((is_passing || (is_about_membership(code) && in->consumer.member)) &&
              visit_again(q, is_passing ? FOR_BROKER : FOR_REBALANCE))
         return;
     else if (!is_about_membership(code))
         web_refuse_kafka(q, "commit", code, KSTR_NULL);
-    else if (in->member)
+    else if (in->consumer.member)
         web_refuse(q, 503, RETRIABLE, "the group is rebalancing; commit again");
     else
         refuse_state(q, "the group has members, so only they can commit; subscribe, or use another group");

@@ -12,7 +12,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"
-#include "client/consumer/assignor.h"
 #include "services/rest/v2/peers.h"
 
 enum {
@@ -55,10 +54,8 @@ static void release(void *owner) {
     bool is_last = !--in->holders;
     mutex_unlock(&in->all->lock);
     if (!is_last) return;
-    fetcher_free(&in->fetcher);
+    consumer_close(&in->consumer);
     login_release(in->login);
-    arena_free(&in->positions.memory);
-    free(in->member_id);
     free(in);
 }
 
@@ -90,7 +87,6 @@ int instance_add(struct instances *all, struct web_user *user, const char *group
         *in = (struct instance){.all = all,
                                 .o = *o,
                                 .login = login_hold(v2_login(all->o.users, user)),
-                                .generation = -1,
                                 .holders = 2,
                                 .visitors = 1,
                                 .is_new = true,
@@ -98,8 +94,7 @@ int instance_add(struct instances *all, struct web_user *user, const char *group
         memcpy(in->key, key, n);
         in->group = in->key + strlen(in->key) + 1;
         in->name = in->group + strlen(in->group) + 1;
-        arena_init(&in->positions.memory, LIST_MAX);
-        in->positions.memory.meter = &all->bytes;
+        consumer_init(&in->consumer, in->group, LIST_MAX, &all->bytes);
         hashmap_put(&all->by_key, in->key, n, in);
         all->needed_ms = clock_mono_ms();
         if (!all->is_ticking) all->is_ticking = waiting_add(all->o.waiting, &all->waiter, &(struct wait){0});
@@ -170,9 +165,9 @@ int instance_take(struct instance *in, struct web_user *user, struct admin *a) {
     if (!web_user_same_password(user, in->login.user)) {
         login_release(in->login);
         in->login = login_hold(v2_login(in->all->o.users, user));
-        if (in->member) member_set_login(in->member, in->login);
+        if (in->consumer.member) member_set_login(in->consumer.member, in->login);
     }
-    instance_follow_member(in, a);
+    consumer_follow_member(&in->consumer, &a->arena);
     return 0;
 }
 
@@ -192,42 +187,9 @@ void instance_end_reading(struct instance *in) { change(in, &in->is_read, false)
 
 /* ---- its group ---- */
 
-static bool adopt(struct instance *in, const struct member_view *view, struct arena *a) {
-    struct consumer_protocol_assignment got;
-    size_t room = 1;
-    int32_t n = 0;
-    if (!view->id || !assignment_decode(a, view->assignment, &got)) return false;
-    for (int32_t t = 0; t < got.assigned_partitions_n; t++)
-        room += (size_t)got.assigned_partitions[t].partitions_n;
-    struct position *v = arena_calloc(a, room, sizeof *v);
-    for (int32_t t = 0; v && t < got.assigned_partitions_n; t++)
-        for (int32_t i = 0; i < got.assigned_partitions[t].partitions_n; i++)
-            v[n++] =
-                (struct position){got.assigned_partitions[t].topic, got.assigned_partitions[t].partitions[i]};
-    if (!v || !positions_assign(&in->positions, v, n, view->is_continued)) return false;
-    free(in->member_id);
-    in->member_id = xstrdup(view->generation < 0 ? "" : view->id);
-    in->generation = view->generation;
-    in->serial = view->serial;
-    return true;
-}
-
-void instance_follow_member(struct instance *in, struct admin *a) {
-    struct member_view view = {.serial = in->serial, .is_stable = true};
-    if (in->member) member_look(in->member, in->serial, &a->arena, &view);
-    if (view.serial != in->serial && !adopt(in, &view, &a->arena))
-        view.error = KERR_INCONSISTENT_GROUP_PROTOCOL;
-    in->may_read = view.is_stable && view.serial == in->serial;
-    in->error = view.error;
-}
-
-struct committer instance_committer(const struct instance *in) {
-    return (struct committer){in->group, in->member_id ? in->member_id : "", in->generation};
-}
-
 void instance_auto_commit(struct instance *in, struct admin *a) {
-    struct committer who = instance_committer(in);
-    int16_t code = in->o.auto_commit ? positions_commit(&in->positions, a, &who) : 0;
+    struct committer who = consumer_committer(&in->consumer);
+    int16_t code = in->o.auto_commit ? positions_commit(&in->consumer.positions, a, &who) : 0;
     if (code) LOG_LIMITED(LOG_INFO, "web", "cannot commit for the group %s: %s", in->group, kerr_name(code));
     in->commit_at_ms = clock_mono_ms() + COMMIT_MS;
 }
@@ -237,8 +199,8 @@ static bool on_revoke(void *owner, struct member *m, struct admin *a) {
     struct instance *in = owner;
     int err = take(in);
     if (err) return err != OE_AGAIN;
-    if (in->member == m) {
-        instance_follow_member(in, a);
+    if (in->consumer.member == m) {
+        consumer_follow_member(&in->consumer, &a->arena);
         instance_auto_commit(in, a);
     }
     instance_put(in);
@@ -247,13 +209,8 @@ static bool on_revoke(void *owner, struct member *m, struct admin *a) {
 
 void instance_unsubscribe(struct instance *in, struct admin *a) {
     if (a) instance_auto_commit(in, a);
-    if (in->member) member_leave(in->member, a);
-    positions_assign(&in->positions, NULL, 0, false);
-    free(in->member_id);
-    in->member = NULL;
-    in->member_id = NULL;
-    in->generation = -1;
-    in->serial = in->wish = 0;
+    consumer_leave(&in->consumer, a);
+    in->wish = 0;
     in->reads = READS_NOTHING;
 }
 
@@ -264,27 +221,28 @@ bool instance_subscribe(struct instance *in, struct admin *a, const struct kstr 
     mutex_lock(&all->lock);
     in->holders++;
     mutex_unlock(&all->lock);
-    in->member = member_begin(&(struct member_options){.workers = all->o.workers,
-                                                       .waiting = all->o.waiting,
-                                                       .login = in->login,
-                                                       .log_area = "web",
-                                                       .group = in->group,
-                                                       .client_id = in->name,
-                                                       .protocol_type = "consumer",
-                                                       .topics = topics,
-                                                       .topics_n = n,
-                                                       .pattern = pattern,
-                                                       .session_ms = (int32_t)all->o.settings->session_ms,
-                                                       .refresh_ms = (int32_t)in->o.refresh_ms,
-                                                       .meter = &all->bytes,
-                                                       .revoke = on_revoke,
-                                                       .ended = release,
-                                                       .owner = in});
-    if (in->member)
+    in->consumer.member =
+        member_begin(&(struct member_options){.workers = all->o.workers,
+                                              .waiting = all->o.waiting,
+                                              .login = in->login,
+                                              .log_area = "web",
+                                              .group = in->group,
+                                              .client_id = in->name,
+                                              .protocol_type = "consumer",
+                                              .topics = topics,
+                                              .topics_n = n,
+                                              .pattern = pattern,
+                                              .session_ms = (int32_t)all->o.settings->session_ms,
+                                              .refresh_ms = (int32_t)in->o.refresh_ms,
+                                              .meter = &all->bytes,
+                                              .revoke = on_revoke,
+                                              .ended = release,
+                                              .owner = in});
+    if (in->consumer.member)
         in->reads = pattern ? READS_PATTERN : READS_TOPICS;
     else
         release(in);
-    return in->member != NULL;
+    return in->consumer.member != NULL;
 }
 
 void instance_delete(struct instance *in, struct admin *a) {
@@ -319,7 +277,7 @@ static void end_unused(struct instances *all, int64_t before_ms, int64_t until_m
         int64_t left = until_ms - clock_mono_ms();
         login_borrow(in->login, &a);
         if (left < a.timeout_ms) a.timeout_ms = (int)left;
-        instance_follow_member(in, &a);
+        consumer_follow_member(&in->consumer, &a.arena);
         instance_unsubscribe(in, left > 0 ? &a : NULL);
         login_return(in->login, &a);
     }

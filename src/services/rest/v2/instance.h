@@ -9,9 +9,7 @@
 #include "services/host/settings.h"
 #include "services/rest/serde.h"
 #include "services/rest/v2/login.h"
-#include "client/consumer/fetcher.h"
-#include "client/consumer/member.h"
-#include "client/consumer/positions.h"
+#include "client/consumer/consumer.h"
 
 struct web_peers;
 struct instances;
@@ -35,17 +33,9 @@ struct instance {
     /* of the one who has taken it */
     struct login login;
     enum reading reads;
-    uint64_t wish; /* a digest of its subscription */
-    struct member *member;
-    uint64_t serial; /* of the member's assignment that `positions` has */
-    char *member_id;
-    int32_t generation;
-    bool may_read; /* false during a rebalance */
-    int16_t error; /* the member's */
-    struct positions positions;
+    uint64_t wish;            /* a digest of its subscription */
+    struct consumer consumer; /* but its fetcher is of the request that reads */
     int64_t commit_at_ms;
-
-    struct fetcher fetcher; /* of the request that reads */
 
     /* private */
     int holders, visitors;
@@ -100,8 +90,6 @@ void instance_end_reading(struct instance *in);
 
 /* ---- when it is taken ---- */
 
-void instance_follow_member(struct instance *in, struct admin *a);
-struct committer instance_committer(const struct instance *in);
 /* Commits its positions, if it does so by itself. A failure only means that records are read again. */
 void instance_auto_commit(struct instance *in, struct admin *a);
 /* topics: sorted; or a pattern, which it takes over. false: no memory. */

@@ -116,8 +116,8 @@ static void add_damage(struct fetcher_poll *fetch, const struct position *at, in
 static void go_round(struct web_request *q);
 
 static const struct position *without_offset(const struct instance *in) {
-    for (int32_t i = 0; i < in->positions.n; i++)
-        if (in->positions.v[i].offset == OFFSET_NONE) return &in->positions.v[i];
+    for (int32_t i = 0; i < in->consumer.positions.n; i++)
+        if (in->consumer.positions.v[i].offset == OFFSET_NONE) return &in->consumer.positions.v[i];
     return NULL;
 }
 
@@ -144,7 +144,7 @@ static void finish(struct poll *p, struct visit *v) {
 }
 
 static void pause_on_sources(struct poll *p, struct visit *v, int64_t ms) {
-    int n = fetcher_sockets(&p->in->fetcher, p->fds, SOURCES_MAX);
+    int n = fetcher_sockets(&p->in->consumer.fetcher, p->fds, SOURCES_MAX);
     if (!p->records) visit_put(v);
     web_pause(p->q, go_round, &(struct wait){ms, p->fds, n});
 }
@@ -173,7 +173,7 @@ static void read_sources(struct poll *p, struct visit *v) {
     struct instance *in = p->in;
     bool is_known = fetcher_look_up(&p->fetch, !p->records);
     fetcher_receive(&p->fetch);
-    if (!p->records) positions_settle(&in->positions, true); /* past markers and aborted records */
+    if (!p->records) positions_settle(&in->consumer.positions, true); /* past markers and aborted records */
 
     int64_t now = clock_mono_ms(), left = p->until_ms - now;
     bool has_enough = p->records && p->bytes >= in->o.min_bytes;
@@ -194,7 +194,8 @@ static void go_round(struct web_request *q) {
     struct visit *v = q->state;
     struct poll *p = v->state;
     struct instance *in = p->in;
-    if (!p->is_reading && (p->is_reading = instance_begin_reading(in))) fetcher_begin_poll(&in->fetcher);
+    if (!p->is_reading && (p->is_reading = instance_begin_reading(in)))
+        consumer_begin_poll(&in->consumer, &p->fetch);
     int err = p->is_reading ? visit_take(q) : OE_AGAIN;
     if (err == OE_AGAIN) idle(p, v);
     if (err) return;
@@ -203,8 +204,8 @@ static void go_round(struct web_request *q) {
                    "Illegal state: Consumer is not subscribed to any topics or assigned any partitions");
         return;
     }
-    p->fetch.error = in->error;
-    if (!in->may_read || p->fetch.error) {
+    p->fetch.error = in->consumer.error;
+    if (!in->consumer.may_read || p->fetch.error) {
         idle(p, v);
         return;
     }
@@ -215,7 +216,7 @@ static void go_round(struct web_request *q) {
 static void end(struct web_request *q, struct visit *v) {
     struct poll *p = v->state;
     if (v->is_taken && p->records)
-        positions_settle(&p->in->positions,
+        positions_settle(&p->in->consumer.positions,
                          q->status == 200 && (q->forwarded_by ? forward_has_receipt(q) : q->is_delivered));
     if (p->is_reading) instance_end_reading(p->in);
     decoding_free(&p->decoding);
@@ -242,11 +243,8 @@ void v2_records(struct web_request *q) {
     p->in = v->instance;
     p->until_ms = v->began_ms + (timeout < POLL_MAX_MS ? timeout : POLL_MAX_MS);
     p->max_bytes = max_bytes > 0 ? max_bytes : INT64_MAX;
-    p->fetch = (struct fetcher_poll){.fetcher = &p->in->fetcher,
-                                     .positions = &p->in->positions,
-                                     .admin = &q->admin,
+    p->fetch = (struct fetcher_poll){.admin = &q->admin,
                                      .login = &p->in->login,
-                                     .group = p->in->group,
                                      .client_id = p->in->name,
                                      .reset = o->reset,
                                      .read_committed = o->read_committed,

@@ -1,0 +1,60 @@
+/* A consumer: its member says which partitions it reads, its positions how far it has come, and its fetcher
+ * gets the records. A thread that may block calls consumer_poll. One that must not, such as a REST request,
+ * goes round by itself, as client/consumer/fetcher.h says. One owner at a time.
+ *
+ * To handle each record exactly once, read with read_committed, and repeat:
+ *
+ *   producer_begin -> consumer_poll and producer_write, any number of times
+ *                  -> consumer_commit_in_transaction -> producer_commit
+ *
+ * After an error before producer_commit, call producer_abort and consumer_rewind. */
+#ifndef OTTLA_CLIENT_CONSUMER_CONSUMER_H
+#define OTTLA_CLIENT_CONSUMER_CONSUMER_H
+
+#include "client/consumer/fetcher.h"
+#include "client/consumer/member.h"
+
+struct producer;
+
+struct consumer {
+    const char *group;     /* borrowed */
+    struct member *member; /* the owner sets it, from member_begin; NULL: the owner assigns the partitions */
+    struct positions positions;
+    struct fetcher fetcher;
+
+    /* as of the last consumer_follow_member */
+    uint64_t serial; /* of the member's assignment that `positions` has */
+    char *member_id;
+    int32_t generation;
+    bool may_read; /* false during a rebalance */
+    int16_t error; /* the member's */
+};
+
+/* list_bytes: the most that its list of partitions may take. meter: of that memory; may be NULL. */
+void consumer_init(struct consumer *c, const char *group, size_t list_bytes, _Atomic int64_t *meter);
+/* Leaves the group as member_leave does, and gives up all partitions. Commits nothing. */
+void consumer_leave(struct consumer *c, struct admin *a);
+/* After consumer_leave, if it has had a member. */
+void consumer_close(struct consumer *c);
+
+/* Takes over the member's newest assignment. The arena is for temporary use. */
+void consumer_follow_member(struct consumer *c, struct arena *arena);
+/* Borrows from the consumer, until it follows its member again. */
+struct committer consumer_committer(const struct consumer *c);
+/* Before a poll's first round. Sets the poll's `fetcher`, `positions` and `group`. */
+void consumer_begin_poll(struct consumer *c, struct fetcher_poll *poll);
+
+/* A whole poll: waits up to timeout_ms for records, gives them to poll->add_record, and moves the positions
+ * past them. poll->reset is OFFSET_EARLIEST or OFFSET_LATEST. Returns 0, also without records, or Kafka's
+ * error code:
+ *   KERR_REBALANCE_IN_PROGRESS  The assignment has changed, so another member may be given the records of
+ *                               earlier polls that are not committed. The next poll goes on.
+ *   KERR_OFFSET_OUT_OF_RANGE    Records have been deleted before they were read, or a former leader that is
+ *                               cut off lacks them. The position stays: poll again, or seek. */
+int16_t consumer_poll(struct consumer *c, struct fetcher_poll *poll, struct waiting *waiting, int timeout_ms);
+/* Makes the positions that have moved a part of the open transaction. As producer_commit_offsets. */
+int16_t consumer_commit_in_transaction(struct consumer *c, struct producer *producer);
+/* The next poll begins at the group's committed offsets. */
+void consumer_rewind(struct consumer *c);
+
+#endif
