@@ -58,8 +58,9 @@ struct client {
     int32_t controller;  /* -1: not known */
     int32_t coordinator; /* of coordinator_for; -1: not known */
     char *coordinator_for;
-    enum client_target coordinator_kind;
+    enum client_target coordinator_kind; /* CLIENT_ANY: the next call looks it up again */
     int16_t last_version;
+    uint64_t unanswered; /* requests */
     char why[CLIENT_WHY_MAX];
     int16_t refusal;
     struct client_attachment attachment;
@@ -143,6 +144,7 @@ struct client_attachment *client_attachment(struct client *c) {
     return &c->attachment;
 }
 const char *client_why(const struct client *c) { return c->why; }
+uint64_t client_unanswered(const struct client *c) { return c->unanswered; }
 bool client_is_reached(const struct client *c) { return c->is_reached; }
 int16_t client_refusal(const struct client *c) { return c->refusal; }
 
@@ -271,6 +273,7 @@ static int exchange(struct client *c, struct client_connection *k, const struct 
         c->last_version = (int16_t)version;
         err = client_exchange(k, call->key, (int16_t)version, call->request, call->response, call->arena,
                               deadline);
+        if (err == OE_CLOSED || err == OE_TIMEOUT) c->unanswered++;
     }
     if (err == OE_UNSUPPORTED && c->options.controllers) /* KafkaAdminClient's words */
         snprintf(
@@ -497,11 +500,15 @@ struct client_connection *client_node_connection(struct client *c, int32_t id) {
 
 void client_forget_addresses(struct client *c) { c->is_stale = true; }
 
+static bool has_coordinator(const struct client_call *call) {
+    return call->target == CLIENT_GROUP || call->target == CLIENT_TRANSACTION;
+}
+
 /* After an error: forgets what must be looked up again. */
 static void forget(struct client *c, const struct client_call *call, int err) {
     c->controller = -1;
     if (err) c->is_stale = true;
-    if (call->target == CLIENT_GROUP || call->target == CLIENT_TRANSACTION) c->coordinator = -1;
+    if (has_coordinator(call)) c->coordinator = -1;
 }
 
 static bool worth_another(int err) { return err == OE_CLOSED || err == OE_TIMEOUT || err == OE_AGAIN; }
@@ -514,13 +521,18 @@ int client_do(struct client *c, const struct client_call *call) {
         struct client_connection *k;
         bool had_connection = client_connection_is_open(&c->first);
         int err = choose(c, call, deadline, &k);
-        /* none of them answers */
-        if (err && !had_connection && !client_connection_is_open(&c->first)) return err;
+        bool is_unreachable = err && !had_connection && !client_connection_is_open(&c->first);
         if (!err) err = exchange(c, k, call, deadline);
+
+        /* A silent coordinator uses up a whole call, so the next one must not begin with it. */
+        if (err && has_coordinator(call)) c->coordinator_kind = CLIENT_ANY;
+        if (is_unreachable) return err;
+
         int16_t code = !err && call->error ? call->error(call->response) : 0;
         if (!err && (!code || !client_retriable(code))) return 0;
         if (err && !worth_another(err)) return err;
         if (clock_mono_ms() + pause >= deadline) return err; /* 0: the response with its error */
+
         forget(c, call, err);
         clock_sleep_ms(pause);
     }

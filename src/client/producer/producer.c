@@ -164,8 +164,13 @@ static int16_t call_coordinator(struct producer *p, struct client_call call) {
         call.name = p->options.transactional_id;
     }
 
+    uint64_t unanswered = client_unanswered(p->client);
     int16_t code = call_cluster(p, &call);
     arena_free(&arena);
+
+    /* Requests do not name their transaction, so one that arrives late would act on the next: a commit would
+     * commit a part of it (KIP-890). A new epoch keeps it out. */
+    if (client_unanswered(p->client) != unanswered) p->needs_id = true;
     return code;
 }
 
@@ -261,9 +266,9 @@ int16_t producer_add_to_transaction(struct producer *p, struct producer_topic *t
                                                             .request = &request,
                                                             .response = &response,
                                                             .error = add_partitions_error});
+    if (!code || client_retriable(code)) p->may_have_begun = true;
     if (code) return code;
 
-    p->has_added_partitions = true;
     for (int32_t i = 0; i < n; i++) topic->partitions.at[partitions[i]].is_in_transaction = true;
     return 0;
 }
@@ -281,7 +286,7 @@ static int16_t add_group_to_transaction(struct producer *p, const char *group) {
                                                             .request = &request,
                                                             .response = &response,
                                                             .error = add_offsets_error});
-    if (!code) p->has_added_partitions = true;
+    if (!code || client_retriable(code)) p->may_have_begun = true;
     return code;
 }
 
@@ -346,19 +351,21 @@ static int16_t end_transaction(struct producer *p, bool commits) {
     struct end_txn_response response;
 
     p->transaction = TRANSACTION_ENDING;
-    if (p->has_added_partitions) {
+    if (p->may_have_begun) {
         int16_t code = call_coordinator(p, (struct client_call){.key = API_END_TXN,
                                                                 .at_most = END_TXN_WITHOUT_EPOCH_CHANGE,
                                                                 .request = &request,
                                                                 .response = &response,
                                                                 .error = end_error});
-        if (code) return code;
+        /* The request that failed may have been the first, and never have reached the coordinator. */
+        bool has_not_begun = code == KERR_INVALID_TXN_STATE && p->transaction_error;
+        if (code && !has_not_begun) return code;
     }
 
     /* A failed batch may still be on its way. A new epoch keeps it out of the next transaction. */
     if (p->transaction_error) p->needs_id = true;
     p->transaction = TRANSACTION_NONE;
-    p->has_added_partitions = false;
+    p->may_have_begun = false;
     p->transaction_error = 0;
     vec_each (topic, &p->topics) {
         vec_each (partition, &topic->partitions) partition->is_in_transaction = false;

@@ -37,7 +37,7 @@ struct producer {
     int64_t ask_id_ms; /* monotonic; until then it writes without one */
 
     enum { TRANSACTION_NONE, TRANSACTION_OPEN, TRANSACTION_ENDING } transaction;
-    bool has_added_partitions; /* so the coordinator may know of the transaction */
+    bool may_have_begun;       /* at the coordinator, which must then be told of its end */
     int16_t transaction_error; /* of its first record or offset that has failed */
 };
 
