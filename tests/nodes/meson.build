@@ -16,5 +16,8 @@ if get_option('b_sanitize') != 'thread'
   endif
   test('nodes-several', ottla, args: ['sim', '--nodes', '1', '--seeds', '60', '--seconds', '30', '--clusters', '3', '--quiet'], suite: 'sim',
     timeout: 600)
+  client_sim = executable('client_sim', 'client/faults.c', 'client/stories.c', 'client/world.c', generated, include_directories: inc,
+    link_with: libottla, dependencies: deps)
+  test('client', client_sim, suite: 'sim', timeout: 600)
   test('nodes-replay', find_program('replay.py'), args: [ottla], suite: 'sim', timeout: 300)
 endif

@@ -1,0 +1,152 @@
+/* Each story has one fault at a moment that random faults seldom hit. */
+#include "api/update_features.h"
+#include "world.h"
+
+enum { TRANSACTION_MS = 60000, RECORDS = 12 };
+
+static struct producer *create_producer(struct client *client, const char *transactional_id) {
+    return producer_create(client, &(struct producer_options){transactional_id, TRANSACTION_MS});
+}
+
+static void check_topic(struct world *w, const struct ledger *ledger) {
+    struct admin a = world_admin(w);
+    reading_check(&(struct reading){ledger->topic}, &a, ledger);
+}
+
+/* Begins a transaction, and writes in it. Returns the number of its first record. */
+static int open_transaction(struct ledger *ledger, struct producer *p) {
+    int first = ledger->entries.n;
+    int16_t code;
+    for (int tries = 0; client_retriable(code = producer_begin(p)) && tries < 10; tries++) continue;
+    expect_code(code, 0, "beginning");
+    expect_code(ledger_write(ledger, p, RECORDS, -1, SETTLE_MS), 0, "a write");
+    return first;
+}
+
+static void commit_transaction(struct ledger *ledger, struct producer *p) {
+    open_transaction(ledger, p);
+    expect_code(producer_commit(p), 0, "a commit");
+}
+
+static void an_unknown_host_is_not_waited_for(struct world *w) {
+    struct ledger ledger = {"t"};
+    struct producer *p = create_producer(world_client(w), NULL);
+    world_create_topic(w, "t");
+
+    int64_t began = clock_mono_ms();
+    expect_code(ledger_write(&ledger, p, RECORDS, -1, SETTLE_MS), KERR_NETWORK_EXCEPTION, "the write");
+    if (clock_mono_ms() - began > CALL_MS)
+        fail("it has tried for %lld ms", (long long)(clock_mono_ms() - began));
+}
+
+static void a_stale_connection_is_opened_again_without_time_to_retry(struct world *w) {
+    struct ledger ledger = {"t"};
+    struct producer *p = create_producer(world_client(w), NULL);
+    world_create_topic(w, "t");
+    expect_code(ledger_write(&ledger, p, 1, -1, 0), 0, "the first write");
+
+    member_stop(&w->cluster.members[0]);
+    member_start(&w->cluster.members[0]);
+    world_await_sync(w);
+    clock_sleep_ms(CALL_MS); /* until it leads again */
+    expect_code(ledger_write(&ledger, p, 1, -1, 0), 0, "the write on a connection that is closed");
+    check_topic(w, &ledger);
+}
+
+/* The commit times out, and its retry succeeds. TCP delivers the first one during the next transaction. */
+static void a_late_commit_does_not_end_the_next_transaction(struct world *w) {
+    struct sim_host *node = w->cluster.members[0].host;
+    struct ledger ledger = {"t"};
+    struct producer *p = create_producer(world_client(w), "x");
+    world_create_topic(w, "t");
+
+    open_transaction(&ledger, p);
+    sim_net_block(w->host, node, true);
+    expect_code(producer_commit(p), KERR_NETWORK_EXCEPTION, "the commit that is held up");
+    sim_net_heal(w->sim);
+    expect_code(producer_commit(p), 0, "its retry");
+
+    int first = open_transaction(&ledger, p);
+    clock_sleep_ms(5 * CALL_MS);
+    int16_t code = producer_abort(p);
+    ledger_end_transaction(&ledger, first, FATE_ABSENT);
+    check_topic(w, &ledger);
+    expect_code(code, 0, "the abort");
+}
+
+/* As before Kafka 4.0: a producer that asks for a new epoch during its own transaction is fenced. */
+static void downgrade_transactions(struct world *w) {
+    enum { SAFE_DOWNGRADE = 2 };
+    struct update_features_request_feature_update_key update = {
+        .feature = KSTR("transaction.version"), .max_version_level = 1, .upgrade_type = SAFE_DOWNGRADE};
+    struct update_features_request request = {
+        .timeout_ms = CALL_MS, .feature_updates = &update, .feature_updates_n = 1};
+    struct update_features_response response;
+    struct admin a = world_admin(w);
+
+    if (admin_ask(&a, API_UPDATE_FEATURES, &request, &response)) fail("%s", client_why(a.client));
+    expect_code(response.error_code, 0, "the downgrade");
+}
+
+/* is_begun: the coordinator gets AddPartitionsToTxn, and only its answer is lost. */
+static void abort_after_lost_beginning(struct world *w, bool is_begun) {
+    struct sim_host *node = w->cluster.members[0].host;
+    struct ledger ledger = {"t"};
+    struct producer *p = create_producer(world_client(w), "x");
+    downgrade_transactions(w);
+    world_create_topic(w, "t");
+    commit_transaction(&ledger, p);
+    clock_sleep_ms(CALL_MS); /* for its markers */
+
+    int first = ledger.entries.n;
+    expect_code(producer_begin(p), 0, "beginning");
+    sim_net_block(is_begun ? node : w->host, is_begun ? w->host : node, true);
+    expect_code(ledger_write(&ledger, p, RECORDS, -1, 0), KERR_NETWORK_EXCEPTION, "the write");
+    sim_net_heal(w->sim);
+    expect_code(producer_abort(p), 0, "the abort");
+    ledger_end_transaction(&ledger, first, FATE_ABSENT);
+
+    commit_transaction(&ledger, p);
+    check_topic(w, &ledger);
+}
+
+static void a_transaction_that_has_begun_unnoticed_is_aborted(struct world *w) {
+    abort_after_lost_beginning(w, true);
+}
+
+static void a_transaction_that_the_coordinator_does_not_know_is_aborted(struct world *w) {
+    abort_after_lost_beginning(w, false);
+}
+
+/* A machine without power refuses nothing, so each call spends all of its time on one attempt. */
+static void a_silent_coordinator_is_left(struct world *w) {
+    struct ledger ledger = {"t"};
+    struct client *client = world_client(w);
+    struct producer *p = create_producer(client, "x");
+    world_create_topic(w, "t");
+
+    open_transaction(&ledger, p);
+    world_await_sync(w);
+    member_cut(&w->cluster.members[client_coordinator(client) - 1]);
+
+    int16_t code;
+    for (int64_t until = clock_mono_ms() + TRANSACTION_MS / 2;
+         client_retriable(code = producer_commit(p)) && clock_mono_ms() < until;)
+        continue;
+    expect_code(code, 0, "the commit");
+    check_topic(w, &ledger);
+}
+
+#define STORY(play, ...)                                                                                     \
+    { #play, play, __VA_ARGS__ }
+
+const struct story stories[] = {
+    {"faults", play_faults, 3, 6, "group.min.session.timeout.ms=1000"},
+    STORY(an_unknown_host_is_not_waited_for, 1, 1, "advertised.listeners=PLAINTEXT://nowhere:9092"),
+    STORY(a_stale_connection_is_opened_again_without_time_to_retry, 1, 1),
+    STORY(a_late_commit_does_not_end_the_next_transaction, 1, 1),
+    STORY(a_transaction_that_has_begun_unnoticed_is_aborted, 1, 1),
+    STORY(a_transaction_that_the_coordinator_does_not_know_is_aborted, 1, 1),
+    STORY(a_silent_coordinator_is_left, 3, 1),
+    {0},
+};
