@@ -80,12 +80,12 @@ struct producer_offsets {
 /* The first one fences earlier producers with the same transactional id, and aborts what they left open. */
 int16_t producer_begin(struct producer *p);
 /* The group's offsets take effect if the transaction commits. The group refuses those of a member that has
- * missed a rebalance (KIP-447; Kafka 2.5). At most once in a transaction, because a request that has timed out
- * may still arrive, and would overwrite later offsets. */
+ * missed a rebalance (KIP-447; Kafka 2.5). At most once in a transaction, because a request that has timed
+ * out may still arrive, and would overwrite later offsets. */
 int16_t producer_commit_offsets(struct producer *p, const struct producer_offsets *offsets);
-/* If a record or an offset of the transaction has failed, this returns its error, and the caller must abort. After a
- * retriable error of the commit itself the outcome is not known: commit again. After KERR_PRODUCER_FENCED or
- * KERR_INVALID_PRODUCER_EPOCH the producer is of no more use. */
+/* If a record or an offset of the transaction has failed, this returns its error, and the caller must abort.
+ * After a retriable error of the commit itself the outcome is not known: commit again. After
+ * KERR_PRODUCER_FENCED or KERR_INVALID_PRODUCER_EPOCH the producer is of no more use. */
 int16_t producer_commit(struct producer *p);
 int16_t producer_abort(struct producer *p);
 
