@@ -36,6 +36,11 @@ void hashmap_free(struct hashmap *m) {
     *m = (struct hashmap){.seed = m->seed};
 }
 
+void hashmap_free_with_values(struct hashmap *m) {
+    hashmap_each (void, value, m) free(value);
+    hashmap_free(m);
+}
+
 static size_t find_slot(const struct hashmap *m, const void *key, size_t n, uint32_t hash) {
     size_t i = hash & (m->cap - 1);
     for (;; i = (i + 1) & (m->cap - 1)) {

@@ -34,4 +34,19 @@ struct hashmap_entry *hashmap_next(const struct hashmap *m, size_t *at);
 /* The 64-bit hash function, for other users. */
 uint64_t hash_bytes(const void *key, size_t n, uint64_t seed);
 
+/* Frees each value with free(), then the map. */
+void hashmap_free_with_values(struct hashmap *m);
+
+/* As hashmap_next, but returns the entry's value. */
+static inline void *hashmap_next_value(const struct hashmap *m, size_t *at) {
+    struct hashmap_entry *e = hashmap_next(m, at);
+    return e ? e->value : NULL;
+}
+
+/* A loop in which `T *item` is each value in turn. Its body must not add or remove entries. The outer loop
+ * runs once: it only declares the position. */
+#define hashmap_each(T, item, m)                                                                             \
+    for (size_t item##_at = 0, item##_once = 1; item##_once; item##_once = 0)                                \
+        for (T * item; (item = hashmap_next_value(m, &item##_at));)
+
 #endif

@@ -53,8 +53,7 @@ void connections_free(struct connections *c) {
         free(l->rate);
         free(l);
     }
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&c->addresses, &i));) address_free(e->value);
+    hashmap_each (struct address, address, &c->addresses) address_free(address);
     hashmap_free(&c->addresses);
     free(c->all);
     free(c);
@@ -76,13 +75,10 @@ void connections_limit_listener(struct connection_source *l, int32_t limit) { l-
 
 /* Removes addresses without a limit of their own that were last used before that. */
 static void remove_addresses(struct connections *c, int64_t before) {
-    struct hashmap_entry *e;
     size_t n = 0;
     struct address **gone = xcalloc(c->addresses.count + 1, sizeof(struct address *));
-    for (size_t i = 0; (e = hashmap_next(&c->addresses, &i));) {
-        struct address *a = e->value;
+    hashmap_each (struct address, a, &c->addresses)
         if (!a->own && a->used_ms < before) gone[n++] = a;
-    }
     for (size_t i = 0; i < n; i++) {
         hashmap_del(&c->addresses, gone[i]->name, strlen(gone[i]->name));
         address_free(gone[i]);
@@ -91,9 +87,8 @@ static void remove_addresses(struct connections *c, int64_t before) {
 }
 
 void connections_forget_addresses(struct connections *c) {
-    struct hashmap_entry *e;
     c->address_limit = CONNECTION_RATE_UNLIMITED;
-    for (size_t i = 0; (e = hashmap_next(&c->addresses, &i));) ((struct address *)e->value)->own = false;
+    hashmap_each (struct address, address, &c->addresses) address->own = false;
 }
 
 static struct address *address_of(struct connections *c, const char *name) {

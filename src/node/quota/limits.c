@@ -39,9 +39,7 @@ struct limits *limits_new(uint64_t seed) {
 
 void limits_free(struct limits *l) {
     if (!l) return;
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&l->entries, &i));) free(e->value);
-    hashmap_free(&l->entries);
+    hashmap_free_with_values(&l->entries);
     free(l);
 }
 

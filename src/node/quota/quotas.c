@@ -64,8 +64,7 @@ void meter_unref(struct meter *m) {
 void quotas_free(struct quotas *q) {
     struct quotas_own *own = q->own;
     if (!own) return;
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&own->meters, &i));) meter_unref(e->value);
+    hashmap_each (struct meter, meter, &own->meters) meter_unref(meter);
     for (int t = 0; t < QUOTA_TYPES; t++) meter_unref(own->crowd[t]);
     hashmap_free(&own->meters);
     limits_free(own->limits);
@@ -123,11 +122,9 @@ static void forget(struct quotas_own *own, struct meter *m) {
 
 /* Forgets those that were last used before their time. A bucket is full after a window, too. */
 static void forget_idle(struct quotas_own *own, int64_t now, bool crowded) {
-    struct hashmap_entry *e;
     size_t n = 0, room = own->meters.count;
     struct meter **idle = xcalloc(room + 1, sizeof(struct meter *));
-    for (size_t i = 0; (e = hashmap_next(&own->meters, &i));) {
-        struct meter *m = e->value;
+    hashmap_each (struct meter, m, &own->meters) {
         int64_t limit = crowded ? window_ms(m->window) + TOUCH_MS : METER_IDLE_MS;
         if (now - atomic_load(&m->used_ms) > limit) idle[n++] = m;
     }
@@ -196,9 +193,7 @@ void quotas_apply(struct quotas *q, struct limits *limits) {
     mutex_lock(&own->lock);
     struct limits *before = own->limits;
     own->limits = limits;
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&own->meters, &i));) {
-        struct meter *m = e->value;
+    hashmap_each (struct meter, m, &own->meters) {
         struct limit_found f =
             limits_find(limits, m->type, named(m->user, m->user_len), named(m->client, m->client_len));
         atomic_store(&m->limit, f.limit);
@@ -277,9 +272,7 @@ void quotas_each(struct quotas *q, int64_t now, void (*see)(void *arg, const str
                  void *arg) {
     mutex_lock(&q->own->lock);
     sweep(q->own, now);
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&q->own->meters, &i));) {
-        struct meter *m = e->value;
+    hashmap_each (struct meter, m, &q->own->meters) {
         struct rate_total t = total_of(m, now);
         double per_second = rate_per_second(&t, m->window, now);
         see(arg, &(struct meter_view){.type = m->type,

@@ -239,9 +239,7 @@ static void destroy_fetcher(struct fetcher *fetcher) {
     }
     fetcher->links = NULL;
 
-    struct hashmap_entry *entry;
-    for (size_t i = 0; (entry = hashmap_next(&fetcher->follows, &i));) {
-        struct follow *f = entry->value;
+    hashmap_each (struct follow, f, &fetcher->follows) {
         f->link = NULL;
         release_follow(f);
     }

@@ -150,14 +150,12 @@ static void add_partition(struct link *l, struct follow *f, struct fetch_request
 }
 
 static void add_gone(struct link *l) {
-    struct hashmap_entry *e;
     struct fetch_request *r = &l->fetch;
     size_t n = l->gone.count;
     if (!n) return;
     r->forgotten_topics_data = arena_calloc(&l->arena, n, sizeof *r->forgotten_topics_data);
     int32_t *partitions = arena_calloc(&l->arena, n, sizeof *partitions);
-    for (size_t i = 0; (e = hashmap_next(&l->gone, &i));) {
-        const struct forgotten *g = e->value;
+    hashmap_each (const struct forgotten, g, &l->gone) {
         struct fetch_request_forgotten_topic *t = &r->forgotten_topics_data[r->forgotten_topics_data_n++];
         fetch_request_forgotten_topic_init(t);
         t->topic_id = g->key.topic;

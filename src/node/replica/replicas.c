@@ -472,15 +472,12 @@ struct replica *replicas_get(struct replicas *rs, const char *name, size_t len, 
 }
 
 struct replica **replicas_all(struct replicas *rs, size_t *n) {
-    struct hashmap_entry *e;
     size_t room = 1;
     rwlock_read(&rs->lock);
-    for (size_t i = 0; (e = hashmap_next(&rs->by_id, &i));)
-        room += (size_t)((struct replica_topic *)e->value)->count;
+    hashmap_each (struct replica_topic, topic, &rs->by_id) room += (size_t)topic->count;
     struct replica **all = xcalloc(room, sizeof(struct replica *));
     *n = 0;
-    for (size_t i = 0; (e = hashmap_next(&rs->by_id, &i));) {
-        struct replica_topic *t = e->value;
+    hashmap_each (struct replica_topic, t, &rs->by_id) {
         for (int32_t k = 0; k < t->count; k++)
             if (t->replicas[k]) all[(*n)++] = replica_ref(t->replicas[k]);
     }
@@ -523,10 +520,8 @@ void replicas_settle(struct replicas *rs) {
 }
 
 void replicas_destroy(struct replicas *rs) {
-    struct hashmap_entry *e;
     if (rs->isr) replicas_settle(rs);
-    for (size_t i = 0; (e = hashmap_next(&rs->by_id, &i));) {
-        struct replica_topic *t = e->value;
+    hashmap_each (struct replica_topic, t, &rs->by_id) {
         for (int32_t k = 0; k < t->count; k++)
             if (t->replicas[k]) replica_unref(t->replicas[k]);
         replica_topic_unref(t);

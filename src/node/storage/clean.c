@@ -157,7 +157,6 @@ static int by_id(const void *a, const void *b) {
 /* The active producers as they are now. */
 static int find_last_records(struct cleaning *c, struct last_record **out, size_t *n) {
     struct log *l = c->log;
-    struct hashmap_entry *e;
     int err = OE_AGAIN;
     *n = 0;
     *out = NULL;
@@ -165,8 +164,7 @@ static int find_last_records(struct cleaning *c, struct last_record **out, size_
     if (still_there(c)) {
         struct hashmap *map = &l->open->producers.map;
         *out = xmalloc((map->count + 1) * sizeof **out);
-        for (size_t i = 0; (e = hashmap_next(map, &i));) {
-            const struct producer *p = e->value;
+        hashmap_each (const struct producer, p, map) {
             int last = (p->first + p->count - 1) % PRODUCER_BATCHES;
             (*out)[(*n)++] = (struct last_record){p->id, p->count ? p->ring[last].last_offset : -1, p->epoch};
         }

@@ -22,11 +22,7 @@ void clean_txns_init(struct clean_txns *t, const struct abort_entry *aborts, int
     hashmap_init(&t->open, 0x636c65616e);
 }
 
-void clean_txns_free(struct clean_txns *t) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&t->open, &i));) free(e->value);
-    hashmap_free(&t->open);
-}
+void clean_txns_free(struct clean_txns *t) { hashmap_free_with_values(&t->open); }
 
 static struct open_txn *get(struct clean_txns *t, int64_t id) {
     return hashmap_get(&t->open, &id, sizeof id);

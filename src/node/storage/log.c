@@ -389,11 +389,9 @@ int log_producers(struct log *l, struct arena *a, struct log_producer **p, int *
     int err = log_open(l, l->last_used);
     if (err) return err;
     struct hashmap *map = &l->open->producers.map;
-    struct hashmap_entry *e;
     *n = 0;
     if (!(*p = arena_alloc(a, (map->count + 1) * sizeof **p))) return OE_LIMIT;
-    for (size_t i = 0; (e = hashmap_next(map, &i));) {
-        const struct producer *x = e->value;
+    hashmap_each (const struct producer, x, map) {
         int last = (x->first + x->count - 1) % PRODUCER_BATCHES;
         (*p)[(*n)++] =
             (struct log_producer){.producer_id = x->id,

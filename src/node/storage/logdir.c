@@ -292,9 +292,8 @@ int logdir_open(const struct logdir_options *o, struct logdir **out) {
 /* ---- closing ---- */
 
 static void free_all(struct logdir *d, bool stopped) {
-    struct hashmap_entry *e;
     write_marks_end(d, stopped);
-    for (size_t i = 0; (e = hashmap_next(&d->logs, &i));) log_free(e->value);
+    hashmap_each (struct log, log, &d->logs) log_free(log);
     hashmap_free(&d->logs);
     ASSERT(!d->flushes.count);
     heap_free(&d->flushes);

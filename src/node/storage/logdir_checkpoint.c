@@ -47,11 +47,7 @@ void logdir_add_gone(struct logdir *d, const char *name) {
     hashmap_put(&d->gone, own, n, own);
 }
 
-void logdir_free_gone(struct hashmap *gone) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(gone, &i));) free(e->value);
-    hashmap_free(gone);
-}
+void logdir_free_gone(struct hashmap *gone) { hashmap_free_with_values(gone); }
 
 /* What is gone from now on may be in the lines that are about to be made. */
 static void begin_gone(struct logdir *d) {

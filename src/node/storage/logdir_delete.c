@@ -167,9 +167,7 @@ static int take_free_name(struct logdir *d, const struct log *l) {
 }
 
 void logdir_free_names(struct logdir *d) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&d->taken, &i));) free(e->value);
-    hashmap_free(&d->taken);
+    hashmap_free_with_values(&d->taken);
     for (int i = 0; i < d->renamed.n; i++) free(d->renamed.at[i]);
     vec_free(&d->renamed);
 }

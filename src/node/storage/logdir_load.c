@@ -66,12 +66,9 @@ static void see_directory(void *to, const struct fs_entry *e) {
 
 /* Kafka's checkpoint names a copy as the log that it will be. */
 static bool has_copy(const struct logdir *d, const char *name) {
-    struct hashmap_entry *e;
     size_t n = strlen(name);
-    for (size_t i = 0; (e = hashmap_next(&d->logs, &i));) {
-        const struct log *l = e->value;
+    hashmap_each (const struct log, l, &d->logs)
         if (l->future && !strncmp(l->name, name, n) && l->name[n] == '.') return true;
-    }
     return false;
 }
 
@@ -135,13 +132,11 @@ static int read_starts(struct logdir *d) {
  * (log_begin_anew). What its checkpoints say may be about a deleted log of the same name: they are older than
  * this one then. */
 static void forget_former_logs(struct logdir *d) {
-    struct hashmap_entry *e;
     struct fs_stat written, made;
     char path[LOG_PATH + 32];
     snprintf(path, sizeof path, "%s/" LOG_STARTS, d->path); /* the first of them */
     if (fs_stat(d->fs, path, &written)) return;
-    for (size_t i = 0; (e = hashmap_next(&d->logs, &i));) {
-        struct log *l = e->value;
+    hashmap_each (struct log, l, &d->logs) {
         if (l->trust == TRUST_ALL || (!l->start && !l->recovery_point && !l->high_watermark)) continue;
         snprintf(path, sizeof path, "%s/%s/partition.metadata", d->path, l->name);
         if (fs_stat(d->fs, path, &made) || made.mtime_ms <= written.mtime_ms) continue;

@@ -83,18 +83,12 @@ void producers_init(struct producers *p, int64_t end_offset) {
     hashmap_init(&p->verifications, 0x7665726966696564);
 }
 
-static void free_all(struct hashmap *m) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(m, &i));) free(e->value);
-    hashmap_free(m);
-}
-
 void producers_clear(struct producers *p, int64_t end_offset) {
     ASSERT(end_offset >= 0);
     producers_drop_writer(p);
     p->first = p->to_expire = p->to_save = NULL;
-    free_all(&p->map);
-    free_all(&p->verifications);
+    hashmap_free_with_values(&p->map);
+    hashmap_free_with_values(&p->verifications);
     hashmap_init(&p->map, 0x70726f6475636572);
     hashmap_init(&p->verifications, 0x7665726966696564);
     p->ongoing_count = p->done_count = 0;

@@ -41,9 +41,7 @@ int index_check_begin(struct index_check *c, struct log *l, struct segment *s) {
 }
 
 void index_check_end(struct index_check *c) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&c->producers, &i));) free(e->value);
-    hashmap_free(&c->producers);
+    hashmap_free_with_values(&c->producers);
     free(c->offsets.bytes);
     free(c->times.bytes);
     free(c->aborts);
@@ -93,10 +91,8 @@ static bool has_abort_entry(struct index_check *c, const struct transaction *t, 
 static void check_aborts(struct index_check *c, const struct stretch *batch) {
     const uint8_t *b = batch->head;
     struct control_record marker;
-    struct hashmap_entry *e;
     if (batch_is_hole(b)) /* any open transaction may have ended there */
-        for (size_t i = 0; (e = hashmap_next(&c->producers, &i));)
-            ((struct transaction *)e->value)->first_offset = -1;
+        hashmap_each (struct transaction, transaction, &c->producers) transaction->first_offset = -1;
     if (batch_magic(b) < 2 || !batch_is_transactional(b) || !batch_count(b)) return;
 
     struct transaction *t = transaction_of(c, batch_producer_id(b));

@@ -375,8 +375,7 @@ int write_marks_begin(struct logdir *d, struct write_marks_past *p) {
     struct header *h = header_of(w);
     bool all = !identify(d, "", &h->checkpoints[0]);
     h->checkpoints[1] = h->checkpoints[0];
-    struct hashmap_entry *x;
-    for (size_t i = 0; (x = hashmap_next(&d->logs, &i));) all &= ((struct log *)x->value)->entry != NULL;
+    hashmap_each (struct log, log, &d->logs) all &= log->entry != NULL;
     if (all)
         SET(h->holds, 1);
     else

@@ -234,11 +234,9 @@ static bool alloc_results(struct work *w, size_t n) {
 }
 
 static bool elect_all(struct work *w) {
-    struct pmap_iter it;
     if (!alloc_results(w, image_topics_n(w->c->image))) return false;
 
-    pmap_iterate(&w->c->image->topics_by_id, &it);
-    for (const struct topic *t; (t = pmap_next(&it));) {
+    pmap_each (const struct topic, t, &w->c->image->topics_by_id) {
         struct kstr name = {arena_strndup(w->arena, t->name, (size_t)t->name_len), t->name_len};
         if (!name.s || !elect_topic(w, name, NULL, t->partitions_n, true)) return false;
     }

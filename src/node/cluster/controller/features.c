@@ -152,9 +152,7 @@ static void elr_records(struct controller *c, const struct update *all, int32_t 
         struct config_record rec = {CONFIG_BROKER, KSTR(""), kstr_of(key), kstr_of(value)};
         record_add_config(records, 0, &rec);
     }
-    struct pmap_iter it;
-    pmap_iterate(&c->image->configs, &it);
-    for (const struct config_set *s; (s = pmap_next(&it));) {
+    pmap_each (const struct config_set, s, &c->image->configs) {
         if (s->type != CONFIG_BROKER || !*s->resource || !config_set_get(s, key)) continue;
         struct config_record rec = {CONFIG_BROKER, kstr_of(s->resource), kstr_of(key), KSTR_NULL};
         record_add_config(records, 0, &rec);

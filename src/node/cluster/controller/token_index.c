@@ -24,8 +24,7 @@ void token_index_init(struct token_index *x, const char *secret_key, uint64_t se
 }
 
 void token_index_free(struct token_index *x) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&x->by_hmac, &i));) drop(e->value);
+    hashmap_each (struct entry, entry, &x->by_hmac) drop(entry);
     hashmap_free(&x->by_hmac);
     if (!x->secret_key) return;
     if (x->tokens.kind) pmap_free(&x->tokens);

@@ -42,9 +42,7 @@ int acls_replay_remove(struct replay *r, const struct remove_access_control_entr
 }
 
 void acls_write(const struct image *i, struct record_list *to) {
-    struct pmap_iter it;
-    pmap_iterate(&i->acls, &it);
-    for (const struct acl *a; (a = pmap_next(&it));) {
+    pmap_each (const struct acl, a, &i->acls) {
         struct access_control_entry_record rec = {.id = a->id,
                                                   .resource_type = a->resource_type,
                                                   .resource_name = kstr_of(a->resource),
@@ -100,10 +98,8 @@ static bool matches(const struct acl_filter *f, const struct acl *a) {
 }
 
 static int32_t collect_matches(const struct image *i, const struct acl_filter *f, const struct acl **to) {
-    struct pmap_iter it;
     int32_t n = 0;
-    pmap_iterate(&i->acls, &it);
-    for (const struct acl *a; (a = pmap_next(&it));) {
+    pmap_each (const struct acl, a, &i->acls) {
         if (!matches(f, a)) continue;
         if (to) to[n] = a;
         n++;

@@ -59,9 +59,7 @@ int configs_replay(struct replay *r, const struct config_record *c) {
 }
 
 void configs_write(const struct image *i, struct record_list *to) {
-    struct pmap_iter it;
-    pmap_iterate(&i->configs, &it);
-    for (const struct config_set *s; (s = pmap_next(&it));) {
+    pmap_each (const struct config_set, s, &i->configs) {
         for (int32_t k = 0; k < s->n; k++) {
             const struct config_entry *e = &s->entries[k];
             struct config_record rec = {.resource_type = (int8_t)s->type,

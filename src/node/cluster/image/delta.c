@@ -217,9 +217,7 @@ static void finish_topics(struct image_delta *d) {
 static void finish_configs(struct image_delta *d) {
     struct delta_state *s = d->state;
     d->configs = xcalloc(s->configs.count + 1, sizeof *d->configs);
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&s->configs, &i));) {
-        const struct touched_config *t = e->value;
+    hashmap_each (const struct touched_config, t, &s->configs) {
         struct config_change c = {.type = t->type, .resource = t->key + 1};
         c.before = image_configs(d->before, t->type, c.resource, t->len);
         c.after = image_configs(d->after, t->type, c.resource, t->len);
@@ -236,16 +234,10 @@ void delta_finish(struct image_delta *d, int64_t timestamp_ms) {
     finish_configs(d);
 }
 
-static void free_entries(struct hashmap *m) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(m, &i));) free(e->value);
-    hashmap_free(m);
-}
-
 void delta_free(struct image_delta *d) {
     if (!d) return;
-    free_entries(&d->state->topics);
-    free_entries(&d->state->configs);
+    hashmap_free_with_values(&d->state->topics);
+    hashmap_free_with_values(&d->state->configs);
     arena_free(&d->state->replay.arena);
     image_unref(d->state->kept);
     image_unref(d->before);

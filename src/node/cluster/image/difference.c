@@ -38,14 +38,11 @@ static bool share_partitions(const struct topic *before, struct topic *after) {
 }
 
 static void compare_topics(struct image_delta *d) {
-    struct pmap_iter it;
-    pmap_iterate(&d->after->topics_by_id, &it);
-    for (struct topic *t; (t = pmap_next(&it));) {
+    pmap_each (struct topic, t, &d->after->topics_by_id) {
         const struct topic *old = image_topic_by_id(d->before, &t->id);
         if (!old || !share_partitions(old, t)) delta_touch_topic(d->state, &t->id);
     }
-    pmap_iterate(&d->before->topics_by_id, &it);
-    for (const struct topic *t; (t = pmap_next(&it));)
+    pmap_each (const struct topic, t, &d->before->topics_by_id)
         if (!image_topic_by_id(d->after, &t->id)) delta_touch_topic(d->state, &t->id);
 }
 
@@ -60,9 +57,7 @@ static bool same_configs(const struct config_set *a, const struct config_set *b)
 
 /* Of `in`, against the other image. */
 static void compare_configs(struct image_delta *d, const struct image *in, const struct image *other) {
-    struct pmap_iter it;
-    pmap_iterate(&in->configs, &it);
-    for (const struct config_set *s; (s = pmap_next(&it));) {
+    pmap_each (const struct config_set, s, &in->configs) {
         size_t len = strlen(s->resource);
         if (!same_configs(s, image_configs(other, s->type, s->resource, len)))
             delta_touch_config(d->state, s->type, s->resource, len);

@@ -96,9 +96,7 @@ const struct topic **image_topics_sorted(const struct image *i, struct arena *a,
     const struct topic **all = arena_alloc(a, image_topics_n(i) * sizeof(void *));
     *n = 0;
     if (!all) return NULL;
-    struct pmap_iter it;
-    pmap_iterate(&i->topics_by_name, &it);
-    for (const struct topic *t; (t = pmap_next(&it));) all[(*n)++] = t;
+    pmap_each (const struct topic, t, &i->topics_by_name) all[(*n)++] = t;
     ASSERT(*n == image_topics_n(i));
     qsort(all, *n, sizeof(void *), by_name);
     return all;

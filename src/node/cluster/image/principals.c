@@ -50,9 +50,7 @@ int quotas_replay(struct replay *r, const struct client_quota_record *q) {
 }
 
 void quotas_write(const struct image *i, struct record_list *to) {
-    struct pmap_iter it;
-    pmap_iterate(&i->quotas, &it);
-    for (const struct quota_entity *q; (q = pmap_next(&it));) {
+    pmap_each (const struct quota_entity, q, &i->quotas) {
         struct client_quota_record_entity_data *e = arena_calloc(&to->arena, (size_t)q->parts_n, sizeof *e);
         ASSERT(e);
         for (int32_t k = 0; k < q->parts_n; k++) {
@@ -93,9 +91,7 @@ int scram_replay_remove(struct replay *r, const struct remove_user_scram_credent
 }
 
 void scram_write(const struct image *i, struct record_list *to) {
-    struct pmap_iter it;
-    pmap_iterate(&i->scram, &it);
-    for (const struct scram_credential *c; (c = pmap_next(&it));) {
+    pmap_each (const struct scram_credential, c, &i->scram) {
         struct user_scram_credential_record rec = {.name = kstr_of(c->user),
                                                    .mechanism = c->mechanism,
                                                    .salt = {c->salt, c->salt_len},
@@ -132,7 +128,5 @@ int tokens_replay_remove(struct replay *r, const struct remove_delegation_token_
 
 void tokens_write(const struct image *i, struct record_list *to) {
     if (i->metadata_version < MV_3_6_IV2) return;
-    struct pmap_iter it;
-    pmap_iterate(&i->tokens, &it);
-    for (const struct delegation_token *t; (t = pmap_next(&it));) token_add_record(to, t, t->expires_ms);
+    pmap_each (const struct delegation_token, t, &i->tokens) token_add_record(to, t, t->expires_ms);
 }

@@ -143,9 +143,7 @@ int topics_replay_clear_elr(struct replay *r, const struct clear_elr_record *c) 
         return 0;
     }
     struct pmap all = pmap_share(&r->image->topics_by_id); /* the image changes while we walk */
-    struct pmap_iter it;
-    pmap_iterate(&all, &it);
-    for (const struct topic *t; (t = pmap_next(&it));) clear_elr(r, t);
+    pmap_each (const struct topic, t, &all) clear_elr(r, t);
     pmap_free(&all);
     return 0;
 }
@@ -186,9 +184,7 @@ void partition_write(const struct image *i, const struct topic *t, int32_t index
 }
 
 void topics_write(const struct image *i, struct record_list *to) {
-    struct pmap_iter it;
-    pmap_iterate(&i->topics_by_id, &it);
-    for (const struct topic *t; (t = pmap_next(&it));) {
+    pmap_each (const struct topic, t, &i->topics_by_id) {
         struct topic_record rec = {.name = {t->name, t->name_len}, .topic_id = t->id};
         record_add_topic(to, 0, &rec);
         for (int32_t k = 0; k < t->partitions_n; k++)

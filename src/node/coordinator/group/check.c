@@ -24,15 +24,13 @@ static void check_classic(const struct classic *c) {
 
 /* How often members name each topic. */
 static void check_subscriptions(const struct modern *m) {
-    struct hashmap_entry *e;
     int64_t named = 0, counted = 0;
-    for (size_t i = 0; (e = hashmap_next(&m->members, &i));) {
-        const struct names *topics = &((const struct modern_member *)e->value)->topics;
+    hashmap_each (const struct modern_member, member, &m->members) {
+        const struct names *topics = &member->topics;
         named += topics->n;
         for (int32_t k = 0; k < topics->n; k++) ASSERT(modern_subscribed(m, topics->list[k]));
     }
-    for (size_t i = 0; (e = hashmap_next(&m->topics, &i));) {
-        const struct subscription *t = e->value;
+    hashmap_each (const struct subscription, t, &m->topics) {
         ASSERT(t->by_name >= 0 && t->by_regex >= 0 && t->by_name + t->by_regex > 0);
         counted += t->by_name;
     }
@@ -51,8 +49,7 @@ static void check_states(const struct share_group *g) {
 static void check_modern(struct group_shard *s, const struct modern *m) {
     struct hashmap_entry *e;
     ASSERT(m->assignment_epoch <= m->epoch); /* or the next change would not be assigned */
-    for (size_t i = 0; (e = hashmap_next(&m->members, &i));) {
-        const struct modern_member *member = e->value;
+    hashmap_each (const struct modern_member, member, &m->members) {
         ASSERT(modern_member(m, member->id) == member);
         ASSERT(member->epoch <= m->epoch); /* or its commits would fence those of later epochs */
         ASSERT(modern_timer_is_set(s, m->id, member->id, MEMBER_SESSION)); /* or it keeps its partitions */
@@ -82,11 +79,9 @@ static void check_group(struct group_shard *s, const struct group *g) {
 }
 
 void group_shard_check(struct group_shard *s) {
-    struct hashmap_entry *e;
     int64_t committed = 0, open = 0;
     ASSERT(!s->result);
-    for (size_t i = 0; (e = hashmap_next(&s->groups, &i));) {
-        const struct group *g = e->value;
+    hashmap_each (const struct group, g, &s->groups) {
         check_group(s, g);
         committed += offsets_check(&g->offsets, &s->pending, g->id, &open);
     }

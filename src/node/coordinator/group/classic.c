@@ -97,11 +97,7 @@ struct classic *classic_create(struct group_shard *s, struct group *g, enum clas
     return c;
 }
 
-static void forget_topics(struct classic *c) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&c->topics, &i));) free(e->value);
-    hashmap_free(&c->topics);
-}
+static void forget_topics(struct classic *c) { hashmap_free_with_values(&c->topics); }
 
 static void free_member(struct group_shard *s, struct classic_member *m) {
     ASSERT(!m->join && !m->sync);
@@ -122,13 +118,11 @@ static void free_pending(struct group_shard *s, struct classic_pending *p) {
 }
 
 void classic_stop(struct group_shard *s, struct classic *c) {
-    struct hashmap_entry *e;
     for (struct classic_member *m = c->members; m; m = m->next) {
         ASSERT(!m->join && !m->sync);
         group_timer_cancel(s, &m->session);
     }
-    for (size_t i = 0; (e = hashmap_next(&c->pending, &i));)
-        group_timer_cancel(s, &((struct classic_pending *)e->value)->session);
+    hashmap_each (struct classic_pending, pending, &c->pending) group_timer_cancel(s, &pending->session);
     group_timer_cancel(s, &c->join_timer);
     group_timer_cancel(s, &c->sync_timer);
 }
@@ -140,16 +134,14 @@ void classic_written(struct classic *c) {
 }
 
 void classic_free(struct group_shard *s, struct classic *c) {
-    struct hashmap_entry *e;
     classic_stop(s, c);
     classic_written(c);
     for (struct classic_member *m = c->members, *next; m; m = next) {
         next = m->next;
         free_member(s, m);
     }
-    for (size_t i = 0; (e = hashmap_next(&c->pending, &i));) free_pending(s, e->value);
-    for (size_t i = 0; (e = hashmap_next(&c->supported, &i));) {
-        struct protocol_count *p = e->value;
+    hashmap_each (struct classic_pending, pending, &c->pending) free_pending(s, pending);
+    hashmap_each (struct protocol_count, p, &c->supported) {
         kstr_disown(&p->name);
         free(p);
     }

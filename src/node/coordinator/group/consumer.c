@@ -24,9 +24,7 @@ static void owned_key(uint8_t key[20], const struct uuid *topic, int32_t partiti
 }
 
 void said_free(struct hashmap *said) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(said, &i));) {
-        struct said *x = e->value;
+    hashmap_each (struct said, x, said) {
         kstr_disown(&x->name);
         free(x);
     }
@@ -88,19 +86,17 @@ static void free_resolved(struct resolved *r) {
 }
 
 void consumer_free(struct consumer *c) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&c->m.members, &i));) {
-        free_member_parts(e->value);
-        free(e->value);
+    hashmap_each (struct consumer_member, member, &c->m.members) {
+        free_member_parts(member);
+        free(member);
     }
-    for (size_t i = 0; (e = hashmap_next(&c->resolved, &i));) free_resolved(e->value);
-    for (size_t i = 0; (e = hashmap_next(&c->owned, &i));) free(e->value);
+    hashmap_each (struct resolved, resolved, &c->resolved) free_resolved(resolved);
     hashmap_free(&c->by_instance);
     said_free(&c->assignors);
     said_free(&c->regexes);
     said_free(&c->protocols);
     hashmap_free(&c->resolved);
-    hashmap_free(&c->owned);
+    hashmap_free_with_values(&c->owned);
     modern_free_parts(&c->m);
     free(c);
 }
@@ -325,19 +321,16 @@ struct kstr consumer_assignor(const struct group_shard *s, const struct consumer
 
 struct kstr consumer_view_assignor(const struct group_shard *s, const struct consumer *c) {
     int32_t n[ASSIGNORS_MAX] = {0};
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&c->m.members, &i));)
-        for (int k = 0; k < ASSIGNORS_MAX; k++)
-            n[k] += kstr_equal(((const struct consumer_member *)e->value)->assignor, assignors[k]);
+    hashmap_each (const struct consumer_member, member, &c->m.members)
+        for (int k = 0; k < ASSIGNORS_MAX; k++) n[k] += kstr_equal(member->assignor, assignors[k]);
     return most_preferred(s, n);
 }
 
 const char *consumer_state(const struct modern *m) {
-    struct hashmap_entry *e;
     if (!m->members.count) return "Empty";
     if (m->epoch > m->assignment_epoch) return "Assigning";
-    for (size_t i = 0; (e = hashmap_next(&m->members, &i));)
-        if (!member_reconciled(e->value, m->assignment_epoch)) return "Reconciling";
+    hashmap_each (const struct modern_member, member, &m->members)
+        if (!member_reconciled(member, m->assignment_epoch)) return "Reconciling";
     return "Stable";
 }
 
@@ -350,18 +343,15 @@ static size_t check_owned(const struct consumer *c, const struct assigned *a, in
 }
 
 static int32_t said_by(const struct hashmap *said) {
-    struct hashmap_entry *e;
     int32_t n = 0;
-    for (size_t i = 0; (e = hashmap_next(said, &i));) n += ((const struct said *)e->value)->n;
+    hashmap_each (const struct said, x, said) n += x->n;
     return n;
 }
 
 void consumer_check(const struct consumer *c) {
-    struct hashmap_entry *e;
     size_t instances = 0, owned = 0;
     int32_t classic = 0, regexes = 0, named = 0, protocols = 0;
-    for (size_t i = 0; (e = hashmap_next(&c->m.members, &i));) {
-        const struct consumer_member *m = e->value;
+    hashmap_each (const struct consumer_member, m, &c->m.members) {
         regexes += consumer_has_regex(m);
         named += m->assignor.len >= 0;
         protocols += m->classic ? m->protocols.n : 0;
@@ -556,9 +546,7 @@ static void delete_records(struct group_shard *s, const struct modern *m) {
 }
 
 static void loaded(struct group_shard *s, struct modern *m) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&m->members, &i));) {
-        const struct consumer_member *member = e->value;
+    hashmap_each (const struct consumer_member, member, &m->members) {
         modern_timer_set(s, m->id, member->m.id, MEMBER_SESSION, consumer_session_ms(s, m->id), 0);
         if (member->m.state == MEMBER_UNREVOKED)
             modern_timer_set(s, m->id, member->m.id, MEMBER_REBALANCE, member->rebalance_timeout_ms,

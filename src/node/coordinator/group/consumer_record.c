@@ -115,9 +115,8 @@ void record_consumer_member_gone(struct group_shard *s, struct kstr group, struc
 
 static void members_gone(struct group_shard *s, const struct consumer *c, int16_t type, struct kstr leaving,
                          struct kstr joining) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&c->m.members, &i));) {
-        struct kstr id = ((const struct modern_member *)e->value)->id;
+    hashmap_each (const struct modern_member, member, &c->m.members) {
+        struct kstr id = member->id;
         record_tombstone(s, type, c->m.id, leaving.len >= 0 && kstr_equal(id, leaving) ? joining : id);
     }
 }
@@ -126,27 +125,25 @@ static void members_gone(struct group_shard *s, const struct consumer *c, int16_
  * assigned to them, the group last. */
 void record_consumer_gone(struct group_shard *s, const struct consumer *c, struct kstr leaving,
                           struct kstr joining) {
-    struct hashmap_entry *e;
     members_gone(s, c, GROUP_CONSUMER_GROUP_CURRENT_MEMBER_ASSIGNMENT, leaving, joining);
     members_gone(s, c, GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER, leaving, joining);
     record_tombstone(s, GROUP_CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA, c->m.id, KSTR_NULL);
     members_gone(s, c, GROUP_CONSUMER_GROUP_MEMBER_METADATA, leaving, joining);
-    for (size_t i = 0; (e = hashmap_next(&c->resolved, &i));)
-        record_tombstone(s, GROUP_CONSUMER_GROUP_REGULAR_EXPRESSION, c->m.id,
-                         ((const struct resolved *)e->value)->regex);
+    hashmap_each (const struct resolved, resolved, &c->resolved)
+        record_tombstone(s, GROUP_CONSUMER_GROUP_REGULAR_EXPRESSION, c->m.id, resolved->regex);
     record_tombstone(s, GROUP_CONSUMER_GROUP_PARTITION_METADATA, c->m.id, KSTR_NULL);
     record_tombstone(s, GROUP_CONSUMER_GROUP_METADATA, c->m.id, KSTR_NULL);
 }
 
 void record_consumer_all(struct group_shard *s, const struct consumer *c) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&c->m.members, &i));) record_consumer_member(s, c->m.id, e->value);
+    hashmap_each (const struct consumer_member, m, &c->m.members) record_consumer_member(s, c->m.id, m);
     record_consumer_epoch(s, c->m.id, c->m.epoch, c->m.metadata_hash);
-    for (size_t i = 0; (e = hashmap_next(&c->m.members, &i));) {
-        struct kstr id = ((const struct modern_member *)e->value)->id;
-        const struct target *t = modern_target(&c->m, id);
-        record_consumer_target(s, c->m.id, id, t ? t->partitions : NULL);
+
+    hashmap_each (const struct modern_member, m, &c->m.members) {
+        const struct target *t = modern_target(&c->m, m->id);
+        record_consumer_target(s, c->m.id, m->id, t ? t->partitions : NULL);
     }
     record_consumer_target_epoch(s, c->m.id, c->m.assignment_epoch, c->m.assignment_ms);
-    for (size_t i = 0; (e = hashmap_next(&c->m.members, &i));) record_consumer_current(s, c->m.id, e->value);
+
+    hashmap_each (const struct consumer_member, m, &c->m.members) record_consumer_current(s, c->m.id, m);
 }

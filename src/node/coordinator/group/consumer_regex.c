@@ -29,12 +29,10 @@ static void check(struct consumer_step *st, struct kstr regex) {
 /* What the group has when the step is done; in scratch. */
 static struct kstr *wanted(struct consumer_step *st, int32_t *n) {
     struct kstr *list = arena_calloc(&st->s->scratch, st->c->regexes.count + 1, sizeof *list);
-    struct hashmap_entry *e;
     bool old = consumer_has_regex(&st->old), now = consumer_has_regex(&st->now);
     *n = 0;
     if (!list) return NULL;
-    for (size_t i = 0; (e = hashmap_next(&st->c->regexes, &i));) {
-        const struct said *x = e->value;
+    hashmap_each (const struct said, x, &st->c->regexes) {
         int32_t left =
             x->n - (old && kstr_equal(x->name, st->old.regex)) + (now && kstr_equal(x->name, st->now.regex));
         if (left > 0) list[(*n)++] = x->name;
@@ -46,8 +44,7 @@ static struct kstr *wanted(struct consumer_step *st, int32_t *n) {
 
 static const struct resolved *any_resolved(const struct consumer *c) {
     size_t i = 0;
-    struct hashmap_entry *e = hashmap_next(&c->resolved, &i);
-    return e ? e->value : NULL;
+    return hashmap_next_value(&c->resolved, &i);
 }
 
 static void look_up(struct consumer_step *st, bool is_new) {

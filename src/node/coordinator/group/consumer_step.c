@@ -184,18 +184,14 @@ bool consumer_step_member(struct consumer_step *st) {
 /* ---- subscriptions ---- */
 
 static bool by_names_only(const struct hashmap *topics, size_t members) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(topics, &i));)
-        if ((size_t)((struct subscription *)e->value)->by_name != members) return false;
+    hashmap_each (struct subscription, subscription, topics)
+        if ((size_t)subscription->by_name != members) return false;
     return true;
 }
 
 static bool by_regex_only(const struct hashmap *topics) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(topics, &i));) {
-        const struct subscription *t = e->value;
+    hashmap_each (const struct subscription, t, topics)
         if (t->by_regex != 1 || t->by_name > 0) return false;
-    }
     return true;
 }
 
@@ -210,9 +206,9 @@ static bool homogeneous(const struct consumer *c, const struct consumer_member *
     if (changed && after.len >= 0) different += said_count(&c->regexes, after) == 0;
     if (!different) return by_names_only(topics, members);
     if (different > 1) return false;
-    struct hashmap_entry *e;
-    size_t with = 0, i = 0;
-    while ((e = hashmap_next(&c->regexes, &i))) with += (size_t)((struct said *)e->value)->n;
+
+    size_t with = 0;
+    hashmap_each (const struct said, regex, &c->regexes) with += (size_t)regex->n;
     if (changed) with = with + (after.len >= 0) - (before.len >= 0);
     return with == members && by_regex_only(topics);
 }
@@ -263,7 +259,7 @@ bool consumer_step_homogeneous(const struct consumer_step *st) {
     if (!changes_topics(st)) return homogeneous(c, &st->old, &st->now, &c->m.topics, members);
     struct hashmap topics = changed_topics(st);
     bool same = homogeneous(c, &st->old, &st->now, &topics, members);
-    subscriptions_free(&topics);
+    hashmap_free_with_values(&topics);
     return same;
 }
 
@@ -272,7 +268,7 @@ static int64_t changed_hash(struct consumer_step *st) {
         return modern_metadata_hash(st->s, &st->c->m);
     struct hashmap topics = changed_topics(st);
     int64_t hash = metadata_hash(st->s, &topics);
-    subscriptions_free(&topics);
+    hashmap_free_with_values(&topics);
     return hash;
 }
 
@@ -332,7 +328,7 @@ static int64_t hash_without(struct group_shard *s, struct consumer *c, struct co
     said_free(&gone);
     if (!copied) return modern_metadata_hash(s, &c->m);
     int64_t hash = metadata_hash(s, &topics);
-    subscriptions_free(&topics);
+    hashmap_free_with_values(&topics);
     return hash;
 }
 

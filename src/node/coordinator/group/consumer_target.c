@@ -38,13 +38,10 @@ static int by_id(const void *a, const void *b) {
 static struct target_member *members_of(struct consumer_step *st, int32_t *n) {
     const struct consumer_member *replaced = consumer_static_member(st->c, st->now.m.instance_id);
     struct target_member *list = arena_calloc(&st->s->scratch, st->c->m.members.count + 1, sizeof *list);
-    struct hashmap_entry *e;
     *n = 0;
     if (!list) return NULL;
-    for (size_t i = 0; (e = hashmap_next(&st->c->m.members, &i));) {
-        const struct consumer_member *m = e->value;
+    hashmap_each (const struct consumer_member, m, &st->c->m.members)
         if (m != replaced && !kstr_equal(m->m.id, st->now.m.id)) list[(*n)++] = target_member_of(st, m);
-    }
     ASSERT((size_t)*n <= st->c->m.members.count); /* there is room for one more */
     list[(*n)++] = target_member_of(st, &st->now);
     qsort(list, (size_t)*n, sizeof *list, by_id);

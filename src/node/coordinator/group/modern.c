@@ -146,11 +146,10 @@ static void free_target(struct target *t) {
 }
 
 void modern_free_parts(struct modern *m) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&m->targets, &i));) free_target(e->value);
+    hashmap_each (struct target, target, &m->targets) free_target(target);
     hashmap_free(&m->targets);
     hashmap_free(&m->members);
-    subscriptions_free(&m->topics);
+    hashmap_free_with_values(&m->topics);
     kstr_disown(&m->id);
 }
 
@@ -197,19 +196,10 @@ void subscriptions_of(struct hashmap *topics, const struct names *names, int32_t
 
 struct hashmap subscriptions_copy(const struct hashmap *topics) {
     struct hashmap copy;
-    struct hashmap_entry *e;
     hashmap_init(&copy, topics->seed);
-    for (size_t i = 0; (e = hashmap_next(topics, &i));) {
-        const struct subscription *t = e->value;
+    hashmap_each (const struct subscription, t, topics)
         subscriptions_change(&copy, t->name, t->by_name, t->by_regex);
-    }
     return copy;
-}
-
-void subscriptions_free(struct hashmap *topics) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(topics, &i));) free(e->value);
-    hashmap_free(topics);
 }
 
 /* ---- target assignment ---- */
@@ -365,9 +355,7 @@ void modern_timer_due(struct group_shard *s, struct group_timer *timer) {
 }
 
 void modern_timers_free(struct group_shard *s) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&s->member_timers, &i));) {
-        struct member_timers *t = e->value;
+    hashmap_each (struct member_timers, t, &s->member_timers) {
         for (int k = 0; k < MEMBER_TIMERS; k++) group_timer_cancel(s, &t->timers[k]);
         free(t);
     }

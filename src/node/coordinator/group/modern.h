@@ -142,8 +142,8 @@ bool member_reconciled(const struct modern_member *m, int32_t assignment_epoch);
 void subscriptions_change(struct hashmap *topics, struct kstr name, int32_t by_name, int32_t by_regex);
 /* Adds all of a member's names with +1 or -1. */
 void subscriptions_of(struct hashmap *topics, const struct names *names, int32_t by_name);
+/* Free it with hashmap_free_with_values. */
 struct hashmap subscriptions_copy(const struct hashmap *topics);
-void subscriptions_free(struct hashmap *topics);
 
 /* ---- target assignment ---- */
 

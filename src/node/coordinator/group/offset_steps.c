@@ -241,18 +241,15 @@ static bool fetch_some(const struct group_event *e, const struct group *all, con
 static bool fetch_all(const struct group_event *e, const struct group *g,
                       struct offset_fetch_response_offset_fetch_response_group *r) {
     const struct group_offset_fetch *q = e->request;
-    struct hashmap_entry *te, *pe;
     if (!g) return true;
     r->topics = arena_calloc(e->arena, g->offsets.topics.count, sizeof *r->topics);
     if (!r->topics) return false;
-    for (size_t i = 0; (te = hashmap_next(&g->offsets.topics, &i));) {
-        struct topic_offsets *t = te->value;
+    hashmap_each (struct topic_offsets, t, &g->offsets.topics) {
         struct offset_fetch_response_offset_fetch_response_topics *out = &r->topics[r->topics_n++];
         out->name = copied(e, t->name);
         out->partitions = arena_calloc(e->arena, t->partitions.count, sizeof *out->partitions);
         if (!out->partitions || lost(out->name)) return false;
-        for (size_t j = 0; (pe = hashmap_next(&t->partitions, &j));) {
-            struct committed *c = pe->value;
+        hashmap_each (struct committed, c, &t->partitions) {
             bool unstable = q->require_stable && offsets_has_open(&g->offsets, t->name, c->partition);
             if (!fetch_one(e, c->partition, c, unstable, &out->partitions[out->partitions_n++])) return false;
         }
@@ -334,17 +331,12 @@ void offset_delete_step(struct group_shard *s, const struct group_event *e) {
 }
 
 void offset_delete_all(struct group_shard *s, struct group *g) {
-    struct hashmap_entry *te, *pe;
-    for (size_t i = 0; (te = hashmap_next(&g->offsets.topics, &i));) {
-        struct topic_offsets *t = te->value;
-        for (size_t j = 0; (pe = hashmap_next(&t->partitions, &j));)
-            record_offset_tombstone(s, g->id, t->name, ((struct committed *)pe->value)->partition);
-    }
-    for (size_t i = 0; (pe = hashmap_next(&g->offsets.open, &i));) {
-        struct open_partition *p = pe->value;
+    hashmap_each (struct topic_offsets, t, &g->offsets.topics)
+        hashmap_each (struct committed, offset, &t->partitions)
+            record_offset_tombstone(s, g->id, t->name, offset->partition);
+    hashmap_each (struct open_partition, p, &g->offsets.open)
         if (!offsets_get(&g->offsets, open_partition_topic(p), p->partition))
             record_offset_tombstone(s, g->id, open_partition_topic(p), p->partition);
-    }
 }
 
 /* ---- expiry ---- */

@@ -19,8 +19,7 @@ static void free_committed(struct committed *c) {
 }
 
 static void free_topic(struct topic_offsets *t) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&t->partitions, &i));) free_committed(e->value);
+    hashmap_each (struct committed, offset, &t->partitions) free_committed(offset);
     hashmap_free(&t->partitions);
     kstr_disown(&t->name);
     free(t);
@@ -32,10 +31,9 @@ static void free_open(struct open_partition *p) {
 }
 
 void offsets_free(struct offsets *o) {
-    struct hashmap_entry *e;
     ASSERT(!o->changes.newest && !o->changes.oldest); /* a change would be taken back here */
-    for (size_t i = 0; (e = hashmap_next(&o->topics, &i));) free_topic(e->value);
-    for (size_t i = 0; (e = hashmap_next(&o->open, &i));) free_open(e->value);
+    hashmap_each (struct topic_offsets, topic, &o->topics) free_topic(topic);
+    hashmap_each (struct open_partition, unstable, &o->open) free_open(unstable);
     hashmap_free(&o->topics);
     hashmap_free(&o->open);
 }
@@ -188,15 +186,13 @@ static void free_entry(struct pending_entry *e) {
 }
 
 static void free_producer(struct producer_offsets *producer) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&producer->entries, &i));) free_entry(e->value);
+    hashmap_each (struct pending_entry, entry, &producer->entries) free_entry(entry);
     hashmap_free(&producer->entries);
     free(producer);
 }
 
 void pending_offsets_free(struct pending_offsets *p) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&p->producers, &i));) free_producer(e->value);
+    hashmap_each (struct producer_offsets, producer, &p->producers) free_producer(producer);
     hashmap_free(&p->producers);
 }
 
@@ -258,9 +254,7 @@ void pending_offsets_end(struct pending_offsets *p, int64_t producer_id,
                          void (*each)(void *ctx, const struct pending_offset *offset), void *ctx) {
     struct producer_offsets *producer = hashmap_del(&p->producers, &producer_id, sizeof producer_id);
     if (!producer) return;
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&producer->entries, &i));)
-        each(ctx, &((struct pending_entry *)e->value)->offset);
+    hashmap_each (struct pending_entry, entry, &producer->entries) each(ctx, &entry->offset);
     free_producer(producer);
 }
 
@@ -279,25 +273,23 @@ static void check_open(const struct open_partition *o, const struct pending_offs
 
 int64_t offsets_check(const struct offsets *o, const struct pending_offsets *p, struct kstr group,
                       int64_t *open) {
-    struct hashmap_entry *te, *pe;
+    struct hashmap_entry *pe;
     int64_t n = 0;
-    for (size_t i = 0; (te = hashmap_next(&o->topics, &i));) {
-        const struct topic_offsets *t = te->value;
+    hashmap_each (const struct topic_offsets, t, &o->topics) {
         ASSERT(t->partitions.count > 0 && offsets_topic(o, t->name) == t);
         for (size_t k = 0; (pe = hashmap_next(&t->partitions, &k)); n++)
             ASSERT(topic_offsets_get(t, ((const struct committed *)pe->value)->partition) == pe->value);
     }
-    for (size_t i = 0; (pe = hashmap_next(&o->open, &i));) {
-        check_open(pe->value, p, group);
-        *open += ((const struct open_partition *)pe->value)->producers_n;
+    hashmap_each (const struct open_partition, unstable, &o->open) {
+        check_open(unstable, p, group);
+        *open += unstable->producers_n;
     }
     return n;
 }
 
 int64_t pending_offsets_count(const struct pending_offsets *p) {
-    struct hashmap_entry *e;
     int64_t n = 0;
-    for (size_t i = 0; (e = hashmap_next(&p->producers, &i));)
-        n += (int64_t)((const struct producer_offsets *)e->value)->entries.count;
+    hashmap_each (const struct producer_offsets, producer, &p->producers)
+        n += (int64_t)producer->entries.count;
     return n;
 }

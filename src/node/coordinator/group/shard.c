@@ -58,11 +58,10 @@ static void free_group(struct group_shard *s, struct group *g) {
 }
 
 void group_shard_free(struct group_shard *s) {
-    struct hashmap_entry *e;
     ASSERT(!s->result);
     uncommitted_forget(s, INT64_MAX);
     ASSERT(!s->changes && !s->last_change);
-    for (size_t i = 0; (e = hashmap_next(&s->groups, &i));) free_group(s, e->value);
+    hashmap_each (struct group, group, &s->groups) free_group(s, group);
     hashmap_free(&s->groups);
     pending_offsets_free(&s->pending);
     group_timer_cancel(s, &s->expire_timer);
@@ -133,9 +132,7 @@ bool group_is_simple(const struct group *g) {
 
 int32_t group_shard_groups(const struct group_shard *s) {
     int32_t n = 0;
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&s->groups, &i));)
-        n += ((struct group *)e->value)->type != GROUP_KIND_NONE;
+    hashmap_each (struct group, group, &s->groups) n += group->type != GROUP_KIND_NONE;
     return n;
 }
 
@@ -270,16 +267,12 @@ struct group_record *step_record(struct group_shard *s) {
 /* Offsets that were committed to the topic before it was deleted, not to an older one of its name. */
 static void forget_topic(struct group_shard *s, const struct group *g, const struct topic_offsets *of,
                          const struct shard_topic *deleted) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&of->partitions, &i));) {
-        const struct committed *c = e->value;
+    hashmap_each (const struct committed, c, &of->partitions)
         if (uuid_is_zero(&c->topic_id) || uuid_equal(&c->topic_id, &deleted->id))
             record_offset_tombstone(s, g->id, of->name, c->partition);
-    }
 }
 
 static void forget_topics(struct group_shard *s, struct group *g, const struct shard_topics *deleted) {
-    struct hashmap_entry *e;
     const struct shard_topic *d;
     if ((size_t)deleted->n < g->offsets.topics.count) {
         for (int32_t i = 0; i < deleted->n; i++) {
@@ -287,13 +280,10 @@ static void forget_topics(struct group_shard *s, struct group *g, const struct s
             if (of) forget_topic(s, g, of, &deleted->list[i]);
         }
     } else {
-        for (size_t i = 0; (e = hashmap_next(&g->offsets.topics, &i));) {
-            const struct topic_offsets *of = e->value;
+        hashmap_each (const struct topic_offsets, of, &g->offsets.topics)
             if ((d = shard_topic_named(deleted, of->name))) forget_topic(s, g, of, d);
-        }
     }
-    for (size_t i = 0; (e = hashmap_next(&g->offsets.open, &i));) {
-        const struct open_partition *o = e->value;
+    hashmap_each (const struct open_partition, o, &g->offsets.open) {
         struct kstr topic = open_partition_topic(o);
         if (shard_topic_named(deleted, topic) && !offsets_get(&g->offsets, topic, o->partition))
             record_offset_tombstone(s, g->id, topic, o->partition);
@@ -302,11 +292,9 @@ static void forget_topics(struct group_shard *s, struct group *g, const struct s
 
 void group_shard_topics_deleted(struct group_shard *s, const struct shard_topics *deleted,
                                 struct group_now now, struct group_result *result) {
-    struct hashmap_entry *e;
     begin(s, now, result);
     result->atomic = false;
-    for (size_t i = 0; (e = hashmap_next(&s->groups, &i));) {
-        struct group *g = e->value;
+    hashmap_each (struct group, g, &s->groups) {
         if (g->type == GROUP_KIND_SHARE && g->modern) share_forget_topics(s, share_of(g->modern), deleted);
         forget_topics(s, g, deleted);
     }
@@ -314,10 +302,9 @@ void group_shard_topics_deleted(struct group_shard *s, const struct shard_topics
 }
 
 static bool concerns(const struct modern *m, const struct shard_topics *changed) {
-    struct hashmap_entry *e;
     if ((size_t)changed->n > m->topics.count) {
-        for (size_t i = 0; (e = hashmap_next(&m->topics, &i));)
-            if (shard_topic_named(changed, ((const struct subscription *)e->value)->name)) return true;
+        hashmap_each (const struct subscription, subscription, &m->topics)
+            if (shard_topic_named(changed, subscription->name)) return true;
         return false;
     }
     for (int32_t i = 0; i < changed->n; i++)
@@ -327,13 +314,14 @@ static bool concerns(const struct modern *m, const struct shard_topics *changed)
 
 void group_shard_set_image(struct group_shard *s, struct image *image, const struct shard_topics *changed,
                            bool added) {
-    struct hashmap_entry *e;
     ASSERT(!s->result && image);
     image_unref(s->image);
     s->image = image_ref(image);
     if (added || s->topics_added < 0) s->topics_added = image->offset;
-    for (size_t i = 0; changed && changed->n && (e = hashmap_next(&s->groups, &i));) {
-        struct modern *m = ((struct group *)e->value)->modern;
+    if (!changed || !changed->n) return;
+
+    hashmap_each (struct group, g, &s->groups) {
+        struct modern *m = g->modern;
         if (!m || !concerns(m, changed)) continue;
         m->refresh_ms = 0; /* the next heartbeat looks */
         m->refresh_epoch = 0;
@@ -440,11 +428,9 @@ void group_shard_job_done(struct group_shard *s, struct shard_job *job, struct g
 
 void group_shard_loaded(struct group_shard *s, struct group_now now) {
     struct group_result none;
-    struct hashmap_entry *e;
     ASSERT(!s->timers.count && !s->jobs.count); /* nothing has run yet */
     begin(s, now, &none);
-    for (size_t i = 0; (e = hashmap_next(&s->groups, &i));) {
-        struct group *g = e->value;
+    hashmap_each (struct group, g, &s->groups) {
         struct classic *c = g->classic;
         g->story = (struct story){.awake_ms = now.wall};
         if (g->modern) g->modern->kind->loaded(s, g->modern);
@@ -461,10 +447,9 @@ void group_shard_loaded(struct group_shard *s, struct group_now now) {
 
 void group_shard_unload(struct group_shard *s, struct group_now now) {
     struct group_result none;
-    struct hashmap_entry *e;
     begin(s, now, &none);
-    for (size_t i = 0; (e = hashmap_next(&s->groups, &i));) {
-        struct classic *c = ((struct group *)e->value)->classic;
+    hashmap_each (struct group, group, &s->groups) {
+        struct classic *c = group->classic;
         if (!c) continue;
         for (struct classic_member *m = c->members; m; m = m->next) {
             rebalance_reply_join(s, m, KERR_NOT_COORDINATOR, m->id);

@@ -31,8 +31,7 @@ static void free_member(struct share_member *m) {
 }
 
 void share_free(struct share_group *g) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&g->m.members, &i));) free_member(e->value);
+    hashmap_each (struct share_member, member, &g->m.members) free_member(member);
     free_topics(&g->initializing);
     free_topics(&g->initialized);
     free_topics(&g->deleting);
@@ -225,9 +224,8 @@ static void record(struct group_shard *s, const struct modern *m, int16_t type, 
 }
 
 static void members_gone(struct group_shard *s, const struct modern *m, int16_t type) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&m->members, &i));)
-        record_tombstone(s, type, m->id, ((const struct modern_member *)e->value)->id);
+    hashmap_each (const struct modern_member, member, &m->members)
+        record_tombstone(s, type, m->id, member->id);
 }
 
 static void delete_records(struct group_shard *s, const struct modern *m) {
@@ -241,10 +239,8 @@ static void delete_records(struct group_shard *s, const struct modern *m) {
 }
 
 static void loaded(struct group_shard *s, struct modern *m) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&m->members, &i));)
-        modern_timer_set(s, m->id, ((const struct modern_member *)e->value)->id, MEMBER_SESSION,
-                         share_session_ms(s, m->id), 0);
+    hashmap_each (const struct modern_member, member, &m->members)
+        modern_timer_set(s, m->id, member->id, MEMBER_SESSION, share_session_ms(s, m->id), 0);
 }
 
 const struct modern_kind share_kind = {

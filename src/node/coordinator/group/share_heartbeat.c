@@ -135,11 +135,9 @@ static void find_member(struct share_step *st, const struct share_group_heartbea
 /* Whether the initialized partitions differ from those that the members' targets have together. */
 static bool has_more_to_assign(struct share_step *st) {
     const struct share_group *g = st->g;
-    struct hashmap_entry *e;
     if (!g->m.members.count || !g->m.topics.count) return false;
     struct assigned_builder b = assigned_begin(&st->s->scratch);
-    for (size_t i = 0; (e = hashmap_next(&g->m.targets, &i));)
-        assigned_add_all(&b, ((const struct target *)e->value)->partitions);
+    hashmap_each (const struct target, target, &g->m.targets) assigned_add_all(&b, target->partitions);
     const struct assigned *all = assigned_finish(&b, false);
     st->s->out_of_memory |= b.failed;
     for (int32_t i = 0; i < g->initialized.n; i++) {
@@ -177,9 +175,8 @@ static int by_id(const void *a, const void *b) {
 }
 
 static bool homogeneous(const struct share_step *st, size_t members) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(st->topics, &i));)
-        if ((size_t)((struct subscription *)e->value)->by_name != members) return false;
+    hashmap_each (struct subscription, subscription, st->topics)
+        if ((size_t)subscription->by_name != members) return false;
     return true;
 }
 
@@ -418,7 +415,7 @@ static void beat(struct share_step *st, const struct share_group_heartbeat_reque
         st->topics = &st->changed;
     }
     change(st, q, resubscribed);
-    subscriptions_free(&st->changed);
+    hashmap_free_with_values(&st->changed);
     if (st->error) answer_error(st);
 }
 
@@ -428,7 +425,7 @@ static void fence(struct group_shard *s, struct share_group *g, const struct sha
     record_share_member_gone(s, g->m.id, m->m.id);
     record_share_epoch(s, g->m.id, g->m.epoch + 1, metadata_hash(s, &topics));
     LOG_INFO("group", "%.*s: epoch %d (a member is gone)", KSTR_ARG(g->m.id), g->m.epoch + 1);
-    subscriptions_free(&topics);
+    hashmap_free_with_values(&topics);
 }
 
 static void leave(struct share_step *st, const struct share_group_heartbeat_request *q) {

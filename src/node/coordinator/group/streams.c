@@ -88,9 +88,8 @@ static void free_target(struct streams_target *t) {
 }
 
 void streams_free(struct streams *g) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&g->m.members, &i));) free_member(e->value);
-    for (size_t i = 0; (e = hashmap_next(&g->m.targets, &i));) free_target(e->value);
+    hashmap_each (struct streams_member, member, &g->m.members) free_member(member);
+    hashmap_each (struct streams_target, target, &g->m.targets) free_target(target);
     hashmap_free(&g->m.targets);
     topology_free(g->topology);
     configured_free(g->configured);
@@ -165,9 +164,7 @@ static bool has(const struct streams_member *m, const struct task *t, enum task_
  * in step. */
 bool streams_task_taken(const struct streams *g, const struct task *t, enum task_role role,
                         struct kstr process) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&g->m.members, &i));) {
-        const struct streams_member *m = e->value;
+    hashmap_each (const struct streams_member, m, &g->m.members) {
         bool same_process = kstr_equal(m->process, process);
         if ((role == TASK_ACTIVE || same_process) && has(m, t, TASK_ACTIVE)) return true;
         if (same_process && (has(m, t, TASK_STANDBY) || has(m, t, TASK_WARMUP))) return true;
@@ -177,12 +174,11 @@ bool streams_task_taken(const struct streams *g, const struct task *t, enum task
 
 const char *streams_state(const struct modern *m) {
     const struct streams *g = (const struct streams *)m;
-    struct hashmap_entry *e;
     if (!m->members.count) return "Empty";
     if (!g->topology || g->topology->v.epoch != g->validated_epoch) return "NotReady";
     if (m->epoch > m->assignment_epoch) return "Assigning";
-    for (size_t i = 0; (e = hashmap_next(&m->members, &i));)
-        if (!member_reconciled(e->value, m->assignment_epoch)) return "Reconciling";
+    hashmap_each (const struct modern_member, member, &m->members)
+        if (!member_reconciled(member, m->assignment_epoch)) return "Reconciling";
     return "Stable";
 }
 
@@ -192,10 +188,8 @@ bool streams_reads(const struct modern *m, struct kstr topic) {
 }
 
 void streams_check(const struct streams *g) {
-    struct hashmap_entry *e, *o;
-    for (size_t i = 0; (e = hashmap_next(&g->m.members, &i));)
-        for (size_t k = 0; (o = hashmap_next(&g->m.members, &k));) {
-            const struct streams_member *a = e->value, *b = o->value;
+    hashmap_each (const struct streams_member, a, &g->m.members)
+        hashmap_each (const struct streams_member, b, &g->m.members) {
             if (a != b) ASSERT(!task_list_meets(&a->assigned.of[TASK_ACTIVE], &b->assigned.of[TASK_ACTIVE]));
             ASSERT(!task_list_meets(&a->assigned.of[TASK_ACTIVE], &b->revoking.of[TASK_ACTIVE]));
         }
@@ -410,9 +404,7 @@ static void delete_records(struct group_shard *s, const struct modern *m) {
 }
 
 static void loaded(struct group_shard *s, struct modern *m) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&m->members, &i));) {
-        const struct streams_member *member = e->value;
+    hashmap_each (const struct streams_member, member, &m->members) {
         modern_timer_set(s, m->id, member->m.id, MEMBER_SESSION, streams_session_ms(s, m->id), 0);
         if (member->m.state == MEMBER_UNREVOKED)
             modern_timer_set(s, m->id, member->m.id, MEMBER_REBALANCE, member->rebalance_timeout_ms,

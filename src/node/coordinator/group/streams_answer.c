@@ -119,15 +119,16 @@ static void add_endpoint(struct streams_step *st, const struct streams_member *m
 
 /* Tells interactive queries which member reads what. */
 static void answer_endpoints(struct streams_step *st, struct streams_group_heartbeat_response *r) {
-    struct hashmap_entry *e;
     if (!st->outside) r->endpoint_information_epoch = st->g->endpoint_epoch;
     if (st->g->endpoint_epoch == st->q->endpoint_information_epoch) return;
     r->partitions_by_user_endpoint =
         array(st, (int32_t)st->g->m.members.count + 1, sizeof *r->partitions_by_user_endpoint);
     r->partitions_by_user_endpoint_n = 0;
-    for (size_t i = 0; r->partitions_by_user_endpoint && (e = hashmap_next(&st->g->m.members, &i));)
-        if (!kstr_equal(((struct modern_member *)e->value)->id, st->now.m.id)) add_endpoint(st, e->value, r);
-    if (r->partitions_by_user_endpoint) add_endpoint(st, &st->now, r);
+    if (!r->partitions_by_user_endpoint) return;
+
+    hashmap_each (const struct streams_member, m, &st->g->m.members)
+        if (!kstr_equal(m->m.id, st->now.m.id)) add_endpoint(st, m, r);
+    add_endpoint(st, &st->now, r);
 }
 
 static void answer_missing(struct streams_step *st, struct streams_heartbeat_result *r) {

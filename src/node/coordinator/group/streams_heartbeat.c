@@ -182,7 +182,7 @@ static void check_topics(struct streams_step *st, int64_t *hash) {
     hashmap_init(&topics, st->s->seed);
     topology_subscriptions(&topics, st->topology, 1);
     *hash = metadata_hash(st->s, &topics);
-    subscriptions_free(&topics);
+    hashmap_free_with_values(&topics);
     if (*hash != g->m.metadata_hash) st->bump = true;
     if (is_new || *hash != g->m.metadata_hash) configure(st);
 }

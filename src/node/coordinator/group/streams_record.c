@@ -148,9 +148,8 @@ void record_streams_member_gone(struct group_shard *s, struct kstr group, struct
 }
 
 static void members_gone(struct group_shard *s, const struct streams *g, int16_t type) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&g->m.members, &i));)
-        record_tombstone(s, type, g->m.id, ((const struct modern_member *)e->value)->id);
+    hashmap_each (const struct modern_member, member, &g->m.members)
+        record_tombstone(s, type, g->m.id, member->id);
 }
 
 /* The reference replays them one by one and refuses to drop what still has something. */

@@ -19,13 +19,10 @@ static void add(const struct streams_assigning *a, struct task_assign *in, const
 }
 
 static bool collect(const struct streams_assigning *a, struct task_assign *in) {
-    struct hashmap_entry *e;
     in->members = arena_calloc(in->arena, a->g->m.members.count + 1, sizeof *in->members);
     if (!in->members) return false;
-    for (size_t i = 0; (e = hashmap_next(&a->g->m.members, &i));) {
-        const struct streams_member *m = e->value;
+    hashmap_each (const struct streams_member, m, &a->g->m.members)
         if (!a->now || !kstr_equal(m->m.id, a->now->m.id)) add(a, in, m);
-    }
     ASSERT((size_t)in->members_n <= a->g->m.members.count); /* there is room for one more */
     if (a->now) add(a, in, a->now);
     if (in->members_n) qsort(in->members, (size_t)in->members_n, sizeof *in->members, by_id);

@@ -53,7 +53,6 @@ static bool like_before(const struct builder *b, int32_t m) {
 }
 
 static bool collect_topics(struct builder *b, int32_t n) {
-    struct hashmap_entry *e;
     for (int32_t m = 0; m < n; m++) {
         if (like_before(b, m)) continue;
         if (!add_topics(b, &b->members[m].topics) || !add_topics(b, &b->members[m].matched)) return false;
@@ -61,14 +60,13 @@ static bool collect_topics(struct builder *b, int32_t n) {
     b->in->topics = arena_calloc(b->in->arena, b->topics.count + 1, sizeof *b->in->topics);
     if (!b->in->topics) return false;
     b->in->topics_n = 0;
-    for (size_t i = 0; (e = hashmap_next(&b->topics, &i));) {
-        const struct topic *t = ((struct wanted_topic *)e->value)->topic;
+    hashmap_each (struct wanted_topic, wanted, &b->topics) {
+        const struct topic *t = wanted->topic;
         b->in->topics[b->in->topics_n++] =
             (struct assign_topic){.id = t->id, .partitions_n = t->partitions_n};
     }
     qsort(b->in->topics, (size_t)b->in->topics_n, sizeof *b->in->topics, by_topic_id);
-    for (size_t i = 0; (e = hashmap_next(&b->topics, &i));) {
-        struct wanted_topic *w = e->value;
+    hashmap_each (struct wanted_topic, w, &b->topics) {
         w->index = assign_topic_index(b->in, &w->topic->id);
         ASSERT(w->index >= 0 && w->index < b->in->topics_n);
     }

@@ -212,10 +212,8 @@ static void not_the_same(struct configuring *x, const struct names *topics) {
 /* All repartition topics of the application that say how many partitions they have must say the same;
  * returns it, 0 if none does, or -1. */
 static int32_t said_by_all(struct configuring *x, const struct names *inside) {
-    struct hashmap_entry *e;
     int32_t said = 0;
-    for (size_t i = 0; (e = hashmap_next(&x->internal, &i));) {
-        const struct streams_group_topology_value_topic_info *t = e->value;
+    hashmap_each (const struct streams_group_topology_value_topic_info, t, &x->internal) {
         int32_t n = t->partitions ? partitions_of(x, t->name) : said;
         if (said && n != said) {
             not_the_same(x, inside);

@@ -91,8 +91,7 @@ static void entry_free(struct share_state *s, struct entry *e) {
 }
 
 void share_state_free(struct share_state *s) {
-    struct hashmap_entry *h;
-    for (size_t i = 0; (h = hashmap_next(&s->entries, &i));) entry_free(s, h->value);
+    hashmap_each (struct entry, entry, &s->entries) entry_free(s, entry);
     hashmap_free(&s->entries);
     heap_free(&s->snapshots);
     state_batches_free(&s->merged);
@@ -508,21 +507,15 @@ static void hand_over(struct share_state *s, struct shard_result *result) {
 
 void share_state_topics_deleted(struct share_state *s, const struct shard_topics *deleted,
                                 struct shard_now now, struct shard_result *result) {
-    struct hashmap_entry *h;
     begin_step(s, result);
-    for (size_t i = 0; (h = hashmap_next(&s->entries, &i));) {
-        const struct entry *e = h->value;
+    hashmap_each (const struct entry, e, &s->entries)
         if (shard_topic_with_id(deleted, &e->topic) && !write_tombstone(s, e)) s->records.n--;
-    }
     hand_over(s, result);
 }
 
 static bool any_warm(const struct share_state *s) {
-    struct hashmap_entry *h;
-    for (size_t i = 0; (h = hashmap_next(&s->entries, &i));) {
-        const struct entry *e = h->value;
+    hashmap_each (const struct entry, e, &s->entries)
         if (e->known.created_ms == e->known.written_ms) return true;
-    }
     return false;
 }
 

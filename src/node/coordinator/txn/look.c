@@ -39,7 +39,6 @@ void txn_step_list(struct txn_shard *s, const struct txn_event *event, struct sh
                    struct shard_result *r) {
     const struct txn_list *list = event->request;
     struct list_transactions_response *out = txn_response(event->arena, sizeof *out, r);
-    struct hashmap_entry *x;
     r->read = true;
     if (!out) return;
     list_transactions_response_init(out);
@@ -48,8 +47,7 @@ void txn_step_list(struct txn_shard *s, const struct txn_event *event, struct sh
         r->response = NULL;
         return;
     }
-    for (size_t i = 0; (x = hashmap_next(&s->ids, &i));) {
-        const struct txn_entry *e = x->value;
+    hashmap_each (const struct txn_entry, e, &s->ids) {
         const struct txn_values *v = txn_committed(e);
         if (!wanted(e, list, now)) continue;
         char *id = arena_strndup(event->arena, e->id.s, (size_t)e->id.len);

@@ -35,9 +35,8 @@ static bool waits_for_markers(const struct txn_entry *e) {
 }
 
 void txn_repeat_markers(struct txn_shard *s) {
-    struct hashmap_entry *x;
-    for (size_t i = 0; (x = hashmap_next(&s->ids, &i));)
-        if (waits_for_markers(x->value)) send(s, x->value);
+    hashmap_each (struct txn_entry, entry, &s->ids)
+        if (waits_for_markers(entry)) send(s, entry);
 }
 
 void txn_step_marked(struct txn_shard *s, const struct txn_event *event, struct shard_now now,

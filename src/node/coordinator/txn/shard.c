@@ -36,8 +36,7 @@ struct txn_shard *txn_shard_create(const struct txn_config *config, const struct
 }
 
 void txn_shard_free(struct txn_shard *s) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&s->ids, &i));) txn_entry_free(e->value);
+    hashmap_each (struct txn_entry, entry, &s->ids) txn_entry_free(entry);
     hashmap_free(&s->ids);
     arena_free(&s->scratch);
     free(s->records);
@@ -137,11 +136,8 @@ void txn_shard_loaded(struct txn_shard *s, struct shard_now now) {
 
 /* What is pending was prepared by this shard, which sends its markers when that is committed. */
 void txn_shard_settled(struct txn_shard *s, struct shard_now now) {
-    struct hashmap_entry *x;
-    for (size_t i = 0; (x = hashmap_next(&s->ids, &i));) {
-        struct txn_entry *e = x->value;
+    hashmap_each (struct txn_entry, e, &s->ids)
         if (txn_preparing(e) && !e->pending) txn_send_markers(s, e, now);
-    }
 }
 
 /* ---- steps ---- */

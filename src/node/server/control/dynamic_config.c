@@ -65,9 +65,7 @@ static void put_in_force(struct node *n, const struct image *image) {
 }
 
 void dynamic_config_load(struct node *n, const struct image *image) {
-    struct pmap_iter it;
-    pmap_iterate(&image->configs, &it);
-    for (const struct config_set *set; (set = pmap_next(&it));) guard_passwords(set);
+    pmap_each (const struct config_set, set, &image->configs) guard_passwords(set);
     put_in_force(n, image);
 }
 

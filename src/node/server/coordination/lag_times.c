@@ -21,9 +21,7 @@ void lag_times_init(struct lag_times *t) {
 }
 
 void lag_times_free(struct lag_times *t) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&t->known, &i));) free(e->value);
-    hashmap_free(&t->known);
+    hashmap_free_with_values(&t->known);
     mutex_destroy(&t->lock);
 }
 

@@ -63,11 +63,9 @@ static bool describe(struct request *r, const struct delegation_token *t, TOKEN 
 static bool collect(struct request *r, const struct describe_delegation_token_request *in,
                     struct describe_delegation_token_response *out) {
     const struct image *image = request_image(r);
-    struct pmap_iter it;
     out->tokens = request_array(r, image->tokens.count, sizeof *out->tokens);
     if (!out->tokens) return false;
-    pmap_iterate(&image->tokens, &it);
-    for (const struct delegation_token *t; (t = pmap_next(&it));)
+    pmap_each (const struct delegation_token, t, &image->tokens)
         if (is_wanted(in, t) && is_visible(r, t) && !describe(r, t, &out->tokens[out->tokens_n++]))
             return false;
     return true;

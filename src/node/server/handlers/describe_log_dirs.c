@@ -77,8 +77,7 @@ static void see_future(void *to, struct log *l) {
 }
 
 static void release_futures(struct describe *d) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&d->futures, &i));) logdir_release(e->value);
+    hashmap_each (struct log, log, &d->futures) logdir_release(log);
     hashmap_free(&d->futures);
 }
 

@@ -49,7 +49,6 @@ static void describe(struct work *w, RESULT *to) {
 
 static void collect(struct work *w, const struct describe_user_scram_credentials_request *in) {
     bool before;
-    struct pmap_iter it;
     for (int32_t i = 0; i < in->users_n; i++) {
         RESULT *to = result_of(w, in->users[i].name, &before);
         if (!before || to->error_code) continue;
@@ -60,8 +59,8 @@ static void collect(struct work *w, const struct describe_user_scram_credentials
             (int)to->user.len, to->user.s ? to->user.s : ""));
     }
     if (in->users_n > 0) return;
-    pmap_iterate(&request_image(w->r)->scram, &it);
-    for (const struct scram_credential *c; (c = pmap_next(&it));) result_of(w, kstr_of(c->user), &before);
+    pmap_each (const struct scram_credential, c, &request_image(w->r)->scram)
+        result_of(w, kstr_of(c->user), &before);
 }
 
 /* As the reference does it: with an error for each user, but without their names. */

@@ -37,9 +37,7 @@ static void add(struct list *l, struct kstr name, int8_t type) {
 }
 
 static void add_sets(struct list *l, const struct image *image, int8_t type) {
-    struct pmap_iter it;
-    pmap_iterate(&image->configs, &it);
-    for (const struct config_set *s; (s = pmap_next(&it));)
+    pmap_each (const struct config_set, s, &image->configs)
         if ((int8_t)s->type == type) add(l, kstr_of(s->resource), type);
 }
 

@@ -369,10 +369,8 @@ struct arrivals *arrivals_create(struct node *n) {
 }
 
 void arrivals_free(struct arrivals *a) {
-    struct hashmap_entry *e;
     if (!a) return;
-    for (size_t i = 0; (e = hashmap_next(&a->hosts, &i));) free(e->value);
-    hashmap_free(&a->hosts);
+    hashmap_free_with_values(&a->hosts);
     for (int i = 0; i < a->watches_n; i++) free(a->watches[i]);
     free(a->watches);
     mutex_destroy(&a->lock);

@@ -33,9 +33,7 @@ void connection_limits_init(struct connection_limits *l, uint64_t seed) {
 }
 
 void connection_limits_free(struct connection_limits *l) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&l->by_host, &i));) free(e->value);
-    hashmap_free(&l->by_host);
+    hashmap_free_with_values(&l->by_host);
     free(l->overrides);
     mutex_destroy(&l->lock);
 }

@@ -97,10 +97,8 @@ static const struct quota_value *rate_of(const struct quota_entity *q) {
 static struct address_quota *collect_quotas(const struct connection_rates *r, const struct image *image,
                                             size_t *n) {
     VEC(struct address_quota) all = {0};
-    struct pmap_iter it;
 
-    pmap_iterate(&image->quotas, &it);
-    for (const struct quota_entity *q; (q = pmap_next(&it));) {
+    pmap_each (const struct quota_entity, q, &image->quotas) {
         const struct quota_value *rate = is_of_address(q) ? rate_of(q) : NULL;
         if (!rate) continue;
 

@@ -28,11 +28,7 @@ struct hosts *hosts_create(uint64_t seed) {
     return h;
 }
 
-static void forget_all(struct hosts *h) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&h->by_name, &i));) free(e->value);
-    hashmap_free(&h->by_name);
-}
+static void forget_all(struct hosts *h) { hashmap_free_with_values(&h->by_name); }
 
 void hosts_free(struct hosts *h) {
     if (!h) return;

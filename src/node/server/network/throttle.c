@@ -255,9 +255,7 @@ static void set_limits(struct limits *l, const struct quota_entity *q) {
 
 void throttle_load(struct node *n, const struct image *image) {
     struct limits *l = limits_new(n->seed);
-    struct pmap_iter it;
-    pmap_iterate(&image->quotas, &it);
-    for (const struct quota_entity *q; (q = pmap_next(&it));) set_limits(l, q);
+    pmap_each (const struct quota_entity, q, &image->quotas) set_limits(l, q);
     if (image->quotas.count)
         LOG_INFO("server", "client quotas of %zu entities are in force:%s%s%s%s", image->quotas.count,
                  limits_any(l, QUOTA_PRODUCE) ? " producer_byte_rate" : "",

@@ -98,10 +98,8 @@ void assignments_look(struct assignments *a, const struct topic *t, int32_t inde
 }
 
 void assignments_load(struct assignments *a, const struct image *image) {
-    struct pmap_iter it;
     if (image->metadata_version < MV_3_7_IV2) return;
-    pmap_iterate(&image->topics_by_id, &it);
-    for (const struct topic *t; (t = pmap_next(&it));)
+    pmap_each (const struct topic, t, &image->topics_by_id)
         for (int32_t i = 0; i < t->partitions_n; i++) check_partition(a, t, i);
     send_after(a, 0);
 }

@@ -530,9 +530,7 @@ void mover_destroy(struct mover *m) {
         m->routes = w->next;
         free_route(w);
     }
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&m->preferred, &i));) free(e->value);
-    hashmap_free(&m->preferred);
+    hashmap_free_with_values(&m->preferred);
     hashmap_free(&m->left);
     free(m);
 }

@@ -352,8 +352,7 @@ bool share_sessions_group_empty(struct share_sessions *s, struct kstr group) {
 
 static struct session *any(struct share_sessions *s) {
     size_t at = 0;
-    struct hashmap_entry *e = hashmap_next(&s->sessions, &at);
-    return e ? e->value : NULL;
+    return hashmap_next_value(&s->sessions, &at);
 }
 
 void share_sessions_clear(struct share_sessions *s) {

@@ -73,12 +73,6 @@ void shared_unref(struct shared_partition *p) {
     free_shared(p);
 }
 
-static void free_sets(struct hashmap *sets) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(sets, &i));) free(e->value);
-    hashmap_free(sets);
-}
-
 void shares_destroy(struct shares *s) {
     if (!s) return;
     /* No timer runs any more, and all letters were read: the remaining references belong to timers or to the
@@ -89,7 +83,7 @@ void shares_destroy(struct shares *s) {
     }
     share_sessions_destroy(s->sessions);
     hashmap_free(&s->table);
-    for (int by = 0; by < SHARED_SETS; by++) free_sets(&s->sets[by]);
+    for (int by = 0; by < SHARED_SETS; by++) hashmap_free_with_values(&s->sets[by]);
     mutex_destroy(&s->lock);
     free(s);
 }

@@ -21,9 +21,7 @@ struct numbers {
 };
 
 static void count_topics(const struct image *image, struct numbers *n) {
-    struct pmap_iter it;
-    pmap_iterate(&image->topics_by_name, &it);
-    for (const struct topic *t; (t = pmap_next(&it));)
+    pmap_each (const struct topic, t, &image->topics_by_name)
         for (int32_t i = 0; i < t->partitions_n; i++) {
             const struct partition *p = t->partitions[i];
             if (!p) continue;

@@ -70,12 +70,6 @@ struct sampler {
     struct look looks[]; /* at the groups, then at each directory */
 };
 
-static void free_counted(struct hashmap *m) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(m, &i));) free(e->value);
-    hashmap_free(m);
-}
-
 static void put_counted(struct hashmap *m, const struct counted *c) {
     struct counted *copy = xmalloc(sizeof *copy);
     *copy = *c;
@@ -136,18 +130,16 @@ static void read_topics(struct sampler *s, int64_t passed_ns, struct row *row) {
     }
     for (size_t i = 0; i < n; i++) replica_unref(all[i]);
     free(all);
-    free_counted(&s->topics);
+    hashmap_free_with_values(&s->topics);
     s->topics = now;
 }
 
 static int32_t under_replicated(struct sampler *s) {
     struct image *image = node_image(s->node);
     if (image->offset != s->image_offset) {
-        struct pmap_iter it;
         s->image_offset = image->offset;
         s->under_replicated = 0;
-        pmap_iterate(&image->topics_by_name, &it);
-        for (const struct topic *t; (t = pmap_next(&it));)
+        pmap_each (const struct topic, t, &image->topics_by_name)
             for (int32_t i = 0; i < t->partitions_n; i++) {
                 const struct partition *p = t->partitions[i];
                 s->under_replicated +=
@@ -246,7 +238,7 @@ static void look_at_groups(struct job *j) {
     for (size_t t = 0; t < l->topics_n;) whole &= add_group(s, l, &t, &counts, now - s->groups_at_ns, row);
     if (!whole) row->figures[FIGURE_LAG_RECORDS] = row->figures[FIGURE_LAG_SECONDS] = NAN;
     row_trim(row, ROW_GROUPS, ROW_ENTRIES);
-    free_counted(&s->groups);
+    hashmap_free_with_values(&s->groups);
     s->groups = counts;
     s->groups_at_ns = now;
     group_lags_free(l);
@@ -347,8 +339,8 @@ void sampler_free(struct sampler *s) {
     while (any_runs(s)) cond_wait(&s->changed, &s->lock);
     mutex_unlock(&s->lock);
     free(s->lags);
-    free_counted(&s->topics);
-    free_counted(&s->groups);
+    hashmap_free_with_values(&s->topics);
+    hashmap_free_with_values(&s->groups);
     lag_times_free(&s->lag_times);
     cond_destroy(&s->changed);
     mutex_destroy(&s->lock);

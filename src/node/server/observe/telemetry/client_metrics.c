@@ -180,11 +180,9 @@ static void order_subscriptions(struct subscription *v, int32_t n) {
 }
 
 void client_metrics_configure(struct client_metrics *m, const struct image *image) {
-    struct pmap_iter it;
     VEC(struct subscription) all = {0};
 
-    pmap_iterate(&image->configs, &it);
-    for (const struct config_set *s; (s = pmap_next(&it));) {
+    pmap_each (const struct config_set, s, &image->configs) {
         if (s->type != CONFIG_CLIENT_METRICS || s->n == 0) continue;
         vec_reserve(&all, 1);
         subscription_init(&all.at[all.n++], s);
@@ -257,12 +255,8 @@ static void list_newest(struct client_metrics *m, struct instance *i) {
 static void forget(struct client_metrics *m, struct instance *i) {
     hashmap_del(&m->instances, i->id.b, sizeof i->id.b);
     unlist(m, i);
-    size_t at = 0;
-    for (struct hashmap_entry *e; (e = hashmap_next(&i->values, &at));) {
-        m->value_bytes -= ((struct series *)e->value)->size;
-        free(e->value);
-    }
-    hashmap_free(&i->values);
+    hashmap_each (const struct series, s, &i->values) m->value_bytes -= s->size;
+    hashmap_free_with_values(&i->values);
     for (int k = 0; k < CLIENT_ATTRIBUTES; k++) free(i->identity[k]);
     free_names(i->metrics, i->metrics_n);
     free(i);
@@ -453,9 +447,7 @@ void client_metrics_each(struct client_metrics *m,
                          void (*see)(void *ctx, const struct client_metrics_value *v), void *ctx) {
     mutex_lock(&m->lock);
     for (struct instance *i = m->oldest; i; i = i->newer) {
-        size_t at = 0;
-        for (struct hashmap_entry *e; (e = hashmap_next(&i->values, &at));) {
-            const struct series *s = e->value;
+        hashmap_each (const struct series, s, &i->values) {
             struct client_metrics_value v = {.instance = i->id,
                                              .client_id = or_empty(i->identity[CLIENT_ID]),
                                              .software_name = or_empty(i->identity[CLIENT_SOFTWARE_NAME]),
