@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/search.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/internal.h"
 #include "node/replica/leader.h"
@@ -183,17 +184,8 @@ static void send(struct isr *s) {
 /* ---- the answer ---- */
 
 static struct wish **find(struct isr *s, const struct uuid *topic, int32_t partition) {
-    int32_t low = 0, high = s->sent_n;
-    while (low < high) {
-        int32_t mid = low + (high - low) / 2;
-        int c = compare(topic, partition, s->sent[mid]->replica);
-        if (!c) return &s->sent[mid];
-        if (c < 0)
-            high = mid;
-        else
-            low = mid + 1;
-    }
-    return NULL;
+    int32_t at = binary_search(i, s->sent_n, -compare(topic, partition, s->sent[i]->replica));
+    return at < 0 ? NULL : &s->sent[at];
 }
 
 static bool deliver_answer(const struct wish *w, const struct alter_partition_response_partition_data *r) {

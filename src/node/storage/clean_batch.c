@@ -19,6 +19,7 @@
 
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/search.h"
 #include "base/vec.h"
 #include "kafka/record/hole.h"
 #include "kafka/record/record.h"
@@ -45,19 +46,13 @@ static void keep_abort(struct clean_filter *f, const struct abort_entry *a) {
 }
 
 static bool is_last_of_producer(const struct clean_filter *f, const uint8_t *b) {
-    size_t lo = 0, hi = f->last_count;
     int64_t id = batch_producer_id(b);
     if (id < 0) return false;
-    while (lo < hi) {
-        size_t mid = lo + (hi - lo) / 2;
-        if (f->last[mid].producer_id < id)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    if (lo == f->last_count || f->last[lo].producer_id != id) return false;
-    if (f->last[lo].offset >= 0) return batch_last_offset(b) == f->last[lo].offset;
-    return batch_is_control(b) && batch_producer_epoch(b) == f->last[lo].epoch;
+
+    size_t at = lower_bound(i, f->last_count, f->last[i].producer_id < id);
+    if (at == f->last_count || f->last[at].producer_id != id) return false;
+    if (f->last[at].offset >= 0) return batch_last_offset(b) == f->last[at].offset;
+    return batch_is_control(b) && batch_producer_epoch(b) == f->last[at].epoch;
 }
 
 static int judge(struct clean_filter *f, const uint8_t *b, size_t n, struct verdict *v) {

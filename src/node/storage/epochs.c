@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/search.h"
 #include "base/strbuf.h"
 
 enum { FILE_LIMIT = 64 << 20, LINE_MAX_BYTES = 40 };
@@ -95,15 +96,7 @@ void epochs_end_of(const struct epochs *e, int32_t epoch, int64_t log_end, int32
 
 /* How many entries begin at or below the offset. */
 static int count_begun(const struct epochs *e, int64_t offset) {
-    int lo = 0, hi = e->count;
-    while (lo < hi) {
-        int mid = lo + (hi - lo) / 2;
-        if (e->at[mid].offset <= offset)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo;
+    return lower_bound(i, e->count, e->at[i].offset <= offset);
 }
 
 int32_t epochs_for_offset(const struct epochs *e, int64_t offset) {

@@ -13,6 +13,7 @@
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/search.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/key_internal.h"
 #include "node/storage/log_internal.h"
@@ -315,15 +316,9 @@ int64_t log_set_high_watermark(struct log *l, int64_t offset) {
 struct segment *log_floor(const struct log *l, int64_t offset) {
     struct log_open *o = l->open;
     ASSERT(o);
-    int lo = 0, hi = o->count;
-    while (lo < hi) {
-        int mid = lo + (hi - lo) / 2;
-        if (o->segments[mid].base <= offset)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo ? &o->segments[lo - 1] : NULL;
+
+    int begun = lower_bound(i, o->count, o->segments[i].base <= offset);
+    return begun ? &o->segments[begun - 1] : NULL;
 }
 
 int64_t log_segment_end(const struct log *l, const struct segment *s) {

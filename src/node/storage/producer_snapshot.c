@@ -29,6 +29,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/search.h"
 #include "kafka/record/batch.h"
 #include "node/storage/producers.h"
 
@@ -53,15 +54,7 @@ static char *path_of(const char *dir, int64_t offset) {
 }
 
 static int place(const struct producers *p, int64_t offset) {
-    int from = 0, to = p->snapshot_count;
-    while (from < to) {
-        int middle = from + (to - from) / 2;
-        if (p->snapshots[middle] < offset)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return from;
+    return lower_bound(i, p->snapshot_count, p->snapshots[i] < offset);
 }
 
 bool producers_has_snapshot(const struct producers *p, int64_t offset) {

@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/search.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"
 
@@ -45,14 +46,7 @@ static int64_t stable_after(const struct producers *p, int64_t id, int64_t last_
 }
 
 static void txn_finish(struct producers *p, int64_t first_offset, int64_t last_offset) {
-    int32_t i = 0, end = p->ongoing_count;
-    while (i < end) {
-        int32_t middle = i + (end - i) / 2;
-        if (p->ongoing[middle].first_offset < first_offset)
-            i = middle + 1;
-        else
-            end = middle;
-    }
+    int32_t i = lower_bound(k, p->ongoing_count, p->ongoing[k].first_offset < first_offset);
     ASSERT(i < p->ongoing_count && p->ongoing[i].first_offset == first_offset);
     ASSERT(p->ongoing[i].last_offset < 0);
     struct txn t = p->ongoing[i];

@@ -5,6 +5,7 @@
 #include "api/incremental_alter_configs.h"
 #include "base/assert.h"
 #include "base/hashmap.h"
+#include "base/search.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/state.h"
 #include "node/cluster/image/topic_name.h"
@@ -51,14 +52,7 @@ static bool edit_begin(struct edit *e, int32_t most) {
 
 /* Sets (or, with NULL, removes) a key in `after`. */
 static void set_after(struct edit *e, const char *name, const char *value) {
-    int32_t at = 0, end = e->after_n;
-    while (at < end) {
-        int32_t mid = at + (end - at) / 2;
-        if (strcmp(e->after[mid].name, name) < 0)
-            at = mid + 1;
-        else
-            end = mid;
-    }
+    int32_t at = lower_bound(i, e->after_n, strcmp(e->after[i].name, name) < 0);
     bool there = at < e->after_n && strcmp(e->after[at].name, name) == 0;
     if (!value && there) {
         e->after_n--;

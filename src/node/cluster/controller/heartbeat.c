@@ -19,6 +19,7 @@
 #include "api/broker_heartbeat.h"
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/search.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/state.h"
 #include "records/metadata.h"
@@ -35,15 +36,7 @@ enum { DOUBT_MS = 100 };
 /* ---- sessions ---- */
 
 static int32_t place_of(const struct controller *c, int32_t broker) {
-    int32_t lo = 0, hi = c->sessions.n;
-    while (lo < hi) {
-        int32_t mid = lo + (hi - lo) / 2;
-        if (c->sessions.at[mid].broker < broker)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo;
+    return lower_bound(i, c->sessions.n, c->sessions.at[i].broker < broker);
 }
 
 struct session *session_find(const struct controller *c, int32_t broker, int64_t epoch) {

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/id_list.h"
+#include "base/search.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -23,15 +24,7 @@ static bool belongs(const struct partition *p, int32_t broker) {
 
 /* Where the list of the broker is, or belongs. */
 static int32_t place_of(const struct isr_index *x, int32_t broker) {
-    int32_t lo = 0, hi = x->lists.n;
-    while (lo < hi) {
-        int32_t mid = lo + (hi - lo) / 2;
-        if (x->lists.at[mid].broker < broker)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return lo;
+    return lower_bound(i, x->lists.n, x->lists.at[i].broker < broker);
 }
 
 static const struct isr_list *find_list(const struct isr_index *x, int32_t broker) {

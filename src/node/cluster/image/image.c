@@ -4,6 +4,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/search.h"
 #include "node/cluster/image/objects.h"
 
 #include <stdlib.h>
@@ -115,16 +116,9 @@ const struct config_set *image_configs(const struct image *i, enum config_resour
 }
 
 const char *config_set_get(const struct config_set *set, const char *name) {
-    for (int32_t lo = 0, hi = set ? set->n : 0; lo < hi;) {
-        int32_t mid = lo + (hi - lo) / 2;
-        int c = strcmp(set->entries[mid].name, name);
-        if (c == 0) return set->entries[mid].value;
-        if (c < 0)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return NULL;
+    if (!set) return NULL;
+    int32_t at = binary_search(i, set->n, strcmp(set->entries[i].name, name));
+    return at < 0 ? NULL : set->entries[at].value;
 }
 
 const char *image_config(const struct image *i, enum config_resource type, const char *resource,
@@ -135,15 +129,9 @@ const char *image_config(const struct image *i, enum config_resource type, const
 /* Brokers and controllers */
 
 struct image_node *nodes_get(const struct image_nodes *l, int32_t id) {
-    for (int32_t lo = 0, hi = l ? l->n : 0; lo < hi;) {
-        int32_t mid = lo + (hi - lo) / 2;
-        if (l->v[mid]->id == id) return l->v[mid];
-        if (l->v[mid]->id < id)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return NULL;
+    if (!l) return NULL;
+    int32_t at = lower_bound(i, l->n, l->v[i]->id < id);
+    return at < l->n && l->v[at]->id == id ? l->v[at] : NULL;
 }
 
 struct image_nodes *nodes_remove(struct image_nodes *l, int32_t id) {

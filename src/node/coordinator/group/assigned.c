@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/search.h"
 
 enum { FIRST_CAPACITY = 16 };
 
@@ -122,28 +123,12 @@ bool assigned_equal(const struct assigned *a, const struct assigned *b, bool wit
 }
 
 const struct assigned_topic *assigned_topic(const struct assigned *a, const struct uuid *id) {
-    int32_t from = 0, to = assigned_topics(a);
-    while (from < to) {
-        int32_t middle = from + (to - from) / 2;
-        int c = memcmp(a->topics[middle].id.b, id->b, sizeof id->b);
-        if (!c) return &a->topics[middle];
-        if (c < 0)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return NULL;
+    int32_t at = binary_search(i, assigned_topics(a), memcmp(a->topics[i].id.b, id->b, sizeof id->b));
+    return at < 0 ? NULL : &a->topics[at];
 }
 
 const int32_t *assigned_topic_get(const struct assigned_topic *t, int32_t partition) {
-    int32_t from = 0, to = t ? t->n : 0;
-    while (from < to) {
-        int32_t middle = from + (to - from) / 2;
-        if (t->partitions[middle] == partition) return &t->epochs[middle];
-        if (t->partitions[middle] < partition)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return NULL;
+    if (!t) return NULL;
+    int32_t at = lower_bound(i, t->n, t->partitions[i] < partition);
+    return at < t->n && t->partitions[at] == partition ? &t->epochs[at] : NULL;
 }

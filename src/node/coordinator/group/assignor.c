@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/search.h"
 #include "node/coordinator/group/names.h"
 
 bool assign_input_number(struct assign_input *in) {
@@ -19,30 +20,12 @@ bool assign_input_number(struct assign_input *in) {
 }
 
 int32_t assign_topic_index(const struct assign_input *in, const struct uuid *id) {
-    int32_t from = 0, to = in->topics_n;
-    while (from < to) {
-        int32_t middle = from + (to - from) / 2;
-        int c = memcmp(in->topics[middle].id.b, id->b, sizeof id->b);
-        if (!c) return middle;
-        if (c < 0)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return -1;
+    return binary_search(i, in->topics_n, memcmp(in->topics[i].id.b, id->b, sizeof id->b));
 }
 
 bool assign_member_subscribed(const struct assign_member *m, int32_t topic) {
-    int32_t from = 0, to = m->topics_n;
-    while (from < to) {
-        int32_t middle = from + (to - from) / 2;
-        if (m->topics[middle] == topic) return true;
-        if (m->topics[middle] < topic)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return false;
+    int32_t at = lower_bound(i, m->topics_n, m->topics[i] < topic);
+    return at < m->topics_n && m->topics[at] == topic;
 }
 
 bool assign_results(struct assign_input *in, const int32_t *owners) {

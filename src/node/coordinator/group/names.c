@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/search.h"
 
 int names_compare(struct kstr a, struct kstr b) {
     int32_t n = a.len < b.len ? a.len : b.len;
@@ -59,15 +60,5 @@ bool names_equal(const struct names *a, const struct names *b) {
 }
 
 bool names_has(const struct names *names, struct kstr name) {
-    int32_t from = 0, to = names->n;
-    while (from < to) {
-        int32_t middle = from + (to - from) / 2;
-        int c = names_compare(names->list[middle], name);
-        if (!c) return true;
-        if (c < 0)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return false;
+    return binary_search(i, names->n, kstr_compare(names->list[i], name)) >= 0;
 }

@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/hashmap.h"
+#include "base/search.h"
 #include "node/coordinator/group/names.h"
 
 enum { NOBODY = -1 };
@@ -306,20 +307,10 @@ static bool number_tasks(struct sticky *s) {
 
 /* The task of that name, if it still exists. */
 static struct task_place *place_of(struct sticky *s, const struct task *t) {
-    int32_t from = 0, to = s->in->subtopologies_n;
-    while (from < to) {
-        int32_t middle = from + (to - from) / 2;
-        int c = names_compare(s->in->subtopologies[middle].id, t->subtopology);
-        if (!c)
-            return t->partition >= 0 && t->partition < s->in->subtopologies[middle].tasks_n
-                       ? &s->tasks[s->base[middle] + t->partition]
-                       : NULL;
-        if (c < 0)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return NULL;
+    int32_t at =
+        binary_search(i, s->in->subtopologies_n, kstr_compare(s->in->subtopologies[i].id, t->subtopology));
+    if (at < 0 || t->partition < 0 || t->partition >= s->in->subtopologies[at].tasks_n) return NULL;
+    return &s->tasks[s->base[at] + t->partition];
 }
 
 static bool remember(struct sticky *s) {

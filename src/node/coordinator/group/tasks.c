@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/search.h"
 #include "node/coordinator/group/names.h"
 
 int task_compare(const struct task *a, const struct task *b) {
@@ -31,17 +32,8 @@ void task_list_sort(struct task_list *l) {
 
 const struct task *task_list_find(const struct task_list *l, struct kstr subtopology, int32_t partition) {
     const struct task wanted = {.subtopology = subtopology, .partition = partition};
-    int32_t from = 0, to = l->n;
-    while (from < to) {
-        int32_t middle = from + (to - from) / 2;
-        int c = task_compare(&l->list[middle], &wanted);
-        if (!c) return &l->list[middle];
-        if (c < 0)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return NULL;
+    int32_t at = binary_search(i, l->n, task_compare(&l->list[i], &wanted));
+    return at < 0 ? NULL : &l->list[at];
 }
 
 bool task_list_equal(const struct task_list *a, const struct task_list *b, bool with_epochs) {

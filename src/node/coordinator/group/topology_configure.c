@@ -11,6 +11,7 @@
  * What the application's user can fix is a status; what can never work is an error. */
 #include <stdlib.h>
 
+#include "base/search.h"
 #include "base/strbuf.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
@@ -468,15 +469,6 @@ void configured_free(struct configured *c) {
 }
 
 const struct configured_subtopology *configured_find(const struct configured *c, struct kstr id) {
-    int32_t from = 0, to = c->subtopologies_n;
-    while (from < to) {
-        int32_t middle = from + (to - from) / 2;
-        int r = names_compare(c->subtopologies[middle].id, id);
-        if (!r) return &c->subtopologies[middle];
-        if (r < 0)
-            from = middle + 1;
-        else
-            to = middle;
-    }
-    return NULL;
+    int32_t at = binary_search(i, c->subtopologies_n, kstr_compare(c->subtopologies[i].id, id));
+    return at < 0 ? NULL : &c->subtopologies[at];
 }

@@ -13,6 +13,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/search.h"
 #include "node/coordinator/share/partition_internal.h"
 
 enum { LEAST_THROTTLE_COUNT = 2 };
@@ -86,15 +87,8 @@ static int64_t new_limited(struct acquisition *a, int64_t first, int64_t last, i
 
 /* The end of the record batch that has the offset. */
 static int64_t whole_batch_end(const struct share_fetch *f, int64_t offset) {
-    size_t low = 0, high = f->batches_n;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (f->batches[middle].base <= offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low && offset <= f->batches[low - 1].last ? f->batches[low - 1].last : offset;
+    size_t begun = lower_bound(i, f->batches_n, f->batches[i].base <= offset);
+    return begun && offset <= f->batches[begun - 1].last ? f->batches[begun - 1].last : offset;
 }
 
 static void acquire_new(struct acquisition *a, int64_t first, int64_t last) {

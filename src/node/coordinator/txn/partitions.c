@@ -4,37 +4,19 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/search.h"
 
 /* Where the topic is or belongs. */
 static int32_t place_of(const struct txn_partitions *s, struct kstr topic, bool *found) {
-    int32_t low = 0, high = s->n;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        int c = kstr_compare(s->topics[middle].name, topic);
-        if (!c) {
-            *found = true;
-            return middle;
-        }
-        if (c < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *found = false;
-    return low;
+    int32_t at = lower_bound(i, s->n, kstr_compare(s->topics[i].name, topic) < 0);
+    *found = at < s->n && kstr_equal(s->topics[at].name, topic);
+    return at;
 }
 
 static int32_t index_of(const struct txn_topic *t, int32_t partition, bool *found) {
-    int32_t low = 0, high = t->n;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        if (t->partitions[middle] < partition)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *found = low < t->n && t->partitions[low] == partition;
-    return low;
+    int32_t at = lower_bound(i, t->n, t->partitions[i] < partition);
+    *found = at < t->n && t->partitions[at] == partition;
+    return at;
 }
 
 static void topic_free(struct txn_topic *t) {
