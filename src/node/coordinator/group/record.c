@@ -52,7 +52,7 @@ struct kbytes record_key(struct group_shard *s, int16_t type, struct kstr group,
 }
 
 void record_tombstone(struct group_shard *s, int16_t type, struct kstr group, struct kstr second) {
-    struct group_record *r = step_record(s);
+    struct shard_record *r = step_record(s);
     if (r) r->key = record_key(s, type, group, second);
 }
 
@@ -71,7 +71,7 @@ static struct kbytes offset_key(struct group_shard *s, struct kstr group, struct
 
 static void add_group(struct group_shard *s, struct kstr group, const struct group_metadata_value *v) {
     struct writer w;
-    struct group_record *r = step_record(s);
+    struct shard_record *r = step_record(s);
     if (!r || !begin(s, &w, 2 + group_metadata_value_size(v, GROUP_VERSION), GROUP_VERSION)) return;
     group_metadata_value_encode(v, &w, GROUP_VERSION);
     r->value = end(&w);
@@ -137,13 +137,13 @@ void record_new_group(struct group_shard *s, const struct classic *c) {
 }
 
 void record_group_tombstone(struct group_shard *s, struct kstr group) {
-    struct group_record *r = step_record(s);
+    struct shard_record *r = step_record(s);
     if (r) r->key = group_key(s, group);
 }
 
 void record_offset(struct group_shard *s, struct kstr group, struct kstr topic, const struct committed *c) {
     struct writer w;
-    struct group_record *r = step_record(s);
+    struct shard_record *r = step_record(s);
     int16_t version = c->expire_ms >= 0 ? OFFSET_VERSION_EXPIRES : OFFSET_VERSION;
     struct offset_commit_value v = {
         .offset = c->offset,
@@ -160,7 +160,7 @@ void record_offset(struct group_shard *s, struct kstr group, struct kstr topic, 
 }
 
 void record_offset_tombstone(struct group_shard *s, struct kstr group, struct kstr topic, int32_t partition) {
-    struct group_record *r = step_record(s);
+    struct shard_record *r = step_record(s);
     if (r) r->key = offset_key(s, group, topic, partition);
 }
 
@@ -308,7 +308,7 @@ static int replay_legacy_offset(struct group_shard *s, int64_t offset, int64_t p
 }
 
 int group_shard_replay(struct group_shard *s, int64_t offset, int64_t producer_id, struct kbytes key,
-                       struct kbytes value, struct group_now now) {
+                       struct kbytes value, struct shard_now now) {
     struct reader r = reader_of(key.p, key.len < 0 ? 0 : (size_t)key.len);
     int16_t type = read_i16(&r);
     ASSERT(!s->result && offset >= 0); /* a step only reads */

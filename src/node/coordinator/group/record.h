@@ -28,7 +28,7 @@ struct kbytes record_value_end(struct writer *w);
 #define RECORD_ADD(s, type, group, second, name, v, version)                                                 \
     do {                                                                                                     \
         struct writer writer_;                                                                               \
-        struct group_record *record_ = step_record(s);                                                       \
+        struct shard_record *record_ = step_record(s);                                                       \
         if (!record_ || !record_value_begin(s, &writer_, name##_size(v, version), version)) break;           \
         name##_encode(v, &writer_, version);                                                                 \
         record_->value = record_value_end(&writer_);                                                         \

@@ -171,23 +171,24 @@ void step_fail(struct group_shard *s, int16_t error) {
     s->result->error = error;
 }
 
-static void begin(struct group_shard *s, struct group_now now, struct group_result *result) {
+static void begin(struct group_shard *s, struct shard_now now, struct shard_result *result) {
     ASSERT(!s->result && now.mono >= s->now.mono);
     arena_reset(&s->scratch);
     consumer_drop_prepared(s);
-    *result = (struct group_result){.replay = true, .atomic = true};
+    *result = (struct shard_result){.replay = true, .atomic = true};
     s->now = now;
     s->result = result;
     s->out_of_memory = false;
 }
 
 static void end(struct group_shard *s) {
-    struct group_result *r = s->result;
+    struct shard_result *r = s->result;
+    struct group_after *after = r->after;
     s->result = NULL;
     if (!s->out_of_memory) {
         ASSERT(!(r->read || r->firm) || !r->records_n); /* such an answer does not wait for them */
-        ASSERT(!r->after || r->records_n);              /* what is to follow a write follows one */
-        ASSERT(!r->after || !r->replay || r->after->kind == AFTER_MEMBER_TIMER);
+        ASSERT(!after || r->records_n);                 /* what is to follow a write follows one */
+        ASSERT(!after || !r->replay || after->kind == AFTER_MEMBER_TIMER);
         ASSERT(r->atomic || !r->answer);
         ASSERT(!r->error || !r->records_n); /* a refused client would retry */
         /* Half of a conversion, or none, would leave members in no group. */
@@ -204,13 +205,12 @@ static void end(struct group_shard *s) {
     r->records_n = 0;
     r->response = NULL;
     if (r->answer) r->error = KERR_UNKNOWN_SERVER_ERROR;
-    struct group_after *after = r->after;
     r->after = NULL;
     group_shard_written(s, after, KERR_UNKNOWN_SERVER_ERROR, s->now);
 }
 
-void group_shard_step(struct group_shard *s, const struct group_event *event, struct group_now now,
-                      struct group_result *result) {
+void group_shard_step(struct group_shard *s, const struct group_event *event, struct shard_now now,
+                      struct shard_result *result) {
     static void (*const steps[])(struct group_shard *, const struct group_event *) = {
         [GROUP_API_JOIN] = join_step,
         [GROUP_API_SYNC] = sync_step,
@@ -244,12 +244,12 @@ void group_shard_step(struct group_shard *s, const struct group_event *event, st
     end(s);
 }
 
-struct group_record *step_record(struct group_shard *s) {
-    struct group_result *r = s->result;
+struct shard_record *step_record(struct group_shard *s) {
+    struct shard_result *r = s->result;
     ASSERT(r);
     if ((r->records_n & (r->records_n - 1)) == 0) { /* the capacity is the next power of two */
         size_t cap = r->records_n ? (size_t)r->records_n * 2 : 1;
-        struct group_record *more = arena_alloc(&s->scratch, cap * sizeof *more);
+        struct shard_record *more = arena_alloc(&s->scratch, cap * sizeof *more);
         if (!more) {
             s->out_of_memory = true;
             return NULL;
@@ -257,8 +257,8 @@ struct group_record *step_record(struct group_shard *s) {
         if (r->records_n) memcpy(more, r->records, (size_t)r->records_n * sizeof *more);
         r->records = more;
     }
-    struct group_record *record = &r->records[r->records_n++];
-    *record = (struct group_record){.value = KBYTES_NULL};
+    struct shard_record *record = &r->records[r->records_n++];
+    *record = (struct shard_record){.value = KBYTES_NULL};
     return record;
 }
 
@@ -291,7 +291,7 @@ static void forget_topics(struct group_shard *s, struct group *g, const struct s
 }
 
 void group_shard_topics_deleted(struct group_shard *s, const struct shard_topics *deleted,
-                                struct group_now now, struct group_result *result) {
+                                struct shard_now now, struct shard_result *result) {
     begin(s, now, result);
     result->atomic = false;
     hashmap_each (struct group, g, &s->groups) {
@@ -396,7 +396,7 @@ static void due(struct group_shard *s, struct group_timer *t) {
     }
 }
 
-bool group_shard_tick(struct group_shard *s, struct group_now now, struct group_result *result) {
+bool group_shard_tick(struct group_shard *s, struct shard_now now, struct shard_result *result) {
     struct heap_node *n = heap_min(&s->timers);
     if (!n || n->key > now.mono) return false;
     begin(s, now, result);
@@ -414,8 +414,8 @@ void group_job_start(struct group_shard *s, struct group_job *j) {
     s->result->job = &j->job;
 }
 
-void group_shard_job_done(struct group_shard *s, struct shard_job *job, struct group_now now,
-                          struct group_result *result) {
+void group_shard_job_done(struct group_shard *s, struct shard_job *job, struct shard_now now,
+                          struct shard_result *result) {
     begin(s, now, result);
     struct group_job *j = (struct group_job *)job;
     void *was = hashmap_del(&s->jobs, j->group.s, (size_t)j->group.len);
@@ -426,8 +426,8 @@ void group_shard_job_done(struct group_shard *s, struct shard_job *job, struct g
 
 /* ---- load and unload ---- */
 
-void group_shard_loaded(struct group_shard *s, struct group_now now) {
-    struct group_result none;
+void group_shard_loaded(struct group_shard *s, struct shard_now now) {
+    struct shard_result none;
     ASSERT(!s->timers.count && !s->jobs.count); /* nothing has run yet */
     begin(s, now, &none);
     hashmap_each (struct group, g, &s->groups) {
@@ -445,8 +445,8 @@ void group_shard_loaded(struct group_shard *s, struct group_now now) {
     ASSERT(!none.records_n); /* no member waits yet, so no rebalance ends */
 }
 
-void group_shard_unload(struct group_shard *s, struct group_now now) {
-    struct group_result none;
+void group_shard_unload(struct group_shard *s, struct shard_now now) {
+    struct shard_result none;
     begin(s, now, &none);
     hashmap_each (struct group, group, &s->groups) {
         struct classic *c = group->classic;
@@ -496,8 +496,8 @@ void after_free(struct group_after *a) {
 }
 
 void group_shard_written(struct group_shard *s, struct group_after *after, int16_t error,
-                         struct group_now now) {
-    struct group_result ignored; /* a failed write starts a rebalance at most, which writes nothing yet */
+                         struct shard_now now) {
+    struct shard_result ignored; /* a failed write starts a rebalance at most, which writes nothing yet */
     if (!after) return;
     begin(s, now, &ignored);
     if (after->kind == AFTER_MEMBER_TIMER)

@@ -66,14 +66,9 @@ struct group_config {
     int64_t patience_ms;             /* ottla.group.patience.ms */
 };
 
-/* Timers run on the monotonic clock, records carry the wall clock. Both in ms. */
-struct group_now {
-    int64_t mono, wall;
-};
-
 /* Have ms passed since a time in a record? Also yes if that time is in the future: another node's clock wrote
  * it, or ours was set back, and waiting for it might take hours. */
-static inline bool group_elapsed(struct group_now now, int64_t since_ms, int64_t ms) {
+static inline bool group_elapsed(struct shard_now now, int64_t since_ms, int64_t ms) {
     return now.wall < since_ms || now.wall - since_ms >= ms;
 }
 
@@ -142,28 +137,7 @@ struct group_event {
     struct arena *arena; /* for result.response */
 };
 
-/* A record of __consumer_offsets; a null value: a tombstone. Valid until the next step. */
-struct group_record {
-    struct kbytes key, value;
-};
-
-struct group_after;
-
-struct group_result {
-    struct group_record *records;
-    int32_t records_n;
-    bool replay;        /* the records, after they are appended */
-    bool atomic;        /* the records belong in one batch; otherwise they may be split */
-    bool answer;        /* the request is answered by response or error */
-    bool read, firm;    /* the response contains only committed state: kafka/record/shard.h */
-    bool transactional; /* the records belong to a transaction of this producer */
-    int16_t producer_epoch;
-    int64_t producer_id;
-    int16_t error;
-    void *response;
-    struct shard_job *job;     /* run it on another thread, then call group_shard_job_done; NULL: none */
-    struct group_after *after; /* for group_shard_written(); may be NULL */
-};
+struct group_after; /* the `after` of a shard_result */
 
 typedef void group_reply_fn(void *ctx, void *handle, const void *response);
 
@@ -177,20 +151,20 @@ void group_shard_free(struct group_shard *s);
  * session; a group with more than group.max.size members starts a rebalance. */
 int group_shard_replay(struct group_shard *s, int64_t offset, int64_t producer_id, struct kbytes key,
                        struct kbytes value,
-                       struct group_now now); /* 0 or OE_CORRUPT; producer_id -1: not transactional */
+                       struct shard_now now); /* 0 or OE_CORRUPT; producer_id -1: not transactional */
 void group_shard_replay_marker(struct group_shard *s, int64_t offset, int64_t producer_id, bool commit);
 /* Everything before `offset` is committed. What is replayed after it may be lost, so reads do not see it. A
  * shard for which this was never called answers reads from all that it knows. */
 void group_shard_committed(struct group_shard *s, int64_t offset);
-void group_shard_loaded(struct group_shard *s, struct group_now now);
+void group_shard_loaded(struct group_shard *s, struct shard_now now);
 /* This node no longer leads the partition: waiting requests are answered with NOT_COORDINATOR. */
-void group_shard_unload(struct group_shard *s, struct group_now now);
+void group_shard_unload(struct group_shard *s, struct shard_now now);
 
-void group_shard_step(struct group_shard *s, const struct group_event *event, struct group_now now,
-                      struct group_result *result);
+void group_shard_step(struct group_shard *s, const struct group_event *event, struct shard_now now,
+                      struct shard_result *result);
 /* These topics, with their ids, were deleted: forgets their offsets. */
 void group_shard_topics_deleted(struct group_shard *s, const struct shard_topics *deleted,
-                                struct group_now now, struct group_result *result);
+                                struct shard_now now, struct shard_result *result);
 /* The newest metadata of the cluster; takes a reference. changed: topics that were created, deleted or
  * changed since the last one, NULL: nothing is known of that; added: there is a new one among them. Not while
  * the shard loads. */
@@ -199,14 +173,14 @@ void group_shard_set_image(struct group_shard *s, struct image *image, const str
 /* When the next timer is due (monotonic), or INT64_MAX. */
 int64_t group_shard_deadline(const struct group_shard *s);
 /* Runs the one timer that is due first; false if none is due. */
-bool group_shard_tick(struct group_shard *s, struct group_now now, struct group_result *result);
+bool group_shard_tick(struct group_shard *s, struct shard_now now, struct shard_result *result);
 /* A job has run; takes it over. */
-void group_shard_job_done(struct group_shard *s, struct shard_job *job, struct group_now now,
-                          struct group_result *result);
+void group_shard_job_done(struct group_shard *s, struct shard_job *job, struct shard_now now,
+                          struct shard_result *result);
 /* The records of a step are committed (error 0), or could not be appended (a Kafka error code from the log).
  * Frees `after`; NULL does nothing. */
 void group_shard_written(struct group_shard *s, struct group_after *after, int16_t error,
-                         struct group_now now);
+                         struct shard_now now);
 
 /* The answer to a request that failed as a whole, in arena (NULL if that is full). */
 void *group_error_response(enum group_api api, int16_t version, const void *request, int16_t error,

@@ -80,8 +80,8 @@ struct group_shard {
     struct arena scratch;  /* records, and responses that go through reply */
     struct arena decoding; /* of the record that is replayed */
     uint64_t scratch_first[256], decoding_first[64];
-    struct group_now now;
-    struct group_result *result;
+    struct shard_now now;
+    struct shard_result *result;
     bool out_of_memory; /* scratch or the request's arena is full: the step fails */
 };
 
@@ -117,7 +117,7 @@ static inline bool group_job_runs(const struct group_shard *s, struct kstr group
 /* Lets the step's result ask for it; the group must have no other job. */
 void group_job_start(struct group_shard *s, struct group_job *j);
 /* The next record, zeroed. Never aborts: NULL if there is no memory. */
-struct group_record *step_record(struct group_shard *s);
+struct shard_record *step_record(struct group_shard *s);
 
 /* join.c, session.c */
 void join_step(struct group_shard *s, const struct group_event *e);

@@ -108,11 +108,11 @@ static void with_record(struct group_shard *s, const struct modern *m, int16_t t
                         void (*each)(void *arg, struct kbytes value), void *arg) {
     uint64_t first[256];
     struct arena scratch = s->scratch;
-    struct group_result *result = s->result, *r;
+    struct shard_result *result = s->result, *r;
     bool out_of_memory = s->out_of_memory;
     arena_init_with(&s->scratch, first, sizeof first, SIZE_MAX);
     r = arena_alloc(&s->scratch, sizeof *r);
-    *r = (struct group_result){0};
+    *r = (struct shard_result){0};
     s->result = r;
     s->out_of_memory = false;
     m->kind->record(s, m, type, second);

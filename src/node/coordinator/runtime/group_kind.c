@@ -22,12 +22,6 @@
 #include "node/coordinator/group/share_answer.h"
 #include "node/coordinator/runtime/coord.h"
 
-struct group_place {
-    struct group_shard *shard;
-    struct shard_record *records; /* of the last step */
-    int32_t cap;
-};
-
 /* ---- responses whose memory the shard owns ---- */
 
 static bool copy_string(struct arena *a, struct kstr *s) {
@@ -71,34 +65,24 @@ static void reply(void *ctx, void *handle, const void *response) {
 /* ---- life ---- */
 
 static void *create(const struct coord_place *at) {
-    struct group_place *g = xcalloc(1, sizeof *g);
-    g->shard = group_shard_create(at->config, at->seed, reply, NULL);
-    return g;
+    return group_shard_create(at->config, at->seed, reply, NULL);
 }
 
-static void destroy(void *shard) {
-    struct group_place *g = shard;
-    group_shard_free(g->shard);
-    free(g->records);
-    free(g);
-}
-
-static struct group_shard *of(const void *shard) { return ((const struct group_place *)shard)->shard; }
-static struct group_now at(struct shard_now now) { return (struct group_now){now.mono, now.wall}; }
+static void destroy(void *shard) { group_shard_free(shard); }
 
 static int replay(void *shard, int64_t offset, int64_t producer_id, struct kbytes key, struct kbytes value,
                   struct shard_now now) {
-    return group_shard_replay(of(shard), offset, producer_id, key, value, at(now));
+    return group_shard_replay(shard, offset, producer_id, key, value, now);
 }
 
 static void replay_marker(void *shard, int64_t offset, int64_t producer_id, bool commit) {
-    group_shard_replay_marker(of(shard), offset, producer_id, commit);
+    group_shard_replay_marker(shard, offset, producer_id, commit);
 }
 
-static void committed(void *shard, int64_t offset) { group_shard_committed(of(shard), offset); }
+static void committed(void *shard, int64_t offset) { group_shard_committed(shard, offset); }
 
-static void loaded(void *shard, struct shard_now now) { group_shard_loaded(of(shard), at(now)); }
-static void unload(void *shard, struct shard_now now) { group_shard_unload(of(shard), at(now)); }
+static void loaded(void *shard, struct shard_now now) { group_shard_loaded(shard, now); }
+static void unload(void *shard, struct shard_now now) { group_shard_unload(shard, now); }
 
 /* ---- steps ---- */
 
@@ -136,8 +120,8 @@ static struct kstr key_of(const struct coord_op *op) {
     return KSTR_NULL;
 }
 
-static struct group_event event_of(struct coord_op *op) {
-    return (struct group_event){
+static void step(void *shard, struct coord_op *op, struct shard_now now, struct shard_result *result) {
+    struct group_event e = {
         .api = (enum group_api)op->api,
         .version = op->version,
         .client_id = op->client_id,
@@ -147,71 +131,32 @@ static struct group_event event_of(struct coord_op *op) {
         .handle = op,
         .arena = op->arena,
     };
-}
-
-static void convert_result(struct group_place *g, const struct group_result *from, struct shard_result *to) {
-    if (from->records_n > g->cap) {
-        g->cap = 2 * from->records_n;
-        free(g->records);
-        g->records = xcalloc((size_t)g->cap, sizeof *g->records);
-    }
-    for (int32_t i = 0; i < from->records_n; i++)
-        g->records[i] = (struct shard_record){from->records[i].key, from->records[i].value};
-    *to = (struct shard_result){
-        .records = g->records,
-        .records_n = from->records_n,
-        .replay = from->replay,
-        .atomic = from->atomic,
-        .answer = from->answer,
-        .read = from->read,
-        .firm = from->firm,
-        .transactional = from->transactional,
-        .producer_id = from->producer_id,
-        .producer_epoch = from->producer_epoch,
-        .error = from->error,
-        .response = from->response,
-        .job = from->job,
-        .after = from->after,
-    };
-}
-
-static void step(void *shard, struct coord_op *op, struct shard_now now, struct shard_result *result) {
-    struct group_event e = event_of(op);
-    struct group_result r;
-    group_shard_step(of(shard), &e, at(now), &r);
-    convert_result(shard, &r, result);
+    group_shard_step(shard, &e, now, result);
 }
 
 static bool tick(void *shard, struct shard_now now, struct shard_result *result) {
-    struct group_result r;
-    bool any = group_shard_tick(of(shard), at(now), &r);
-    if (any) convert_result(shard, &r, result);
-    return any;
+    return group_shard_tick(shard, now, result);
 }
 
 static void topics_deleted(void *shard, const struct shard_topics *deleted, struct shard_now now,
                            struct shard_result *result) {
-    struct group_result r;
-    group_shard_topics_deleted(of(shard), deleted, at(now), &r);
-    convert_result(shard, &r, result);
+    group_shard_topics_deleted(shard, deleted, now, result);
 }
 
 static void metadata(void *shard, struct image *image, const struct shard_topics *changed, bool added) {
-    group_shard_set_image(of(shard), image, changed, added);
+    group_shard_set_image(shard, image, changed, added);
 }
 
 static void written(void *shard, void *after, int16_t error, struct shard_now now) {
-    group_shard_written(of(shard), after, error, at(now));
+    group_shard_written(shard, after, error, now);
 }
 
 static void job_done(void *shard, struct shard_job *job, struct shard_now now, struct shard_result *result) {
-    struct group_result r;
-    group_shard_job_done(of(shard), job, at(now), &r);
-    convert_result(shard, &r, result);
+    group_shard_job_done(shard, job, now, result);
 }
 
-static int64_t deadline(const void *shard) { return group_shard_deadline(of(shard)); }
-static int64_t count(const void *shard) { return group_shard_groups(of(shard)); }
+static int64_t deadline(const void *shard) { return group_shard_deadline(shard); }
+static int64_t count(const void *shard) { return group_shard_groups(shard); }
 
 /* ---- lists ---- */
 
@@ -219,25 +164,14 @@ static void *none(const struct coord_op *op) {
     return arena_calloc(op->arena, 1, sizeof(struct list_groups_response));
 }
 
-/* The capacity of a list of n items. Lists grow by doubling, so the length determines the capacity. */
-static size_t room(size_t n) {
-    size_t cap = 16;
-    while (cap < n) cap *= 2;
-    return cap;
-}
-
 static bool merge(const struct coord_op *op, void **into, void *from) {
     ASSERT(op->api == GROUP_API_LIST);
     struct list_groups_response *all = *into, *some = from;
-    size_t have = (size_t)all->groups_n, more = (size_t)some->groups_n;
-    if (!have || have + more > room(have)) {
-        struct list_groups_response_listed_group *both =
-            arena_calloc(op->arena, room(have + more), sizeof *both);
-        if (!both) return false;
-        if (have) memcpy(both, all->groups, have * sizeof *both);
-        all->groups = both;
-    }
-    if (more) memcpy(all->groups + have, some->groups, more * sizeof *some->groups);
+
+    void *both = coord_list_append(op->arena, all->groups, all->groups_n, some->groups, some->groups_n,
+                                   sizeof *all->groups);
+    if (!both) return false;
+    all->groups = both;
     all->groups_n += some->groups_n;
     return true;
 }
@@ -252,7 +186,7 @@ static int16_t error_for_client(int api, int16_t error) {
     return group_error_for_client((enum group_api)api, error);
 }
 
-static void check(void *shard) { group_shard_check(of(shard)); }
+static void check(void *shard) { group_shard_check(shard); }
 
 const struct coord_kind coord_group_kind = {
     .topic = "__consumer_offsets",

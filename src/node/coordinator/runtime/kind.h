@@ -91,6 +91,11 @@ struct coord_kind {
     void (*check)(void *shard);
 };
 
+/* For `merge`: appends items of `size` bytes to a list that is empty, or that this function has returned.
+ * Returns the list, which may have moved within the arena; NULL: the arena is full. */
+void *coord_list_append(struct arena *a, void *list, int32_t n, const void *more, int32_t more_n,
+                        size_t size);
+
 extern const struct coord_kind coord_group_kind, coord_share_kind, coord_txn_kind;
 
 #endif

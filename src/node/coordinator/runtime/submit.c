@@ -1,5 +1,6 @@
 /* Brings requests to their partition, answers those whose partition is not here, and returns the results.
  * Source: CoordinatorRuntime.contextOrThrow. */
+#include "base/arena.h"
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "kafka/wire/kerr.h"
@@ -133,4 +134,27 @@ void coord_submit(struct coord *c, struct coord_op *ops, int32_t n) {
     ops->mail.deliver = on_submitted;
     ops->submitted_ns = coord_measure_submit(c->config->measures, n);
     loop_post(c->loop, &ops->mail);
+}
+
+/* ---- answers of all shards ---- */
+
+/* Lists grow by doubling, so the length determines the capacity. */
+static size_t list_capacity(size_t n) {
+    size_t cap = 16;
+    while (cap < n) cap *= 2;
+    return cap;
+}
+
+void *coord_list_append(struct arena *a, void *list, int32_t n, const void *more, int32_t more_n,
+                        size_t size) {
+    size_t have = (size_t)n, all = have + (size_t)more_n;
+    char *both = list;
+    if (!have || all > list_capacity(have)) {
+        both = arena_calloc(a, list_capacity(all), size);
+        if (!both) return NULL;
+        if (have) memcpy(both, list, have * size);
+    }
+
+    if (more_n) memcpy(both + have * size, more, (size_t)more_n * size);
+    return both;
 }

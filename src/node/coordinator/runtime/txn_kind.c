@@ -53,27 +53,15 @@ static void written(void *shard, void *after, int16_t error, struct shard_now no
 
 static void *none(const struct coord_op *op) { return txn_list_none(op->request, op->arena); }
 
-/* The capacity of a list of n items. Lists grow by doubling, so the length determines the capacity. */
-static size_t room(size_t n) {
-    size_t cap = 16;
-    while (cap < n) cap *= 2;
-    return cap;
-}
-
 static bool merge(const struct coord_op *op, void **into, void *from) {
     ASSERT(op->api == TXN_API_LIST);
     struct list_transactions_response *all = *into, *some = from;
-    size_t have = (size_t)all->transaction_states_n, more = (size_t)some->transaction_states_n;
-    if (!have || have + more > room(have)) {
-        struct list_transactions_response_transaction_state *both =
-            arena_calloc(op->arena, room(have + more), sizeof *both);
-        if (!both) return false;
-        if (have) memcpy(both, all->transaction_states, have * sizeof *both);
-        all->transaction_states = both;
-    }
-    if (more)
-        memcpy(all->transaction_states + have, some->transaction_states,
-               more * sizeof *some->transaction_states);
+
+    void *both = coord_list_append(op->arena, all->transaction_states, all->transaction_states_n,
+                                   some->transaction_states, some->transaction_states_n,
+                                   sizeof *all->transaction_states);
+    if (!both) return false;
+    all->transaction_states = both;
     all->transaction_states_n += some->transaction_states_n;
     return true;
 }

@@ -258,7 +258,7 @@ static void finish(struct story *t, struct held *h, int16_t error) {
     on_reply(NULL, h->ask, h->result.response);
 }
 
-static void write_result(struct story *t, struct group_result *r, const struct group_event *e) {
+static void write_result(struct story *t, struct shard_result *r, const struct group_event *e) {
     struct held h = {.after = r->after, .ask = e ? e->handle : NULL, .result = *r};
     if (r->answer && r->error)
         h.result.response = group_error_response(e->api, e->version, e->request, r->error, e->arena);
@@ -287,7 +287,7 @@ static void write_result(struct story *t, struct group_result *r, const struct g
 
 /* A job runs at once and returns. */
 static void run_job(struct story *t, struct shard_job *job) {
-    struct group_result r;
+    struct shard_result r;
     if (!job) return;
     job->run(job);
     group_shard_job_done(t->shard, job, t->now, &r);
@@ -310,7 +310,7 @@ static struct ask *new_ask(struct story *t, enum group_api api) {
 }
 
 static struct ask *step(struct story *t, struct ask *a, int version, const void *request) {
-    struct group_result r;
+    struct shard_result r;
     struct group_event e = {
         .api = a->api,
         .version = (int16_t)version,
@@ -365,7 +365,7 @@ struct story *story_begin(void) {
         .assignors_n = 2,
     };
     t->image = image_empty();
-    t->now = (struct group_now){.mono = 5000, .wall = 1700000000000};
+    t->now = (struct shard_now){.mono = 5000, .wall = 1700000000000};
     t->shard = group_shard_create(&t->config, 1, on_reply, t);
     group_shard_set_image(t->shard, t->image, NULL, false);
     group_shard_loaded(t->shard, t->now);
@@ -390,7 +390,7 @@ void story_end(struct story *t) {
 }
 
 void story_pass(struct story *t, int64_t ms) {
-    struct group_result r;
+    struct shard_result r;
     int64_t until = t->now.mono + ms, at;
     while ((at = group_shard_deadline(t->shard)) <= until) {
         int64_t by = at > t->now.mono ? at - t->now.mono : 0;
@@ -427,7 +427,7 @@ static int by_id(const void *a, const void *b) {
 /* A request that is answered at once. */
 static const void *ask_at_once(struct story *t, enum group_api api, const void *request,
                                struct arena *arena) {
-    struct group_result r;
+    struct shard_result r;
     struct group_event e = {.api = api, .version = 6, .request = request, .handle = t, .arena = arena};
     group_shard_step(t->shard, &e, t->now, &r);
     assert_true(r.answer && r.read && !r.error && !r.records_n);

@@ -40,13 +40,13 @@ struct ask {
 struct story {
     struct group_config config;
     struct group_shard *shard;
-    struct group_now now;
+    struct shard_now now;
     int16_t append_error; /* the result of the next appends */
     bool hold;            /* appends are not committed until story_commit() */
     struct held {
         struct group_after *after;
         struct ask *ask;
-        struct group_result result;
+        struct shard_result result;
     } held[64];
     int held_n;
     struct logged {

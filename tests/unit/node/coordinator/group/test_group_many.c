@@ -21,8 +21,8 @@ enum { MANY = 200000, ID = 64 };
 struct crowd {
     struct group_config config;
     struct group_shard *shard;
-    struct group_now now;
-    struct group_result result;
+    struct shard_now now;
+    struct shard_result result;
     struct arena arena; /* of requests */
     char (*ids)[ID];    /* of the members of a classic group */
     int32_t ids_n, generation;
@@ -48,7 +48,7 @@ static int begin(void **state) {
                                       .classic.max_size = INT32_MAX,
                                       .consumer.max_size = INT32_MAX,
                                       .migration = MIGRATION_BIDIRECTIONAL};
-    c->now = (struct group_now){.mono = 1, .wall = 1};
+    c->now = (struct shard_now){.mono = 1, .wall = 1};
     c->ids = xcalloc(MANY, ID);
     arena_init(&c->arena, 1 << 30);
     c->shard = group_shard_create(&c->config, 1, on_reply, c);
@@ -80,7 +80,7 @@ static void step(struct crowd *c, enum group_api api, int16_t version, const voi
 
 /* Members with a regular expression each, as the log has them. */
 static void load_members(struct crowd *c, struct kstr *ids) {
-    struct group_result r = {0};
+    struct shard_result r = {0};
     struct protocol range = {.name = KSTR("range")};
     c->shard->result = &r;
     for (int32_t i = 0; i < MANY; i++) {

@@ -242,7 +242,7 @@ static void expiry_of_empty_group(void **state) {
 /* Very many offsets expire in slices, and other groups are served in between. */
 static void expiry_in_slices(void **state) {
     struct story *t = story_begin();
-    struct group_result r;
+    struct shard_result r;
     char topic[8];
     int slices = 0;
     for (int i = 0; i < 80; i++) {
@@ -322,7 +322,7 @@ static void transaction_without_producer(void **state) {
                                                    .topics_n = 1},
                                         .producer_id = -1};
     struct arena arena;
-    struct group_result r;
+    struct shard_result r;
     arena_init(&arena, 1 << 20);
     group_shard_step(t->shard,
                      &(struct group_event){
@@ -440,7 +440,7 @@ static void transactions_and_deletion(void **state) {
 static void deleted_topics(void **state) {
     struct story *t = story_begin();
     struct uuid id = {{1}}, other = {{2}};
-    struct group_result r;
+    struct shard_result r;
     struct shard_topics *deleted = shard_topics_new(&KSTR("t"), &id, 1);
     assert_ok(COMMIT(t, .generation = -1, .partition = 0, .topic_id = id));
     assert_ok(COMMIT(t, .generation = -1, .partition = 1));
@@ -459,7 +459,7 @@ static void deleted_topics(void **state) {
 static void many_deleted_topics(void **state) {
     enum { MANY = 3000 };
     struct story *t = story_begin();
-    struct group_result r;
+    struct shard_result r;
     static char names[MANY][8];
     static struct kstr list[MANY];
     static struct uuid ids[MANY];
