@@ -21,42 +21,34 @@ static const char *state_name(const struct group_view *g) {
     return classic_state_names[g->classic->state];
 }
 
-/* A copy in the request's arena, {0} without memory, which sets *failed. */
-static struct kstr copy_string(const struct group_event *e, struct kstr a, bool *failed) {
-    if (a.len <= 0) return a;
-    struct kstr copy = {.s = arena_memdup(e->arena, a.s, (size_t)a.len), .len = a.len};
-    *failed |= !copy.s;
-    return copy.s ? copy : (struct kstr){0};
-}
-
-static struct kbytes copy_bytes(const struct group_event *e, struct kbytes a, bool *failed) {
+/* As step_copy. Null becomes empty. */
+static struct kbytes copy_bytes(struct group_shard *s, const struct group_event *e, struct kbytes a) {
     if (a.len <= 0) return (struct kbytes){0};
-    struct kbytes copy = {.p = arena_memdup(e->arena, a.p, (size_t)a.len), .len = a.len};
-    *failed |= !copy.p;
-    return copy.p ? copy : (struct kbytes){0};
+    struct kstr copy = step_copy(s, e, (struct kstr){(const char *)a.p, a.len});
+    return (struct kbytes){(const uint8_t *)copy.s, copy.len};
 }
 
 /* ---- describe ---- */
 
-static bool describe_classic(const struct group_event *e, const struct classic *c,
+static bool describe_classic(struct group_shard *s, const struct group_event *e, const struct classic *c,
                              struct describe_groups_response_described_group *r) {
-    bool failed = false, stable = c->state == CLASSIC_STABLE;
+    bool stable = c->state == CLASSIC_STABLE;
     r->group_state = kstr_of(classic_state_names[c->state]);
-    r->protocol_type = copy_string(e, kstr_null(c->protocol_type) ? KSTR("") : c->protocol_type, &failed);
-    if (stable && !kstr_null(c->protocol)) r->protocol_data = copy_string(e, c->protocol, &failed);
+    r->protocol_type = step_copy(s, e, kstr_null(c->protocol_type) ? KSTR("") : c->protocol_type);
+    if (stable && !kstr_null(c->protocol)) r->protocol_data = step_copy(s, e, c->protocol);
     r->members = arena_calloc(e->arena, (size_t)c->members_n, sizeof *r->members);
     for (const struct classic_member *m = c->members; m && r->members; m = m->next)
         r->members[r->members_n++] = (struct describe_groups_response_described_group_member){
-            .member_id = copy_string(e, m->id, &failed),
-            .group_instance_id = copy_string(e, m->instance_id, &failed),
-            .client_id = copy_string(e, m->client_id, &failed),
-            .client_host = copy_string(e, m->client_host, &failed),
+            .member_id = step_copy(s, e, m->id),
+            .group_instance_id = step_copy(s, e, m->instance_id),
+            .client_id = step_copy(s, e, m->client_id),
+            .client_host = step_copy(s, e, m->client_host),
             .member_metadata =
-                stable ? copy_bytes(e, classic_metadata(m, c->protocol), &failed) : (struct kbytes){0},
-            .member_assignment = copy_bytes(e, m->assignment, &failed),
+                stable ? copy_bytes(s, e, classic_metadata(m, c->protocol)) : (struct kbytes){0},
+            .member_assignment = copy_bytes(s, e, m->assignment),
         };
     ASSERT(!r->members || r->members_n == c->members_n);
-    return r->members && !failed;
+    return r->members;
 }
 
 static bool describe_missing(const struct group_event *e, const struct group_view *g, struct kstr id,
@@ -78,7 +70,7 @@ void describe_step(struct group_shard *s, const struct group_event *e) {
         describe_groups_response_described_group_init(r);
         r->group_id = *id;
         /* Most of a classic group's state is never written: the coordinator that has it tells it as it is. */
-        if (!(g.classic ? describe_classic(e, g.classic, r) : describe_missing(e, &g, *id, r))) r = NULL;
+        if (!(g.classic ? describe_classic(s, e, g.classic, r) : describe_missing(e, &g, *id, r))) r = NULL;
     }
     group_view_close(&g);
     step_is_read(s);
@@ -124,23 +116,23 @@ static struct kstr protocol_type_of(const struct group_view *g) {
 }
 
 void list_step(struct group_shard *s, const struct group_event *e) {
-    struct list_groups_response *r = arena_calloc(e->arena, 1, sizeof *r);
-    struct hashmap_entry *entry;
-    bool failed = false;
-    if (r) r->groups = arena_calloc(e->arena, s->groups.count, sizeof *r->groups);
-    for (size_t i = 0; r && r->groups && (entry = hashmap_next(&s->groups, &i));) {
-        struct group_view g = group_view_open(s, entry->value);
-        if (is_listed(&g, e->request))
-            r->groups[r->groups_n++] = (struct list_groups_response_listed_group){
-                .group_id = copy_string(e, ((const struct group *)entry->value)->id, &failed),
-                .protocol_type = copy_string(e, protocol_type_of(&g), &failed),
-                .group_state = kstr_of(state_name(&g)),
-                .group_type = kstr_of(group_kind_names[g.type]),
-            };
-        group_view_close(&g);
-    }
+    struct list_groups_response *r = step_array(s, e, 1, sizeof *r);
+    if (r) r->groups = step_array(s, e, (int32_t)s->groups.count, sizeof *r->groups);
     step_is_read(s);
-    step_answer(s, r && r->groups && !failed ? r : NULL);
+    step_answer(s, r);
+    if (!r || !r->groups) return;
+
+    hashmap_each (const struct group, g, &s->groups) {
+        struct group_view v = group_view_open(s, g);
+        if (is_listed(&v, e->request))
+            r->groups[r->groups_n++] = (struct list_groups_response_listed_group){
+                .group_id = step_copy(s, e, g->id),
+                .protocol_type = step_copy(s, e, protocol_type_of(&v)),
+                .group_state = kstr_of(state_name(&v)),
+                .group_type = kstr_of(group_kind_names[v.type]),
+            };
+        group_view_close(&v);
+    }
 }
 
 /* ---- delete ---- */

@@ -56,10 +56,10 @@ struct range {
 static int by_instance(const void *a, const void *b) {
     const struct assign_member *x = *(struct assign_member *const *)a, *y = *(struct assign_member *const *)b;
     if (x->instance_id.len >= 0 && y->instance_id.len >= 0)
-        return names_compare(x->instance_id, y->instance_id);
+        return kstr_compare(x->instance_id, y->instance_id);
     if (x->instance_id.len >= 0) return -1;
     if (y->instance_id.len >= 0) return 1;
-    return names_compare(x->id, y->id);
+    return kstr_compare(x->id, y->id);
 }
 
 bool assign_range(struct assign_input *in) {

@@ -107,31 +107,15 @@ static void free_modern(struct modern *m) { consumer_free(consumer_of(m)); }
 
 struct consumer_member consumer_member_new(struct kstr id) {
     return (struct consumer_member){
-        .m = {.id = id,
-              .instance_id = KSTR_NULL,
-              .rack = KSTR_NULL,
-              .client_id = KSTR(""),
-              .client_host = KSTR(""),
-              .previous_epoch = -1},
-        .rebalance_timeout_ms = -1,
-        .regex = KSTR(""),
-        .assignor = KSTR_NULL,
-    };
-}
-
-static bool same_metadata(const struct consumer_member *a, const struct consumer_member *b) {
-    return kstr_equal(a->m.id, b->m.id) && kstr_equal(a->m.instance_id, b->m.instance_id) &&
-           kstr_equal(a->m.rack, b->m.rack) && kstr_equal(a->m.client_id, b->m.client_id) &&
-           kstr_equal(a->m.client_host, b->m.client_host) && names_equal(&a->m.topics, &b->m.topics) &&
-           a->rebalance_timeout_ms == b->rebalance_timeout_ms && kstr_equal(a->regex, b->regex) &&
-           kstr_equal(a->assignor, b->assignor) && a->classic == b->classic &&
-           a->classic_session_ms == b->classic_session_ms && protocols_equal(&a->protocols, &b->protocols);
+        .m = modern_member_new(id, -1), .rebalance_timeout_ms = -1, .regex = KSTR(""), .assignor = KSTR_NULL};
 }
 
 bool consumer_member_equal(const struct consumer_member *a, const struct consumer_member *b) {
-    return a->m.epoch == b->m.epoch && a->m.previous_epoch == b->m.previous_epoch &&
-           a->m.state == b->m.state && assigned_equal(a->assigned, b->assigned, true) &&
-           assigned_equal(a->revoking, b->revoking, true) && same_metadata(a, b);
+    return modern_member_equal(&a->m, &b->m) && assigned_equal(a->assigned, b->assigned, true) &&
+           assigned_equal(a->revoking, b->revoking, true) &&
+           a->rebalance_timeout_ms == b->rebalance_timeout_ms && kstr_equal(a->regex, b->regex) &&
+           kstr_equal(a->assignor, b->assignor) && a->classic == b->classic &&
+           a->classic_session_ms == b->classic_session_ms && protocols_equal(&a->protocols, &b->protocols);
 }
 
 struct consumer_member *consumer_static_member(const struct consumer *c, struct kstr instance_id) {
@@ -199,12 +183,9 @@ static struct consumer_member *find_or_add(struct consumer *c, struct kstr id) {
     struct consumer_member *m = consumer_member(c, id);
     if (m) return m;
     m = xmalloc(sizeof *m);
-    *m = consumer_member_new(KSTR_NULL);
-    m->m.id = kstr_own(id);
-    m->m.client_id = kstr_own(KSTR(""));
-    m->m.client_host = kstr_own(KSTR(""));
+    *m = consumer_member_new(id);
     m->regex = kstr_own(KSTR(""));
-    hashmap_put(&c->m.members, m->m.id.s, (size_t)m->m.id.len, m);
+    modern_member_add(&c->m, &m->m);
     return m;
 }
 
@@ -324,14 +305,6 @@ struct kstr consumer_view_assignor(const struct group_shard *s, const struct con
     hashmap_each (const struct consumer_member, member, &c->m.members)
         for (int k = 0; k < ASSIGNORS_MAX; k++) n[k] += kstr_equal(member->assignor, assignors[k]);
     return most_preferred(s, n);
-}
-
-const char *consumer_state(const struct modern *m) {
-    if (!m->members.count) return "Empty";
-    if (m->epoch > m->assignment_epoch) return "Assigning";
-    hashmap_each (const struct modern_member, member, &m->members)
-        if (!member_reconciled(member, m->assignment_epoch)) return "Reconciling";
-    return "Stable";
 }
 
 /* Each partition that a member has, or must still give up, is owned in the member's epoch. */
@@ -560,7 +533,7 @@ const struct modern_kind consumer_kind = {
     .create = create,
     .free = free_modern,
     .replay = replay,
-    .state = consumer_state,
+    .state = modern_state,
     .record = record,
     .delete_records = delete_records,
     .loaded = loaded,

@@ -81,7 +81,6 @@ struct kstr consumer_assignor(const struct group_shard *s, const struct consumer
                               const struct consumer_member *old, const struct consumer_member *now);
 /* The same for a committed group (uncommitted.h), of which only the members are whole. */
 struct kstr consumer_view_assignor(const struct group_shard *s, const struct consumer *c);
-const char *consumer_state(const struct modern *m);
 void consumer_check(const struct consumer *c);
 
 /* ---- records (consumer_record.c) ---- */
@@ -104,25 +103,14 @@ void record_consumer_all(struct group_shard *s, const struct consumer *c);
 
 /* ---- offsets (consumer_offsets.c) ---- */
 
-/* The committing member. instance: null if not static. */
-struct consumer_committer {
-    struct kstr member, instance;
-    int32_t epoch; /* or generation */
-    bool transactional;
-    int16_t version; /* of the request */
-};
-/* 0 or a Kafka error code. *behind: the member, if it is behind its epoch; then each partition must be
- * checked. */
-int16_t consumer_may_commit(const struct consumer *c, const struct consumer_committer *by,
-                            const struct consumer_member **behind);
-int16_t consumer_may_commit_partition(const struct consumer_member *behind, int32_t epoch,
-                                      const struct uuid *topic, int32_t partition);
+/* 0 or a Kafka error code. */
+int16_t consumer_may_commit(const struct consumer *c, const struct committer *by,
+                            const struct offset_commit_request *q);
 int16_t consumer_may_fetch(const struct consumer *c, struct kstr member, int32_t epoch);
 
 /* ---- steps ---- */
 
 void consumer_heartbeat_step(struct group_shard *s, const struct group_event *e);
-void consumer_describe_step(struct group_shard *s, const struct group_event *e);
 /* Requests of the classic protocol to a consumer group. */
 struct leave_group_request;
 struct leave_group_response;

@@ -21,20 +21,13 @@ int32_t consumer_session_ms(const struct group_shard *s, struct kstr group) {
 
 /* ---- is the request well formed? ---- */
 
-/* Empty or only white space. A null string is not blank. */
-static bool is_blank(struct kstr a) {
-    for (int32_t i = 0; i < a.len; i++)
-        if ((unsigned char)a.s[i] > ' ') return false;
-    return a.len >= 0;
-}
-
 /* The reference's message for a malformed request; NULL: it is well formed. */
 static const char *find_problem(const struct consumer_group_heartbeat_request *q, int16_t version) {
     bool needs_id = version >= MEMBER_ID_VERSION || q->member_epoch > 0 || q->member_epoch == EPOCH_LEAVE;
-    if (needs_id && is_blank(q->member_id)) return "MemberId can't be empty.";
-    if (is_blank(q->group_id)) return "GroupId can't be empty.";
-    if (is_blank(q->instance_id)) return "InstanceId can't be empty.";
-    if (is_blank(q->rack_id)) return "RackId can't be empty.";
+    if (needs_id && kstr_is_blank(q->member_id)) return "MemberId can't be empty.";
+    if (kstr_is_blank(q->group_id)) return "GroupId can't be empty.";
+    if (kstr_is_blank(q->instance_id)) return "InstanceId can't be empty.";
+    if (kstr_is_blank(q->rack_id)) return "RackId can't be empty.";
 
     if (q->member_epoch < EPOCH_LEAVE_STATIC) return "MemberEpoch is invalid.";
     if (q->member_epoch == EPOCH_LEAVE_STATIC && q->instance_id.len < 0) return "InstanceId can't be null.";
@@ -77,13 +70,6 @@ static struct consumer_group_heartbeat_response *new_response(struct consumer_st
     struct consumer_group_heartbeat_response *r = arena_alloc(st->e->arena, sizeof *r);
     if (r) consumer_group_heartbeat_response_init(r);
     return r;
-}
-
-/* The response lives longer than the step, and the state may change meanwhile. */
-static struct kstr copy_string(struct consumer_step *st, struct kstr a) {
-    struct kstr copy = {.s = a.len > 0 ? arena_memdup(st->e->arena, a.s, (size_t)a.len) : a.s, .len = a.len};
-    if (a.len > 0 && !copy.s) st->s->out_of_memory = true;
-    return copy;
 }
 
 /* The member's partitions, for the response. NULL: the arena is full. */
@@ -221,7 +207,7 @@ static struct consumer_group_heartbeat_response *build_response(
     struct consumer_group_heartbeat_response *r = new_response(st);
     if (!r) return NULL;
 
-    r->member_id = copy_string(st, st->now.m.id);
+    r->member_id = step_copy(st->s, st->e, st->now.m.id);
     r->member_epoch = st->now.m.epoch;
     r->heartbeat_interval_ms = modern_setting(st->s, st->c->m.id, "consumer.heartbeat.interval.ms",
                                               &st->s->config->consumer.heartbeat_interval);
@@ -295,7 +281,7 @@ static void handle_leave(struct consumer_step *st, const struct consumer_group_h
     story_left(st->s, st->c->m.id, STORY_MEMBER(&m->m), for_a_while ? EXIT_PAUSED : EXIT_LEFT, 0, KSTR_NULL);
 
     if (r) {
-        r->member_id = copy_string(st, m->m.id);
+        r->member_id = step_copy(st->s, st->e, m->m.id);
         r->member_epoch = q->member_epoch;
     }
     if (for_a_while)

@@ -7,15 +7,10 @@
 
 static struct consumer_group_member_metadata_value_classic_member_metadata *classic_part(
     struct group_shard *s, const struct consumer_member *m) {
-    struct consumer_group_member_metadata_value_classic_member_metadata *v =
-        arena_calloc(&s->scratch, 1, sizeof *v);
-    if (v)
-        v->supported_protocols =
-            arena_calloc(&s->scratch, (size_t)m->protocols.n, sizeof *v->supported_protocols);
-    if (!v || !v->supported_protocols) {
-        s->out_of_memory = true;
-        return NULL;
-    }
+    struct consumer_group_member_metadata_value_classic_member_metadata *v = step_scratch(s, 1, sizeof *v);
+    if (v) v->supported_protocols = step_scratch(s, m->protocols.n, sizeof *v->supported_protocols);
+    if (!v || !v->supported_protocols) return NULL;
+
     v->session_timeout_ms = m->classic_session_ms;
     for (; v->supported_protocols_n < m->protocols.n; v->supported_protocols_n++) {
         const struct protocol *p = &m->protocols.list[v->supported_protocols_n];
@@ -50,11 +45,9 @@ void record_consumer_epoch(struct group_shard *s, struct kstr group, int32_t epo
 void record_consumer_target(struct group_shard *s, struct kstr group, struct kstr member,
                             const struct assigned *target) {
     struct consumer_group_target_assignment_member_value v = {.topic_partitions_n = assigned_topics(target)};
-    v.topic_partitions = arena_calloc(&s->scratch, (size_t)v.topic_partitions_n, sizeof *v.topic_partitions);
-    if (!v.topic_partitions) {
-        s->out_of_memory = true;
-        return;
-    }
+    v.topic_partitions = step_scratch(s, v.topic_partitions_n, sizeof *v.topic_partitions);
+    if (!v.topic_partitions) return;
+
     for (int32_t i = 0; i < v.topic_partitions_n; i++) {
         v.topic_partitions[i].topic_id = target->topics[i].id;
         v.topic_partitions[i].partitions = target->topics[i].partitions;
@@ -74,8 +67,7 @@ void record_consumer_target_epoch(struct group_shard *s, struct kstr group, int3
 static struct consumer_group_current_member_assignment_value_topic_partitions *current_part(
     struct group_shard *s, const struct assigned *a) {
     struct consumer_group_current_member_assignment_value_topic_partitions *v =
-        arena_calloc(&s->scratch, (size_t)assigned_topics(a), sizeof *v);
-    if (!v) s->out_of_memory = true;
+        step_scratch(s, assigned_topics(a), sizeof *v);
     for (int32_t i = 0; v && i < assigned_topics(a); i++) {
         v[i].topic_id = a->topics[i].id;
         v[i].partitions = a->topics[i].partitions;

@@ -183,12 +183,6 @@ bool consumer_step_member(struct consumer_step *st) {
 
 /* ---- subscriptions ---- */
 
-static bool by_names_only(const struct hashmap *topics, size_t members) {
-    hashmap_each (struct subscription, subscription, topics)
-        if ((size_t)subscription->by_name != members) return false;
-    return true;
-}
-
 static bool by_regex_only(const struct hashmap *topics) {
     hashmap_each (const struct subscription, t, topics)
         if (t->by_regex != 1 || t->by_name > 0) return false;
@@ -204,7 +198,7 @@ static bool homogeneous(const struct consumer *c, const struct consumer_member *
     bool changed = !kstr_equal(before, after);
     if (changed && before.len >= 0) different -= said_count(&c->regexes, before) == 1;
     if (changed && after.len >= 0) different += said_count(&c->regexes, after) == 0;
-    if (!different) return by_names_only(topics, members);
+    if (!different) return subscriptions_shared_by(topics, members);
     if (different > 1) return false;
 
     size_t with = 0;

@@ -31,7 +31,7 @@ static struct target_member target_member_of(const struct consumer_step *st,
 }
 
 static int by_id(const void *a, const void *b) {
-    return names_compare(((const struct target_member *)a)->id, ((const struct target_member *)b)->id);
+    return kstr_compare(((const struct target_member *)a)->id, ((const struct target_member *)b)->id);
 }
 
 /* The group's members with the changed one, without the one that it takes the place of. NULL: no memory. */

@@ -154,12 +154,14 @@ static void *consumer_heartbeat_error(int16_t error, struct arena *a) {
     return r;
 }
 
-static void *consumer_describe_error(const struct kstr *id, int16_t error, struct arena *a) {
+static void *modern_describe_error(enum group_api api, const struct kstr *id, int16_t error,
+                                   struct arena *a) {
     struct group_describe_response_described_group *r = arena_alloc(a, sizeof *r);
     if (!r) return NULL;
     group_describe_response_described_group_init(r);
     r->group_id = *id;
     r->error_code = error;
+    if (api == GROUP_API_SHARE_DESCRIBE) r->error_message = kstr_of(kerr_message(error));
     return r;
 }
 
@@ -171,30 +173,11 @@ static void *share_heartbeat_error(int16_t error, struct arena *a) {
     return r;
 }
 
-static void *share_describe_error(const struct kstr *id, int16_t error, struct arena *a) {
-    struct group_describe_response_described_group *r = arena_alloc(a, sizeof *r);
-    if (!r) return NULL;
-    group_describe_response_described_group_init(r);
-    r->group_id = *id;
-    r->error_code = error;
-    r->error_message = kstr_of(kerr_message(error));
-    return r;
-}
-
 static void *streams_heartbeat_error(int16_t error, struct arena *a) {
     struct streams_heartbeat_result *r = arena_calloc(a, 1, sizeof *r);
     if (!r) return NULL;
     streams_group_heartbeat_response_init(&r->response);
     r->response.error_code = error;
-    return r;
-}
-
-static void *streams_describe_error(const struct kstr *id, int16_t error, struct arena *a) {
-    struct group_describe_response_described_group *r = arena_alloc(a, sizeof *r);
-    if (!r) return NULL;
-    group_describe_response_described_group_init(r);
-    r->group_id = *id;
-    r->error_code = error;
     return r;
 }
 
@@ -221,16 +204,16 @@ void *group_error_response(enum group_api api, int16_t version, const void *requ
     case GROUP_API_DELETE: return delete_error(request, error, arena);
     case GROUP_API_CONSUMER_HEARTBEAT: return consumer_heartbeat_error(error, arena);
     case GROUP_API_SHARE_HEARTBEAT: return share_heartbeat_error(error, arena);
-    case GROUP_API_SHARE_DESCRIBE: return share_describe_error(request, error, arena);
     case GROUP_API_SHARE_OFFSETS:
     case GROUP_API_SHARE_ALTER:
     case GROUP_API_SHARE_DELETE:
     case GROUP_API_SHARE_DELETED:
     case GROUP_API_SHARE_CLEAR: return share_offsets_error(error, arena);
     case GROUP_API_SHARE_STATES: return (void *)(uintptr_t)request;
-    case GROUP_API_CONSUMER_DESCRIBE: return consumer_describe_error(request, error, arena);
+    case GROUP_API_CONSUMER_DESCRIBE:
+    case GROUP_API_SHARE_DESCRIBE:
+    case GROUP_API_STREAMS_DESCRIBE: return modern_describe_error(api, request, error, arena);
     case GROUP_API_STREAMS_HEARTBEAT: return streams_heartbeat_error(error, arena);
-    case GROUP_API_STREAMS_DESCRIBE: return streams_describe_error(request, error, arena);
     case GROUP_API_PROGRESS: return progress_error(error, arena);
     }
     return NULL;

@@ -106,8 +106,7 @@ uint64_t topic_hash(const struct image *image, const struct topic *t) {
 
 static int compare_names(const void *a, const void *b) {
     const struct topic *const *x = a, *const *y = b;
-    return names_compare((struct kstr){(*x)->name, (*x)->name_len},
-                         (struct kstr){(*y)->name, (*y)->name_len});
+    return kstr_compare((struct kstr){(*x)->name, (*x)->name_len}, (struct kstr){(*y)->name, (*y)->name_len});
 }
 
 /* In order of names, each once. Most lists are that already. */

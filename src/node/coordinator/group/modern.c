@@ -13,6 +13,7 @@
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/consumer.h"
 #include "node/coordinator/group/own.h"
+#include "node/coordinator/group/record.h"
 #include "node/coordinator/group/share_group.h"
 #include "node/coordinator/group/streams.h"
 #include "node/coordinator/group/uncommitted.h"
@@ -162,6 +163,42 @@ void modern_member_free_parts(struct modern_member *m) {
     names_free(&m->topics);
 }
 
+struct modern_member modern_member_new(struct kstr id, int32_t previous_epoch) {
+    return (struct modern_member){.id = id,
+                                  .instance_id = KSTR_NULL,
+                                  .rack = KSTR_NULL,
+                                  .client_id = KSTR(""),
+                                  .client_host = KSTR(""),
+                                  .previous_epoch = previous_epoch};
+}
+
+void modern_member_add(struct modern *m, struct modern_member *member) {
+    member->id = kstr_own(member->id);
+    member->client_id = kstr_own(member->client_id);
+    member->client_host = kstr_own(member->client_host);
+    hashmap_put(&m->members, member->id.s, (size_t)member->id.len, member);
+}
+
+bool modern_member_equal(const struct modern_member *a, const struct modern_member *b) {
+    return a->epoch == b->epoch && a->previous_epoch == b->previous_epoch && a->state == b->state &&
+           kstr_equal(a->id, b->id) && kstr_equal(a->instance_id, b->instance_id) &&
+           kstr_equal(a->rack, b->rack) && kstr_equal(a->client_id, b->client_id) &&
+           kstr_equal(a->client_host, b->client_host) && names_equal(&a->topics, &b->topics);
+}
+
+const char *modern_state(const struct modern *m) {
+    if (!m->members.count) return "Empty";
+    if (m->epoch > m->assignment_epoch) return "Assigning";
+    hashmap_each (const struct modern_member, member, &m->members)
+        if (!member_reconciled(member, m->assignment_epoch)) return "Reconciling";
+    return "Stable";
+}
+
+void modern_record_tombstones(struct group_shard *s, const struct modern *m, int16_t type) {
+    hashmap_each (const struct modern_member, member, &m->members)
+        record_tombstone(s, type, m->id, member->id);
+}
+
 bool modern_is_rebalancing(const struct modern *m) {
     return m->members.count && strcmp(m->kind->state(m), "Stable");
 }
@@ -192,6 +229,12 @@ void subscriptions_change(struct hashmap *topics, struct kstr name, int32_t by_n
 
 void subscriptions_of(struct hashmap *topics, const struct names *names, int32_t by_name) {
     for (int32_t i = 0; i < names->n; i++) subscriptions_change(topics, names->list[i], by_name, 0);
+}
+
+bool subscriptions_shared_by(const struct hashmap *topics, size_t members) {
+    hashmap_each (const struct subscription, t, topics)
+        if ((size_t)t->by_name != members) return false;
+    return true;
 }
 
 struct hashmap subscriptions_copy(const struct hashmap *topics) {
@@ -372,12 +415,4 @@ int32_t modern_setting(const struct group_shard *s, struct kstr group, const cha
     if (!text) return broker->value;
     long long v = strtoll(text, NULL, 10); /* checked when it was set; the limits may have changed since */
     return (int32_t)(v < broker->min ? broker->min : v > broker->max ? broker->max : v);
-}
-
-int16_t modern_missing(const struct group_view *g, struct kstr id, const char *kind, struct arena *a,
-                       struct kstr *message) {
-    if (!id.len) return KERR_INVALID_GROUP_ID;
-    *message = kstr_of(g->type ? arena_printf(a, "Group %.*s is not a %s group.", KSTR_ARG(id), kind)
-                               : arena_printf(a, "Group %.*s not found.", KSTR_ARG(id)));
-    return KERR_GROUP_ID_NOT_FOUND;
 }

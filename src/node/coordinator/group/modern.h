@@ -20,7 +20,7 @@
  *   3. a row for each of its record types in the table of modern.c;
  *   4. its steps: an enum group_api, a row in shard.c, error.c (the answer to a failed request) and coord
  *      (which group a request is for);
- *   5. its rule for offsets (offset_rules.c), if it has any.
+ *   5. its rule for offsets (offset_steps.c), if it has any.
  *
  * Listing, deleting, expiry, metadata changes and member timers then work for it. */
 #ifndef OTTLA_NODE_COORDINATOR_GROUP_MODERN_H
@@ -125,6 +125,12 @@ void modern_init(struct modern *m, const struct modern_kind *kind, struct kstr i
 void modern_free_parts(struct modern *m);
 void modern_member_free_parts(struct modern_member *m);
 
+/* A member as it is before its first record; it borrows the id. */
+struct modern_member modern_member_new(struct kstr id, int32_t previous_epoch);
+/* Adds such a new member, which is on the heap, to the group. It owns its strings from then on. */
+void modern_member_add(struct modern *m, struct modern_member *member);
+bool modern_member_equal(const struct modern_member *a, const struct modern_member *b); /* all fields */
+
 static inline struct modern_member *modern_member(const struct modern *m, struct kstr id) {
     return id.len >= 0 ? hashmap_get(&m->members, id.s, (size_t)id.len) : NULL;
 }
@@ -134,6 +140,10 @@ static inline bool modern_subscribed(const struct modern *m, struct kstr topic) 
 static inline bool modern_reads(const struct modern *m, struct kstr topic) {
     return m->kind->reads ? m->kind->reads(m, topic) : modern_subscribed(m, topic);
 }
+/* The state's name, by the epochs of the group and its members. */
+const char *modern_state(const struct modern *m);
+/* Writes a tombstone of this type of record for each member. */
+void modern_record_tombstones(struct group_shard *s, const struct modern *m, int16_t type);
 bool modern_is_rebalancing(const struct modern *m);
 bool member_reconciled(const struct modern_member *m, int32_t assignment_epoch);
 
@@ -142,6 +152,8 @@ bool member_reconciled(const struct modern_member *m, int32_t assignment_epoch);
 void subscriptions_change(struct hashmap *topics, struct kstr name, int32_t by_name, int32_t by_regex);
 /* Adds all of a member's names with +1 or -1. */
 void subscriptions_of(struct hashmap *topics, const struct names *names, int32_t by_name);
+/* Whether that many members subscribe to each topic by its name. */
+bool subscriptions_shared_by(const struct hashmap *topics, size_t members);
 /* Free it with hashmap_free_with_values. */
 struct hashmap subscriptions_copy(const struct hashmap *topics);
 
@@ -185,15 +197,26 @@ void modern_timer_due(struct group_shard *s, struct group_timer *t);
 void modern_timer_written(struct group_shard *s, const struct group_after *a, int16_t error);
 void modern_timers_free(struct group_shard *s);
 
+/* ---- offsets ---- */
+
+enum { COMMIT_EPOCH_VERSION = 9 }; /* of OffsetCommit: with it a member epoch may be sent */
+
+/* The committing member. instance: null if not static. */
+struct committer {
+    struct kstr member, instance;
+    int32_t epoch; /* or generation */
+    bool transactional;
+    int16_t version; /* of the request */
+};
+
 /* ---- configuration ---- */
 
 /* The value of a key of GROUP resources for this group, or else the broker's. */
 int32_t modern_setting(const struct group_shard *s, struct kstr group, const char *key,
                        const struct group_setting *broker);
 
-/* The reason why a group cannot be described as one of that kind ("consumer", "share", "streams"): the error
- * and its message, in the arena. */
-int16_t modern_missing(const struct group_view *g, struct kstr id, const char *kind, struct arena *a,
-                       struct kstr *message);
+/* ---- steps ---- */
+
+void modern_describe_step(struct group_shard *s, const struct group_event *e);
 
 #endif

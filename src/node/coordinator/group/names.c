@@ -8,14 +8,8 @@
 #include "base/mem.h"
 #include "base/search.h"
 
-int names_compare(struct kstr a, struct kstr b) {
-    int32_t n = a.len < b.len ? a.len : b.len;
-    int c = n > 0 ? memcmp(a.s, b.s, (size_t)n) : 0;
-    return c ? c : a.len - b.len;
-}
-
 static int compare(const void *a, const void *b) {
-    return names_compare(*(const struct kstr *)a, *(const struct kstr *)b);
+    return kstr_compare(*(const struct kstr *)a, *(const struct kstr *)b);
 }
 
 bool names_sort(struct arena *a, const struct kstr *list, int32_t n, struct names *out) {

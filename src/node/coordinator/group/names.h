@@ -14,8 +14,6 @@ struct names {
     int32_t n;
 };
 
-/* Compares bytes; a prefix comes before the longer name. */
-int names_compare(struct kstr a, struct kstr b);
 /* A sorted list, without duplicates, of n names, which must stay where they are. The list is in the arena;
  * false: no memory. */
 bool names_sort(struct arena *a, const struct kstr *list, int32_t n, struct names *out);

@@ -43,43 +43,23 @@ static int16_t may_commit_classic(struct group_shard *s, struct classic *c, cons
     return KERR_NONE;
 }
 
-static int16_t may_commit_consumer(const struct consumer *c, const struct group_event *e) {
+static int16_t may_commit_modern(const struct group *g, const struct group_event *e) {
     const struct offset_commit_request *q = commit_of(e);
-    const struct consumer_committer by = {.member = q->member_id,
-                                          .instance = q->group_instance_id,
-                                          .epoch = q->generation_id_or_member_epoch,
-                                          .version = e->version,
-                                          .transactional = is_transactional(e)};
-    const struct consumer_member *behind;
-    int16_t error = consumer_may_commit(c, &by, &behind);
-    for (int32_t t = 0; behind && t < q->topics_n; t++)
-        for (int32_t i = 0; !error && i < q->topics[t].partitions_n; i++)
-            error = consumer_may_commit_partition(behind, by.epoch, &q->topics[t].topic_id,
-                                                  q->topics[t].partitions[i].partition_index);
-    return is_transactional(e) && error == KERR_STALE_MEMBER_EPOCH ? KERR_ILLEGAL_GENERATION : error;
-}
-
-static int16_t may_commit_streams(const struct streams *g, const struct group_event *e) {
-    const struct offset_commit_request *q = commit_of(e);
-    const struct streams_committer by = {.member = q->member_id,
-                                         .instance = q->group_instance_id,
-                                         .epoch = q->generation_id_or_member_epoch,
-                                         .version = e->version,
-                                         .transactional = is_transactional(e)};
-    const struct streams_member *behind;
-    int16_t error = streams_may_commit(g, &by, &behind);
-    for (int32_t t = 0; behind && t < q->topics_n; t++)
-        for (int32_t i = 0; !error && i < q->topics[t].partitions_n; i++)
-            error = streams_may_commit_partition(g, behind, by.epoch, q->topics[t].name,
-                                                 q->topics[t].partitions[i].partition_index);
-    return is_transactional(e) && error == KERR_STALE_MEMBER_EPOCH ? KERR_ILLEGAL_GENERATION : error;
+    const struct committer by = {.member = q->member_id,
+                                 .instance = q->group_instance_id,
+                                 .epoch = q->generation_id_or_member_epoch,
+                                 .version = e->version,
+                                 .transactional = is_transactional(e)};
+    int16_t error = g->type == GROUP_KIND_CONSUMER ? consumer_may_commit(consumer_of(g->modern), &by, q)
+                                                   : streams_may_commit(streams_of(g->modern), &by, q);
+    return by.transactional && error == KERR_STALE_MEMBER_EPOCH ? KERR_ILLEGAL_GENERATION : error;
 }
 
 static int16_t may_commit(struct group_shard *s, const struct group_event *e) {
     const struct offset_commit_request *q = commit_of(e);
     struct group *g = group_existing(s, q->group_id);
-    if (g && g->type == GROUP_KIND_CONSUMER) return may_commit_consumer(consumer_of(g->modern), e);
-    if (g && g->type == GROUP_KIND_STREAMS) return may_commit_streams(streams_of(g->modern), e);
+    if (g && (g->type == GROUP_KIND_CONSUMER || g->type == GROUP_KIND_STREAMS))
+        return may_commit_modern(g, e);
     if (g) return g->classic ? may_commit_classic(s, g->classic, e) : KERR_GROUP_ID_NOT_FOUND;
     if (q->generation_id_or_member_epoch < 0) return KERR_NONE; /* replay makes a simple group */
     if (is_transactional(e)) return KERR_ILLEGAL_GENERATION;

@@ -9,6 +9,12 @@
 #include "base/mem.h"
 
 static inline bool kstr_null(struct kstr a) { return a.len < 0; }
+/* Empty or only white space. A null string is not blank. */
+static inline bool kstr_is_blank(struct kstr a) {
+    for (int32_t i = 0; i < a.len; i++)
+        if ((unsigned char)a.s[i] > ' ') return false;
+    return a.len >= 0;
+}
 static inline struct kstr kstr_own(struct kstr a) {
     if (a.len < 0) return KSTR_NULL;
     return (struct kstr){.s = xstrndup(a.s ? a.s : "", (size_t)a.len), .len = a.len};

@@ -28,17 +28,13 @@ static bool begin(struct group_shard *s, struct writer *w, size_t size, int16_t 
     return true;
 }
 
-static struct kbytes end(struct writer *w) {
-    ASSERT(!w->err && w->buf == w->given);
-    return (struct kbytes){.p = w->buf, .len = (int32_t)writer_len(w)};
-}
-
 bool record_value_begin(struct group_shard *s, struct writer *w, size_t size, int16_t version) {
     return begin(s, w, 2 + size, version);
 }
 
-struct kbytes record_value_end(struct writer *w) {
-    return end(w);
+struct kbytes record_writer_end(struct writer *w) {
+    ASSERT(!w->err && w->buf == w->given);
+    return (struct kbytes){.p = w->buf, .len = (int32_t)writer_len(w)};
 }
 
 /* Keys have version 0, where a string is its length in 16 bits and its bytes. */
@@ -48,16 +44,12 @@ struct kbytes record_key(struct group_shard *s, int16_t type, struct kstr group,
     if (!begin(s, &w, size, type)) return KBYTES_NULL;
     write_string(&w, group, false, false);
     if (second.len >= 0) write_string(&w, second, false, false);
-    return end(&w);
+    return record_writer_end(&w);
 }
 
 void record_tombstone(struct group_shard *s, int16_t type, struct kstr group, struct kstr second) {
     struct shard_record *r = step_record(s);
     if (r) r->key = record_key(s, type, group, second);
-}
-
-static struct kbytes group_key(struct group_shard *s, struct kstr group) {
-    return record_key(s, GROUP_GROUP_METADATA, group, KSTR_NULL);
 }
 
 static struct kbytes offset_key(struct group_shard *s, struct kstr group, struct kstr topic,
@@ -66,16 +58,11 @@ static struct kbytes offset_key(struct group_shard *s, struct kstr group, struct
     struct offset_commit_key key = {.group = group, .topic = topic, .partition = partition};
     if (!begin(s, &w, 2 + offset_commit_key_size(&key, 0), GROUP_OFFSET_COMMIT)) return KBYTES_NULL;
     offset_commit_key_encode(&key, &w, 0);
-    return end(&w);
+    return record_writer_end(&w);
 }
 
 static void add_group(struct group_shard *s, struct kstr group, const struct group_metadata_value *v) {
-    struct writer w;
-    struct shard_record *r = step_record(s);
-    if (!r || !begin(s, &w, 2 + group_metadata_value_size(v, GROUP_VERSION), GROUP_VERSION)) return;
-    group_metadata_value_encode(v, &w, GROUP_VERSION);
-    r->value = end(&w);
-    r->key = group_key(s, group);
+    RECORD_ADD(s, GROUP_GROUP_METADATA, group, KSTR_NULL, group_metadata_value, v, GROUP_VERSION);
 }
 
 /* By member id. Of two for the same member the later counts, as when they become the group's. */
@@ -98,11 +85,9 @@ void record_group(struct group_shard *s, const struct classic *c, const struct g
         .current_state_timestamp = c->state_since_ms,
         .members_n = c->members_n,
     };
-    v.members = arena_calloc(&s->scratch, (size_t)c->members_n, sizeof *v.members);
-    if (!v.members) {
-        s->out_of_memory = true;
-        return;
-    }
+    v.members = step_scratch(s, c->members_n, sizeof *v.members);
+    if (!v.members) return;
+
     struct hashmap given = by_member(s, assignments);
     int32_t n = 0;
     size_t taken = 0;
@@ -137,8 +122,7 @@ void record_new_group(struct group_shard *s, const struct classic *c) {
 }
 
 void record_group_tombstone(struct group_shard *s, struct kstr group) {
-    struct shard_record *r = step_record(s);
-    if (r) r->key = group_key(s, group);
+    record_tombstone(s, GROUP_GROUP_METADATA, group, KSTR_NULL);
 }
 
 void record_offset(struct group_shard *s, struct kstr group, struct kstr topic, const struct committed *c) {
@@ -155,7 +139,7 @@ void record_offset(struct group_shard *s, struct kstr group, struct kstr topic, 
     };
     if (!r || !begin(s, &w, 2 + offset_commit_value_size(&v, version), version)) return;
     offset_commit_value_encode(&v, &w, version);
-    r->value = end(&w);
+    r->value = record_writer_end(&w);
     r->key = offset_key(s, group, topic, c->partition);
 }
 

@@ -23,7 +23,7 @@ void record_tombstone(struct group_shard *s, int16_t type, struct kstr group, st
 /* Starts a writer, from scratch, for a value of `size` bytes after its version. false: no memory, the step
  * fails. */
 bool record_value_begin(struct group_shard *s, struct writer *w, size_t size, int16_t version);
-struct kbytes record_value_end(struct writer *w);
+struct kbytes record_writer_end(struct writer *w);
 /* Writes a record whose value is *v, a struct of message `name`. */
 #define RECORD_ADD(s, type, group, second, name, v, version)                                                 \
     do {                                                                                                     \
@@ -31,7 +31,7 @@ struct kbytes record_value_end(struct writer *w);
         struct shard_record *record_ = step_record(s);                                                       \
         if (!record_ || !record_value_begin(s, &writer_, name##_size(v, version), version)) break;           \
         name##_encode(v, &writer_, version);                                                                 \
-        record_->value = record_value_end(&writer_);                                                         \
+        record_->value = record_writer_end(&writer_);                                                        \
         record_->key = record_key(s, type, group, second);                                                   \
     } while (0)
 

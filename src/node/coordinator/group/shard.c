@@ -165,6 +165,18 @@ struct kstr step_copy(struct group_shard *s, const struct group_event *e, struct
     return copy.s ? copy : KSTR("");
 }
 
+void *step_array(struct group_shard *s, const struct group_event *e, int32_t n, size_t size) {
+    void *items = arena_calloc(e->arena, (size_t)n, size);
+    s->out_of_memory |= !items;
+    return items;
+}
+
+void *step_scratch(struct group_shard *s, int32_t n, size_t size) {
+    void *items = arena_calloc(&s->scratch, (size_t)n, size);
+    s->out_of_memory |= !items;
+    return items;
+}
+
 void step_fail(struct group_shard *s, int16_t error) {
     ASSERT(!s->result->answer && error != KERR_NONE);
     s->result->answer = true;
@@ -225,16 +237,16 @@ void group_shard_step(struct group_shard *s, const struct group_event *event, st
         [GROUP_API_DELETE] = delete_step,
         [GROUP_API_CONSUMER_HEARTBEAT] = consumer_heartbeat_step,
         [GROUP_API_SHARE_HEARTBEAT] = share_heartbeat_step,
-        [GROUP_API_SHARE_DESCRIBE] = share_describe_step,
+        [GROUP_API_SHARE_DESCRIBE] = modern_describe_step,
         [GROUP_API_SHARE_STATES] = share_states_step,
         [GROUP_API_SHARE_OFFSETS] = share_offsets_list_step,
         [GROUP_API_SHARE_ALTER] = share_offsets_alter_step,
         [GROUP_API_SHARE_DELETE] = share_offsets_delete_step,
         [GROUP_API_SHARE_DELETED] = share_offsets_deleted_step,
         [GROUP_API_SHARE_CLEAR] = share_offsets_clear_step,
-        [GROUP_API_CONSUMER_DESCRIBE] = consumer_describe_step,
+        [GROUP_API_CONSUMER_DESCRIBE] = modern_describe_step,
         [GROUP_API_STREAMS_HEARTBEAT] = streams_heartbeat_step,
-        [GROUP_API_STREAMS_DESCRIBE] = streams_describe_step,
+        [GROUP_API_STREAMS_DESCRIBE] = modern_describe_step,
         [GROUP_API_PROGRESS] = progress_step,
     };
     ASSERT(event->handle && event->arena && event->api < sizeof steps / sizeof *steps);

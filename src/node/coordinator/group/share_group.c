@@ -44,31 +44,19 @@ static void free_modern(struct modern *m) { share_free(share_of(m)); }
 /* ---- members ---- */
 
 struct share_member share_member_new(struct kstr id) {
-    return (struct share_member){.m = {.id = id,
-                                       .instance_id = KSTR_NULL,
-                                       .rack = KSTR_NULL,
-                                       .client_id = KSTR(""),
-                                       .client_host = KSTR(""),
-                                       .previous_epoch = -1}};
+    return (struct share_member){.m = modern_member_new(id, -1)};
 }
 
 bool share_member_equal(const struct share_member *a, const struct share_member *b) {
-    return kstr_equal(a->m.id, b->m.id) && kstr_equal(a->m.rack, b->m.rack) &&
-           kstr_equal(a->m.client_id, b->m.client_id) && kstr_equal(a->m.client_host, b->m.client_host) &&
-           a->m.epoch == b->m.epoch && a->m.previous_epoch == b->m.previous_epoch &&
-           a->m.state == b->m.state && names_equal(&a->m.topics, &b->m.topics) &&
-           assigned_equal(a->assigned, b->assigned, false);
+    return modern_member_equal(&a->m, &b->m) && assigned_equal(a->assigned, b->assigned, false);
 }
 
 static struct share_member *find_or_add(struct share_group *g, struct kstr id) {
     struct share_member *m = share_member(g, id);
     if (m) return m;
     m = xmalloc(sizeof *m);
-    *m = share_member_new(KSTR_NULL);
-    m->m.id = kstr_own(id);
-    m->m.client_id = kstr_own(KSTR(""));
-    m->m.client_host = kstr_own(KSTR(""));
-    hashmap_put(&g->m.members, m->m.id.s, (size_t)m->m.id.len, m);
+    *m = share_member_new(id);
+    modern_member_add(&g->m, &m->m);
     return m;
 }
 
@@ -223,17 +211,12 @@ static void record(struct group_shard *s, const struct modern *m, int16_t type, 
         record_share_current(s, m->id, member);
 }
 
-static void members_gone(struct group_shard *s, const struct modern *m, int16_t type) {
-    hashmap_each (const struct modern_member, member, &m->members)
-        record_tombstone(s, type, m->id, member->id);
-}
-
 static void delete_records(struct group_shard *s, const struct modern *m) {
     struct kstr none = KSTR_NULL;
-    members_gone(s, m, GROUP_SHARE_GROUP_CURRENT_MEMBER_ASSIGNMENT);
-    members_gone(s, m, GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_MEMBER);
+    modern_record_tombstones(s, m, GROUP_SHARE_GROUP_CURRENT_MEMBER_ASSIGNMENT);
+    modern_record_tombstones(s, m, GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_MEMBER);
     record_tombstone(s, GROUP_SHARE_GROUP_TARGET_ASSIGNMENT_METADATA, m->id, none);
-    members_gone(s, m, GROUP_SHARE_GROUP_MEMBER_METADATA);
+    modern_record_tombstones(s, m, GROUP_SHARE_GROUP_MEMBER_METADATA);
     record_tombstone(s, GROUP_SHARE_GROUP_STATE_PARTITION_METADATA, m->id, none);
     record_tombstone(s, GROUP_SHARE_GROUP_METADATA, m->id, none);
 }

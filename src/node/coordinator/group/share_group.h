@@ -67,7 +67,6 @@ void record_share_member_gone(struct group_shard *s, struct kstr group, struct k
 /* ---- steps ---- */
 
 void share_heartbeat_step(struct group_shard *s, const struct group_event *e);
-void share_describe_step(struct group_shard *s, const struct group_event *e);
 void share_offsets_list_step(struct group_shard *s, const struct group_event *e);
 void share_offsets_alter_step(struct group_shard *s, const struct group_event *e);
 void share_offsets_delete_step(struct group_shard *s, const struct group_event *e);

@@ -51,16 +51,10 @@ int32_t share_session_ms(const struct group_shard *s, struct kstr group) {
 
 /* ---- the request, the group, the member ---- */
 
-static bool blank(struct kstr a) {
-    for (int32_t i = 0; i < a.len; i++)
-        if ((unsigned char)a.s[i] > ' ') return false;
-    return a.len >= 0;
-}
-
 static const char *invalid(const struct share_group_heartbeat_request *q) {
-    if (blank(q->member_id)) return "MemberId can't be empty.";
-    if (blank(q->group_id)) return "GroupId can't be empty.";
-    if (blank(q->rack_id)) return "RackId can't be empty.";
+    if (kstr_is_blank(q->member_id)) return "MemberId can't be empty.";
+    if (kstr_is_blank(q->group_id)) return "GroupId can't be empty.";
+    if (kstr_is_blank(q->rack_id)) return "RackId can't be empty.";
     if (q->member_epoch == EPOCH_JOIN && q->subscribed_topic_names_n <= 0)
         return "SubscribedTopicNames must be set in first request.";
     return q->member_epoch < EPOCH_LEAVE ? "MemberEpoch is invalid." : NULL;
@@ -171,13 +165,7 @@ static void update_metadata(struct share_step *st, bool bump) {
 /* ---- target ---- */
 
 static int by_id(const void *a, const void *b) {
-    return names_compare(((const struct target_member *)a)->id, ((const struct target_member *)b)->id);
-}
-
-static bool homogeneous(const struct share_step *st, size_t members) {
-    hashmap_each (struct subscription, subscription, st->topics)
-        if ((size_t)subscription->by_name != members) return false;
-    return true;
+    return kstr_compare(((const struct target_member *)a)->id, ((const struct target_member *)b)->id);
 }
 
 static struct target_member *members_of(struct share_step *st, int32_t *n) {
@@ -213,7 +201,7 @@ static int32_t update_target(struct share_step *st, const struct assigned **mine
                            &s->config->share.assignment_interval))
         return st->g->m.assignment_epoch;
     struct target_member *members = members_of(st, &n);
-    in.homogeneous = members && homogeneous(st, (size_t)n);
+    in.homogeneous = members && subscriptions_shared_by(st->topics, (size_t)n);
     if (!members || !target_input(s->image, &in, members, n) ||
         !assign_simple(&in, st->g->initialized.partitions)) {
         fail(st, KERR_UNKNOWN_SERVER_ERROR, "The group is too large to be assigned.");

@@ -17,21 +17,13 @@
 
 enum { FIRST_EPOCH = 1 }; /* of a group that this makes */
 
-static struct group_share_offsets *refused(int16_t error, struct arena *arena) {
-    struct group_share_offsets *o = arena_calloc(arena, 1, sizeof *o);
-    if (o) o->error = error;
-    return o;
-}
-
 /* The answer with room for the partitions of n topics; NULL: out of memory is noted. */
 static struct group_share_offsets *new_answer(struct group_shard *s, const struct group_event *e, int32_t n) {
     const struct group_share_states *q = e->request;
-    struct group_share_offsets *o = arena_calloc(e->arena, 1, sizeof *o);
-    if (o) o->states.topics = arena_calloc(e->arena, (size_t)n + 1, sizeof *o->states.topics);
-    if (!o || !o->states.topics) {
-        s->out_of_memory = true;
-        return NULL;
-    }
+    struct group_share_offsets *o = step_array(s, e, 1, sizeof *o);
+    if (o) o->states.topics = step_array(s, e, n + 1, sizeof *o->states.topics);
+    if (!o || !o->states.topics) return NULL;
+
     o->states.group = q->group;
     return o;
 }
@@ -58,7 +50,7 @@ static int16_t check(const struct group_shard *s, struct kstr group, bool may_be
 }
 
 static void answer_error(struct group_shard *s, const struct group_event *e, int16_t error) {
-    step_answer(s, refused(error, e->arena));
+    step_answer(s, group_error_response(e->api, e->version, e->request, error, e->arena));
 }
 
 /* ---- which there are ---- */

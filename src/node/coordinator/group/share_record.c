@@ -24,11 +24,9 @@ void record_share_epoch(struct group_shard *s, struct kstr group, int32_t epoch,
 void record_share_target(struct group_shard *s, struct kstr group, struct kstr member,
                          const struct assigned *target) {
     struct share_group_target_assignment_member_value v = {.topic_partitions_n = assigned_topics(target)};
-    v.topic_partitions = arena_calloc(&s->scratch, (size_t)v.topic_partitions_n, sizeof *v.topic_partitions);
-    if (!v.topic_partitions) {
-        s->out_of_memory = true;
-        return;
-    }
+    v.topic_partitions = step_scratch(s, v.topic_partitions_n, sizeof *v.topic_partitions);
+    if (!v.topic_partitions) return;
+
     for (int32_t i = 0; i < v.topic_partitions_n; i++) {
         v.topic_partitions[i].topic_id = target->topics[i].id;
         v.topic_partitions[i].partitions = target->topics[i].partitions;
@@ -52,12 +50,9 @@ void record_share_current(struct group_shard *s, struct kstr group, const struct
         .state = (int8_t)m->m.state,
         .assigned_partitions_n = assigned_topics(m->assigned),
     };
-    v.assigned_partitions =
-        arena_calloc(&s->scratch, (size_t)v.assigned_partitions_n, sizeof *v.assigned_partitions);
-    if (!v.assigned_partitions) {
-        s->out_of_memory = true;
-        return;
-    }
+    v.assigned_partitions = step_scratch(s, v.assigned_partitions_n, sizeof *v.assigned_partitions);
+    if (!v.assigned_partitions) return;
+
     for (int32_t i = 0; i < v.assigned_partitions_n; i++) {
         v.assigned_partitions[i].topic_id = m->assigned->topics[i].id;
         v.assigned_partitions[i].partitions = m->assigned->topics[i].partitions;
@@ -89,8 +84,7 @@ static struct kstr name_of(const struct group_shard *s, const struct share_group
 static struct share_group_state_partition_metadata_value_topic_partitions_info *infos(
     struct group_shard *s, const struct share_group *old, const struct assigned *a) {
     struct share_group_state_partition_metadata_value_topic_partitions_info *v =
-        arena_calloc(&s->scratch, (size_t)assigned_topics(a), sizeof *v);
-    if (!v) s->out_of_memory = true;
+        step_scratch(s, assigned_topics(a), sizeof *v);
     for (int32_t i = 0; v && i < assigned_topics(a); i++) {
         v[i].topic_id = a->topics[i].id;
         v[i].topic_name = name_of(s, old, &a->topics[i].id);
@@ -108,10 +102,9 @@ void record_share_states(struct group_shard *s, const struct share_group *old, s
         .initializing_topics_n = assigned_topics(initializing),
         .initialized_topics = infos(s, old, initialized),
         .initialized_topics_n = assigned_topics(initialized),
-        .deleting_topics = arena_calloc(&s->scratch, (size_t)deleting_n, sizeof *v.deleting_topics),
+        .deleting_topics = step_scratch(s, deleting_n, sizeof *v.deleting_topics),
         .deleting_topics_n = deleting_n,
     };
-    s->out_of_memory |= !v.deleting_topics;
     if (s->out_of_memory) return;
     for (int32_t i = 0; i < deleting_n; i++) {
         v.deleting_topics[i].topic_id = deleting[i];

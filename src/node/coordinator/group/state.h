@@ -109,6 +109,10 @@ void step_answer(struct group_shard *s, void *response); /* after the commit */
 void step_fail(struct group_shard *s, int16_t error);    /* the request as a whole */
 /* A copy in the request's arena, for an answer that leaves when the shard may have changed the original. */
 struct kstr step_copy(struct group_shard *s, const struct group_event *e, struct kstr a);
+/* Zeroed arrays: in the request's arena for the answer, in scratch for records. NULL: no memory, the step
+ * fails. */
+void *step_array(struct group_shard *s, const struct group_event *e, int32_t n, size_t size);
+void *step_scratch(struct group_shard *s, int32_t n, size_t size);
 /* The answer contains only committed state: it does not wait for earlier writes. */
 static inline void step_is_read(struct group_shard *s) { s->result->read = true; }
 static inline bool group_job_runs(const struct group_shard *s, struct kstr group) {

@@ -105,12 +105,7 @@ static void free_modern(struct modern *m) { streams_free(streams_of(m)); }
 
 struct streams_member streams_member_new(struct kstr id) {
     return (struct streams_member){
-        .m = {.id = id,
-              .instance_id = KSTR_NULL,
-              .rack = KSTR_NULL,
-              .client_id = KSTR(""),
-              .client_host = KSTR(""),
-              .state = MEMBER_STABLE},
+        .m = modern_member_new(id, 0),
         .rebalance_timeout_ms = -1,
         .topology_epoch = -1,
         .process = KSTR(""),
@@ -119,12 +114,9 @@ struct streams_member streams_member_new(struct kstr id) {
 }
 
 bool streams_member_equal(const struct streams_member *a, const struct streams_member *b) {
-    return kstr_equal(a->m.id, b->m.id) && kstr_equal(a->m.instance_id, b->m.instance_id) &&
-           kstr_equal(a->m.rack, b->m.rack) && kstr_equal(a->m.client_id, b->m.client_id) &&
-           kstr_equal(a->m.client_host, b->m.client_host) && a->m.epoch == b->m.epoch &&
-           a->m.previous_epoch == b->m.previous_epoch && a->m.state == b->m.state &&
-           a->rebalance_timeout_ms == b->rebalance_timeout_ms && a->topology_epoch == b->topology_epoch &&
-           kstr_equal(a->process, b->process) && a->has_endpoint == b->has_endpoint &&
+    return modern_member_equal(&a->m, &b->m) && a->rebalance_timeout_ms == b->rebalance_timeout_ms &&
+           a->topology_epoch == b->topology_epoch && kstr_equal(a->process, b->process) &&
+           a->has_endpoint == b->has_endpoint &&
            (!a->has_endpoint || (a->port == b->port && kstr_equal(a->host, b->host))) &&
            streams_pairs_equal(&a->tags, &b->tags) && tasks_equal(&a->assigned, &b->assigned, true) &&
            tasks_equal(&a->revoking, &b->revoking, true);
@@ -135,11 +127,9 @@ static struct streams_member *find_or_add(struct streams *g, struct kstr id) {
     if (m) return m;
     ASSERT(id.len >= 0);
     m = xmalloc(sizeof *m);
-    *m = streams_member_new(kstr_own(id));
-    m->m.client_id = kstr_own(KSTR(""));
-    m->m.client_host = kstr_own(KSTR(""));
+    *m = streams_member_new(id);
     m->process = kstr_own(KSTR(""));
-    hashmap_put(&g->m.members, m->m.id.s, (size_t)m->m.id.len, m);
+    modern_member_add(&g->m, &m->m);
     return m;
 }
 
@@ -174,12 +164,8 @@ bool streams_task_taken(const struct streams *g, const struct task *t, enum task
 
 const char *streams_state(const struct modern *m) {
     const struct streams *g = (const struct streams *)m;
-    if (!m->members.count) return "Empty";
-    if (!g->topology || g->topology->v.epoch != g->validated_epoch) return "NotReady";
-    if (m->epoch > m->assignment_epoch) return "Assigning";
-    hashmap_each (const struct modern_member, member, &m->members)
-        if (!member_reconciled(member, m->assignment_epoch)) return "Reconciling";
-    return "Stable";
+    bool ready = g->topology && g->topology->v.epoch == g->validated_epoch;
+    return m->members.count && !ready ? "NotReady" : modern_state(m);
 }
 
 bool streams_reads(const struct modern *m, struct kstr topic) {

@@ -95,18 +95,9 @@ void record_streams_gone(struct group_shard *s, const struct streams *g); /* all
 
 /* ---- offsets (streams_offsets.c) ---- */
 
-struct streams_committer {
-    struct kstr member, instance;
-    int32_t epoch;
-    bool transactional;
-    int16_t version;
-};
-/* 0 or a code of kerr. *behind: the member if it is behind its epoch; then each partition is to be checked.
- */
-int16_t streams_may_commit(const struct streams *g, const struct streams_committer *by,
-                           const struct streams_member **behind);
-int16_t streams_may_commit_partition(const struct streams *g, const struct streams_member *behind,
-                                     int32_t epoch, struct kstr topic, int32_t partition);
+/* 0 or a Kafka error code. */
+int16_t streams_may_commit(const struct streams *g, const struct committer *by,
+                           const struct offset_commit_request *q);
 int16_t streams_may_fetch(const struct streams *g, struct kstr member, int32_t epoch);
 
 /* ---- steps ---- */
@@ -115,7 +106,6 @@ int16_t streams_may_fetch(const struct streams *g, struct kstr member, int32_t e
 struct streams_heartbeat_result; /* node/coordinator/group/shard.h */
 
 void streams_heartbeat_step(struct group_shard *s, const struct group_event *e);
-void streams_describe_step(struct group_shard *s, const struct group_event *e);
 void streams_due(struct group_shard *s, struct modern *m, struct kstr member, enum member_timer which,
                  int32_t epoch);
 int32_t streams_session_ms(const struct group_shard *s, struct kstr group);

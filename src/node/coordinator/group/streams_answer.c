@@ -20,20 +20,8 @@ static struct streams_heartbeat_result *result(struct streams_step *st) {
     return r;
 }
 
-static struct kstr copied(struct streams_step *st, struct kstr a) {
-    struct kstr copy = {.s = a.len > 0 ? arena_memdup(st->e->arena, a.s, (size_t)a.len) : a.s, .len = a.len};
-    if (a.len > 0 && !copy.s) st->s->out_of_memory = true;
-    return copy;
-}
-
-static void *array(struct streams_step *st, int32_t n, size_t size) {
-    void *p = arena_calloc(st->e->arena, (size_t)n, size);
-    if (!p) st->s->out_of_memory = true;
-    return p;
-}
-
 static int32_t *numbers(struct streams_step *st, const struct task_list *l, int32_t at, int32_t n) {
-    int32_t *out = array(st, n, sizeof *out);
+    int32_t *out = step_array(st->s, st->e, n, sizeof *out);
     for (int32_t i = 0; out && i < n; i++) out[i] = l->list[at + i].partition;
     return out;
 }
@@ -41,10 +29,10 @@ static int32_t *numbers(struct streams_step *st, const struct task_list *l, int3
 static struct streams_group_heartbeat_response_task_ids *task_ids(struct streams_step *st,
                                                                   const struct task_list *l, int32_t *n) {
     struct streams_group_heartbeat_response_task_ids *out =
-        array(st, task_list_subtopologies(l), sizeof *out);
+        step_array(st->s, st->e, task_list_subtopologies(l), sizeof *out);
     *n = 0;
     for (int32_t at = 0; out && at < l->n; at += out[(*n)++].partitions_n) {
-        out[*n].subtopology_id = copied(st, l->list[at].subtopology);
+        out[*n].subtopology_id = step_copy(st->s, st->e, l->list[at].subtopology);
         out[*n].partitions_n = task_list_run(l, at);
         out[*n].partitions = numbers(st, l, at, out[*n].partitions_n);
     }
@@ -80,7 +68,7 @@ static void add_partitions(struct streams_step *st, struct kstr topic, const str
     const struct topic *t =
         st->s->image ? image_topic_by_name(st->s->image, topic.s, (size_t)topic.len) : NULL;
     if (!t) return;
-    out[*out_n].topic = copied(st, topic);
+    out[*out_n].topic = step_copy(st->s, st->e, topic);
     out[*out_n].partitions = numbers(st, l, at, n);
     out[(*out_n)++].partitions_n = n < t->partitions_n ? n : t->partitions_n;
 }
@@ -94,7 +82,7 @@ static struct streams_group_heartbeat_response_topic_partition *topic_partitions
         const struct configured_subtopology *s = configured_find(st->g->configured, l->list[at].subtopology);
         if (s) all += s->from->source_topics_n + s->from->repartition_source_topics_n;
     }
-    struct streams_group_heartbeat_response_topic_partition *out = array(st, all, sizeof *out);
+    struct streams_group_heartbeat_response_topic_partition *out = step_array(st->s, st->e, all, sizeof *out);
     for (int32_t at = 0, run; out && at < l->n; at += run) {
         const struct configured_subtopology *s = configured_find(st->g->configured, l->list[at].subtopology);
         run = task_list_run(l, at);
@@ -111,7 +99,7 @@ static void add_endpoint(struct streams_step *st, const struct streams_member *m
     if (!m->has_endpoint) return;
     struct streams_group_heartbeat_response_endpoint_to_partitions *o =
         &r->partitions_by_user_endpoint[r->partitions_by_user_endpoint_n++];
-    o->user_endpoint.host = copied(st, m->host);
+    o->user_endpoint.host = step_copy(st->s, st->e, m->host);
     o->user_endpoint.port = m->port;
     o->active_partitions = topic_partitions(st, &m->assigned.of[TASK_ACTIVE], &o->active_partitions_n);
     o->standby_partitions = topic_partitions(st, &m->assigned.of[TASK_STANDBY], &o->standby_partitions_n);
@@ -122,7 +110,7 @@ static void answer_endpoints(struct streams_step *st, struct streams_group_heart
     if (!st->outside) r->endpoint_information_epoch = st->g->endpoint_epoch;
     if (st->g->endpoint_epoch == st->q->endpoint_information_epoch) return;
     r->partitions_by_user_endpoint =
-        array(st, (int32_t)st->g->m.members.count + 1, sizeof *r->partitions_by_user_endpoint);
+        step_array(st->s, st->e, (int32_t)st->g->m.members.count + 1, sizeof *r->partitions_by_user_endpoint);
     r->partitions_by_user_endpoint_n = 0;
     if (!r->partitions_by_user_endpoint) return;
 
@@ -133,16 +121,16 @@ static void answer_endpoints(struct streams_step *st, struct streams_group_heart
 
 static void answer_missing(struct streams_step *st, struct streams_heartbeat_result *r) {
     const struct configured *c = st->g->configured;
-    r->topics = array(st, c->missing_n, sizeof *r->topics);
+    r->topics = step_array(st->s, st->e, c->missing_n, sizeof *r->topics);
     for (; r->topics && r->topics_n < c->missing_n; r->topics_n++) {
         const struct create_topics_request_creatable_topic *from = &c->missing[r->topics_n];
         struct create_topics_request_creatable_topic *to = &r->topics[r->topics_n];
         *to = *from;
-        to->name = copied(st, from->name);
-        to->configs = array(st, from->configs_n, sizeof *to->configs);
+        to->name = step_copy(st->s, st->e, from->name);
+        to->configs = step_array(st->s, st->e, from->configs_n, sizeof *to->configs);
         for (int32_t i = 0; to->configs && i < from->configs_n; i++) {
-            to->configs[i].name = copied(st, from->configs[i].name);
-            to->configs[i].value = copied(st, from->configs[i].value);
+            to->configs[i].name = step_copy(st->s, st->e, from->configs[i].name);
+            to->configs[i].value = step_copy(st->s, st->e, from->configs[i].value);
         }
     }
 }
@@ -157,7 +145,7 @@ static void answer_statuses(struct streams_step *st, struct streams_group_heartb
                                         "Streams group member %.*s encountered a fatal error and requested a "
                                         "shutdown for the entire application.",
                                         KSTR_ARG(st->g->shutdown_by)));
-    r->status = array(st, st->statuses_n, sizeof *r->status);
+    r->status = step_array(st->s, st->e, st->statuses_n, sizeof *r->status);
     r->status_n = r->status ? st->statuses_n : 0;
     if (r->status_n) memcpy(r->status, st->statuses, (size_t)r->status_n * sizeof *r->status);
 }
@@ -165,7 +153,7 @@ static void answer_statuses(struct streams_step *st, struct streams_group_heartb
 void streams_answer(struct streams_step *st) {
     struct streams_heartbeat_result *r = result(st);
     if (r) {
-        r->response.member_id = copied(st, st->now.m.id);
+        r->response.member_id = step_copy(st->s, st->e, st->now.m.id);
         r->response.member_epoch = st->now.m.epoch;
         r->response.heartbeat_interval_ms = r->heartbeat_interval_ms = modern_setting(
             st->s, st->g->m.id, "streams.heartbeat.interval.ms", &st->s->config->streams.heartbeat_interval);
@@ -191,7 +179,7 @@ void streams_answer_error(struct streams_step *st) {
 void streams_answer_left(struct streams_step *st, struct kstr member) {
     struct streams_heartbeat_result *r = result(st);
     if (r) {
-        r->response.member_id = copied(st, member);
+        r->response.member_id = step_copy(st->s, st->e, member);
         r->response.member_epoch = st->q->member_epoch;
     }
     step_answer(st->s, r);

@@ -241,9 +241,8 @@ static void delay_first(struct streams_step *st) {
 }
 
 static bool too_soon(const struct group_shard *s, const struct streams *g) {
-    int32_t interval =
-        modern_setting(s, g->m.id, "streams.assignment.interval.ms", &s->config->streams.assignment_interval);
-    return g->m.assignment_ms && interval && !group_elapsed(s->now, g->m.assignment_ms, interval);
+    return !modern_may_assign(s, &g->m, "streams.assignment.interval.ms",
+                              &s->config->streams.assignment_interval);
 }
 
 /* Returns the epoch that *target is for. */

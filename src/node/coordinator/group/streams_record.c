@@ -15,12 +15,10 @@ void record_streams_member(struct group_shard *s, struct kstr group, const struc
         .topology_epoch = m->topology_epoch,
         .process_id = m->process,
         .user_endpoint = m->has_endpoint ? &endpoint : NULL,
-        .client_tags = arena_calloc(&s->scratch, (size_t)m->tags.n, sizeof *v.client_tags),
+        .client_tags = step_scratch(s, m->tags.n, sizeof *v.client_tags),
     };
-    if (!v.client_tags) {
-        s->out_of_memory = true;
-        return;
-    }
+    if (!v.client_tags) return;
+
     for (; v.client_tags_n < m->tags.n; v.client_tags_n++) {
         v.client_tags[v.client_tags_n].key = m->tags.list[v.client_tags_n].key;
         v.client_tags[v.client_tags_n].value = m->tags.list[v.client_tags_n].value;
@@ -34,13 +32,10 @@ void record_streams_epoch(struct group_shard *s, struct kstr group, const struct
         .epoch = e->epoch,
         .metadata_hash = e->metadata_hash,
         .validated_topology_epoch = e->validated_epoch,
-        .last_assignment_configs =
-            arena_calloc(&s->scratch, (size_t)e->config->n, sizeof *v.last_assignment_configs),
+        .last_assignment_configs = step_scratch(s, e->config->n, sizeof *v.last_assignment_configs),
     };
-    if (!v.last_assignment_configs) {
-        s->out_of_memory = true;
-        return;
-    }
+    if (!v.last_assignment_configs) return;
+
     for (; v.last_assignment_configs_n < e->config->n; v.last_assignment_configs_n++) {
         const struct streams_pair *p = &e->config->list[v.last_assignment_configs_n];
         v.last_assignment_configs[v.last_assignment_configs_n].key = p->key;
@@ -56,16 +51,14 @@ void record_streams_topology(struct group_shard *s, struct kstr group,
 
 /* One subtopology's tasks: n of the list from `at` on. */
 static int32_t *partitions(struct group_shard *s, const struct task_list *l, int32_t at, int32_t n) {
-    int32_t *out = arena_alloc(&s->scratch, (size_t)n * sizeof *out);
+    int32_t *out = step_scratch(s, n, sizeof *out);
     for (int32_t i = 0; out && i < n; i++) out[i] = l->list[at + i].partition;
-    if (!out) s->out_of_memory = true;
     return out;
 }
 
 static int32_t *epochs(struct group_shard *s, const struct task_list *l, int32_t at, int32_t n) {
-    int32_t *out = arena_alloc(&s->scratch, (size_t)n * sizeof *out);
+    int32_t *out = step_scratch(s, n, sizeof *out);
     for (int32_t i = 0; out && i < n; i++) out[i] = l->list[at + i].epoch;
-    if (!out) s->out_of_memory = true;
     return out;
 }
 
@@ -73,9 +66,8 @@ static struct streams_group_target_assignment_member_value_task_ids *target_part
                                                                                  const struct task_list *l,
                                                                                  int32_t *n) {
     struct streams_group_target_assignment_member_value_task_ids *v =
-        arena_calloc(&s->scratch, (size_t)task_list_subtopologies(l), sizeof *v);
+        step_scratch(s, task_list_subtopologies(l), sizeof *v);
     *n = 0;
-    if (!v) s->out_of_memory = true;
     for (int32_t at = 0; v && at < l->n; at += v[(*n)++].partitions_n) {
         v[*n].subtopology_id = l->list[at].subtopology;
         v[*n].partitions_n = task_list_run(l, at);
@@ -107,9 +99,8 @@ static struct streams_group_current_member_assignment_value_task_ids *current_pa
                                                                                    bool with_epochs,
                                                                                    int32_t *n) {
     struct streams_group_current_member_assignment_value_task_ids *v =
-        arena_calloc(&s->scratch, (size_t)task_list_subtopologies(l), sizeof *v);
+        step_scratch(s, task_list_subtopologies(l), sizeof *v);
     *n = 0;
-    if (!v) s->out_of_memory = true;
     for (int32_t at = 0; v && at < l->n; at += v[(*n)++].partitions_n) {
         v[*n].subtopology_id = l->list[at].subtopology;
         v[*n].partitions_n = task_list_run(l, at);
@@ -147,17 +138,12 @@ void record_streams_member_gone(struct group_shard *s, struct kstr group, struct
     record_tombstone(s, GROUP_STREAMS_GROUP_MEMBER_METADATA, group, member);
 }
 
-static void members_gone(struct group_shard *s, const struct streams *g, int16_t type) {
-    hashmap_each (const struct modern_member, member, &g->m.members)
-        record_tombstone(s, type, g->m.id, member->id);
-}
-
 /* The reference replays them one by one and refuses to drop what still has something. */
 void record_streams_gone(struct group_shard *s, const struct streams *g) {
-    members_gone(s, g, GROUP_STREAMS_GROUP_CURRENT_MEMBER_ASSIGNMENT);
-    members_gone(s, g, GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_MEMBER);
+    modern_record_tombstones(s, &g->m, GROUP_STREAMS_GROUP_CURRENT_MEMBER_ASSIGNMENT);
+    modern_record_tombstones(s, &g->m, GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_MEMBER);
     record_tombstone(s, GROUP_STREAMS_GROUP_TARGET_ASSIGNMENT_METADATA, g->m.id, KSTR_NULL);
-    members_gone(s, g, GROUP_STREAMS_GROUP_MEMBER_METADATA);
+    modern_record_tombstones(s, &g->m, GROUP_STREAMS_GROUP_MEMBER_METADATA);
     record_tombstone(s, GROUP_STREAMS_GROUP_METADATA, g->m.id, KSTR_NULL);
     record_tombstone(s, GROUP_STREAMS_GROUP_TOPOLOGY, g->m.id, KSTR_NULL);
 }

@@ -8,12 +8,6 @@
 
 /* ---- is it well formed? ---- */
 
-static bool blank(struct kstr a) {
-    for (int32_t i = 0; i < a.len; i++)
-        if ((unsigned char)a.s[i] > ' ') return false;
-    return a.len >= 0;
-}
-
 static const char *unsupported(const struct streams_group_heartbeat_request *q) {
     if (q->instance_id.len >= 0) return "Static membership is not yet supported.";
     if (q->task_offsets_n >= 0) return "TaskOffsets are not supported yet.";
@@ -58,9 +52,9 @@ static void check_changelogs(struct streams_step *st) {
 void streams_check_request(struct streams_step *st) {
     const struct streams_group_heartbeat_request *q = st->q;
     const char *wrong = unsupported(q);
-    if (!wrong && blank(q->member_id)) wrong = "MemberId can't be empty.";
-    if (!wrong && blank(q->group_id)) wrong = "GroupId can't be empty.";
-    if (!wrong && blank(q->rack_id)) wrong = "RackId can't be empty.";
+    if (!wrong && kstr_is_blank(q->member_id)) wrong = "MemberId can't be empty.";
+    if (!wrong && kstr_is_blank(q->group_id)) wrong = "GroupId can't be empty.";
+    if (!wrong && kstr_is_blank(q->rack_id)) wrong = "RackId can't be empty.";
     if (!wrong && q->member_epoch == EPOCH_JOIN) {
         wrong = invalid_join(q);
         if (!wrong) check_changelogs(st);
@@ -101,7 +95,7 @@ void streams_read_owned(struct streams_step *st) {
 }
 
 static int by_key(const void *a, const void *b) {
-    return names_compare(((const struct streams_pair *)a)->key, ((const struct streams_pair *)b)->key);
+    return kstr_compare(((const struct streams_pair *)a)->key, ((const struct streams_pair *)b)->key);
 }
 
 void streams_read_tags(struct streams_step *st) {

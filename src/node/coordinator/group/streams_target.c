@@ -9,7 +9,7 @@
 #include "node/coordinator/group/task_assignor.h"
 
 static int by_id(const void *a, const void *b) {
-    return names_compare(((const struct task_member *)a)->id, ((const struct task_member *)b)->id);
+    return kstr_compare(((const struct task_member *)a)->id, ((const struct task_member *)b)->id);
 }
 
 static void add(const struct streams_assigning *a, struct task_assign *in, const struct streams_member *m) {

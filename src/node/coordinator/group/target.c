@@ -107,7 +107,7 @@ static bool fill(struct builder *b, int32_t n) {
     b->in->members_n = n;
     for (int32_t m = 0; m < n; m++) {
         /* One that is there twice would get twice its share. */
-        ASSERT(!m || names_compare(b->members[m - 1].id, b->members[m].id) < 0);
+        ASSERT(!m || kstr_compare(b->members[m - 1].id, b->members[m].id) < 0);
         b->in->members[m].id = b->members[m].id;
         b->in->members[m].instance_id = b->members[m].instance_id;
         b->in->members[m].current = b->members[m].current;

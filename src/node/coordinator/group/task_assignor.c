@@ -237,7 +237,7 @@ static bool assign_standbys(struct sticky *s, struct task_place **order) {
 /* ---- what is there ---- */
 
 static int by_id(const void *a, const void *b) {
-    return names_compare(((const struct process *)a)->id, ((const struct process *)b)->id);
+    return kstr_compare(((const struct process *)a)->id, ((const struct process *)b)->id);
 }
 
 static bool number_processes(struct sticky *s) {

@@ -11,7 +11,7 @@
 #include "node/coordinator/group/names.h"
 
 int task_compare(const struct task *a, const struct task *b) {
-    int c = names_compare(a->subtopology, b->subtopology);
+    int c = kstr_compare(a->subtopology, b->subtopology);
     if (c) return c;
     return a->partition < b->partition ? -1 : a->partition > b->partition;
 }

@@ -13,7 +13,7 @@ enum { TOPOLOGY_MAX = 64 << 20 }; /* bytes */
 
 static int by_id(const void *a, const void *b) {
     const struct streams_group_topology_value_subtopology *const *x = a, *const *y = b;
-    return names_compare((*x)->subtopology_id, (*y)->subtopology_id);
+    return kstr_compare((*x)->subtopology_id, (*y)->subtopology_id);
 }
 
 /* The record's form is the copy: its texts are borrowed from the encoded bytes, which the arena holds. */

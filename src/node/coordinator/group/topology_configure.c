@@ -400,7 +400,7 @@ static void check_internal(struct configuring *x, struct hashmap *seen, const st
 
 static int by_name(const void *a, const void *b) {
     const struct create_topics_request_creatable_topic *x = a, *y = b;
-    return names_compare(x->name, y->name);
+    return kstr_compare(x->name, y->name);
 }
 
 static void find_missing(struct configuring *x) {

@@ -17,7 +17,7 @@ static const struct consumer *group_of(struct story *t) {
     return c;
 }
 
-static const char *state_of(struct story *t) { return consumer_state(&group_of(t)->m); }
+static const char *state_of(struct story *t) { return modern_state(&group_of(t)->m); }
 
 /* A second member joins. The first one must release partitions before the second gets them. */
 static void partitions_move(void **state) {
