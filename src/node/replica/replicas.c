@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/err.h"
+#include "base/id_list.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "node/cluster/image/delta.h"
@@ -73,9 +74,7 @@ void replica_topic_unref(struct replica_topic *t) {
 
 /* The place of this node in the partition's replicas, or -1. */
 static int32_t own_place(const struct replicas *rs, const struct partition *p) {
-    for (int32_t i = 0; p && i < p->replicas_n; i++)
-        if (p->replicas[i] == rs->node_id) return i;
-    return -1;
+    return p ? id_list_find(p->replicas, p->replicas_n, rs->node_id) : -1;
 }
 
 /* ---- roles ---- */

@@ -48,15 +48,10 @@ void log_file_path(const struct log *l, int64_t base, const char *suffix, char p
     ASSERT(n > 0 && n < LOG_PATH);
 }
 
-static bool ends_in(const char *name, const char *suffix) {
-    size_t n = strlen(name), k = strlen(suffix);
-    return n > k && !strcmp(name + n - k, suffix);
-}
-
 /* "topic-7", also with ".<id>-future" or "-stray": where the topic ends and which partition it is. */
 static bool split_name(const char *name, uint16_t *topic_len, int32_t *partition) {
     const char *end = name + strlen(name), *dot = strrchr(name, '.');
-    if (dot && (ends_in(dot, "-future") || ends_in(dot, "-stray"))) end = dot;
+    if (dot && (name_has_suffix(dot, "-future") || name_has_suffix(dot, "-stray"))) end = dot;
     const char *dash = end;
     while (dash > name && dash[-1] != '-') dash--;
     if (dash == name || dash == end || dash - 1 == name || end - dash > 10) return false;

@@ -349,4 +349,10 @@ void logdir_set_clean_point(struct log *l, int64_t offset);
 /* Without any: cleaner-offset-checkpoint. 0 or an error, which takes the directory offline. */
 int logdir_write_clean_points(struct logdir *d);
 
+/* Of a file's name: there must be something before the suffix. */
+static inline bool name_has_suffix(const char *name, const char *suffix) {
+    size_t n = strlen(name), k = strlen(suffix);
+    return n > k && !strcmp(name + n - k, suffix);
+}
+
 #endif

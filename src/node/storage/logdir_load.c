@@ -11,11 +11,6 @@
 #include "node/storage/checkpoint.h"
 #include "node/storage/logdir_internal.h"
 
-static bool has_suffix(const char *s, const char *suffix) {
-    size_t n = strlen(s), k = strlen(suffix);
-    return n > k && !strcmp(s + n - k, suffix);
-}
-
 struct opening {
     struct logdir *d;
     int64_t now_ms;
@@ -43,12 +38,12 @@ static void see_directory(void *to, const struct fs_entry *e) {
         aside_found(o->d, name);
         return;
     }
-    if (has_suffix(name, "-delete")) {
+    if (name_has_suffix(name, "-delete")) {
         int64_t due = o->now_ms + o->d->config->file_delete_delay_ms;
         logdir_doom(o->d, xasprintf("%s/%s", o->d->path, name), due, true);
         return;
     }
-    if (has_suffix(name, "-stray")) {
+    if (name_has_suffix(name, "-stray")) {
         logdir_add_stray(o->d, name);
         return;
     }

@@ -57,15 +57,10 @@ struct sizes {
     int64_t bytes;
 };
 
-static bool has_suffix(const char *name, const char *suffix) {
-    size_t n = strlen(name), k = strlen(suffix);
-    return n > k && !strcmp(name + n - k, suffix);
-}
-
 static void add_segment_size(void *to, const char *name, bool is_dir) {
     struct sizes *sizes = to;
     struct fs_stat st;
-    if (!has_suffix(name, ".log")) return;
+    if (!name_has_suffix(name, ".log")) return;
 
     char *path = xasprintf("%s/%s", sizes->dir, name);
     if (!fs_stat(sizes->fs, path, &st)) sizes->bytes += st.size;
@@ -209,7 +204,7 @@ static void check_producer_snapshots(struct scrub *s, struct log *l, int64_t fro
 static void check_metadata_snapshot(void *to, const char *name, bool is_dir) {
     struct scrub *s = to;
     struct file *file;
-    if (!has_suffix(name, ".checkpoint")) return;
+    if (!name_has_suffix(name, ".checkpoint")) return;
     char *path = xasprintf("%s/" METADATA_LOG "/%s", s->dir->path, name);
     if (fs_open(s->dir->fs, path, FS_DIRECT, &file)) {
         free(path);

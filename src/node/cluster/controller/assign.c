@@ -13,7 +13,7 @@ struct assignment {
 
 static int16_t assign(const struct assignment *a, const struct topic *t, int32_t index) {
     if (!t) return KERR_UNKNOWN_TOPIC_ID;
-    const struct partition *p = index >= 0 && index < t->partitions_n ? t->partitions[index] : NULL;
+    const struct partition *p = topic_partition(t, index);
     if (!p) return KERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (!broker_ids_have(broker_ids_of(p->replicas, p->replicas_n), a->broker->id))
         return KERR_NOT_LEADER_OR_FOLLOWER;

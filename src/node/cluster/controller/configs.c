@@ -5,6 +5,7 @@
 #include "api/incremental_alter_configs.h"
 #include "base/assert.h"
 #include "base/hashmap.h"
+#include "base/id_list.h"
 #include "base/search.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/state.h"
@@ -182,8 +183,7 @@ static struct api_error exists(struct edit *e) {
     if (e->type != CONFIG_BROKER || !*e->resource) return API_OK;
     int32_t id = (int32_t)broker_number(e->resource);
     if (id == e->c->config.node_id || image_broker(i, id) || image_controller(i, id)) return API_OK;
-    for (int32_t k = 0; k < e->c->config.voters_n; k++)
-        if (e->c->config.voters[k] == id) return API_OK;
+    if (id_list_has(e->c->config.voters, e->c->config.voters_n, id)) return API_OK;
     return api_error_printf(e->x->arena, KERR_BROKER_ID_NOT_REGISTERED, "No node with id %d found.", id);
 }
 
@@ -360,11 +360,6 @@ static struct api_error configs_replace(struct controller *c, const struct contr
     return API_OK;
 }
 
-static bool known_type(int8_t t) {
-    return t == CONFIG_TOPIC || t == CONFIG_BROKER || t == CONFIG_CLIENT_METRICS || t == CONFIG_GROUP ||
-           t == CONFIG_BROKER_LOGGER;
-}
-
 /* 0, or the error without the right. */
 static int16_t may_alter(const struct controller_context *x, int8_t type, struct kstr name) {
     if (type == CONFIG_TOPIC)
@@ -378,7 +373,7 @@ static int16_t may_alter(const struct controller_context *x, int8_t type, struct
 /* What stands before the controller. times: how often the resource is in the request. */
 static struct api_error resource_gate(const struct controller_context *x, int8_t type, struct kstr name,
                                       uintptr_t times) {
-    if (!known_type(type))
+    if (!config_resource_is_known(type))
         return api_error_printf(x->arena, KERR_UNSUPPORTED_VERSION, "Unknown resource type %d.", type);
     if (times > 1) return (struct api_error){KERR_INVALID_REQUEST, "Duplicate resource."};
     if (type == CONFIG_BROKER_LOGGER)

@@ -9,6 +9,7 @@
 #include "api/create_topics.h"
 #include "base/assert.h"
 #include "base/hashmap.h"
+#include "base/id_list.h"
 #include "kafka/features/version.h"
 #include "kafka/record/own_topics.h"
 #include "node/cluster/controller/placement.h"
@@ -73,11 +74,6 @@ void new_partition_add(const struct image *i, const struct topic *t, int32_t ind
     record_add_partition(records, mv_partition_version(i->metadata_version), &rec);
 }
 
-static int by_id(const void *a, const void *b) {
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return (x > y) - (x < y);
-}
-
 struct api_error assignment_check(const struct image *i, const int32_t *brokers, int32_t n,
                                   int32_t replication, struct arena *a) {
     const int16_t code = KERR_INVALID_REPLICA_ASSIGNMENT;
@@ -85,7 +81,7 @@ struct api_error assignment_check(const struct image *i, const int32_t *brokers,
         return (struct api_error){code, "The manual partition assignment includes an empty replica list."};
     int32_t *sorted = arena_memdup(a, brokers, (size_t)n * sizeof *sorted);
     if (!sorted) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
-    qsort(sorted, (size_t)n, sizeof *sorted, by_id);
+    qsort(sorted, (size_t)n, sizeof *sorted, id_list_compare);
     for (int32_t k = 0; k < n; k++) {
         if (!image_broker(i, sorted[k]))
             return api_error_printf(

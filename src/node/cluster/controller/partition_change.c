@@ -113,9 +113,8 @@ bool uuids_have(const struct uuid *v, int32_t n, const struct uuid *u) {
 
 bool directory_online(const struct image *image, const struct partition *p, int32_t id) {
     const struct broker *b = image_broker(image, id);
-    for (int32_t i = 0; b && i < p->replicas_n; i++)
-        if (p->replicas[i] == id) return broker_has_dir(b, &p->directories[i]);
-    return false;
+    int32_t place = b ? id_list_find(p->replicas, p->replicas_n, id) : -1;
+    return place >= 0 && broker_has_dir(b, &p->directories[place]);
 }
 
 /* Can the broker lead, whatever records it has? */
@@ -162,11 +161,6 @@ static int32_t elect_unclean(const struct partition_change *x) {
     return NO_LEADER;
 }
 
-static int by_id(const void *a, const void *b) {
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* R-122: the members that were in sync or eligible, are not in sync any more, and did not crash, while too
  * few are in sync. **Stricter**: the reference also keeps members that are no longer replicas, which R-121
  * forbids. */
@@ -182,7 +176,7 @@ static void compute_elr(struct partition_change *x) {
             broker_ids_have(x->replicas, id))
             x->elr.v[x->elr.n++] = id;
     }
-    qsort(x->elr.v, (size_t)x->elr.n, sizeof(int32_t), by_id);
+    qsort(x->elr.v, (size_t)x->elr.n, sizeof(int32_t), id_list_compare);
 }
 
 /* Sets the leader in the record if it changes. True: by an unclean election. */

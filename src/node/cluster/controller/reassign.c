@@ -5,6 +5,7 @@
 #include "api/alter_partition_reassignments.h"
 #include "api/list_partition_reassignments.h"
 #include "base/assert.h"
+#include "base/id_list.h"
 #include "node/cluster/controller/partition_change.h"
 
 #include <stdlib.h>
@@ -54,14 +55,9 @@ static int32_t replication(const struct partition *p) {
     return n;
 }
 
-static int by_id(const void *a, const void *b) {
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return (x > y) - (x < y);
-}
-
 static struct broker_ids sorted_difference(struct arena *a, struct broker_ids all, struct broker_ids gone) {
     struct broker_ids l = broker_ids_without(a, all, gone);
-    qsort(l.v, (size_t)l.n, sizeof *l.v, by_id);
+    qsort(l.v, (size_t)l.n, sizeof *l.v, id_list_compare);
     return l;
 }
 

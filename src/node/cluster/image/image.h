@@ -31,6 +31,11 @@ enum config_resource {
     CONFIG_GROUP = 32,
 };
 
+static inline bool config_resource_is_known(int8_t type) {
+    return type == CONFIG_TOPIC || type == CONFIG_BROKER || type == CONFIG_BROKER_LOGGER ||
+           type == CONFIG_CLIENT_METRICS || type == CONFIG_GROUP;
+}
+
 /* Directory ids with a special meaning (org.apache.kafka.common.DirectoryId). */
 extern const struct uuid directory_migrating;  /* 0…0: not known, a record of before JBOD */
 extern const struct uuid directory_unassigned; /* 0…1 */

@@ -8,6 +8,11 @@
 #define RAFT_TOPIC KSTR("__cluster_metadata")
 static const struct uuid raft_topic_id = {.b = {[15] = 1}}; /* Uuid.METADATA_TOPIC_ID */
 
+/* Is it about exactly our topic and our partition? x: a message whose topics have names. */
+#define IS_OURS(x)                                                                                           \
+    ((x)->topics_n == 1 && kstr_equal((x)->topics[0].topic_name, RAFT_TOPIC) &&                              \
+     (x)->topics[0].partitions_n == 1 && (x)->topics[0].partitions[0].partition_index == 0)
+
 /* The versions in which a message changed. */
 enum {
     FETCH_TOPIC_IDS = 13,

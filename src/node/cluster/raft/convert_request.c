@@ -287,11 +287,6 @@ void *raft_request_out(const struct raft_request *q, const struct raft_names *na
 
 /* ---- what this node is asked ---- */
 
-/* Is it about exactly our topic and our partition? x: a request whose topics have names. */
-#define IS_OURS(x)                                                                                           \
-    ((x)->topics_n == 1 && kstr_equal((x)->topics[0].topic_name, RAFT_TOPIC) &&                              \
-     (x)->topics[0].partitions_n == 1 && (x)->topics[0].partitions[0].partition_index == 0)
-
 static bool is_other_cluster(struct kstr id, const struct raft_names *names) {
     return id.len >= 0 && !kstr_is(id, names->cluster_id);
 }

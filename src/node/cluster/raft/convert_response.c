@@ -37,11 +37,6 @@ static void leader_at(struct raft_response *p, const struct raft_names *names, s
         if ((x)->node_endpoints[i].node_id == (p)->leader)                                                   \
     leader_at(p, names, at, (x)->node_endpoints[i].host, (x)->node_endpoints[i].port)
 
-/* Is it about exactly our topic and our partition? x: a response whose topics have names. */
-#define IS_OURS(x)                                                                                           \
-    ((x)->topics_n == 1 && kstr_equal((x)->topics[0].topic_name, RAFT_TOPIC) &&                              \
-     (x)->topics[0].partitions_n == 1 && (x)->topics[0].partitions[0].partition_index == 0)
-
 /* Vote, BeginQuorumEpoch and EndQuorumEpoch have the same fields, except for the vote. */
 #define ELECTION_IN(x, p, names, at)                                                                         \
     do {                                                                                                     \

@@ -104,7 +104,7 @@ void record_consumer_all(struct group_shard *s, const struct consumer *c);
 /* ---- offsets (consumer_offsets.c) ---- */
 
 /* 0 or a Kafka error code. */
-int16_t consumer_may_commit(const struct consumer *c, const struct committer *by,
+int16_t consumer_may_commit(const struct consumer *c, const struct modern_committer *by,
                             const struct offset_commit_request *q);
 int16_t consumer_may_fetch(const struct consumer *c, struct kstr member, int32_t epoch);
 

@@ -14,7 +14,7 @@ static bool has_owned_since(const struct consumer_member *m, int32_t epoch, cons
     return since && epoch >= *since;
 }
 
-int16_t consumer_may_commit(const struct consumer *c, const struct committer *by,
+int16_t consumer_may_commit(const struct consumer *c, const struct modern_committer *by,
                             const struct offset_commit_request *q) {
     if (by->epoch < 0 && !c->m.members.count) return KERR_NONE; /* an administrator, or no membership */
     if (by->transactional && by->epoch == -1 && !by->member.len && by->instance.len < 0) return KERR_NONE;

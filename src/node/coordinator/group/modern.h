@@ -202,7 +202,7 @@ void modern_timers_free(struct group_shard *s);
 enum { COMMIT_EPOCH_VERSION = 9 }; /* of OffsetCommit: with it a member epoch may be sent */
 
 /* The committing member. instance: null if not static. */
-struct committer {
+struct modern_committer {
     struct kstr member, instance;
     int32_t epoch; /* or generation */
     bool transactional;

@@ -45,11 +45,11 @@ static int16_t may_commit_classic(struct group_shard *s, struct classic *c, cons
 
 static int16_t may_commit_modern(const struct group *g, const struct group_event *e) {
     const struct offset_commit_request *q = commit_of(e);
-    const struct committer by = {.member = q->member_id,
-                                 .instance = q->group_instance_id,
-                                 .epoch = q->generation_id_or_member_epoch,
-                                 .version = e->version,
-                                 .transactional = is_transactional(e)};
+    const struct modern_committer by = {.member = q->member_id,
+                                        .instance = q->group_instance_id,
+                                        .epoch = q->generation_id_or_member_epoch,
+                                        .version = e->version,
+                                        .transactional = is_transactional(e)};
     int16_t error = g->type == GROUP_KIND_CONSUMER ? consumer_may_commit(consumer_of(g->modern), &by, q)
                                                    : streams_may_commit(streams_of(g->modern), &by, q);
     return by.transactional && error == KERR_STALE_MEMBER_EPOCH ? KERR_ILLEGAL_GENERATION : error;

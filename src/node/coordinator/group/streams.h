@@ -96,7 +96,7 @@ void record_streams_gone(struct group_shard *s, const struct streams *g); /* all
 /* ---- offsets (streams_offsets.c) ---- */
 
 /* 0 or a Kafka error code. */
-int16_t streams_may_commit(const struct streams *g, const struct committer *by,
+int16_t streams_may_commit(const struct streams *g, const struct modern_committer *by,
                            const struct offset_commit_request *q);
 int16_t streams_may_fetch(const struct streams *g, struct kstr member, int32_t epoch);
 

@@ -13,7 +13,7 @@ static bool has_owned_since(const struct streams *g, const struct streams_member
     return t && epoch >= t->epoch;
 }
 
-int16_t streams_may_commit(const struct streams *g, const struct committer *by,
+int16_t streams_may_commit(const struct streams *g, const struct modern_committer *by,
                            const struct offset_commit_request *q) {
     if (by->epoch < 0 && !g->m.members.count) return KERR_NONE; /* an administrator, or no membership */
     if (by->transactional && by->epoch == -1 && !by->member.len && by->instance.len < 0) return KERR_NONE;

@@ -82,13 +82,14 @@ void coord_call_ask(struct coord_call *c, void (*finish)(struct request *r)) {
     coord_ask(c->request->node, c->kind, c->ops, c->n);
 }
 
-void coord_call_one(struct request *r, enum coordinator_kind kind, int api, const void *in,
+void coord_call_one(struct request *r, enum coordinator_kind kind, int api, const void *in, void *context,
                     void (*finish)(struct request *r)) {
     struct coord_call *c = coord_call_begin(r, kind, 1);
     if (!c) {
         request_fail(r, "out of memory");
         return;
     }
+    c->context = context;
     c->ops[0].api = api;
     c->ops[0].request = in;
     coord_call_send(c, finish);

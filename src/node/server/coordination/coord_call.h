@@ -31,8 +31,8 @@ void coord_call_send(struct coord_call *c, void (*finish)(struct request *r));
 /* Like coord_call_send, but the coordinator may be another broker: for questions of this node itself
  * (node/server/coordination/coord_asks.h). */
 void coord_call_ask(struct coord_call *c, void (*finish)(struct request *r));
-/* One operation; finish gets its response with coord_call_response. */
-void coord_call_one(struct request *r, enum coordinator_kind kind, int api, const void *in,
+/* One operation; `context` becomes that of the call. finish gets its response with coord_call_response. */
+void coord_call_one(struct request *r, enum coordinator_kind kind, int api, const void *in, void *context,
                     void (*finish)(struct request *r));
 /* The only operation's response, writable. NULL: no memory, request_fail was called. */
 void *coord_call_response(struct request *r);
@@ -40,9 +40,5 @@ void *coord_call_response(struct request *r);
 /* The request of a member, which needs READ on the group. finish NULL: its response becomes the answer. */
 void group_call_member(struct request *r, enum group_api api, const void *in,
                        void (*finish)(struct request *r));
-static inline void group_call_one(struct request *r, enum group_api api, const void *in,
-                                  void (*finish)(struct request *r)) {
-    coord_call_one(r, COORDINATOR_GROUP, (int)api, in, finish);
-}
 
 #endif

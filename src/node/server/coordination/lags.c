@@ -122,8 +122,7 @@ static void set(struct lag *lag, const struct measure_lags_response_lag *found) 
 
 static void ask_later(struct gathering *g, const struct topic *t, size_t place) {
     const struct lag *lag = &g->lags->v[place];
-    const struct partition *p =
-        lag->partition >= 0 && lag->partition < t->partitions_n ? t->partitions[lag->partition] : NULL;
+    const struct partition *p = topic_partition(t, lag->partition);
     if (!p || p->leader == NO_LEADER || p->leader == g->node->id) return;
     int32_t i = 0;
     while (i < g->questions.n && g->questions.at[i].call.broker != p->leader) i++;

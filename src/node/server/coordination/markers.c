@@ -352,7 +352,7 @@ static void tell(struct marker_job *j, bool fenced) {
  * (node_publish), or long before if very many are created at once. */
 static bool exists(const struct node *n, const struct image *i, const struct marker_slot *s) {
     const struct topic *t = image_topic_by_name(i, s->topic.s, (size_t)s->topic.len);
-    if (t && s->partition >= 0 && s->partition < t->partitions_n && t->partitions[s->partition]) return true;
+    if (t && topic_partition(t, s->partition)) return true;
     struct replica *p = replicas_get(n->partitions->replicas, s->topic.s, (size_t)s->topic.len, s->partition);
     if (p) replica_unref(p);
     return p;

@@ -32,7 +32,7 @@ struct add {
 
 static bool exists(const struct image *i, struct kstr topic, int32_t partition) {
     const struct topic *t = image_topic_by_name(i, topic.s ? topic.s : "", (size_t)topic.len);
-    return t && partition >= 0 && partition < t->partitions_n && t->partitions[partition];
+    return t && topic_partition(t, partition);
 }
 
 /* Brokers add what clients were allowed to. */

@@ -32,11 +32,7 @@ struct altering {
 };
 
 static void reject_request(struct request *r, int16_t error) {
-    struct alter_share_group_offsets_response *out = request_alloc(r, sizeof *out);
-    alter_share_group_offsets_response_init(out);
-    out->error_code = error;
-    out->error_message = kstr_of(kerr_message(error));
-    request_finish(r, out);
+    request_reject(r, error, kerr_message(error));
 }
 
 /* ---- the answers of the coordinators, last to first ---- */
@@ -45,19 +41,6 @@ static void on_noted(struct request *r) {
     struct coord_call *call = r->state;
     const struct altering *a = call->context;
     request_finish(r, a->out);
-}
-
-static void group_call(struct request *r, struct altering *a, enum group_api api,
-                       void (*finish)(struct request *r)) {
-    struct coord_call *call = coord_call_begin(r, COORDINATOR_GROUP, 1);
-    if (!call) {
-        request_fail(r, "out of memory");
-        return;
-    }
-    call->context = a;
-    call->ops[0].api = (int)api;
-    call->ops[0].request = &a->states;
-    coord_call_send(call, finish);
 }
 
 static void on_initialized(struct request *r) {
@@ -79,7 +62,7 @@ static void on_initialized(struct request *r) {
         return;
     }
     a->states.initialized = true;
-    group_call(r, a, GROUP_API_SHARE_STATES, on_noted);
+    coord_call_one(r, COORDINATOR_GROUP, GROUP_API_SHARE_STATES, &a->states, a, on_noted);
 }
 
 static void initialize(struct request *r, struct altering *a, int32_t epoch) {
@@ -220,7 +203,7 @@ void handle_alter_share_group_offsets(struct request *r, const struct alter_shar
     a->out = request_alloc(r, sizeof *a->out);
     alter_share_group_offsets_response_init(a->out);
     if (list(r, a))
-        group_call(r, a, GROUP_API_SHARE_ALTER, on_altered);
+        coord_call_one(r, COORDINATOR_GROUP, GROUP_API_SHARE_ALTER, &a->states, a, on_altered);
     else
         request_fail(r, "out of memory");
 }

@@ -26,13 +26,6 @@ static int16_t check_heartbeat(struct request *r, const struct consumer_group_he
     return KERR_NONE;
 }
 
-static void reject_heartbeat(struct request *r, int16_t error) {
-    struct consumer_group_heartbeat_response *out = request_alloc(r, sizeof *out);
-    consumer_group_heartbeat_response_init(out);
-    out->error_code = error;
-    request_finish(r, out);
-}
-
 static void on_coordinator_response(struct request *r) {
     const struct consumer_group_heartbeat_response *out = coord_call_response(r);
     if (!out) return; /* no memory: the request has failed */
@@ -46,7 +39,7 @@ static void on_coordinator_response(struct request *r) {
 void handle_consumer_group_heartbeat(struct request *r, const struct consumer_group_heartbeat_request *in) {
     int16_t error = check_heartbeat(r, in);
     if (error)
-        reject_heartbeat(r, error);
+        request_reject(r, error, NULL);
     else
-        group_call_one(r, GROUP_API_CONSUMER_HEARTBEAT, in, on_coordinator_response);
+        coord_call_one(r, COORDINATOR_GROUP, GROUP_API_CONSUMER_HEARTBEAT, in, NULL, on_coordinator_response);
 }

@@ -22,8 +22,5 @@ void handle_create_acls(struct request *r, const struct create_acls_request *in)
     }
     const void *out =
         refusal(API_CREATE_ACLS, in, KERR_SECURITY_DISABLED, "No Authorizer is configured.", &r->arena);
-    if (out)
-        request_finish(r, out);
-    else
-        request_fail(r, "CreateAcls: too many creations");
+    request_finish_or_fail(r, out, "CreateAcls: too many creations");
 }

@@ -22,8 +22,5 @@ void handle_delete_acls(struct request *r, const struct delete_acls_request *in)
     }
     const void *out =
         refusal(API_DELETE_ACLS, in, KERR_SECURITY_DISABLED, "No Authorizer is configured.", &r->arena);
-    if (out)
-        request_finish(r, out);
-    else
-        request_fail(r, "DeleteAcls: too many filters");
+    request_finish_or_fail(r, out, "DeleteAcls: too many filters");
 }

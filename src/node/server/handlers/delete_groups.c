@@ -24,8 +24,6 @@ struct deletions {
     struct delete_groups_response *out;
 };
 
-static void fail(struct request *r) { request_fail(r, "out of memory"); }
-
 /* ---- the answers of the coordinators, last to first ---- */
 
 static void on_deleted(struct request *r) {
@@ -34,7 +32,7 @@ static void on_deleted(struct request *r) {
     for (int32_t i = 0; i < call->n; i++) {
         const struct delete_groups_response_deletable_group_result *g = call->ops[i].response;
         if (!g) {
-            fail(r);
+            request_fail(r, "out of memory");
             return;
         }
         d->out->results[d->out->results_n++] = *g;
@@ -45,7 +43,7 @@ static void on_deleted(struct request *r) {
 static void delete_groups(struct request *r, struct deletions *d) {
     struct coord_call *call = coord_call_begin(r, COORDINATOR_GROUP, d->n);
     if (!call) {
-        fail(r);
+        request_fail(r, "out of memory");
         return;
     }
     call->context = d;
@@ -114,7 +112,7 @@ static void on_told(struct request *r) {
     for (int32_t i = 0; i < d->n; i++) {
         const struct group_share_offsets *o = call->ops[i].response;
         if (!o) {
-            fail(r);
+            request_fail(r, "out of memory");
             return;
         }
         d->groups[i].error = o->error;
@@ -154,7 +152,7 @@ void handle_delete_groups(struct request *r, const struct delete_groups_request 
     }
     struct coord_call *call = d ? coord_call_begin(r, COORDINATOR_GROUP, d->n) : NULL;
     if (!call) {
-        fail(r);
+        request_fail(r, "out of memory");
         return;
     }
     call->context = d;

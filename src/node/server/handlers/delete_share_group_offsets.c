@@ -25,11 +25,7 @@ struct deleting {
 };
 
 static void reject_request(struct request *r, int16_t error) {
-    struct delete_share_group_offsets_response *out = request_alloc(r, sizeof *out);
-    delete_share_group_offsets_response_init(out);
-    out->error_code = error;
-    out->error_message = kstr_of(kerr_message(error));
-    request_finish(r, out);
+    request_reject(r, error, kerr_message(error));
 }
 
 static TOPIC *add(struct deleting *d, struct kstr name, int16_t error, const char *why) {
@@ -44,19 +40,6 @@ static TOPIC *add(struct deleting *d, struct kstr name, int16_t error, const cha
 static struct kstr name_of(struct request *r, const struct uuid *id) {
     const struct topic *t = image_topic_by_id(request_image(r), id);
     return t ? (struct kstr){t->name, t->name_len} : KSTR("");
-}
-
-static void group_call(struct request *r, struct deleting *d, enum group_api api,
-                       void (*finish)(struct request *r)) {
-    struct coord_call *call = coord_call_begin(r, COORDINATOR_GROUP, 1);
-    if (!call) {
-        request_fail(r, "out of memory");
-        return;
-    }
-    call->context = d;
-    call->ops[0].api = (int)api;
-    call->ops[0].request = &d->states;
-    coord_call_send(call, finish);
 }
 
 /* ---- the answers of the coordinators, last to first ---- */
@@ -91,7 +74,7 @@ static void on_deleted(struct request *r) {
         if (!error) d->states.topics[d->states.topics_n++] = *topic;
     }
     if (d->states.topics_n)
-        group_call(r, d, GROUP_API_SHARE_DELETED, on_forgotten);
+        coord_call_one(r, COORDINATOR_GROUP, GROUP_API_SHARE_DELETED, &d->states, d, on_forgotten);
     else
         request_finish(r, d->out);
 }
@@ -201,7 +184,7 @@ void handle_delete_share_group_offsets(struct request *r,
     d->out = request_alloc(r, sizeof *d->out);
     delete_share_group_offsets_response_init(d->out);
     if (list(r, d))
-        group_call(r, d, GROUP_API_SHARE_DELETE, on_noted);
+        coord_call_one(r, COORDINATOR_GROUP, GROUP_API_SHARE_DELETE, &d->states, d, on_noted);
     else
         request_fail(r, "out of memory");
 }

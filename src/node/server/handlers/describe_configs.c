@@ -36,11 +36,6 @@ struct query {
     bool full; /* an arena is */
 };
 
-static bool known_type(int8_t type) {
-    return type == CONFIG_TOPIC || type == CONFIG_BROKER || type == CONFIG_BROKER_LOGGER ||
-           type == CONFIG_CLIENT_METRICS || type == CONFIG_GROUP;
-}
-
 /* ---- what cannot be described ---- */
 
 static void reject_resource(struct query *q, int16_t error, const char *message) {
@@ -228,7 +223,7 @@ static int write_answer(const struct request *r, struct writer *w) {
 
 static bool all_known(const struct describe_configs_request *in) {
     for (int32_t i = 0; i < in->resources_n; i++)
-        if (!known_type(in->resources[i].resource_type)) return false;
+        if (!config_resource_is_known(in->resources[i].resource_type)) return false;
     return true;
 }
 

@@ -1,6 +1,7 @@
 /* DescribeShareGroupOffsets: where each share group starts in its partitions, and how much is left.
  * KafkaApis.handleDescribeShareGroupOffsetsRequest, GroupCoordinatorService.describeShareGroupOffsets. The
  * offsets come from the share coordinator; the lag is the distance to the partition's end. */
+#include "base/id_list.h"
 #include "node/server/handlers/handlers.h"
 
 #include <stdlib.h>
@@ -123,15 +124,10 @@ static void check_group(GROUP *o) {
     o->error_message = kstr_of(kerr_message(o->error_code));
 }
 
-static int by_number(const void *a, const void *b) {
-    int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* A share partition that is there twice counts once. */
 static void sort_partitions(ASKED_TOPIC *t) {
     int32_t n = t->partitions_n;
-    if (n) qsort(t->partitions, (size_t)n, sizeof *t->partitions, by_number);
+    if (n) qsort(t->partitions, (size_t)n, sizeof *t->partitions, id_list_compare);
     t->partitions_n = 0;
     for (int32_t i = 0; i < n; i++)
         if (!i || t->partitions[i] != t->partitions[i - 1])

@@ -32,7 +32,7 @@ static void finish(struct request *r) {
 }
 
 static void call_coordinator(struct request *r) {
-    coord_call_one(r, COORDINATOR_TXN, TXN_API_END, r->state, finish);
+    coord_call_one(r, COORDINATOR_TXN, TXN_API_END, r->state, NULL, finish);
 }
 
 void handle_end_txn(struct request *r, const struct end_txn_request *in) {

@@ -32,7 +32,7 @@ static void finish(struct request *r) {
 }
 
 static void call_coordinator(struct request *r) {
-    coord_call_one(r, COORDINATOR_TXN, TXN_API_INIT, r->state, finish);
+    coord_call_one(r, COORDINATOR_TXN, TXN_API_INIT, r->state, NULL, finish);
 }
 
 /* 0, or the error. A client that may write to any topic may do so idempotently. */

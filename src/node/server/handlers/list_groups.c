@@ -20,5 +20,5 @@ static void finish(struct request *r) {
 }
 
 void handle_list_groups(struct request *r, const struct list_groups_request *in) {
-    group_call_one(r, GROUP_API_LIST, in, finish);
+    coord_call_one(r, COORDINATOR_GROUP, GROUP_API_LIST, in, NULL, finish);
 }

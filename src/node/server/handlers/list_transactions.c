@@ -34,20 +34,13 @@ static void finish(struct request *r) {
     if (out) request_finish(r, out);
 }
 
-static void reject_request(struct request *r, int16_t error) {
-    struct list_transactions_response *out = request_alloc(r, sizeof *out);
-    list_transactions_response_init(out);
-    out->error_code = error;
-    request_finish(r, out);
-}
-
 void handle_list_transactions(struct request *r, const struct list_transactions_request *in) {
     struct list *l = request_alloc(r, sizeof *l);
     struct kstr pattern = in->transactional_id_pattern;
     l->asked.request = in;
     if (pattern.len > 0) {
         if (regex_compile(REGEX_RE2, pattern.s, (size_t)pattern.len, &l->pattern, NULL)) {
-            reject_request(r, KERR_INVALID_REGULAR_EXPRESSION);
+            request_reject(r, KERR_INVALID_REGULAR_EXPRESSION, NULL);
             return;
         }
         l->asked.matches = matches;

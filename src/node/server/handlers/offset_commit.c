@@ -51,7 +51,7 @@ static bool sort_topic(struct request *r, struct commit *c,
     if (!valid->partitions) return false;
     for (int32_t i = 0; i < t->partitions_n; i++) {
         int32_t index = t->partitions[i].partition_index;
-        if (index >= 0 && index < topic->partitions_n && topic->partitions[index]) {
+        if (topic_partition(topic, index)) {
             valid->partitions[valid->partitions_n++] = t->partitions[i];
             continue;
         }

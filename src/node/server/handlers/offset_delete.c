@@ -31,7 +31,7 @@ static bool sort_topic(struct request *r, struct delete_offsets *d,
     if (!valid->partitions || !o->partitions) return false;
     for (int32_t i = 0; i < t->partitions_n; i++) {
         int32_t index = t->partitions[i].partition_index;
-        if (topic && index >= 0 && index < topic->partitions_n && topic->partitions[index])
+        if (topic && topic_partition(topic, index))
             valid->partitions[valid->partitions_n++] = t->partitions[i];
         else
             o->partitions[o->partitions_n++] =

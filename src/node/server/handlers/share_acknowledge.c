@@ -21,13 +21,6 @@ struct acknowledge {
     struct share_acks acks;
 };
 
-static void reject_request(struct request *r, int16_t error) {
-    struct share_acknowledge_response *out = request_alloc(r, sizeof *out);
-    share_acknowledge_response_init(out);
-    out->error_code = error;
-    request_finish(r, out);
-}
-
 static void answer_partition(struct request *r, const struct share_ack *a, struct leader_nodes *leaders,
                              struct share_acknowledge_response_partition_data *o) {
     share_acknowledge_response_partition_data_init(o);
@@ -115,7 +108,7 @@ void handle_share_acknowledge(struct request *r, const struct share_acknowledge_
         error = share_sessions_acknowledge(shares_sessions(r->node->shares), in->group_id, in->member_id,
                                            in->share_session_epoch, &session);
     if (error) {
-        reject_request(r, error);
+        request_reject(r, error, NULL);
         return;
     }
     struct acknowledge *k = request_alloc(r, sizeof *k);

@@ -45,13 +45,6 @@ struct share_fetching {
 
 /* ---- answering ---- */
 
-static void reject_fetch(struct request *r, int16_t error) {
-    struct share_fetch_response *out = request_alloc(r, sizeof *out);
-    share_fetch_response_init(out);
-    out->error_code = error;
-    request_finish(r, out);
-}
-
 static void drop(struct request *r) {
     struct share_fetching *f = r->state;
     share_take_end(&f->take);
@@ -280,7 +273,7 @@ static struct share_fetching *of_idle(struct timer *t) {
 static void on_idle(struct timer *t) {
     struct request *r = of_idle(t)->request;
     r->cancel = NULL;
-    reject_fetch(r, KERR_SHARE_SESSION_LIMIT_REACHED);
+    request_reject(r, KERR_SHARE_SESSION_LIMIT_REACHED, NULL);
 }
 
 static void on_idle_cancel(struct request *r) {
@@ -313,7 +306,7 @@ static int16_t check(struct request *r, const struct share_fetch_request *in) {
 void handle_share_fetch(struct request *r, const struct share_fetch_request *in) {
     int16_t error = check(r, in);
     if (error) {
-        reject_fetch(r, error);
+        request_reject(r, error, NULL);
         return;
     }
     struct share_fetching *f = request_alloc(r, sizeof *f);
@@ -335,7 +328,7 @@ void handle_share_fetch(struct request *r, const struct share_fetch_request *in)
         return;
     }
     if (f->context.error) {
-        reject_fetch(r, f->context.error);
+        request_reject(r, f->context.error, NULL);
         return;
     }
     if (!list_parts(f) || (acknowledges && !collect_acks(f))) {

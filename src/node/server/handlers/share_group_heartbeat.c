@@ -21,23 +21,16 @@ static void finish(struct request *r) {
     request_finish(r, &a->response);
 }
 
-static void reject_heartbeat(struct request *r, int16_t error) {
-    struct share_group_heartbeat_response *out = request_alloc(r, sizeof *out);
-    share_group_heartbeat_response_init(out);
-    out->error_code = error;
-    request_finish(r, out);
-}
-
 void handle_share_group_heartbeat(struct request *r, const struct share_group_heartbeat_request *in) {
     int64_t length = jstring_length(in->member_id.s, (size_t)in->member_id.len);
     if (image_feature(request_image(r), SHARE_VERSION) < 1)
-        reject_heartbeat(r, KERR_UNSUPPORTED_VERSION);
+        request_reject(r, KERR_UNSUPPORTED_VERSION, NULL);
     else if (!access_allowed(r, ACL_READ, ACL_GROUP, in->group_id))
-        reject_heartbeat(r, KERR_GROUP_AUTHORIZATION_FAILED);
+        request_reject(r, KERR_GROUP_AUTHORIZATION_FAILED, NULL);
     else if (!length || length > MEMBER_ID_MAX)
-        reject_heartbeat(r, KERR_INVALID_REQUEST);
+        request_reject(r, KERR_INVALID_REQUEST, NULL);
     else if (!member_sees(r, in->subscribed_topic_names, in->subscribed_topic_names_n))
-        reject_heartbeat(r, KERR_TOPIC_AUTHORIZATION_FAILED);
+        request_reject(r, KERR_TOPIC_AUTHORIZATION_FAILED, NULL);
     else
-        group_call_one(r, GROUP_API_SHARE_HEARTBEAT, in, finish);
+        coord_call_one(r, COORDINATOR_GROUP, GROUP_API_SHARE_HEARTBEAT, in, NULL, finish);
 }

@@ -110,10 +110,7 @@ static void deny_request(struct request *r, const struct share_group_state_reque
     for (int32_t t = 0; out && t < out->results_n; t++)
         for (int32_t i = 0; i < out->results[t].partitions_n; i++)
             out->results[t].partitions[i].leader_epoch = 0; /* not the request's */
-    if (out)
-        request_finish(r, out);
-    else
-        request_fail(r, "out of memory");
+    request_finish_or_fail(r, out, "out of memory");
 }
 
 void handle_share_group_state(struct request *r, const struct share_group_state_request *in) {

@@ -19,14 +19,6 @@
 
 enum { TEXT_MAX = 64 << 10, ERRORS_NAMED = 3 };
 
-static void reject_heartbeat(struct request *r, int16_t error, const char *message) {
-    struct streams_group_heartbeat_response *out = request_alloc(r, sizeof *out);
-    streams_group_heartbeat_response_init(out);
-    out->error_code = error;
-    out->error_message = kstr_of(message);
-    request_finish(r, out);
-}
-
 /* ---- the names in a topology ---- */
 
 /* Names that are bad, each once, in the order in which they come. */
@@ -155,16 +147,16 @@ static void finish(struct request *r) {
 
 void handle_streams_group_heartbeat(struct request *r, const struct streams_group_heartbeat_request *in) {
     if (!group_protocol_enabled(r, "streams", STREAMS_VERSION)) {
-        reject_heartbeat(r, KERR_UNSUPPORTED_VERSION, NULL);
+        request_reject(r, KERR_UNSUPPORTED_VERSION, NULL);
         return;
     }
     if (!access_allowed(r, ACL_READ, ACL_GROUP, in->group_id)) {
-        reject_heartbeat(r, KERR_GROUP_AUTHORIZATION_FAILED, NULL);
+        request_reject(r, KERR_GROUP_AUTHORIZATION_FAILED, NULL);
         return;
     }
     const char *bad = in->topology ? bad_names(r, in->topology, is_internal) : NULL;
     if (bad) {
-        reject_heartbeat(
+        request_reject(
             r, KERR_STREAMS_INVALID_TOPOLOGY,
             arena_printf(&r->arena,
                          "Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.", bad));
@@ -172,12 +164,12 @@ void handle_streams_group_heartbeat(struct request *r, const struct streams_grou
     }
     bad = in->topology ? bad_names(r, in->topology, is_invalid) : NULL;
     if (bad) {
-        reject_heartbeat(r, KERR_STREAMS_INVALID_TOPOLOGY,
-                         arena_printf(&r->arena, "Topic names %s are not valid topic names.", bad));
+        request_reject(r, KERR_STREAMS_INVALID_TOPOLOGY,
+                       arena_printf(&r->arena, "Topic names %s are not valid topic names.", bad));
         return;
     }
     if (in->topology && access_on(r->node) && bad_names(r, in->topology, is_hidden))
-        reject_heartbeat(r, KERR_TOPIC_AUTHORIZATION_FAILED, NULL);
+        request_reject(r, KERR_TOPIC_AUTHORIZATION_FAILED, NULL);
     else
-        group_call_one(r, GROUP_API_STREAMS_HEARTBEAT, in, finish);
+        coord_call_one(r, COORDINATOR_GROUP, GROUP_API_STREAMS_HEARTBEAT, in, NULL, finish);
 }

@@ -30,10 +30,6 @@ struct commit {
     uint64_t guard;
 };
 
-static bool exists(const struct topic *t, int32_t partition) {
-    return t && partition >= 0 && partition < t->partitions_n && t->partitions[partition];
-}
-
 /* One topic: what exists goes to the group, the rest gets its error. */
 static bool take_topic(struct request *r, struct commit *c,
                        const struct txn_offset_commit_request_txn_offset_commit_request_topic *in) {
@@ -53,7 +49,7 @@ static bool take_topic(struct request *r, struct commit *c,
     for (int32_t i = 0; i < in->partitions_n; i++) {
         const struct txn_offset_commit_request_txn_offset_commit_request_partition *p = &in->partitions[i];
         o->partitions[i].partition_index = p->partition_index;
-        if (!exists(t, p->partition_index)) {
+        if (!t || !topic_partition(t, p->partition_index)) {
             o->partitions[i].error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
             continue;
         }

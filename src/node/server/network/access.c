@@ -288,9 +288,6 @@ bool access_admits(struct request *r, const void *in) {
                 "the other controllers must be super users",
                 r->handler->name, request_host(r), who.type.len, who.type.s, who.name.len, who.name.s);
     const void *out = refusal(r->handler->key, in, KERR_UNKNOWN_SERVER_ERROR, NULL, &r->arena);
-    if (out)
-        request_finish(r, out);
-    else
-        request_fail(r, "the authorizer is not ready");
+    request_finish_or_fail(r, out, "the authorizer is not ready");
     return false;
 }

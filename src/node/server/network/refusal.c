@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/arena.h"
+#include "base/assert.h"
 #include "kafka/wire/api.h"
 #include "kafka/wire/kerr.h"
 #include "kafka/wire/message.h"
@@ -193,6 +194,17 @@ void *refusal(int16_t key, const void *request, int16_t error, const char *messa
     api->response->init(response);
     fill(&r, api->response->shape, response, request ? api->request->shape : NULL, request);
     return r.full ? NULL : response;
+}
+
+void refusal_init(int16_t key, void *response, int16_t error, const char *message) {
+    const struct api *api = api_find(key);
+    const struct field *code = first_of(api->response->shape, FIELD_INT16, "errorCode");
+    const struct field *text = first_of(api->response->shape, FIELD_STRING, "errorMessage");
+    ASSERT(code && (text || !message));
+
+    api->response->init(response);
+    memcpy((char *)response + code->offset, &error, sizeof error);
+    if (message) *(struct kstr *)(void *)((char *)response + text->offset) = kstr_of(message);
 }
 
 const void *refusal_add(int16_t key, const void *to, const void *more, struct arena *a) {

@@ -14,6 +14,7 @@
 #include "node/server/network/controller_rights.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
+#include "node/server/network/refusal.h"
 #include "node/server/network/rights.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
@@ -88,10 +89,7 @@ static bool is_admitted(struct request *r, void *body) {
     if (!access_admits(r, body)) return false;
     if (r->handler->listener == API_BROKER) return rights_admit(r, body);
     if (controller_admits(r, body, &answer)) return true;
-    if (answer)
-        request_finish(r, answer);
-    else
-        request_fail(r, "the answer is too large for its memory");
+    request_finish_or_fail(r, answer, "the answer is too large for its memory");
     return false;
 }
 
@@ -146,4 +144,10 @@ void request_keep_host(struct request *r) {
 const char *request_listener(const struct request *r) {
     if (r->sender) r = r->sender->envelope;
     return r->conn ? acceptor_name(r->conn->acceptor) : "";
+}
+
+void request_reject(struct request *r, int16_t error, const char *message) {
+    void *out = request_alloc(r, r->handler->out_size);
+    refusal_init(r->handler->key, out, error, message);
+    request_finish(r, out);
 }

@@ -173,6 +173,15 @@ void request_finish_silent(struct request *r);
 /* Loop thread: there can be no answer (malformed request, out of memory). Closes the connection with one log
  * line. */
 void request_fail(struct request *r, const char *why);
+/* request_finish, or request_fail if there is no `out`. */
+static inline void request_finish_or_fail(struct request *r, const void *out, const char *why) {
+    if (out)
+        request_finish(r, out);
+    else
+        request_fail(r, why);
+}
+/* Loop thread: the response has only its top-level error code. message NULL: the field keeps its default. */
+void request_reject(struct request *r, int16_t error, const char *message);
 /* For a handler of an API_PIPELINED API, before it returns: no later request of the connection begins before
  * this one is answered, because it could overtake this one. */
 void request_run_alone(struct request *r);

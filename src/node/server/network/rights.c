@@ -70,10 +70,7 @@ static const void *refuse(const struct request *r, const struct right *a, const 
 }
 
 static void answer(struct request *r, const void *out) {
-    if (out)
-        request_finish(r, out);
-    else
-        request_fail(r, "the answer is too large for its memory");
+    request_finish_or_fail(r, out, "the answer is too large for its memory");
 }
 
 static bool allowed(struct request *r, const struct right *a, const void *name) {

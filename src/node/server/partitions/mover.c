@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/id_list.h"
 #include "base/vec.h"
 #include "base/assert.h"
 #include "base/container_of.h"
@@ -187,9 +188,9 @@ static bool known_in(struct mover *m, const struct replica *r, const struct uuid
     *t = image_topic_by_id(image, &r->topic->id);
     const struct partition *p = *t ? topic_partition(*t, r->index) : NULL;
     if (image->metadata_version < MV_3_7_IV2) return true;
-    for (int32_t i = 0; p && i < p->replicas_n; i++)
-        if (p->replicas[i] == m->node->id) return uuid_equal(&p->directories[i], dir);
-    return false;
+
+    int32_t place = p ? id_list_find(p->replicas, p->replicas_n, m->node->id) : -1;
+    return place >= 0 && uuid_equal(&p->directories[place], dir);
 }
 
 static void tell(struct mover *m, const struct replica *r, const struct logdir *d) {
