@@ -132,7 +132,7 @@ static void send_job(struct share_job *j) {
     q->state_epoch = j->write.state_epoch;
     q->start_offset = j->write.start_offset;
     q->delivery_complete = j->write.delivery_complete;
-    q->batches = arena_memdup(&c->arena, j->write.batches.v, j->write.batches.n * sizeof *q->batches);
+    q->batches = arena_memdup(&c->arena, j->write.batches.at, j->write.batches.n * sizeof *q->batches);
     q->batches_n = j->write.batches.n;
     c->once = true;
     l->call = c;
@@ -193,12 +193,12 @@ int share_leader_fetch(struct share_leader *l, int sharer, struct share_acquired
     share_partition_acquire(l->core, &f, &w->limits, w->sim.now - (w->slow_clock ? 1500 : 0), &got);
     share_partition_check(l->core);
     int n = 0;
-    for (size_t i = 0; i < got.n; i++) {
-        check_share_acquired(&w->check, sharer, got.v[i].first, got.v[i].last, got.v[i].delivery_count,
+    for (int i = 0; i < got.n; i++) {
+        check_share_acquired(&w->check, sharer, got.at[i].first, got.at[i].last, got.at[i].delivery_count,
                              w->sim.now + w->limits.lock_duration_ms);
-        if (n < HELD) to[n++] = got.v[i];
+        if (n < HELD) to[n++] = got.at[i];
     }
-    free(got.v);
+    free(got.at);
     set_expiry(l);
     return n;
 }

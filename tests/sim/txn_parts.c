@@ -15,9 +15,8 @@ struct txn_partitions *txn_one_partition(struct arena *a, int part) {
     struct txn_partitions *set = arena_calloc(a, 1, sizeof *set);
     struct txn_topic *t = arena_calloc(a, 1, sizeof *t);
     int32_t index = part;
-    *t = (struct txn_topic){
-        .name = topic(), .partitions = arena_memdup(a, &index, sizeof index), .n = 1, .cap = 1};
-    *set = (struct txn_partitions){.topics = t, .n = 1, .cap = 1};
+    *t = (struct txn_topic){.name = topic(), .partitions = {arena_memdup(a, &index, sizeof index), 1, 1}};
+    *set = (struct txn_partitions){.at = t, .n = 1, .cap = 1};
     return set;
 }
 

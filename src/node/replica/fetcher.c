@@ -104,10 +104,8 @@ static void *fetcher_main(void *arg) {
 static int threads_in_all(const struct fetchers *fs) { return fs->settings.threads * fs->settings.dirs; }
 
 static void start_missing_threads(struct fetchers *fs) {
-    fs->fetchers = xrealloc(fs->fetchers, (size_t)threads_in_all(fs) * sizeof *fs->fetchers);
-
-    for (int i = fs->made; i < threads_in_all(fs); i++) {
-        struct fetcher *fetcher = fs->fetchers[i] = xcalloc(1, sizeof *fetcher);
+    for (int i = fs->fetchers.n; i < threads_in_all(fs); i++) {
+        struct fetcher *fetcher = xcalloc(1, sizeof *fetcher);
         fetcher->all = fs;
         fetcher->loop = loop_create();
         hashmap_init(&fetcher->follows, clock_entropy());
@@ -116,16 +114,16 @@ static void start_missing_threads(struct fetchers *fs) {
         snprintf(name, sizeof name, "fetcher-%d", i);
         int err = thread_start(&fetcher->thread, name, STACK, fetcher_main, fetcher);
         ASSERT(err == 0);
-        fs->made++;
+        vec_push(&fs->fetchers, fetcher);
     }
 }
 
 static struct orders *orders_of(struct fetchers *fs, int i) {
-    if (!fs->orders[i]) {
-        fs->orders[i] = xcalloc(1, sizeof *fs->orders[i]);
-        fs->orders[i]->mail.deliver = on_orders;
+    if (!fs->orders.at[i]) {
+        fs->orders.at[i] = xcalloc(1, sizeof *fs->orders.at[i]);
+        fs->orders.at[i]->mail.deliver = on_orders;
     }
-    return fs->orders[i];
+    return fs->orders.at[i];
 }
 
 /* The thread for a partition: one of its log directory's, by a hash. */
@@ -192,16 +190,16 @@ void fetchers_brokers(struct fetchers *fs, const struct image *image) {
 }
 
 void fetchers_send(struct fetchers *fs) {
-    bool follows = fs->made > 0;
-    for (int i = 0; i < fs->orders_n; i++) follows |= fs->orders[i] && fs->orders[i]->list.n;
+    bool follows = fs->fetchers.n > 0;
+    for (int i = 0; i < fs->orders.n; i++) follows |= fs->orders.at[i] && fs->orders.at[i]->list.n;
     if (!follows || fs->stopped) return; /* addresses wait until a partition needs them */
 
-    if (fs->made < threads_in_all(fs)) start_missing_threads(fs);
-    for (int i = 0; i < fs->made; i++) {
-        struct orders *o = fs->orders[i];
-        fs->orders[i] = NULL;
+    if (fs->fetchers.n < threads_in_all(fs)) start_missing_threads(fs);
+    for (int i = 0; i < fs->fetchers.n; i++) {
+        struct orders *o = fs->orders.at[i];
+        fs->orders.at[i] = NULL;
         if (!o) continue;
-        o->fetcher = fs->fetchers[i];
+        o->fetcher = fs->fetchers.at[i];
         loop_post(o->fetcher->loop, &o->mail);
     }
 }
@@ -220,11 +218,7 @@ struct fetchers *fetchers_create(struct replicas *all, const struct fetcher_sett
 
 void fetchers_spread(struct fetchers *fs, int threads) {
     fs->settings.threads = threads;
-    int in_all = threads_in_all(fs);
-    if (in_all <= fs->orders_n) return;
-
-    fs->orders = xrealloc(fs->orders, (size_t)in_all * sizeof *fs->orders);
-    while (fs->orders_n < in_all) fs->orders[fs->orders_n++] = NULL;
+    while (fs->orders.n < threads_in_all(fs)) vec_push(&fs->orders, NULL);
 }
 
 int fetchers_threads(const struct fetchers *fs) { return fs->settings.threads; }
@@ -254,21 +248,21 @@ static void destroy_fetcher(struct fetcher *fetcher) {
 void fetchers_stop(struct fetchers *fs) {
     if (fs->stopped) return;
     fs->stopped = true;
-    for (int i = 0; i < fs->made; i++) loop_stop(fs->fetchers[i]->loop);
-    for (int i = 0; i < fs->made; i++) thread_join(&fs->fetchers[i]->thread);
+    for (int i = 0; i < fs->fetchers.n; i++) loop_stop(fs->fetchers.at[i]->loop);
+    for (int i = 0; i < fs->fetchers.n; i++) thread_join(&fs->fetchers.at[i]->thread);
 }
 
 void fetchers_destroy(struct fetchers *fs) {
     if (!fs) return;
-    for (int i = 0; i < fs->made; i++) destroy_fetcher(fs->fetchers[i]);
-    for (int i = 0; i < fs->orders_n; i++) {
-        if (!fs->orders[i]) continue;
-        free(fs->orders[i]->addresses);
-        free_orders(fs->orders[i]);
+    for (int i = 0; i < fs->fetchers.n; i++) destroy_fetcher(fs->fetchers.at[i]);
+    for (int i = 0; i < fs->orders.n; i++) {
+        if (!fs->orders.at[i]) continue;
+        free(fs->orders.at[i]->addresses);
+        free_orders(fs->orders.at[i]);
     }
 
-    free(fs->orders);
+    vec_free(&fs->orders);
     free(fs->dirs);
-    free(fs->fetchers);
+    vec_free(&fs->fetchers);
     free(fs);
 }

@@ -9,6 +9,7 @@
 #include "base/hashmap.h"
 #include "base/io/loop.h"
 #include "base/io/thread.h"
+#include "base/vec.h"
 #include "client/channel.h"
 #include "node/replica/fetcher.h"
 #include "node/replica/replica.h"
@@ -91,14 +92,11 @@ struct fetcher {
 struct fetchers {
     struct replicas *all;
     struct fetcher_settings settings;
-    /* the number of running threads; partitions are spread over the first settings.threads of each directory
-     */
-    int made;
     const struct logdir **dirs; /* settings.dirs, in the order in which they came */
     int dirs_n;
-    struct fetcher **fetchers;
-    int orders_n;
-    struct orders **orders; /* gathered orders, one list for each fetcher; NULL: none */
+    /* Those that run. Partitions are spread over the first settings.threads of each directory. */
+    VEC(struct fetcher *) fetchers;
+    VEC(struct orders *) orders; /* gathered orders, one list for each fetcher; NULL: none */
     bool stopped;
 };
 

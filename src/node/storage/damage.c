@@ -172,7 +172,7 @@ int damage_make_incomplete(struct log *l, int64_t base) {
     return damage_save(l);
 }
 
-int damage_load(struct log *l, struct damaged_range **saved, int *count) {
+int damage_load(struct log *l, struct saved_damage *saved) {
     uint8_t *text;
     size_t n;
     char *path = incomplete_path(l), *at, *end;
@@ -189,8 +189,7 @@ int damage_load(struct log *l, struct damaged_range **saved, int *count) {
         struct damaged_range r = {.from = strtoll(at, &at, 10)};
         r.to = strtoll(at, &end, 10);
         if (end == at) break;
-        *saved = xrealloc(*saved, ((size_t)*count + 1) * sizeof r);
-        (*saved)[(*count)++] = r;
+        vec_push(saved, r);
     }
     free(text);
     return 0;

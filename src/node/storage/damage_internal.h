@@ -3,6 +3,7 @@
 #ifndef OTTLA_NODE_STORAGE_DAMAGE_INTERNAL_H
 #define OTTLA_NODE_STORAGE_DAMAGE_INTERNAL_H
 
+#include "base/vec.h"
 #include "node/storage/damage.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/verify.h"
@@ -38,8 +39,11 @@ const struct damaged_range *damage_from(const struct log *l, const struct segmen
  * ranges. 0 or the error of the disk. */
 int damage_make_incomplete(struct log *l, int64_t base);
 int damage_save(struct log *l);
+struct saved_damage {
+    VEC_OF(struct damaged_range);
+};
 /* Reads what was saved. The ranges have only their offsets; the caller frees them. */
-int damage_load(struct log *l, struct damaged_range **saved, int *count);
+int damage_load(struct log *l, struct saved_damage *saved);
 /* Does a range remain in the part of an incomplete log that must be recovered again? */
 bool damage_blocks_recovery(const struct log *l);
 /* The log has been recovered again, and is whole, or has no records any more. Waits for the disk. */

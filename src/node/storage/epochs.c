@@ -29,7 +29,7 @@ static void touch(struct epochs *e, int64_t offset) {
 }
 
 static void check(const struct epochs *e) {
-    for (int i = e->count - 1; i > 0 && i > e->count - 3; i--) {
+    for (int i = e->n - 1; i > 0 && i > e->n - 3; i--) {
         ASSERT(e->at[i].epoch > e->at[i - 1].epoch);
         ASSERT(e->at[i].offset > e->at[i - 1].offset);
     }
@@ -37,45 +37,41 @@ static void check(const struct epochs *e) {
 
 void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset) {
     ASSERT(epoch >= 0 && offset >= 0);
-    if (e->count) {
-        const struct epoch_start *last = &e->at[e->count - 1];
+    if (e->n) {
+        const struct epoch_start *last = &e->at[e->n - 1];
         if (last->epoch == epoch && last->offset <= offset) return;
     }
     int64_t from = offset;
-    while (e->count && (e->at[e->count - 1].epoch >= epoch || e->at[e->count - 1].offset >= offset))
-        if (e->at[--e->count].offset < from) from = e->at[e->count].offset;
-    if (e->count == e->cap) {
-        e->cap = e->cap ? 2 * e->cap : 1;
-        e->at = xrealloc(e->at, (size_t)e->cap * sizeof *e->at);
-    }
-    e->at[e->count++] = (struct epoch_start){offset, epoch};
+    while (e->n && (e->at[e->n - 1].epoch >= epoch || e->at[e->n - 1].offset >= offset))
+        if (e->at[--e->n].offset < from) from = e->at[e->n].offset;
+    vec_push(e, (struct epoch_start){offset, epoch});
     touch(e, from);
     check(e);
 }
 
 void epochs_truncate_end(struct epochs *e, int64_t end) {
     ASSERT(end >= 0);
-    while (e->count && e->at[e->count - 1].offset >= end) {
-        e->count--;
+    while (e->n && e->at[e->n - 1].offset >= end) {
+        e->n--;
         e->taken = true;
-        touch(e, e->at[e->count].offset);
+        touch(e, e->at[e->n].offset);
     }
 }
 
 void epochs_truncate_start(struct epochs *e, int64_t start) {
     int n = 0;
-    while (n < e->count && e->at[n].offset <= start) n++;
+    while (n < e->n && e->at[n].offset <= start) n++;
     if (!n || (n == 1 && e->at[0].offset == start)) return;
     n--; /* the epoch that is current at start stays and begins there */
-    memmove(e->at, e->at + n, (size_t)(e->count - n) * sizeof *e->at);
-    e->count -= n;
+    memmove(e->at, e->at + n, (size_t)(e->n - n) * sizeof *e->at);
+    e->n -= n;
     e->at[0].offset = start; /* the checkpoint may keep entries before it: every reader knows the start */
     check(e);
 }
 
 void epochs_clear(struct epochs *e) {
-    if (e->count) touch(e, 0);
-    e->count = 0;
+    if (e->n) touch(e, 0);
+    e->n = 0;
 }
 
 void epochs_end_of(const struct epochs *e, int32_t epoch, int64_t log_end, int32_t *found, int64_t *end) {
@@ -88,15 +84,15 @@ void epochs_end_of(const struct epochs *e, int32_t epoch, int64_t log_end, int32
         return;
     }
     int higher = 0;
-    while (higher < e->count && e->at[higher].epoch <= epoch) higher++;
-    if (higher == e->count) return;
+    while (higher < e->n && e->at[higher].epoch <= epoch) higher++;
+    if (higher == e->n) return;
     *found = higher ? e->at[higher - 1].epoch : epoch;
     *end = e->at[higher].offset;
 }
 
 /* How many entries begin at or below the offset. */
 static int count_begun(const struct epochs *e, int64_t offset) {
-    return lower_bound(i, e->count, e->at[i].offset <= offset);
+    return lower_bound(i, e->n, e->at[i].offset <= offset);
 }
 
 int32_t epochs_for_offset(const struct epochs *e, int64_t offset) {
@@ -108,9 +104,9 @@ void epochs_copy(struct epochs *copy, const struct epochs *e, int64_t from, int6
     int first = count_begun(e, from), after = count_begun(e, to);
     if (first) first--;
 
-    *copy = (struct epochs){.count = after - first, .cap = after - first};
-    copy->at = xcalloc((size_t)copy->count + 1, sizeof *copy->at);
-    if (copy->count) memcpy(copy->at, e->at + first, (size_t)copy->count * sizeof *copy->at);
+    *copy = (struct epochs){.n = after - first, .cap = after - first};
+    copy->at = xcalloc((size_t)copy->n + 1, sizeof *copy->at);
+    if (copy->n) memcpy(copy->at, e->at + first, (size_t)copy->n * sizeof *copy->at);
 }
 
 /* The checkpoint has all. A note that stays does no harm. */
@@ -173,7 +169,7 @@ int epochs_read(struct epochs *e, struct fs *fs, const char *dir, bool noted) {
     if (noted && !err && epochs_latest(&note) > e->filed) {
         free(e->at);
         e->at = note.at;
-        e->count = note.count;
+        e->n = note.n;
         e->cap = note.cap;
         e->dirty = e->noted = true;
         e->same = 0;
@@ -186,10 +182,9 @@ int epochs_read(struct epochs *e, struct fs *fs, const char *dir, bool noted) {
 
 static char *text_of(const struct epochs *e) {
     struct strbuf b;
-    strbuf_init(&b, (size_t)(e->count + 2) * LINE_MAX_BYTES);
-    strbuf_addf(&b, "0\n%d\n", e->count);
-    for (int i = 0; i < e->count; i++)
-        strbuf_addf(&b, "%d %lld\n", e->at[i].epoch, (long long)e->at[i].offset);
+    strbuf_init(&b, (size_t)(e->n + 2) * LINE_MAX_BYTES);
+    strbuf_addf(&b, "0\n%d\n", e->n);
+    for (int i = 0; i < e->n; i++) strbuf_addf(&b, "%d %lld\n", e->at[i].epoch, (long long)e->at[i].offset);
     ASSERT(strbuf_ok(&b));
     return strbuf_detach(&b);
 }

@@ -16,14 +16,14 @@
 #include <stdint.h>
 
 #include "base/io/file.h"
+#include "base/vec.h"
 
 struct epoch_start {
     int64_t offset;
     int32_t epoch;
 };
 struct epochs {
-    struct epoch_start *at;
-    int count, cap;
+    VEC_OF(struct epoch_start);
     int32_t filed; /* the latest epoch in the checkpoint; -1: none */
     int32_t begun; /* the latest in the one that is being written */
     int64_t same;  /* while dirty: below this offset they do not */
@@ -62,9 +62,7 @@ void epochs_free(struct epochs *e);
 static inline bool epochs_are_noted(const struct epochs *e, int64_t end) {
     return !e->dirty || e->noted || e->same >= end;
 }
-static inline int32_t epochs_latest(const struct epochs *e) {
-    return e->count ? e->at[e->count - 1].epoch : -1;
-}
+static inline int32_t epochs_latest(const struct epochs *e) { return e->n ? e->at[e->n - 1].epoch : -1; }
 /* Entries that contradict it are dropped. */
 void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset);
 void epochs_truncate_end(struct epochs *e, int64_t end);

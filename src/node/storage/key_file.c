@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/record/hole.h"
 #include "kafka/record/key_hash.h"
 #include "kafka/record/record.h"
@@ -284,13 +285,13 @@ static bool ends_in_segment(const struct key_span *s, struct file *data, int64_t
 
 int key_file_load(struct file *index, struct file *data, int64_t base, struct key_piece **pieces) {
     int64_t file_bytes = file_size(index), data_bytes = file_size(data);
-    struct key_piece *all = NULL;
-    int n = 0;
-    for (int cap = 0; n < PIECES_MOST; n++) {
-        if (n == cap) all = xrealloc(all, (size_t)(cap = 2 * cap + 8) * sizeof *all);
-        if (!read_head(index, file_bytes, key_file_chain(base, all, n), &all[n])) break;
+    VEC(struct key_piece) all = {0};
+    for (; all.n < PIECES_MOST; all.n++) {
+        vec_reserve(&all, 1);
+        if (!read_head(index, file_bytes, key_file_chain(base, all.at, all.n), &all.at[all.n])) break;
     }
-    while (n && !ends_in_segment(&all[n - 1].span, data, data_bytes)) n--;
-    *pieces = all;
-    return n;
+
+    while (all.n && !ends_in_segment(&all.at[all.n - 1].span, data, data_bytes)) all.n--;
+    *pieces = all.at;
+    return all.n;
 }

@@ -18,6 +18,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/vec.h"
+
 struct codec;
 struct log;
 
@@ -41,9 +43,8 @@ struct key_search {
     /* In: the offsets to search. Out: those that were searched, which begin at the end that comes first. */
     int64_t from, to;
     /* out */
-    struct key_range
-        *ranges; /* ascending; the key is nowhere else. The caller frees them, after errors too */
-    int ranges_n, ranges_cap;
+    /* Ascending; the key is nowhere else. The caller frees them, after errors too. */
+    VEC(struct key_range) ranges;
     int64_t clean_offset; /* below it the log has been compacted; -1: nowhere */
 };
 

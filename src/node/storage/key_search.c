@@ -42,15 +42,13 @@ static void add_range(struct key_search *s, struct key_range r) {
     if (r.from < s->from) r.from = s->from;
     if (r.to > s->to) r.to = s->to;
     if (r.from >= r.to) return;
-    struct key_range *last = s->ranges_n ? &s->ranges[s->ranges_n - 1] : NULL;
+    struct key_range *last = s->ranges.n ? &s->ranges.at[s->ranges.n - 1] : NULL;
     if (last && last->to == r.from && last->indexed == r.indexed && last->bytes <= INT32_MAX - r.bytes) {
         last->to = r.to;
         last->bytes += r.bytes;
         return;
     }
-    if (s->ranges_n == s->ranges_cap)
-        s->ranges = xrealloc(s->ranges, (size_t)(s->ranges_cap = 2 * s->ranges_cap + 16) * sizeof *s->ranges);
-    s->ranges[s->ranges_n++] = r;
+    vec_push(&s->ranges, r);
 }
 
 enum answer { ABSENT, MAYBE, UNKNOWN };
@@ -154,7 +152,7 @@ int key_index_search(struct log *l, struct key_search *s) {
         }
         int64_t low = from > l->start ? from : l->start, high = to < l->end ? to : l->end;
         if (low >= high || !l->open->count) break;
-        if (n && (n >= s->segments || s->ranges_n >= RANGES_ENOUGH)) {
+        if (n && (n >= s->segments || s->ranges.n >= RANGES_ENOUGH)) {
             *(s->newest_first ? &s->from : &s->to) = s->newest_first ? to : from;
             break;
         }
@@ -175,6 +173,6 @@ int key_index_search(struct log *l, struct key_search *s) {
     }
     s->clean_offset = l->clean_point;
     log_unlock(l);
-    if (s->ranges_n) qsort(s->ranges, (size_t)s->ranges_n, sizeof *s->ranges, by_offset);
+    if (s->ranges.n) qsort(s->ranges.at, (size_t)s->ranges.n, sizeof *s->ranges.at, by_offset);
     return err;
 }

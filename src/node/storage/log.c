@@ -199,7 +199,7 @@ void log_check(const struct log *l) {
     ASSERT(o->count < 2 || o->segments[o->count - 2].base < log_active(l)->base);
     ASSERT(o->count == 0 || o->segments[0].base <= l->start);
     ASSERT(o->count == 0 || l->size >= log_active(l)->size);
-    ASSERT(o->epochs.count == 0 || o->epochs.at[o->epochs.count - 1].offset <= o->next_offset);
+    ASSERT(o->epochs.n == 0 || o->epochs.at[o->epochs.n - 1].offset <= o->next_offset);
     ASSERT(o->producers.end_offset >= l->end || o->queued > 0);
 }
 
@@ -266,7 +266,7 @@ int log_close_idle(struct log *l, int64_t now_ms) {
         ASSERT(err || (!o->producers.writer && o->producers.snapshot_at == l->end));
     }
     /* What was appended by an epoch alone would be forgotten: such a log stays open. */
-    if (!err && !o->count && o->epochs.count) return OE_AGAIN;
+    if (!err && !o->count && o->epochs.n) return OE_AGAIN;
     if (err) log_failed(l, err, "closing");
     if (!err) log_check(l);
     l->latest_epoch = epochs_latest(&o->epochs);
@@ -304,7 +304,7 @@ int64_t log_set_high_watermark(struct log *l, int64_t offset) {
     if (offset > l->end) offset = l->end;
     if (offset != l->high_watermark) logdir_mark_moved(l->dir);
     l->high_watermark = offset;
-    if (l->open && l->open->producers.done_count) producers_high_watermark(&l->open->producers, offset);
+    if (l->open && l->open->producers.done.n) producers_high_watermark(&l->open->producers, offset);
     return offset;
 }
 

@@ -104,7 +104,7 @@ int log_earliest(struct log *l, struct log_position *p) {
     *p = (struct log_position){l->start, -1, -1};
     if (err) return err;
     const struct epochs *e = &l->open->epochs;
-    if (e->count && e->at[0].offset <= l->start) p->leader_epoch = e->at[0].epoch;
+    if (e->n && e->at[0].offset <= l->start) p->leader_epoch = e->at[0].epoch;
     return 0;
 }
 

@@ -9,13 +9,6 @@
 #include "kafka/record/batch.h"
 #include "node/storage/logdir.h"
 
-static void add_marker(struct lost_markers *m, const struct lost_marker *marker) {
-    m->at = xrealloc(m->at, ((size_t)m->count + 1) * sizeof *m->at);
-    m->at[m->count++] = *marker;
-}
-
-static void drop_marker(struct lost_markers *m, int i) { m->at[i] = m->at[--m->count]; }
-
 /* A commit marker for what the producer has written so far. */
 static struct lost_marker marker_of(const struct producers *p, int64_t id) {
     const struct producer *e = producers_find(p, id);
@@ -42,10 +35,10 @@ static void replay_batch(struct replay *r, const uint8_t *batch, size_t size) {
     producers_replay(&r->producers, batch, size, &end);
     producers_high_watermark(&r->producers, INT64_MAX); /* or it would keep every ended transaction */
 
-    for (int i = r->open->count - 1; end.happened && !end.aborted && i >= 0; i--) {
+    for (int i = r->open->n - 1; end.happened && !end.aborted && i >= 0; i--) {
         const struct lost_marker *txn = &r->open->at[i];
         if (txn->producer_id == end.producer_id && end.first_offset <= txn->last_record)
-            drop_marker(r->open, i);
+            vec_swap_remove(r->open, i);
     }
 }
 
@@ -130,16 +123,16 @@ static bool has_ended(const struct log *l, const struct lost_marker *txn) {
 
 /* Drops the transactions that were aborted, in this segment or a later one. */
 static int drop_aborted(struct log *l, struct segment *s, struct lost_markers *open) {
-    for (; open->count && s <= log_active(l); s++) {
+    for (; open->n && s <= log_active(l); s++) {
         struct abort_entry *aborts;
         int count, err = segment_read_aborts(l, s, &aborts, &count);
         if (err) return err;
 
         for (int a = 0; a < count; a++)
-            for (int i = open->count - 1; i >= 0; i--) {
+            for (int i = open->n - 1; i >= 0; i--) {
                 int64_t record = open->at[i].last_record;
                 bool covers = aborts[a].first_offset <= record && record < aborts[a].last_offset;
-                if (covers && aborts[a].producer_id == open->at[i].producer_id) drop_marker(open, i);
+                if (covers && aborts[a].producer_id == open->at[i].producer_id) vec_swap_remove(open, i);
             }
         free(aborts);
     }
@@ -161,15 +154,15 @@ static int list_commits(struct log *l, const struct lost_part *part, const struc
     const struct producers *p = &before->producers;
     if (may_lack_an_index(l, part->from)) return 0;
 
-    for (int i = 0; i < p->ongoing_count; i++) {
-        struct lost_marker txn = marker_of(p, p->ongoing[i].producer_id);
+    for (int i = 0; i < p->ongoing.n; i++) {
+        struct lost_marker txn = marker_of(p, p->ongoing.at[i].producer_id);
         bool is_certain = txn.last_record >= before->damaged_until && has_seen(l, part, txn.last_record);
         if (!is_certain) continue;
 
         if (has_ended(l, &txn))
-            add_marker(commits, &txn);
+            vec_push(commits, txn);
         else if (may_ask_coordinator(l))
-            add_marker(doubtful, &txn);
+            vec_push(doubtful, txn);
     }
 
     struct segment *s = log_floor(l, part->range->segment);
@@ -186,7 +179,7 @@ static int list_aborts(struct log *l, const struct lost_part *part, const struct
     for (int i = 0; i < count; i++) {
         struct lost_marker marker = marker_of(before, aborts[i].producer_id);
         marker.offset = aborts[i].last_offset;
-        if (part->from <= marker.offset && marker.offset < part->to) add_marker(found, &marker);
+        if (part->from <= marker.offset && marker.offset < part->to) vec_push(found, marker);
     }
     free(aborts);
     return 0;
@@ -197,11 +190,11 @@ static int list_aborts(struct log *l, const struct lost_part *part, const struct
 /* Adds the doubtful transactions that their coordinators have ended to `commits`. Without the lock. */
 static int ask_coordinators(const struct lost_part *part, const struct lost_markers *doubtful,
                             struct lost_markers *commits) {
-    for (int i = 0; i < doubtful->count; i++) {
+    for (int i = 0; i < doubtful->n; i++) {
         const struct lost_marker *txn = &doubtful->at[i];
         enum txn_report report = part->coordinator->ask(part->coordinator->ctx, txn->producer_id, txn->epoch);
         if (report == TXN_NO_ANSWER) return OE_AGAIN;
-        if (report == TXN_ENDED) add_marker(commits, txn);
+        if (report == TXN_ENDED) vec_push(commits, *txn);
     }
     return 0;
 }
@@ -225,10 +218,9 @@ int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_m
     if (!err) err = ask_coordinators(part, &doubtful, found);
 
     /* Transactions that only span the hole must not take the place of a marker that was there. */
-    if (!err && found->count) err = replay_until(&replay, &v, UINT32_MAX);
-    while (!err && found->count + aborts.count > part->to - part->from)
-        err = replay_next_segment(&replay, l, &base);
-    for (int i = 0; i < aborts.count; i++) add_marker(found, &aborts.at[i]);
+    if (!err && found->n) err = replay_until(&replay, &v, UINT32_MAX);
+    while (!err && found->n + aborts.n > part->to - part->from) err = replay_next_segment(&replay, l, &base);
+    for (int i = 0; i < aborts.n; i++) vec_push(found, aborts.at[i]);
 
     free(aborts.at);
     free(doubtful.at);
@@ -240,7 +232,7 @@ int lost_markers_find(struct log *l, const struct lost_part *part, struct lost_m
 /* The offset of the producer's first abort marker; INT64_MAX: it has none. */
 static int64_t first_abort(const struct lost_markers *m, int64_t producer_id) {
     int64_t first = INT64_MAX;
-    for (const struct lost_marker *x = m->at; x < m->at + m->count; x++)
+    for (const struct lost_marker *x = m->at; x < m->at + m->n; x++)
         if (x->producer_id == producer_id && x->offset >= 0 && x->offset < first) first = x->offset;
     return first;
 }
@@ -249,7 +241,7 @@ static int64_t first_abort(const struct lost_markers *m, int64_t producer_id) {
 int lost_markers_due(const struct lost_markers *m, int64_t offset, int64_t *until) {
     int commit = -1;
     int64_t deadline = INT64_MAX;
-    for (int i = 0; i < m->count; i++) {
+    for (int i = 0; i < m->n; i++) {
         const struct lost_marker *x = &m->at[i];
         if (x->offset == offset) return i;
         if (x->offset > offset && x->offset < *until) *until = x->offset;

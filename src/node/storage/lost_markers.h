@@ -16,6 +16,7 @@
 #ifndef OTTLA_NODE_STORAGE_LOST_MARKERS_H
 #define OTTLA_NODE_STORAGE_LOST_MARKERS_H
 
+#include "base/vec.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/repair.h"
 
@@ -27,8 +28,7 @@ struct lost_marker {
     int16_t epoch;
 };
 struct lost_markers {
-    struct lost_marker *at; /* the caller frees it */
-    int count;
+    VEC_OF(struct lost_marker); /* the caller frees it */
 };
 
 /* Offsets that are about to be given up. */

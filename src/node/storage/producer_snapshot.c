@@ -189,13 +189,9 @@ static int parse(struct producers *p, const uint8_t *b, size_t n, int64_t now_ms
         }
         producers_put(p, e);
         if (e->txn_first_offset < 0) continue;
-        if (p->ongoing_count == p->ongoing_cap) {
-            p->ongoing_cap = p->ongoing_cap ? 2 * p->ongoing_cap : 2;
-            p->ongoing = xrealloc(p->ongoing, (size_t)p->ongoing_cap * sizeof *p->ongoing);
-        }
-        p->ongoing[p->ongoing_count++] = (struct txn){e->txn_first_offset, -1, e->id};
+        vec_push(&p->ongoing, (struct txn){e->txn_first_offset, -1, e->id});
     }
-    if (p->ongoing_count) qsort(p->ongoing, (size_t)p->ongoing_count, sizeof *p->ongoing, by_first_offset);
+    if (p->ongoing.n) qsort(p->ongoing.at, (size_t)p->ongoing.n, sizeof *p->ongoing.at, by_first_offset);
     return 0;
 }
 

@@ -21,52 +21,46 @@ enum { EXPIRE_SLICE = 4096 };
 
 /* ---- transactions, in arrays: there are few at a time ---- */
 
-static void txn_insert(struct txn **at, int32_t *count, int32_t *cap, const struct txn *t) {
-    if (*count == *cap) {
-        *cap = *cap ? 2 * *cap : 2;
-        *at = xrealloc(*at, (size_t)*cap * sizeof **at);
-    }
-    int32_t i = *count;
-    while (i && (*at)[i - 1].first_offset > t->first_offset) i--;
-    ASSERT(!i || (*at)[i - 1].first_offset < t->first_offset);
-    memmove(*at + i + 1, *at + i, (size_t)(*count - i) * sizeof **at);
-    (*at)[i] = *t;
-    ++*count;
+static void txn_insert(struct txns *list, struct txn t) {
+    int32_t i = list->n;
+    while (i && list->at[i - 1].first_offset > t.first_offset) i--;
+    ASSERT(!i || list->at[i - 1].first_offset < t.first_offset);
+    vec_insert(list, i, t);
 }
 
 static void txn_begin(struct producers *p, int64_t id, int64_t first_offset) {
-    txn_insert(&p->ongoing, &p->ongoing_count, &p->ongoing_cap, &(struct txn){first_offset, -1, id});
+    txn_insert(&p->ongoing, (struct txn){first_offset, -1, id});
 }
 
 /* The last stable offset once the producer's transaction has ended with the marker at last_offset. */
 static int64_t stable_after(const struct producers *p, int64_t id, int64_t last_offset) {
-    for (int32_t i = 0; i < p->ongoing_count; i++)
-        if (p->ongoing[i].producer_id != id) return p->ongoing[i].first_offset;
+    for (int32_t i = 0; i < p->ongoing.n; i++)
+        if (p->ongoing.at[i].producer_id != id) return p->ongoing.at[i].first_offset;
     return last_offset + 1;
 }
 
 static void txn_finish(struct producers *p, int64_t first_offset, int64_t last_offset) {
-    int32_t i = lower_bound(k, p->ongoing_count, p->ongoing[k].first_offset < first_offset);
-    ASSERT(i < p->ongoing_count && p->ongoing[i].first_offset == first_offset);
-    ASSERT(p->ongoing[i].last_offset < 0);
-    struct txn t = p->ongoing[i];
-    memmove(p->ongoing + i, p->ongoing + i + 1, (size_t)(--p->ongoing_count - i) * sizeof t);
+    int32_t i = lower_bound(k, p->ongoing.n, p->ongoing.at[k].first_offset < first_offset);
+    ASSERT(i < p->ongoing.n && p->ongoing.at[i].first_offset == first_offset);
+    ASSERT(p->ongoing.at[i].last_offset < 0);
+    struct txn t = p->ongoing.at[i];
+    vec_remove(&p->ongoing, i);
     t.last_offset = last_offset;
-    txn_insert(&p->done, &p->done_count, &p->done_cap, &t);
+    txn_insert(&p->done, t);
 }
 
 int64_t producers_first_unstable(const struct producers *p) {
-    int64_t a = p->ongoing_count ? p->ongoing[0].first_offset : INT64_MAX;
-    int64_t b = p->done_count ? p->done[0].first_offset : INT64_MAX;
+    int64_t a = p->ongoing.n ? p->ongoing.at[0].first_offset : INT64_MAX;
+    int64_t b = p->done.n ? p->done.at[0].first_offset : INT64_MAX;
     int64_t first = a < b ? a : b;
     return first == INT64_MAX ? -1 : first;
 }
 
 void producers_high_watermark(struct producers *p, int64_t offset) {
     int32_t kept = 0;
-    for (int32_t i = 0; i < p->done_count; i++)
-        if (p->done[i].last_offset >= offset) p->done[kept++] = p->done[i];
-    p->done_count = kept;
+    for (int32_t i = 0; i < p->done.n; i++)
+        if (p->done.at[i].last_offset >= offset) p->done.at[kept++] = p->done.at[i];
+    p->done.n = kept;
 }
 
 /* ---- entries ---- */
@@ -85,7 +79,7 @@ void producers_clear(struct producers *p, int64_t end_offset) {
     hashmap_free_with_values(&p->verifications);
     hashmap_init(&p->map, 0x70726f6475636572);
     hashmap_init(&p->verifications, 0x7665726966696564);
-    p->ongoing_count = p->done_count = 0;
+    p->ongoing.n = p->done.n = 0;
     p->end_offset = end_offset;
 }
 
@@ -93,8 +87,8 @@ void producers_free(struct producers *p) {
     producers_clear(p, 0);
     hashmap_free(&p->map);
     hashmap_free(&p->verifications);
-    free(p->ongoing);
-    free(p->done);
+    vec_free(&p->ongoing);
+    vec_free(&p->done);
     if (p->snapshots) free(p->snapshots - p->snapshots_gone);
     *p = (struct producers){.extra = -1};
 }

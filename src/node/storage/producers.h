@@ -16,6 +16,7 @@
 
 #include "base/hashmap.h"
 #include "base/io/file.h"
+#include "base/vec.h"
 #include "kafka/record/validate.h"
 
 enum { PRODUCER_BATCHES = 5 };
@@ -39,6 +40,9 @@ struct producer {
 struct txn {
     int64_t first_offset, last_offset, producer_id; /* last_offset: of the marker; −1 while it is open */
 };
+struct txns {
+    VEC_OF(struct txn);
+};
 /* A transaction's first batch is being verified with its coordinator (VerificationStateEntry). In memory
  * only. */
 struct verification {
@@ -57,9 +61,8 @@ struct producers {
     struct snapshot_writer *writer; /* NULL: no snapshot is being written */
     uint32_t savings;               /* number of the newest snapshot */
     uint64_t guards;                /* the last one given */
-    struct txn *ongoing, *done;     /* ascending by first_offset */
+    struct txns ongoing, done;      /* ascending by first_offset */
     int64_t *snapshots;
-    int32_t ongoing_count, ongoing_cap, done_count, done_cap;
     int snapshot_count, snapshot_cap, snapshots_gone; /* the last: places before the first, as of segments */
     int64_t end_offset;                               /* the state holds everything below */
     int64_t snapshot_at;                              /* the newest snapshot or where loading began */

@@ -65,9 +65,8 @@ struct recovery {
     bool in_order;      /* of struct verify_limits */
     int64_t epochs_end; /* the epochs that were read are right below this offset */
     bool rebuild_epochs;
-    bool was_incomplete;         /* row 17 */
-    struct damaged_range *saved; /* the damage that was known then */
-    int saved_count;
+    bool was_incomplete;       /* row 17 */
+    struct saved_damage saved; /* the damage that was known then */
 };
 
 /* The log is about to be deleted, so that its content is not needed; or the node stops, and its next start
@@ -102,8 +101,8 @@ struct reading {
 };
 
 static bool was_saved_as_damaged(const struct recovery *c, int64_t offset) {
-    for (int i = 0; i < c->saved_count; i++)
-        if (c->saved[i].from <= offset && offset < c->saved[i].to) return true;
+    for (int i = 0; i < c->saved.n; i++)
+        if (c->saved.at[i].from <= offset && offset < c->saved.at[i].to) return true;
     return false;
 }
 
@@ -486,7 +485,7 @@ static int read_epochs(struct recovery *c) {
     bool noted = l->noted || l->trust == TRUST_WRITES || (l->written && l->epochs_noted && !l->known);
     int err = epochs_read(&l->open->epochs, log_fs(l), dir, noted);
     c->epochs_end = l->written && l->epochs_noted ? c->written : l->recovery_point;
-    if (!l->open->epochs.count) c->epochs_end = 0; /* the files are gone, or there are no records */
+    if (!l->open->epochs.n) c->epochs_end = 0; /* the files are gone, or there are no records */
     if (err != OE_CORRUPT) return err;
 
     LOG_WARN("storage", "%s: leader-epoch-checkpoint is unreadable and is rebuilt", l->name);
@@ -611,10 +610,10 @@ int recover_log(struct log *l, int64_t now_ms) {
     c.written = l->written > l->recovery_point ? l->written : l->recovery_point;
     c.in_order = l->trust != TRUST_FLUSHED && !l->written;
     err = read_epochs(&c);
-    if (!err && c.was_incomplete) err = damage_load(l, &c.saved, &c.saved_count);
+    if (!err && c.was_incomplete) err = damage_load(l, &c.saved);
     if (!err) err = recover_segments(&c);
     if (!err) err = conclude_damage(&c);
-    free(c.saved);
+    vec_free(&c.saved);
     if (err) return err;
 
     log_set_high_watermark(l, l->high_watermark);

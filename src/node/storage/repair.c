@@ -23,6 +23,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/vec.h"
 #include "kafka/record/control.h"
 #include "kafka/record/hole.h"
 #include "node/storage/damage_internal.h"
@@ -53,8 +54,7 @@ struct repair {
     int64_t first, next;   /* offsets: of the first of them; after what is dealt with */
     int64_t max_timestamp; /* of them */
     bool has_records;      /* not only empty batches */
-    struct lost_range *lost;
-    int lost_count;
+    VEC(struct lost_range) lost;
     bool lacks_markers; /* those of a hole could not be found out: nothing may be written */
 };
 
@@ -186,7 +186,7 @@ static void add_empty_batch(struct repair *r, int64_t to) {
 /* Takes marker i from the list, and writes it at the next offset. */
 static void add_marker(struct repair *r, struct lost_markers *markers, int i) {
     struct lost_marker lost = markers->at[i];
-    markers->at[i] = markers->at[--markers->count];
+    vec_swap_remove(markers, i);
 
     uint8_t marker[MARKER_ROOM];
     struct batch_options options = BATCH_OPTIONS_NONE;
@@ -202,7 +202,7 @@ static void add_marker(struct repair *r, struct lost_markers *markers, int i) {
 static void fill_hole(struct repair *r, int64_t to, struct lost_markers *markers) {
     const struct epochs *epochs = &r->view.epochs;
     if (to - r->next > PIECE_OFFSETS) to = r->next + PIECE_OFFSETS;
-    for (int i = 0; i < epochs->count; i++)
+    for (int i = 0; i < epochs->n; i++)
         if (epochs->at[i].offset > r->next && epochs->at[i].offset < to) to = epochs->at[i].offset;
 
     int due = lost_markers_due(markers, r->next, &to);
@@ -226,15 +226,14 @@ void repair_give_up(struct repair *r, int64_t to, bool deleted, const struct txn
                     "%s: offsets %lld to %lld cannot be given up: their transactions cannot be read: %s",
                     r->log->name, (long long)from, (long long)to - 1, oerr_text(err));
     while (r->next < to && !repair_is_full(r)) fill_hole(r, to, &markers);
-    free(markers.at);
+    vec_free(&markers);
 
     if (deleted) return;
-    r->lost = xrealloc(r->lost, ((size_t)r->lost_count + 1) * sizeof *r->lost);
-    r->lost[r->lost_count++] = (struct lost_range){from, r->next};
+    vec_push(&r->lost, (struct lost_range){from, r->next});
 }
 
 bool repair_loses_uncommitted(const struct repair *r) {
-    return r->lost_count && r->lost[r->lost_count - 1].to > r->high_watermark;
+    return r->lost.n && r->lost.at[r->lost.n - 1].to > r->high_watermark;
 }
 
 /* ---- beginning and end ---- */
@@ -289,7 +288,7 @@ void repair_end(struct repair *r) {
     segment_view_close(&r->view);
     strbuf_free(&r->batches);
     free(r->own);
-    free(r->lost);
+    vec_free(&r->lost);
     free(r);
 }
 
@@ -511,8 +510,8 @@ static int sync_piece(const struct repair *r) {
 static int put_lost_aside(const struct repair *r, int64_t now_ms) {
     struct aside_bytes bytes = {r->view.file, r->range.position, r->range.size};
     int err = r->range.from == r->range.to ? aside_keep_stray(r->log, &bytes, r->range.from, now_ms) : 0;
-    for (int i = 0; i < r->lost_count && !err; i++) {
-        err = aside_keep_lost(r->log, &bytes, r->lost[i].from, r->lost[i].to, now_ms);
+    for (int i = 0; i < r->lost.n && !err; i++) {
+        err = aside_keep_lost(r->log, &bytes, r->lost.at[i].from, r->lost.at[i].to, now_ms);
         bytes.size = 0; /* nobody can tell which of them belong to which loss: the first file has all */
     }
     if (err)

@@ -252,7 +252,7 @@ static uint32_t hash_name(const struct log *l) {
  * log's end tells the rest. 0: not known. */
 static uint32_t pack_decided(const struct log *l) {
     const struct producers *p = &l->open->producers;
-    int64_t offset = p->ongoing_count ? p->ongoing[0].first_offset : l->end;
+    int64_t offset = p->ongoing.n ? p->ongoing.at[0].first_offset : l->end;
     if (offset < l->decided) offset = l->decided;
     if (offset > l->end) offset = l->end;
     return l->end - offset < DECIDED_REACH ? (uint32_t)offset << 1 | 1 : 0;

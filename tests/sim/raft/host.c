@@ -259,7 +259,7 @@ static void step(struct host *h, const struct raft_event *e) {
     /* The list belongs to the core until its next step, which only the last action may cause. */
     for (int pass = h->bug == BUG_ANSWER_FIRST ? 0 : 1; pass < 2; pass++)
         for (int32_t i = 0; i < n && !h->died; i++) {
-            const struct raft_action *a = &list->v[i];
+            const struct raft_action *a = &list->at[i];
             if (h->bug == BUG_ANSWER_FIRST && goes_out(a) != (pass == 0)) continue;
             if (h->hooks.dies && h->hooks.dies(h->hooks.ctx, h))
                 h->died = true;

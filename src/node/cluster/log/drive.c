@@ -5,6 +5,7 @@
  * Until a node that is the only voter has settled, nothing waits for the disk: kraft_settle writes
  * quorum-state and flushes the log once for all. That breaks the order of the core's actions, which is
  * allowed here: no other node has a vote, so none can have seen what a power cut takes (node.c). */
+#include "base/vec.h"
 #include "node/cluster/log/node_internal.h"
 
 #include "base/assert.h"
@@ -153,13 +154,12 @@ static int write_control(struct kraft *k, const struct raft_action *a) {
 struct following {
     struct raft_event event;
     bool more;
-    struct raft_change *changes; /* with their voters */
-    int32_t n;
+    VEC(struct raft_change) changes; /* with their voters */
 };
 
 static void free_following(struct following *f) {
-    for (int32_t i = 0; i < f->n; i++) free((struct voters *)(uintptr_t)f->changes[i].voters);
-    free(f->changes);
+    vec_each (change, &f->changes) free((struct voters *)(uintptr_t)change->voters);
+    vec_free(&f->changes);
 }
 
 static int see_control(void *ctx, int64_t offset, enum control_type type, const uint8_t *value, size_t len) {
@@ -167,8 +167,7 @@ static int see_control(void *ctx, int64_t offset, enum control_type type, const 
     struct raft_change c;
     int found = kraft_change_of(offset, type, value, len, &c);
     if (found <= 0) return found;
-    f->changes = xrealloc(f->changes, (size_t)(f->n + 1) * sizeof *f->changes);
-    f->changes[f->n++] = c;
+    vec_push(&f->changes, c);
     return 0;
 }
 
@@ -182,7 +181,7 @@ static int append(struct kraft *k, const struct raft_action *a, struct following
                           (long long)a->end, oerr_text(err));
     err = kraft_write_batches(k, a->bytes, used, APPEND_REPLICATION);
     f->event = (struct raft_event){
-        .kind = RAFT_ON_APPENDED, .end = k->end, .changes = f->changes, .changes_n = f->n};
+        .kind = RAFT_ON_APPENDED, .end = k->end, .changes = f->changes.at, .changes_n = f->changes.n};
     f->more = true;
     return err;
 }
@@ -209,10 +208,10 @@ static int truncate_log(struct kraft *k, int64_t to, struct following *f) {
 }
 
 static int install(struct kraft *k, struct raft_end id, struct following *f) {
-    f->changes = xcalloc(2, sizeof *f->changes);
-    f->event = (struct raft_event){.kind = RAFT_ON_INSTALLED, .id = id, .changes = f->changes};
-    int err = kraft_install(k, &f->event.id, f->changes, &f->n);
-    f->event.changes_n = f->n;
+    vec_reserve(&f->changes, 2);
+    f->event = (struct raft_event){.kind = RAFT_ON_INSTALLED, .id = id, .changes = f->changes.at};
+    int err = kraft_install(k, &f->event.id, f->changes.at, &f->changes.n);
+    f->event.changes_n = f->changes.n;
     f->more = true;
     return err;
 }
@@ -341,7 +340,7 @@ static void run(struct kraft *k, struct following *next) {
         struct following f = *next;
         const struct raft_actions *a = raft_step(k->raft, &f.event, &view, k->core_ms);
         *next = (struct following){0};
-        for (int32_t i = 0; i < a->n && !k->failed; i++) carry_out(k, &a->v[i], next);
+        for (int32_t i = 0; i < a->n && !k->failed; i++) carry_out(k, &a->at[i], next);
         free_following(&f);
         if (!k->failed && !next->more && !flush_waits(k)) flush(k, next);
     }

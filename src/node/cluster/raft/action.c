@@ -11,13 +11,8 @@
 enum { CONTROL_LIMIT = 1 << 20 };
 
 struct raft_action *raft_do(struct raft *r, enum raft_action_kind kind) {
-    struct raft_actions *a = &r->actions;
-    if (a->n == a->room) {
-        a->room = a->room ? a->room * 2 : 8;
-        a->v = xrealloc(a->v, (size_t)a->room * sizeof *a->v);
-    }
-    a->v[a->n] = (struct raft_action){.kind = kind};
-    return &a->v[a->n++];
+    vec_push(&r->actions, (struct raft_action){.kind = kind});
+    return &r->actions.at[r->actions.n - 1];
 }
 
 struct raft_response raft_response_of(const struct raft *r, enum raft_api api, int16_t error) {

@@ -219,7 +219,7 @@ void raft_free(struct raft *r) {
     arena_free(&r->arena);
     free((char *)r->o.listener);
     free(r->bootstrap);
-    free(r->actions.v);
+    vec_free(&r->actions);
     vec_free(&r->replicas);
     free(r->volatile_voters);
     vec_free(&r->waiters);

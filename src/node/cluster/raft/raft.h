@@ -24,6 +24,7 @@
 #ifndef OTTLA_NODE_CLUSTER_RAFT_RAFT_H
 #define OTTLA_NODE_CLUSTER_RAFT_RAFT_H
 
+#include "base/vec.h"
 #include "node/cluster/raft/history.h"
 #include "node/cluster/raft/message.h"
 
@@ -158,8 +159,7 @@ struct raft_action {
 };
 
 struct raft_actions {
-    struct raft_action *v;
-    int32_t n, room;
+    VEC_OF(struct raft_action);
 };
 
 /* ---- the core ---- */

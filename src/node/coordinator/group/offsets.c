@@ -26,7 +26,7 @@ static void free_topic(struct topic_offsets *t) {
 }
 
 static void free_open(struct open_partition *p) {
-    free(p->producers);
+    vec_free(&p->producers);
     free(p);
 }
 
@@ -147,10 +147,9 @@ static bool open_add(struct offsets *o, struct kstr topic, int32_t partition, in
         hashmap_put(&o->open, p->key, p->key_len, p);
     }
     ASSERT(p->key_len == open_key_size(topic));
-    for (int32_t i = 0; i < p->producers_n; i++)
-        if (p->producers[i] == producer_id) return false;
-    p->producers = xrealloc(p->producers, ((size_t)p->producers_n + 1) * sizeof *p->producers);
-    p->producers[p->producers_n++] = producer_id;
+    vec_each (id, &p->producers)
+        if (*id == producer_id) return false;
+    vec_push(&p->producers, producer_id);
     ASSERT(p->partition == partition && kstr_equal(open_partition_topic(p), topic));
     return true;
 }
@@ -158,10 +157,10 @@ static bool open_add(struct offsets *o, struct kstr topic, int32_t partition, in
 void offsets_close(struct offsets *o, struct kstr topic, int32_t partition, int64_t producer_id) {
     struct open_partition *p = find_open(o, topic, partition);
     int32_t i = 0;
-    while (p && i < p->producers_n && p->producers[i] != producer_id) i++;
-    ASSERT(p && i < p->producers_n); /* invariant 2 */
-    p->producers[i] = p->producers[--p->producers_n];
-    if (p->producers_n) return;
+    while (p && i < p->producers.n && p->producers.at[i] != producer_id) i++;
+    ASSERT(p && i < p->producers.n); /* invariant 2 */
+    vec_swap_remove(&p->producers, i);
+    if (p->producers.n) return;
     void *was = hashmap_del(&o->open, p->key, p->key_len);
     ASSERT(was == p);
     free_open(p);
@@ -243,7 +242,7 @@ void pending_offsets_drop(struct pending_offsets *p, struct kstr group, struct o
     struct open_partition *open = find_open(o, topic, partition);
     if (!open) return;
     struct pending_entry *key = entry_create(group, topic, partition);
-    for (int32_t i = 0; i < open->producers_n; i++) drop_entry(p, open->producers[i], key);
+    for (int32_t i = 0; i < open->producers.n; i++) drop_entry(p, open->producers.at[i], key);
     free_entry(key);
     void *was = hashmap_del(&o->open, open->key, open->key_len);
     ASSERT(was == open); /* or the partition is unstable forever */
@@ -262,10 +261,10 @@ void pending_offsets_end(struct pending_offsets *p, int64_t producer_id,
 
 static void check_open(const struct open_partition *o, const struct pending_offsets *p, struct kstr group) {
     struct pending_entry *key = entry_create(group, open_partition_topic(o), o->partition);
-    ASSERT(o->producers_n > 0); /* or the offset is unstable forever */
-    for (int32_t i = 0; i < o->producers_n; i++) {
+    ASSERT(o->producers.n > 0); /* or the offset is unstable forever */
+    for (int32_t i = 0; i < o->producers.n; i++) {
         const struct producer_offsets *of =
-            hashmap_get(&p->producers, &o->producers[i], sizeof o->producers[i]);
+            hashmap_get(&p->producers, &o->producers.at[i], sizeof o->producers.at[i]);
         ASSERT(of && hashmap_get(&of->entries, key->key, key->key_len));
     }
     free_entry(key);
@@ -282,7 +281,7 @@ int64_t offsets_check(const struct offsets *o, const struct pending_offsets *p, 
     }
     hashmap_each (const struct open_partition, unstable, &o->open) {
         check_open(unstable, p, group);
-        *open += unstable->producers_n;
+        *open += unstable->producers.n;
     }
     return n;
 }

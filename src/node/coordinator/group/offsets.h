@@ -13,6 +13,7 @@
 #include "base/hashmap.h"
 #include "base/kstr.h"
 #include "base/uuid.h"
+#include "base/vec.h"
 
 struct committed {
     int64_t offset, commit_ms, expire_ms; /* expire_ms -1: the broker's retention applies */
@@ -44,8 +45,7 @@ struct offsets {
 /* Producers with a pending offset for a partition. */
 struct open_partition {
     int32_t partition;
-    int32_t producers_n;
-    int64_t *producers;
+    VEC(int64_t) producers;
     uint32_t key_len;
     uint8_t key[]; /* partition, topic */
 };

@@ -20,7 +20,7 @@ struct change {
 };
 
 void share_write_free(struct share_write *w) {
-    state_batches_free(&w->batches);
+    vec_free(&w->batches);
     *w = (struct share_write){0};
 }
 
@@ -34,12 +34,12 @@ static void start_write(struct share_partition *p, struct share_write *w, bool w
 static void note(struct share_write *w, const struct delivery *d) {
     struct state_batch x = {.state = (int8_t)d->state, .delivery_count = d->count};
     delivery_range(d, &x.first, &x.last);
-    struct state_batch *before = w->batches.n ? &w->batches.v[w->batches.n - 1] : NULL;
+    struct state_batch *before = w->batches.n ? &w->batches.at[w->batches.n - 1] : NULL;
     if (before && before->last + 1 == x.first && before->state == x.state &&
         before->delivery_count == x.delivery_count)
         before->last = x.last;
     else
-        state_batches_add(&w->batches, x);
+        vec_push(&w->batches, x);
 }
 
 static void count_complete(struct share_partition *p, const struct delivery *d) {
@@ -83,7 +83,7 @@ static void end_range(struct share_partition *p, const struct state_batch *x, ui
 }
 
 static void end_all(struct share_partition *p, const struct share_write *w, bool ok) {
-    for (size_t i = 0; i < w->batches.n; i++) end_range(p, &w->batches.v[i], w->id, ok);
+    for (int i = 0; i < w->batches.n; i++) end_range(p, &w->batches.at[i], w->id, ok);
 }
 
 bool share_partition_written(struct share_partition *p, const struct share_write *w, bool ok) {
@@ -228,7 +228,7 @@ void share_partition_release(struct share_partition *p, struct kstr member, cons
         count_complete(p, d);
     }
     if (m) share_member_put(p, m);
-    if (w->batches.n) qsort(w->batches.v, w->batches.n, sizeof *w->batches.v, by_first);
+    if (w->batches.n) qsort(w->batches.at, w->batches.n, sizeof *w->batches.at, by_first);
     finish_write(p, w);
 }
 
@@ -258,6 +258,6 @@ void share_partition_expire(struct share_partition *p, const struct share_limits
         else
             expire_one(p, d, l, w);
     }
-    if (w->batches.n) qsort(w->batches.v, w->batches.n, sizeof *w->batches.v, by_first);
+    if (w->batches.n) qsort(w->batches.at, w->batches.n, sizeof *w->batches.at, by_first);
     finish_write(p, w);
 }

@@ -31,11 +31,7 @@ struct acquisition {
 
 static void add(struct share_acquired_list *l, int64_t first, int64_t last, int count) {
     ASSERT(first <= last);
-    if (l->n == l->cap) {
-        l->cap = l->cap ? 2 * l->cap : 8;
-        l->v = xrealloc(l->v, l->cap * sizeof *l->v);
-    }
-    l->v[l->n++] = (struct share_acquired){.first = first, .last = last, .delivery_count = (int16_t)count};
+    vec_push(l, (struct share_acquired){.first = first, .last = last, .delivery_count = (int16_t)count});
 }
 
 static void move_gap(struct share_partition *p, int64_t offset) {
@@ -124,8 +120,8 @@ static bool goes_alone(const struct share_limits *l, int count) {
     return l->delivery_count_limit > 2 && count == l->delivery_count_limit;
 }
 
-static void extend(struct share_acquired_list *out, size_t from, int64_t offset, int count) {
-    struct share_acquired *x = out->n > from ? &out->v[out->n - 1] : NULL;
+static void extend(struct share_acquired_list *out, int from, int64_t offset, int count) {
+    struct share_acquired *x = out->n > from ? &out->at[out->n - 1] : NULL;
     if (x && x->last + 1 == offset && x->delivery_count == count)
         x->last = offset;
     else
@@ -136,7 +132,7 @@ static void extend(struct share_acquired_list *out, size_t from, int64_t offset,
 static int32_t acquire_offsets(struct acquisition *a, struct in_flight_batch *b) {
     int32_t n = 0, left = a->room - a->acquired;
     int64_t throttled = -1;
-    size_t from = a->out->n;
+    int from = a->out->n;
     for (int64_t at = in_flight_available(b, a->first); at >= 0 && at <= a->last;
          at = in_flight_available(b, at + 1)) {
         struct delivery *d = in_flight_at(b, at);
@@ -214,11 +210,11 @@ static int by_offset(const void *x, const void *y) {
 }
 
 /* Cuts what `out` lists from the list, from `from` on; both are in order. */
-static void cut(struct share_acquired_list *l, size_t from, const struct share_acquired_list *out) {
+static void cut(struct share_acquired_list *l, int from, const struct share_acquired_list *out) {
     struct share_acquired_list kept = {0};
-    const struct share_acquired *gone = out->v, *end = out->v + out->n;
-    for (size_t i = from; i < l->n; i++) {
-        struct share_acquired x = l->v[i];
+    const struct share_acquired *gone = out->at, *end = out->at + out->n;
+    for (int i = from; i < l->n; i++) {
+        struct share_acquired x = l->at[i];
         while (x.first <= x.last && gone < end && gone->first <= x.last) {
             if (x.first < gone->first) add(&kept, x.first, gone->first - 1, x.delivery_count);
             if (x.first <= gone->last) x.first = gone->last + 1;
@@ -227,8 +223,8 @@ static void cut(struct share_acquired_list *l, size_t from, const struct share_a
         if (x.first <= x.last) add(&kept, x.first, x.last, x.delivery_count);
     }
     l->n = from;
-    for (size_t i = 0; i < kept.n; i++) add(l, kept.v[i].first, kept.v[i].last, kept.v[i].delivery_count);
-    free(kept.v);
+    for (int i = 0; i < kept.n; i++) add(l, kept.at[i].first, kept.at[i].last, kept.at[i].delivery_count);
+    free(kept.at);
 }
 
 /* The aborted, by first offset; those of [ended, begun) are open where we are. */
@@ -249,7 +245,7 @@ static bool is_aborted(struct aborting *t, const struct share_source *b) {
     return found && !b->abort_marker && b->transactional;
 }
 
-static void leave_out_aborted(struct acquisition *a, size_t from) {
+static void leave_out_aborted(struct acquisition *a, int from) {
     const struct share_fetch *f = a->f;
     struct aborting t = {.sorted = xcalloc(f->aborted_n, sizeof *t.sorted), .n = f->aborted_n};
     struct share_acquired_list out = {0};
@@ -262,11 +258,11 @@ static void leave_out_aborted(struct acquisition *a, size_t from) {
         add(&out, b->base, b->last, 0);
     }
     cut(a->out, from, &out);
-    free(out.v);
+    free(out.at);
     free(t.sorted);
     a->acquired = 0;
-    for (size_t i = from; i < a->out->n; i++)
-        a->acquired += (int32_t)(a->out->v[i].last - a->out->v[i].first + 1);
+    for (int i = from; i < a->out->n; i++)
+        a->acquired += (int32_t)(a->out->at[i].last - a->out->at[i].first + 1);
 }
 
 /* ---- all of it ---- */
@@ -320,7 +316,7 @@ int64_t share_partition_acquire(struct share_partition *p, const struct share_fe
                                 const struct share_limits *l, int64_t now_ms,
                                 struct share_acquired_list *out) {
     struct acquisition a = {.p = p, .f = f, .l = l, .out = out, .until = now_ms + l->lock_duration_ms};
-    size_t from = out->n;
+    int from = out->n;
     ASSERT(p->loaded);
     if (f->max_records <= 0 || !f->batches_n || f->batches[f->batches_n - 1].last < p->start) return 0;
     a.first = f->batches[0].base;
@@ -329,10 +325,10 @@ int64_t share_partition_acquire(struct share_partition *p, const struct share_fe
     a.member->refs++; /* while we use it */
     acquire_all(&a);
     if (out->n > from) {
-        move_gap(p, out->v[out->n - 1].last + 1);
+        move_gap(p, out->at[out->n - 1].last + 1);
         if (f->aborted_n) leave_out_aborted(&a, from);
     }
     share_member_put(p, a.member);
-    for (size_t i = from + 1; i < out->n; i++) ASSERT(out->v[i - 1].last < out->v[i].first); /* none twice */
+    for (int i = from + 1; i < out->n; i++) ASSERT(out->at[i - 1].last < out->at[i].first); /* none twice */
     return a.acquired;
 }

@@ -23,6 +23,7 @@
 #include <stdint.h>
 
 #include "base/kstr.h"
+#include "base/vec.h"
 #include "node/coordinator/share/state_batch.h"
 
 struct share_partition;
@@ -65,9 +66,8 @@ struct share_acquired {
     int16_t delivery_count;
 };
 
-struct share_acquired_list { /* owner frees v */
-    struct share_acquired *v;
-    size_t n, cap;
+struct share_acquired_list {
+    VEC_OF(struct share_acquired);
 };
 
 enum share_acknowledge_type { SHARE_GAP = 0, SHARE_ACCEPT, SHARE_RELEASE, SHARE_REJECT, SHARE_RENEW };

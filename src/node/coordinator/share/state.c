@@ -86,7 +86,7 @@ struct share_state *share_state_create(const struct share_state_config *config,
 
 static void entry_free(struct share_state *s, struct entry *e) {
     if (heap_has(&e->snapshot)) heap_remove(&s->snapshots, &e->snapshot);
-    state_batches_free(&e->known.batches);
+    vec_free(&e->known.batches);
     free(e);
 }
 
@@ -94,7 +94,7 @@ void share_state_free(struct share_state *s) {
     hashmap_each (struct entry, entry, &s->entries) entry_free(s, entry);
     hashmap_free(&s->entries);
     heap_free(&s->snapshots);
-    state_batches_free(&s->merged);
+    vec_free(&s->merged);
     arena_free(&s->scratch);
     vec_free(&s->records);
     free(s);
@@ -187,8 +187,8 @@ static void replay_snapshot(struct share_state *s, struct entry *e, const struct
     k->batches.n = 0;
     for (int32_t i = 0; i < v->state_batches_n; i++) {
         const struct share_snapshot_value_state_batch *b = &v->state_batches[i];
-        state_batches_add(&k->batches, (struct state_batch){b->first_offset, b->last_offset,
-                                                            b->delivery_count, b->delivery_state});
+        vec_push(&k->batches,
+                 (struct state_batch){b->first_offset, b->last_offset, b->delivery_count, b->delivery_state});
     }
     if (e->updates >= s->config->snapshot_updates) e->updates = 0;
     move_snapshot(s, e, offset);
@@ -200,17 +200,17 @@ static void replay_update(struct share_state *s, struct entry *e, const struct s
     raise_to(&e->top_leader_epoch, v->leader_epoch);
     for (int32_t i = 0; i < v->state_batches_n; i++) {
         const struct share_update_value_state_batch *b = &v->state_batches[i];
-        state_batches_add(&more, (struct state_batch){b->first_offset, b->last_offset, b->delivery_count,
-                                                      b->delivery_state});
+        vec_push(&more,
+                 (struct state_batch){b->first_offset, b->last_offset, b->delivery_count, b->delivery_state});
     }
     if (v->start_offset != START_UNKNOWN) k->start_offset = v->start_offset;
     if (v->leader_epoch != -1) k->leader_epoch = v->leader_epoch;
     k->delivery_complete = v->delivery_complete_count;
-    state_batches_combine(old.v, old.n, more.v, more.n, k->start_offset, &s->merged);
+    state_batches_combine(old.at, old.n, more.at, more.n, k->start_offset, &s->merged);
     k->batches = s->merged;
     s->merged = old; /* its memory for the next time */
     e->updates++;
-    state_batches_free(&more);
+    vec_free(&more);
 }
 
 static int replay_value(struct share_state *s, int16_t type, const struct share_snapshot_key *k,
@@ -323,10 +323,10 @@ static bool write_snapshot(struct share_state *s, struct kstr group, const struc
     };
     v.state_batches = arena_calloc(&s->scratch, k->batches.n + 1, sizeof *v.state_batches);
     if (!v.state_batches) return false;
-    for (size_t i = 0; i < k->batches.n; i++)
-        v.state_batches[i] =
-            (struct share_snapshot_value_state_batch){k->batches.v[i].first, k->batches.v[i].last,
-                                                      k->batches.v[i].state, k->batches.v[i].delivery_count};
+    for (int i = 0; i < k->batches.n; i++)
+        v.state_batches[i] = (struct share_snapshot_value_state_batch){
+            k->batches.at[i].first, k->batches.at[i].last, k->batches.at[i].state,
+            k->batches.at[i].delivery_count};
     struct writer w;
     if (!begin_message(s, &r->value, &w, 0, share_snapshot_value_size(&v, 0))) return false;
     share_snapshot_value_encode(&v, &w, 0);
@@ -345,10 +345,10 @@ static bool write_update(struct share_state *s, const struct entry *e, const str
     };
     v.state_batches = arena_calloc(&s->scratch, k->batches.n + 1, sizeof *v.state_batches);
     if (!v.state_batches) return false;
-    for (size_t i = 0; i < k->batches.n; i++)
+    for (int i = 0; i < k->batches.n; i++)
         v.state_batches[i] =
-            (struct share_update_value_state_batch){k->batches.v[i].first, k->batches.v[i].last,
-                                                    k->batches.v[i].state, k->batches.v[i].delivery_count};
+            (struct share_update_value_state_batch){k->batches.at[i].first, k->batches.at[i].last,
+                                                    k->batches.at[i].state, k->batches.at[i].delivery_count};
     struct writer w;
     if (!begin_message(s, &r->value, &w, 0, share_update_value_size(&v, 0))) return false;
     share_update_value_encode(&v, &w, 0);
@@ -370,14 +370,14 @@ static bool write_change(struct share_state *s, const struct entry *e, const str
         k.snapshot_epoch++;
         k.created_ms = k.written_ms = now.wall;
         if (k.start_offset == START_UNKNOWN) k.start_offset = had->start_offset;
-        state_batches_combine(had->batches.v, had->batches.n, in->batches, in->batches_n, k.start_offset,
+        state_batches_combine(had->batches.at, had->batches.n, in->batches, in->batches_n, k.start_offset,
                               &k.batches);
         ok = write_snapshot(s, e->group, &e->topic, e->partition, &k);
     } else {
         state_batches_combine(NULL, 0, in->batches, in->batches_n, k.start_offset, &k.batches);
         ok = write_update(s, e, &k);
     }
-    state_batches_free(&k.batches);
+    vec_free(&k.batches);
     return ok;
 }
 
@@ -448,7 +448,7 @@ static bool read_state(struct share_state *s, const struct share_state_request *
     out->start_offset = k->start_offset;
     out->batches_n = k->batches.n;
     if (k->batches.n) {
-        out->batches = arena_memdup(arena, k->batches.v, k->batches.n * sizeof *k->batches.v);
+        out->batches = arena_memdup(arena, k->batches.at, k->batches.n * sizeof *k->batches.at);
         if (!out->batches) return false;
     }
     if (in->leader_epoch == -1 || e->top_leader_epoch == in->leader_epoch) return true;

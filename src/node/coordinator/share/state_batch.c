@@ -14,28 +14,6 @@
 #include "base/assert.h"
 #include "base/mem.h"
 
-void state_batches_add_all(struct state_batches *b, const struct state_batch *x, size_t n) {
-    if (b->n + n > b->cap) {
-        b->cap = b->cap * 2 > b->n + n ? b->cap * 2 : b->n + n;
-        b->v = xrealloc(b->v, b->cap * sizeof *b->v);
-    }
-    if (n) memcpy(b->v + b->n, x, n * sizeof *x);
-    b->n += n;
-}
-
-void state_batches_add(struct state_batches *b, struct state_batch x) {
-    if (b->n == b->cap) {
-        b->cap = b->cap ? b->cap * 2 : 4;
-        b->v = xrealloc(b->v, b->cap * sizeof *b->v);
-    }
-    b->v[b->n++] = x;
-}
-
-void state_batches_free(struct state_batches *b) {
-    free(b->v);
-    *b = (struct state_batches){0};
-}
-
 /* What they say, without where. */
 static int compare_say(const struct state_batch *a, const struct state_batch *b) {
     if (a->delivery_count != b->delivery_count) return a->delivery_count < b->delivery_count ? -1 : 1;
@@ -66,32 +44,32 @@ static void push(struct sweep *s, int64_t first, int64_t last, const struct stat
     x.first = first;
     x.last = last;
     ASSERT(first <= last);
-    state_batches_add(h, x);
-    for (size_t i = h->n - 1; i > 0 && compare(&h->v[i], &h->v[(i - 1) / 2]) < 0; i = (i - 1) / 2) {
-        struct state_batch t = h->v[i];
-        h->v[i] = h->v[(i - 1) / 2];
-        h->v[(i - 1) / 2] = t;
+    vec_push(h, x);
+    for (size_t i = h->n - 1; i > 0 && compare(&h->at[i], &h->at[(i - 1) / 2]) < 0; i = (i - 1) / 2) {
+        struct state_batch t = h->at[i];
+        h->at[i] = h->at[(i - 1) / 2];
+        h->at[(i - 1) / 2] = t;
     }
 }
 
 static struct state_batch pop_piece(struct state_batches *h) {
-    struct state_batch top = h->v[0];
-    h->v[0] = h->v[--h->n];
+    struct state_batch top = h->at[0];
+    h->at[0] = h->at[--h->n];
     for (size_t i = 0;;) {
         size_t least = i, left = 2 * i + 1;
-        for (size_t c = left; c < left + 2 && c < h->n; c++)
-            if (compare(&h->v[c], &h->v[least]) < 0) least = c;
+        for (size_t c = left; c < left + 2 && c < (size_t)h->n; c++)
+            if (compare(&h->at[c], &h->at[least]) < 0) least = c;
         if (least == i) return top;
-        struct state_batch t = h->v[i];
-        h->v[i] = h->v[least];
-        h->v[least] = t;
+        struct state_batch t = h->at[i];
+        h->at[i] = h->at[least];
+        h->at[least] = t;
         i = least;
     }
 }
 
 /* The smallest of all; *from: where it is (2: among the pieces). NULL: nothing is left. */
 static const struct state_batch *peek(const struct sweep *s, int *from) {
-    const struct state_batch *least = s->pieces.n ? s->pieces.v : NULL;
+    const struct state_batch *least = s->pieces.n ? s->pieces.at : NULL;
     *from = 2;
     for (int i = 0; i < 2; i++) {
         const struct state_batch *x = s->in[i].at;
@@ -128,7 +106,7 @@ static void run(struct sweep *s, struct state_batches *out) {
         struct state_batch a = pop(s, from);
         const struct state_batch *next = peek(s, &from);
         if (!next || !meet(&a, next)) {
-            state_batches_add(out, a);
+            vec_push(out, a);
             continue;
         }
         struct state_batch b = pop(s, from);
@@ -161,6 +139,6 @@ void state_batches_combine(const struct state_batch *known, size_t known_n, cons
                              prepare(room + known_n, more, more_n, start_offset)}};
     out->n = 0;
     run(&s, out);
-    state_batches_free(&s.pieces);
+    vec_free(&s.pieces);
     free(room);
 }

@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/vec.h"
+
 enum record_state { /* values: of the wire and the log */
                     RECORD_AVAILABLE = 0,
                     RECORD_ACQUIRED = 1,
@@ -29,16 +31,9 @@ static inline bool state_batch_valid(const struct state_batch *b) {
     return b->first <= b->last && b->last < INT64_MAX;
 }
 
-/* A list that grows; owner frees v. */
 struct state_batches {
-    struct state_batch *v;
-    size_t n, cap;
+    VEC_OF(struct state_batch);
 };
-
-void state_batches_add(struct state_batches *b, struct state_batch x);
-/* n more at once. */
-void state_batches_add_all(struct state_batches *b, const struct state_batch *x, size_t n);
-void state_batches_free(struct state_batches *b);
 
 /* Puts into `out` (emptied first, not one of the inputs) what is known after `more` (in any order) is added
  * to `known`: pruned below start_offset (−1: nothing is), sorted, not overlapping. Where two cover the same

@@ -34,19 +34,19 @@ static int16_t verify(const struct txn_shard *s, const struct txn_add *in, struc
     int16_t error = check(e, in);
     if (error) return error;
     const struct txn_partitions *asked = in->partitions;
-    out->missing.topics = arena_calloc(a, (size_t)asked->n, sizeof *out->missing.topics);
-    for (int32_t i = 0; out->missing.topics && i < asked->n; i++) {
-        const struct txn_topic *t = &asked->topics[i];
-        struct txn_topic *m = &out->missing.topics[out->missing.n];
+    out->missing.at = arena_calloc(a, (size_t)asked->n, sizeof *out->missing.at);
+    for (int32_t i = 0; out->missing.at && i < asked->n; i++) {
+        const struct txn_topic *t = &asked->at[i];
+        struct txn_topic *m = &out->missing.at[out->missing.n];
         *m = (struct txn_topic){.name = t->name};
-        m->partitions = arena_calloc(a, (size_t)t->n, sizeof *m->partitions);
-        if (!m->partitions) return KERR_UNKNOWN_SERVER_ERROR;
-        for (int32_t k = 0; k < t->n; k++)
-            if (!txn_partitions_has(&e->now.partitions, t->name, t->partitions[k]))
-                m->partitions[m->n++] = t->partitions[k];
-        out->missing.n += m->n > 0;
+        m->partitions.at = arena_calloc(a, (size_t)t->partitions.n, sizeof(int32_t));
+        if (!m->partitions.at) return KERR_UNKNOWN_SERVER_ERROR;
+        for (int32_t k = 0; k < t->partitions.n; k++)
+            if (!txn_partitions_has(&e->now.partitions, t->name, t->partitions.at[k]))
+                m->partitions.at[m->partitions.n++] = t->partitions.at[k];
+        out->missing.n += m->partitions.n > 0;
     }
-    return out->missing.topics ? KERR_NONE : KERR_UNKNOWN_SERVER_ERROR;
+    return out->missing.at ? KERR_NONE : KERR_UNKNOWN_SERVER_ERROR;
 }
 
 void txn_step_add(struct txn_shard *s, const struct txn_event *e, struct shard_now now,

@@ -133,8 +133,8 @@ void txn_prepare_add(struct txn_entry *e, const struct txn_partitions *add, int1
     v->client_version = client_version;
     v->partitions = txn_partitions_copy(&e->now.partitions);
     for (int32_t i = 0; i < add->n; i++)
-        for (int32_t k = 0; k < add->topics[i].n; k++)
-            txn_partitions_add(&v->partitions, add->topics[i].name, add->topics[i].partitions[k]);
+        for (int32_t k = 0; k < add->at[i].partitions.n; k++)
+            txn_partitions_add(&v->partitions, add->at[i].name, add->at[i].partitions.at[k]);
     txn_entry_check(e);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/hashmap.h"
+#include "base/vec.h"
 #include "node/coordinator/txn/entry.h"
 #include "node/coordinator/txn/shard.h"
 
@@ -19,9 +20,8 @@ struct txn_shard {
     struct hashmap ids;   /* id → entry */
     struct arena scratch; /* records and `after` of a step; reset by the next */
     struct txn_queue timed_out, done, expired;
-    int64_t next_abort, next_expiry; /* monotonic; INT64_MAX before it is loaded */
-    struct shard_record *records;    /* of the step */
-    int32_t records_cap;
+    int64_t next_abort, next_expiry;  /* monotonic; INT64_MAX before it is loaded */
+    VEC(struct shard_record) records; /* of the step */
 };
 
 enum txn_after_kind { TXN_AFTER_PLAIN, TXN_AFTER_END, TXN_AFTER_FENCE, TXN_AFTER_COMPLETE, TXN_AFTER_DEAD };

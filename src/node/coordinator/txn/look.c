@@ -71,12 +71,13 @@ static bool fill_topics(const struct txn_partitions *p, struct arena *a,
     out->topics = arena_calloc(a, (size_t)p->n, sizeof *out->topics);
     if (!out->topics) return false;
     for (int32_t i = 0; i < p->n; i++) {
-        const struct txn_topic *from = &p->topics[i];
+        const struct txn_topic *from = &p->at[i];
         struct describe_transactions_response_topic_data *t = &out->topics[i];
         t->topic = (struct kstr){arena_strndup(a, from->name.s, (size_t)from->name.len), from->name.len};
-        t->partitions = arena_memdup(a, from->partitions, (size_t)from->n * sizeof *t->partitions);
+        t->partitions =
+            arena_memdup(a, from->partitions.at, (size_t)from->partitions.n * sizeof *t->partitions);
         if (!t->topic.s || !t->partitions) return false;
-        t->partitions_n = from->n;
+        t->partitions_n = from->partitions.n;
         out->topics_n++;
     }
     return true;

@@ -7,24 +7,21 @@
 #include <stdint.h>
 
 #include "base/kstr.h"
+#include "base/vec.h"
 
 struct txn_topic {
     struct kstr name; /* owned */
-    int32_t *partitions;
-    int32_t n, cap;
+    VEC(int32_t) partitions;
 };
 
 struct txn_partitions {
-    struct txn_topic *topics;
-    int32_t n, cap;
+    VEC_OF(struct txn_topic);
 };
 
 void txn_partitions_free(struct txn_partitions *s); /* leaves an empty set */
 struct txn_partitions txn_partitions_copy(const struct txn_partitions *s);
 void txn_partitions_add(struct txn_partitions *s, struct kstr topic, int32_t partition);
-void txn_partitions_remove(struct txn_partitions *s, struct kstr topic, int32_t partition);
 bool txn_partitions_has(const struct txn_partitions *s, struct kstr topic, int32_t partition);
-bool txn_partitions_equal(const struct txn_partitions *a, const struct txn_partitions *b);
 /* Is all of b in a? */
 bool txn_partitions_include(const struct txn_partitions *a, const struct txn_partitions *b);
 static inline bool txn_partitions_empty(const struct txn_partitions *s) { return s->n == 0; }

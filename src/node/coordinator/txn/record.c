@@ -49,9 +49,9 @@ struct kbytes txn_record_value(struct arena *a, const struct txn_values *v, int1
         if (!out.transaction_partitions) return KBYTES_NULL;
     }
     for (int32_t i = 0; i < v->partitions.n; i++) {
-        const struct txn_topic *t = &v->partitions.topics[i];
+        const struct txn_topic *t = &v->partitions.at[i];
         out.transaction_partitions[i] = (struct transaction_log_value_partitions_schema){
-            .topic = t->name, .partition_ids = t->partitions, .partition_ids_n = t->n};
+            .topic = t->name, .partition_ids = t->partitions.at, .partition_ids_n = t->partitions.n};
     }
     size_t size = 2 + transaction_log_value_size(&out, written);
     struct writer w;

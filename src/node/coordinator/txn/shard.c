@@ -39,7 +39,7 @@ void txn_shard_free(struct txn_shard *s) {
     hashmap_each (struct txn_entry, entry, &s->ids) txn_entry_free(entry);
     hashmap_free(&s->ids);
     arena_free(&s->scratch);
-    free(s->records);
+    vec_free(&s->records);
     free(s);
 }
 
@@ -144,12 +144,11 @@ void txn_shard_settled(struct txn_shard *s, struct shard_now now) {
 
 static bool add_record(struct txn_shard *s, struct kbytes key, struct kbytes value, struct shard_result *r) {
     if (!key.p) return false;
-    if (r->records_n == s->records_cap) {
-        s->records_cap = s->records_cap ? 2 * s->records_cap : 4;
-        s->records = xrealloc(s->records, (size_t)s->records_cap * sizeof *s->records);
-    }
-    s->records[r->records_n++] = (struct shard_record){key, value};
-    r->records = s->records;
+
+    s->records.n = r->records_n; /* a step's first record replaces those of the step before */
+    vec_push(&s->records, (struct shard_record){key, value});
+    r->records = s->records.at;
+    r->records_n = s->records.n;
     return true;
 }
 

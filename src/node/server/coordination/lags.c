@@ -40,8 +40,8 @@ struct awaited {
 struct question {
     struct peer_call call;
     struct measure_lags_request in;
-    size_t *places; /* of each position, in group_lags.v */
-    size_t room;
+    VEC(struct measure_lags_request_position) positions;
+    VEC(int) places;                           /* of each position, in group_lags.at */
     struct measure_lags_response_lag *answers; /* NULL: there are none */
     struct awaited *awaited;
 };
@@ -120,8 +120,8 @@ static void set(struct lag *lag, const struct measure_lags_response_lag *found) 
 
 /* ---- partitions that are elsewhere ---- */
 
-static void ask_later(struct gathering *g, const struct topic *t, size_t place) {
-    const struct lag *lag = &g->lags->v[place];
+static void ask_later(struct gathering *g, const struct topic *t, int place) {
+    const struct lag *lag = &g->lags->at[place];
     const struct partition *p = topic_partition(t, lag->partition);
     if (!p || p->leader == NO_LEADER || p->leader == g->node->id) return;
     int32_t i = 0;
@@ -130,14 +130,10 @@ static void ask_later(struct gathering *g, const struct topic *t, size_t place) 
         vec_push(&g->questions, (struct question){.call.broker = p->leader, .awaited = &g->awaited});
 
     struct question *q = &g->questions.at[i];
-    if ((size_t)q->in.positions_n == q->room) {
-        q->room = q->room ? q->room * 2 : 64;
-        q->in.positions = xrealloc(q->in.positions, q->room * sizeof *q->in.positions);
-        q->places = xrealloc(q->places, q->room * sizeof *q->places);
-    }
-    q->places[q->in.positions_n] = place;
-    q->in.positions[q->in.positions_n++] = (struct measure_lags_request_position){
-        .topic_id = t->id, .partition_index = lag->partition, .offset = lag->committed};
+    vec_push(&q->places, place);
+    vec_push(&q->positions, (struct measure_lags_request_position){.topic_id = t->id,
+                                                                   .partition_index = lag->partition,
+                                                                   .offset = lag->committed});
 }
 
 static void on_answer(struct peer_call *c, int err, const void *response) { /* coordinator's thread */
@@ -162,13 +158,15 @@ static void take_answers(struct gathering *g, const struct question *q) {
             lag_times_get(g->o.times, &at->topic_id, at->partition_index, found->next_offset,
                           &found->timestamp);
         g->lags->incomplete |= found->records < 0;
-        set(&g->lags->v[q->places[i]], found);
+        set(&g->lags->at[q->places.at[i]], found);
     }
 }
 
 static void ask_leaders(struct gathering *g) {
     g->awaited.left = g->questions.n;
     vec_each (q, &g->questions) {
+        q->in.positions = q->positions.at;
+        q->in.positions_n = q->positions.n;
         q->call = (struct peer_call){.broker = q->call.broker,
                                      .key = API_MEASURE_LAGS,
                                      .request = &q->in,
@@ -181,8 +179,8 @@ static void ask_leaders(struct gathering *g) {
         if (q->answers) take_answers(g, q);
         g->lags->incomplete |= !q->answers;
         free(q->answers);
-        free(q->places);
-        free(q->in.positions);
+        vec_free(&q->places);
+        vec_free(&q->positions);
     }
     vec_free(&g->questions);
 }
@@ -208,11 +206,7 @@ static void add(struct gathering *g, const struct topic *t, int32_t partition, i
     struct group_lags *l = g->lags;
     struct measure_lags_response_lag found;
     if (committed < 0) return;
-    if (l->n == l->room) {
-        l->room = l->room ? l->room * 2 : 64;
-        l->v = xrealloc(l->v, l->room * sizeof *l->v);
-    }
-    l->v[l->n++] = (struct lag){.partition = partition, .committed = committed, .records = -1, .seconds = -1};
+    vec_push(l, (struct lag){.partition = partition, .committed = committed, .records = -1, .seconds = -1});
     if (!t) return;
     struct replica *p = replicas_get(g->node->partitions->replicas, t->name, (size_t)t->name_len, partition);
     if (!p) {
@@ -223,7 +217,7 @@ static void add(struct gathering *g, const struct topic *t, int32_t partition, i
         l->incomplete = true;
         l->locked++;
     }
-    set(&l->v[l->n - 1], &found);
+    set(&l->at[l->n - 1], &found);
     replica_unref(p);
 }
 
@@ -242,12 +236,8 @@ static void add_group(struct gathering *g, const struct offset_fetch_response_of
         for (int32_t i = 0; i < of->topics[k].partitions_n; i++)
             add(g, t, of->topics[k].partitions[i].partition_index,
                 of->topics[k].partitions[i].committed_offset);
-        if (l->topics_n == l->topics_room) {
-            l->topics_room = l->topics_room ? l->topics_room * 2 : 64;
-            l->topics = xrealloc(l->topics, l->topics_room * sizeof *l->topics);
-        }
-        l->topics[l->topics_n++] =
-            (struct lag_topic){group, t ? (struct kstr){t->name, t->name_len} : keep(l, name), l->n};
+        vec_push(&l->topics,
+                 (struct lag_topic){group, t ? (struct kstr){t->name, t->name_len} : keep(l, name), l->n});
     }
 }
 
@@ -323,9 +313,9 @@ struct group_lags *group_lags_gather(struct node *n, const struct lags_options *
     return l;
 }
 
-size_t group_lags_next_group(const struct group_lags *l, size_t t) {
-    const char *group = l->topics[t].group.s;
-    while (t < l->topics_n && l->topics[t].group.s == group) t++;
+int group_lags_next_group(const struct group_lags *l, int t) {
+    const char *group = l->topics.at[t].group.s;
+    while (t < l->topics.n && l->topics.at[t].group.s == group) t++;
     return t;
 }
 
@@ -333,7 +323,7 @@ void group_lags_free(struct group_lags *l) {
     if (!l) return;
     arena_free(&l->arena);
     free(l->progress);
-    free(l->v);
-    free(l->topics);
+    vec_free(l);
+    vec_free(&l->topics);
     free(l);
 }

@@ -12,6 +12,7 @@
 #include "api/list_groups.h"
 #include "api/measure_lags.h"
 #include "base/arena.h"
+#include "base/vec.h"
 
 struct image;
 struct lag_times;
@@ -29,7 +30,7 @@ struct lag {
 /* The lags of one group in one topic. Those of a group are neighbours. */
 struct lag_topic {
     struct kstr group, topic;
-    size_t end; /* after its last one in `v`; it begins where the one before ends */
+    int end; /* after its last one in `at`; it begins where the one before ends */
 };
 
 struct group_lags {
@@ -38,9 +39,8 @@ struct group_lags {
     int32_t groups_n;
     /* Of each group: its members, and when its offsets moved. NULL: not known, or not asked for. */
     struct describe_causes_response_progress **progress;
-    struct lag *v;
-    struct lag_topic *topics;
-    size_t n, room, topics_n, topics_room;
+    VEC_OF(struct lag);
+    VEC(struct lag_topic) topics;
     bool incomplete; /* groups are being loaded, a disk hangs, or a leader has not answered */
     int64_t locked;  /* lags that are not known because their log stayed locked */
 };
@@ -57,7 +57,7 @@ struct group_lags *group_lags_gather(struct node *n, const struct lags_options *
 void group_lags_free(struct group_lags *l); /* NULL: nothing */
 
 /* The place in `topics` after the last topic of the group that has the one at `t`. */
-size_t group_lags_next_group(const struct group_lags *l, size_t t);
+int group_lags_next_group(const struct group_lags *l, int t);
 
 /* What a reader at `offset` has yet to read in a replica of this node; values that are not known are −1.
  * times may be NULL. False: the log stayed locked for *patience_ms, which is then lowered, so that a disk

@@ -433,7 +433,7 @@ void markers_send(struct markers *m, const struct txn_markers *what) {
     const struct txn_partitions *p = what->partitions;
     size_t text = (size_t)what->id.len;
     if (m->stopped) return; /* the next coordinator sends them */
-    for (int32_t i = 0; i < p->n; i++) text += (size_t)p->topics[i].name.len;
+    for (int32_t i = 0; i < p->n; i++) text += (size_t)p->at[i].name.len;
     struct marker_job *j = xcalloc(1, sizeof *j + text);
     char *at = j->text;
     j->all = m;
@@ -451,10 +451,10 @@ void markers_send(struct markers *m, const struct txn_markers *what) {
         .done = on_done,
     };
     for (int32_t i = 0; i < p->n; i++) {
-        struct kstr name = copy(&at, p->topics[i].name);
-        for (int32_t k = 0; k < p->topics[i].n; k++)
+        struct kstr name = copy(&at, p->at[i].name);
+        for (int32_t k = 0; k < p->at[i].partitions.n; k++)
             j->write.slots[j->write.n++] =
-                (struct marker_slot){.topic = name, .partition = p->topics[i].partitions[k]};
+                (struct marker_slot){.topic = name, .partition = p->at[i].partitions.at[k]};
     }
     j->next = m->jobs;
     j->link = &m->jobs;

@@ -25,8 +25,9 @@ static bool fill(const struct txn_add *in, ASKED *t, struct arena *a) {
                  .verify_only = in->verify_only,
                  .topics = arena_calloc(a, (size_t)p->n, sizeof *t->topics)};
     for (; t->topics && t->topics_n < p->n; t->topics_n++) {
-        const struct txn_topic *from = &p->topics[t->topics_n];
-        t->topics[t->topics_n] = (ASKED_TOPIC){from->name, from->partitions, from->n}; /* borrowed */
+        const struct txn_topic *from = &p->at[t->topics_n];
+        t->topics[t->topics_n] =
+            (ASKED_TOPIC){from->name, from->partitions.at, from->partitions.n}; /* borrowed */
     }
     return t->topics;
 }
@@ -48,19 +49,19 @@ static const void *build(struct gather_list *waiting, struct gather_list *taken,
 /* Partitions that are not in the transaction are named; any other error is that of all. */
 static bool take_topic(const TOLD_TOPIC *t, struct txn_added *out, struct arena *a) {
     size_t n = (size_t)t->results_by_partition_n;
-    struct txn_topic *m = &out->missing.topics[out->missing.n];
+    struct txn_topic *m = &out->missing.at[out->missing.n];
     char *name = arena_strndup(a, t->name.s, (size_t)t->name.len);
-    *m = (struct txn_topic){.name = {name, t->name.len},
-                            .partitions = arena_calloc(a, n, sizeof *m->partitions)};
-    if (!name || !m->partitions) return false;
+    *m =
+        (struct txn_topic){.name = {name, t->name.len}, .partitions.at = arena_calloc(a, n, sizeof(int32_t))};
+    if (!name || !m->partitions.at) return false;
     for (size_t i = 0; i < n; i++) {
         int16_t error = t->results_by_partition[i].partition_error_code;
         if (error == KERR_TRANSACTION_ABORTABLE)
-            m->partitions[m->n++] = t->results_by_partition[i].partition_index;
+            m->partitions.at[m->partitions.n++] = t->results_by_partition[i].partition_index;
         else if (error && (!out->error || out->error == KERR_OPERATION_NOT_ATTEMPTED))
             out->error = error; /* that of the partition for whose sake the others were not attempted */
     }
-    out->missing.n += m->n > 0;
+    out->missing.n += m->partitions.n > 0;
     return true;
 }
 
@@ -73,8 +74,8 @@ static struct txn_added *response(const struct coord_asked *x, int16_t error) {
 static struct txn_added *take(const struct coord_asked *x, const TOLD *r) {
     struct txn_added *out = response(x, KERR_NONE);
     if (!out) return NULL;
-    out->missing.topics = arena_calloc(x->op->arena, (size_t)r->topic_results_n, sizeof *out->missing.topics);
-    bool ok = out->missing.topics;
+    out->missing.at = arena_calloc(x->op->arena, (size_t)r->topic_results_n, sizeof *out->missing.at);
+    bool ok = out->missing.at;
     for (int32_t i = 0; ok && i < r->topic_results_n; i++)
         ok = take_topic(&r->topic_results[i], out, x->op->arena);
     return ok ? out : NULL;

@@ -93,9 +93,9 @@ static struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result 
     struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result *all =
         request_array(r, (size_t)*n + 1, sizeof *all);
     for (int32_t i = 0; all && i < *n; i++) {
-        struct kstr name = once ? p->topics[i].name : t->topics[i].name;
-        const int32_t *partitions = once ? p->topics[i].partitions : t->topics[i].partitions;
-        int32_t count = once ? p->topics[i].n : t->topics[i].partitions_n;
+        struct kstr name = once ? p->at[i].name : t->topics[i].name;
+        const int32_t *partitions = once ? p->at[i].partitions.at : t->topics[i].partitions;
+        int32_t count = once ? p->at[i].partitions.n : t->topics[i].partitions_n;
         char *copy = arena_strndup(&r->arena, name.s, (size_t)name.len);
         all[i].results_by_partition =
             request_array(r, (size_t)count + 1, sizeof *all[i].results_by_partition);

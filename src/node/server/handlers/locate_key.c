@@ -60,12 +60,12 @@ static int16_t search(struct locating *x, struct replica *p, const struct locate
     if (code) return code;
     int err = key_index_search(p->log, &s);
     if (!err) key_indexer_want(x->request->node->partitions->key_indexer, p);
-    if (!err && !(o->ranges = request_array(x->request, (size_t)s.ranges_n, sizeof *o->ranges)))
+    if (!err && !(o->ranges = request_array(x->request, (size_t)s.ranges.n, sizeof *o->ranges)))
         err = OE_AGAIN;
-    for (const struct key_range *r = s.ranges; !err && o->ranges_n < s.ranges_n; r++)
+    for (const struct key_range *r = s.ranges.at; !err && o->ranges_n < s.ranges.n; r++)
         o->ranges[o->ranges_n++] = (struct locate_key_response_range){
             .from_offset = r->from, .to_offset = r->to, .bytes = r->bytes, .indexed = r->indexed};
-    free(s.ranges);
+    vec_free(&s.ranges);
     if (err) return err == OE_AGAIN ? KERR_NOT_LEADER_OR_FOLLOWER : kerr_of_storage(err);
     o->from_offset = s.from;
     o->to_offset = s.to;

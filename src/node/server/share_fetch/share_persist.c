@@ -304,7 +304,7 @@ void shared_write(struct shared_partition *p, struct share_write *w, void (*done
     j->in.state_epoch = j->write.state_epoch;
     j->in.start_offset = j->write.start_offset;
     j->in.delivery_complete = j->write.delivery_complete;
-    j->in.batches = j->write.batches.v;
+    j->in.batches = j->write.batches.at;
     j->in.batches_n = j->write.batches.n;
     if (p->writes) {
         p->last_write->after = j;

@@ -103,11 +103,11 @@ static bool fill_acquired(struct request *r, const struct share_part *p,
                           struct share_fetch_response_partition_data *o) {
     o->acquired_records = request_array(r, p->acquired.n, sizeof *o->acquired_records);
     if (!o->acquired_records) return false;
-    for (size_t i = 0; i < p->acquired.n; i++)
+    for (int i = 0; i < p->acquired.n; i++)
         o->acquired_records[o->acquired_records_n++] = (struct share_fetch_response_acquired_records){
-            .first_offset = p->acquired.v[i].first,
-            .last_offset = p->acquired.v[i].last,
-            .delivery_count = p->acquired.v[i].delivery_count,
+            .first_offset = p->acquired.at[i].first,
+            .last_offset = p->acquired.at[i].last,
+            .delivery_count = p->acquired.at[i].delivery_count,
         };
     return true;
 }

@@ -222,7 +222,7 @@ static void acquire(struct share_take *t, struct share_part *p, int32_t max, uin
     }
     p->has_records = p->acquired.n > 0;
     if (p->has_records)
-        share_batches_cut(&b, &p->slice, p->acquired.v[0].first, p->acquired.v[p->acquired.n - 1].last,
+        share_batches_cut(&b, &p->slice, p->acquired.at[0].first, p->acquired.at[p->acquired.n - 1].last,
                           &p->from, &p->len);
 }
 
@@ -260,7 +260,7 @@ void share_take_end(struct share_take *t) {
     share_take_drop(t);
     for (int32_t i = 0; i < t->parts_n; i++) {
         struct share_part *p = &t->parts[i];
-        free(p->acquired.v);
+        free(p->acquired.at);
         p->acquired = (struct share_acquired_list){0};
         if (p->shared) shared_unref(p->shared);
         p->shared = NULL;

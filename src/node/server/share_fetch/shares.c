@@ -146,8 +146,8 @@ static void end_locks(struct shared_partition *p) {
     if (p->state == SHARED_ACTIVE) {
         p->limits = settings.limits;
         share_partition_expire(p->core, &p->limits, shares_now(), &w);
-        for (size_t i = 0; i < w.batches.n; i++)
-            p->locks_ended += w.batches.v[i].last - w.batches.v[i].first + 1;
+        for (int i = 0; i < w.batches.n; i++)
+            p->locks_ended += w.batches.at[i].last - w.batches.at[i].first + 1;
         shared_write(p, &w, NULL, NULL);
         shared_wake(p);
     }

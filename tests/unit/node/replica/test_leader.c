@@ -615,7 +615,7 @@ static void recovered_it_follows_at_once(void **state) {
     p->later = topic_ref((struct topic *)(uintptr_t)image_topic_by_id(w->image, &topic_id));
     replicas_recovered(rs, p);
     assert_int_equal(p->leader_epoch, 0);
-    assert_int_equal(rs->fetchers->made, 1);
+    assert_int_equal(rs->fetchers->fetchers.n, 1);
 }
 
 /* A disk that hangs keeps the threads that write to it: no partition on another one has the same, also when

@@ -44,7 +44,7 @@ static void begin(struct shared_partition *p, struct shares *s, struct replica *
     mutex_init(&p->lock);
     for (int i = 0; i < WRITES; i++) {
         struct share_write w = {0};
-        state_batches_add(&w.batches, (struct state_batch){i, i, 1, RECORD_ACKNOWLEDGED});
+        vec_push(&w.batches, (struct state_batch){i, i, 1, RECORD_ACKNOWLEDGED});
         shared_lock(p);
         shared_write(p, &w, on_end, NULL);
         shared_unlock(p);

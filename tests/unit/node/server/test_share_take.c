@@ -77,7 +77,7 @@ static void beyond_the_logs_end_it_waits(void **state) {
     share_take_look(&t.take);
     assert_true(share_take_is_enough(&t.take));
     share_take_acquire(&t.take);
-    assert_int_equal(t.part.acquired.v[0].first, 3);
+    assert_int_equal(t.part.acquired.at[0].first, 3);
 }
 
 /* Another member acquires the records first, and then the log's start moves past the next ones. */
@@ -90,7 +90,7 @@ static void a_second_look_follows_the_logs_start(void **state) {
     start_at(0);
     share_take_look(&t.take);
     assert_int_equal(share_partition_acquire(t.shared.core, &other, &t.settings.limits, 0, &taken), 1);
-    free(taken.v);
+    free(taken.at);
     log_lock(t.shared.replica->log);
     assert_int_equal(log_delete_records(t.shared.replica->log, 4), 0);
     log_unlock(t.shared.replica->log);

@@ -125,13 +125,13 @@ static struct found search(struct env *e, const void *key, size_t key_len, int64
         .key = key, .key_len = key_len, .newest_first = offset % 2, .segments = 1000, .to = INT64_MAX};
     struct found f = {0};
     assert_int_equal(key_index_search(e->l, &s), 0);
-    for (int i = 0; i < s.ranges_n; i++) {
-        assert_true(!i || s.ranges[i - 1].to <= s.ranges[i].from);
-        f.has |= s.ranges[i].from <= offset && offset < s.ranges[i].to;
-        f.bytes += s.ranges[i].bytes;
-        f.unknown += s.ranges[i].indexed ? 0 : s.ranges[i].bytes;
+    for (int i = 0; i < s.ranges.n; i++) {
+        assert_true(!i || s.ranges.at[i - 1].to <= s.ranges.at[i].from);
+        f.has |= s.ranges.at[i].from <= offset && offset < s.ranges.at[i].to;
+        f.bytes += s.ranges.at[i].bytes;
+        f.unknown += s.ranges.at[i].indexed ? 0 : s.ranges.at[i].bytes;
     }
-    free(s.ranges);
+    vec_free(&s.ranges);
     return f;
 }
 
@@ -306,12 +306,12 @@ static void a_long_search_goes_on_where_it_ended(void **state) {
     struct key_search s = {.key = "a", .key_len = 1, .newest_first = true, .segments = 2, .to = 3400};
     assert_int_equal(key_index_search(e->l, &s), 0);
     assert_int_equal(s.from, e->l->open->segments[2].base);
-    assert_true(s.ranges[0].from == s.from && s.ranges[s.ranges_n - 1].to == 3400 && s.to == 3400);
-    free(s.ranges);
+    assert_true(s.ranges.at[0].from == s.from && s.ranges.at[s.ranges.n - 1].to == 3400 && s.to == 3400);
+    vec_free(&s.ranges);
     s = (struct key_search){.key = "a", .key_len = 1, .segments = 1, .from = 5, .to = 3400};
     assert_int_equal(key_index_search(e->l, &s), 0);
-    assert_true(s.from == 5 && s.to == e->l->open->segments[1].base && s.ranges[0].from == 5);
-    free(s.ranges);
+    assert_true(s.from == 5 && s.to == e->l->open->segments[1].base && s.ranges.at[0].from == 5);
+    vec_free(&s.ranges);
 }
 
 /* ---- the log changes ---- */

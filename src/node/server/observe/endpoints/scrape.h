@@ -73,7 +73,7 @@ struct scrape {
     struct replica **replicas;
     size_t replicas_n;
     struct group_lags *lags; /* of scrape_groups */
-    size_t lag_topic;        /* likewise */
+    int lag_topic;           /* likewise */
     struct quorum_rates quorum_rates;
     double nets_idle, coordinators_idle;
     int patience_ms; /* for the lock of a log */

@@ -47,15 +47,15 @@ static bool may_be_marker(struct scrape *s, struct kstr topic, const struct lag 
 }
 
 /* The offsets of the topic at place `t` of the lags. */
-static void add_committed(struct scrape *s, size_t t, const progress *g, const struct group_facts *facts,
+static void add_committed(struct scrape *s, int t, const progress *g, const struct group_facts *facts,
                           struct lag_verdict *v) {
     const struct group_lags *l = s->lags;
-    topic_progress *of = bsearch(&(topic_progress){.name = l->topics[t].topic}, g->topics,
+    topic_progress *of = bsearch(&(topic_progress){.name = l->topics.at[t].topic}, g->topics,
                                  (size_t)g->topics_n, sizeof *of, by_name);
     if (!of || !of->partitions_n) return;
     qsort(of->partitions, (size_t)of->partitions_n, sizeof *of->partitions, by_number);
-    for (const struct lag *lag = l->v + (t ? l->topics[t - 1].end : 0); lag != l->v + l->topics[t].end;
-         lag++) {
+    for (const struct lag *lag = l->at + (t ? l->topics.at[t - 1].end : 0);
+         lag != l->at + l->topics.at[t].end; lag++) {
         const partition_progress *at =
             bsearch(&(partition_progress){.partition = lag->partition}, of->partitions,
                     (size_t)of->partitions_n, sizeof *at, by_number);
@@ -88,8 +88,8 @@ static void add_subscribed(struct scrape *s, struct kstr topic, const struct gro
 /* s->lag_topic is at the group's first topic, if it has any, and is moved past its last. */
 static void add_cause(struct scrape *s, struct kstr name, progress *g) {
     const struct group_lags *l = s->lags;
-    size_t first = s->lag_topic;
-    if (first < l->topics_n && kstr_equal(l->topics[first].group, name))
+    int first = s->lag_topic;
+    if (first < l->topics.n && kstr_equal(l->topics.at[first].group, name))
         s->lag_topic = group_lags_next_group(l, first);
     if (!g) return;
     const struct group_facts facts = {.members = g->members,
@@ -100,7 +100,7 @@ static void add_cause(struct scrape *s, struct kstr name, progress *g) {
                                       .patience_ms = g->patience_ms};
     struct lag_verdict v = lag_verdict_begin(&facts);
     qsort(g->topics, (size_t)g->topics_n, sizeof *g->topics, by_name);
-    for (size_t t = first; t < s->lag_topic; t++) add_committed(s, t, g, &facts, &v);
+    for (int t = first; t < s->lag_topic; t++) add_committed(s, t, g, &facts, &v);
     for (int32_t i = 0; !facts.has_offsets && i < g->topics_n; i++)
         add_subscribed(s, g->topics[i].name, &facts, &v);
     const struct metric_label labels[] = {{"group", name}, {"cause", kstr_of(lag_cause_names[v.cause])}, {0}};

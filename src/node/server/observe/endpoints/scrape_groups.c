@@ -88,16 +88,14 @@ static int64_t whole_of(const struct lag *lag, const struct lag_family *f) {
     return f->what == COMMITTED ? lag->committed : lag->records;
 }
 
-static size_t first_of(const struct group_lags *l, size_t topic) {
-    return topic ? l->topics[topic - 1].end : 0;
-}
+static int first_of(const struct group_lags *l, int topic) { return topic ? l->topics.at[topic - 1].end : 0; }
 
 static bool add_partition(struct scrape *s, const struct lag_family *f) {
     const struct group_lags *l = s->lags;
-    if (s->at == l->n) return false;
-    while (s->at >= l->topics[s->lag_topic].end) s->lag_topic++;
-    const struct lag *lag = &l->v[s->at++];
-    const struct lag_topic *of = &l->topics[s->lag_topic];
+    if (s->at == (size_t)l->n) return false;
+    while (s->at >= (size_t)l->topics.at[s->lag_topic].end) s->lag_topic++;
+    const struct lag *lag = &l->at[s->at++];
+    const struct lag_topic *of = &l->topics.at[s->lag_topic];
     add_sample(s, f, of->group, of->topic, lag->partition, whole_of(lag, f), lag->seconds);
     return true;
 }
@@ -105,26 +103,27 @@ static bool add_partition(struct scrape *s, const struct lag_family *f) {
 /* Of a topic with a partition whose lag is not known, the sum is left out: it would be too small. */
 static bool add_sum(struct scrape *s, const struct lag_family *f) {
     const struct group_lags *l = s->lags;
-    if (s->at == l->topics_n) return false;
-    size_t at = first_of(l, s->at);
-    const struct lag_topic *of = &l->topics[s->at++];
+    if (s->at == (size_t)l->topics.n) return false;
+    int at = first_of(l, (int)s->at);
+    const struct lag_topic *of = &l->topics.at[s->at++];
     int64_t sum = at < of->end ? 0 : -1;
     for (; at < of->end && sum >= 0; at++)
-        if (whole_of(&l->v[at], f) < 0 || __builtin_add_overflow(sum, whole_of(&l->v[at], f), &sum)) sum = -1;
+        if (whole_of(&l->at[at], f) < 0 || __builtin_add_overflow(sum, whole_of(&l->at[at], f), &sum))
+            sum = -1;
     add_sample(s, f, of->group, of->topic, -1, sum, -1);
     return true;
 }
 
 static bool add_most(struct scrape *s, const struct lag_family *f) {
     const struct group_lags *l = s->lags;
-    if (s->at == l->topics_n) return false;
-    struct kstr group = l->topics[s->at].group;
-    size_t at = first_of(l, s->at);
+    if (s->at == (size_t)l->topics.n) return false;
+    struct kstr group = l->topics.at[s->at].group;
+    int at = first_of(l, (int)s->at);
     int64_t records = -1;
     double seconds = -1;
     for (s->at = group_lags_next_group(l, s->at); at < first_of(l, s->at); at++) {
-        if (l->v[at].records > records) records = l->v[at].records;
-        if (l->v[at].seconds > seconds) seconds = l->v[at].seconds;
+        if (l->at[at].records > records) records = l->at[at].records;
+        if (l->at[at].seconds > seconds) seconds = l->at[at].seconds;
     }
     add_sample(s, f, group, KSTR_NULL, -1, records, seconds);
     return true;

@@ -177,21 +177,21 @@ static void take_counters(struct sampler *s, struct row *row) {
 
 /* Adds the group whose topics begin at *t, which is moved on. False: one of its lags is not known, and it
  * is left out, because the sum would be too small. */
-static bool add_group(struct sampler *s, const struct group_lags *l, size_t *t, struct hashmap *counts,
+static bool add_group(struct sampler *s, const struct group_lags *l, int *t, struct hashmap *counts,
                       int64_t passed_ns, struct row *row) {
-    struct kstr name = l->topics[*t].group;
-    size_t at = *t ? l->topics[*t - 1].end : 0;
+    struct kstr name = l->topics.at[*t].group;
+    int at = *t ? l->topics.at[*t - 1].end : 0;
     *t = group_lags_next_group(l, *t);
     struct counted c = {.key = rings_group_key(s->keys, name)};
     uint64_t committed = 0; /* clients choose these numbers, and may make the sum wrap */
     double records = 0, seconds = -1;
     bool is_timed = true;
-    for (; at < l->topics[*t - 1].end; at++) {
-        if (l->v[at].records < 0) return false;
-        committed += (uint64_t)l->v[at].committed;
-        records += (double)l->v[at].records;
-        is_timed &= l->v[at].seconds >= 0;
-        if (l->v[at].seconds > seconds) seconds = l->v[at].seconds;
+    for (; at < l->topics.at[*t - 1].end; at++) {
+        if (l->at[at].records < 0) return false;
+        committed += (uint64_t)l->at[at].committed;
+        records += (double)l->at[at].records;
+        is_timed &= l->at[at].seconds >= 0;
+        if (l->at[at].seconds > seconds) seconds = l->at[at].seconds;
         c.counts[1]++;
     }
     if (!c.counts[1]) return true;
@@ -235,7 +235,7 @@ static void look_at_groups(struct job *j) {
     row->figures[FIGURE_LAG_RECORDS] = row->figures[FIGURE_LAG_SECONDS] = 0;
     hashmap_init(&counts, s->node->seed);
     bool whole = !l->incomplete && all_groups_have_a_coordinator(s, image);
-    for (size_t t = 0; t < l->topics_n;) whole &= add_group(s, l, &t, &counts, now - s->groups_at_ns, row);
+    for (int t = 0; t < l->topics.n;) whole &= add_group(s, l, &t, &counts, now - s->groups_at_ns, row);
     if (!whole) row->figures[FIGURE_LAG_RECORDS] = row->figures[FIGURE_LAG_SECONDS] = NAN;
     row_trim(row, ROW_GROUPS, ROW_ENTRIES);
     hashmap_free_with_values(&s->groups);

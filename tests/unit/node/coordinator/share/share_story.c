@@ -22,7 +22,7 @@ static void forget_writes(struct share_story *s) {
 void tell_end(struct share_story *s) {
     forget_writes(s);
     share_partition_destroy(s->p);
-    state_batches_free(&s->stored);
+    vec_free(&s->stored);
 }
 
 void tell_append(struct share_story *s, int64_t offsets) {
@@ -58,10 +58,11 @@ const char *tell_fetch(struct share_story *s, const char *member, int32_t max_re
     share_partition_acquire(s->p, &f, &s->limits, s->now, &got);
     share_partition_check(s->p);
     size_t len = 0;
-    for (size_t i = 0; i < got.n; i++)
-        len += (size_t)snprintf(s->text + len, sizeof s->text - len, "%s%lld-%lld:%d", i ? " " : "",
-                                (long long)got.v[i].first, (long long)got.v[i].last, got.v[i].delivery_count);
-    free(got.v);
+    for (int i = 0; i < got.n; i++)
+        len +=
+            (size_t)snprintf(s->text + len, sizeof s->text - len, "%s%lld-%lld:%d", i ? " " : "",
+                             (long long)got.at[i].first, (long long)got.at[i].last, got.at[i].delivery_count);
+    free(got.at);
     return s->text;
 }
 
@@ -135,8 +136,8 @@ void tell_written(struct share_story *s, bool ok) {
     memmove(s->writes, s->writes + 1, (size_t)--s->writes_n * sizeof w);
     if (ok) {
         struct state_batches out = {0};
-        state_batches_combine(s->stored.v, s->stored.n, w.batches.v, w.batches.n, w.start_offset, &out);
-        state_batches_free(&s->stored);
+        state_batches_combine(s->stored.at, s->stored.n, w.batches.at, w.batches.n, w.start_offset, &out);
+        vec_free(&s->stored);
         s->stored = out;
         s->stored_start = w.start_offset;
     }
@@ -153,7 +154,7 @@ void tell_restart(struct share_story *s) {
     forget_writes(s);
     share_partition_destroy(s->p);
     s->p = share_partition_create();
-    assert_int_equal(share_partition_load(s->p, s->stored_start, 0, s->stored.v, s->stored.n), 0);
+    assert_int_equal(share_partition_load(s->p, s->stored_start, 0, s->stored.at, s->stored.n), 0);
     share_partition_check(s->p);
 }
 
@@ -191,9 +192,9 @@ const char *tell_show(struct share_story *s) {
 
 const char *tell_stored(struct share_story *s) {
     size_t len = (size_t)snprintf(s->text, sizeof s->text, "%lld:", (long long)s->stored_start);
-    for (size_t i = 0; i < s->stored.n; i++)
+    for (int i = 0; i < s->stored.n; i++)
         len += (size_t)snprintf(s->text + len, sizeof s->text - len, " %lld-%lld:%c%d",
-                                (long long)s->stored.v[i].first, (long long)s->stored.v[i].last,
-                                ".A+?-"[s->stored.v[i].state], s -> stored.v[i].delivery_count);
+                                (long long)s->stored.at[i].first, (long long)s->stored.at[i].last,
+                                ".A+?-"[s->stored.at[i].state], s -> stored.at[i].delivery_count);
     return s->text;
 }

@@ -92,9 +92,9 @@ static void end_write(struct play *p) {
     if (!p->s.writes_n) return;
     bool ok = below(p, 5) > 0;
     const struct share_write *w = &p->s.writes[0];
-    for (size_t i = 0; ok && i < w->batches.n; i++)
-        for (int64_t at = w->batches.v[i].first; at <= w->batches.v[i].last; at++)
-            if (record_state_final(w->batches.v[i].state)) p->done[at] = true;
+    for (int i = 0; ok && i < w->batches.n; i++)
+        for (int64_t at = w->batches.at[i].first; at <= w->batches.at[i].last; at++)
+            if (record_state_final(w->batches.at[i].state)) p->done[at] = true;
     tell_written(&p->s, ok);
 }
 

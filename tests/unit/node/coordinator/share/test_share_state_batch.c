@@ -21,8 +21,7 @@ static struct state_batches parse(const char *text) {
         long long first, last;
         char state, count;
         assert_int_equal(sscanf(text, " %lld-%lld:%c%c%n", &first, &last, &state, &count, &n), 4);
-        state_batches_add(&b,
-                          (struct state_batch){first, last, (int16_t)(count - '0'), (int8_t)(state - '0')});
+        vec_push(&b, (struct state_batch){first, last, (int16_t)(count - '0'), (int8_t)(state - '0')});
     }
     return b;
 }
@@ -30,15 +29,15 @@ static struct state_batches parse(const char *text) {
 static void check(const char *known, const char *more, int64_t start, const char *expected) {
     struct state_batches a = parse(known), b = parse(more), out = {0};
     char text[512] = "";
-    state_batches_combine(a.v, a.n, b.v, b.n, start, &out);
-    for (size_t i = 0, len = 0; i < out.n; i++)
+    state_batches_combine(a.at, a.n, b.at, b.n, start, &out);
+    for (size_t i = 0, len = 0; i < (size_t)out.n; i++)
         len += (size_t)snprintf(text + len, sizeof text - len, "%s%lld-%lld:%d%d", i ? " " : "",
-                                (long long)out.v[i].first, (long long)out.v[i].last, out.v[i].state,
-                                out.v[i].delivery_count);
+                                (long long)out.at[i].first, (long long)out.at[i].last, out.at[i].state,
+                                out.at[i].delivery_count);
     assert_string_equal(text, expected);
-    state_batches_free(&a);
-    state_batches_free(&b);
-    state_batches_free(&out);
+    vec_free(&a);
+    vec_free(&b);
+    vec_free(&out);
 }
 
 static void test_combine(void **state) {
@@ -83,9 +82,9 @@ static void put(int *model, const struct state_batch *b) {
 static void compare(const struct state_batches *b, const int *model, int64_t start) {
     int seen[SPAN];
     for (int i = 0; i < SPAN; i++) seen[i] = -1;
-    for (size_t i = 0; i < b->n; i++) {
-        assert_true(!i || b->v[i].first > b->v[i - 1].last);
-        for (int64_t at = b->v[i].first; at <= b->v[i].last; at++) seen[at] = say(&b->v[i]);
+    for (int i = 0; i < b->n; i++) {
+        assert_true(!i || b->at[i].first > b->at[i - 1].last);
+        for (int64_t at = b->at[i].first; at <= b->at[i].last; at++) seen[at] = say(&b->at[i]);
     }
     for (int i = 0; i < SPAN; i++) assert_int_equal(seen[i], i < start ? -1 : model[i]);
 }
@@ -106,17 +105,17 @@ static void test_random(void **state) {
                 struct state_batch b = {first, first + length < SPAN ? first + length : SPAN - 1,
                                         (int16_t)(1 + random_below(&r, 3)),
                                         (int8_t)(random_below(&r, 3) * 2)};
-                state_batches_add(&more, b);
+                vec_push(&more, b);
                 put(model, &b);
             }
             if (!random_below(&r, 5)) start += (int64_t)random_below(&r, 4);
-            state_batches_combine(known.v, known.n, more.v, more.n, start, &out);
+            state_batches_combine(known.at, known.n, more.at, more.n, start, &out);
             compare(&out, model, start);
-            state_batches_free(&known);
-            state_batches_free(&more);
+            vec_free(&known);
+            vec_free(&more);
             known = out;
         }
-        state_batches_free(&known);
+        vec_free(&known);
     }
 }
 
