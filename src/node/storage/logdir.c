@@ -24,6 +24,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/json/json.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
@@ -346,15 +347,19 @@ static int close_log(struct log *l, int64_t now_ms) {
  * (CleanShutdownFileHandler.Content). */
 static int write_marker(struct logdir *d) {
     char id[UUID_TEXT];
-    bool asks = !uuid_is_zero(&d->asked);
-    char *content = xasprintf("{\"version\":0,\"brokerEpoch\":%lld%s%s%s}", (long long)d->broker_epoch,
-                              asks ? ",\"ottlaAsking\":\"" : "", asks ? uuid_format(&d->asked, id) : "",
-                              asks ? "\"" : "");
+    struct json j;
+    json_init(&j);
+    json_open(&j, '{');
+    json_int(&j, "version", 0);
+    json_int(&j, "brokerEpoch", d->broker_epoch);
+    if (!uuid_is_zero(&d->asked)) json_text(&j, "ottlaAsking", uuid_format(&d->asked, id));
+    json_close(&j, '}');
+
     char *path = xasprintf("%s/" CLEAN_MARKER, d->path);
     write_marks_set_unmarked(d, false);
-    int err = fs_write_atomic(d->fs, path, content, strlen(content));
+    int err = strbuf_ok(&j.out) ? fs_write_atomic(d->fs, path, j.out.s, j.out.len) : OE_NOMEM;
     free(path);
-    free(content);
+    strbuf_free(&j.out);
     return err;
 }
 

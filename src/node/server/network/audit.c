@@ -81,7 +81,12 @@ void audit_free(struct audit *a) {
 static void add_line(struct audit *a, const struct strbuf *line) {
     mutex_lock(&a->lock);
     if (a->dropped && a->waiting.len + line->len + 64 < WAITING_MAX) {
-        strbuf_addf(&a->waiting, "{\"dropped\":%lld}\n", (long long)a->dropped);
+        struct json j = {a->waiting};
+        json_open(&j, '{');
+        json_int(&j, "dropped", a->dropped);
+        json_close(&j, '}');
+        a->waiting = j.out;
+        strbuf_adds(&a->waiting, "\n");
         a->dropped = 0;
     }
     if (a->dropped || a->waiting.len + line->len >= WAITING_MAX)
