@@ -54,7 +54,7 @@ static void drop(struct wish *w) {
     free(w);
 }
 
-static void keep(struct isr *s, struct wish *w) {
+static void queue_wish(struct isr *s, struct wish *w) {
     w->next = s->waiting;
     s->waiting = w;
 }
@@ -86,7 +86,7 @@ static bool fill_partition(struct isr *s, const struct wish *w,
     alter_partition_request_partition_data_init(out);
     if (!log_lock_within(p->log, s->held ? 0 : HELD_MS)) {
         s->held = true;
-        keep(s, copy_wish(w));
+        queue_wish(s, copy_wish(w));
         return false;
     }
     l = p->leading;
@@ -223,7 +223,7 @@ static void on_answer(void *arg, int err, const struct alter_partition_response 
         if (decided[i] || s->stopped)
             drop(s->sent[i]);
         else {
-            keep(s, s->sent[i]);
+            queue_wish(s, s->sent[i]);
             all = false;
         }
     }
@@ -246,7 +246,7 @@ static void take_queued(struct isr *s) {
         if (s->stopped)
             drop(w);
         else
-            keep(s, w);
+            queue_wish(s, w);
     }
 }
 

@@ -51,7 +51,7 @@ static void set_goals(struct sharing *s) {
     ASSERT(wanted == all);
 }
 
-static void keep(struct sharing *s, const int32_t *topic_of) {
+static void keep_current_partitions(struct sharing *s, const int32_t *topic_of) {
     for (int32_t m = 0; m < s->members_n; m++)
         for (int32_t p = 0; p < s->partitions_n; p++) {
             const struct assign_topic *t = &s->in->topics[topic_of[s->partitions[p]]];
@@ -93,7 +93,7 @@ static bool share(struct sharing *s, const int32_t *topic_of, struct assigned_bu
     s->given = arena_calloc(a, (size_t)s->partitions_n, (size_t)s->members_n);
     if (!s->sharers || !s->has || !s->wants || !s->given) return false;
     set_goals(s);
-    keep(s, topic_of);
+    keep_current_partitions(s, topic_of);
     revoke(s);
     fill(s);
     for (int32_t p = 0; p < s->partitions_n; p++)

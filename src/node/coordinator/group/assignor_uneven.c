@@ -91,7 +91,7 @@ static void assign(struct uneven *u, int32_t number, int32_t member) {
     u->sizes[member]++;
 }
 
-static void keep(struct uneven *u) {
+static void keep_current_partitions(struct uneven *u) {
     struct assign_input *in = u->in;
     for (int32_t m = 0; m < in->members_n; m++) {
         const struct assigned *a = in->members[m].current;
@@ -235,7 +235,7 @@ bool assign_uniform_uneven(struct assign_input *in) {
         return false;
     for (int32_t p = 0; p < in->partitions_n; p++) u.owners[p] = NOBODY;
     for (int32_t t = 0; t < in->topics_n; t++) u.order[t] = t;
-    keep(&u);
+    keep_current_partitions(&u);
     qsort_r(u.order, (size_t)in->topics_n, sizeof *u.order, compare_topics, &u);
     give_out(&u, &b);
     balance_all(&u, &b, &o);

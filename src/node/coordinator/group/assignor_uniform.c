@@ -8,7 +8,7 @@
 enum { NOBODY = -1 };
 
 /* Members keep what they have and are subscribed to; of two with the same partition, the later one. */
-static void keep(const struct assign_input *in, int32_t *owners) {
+static void keep_current_partitions(const struct assign_input *in, int32_t *owners) {
     for (int32_t m = 0; m < in->members_n; m++) {
         const struct assigned *a = in->members[m].current;
         for (int32_t i = 0; i < assigned_topics(a); i++) {
@@ -29,7 +29,7 @@ bool assign_uniform(struct assign_input *in) {
     int32_t *has = arena_calloc(in->arena, (size_t)in->members_n, sizeof *has);
     if (!owners || !room || !has) return false;
     for (int32_t p = 0; p < in->partitions_n; p++) owners[p] = NOBODY;
-    keep(in, owners);
+    keep_current_partitions(in, owners);
     for (int32_t p = 0; p < in->partitions_n; p++)
         if (owners[p] != NOBODY) has[owners[p]]++;
     int32_t quota = in->partitions_n / in->members_n, extra = in->partitions_n % in->members_n;

@@ -86,7 +86,7 @@ static void reject_question(struct question *q, int16_t error, const char *messa
 
 /* ---- elsewhere ---- */
 
-static void ask(struct question *q);
+static void route_question(struct question *q);
 
 static void answered(struct controller_call *call, int err, const void *response) {
     struct question *q = container_of(call, struct question, call);
@@ -104,7 +104,9 @@ static void answered(struct controller_call *call, int err, const void *response
     }
 }
 
-static void came_here(struct controller_call *call) { ask(container_of(call, struct question, call)); }
+static void came_here(struct controller_call *call) {
+    route_question(container_of(call, struct question, call));
+}
 
 static void forward(struct question *q) {
     const struct node *n = q->request->node;
@@ -165,7 +167,7 @@ static void decide(struct question *q) {
 static void to_quorum(struct request *r) { ask_quorum(r, ((struct question *)r->asked)->in); }
 
 /* Control thread. */
-static void ask(struct question *q) {
+static void route_question(struct question *q) {
     struct request *r = q->request;
     bool active = control_decides(r->node->control);
     const void *refused;
@@ -192,7 +194,7 @@ static int16_t strict_since(int16_t key) {
     }
 }
 
-static void on_asked(struct mail *m) { ask((struct question *)m); }
+static void on_asked(struct mail *m) { route_question((struct question *)m); }
 
 void ask_controller_for(struct request *r, const void *in, void *out, void (*finish)(struct request *r)) {
     struct question *q = request_alloc(r, sizeof *q);

@@ -128,7 +128,7 @@ static void *describe(struct request *r, const struct describe_quorum_request *i
 
 /* ---- all of them ---- */
 
-static void ask(struct mail *m) { /* control thread */
+static void put_to_quorum(struct mail *m) { /* control thread */
     struct state *s = (struct state *)m;
     struct request *r = s->request;
     struct kraft *k = r->node->control->kraft;
@@ -155,7 +155,7 @@ void ask_quorum_answer(uint64_t ticket, const struct raft_response *p, uint8_t *
 void ask_quorum(struct request *r, const void *in) {
     struct state *s = request_alloc(r, sizeof *s);
     int16_t key = r->handler->key, error = 0;
-    *s = (struct state){.mail.deliver = ask,
+    *s = (struct state){.mail.deliver = put_to_quorum,
                         .request = r,
                         .in = in,
                         .names = {r->node->cluster_id, copied(r, request_listener(r))}};

@@ -269,7 +269,7 @@ static void on_returned(struct controller_call *call, int err, const void *respo
 }
 
 /* The node itself asks; or the controller is here, and what the client may is known. */
-static void ask(struct controller_call *call) {
+static void send_create_topics(struct controller_call *call) {
     struct auto_create *c = container_of(call, struct auto_create, call);
     c->call = (struct controller_call){
         .key = API_CREATE_TOPICS, .request = &c->in, .deadline_ms = call->deadline_ms, .done = on_created};
@@ -289,12 +289,12 @@ static void create(struct mail *m) { /* control thread */
                                        .request = &c->forwarding.envelope,
                                        .deadline_ms = clock_mono_ms() + timeout_ms,
                                        .done = on_returned,
-                                       .here = ask};
+                                       .here = send_create_topics};
     if (c->forwarding.arena &&
         forwarding_encode_request(&c->forwarding, &c->in, c->node->network->max_request_bytes))
         to_controller_send(c->node, &c->call);
     else
-        ask(&c->call);
+        send_create_topics(&c->call);
 }
 
 void auto_create_submit(struct auto_create *c) {

@@ -73,9 +73,9 @@ static struct loop *loop_of(const struct broker_life *l) { return l->node->contr
 
 /* ---- when ---- */
 
-static void say(struct broker_life *l);
+static void send_to_controller(struct broker_life *l);
 
-static void say_in(struct broker_life *l, int64_t ms) {
+static void send_in(struct broker_life *l, int64_t ms) {
     if (l->at_once) ms = 0;
     l->at_once = false;
     loop_timer_set(loop_of(l), &l->timer, clock_mono_ms() + ms);
@@ -84,11 +84,11 @@ static void say_in(struct broker_life *l, int64_t ms) {
 /* There is something to say that should not wait. */
 static void say_now(struct broker_life *l) {
     l->at_once = l->under_way;
-    if (!l->under_way) say_in(l, 0);
+    if (!l->under_way) send_in(l, 0);
 }
 
-static void say_as_usual(struct broker_life *l) {
-    if (!l->own || l->at_once) say_in(l, setting(l, CFG_BROKER_HEARTBEAT_INTERVAL_MS));
+static void send_at_interval(struct broker_life *l) {
+    if (!l->own || l->at_once) send_in(l, setting(l, CFG_BROKER_HEARTBEAT_INTERVAL_MS));
 }
 
 /* At that time at the latest. */
@@ -97,16 +97,16 @@ static void say_within(struct broker_life *l, int64_t ms) {
     if (l->under_way)
         l->at_once = true;
     else if (!sooner)
-        say_in(l, ms);
+        send_in(l, ms);
 }
 
 /* A failure is never followed at once. */
 static void say_again(struct broker_life *l, int64_t ms) {
     l->at_once = false;
-    say_in(l, ms);
+    send_in(l, ms);
 }
 
-static void on_due(struct timer *t) { say(container_of(t, struct broker_life, timer)); }
+static void on_due(struct timer *t) { send_to_controller(container_of(t, struct broker_life, timer)); }
 
 /* ---- the end ---- */
 
@@ -206,7 +206,7 @@ static void registered(struct broker_life *l, int64_t epoch) {
     for (int i = n->dirs->logdirs_n; i--;) /* the first is the last: previous_epoch */
         logdir_set_broker_epoch(n->dirs->logdirs[i], epoch);
     if (!l->own) LOG_INFO("control", "broker %d is registered with epoch %lld", n->id, (long long)epoch);
-    if (!l->at_start || l->ready) say_in(l, 0);
+    if (!l->at_start || l->ready) send_in(l, 0);
 }
 
 static void not_registered(struct broker_life *l, int err, int16_t error) {
@@ -310,7 +310,7 @@ static void wait_to_leave(struct broker_life *l) {
         return;
     }
     int64_t ms = l->leaving_steps++ * SOON_MS;
-    say_in(l, ms < LEAVE_STEP_MS ? ms : LEAVE_STEP_MS);
+    send_in(l, ms < LEAVE_STEP_MS ? ms : LEAVE_STEP_MS);
 }
 
 /* What must happen before it runs takes moments, or long: a tenth of the time that it has taken. */
@@ -320,7 +320,7 @@ static int64_t soon_ms(const struct broker_life *l) {
     return ms < SOON_MS ? SOON_MS : ms < most ? ms : most;
 }
 
-static void heard(struct broker_life *l, const struct broker_heartbeat_response *p) {
+static void apply_heartbeat_response(struct broker_life *l, const struct broker_heartbeat_response *p) {
     l->offline_since = 0;
     if (l->state == STARTING && p->is_caught_up) {
         l->state = RECOVERY;
@@ -335,9 +335,9 @@ static void heard(struct broker_life *l, const struct broker_heartbeat_response 
     else if (l->state == LEAVING)
         wait_to_leave(l);
     else if (l->state == RUNNING)
-        say_as_usual(l);
+        send_at_interval(l);
     else
-        say_in(l, soon_ms(l));
+        send_in(l, soon_ms(l));
 }
 
 static void heartbeat_answered(struct controller_call *call, int err, const void *response) {
@@ -349,12 +349,12 @@ static void heartbeat_answered(struct controller_call *call, int err, const void
     if (err || p->error_code)
         not_heard(l, err, err ? 0 : p->error_code);
     else
-        heard(l, p);
+        apply_heartbeat_response(l, p);
 }
 
 /* ---- saying it ---- */
 
-static void say(struct broker_life *l) {
+static void send_to_controller(struct broker_life *l) {
     if (l->under_way) {
         l->at_once = true;
         return;
@@ -380,7 +380,7 @@ static void say(struct broker_life *l) {
 int broker_life_begin(struct broker_life *l, char **why) {
     l->began_ms = clock_mono_ms();
     l->at_start = l->node->control->active;
-    say(l);
+    send_to_controller(l);
     if (!l->node->control->active || l->registered) return 0;
     *why = xasprintf("the controller refused this broker: %s", kerr_name(l->refused));
     return OE_INVALID;
@@ -389,7 +389,7 @@ int broker_life_begin(struct broker_life *l, char **why) {
 void broker_life_ready(struct broker_life *l) {
     l->ready = true;
     if (l->own)
-        say(l);
+        send_to_controller(l);
     else
         say_now(l);
 }
@@ -477,7 +477,7 @@ void broker_life_leave_alone(struct broker_life *l) {
     if (l->state == RUNNING) l->state = LEAVING;
     l->leaving_ms = clock_mono_ms();
     for (int i = 0; l->state == LEAVING && i < LEAVE_STEPS; i++) {
-        say(l);
+        send_to_controller(l);
         kraft_flush(l->node->control->kraft);
     }
 }

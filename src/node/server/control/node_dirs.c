@@ -219,7 +219,7 @@ struct dirs_watch {
     struct look looks[];
 };
 
-static void look(struct job *j) { logdir_look((container_of(j, struct look, job))->dir); }
+static void check_directory(struct job *j) { logdir_look((container_of(j, struct look, job))->dir); }
 
 static void look_soon(struct look *l) { loop_timer_set(l->loop, &l->timer, clock_mono_ms() + LOOK_MS); }
 
@@ -236,7 +236,7 @@ static void on_timer(struct timer *t) {
 static void add_look(struct node *n, struct logdir *d) {
     struct look *l = &n->dirs->watch->looks[n->dirs->watch->n++];
     *l = (struct look){.dir = d, .loop = n->control->loop, .workers = n->workers, .timer.on_due = on_timer};
-    l->job = (struct job){.work = look, .reply_to = l->loop, .mail.deliver = on_looked, .lane = d};
+    l->job = (struct job){.work = check_directory, .reply_to = l->loop, .mail.deliver = on_looked, .lane = d};
     look_soon(l);
 }
 

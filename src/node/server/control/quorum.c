@@ -75,7 +75,7 @@ static int decode(struct question *k, struct reader *body, struct voter_endpoint
 }
 
 /* Logs why a node finds no controller. */
-static void tell(struct question *k, int err, const struct raft_response *r) {
+static void log_missing_controller(struct question *k, int err, const struct raft_response *r) {
     struct peer *p = k->peer;
     int64_t now = clock_mono_ms();
     bool other = !err && r->top_error == KERR_INCONSISTENT_CLUSTER_ID;
@@ -101,7 +101,7 @@ static void answered(struct channel_call *call, int err, struct reader *body) {
     struct voter_endpoints at;
     struct raft_response p;
     if (!err) err = decode(k, body, &at, &p);
-    tell(k, err, &p);
+    log_missing_controller(k, err, &p);
     if (err)
         p = (struct raft_response){
             .api = k->api, .top_error = error_of(err), .leader = RAFT_NO_NODE, .epoch = -1};
@@ -110,7 +110,7 @@ static void answered(struct channel_call *call, int err, struct reader *body) {
     free(k);
 }
 
-static void lost(void *ctx) {
+static void on_connection_lost(void *ctx) {
     struct peer *p = ctx;
     LOG_INFO("kraft", "the connection to node %d has ended: %s", p->at.id, channel_why(p->channel));
 }
@@ -128,7 +128,7 @@ static void open_channel(struct quorum *q, struct peer *p) {
                                 .connect_ms = q->o.request_timeout_ms,
                                 .backoff_ms = BACKOFF_MS,
                                 .backoff_max_ms = BACKOFF_MAX_MS,
-                                .lost = lost,
+                                .lost = on_connection_lost,
                                 .ctx = p};
     memcpy(to.host, p->at.host, sizeof p->at.host);
     p->channel = channel_create(&o, &to);

@@ -31,7 +31,7 @@ static void call(struct job *j) { /* worker */
         r->absent += connect_try(r->at[i].host, r->at[i].port, KNOCK_MS) == OE_CLOSED;
 }
 
-static void called(struct mail *m) {
+static void on_roll_call_done(struct mail *m) {
     struct roll_call *r = container_of(m, struct roll_call, job.mail);
     r->then(r->node, r->voters - r->absent <= r->voters / 2);
     free(r);
@@ -42,7 +42,7 @@ void roll_call(struct node *n, void (*then)(struct node *n, bool gone)) {
     const struct voters *v = raft_history_last(raft_history(kraft_core(c->kraft)));
     const char *listener = config_listeners(n->config)->controller_name;
     struct roll_call *r = xcalloc(1, sizeof *r);
-    r->job = (struct job){.work = call, .reply_to = c->loop, .mail.deliver = called};
+    r->job = (struct job){.work = call, .reply_to = c->loop, .mail.deliver = on_roll_call_done};
     r->node = n;
     r->then = then;
     r->voters = v->n;

@@ -21,7 +21,7 @@ struct stores_watch {
     bool over;
 };
 
-static void look(struct job *j) { /* worker */
+static void reload_changed_stores(struct job *j) { /* worker */
     struct node *n = (container_of(j, struct stores_watch, job))->node;
     struct network *net = n->network;
     struct config *c = node_config(n);
@@ -56,7 +56,8 @@ struct stores_watch *stores_watch_start(struct node *n) {
     struct stores_watch *w = xcalloc(1, sizeof *w);
     w->node = n;
     w->timer.on_due = on_timer;
-    w->job = (struct job){.work = look, .reply_to = n->control->loop, .mail.deliver = on_looked};
+    w->job =
+        (struct job){.work = reload_changed_stores, .reply_to = n->control->loop, .mail.deliver = on_looked};
     look_soon(w);
     return w;
 }

@@ -67,7 +67,7 @@ struct suspects {
 
 /* Do all its addresses refuse? An address for clients elsewhere, such as "localhost" in front of a container,
  * may lead nowhere from here. */
-static void knock(struct suspect *s) {
+static void try_endpoints(struct suspect *s) {
     const struct broker *b = image_broker(s->image, s->broker);
     s->refused = true;
     for (int32_t i = 0; i < b->endpoints_n && !s->open; i++) {
@@ -77,13 +77,13 @@ static void knock(struct suspect *s) {
     }
 }
 
-static void look(struct job *j) {
+static void probe_broker(struct job *j) {
     struct suspect *s = container_of(j, struct suspect, job);
     int knocks = s->reason == CUT ? KNOCKS : 1;
     for (int i = 0; i < knocks && !s->refused; i++) {
         if (i) clock_sleep_ms(PAUSE_MS);
         s->open = false;
-        knock(s);
+        try_endpoints(s);
     }
 }
 
@@ -142,9 +142,9 @@ static void submit(struct suspect *s, void (*work)(struct job *j), void (*then)(
 
 static struct suspect *of_job(struct mail *m) { return container_of(m, struct suspect, job.mail); }
 
-static void consider(struct mail *m);
+static void probe_if_relevant(struct mail *m);
 
-static void looked(struct mail *m) {
+static void on_broker_probed(struct mail *m) {
     struct suspect *s = of_job(m);
     struct suspects *all = s->node->control->suspects;
     struct met *met = find(all, s->broker, s->epoch);
@@ -155,7 +155,7 @@ static void looked(struct mail *m) {
     free(s);
     while (all->knocking < AT_ONCE && (s = all->first)) {
         all->first = s->next;
-        consider(&s->mail);
+        probe_if_relevant(&s->mail);
     }
 }
 
@@ -173,7 +173,7 @@ static void look_later(struct suspects *all, struct suspect *s) {
 }
 
 /* Is it worth a look? */
-static void consider(struct mail *m) {
+static void probe_if_relevant(struct mail *m) {
     struct suspect *s = (struct suspect *)m;
     struct control *c = s->node->control;
     struct suspects *all = c->suspects;
@@ -189,13 +189,13 @@ static void consider(struct mail *m) {
         return;
     }
     all->knocking++;
-    submit(s, look, looked);
+    submit(s, probe_broker, on_broker_probed);
 }
 
 static struct suspect *suspect(struct node *n, int32_t broker, int64_t epoch, enum reason reason) {
     struct suspect *s = xcalloc(1, sizeof *s);
     *s = (struct suspect){
-        .mail.deliver = consider, .node = n, .broker = broker, .epoch = epoch, .reason = reason};
+        .mail.deliver = probe_if_relevant, .node = n, .broker = broker, .epoch = epoch, .reason = reason};
     return s;
 }
 

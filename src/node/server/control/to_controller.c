@@ -86,7 +86,7 @@ static void wait_for(struct to_controller *t, struct controller_call *call) {
     look_again(t, known ? clock_mono_ms() + RETRY_MS : call->deadline_ms);
 }
 
-static void again(struct to_controller *t) {
+static void resend_waiting_calls(struct to_controller *t) {
     struct controller_call *all = t->waiting;
     t->waiting = NULL;
     t->last = &t->waiting;
@@ -108,7 +108,7 @@ static void close_lines(struct to_controller *t) {
 static void on_retry(struct timer *timer) {
     struct to_controller *t = container_of(timer, struct to_controller, retry);
     if (t->stale) close_lines(t);
-    again(t);
+    resend_waiting_calls(t);
 }
 
 /* ---- here ---- */
@@ -256,7 +256,7 @@ void to_controller_end(struct to_controller *t) {
     t->ended = true;
     loop_timer_cancel(loop_of(t), &t->retry);
     close_lines(t);
-    again(t);
+    resend_waiting_calls(t);
 }
 
 void to_controller_destroy(struct to_controller *t) {

@@ -108,7 +108,7 @@ bool lag_in_replica(struct replica *p, int64_t offset, struct lag_times *times, 
     return true;
 }
 
-static void set(struct lag *lag, const struct measure_lags_response_lag *found) {
+static void set_lag(struct lag *lag, const struct measure_lags_response_lag *found) {
     int64_t now = clock_wall_ms();
     if (found->records < 0) return;
     lag->records = found->records;
@@ -158,7 +158,7 @@ static void take_answers(struct gathering *g, const struct question *q) {
             lag_times_get(g->o.times, &at->topic_id, at->partition_index, found->next_offset,
                           &found->timestamp);
         g->lags->incomplete |= found->records < 0;
-        set(&g->lags->at[q->places.at[i]], found);
+        set_lag(&g->lags->at[q->places.at[i]], found);
     }
 }
 
@@ -202,7 +202,7 @@ static void ask_coordinator(struct gathering *g, struct coord_op *ops, int count
 }
 
 /* t: NULL if the metadata does not have the topic. */
-static void add(struct gathering *g, const struct topic *t, int32_t partition, int64_t committed) {
+static void add_lag(struct gathering *g, const struct topic *t, int32_t partition, int64_t committed) {
     struct group_lags *l = g->lags;
     struct measure_lags_response_lag found;
     if (committed < 0) return;
@@ -217,11 +217,11 @@ static void add(struct gathering *g, const struct topic *t, int32_t partition, i
         l->incomplete = true;
         l->locked++;
     }
-    set(&l->at[l->n - 1], &found);
+    set_lag(&l->at[l->n - 1], &found);
     replica_unref(p);
 }
 
-static struct kstr keep(struct group_lags *l, struct kstr s) {
+static struct kstr copy_name(struct group_lags *l, struct kstr s) {
     char *copy = arena_strndup(&l->arena, s.s ? s.s : "", s.len > 0 ? (size_t)s.len : 0);
     return (struct kstr){copy ? copy : "", copy ? s.len : 0};
 }
@@ -234,10 +234,10 @@ static void add_group(struct gathering *g, const struct offset_fetch_response_of
         struct kstr name = of->topics[k].name;
         const struct topic *t = image_topic_by_name(g->o.image, name.s, (size_t)name.len);
         for (int32_t i = 0; i < of->topics[k].partitions_n; i++)
-            add(g, t, of->topics[k].partitions[i].partition_index,
-                of->topics[k].partitions[i].committed_offset);
-        vec_push(&l->topics,
-                 (struct lag_topic){group, t ? (struct kstr){t->name, t->name_len} : keep(l, name), l->n});
+            add_lag(g, t, of->topics[k].partitions[i].partition_index,
+                    of->topics[k].partitions[i].committed_offset);
+        vec_push(&l->topics, (struct lag_topic){
+                                 group, t ? (struct kstr){t->name, t->name_len} : copy_name(l, name), l->n});
     }
 }
 

@@ -121,7 +121,7 @@ static void to_group(struct marker_slot *s) {
     coord_submit(coordinators_get(w->node->coordinators, COORDINATOR_GROUP), &s->op, 1);
 }
 
-static void here(struct marker_slot *s) {
+static void write_marker_locally(struct marker_slot *s) {
     if (s->write->producer_id < 0) { /* from a WriteTxnMarkers request: not our coordinator's transaction */
         s->error = KERR_UNKNOWN_SERVER_ERROR;
         settle(s->write);
@@ -144,7 +144,7 @@ static void prepare(struct marker_write *w) {
 
 void marker_write_begin(struct marker_write *w) {
     prepare(w);
-    for (int32_t i = 0; i < w->n; i++) here(&w->slots[i]);
+    for (int32_t i = 0; i < w->n; i++) write_marker_locally(&w->slots[i]);
     settle(w);
 }
 
@@ -158,7 +158,7 @@ static struct marker_slot *slot_of(struct gathered *g) { return container_of(g, 
 
 /* What fits into one request. The answer names a marker by its producer, so that another transaction of one
  * that is in the request waits. */
-static int32_t take(struct gather_list *waiting, struct gather_list *taken) {
+static int32_t take_markers_for_request(struct gather_list *waiting, struct gather_list *taken) {
     struct gather_list left;
     struct hashmap writes; /* by producer id */
     int32_t n = 0;
@@ -180,7 +180,7 @@ static int32_t take(struct gather_list *waiting, struct gather_list *taken) {
 
 /* One marker for each write, whose slots are adjacent, and by topic. */
 static const void *build(struct gather_list *waiting, struct gather_list *taken, struct arena *a) {
-    int32_t n = take(waiting, taken);
+    int32_t n = take_markers_for_request(waiting, taken);
     struct write_txn_markers_request *q = arena_calloc(a, 1, sizeof *q);
     ASKED *m = arena_calloc(a, (size_t)n, sizeof *m);
     ASKED_TOPIC *t = arena_calloc(a, (size_t)n, sizeof *t);
@@ -306,7 +306,7 @@ static void to_leaders(struct marker_job *j) {
         const struct partition *p = image_partition(image, s->topic.s, (size_t)s->topic.len, s->partition);
         if (p && p->leader == w->node->id) {
             uint32_t left = loop_leave(j->all->loop);
-            here(s);
+            write_marker_locally(s);
             loop_return(j->all->loop, left);
         } else if (p && p->leader != NO_LEADER) {
             gather_add(j->all->others, p->leader, &s->link);
@@ -338,7 +338,7 @@ static void on_told(struct coord_op *op) {
     free_job(j);
 }
 
-static void tell(struct marker_job *j, bool fenced) {
+static void report_to_txn_coordinator(struct marker_job *j, bool fenced) {
     j->marked = (struct txn_marked){.id = j->id,
                                     .producer_id = j->write.producer_id,
                                     .epoch = j->write.epoch,
@@ -398,7 +398,7 @@ static void on_settled(struct mail *m) {
     struct marker_job *j = container_of(m, struct marker_job, mail);
     bool fenced = false, ours = true, again = sort_out(j, &fenced, &ours);
     if (fenced || !again) {
-        tell(j, fenced);
+        report_to_txn_coordinator(j, fenced);
         return;
     }
     j->all->running--;

@@ -67,8 +67,8 @@ static void settle(struct finding *f) {
     if (atomic_fetch_sub(&f->left, 1) == 1) request_resume(f->request, f->finish);
 }
 
-static void take(const struct question *q, struct kstr topic,
-                 const struct list_offsets_response_list_offsets_partition_response *p) {
+static void store_partition_end(const struct question *q, struct kstr topic,
+                                const struct list_offsets_response_list_offsets_partition_response *p) {
     struct partition_end key = {.topic = topic, .partition = p->partition_index, .leader = q->call.broker};
     const struct partition_end *wanted = &key;
     struct partition_end **e = bsearch(&wanted, q->ends, (size_t)q->n, sizeof *e, by_place);
@@ -96,7 +96,7 @@ static void on_answer(struct peer_call *c, int err, const void *response) { /* p
     for (int32_t i = 0; i < q->n; i++) q->ends[i]->error = error_of(err);
     for (int32_t t = 0; !err && t < out->topics_n; t++)
         for (int32_t i = 0; i < out->topics[t].partitions_n; i++)
-            take(q, out->topics[t].name, &out->topics[t].partitions[i]);
+            store_partition_end(q, out->topics[t].name, &out->topics[t].partitions[i]);
     settle(q->all);
 }
 
@@ -121,7 +121,7 @@ static bool fill(struct request *r, struct question *q) {
     return true;
 }
 
-static void ask(struct finding *f, struct partition_end **ends, int32_t n) {
+static void send_list_offsets(struct finding *f, struct partition_end **ends, int32_t n) {
     struct request *r = f->request;
     struct question *q = request_alloc(r, sizeof *q);
     *q = (struct question){.all = f, .ends = ends, .n = n};
@@ -161,7 +161,7 @@ void partition_ends_find(struct request *r, struct partition_end *ends, int32_t 
     if (others_n) qsort(others, (size_t)others_n, sizeof *others, by_place);
     for (int32_t at = 0, end; at < others_n; at = end) {
         for (end = at + 1; end < others_n && others[end]->leader == others[at]->leader;) end++;
-        ask(f, others + at, end - at);
+        send_list_offsets(f, others + at, end - at);
     }
     if (others_n)
         settle(f);

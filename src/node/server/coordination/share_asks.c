@@ -118,8 +118,8 @@ static void no_memory(struct share_state_response *out) {
     out->why = kerr_message(out->error);
 }
 
-static bool take(const struct share_group_state_response_partition_result *p,
-                 struct share_state_response *out, struct arena *a) {
+static bool read_partition_result(const struct share_group_state_response_partition_result *p,
+                                  struct share_state_response *out, struct arena *a) {
     struct state_batch *b = arena_calloc(a, (size_t)p->state_batches_n, sizeof *b);
     out->state_epoch = p->state_epoch;
     out->leader_epoch = p->leader_epoch;
@@ -146,7 +146,7 @@ static void answered(struct gathered *taken, int err, const void *in) {
             struct arena *a;
             struct share_state_response *out = response_to(&places, &r->results[t].topic_id, p->partition,
                                                            p->error_code, p->error_message, &a);
-            if (out && !take(p, out, a)) no_memory(out);
+            if (out && !read_partition_result(p, out, a)) no_memory(out);
         }
     hashmap_free(&places);
     free(all);

@@ -55,7 +55,7 @@ static void end(struct init *j) {
 
 static void on_told(struct coord_op *op) { end(op->owner); }
 
-static void tell(struct init *j, bool initialized) {
+static void report_to_group(struct init *j, bool initialized) {
     j->what.initialized = initialized;
     j->told = (struct coord_op){
         .api = GROUP_API_SHARE_STATES, .request = &j->what, .arena = &j->arena, .done = on_told, .owner = j};
@@ -105,7 +105,7 @@ static void on_answer(struct coord_op *op) {
     if (error)
         LOG_WARN("share", "%.*s: the state of its share partitions cannot be initialized: %s",
                  (int)j->what.group.len, j->what.group.s, kerr_name(error));
-    tell(j, !error);
+    report_to_group(j, !error);
 }
 
 static void initialize_states(struct init *j) {

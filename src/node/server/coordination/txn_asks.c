@@ -71,7 +71,7 @@ static struct txn_added *response(const struct coord_asked *x, int16_t error) {
     return out;
 }
 
-static struct txn_added *take(const struct coord_asked *x, const TOLD *r) {
+static struct txn_added *read_txn_result(const struct coord_asked *x, const TOLD *r) {
     struct txn_added *out = response(x, KERR_NONE);
     if (!out) return NULL;
     out->missing.at = arena_calloc(x->op->arena, (size_t)r->topic_results_n, sizeof *out->missing.at);
@@ -105,7 +105,7 @@ static void answered(struct gathered *taken, int err, const void *in) {
         if (err || error)
             coord_asked_done(x, response(x, error));
         else
-            coord_asked_done(x, t ? take(x, t) : response(x, KERR_UNKNOWN_SERVER_ERROR));
+            coord_asked_done(x, t ? read_txn_result(x, t) : response(x, KERR_UNKNOWN_SERVER_ERROR));
     }
     hashmap_free(&told);
 }

@@ -47,7 +47,7 @@ static bool may_write(struct request *r, const struct asked_partition *first,
 }
 
 /* In their order, so that each finds its place after the others. False: no memory. */
-static bool take(struct request *r, struct txn_asked *t) {
+static bool collect_partitions(struct request *r, struct txn_asked *t) {
     const struct image *image = request_image(r);
     size_t n = 0, total = 0;
     bool may = true;
@@ -156,7 +156,7 @@ static void send(struct request *r, struct add *x) {
     bool ok = true;
     for (int32_t i = 0; ok && i < x->n; i++) {
         struct txn_asked *t = &x->txns[i];
-        ok = t->error || take(r, t);
+        ok = t->error || collect_partitions(r, t);
         t->op = t->error || t->refused ? -1 : x->ops++;
     }
     struct coord_call *call = ok && x->ops ? coord_call_begin(r, COORDINATOR_TXN, x->ops) : NULL;

@@ -169,7 +169,7 @@ static bool merge_topics(struct request *r, const struct alter_share_group_offse
     return *topics && all;
 }
 
-static bool list(struct request *r, struct altering *a) {
+static bool collect_topics(struct request *r, struct altering *a) {
     ASKED_TOPIC *asked;
     int32_t n;
     size_t topics = (size_t)a->in->topics_n, partitions = 0;
@@ -202,7 +202,7 @@ void handle_alter_share_group_offsets(struct request *r, const struct alter_shar
     a->in = in;
     a->out = request_alloc(r, sizeof *a->out);
     alter_share_group_offsets_response_init(a->out);
-    if (list(r, a))
+    if (collect_topics(r, a))
         coord_call_one(r, COORDINATOR_GROUP, GROUP_API_SHARE_ALTER, &a->states, a, on_altered);
     else
         request_fail(r, "out of memory");

@@ -32,7 +32,9 @@ static bool valid_name(struct kstr s) {
 }
 
 /* With the connection, and nobody has logged in yet: so no more than a name needs. */
-static char *keep(struct kstr s) { return xstrndup(s.s, s.len < KEPT_MOST ? (size_t)s.len : KEPT_MOST); }
+static char *copy_software_text(struct kstr s) {
+    return xstrndup(s.s, s.len < KEPT_MOST ? (size_t)s.len : KEPT_MOST);
+}
 
 /* A client that finds these asks at once, and librdkafka logs that nothing is wanted of it. The reference
  * offers them with a plug-in for metrics only. */
@@ -110,8 +112,8 @@ void handle_api_versions(struct request *r, const struct api_versions_request *i
         return;
     }
     if (r->version >= 3 && r->conn && !r->conn->software_name) {
-        r->conn->software_name = keep(in->client_software_name);
-        r->conn->software_version = keep(in->client_software_version);
+        r->conn->software_name = copy_software_text(in->client_software_name);
+        r->conn->software_version = copy_software_text(in->client_software_version);
         r->conn->quirks = quirks_of(r->conn->software_name, r->conn->software_version);
         if (r->net->measures)
             r->conn->counted_as =

@@ -127,7 +127,7 @@ static void on_told(struct request *r) {
 
 /* ---- the request ---- */
 
-static struct deletions *list(struct request *r, const struct delete_groups_request *in) {
+static struct deletions *collect_groups(struct request *r, const struct delete_groups_request *in) {
     struct deletions *d = request_alloc(r, sizeof *d);
     struct hashmap seen;
     d->out = request_alloc(r, sizeof *d->out);
@@ -145,7 +145,7 @@ static struct deletions *list(struct request *r, const struct delete_groups_requ
 }
 
 void handle_delete_groups(struct request *r, const struct delete_groups_request *in) {
-    struct deletions *d = list(r, in);
+    struct deletions *d = collect_groups(r, in);
     if (d && d->n == 0) {
         request_finish(r, d->out);
         return;

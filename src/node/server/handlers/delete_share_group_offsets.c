@@ -28,7 +28,7 @@ static void reject_request(struct request *r, int16_t error) {
     request_reject(r, error, kerr_message(error));
 }
 
-static TOPIC *add(struct deleting *d, struct kstr name, int16_t error, const char *why) {
+static TOPIC *add_topic_result(struct deleting *d, struct kstr name, int16_t error, const char *why) {
     TOPIC *o = &d->out->responses[d->out->responses_n++];
     INIT_TOPIC(o);
     o->topic_name = name;
@@ -70,7 +70,7 @@ static void on_deleted(struct request *r) {
         if (!topic->partitions_n) continue;
         int16_t error = error_of(call, at, topic->partitions_n);
         at += topic->partitions_n;
-        add(d, name_of(r, &topic->id), error, kerr_message(error))->topic_id = topic->id;
+        add_topic_result(d, name_of(r, &topic->id), error, kerr_message(error))->topic_id = topic->id;
         if (!error) d->states.topics[d->states.topics_n++] = *topic;
     }
     if (d->states.topics_n)
@@ -121,8 +121,8 @@ static void on_noted(struct request *r) {
     for (int32_t t = 0; t < o->states.topics_n; t++) {
         n += o->states.topics[t].partitions_n;
         if (!o->states.topics[t].partitions_n)
-            add(d, name_of(r, &o->states.topics[t].id), KERR_UNKNOWN_TOPIC_OR_PARTITION,
-                "the group has no offsets of this topic");
+            add_topic_result(d, name_of(r, &o->states.topics[t].id), KERR_UNKNOWN_TOPIC_OR_PARTITION,
+                             "the group has no offsets of this topic");
     }
     if (n)
         delete_states(r, d, n);
@@ -142,7 +142,7 @@ static bool add_states(struct request *r, struct deleting *d, const struct topic
 }
 
 /* A topic that is there twice counts once. */
-static bool list(struct request *r, struct deleting *d) {
+static bool collect_topics(struct request *r, struct deleting *d) {
     size_t n = (size_t)d->in->topics_n;
     struct hashmap seen;
     d->states.group = d->in->group_id;
@@ -155,9 +155,11 @@ static bool list(struct request *r, struct deleting *d) {
         const struct topic *t =
             image_topic_by_name(request_image(r), name.s, name.len > 0 ? (size_t)name.len : 0);
         if (!access_allowed(r, ACL_READ, ACL_TOPIC, name))
-            add(d, name, KERR_TOPIC_AUTHORIZATION_FAILED, kerr_message(KERR_TOPIC_AUTHORIZATION_FAILED));
+            add_topic_result(d, name, KERR_TOPIC_AUTHORIZATION_FAILED,
+                             kerr_message(KERR_TOPIC_AUTHORIZATION_FAILED));
         else if (!t)
-            add(d, name, KERR_UNKNOWN_TOPIC_OR_PARTITION, kerr_message(KERR_UNKNOWN_TOPIC_OR_PARTITION));
+            add_topic_result(d, name, KERR_UNKNOWN_TOPIC_OR_PARTITION,
+                             kerr_message(KERR_UNKNOWN_TOPIC_OR_PARTITION));
         else if (!hashmap_put(&seen, &t->id, sizeof t->id, d))
             ok = add_states(r, d, t);
     }
@@ -183,7 +185,7 @@ void handle_delete_share_group_offsets(struct request *r,
     d->in = in;
     d->out = request_alloc(r, sizeof *d->out);
     delete_share_group_offsets_response_init(d->out);
-    if (list(r, d))
+    if (collect_topics(r, d))
         coord_call_one(r, COORDINATOR_GROUP, GROUP_API_SHARE_DELETE, &d->states, d, on_noted);
     else
         request_fail(r, "out of memory");

@@ -47,8 +47,8 @@ static int32_t add_resource(struct request *r, const struct acl **rules, int32_t
 }
 
 /* False: no memory. */
-static bool list(struct request *r, const struct describe_acls_request *in,
-                 struct describe_acls_response *out) {
+static bool list_acls(struct request *r, const struct describe_acls_request *in,
+                      struct describe_acls_response *out) {
     const struct acl_filter f = {in->resource_type_filter, in->pattern_type_filter,  in->operation,
                                  in->permission_type,      in->resource_name_filter, in->principal_filter,
                                  in->host_filter};
@@ -76,7 +76,7 @@ void handle_describe_acls(struct request *r, const struct describe_acls_request 
     } else if (!access_cluster(r, ACL_DESCRIBE)) {
         out->error_code = KERR_CLUSTER_AUTHORIZATION_FAILED;
         out->error_message = KSTR("Request DescribeAcls needs DESCRIBE permission.");
-    } else if (!list(r, in, out)) {
+    } else if (!list_acls(r, in, out)) {
         request_fail(r, "DescribeAcls: no memory for so many rules");
         return;
     }

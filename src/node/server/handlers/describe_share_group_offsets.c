@@ -58,8 +58,8 @@ static void on_ends(struct request *r) {
 }
 
 /* What the share coordinator says. The lag needs the partition's end, too. */
-static void take(struct request *r, struct describing *d, const struct share_state_request *asked,
-                 const struct share_state_response *s, PARTITION *o) {
+static void read_share_state(struct request *r, struct describing *d, const struct share_state_request *asked,
+                             const struct share_state_response *s, PARTITION *o) {
     const struct topic *t = image_topic_by_id(request_image(r), &asked->topic);
     o->start_offset = UNKNOWN;
     o->lag = UNKNOWN;
@@ -84,7 +84,7 @@ static void finish(struct request *r) {
     for (int32_t i = 0; ok && i < d->n; i++) {
         const struct share_state_response *s = share_state_call_response(call, i);
         ok = s;
-        if (s) take(r, d, share_state_call_at(call, i), s, d->answers[i]);
+        if (s) read_share_state(r, d, share_state_call_at(call, i), s, d->answers[i]);
     }
     if (ok)
         partition_ends_find(r, d->ends, d->ends_n, on_ends);

@@ -29,7 +29,7 @@ static int compare_names(const void *a, const void *b) {
     return c ? c : x->len - y->len;
 }
 
-static void sift(struct page *p) {
+static void move_denied_topics_last(struct page *p) {
     int32_t kept = 0;
     for (int32_t i = 0; i < p->n; i++) {
         struct kstr name = p->names[i];
@@ -63,7 +63,7 @@ static int16_t list_names(struct page *p) {
     p->n = kept;
     bool there = !cursor || p->all || (kept && kstr_equal(p->names[0], first));
     if (!there || (cursor && cursor->partition_index < 0)) return KERR_INVALID_REQUEST;
-    if (access_on(p->request->node)) sift(p);
+    if (access_on(p->request->node)) move_denied_topics_last(p);
     return 0;
 }
 

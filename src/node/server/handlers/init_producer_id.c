@@ -19,7 +19,7 @@ static void answer(struct request *r, int16_t error, int64_t id) {
     request_finish(r, out);
 }
 
-static void give(struct request *r, int64_t id) {
+static void answer_with_id(struct request *r, int64_t id) {
     answer(r, id < 0 ? KERR_COORDINATOR_LOAD_IN_PROGRESS : KERR_NONE, id);
 }
 
@@ -57,7 +57,7 @@ void handle_init_producer_id(struct request *r, const struct init_producer_id_re
     } else if (in->transactional_id.len == 0) {
         answer(r, KERR_INVALID_REQUEST, -1);
     } else if (in->transactional_id.len < 0) {
-        producer_ids_next(r, give);
+        producer_ids_next(r, answer_with_id);
     } else {
         r->state = (void *)(uintptr_t)in;
         producer_ids_ensure(r, call_coordinator); /* the coordinator may need one */

@@ -30,8 +30,8 @@ static struct offset_commit_response_offset_commit_response_topic *add_errors(
     return o;
 }
 
-static bool refuse(struct request *r, struct commit *c,
-                   const struct offset_commit_request_offset_commit_request_topic *t, int16_t error) {
+static bool reject_topic(struct request *r, struct commit *c,
+                         const struct offset_commit_request_offset_commit_request_topic *t, int16_t error) {
     struct offset_commit_response_offset_commit_response_topic *o = add_errors(r, c, t);
     for (int32_t i = 0; o && i < t->partitions_n; i++)
         o->partitions[o->partitions_n++] = (struct offset_commit_response_offset_commit_response_partition){
@@ -78,11 +78,11 @@ static bool sort(struct request *r, struct commit *c, const struct offset_commit
                   : image_topic_by_name(image, t->name.s ? t->name.s : "", (size_t)t->name.len);
         struct kstr name = topic ? (struct kstr){topic->name, topic->name_len} : t->name;
         if ((topic || !by_id) && !access_allowed(r, ACL_READ, ACL_TOPIC, name))
-            ok = refuse(r, c, t, KERR_TOPIC_AUTHORIZATION_FAILED);
+            ok = reject_topic(r, c, t, KERR_TOPIC_AUTHORIZATION_FAILED);
         else if (topic)
             ok = sort_topic(r, c, t, topic);
         else
-            ok = refuse(r, c, t, by_id ? KERR_UNKNOWN_TOPIC_ID : KERR_UNKNOWN_TOPIC_OR_PARTITION);
+            ok = reject_topic(r, c, t, by_id ? KERR_UNKNOWN_TOPIC_ID : KERR_UNKNOWN_TOPIC_OR_PARTITION);
     }
     return ok;
 }

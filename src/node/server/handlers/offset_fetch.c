@@ -27,8 +27,8 @@ struct fetch_offsets {
 
 /* ---- request ---- */
 
-static bool refuse(struct request *r, struct wanted *w,
-                   const struct offset_fetch_request_offset_fetch_request_topics *t, int16_t error) {
+static bool reject_topic(struct request *r, struct wanted *w,
+                         const struct offset_fetch_request_offset_fetch_request_topics *t, int16_t error) {
     struct offset_fetch_response_offset_fetch_response_topics *o = &w->refused[w->refused_n++];
     o->topic_id = t->topic_id;
     o->name = t->name;
@@ -60,9 +60,9 @@ static bool sort(struct request *r, struct wanted *w) {
             t->name = known ? (struct kstr){known->name, known->name_len} : KSTR("");
         }
         if (r->version >= FIRST_VERSION_WITH_IDS && !t->name.len)
-            ok = refuse(r, w, t, KERR_UNKNOWN_TOPIC_ID);
+            ok = reject_topic(r, w, t, KERR_UNKNOWN_TOPIC_ID);
         else if (!access_allowed(r, ACL_DESCRIBE, ACL_TOPIC, t->name))
-            ok = refuse(r, w, t, KERR_TOPIC_AUTHORIZATION_FAILED);
+            ok = reject_topic(r, w, t, KERR_TOPIC_AUTHORIZATION_FAILED);
         else
             w->group.topics_n++;
     }

@@ -37,8 +37,8 @@ static bool give_batches(struct request *r, const struct share_state_response *f
     return to->state_batches;
 }
 
-static bool give(struct request *r, const struct share_state_answer *a,
-                 struct share_group_state_response_partition_result *p) {
+static bool fill_partition_result(struct request *r, const struct share_state_answer *a,
+                                  struct share_group_state_response_partition_result *p) {
     const struct share_state_response *s = a->got;
     share_group_state_response_partition_result_init(p);
     p->partition = a->asked->partition;
@@ -70,7 +70,7 @@ static void finish(struct request *r) {
             o->partitions = &partitions[i];
         }
         o->partitions_n++;
-        fits = give(r, &answers[i], &partitions[i]);
+        fits = fill_partition_result(r, &answers[i], &partitions[i]);
     }
     if (fits)
         request_finish(r, out);

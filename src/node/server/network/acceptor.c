@@ -68,17 +68,17 @@ bool acceptor_yields(const struct acceptor *a, struct connection_limits *limits)
 
 /* ---- looking at the socket, and away ---- */
 
-static void look_later(struct acceptor *l) {
+static void watch_socket_later(struct acceptor *l) {
     loop_timer_set(home(l->all), &l->retry, now_of(l->all) + RETRY_MS);
 }
 
-static void look(struct acceptor *l) {
-    if (loop_add(home(l->all), &l->io, LOOP_READ)) look_later(l);
+static void watch_socket(struct acceptor *l) {
+    if (loop_add(home(l->all), &l->io, LOOP_READ)) watch_socket_later(l);
 }
 
 static void look_away(struct acceptor *l) { loop_remove(home(l->all), &l->io); }
 
-static void on_retry(struct timer *t) { look(container_of(t, struct acceptor, retry)); }
+static void on_retry(struct timer *t) { watch_socket(container_of(t, struct acceptor, retry)); }
 
 /* ---- room ---- */
 
@@ -108,7 +108,7 @@ static void on_wake(struct mail *m) {
             continue;
         }
         end_waiting(p);
-        look(l);
+        watch_socket(l);
     }
 }
 
@@ -247,7 +247,7 @@ static void on_slow(struct timer *t) {
     struct acceptor *l = container_of(t, struct acceptor, slow);
     int fd = l->slow_fd;
     l->slow_fd = -1;
-    look(l);
+    watch_socket(l);
     admit(l, fd, &l->slow_peer);
 }
 
@@ -282,7 +282,7 @@ static void on_accept(struct loop_fd *f, uint32_t events) {
             fd == OE_DESCRIPTORS) { /* stays ready until something closes: ignore it for a moment */
             LOG_LIMITED(LOG_ERROR, "server", "%s: connections wait", oerr_text(fd));
             look_away(l);
-            look_later(l);
+            watch_socket_later(l);
             return;
         }
         if (fd < 0) continue;
@@ -301,7 +301,7 @@ static void on_begin(struct mail *m) {
     struct acceptor *l = container_of(m, struct acceptor, begin);
     if (l->io.fd < 0 || l->accepting) return;
     l->accepting = true;
-    look(l);
+    watch_socket(l);
 }
 
 void acceptor_begin(struct acceptor *l) { loop_post(home(l->all), &l->begin); }

@@ -146,7 +146,7 @@ static void name_resource(struct event *e, const struct place *p, const struct i
 
 /* A broker's message may repeat what the client has sent, such as a value of a configuration. It is kept only
  * with a resource, whose ACLs then say who may read it. */
-static void tell(struct search *s, const struct place *where, int16_t code) {
+static void log_error_event(struct search *s, const struct place *where, int16_t code) {
     const struct request *r = s->request;
     struct event e = event_of(r, EVENTS_REFUSAL, kerr_name(code));
     struct image *image = node_image(r->node);
@@ -171,7 +171,7 @@ static void search(struct search *s, const struct error_plan *p, const char *x, 
     for (int i = 0; i < p->codes_n && s->left; i++) {
         int16_t code;
         memcpy(&code, x + p->codes[i], sizeof code);
-        if (code && is_worth_telling(s->request, code)) tell(s, &here, code);
+        if (code && is_worth_telling(s->request, code)) log_error_event(s, &here, code);
     }
     for (int i = 0; i < p->branches_n; i++) {
         int32_t n;

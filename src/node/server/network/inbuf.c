@@ -11,7 +11,7 @@
 
 enum { SIZE = 4 << 20, READ_AT_ONCE = 256 << 10, SMALL_PART = 64 << 10 };
 
-static struct inbuf *make(struct net *n, size_t cap) {
+static struct inbuf *create_inbuf(struct net *n, size_t cap) {
     if (cap <= SIZE && n->spare_count) {
         struct inbuf *b = n->spare[--n->spare_count];
         b->from = b->to = 0;
@@ -44,7 +44,7 @@ static int make_room(struct inbuf **at, struct net *n, size_t need) {
         b->from = 0;
         return 0;
     }
-    struct inbuf *bigger = make(n, need);
+    struct inbuf *bigger = create_inbuf(n, need);
     if (!bigger) return OE_NOMEM;
     if (b) {
         memcpy(bigger->bytes, b->bytes + b->from, b->to - b->from);

@@ -64,8 +64,8 @@ static const struct field *field_of(const struct shape *s, const char *name) {
     return &s->fields[i];
 }
 
-static const void *refuse(const struct request *r, const struct right *a, const void *in,
-                          struct arena *arena) {
+static const void *denial_response(const struct request *r, const struct right *a, const void *in,
+                                   struct arena *arena) {
     return refusal(r->handler->key, in, rights_error(a->type), NULL, arena);
 }
 
@@ -79,7 +79,7 @@ static bool allowed(struct request *r, const struct right *a, const void *name) 
 }
 
 /* False: all items were denied, or there is no memory. */
-static bool sift(struct request *r, const struct right *a, const struct shape *s, char *in) {
+static bool remove_denied_items(struct request *r, const struct right *a, const struct shape *s, char *in) {
     const struct field *list = field_of(s, a->list);
     bool bare = list->type == FIELD_STRING;
     size_t size = bare ? sizeof(struct kstr) : list->of->size;
@@ -105,7 +105,7 @@ static bool sift(struct request *r, const struct right *a, const struct shape *s
         memcpy(part + list->count, &denied, sizeof denied);
         memcpy(in + list->count, &kept, sizeof kept);
     }
-    const void *out = part ? refuse(r, a, part, &r->arena) : NULL;
+    const void *out = part ? denial_response(r, a, part, &r->arena) : NULL;
     if (out && kept)
         r->denied = out;
     else
@@ -120,9 +120,9 @@ bool rights_admit(struct request *r, void *in) {
         if (a->or_cluster && access_allowed_quietly(r, a->or_cluster, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)))
             continue;
         if (a->list) {
-            if (!sift(r, a, s, in)) return false;
+            if (!remove_denied_items(r, a, s, in)) return false;
         } else if (!allowed(r, a, a->name ? (char *)in + field_of(s, a->name)->offset : NULL)) {
-            answer(r, refuse(r, a, in, &r->arena));
+            answer(r, denial_response(r, a, in, &r->arena));
             return false;
         }
     }

@@ -49,13 +49,13 @@ static int read_number(const struct config *c, struct sasl_listener *l, const ch
 /* ---- tokens ---- */
 
 /* A copy in the listener's memory, without blanks around it; NULL: it is not set, or blank. */
-static const char *keep(struct sasl_listener *l, const char *text) {
+static const char *trimmed_copy(struct sasl_listener *l, const char *text) {
     const char *kept = text ? text_trim(&l->memory, text_copy(&l->memory, text)) : NULL;
     return kept && *kept ? kept : NULL;
 }
 
 static const char *keep_or(struct sasl_listener *l, const char *text, const char *fallback) {
-    const char *kept = keep(l, text);
+    const char *kept = trimmed_copy(l, text);
     return kept ? kept : fallback;
 }
 
@@ -73,7 +73,7 @@ static void take_unsigned(struct sasl_listener *l, const struct jaas *jaas, stru
     r->is_unsigned = true;
     r->subject_claim = keep_or(l, jaas_option(jaas, NULL, "unsecuredValidatorPrincipalClaimName"), "sub");
     r->scope_claim = keep_or(l, jaas_option(jaas, NULL, "unsecuredValidatorScopeClaimName"), "scope");
-    r->scopes = keep_words(l, keep(l, jaas_option(jaas, NULL, "unsecuredValidatorRequiredScope")));
+    r->scopes = keep_words(l, trimmed_copy(l, jaas_option(jaas, NULL, "unsecuredValidatorRequiredScope")));
     r->skew_ms = skew ? strtoll(skew, NULL, 10) : 0;
     LOG_WARN("server",
              "listener %s accepts unsigned OAUTHBEARER tokens: any client can log in as any user. Set "
@@ -85,7 +85,7 @@ static int take_tokens(const struct config *c, struct sasl_listener *l, struct s
                        struct strbuf *error) {
     const char *name = sasl_mechanism_name(w->mechanism);
 #define VALUE(id) config_for_listener(c, l->name, name, CFG_SASL_OAUTHBEARER_##id)
-    const char *url = keep(l, VALUE(JWKS_ENDPOINT_URL));
+    const char *url = trimmed_copy(l, VALUE(JWKS_ENDPOINT_URL));
     struct jwt_rules *r = text_alloc(&l->memory, sizeof *r);
     *r = (struct jwt_rules){0};
     w->tokens = r;
@@ -96,7 +96,7 @@ static int take_tokens(const struct config *c, struct sasl_listener *l, struct s
         return OE_INVALID;
     }
     const char *handler =
-        keep(l, config_for_listener(c, l->name, name, CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS));
+        trimmed_copy(l, config_for_listener(c, l->name, name, CFG_SASL_SERVER_CALLBACK_HANDLER_CLASS));
     if (!url && handler && !strstr(handler, "OAuthBearerUnsecuredValidatorCallbackHandler")) {
         strbuf_addf(error,
                     "%s checks signatures, and needs sasl.oauthbearer.jwks.endpoint.url, the address of the "
@@ -110,8 +110,8 @@ static int take_tokens(const struct config *c, struct sasl_listener *l, struct s
     }
     r->subject_claim = keep_or(l, VALUE(SUB_CLAIM_NAME), "sub");
     r->scope_claim = keep_or(l, VALUE(SCOPE_CLAIM_NAME), "scope");
-    r->issuer = keep(l, VALUE(EXPECTED_ISSUER));
-    const char *audiences = keep(l, VALUE(EXPECTED_AUDIENCE));
+    r->issuer = trimmed_copy(l, VALUE(EXPECTED_ISSUER));
+    const char *audiences = trimmed_copy(l, VALUE(EXPECTED_AUDIENCE));
     if (audiences) r->audiences = text_list(&l->memory, audiences);
     int64_t skew_s = 0, refresh_ms = 0;
     int err = read_number(c, l, name, CFG_SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS, &skew_s, error);

@@ -49,7 +49,7 @@ void token_keys_free(struct token_keys *k) {
 }
 
 /* The salt is the same on all nodes, and cannot be predicted. */
-static void make(const struct token_keys *k, int8_t mechanism, const char *id, struct token_key *key) {
+static void derive_key(const struct token_keys *k, int8_t mechanism, const char *id, struct token_key *key) {
     const EVP_MD *hash = mechanism == SCRAM_SHA_256 ? EVP_sha256() : EVP_sha512();
     uint8_t hmac[TOKEN_HMAC], salted[SCRAM_KEY_MAX], seasoning[EVP_MAX_MD_SIZE];
     struct strbuf password;
@@ -76,7 +76,7 @@ void token_keys_get(struct token_keys *k, int8_t mechanism, const char *id, stru
     if (found) *key = s->key;
     mutex_unlock(&k->lock);
     if (found) return;
-    make(k, mechanism, id, key);
+    derive_key(k, mechanism, id, key);
     if (n >= sizeof s->id) return; /* no node makes such ids */
     mutex_lock(&k->lock);
     memcpy(s->id, id, n + 1);

@@ -101,7 +101,8 @@ static struct clean_options options(struct cleaner *k) {
     return o;
 }
 
-static void note(struct cleaner *k, const struct clean_stats *s, int64_t took_ms, int64_t delay_ms, int err) {
+static void record_cleaning(struct cleaner *k, const struct clean_stats *s, int64_t took_ms, int64_t delay_ms,
+                            int err) {
     struct cleaners *c = k->owner;
     mutex_lock(&c->lock);
     k->stats = *s;
@@ -122,7 +123,7 @@ static void clean(struct cleaner *k, struct clean_pick *p, int *err) {
     int64_t delay = p->max_delay_ms, begun = clock_mono_ms();
     *err = cleaner_clean(p, &o, &s);
     int64_t took = clock_mono_ms() - begun;
-    note(k, &s, took, delay, *err);
+    record_cleaning(k, &s, took, delay, *err);
     if (*err == OE_AGAIN)
         LOG_INFO("cleaner", "%s: cleaning was interrupted: the log has changed, or the node is stopping",
                  name);

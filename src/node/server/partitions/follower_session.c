@@ -238,8 +238,8 @@ static void drop_old(struct follower_sessions *t, int32_t id, int32_t broker, in
     }
 }
 
-static void ask(struct follower_session *s, const struct uuid *topic,
-                const struct fetch_request_fetch_partition *p) {
+static void update_partition(struct follower_session *s, const struct uuid *topic,
+                             const struct fetch_request_fetch_partition *p) {
     struct followed key = {.key = {*topic, p->partition}};
     struct followed *f = hashmap_get(&s->by_key, &key.key, sizeof key.key);
     if (!f) {
@@ -308,7 +308,7 @@ static void forget(struct follower_session *s, const struct fetch_request *in) {
 static void change(struct follower_session *s, const struct fetch_request *in) {
     for (int32_t t = 0; t < in->topics_n; t++)
         for (int32_t i = 0; i < in->topics[t].partitions_n; i++)
-            ask(s, &in->topics[t].topic_id, &in->topics[t].partitions[i]);
+            update_partition(s, &in->topics[t].topic_id, &in->topics[t].partitions[i]);
     forget(s, in);
 }
 
@@ -338,7 +338,7 @@ static struct follower_session *resume(struct follower_sessions *t, const struct
 }
 
 /* It gets an id, if there is room for it. */
-static void keep(struct follower_sessions *t, struct follower_session *s, int64_t now_ms) {
+static void register_session(struct follower_sessions *t, struct follower_session *s, int64_t now_ms) {
     mutex_lock(&t->lock);
     if (t->partitions + s->n <= t->partitions_max) {
         do s->id = (int32_t)(1 + random_below(&t->random, INT32_MAX - 1));
@@ -364,7 +364,7 @@ struct follower_session *follower_session_begin(struct follower_sessions *t, con
     struct follower_session *s = new_session(t, broker, broker_epoch);
     s->whole = true;
     change(s, in);
-    if (in->session_epoch == INITIAL_EPOCH && s->n) keep(t, s, now_ms);
+    if (in->session_epoch == INITIAL_EPOCH && s->n) register_session(t, s, now_ms);
     return s;
 }
 

@@ -193,7 +193,7 @@ static bool known_in(struct mover *m, const struct replica *r, const struct uuid
     return place >= 0 && uuid_equal(&p->directories[place], dir);
 }
 
-static void tell(struct mover *m, const struct replica *r, const struct logdir *d) {
+static void report_directory(struct mover *m, const struct replica *r, const struct logdir *d) {
     const struct uuid *dir = id_of(m->node, d);
     const struct topic *t;
     if (!dir || uuid_is_zero(dir) || known_in(m, r, dir, &t) || !t) return;
@@ -204,7 +204,7 @@ static void tell(struct mover *m, const struct replica *r, const struct logdir *
 static void tell_target(struct mover *m, struct move *v) {
     int64_t now = loop_now(m->node->control->loop);
     if (now < v->tell_at) return;
-    tell(m, v->replica, v->target);
+    report_directory(m, v->replica, v->target);
     v->tell_at = now + TELL_AGAIN_MS;
 }
 
@@ -227,7 +227,7 @@ static void end_move(struct mover *m, struct move *v) {
     for (const struct route *w = m->routes; w; w = w->next)
         for (struct move *o = w->first; o; o = o->next)
             if (o->replica == v->replica) v->replica->moving = true;
-    if (!v->replica->moving) tell(m, v->replica, log_dir(v->replica->log));
+    if (!v->replica->moving) report_directory(m, v->replica, log_dir(v->replica->log));
     replica_unref(v->replica);
     free(v);
 }

@@ -155,7 +155,7 @@ static bool takes_long(const struct repairer *r, const struct replica *p) {
 }
 
 /* news: a log has reported something. */
-static void look(struct repairer *r, bool news) {
+static void check_replicas(struct repairer *r, bool news) {
     struct node *n = r->node;
     size_t count;
     if (r->stopping || !n->partitions->assignments) return;
@@ -179,12 +179,12 @@ static void look(struct repairer *r, bool news) {
     if (remains) loop_timer_set(n->control->loop, &r->timer, clock_mono_ms() + AGAIN_MS);
 }
 
-static void on_timer(struct timer *t) { look(container_of(t, struct repairer, timer), false); }
+static void on_timer(struct timer *t) { check_replicas(container_of(t, struct repairer, timer), false); }
 
 static void on_wake(struct mail *m) {
     struct repairer *r = container_of(m, struct repairer, wake);
     r->wake_posted = false;
-    look(r, true);
+    check_replicas(r, true);
 }
 
 void repairer_wake(struct repairer *r) {

@@ -118,7 +118,7 @@ static void stop_listening(struct probe *p) {
 }
 
 /* With the log's lock held; it is released while old records are verified. */
-static int16_t look(struct probe *p, struct replica *r, struct log_slice *slice) {
+static int16_t read_replica(struct probe *p, struct replica *r, struct log_slice *slice) {
     if (!replica_leads(r)) return replica_refusal(r);
     int err = replica_open(r, clock_wall_ms());
     if (err) return kerr_of_storage(err);
@@ -133,7 +133,7 @@ static int16_t look(struct probe *p, struct replica *r, struct log_slice *slice)
     log_unlock(r->log);
     err = log_verify_slice(r->log, slice->offset, READ_BYTES);
     log_lock(r->log);
-    return err ? kerr_of_storage(err) : look(p, r, slice);
+    return err ? kerr_of_storage(err) : read_replica(p, r, slice);
 }
 
 static int16_t load(struct probe *p, const struct log_slice *slice) {
@@ -154,7 +154,7 @@ static void work(struct job *j) { /* worker */
     if (p->listens_to != r) stop_listening(p);
     if (r && uuid_equal(&r->topic->id, &p->topic_id) && !replica_recovers(r)) {
         log_lock(r->log);
-        p->answer.error = look(p, r, &slice);
+        p->answer.error = read_replica(p, r, &slice);
         log_unlock(r->log);
     }
     if (slice.len) p->answer.error = load(p, &slice);

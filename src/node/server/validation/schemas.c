@@ -237,7 +237,7 @@ static void ask_controller(struct schemas *s) {
 }
 
 /* As read_on. */
-static int64_t ask(struct schemas *s, const struct topic *topic) {
+static int64_t request_end_offset(struct schemas *s, const struct topic *topic) {
     bool exists = !uuid_is_zero(&s->topic_id);
     if (!s->first || s->first->round <= s->answered_round || s->asker.busy || s->absence.busy)
         return INT64_MAX;
@@ -255,7 +255,7 @@ static int64_t ask(struct schemas *s, const struct topic *topic) {
     return INT64_MAX;
 }
 
-static void tell_first(struct schemas *s, struct registry *snapshot) {
+static void answer_first_waiter(struct schemas *s, struct registry *snapshot) {
     struct schemas_wait *w = s->first;
     if (!(s->first = w->next)) s->last = &s->first;
     w->snapshot = snapshot;
@@ -263,16 +263,17 @@ static void tell_first(struct schemas *s, struct registry *snapshot) {
     w->done(w);
 }
 
-static void tell(struct schemas *s) {
+static void answer_waiters(struct schemas *s) {
     if (s->answered_round && s->next >= s->end) {
         if (s->unpublished) publish(s, registry_snapshot(s->state));
         mutex_lock(&s->lock);
         s->recent_until_ms = s->answered_ms + RECENT_MS;
         mutex_unlock(&s->lock);
-        while (s->first && s->first->round <= s->answered_round) tell_first(s, registry_hold(s->published));
+        while (s->first && s->first->round <= s->answered_round)
+            answer_first_waiter(s, registry_hold(s->published));
         s->answered_round = 0;
     }
-    while (s->first && s->first->deadline_ms <= now_of(s)) tell_first(s, NULL);
+    while (s->first && s->first->deadline_ms <= now_of(s)) answer_first_waiter(s, NULL);
 }
 
 static void on_wait(struct mail *m) {
@@ -298,7 +299,7 @@ static int64_t sooner(int64_t a, int64_t b) { return a < b ? a : b; }
 
 static void step(struct schemas *s) {
     if (atomic_load(&s->validator->stopped)) {
-        while (s->first) tell_first(s, NULL);
+        while (s->first) answer_first_waiter(s, NULL);
         return;
     }
     struct image *image = node_image(s->validator->node);
@@ -310,8 +311,8 @@ static void step(struct schemas *s) {
         start_over(s, 0);
     }
     if (!partition || partition->leader == NO_LEADER) topic = NULL;
-    tell(s);
-    int64_t at = ask(s, topic);
+    answer_waiters(s);
+    int64_t at = request_end_offset(s, topic);
     at = sooner(at, read_on(s, topic));
     if (s->first) at = sooner(at, s->first->deadline_ms);
     if (at != INT64_MAX) loop_timer_set(s->validator->loop, &s->timer, at);

@@ -66,7 +66,7 @@ static struct connection_changes connections_of(const struct network *n) {
     return all;
 }
 
-static void look(struct scrape *s, struct idle_watch *w) {
+static void update_rates(struct scrape *s, struct idle_watch *w) {
     int64_t now = clock_mono_ns(), nets = 0;
     int used = atomic_load(&s->node->network->nets_used);
     if (now - w->at_ns >= LOOK_NS) {
@@ -132,7 +132,7 @@ struct scrape *scrape_new(struct node *n, struct scrape_memory *m, struct scrape
     s->open = n->partitions->open;
     if (s->open) s->replicas = replicas_all(n->partitions->replicas, &s->replicas_n);
     strbuf_init(&s->out.text, PIECE_MAX);
-    look(s, &m->idle);
+    update_rates(s, &m->idle);
     return s;
 }
 

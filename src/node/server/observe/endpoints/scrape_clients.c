@@ -46,7 +46,7 @@ static void add_labels(struct strbuf *to, const char *labels) {
     }
 }
 
-static void see(void *arg, const struct client_metrics_value *v) {
+static void add_client_value(void *arg, const struct client_metrics_value *v) {
     struct scrape *s = arg;
     char instance[UUID_TEXT];
     if (!scrape_has_room(s, VALUES_MAX)) return;
@@ -66,6 +66,6 @@ static void see(void *arg, const struct client_metrics_value *v) {
 
 bool scrape_clients(struct scrape *s) {
     metric_head(&s->out, METRIC_CLIENT_VALUE);
-    if (s->node->client_metrics) client_metrics_each(s->node->client_metrics, see, s);
+    if (s->node->client_metrics) client_metrics_each(s->node->client_metrics, add_client_value, s);
     return false;
 }

@@ -121,7 +121,7 @@ static const enum metric_id of_shares[] = {METRIC_SHARE_IN_FLIGHT, METRIC_SHARE_
                                            METRIC_SHARE_LOCKS_ENDED};
 enum { OF_SHARES = sizeof of_shares / sizeof *of_shares };
 
-static void see(void *arg, const struct shared_view *v) {
+static void add_share_partition(void *arg, const struct shared_view *v) {
     struct scrape *s = arg;
     enum metric_id id = of_shares[s->family];
     char number[16];
@@ -163,6 +163,6 @@ bool scrape_shares(struct scrape *s) {
     if (s->family == 0) add_share_groups(s);
     metric_head(&s->out, of_shares[s->family]);
     s->at = 0;
-    shares_each(s->node->shares, see, s);
+    shares_each(s->node->shares, add_share_partition, s);
     return ++s->family < OF_SHARES;
 }

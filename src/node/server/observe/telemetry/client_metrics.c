@@ -263,13 +263,13 @@ static void forget(struct client_metrics *m, struct instance *i) {
 }
 
 /* A copy that is not longer than IDENTITY_MAX; NULL for null. */
-static char *kept(const char *s, int32_t len) {
+static char *copy_identity(const char *s, int32_t len) {
     if (!s || len < 0) return NULL;
     return xstrndup(s, len < IDENTITY_MAX ? (size_t)len : IDENTITY_MAX);
 }
 
-static struct instance *make(struct client_metrics *m, const struct uuid *id,
-                             const struct client_metrics_who *w) {
+static struct instance *create_instance(struct client_metrics *m, const struct uuid *id,
+                                        const struct client_metrics_who *w) {
     char text[UUID_TEXT], port[16];
     struct instance *i = xcalloc(1, sizeof *i);
     i->id = *id;
@@ -280,9 +280,10 @@ static struct instance *make(struct client_metrics *m, const struct uuid *id,
                                             [CLIENT_SOURCE_ADDRESS] = w->address,
                                             [CLIENT_SOURCE_PORT] = port};
     for (int k = 0; k < CLIENT_ATTRIBUTES; k++)
-        i->identity[k] = k == CLIENT_ID ? kept(w->client_id.s ? w->client_id.s : "", w->client_id.len)
-                         : given[k]     ? kept(given[k], (int32_t)strlen(given[k]))
-                                        : NULL;
+        i->identity[k] = k == CLIENT_ID
+                             ? copy_identity(w->client_id.s ? w->client_id.s : "", w->client_id.len)
+                         : given[k] ? copy_identity(given[k], (int32_t)strlen(given[k]))
+                                    : NULL;
     hashmap_init(&i->values, m->seed);
     hashmap_put(&m->instances, i->id.b, sizeof i->id.b, i);
     list_newest(m, i);
@@ -312,7 +313,7 @@ static struct instance *instance_of(struct client_metrics *m, const struct uuid 
     }
     *made = !i || i->version != m->version;
     if (!i)
-        i = make(m, id, w);
+        i = create_instance(m, id, w);
     else if (*made)
         evaluate(m, i);
     int64_t expiry = (int64_t)i->interval_ms * 3;
