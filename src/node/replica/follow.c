@@ -36,7 +36,7 @@ static void retry_after(struct follow *f, int64_t ms) {
     loop_timer_set(f->fetcher->loop, &f->timer, loop_now(f->fetcher->loop) + ms);
 }
 
-void follow_back_off(struct follow *f) {
+static void follow_back_off(struct follow *f) {
     int32_t most = f->fetcher->all->settings.backoff_ms;
     f->backoff_ms = f->backoff_ms ? 2 * f->backoff_ms : FIRST_BACKOFF_MS;
     if (f->backoff_ms > most) f->backoff_ms = most > 0 ? most : 1;

@@ -165,7 +165,7 @@ int log_roll(struct log *l, int64_t now_ms) {
 
 /* ---- the queue ---- */
 
-void log_drop_queue(struct log *l) {
+static void log_drop_queue(struct log *l) {
     struct log_open *o = l->open;
     free(o->queue);
     o->queue = NULL;

@@ -56,7 +56,6 @@ static int add_segment(struct cleaning *c, struct clean_txns *txns, int i) {
     scan.chunk = (size_t)c->options->io_bytes;
     while ((more = scan_next(&scan, &b, &size, &at)) > 0) {
         if ((more = cleaning_moved(c, size)) || (more = add_batch(c, txns, b, size))) break;
-        c->stats->map_bytes_read += size;
     }
     scan_end(&scan);
     file_unref(file);

@@ -42,7 +42,7 @@ struct clean_options {
 
 struct clean_stats {
     int64_t from, to; /* the part that was dirty; everything below `to` is clean now */
-    int64_t map_bytes_read, bytes_read, bytes_written;
+    int64_t bytes_read, bytes_written;
     int64_t messages_read, messages_written, invalid;
     int segments_before, segments_after;
     double map_use; /* share of the keys that the map can hold */

@@ -180,9 +180,6 @@ struct log_slice {
  * [locked] */
 int log_read(struct log *l, int64_t offset, uint32_t max_bytes, int64_t bound, bool min_one,
              struct arena *aborted_to, struct log_slice *s);
-/* Bytes between two offsets, as far as the index knows them without reading; for "is there enough yet".
- * [locked] */
-int64_t log_bytes_between(struct log *l, int64_t from, int64_t to);
 
 /* ---- look up; [locked] ---- */
 struct log_position {
@@ -196,7 +193,6 @@ struct log_position {
  * 1: the files of some segments have been read for this; call it again, after log_let_others. */
 int log_offset_for_timestamp(struct log *l, int64_t ts, struct codec *codec, struct log_position *p);
 int log_earliest(struct log *l, struct log_position *p);
-int log_latest(struct log *l, struct log_position *p);
 /* The record with the largest timestamp. 1: as above. */
 int log_max_timestamp(struct log *l, struct codec *codec, struct log_position *p);
 /* Where the epoch ended (LeaderEpochFileCache.endOffsetFor): epoch −1 and offset −1 when unknown. */

@@ -215,9 +215,6 @@ int64_t segment_largest_timestamp(struct log *l, struct segment *s, int *err); /
  * that it names has that time. */
 int segment_confirm_max_timestamp(struct log *l, struct segment *s);
 int64_t segment_first_timestamp(struct log *l, struct segment *s, int *err);
-/* The first batch or damaged range at or after `from` whose last offset is ≥ offset. 1 and its place, 0 when
- * there is none, or an error. walked_from is set in any case. */
-int segment_find(struct log *l, struct segment *s, int64_t offset, uint32_t from, struct batch_place *p);
 /* Where to begin to look for the offset. */
 int segment_position(struct log *l, struct segment *s, int64_t offset, uint32_t *position);
 /* The same, from an index entry that the headers confirm; *next: the first offset there. */
@@ -258,7 +255,6 @@ int log_prepare(struct log *l, int64_t now_ms);
 int log_roll_at(struct log *l, int64_t base, int64_t now_ms);
 int log_flush_index(struct log *l, struct segment *s); /* epochs first; s may be NULL */
 int log_persist(struct log *l, bool snapshot);
-void log_drop_queue(struct log *l);
 /* recover_files.c: lists the segments. *incomplete: the log was left so (damage.h). */
 int recover_files(struct log *l, bool *incomplete);
 /* recover.c */

@@ -108,13 +108,6 @@ int log_earliest(struct log *l, struct log_position *p) {
     return 0;
 }
 
-int log_latest(struct log *l, struct log_position *p) {
-    int err = log_open(l, l->last_used);
-    *p = (struct log_position){l->end, -1, -1};
-    if (!err) p->leader_epoch = epochs_latest(&l->open->epochs);
-    return err;
-}
-
 int log_max_timestamp(struct log *l, struct codec *codec, struct log_position *p) {
     *p = (struct log_position){-1, -1, -1};
     int err = log_open(l, l->last_used), files = 0;

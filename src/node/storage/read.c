@@ -251,39 +251,3 @@ int log_read_verified(struct log *l, int64_t offset, uint32_t max_bytes, int64_t
                       struct arena *aborted_to, struct log_slice *out) {
     return read_slice(l, offset, max_bytes, bound, min_one, true, aborted_to, out);
 }
-
-/* ---- sizes ---- */
-
-/* The position of an offset among all bytes of the log, or an error. */
-static int64_t position_in_log(struct log *l, int64_t offset) {
-    struct segment *s = log_floor(l, offset);
-    if (!s) return 0;
-
-    int64_t before = 0;
-    for (struct segment *older = l->open->segments; older < s; older++) before += older->size;
-    if (offset >= l->end) return before + s->size;
-
-    struct batch_place place;
-    int found = segment_translate(l, s, offset, &place);
-    if (found < 0) return found;
-    return before + (found ? place.position : s->size);
-}
-
-int64_t log_bytes_between(struct log *l, int64_t from, int64_t to) {
-    int err = log_open(l, l->last_used);
-    if (err) return err;
-    if (from >= to) return 0;
-
-    /* The usual case, from within the active segment to the log end, needs one look-up. */
-    if (l->open->count && from >= log_active(l)->base && to >= l->end) {
-        struct batch_place place;
-        int found = segment_translate(l, log_active(l), from, &place);
-        if (found <= 0) return found;
-        return (int64_t)log_active(l)->size - place.position;
-    }
-
-    int64_t begin = position_in_log(l, from);
-    int64_t end = position_in_log(l, to);
-    if (begin < 0) return begin;
-    return end < 0 ? end : end - begin;
-}

@@ -495,7 +495,10 @@ static int read_place(struct header_reader *r, uint32_t position, struct batch_p
     return 0;
 }
 
-int segment_find(struct log *l, struct segment *s, int64_t offset, uint32_t from, struct batch_place *p) {
+/* The first batch or damaged range at or after `from` whose last offset is ≥ offset. 1 and its place, 0 when
+ * there is none, or an error. walked_from is set in any case. */
+static int segment_find(struct log *l, struct segment *s, int64_t offset, uint32_t from,
+                        struct batch_place *p) {
     struct header_reader r;
     r.segment = s;
     r.at = r.have = 0;

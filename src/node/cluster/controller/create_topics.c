@@ -33,7 +33,7 @@ bool broker_is_active(const struct image *i, int32_t id) {
     return b && !b->fenced && !b->in_controlled_shutdown;
 }
 
-int32_t active_count(const struct image *i, const int32_t *brokers, int32_t n) {
+static int32_t active_count(const struct image *i, const int32_t *brokers, int32_t n) {
     int32_t active = 0;
     for (int32_t k = 0; k < n; k++) active += broker_is_active(i, brokers[k]);
     return active;
@@ -45,8 +45,10 @@ struct uuid broker_default_dir(const struct image *i, int32_t id) {
     return b->dirs_n == 1 ? b->dirs[0] : directory_migrating;
 }
 
-void new_partition_add(const struct image *i, const struct topic *t, int32_t index, const int32_t *replicas,
-                       int32_t n, struct record_list *records) {
+/* A partition that is new, with these replicas (at least one of them active; the active ones are in sync).
+ * Adds its record. */
+static void new_partition_add(const struct image *i, const struct topic *t, int32_t index,
+                              const int32_t *replicas, int32_t n, struct record_list *records) {
     struct partition_record rec;
     partition_record_init(&rec);
     int32_t *isr = arena_alloc(&records->arena, (size_t)n * sizeof *isr);

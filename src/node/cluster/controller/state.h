@@ -86,14 +86,9 @@ bool session_valid(const struct controller *c, const struct session *s, int64_t 
 bool sessions_fence_silent(struct controller *c, const struct controller_context *x,
                            struct record_list *records);
 
-/* A partition that is new, with these replicas (at least one of them active; the active ones are in sync).
- * Adds its record. */
-void new_partition_add(const struct image *i, const struct topic *t, int32_t index, const int32_t *replicas,
-                       int32_t n, struct record_list *records);
 /* Checks a manual assignment; replication 0: whatever it is. */
 struct api_error assignment_check(const struct image *i, const int32_t *brokers, int32_t n,
                                   int32_t replication, struct arena *a);
-int32_t active_count(const struct image *i, const int32_t *brokers, int32_t n);
 
 /* One change of a configuration: value NULL deletes. */
 enum config_op { CONFIG_SET = 0, CONFIG_DELETE = 1, CONFIG_APPEND = 2, CONFIG_SUBTRACT = 3 };

@@ -76,10 +76,6 @@ struct image_delta *delta_begin(struct image *base) {
 
 bool delta_in_transaction(const struct image_delta *d) { return d->after->in_transaction >= 0; }
 
-struct image *delta_committed(const struct image_delta *d) {
-    return delta_in_transaction(d) ? d->state->kept : d->after;
-}
-
 static int begin_transaction(struct image_delta *d, int64_t offset) {
     struct delta_state *s = d->state;
     if (delta_in_transaction(d)) return OE_CORRUPT;
@@ -126,13 +122,11 @@ static int abort_transaction(struct image_delta *d) {
 static int replay_principals(struct image_delta *d, int32_t type, int16_t version, struct reader *in) {
     struct replay *r = &d->state->replay;
     switch (type) {
-    case METADATA_DELEGATION_TOKEN: REPLAY(delegation_token, tokens_replay(r, &x), d->tokens_changed = true)
-    case METADATA_REMOVE_DELEGATION_TOKEN:
-        REPLAY(remove_delegation_token, tokens_replay_remove(r, &x), d->tokens_changed = true)
-    case METADATA_USER_SCRAM_CREDENTIAL:
-        REPLAY(user_scram_credential, scram_replay(r, &x), d->scram_changed = true)
+    case METADATA_DELEGATION_TOKEN: REPLAY(delegation_token, tokens_replay(r, &x))
+    case METADATA_REMOVE_DELEGATION_TOKEN: REPLAY(remove_delegation_token, tokens_replay_remove(r, &x))
+    case METADATA_USER_SCRAM_CREDENTIAL: REPLAY(user_scram_credential, scram_replay(r, &x))
     case METADATA_REMOVE_USER_SCRAM_CREDENTIAL:
-        REPLAY(remove_user_scram_credential, scram_replay_remove(r, &x), d->scram_changed = true)
+        REPLAY(remove_user_scram_credential, scram_replay_remove(r, &x))
     case METADATA_CLIENT_QUOTA: REPLAY(client_quota, quotas_replay(r, &x), d->quotas_changed = true)
     case METADATA_ACCESS_CONTROL_ENTRY:
         REPLAY(access_control_entry, acls_replay(r, &x), d->acls_changed = true)
@@ -155,8 +149,7 @@ static int replay_cluster(struct image_delta *d, int32_t type, int16_t version, 
         REPLAY(fence_broker, cluster_replay_fence(r, x.id, x.epoch, true), d->brokers_changed = true)
     case METADATA_UNFENCE_BROKER:
         REPLAY(unfence_broker, cluster_replay_fence(r, x.id, x.epoch, false), d->brokers_changed = true)
-    case METADATA_REGISTER_CONTROLLER:
-        REPLAY(register_controller, cluster_replay_controller(r, &x), d->controllers_changed = true)
+    case METADATA_REGISTER_CONTROLLER: REPLAY(register_controller, cluster_replay_controller(r, &x))
     case METADATA_FEATURE_LEVEL: REPLAY(feature_level, features_replay(r, &x), d->features_changed = true)
     default: return replay_principals(d, type, version, in);
     }
@@ -172,9 +165,7 @@ static int replay_record(struct image_delta *d, int32_t type, int16_t version, s
     case METADATA_REMOVE_TOPIC: REPLAY(remove_topic, topics_replay_remove(r, &x))
     case METADATA_CLEAR_ELR: REPLAY(clear_elr, topics_replay_clear_elr(r, &x))
     case METADATA_CONFIG: REPLAY(config, configs_replay(r, &x))
-    case METADATA_PRODUCER_IDS:
-        REPLAY(producer_ids, 0, r->image->next_producer_id = x.next_producer_id,
-               d->producer_ids_changed = true)
+    case METADATA_PRODUCER_IDS: REPLAY(producer_ids, 0, r->image->next_producer_id = x.next_producer_id)
     case METADATA_BEGIN_TRANSACTION: return begin_transaction(d, offset);
     case METADATA_END_TRANSACTION: return end_transaction(d);
     case METADATA_ABORT_TRANSACTION: return abort_transaction(d);

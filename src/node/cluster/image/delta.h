@@ -33,8 +33,7 @@ struct image_delta {
     struct topic_change *topics;
     struct config_change *configs;
     int32_t topics_n, configs_n;
-    bool features_changed, brokers_changed, controllers_changed, quotas_changed, scram_changed, acls_changed,
-        tokens_changed, producer_ids_changed;
+    bool features_changed, brokers_changed, quotas_changed, acls_changed;
     struct delta_state *state; /* private */
 };
 
@@ -45,8 +44,6 @@ struct image_delta *delta_begin(struct image *base); /* takes its own reference 
  * dropped. */
 int delta_replay(struct image_delta *d, const void *record, size_t len, int64_t offset, int32_t epoch);
 bool delta_in_transaction(const struct image_delta *d);
-/* The committed part: `after`, or within a transaction the image at its beginning. Borrowed. */
-struct image *delta_committed(const struct image_delta *d);
 /* Fills in the lists of changes; `after` is now immutable. timestamp_ms: of the last batch. */
 void delta_finish(struct image_delta *d, int64_t timestamp_ms);
 /* The finished change from one image to another that was not derived from it (but from a snapshot). Equal

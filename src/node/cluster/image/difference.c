@@ -72,8 +72,7 @@ struct image_delta *delta_between(struct image *before, struct image *after) {
     compare_topics(d);
     compare_configs(d, after, before);
     compare_configs(d, before, after);
-    d->features_changed = d->brokers_changed = d->controllers_changed = d->quotas_changed = true;
-    d->scram_changed = d->acls_changed = d->tokens_changed = d->producer_ids_changed = true;
+    d->features_changed = d->brokers_changed = d->quotas_changed = d->acls_changed = true;
     delta_finish(d, after->timestamp_ms);
     return d;
 }

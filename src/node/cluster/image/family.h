@@ -34,9 +34,6 @@ int topics_replay_change(struct replay *r, const struct partition_change_record 
 int topics_replay_remove(struct replay *r, const struct remove_topic_record *t);
 int topics_replay_clear_elr(struct replay *r, const struct clear_elr_record *c);
 void topics_write(const struct image *i, struct record_list *to);
-/* The record of one partition. */
-void partition_write(const struct image *i, const struct topic *t, int32_t index, const struct partition *p,
-                     struct record_list *to);
 
 int configs_replay(struct replay *r, const struct config_record *c);
 /* Forgets all configurations of a resource. */

@@ -128,7 +128,7 @@ const char *image_config(const struct image *i, enum config_resource type, const
 
 /* Brokers and controllers */
 
-struct image_node *nodes_get(const struct image_nodes *l, int32_t id) {
+static struct image_node *nodes_get(const struct image_nodes *l, int32_t id) {
     if (!l) return NULL;
     int32_t at = lower_bound(i, l->n, l->v[i]->id < id);
     return at < l->n && l->v[at]->id == id ? l->v[at] : NULL;

@@ -60,7 +60,6 @@ struct image_features *features_set(struct image_features *f, const char *name, 
 /* The list with this node in place of the one with the same id; takes over both references. */
 struct image_nodes *nodes_set(struct image_nodes *l, struct image_node *node);
 struct image_nodes *nodes_remove(struct image_nodes *l, int32_t id);
-struct image_node *nodes_get(const struct image_nodes *l, int32_t id);
 
 /* A copy that shares everything, of the next generation, which may be changed. */
 struct image *image_copy(const struct image *i);

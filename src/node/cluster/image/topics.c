@@ -148,8 +148,9 @@ int topics_replay_clear_elr(struct replay *r, const struct clear_elr_record *c) 
     return 0;
 }
 
-void partition_write(const struct image *i, const struct topic *t, int32_t index, const struct partition *p,
-                     struct record_list *to) {
+/* The record of one partition. */
+static void partition_write(const struct image *i, const struct topic *t, int32_t index,
+                            const struct partition *p, struct record_list *to) {
     struct partition_record rec;
     partition_record_init(&rec);
     rec.partition_id = index;

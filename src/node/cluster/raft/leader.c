@@ -45,7 +45,7 @@ static void forget_observers(struct raft *r) {
     }
 }
 
-void raft_sync_replicas(struct raft *r) {
+static void raft_sync_replicas(struct raft *r) {
     const struct voters *voters = raft_history_last(&r->history);
     bool stays[VOTERS_MAX + RAFT_OBSERVERS_MAX + VOTERS_MAX] = {0};
     forget_observers(r);

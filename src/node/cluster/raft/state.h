@@ -160,7 +160,6 @@ void raft_become_unattached(struct raft *r, int32_t epoch, int32_t leader);
 void raft_become_prospective(struct raft *r);
 void raft_become_candidate(struct raft *r);
 void raft_become_leader(struct raft *r);
-void raft_become_follower(struct raft *r, int32_t epoch, int32_t leader, const struct voter_endpoints *at);
 void raft_become_resigned(struct raft *r);
 void raft_add_vote(struct raft *r, struct raft_key candidate);
 /* Call this after the ballots have changed: moves to the next state if a majority has voted for this node. */
@@ -196,7 +195,6 @@ int16_t raft_refuse_leader_request(const struct raft *r, int32_t epoch);
 /* leader.c */
 void raft_lead(struct raft *r);
 void raft_end_leading(struct raft *r);
-void raft_sync_replicas(struct raft *r);
 struct replica *raft_replica(struct raft *r, struct raft_key key, bool make);
 void raft_fetched(struct raft *r, struct raft_key key, int64_t offset);
 void raft_count_for_quorum(struct raft *r, struct raft_key key);

@@ -132,7 +132,8 @@ void raft_become_leader(struct raft *r) {
     raft_lead(r);
 }
 
-void raft_become_follower(struct raft *r, int32_t epoch, int32_t leader, const struct voter_endpoints *at) {
+static void raft_become_follower(struct raft *r, int32_t epoch, int32_t leader,
+                                 const struct voter_endpoints *at) {
     ASSERT(leader >= 0 && leader != r->o.self.id && epoch >= r->election.epoch);
     const struct voter *v = voters_find(raft_history_last(&r->history), leader);
     if (!at || at->n == 0) at = v ? &v->at : NULL;

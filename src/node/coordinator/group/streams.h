@@ -109,8 +109,6 @@ void streams_heartbeat_step(struct group_shard *s, const struct group_event *e);
 void streams_due(struct group_shard *s, struct modern *m, struct kstr member, enum member_timer which,
                  int32_t epoch);
 int32_t streams_session_ms(const struct group_shard *s, struct kstr group);
-/* The first assignment waits for others to join. */
-bool streams_delayed(struct group_shard *s, struct kstr group);
 
 /* A target assignment that is being computed for the group's epoch (streams_target.c). */
 struct streams_assigning {

@@ -229,7 +229,8 @@ static void settle_epoch(struct streams_step *st, int64_t hash) {
 
 /* ---- the assignment ---- */
 
-bool streams_delayed(struct group_shard *s, struct kstr group) {
+/* The first assignment waits for others to join. */
+static bool streams_delayed(struct group_shard *s, struct kstr group) {
     return modern_timer_is_set(s, group, KSTR(""), MEMBER_JOIN);
 }
 

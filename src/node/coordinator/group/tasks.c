@@ -10,7 +10,7 @@
 #include "base/search.h"
 #include "node/coordinator/group/names.h"
 
-int task_compare(const struct task *a, const struct task *b) {
+static int task_compare(const struct task *a, const struct task *b) {
     int c = kstr_compare(a->subtopology, b->subtopology);
     if (c) return c;
     return a->partition < b->partition ? -1 : a->partition > b->partition;
@@ -36,7 +36,7 @@ const struct task *task_list_find(const struct task_list *l, struct kstr subtopo
     return at < 0 ? NULL : &l->list[at];
 }
 
-bool task_list_equal(const struct task_list *a, const struct task_list *b, bool with_epochs) {
+static bool task_list_equal(const struct task_list *a, const struct task_list *b, bool with_epochs) {
     if (a->n != b->n) return false;
     for (int32_t i = 0; i < a->n; i++)
         if (task_compare(&a->list[i], &b->list[i]) || (with_epochs && a->list[i].epoch != b->list[i].epoch))

@@ -30,11 +30,9 @@ struct tasks {
     struct task_list of[TASK_ROLES];
 };
 
-int task_compare(const struct task *a, const struct task *b);
 /* Puts the tasks in order, in place; of equal ones one is kept. */
 void task_list_sort(struct task_list *l);
 const struct task *task_list_find(const struct task_list *l, struct kstr subtopology, int32_t partition);
-bool task_list_equal(const struct task_list *a, const struct task_list *b, bool with_epochs);
 /* Whether some task is in both. */
 bool task_list_meets(const struct task_list *a, const struct task_list *b);
 /* A list with room for n; list NULL: no memory. */

@@ -51,7 +51,7 @@ struct in_flight_batch *in_flight_next(const struct in_flight_batch *b) {
     return b->parent;
 }
 
-struct in_flight_batch *in_flight_prev(const struct in_flight_batch *b) {
+static struct in_flight_batch *in_flight_prev(const struct in_flight_batch *b) {
     if (b->left) {
         struct in_flight_batch *n = b->left;
         while (n->right) n = n->right;

@@ -56,7 +56,6 @@ struct in_flight_batch *in_flight_above(const struct in_flight *f, int64_t offse
 struct in_flight_batch *in_flight_first(const struct in_flight *f);
 struct in_flight_batch *in_flight_last(const struct in_flight *f);
 struct in_flight_batch *in_flight_next(const struct in_flight_batch *b);
-struct in_flight_batch *in_flight_prev(const struct in_flight_batch *b);
 /* The first batch with available offsets that begins at `from` or after it. */
 struct in_flight_batch *in_flight_open_from(const struct in_flight *f, int64_t from);
 

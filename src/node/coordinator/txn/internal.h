@@ -35,7 +35,6 @@ struct txn_after {
 
 /* shard.c */
 struct txn_entry *txn_find(const struct txn_shard *s, struct kstr id);
-void txn_forget(struct txn_shard *s, struct txn_entry *e);
 void txn_queue_add(struct txn_queue *q, struct txn_entry *e);
 struct txn_entry *txn_queue_take(struct txn_queue *q);
 /* Writes the record of e->next. false: no memory; the transition is taken back. */

@@ -6,13 +6,6 @@
 #include "base/mem.h"
 #include "base/search.h"
 
-/* Where the topic is or belongs. */
-static int32_t place_of(const struct txn_partitions *s, struct kstr topic, bool *found) {
-    int32_t at = lower_bound(i, s->n, kstr_compare(s->at[i].name, topic) < 0);
-    *found = at < s->n && kstr_equal(s->at[at].name, topic);
-    return at;
-}
-
 static int32_t index_of(const struct txn_topic *t, int32_t partition, bool *found) {
     int32_t at = lower_bound(i, t->partitions.n, t->partitions.at[i] < partition);
     *found = at < t->partitions.n && t->partitions.at[at] == partition;
@@ -46,8 +39,8 @@ struct txn_partitions txn_partitions_copy(const struct txn_partitions *s) {
 }
 
 void txn_partitions_add(struct txn_partitions *s, struct kstr topic, int32_t partition) {
-    bool found;
-    int32_t place = place_of(s, topic, &found);
+    int32_t place = lower_bound(i, s->n, kstr_compare(s->at[i].name, topic) < 0);
+    bool found = place < s->n && kstr_equal(s->at[place].name, topic);
     if (!found) vec_insert(s, place, (struct txn_topic){.name = own(topic)});
 
     struct txn_topic *t = &s->at[place];
@@ -56,9 +49,9 @@ void txn_partitions_add(struct txn_partitions *s, struct kstr topic, int32_t par
 }
 
 bool txn_partitions_has(const struct txn_partitions *s, struct kstr topic, int32_t partition) {
-    bool found;
-    int32_t at = place_of(s, topic, &found);
-    if (found) index_of(&s->at[at], partition, &found);
+    int32_t at = binary_search(i, s->n, kstr_compare(s->at[i].name, topic));
+    bool found = false;
+    if (at >= 0) index_of(&s->at[at], partition, &found);
     return found;
 }
 

@@ -58,7 +58,7 @@ struct txn_entry *txn_find(const struct txn_shard *s, struct kstr id) {
     return id.len > 0 ? hashmap_get(&s->ids, id.s, (size_t)id.len) : NULL;
 }
 
-void txn_forget(struct txn_shard *s, struct txn_entry *e) {
+static void txn_forget(struct txn_shard *s, struct txn_entry *e) {
     ASSERT(!e->queued);
     struct txn_entry *was = hashmap_del(&s->ids, e->id.s, (size_t)e->id.len);
     ASSERT(was == e);

@@ -82,7 +82,9 @@ static int append(struct control *c, const struct record_list *records, struct k
     return err;
 }
 
-void control_append(struct control *c, const struct record_list *records) {
+/* Records that the controller writes on its own initiative, because of the time or of what it observes.
+ * Ignored if this node is no longer active. */
+static void control_append(struct control *c, const struct record_list *records) {
     if (!records->n || !c->active) return;
     struct own_write *w = xcalloc(1, sizeof *w);
     w->write.done = own_written;

@@ -106,9 +106,6 @@ void control_decide_now(struct control *c, struct decision *d);
 /* Would the question be decided now? `active` may be behind: it is what the other threads have been told. */
 bool control_decides(const struct control *c);
 
-/* Records that the controller writes on its own initiative, because of the time or of what it observes.
- * Ignored if this node is no longer active. */
-void control_append(struct control *c, const struct record_list *records);
 /* The connection of a broker has ended. Its process has ended, too, if the broker has sent nothing since. */
 void control_cut(struct control *c, int32_t broker, int64_t epoch);
 void control_lost(struct control *c, int32_t broker, int64_t epoch);

@@ -45,7 +45,6 @@ struct request *net_request_new(struct net *n) {
     memset(r, 0, offsetof(struct request, arena));
     r->net = n;
     r->node = n->node;
-    r->received_ms = loop_now(n->loop);
     arena_init_with(&r->arena, r->memory, sizeof r->memory, SIZE_MAX);
     r->arena.meter = &n->node->network->request_memory.used;
     return r;

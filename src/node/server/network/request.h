@@ -144,7 +144,6 @@ struct request {
     size_t owned_n;         /* bytes of it that count as memory of requests */
     struct image *image;    /* of request_image */
     struct mail mail;
-    int64_t received_ms; /* monotonic */
     struct arena arena;
     uint64_t memory[REQUEST_INLINE / 8];
 };

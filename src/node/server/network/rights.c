@@ -47,7 +47,8 @@ int32_t rights_cluster_operations(struct request *r) {
     return seen ? access_operations(r, ACL_CLUSTER, KSTR(ACL_CLUSTER_NAME)) : 0;
 }
 
-int16_t rights_error(enum acl_resource type) {
+/* The error for a denied resource of that type. */
+static int16_t rights_error(enum acl_resource type) {
     switch (type) {
     case ACL_TOPIC: return KERR_TOPIC_AUTHORIZATION_FAILED;
     case ACL_GROUP: return KERR_GROUP_AUTHORIZATION_FAILED;

@@ -19,9 +19,6 @@ int16_t rights_on_topic(struct request *r, enum acl_operation op, const struct u
 /* The cluster's authorized operations, as a response has them; 0 if the sender may not see them. */
 int32_t rights_cluster_operations(struct request *r);
 
-/* The error for a denied resource of that type. */
-int16_t rights_error(enum acl_resource type);
-
 /* Loop thread, with an authorizer. in: the decoded request, from whose lists denied items are taken. False:
  * it has been answered. */
 bool rights_admit(struct request *r, void *in);

@@ -174,8 +174,6 @@ static void append_and_read(void **state) {
     assert_int_equal(log_read(e->l, 0, 1 << 20, 5, true, NULL, &s), 0);
     assert_int_equal(s.len, s.first_batch_len);
     file_unref(s.file);
-    assert_int_equal(log_bytes_between(e->l, 0, 50), log_size(e->l));
-    assert_int_equal(log_bytes_between(e->l, 5, 10), s.first_batch_len);
     assert_int_equal(log_epoch_for_offset(e->l, 7), 3);
 }
 
