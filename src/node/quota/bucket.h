@@ -4,7 +4,6 @@
 #ifndef OTTLA_NODE_QUOTA_BUCKET_H
 #define OTTLA_NODE_QUOTA_BUCKET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct bucket {

@@ -9,7 +9,6 @@
 #ifndef OTTLA_NODE_REPLICA_FETCHER_H
 #define OTTLA_NODE_REPLICA_FETCHER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct client_security;

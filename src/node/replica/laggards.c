@@ -3,7 +3,6 @@
  * partitions that were written are checked, until all their followers are in sync and at the end. So an idle
  * node has no timer, and the cost depends on the writes. When a broker returns, its partitions are checked at
  * once, because it may be far enough to join. */
-#include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/container_of.h"

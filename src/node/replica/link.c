@@ -15,7 +15,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "kafka/wire/api.h"
 #include "kafka/wire/kerr.h"
 #include "node/replica/fetching.h"
 #include "node/replica/internal.h"

@@ -5,7 +5,6 @@
  * wait for the next one, which covers all of them: n concurrent appends cost at most two fdatasync(). */
 #include "node/replica/replica.h"
 
-#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "base/assert.h"

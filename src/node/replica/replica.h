@@ -17,7 +17,6 @@
 
 #include "base/io/worker.h"
 #include "base/metrics/counter.h"
-#include "base/uuid.h"
 
 struct leading;
 struct arena;

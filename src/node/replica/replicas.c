@@ -11,7 +11,6 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/id_list.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "node/cluster/image/delta.h"
 #include "node/cluster/image/image.h"

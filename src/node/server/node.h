@@ -3,7 +3,6 @@
 #ifndef OTTLA_NODE_SERVER_NODE_H
 #define OTTLA_NODE_SERVER_NODE_H
 
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -16,13 +16,11 @@
  * Failures: a refused batch changes nothing. A failed write takes the directory offline; the queue is dropped
  * and the log end stays. Memory may then know more of producers than the log holds, which does no harm:
  * nothing is served any more, and the next start reads the log. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/control.h"

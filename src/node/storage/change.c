@@ -5,14 +5,12 @@
  * .deleted files, which the next start removes, and perhaps segments below the log start, which retention
  * finds again. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/thread.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/key_internal.h"
 #include "node/storage/log_internal.h"

@@ -3,7 +3,6 @@
 #ifndef OTTLA_NODE_STORAGE_CHECKPOINT_H
 #define OTTLA_NODE_STORAGE_CHECKPOINT_H
 
-#include <stddef.h>
 #include <stdint.h>
 
 #include "base/io/file.h"

@@ -8,7 +8,6 @@
  * A segment with more than 2^31 offsets (written before Kafka 0.11) is refused, where the reference splits
  * it. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/err.h"

@@ -20,7 +20,6 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/search.h"
-#include "base/vec.h"
 #include "kafka/record/hole.h"
 #include "kafka/record/record.h"
 

@@ -9,7 +9,6 @@
 
 #include "base/strbuf.h"
 #include "base/vec.h"
-#include "kafka/record/compress.h"
 #include "node/storage/clean_txns.h"
 #include "node/storage/cleaner.h"
 #include "node/storage/offset_map.h"

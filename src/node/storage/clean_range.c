@@ -10,7 +10,6 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "node/storage/clean_internal.h"
-#include "node/storage/logdir.h"
 
 /* The first segment of those that reach `offset`, at most the active one. */
 static int segment_of(const struct log *l, int64_t offset) {

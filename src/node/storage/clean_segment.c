@@ -1,7 +1,6 @@
 /* Makes one new segment out of a few old ones: <base>.log.cleaned and its indexes, which are durable before
  * anything is renamed. No other code knows these files. Only their creation needs the log's lock, because the
  * log's directory may be renamed at any time. */
-#include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/err.h"

@@ -5,10 +5,6 @@
  * changed with time (clean_again_ms). So idle logs cost nothing. */
 #include "node/storage/cleaner.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/assert.h"
 #include "base/err.h"
 #include "node/storage/clean_internal.h"
 #include "node/storage/logdir.h"

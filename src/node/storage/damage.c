@@ -5,7 +5,6 @@
  *                       each
  *
  * The ranges are there for compacted logs, in which missing batches look like any other gap. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,7 +2,6 @@
  * and the closing of a log write the checkpoint. All with the log's lock held, except epochs_sync. */
 #include "node/storage/epochs.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

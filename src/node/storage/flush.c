@@ -10,13 +10,11 @@
  * If one of these files was closed since it was written, the flush also syncs the whole file system
  * (logdir_sync). That is not needed for indexes and snapshots, which are checked when they are used. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/thread.h"
-#include "base/log.h"
 #include "base/vec.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"

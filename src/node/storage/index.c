@@ -3,7 +3,6 @@
 #include "node/storage/index.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/bytes.h"

@@ -13,7 +13,6 @@
 #ifndef OTTLA_NODE_STORAGE_KEY_INDEX_H
 #define OTTLA_NODE_STORAGE_KEY_INDEX_H
 
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/vec.h"
 #include "kafka/record/key_hash.h"
 #include "node/storage/key_internal.h"

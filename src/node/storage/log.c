@@ -10,7 +10,6 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/search.h"

@@ -9,11 +9,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/arena.h"
 #include "base/io/file.h"
 #include "base/uuid.h"
 #include "node/storage/log.h"
-#include "node/storage/log_config.h"
 
 struct logdir;
 

@@ -1,7 +1,6 @@
 /* Checks that the files of this run are still there. If somebody deletes them, or mounts another disk over
  * them, open files accept writes as before, but nobody finds them afterwards. */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "base/log.h"

@@ -4,11 +4,9 @@
  * A log that wants to be flushed is in a heap of its directory, by time, so that a round looks only at those:
  * a node may have 100,000 logs of which a few have a flush.ms. All of them are looked at once a minute, for
  * those that are idle. */
-#include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/container_of.h"
-#include "base/err.h"
 #include "base/io/clock.h"
 #include "node/storage/logdir_internal.h"
 

@@ -1,6 +1,5 @@
 /* Finds offsets by time, for ListOffsets: the time index names a batch, and its records are searched for the
  * first one that is late enough. */
-#include <stdlib.h>
 
 #include "base/err.h"
 #include "kafka/record/record.h"

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "kafka/record/batch.h"
 #include "node/storage/logdir.h"
 

@@ -1,6 +1,5 @@
 /* meta.properties of a log directory (MetaProperties): version 1 has node.id, cluster.id and directory.id;
  * version 0 wrote broker.id. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -13,13 +13,10 @@
 #include "node/storage/move.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
-#include "base/bytes.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "kafka/record/batch.h"
 #include "node/storage/damage.h"
 #include "node/storage/log_internal.h"
 #include "node/storage/logdir.h"

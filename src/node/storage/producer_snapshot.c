@@ -19,7 +19,6 @@
  * `extra`: ours, taken between segments so that a restart has little to replay; it goes when the next is
  * written. 3. While a snapshot is being written, a producer's `saving` equals `savings` exactly if it is
  * copied or newer than the snapshot; all others are in the list from to_save on. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

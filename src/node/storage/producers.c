@@ -4,14 +4,9 @@
  * same code. With the log's lock held. */
 #include "node/storage/producers.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
-#include "base/bytes.h"
-#include "base/err.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/search.h"
 #include "kafka/record/batch.h"

@@ -10,7 +10,6 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "kafka/record/batch.h"
 #include "node/storage/damage_internal.h"
 
 enum { SUSPICIOUS_READS = 3, SUSPICIOUS_MS = 500, SUSPECT_AGAIN_MS = 60000 }; /* of the same old records */

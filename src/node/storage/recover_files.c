@@ -11,7 +11,6 @@
 #include "kafka/record/batch.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/key_internal.h"
-#include "node/storage/logdir.h"
 
 /* ---- names ---- */
 

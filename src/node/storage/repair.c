@@ -15,7 +15,6 @@
  * No whole batch is ever overwritten. So a crash at any point leaves the damage, less of it, or none. */
 #include "node/storage/repair.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -6,7 +6,6 @@
  * holds. Kafka ignores and keeps the file. */
 #include <stdio.h>
 
-#include "base/err.h"
 #include "base/io/ephemeral_dir.h"
 #include "base/io/space.h"
 #include "base/log.h"

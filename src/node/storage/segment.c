@@ -3,7 +3,6 @@
  *
  * A transaction index entry is 34 bytes: version 2 | producer id 8 | first offset 8 | last offset 8 | last
  * stable offset 8, ascending by last offset. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,6 @@
 /* Partitions that were put aside ("<name>.<id>-stray") because the metadata did not place them here. It may
  * have been wrong, or does so again: then what was put aside is taken back. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/log.h"

@@ -9,12 +9,10 @@
  * Readers that hold an old file keep it; it is deleted after file.delete.delay.ms. The producers' snapshots
  * at the old bases are removed, except the one at the new segment's base. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/log.h"
 #include "node/storage/clean_internal.h"
 #include "node/storage/damage_internal.h"
 #include "node/storage/key_internal.h"

@@ -6,7 +6,6 @@
  *
  * Both hold for the bytes in the page cache. When a read finds that some have left it, the segment counts as
  * unverified again. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -14,7 +13,6 @@
 #include "base/mem.h"
 #include "base/vec.h"
 #include "node/storage/damage_internal.h"
-#include "node/storage/logdir.h"
 
 enum {
     SPANS = 32,             /* readers at different places of one log; more of them only verify more often */

@@ -1,7 +1,6 @@
 /* See write_marks.h: how the memory is laid out, kept up to date, and compared with the files at a start. */
 #include "node/storage/write_marks.h"
 
-#include <inttypes.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +10,6 @@
 #include "base/err.h"
 #include "base/io/ephemeral_dir.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "node/storage/checkpoint.h"
 #include "node/storage/logdir_internal.h"
 

@@ -28,7 +28,6 @@
 #include <stdint.h>
 
 #include "base/hashmap.h"
-#include "base/io/file.h"
 #include "base/io/shmem.h"
 #include "base/uuid.h"
 #include "base/vec.h"

@@ -1,6 +1,5 @@
 /* Directories of replicas (ReplicationControlManager.handleAssignReplicasToDirs, KIP-858). */
 #include "api/assign_replicas_to_dirs.h"
-#include "base/assert.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/partition_change.h"
 

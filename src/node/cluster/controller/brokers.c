@@ -8,8 +8,6 @@
 #include "node/cluster/controller/state.h"
 #include "records/metadata.h"
 
-#include <string.h>
-
 enum { CHANGE_SET = 1, CHANGE_CLEAR = -1 }; /* BrokerRegistrationFencingChange and its like */
 enum {
     FIRST_CHANGE_WITH_CORDONED = 3,

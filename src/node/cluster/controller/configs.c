@@ -3,7 +3,6 @@
  */
 #include "api/alter_configs.h"
 #include "api/incremental_alter_configs.h"
-#include "base/assert.h"
 #include "base/hashmap.h"
 #include "base/id_list.h"
 #include "base/search.h"

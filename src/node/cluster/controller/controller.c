@@ -17,7 +17,6 @@
 #include "node/cluster/controller/state.h"
 #include "records/metadata.h"
 
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

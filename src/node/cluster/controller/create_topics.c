@@ -18,7 +18,6 @@
 #include "records/metadata.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 static const char metadata_topic[] = "__cluster_metadata";
 

@@ -8,8 +8,6 @@
 #include "node/cluster/controller/state.h"
 #include "records/metadata.h"
 
-#include <string.h>
-
 /* One topic as the request names it, in all versions. */
 struct wanted {
     struct kstr name; /* len -1: by id */

@@ -6,8 +6,6 @@
 #include "kafka/features/version.h"
 #include "node/cluster/controller/partition_change.h"
 
-#include <stdlib.h>
-
 static bool is_in_sync(const struct partition *p, int32_t broker) {
     return id_list_has(p->isr, p->isr_n, broker);
 }

@@ -1,7 +1,6 @@
 /* UpdateFeatures (FeatureControlManager). The quorum changes kraft.version, not records: here only its new
  * value is determined. */
 #include "api/update_features.h"
-#include "base/assert.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/state.h"
 #include "records/metadata.h"

@@ -24,9 +24,6 @@
 #include "node/cluster/controller/state.h"
 #include "records/metadata.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 enum broker_state { FENCED, UNFENCED, CONTROLLED_SHUTDOWN, SHUTDOWN_NOW }; /* BrokerControlState */
 enum {
     CHANGE_WITH_DIRS = 2

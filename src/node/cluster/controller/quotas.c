@@ -4,13 +4,11 @@
  * with one, the reference names the first in the order of its hash maps: so parts and keys are looked at in
  * that order here, too (map_order). */
 #include "api/alter_client_quotas.h"
-#include "base/assert.h"
 #include "base/hashmap.h"
 #include "base/strbuf.h"
 #include "node/cluster/controller/state.h"
 #include "records/metadata.h"
 
-#include <limits.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,6 @@
  * answered once, in the order in which they are first named. The client sends the salted password; what is
  * kept are the two keys that come of it. */
 #include "api/alter_user_scram_credentials.h"
-#include "base/assert.h"
 #include "base/hashmap.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/state.h"

@@ -5,7 +5,6 @@
 #include "base/kstr.h"
 #include "node/cluster/image/image.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Codes of kafka/wire/acl.h, or ACL_ANY; a null text is any. With ACL_MATCH as pattern, those whose resources

@@ -2,12 +2,10 @@
  * FeaturesDelta). A set is small and built again at each change; an empty one is removed. */
 #include "base/assert.h"
 #include "base/err.h"
-#include "base/mem.h"
 #include "kafka/config/def.h"
 #include "kafka/features/version.h"
 #include "node/cluster/image/family.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 /* An old log may have keys that this release does not know. They are left out, because a resource with such a

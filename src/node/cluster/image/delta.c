@@ -11,7 +11,6 @@
 #include "base/err.h"
 #include "base/hashmap.h"
 #include "base/mem.h"
-#include "kafka/features/version.h"
 #include "node/cluster/image/family.h"
 
 #include <stdlib.h>

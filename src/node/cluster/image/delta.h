@@ -10,8 +10,6 @@
 
 #include "node/cluster/image/image.h"
 
-struct arena;
-
 /* A topic that was created (before NULL), deleted (after NULL) or whose partitions changed (both). Compare
  * the partitions of before and after: where the pointers are equal, nothing changed. A name deleted and
  * created again is two changes. */

@@ -5,7 +5,6 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "kafka/wire/writer.h"
-#include "records/metadata.h"
 
 #include <string.h>
 

@@ -5,8 +5,6 @@
 #include "kafka/features/version.h"
 #include "node/cluster/image/family.h"
 
-#include <string.h>
-
 enum { NO_LEADER_CHANGE = -2, NO_STATE_CHANGE = -1, MAX_PARTITION_ID = 1000000 };
 
 /* The topic of the id, ours to change; NULL: there is none. */

@@ -4,7 +4,6 @@
 #define OTTLA_NODE_CLUSTER_LOG_BATCHES_H
 
 #include "base/strbuf.h"
-#include "kafka/record/compress.h"
 #include "kafka/record/control.h"
 #include "node/cluster/image/record.h"
 

@@ -9,10 +9,8 @@
 #define OTTLA_NODE_CLUSTER_LOG_FORMAT_H
 
 #include "base/random.h"
-#include "base/uuid.h"
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 struct fs;

@@ -26,9 +26,7 @@
 #include "kafka/record/batch.h"
 #include "records/control.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { READ_BYTES = 1 << 20, READ_MAX = 8 << 20 };
 

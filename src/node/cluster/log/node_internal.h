@@ -11,7 +11,6 @@
 
 #include "base/io/file.h"
 #include "base/io/thread.h"
-#include "base/strbuf.h"
 #include "base/vec.h"
 #include "node/cluster/log/node.h"
 #include "node/cluster/log/snapshot_file.h"

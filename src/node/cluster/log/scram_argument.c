@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "node/cluster/image/scram.h"
 
-#include <limits.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>

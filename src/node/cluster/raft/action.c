@@ -3,7 +3,6 @@
 #include "node/cluster/raft/state.h"
 
 #include "base/assert.h"
-#include "base/mem.h"
 #include "kafka/record/control.h"
 #include "kafka/wire/writer.h"
 #include "records/control.h"

@@ -7,8 +7,6 @@
 #include "base/vec.h"
 #include "kafka/wire/kerr.h"
 
-#include <stdlib.h>
-
 static int64_t log_start(const struct raft *r) { return r->log->start(r->log->ctx); }
 
 static bool is_zero(struct raft_end e) { return e.offset == 0 && e.epoch == 0; }

@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "base/vec.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,6 @@
 #include "base/json/json.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 

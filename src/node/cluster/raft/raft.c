@@ -12,12 +12,10 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "base/vec.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/raft/state.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 enum { ACTION_MEMORY = 256 << 20 };
 

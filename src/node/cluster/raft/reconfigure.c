@@ -5,7 +5,6 @@
 #include "node/cluster/raft/state.h"
 
 #include "base/assert.h"
-#include "base/mem.h"
 #include "kafka/record/control.h"
 #include "kafka/wire/kerr.h"
 

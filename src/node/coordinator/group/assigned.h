@@ -5,7 +5,6 @@
 #define OTTLA_NODE_COORDINATOR_GROUP_ASSIGNED_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "base/uuid.h"

@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/search.h"
-#include "node/coordinator/group/names.h"
 
 bool assign_input_number(struct assign_input *in) {
     int64_t n = 0;

@@ -4,7 +4,6 @@
  * work for a coordinator with many groups: simulations and tests ask. */
 #include "base/assert.h"
 #include "node/coordinator/group/consumer.h"
-#include "node/coordinator/group/own.h"
 #include "node/coordinator/group/share_group.h"
 #include "node/coordinator/group/streams.h"
 #include "node/coordinator/group/uncommitted.h"

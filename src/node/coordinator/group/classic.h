@@ -11,7 +11,6 @@
 struct group;
 struct group_shard;
 struct modern;
-struct join_group_request;
 
 enum classic_state { CLASSIC_EMPTY, CLASSIC_PREPARING, CLASSIC_COMPLETING, CLASSIC_STABLE, CLASSIC_DEAD };
 

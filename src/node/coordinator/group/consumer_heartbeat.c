@@ -1,7 +1,6 @@
 /* ConsumerGroupHeartbeat: a member joins, reports its subscription and its partitions, learns its new
  * partitions, and leaves. Source: GroupCoordinatorService.consumerGroupHeartbeat,
  * GroupMetadataManager.consumerGroupHeartbeat. */
-#include <stdio.h>
 
 #include "api/consumer_group_heartbeat.h"
 #include "base/assert.h"

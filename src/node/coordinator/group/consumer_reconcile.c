@@ -10,11 +10,9 @@
  * (consumer_partition_epoch is -1), or if the member itself was about to give it up. Source:
  * CurrentAssignmentBuilder, GroupMetadataManager.maybeReconcile. */
 #include "base/assert.h"
-#include "base/log.h"
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/consumer_step.h"
-#include "node/coordinator/group/own.h"
 
 struct reconcile {
     struct consumer_step *st;

@@ -1,7 +1,5 @@
 /* Writes the records of consumer groups, in version 0. Source: GroupCoordinatorRecordHelpers. */
-#include "base/assert.h"
 #include "node/coordinator/group/consumer.h"
-#include "node/coordinator/group/own.h"
 #include "node/coordinator/group/record.h"
 #include "records/group.h"
 

@@ -13,7 +13,6 @@
 #include "base/mem.h"
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/modern.h"
-#include "node/coordinator/group/own.h"
 
 enum { FEW_REPLICAS = 8 };
 

@@ -30,7 +30,6 @@
 #include "node/coordinator/group/names.h"
 #include "node/coordinator/group/state.h"
 
-struct group_view;
 struct topic;
 
 enum member_state { /* as in the records */

@@ -5,7 +5,6 @@
 #include "api/offset_fetch.h"
 #include "base/assert.h"
 #include "base/java/jstring.h"
-#include "base/log.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/group/consumer.h"
 #include "node/coordinator/group/own.h"

@@ -6,7 +6,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "kafka/wire/reader.h"
-#include "kafka/wire/writer.h"
 #include "node/coordinator/group/consumer.h"
 #include "node/coordinator/group/modern.h"
 #include "node/coordinator/group/own.h"

@@ -7,7 +7,6 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/container_of.h"
-#include "base/err.h"
 #include "base/log.h"
 #include "kafka/record/shard_topics.h"
 #include "kafka/wire/kerr.h"

@@ -11,7 +11,6 @@
  * Only a group without members is changed. */
 #include "kafka/wire/kerr.h"
 #include "node/cluster/image/image.h"
-#include "node/coordinator/group/own.h"
 #include "node/coordinator/group/share_answer.h"
 #include "node/coordinator/group/share_group.h"
 

@@ -21,7 +21,6 @@ extern const char *const group_kind_names[]; /* "classic", …; GROUP_KIND_NONE:
 
 struct image;
 struct modern;
-struct reader;
 
 /* GROUP_KIND_NONE: there is no group, only offsets of it. A transaction leaves that behind if it committed
  * offsets for a group that was then deleted. */

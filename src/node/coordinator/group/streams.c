@@ -7,9 +7,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "kafka/wire/reader.h"
-#include "node/cluster/image/image.h"
 #include "node/coordinator/group/own.h"
-#include "node/coordinator/group/record.h"
 
 /* ---- pairs ---- */
 

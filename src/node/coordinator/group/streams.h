@@ -103,7 +103,6 @@ int16_t streams_may_fetch(const struct streams *g, struct kstr member, int32_t e
 /* ---- steps ---- */
 
 /* The answer to a heartbeat, and the internal topics that are to be created (in the request's arena). */
-struct streams_heartbeat_result; /* node/coordinator/group/shard.h */
 
 void streams_heartbeat_step(struct group_shard *s, const struct group_event *e);
 void streams_due(struct group_shard *s, struct modern *m, struct kstr member, enum member_timer which,

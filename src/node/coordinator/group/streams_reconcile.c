@@ -6,9 +6,7 @@
  * process has no copy of it; a standby or warm-up only if the process has no copy (streams_task_taken).
  * Source: streams.CurrentAssignmentBuilder. */
 #include "base/assert.h"
-#include "base/log.h"
 #include "kafka/wire/kerr.h"
-#include "node/coordinator/group/own.h"
 #include "node/coordinator/group/streams.h"
 
 /* Parts of the difference between what a member has and its target. */

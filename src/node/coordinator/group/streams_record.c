@@ -1,6 +1,4 @@
 /* Writes the records of streams groups, in version 0. Source: StreamsCoordinatorRecordHelpers. */
-#include "base/assert.h"
-#include "node/coordinator/group/own.h"
 #include "node/coordinator/group/record.h"
 #include "node/coordinator/group/streams.h"
 

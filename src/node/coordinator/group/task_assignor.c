@@ -8,7 +8,6 @@
 #include "base/assert.h"
 #include "base/hashmap.h"
 #include "base/search.h"
-#include "node/coordinator/group/names.h"
 
 enum { NOBODY = -1 };
 

@@ -8,7 +8,6 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/search.h"
-#include "node/coordinator/group/names.h"
 
 static int task_compare(const struct task *a, const struct task *b) {
     int c = kstr_compare(a->subtopology, b->subtopology);

@@ -7,13 +7,11 @@
 #include "node/coordinator/runtime/coord.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/container_of.h"
 #include "base/io/ahead.h"
 #include "base/java/jstring.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "kafka/record/compress.h"
 #include "kafka/record/shard_topics.h"

@@ -2,8 +2,6 @@
  * shard gives directly (JoinGroup and SyncGroup wait for other members) are valid only during the call, so
  * they are copied here.
  */
-#include <stdlib.h>
-#include <string.h>
 
 #include "api/consumer_group_heartbeat.h"
 #include "api/heartbeat.h"
@@ -16,7 +14,6 @@
 #include "api/streams_group_heartbeat.h"
 #include "api/sync_group.h"
 #include "base/assert.h"
-#include "base/mem.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/group/shard.h"
 #include "node/coordinator/group/share_answer.h"

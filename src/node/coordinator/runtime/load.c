@@ -1,7 +1,6 @@
 /* Loads a shard: a worker reads the partition's log from start to end and replays it; the shard belongs to
  * the worker meanwhile. Offsets of transactions stay pending until their marker is read. Source:
  * CoordinatorLoaderImpl. */
-#include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/container_of.h"

@@ -1,7 +1,6 @@
 /* Share state, on __share_group_state: connects the runtime to node/coordinator/share/state.h. A request is
  * about one share partition, whose key determines the shard. Config and env are struct share_state_config and
  * share_state_env. */
-#include <stdlib.h>
 
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/runtime/coord.h"

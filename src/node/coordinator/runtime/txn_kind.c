@@ -1,10 +1,8 @@
 /* Transactions, on __transaction_state: connects the runtime to node/coordinator/txn/shard.h. Keys are
  * transactional ids. */
-#include <string.h>
 
 #include "api/init_producer_id.h"
 #include "api/list_transactions.h"
-#include "base/arena.h"
 #include "base/assert.h"
 #include "node/coordinator/runtime/coord.h"
 #include "node/coordinator/txn/shard.h"

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
-#include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/record/batch.h"

@@ -8,7 +8,6 @@
 #include "node/coordinator/share/in_flight.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/mem.h"

@@ -10,7 +10,6 @@
  *     (Initialize begins at leader epoch 0). */
 #include "node/coordinator/share/state.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -9,7 +9,6 @@
 #include "node/coordinator/share/state_batch.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/mem.h"

@@ -1,7 +1,6 @@
 /* AddPartitionsToTxn and AddOffsetsToTxn: partitions join the transaction, which begins with the first one;
  * or a broker asks whether they have (verify only). TransactionCoordinator.handleAddPartitionsToTransaction,
  * handleVerifyPartitionsInTransaction. */
-#include "base/assert.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/txn/internal.h"
 

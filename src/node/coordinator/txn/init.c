@@ -3,7 +3,6 @@
  * fences the former owner. An open transaction is aborted first, and the client asks again.
  * TransactionCoordinator.handleInitProducerId, prepareInitProducerIdTransit. */
 #include "api/init_producer_id.h"
-#include "base/assert.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/txn/internal.h"
 

@@ -10,13 +10,11 @@
 #include "node/coordinator/txn/shard.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "api/describe_transactions.h"
 #include "api/init_producer_id.h"
 #include "api/list_transactions.h"
 #include "base/assert.h"
-#include "base/err.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/wire/kerr.h"

@@ -2,7 +2,6 @@
  * and completions that could not be written are written again. Both searches go through all ids, every now
  * and then, and queue what they find; a tick then does one thing.
  * TransactionCoordinator.abortTimedOutTransactions, TransactionStateManager.removeExpiredTransactionalIds. */
-#include "base/assert.h"
 #include "base/log.h"
 #include "kafka/wire/kerr.h"
 #include "node/coordinator/txn/internal.h"

@@ -14,7 +14,6 @@
 #include "base/strbuf.h"
 #include "kafka/config/text.h"
 #include "node/cluster/image/image.h"
-#include "node/server/control/dynamic_config.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/access.h"
 #include "node/server/network/net.h"

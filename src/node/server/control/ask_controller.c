@@ -23,7 +23,6 @@
 #include "node/server/network/access.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/controller_rights.h"
-#include "node/server/network/network.h"
 #include "node/server/network/principal.h"
 #include "node/server/network/refusal.h"
 #include "node/server/network/throttle.h"

@@ -3,7 +3,6 @@
  * already, or that exists, is left out. */
 #include "node/server/control/auto_create.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,7 +21,6 @@
 #include "node/server/control/to_controller.h"
 #include "node/server/control/topic_errors.h"
 #include "node/server/network/access.h"
-#include "node/server/network/network.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
 

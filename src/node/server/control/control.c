@@ -13,7 +13,6 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/process.h"
-#include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"

@@ -6,7 +6,6 @@
 
 #include "api/alter_partition.h"
 #include "base/mem.h"
-#include "kafka/wire/api.h"
 #include "node/server/control/to_controller.h"
 
 struct isr_call {

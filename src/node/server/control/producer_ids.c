@@ -11,7 +11,6 @@
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "kafka/wire/api.h"
 #include "kafka/wire/kerr.h"
 #include "node/server/control/to_controller.h"
 #include "node/server/network/request.h"

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 
 #include "api/offset_fetch.h"
-#include "base/vec.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 #include "base/mem.h"

@@ -5,7 +5,6 @@
 #define OTTLA_NODE_SERVER_COORDINATION_LAGS_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "api/describe_causes.h"

@@ -17,7 +17,6 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/container_of.h"
-#include "base/err.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/log.h"

@@ -10,7 +10,6 @@
 #include "node/coordinator/runtime/coord.h"
 #include "node/server/coordination/gather.h"
 
-struct codec;
 struct loop;
 struct markers;
 struct node;

@@ -16,7 +16,6 @@
 #ifndef OTTLA_NODE_SERVER_COORDINATION_PEERS_H
 #define OTTLA_NODE_SERVER_COORDINATION_PEERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/io/loop.h"

@@ -6,7 +6,6 @@
 #include "node/server/coordination/share_init.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/arena.h"
 #include "base/assert.h"

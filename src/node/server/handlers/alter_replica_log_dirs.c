@@ -4,12 +4,10 @@
 #include "node/server/handlers/handlers.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "api/alter_replica_log_dirs.h"
 #include "node/server/control/control.h"
 #include "node/server/network/access.h"
-#include "node/server/node.h"
 #include "node/server/partitions/mover.h"
 #include "node/server/partitions/partitions.h"
 

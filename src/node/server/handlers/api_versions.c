@@ -4,7 +4,6 @@
 #include "node/server/handlers/handlers.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/api_versions.h"

@@ -14,7 +14,6 @@
 #include "node/server/network/access.h"
 #include "node/server/network/error_map.h"
 #include "node/server/network/net.h"
-#include "node/server/node.h"
 #include "node/server/partitions/commit_wait.h"
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/lookup.h"

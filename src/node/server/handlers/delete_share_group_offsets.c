@@ -10,7 +10,6 @@
 #include "node/cluster/image/image.h"
 #include "node/coordinator/group/share_answer.h"
 #include "node/server/network/access.h"
-#include "node/server/node.h"
 #include "node/server/share_fetch/share_settings.h"
 #include "node/server/share_fetch/share_state_call.h"
 

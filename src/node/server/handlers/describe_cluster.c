@@ -9,7 +9,6 @@
 #include "kafka/features/version.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/rights.h"
-#include "node/server/node.h"
 
 enum endpoint_type { ENDPOINT_BROKER = 1, ENDPOINT_CONTROLLER = 2 };
 

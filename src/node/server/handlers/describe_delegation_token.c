@@ -8,7 +8,6 @@
 #include "node/cluster/image/token.h"
 #include "node/server/network/access.h"
 #include "node/server/network/principal.h"
-#include "node/server/node.h"
 
 #define TOKEN struct describe_delegation_token_response_described_delegation_token
 #define RENEWER struct describe_delegation_token_response_described_delegation_token_renewer

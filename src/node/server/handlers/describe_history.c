@@ -23,7 +23,6 @@
 #include "base/mem.h"
 #include "node/server/control/pure_controllers.h"
 #include "node/server/network/access.h"
-#include "node/server/node.h"
 #include "node/server/observe/history/recorder.h"
 #include "node/server/observe/history/series.h"
 

@@ -5,7 +5,6 @@
 #include "node/server/handlers/handlers.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "api/describe_share_group_offsets.h"
 #include "base/hashmap.h"
@@ -13,7 +12,6 @@
 #include "node/coordinator/group/share_answer.h"
 #include "node/server/coordination/partition_ends.h"
 #include "node/server/network/access.h"
-#include "node/server/node.h"
 #include "node/server/share_fetch/share_settings.h"
 #include "node/server/share_fetch/share_state_call.h"
 

@@ -10,7 +10,6 @@
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/topic_name.h"
 #include "node/server/network/access.h"
-#include "node/server/node.h"
 
 struct page {
     struct request *request;

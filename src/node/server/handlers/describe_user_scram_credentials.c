@@ -7,7 +7,6 @@
 #include "node/cluster/image/image.h"
 #include "node/cluster/image/scram.h"
 #include "node/server/network/access.h"
-#include "node/server/node.h"
 
 #define RESULT struct describe_user_scram_credentials_response_describe_user_scram_credentials_result
 

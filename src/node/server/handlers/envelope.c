@@ -18,8 +18,6 @@
 #include "node/server/network/refusal.h"
 #include "node/server/network/throttle.h"
 #include "records/principal.h"
-#include "node/server/network/network.h"
-#include "node/server/node.h"
 
 enum { HEADER_MIN = 8, ANSWER_MAX = 128 << 20 };
 

@@ -23,9 +23,7 @@
 #include "api/fetch.h"
 #include "base/assert.h"
 #include "base/container_of.h"
-#include "base/err.h"
 #include "base/mem.h"
-#include "node/cluster/image/image.h"
 #include "node/replica/replica.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/fetch_wait.h"
@@ -41,7 +39,6 @@
 #include "node/server/partitions/lookup.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/redirect.h"
-#include "node/storage/log.h"
 
 enum {
     FIRST_VERSION_WITH_IDS = 13,

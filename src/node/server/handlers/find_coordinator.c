@@ -17,7 +17,6 @@
 #include "node/server/network/access.h"
 #include "node/server/network/arrivals.h"
 #include "node/server/network/net.h"
-#include "node/server/node.h"
 
 enum {
     FIRST_VERSION_WITH_BATCHES = 4,

@@ -8,10 +8,8 @@
 #include "base/mem.h"
 #include "kafka/wire/api.h"
 #include "kafka/wire/message.h"
-#include "node/server/api_headers.h"
 #include "node/server/control/ask_controller.h"
 #include "node/server/control/ask_quorum.h"
-#include "node/server/network/request.h"
 
 #define API(key, name, flags)                                                                                \
     static void run_##name(struct request *r, void *in) { handle_##name(r, in); }

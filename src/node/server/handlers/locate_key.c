@@ -11,8 +11,6 @@
  * disk. */
 #include "node/server/handlers/handlers.h"
 
-#include <stdlib.h>
-
 #include "api/locate_key.h"
 #include "base/err.h"
 #include "base/io/clock.h"

@@ -10,7 +10,6 @@
 #include "node/replica/replicas.h"
 #include "node/server/coordination/lags.h"
 #include "node/server/network/access.h"
-#include "node/server/node.h"
 #include "node/server/partitions/partitions.h"
 
 struct measuring {

@@ -15,7 +15,6 @@
 #include "node/server/network/arrivals.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/rights.h"
-#include "node/server/node.h"
 
 enum { FIRST_VERSION_WITH_IDS = 12, FIRST_VERSION_WITH_LISTENER_ERROR = 6, FIRST_VERSION_WITH_ERROR = 13 };
 enum { OWN_TOPIC_REPLICAS = 3 };

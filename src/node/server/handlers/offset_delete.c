@@ -10,7 +10,6 @@
 #include "node/cluster/image/image.h"
 #include "node/server/coordination/coord_call.h"
 #include "node/server/network/access.h"
-#include "node/server/node.h"
 
 struct delete_offsets {
     struct offset_delete_request valid;

@@ -18,7 +18,6 @@
 #include "node/server/handlers/handlers.h"
 
 #include <stdatomic.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/produce.h"
@@ -37,7 +36,6 @@
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/network/rights.h"
-#include "node/server/node.h"
 #include "node/server/partitions/commit_wait.h"
 #include "node/server/partitions/current_leader.h"
 #include "node/server/partitions/lookup.h"

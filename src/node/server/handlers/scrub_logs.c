@@ -14,7 +14,6 @@
 #include "base/io/worker.h"
 #include "node/server/control/pure_controllers.h"
 #include "node/server/network/access.h"
-#include "node/server/node.h"
 #include "node/server/partitions/damage_report.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/scrubber.h"

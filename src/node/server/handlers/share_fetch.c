@@ -19,7 +19,6 @@
 #include "node/server/network/fetch_wait.h"
 #include "node/server/network/net.h"
 #include "node/server/network/throttle.h"
-#include "node/server/node.h"
 #include "node/server/partitions/current_leader.h"
 #include "node/server/partitions/partitions.h"
 #include "node/server/partitions/redirect.h"

@@ -10,7 +10,6 @@
 #include "node/server/coordination/coord_call.h"
 #include "node/server/coordination/group_protocols.h"
 #include "node/server/coordination/share_init.h"
-#include "node/server/node.h"
 
 enum { MEMBER_ID_MAX = 36 };
 

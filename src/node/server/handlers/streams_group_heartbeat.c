@@ -3,8 +3,6 @@
  * they could not be created. */
 #include "node/server/handlers/handlers.h"
 
-#include <stdlib.h>
-
 #include "api/streams_group_heartbeat.h"
 #include "base/hashmap.h"
 #include "base/io/clock.h"

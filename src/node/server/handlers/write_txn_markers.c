@@ -4,7 +4,6 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "api/write_txn_markers.h"
 #include "node/server/coordination/markers.h"

@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "client/security.h"
 #include "kafka/config/config.h"
-#include "kafka/features/version.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"

@@ -16,7 +16,6 @@
 #include "node/server/control/node_dirs.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/access.h"
-#include "node/server/network/network.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
 

@@ -14,7 +14,6 @@
 #include "node/server/lifecycle/listeners.h"
 #include "node/server/network/acceptors.h"
 #include "node/server/network/access.h"
-#include "node/server/network/network.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"
 #include "node/server/observe/telemetry/client_metrics.h"

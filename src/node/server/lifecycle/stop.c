@@ -24,7 +24,6 @@
 #include "node/server/network/arrivals.h"
 #include "node/server/network/hosts.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
 #include "node/server/node.h"
 #include "node/server/observe/events/event_log.h"
 #include "node/server/observe/history/recorder.h"

@@ -1,11 +1,9 @@
 /* See stop_guard.h. */
 #include "node/server/lifecycle/stop_guard.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 #include "base/io/clock.h"
-#include "base/io/log_writer.h"
 #include "base/io/process.h"
 #include "base/io/thread.h"
 #include "base/log.h"

@@ -12,7 +12,6 @@
 
 #include "api/init_producer_id.h"
 #include "base/hashmap.h"
-#include "base/io/clock.h"
 #include "base/io/socket.h"
 #include "base/log.h"
 #include "base/mem.h"

@@ -23,14 +23,12 @@
  * Called by io/loop. Calls server/network/dispatch. */
 #include "node/server/network/connection.h"
 
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/container_of.h"
-#include "base/err.h"
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -43,12 +41,9 @@
 #include "node/server/network/login.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
-#include "node/server/network/outbox.h"
 #include "node/server/network/principal.h"
 #include "node/server/network/quirks.h"
 #include "node/server/network/throttle.h"
-#include "node/server/node.h"
 
 enum { MAX_IN_FLIGHT = 256, REQUESTS_AT_ONCE = 256, NEWCOMER_REQUESTS = 6 };
 enum { LENGTH_BYTES = 4 }; /* in front of each frame */

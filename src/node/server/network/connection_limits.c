@@ -8,7 +8,6 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/io/connect.h"
-#include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"

@@ -18,7 +18,6 @@
 #include "node/quota/connections.h"
 #include "node/server/network/hosts.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
 #include "node/server/node.h"
 
 struct connection_rates {

@@ -23,7 +23,6 @@
 #include "node/server/network/login.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
 #include "node/server/network/principal.h"
 #include "node/server/network/throttle.h"
 #include "node/server/node.h"

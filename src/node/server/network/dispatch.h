@@ -6,7 +6,6 @@
 #include <stdint.h>
 
 struct connection;
-struct net;
 struct request;
 struct writer;
 

@@ -11,7 +11,6 @@
 #include "node/server/network/connection.h"
 #include "node/server/network/connection_limits.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
 #include "node/server/node.h"
 
 struct eviction {

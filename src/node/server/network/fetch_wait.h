@@ -12,7 +12,6 @@
 #include <stdint.h>
 
 struct fetch_wait;
-struct net;
 struct replica;
 struct request;
 

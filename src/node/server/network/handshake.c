@@ -22,7 +22,6 @@
 #include "node/server/network/connection.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
 #include "node/server/network/principal.h"
 #include "node/server/network/tls_listener.h"
 #include "node/server/node.h"

@@ -11,7 +11,6 @@
 #include <stdbool.h>
 
 struct connection;
-struct handshake;
 struct tls_listener;
 
 /* A connection that was just opened: connection->handshake is set until the handshake is over. */

@@ -25,7 +25,6 @@
 #include "node/server/network/connection.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
 #include "node/server/network/principal.h"
 #include "node/server/network/sasl_listener.h"
 #include "node/server/network/token_keys.h"

@@ -11,7 +11,6 @@
 #include "base/container_of.h"
 #include "base/io/file.h"
 #include "base/io/process.h"
-#include "base/io/thread.h"
 #include "base/io/worker.h"
 #include "base/mem.h"
 #include "kafka/record/compress.h"
@@ -19,7 +18,6 @@
 #include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/measure.h"
-#include "node/server/network/network.h"
 #include "node/server/network/principal.h"
 #include "node/server/node.h"
 

@@ -13,7 +13,6 @@
 #include "kafka/wire/writer.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
 #include "node/server/node.h"
 
 enum { PIECE = 1 << 20 };

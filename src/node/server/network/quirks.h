@@ -8,7 +8,6 @@
 
 struct connection;
 struct request;
-struct silence; /* of a connection; NULL until it is watched */
 
 enum quirk {
     /* A producer that adds offsets to a transaction keeps waiting for a group coordinator that is gone, until

@@ -7,19 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"
-#include "kafka/wire/api.h"
 #include "node/cluster/image/image.h"
 #include "node/server/network/complaints.h"
 #include "node/server/network/connection.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
 #include "node/server/network/principal.h"
-#include "node/server/node.h"
 
 struct throttle {
     struct timer timer;

@@ -4,13 +4,10 @@
 #ifndef OTTLA_NODE_SERVER_NETWORK_TLS_LISTENER_H
 #define OTTLA_NODE_SERVER_NETWORK_TLS_LISTENER_H
 
-#include "base/io/loop.h"
 #include "kafka/security/tls_context.h"
 
 struct config;
-struct config_pair;
 struct listener;
-struct node;
 struct strbuf;
 struct subject_rules;
 

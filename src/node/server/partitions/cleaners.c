@@ -6,9 +6,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/assert.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
@@ -20,7 +18,6 @@
 #include "node/server/node.h"
 #include "node/storage/cleaner.h"
 #include "node/storage/log.h"
-#include "node/storage/logdir.h"
 
 enum { RATE_MS = 1000 /* the pace may be another by then */, STACK = 512 << 10 };
 

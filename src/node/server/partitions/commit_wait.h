@@ -11,7 +11,6 @@
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_COMMIT_WAIT_H
 #define OTTLA_NODE_SERVER_PARTITIONS_COMMIT_WAIT_H
 
-#include <stdatomic.h>
 #include <stdint.h>
 
 #include "base/io/loop.h"

@@ -17,7 +17,6 @@
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
 #include "node/server/network/throttle.h"
-#include "node/server/node.h"
 #include "node/server/partitions/current_leader.h"
 #include "node/server/partitions/follower_session.h"
 #include "node/server/partitions/partitions.h"

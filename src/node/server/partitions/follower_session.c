@@ -7,10 +7,8 @@
 
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "api/fetch.h"
-#include "base/assert.h"
 #include "base/container_of.h"
 #include "base/io/file.h"
 #include "base/mem.h"

@@ -23,7 +23,6 @@
 #include "node/replica/serve.h"
 
 struct fetch_request;
-struct fetch_request_fetch_partition;
 struct fetch_wait;
 struct follower_session;
 struct follower_sessions;

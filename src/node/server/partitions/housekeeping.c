@@ -6,7 +6,6 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "base/assert.h"
 #include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/io/process.h"

@@ -9,7 +9,6 @@
 #include <stdint.h>
 
 struct housekeeping;
-struct logdir;
 struct node;
 
 struct housekeeping *housekeeping_start(struct node *n);

@@ -15,7 +15,6 @@
 
 #include "base/id_list.h"
 #include "base/vec.h"
-#include "base/assert.h"
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/hashmap.h"
@@ -39,7 +38,6 @@
 #include "node/server/partitions/housekeeping.h"
 #include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
-#include "node/storage/log_config.h"
 #include "node/storage/logdir.h"
 #include "node/storage/move.h"
 

@@ -9,7 +9,6 @@
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_MOVER_H
 #define OTTLA_NODE_SERVER_PARTITIONS_MOVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/kstr.h"

@@ -11,7 +11,6 @@
 #include "base/vec.h"
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"

@@ -2,7 +2,6 @@
 #ifndef OTTLA_NODE_SERVER_PARTITIONS_REPLICA_REPAIR_H
 #define OTTLA_NODE_SERVER_PARTITIONS_REPLICA_REPAIR_H
 
-#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 

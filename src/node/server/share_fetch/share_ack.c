@@ -11,7 +11,6 @@
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/network/rights.h"
-#include "node/server/node.h"
 #include "node/server/share_fetch/shares.h"
 
 struct kstr share_ack_message(const struct share_ack *a) {

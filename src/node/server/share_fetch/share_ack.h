@@ -11,8 +11,6 @@
 #include "node/server/network/request.h"
 #include "node/server/share_fetch/share_settings.h"
 
-struct shared_partition;
-
 /* The acknowledgements for one partition, and their outcome. */
 struct share_ack {
     struct uuid topic;

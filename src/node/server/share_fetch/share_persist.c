@@ -12,7 +12,6 @@
 #include "base/arena.h"
 #include "base/assert.h"
 #include "base/container_of.h"
-#include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
 #include "base/log.h"
@@ -30,7 +29,6 @@
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
 #include "node/server/node.h"
-#include "node/server/partitions/lookup.h"
 #include "node/server/share_fetch/shares_internal.h"
 #include "node/storage/log.h"
 

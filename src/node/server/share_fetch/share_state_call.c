@@ -11,7 +11,6 @@
 #include "kafka/wire/kerr.h"
 #include "node/server/coordination/share_retry.h"
 #include "node/server/network/net.h"
-#include "node/server/node.h"
 
 enum { LONGEST_PAUSE_MS = 500, GIVE_UP_MS = 10000 };
 

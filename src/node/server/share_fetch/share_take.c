@@ -11,7 +11,6 @@
 #include "node/server/network/net.h"
 #include "node/server/network/request.h"
 #include "node/server/network/rights.h"
-#include "node/server/node.h"
 #include "node/server/partitions/current_leader.h"
 #include "node/server/share_fetch/share_read.h"
 

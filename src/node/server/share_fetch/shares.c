@@ -12,8 +12,6 @@
 #include "base/hashmap.h"
 #include "base/io/ahead.h"
 #include "base/io/clock.h"
-#include "base/io/thread.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/config.h"
 #include "kafka/wire/kerr.h"

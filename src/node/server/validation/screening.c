@@ -14,7 +14,6 @@
 #include "node/server/validation/screening.h"
 
 #include <stdatomic.h>
-#include <string.h>
 
 #include "base/container_of.h"
 #include "base/err.h"
@@ -28,7 +27,6 @@
 #include "node/server/network/access.h"
 #include "node/server/network/complaints.h"
 #include "node/server/network/net.h"
-#include "node/server/node.h"
 #include "node/server/validation/dead_letters.h"
 #include "node/server/validation/schemas.h"
 #include "node/server/validation/validator.h"

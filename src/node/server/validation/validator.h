@@ -7,7 +7,6 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#include "base/io/loop.h"
 #include "base/io/thread.h"
 
 struct image_delta;

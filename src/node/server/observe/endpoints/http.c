@@ -11,7 +11,6 @@
 
 #include "base/assert.h"
 #include "base/container_of.h"
-#include "base/err.h"
 #include "base/http/framing.h"
 #include "base/http/library.h"
 #include "base/http/listeners.h"

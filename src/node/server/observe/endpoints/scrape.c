@@ -16,7 +16,6 @@
 #include "node/server/network/net.h"
 #include "node/server/network/network.h"
 #include "node/server/node.h"
-#include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
 
 enum { PIECE_MAX = 64 << 20 };

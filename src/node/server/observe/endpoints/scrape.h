@@ -6,9 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/arena.h"
 #include "base/metrics/text.h"
-#include "base/strbuf.h"
 #include "node/cluster/log/node.h"
 #include "node/server/coordination/lag_times.h"
 #include "node/server/partitions/partitions.h"

@@ -8,7 +8,6 @@
 #include "node/server/control/control.h"
 #include "node/server/network/access.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/scrape.h"
 

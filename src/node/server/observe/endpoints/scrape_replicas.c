@@ -12,7 +12,6 @@
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/scrape.h"
 #include "node/server/partitions/cleaners.h"
-#include "node/server/partitions/partitions.h"
 #include "node/storage/log.h"
 #include "node/storage/logdir.h"
 

@@ -11,12 +11,10 @@
 #include "node/server/network/acceptors.h"
 #include "node/server/network/measure.h"
 #include "node/server/network/net.h"
-#include "node/server/network/network.h"
 #include "node/server/node.h"
 #include "node/server/observe/endpoints/scrape.h"
 #include "node/server/partitions/fetch_session.h"
 #include "node/server/partitions/follower_session.h"
-#include "node/server/partitions/partitions.h"
 
 enum { TOPICS_A_PIECE = 64, LISTENERS_SHOWN = 32 };
 

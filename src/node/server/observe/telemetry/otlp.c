@@ -13,7 +13,6 @@
 #include "node/server/observe/telemetry/otlp.h"
 
 #include <stdbool.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
