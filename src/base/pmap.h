@@ -61,7 +61,7 @@ void *pmap_next(struct pmap_iter *it);
 void pmap_diff(const struct pmap *from, const struct pmap *to,
                void (*changed)(void *ctx, void *before, void *after), void *ctx);
 
-/* A loop in which `T *item` is each value in turn. The outer loop runs once: it only declares the iterator. */
+/* A loop in which `T *item` is each value in turn. The outer loop runs once, to declare the iterator. */
 #define pmap_each(T, item, m)                                                                                \
     for (struct pmap_iter item##_it, *item##_at = (pmap_iterate(m, &item##_it), &item##_it); item##_at;      \
          item##_at = NULL)                                                                                   \

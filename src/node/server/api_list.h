@@ -1,6 +1,6 @@
 /* The APIs that are served, in the order of their keys:
  *   API(KEY of enum api_key, name of the messages, flags): by handle_<name>() of handlers/<name>.c. To add
- *     one: a row, its header in api_headers.h, the file, its line in meson.build
+ *     one: a row, the file, its line in meson.build
  *   ALSO(KEY, name, flags): by the handler of an API above, whose messages have the same shape
  *   ASKED(KEY): by the active controller; a broker passes the request on (control/ask_controller.h)
  *   CONTROLLER(KEY, ask_controller or ask_quorum): by the listeners of controllers, alone or in another way

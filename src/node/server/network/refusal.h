@@ -12,7 +12,8 @@ struct arena;
 /* The response struct to `request` of that API, in the arena; request NULL: the error alone, without items.
  * message NULL: the error's own text. NULL: the arena is full. */
 void *refusal(int16_t key, const void *request, int16_t error, const char *message, struct arena *a);
-/* Initializes the response of that API, and sets its top-level error. message NULL: the field keeps its default. */
+/* Initializes the response of that API, and sets its top-level error. message NULL: the field keeps its
+ * default. */
 void refusal_init(int16_t key, void *response, int16_t error, const char *message);
 /* The response `to` with the items of `more`, another one of that API; in the arena. NULL: it is full. */
 const void *refusal_add(int16_t key, const void *to, const void *more, struct arena *a);
