@@ -11,9 +11,6 @@
 
 #include <string.h>
 
-static const struct api_error excessive = {KERR_POLICY_VIOLATION,
-                                           "Unable to perform excessively large batch operation."};
-
 /* ---- CreateAcls ---- */
 
 typedef struct create_acls_request_acl_creation creation;
@@ -97,7 +94,7 @@ void controller_create_acls(struct controller *c, const struct controller_contex
     hashmap_free(&seen);
     if (room && !records->failed && records->n <= MAX_RECORDS_PER_OP) return;
     struct api_error all =
-        room && !records->failed ? excessive : (struct api_error){KERR_UNKNOWN_SERVER_ERROR, NULL};
+        room && !records->failed ? API_EXCESSIVE : (struct api_error){KERR_UNKNOWN_SERVER_ERROR, NULL};
     record_list_truncate(records, 0);
     for (int32_t i = 0; i < response->results_n; i++)
         if (!response->results[i].error_code)

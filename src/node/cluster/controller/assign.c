@@ -1,5 +1,6 @@
 /* Directories of replicas (ReplicationControlManager.handleAssignReplicasToDirs, KIP-858). */
 #include "api/assign_replicas_to_dirs.h"
+#include "base/id_list.h"
 #include "kafka/features/version.h"
 #include "node/cluster/controller/partition_change.h"
 
@@ -14,8 +15,7 @@ static int16_t assign(const struct assignment *a, const struct topic *t, int32_t
     if (!t) return KERR_UNKNOWN_TOPIC_ID;
     const struct partition *p = topic_partition(t, index);
     if (!p) return KERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (!broker_ids_have(broker_ids_of(p->replicas, p->replicas_n), a->broker->id))
-        return KERR_NOT_LEADER_OR_FOLLOWER;
+    if (!id_list_has(p->replicas, p->replicas_n, a->broker->id)) return KERR_NOT_LEADER_OR_FOLLOWER;
     struct partition_change x;
     partition_change_init(&x, a->c, t, index, a->records);
     x.moved = a->broker->id;
@@ -33,7 +33,7 @@ static void elect_offline(const struct assignment *a,
         for (int32_t k = 0; t && k < d->topics[i].partitions_n; k++) {
             int32_t index = d->topics[i].partitions[k].partition_index;
             const struct partition *p = topic_partition(t, index);
-            if (p && broker_ids_have(broker_ids_of(p->replicas, p->replicas_n), a->broker->id))
+            if (p && id_list_has(p->replicas, p->replicas_n, a->broker->id))
                 election_add(a->c, t, index, a->broker->id, a->records);
         }
     }

@@ -19,9 +19,6 @@
 static const char min_isr[] = "min.insync.replicas", cordoned[] = "cordoned.log.dirs",
                   unclean[] = "unclean.leader.election.enable";
 
-static const struct api_error excessive = {KERR_POLICY_VIOLATION,
-                                           "Unable to perform excessively large batch operation."};
-
 /* A change of one resource in the making. */
 struct edit {
     struct controller *c;
@@ -297,7 +294,7 @@ struct api_error configs_change(struct controller *c, const struct controller_co
                                 const struct config_change_op *ops, int32_t n, bool creating,
                                 struct record_list *records, struct config_entry **after, int32_t *after_n) {
     struct edit e = {.c = c, .x = x, .type = type, .resource = resource};
-    if (n > MAX_RECORDS_PER_OP) return excessive;
+    if (n > MAX_RECORDS_PER_OP) return API_EXCESSIVE;
     if (!edit_begin(&e, n)) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
     struct api_error err = API_OK;
     struct hashmap last; /* of a key given twice the last counts */
@@ -336,7 +333,7 @@ static struct api_error configs_replace(struct controller *c, const struct contr
                                         const struct alter_configs_request_alterable_config *configs,
                                         int32_t n, struct record_list *records) {
     struct edit e = {.c = c, .x = x, .type = type, .resource = resource};
-    if (n > MAX_RECORDS_PER_OP) return excessive;
+    if (n > MAX_RECORDS_PER_OP) return API_EXCESSIVE;
     if (!edit_begin(&e, n)) return api_error_of(KERR_UNKNOWN_SERVER_ERROR);
     struct hashmap named;
     hashmap_init(&named, random_u64(&c->random));
@@ -388,15 +385,14 @@ static bool count_resource(struct hashmap *seen, struct arena *a, int8_t type, s
     if (!to) return false;
     *to = (char)type;
     if (name.len) memcpy(to + 1, name.s, (size_t)name.len);
-    uintptr_t times = (uintptr_t)hashmap_get(seen, *key, len);
-    hashmap_put(seen, *key, len, (void *)(times + 1));
+    count_mention(seen, *key, len);
     return true;
 }
 
 static struct api_error finish(struct record_list *records, bool validate_only) {
     bool too_large = records->n > MAX_RECORDS_PER_OP, failed = records->failed;
     if (validate_only || failed || too_large) record_list_truncate(records, 0);
-    return too_large ? excessive : failed ? api_error_of(KERR_UNKNOWN_SERVER_ERROR) : API_OK;
+    return too_large ? API_EXCESSIVE : failed ? api_error_of(KERR_UNKNOWN_SERVER_ERROR) : API_OK;
 }
 
 void controller_incremental_alter_configs(struct controller *c, const struct controller_context *x,

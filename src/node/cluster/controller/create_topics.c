@@ -334,27 +334,18 @@ static struct api_error gate(const struct controller_context *x, struct kstr nam
     return API_OK;
 }
 
-/* Times each name stands in the request: seen maps to the number, kept as a pointer. */
-static void count_names(struct hashmap *seen, const struct kstr *names, int32_t n) {
-    for (int32_t k = 0; k < n; k++) {
-        uintptr_t times = (uintptr_t)hashmap_get(seen, names[k].s, (size_t)names[k].len);
-        hashmap_put(seen, names[k].s, (size_t)names[k].len, (void *)(times + 1));
-    }
-}
-
 void controller_create_topics(struct controller *c, const struct controller_context *x,
                               const struct create_topics_request *request,
                               struct create_topics_response *response, struct record_list *records) {
     create_topics_response_init(response);
     int32_t n = request->topics_n, at = 0;
-    struct kstr *names = arena_alloc(x->arena, (size_t)n * sizeof *names);
     struct api_error *gates = arena_calloc(x->arena, (size_t)n, sizeof *gates);
     response->topics = arena_calloc(x->arena, (size_t)n, sizeof *response->topics);
-    if (n <= 0 || !names || !gates || !response->topics) return;
+    if (n <= 0 || !gates || !response->topics) return;
     struct hashmap seen;
     hashmap_init(&seen, random_u64(&c->random));
-    for (int32_t k = 0; k < n; k++) names[k] = request->topics[k].name;
-    count_names(&seen, names, n);
+    for (int32_t k = 0; k < n; k++)
+        count_mention(&seen, request->topics[k].name.s, (size_t)request->topics[k].name.len);
     if (partitions_wanted(c, request) > c->config.max_partitions_per_batch) {
         all_failed(
             request, response,
@@ -382,10 +373,7 @@ void controller_create_topics(struct controller *c, const struct controller_cont
     }
     response->topics_n = at;
     if (records->failed || records->n > MAX_RECORDS_PER_OP)
-        all_failed(
-            request, response,
-            (struct api_error){KERR_POLICY_VIOLATION, "Unable to perform excessively large batch operation."},
-            records);
+        all_failed(request, response, API_EXCESSIVE, records);
     if (request->validate_only) record_list_truncate(records, 0);
 out:
     hashmap_free(&seen);
@@ -451,13 +439,12 @@ void controller_create_partitions(struct controller *c, const struct controller_
                                   struct create_partitions_response *response, struct record_list *records) {
     create_partitions_response_init(response);
     int32_t n = request->topics_n, at = 0;
-    struct kstr *names = arena_alloc(x->arena, (size_t)n * sizeof *names);
     response->results = arena_calloc(x->arena, (size_t)n, sizeof *response->results);
-    if (n <= 0 || !names || !response->results) return;
+    if (n <= 0 || !response->results) return;
     struct hashmap seen;
     hashmap_init(&seen, random_u64(&c->random));
-    for (int32_t k = 0; k < n; k++) names[k] = request->topics[k].name;
-    count_names(&seen, names, n);
+    for (int32_t k = 0; k < n; k++)
+        count_mention(&seen, request->topics[k].name.s, (size_t)request->topics[k].name.len);
     for (int32_t k = 0; k < n; k++) {
         const struct create_partitions_request_create_partitions_topic *t = &request->topics[k];
         uintptr_t times = (uintptr_t)hashmap_get(&seen, t->name.s, (size_t)t->name.len);
@@ -479,8 +466,8 @@ void controller_create_partitions(struct controller *c, const struct controller_
     hashmap_free(&seen);
     if (records->failed || records->n > MAX_RECORDS_PER_OP) {
         for (int32_t k = 0; k < at; k++) {
-            response->results[k].error_code = KERR_POLICY_VIOLATION;
-            response->results[k].error_message = KSTR("Unable to perform excessively large batch operation.");
+            response->results[k].error_code = API_EXCESSIVE.code;
+            response->results[k].error_message = kstr_of(API_EXCESSIVE.message);
         }
         records->failed = false;
         record_list_truncate(records, 0);

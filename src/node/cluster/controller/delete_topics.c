@@ -33,11 +33,6 @@ static void answer(struct work *w, struct kstr name, const struct uuid *id, stru
     to->error_message = kstr_of(e.message);
 }
 
-static void count(struct hashmap *m, const void *key, size_t len) {
-    uintptr_t times = (uintptr_t)hashmap_get(m, key, len);
-    hashmap_put(m, key, len, (void *)(times + 1));
-}
-
 static struct api_error remove_topic(struct work *w, const struct topic *t) {
     if (w->x->mutate && !w->x->mutate(w->x->ctx, t->partitions_n))
         return (struct api_error){KERR_THROTTLING_QUOTA_EXCEEDED, NULL};
@@ -89,10 +84,10 @@ static void delete_all(struct work *w, const struct wanted *q, int32_t n) {
     hashmap_init(&given_ids, random_u64(&w->c->random));
     for (int32_t k = 0; k < n; k++) {
         if (q[k].name.len >= 0 && uuid_is_zero(&q[k].id))
-            count(&w->names, q[k].name.s, (size_t)q[k].name.len);
+            count_mention(&w->names, q[k].name.s, (size_t)q[k].name.len);
         if (q[k].name.len >= 0 || uuid_is_zero(&q[k].id)) continue;
-        count(&w->ids, q[k].id.b, sizeof q[k].id.b);
-        count(&given_ids, q[k].id.b, sizeof q[k].id.b);
+        count_mention(&w->ids, q[k].id.b, sizeof q[k].id.b);
+        count_mention(&given_ids, q[k].id.b, sizeof q[k].id.b);
     }
     for (int32_t k = 0; k < n; k++) {
         bool zero = uuid_is_zero(&q[k].id);

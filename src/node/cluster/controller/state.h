@@ -2,6 +2,7 @@
 #ifndef OTTLA_NODE_CLUSTER_CONTROLLER_STATE_H
 #define OTTLA_NODE_CLUSTER_CONTROLLER_STATE_H
 
+#include "base/hashmap.h"
 #include "base/kstr.h"
 #include "base/vec.h"
 #include "kafka/wire/kerr.h"
@@ -54,6 +55,9 @@ struct api_error {
     const char *message;
 };
 #define API_OK ((struct api_error){0, NULL})
+/* A request needs more than MAX_RECORDS_PER_OP records. */
+#define API_EXCESSIVE                                                                                        \
+    ((struct api_error){KERR_POLICY_VIOLATION, "Unable to perform excessively large batch operation."})
 /* With the standard message of the code. */
 struct api_error api_error_of(int16_t code);
 struct api_error api_error_printf(struct arena *a, int16_t code, const char *format, ...)
@@ -67,6 +71,12 @@ static inline bool context_may(const struct controller_context *x, enum acl_oper
 static inline bool context_may_quietly(const struct controller_context *x, enum acl_operation op,
                                        enum acl_resource type, struct kstr name) {
     return !x->may || x->may(x->ctx, op, type, name, true);
+}
+
+/* Counts how often a request names something: the map's value is the number. The key is borrowed. */
+static inline void count_mention(struct hashmap *seen, const void *key, size_t len) {
+    uintptr_t times = (uintptr_t)hashmap_get(seen, key, len);
+    hashmap_put(seen, key, len, (void *)(times + 1));
 }
 
 /* May it lead and be in sync: registered, not fenced, not shutting down. */

@@ -167,14 +167,12 @@ void controller_expire_token(struct controller *c, const struct controller_conte
 
 int32_t tokens_add_expired(struct controller *c, const struct controller_context *x,
                            struct record_list *records) {
-    struct pmap_iter it;
     int32_t n = 0;
-    pmap_iterate(&c->image->tokens, &it);
-    for (const struct delegation_token *t; n < MAX_EXPIRED && (t = pmap_next(&it));) {
+    pmap_each (const struct delegation_token, t, &c->image->tokens) {
         if (!is_over(t, x->now_ms)) continue;
         LOG_INFO("control", "the delegation token %s of %s has expired", t->id, t->owner);
         remove_token(t, records);
-        n++;
+        if (++n == MAX_EXPIRED) break;
     }
     return n;
 }
