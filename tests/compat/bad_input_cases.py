@@ -51,7 +51,7 @@ def memory():
 def computed():
     """Seconds that the broker under test has computed; 0 if another process has started it."""
     pid = os.environ.get("BROKER_PID")
-    return processor_seconds(pid) if pid else 0
+    return processor_seconds(int(pid)) if pid else 0
 
 
 def not_the_reference():
