@@ -9,19 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
-static const struct verb {
-    const char *name, *summary;
-    int (*run)(int argc, char **argv);
-} verbs[] = {
-#define VERB(function, name, summary) {name, summary, cli_##function},
-#include "cli/verbs.h"
-#undef VERB
-    {NULL, NULL, NULL},
-};
-
 static void print_help(FILE *to) {
     fputs("ottla " OTTLA_VERSION ": Apache Kafka in one binary\n\nusage: ottla VERB [ARGUMENT]...\n\n", to);
-    for (const struct verb *v = verbs; v->name; v++) fprintf(to, "  %-14s %s\n", v->name, v->summary);
+    for (const struct cli_command *const *verb = cli_tables; *verb; verb++)
+        fprintf(to, "  %-14s %s\n", (*verb)->name, (*verb)->summary);
     fputs("\n"
           "`ottla install-kafka-names DIR` creates links with the names of Kafka's tools.",
           to);
@@ -57,7 +48,7 @@ int main(int argc, char **argv) {
     }
     terminal_guard(name);
     if (!strcmp(name, "install-kafka-names")) return kafka_tools_install(argc - 1, argv + 1);
-    for (const struct verb *v = verbs; v->name; v++)
-        if (!strcmp(v->name, name)) return v->run(argc - 1, argv + 1);
+    for (const struct cli_command *const *verb = cli_tables; *verb; verb++)
+        if (!strcmp((*verb)->name, name)) return cli_run(*verb, argc - 1, argv + 1);
     return cli_unknown_verb(argc, argv);
 }

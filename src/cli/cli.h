@@ -1,14 +1,21 @@
-/* The command line: `ottla VERB …`. A verb is a function that gets its own arguments (argv[0] is the verb)
- * and returns the exit status. Results go to stdout. An error is one line on stderr, which says what went
- * wrong, where, and what to do. */
+/* The command line: `ottla VERB …`. A verb is a table of commands (command.h), each of which returns the exit
+ * status. Results go to stdout. An error is one line on stderr, which says what went wrong, where, and what
+ * to do. */
 #ifndef OTTLA_CLI_CLI_H
 #define OTTLA_CLI_CLI_H
 
+#include "cli/command.h"
+
 enum cli_exit { CLI_DONE = 0, CLI_FAILED = 1, CLI_USAGE = 2 };
 
-#define VERB(function, name, summary) int cli_##function(int argc, char **argv);
-#include "cli/verbs.h"
-#undef VERB
+/* Each verb's table is in its file. A new verb also needs a row in tables.c. */
+extern const struct cli_command cli_server_command, cli_topic_command, cli_produce_command,
+    cli_consume_command, cli_find_command, cli_schema_command, cli_group_command, cli_txn_command,
+    cli_share_command, cli_config_command, cli_quota_command, cli_user_command, cli_acl_command,
+    cli_secure_command, cli_client_metrics_command, cli_feature_command, cli_reassign_command,
+    cli_cluster_command, cli_why_command, cli_doctor_command, cli_alert_command, cli_web_command,
+    cli_storage_command, cli_log_command, cli_sim_command, cli_bench_command, cli_completion_command;
+extern const struct cli_command *const cli_tables[]; /* in the order of `ottla --help`; ends with a NULL */
 
 /* Other users see the words of a command line (ps). Those that hold a password or a key are copied, and the
  * originals overwritten from there on. Call it first. */

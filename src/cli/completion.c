@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/cli.h"
 #include "cli/manual.h"
-#include "cli/tables.h"
 
 static int completion_bash(struct cli *c);
 static int completion_zsh(struct cli *c);
@@ -34,15 +34,6 @@ static const struct cli_command commands[] = {
 const struct cli_command cli_completion_command = {
     "completion", .summary = "generate tab completion for bash and zsh, and manual pages",
     .commands = commands};
-
-static const struct {
-    const char *name, *summary;
-} verbs[] = {
-#define VERB(function, name, summary) {name, summary},
-#include "cli/verbs.h"
-#undef VERB
-};
-enum { VERBS = sizeof verbs / sizeof *verbs };
 
 /* Calls `each` for every command that runs, with its path. */
 static void each_command(const struct cli_command *c, const char *path,
@@ -146,7 +137,7 @@ static int completion_bash(struct cli *c) {
          "    case \"${path:+$path }${COMP_WORDS[i]}\" in");
     fputs("    ''", stdout);
     all_commands(bash_path);
-    for (int i = 0; i < VERBS; i++) printf("|'%s'", verbs[i].name);
+    for (const struct cli_command *const *verb = cli_tables; *verb; verb++) printf("|'%s'", (*verb)->name);
     puts(") path=\"${path:+$path }${COMP_WORDS[i]}\" ;;\n"
          "    esac\n"
          "  done\n"
@@ -159,7 +150,7 @@ static int completion_bash(struct cli *c) {
     puts("    esac ;;\n"
          "    *) case $path in");
     fputs("    '') words='", stdout);
-    for (int i = 0; i < VERBS; i++) printf("%s ", verbs[i].name);
+    for (const struct cli_command *const *verb = cli_tables; *verb; verb++) printf("%s ", (*verb)->name);
     puts("--help --version' ;;");
     all_commands(bash_arguments);
     puts("    *) COMPREPLY=($(compgen -f -- \"$cur\")) ;;\n"
@@ -251,7 +242,7 @@ static int completion_zsh(struct cli *c) {
          "    case \"${cmd:+$cmd }$words[i]\" in");
     fputs("    ''", stdout);
     all_commands(bash_path);
-    for (int i = 0; i < VERBS; i++) printf("|'%s'", verbs[i].name);
+    for (const struct cli_command *const *verb = cli_tables; *verb; verb++) printf("|'%s'", (*verb)->name);
     puts(") cmd=\"${cmd:+$cmd }$words[i]\"; n=$((i - 1)) ;;\n"
          "    *) break ;;\n"
          "    esac\n"
@@ -260,9 +251,9 @@ static int completion_zsh(struct cli *c) {
          "  ((CURRENT -= n))\n"
          "  case $cmd in");
     fputs("  '')\n    names=(", stdout);
-    for (int i = 0; i < VERBS; i++) {
-        printf("'%s:", verbs[i].name);
-        zsh_text(verbs[i].summary);
+    for (const struct cli_command *const *verb = cli_tables; *verb; verb++) {
+        printf("'%s:", (*verb)->name);
+        zsh_text((*verb)->summary);
         fputs("' ", stdout);
     }
     puts(")\n    _describe verb names ;;");
@@ -273,5 +264,3 @@ static int completion_zsh(struct cli *c) {
          "compdef _ottla ottla");
     return CLI_DONE;
 }
-
-int cli_completion(int argc, char **argv) { return cli_run(&cli_completion_command, argc, argv); }

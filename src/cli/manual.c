@@ -7,18 +7,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "cli/tables.h"
+#include "cli/cli.h"
 
 enum { PATH_BYTES = 4096 };
-
-static const struct {
-    const char *name, *summary;
-} verbs[] = {
-#define VERB(function, name, summary) {name, summary},
-#include "cli/verbs.h"
-#undef VERB
-};
-enum { VERBS = sizeof verbs / sizeof *verbs };
 
 /* Text as troff prints it unchanged: a line that begins with . or ' is no request, and - is the character
  * that a shell takes. */
@@ -131,11 +122,11 @@ static void verb_page(FILE *to, const struct cli_command *c, const char *name) {
 static void first_page(FILE *to) {
     head(to, "ottla", "Apache Kafka in one binary");
     fputs(".SH SYNOPSIS\n\\fBottla\\fR \\fIVERB\\fR [\\fIARGUMENT\\fR]...\n.SH VERBS\n", to);
-    for (int i = 0; i < VERBS; i++) {
+    for (const struct cli_command *const *verb = cli_tables; *verb; verb++) {
         fputs(".TP\n\\fBottla\\-", to);
-        text(to, verbs[i].name);
+        text(to, (*verb)->name);
         fputs("\\fR(1)\n", to);
-        text(to, verbs[i].summary);
+        text(to, (*verb)->summary);
         fputc('\n', to);
     }
     fputs(".PP\n"

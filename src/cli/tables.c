@@ -1,32 +1,7 @@
-#include "cli/tables.h"
-
+/* The list of verbs, and suggestions for a word that is none. */
 #include <string.h>
 
-#include "cli/disk/log.h"
-#include "cli/disk/storage.h"
-#include "cli/manage/acl.h"
-#include "cli/manage/alert.h"
-#include "cli/manage/client_metrics.h"
-#include "cli/manage/cluster.h"
-#include "cli/manage/config.h"
-#include "cli/manage/feature.h"
-#include "cli/manage/group.h"
-#include "cli/manage/quota.h"
-#include "cli/manage/reassign.h"
-#include "cli/manage/schema.h"
-#include "cli/manage/secure.h"
-#include "cli/manage/share.h"
-#include "cli/manage/topic.h"
-#include "cli/manage/txn.h"
-#include "cli/manage/user.h"
-#include "cli/manage/why.h"
-#include "cli/records/bench.h"
-#include "cli/records/consume.h"
-#include "cli/records/find.h"
-#include "cli/records/produce.h"
-#include "cli/run/server.h"
-#include "cli/run/sim.h"
-#include "cli/run/web.h"
+#include "cli/cli.h"
 #include "cli/suggest.h"
 
 const struct cli_command *const cli_tables[] = {

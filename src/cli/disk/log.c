@@ -1,6 +1,8 @@
 /* ottla log dump|verify|scrub: the tables. */
 #include "cli/disk/log.h"
 
+#include "cli/cli.h"
+
 static const struct cli_option dump_options[] = {
     {'d', "deep", NULL, "every record, not only the batches"},
     {0, "print-data", NULL, "every record with its key and value"},
@@ -71,5 +73,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_log_command = {"log", .summary = "read and check the files of a log directory",
                                             .commands = commands};
-
-int cli_log(int argc, char **argv) { return cli_run(&cli_log_command, argc, argv); }

@@ -99,6 +99,5 @@ int log_compare(struct verify *v, struct codec *codec, const char *path, const c
 int log_dump(struct cli *c);
 int log_verify(struct cli *c);
 int log_scrub(struct cli *c); /* asks running nodes, and reads no file itself */
-extern const struct cli_command cli_log_command;
 
 #endif

@@ -1,9 +1,8 @@
 /* ottla storage: does what kafka-storage.sh does. format writes meta.properties, bootstrap.checkpoint and,
  * for a dynamic quorum, its first snapshot. info shows what is in the log directories. random-uuid prints a
  * new cluster id. */
-#include "cli/disk/storage.h"
-
 #include "base/json/json.h"
+#include "cli/cli.h"
 #include "cli/command.h"
 
 #include "base/err.h"
@@ -392,5 +391,3 @@ static const struct cli_command commands[] = {{.name = "format",
 
 const struct cli_command cli_storage_command = {
     .name = "storage", .summary = "prepare and inspect log directories", .commands = commands};
-
-int cli_storage(int argc, char **argv) { return cli_run(&cli_storage_command, argc, argv); }

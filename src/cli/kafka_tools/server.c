@@ -77,7 +77,7 @@ int kafka_server_start_main(int argc, char **argv) {
     if (status) return status;
     dup2(STDOUT_FILENO, STDERR_FILENO);     /* as in Kafka: scripts look for log lines on standard output */
     argv[0] = (char *)(uintptr_t) "server"; /* never written to */
-    return cli_server(argc, argv) ? 1 : 0;
+    return cli_run(&cli_server_command, argc, argv) ? 1 : 0;
 }
 
 /* ---- stop ---- */

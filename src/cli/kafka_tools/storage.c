@@ -15,5 +15,5 @@ int kafka_storage_main(int argc, char **argv) {
         return kafka_features_main(argc, argv);
     }
     argv[0] = (char *)"storage";
-    return cli_storage(argc, argv) == CLI_DONE ? 0 : 1;
+    return cli_run(&cli_storage_command, argc, argv) == CLI_DONE ? 0 : 1;
 }

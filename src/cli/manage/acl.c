@@ -7,6 +7,7 @@
 
 #include "api/create_acls.h"
 #include "api/delete_acls.h"
+#include "cli/cli.h"
 #include "cli/output.h"
 
 /* ---- showing ---- */
@@ -203,5 +204,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_acl_command = {"acl", .summary = "show and change access rules (ACLs)",
                                             .commands = commands};
-
-int cli_acl(int argc, char **argv) { return cli_run(&cli_acl_command, argc, argv); }

@@ -23,6 +23,4 @@ int acl_role(struct cli *c, struct admin *a, const char *user, const char *role,
 
 int acl_why(struct cli *c);
 
-extern const struct cli_command cli_acl_command;
-
 #endif

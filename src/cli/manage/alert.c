@@ -1,8 +1,6 @@
 /* ottla alert list|rules|set|unset|silence|silences|unsilence. None of them needs `ottla web`: rules and
  * silences are in the cluster's topic, and `list` looks at the cluster itself. One look cannot judge rules
  * that need a history, so it adds what the web processes have noted in the topic. */
-#include "cli/manage/alert.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -358,5 +356,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_alert_command = {
     "alert", .summary = "show alerts, change their rules, silence them", .commands = commands};
-
-int cli_alert(int argc, char **argv) { return cli_run(&cli_alert_command, argc, argv); }

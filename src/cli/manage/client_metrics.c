@@ -1,7 +1,5 @@
 /* ottla client-metrics list|describe|set|delete: which metrics clients push (KIP-714). Kafka keeps a
  * subscription as a configuration; these commands give its keys names of their own. */
-#include "cli/manage/client_metrics.h"
-
 #include <stdio.h>
 #include <string.h>
 
@@ -177,5 +175,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_client_metrics_command = {
     "client-metrics", .summary = "choose which metrics clients push", .commands = commands};
-
-int cli_client_metrics(int argc, char **argv) { return cli_run(&cli_client_metrics_command, argc, argv); }

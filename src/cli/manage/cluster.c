@@ -132,5 +132,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_cluster_command = {"cluster", .summary = "check a cluster and manage its nodes",
                                                 .commands = commands};
-
-int cli_cluster(int argc, char **argv) { return cli_run(&cli_cluster_command, argc, argv); }

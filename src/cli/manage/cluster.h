@@ -4,8 +4,6 @@
 
 #include "cli/command.h"
 
-extern const struct cli_command cli_cluster_command;
-
 int cluster_health(struct cli *c);
 int cluster_leaders(struct cli *c);
 int cluster_elect(struct cli *c);

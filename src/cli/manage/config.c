@@ -6,6 +6,7 @@
 
 #include "api/incremental_alter_configs.h"
 #include "api/list_config_resources.h"
+#include "cli/cli.h"
 #include "cli/confirm.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
@@ -422,5 +423,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_config_command = {"config", .summary = "show and change configurations",
                                                .commands = commands};
-
-int cli_config(int argc, char **argv) { return cli_run(&cli_config_command, argc, argv); }

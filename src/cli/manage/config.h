@@ -16,6 +16,4 @@ const char *config_source_name(int8_t source);
 int config_alter(struct cli *c, struct admin *a, enum config_type type, const char *name, const char *set,
                  const char *unset);
 
-extern const struct cli_command cli_config_command;
-
 #endif

@@ -1,7 +1,5 @@
 /* ottla feature describe|upgrade|downgrade|version-mapping|dependencies: the features that a cluster's nodes
  * agree on. */
-#include "cli/manage/feature.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -244,5 +242,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_feature_command = {
     "feature", .summary = "show and change the feature levels of a cluster", .commands = commands};
-
-int cli_feature(int argc, char **argv) { return cli_run(&cli_feature_command, argc, argv); }

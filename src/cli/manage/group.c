@@ -7,6 +7,7 @@
 #include "api/delete_groups.h"
 #include "api/list_groups.h"
 #include "api/offset_delete.h"
+#include "cli/cli.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "kafka/wire/kerr.h"
@@ -363,5 +364,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_group_command = {
     "group", .summary = "list, describe, reset, delete consumer groups", .commands = commands};
-
-int cli_group(int argc, char **argv) { return cli_run(&cli_group_command, argc, argv); }

@@ -7,6 +7,5 @@
 
 int group_reset(struct cli *c);
 extern const struct cli_option group_reset_options[];
-extern const struct cli_command cli_group_command;
 
 #endif

@@ -1,6 +1,4 @@
 /* ottla quota describe|set|delete: limits for users, client ids and addresses. */
-#include "cli/manage/quota.h"
-
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -322,5 +320,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_quota_command = {"quota", .summary = "show and change client quotas",
                                               .commands = commands};
-
-int cli_quota(int argc, char **argv) { return cli_run(&cli_quota_command, argc, argv); }

@@ -1,11 +1,10 @@
 /* ottla reassign propose|apply|watch|throttle|verify|cancel|list: which brokers hold the replicas of
  * partitions. apply and verify accept what propose prints: TOPIC:PARTITION=BROKER,BROKER,… */
-#include "cli/manage/reassign.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/cli.h"
 #include "cli/manage/moves.h"
 #include "cli/output.h"
 
@@ -270,5 +269,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_reassign_command = {"reassign", .summary = "move replicas between brokers",
                                                  .commands = commands};
-
-int cli_reassign(int argc, char **argv) { return cli_run(&cli_reassign_command, argc, argv); }

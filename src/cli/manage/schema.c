@@ -1,12 +1,11 @@
 /* ottla schema list|get|register|check|delete. With --json, each prints the answer of the registry's API. */
-#include "cli/manage/schema.h"
-
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/cli.h"
 #include "cli/input.h"
 #include "cli/manage/schema_link.h"
 #include "cli/output.h"
@@ -430,5 +429,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_schema_command = {
     "schema", .summary = "list, get, register, check, delete schemas", .commands = commands};
-
-int cli_schema(int argc, char **argv) { return cli_run(&cli_schema_command, argc, argv); }

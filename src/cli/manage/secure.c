@@ -31,6 +31,7 @@
 #include "base/mem.h"
 #include "base/random.h"
 #include "base/uuid.h"
+#include "cli/cli.h"
 #include "cli/input.h"
 #include "cli/output.h"
 #include "kafka/config/properties.h"
@@ -469,5 +470,3 @@ const struct cli_command cli_secure_command = {
         "nodes load them within seconds. It keeps the keys and your changes.",
     .flags = CLI_JSON,
     .most = -1};
-
-int cli_secure(int argc, char **argv) { return cli_run(&cli_secure_command, argc, argv); }

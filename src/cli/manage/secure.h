@@ -68,6 +68,4 @@ void secure_python(const struct secure_cluster *c, struct strbuf *to);
 /* Prints the commands that start the n new nodes, whose folders are in `folder`. */
 void secure_print_steps(struct secure_cluster *c, const struct secure_node *nodes, int n, const char *folder);
 
-extern const struct cli_command cli_secure_command;
-
 #endif

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cli/cli.h"
 #include "cli/manage/group.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
@@ -288,5 +289,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_share_command = {
     "share", .summary = "describe, reset, delete the offsets of share groups", .commands = commands};
-
-int cli_share(int argc, char **argv) { return cli_run(&cli_share_command, argc, argv); }

@@ -9,6 +9,4 @@
 int share_forget_offsets(struct admin *a, const char *group, const struct kstr *topics, int32_t n,
                          struct delete_share_group_offsets_response *r);
 
-extern const struct cli_command cli_share_command;
-
 #endif

@@ -8,6 +8,7 @@
 #include "api/create_topics.h"
 #include "api/delete_topics.h"
 #include "base/io/clock.h"
+#include "cli/cli.h"
 #include "cli/confirm.h"
 #include "cli/manage/config.h"
 #include "cli/output.h"
@@ -413,5 +414,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_topic_command = {
     "topic", .summary = "create, list, describe, alter, delete topics", .commands = commands};
-
-int cli_topic(int argc, char **argv) { return cli_run(&cli_topic_command, argc, argv); }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/io/clock.h"
+#include "cli/cli.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "kafka/wire/kerr.h"
@@ -237,5 +238,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_txn_command = {
     "txn", .summary = "list and describe transactions, find and abort hanging ones", .commands = commands};
-
-int cli_txn(int argc, char **argv) { return cli_run(&cli_txn_command, argc, argv); }

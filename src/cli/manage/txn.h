@@ -9,8 +9,6 @@
 #include "api/list_transactions.h"
 #include "cli/admin.h"
 
-extern const struct cli_command cli_txn_command;
-
 /* All matching transactions, in the arena; v[i] is known to node (*nodes)[i]. 0 or an exit status. */
 int txn_ask_list(struct admin *a, const struct list_transactions_request *q,
                  struct list_transactions_response_transaction_state **v, int32_t **nodes, int32_t *n);

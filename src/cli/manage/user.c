@@ -1,6 +1,4 @@
 /* ottla user list|add|delete: SCRAM credentials (KIP-554). */
-#include "cli/manage/user.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -187,5 +185,3 @@ static const struct cli_command commands[] = {
 };
 const struct cli_command cli_user_command = {
     "user", .summary = "list, add, delete users with passwords (SCRAM)", .commands = commands};
-
-int cli_user(int argc, char **argv) { return cli_run(&cli_user_command, argc, argv); }

@@ -1,7 +1,5 @@
 /* ottla why group|topic|node|client, and ottla doctor: print what client/admin/explain.h finds. Much of that
  * was written by clients, so every text passes `harmless` on its way to the terminal. */
-#include "cli/manage/why.h"
-
 #include <stdio.h>
 
 #include "api/list_groups.h"
@@ -333,6 +331,3 @@ const struct cli_command cli_doctor_command = {
         "address, asks the brokers for clients that never arrived or are refused, and checks the cluster's\n"
         "health. It exits with 1 if it finds an error.",
     .flags = CLI_CLIENT | CLI_JSON};
-
-int cli_why(int argc, char **argv) { return cli_run(&cli_why_command, argc, argv); }
-int cli_doctor(int argc, char **argv) { return cli_run(&cli_doctor_command, argc, argv); }

@@ -7,8 +7,6 @@
  * it. Both run on one thread and so use one clock; at moderate rates the loop itself adds less than 10 us.
  *
  * Without TOPIC, a topic is created for the run and deleted afterwards. */
-#include "cli/records/bench.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -459,5 +457,3 @@ static const struct cli_command commands[] = {
 const struct cli_command cli_bench_command = {
     "bench", .summary = "measure the throughput and latency of a Kafka-compatible broker",
     .commands = commands};
-
-int cli_bench(int argc, char **argv) { return cli_run(&cli_bench_command, argc, argv); }

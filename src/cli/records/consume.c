@@ -2,8 +2,6 @@
  * beginning at --from, by librdkafka's simple consumer: the other one needs a right on some group. With a
  * group, the coordinator assigns partitions, and an offset is committed only after its record has been
  * printed. */
-#include "cli/records/consume.h"
-
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -13,6 +11,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "cli/cli.h"
 #include "cli/client_config.h"
 #include "cli/output.h"
 #include "cli/records/consume_print.h"
@@ -447,5 +446,3 @@ const struct cli_command cli_consume_command = {"consume",
                                                 .hint = HINT_TOPIC,
                                                 .least = 1,
                                                 .most = -1};
-
-int cli_consume(int argc, char **argv) { return cli_run(&cli_consume_command, argc, argv); }

@@ -1,8 +1,6 @@
 /* ottla find: records by key, value, header or a condition, the newest first (client/scan/search.h). Records
  * go to stdout; progress, and what the result does not show, to stderr. Keys and values that have a schema
  * are searched and shown as JSON. */
-#include "cli/records/find.h"
-
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -305,5 +303,3 @@ const struct cli_command cli_find_command = {"find",
                                              .hint = HINT_TOPIC,
                                              .least = 1,
                                              .most = 1};
-
-int cli_find(int argc, char **argv) { return cli_run(&cli_find_command, argc, argv); }

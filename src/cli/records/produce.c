@@ -15,6 +15,7 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "cli/cli.h"
 #include "cli/confirm.h"
 #include "cli/input.h"
 #include "cli/records/kafka.h"
@@ -515,5 +516,3 @@ const struct cli_command cli_produce_command = {"produce",
                                                 .hint = HINT_TOPIC,
                                                 .least = 1,
                                                 .most = -1};
-
-int cli_produce(int argc, char **argv) { return cli_run(&cli_produce_command, argc, argv); }

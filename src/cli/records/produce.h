@@ -70,6 +70,4 @@ int produce_parse_time(const char *text, int64_t *ms);
  * name, half a surrogate pair, a number beyond a double's range. */
 bool produce_can_parse(const char *json, size_t n);
 
-extern const struct cli_command cli_produce_command;
-
 #endif

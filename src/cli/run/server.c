@@ -8,6 +8,7 @@
 #include "base/io/supervisor.h"
 #include "base/log.h"
 #include "base/strbuf.h"
+#include "cli/cli.h"
 #include "cli/input.h"
 #include "cli/outside.h"
 #include "cli/run/test_server.h"
@@ -124,5 +125,3 @@ const struct cli_command cli_server_command = {.name = "server",
                                                    "node starts, and formats its directory on first use.",
                                                .hint = HINT_FILE,
                                                .most = 1};
-
-int cli_server(int argc, char **argv) { return cli_run(&cli_server_command, argc, argv); }

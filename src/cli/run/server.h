@@ -11,8 +11,6 @@ struct config;
 struct http;
 struct node;
 
-extern const struct cli_command cli_server_command;
-
 /* A node that runs in this process. */
 struct served {
     const char *prefix; /* before each line of its log */

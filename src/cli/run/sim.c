@@ -1,7 +1,5 @@
 /* ottla sim: runs seeds of the simulator (sim/run.h), each in a process of its own. The process's end frees
  * all that a run leaves behind, and a run that crashes or hangs is only one broken seed. */
-#include "cli/run/sim.h"
-
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +9,7 @@
 
 #include "base/json/json.h"
 #include "base/mem.h"
+#include "cli/cli.h"
 #include "sim/run.h"
 
 enum { REAL_SECONDS_LEAST = 60, JOBS_MAX = 256 };
@@ -138,5 +137,3 @@ const struct cli_command cli_sim_command = {
     "two values, a record of an idempotent producer twice.",
     .flags = CLI_JSON,
 };
-
-int cli_sim(int argc, char **argv) { return cli_run(&cli_sim_command, argc, argv); }

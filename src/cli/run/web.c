@@ -13,7 +13,6 @@
 #include "cli/admin.h"
 #include "cli/client_config.h"
 #include "cli/outside.h"
-#include "cli/run/web.h"
 #include "cli/run/web_supervisor.h"
 #include "services/web_process.h"
 
@@ -120,5 +119,3 @@ const struct cli_command cli_web_command = {
         "If the cluster requires a login, so does the console, with the same names, passwords and ACLs.\n"
         "Say how to log in with -X security.protocol=SASL_SSL and -X sasl.mechanism.",
     .flags = CLI_CLIENT};
-
-int cli_web(int argc, char **argv) { return cli_run(&cli_web_command, argc, argv); }

@@ -12,6 +12,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "cli/cli.h"
 #include "cli/disk/log.h"
 
 enum { RECORDS = 4, BATCHES = 6, CLEANED = -1 };
@@ -93,7 +94,7 @@ static int compare(const char *partition, char text[8192]) {
     FILE *f = fopen(out, "w+");
     assert_non_null(f);
     dup2(fileno(f), STDOUT_FILENO);
-    int status = cli_log(5, argv);
+    int status = cli_run(&cli_log_command, 5, argv);
     fflush(stdout);
     dup2(saved, STDOUT_FILENO);
     close(saved);

@@ -13,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/mem.h"
+#include "cli/cli.h"
 #include "cli/disk/log.h"
 
 #define SEGMENT "00000000000000000100"
@@ -87,7 +88,7 @@ static int run_on(const char *what, const char *option, char *path, char text[81
     FILE *f = fopen(here.out, "w+");
     assert_non_null(f);
     dup2(fileno(f), STDOUT_FILENO);
-    int status = cli_log(option ? 4 : 3, argv);
+    int status = cli_run(&cli_log_command, option ? 4 : 3, argv);
     fflush(stdout);
     dup2(saved, STDOUT_FILENO);
     close(saved);
