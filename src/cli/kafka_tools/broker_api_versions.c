@@ -56,7 +56,7 @@ static bool run(struct tool_run *r) {
     if (!tool_required(r, "bootstrap-server") || !tool_connect(r, tool_get(r, "bootstrap-server"), CALL_MS))
         return false;
     char *none = NULL;
-    if (admin_metadata(&r->admin, &none, 0, &m)) return tool_fail(r, "%s", client_why(r->admin.client));
+    if (!tool_done(r, admin_metadata(&r->admin, &none, 0, &m))) return false;
     for (int32_t i = 0; i < m.brokers_n; i++) {
         const struct metadata_response_metadata_response_broker *b = &m.brokers[i];
         struct api_versions_response a;

@@ -36,11 +36,7 @@ static bool unregister(struct tool_run *r) {
     unregister_broker_request_init(&q);
     cli_parse_number(either(r, "id", "i"), INT32_MIN, INT32_MAX, &id);
     q.broker_id = (int32_t)id;
-    if (!tool_call(r, &(struct client_call){.key = API_UNREGISTER_BROKER,
-                                            .target = CLIENT_CONTROLLER,
-                                            .request = &q,
-                                            .response = &a,
-                                            .arena = &r->admin.arena}) ||
+    if (!tool_ask_controller(r, API_UNREGISTER_BROKER, &q, &a) ||
         !tool_check(r, a.error_code, a.error_message))
         return false;
     printf("Broker %d is no longer registered.\n", q.broker_id);

@@ -17,7 +17,7 @@
 #include "kafka/config/properties.h"
 #include "kafka/wire/kerr.h"
 
-enum { CALL_MS = 60000, OP_SET = 0, OP_DELETE = 1 };
+enum { CALL_MS = 60000 };
 
 #define ENTRY struct describe_configs_response_describe_configs_resource_result
 
@@ -201,8 +201,7 @@ static void print_entry(const ENTRY *k) {
 
 bool configs_ask(struct tool_run *r, enum config_type type, struct kstr name,
                  struct describe_configs_response *a) {
-    if (config_try(&r->admin, type, &name, 1, true, a))
-        return tool_fail(r, "%s", client_why(r->admin.client));
+    if (!tool_done(r, config_try(&r->admin, type, &name, 1, true, a))) return false;
     if (a->results_n != 1) return tool_fail(r, "the broker's answer does not name %.*s", name.len, name.s);
     return tool_check(r, a->results[0].error_code, a->results[0].error_message);
 }
@@ -225,28 +224,24 @@ static bool describe_one(struct tool_run *r, const struct kind *kind, struct kst
 }
 
 bool configs_names(struct tool_run *r, enum config_type type, struct kstr **names, int32_t *n) {
-    struct list_config_resources_request q;
     struct list_config_resources_response a;
     struct list_groups_response_listed_group *groups = NULL;
     const int32_t *nodes;
-    int8_t asked = (int8_t)type;
     int32_t count = 0;
     int nodes_n;
     *n = 0;
     if (type == CONFIG_TOPIC) return topics_select(r, NULL, false, names, n);
     if (type == CONFIG_BROKER || type == CONFIG_LOGGER) {
-        if (client_nodes(r->admin.client, &nodes, &nodes_n))
-            return tool_fail(r, "%s", client_why(r->admin.client));
+        if (!tool_done(r, client_nodes(r->admin.client, &nodes, &nodes_n))) return false;
         *names = arena_calloc(&r->admin.arena, (size_t)nodes_n + 1, sizeof **names);
         for (int i = 0; i < nodes_n; i++)
             (*names)[(*n)++] = kstr_of(arena_printf(&r->admin.arena, "%d", nodes[i]));
         (*names)[(*n)++] = KSTR("");
         return true;
     }
-    list_config_resources_request_init(&q);
-    q.resource_types = &asked;
-    q.resource_types_n = 1;
-    if (!tool_ask(r, API_LIST_CONFIG_RESOURCES, &q, &a) || !tool_check(r, a.error_code, KSTR_NULL))
+
+    if (!tool_done(r, config_try_list(&r->admin, (int8_t)type, &a)) ||
+        !tool_check(r, a.error_code, KSTR_NULL))
         return false;
     if (type == CONFIG_GROUP && group_ask_list(&r->admin, &groups, &count))
         return tool_fail(r, "%s", client_why(r->admin.client));
@@ -387,32 +382,24 @@ static bool check_loggers(struct tool_run *r, const char *name, const struct cha
 }
 
 bool configs_alter(struct tool_run *r, enum config_type type, const char *name, const struct changes *c) {
-    struct incremental_alter_configs_request q;
-    struct incremental_alter_configs_response a;
-    struct incremental_alter_configs_request_alter_configs_resource resource = {
-        .resource_type = (int8_t)type, .resource_name = kstr_of(name)};
-    /* A controller accepts changes for any broker, but only the node itself can change its loggers. */
-    bool broker = *name && (type == CONFIG_LOGGER || (type == CONFIG_BROKER && !tool_asks_controllers(r)));
     if (type == CONFIG_LOGGER && !check_loggers(r, name, c)) return false;
-    resource.configs =
-        arena_calloc(&r->admin.arena, (size_t)(c->n + c->removed_n) + 1, sizeof *resource.configs);
-    if (!resource.configs) return tool_fail(r, "too many configurations");
+
+    config_change *v = arena_calloc(&r->admin.arena, (size_t)(c->n + c->removed_n) + 1, sizeof *v);
+    if (!v) return tool_fail(r, "too many configurations");
+    config_resource resource = {(int8_t)type, kstr_of(name), v};
     for (int i = 0; i < c->removed_n; i++)
-        resource.configs[resource.configs_n++] = (struct incremental_alter_configs_request_alterable_config){
-            kstr_of(c->removed[i]), OP_DELETE, KSTR("")};
+        v[resource.configs_n++] = (config_change){kstr_of(c->removed[i]), CONFIG_DELETE, KSTR("")};
     for (int i = 0; i < c->n; i++)
-        resource.configs[resource.configs_n++] = (struct incremental_alter_configs_request_alterable_config){
-            kstr_of(c->names[i]), OP_SET, kstr_of(c->values[i])};
-    incremental_alter_configs_request_init(&q);
-    q.resources = &resource;
-    q.resources_n = 1;
-    if (!tool_call(r, &(struct client_call){.key = API_INCREMENTAL_ALTER_CONFIGS,
-                                            .target = broker ? CLIENT_NODE : CLIENT_CONTROLLER,
-                                            .node = broker ? (int32_t)strtol(name, NULL, 10) : 0,
-                                            .request = &q,
-                                            .response = &a,
-                                            .arena = &r->admin.arena}))
-        return false;
+        v[resource.configs_n++] = (config_change){kstr_of(c->names[i]), CONFIG_SET, kstr_of(c->values[i])};
+
+    /* A controller accepts changes for any broker, but only the node itself can change its loggers. */
+    bool to_broker = *name && (type == CONFIG_LOGGER || (type == CONFIG_BROKER && !tool_asks_controllers(r)));
+    struct incremental_alter_configs_request q = {.resources = &resource, .resources_n = 1};
+    struct incremental_alter_configs_response a;
+    bool sent = to_broker
+                    ? tool_ask_node(r, (int32_t)strtol(name, NULL, 10), API_INCREMENTAL_ALTER_CONFIGS, &q, &a)
+                    : tool_ask_controller(r, API_INCREMENTAL_ALTER_CONFIGS, &q, &a);
+    if (!sent) return false;
     if (a.responses_n != 1) return tool_fail(r, "the broker's answer does not name %s", name);
     return tool_check(r, a.responses[0].error_code, a.responses[0].error_message);
 }

@@ -138,12 +138,7 @@ bool configs_alter_quotas(struct tool_run *r, const struct entities *e, const st
     alter_client_quotas_request_init(&q);
     q.entries = &entry;
     q.entries_n = 1;
-    if (!tool_call(r, &(struct client_call){.key = API_ALTER_CLIENT_QUOTAS,
-                                            .target = CLIENT_CONTROLLER,
-                                            .request = &q,
-                                            .response = &a,
-                                            .arena = &r->admin.arena}))
-        return false;
+    if (!tool_ask_controller(r, API_ALTER_CLIENT_QUOTAS, &q, &a)) return false;
     return a.entries_n < 1 || tool_check(r, a.entries[0].error_code, a.entries[0].error_message);
 }
 
@@ -221,11 +216,7 @@ bool configs_alter_scram(struct tool_run *r, const char *user, const struct chan
             kstr_of(user), configs_scram_mechanism(c->removed[i])};
     for (int i = 0; i < c->n && q.upsertions_n < 2; i++, q.upsertions_n++)
         if (!add_upsertion(r, user, c->names[i], c->values[i], &secrets[i], &upsertions[i])) return false;
-    bool sent = tool_call(r, &(struct client_call){.key = API_ALTER_USER_SCRAM_CREDENTIALS,
-                                                   .target = CLIENT_CONTROLLER,
-                                                   .request = &q,
-                                                   .response = &a,
-                                                   .arena = &r->admin.arena});
+    bool sent = tool_ask_controller(r, API_ALTER_USER_SCRAM_CREDENTIALS, &q, &a);
     explicit_bzero(secrets, sizeof secrets);
     if (!sent) return false;
     for (int32_t i = 0; i < a.results_n; i++)

@@ -56,7 +56,7 @@ static bool list(struct tool_run *r) {
 static bool choose(struct tool_run *r, struct group_view *g) {
     struct group_view chosen = {.name = g->name};
     const char *text;
-    if (group_ask_committed(&r->admin, g)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask_committed(&r->admin, g))) return false;
     if (tool_has(r, "all-topics")) return true;
     if (!tool_has(r, "topic") && !tool_has(r, "from-file"))
         return tool_usage(r, "One of the reset scopes should be defined: --all-topics, --topic.");

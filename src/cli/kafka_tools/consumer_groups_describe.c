@@ -199,7 +199,7 @@ static bool print_state(struct tool_run *r, const struct group_view *g, bool ver
 static bool describe_one(struct tool_run *r, struct kstr name) {
     struct group_view g;
     bool missing, verbose = tool_has(r, "verbose");
-    if (group_ask(&r->admin, name.s, &g, &missing)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask(&r->admin, name.s, &g, &missing))) return false;
     if (missing)
         return tool_fail(r, "org.apache.kafka.common.errors.GroupIdNotFoundException: Group %s not found.",
                          name.s);
@@ -212,7 +212,7 @@ static bool describe_one(struct tool_run *r, struct kstr name) {
         return print_members(r, &g, verbose);
     }
     if (tool_has(r, "state")) return print_state(r, &g, verbose);
-    if (group_ask_committed(&r->admin, &g) || group_ask_ends(&r->admin, &g)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask_committed(&r->admin, &g) || group_ask_ends(&r->admin, &g))) return false;
     return print_offsets(r, &g, verbose);
 }
 

@@ -47,11 +47,7 @@ static bool create_topic(struct tool_run *r, const char *topic) {
     q.topics = &t;
     q.topics_n = 1;
     q.timeout_ms = CALL_MS;
-    if (tool_call(r, &(struct client_call){.key = API_CREATE_TOPICS,
-                                           .target = CLIENT_CONTROLLER,
-                                           .request = &q,
-                                           .response = &a,
-                                           .arena = &r->admin.arena}) &&
+    if (tool_ask_controller_once(r, API_CREATE_TOPICS, &q, &a) &&
         (a.topics_n != 1 || tool_check(r, a.topics[0].error_code, a.topics[0].error_message)))
         return true;
     printf("Creation of topic %s failed\n", topic);

@@ -202,13 +202,7 @@ static bool change(struct tool_run *r) {
         q.feature_updates[i].upgrade_type = upgrade                 ? UPGRADE
                                             : tool_has(r, "unsafe") ? UNSAFE_DOWNGRADE
                                                                     : SAFE_DOWNGRADE;
-    return order(r, &q) &&
-           tool_call(r, &(struct client_call){.key = API_UPDATE_FEATURES,
-                                              .target = CLIENT_CONTROLLER,
-                                              .request = &q,
-                                              .response = &a,
-                                              .arena = &r->admin.arena}) &&
-           report(r, &q, &a);
+    return order(r, &q) && tool_ask_controller(r, API_UPDATE_FEATURES, &q, &a) && report(r, &q, &a);
 }
 
 /* ---- what this release knows ---- */

@@ -153,7 +153,7 @@ static bool list(struct tool_run *r, struct filter *f) {
         if (passes(f, q[i].topic, q[i].partition)) q[kept++] = q[i];
     }
     if (!kept) return tool_fail(r, "Could not match any topic-partitions with the specified filters");
-    if (offsets_ask(&r->admin, q, kept, false)) return tool_fail(r, "%s", client_why(r->admin.client));
+    if (!tool_done(r, offsets_ask(&r->admin, q, kept, false))) return false;
     return show(r, q, kept);
 }
 

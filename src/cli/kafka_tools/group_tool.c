@@ -25,19 +25,16 @@ void group_tool_error(const char *format, ...) {
     va_end(args);
 }
 
-bool group_tool_failed(struct tool_run *r) { return tool_fail(r, "%s", client_why(r->admin.client)); }
-
 bool group_tool_exception(struct tool_run *r) { return tool_fail(r, "%s", tool_execution_text(r)); }
 
-bool group_tool_ask(struct tool_run *r, const char *group, int16_t key, const void *request, void *response,
-                    int16_t (*code)(const void *response)) {
-    return tool_call(r, &(struct client_call){.key = key,
-                                              .target = CLIENT_GROUP,
-                                              .name = group,
-                                              .request = request,
-                                              .response = response,
-                                              .arena = &r->admin.arena,
-                                              .error = code});
+bool group_tool_describe(struct tool_run *r, int16_t key, struct kstr name,
+                         struct group_describe_response_described_group *d) {
+    struct group_describe_response a;
+    if (!tool_done(r, group_try_describe(&r->admin, key, name.s, &a))) return false;
+    if (a.groups_n != 1) return tool_fail(r, "the answer does not name %s", name.s);
+
+    *d = a.groups[0];
+    return tool_check(r, d->error_code, d->error_message) || group_tool_exception(r);
 }
 
 bool group_tool_act(struct tool_run *r, const struct group_kind *k, bool (*act)(struct tool_run *r)) {
@@ -112,7 +109,7 @@ bool group_tool_ask_list(struct tool_run *r, const struct group_kind *k, GROUP *
     int32_t all;
     if (states && !group_tool_words_are(states, k->states))
         return tool_usage(r, "Invalid state list '%s'. Valid states are: %s", states, k->states);
-    if (group_ask_list(&r->admin, v, &all)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask_list(&r->admin, v, &all))) return false;
     *n = 0;
     for (int32_t i = 0; i < all; i++)
         if (is_of(k, &(*v)[i]) && group_tool_is_among((*v)[i].group_state, states)) (*v)[(*n)++] = (*v)[i];
@@ -214,23 +211,6 @@ bool group_tool_removable(struct tool_run *r, const struct group_kind *k, struct
     return true;
 }
 
-static int16_t delete_code(const void *response) {
-    const struct delete_groups_response *r = response;
-    return r->results_n == 1 ? r->results[0].error_code : 0;
-}
-
-/* Deletes a group. *code: its error, or 0. */
-static bool delete_one(struct tool_run *r, struct kstr group, int16_t *code) {
-    struct delete_groups_request q;
-    struct delete_groups_response a;
-    delete_groups_request_init(&q);
-    q.groups_names = &group;
-    q.groups_names_n = 1;
-    if (!group_tool_ask(r, group.s, API_DELETE_GROUPS, &q, &a, delete_code)) return false;
-    *code = delete_code(&a);
-    return true;
-}
-
 /* Prints the deleted groups in quotes. */
 static void print_removed(const struct group_removal *v, const int32_t *order, int32_t n) {
     bool first = true;
@@ -276,7 +256,7 @@ bool group_tool_remove(struct tool_run *r, struct group_removal *v, int32_t n) {
     int16_t code;
     for (int32_t i = 0; i < n; i++) {
         if (v[i].why) continue;
-        if (!delete_one(r, v[i].name, &code)) return false;
+        if (!tool_done(r, group_try_delete(&r->admin, v[i].name.s, &code))) return false;
         if (code)
             v[i].why = arena_printf(&r->admin.arena, "org.apache.kafka.common.errors.%s: %s",
                                     tool_exception(code, text), kerr_message(code));
@@ -309,10 +289,6 @@ bool group_tool_partitions(struct tool_run *r, const char *text, struct group_vi
         if (!group_partition(&r->admin, g, topic, colon ? ids[i] : v.topics[0].partitions[i].partition_index))
             return tool_fail(r, "too many partitions");
     return true;
-}
-
-static int16_t forget_code(const void *response) {
-    return ((const struct offset_delete_response *)response)->error_code;
 }
 
 static bool fill_forget(struct tool_run *r, struct group_view *g, struct offset_delete_request *q) {
@@ -415,7 +391,7 @@ bool group_tool_forget(struct tool_run *r, const struct group_kind *k, struct gr
     else if (!forget_which(r, k, &g))
         return false;
     group_sort(&g);
-    if (!fill_forget(r, &g, &q) || !group_tool_ask(r, g.name.s, API_OFFSET_DELETE, &q, &a, forget_code))
+    if (!fill_forget(r, &g, &q) || !tool_ask_coordinator(r, g.name.s, API_OFFSET_DELETE, &q, &a))
         return false;
     int16_t *codes = arena_calloc(&r->admin.arena, (size_t)g.partitions_n + 1, sizeof *codes),
             first = a.error_code;

@@ -2,6 +2,7 @@
 #ifndef OTTLA_CLI_KAFKA_TOOLS_GROUP_TOOL_H
 #define OTTLA_CLI_KAFKA_TOOLS_GROUP_TOOL_H
 
+#include "api/consumer_group_describe.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/manage/group.h"
 
@@ -33,14 +34,11 @@ bool group_tool_time(struct tool_run *r, int64_t *ms);
 bool group_tool_check_scenarios(struct tool_run *r);
 /* Prints a line to stdout that begins with " Error: ". */
 void group_tool_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* Call this when a function of cli/manage/group.h has failed: keeps its message in r->why; returns false. */
-bool group_tool_failed(struct tool_run *r);
 /* Changes r->why to the exception that the tool would print; returns false. */
 bool group_tool_exception(struct tool_run *r);
-/* Sends a request to the group's coordinator. code: gets Kafka's error from the response, which decides
- * whether to try again. */
-bool group_tool_ask(struct tool_run *r, const char *group, int16_t key, const void *request, void *response,
-                    int16_t (*code)(const void *response));
+/* Describes a group with the API of share or of streams groups. false: r->why. */
+bool group_tool_describe(struct tool_run *r, int16_t key, struct kstr name,
+                         struct group_describe_response_described_group *d);
 
 /* Is the text one of the comma-separated words, ignoring case? Also true if there are no words. */
 bool group_tool_is_among(struct kstr text, const char *words);

@@ -208,7 +208,7 @@ void group_tool_keep_committed(struct group_view *chosen, const struct group_vie
 
 bool group_tool_commit(struct tool_run *r, const struct group_view *g, const int64_t *to) {
     int16_t code;
-    if (group_commit(&r->admin, g, to, &code)) return group_tool_failed(r);
+    if (!tool_done(r, group_commit(&r->admin, g, to, &code))) return false;
     return !code || tool_fail(r, "%s", kerr_message(code));
 }
 
@@ -223,7 +223,7 @@ static bool to_time(struct tool_run *r, struct plan *p, int64_t ms) {
                                   .partition = g->partitions[i].partition,
                                   .leader = g->partitions[i].leader,
                                   .timestamp = ms};
-    if (offsets_ask(&r->admin, q, g->partitions_n, false)) return group_tool_failed(r);
+    if (!tool_done(r, offsets_ask(&r->admin, q, g->partitions_n, false))) return false;
     for (int32_t k = 0; k < g->partitions_n; k++) {
         int32_t i = p->order[k];
         p->to[i] = q[i].offset;
@@ -297,7 +297,7 @@ bool group_tool_check_scenarios(struct tool_run *r) {
 
 static bool reset_one(struct tool_run *r, const struct group_kind *k, struct kstr name, struct plan *p) {
     bool missing;
-    if (group_ask(&r->admin, name.s, &p->group, &missing)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask(&r->admin, name.s, &p->group, &missing))) return false;
     struct kstr state = missing ? KSTR("Dead") : p->group.state;
     p->group = (struct group_view){.name = name};
     if (!kstr_is(state, "Empty") && !kstr_is(state, "Dead")) {
@@ -317,7 +317,7 @@ static bool reset_one(struct tool_run *r, const struct group_kind *k, struct kst
         p->group = (struct group_view){.name = name};
         if (!read_plan(r, &p->group)) return false;
     }
-    if (group_ask_ends(&r->admin, &p->group)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask_ends(&r->admin, &p->group))) return false;
     p->order = group_tool_order(r, &p->group, 0);
     if (!p->order || !where_to(r, p)) return false;
     if (!tool_has(r, "execute")) return true;

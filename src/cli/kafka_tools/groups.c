@@ -35,7 +35,7 @@ static bool list(struct tool_run *r) {
     GROUP *v;
     int32_t n;
     int width = 20;
-    if (group_ask_list(&r->admin, &v, &n)) return tool_fail(r, "%s", client_why(r->admin.client));
+    if (!tool_done(r, group_ask_list(&r->admin, &v, &n))) return false;
     for (int32_t i = 0; i < n; i++) {
         if (!passes(r, &v[i])) continue;
         if (v[i].group_id.len > width) width = v[i].group_id.len;

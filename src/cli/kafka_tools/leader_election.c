@@ -47,8 +47,6 @@ static bool partitions(struct tool_run *r, struct plan *p) {
     return ok && (n == p->n || tool_fail(r, "Replica election data contains duplicate partitions"));
 }
 
-static int16_t code_of(const void *a) { return ((const struct elect_leaders_response *)a)->error_code; }
-
 static bool request_election(struct tool_run *r, const struct plan *p, bool unclean,
                              struct elect_leaders_response *a) {
     struct elect_leaders_request q;
@@ -63,13 +61,7 @@ static bool request_election(struct tool_run *r, const struct plan *p, bool uncl
         q.topic_partitions[i].partitions = &p->parts[i].partition;
         q.topic_partitions[i].partitions_n = 1;
     }
-    return tool_call(r, &(struct client_call){.key = API_ELECT_LEADERS,
-                                              .target = CLIENT_CONTROLLER,
-                                              .request = &q,
-                                              .response = a,
-                                              .arena = &r->admin.arena,
-                                              .error = code_of}) &&
-           tool_check(r, a->error_code, KSTR_NULL);
+    return tool_ask_controller(r, API_ELECT_LEADERS, &q, a) && tool_check(r, a->error_code, KSTR_NULL);
 }
 
 /* ---- what came of it ---- */

@@ -7,6 +7,7 @@
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/output.h"
+#include "client/admin/brokers.h"
 #include "kafka/wire/kerr.h"
 
 enum { CALL_MS = 60000 };
@@ -51,11 +52,9 @@ static void add_directory(struct json *j, const struct describe_log_dirs_respons
 }
 
 static bool add_broker(struct tool_run *r, struct json *j, int32_t id) {
-    struct describe_log_dirs_request q;
     struct describe_log_dirs_response a;
-    describe_log_dirs_request_init(&q);
-    q.topics_n = -1;
-    if (!tool_ask_node(r, id, API_DESCRIBE_LOG_DIRS, &q, &a) || !tool_check(r, a.error_code, KSTR_NULL))
+    if (!tool_done(r, broker_try_logs(&r->admin, id, NULL, -1, 0, &a)) ||
+        !tool_check(r, a.error_code, KSTR_NULL))
         return false;
     json_open(j, '{');
     json_int(j, "broker", id);
@@ -70,13 +69,12 @@ static bool add_broker(struct tool_run *r, struct json *j, int32_t id) {
 /* The brokers of --broker-list, or all. From the arena. */
 static bool brokers(struct tool_run *r, int32_t **ids, int32_t *n) {
     const char *list = tool_get(r, "broker-list");
-    const int32_t *nodes;
+    const int32_t *all;
     char known[200], unknown[200];
     int count;
     int32_t missing = 0;
-    if (client_nodes(r->admin.client, &nodes, &count)) return tool_fail(r, "%s", client_why(r->admin.client));
-    int32_t *all = arena_memdup(&r->admin.arena, nodes, (size_t)count * sizeof *all);
-    *ids = all;
+    if (!tool_done(r, admin_try_nodes(&r->admin, &all, &count))) return false;
+    *ids = (int32_t *)all;
     *n = count;
     if (!list || !*list) return true;
     if (tool_parse_ints(r, list, ids, n)) return tool_fail(r, "For input string: \"%s\"", list);

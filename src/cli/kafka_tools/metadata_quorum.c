@@ -25,11 +25,7 @@ static bool request_description(struct tool_run *r, struct quorum *q) {
     struct describe_quorum_request_partition_data partition = {0};
     struct describe_quorum_request_topic_data topic = {KSTR("__cluster_metadata"), &partition, 1};
     struct describe_quorum_request request = {.topics = &topic, .topics_n = 1};
-    if (!tool_call(r, &(struct client_call){.key = API_DESCRIBE_QUORUM,
-                                            .target = CLIENT_CONTROLLER,
-                                            .request = &request,
-                                            .response = &q->response,
-                                            .arena = &r->admin.arena}) ||
+    if (!tool_ask_controller_once(r, API_DESCRIBE_QUORUM, &request, &q->response) ||
         !tool_check(r, q->response.error_code, q->response.error_message))
         return false;
     if (q->response.topics_n != 1 || q->response.topics[0].partitions_n != 1)

@@ -102,11 +102,6 @@ static bool read_endpoints(struct tool_run *r, const struct properties *p, ENDPO
 
 /* ---- the commands ---- */
 
-static int16_t add_code(const void *r) { return ((const struct add_raft_voter_response *)r)->error_code; }
-static int16_t remove_code(const void *r) {
-    return ((const struct remove_raft_voter_response *)r)->error_code;
-}
-
 static bool add(struct tool_run *r, const struct properties *p) {
     ENDPOINT endpoints[ENDPOINTS] = {0};
     struct add_raft_voter_request q;
@@ -120,12 +115,7 @@ static bool add(struct tool_run *r, const struct properties *p) {
         !read_endpoints(r, p, endpoints, &q.listeners_n))
         return false;
     bool dry = tool_has(r, "dry-run");
-    if (!dry && (!tool_call(r, &(struct client_call){.key = API_ADD_RAFT_VOTER,
-                                                     .request = &q,
-                                                     .response = &a,
-                                                     .arena = &r->admin.arena,
-                                                     .error = add_code}) ||
-                 !tool_check(r, a.error_code, a.error_message)))
+    if (!dry && (!tool_ask(r, API_ADD_RAFT_VOTER, &q, &a) || !tool_check(r, a.error_code, a.error_message)))
         return false;
     printf("%s controller %d with directory id %s and endpoints: ", dry ? "DRY RUN of adding" : "Added",
            q.voter_id, uuid_format(&q.voter_directory_id, id));
@@ -179,12 +169,8 @@ bool quorum_remove_controller(struct tool_run *r) {
     if (q.voter_id < 0) return tool_fail(r, "Invalid negative --controller-id: %d", q.voter_id);
     if (!parse_directory(r, dir, &q.voter_directory_id)) return false;
     bool dry = tool_has(r, "dry-run");
-    if (!dry && (!tool_call(r, &(struct client_call){.key = API_REMOVE_RAFT_VOTER,
-                                                     .request = &q,
-                                                     .response = &a,
-                                                     .arena = &r->admin.arena,
-                                                     .error = remove_code}) ||
-                 !tool_check(r, a.error_code, a.error_message)))
+    if (!dry &&
+        (!tool_ask(r, API_REMOVE_RAFT_VOTER, &q, &a) || !tool_check(r, a.error_code, a.error_message)))
         return false;
     printf("%s KRaft controller %d with directory id %s\n", dry ? "DRY RUN of removing " : "Removed ",
            q.voter_id, uuid_format(&q.voter_directory_id, text));

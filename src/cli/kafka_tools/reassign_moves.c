@@ -9,6 +9,7 @@
 #include "cli/kafka_tools/configs.h"
 #include "cli/kafka_tools/reassign.h"
 #include "cli/output.h"
+#include "client/admin/brokers.h"
 #include "kafka/wire/kerr.h"
 
 enum { PAUSE_MS = 100, BYTES_TEXT = 24 };
@@ -58,15 +59,12 @@ static void keep_place(struct tool_run *r, struct move *moves, int32_t n, struct
 
 /* Finds the present directories of one broker's replicas. */
 static bool find_some(struct tool_run *r, struct move *moves, int32_t n) {
-    struct describe_log_dirs_request q;
+    broker_logs_wanted *topics = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *topics);
+    if (!topics) return tool_fail(r, "too many replicas");
+    for (int32_t i = 0; i < n; i++) topics[i] = (broker_logs_wanted){moves[i].topic, &moves[i].partition, 1};
+
     struct describe_log_dirs_response a;
-    describe_log_dirs_request_init(&q);
-    q.topics = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *q.topics);
-    if (!q.topics) return tool_fail(r, "too many replicas");
-    for (int32_t i = 0; i < n; i++, q.topics_n++)
-        q.topics[i] = (struct describe_log_dirs_request_describable_log_dir_topic){
-            .topic = moves[i].topic, .partitions = &moves[i].partition, .partitions_n = 1};
-    if (!tool_ask_node(r, moves->broker, API_DESCRIBE_LOG_DIRS, &q, &a) ||
+    if (!tool_done(r, broker_try_logs(&r->admin, moves->broker, topics, n, 0, &a)) ||
         !tool_check(r, a.error_code, KSTR_NULL))
         return false;
     for (int32_t d = 0; d < a.results_n; d++)
@@ -218,7 +216,7 @@ static int by_value(const void *x, const void *y) {
 static bool brokers_begin(struct tool_run *r, struct brokers *b, size_t n, bool there) {
     const int32_t *nodes;
     int count;
-    if (client_nodes(r->admin.client, &nodes, &count)) return tool_fail(r, "%s", client_why(r->admin.client));
+    if (!tool_done(r, client_nodes(r->admin.client, &nodes, &count))) return false;
     b->n = 0;
     b->ids = arena_calloc(&r->admin.arena, n + (size_t)count + 1, sizeof *b->ids);
     if (!b->ids) return tool_fail(r, "too many brokers");

@@ -26,20 +26,11 @@ static bool terse(struct tool_run *r, const char *text) {
 
 /* ---- what is there ---- */
 
-static int16_t list_code(const void *a) {
-    return ((const struct list_partition_reassignments_response *)a)->error_code;
-}
-
 static bool ask_going(struct tool_run *r, struct list_partition_reassignments_response *a) {
     struct list_partition_reassignments_request q;
     list_partition_reassignments_request_init(&q);
     q.topics_n = -1;
-    return tool_call(r, &(struct client_call){.key = API_LIST_PARTITION_REASSIGNMENTS,
-                                              .target = CLIENT_CONTROLLER,
-                                              .request = &q,
-                                              .response = a,
-                                              .arena = &r->admin.arena,
-                                              .error = list_code}) &&
+    return tool_ask_controller(r, API_LIST_PARTITION_REASSIGNMENTS, &q, a) &&
            tool_check(r, a->error_code, a->error_message);
 }
 
@@ -303,10 +294,6 @@ static bool generate(struct tool_run *r) {
 
 /* ---- execute, cancel ---- */
 
-static int16_t alter_code(const void *a) {
-    return ((const struct alter_partition_reassignments_response *)a)->error_code;
-}
-
 /* "topic-0: why" for each refused partition; "" if there are none. */
 static const char *errors_text(struct tool_run *r, const struct alter_partition_reassignments_response *a,
                                const struct plan *p, int32_t *count) {
@@ -348,12 +335,7 @@ static bool alter(struct tool_run *r, const struct plan *p, bool cancel) {
         }
         q.topics[q.topics_n - 1].partitions_n++;
     }
-    if (!tool_call(r, &(struct client_call){.key = API_ALTER_PARTITION_REASSIGNMENTS,
-                                            .target = CLIENT_CONTROLLER,
-                                            .request = &q,
-                                            .response = &a,
-                                            .arena = &r->admin.arena,
-                                            .error = alter_code}) ||
+    if (!tool_ask_controller(r, API_ALTER_PARTITION_REASSIGNMENTS, &q, &a) ||
         !tool_check(r, a.error_code, a.error_message))
         return false;
     const char *errors = errors_text(r, &a, p, &wrong);
@@ -366,7 +348,7 @@ static bool alter(struct tool_run *r, const struct plan *p, bool cancel) {
 static bool check_brokers(struct tool_run *r, const struct plan *p) {
     const int32_t *nodes;
     int n;
-    if (client_nodes(r->admin.client, &nodes, &n)) return tool_fail(r, "%s", client_why(r->admin.client));
+    if (!tool_done(r, client_nodes(r->admin.client, &nodes, &n))) return false;
     int32_t unknown = INT32_MAX;
     for (int32_t i = 0; i < p->n; i++)
         for (int32_t k = 0; k < p->parts[i].replicas_n; k++) {

@@ -52,7 +52,7 @@ static bool start_offsets(struct verification *v, const struct metadata_response
     struct tool_run *r = v->r;
     struct offset_at *q = offsets_of_topics(&r->admin, m, tool_number(r, "time", -1), &n);
     if (!q) return tool_fail(r, "too many partitions");
-    if (offsets_ask(&r->admin, q, n, false)) return tool_fail(r, "%s", client_why(r->admin.client));
+    if (!tool_done(r, offsets_ask(&r->admin, q, n, false))) return false;
     for (int32_t i = 0; i < v->n; i++)
         for (int k = 0; k < n; k++)
             if (q[k].partition == v->parts[i].partition && kstr_equal(q[k].topic, v->parts[i].topic))
@@ -257,13 +257,11 @@ static bool run(struct tool_run *r) {
     if (!tool_required(r, "broker-list") || !tool_connect(r, tool_get(r, "broker-list"), CALL_MS) ||
         !topics_all(r, &m) || !choose(&v, &m))
         return false;
-    const int32_t *nodes;
-    if (client_nodes(r->admin.client, &nodes, &v.brokers_n))
-        return tool_fail(r, "%s", client_why(r->admin.client));
-    v.brokers = arena_memdup(&r->admin.arena, nodes, (size_t)v.brokers_n * sizeof *nodes);
+    if (!tool_done(r, admin_try_nodes(&r->admin, &v.brokers, &v.brokers_n))) return false;
+
     arena_init(&v.round, ROUND_MAX);
     kafka_catch_signals();
-    bool ok = v.brokers && verify(&v);
+    bool ok = verify(&v);
     arena_free(&v.round);
     return ok;
 }

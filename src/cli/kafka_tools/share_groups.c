@@ -5,8 +5,8 @@
 #include "api/share_group_describe.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/group_tool.h"
-#include "cli/manage/share.h"
 #include "cli/terminal.h"
+#include "client/admin/shares.h"
 #include "kafka/wire/kerr.h"
 
 #define DESCRIBED struct group_describe_response_described_group
@@ -17,26 +17,9 @@
 
 /* ---- what the coordinator says ---- */
 
-static int16_t describe_code(const void *response) {
-    const struct group_describe_response *r = response;
-    return r->groups_n == 1 ? r->groups[0].error_code : 0;
-}
-
-static bool fetch_description(struct tool_run *r, struct kstr name, DESCRIBED *d) {
-    struct group_describe_request q;
-    struct group_describe_response a;
-    group_describe_request_init(&q);
-    q.group_ids = &name;
-    q.group_ids_n = 1;
-    if (!group_tool_ask(r, name.s, API_SHARE_GROUP_DESCRIBE, &q, &a, describe_code)) return false;
-    if (a.groups_n != 1) return tool_fail(r, "the answer does not name %s", name.s);
-    *d = a.groups[0];
-    return tool_check(r, d->error_code, d->error_message) || group_tool_exception(r);
-}
-
 static bool ask_offsets(struct tool_run *r, struct kstr name, OFFSETS *g) {
     struct describe_share_group_offsets_response a;
-    if (share_ask_offsets(&r->admin, name.s, &a)) return group_tool_failed(r);
+    if (!tool_done(r, share_ask_offsets(&r->admin, name.s, &a))) return false;
     if (a.groups_n != 1) return tool_fail(r, "the answer does not name %s", name.s);
     *g = a.groups[0];
     return tool_check(r, g->error_code, g->error_message) || group_tool_exception(r);
@@ -204,7 +187,7 @@ static bool describe(struct tool_run *r, const struct group_kind *k) {
     if (!d) return tool_fail(r, "too many groups");
     if (n) qsort(names, (size_t)n, sizeof *names, compare_names);
     for (int32_t i = 0; i < n; i++)
-        if (!fetch_description(r, names[i], &d[i])) return false;
+        if (!group_tool_describe(r, API_SHARE_GROUP_DESCRIBE, names[i], &d[i])) return false;
     for (int32_t i = 0; i < n; i++)
         if (i && kstr_equal(names[i], names[i - 1]))
             continue;
@@ -250,7 +233,7 @@ static bool forget(struct tool_run *r) {
     n = 0;
     for (int32_t i = 0; i < all; i++)
         if (!n || !kstr_equal(topics[i], topics[n - 1])) topics[n++] = topics[i];
-    if (share_forget_offsets(&r->admin, group, topics, n, &a)) return group_tool_failed(r);
+    if (!tool_done(r, share_forget_offsets(&r->admin, group, topics, n, &a))) return false;
     for (int32_t i = 0; i < n; i++) {
         hashes[i] = tool_hash(topics[i]);
         width = WIDER(width, topics[i]);
@@ -318,7 +301,7 @@ static bool commit(struct tool_run *r, const struct group_view *g, const int64_t
     for (int32_t i = 0; i < g->partitions_n; i++)
         v[i] = (struct offset_at){
             .topic = g->partitions[i].topic, .partition = g->partitions[i].partition, .offset = to[i]};
-    if (share_alter_offsets(&r->admin, g->name.s, v, g->partitions_n, &a)) return group_tool_failed(r);
+    if (!tool_done(r, share_alter_offsets(&r->admin, g->name.s, v, g->partitions_n, &a))) return false;
     for (int32_t i = 0; i < g->partitions_n; i++)
         if (partition_code(&a, &g->partitions[i])) return refused(r, g, &a);
     return true;
@@ -334,7 +317,7 @@ static const struct group_kind kind = {.word = "share",
 static bool reset(struct tool_run *r) {
     DESCRIBED d;
     const char *name = tool_get(r, "group");
-    bool there = fetch_description(r, kstr_of(name), &d);
+    bool there = group_tool_describe(r, API_SHARE_GROUP_DESCRIBE, kstr_of(name), &d);
     if (there && !kstr_is(d.group_state, "Empty") && !kstr_is(d.group_state, "Dead")) {
         fprintf(stderr, "Share group '%s' is not empty.\n", name);
         r->status = 1;

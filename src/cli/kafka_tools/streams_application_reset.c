@@ -71,10 +71,6 @@ static const TOPIC *find(const struct reset *x, struct kstr name) {
 
 /* ---- members ---- */
 
-static int16_t leave_code(const void *response) {
-    return ((const struct leave_group_response *)response)->error_code;
-}
-
 static bool remove_members(struct tool_run *r, const struct group_view *g) {
     struct leave_group_request q;
     struct leave_group_response a;
@@ -88,7 +84,7 @@ static bool remove_members(struct tool_run *r, const struct group_view *g) {
         q.members[q.members_n].member_id = g->members[q.members_n].id;
         q.members[q.members_n].reason = KSTR("member was removed by an admin");
     }
-    return group_tool_ask(r, g->name.s, API_LEAVE_GROUP, &q, &a, leave_code) &&
+    return tool_ask_coordinator(r, g->name.s, API_LEAVE_GROUP, &q, &a) &&
            tool_check(r, a.error_code, KSTR_NULL);
 }
 
@@ -96,7 +92,7 @@ static bool remove_members(struct tool_run *r, const struct group_view *g) {
 static bool check_members(struct tool_run *r, const struct reset *x) {
     struct group_view g;
     bool missing;
-    if (group_ask(&r->admin, x->group.s, &g, &missing)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask(&r->admin, x->group.s, &g, &missing))) return false;
     if (missing || !g.members_n || kstr_is(g.type, "streams") || kstr_is(g.type, "share")) return true;
     if (tool_has(r, "force")) return remove_members(r, &g);
     return tool_fail(r,
@@ -129,7 +125,7 @@ static bool to_time(struct tool_run *r, struct half *h) {
                                   .partition = h->view.partitions[i].partition,
                                   .leader = h->view.partitions[i].leader,
                                   .timestamp = ms};
-    if (offsets_ask(&r->admin, q, h->view.partitions_n, false)) return group_tool_failed(r);
+    if (!tool_done(r, offsets_ask(&r->admin, q, h->view.partitions_n, false))) return false;
     for (int32_t k = 0; k < h->view.partitions_n; k++) {
         int32_t i = h->order[k];
         h->to[i] = q[i].offset < 0 ? h->view.partitions[i].end : q[i].offset;
@@ -242,9 +238,9 @@ static bool load(struct tool_run *r, const struct reset *x, const struct list *l
                 return tool_fail(r, "too many partitions");
     }
     group_sort(&h->view);
-    if (group_ask_committed(&r->admin, &committed)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask_committed(&r->admin, &committed))) return false;
     group_tool_keep_committed(&h->view, &committed);
-    if (group_ask_ends(&r->admin, &h->view)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask_ends(&r->admin, &h->view))) return false;
     h->to = arena_calloc(&r->admin.arena, (size_t)h->view.partitions_n + 1, sizeof *h->to);
     h->order = group_tool_order(r, &h->view, 0);
     return h->order && (h->to || tool_fail(r, "too many partitions"));

@@ -9,21 +9,8 @@
 #include "cli/kafka_tools/topics.h"
 #include "kafka/wire/kerr.h"
 
-static int16_t describe_code(const void *response) {
-    const struct group_describe_response *r = response;
-    return r->groups_n == 1 ? r->groups[0].error_code : 0;
-}
-
 bool streams_groups_ask(struct tool_run *r, struct kstr name, STREAMS_GROUP *d) {
-    struct group_describe_request q;
-    struct group_describe_response a;
-    group_describe_request_init(&q);
-    q.group_ids = &name;
-    q.group_ids_n = 1;
-    if (!group_tool_ask(r, name.s, API_STREAMS_GROUP_DESCRIBE, &q, &a, describe_code)) return false;
-    if (a.groups_n != 1) return tool_fail(r, "the answer does not name %s", name.s);
-    *d = a.groups[0];
-    if (!tool_check(r, d->error_code, d->error_message)) return group_tool_exception(r);
+    if (!group_tool_describe(r, API_STREAMS_GROUP_DESCRIBE, name, d)) return false;
     return d->topology || tool_fail(r, "java.lang.IllegalStateException: Topology information is missing");
 }
 
@@ -44,7 +31,7 @@ static bool input_offsets(struct tool_run *r, struct group_view *g) {
         const char *why = arena_printf(&r->admin.arena, "%s", r->why);
         return tool_fail(r, "java.util.concurrent.ExecutionException: %s", why ? why : "");
     }
-    if (group_ask_committed(&r->admin, g)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask_committed(&r->admin, g))) return false;
     for (int32_t i = 0; i < g->partitions_n; i++)
         if (is_source(&d, g->partitions[i].topic)) g->partitions[kept++] = g->partitions[i];
     g->partitions_n = kept;
@@ -62,7 +49,7 @@ static bool choose(struct tool_run *r, struct group_view *g) {
         if (!group_tool_partitions(r, text, g)) return false;
     group_sort(g);
     if (!group_tool_check_exist(r, g)) return false;
-    if (group_ask_committed(&r->admin, &all)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask_committed(&r->admin, &all))) return false;
     group_tool_keep_committed(g, &all);
     for (int32_t i = 0; i < g->partitions_n; i++)
         if (g->partitions[i].committed < 0) {

@@ -120,9 +120,9 @@ static bool ask_offsets(struct tool_run *r, const STREAMS_GROUP *d, struct group
     for (int32_t m = 0; m < d->members_n; m++)
         for (int32_t i = 0; i < d->members[m].assignment.active_tasks_n; i++)
             if (!add_tasks(r, d, g, &d->members[m].assignment.active_tasks[i])) return false;
-    if (group_ask_committed(&r->admin, &committed)) return group_tool_failed(r);
+    if (!tool_done(r, group_ask_committed(&r->admin, &committed))) return false;
     group_tool_keep_committed(g, &committed);
-    return !group_ask_ends(&r->admin, g) || group_tool_failed(r);
+    return tool_done(r, group_ask_ends(&r->admin, g));
 }
 
 /* Prints the number with a width of 15; "-" if it is unknown. */

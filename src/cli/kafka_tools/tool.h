@@ -9,6 +9,7 @@
 
 #include "base/strbuf.h"
 #include "cli/admin.h"
+#include "client/admin/send.h"
 
 enum { TOOL_RESPONSE_MAX = 256 << 20 }; /* bytes */
 
@@ -124,11 +125,15 @@ const char *tool_absolute(struct tool_run *r, const char *path);
 struct properties;
 /* Reads a properties file. Call properties_free in either case. false: r->why. */
 bool tool_properties(struct tool_run *r, const char *path, struct properties *p);
-/* Like client_do. false: r->why, with r->code 0. A response that has an error of Kafka's returns true. */
-bool tool_call(struct tool_run *r, const struct client_call *call);
-/* Sends a request to any node. The response has no common error code. */
+/* Takes the result of a function of client/admin. false: r->why has the client's reason, and r->code is 0. */
+bool tool_done(struct tool_run *r, int err);
+/* As in client/admin/send.h, followed by tool_done. A response that has an error of Kafka's returns true. */
 bool tool_ask(struct tool_run *r, int16_t key, const void *request, void *response);
-/* Sends a request to one node. */
+bool tool_ask_controller(struct tool_run *r, int16_t key, const void *request, void *response);
+/* No error in the response makes it repeat the request. */
+bool tool_ask_controller_once(struct tool_run *r, int16_t key, const void *request, void *response);
+bool tool_ask_coordinator(struct tool_run *r, const char *name, int16_t key, const void *request,
+                          void *response);
 bool tool_ask_node(struct tool_run *r, int32_t node, int16_t key, const void *request, void *response);
 struct api_versions_response;
 /* Gets the ApiVersions of a node, or of any (-1). */

@@ -91,23 +91,31 @@ bool tool_connect_either(struct tool_run *r, int timeout_ms) {
 
 /* ---- requests ---- */
 
-bool tool_call(struct tool_run *r, const struct client_call *call) {
-    if (!client_do(r->admin.client, call)) return true;
-    return tool_fail(r, "%s", client_why(r->admin.client));
+bool tool_done(struct tool_run *r, int err) {
+    return !err || tool_fail(r, "%s", client_why(r->admin.client));
 }
 
 bool tool_ask(struct tool_run *r, int16_t key, const void *request, void *response) {
-    return tool_call(r, &(struct client_call){
-                            .key = key, .request = request, .response = response, .arena = &r->admin.arena});
+    return tool_done(r, admin_send(&r->admin, key, request, response));
 }
 
 bool tool_ask_node(struct tool_run *r, int32_t node, int16_t key, const void *request, void *response) {
-    return tool_call(r, &(struct client_call){.key = key,
-                                              .target = CLIENT_NODE,
-                                              .node = node,
-                                              .request = request,
-                                              .response = response,
-                                              .arena = &r->admin.arena});
+    return tool_done(r, admin_send_node(&r->admin, node, 0, key, request, response));
+}
+
+bool tool_ask_controller(struct tool_run *r, int16_t key, const void *request, void *response) {
+    return tool_done(r, admin_send_controller(&r->admin, key, request, response));
+}
+
+bool tool_ask_coordinator(struct tool_run *r, const char *name, int16_t key, const void *request,
+                          void *response) {
+    return tool_done(r, admin_send_coordinator(&r->admin, name, key, request, response));
+}
+
+bool tool_ask_controller_once(struct tool_run *r, int16_t key, const void *request, void *response) {
+    struct client_call call = {key, .target = CLIENT_CONTROLLER, .request = request, .response = response,
+                               .arena = &r->admin.arena};
+    return tool_done(r, client_do(r->admin.client, &call));
 }
 
 bool tool_ask_versions(struct tool_run *r, int32_t node, struct api_versions_response *a) {
@@ -116,11 +124,6 @@ bool tool_ask_versions(struct tool_run *r, int32_t node, struct api_versions_res
     q.client_software_name = KSTR("ottla");
     q.client_software_version = KSTR(OTTLA_VERSION);
     return node < 0 ? tool_ask(r, API_API_VERSIONS, &q, a) : tool_ask_node(r, node, API_API_VERSIONS, &q, a);
-}
-
-static int16_t coordinator_code(const void *response) {
-    const struct find_coordinator_response *r = response;
-    return r->coordinators_n == 1 ? r->coordinators[0].error_code : r->error_code;
 }
 
 bool tool_coordinator(struct tool_run *r, const char *name, enum tool_key type, struct tool_node *node) {
@@ -133,12 +136,8 @@ bool tool_coordinator(struct tool_run *r, const char *name, enum tool_key type, 
     q.coordinator_keys = &key;
     q.coordinator_keys_n = 1;
 
-    if (!tool_call(r, &(struct client_call){.key = API_FIND_COORDINATOR,
-                                            .request = &q,
-                                            .response = &a,
-                                            .arena = &r->admin.arena,
-                                            .error = coordinator_code}) ||
-        !tool_check(r, coordinator_code(&a), KSTR_NULL))
+    if (!tool_ask(r, API_FIND_COORDINATOR, &q, &a) ||
+        !tool_check(r, admin_response_error(API_FIND_COORDINATOR, &a), KSTR_NULL))
         return false;
 
     /* From version 4 on, the answer is in a list. */

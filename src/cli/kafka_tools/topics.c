@@ -23,11 +23,7 @@ static int by_name(const void *a, const void *b) {
 }
 
 bool topics_all(struct tool_run *r, struct metadata_response *m) {
-    struct metadata_request q;
-    metadata_request_init(&q);
-    q.topics_n = -1;
-    q.allow_auto_topic_creation = false;
-    if (!tool_ask(r, API_METADATA, &q, m)) return false;
+    if (!tool_ask(r, API_METADATA, &(struct metadata_request){.topics_n = -1}, m)) return false;
     if (m->topics_n) qsort(m->topics, (size_t)m->topics_n, sizeof *m->topics, by_name);
     return true;
 }
@@ -163,11 +159,6 @@ static bool fill_topic(struct tool_run *r, struct create_topics_request_creatabl
     return true;
 }
 
-static int16_t create_code(const void *response) {
-    const struct create_topics_response *r = response;
-    return r->topics_n > 0 ? r->topics[0].error_code : 0;
-}
-
 static bool create(struct tool_run *r) {
     struct create_topics_request_creatable_topic topic;
     struct create_topics_request q;
@@ -177,13 +168,7 @@ static bool create(struct tool_run *r) {
     q.topics = &topic;
     q.topics_n = 1;
     q.timeout_ms = CALL_MS;
-    if (!tool_call(r, &(struct client_call){.key = API_CREATE_TOPICS,
-                                            .target = CLIENT_CONTROLLER,
-                                            .request = &q,
-                                            .response = &a,
-                                            .arena = &r->admin.arena,
-                                            .error = create_code}))
-        return false;
+    if (!tool_ask_controller(r, API_CREATE_TOPICS, &q, &a)) return false;
     if (a.topics_n != 1) return tool_fail(r, "the broker's answer does not name the topic");
     if (a.topics[0].error_code == KERR_TOPIC_ALREADY_EXISTS && tool_has(r, "if-not-exists")) return true;
     if (!tool_check(r, a.topics[0].error_code, a.topics[0].error_message)) return false;
@@ -200,12 +185,6 @@ static bool list(struct tool_run *r) {
     for (int32_t i = 0; i < n; i++) printf("%.*s\n", names[i].len, names[i].s);
     if (!n) putchar('\n');
     return true;
-}
-
-static int16_t partitions_code(const void *response) {
-    const struct create_partitions_response *r = response;
-    int16_t code = r->results_n > 0 ? r->results[0].error_code : 0;
-    return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : code;
 }
 
 /* The topic's present number of partitions, after which the new ones are assigned. */
@@ -244,22 +223,10 @@ static bool alter(struct tool_run *r) {
             q.topics[i].assignments[k].broker_ids_n = v[count + k].n;
         }
     }
-    if (!tool_call(r, &(struct client_call){.key = API_CREATE_PARTITIONS,
-                                            .target = CLIENT_CONTROLLER,
-                                            .request = &q,
-                                            .response = &a,
-                                            .arena = &r->admin.arena,
-                                            .error = partitions_code}))
-        return false;
+    if (!tool_ask_controller(r, API_CREATE_PARTITIONS, &q, &a)) return false;
     for (int32_t i = 0; i < a.results_n; i++)
         if (!tool_check(r, a.results[i].error_code, a.results[i].error_message)) return false;
     return true;
-}
-
-static int16_t delete_code(const void *response) {
-    const struct delete_topics_response *r = response;
-    int16_t code = r->responses_n > 0 ? r->responses[0].error_code : 0;
-    return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : code;
 }
 
 bool topics_delete(struct tool_run *r, const struct kstr *names, int32_t n,
@@ -273,12 +240,7 @@ bool topics_delete(struct tool_run *r, const struct kstr *names, int32_t n,
         q.topics[i].name = names[i];
     }
     q.topics_n = n;
-    return tool_call(r, &(struct client_call){.key = API_DELETE_TOPICS,
-                                              .target = CLIENT_CONTROLLER,
-                                              .request = &q,
-                                              .response = a,
-                                              .arena = &r->admin.arena,
-                                              .error = delete_code});
+    return tool_ask_controller(r, API_DELETE_TOPICS, &q, a);
 }
 
 static bool remove_topics(struct tool_run *r) {

@@ -235,14 +235,9 @@ static bool ask_more(struct describe *d, const struct kstr *names, int32_t n) {
     q.timeout_ms = REASSIGNMENTS_MS;
     q.topics_n = -1;
     if (config_try(&r->admin, CONFIG_TOPIC, names, n, false, &d->configs) ||
-        client_nodes(r->admin.client, &d->nodes, &d->nodes_n))
+        admin_try_nodes(&r->admin, &d->nodes, &d->nodes_n))
         return tool_fail(r, "%s", client_why(r->admin.client));
-    d->nodes = arena_memdup(&r->admin.arena, d->nodes, (size_t)d->nodes_n * sizeof *d->nodes);
-    return tool_call(r, &(struct client_call){.key = API_LIST_PARTITION_REASSIGNMENTS,
-                                              .target = CLIENT_CONTROLLER,
-                                              .request = &q,
-                                              .response = &d->moves,
-                                              .arena = &r->admin.arena});
+    return tool_ask_controller_once(r, API_LIST_PARTITION_REASSIGNMENTS, &q, &d->moves);
 }
 
 /* Sorts the topics as a hash map with this capacity does. */

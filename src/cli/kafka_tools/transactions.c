@@ -210,10 +210,6 @@ static bool abort_one(struct tool_run *r) {
     return tool_required(r, "topic partition") && choose(r, &x) && done(r, txn_send_abort(&r->admin, &x));
 }
 
-static int16_t init_code(const void *response) {
-    return ((const struct init_producer_id_response *)response)->error_code;
-}
-
 /* Gets a new epoch for the transactional id, which aborts an open transaction. */
 static bool terminate(struct tool_run *r) {
     const char *id = tool_get(r, "transactionalId");
@@ -223,14 +219,7 @@ static bool terminate(struct tool_run *r) {
     init_producer_id_request_init(&q);
     q.transactional_id = kstr_of(id);
     q.transaction_timeout_ms = FENCE_MS;
-    if (!tool_call(r, &(struct client_call){.key = API_INIT_PRODUCER_ID,
-                                            .target = CLIENT_TRANSACTION,
-                                            .name = id,
-                                            .request = &q,
-                                            .response = &a,
-                                            .arena = &r->admin.arena,
-                                            .error = init_code}))
-        return false;
+    if (!tool_ask_coordinator(r, id, API_INIT_PRODUCER_ID, &q, &a)) return false;
     return tool_check(r, a.error_code, KSTR_NULL);
 }
 

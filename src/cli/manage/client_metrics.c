@@ -11,7 +11,7 @@
 #include "cli/output.h"
 #include "cli/terminal.h"
 
-enum { SET = 0, DELETE = 1, KEYS = 3 };
+enum { KEYS = 3 };
 
 static const struct {
     const char *key, *option;
@@ -19,13 +19,8 @@ static const struct {
 
 /* The names of all subscriptions. */
 static int ask_names(struct admin *a, struct kstr **names, int *n) {
-    struct list_config_resources_request q;
     struct list_config_resources_response r;
-    int8_t type = CONFIG_CLIENT_METRICS;
-    list_config_resources_request_init(&q);
-    q.resource_types = &type;
-    q.resource_types_n = 1;
-    int status = admin_ask(a, API_LIST_CONFIG_RESOURCES, &q, &r);
+    int status = admin_done(a, config_try_list(a, CONFIG_CLIENT_METRICS, &r));
     if (!status && r.error_code) status = admin_refused("client-metrics list", r.error_code, KSTR_NULL);
     if (status) return status;
     *names = arena_calloc(&a->arena, (size_t)r.config_resources_n + 1, sizeof **names);
@@ -105,26 +100,18 @@ static int client_metrics_describe(struct cli *c) {
 
 static int change(struct cli *c, bool remove) {
     struct admin a;
-    struct incremental_alter_configs_request_alterable_config v[KEYS];
-    struct incremental_alter_configs_request_alter_configs_resource resource;
-    struct incremental_alter_configs_request q;
-    struct incremental_alter_configs_response r = {0};
-    incremental_alter_configs_request_init(&q);
-    incremental_alter_configs_request_alter_configs_resource_init(&resource);
-    resource.resource_type = CONFIG_CLIENT_METRICS;
-    resource.resource_name = kstr_of(c->args[0]);
-    resource.configs = v;
+    config_change v[KEYS];
+    config_resource resource = {CONFIG_CLIENT_METRICS, kstr_of(c->args[0]), v};
     for (int i = 0; i < KEYS; i++) {
-        const char *value = remove ? "" : cli_get(c, keys[i].option);
-        if (!value) continue;
-        v[resource.configs_n++] = (struct incremental_alter_configs_request_alterable_config){
-            .name = kstr_of(keys[i].key),
-            .config_operation = remove ? DELETE : SET,
-            .value = remove ? KSTR_NULL : kstr_of(value)};
+        const char *value = remove ? NULL : cli_get(c, keys[i].option);
+        if (remove || value)
+            v[resource.configs_n++] =
+                (config_change){kstr_of(keys[i].key), remove ? CONFIG_DELETE : CONFIG_SET, kstr_of(value)};
     }
     if (!resource.configs_n) return cli_wrong_usage("one of --metrics, --interval and --match");
-    q.resources = &resource;
-    q.resources_n = 1;
+
+    struct incremental_alter_configs_request q = {.resources = &resource, .resources_n = 1};
+    struct incremental_alter_configs_response r = {0};
     int status = admin_begin(c, &a);
     if (!status) status = admin_ask(&a, API_INCREMENTAL_ALTER_CONFIGS, &q, &r);
     if (!status && r.responses_n && r.responses[0].error_code)

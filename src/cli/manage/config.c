@@ -11,6 +11,7 @@
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/admin/retention.h"
+#include "client/admin/send.h"
 #include "client/admin/units.h"
 #include "kafka/wire/kerr.h"
 
@@ -248,21 +249,13 @@ static int send_changes(struct cli *c, struct admin *a, enum config_type type, c
     int status = confirm_changes(c, a, type, name, v, n);
     if (status) return status;
 
-    struct incremental_alter_configs_request q;
     struct incremental_alter_configs_response r;
-    struct incremental_alter_configs_request_alter_configs_resource resource = {
-        .resource_type = (int8_t)type, .resource_name = kstr_of(name), .configs = v, .configs_n = n};
-    incremental_alter_configs_request_init(&q);
-    q.resources = &resource;
-    q.resources_n = 1;
-    q.validate_only = cli_has(c, "validate-only");
+    config_resource resource = {(int8_t)type, kstr_of(name), v, n};
     int32_t node = config_broker(type, resource.resource_name);
-    status = admin_call(a, &(struct client_call){.key = API_INCREMENTAL_ALTER_CONFIGS,
-                                                 .target = node >= 0 ? CLIENT_NODE : CLIENT_CONTROLLER,
-                                                 .node = node,
-                                                 .request = &q,
-                                                 .response = &r,
-                                                 .arena = &a->arena});
+    struct incremental_alter_configs_request q = {
+        .resources = &resource, .resources_n = 1, .validate_only = cli_has(c, "validate-only")};
+    status = admin_done(a, node >= 0 ? admin_send_node(a, node, 0, API_INCREMENTAL_ALTER_CONFIGS, &q, &r)
+                                     : admin_send_controller(a, API_INCREMENTAL_ALTER_CONFIGS, &q, &r));
     if (status) return status;
     if (r.responses_n != 1) return cli_fail("the broker's answer does not name %s", name);
     if (r.responses[0].error_code)
@@ -278,12 +271,8 @@ int config_alter(struct cli *c, struct admin *a, enum config_type type, const ch
     int n = 0;
     for (int at = 0; (text = cli_next(c, set, &at));)
         if (parse_change(text, &v[n++])) return CLI_USAGE;
-    for (int at = 0; (text = cli_next(c, unset, &at)); n++) {
-        incremental_alter_configs_request_alterable_config_init(&v[n]);
-        v[n].name = kstr_of(text);
-        v[n].value = KSTR_NULL;
-        v[n].config_operation = CONFIG_DELETE;
-    }
+    for (int at = 0; (text = cli_next(c, unset, &at));)
+        v[n++] = (config_change){kstr_of(text), CONFIG_DELETE, KSTR_NULL};
     return send_changes(c, a, type, name, v, n);
 }
 
@@ -297,14 +286,10 @@ static int change(struct cli *c, bool unset) {
     int n = c->args_n - 2;
     config_change *v = arena_calloc(&a.arena, (size_t)n + 1, sizeof *v);
     for (int i = 0; i < n && !status; i++) {
-        if (!unset) {
+        if (unset)
+            v[i] = (config_change){kstr_of(c->args[2 + i]), CONFIG_DELETE, KSTR_NULL};
+        else
             status = parse_change(c->args[2 + i], &v[i]);
-            continue;
-        }
-        incremental_alter_configs_request_alterable_config_init(&v[i]);
-        v[i].name = kstr_of(c->args[2 + i]);
-        v[i].value = KSTR_NULL;
-        v[i].config_operation = CONFIG_DELETE;
     }
     if (!status) status = send_changes(c, &a, type, name, v, n);
     if (status) goto out;
@@ -335,20 +320,13 @@ static int config_unset(struct cli *c) { return change(c, true); }
 static int config_list(struct cli *c) {
     static const char *const headings[] = {"TYPE", "NAME"};
     struct admin a;
-    struct list_config_resources_request q;
     struct list_config_resources_response r;
-    enum config_type type = CONFIG_TOPIC;
-    int8_t wanted;
-    list_config_resources_request_init(&q);
+    enum config_type type = 0; /* all */
     int status = c->args_n ? parse_type(c->args[0], &type) : 0;
     if (status) return status;
-    if (c->args_n) {
-        wanted = (int8_t)type;
-        q.resource_types = &wanted;
-        q.resource_types_n = 1;
-    }
+
     status = admin_begin(c, &a);
-    if (!status) status = admin_ask(&a, API_LIST_CONFIG_RESOURCES, &q, &r);
+    if (!status) status = admin_done(&a, config_try_list(&a, (int8_t)type, &r));
     if (!status && r.error_code) status = admin_refused("config list", r.error_code, KSTR_NULL);
     if (status) goto out;
     struct table t;

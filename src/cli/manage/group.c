@@ -10,6 +10,7 @@
 #include "cli/cli.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
+#include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
 /* ---- list ---- */
@@ -222,35 +223,15 @@ static int group_describe(struct cli *c) {
 
 /* ---- delete ---- */
 
-static int16_t delete_code(const void *response) {
-    const struct delete_groups_response *r = response;
-    return r->results_n == 1 ? r->results[0].error_code : 0;
-}
-
 static int delete_group(struct admin *a, const char *name) {
-    struct delete_groups_request q;
-    struct delete_groups_response r;
-    struct kstr group = kstr_of(name);
-    delete_groups_request_init(&q);
-    q.groups_names = &group;
-    q.groups_names_n = 1;
-    int status = admin_call(a, &(struct client_call){.key = API_DELETE_GROUPS,
-                                                     .target = CLIENT_GROUP,
-                                                     .name = name,
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena,
-                                                     .error = delete_code});
+    int16_t code;
+    int status = admin_done(a, group_try_delete(a, name, &code));
     if (status) return status;
-    int16_t code = delete_code(&r);
+
     if (code == KERR_GROUP_ID_NOT_FOUND)
         return cli_fail("there is no group '%s'; `ottla group list` shows them", name);
     if (code == KERR_NON_EMPTY_GROUP) return cli_fail("%s has members; stop them first", name);
     return code ? admin_refused(name, code, KSTR_NULL) : 0;
-}
-
-static int16_t forget_code(const void *response) {
-    return ((const struct offset_delete_response *)response)->error_code;
 }
 
 /* Deletes the group's offsets of the topics given by --topic. */
@@ -273,13 +254,7 @@ static int forget_topics(struct cli *c, struct admin *a, const char *name) {
                 t->partitions[t->partitions_n++].partition_index = g.partitions[i].partition;
         if (t->partitions_n == 0) return cli_fail("%s has no offsets for topic '%s'", name, topic);
     }
-    status = admin_call(a, &(struct client_call){.key = API_OFFSET_DELETE,
-                                                 .target = CLIENT_GROUP,
-                                                 .name = name,
-                                                 .request = &q,
-                                                 .response = &r,
-                                                 .arena = &a->arena,
-                                                 .error = forget_code});
+    status = admin_done(a, admin_send_coordinator(a, name, API_OFFSET_DELETE, &q, &r));
     if (!status && r.error_code) return admin_refused(name, r.error_code, KSTR_NULL);
     for (int32_t t = 0; !status && t < r.topics_n; t++)
         for (int32_t i = 0; i < r.topics[t].partitions_n; i++)

@@ -10,6 +10,7 @@
 #include "base/io/clock.h"
 #include "base/uuid.h"
 #include "cli/output.h"
+#include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
 #define REPLICA struct describe_quorum_response_replica_state
@@ -131,11 +132,6 @@ static int refused(const char *what, int16_t code, struct kstr message) {
     return cli_fail("%s: the voters can be changed after `ottla feature upgrade kraft.version=1`", what);
 }
 
-static int16_t add_code(const void *r) { return ((const struct add_raft_voter_response *)r)->error_code; }
-static int16_t remove_code(const void *r) {
-    return ((const struct remove_raft_voter_response *)r)->error_code;
-}
-
 int cluster_add_voter(struct cli *c) {
     struct admin a;
     struct quorum_view q;
@@ -166,11 +162,7 @@ int cluster_add_voter(struct cli *c) {
         request.voter_directory_id = node->replica_directory_id;
         request.listeners = &listener;
         request.listeners_n = 1;
-        status = admin_call(&a, &(struct client_call){.key = API_ADD_RAFT_VOTER,
-                                                      .request = &request,
-                                                      .response = &r,
-                                                      .arena = &a.arena,
-                                                      .error = add_code});
+        status = admin_done(&a, admin_send(&a, API_ADD_RAFT_VOTER, &request, &r));
     }
     if (!status && r.error_code) status = refused("add-voter", r.error_code, r.error_message);
     if (!status) status = say_voters(c, &a, "is a voter", (int32_t)id);
@@ -213,11 +205,7 @@ int cluster_remove_voter(struct cli *c) {
         request.cluster_id = KSTR_NULL;
         request.voter_id = (int32_t)id;
         request.voter_directory_id = node->replica_directory_id;
-        status = admin_call(&a, &(struct client_call){.key = API_REMOVE_RAFT_VOTER,
-                                                      .request = &request,
-                                                      .response = &r,
-                                                      .arena = &a.arena,
-                                                      .error = remove_code});
+        status = admin_done(&a, admin_send(&a, API_REMOVE_RAFT_VOTER, &request, &r));
     }
     if (!status && r.error_code) { /* only static voters (kraft.version 0) have no directory */
         bool configured = uuid_is_zero(&node->replica_directory_id);

@@ -8,6 +8,7 @@
 #include "cli/admin.h"
 #include "cli/manage/config.h"
 #include "cli/output.h"
+#include "client/admin/send.h"
 
 enum { MATCH_EXACT, MATCH_DEFAULT, MATCH_ANY, TYPES = 3 };
 
@@ -247,12 +248,7 @@ static int change(struct cli *c, bool remove) {
     if (status) return status;
     status = admin_begin(c, &a);
     if (!status) status = read_ops(c, &a, remove, &e);
-    if (!status)
-        status = admin_call(&a, &(struct client_call){.key = API_ALTER_CLIENT_QUOTAS,
-                                                      .target = CLIENT_CONTROLLER,
-                                                      .request = &q,
-                                                      .response = &r,
-                                                      .arena = &a.arena});
+    if (!status) status = admin_done(&a, admin_send_controller(&a, API_ALTER_CLIENT_QUOTAS, &q, &r));
     if (!status && r.entries_n != 1) status = cli_fail("the broker's answer does not name the entity");
     if (!status && r.entries[0].error_code)
         status = admin_refused("quota", r.entries[0].error_code, r.entries[0].error_message);

@@ -1,7 +1,5 @@
 /* ottla share describe|reset|delete: the offsets of share groups. `ottla group describe` shows their
  * members. */
-#include "cli/manage/share.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,6 +7,7 @@
 #include "cli/manage/group.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
+#include "client/admin/shares.h"
 #include "kafka/wire/kerr.h"
 
 /* Shorter names for generated types. */
@@ -17,8 +16,6 @@
 #define DESCRIBED_TOPIC                                                                                      \
     struct describe_share_group_offsets_response_describe_share_group_offsets_response_topic
 #define DESCRIBED struct describe_share_group_offsets_response_describe_share_group_offsets_response_partition
-#define ALTERED_TOPIC struct alter_share_group_offsets_response_alter_share_group_offsets_response_topic
-#define DELETE_TOPIC struct delete_share_group_offsets_request_delete_share_group_offsets_request_topic
 
 /* ---- describe ---- */
 
@@ -186,30 +183,6 @@ static int share_reset(struct cli *c) {
 }
 
 /* ---- delete ---- */
-
-static int16_t delete_code(const void *response) {
-    return ((const struct delete_share_group_offsets_response *)response)->error_code;
-}
-
-int share_forget_offsets(struct admin *a, const char *group, const struct kstr *topics, int32_t n,
-                         struct delete_share_group_offsets_response *r) {
-    struct delete_share_group_offsets_request q;
-    delete_share_group_offsets_request_init(&q);
-    q.group_id = kstr_of(group);
-    q.topics = arena_calloc(&a->arena, (size_t)n + 1, sizeof(DELETE_TOPIC));
-    if (!q.topics) return OE_LIMIT;
-    while (q.topics_n < n) {
-        q.topics[q.topics_n].topic_name = topics[q.topics_n];
-        q.topics_n++;
-    }
-    return client_do(a->client, &(struct client_call){.key = API_DELETE_SHARE_GROUP_OFFSETS,
-                                                      .target = CLIENT_GROUP,
-                                                      .name = group,
-                                                      .request = &q,
-                                                      .response = r,
-                                                      .arena = &a->arena,
-                                                      .error = delete_code});
-}
 
 static int forget(struct cli *c, struct admin *a, const char *name) {
     struct delete_share_group_offsets_response r;

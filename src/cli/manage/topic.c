@@ -12,6 +12,7 @@
 #include "cli/confirm.h"
 #include "cli/manage/config.h"
 #include "cli/output.h"
+#include "client/admin/send.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
 
@@ -38,21 +39,6 @@ static int parse_assignment(struct admin *a, const char *text, struct assignment
         p += len;
         if (!*p) return 0;
     }
-}
-
-static int16_t create_code(const void *response) {
-    const struct create_topics_response *r = response;
-    return r->topics_n > 0 ? r->topics[0].error_code : 0;
-}
-static int16_t delete_code(const void *response) {
-    const struct delete_topics_response *r = response;
-    int16_t code = r->responses_n > 0 ? r->responses[0].error_code : 0;
-    return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : code; /* trying again would not help */
-}
-static int16_t partitions_code(const void *response) {
-    const struct create_partitions_response *r = response;
-    int16_t code = r->results_n > 0 ? r->results[0].error_code : 0;
-    return code == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : code;
 }
 
 /* ---- waiting ---- */
@@ -161,13 +147,7 @@ static int topic_create(struct cli *c) {
     struct create_topics_response r;
     int status = admin_begin(c, &a);
     if (!status) status = fill_create(c, &a, &q);
-    if (!status)
-        status = admin_call(&a, &(struct client_call){.key = API_CREATE_TOPICS,
-                                                      .target = CLIENT_CONTROLLER,
-                                                      .request = &q,
-                                                      .response = &r,
-                                                      .arena = &a.arena,
-                                                      .error = create_code});
+    if (!status) status = admin_done(&a, admin_send_controller(&a, API_CREATE_TOPICS, &q, &r));
     if (!status) status = show_created(c, &a, &r);
     admin_end(&a);
     return status;
@@ -236,12 +216,7 @@ static int alter_partitions(struct cli *c, struct admin *a) {
     q.topics = &t;
     q.topics_n = 1;
     if (c->failed) return c->failed;
-    status = admin_call(a, &(struct client_call){.key = API_CREATE_PARTITIONS,
-                                                 .target = CLIENT_CONTROLLER,
-                                                 .request = &q,
-                                                 .response = &r,
-                                                 .arena = &a->arena,
-                                                 .error = partitions_code});
+    status = admin_done(a, admin_send_controller(a, API_CREATE_PARTITIONS, &q, &r));
     if (status) return status;
     if (r.results_n != 1) return cli_fail("the broker's answer does not name the topic");
     if (r.results[0].error_code)
@@ -325,12 +300,7 @@ static int topic_delete(struct cli *c) {
         delete_topics_request_delete_topic_state_init(&q.topics[i]);
         q.topics[i].name = q.topic_names[i] = kstr_of(c->args[i]);
     }
-    status = admin_call(&a, &(struct client_call){.key = API_DELETE_TOPICS,
-                                                  .target = CLIENT_CONTROLLER,
-                                                  .request = &q,
-                                                  .response = &r,
-                                                  .arena = &a.arena,
-                                                  .error = delete_code});
+    status = admin_done(&a, admin_send_controller(&a, API_DELETE_TOPICS, &q, &r));
     if (!status) status = show_deleted(c, &a, &r);
 out:
     admin_end(&a);

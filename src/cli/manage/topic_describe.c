@@ -9,7 +9,9 @@
 #include "cli/manage/topic.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
+#include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
+#include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
 enum { PATIENCE_MS = 1000 /* for a node that may be down */ };
@@ -78,32 +80,23 @@ static void keep_sizes(struct view *v, int32_t node, const struct describe_log_d
 }
 
 static int ask_sizes(struct view *v) {
-    struct describe_log_dirs_request q;
-    struct describe_log_dirs_response r;
-    const int32_t *nodes;
-    int n;
-    describe_log_dirs_request_init(&q);
-    q.topics = arena_calloc(&v->a->arena, (size_t)v->meta.topics_n + 1, sizeof *q.topics);
+    broker_logs_wanted *topics = arena_calloc(&v->a->arena, (size_t)v->meta.topics_n + 1, sizeof *topics);
     for (int32_t t = 0; t < v->meta.topics_n; t++) {
         const struct metadata_response_metadata_response_topic *m = &v->meta.topics[t];
-        struct describe_log_dirs_request_describable_log_dir_topic *to = &q.topics[q.topics_n++];
-        to->topic = m->name;
-        to->partitions = arena_calloc(&v->a->arena, (size_t)m->partitions_n + 1, sizeof *to->partitions);
-        for (int32_t i = 0; i < m->partitions_n; i++)
-            to->partitions[to->partitions_n++] = m->partitions[i].partition_index;
+        int32_t *numbers = arena_calloc(&v->a->arena, (size_t)m->partitions_n + 1, sizeof *numbers);
+        for (int32_t i = 0; i < m->partitions_n; i++) numbers[i] = m->partitions[i].partition_index;
+        topics[t] = (broker_logs_wanted){m->name, numbers, m->partitions_n};
     }
-    if (client_nodes(v->a->client, &nodes, &n)) return cli_fail("%s", client_why(v->a->client));
-    int32_t *ids = arena_memdup(&v->a->arena, nodes, (size_t)n * sizeof *nodes);
+
+    const int32_t *nodes;
+    int n;
+    if (admin_try_nodes(v->a, &nodes, &n)) return cli_fail("%s", client_why(v->a->client));
+
+    /* If a node is down, its sizes stay unknown. */
     for (int i = 0; i < n; i++) {
-        struct client_call call = {.key = API_DESCRIBE_LOG_DIRS,
-                                   .target = CLIENT_NODE,
-                                   .node = ids[i],
-                                   .request = &q,
-                                   .response = &r,
-                                   .arena = &v->a->arena,
-                                   .timeout_ms = PATIENCE_MS};
-        if (!client_do(v->a->client, &call))
-            keep_sizes(v, ids[i], &r); /* if the node is down, its sizes stay unknown */
+        struct describe_log_dirs_response r;
+        if (!broker_try_logs(v->a, nodes[i], topics, v->meta.topics_n, PATIENCE_MS, &r))
+            keep_sizes(v, nodes[i], &r);
     }
     return 0;
 }

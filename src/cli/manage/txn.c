@@ -8,35 +8,26 @@
 #include "cli/cli.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
+#include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
 enum { FILTERS_MAX = 64 };
 
 /* ---- list ---- */
 
-static int16_t list_code(const void *response) {
-    return ((const struct list_transactions_response *)response)->error_code;
-}
-
 int txn_ask_list(struct admin *a, const struct list_transactions_request *q,
                  struct list_transactions_response_transaction_state **v, int32_t **from, int32_t *n) {
     struct list_transactions_response r;
-    const int32_t *nodes;
+    const int32_t *ids;
     int count;
     *v = NULL;
     *from = NULL;
     *n = 0;
-    int status = admin_done(a, client_nodes(a->client, &nodes, &count));
+    int status = admin_done(a, admin_try_nodes(a, &ids, &count));
     if (status) return status;
-    int32_t *ids = arena_memdup(&a->arena, nodes, (size_t)count * sizeof *nodes);
+
     for (int i = 0; i < count; i++) {
-        status = admin_call(a, &(struct client_call){.key = API_LIST_TRANSACTIONS,
-                                                     .target = CLIENT_NODE,
-                                                     .node = ids[i],
-                                                     .request = q,
-                                                     .response = &r,
-                                                     .arena = &a->arena,
-                                                     .error = list_code});
+        status = admin_done(a, admin_send_node(a, ids[i], 0, API_LIST_TRANSACTIONS, q, &r));
         if (status) return status;
         if (r.error_code) return admin_refused("txn list", r.error_code, KSTR_NULL);
         if (r.unknown_state_filters_n)
@@ -109,22 +100,11 @@ out:
 
 /* ---- describe ---- */
 
-static int16_t describe_code(const void *response) {
-    const struct describe_transactions_response *r = response;
-    return r->transaction_states_n ? r->transaction_states[0].error_code : KERR_NONE;
-}
-
 int txn_ask(struct admin *a, const char *id, struct describe_transactions_response_transaction_state **s) {
     struct kstr name = kstr_of(id);
     struct describe_transactions_request q = {.transactional_ids = &name, .transactional_ids_n = 1};
     struct describe_transactions_response r;
-    int status = admin_call(a, &(struct client_call){.key = API_DESCRIBE_TRANSACTIONS,
-                                                     .target = CLIENT_TRANSACTION,
-                                                     .name = id,
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena,
-                                                     .error = describe_code});
+    int status = admin_done(a, admin_send_coordinator(a, id, API_DESCRIBE_TRANSACTIONS, &q, &r));
     if (status) return status;
     if (r.transaction_states_n != 1) return cli_fail("%s: the answer is about something else", id);
     *s = r.transaction_states;

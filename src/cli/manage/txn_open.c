@@ -8,6 +8,7 @@
 #include "base/io/clock.h"
 #include "cli/manage/txn.h"
 #include "cli/output.h"
+#include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
 enum { MINUTE_MS = 60000, STANDARD_MINUTES = 15 };
@@ -36,12 +37,7 @@ static int ask_partition(struct admin *a, struct txn_finding *f, struct kstr top
     const char *name = arena_printf(&a->arena, "%.*s-%d", topic.len, topic.s, index);
     int32_t node = f->replica < 0 ? m->leader_id : f->replica;
     if (node < 0) return cli_fail("%s: no leader", name);
-    int status = admin_call(a, &(struct client_call){.key = API_DESCRIBE_PRODUCERS,
-                                                     .target = CLIENT_NODE,
-                                                     .node = node,
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena});
+    int status = admin_done(a, admin_send_node(a, node, 0, API_DESCRIBE_PRODUCERS, &q, &r));
     if (status) return status;
     if (r.topics_n != 1 || r.topics[0].partitions_n != 1)
         return cli_fail("%s: the answer is about something else", name);
@@ -197,12 +193,7 @@ int txn_send_abort(struct admin *a, const struct txn_found *x) {
     };
     struct write_txn_markers_request q = {.markers = &m, .markers_n = 1};
     struct write_txn_markers_response r;
-    int status = admin_call(a, &(struct client_call){.key = API_WRITE_TXN_MARKERS,
-                                                     .target = CLIENT_NODE,
-                                                     .node = x->node,
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena});
+    int status = admin_done(a, admin_send_node(a, x->node, 0, API_WRITE_TXN_MARKERS, &q, &r));
     if (status) return status;
     if (r.markers_n != 1 || r.markers[0].topics_n != 1 || r.markers[0].topics[0].partitions_n != 1)
         return cli_fail("the answer is about something else");

@@ -7,6 +7,7 @@
 #include "base/id_list.h"
 #include "client/admin/configs.h"
 #include "client/admin/moves.h"
+#include "client/admin/send.h"
 #include "client/admin/why.h"
 #include "client/admin/words.h"
 #include "kafka/wire/kerr.h"
@@ -20,30 +21,17 @@ int broker_try_logs(struct admin *a, int32_t id, broker_logs_wanted *topics, int
     describe_log_dirs_request_init(&q);
     q.topics = topics;
     q.topics_n = n;
-    return client_do(a->client, &(struct client_call){.key = API_DESCRIBE_LOG_DIRS,
-                                                      .target = CLIENT_NODE,
-                                                      .node = id,
-                                                      .request = &q,
-                                                      .response = r,
-                                                      .arena = &a->arena,
-                                                      .timeout_ms = timeout_ms});
+    return admin_send_node(a, id, timeout_ms, API_DESCRIBE_LOG_DIRS, &q, r);
 }
 
 /* ---- leaving the cluster ---- */
 
 bool broker_cordon(struct admin *a, int32_t id) {
-    struct incremental_alter_configs_request_alterable_config all = {KSTR("cordoned.log.dirs"), 0, KSTR("*")};
-    struct incremental_alter_configs_request_alter_configs_resource broker = {
-        CONFIG_BROKER, kstr_of(arena_printf(&a->arena, "%d", id)), &all, 1};
+    config_change all = {KSTR("cordoned.log.dirs"), CONFIG_SET, KSTR("*")};
+    config_resource broker = {CONFIG_BROKER, kstr_of(arena_printf(&a->arena, "%d", id)), &all, 1};
     struct incremental_alter_configs_request q = {.resources = &broker, .resources_n = 1};
     struct incremental_alter_configs_response r = {0};
-    int err = client_do(a->client, &(struct client_call){.key = API_INCREMENTAL_ALTER_CONFIGS,
-                                                         .target = CLIENT_NODE,
-                                                         .node = id,
-                                                         .request = &q,
-                                                         .response = &r,
-                                                         .arena = &a->arena,
-                                                         .timeout_ms = PATIENCE_MS});
+    int err = admin_send_node(a, id, PATIENCE_MS, API_INCREMENTAL_ALTER_CONFIGS, &q, &r);
     return !err && r.responses_n == 1 && !r.responses[0].error_code;
 }
 
@@ -81,8 +69,6 @@ int broker_unregister(struct admin *a, int32_t id) {
 
 /* ---- elections ---- */
 
-static int16_t elect_code(const void *r) { return ((const struct elect_leaders_response *)r)->error_code; }
-
 static int count_elected(struct admin *a, const struct elect_leaders_response *r, int64_t *elected) {
     int status = 0;
     *elected = 0;
@@ -112,12 +98,7 @@ int brokers_elect(struct admin *a, bool unclean, struct move_to *v, int32_t n, i
     for (int32_t i = 0; i < n; i++)
         q.topic_partitions[i] =
             (struct elect_leaders_request_topic_partitions){v[i].topic, &v[i].partition, 1};
-    int status = admin_call(a, &(struct client_call){.key = API_ELECT_LEADERS,
-                                                     .target = CLIENT_CONTROLLER,
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena,
-                                                     .error = elect_code});
+    int status = admin_done(a, admin_send_controller(a, API_ELECT_LEADERS, &q, &r));
     if (!status && r.error_code) status = admin_reject(a, "elect", r.error_code, KSTR_NULL);
     return status ? status : count_elected(a, &r, elected);
 }

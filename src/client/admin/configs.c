@@ -1,6 +1,7 @@
 #include "client/admin/configs.h"
 
 #include "base/err.h"
+#include "client/admin/send.h"
 
 bool config_is_own(int8_t source) { return source > 0 && source != 5; }
 
@@ -30,15 +31,16 @@ int config_try(struct admin *a, enum config_type type, const struct kstr *names,
     }
     q.resources_n = n;
     int32_t node = n == 1 ? config_broker(type, names[0]) : -1;
-    return client_do(a->client, &(struct client_call){.key = API_DESCRIBE_CONFIGS,
-                                                      .target = node >= 0 ? CLIENT_NODE : CLIENT_ANY,
-                                                      .node = node,
-                                                      .request = &q,
-                                                      .response = r,
-                                                      .arena = &a->arena});
+    if (node >= 0) return admin_send_node(a, node, 0, API_DESCRIBE_CONFIGS, &q, r);
+    return admin_send(a, API_DESCRIBE_CONFIGS, &q, r);
 }
 
 int config_ask(struct admin *a, enum config_type type, const struct kstr *names, int n, bool docs,
                struct describe_configs_response *r) {
     return admin_done(a, config_try(a, type, names, n, docs, r));
+}
+
+int config_try_list(struct admin *a, int8_t type, struct list_config_resources_response *r) {
+    struct list_config_resources_request q = {.resource_types = &type, .resource_types_n = type ? 1 : 0};
+    return admin_send(a, API_LIST_CONFIG_RESOURCES, &q, r);
 }

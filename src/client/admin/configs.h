@@ -3,6 +3,8 @@
 #define OTTLA_CLIENT_ADMIN_CONFIGS_H
 
 #include "api/describe_configs.h"
+#include "api/incremental_alter_configs.h"
+#include "api/list_config_resources.h"
 #include "client/admin/admin.h"
 
 /* org.apache.kafka.common.config.ConfigResource.Type */
@@ -25,5 +27,11 @@ int config_try(struct admin *a, enum config_type type, const struct kstr *names,
                struct describe_configs_response *r);
 int config_ask(struct admin *a, enum config_type type, const struct kstr *names, int n, bool docs,
                struct describe_configs_response *r);
+/* Lists the resources of a type (0: of all) that have a configuration. 0 or an error of client_do. */
+int config_try_list(struct admin *a, int8_t type, struct list_config_resources_response *r);
+
+enum { CONFIG_SET, CONFIG_DELETE, CONFIG_APPEND, CONFIG_SUBTRACT }; /* config_operation */
+typedef struct incremental_alter_configs_request_alterable_config config_change;
+typedef struct incremental_alter_configs_request_alter_configs_resource config_resource;
 
 #endif

@@ -1,6 +1,7 @@
 #include "client/admin/damage.h"
 
 #include "base/err.h"
+#include "client/admin/send.h"
 #include "client/admin/words.h"
 #include "kafka/wire/kerr.h"
 
@@ -20,15 +21,8 @@ void damage_ask_node(struct admin *a, struct node_damage *node, bool start) {
     struct scrub_logs_request request = {.controller_id = node->via == node->id ? -1 : node->id,
                                          .start = start};
     struct scrub_logs_response *answer = &node->answer;
-    int err =
-        client_do(a->client, &(struct client_call){.key = API_SCRUB_LOGS,
-                                                   .target = CLIENT_NODE,
-                                                   .node = node->via,
-                                                   .request = &request,
-                                                   .response = answer,
-                                                   .arena = &a->arena,
-                                                   .timeout_ms = a->timeout_ms < PATIENCE_MS ? a->timeout_ms
-                                                                                             : PATIENCE_MS});
+    int err = admin_send_node(a, node->via, a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS,
+                              API_SCRUB_LOGS, &request, answer);
 
     int16_t code = err ? KERR_NONE : answer->error_code;
     node->reply = reply_of(err, code);

@@ -10,6 +10,7 @@
 #include "base/host_port.h"
 #include "client/admin/configs.h"
 #include "client/admin/explain.h"
+#include "client/admin/send.h"
 #include "client/admin/words.h"
 
 #define BROKER struct metadata_response_metadata_response_broker
@@ -42,11 +43,7 @@ static const char *ask_listeners(struct admin *a, int32_t id) {
         .configuration_keys_n = 2};
     struct describe_configs_request q = {.resources = &of, .resources_n = 1};
     struct describe_configs_response r;
-    if (client_do(a->client,
-                  &(struct client_call){
-                      .key = API_DESCRIBE_CONFIGS, .request = &q, .response = &r, .arena = &a->arena}) ||
-        r.results_n != 1 || r.results->error_code)
-        return NULL;
+    if (admin_send(a, API_DESCRIBE_CONFIGS, &q, &r) || r.results_n != 1 || r.results->error_code) return NULL;
     for (int32_t i = 0; i < r.results->configs_n; i++)
         for (int k = 0; k < 2; k++)
             if (kstr_equal(r.results->configs[i].name, keys[k])) found[k] = r.results->configs[i].value;
@@ -112,15 +109,8 @@ static void check_address(struct doctor *d, const BROKER *b) {
                          address(d->a, b->host, b->port));
             return;
         }
-    if (client_do(d->a->client,
-                  &(struct client_call){.key = API_METADATA,
-                                        .target = CLIENT_NODE,
-                                        .node = b->node_id,
-                                        .request = &q,
-                                        .response = &r,
-                                        .arena = &d->a->arena,
-                                        .timeout_ms =
-                                            d->a->timeout_ms < PATIENCE_MS ? d->a->timeout_ms : PATIENCE_MS}))
+    if (admin_send_node(d->a, b->node_id, d->a->timeout_ms < PATIENCE_MS ? d->a->timeout_ms : PATIENCE_MS,
+                        API_METADATA, &q, &r))
         tell_wrong_address(d, b, "where this machine gets no answer");
     else if (!kstr_equal(r.cluster_id, d->meta.cluster_id))
         tell_wrong_address(d, b, "where a broker of another cluster answers");

@@ -4,11 +4,13 @@
 #include <stdlib.h>
 
 #include "api/consumer_group_describe.h"
+#include "api/delete_groups.h"
 #include "api/describe_groups.h"
 #include "api/list_groups.h"
 #include "api/offset_fetch.h"
 #include "api/share_group_describe.h"
 #include "client/admin/groups.h"
+#include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 #include "records/consumer_protocol.h"
 
@@ -52,28 +54,34 @@ static int assign(struct admin *a, struct group_view *g, int32_t member, struct 
     return 0;
 }
 
-/* ---- consumer groups ---- */
+/* ---- consumer groups and share groups ---- */
 
-static int16_t consumer_code(const void *response) {
-    const struct group_describe_response *r = response;
-    return r->groups_n == 1 ? r->groups[0].error_code : 0;
+int group_try_describe(struct admin *a, int16_t key, const char *name, struct group_describe_response *r) {
+    struct kstr group = kstr_of(name);
+    struct group_describe_request q;
+    group_describe_request_init(&q);
+    q.group_ids = &group;
+    q.group_ids_n = 1;
+    return admin_send_coordinator(a, name, key, &q, r);
 }
 
-static int keep_consumer(struct admin *a, struct group_view *g,
-                         const struct group_describe_response_described_group *r) {
+static int keep_described(struct admin *a, struct group_view *g, bool is_share,
+                          const struct group_describe_response_described_group *r) {
     g->state = r->group_state;
-    g->type = KSTR("consumer");
+    g->type = is_share ? KSTR("share") : KSTR("consumer");
     g->assignor = r->assignor_name;
     g->epoch = r->group_epoch;
     g->assignment_epoch = r->assignment_epoch;
-    g->described = r;
+    g->described = is_share ? NULL : r;
+
     g->members = arena_calloc(&a->arena, (size_t)r->members_n + 1, sizeof *g->members);
     if (!g->members) return OE_LIMIT;
     g->members_n = r->members_n;
     for (int32_t i = 0; i < r->members_n; i++) {
         const struct group_describe_response_member *m = &r->members[i];
-        g->members[i] = (struct group_member){m->member_id,   m->instance_id, m->client_id, m->client_host, 0,
-                                              m->member_epoch};
+        struct kstr instance = is_share ? KSTR_NULL : m->instance_id;
+        g->members[i] =
+            (struct group_member){m->member_id, instance, m->client_id, m->client_host, 0, m->member_epoch};
         for (int32_t t = 0; t < m->assignment.topic_partitions_n; t++) {
             const struct group_describe_response_topic_partitions *p = &m->assignment.topic_partitions[t];
             int err = assign(a, g, i, p->topic_name, p->partitions, p->partitions_n);
@@ -84,11 +92,6 @@ static int keep_consumer(struct admin *a, struct group_view *g,
 }
 
 /* ---- classic groups ---- */
-
-static int16_t classic_code(const void *response) {
-    const struct describe_groups_response *r = response;
-    return r->groups_n == 1 ? r->groups[0].error_code : 0;
-}
 
 static int keep_assignment(struct admin *a, struct group_view *g, int32_t member, struct kbytes bytes) {
     struct reader r = reader_of(bytes.p, bytes.len > 0 ? (size_t)bytes.len : 0);
@@ -131,13 +134,7 @@ static int ask_classic(struct admin *a, const char *name, struct group_view *g, 
     describe_groups_request_init(&q);
     q.groups = &g->name;
     q.groups_n = 1;
-    int status = admin_call(a, &(struct client_call){.key = API_DESCRIBE_GROUPS,
-                                                     .target = CLIENT_GROUP,
-                                                     .name = name,
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena,
-                                                     .error = classic_code});
+    int status = admin_done(a, admin_send_coordinator(a, name, API_DESCRIBE_GROUPS, &q, &r));
     if (status) return status;
     if (r.groups_n != 1) return admin_fail(a, "%s: the broker's answer does not name the group", name);
     const struct describe_groups_response_described_group *d = &r.groups[0];
@@ -148,54 +145,16 @@ static int ask_classic(struct admin *a, const char *name, struct group_view *g, 
     return keep_classic(a, g, d) ? admin_fail(a, "%s: the group is too large", name) : 0;
 }
 
-/* ---- share groups ---- */
-
-static int16_t share_code(const void *response) {
-    const struct group_describe_response *r = response;
-    return r->groups_n == 1 ? r->groups[0].error_code : 0;
-}
-
-static int keep_share(struct admin *a, struct group_view *g,
-                      const struct group_describe_response_described_group *r) {
-    g->state = r->group_state;
-    g->type = KSTR("share");
-    g->assignor = r->assignor_name;
-    g->epoch = r->group_epoch;
-    g->assignment_epoch = r->assignment_epoch;
-    g->members = arena_calloc(&a->arena, (size_t)r->members_n + 1, sizeof *g->members);
-    if (!g->members) return OE_LIMIT;
-    g->members_n = r->members_n;
-    for (int32_t i = 0; i < r->members_n; i++) {
-        const struct group_describe_response_member *m = &r->members[i];
-        g->members[i] =
-            (struct group_member){m->member_id, KSTR_NULL, m->client_id, m->client_host, 0, m->member_epoch};
-        for (int32_t t = 0; t < m->assignment.topic_partitions_n; t++) {
-            const struct group_describe_response_topic_partitions *p = &m->assignment.topic_partitions[t];
-            int err = assign(a, g, i, p->topic_name, p->partitions, p->partitions_n);
-            if (err) return err;
-        }
-    }
-    return 0;
-}
+/* ---- a group of any type ---- */
 
 /* Describes a group that is neither a consumer nor a classic group. */
 static int ask_share(struct admin *a, const char *name, struct group_view *g, bool *missing) {
-    struct group_describe_request q;
     struct group_describe_response r;
-    group_describe_request_init(&q);
-    q.group_ids = &g->name;
-    q.group_ids_n = 1;
-    int err = client_do(a->client, &(struct client_call){.key = API_SHARE_GROUP_DESCRIBE,
-                                                         .target = CLIENT_GROUP,
-                                                         .name = name,
-                                                         .request = &q,
-                                                         .response = &r,
-                                                         .arena = &a->arena,
-                                                         .error = share_code});
+    int err = group_try_describe(a, API_SHARE_GROUP_DESCRIBE, name, &r);
     *missing = true;
     if (err || r.groups_n != 1 || r.groups[0].error_code) return 0;
     *missing = false;
-    return keep_share(a, g, &r.groups[0]) ? admin_fail(a, "%s: the group is too large", name) : 0;
+    return keep_described(a, g, true, &r.groups[0]) ? admin_fail(a, "%s: the group is too large", name) : 0;
 }
 
 static int ask_others(struct admin *a, const char *name, struct group_view *g, bool *missing) {
@@ -207,22 +166,11 @@ static int ask_others(struct admin *a, const char *name, struct group_view *g, b
 }
 
 int group_ask(struct admin *a, const char *name, struct group_view *g, bool *missing) {
-    struct group_describe_request q;
     struct group_describe_response r;
-    memset(g, 0, sizeof *g);
-    g->name = kstr_of(name);
+    *g = (struct group_view){.name = kstr_of(name)};
     *missing = false;
-    group_describe_request_init(&q);
-    q.group_ids = &g->name;
-    q.group_ids_n = 1;
-    struct client_call call = {.key = API_CONSUMER_GROUP_DESCRIBE,
-                               .target = CLIENT_GROUP,
-                               .name = name,
-                               .request = &q,
-                               .response = &r,
-                               .arena = &a->arena,
-                               .error = consumer_code};
-    int err = client_do(a->client, &call);
+
+    int err = group_try_describe(a, API_CONSUMER_GROUP_DESCRIBE, name, &r);
     if (err == OE_UNSUPPORTED) return ask_others(a, name, g, missing);
     if (err) return admin_done(a, err);
     if (r.groups_n != 1) return admin_fail(a, "%s: the broker's answer does not name the group", name);
@@ -230,7 +178,17 @@ int group_ask(struct admin *a, const char *name, struct group_view *g, bool *mis
     if (code == KERR_GROUP_ID_NOT_FOUND || code == KERR_UNSUPPORTED_VERSION)
         return ask_others(a, name, g, missing);
     if (code) return admin_reject(a, name, code, r.groups[0].error_message);
-    return keep_consumer(a, g, &r.groups[0]) ? admin_fail(a, "%s: the group is too large", name) : 0;
+    return keep_described(a, g, false, &r.groups[0]) ? admin_fail(a, "%s: the group is too large", name) : 0;
+}
+
+int group_try_delete(struct admin *a, const char *name, int16_t *code) {
+    struct kstr group = kstr_of(name);
+    struct delete_groups_request q = {.groups_names = &group, .groups_names_n = 1};
+    struct delete_groups_response r;
+
+    int err = admin_send_coordinator(a, name, API_DELETE_GROUPS, &q, &r);
+    if (!err) *code = admin_response_error(API_DELETE_GROUPS, &r);
+    return err;
 }
 
 /* ---- all of them ---- */
@@ -242,29 +200,19 @@ static int compare_groups(const void *x, const void *y) {
     return n ? n : s.len - t.len;
 }
 
-static int16_t list_code(const void *response) {
-    return ((const struct list_groups_response *)response)->error_code;
-}
-
 int group_ask_list(struct admin *a, struct list_groups_response_listed_group **v, int32_t *n) {
     struct list_groups_request q;
     struct list_groups_response r;
-    const int32_t *nodes;
+    const int32_t *ids;
     int count;
     *v = NULL;
     *n = 0;
     list_groups_request_init(&q);
-    int status = admin_done(a, client_nodes(a->client, &nodes, &count));
+    int status = admin_done(a, admin_try_nodes(a, &ids, &count));
     if (status) return status;
-    int32_t *ids = arena_memdup(&a->arena, nodes, (size_t)count * sizeof *nodes);
+
     for (int i = 0; i < count; i++) {
-        status = admin_call(a, &(struct client_call){.key = API_LIST_GROUPS,
-                                                     .target = CLIENT_NODE,
-                                                     .node = ids[i],
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena,
-                                                     .error = list_code});
+        status = admin_done(a, admin_send_node(a, ids[i], 0, API_LIST_GROUPS, &q, &r));
         if (status) return status;
         if (r.error_code) return admin_reject(a, "group list", r.error_code, KSTR_NULL);
         struct list_groups_response_listed_group *more =

@@ -48,6 +48,11 @@ struct group_view {
 /* Gets state and members. *missing: the group does not exist; that is not an error here. 0 or an exit
  * status. */
 int group_ask(struct admin *a, const char *name, struct group_view *g, bool *missing);
+/* Sends ConsumerGroupDescribe, ShareGroupDescribe or StreamsGroupDescribe. 0 or an error of client_do. */
+struct group_describe_response;
+int group_try_describe(struct admin *a, int16_t key, const char *name, struct group_describe_response *r);
+/* *code: Kafka's error, or 0. Returns 0 or an error of client_do. */
+int group_try_delete(struct admin *a, const char *name, int16_t *code);
 /* Like group_ask, for a streams group. *other: the group has another type, or the broker does not know
  * streams groups. */
 int group_ask_streams(struct admin *a, const char *name, struct group_view *g, bool *other);

@@ -6,11 +6,6 @@
 #include "client/admin/groups.h"
 #include "kafka/wire/kerr.h"
 
-static int16_t code_of(const void *response) {
-    const struct group_describe_response *r = response;
-    return r->groups_n == 1 ? r->groups[0].error_code : 0;
-}
-
 static const struct group_describe_response_subtopology *subtopology(
     const struct group_describe_response_described_group *r, struct kstr id) {
     for (int32_t i = 0; r->topology && i < r->topology->subtopologies_n; i++)
@@ -97,19 +92,8 @@ static int keep(struct admin *a, struct group_view *g,
 }
 
 int group_ask_streams(struct admin *a, const char *name, struct group_view *g, bool *other) {
-    struct group_describe_request q;
     struct group_describe_response r;
-    group_describe_request_init(&q);
-    q.group_ids = &g->name;
-    q.group_ids_n = 1;
-    struct client_call call = {.key = API_STREAMS_GROUP_DESCRIBE,
-                               .target = CLIENT_GROUP,
-                               .name = name,
-                               .request = &q,
-                               .response = &r,
-                               .arena = &a->arena,
-                               .error = code_of};
-    int err = client_do(a->client, &call);
+    int err = group_try_describe(a, API_STREAMS_GROUP_DESCRIBE, name, &r);
     *other = err == OE_UNSUPPORTED;
     if (*other) return 0;
     if (err) return admin_done(a, err);

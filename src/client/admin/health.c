@@ -9,11 +9,13 @@
 #include "api/describe_topic_partitions.h"
 #include "base/id_list.h"
 #include "base/io/clock.h"
+#include "client/admin/brokers.h"
 #include "client/admin/configs.h"
 #include "client/admin/damage.h"
 #include "client/admin/moves.h"
 #include "client/admin/quorum.h"
 #include "client/admin/redundancy.h"
+#include "client/admin/send.h"
 #include "client/admin/stalled.h"
 #include "client/admin/words.h"
 #include "kafka/security/authority.h"
@@ -134,19 +136,10 @@ static int ask_brokers(struct health *h) {
 
 /* Log directories that have failed. */
 static void check_directories(struct health *h) {
-    struct describe_log_dirs_request q;
-    describe_log_dirs_request_init(&q);
-    q.topics_n = 0; /* the directories alone */
     for (int32_t i = 0; i < h->brokers_n; i++) {
         struct describe_log_dirs_response r;
         if (!h->brokers[i].up) continue;
-        if (client_do(h->a->client, &(struct client_call){.key = API_DESCRIBE_LOG_DIRS,
-                                                          .target = CLIENT_NODE,
-                                                          .node = h->brokers[i].id,
-                                                          .request = &q,
-                                                          .response = &r,
-                                                          .arena = &h->a->arena,
-                                                          .timeout_ms = PATIENCE_MS})) {
+        if (broker_try_logs(h->a, h->brokers[i].id, NULL, 0, PATIENCE_MS, &r)) {
             say(h, HEALTH_WARNING, "broker %d does not answer: %s", h->brokers[i].id,
                 client_why(h->a->client));
             continue;
@@ -292,12 +285,7 @@ static void ask_leaderless(struct health *h, struct kstr topic) {
     q.topics_n = 1;
     for (bool more = true; more;) {
         struct describe_topic_partitions_response r = {0};
-        if (client_do(h->a->client, &(struct client_call){.key = API_DESCRIBE_TOPIC_PARTITIONS,
-                                                          .request = &q,
-                                                          .response = &r,
-                                                          .arena = &h->a->arena}) ||
-            r.topics_n != 1)
-            return;
+        if (admin_send(h->a, API_DESCRIBE_TOPIC_PARTITIONS, &q, &r) || r.topics_n != 1) return;
         for (int32_t i = 0; i < r.topics[0].partitions_n; i++)
             if (r.topics[0].partitions[i].leader_id < 0) add_waiting(h, topic, &r.topics[0].partitions[i]);
         more = r.next_cursor && r.topics[0].partitions_n > 0;

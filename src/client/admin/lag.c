@@ -9,6 +9,7 @@
 #include "api/fetch.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "client/admin/send.h"
 #include "client/admin/shares.h"
 #include "kafka/record/batch.h"
 #include "kafka/wire/kerr.h"
@@ -111,12 +112,7 @@ static int ask_leader(struct admin *a, struct behind *v, int32_t n) {
         q.positions[q.positions_n] = (struct describe_causes_request_position){
             .topic = p->topic, .partition = p->partition, .offset = next_offset(p)};
     }
-    int err = client_do(a->client, &(struct client_call){.key = API_DESCRIBE_CAUSES,
-                                                         .target = CLIENT_NODE,
-                                                         .node = v->at->leader,
-                                                         .request = &q,
-                                                         .response = &r,
-                                                         .arena = &a->arena});
+    int err = admin_send_node(a, v->at->leader, 0, API_DESCRIBE_CAUSES, &q, &r);
     for (int32_t i = 0; !err && i < n && i < r.records_n; i++) {
         v[i].facts->age_ms = age_of(r.records[i].timestamp, r.now_ms);
         v[i].facts->is_marker = r.records[i].is_marker;

@@ -1,22 +1,14 @@
 #include "client/admin/moves.h"
 
+#include "client/admin/send.h"
 #include "client/admin/why.h"
-
-static int16_t list_code(const void *r) {
-    return ((const struct list_partition_reassignments_response *)r)->error_code;
-}
 
 /* Returns what client_do does. timeout_ms 0: the default. */
 static int ask(struct admin *a, struct list_partition_reassignments_response *r, int timeout_ms) {
     struct list_partition_reassignments_request q;
     list_partition_reassignments_request_init(&q);
     q.topics_n = -1;
-    return client_do(a->client, &(struct client_call){.key = API_LIST_PARTITION_REASSIGNMENTS,
-                                                      .request = &q,
-                                                      .response = r,
-                                                      .arena = &a->arena,
-                                                      .error = list_code,
-                                                      .timeout_ms = timeout_ms});
+    return admin_send_within(a, timeout_ms, API_LIST_PARTITION_REASSIGNMENTS, &q, r);
 }
 
 bool moves_try(struct admin *a, struct list_partition_reassignments_response *r, int timeout_ms) {

@@ -9,18 +9,12 @@
 #include "client/admin/brokers.h"
 #include "client/admin/configs.h"
 #include "client/admin/moves.h"
-
-#define RESOURCE struct incremental_alter_configs_request_alter_configs_resource
-#define CONFIG struct incremental_alter_configs_request_alterable_config
+#include "client/admin/send.h"
 
 enum { AT_ONCE = 1000 }; /* partitions in one request */
-enum { SET = 0, DELETE = 1, LIMITS_MAX = 1 << 20 };
+enum { LIMITS_MAX = 1 << 20 };
 
 /* ---- beginning ---- */
-
-static int16_t whole_code(const void *r) {
-    return ((const struct alter_partition_reassignments_response *)r)->error_code;
-}
 
 /* Tells a line for each refused partition. *begun: how many were not refused. */
 static int refuse_all(struct admin *a, const struct alter_partition_reassignments_response *r, int *begun) {
@@ -55,11 +49,7 @@ static int begin_some(struct admin *a, const struct move_to *v, int n, bool same
         q.topics[i].partitions = &parts[i];
         q.topics[i].partitions_n = 1;
     }
-    int status = admin_call(a, &(struct client_call){.key = API_ALTER_PARTITION_REASSIGNMENTS,
-                                                     .request = &q,
-                                                     .response = &r,
-                                                     .arena = &a->arena,
-                                                     .error = whole_code});
+    int status = admin_done(a, admin_send(a, API_ALTER_PARTITION_REASSIGNMENTS, &q, &r));
     return status ? status : refuse_all(a, &r, begun);
 }
 
@@ -94,26 +84,23 @@ static const char *replicas_text(struct admin *a, const move_going *v, int32_t n
 }
 
 /* Adds two changes for one resource. values NULL: removes them. */
-static void set_both(struct admin *a, RESOURCE *to, int8_t type, struct kstr name, const char *const keys[2],
-                     const char *first, const char *second) {
+static void set_both(struct admin *a, config_resource *to, int8_t type, struct kstr name,
+                     const char *const keys[2], const char *first, const char *second) {
     to->resource_type = type;
     to->resource_name = name;
     to->configs = arena_calloc(&a->arena, 2, sizeof *to->configs);
     for (int i = 0; to->configs && i < 2; i++) {
         const char *value = i ? second : first;
-        to->configs[to->configs_n++] = (CONFIG){kstr_of(keys[i]), value ? SET : DELETE, kstr_of(value)};
+        to->configs[to->configs_n++] =
+            (config_change){kstr_of(keys[i]), value ? CONFIG_SET : CONFIG_DELETE, kstr_of(value)};
     }
 }
 
-static int change_limits(struct admin *a, const RESOURCE *v, int32_t n) {
-    struct incremental_alter_configs_request q = {.resources = (RESOURCE *)(uintptr_t)v, .resources_n = n};
+static int change_limits(struct admin *a, const config_resource *v, int32_t n) {
+    struct incremental_alter_configs_request q = {.resources = (config_resource *)(uintptr_t)v,
+                                                  .resources_n = n};
     struct incremental_alter_configs_response r = {0};
-    int status = n ? admin_call(a, &(struct client_call){.key = API_INCREMENTAL_ALTER_CONFIGS,
-                                                         .target = CLIENT_CONTROLLER,
-                                                         .request = &q,
-                                                         .response = &r,
-                                                         .arena = &a->arena})
-                   : 0;
+    int status = n ? admin_done(a, admin_send_controller(a, API_INCREMENTAL_ALTER_CONFIGS, &q, &r)) : 0;
     for (int32_t i = 0; i < r.responses_n && !status; i++)
         if (r.responses[i].error_code)
             status = admin_reject(a, "throttle", r.responses[i].error_code, r.responses[i].error_message);
@@ -122,7 +109,8 @@ static int change_limits(struct admin *a, const RESOURCE *v, int32_t n) {
 
 /* Finds the topics whose replicas are limited, or were. */
 static int limited_topics(struct admin *a, const struct list_partition_reassignments_response *going,
-                          const struct metadata_response *all, int64_t bytes, RESOURCE *v, int32_t *n) {
+                          const struct metadata_response *all, int64_t bytes, config_resource *v,
+                          int32_t *n) {
     struct describe_configs_response r = {0};
     struct kstr *names = arena_calloc(&a->arena, (size_t)all->topics_n + 1, sizeof *names);
     if (!names) return admin_fail(a, "too many topics");
@@ -151,7 +139,8 @@ int moves_limit(struct admin *a, int64_t bytes) {
     if (!status && bytes > 0 && !going.topics_n) return 0;
     if (!status) status = admin_metadata(a, NULL, 0, &all);
     if (status) return status;
-    RESOURCE *v = arena_calloc(&a->arena, (size_t)all.topics_n + (size_t)going.topics_n + 1, sizeof *v);
+    config_resource *v =
+        arena_calloc(&a->arena, (size_t)all.topics_n + (size_t)going.topics_n + 1, sizeof *v);
     if (!v) return admin_fail(a, "too many topics");
     const char *rate = bytes > 0 ? arena_printf(&a->arena, "%lld", (long long)bytes) : NULL;
     int32_t n = 0;

@@ -5,6 +5,7 @@
 #include "base/id_list.h"
 #include "client/admin/brokers.h"
 #include "client/admin/moves.h"
+#include "client/admin/send.h"
 
 enum { PATIENCE_MS = 1000 }; /* for a broker that may be down */
 
@@ -64,12 +65,12 @@ static void count_log(struct move_progress *v, int32_t n, int32_t broker, struct
 }
 
 void moves_count_bytes(struct admin *a, struct move_progress *v, int32_t n) {
-    const int32_t *nodes;
+    const int32_t *ids;
     int nodes_n;
-    if (n == 0 || client_nodes(a->client, &nodes, &nodes_n)) return;
-    int32_t *ids = arena_memdup(&a->arena, nodes, (size_t)nodes_n * sizeof *nodes);
+    if (n == 0 || admin_try_nodes(a, &ids, &nodes_n)) return;
+
     broker_logs_wanted *wanted = arena_calloc(&a->arena, (size_t)n, sizeof *wanted);
-    if (!ids || !wanted) return;
+    if (!wanted) return;
     for (int32_t i = 0; i < n; i++) wanted[i] = (broker_logs_wanted){v[i].at.topic, &v[i].at.partition, 1};
     for (int i = 0; i < nodes_n; i++) {
         struct describe_log_dirs_response r;

@@ -5,6 +5,7 @@
 #include "api/list_offsets.h"
 #include "base/assert.h"
 #include "base/err.h"
+#include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
 enum { PATIENCE_MS = 2000 /* for a leader that may be down, or cut off from its followers */ };
@@ -65,14 +66,7 @@ static int ask_leader(struct admin *a, struct offset_at **q, int n, enum latest 
     request.isolation_level = latest == LAST_STABLE;
     request.timeout_ms = timeout_ms;
     int err = fill(a, &request, q, n);
-    if (!err)
-        err = client_do(a->client, &(struct client_call){.key = API_LIST_OFFSETS,
-                                                         .target = CLIENT_NODE,
-                                                         .node = q[0]->leader,
-                                                         .request = &request,
-                                                         .response = &response,
-                                                         .arena = &a->arena,
-                                                         .timeout_ms = timeout_ms});
+    if (!err) err = admin_send_node(a, q[0]->leader, timeout_ms, API_LIST_OFFSETS, &request, &response);
     if (!err) keep(&response, q, n);
     return err;
 }

@@ -1,17 +1,11 @@
 #include "client/admin/quorum.h"
 
 #include "base/io/clock.h"
+#include "client/admin/send.h"
 
 #define REPLICA struct describe_quorum_response_replica_state
 
 enum { PATIENCE_MS = 5000 /* an election takes less */ };
-
-static int16_t quorum_code(const void *response) {
-    const struct describe_quorum_response *r = response;
-    return r->error_code                                      ? r->error_code
-           : r->topics_n > 0 && r->topics[0].partitions_n > 0 ? r->topics[0].partitions[0].error_code
-                                                              : 0;
-}
 
 /* Finds a replica by node id. A node that has lost its disk is listed twice for a while: with its old
  * directory and with the new one. */
@@ -42,12 +36,7 @@ bool quorum_read(struct quorum_view *q) {
 static int ask(struct admin *a, struct quorum_view *q, int timeout_ms) {
     struct quorum_question question;
     quorum_begin(&question, q);
-    int err = client_do(a->client, &(struct client_call){.key = API_DESCRIBE_QUORUM,
-                                                         .request = &question.request,
-                                                         .response = &q->answer,
-                                                         .arena = &a->arena,
-                                                         .error = quorum_code,
-                                                         .timeout_ms = timeout_ms});
+    int err = admin_send_within(a, timeout_ms, API_DESCRIBE_QUORUM, &question.request, &q->answer);
     if (!err) quorum_read(q);
     return err;
 }
@@ -64,7 +53,7 @@ int quorum_ask(struct admin *a, struct quorum_view *q) {
 
 bool quorum_try(struct admin *a, struct quorum_view *q) {
     int timeout_ms = a->timeout_ms < PATIENCE_MS ? a->timeout_ms : PATIENCE_MS;
-    return !ask(a, q, timeout_ms) && q->metadata && !q->answer.error_code && !q->metadata->error_code;
+    return !ask(a, q, timeout_ms) && quorum_read(q);
 }
 
 const REPLICA *quorum_voter(const struct quorum_view *q, int32_t id) {

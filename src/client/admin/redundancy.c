@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "client/admin/configs.h"
+#include "client/admin/send.h"
 
 typedef struct metadata_response_metadata_response_topic topic_metadata;
 
@@ -33,12 +34,7 @@ static void ask_min_isr(struct admin *a, const topic_metadata *topics, int32_t n
                                                                         .configuration_keys = &key,
                                                                         .configuration_keys_n = 1};
 
-    if (client_do(a->client, &(struct client_call){.key = API_DESCRIBE_CONFIGS,
-                                                   .request = &request,
-                                                   .response = answer,
-                                                   .arena = &a->arena,
-                                                   .timeout_ms = TIMEOUT_MS}))
-        answer->results_n = 0;
+    if (admin_send_within(a, TIMEOUT_MS, API_DESCRIBE_CONFIGS, &request, answer)) answer->results_n = 0;
 }
 
 /* 1 if the answer does not say. Brokers list the topics that the user may not see last, so look by name. */

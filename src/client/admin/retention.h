@@ -5,9 +5,6 @@
 #include "api/incremental_alter_configs.h"
 #include "client/admin/configs.h"
 
-enum { CONFIG_SET, CONFIG_DELETE, CONFIG_APPEND, CONFIG_SUBTRACT }; /* config_operation */
-typedef struct incremental_alter_configs_request_alterable_config config_change;
-
 /* Is it retention.ms, retention.bytes or cleanup.policy, for CONFIG_BROKER with "log." in front? */
 bool retention_depends_on(enum config_type type, struct kstr key);
 

@@ -1,6 +1,7 @@
 #include "client/admin/shares.h"
 
 #include "base/err.h"
+#include "client/admin/send.h"
 #include "kafka/wire/kerr.h"
 
 /* Shorter names for generated types. */
@@ -10,24 +11,13 @@
 #define DESCRIBED_TOPIC                                                                                      \
     struct describe_share_group_offsets_response_describe_share_group_offsets_response_topic
 
-static int16_t describe_code(const void *response) {
-    const struct describe_share_group_offsets_response *r = response;
-    return r->groups_n == 1 ? r->groups[0].error_code : 0;
-}
-
 int share_ask_offsets(struct admin *a, const char *group, struct describe_share_group_offsets_response *r) {
     struct describe_share_group_offsets_request q;
     ASKED_GROUP one = {.group_id = kstr_of(group), .topics_n = -1};
     describe_share_group_offsets_request_init(&q);
     q.groups = &one;
     q.groups_n = 1;
-    return client_do(a->client, &(struct client_call){.key = API_DESCRIBE_SHARE_GROUP_OFFSETS,
-                                                      .target = CLIENT_GROUP,
-                                                      .name = group,
-                                                      .request = &q,
-                                                      .response = r,
-                                                      .arena = &a->arena,
-                                                      .error = describe_code});
+    return admin_send_coordinator(a, group, API_DESCRIBE_SHARE_GROUP_OFFSETS, &q, r);
 }
 
 int share_ask_starts(struct admin *a, struct group_view *g) {
@@ -71,22 +61,12 @@ static int fill_alter(struct admin *a, const char *name, const struct offset_at 
     return 0;
 }
 
-static int16_t alter_code(const void *response) {
-    return ((const struct alter_share_group_offsets_response *)response)->error_code;
-}
-
 int share_alter_offsets(struct admin *a, const char *group, const struct offset_at *v, int n,
                         struct alter_share_group_offsets_response *r) {
     struct alter_share_group_offsets_request q;
     int err = fill_alter(a, group, v, n, &q);
     if (err) return err;
-    return client_do(a->client, &(struct client_call){.key = API_ALTER_SHARE_GROUP_OFFSETS,
-                                                      .target = CLIENT_GROUP,
-                                                      .name = group,
-                                                      .request = &q,
-                                                      .response = r,
-                                                      .arena = &a->arena,
-                                                      .error = alter_code});
+    return admin_send_coordinator(a, group, API_ALTER_SHARE_GROUP_OFFSETS, &q, r);
 }
 
 int share_set_starts(struct admin *a, const char *name, const struct offset_at *v, int n) {
@@ -102,4 +82,15 @@ int share_set_starts(struct admin *a, const char *name, const struct offset_at *
                                     r.responses[t].partitions[i].error_code,
                                     r.responses[t].partitions[i].error_message);
     return 0;
+}
+
+int share_forget_offsets(struct admin *a, const char *group, const struct kstr *topics, int32_t n,
+                         struct delete_share_group_offsets_response *r) {
+    struct delete_share_group_offsets_request q;
+    delete_share_group_offsets_request_init(&q);
+    q.group_id = kstr_of(group);
+    q.topics = arena_calloc(&a->arena, (size_t)n + 1, sizeof *q.topics);
+    if (!q.topics) return OE_LIMIT;
+    for (; q.topics_n < n; q.topics_n++) q.topics[q.topics_n].topic_name = topics[q.topics_n];
+    return admin_send_coordinator(a, group, API_DELETE_SHARE_GROUP_OFFSETS, &q, r);
 }

@@ -9,6 +9,7 @@
 #include "api/describe_delegation_token.h"
 #include "api/describe_user_scram_credentials.h"
 #include "client/admin/configs.h"
+#include "client/admin/send.h"
 #include "client/security.h"
 #include "kafka/wire/kerr.h"
 
@@ -26,13 +27,6 @@ int user_mechanism_parse(const char *name) {
 }
 
 /* ---- what there is ---- */
-
-/* Like admin_ask, but a failure is not reported. */
-static bool try_any_node(struct admin *a, int16_t key, const void *request, void *response) {
-    return !client_do(
-        a->client,
-        &(struct client_call){.key = key, .request = request, .response = response, .arena = &a->arena});
-}
 
 /* sasl.enabled.mechanisms, or the same for one listener. */
 static bool lists_mechanisms(const char *key) {
@@ -53,14 +47,9 @@ int user_mechanisms_offered(struct admin *a) {
         .configuration_keys_n = -1};
     struct describe_configs_request request = {.resources = &broker, .resources_n = 1};
     struct describe_configs_response answer;
-    struct client_call call = {.key = API_DESCRIBE_CONFIGS,
-                               .target = CLIENT_NODE,
-                               .node = brokers[0],
-                               .request = &request,
-                               .response = &answer,
-                               .arena = &a->arena,
-                               .timeout_ms = CONFIG_TIMEOUT_MS};
-    if (client_do(a->client, &call) || answer.results_n != 1 || answer.results->error_code) return -1;
+    if (admin_send_node(a, brokers[0], CONFIG_TIMEOUT_MS, API_DESCRIBE_CONFIGS, &request, &answer) ||
+        answer.results_n != 1 || answer.results->error_code)
+        return -1;
 
     int offered = 0;
     for (int32_t i = 0; i < answer.results->configs_n; i++) {
@@ -76,7 +65,7 @@ int user_mechanisms_held(struct admin *a, struct kstr user) {
     struct describe_user_scram_credentials_request_user_name name = {user};
     struct describe_user_scram_credentials_request request = {.users = &name, .users_n = 1};
     struct describe_user_scram_credentials_response answer;
-    if (!try_any_node(a, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &request, &answer) || answer.results_n != 1)
+    if (admin_send(a, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &request, &answer) || answer.results_n != 1)
         return 0;
 
     int held = 0;
@@ -100,7 +89,7 @@ int32_t user_count_tokens(struct admin *a, struct kstr user) {
     struct describe_delegation_token_request_describe_delegation_token_owner owner = {KSTR("User"), user};
     struct describe_delegation_token_request request = {.owners = &owner, .owners_n = 1};
     struct describe_delegation_token_response answer;
-    if (!try_any_node(a, API_DESCRIBE_DELEGATION_TOKEN, &request, &answer)) return 0;
+    if (admin_send(a, API_DESCRIBE_DELEGATION_TOKEN, &request, &answer)) return 0;
 
     /* The answer also has the tokens that the user may only renew. */
     int32_t owned = 0;
