@@ -556,12 +556,12 @@ def what_apache_kafka_can_tell():
         member = Classic(kafka, group, topic, "reader").join()
         member.commit({0: 4})
         x = why(kafka, "group", group)
-        check((x["cause"], x["lag"]) == ("behind", 6) and x["lag_seconds"] >= 3600 and "keep no journal" in x["notes"][0], x)
+        check((x["cause"], x["lag"]) == ("behind", 6) and x["lag_seconds"] >= 3600 and "note no events" in x["notes"][0], x)
         equal(why(kafka, "group", group, "--watch", "1")["cause"], "stuck", "after a second look")
         member.leave()
         equal(why(kafka, "group", group)["cause"], "gone", "without members")
         equal(why(kafka, "topic", topic)["out_of_sync"], [], "replicas")
-        check("keep no journal" in ottla(kafka, "why", "client") and "keep no journal" in ottla(kafka, "doctor", status=None), "what is missing")
+        check("note no events" in ottla(kafka, "why", "client") and "note no events" in ottla(kafka, "doctor", status=None), "what is missing")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-/* Reads the journals of a cluster's brokers (kafka/wire/event.h). All memory is from the asker's arena. */
+/* Reads the recent events of a cluster's brokers (kafka/wire/event.h). All memory is from the asker's arena. */
 #ifndef OTTLA_CLIENT_ADMIN_EVENTS_H
 #define OTTLA_CLIENT_ADMIN_EVENTS_H
 
@@ -15,15 +15,15 @@ struct node_event {
 struct events {
     struct node_event *v; /* by the time of their last occurrence, the oldest first */
     int32_t n;
-    bool offered;     /* false: the brokers keep no journal, as Apache Kafka's do not */
+    bool offered;     /* false: the brokers note no events, as Apache Kafka's do not */
     bool partial;     /* the user may not describe the cluster, and sees no events of other users */
-    int64_t since_ms; /* when the broker that started last began its journal; wall clock */
+    int64_t since_ms; /* when the broker that started last began to note them; wall clock */
     int32_t *silent;  /* brokers that did not answer */
     int32_t silent_n;
 };
 
 /* chapters: a bit for each enum event_chapter. name: only events with this resource, client id, user or host;
- * NULL: all. The bootstrap server is asked on the connection that is open, so its journal can be read even if
+ * NULL: all. The bootstrap server is asked on the connection that is open, so its events can be read even if
  * its advertised address is wrong. 0 or ADMIN_FAILED. */
 int events_ask(struct admin *a, int32_t chapters, const char *name, struct events *e);
 

@@ -34,7 +34,7 @@ int explain_events(struct admin *a, struct explanation *x, int32_t chapters, con
     if (!x->events.offered)
         note(x,
              arena_printf(&a->arena,
-                          "These brokers keep no journal, as ottla's do; %s are only in their logs.", what));
+                          "These brokers note no events, as ottla's do; %s are only in their logs.", what));
     if (x->events.partial)
         note(x, "You may not describe the cluster, so you see nothing of other users' clients.");
     if (x->events.silent_n)

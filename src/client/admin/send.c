@@ -21,7 +21,6 @@
 #include "api/list_partition_reassignments.h"
 #include "api/list_transactions.h"
 #include "api/offset_delete.h"
-#include "api/own.h"
 #include "api/remove_raft_voter.h"
 #include "base/err.h"
 #include "kafka/wire/kerr.h"
