@@ -3,7 +3,6 @@
 
 #include <ctype.h>
 #include <inttypes.h>
-#include <jansson.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -12,16 +11,18 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/assert.h"
 #include "base/base64.h"
 #include "base/charset.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/file.h"
+#include "base/json/value.h"
 #include "base/mem.h"
 #include "base/secret.h"
 #include "kafka/security/pkcs8.h"
 
-enum { FILE_MAX = 1 << 20, HALF = 32, EXP_SECONDS = 300, NBF_SECONDS = 60 };
+enum { FILE_MAX = 1 << 20, TREE_MAX = 256 << 20, HALF = 32, EXP_SECONDS = 300, NBF_SECONDS = 60 };
 
 struct assertion {
     char *file; /* NULL: it is made */
@@ -105,41 +106,34 @@ static int read_file(const char *path, struct strbuf *out, struct strbuf *error)
 
 /* ---- what it says ---- */
 
-static void set(json_t *to, const char *name, const char *text) {
-    if (text) json_object_set_new(to, name, json_string(text));
+struct members {
+    struct jmember at[4];
+    size_t n;
+};
+
+/* Leaves out a text that is missing, or that JSON cannot hold. */
+static void add_text(struct members *to, const char *name, const char *text) {
+    if (text && charset_is_utf8(text, strlen(text)))
+        to->at[to->n++] = (struct jmember){jvalue_string(name), jvalue_string(text)};
 }
 
-/* What is fixed, then the template's, then what changes with the time: the later one counts. */
-static int write_claims(const struct assertion *a, json_t *header, json_t *claims, struct strbuf *error) {
-    int64_t now = clock_wall_ms() / 1000;
-    set(claims, "aud", a->audience);
-    set(claims, "iss", a->issuer);
-    set(claims, "sub", a->subject);
-    if (a->template_file) {
-        struct strbuf text;
-        strbuf_init(&text, FILE_MAX);
-        int err = read_file(a->template_file, &text, error);
-        json_t *all = err ? NULL : json_loadb(strbuf_str(&text), text.len, 0, NULL);
-        strbuf_free(&text);
-        if (!err && !json_is_object(all)) strbuf_addf(error, "%s is not a JSON object", a->template_file);
-        if (json_is_object(all)) {
-            json_object_update(header, json_object_get(all, "header"));
-            json_object_update(claims, json_object_get(all, "payload"));
-        }
-        json_decref(all);
-        if (error->len) return OE_INVALID;
-    }
-    set(header, "alg", a->algorithm);
-    set(header, "typ", "JWT");
-    json_object_set_new(claims, "iat", json_integer(now));
-    json_object_set_new(claims, "exp", json_integer(now + a->exp_seconds));
-    json_object_set_new(claims, "nbf", json_integer(now - a->nbf_seconds));
-    if (a->has_id) {
-        char id[40];
-        snprintf(id, sizeof id, "%016" PRIx64 "%016" PRIx64, clock_entropy(), clock_entropy());
-        set(claims, "jti", id);
-    }
-    return 0;
+static void add_time(struct members *to, const char *name, int64_t seconds, char digits[24]) {
+    uint32_t len = (uint32_t)snprintf(digits, 24, "%" PRId64, seconds);
+    to->at[to->n++] = (struct jmember){jvalue_string(name), {J_NUMBER, len, .text = digits}};
+}
+
+/* NULL: see `error`. */
+static const struct jvalue *read_template(const char *path, struct arena *arena, struct strbuf *error) {
+    struct jvalue_rules rules = {.no_nul = true, .int64_only = true};
+    struct strbuf text;
+    strbuf_init(&text, FILE_MAX);
+    int err = read_file(path, &text, error);
+    const struct jvalue *all = err ? NULL : jvalue_load(strbuf_str(&text), text.len, rules, arena, NULL);
+    strbuf_free(&text);
+
+    if (jvalue_is(all, J_OBJECT)) return all;
+    if (!err) strbuf_addf(error, "%s is not a JSON object", path);
+    return NULL;
 }
 
 static void add_url(struct strbuf *out, const void *bytes, size_t n) {
@@ -151,10 +145,48 @@ static void add_url(struct strbuf *out, const void *bytes, size_t n) {
     for (char *p = out->s + from; *p; p++) *p = *p == '+' ? '-' : *p == '/' ? '_' : *p;
 }
 
-static void add_json(struct strbuf *out, const json_t *value) {
-    char *text = json_dumps(value, JSON_COMPACT);
-    if (text) add_url(out, text, strlen(text));
-    free(text);
+/* Appends one object with the members of all three. Of two with one name, the later one counts. */
+static void add_merged(struct strbuf *out, struct members *before, const struct jvalue *template,
+                       struct members *after, struct arena *arena) {
+    const struct jvalue *all = jvalue_merge(jvalue_object(before->at, before->n, arena), template, arena);
+    if (all) all = jvalue_merge(all, jvalue_object(after->at, after->n, arena), arena);
+    ASSERT(all); /* TREE_MAX has room for any template of FILE_MAX bytes */
+
+    struct strbuf json;
+    strbuf_init(&json, TREE_MAX);
+    jvalue_print(all, JPRINT_AS_WRITTEN, &json);
+    add_url(out, json.s, json.len);
+    strbuf_free(&json);
+}
+
+/* Appends the header and the claims. A template overrides the configured claims, but not the times. */
+static int write_unsigned(const struct assertion *a, struct arena *arena, struct strbuf *out,
+                          struct strbuf *error) {
+    const struct jvalue *template = NULL;
+    if (a->template_file && !(template = read_template(a->template_file, arena, error))) return OE_INVALID;
+
+    struct members none = {0}, header = {0};
+    add_text(&header, "alg", a->algorithm);
+    add_text(&header, "typ", "JWT");
+    add_merged(out, &none, jvalue_get(template, "header"), &header, arena);
+    strbuf_adds(out, ".");
+
+    struct members configured = {0}, changing = {0};
+    add_text(&configured, "aud", a->audience);
+    add_text(&configured, "iss", a->issuer);
+    add_text(&configured, "sub", a->subject);
+
+    int64_t now = clock_wall_ms() / 1000;
+    char digits[3][24], id[40];
+    add_time(&changing, "iat", now, digits[0]);
+    add_time(&changing, "exp", now + a->exp_seconds, digits[1]);
+    add_time(&changing, "nbf", now - a->nbf_seconds, digits[2]);
+    if (a->has_id) {
+        snprintf(id, sizeof id, "%016" PRIx64 "%016" PRIx64, clock_entropy(), clock_entropy());
+        add_text(&changing, "jti", id);
+    }
+    add_merged(out, &configured, jvalue_get(template, "payload"), &changing, arena);
+    return 0;
 }
 
 /* ---- its signature ---- */
@@ -212,25 +244,22 @@ static bool sign(EVP_PKEY *key, bool elliptic, struct strbuf *text) {
 
 int assertion_make(const struct assertion *a, struct strbuf *out, struct strbuf *error) {
     if (a->file) return read_file(a->file, out, error);
-    json_t *header = json_object(), *claims = json_object();
+
+    struct arena arena;
     struct strbuf text;
+    arena_init(&arena, TREE_MAX);
     strbuf_init(&text, FILE_MAX);
-    int err = write_claims(a, header, claims, error);
-    EVP_PKEY *key = err ? NULL : read_key(a, error);
-    if (key) {
-        add_json(&text, header);
-        strbuf_adds(&text, ".");
-        add_json(&text, claims);
-        if (!sign(key, !strcasecmp(a->algorithm, "ES256"), &text)) {
-            strbuf_addf(error, "the key in %s cannot sign with %s", a->key_file, a->algorithm);
-            err = OE_INVALID;
-        }
-    }
-    if (!err && key) strbuf_add(out, strbuf_str(&text), text.len);
+    EVP_PKEY *key = write_unsigned(a, &arena, &text, error) ? NULL : read_key(a, error);
+
+    bool is_signed = key && sign(key, !strcasecmp(a->algorithm, "ES256"), &text);
+    if (is_signed)
+        strbuf_add(out, strbuf_str(&text), text.len);
+    else if (key)
+        strbuf_addf(error, "the key in %s cannot sign with %s", a->key_file, a->algorithm);
+
     EVP_PKEY_free(key);
     ERR_clear_error();
-    json_decref(header);
-    json_decref(claims);
     strbuf_free(&text);
-    return key ? err : OE_INVALID;
+    arena_free(&arena);
+    return is_signed ? 0 : OE_INVALID;
 }

@@ -4,6 +4,7 @@
 #define OTTLA_CLI_DISK_LOG_H
 
 #include "base/io/file.h"
+#include "base/json/json.h"
 #include "cli/command.h"
 #include "kafka/record/batch.h"
 #include "kafka/record/record.h"
@@ -73,11 +74,13 @@ bool log_decode_record(enum log_decode how, const struct record *r, struct strbu
  * nothing appended. */
 int log_decode_metadata(const uint8_t *bytes, int32_t len, struct strbuf *out);
 /* Appends a key as {"type":…,"data":{…}} and sets *type, or a value of that type as {"version":…,"data":{…}}.
- * The type or version is a string. `how` must be a coordinator's topic. 0, or an error with nothing appended:
- * OE_SHORT (no bytes, or too few for the number), OE_NOTFOUND (unknown type), OE_UNSUPPORTED (version), or
- * the decoder's error. */
+ * quoted: the type or version is a string. `how` must be a coordinator's topic. 0, or an error with nothing
+ * appended: OE_SHORT (no bytes, or too few for the number), OE_NOTFOUND (unknown type), OE_UNSUPPORTED
+ * (version), or the decoder's error. */
 int log_decode_part(enum log_decode how, enum message_kind kind, int16_t *type, const uint8_t *bytes,
-                    int32_t n, const char *quote, struct strbuf *out);
+                    int32_t n, bool quoted, struct strbuf *out);
+/* Writes both as the members "key" and "value". After an error, what was written is incomplete. */
+int log_decode_keyed(enum log_decode how, const struct record *r, bool quoted, int16_t *type, struct json *j);
 /* Like log_decode_record, for a control batch: appends the name of its type and the value. */
 bool log_decode_control(const struct record *r, struct strbuf *out, const char **type);
 

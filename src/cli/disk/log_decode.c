@@ -31,6 +31,18 @@ enum log_decode log_decode_of(const char *path) {
     return DECODE_NONE;
 }
 
+/* Ends the object that `j` has begun in the buffer of `out` with "data", the message. After an error, `out` is
+ * as long as it was. */
+static int end_with_data(struct json *j, const struct message *m, const uint8_t *bytes, size_t n,
+                         int16_t version, struct strbuf *out) {
+    int err = message_print(m, bytes, n, version, json_begin_value(j, "data"), NULL);
+    json_close(j, '}');
+
+    if (err) j->out.len = out->len;
+    *out = j->out;
+    return err;
+}
+
 int log_decode_metadata(const uint8_t *bytes, int32_t len, struct strbuf *out) {
     uint32_t frame, type, version;
     char name[NAME_MAX_LEN];
@@ -45,19 +57,17 @@ int log_decode_metadata(const uint8_t *bytes, int32_t len, struct strbuf *out) {
     p += n;
     const struct message *m = message_of_record("metadata", MESSAGE_RECORD, (int16_t)type);
     if (!m) return OE_NOTFOUND;
-    size_t start = out->len;
+
+    struct json j = {*out};
     message_constant_name(m, name, sizeof name);
-    strbuf_addf(out, "{\"type\":\"%s\",\"version\":%u,\"data\":", name, version);
-    int err = message_print(m, p, (size_t)(end - p), (int16_t)version, out, NULL);
-    if (err)
-        out->len = start;
-    else
-        strbuf_adds(out, "}");
-    return err;
+    json_open(&j, '{');
+    json_text(&j, "type", name);
+    json_int(&j, "version", version);
+    return end_with_data(&j, m, p, (size_t)(end - p), (int16_t)version, out);
 }
 
 int log_decode_part(enum log_decode how, enum message_kind kind, int16_t *type, const uint8_t *bytes,
-                    int32_t n, const char *quote, struct strbuf *out) {
+                    int32_t n, bool quoted, struct strbuf *out) {
     static const char *const families[] = {
         [DECODE_OFFSETS] = "group", [DECODE_TRANSACTIONS] = "txn", [DECODE_SHARE] = "share"};
     ASSERT(how >= DECODE_OFFSETS && how <= DECODE_SHARE);
@@ -68,37 +78,36 @@ int log_decode_part(enum log_decode how, enum message_kind kind, int16_t *type, 
     const struct message *m = message_of_record(families[how], kind, *type);
     if (!m) return OE_NOTFOUND;
     if (!key && (number < m->first || number > m->last)) return OE_UNSUPPORTED;
-    size_t start = out->len;
-    strbuf_addf(out, "{\"%s\":%s%d%s,\"data\":", key ? "type" : "version", quote, number, quote);
-    int err = message_print(m, bytes + 2, (size_t)n - 2, key ? 0 : number, out, NULL);
-    if (err)
-        out->len = start;
-    else
-        strbuf_adds(out, "}");
-    return err;
+
+    struct json j = {*out};
+    json_open(&j, '{');
+    strbuf_addf(json_begin_value(&j, key ? "type" : "version"), quoted ? "\"%d\"" : "%d", number);
+    return end_with_data(&j, m, bytes + 2, (size_t)n - 2, key ? 0 : number, out);
 }
 
-static int decode_keyed(enum log_decode how, const struct record *r, struct strbuf *out) {
-    int16_t type;
-    strbuf_adds(out, "\"key\":");
-    int err = log_decode_part(how, MESSAGE_KEY, &type, r->key, r->key_len, "\"", out);
-    strbuf_adds(out, ",\"value\":");
-    if (!err && r->value)
-        err = log_decode_part(how, MESSAGE_VALUE, &type, r->value, r->value_len, "\"", out);
-    else
-        strbuf_adds(out, "null");
-    return err;
+int log_decode_keyed(enum log_decode how, const struct record *r, bool quoted, int16_t *type,
+                     struct json *j) {
+    int err = log_decode_part(how, MESSAGE_KEY, type, r->key, r->key_len, quoted, json_begin_value(j, "key"));
+    if (err) return err;
+
+    if (r->value)
+        return log_decode_part(how, MESSAGE_VALUE, type, r->value, r->value_len, quoted,
+                               json_begin_value(j, "value"));
+    json_nil(j, "value");
+    return 0;
 }
 
 bool log_decode_record(enum log_decode how, const struct record *r, struct strbuf *out) {
-    size_t start = out->len;
+    struct json j = {*out};
+    int16_t type;
     int err = OE_NOTFOUND;
-    if (how == DECODE_METADATA) {
-        strbuf_adds(out, "\"payload\":");
-        err = log_decode_metadata(r->value, r->value_len, out);
-    } else if (how != DECODE_NONE)
-        err = decode_keyed(how, r, out);
-    if (err) out->len = start;
+    if (how == DECODE_METADATA)
+        err = log_decode_metadata(r->value, r->value_len, json_begin_value(&j, "payload"));
+    else if (how != DECODE_NONE)
+        err = log_decode_keyed(how, r, true, &type, &j);
+
+    if (err) j.out.len = out->len;
+    *out = j.out;
     return !err;
 }
 

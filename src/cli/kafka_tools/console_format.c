@@ -206,19 +206,19 @@ static bool print_default(struct tool_run *r, const struct console_format *f,
 /* Prints {"key":{"type":…,"data":…},"value":{"version":…,"data":…}} and no newline. */
 static bool print_coordinator(struct tool_run *r, const struct console_format *f,
                               const struct console_record *m) {
-    struct strbuf out;
-    int16_t type = -1;
     if (!m->key) return true;
-    strbuf_init(&out, TEXT_MAX);
-    strbuf_adds(&out, "{\"key\":");
-    int err = log_decode_part(f->decode, MESSAGE_KEY, &type, m->key, (int32_t)m->key_len, "", &out);
-    strbuf_adds(&out, ",\"value\":");
-    if (!err && m->value)
-        err = log_decode_part(f->decode, MESSAGE_VALUE, &type, m->value, (int32_t)m->value_len, "", &out);
-    else
-        strbuf_adds(&out, "null");
-    if (!err && (!f->types || (type < 32 && f->types >> type & 1))) printf("%s}", strbuf_str(&out));
-    strbuf_free(&out);
+
+    struct record record = {
+        .key = m->key, .key_len = (int32_t)m->key_len, .value = m->value, .value_len = (int32_t)m->value_len};
+    struct json j;
+    int16_t type = -1;
+    json_init(&j);
+    json_open(&j, '{');
+    int err = log_decode_keyed(f->decode, &record, false, &type, &j);
+    json_close(&j, '}');
+
+    if (!err && (!f->types || (type < 32 && f->types >> type & 1))) fputs(strbuf_str(&j.out), stdout);
+    strbuf_free(&j.out);
     return !err || err == OE_NOTFOUND ||
            tool_fail(r, "Could not read record at offset %lld due to: %s", (long long)m->offset,
                      err == OE_UNSUPPORTED ? "an unknown version" : oerr_text(err));

@@ -1,15 +1,14 @@
 /* kafka-delete-records: org.apache.kafka.tools.DeleteRecordsCommand. */
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "api/delete_records.h"
-#include "cli/input.h"
 #include "cli/kafka_tools/dispatch.h"
+#include "cli/kafka_tools/reassign.h"
 #include "cli/kafka_tools/topics.h"
 #include "kafka/wire/kerr.h"
 
-enum { CALL_MS = 60000, FILE_MAX_BYTES = 64 << 20 };
+enum { CALL_MS = 60000 };
 
 /* A partition, the offset before which records are deleted, and the outcome. */
 struct cut {
@@ -25,48 +24,32 @@ static int compare(const void *x, const void *y) {
     return n ? n : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
-static bool parse_one(struct tool_run *r, json_t *item, struct cut *c) {
-    json_t *topic = json_object_get(item, "topic"), *partition = json_object_get(item, "partition"),
-           *offset = json_object_get(item, "offset");
-    if (!json_is_string(topic)) return tool_fail(r, "No such field exists: `topic`");
-    if (!json_is_integer(partition)) return tool_fail(r, "No such field exists: `partition`");
-    if (!json_is_integer(offset)) return tool_fail(r, "No such field exists: `offset`");
-    c->topic = arena_strndup(&r->admin.arena, json_string_value(topic), json_string_length(topic));
-    c->partition = (int32_t)json_integer_value(partition);
-    c->offset = json_integer_value(offset);
-    return c->topic || tool_fail(r, "too many partitions");
+static bool parse_cut(struct tool_run *r, const struct jvalue *item, struct cut *c) {
+    struct plan_part place;
+    if (!plan_place(r, item, &place)) return false;
+
+    *c = (struct cut){place.topic.s, place.partition};
+    return jvalue_integer(jvalue_get(item, "offset"), INT64_MIN, INT64_MAX, &c->offset) ||
+           tool_fail(r, "No such field exists: `offset`");
 }
 
-static bool parse_list(struct tool_run *r, json_t *root, struct cut **v, int32_t *n) {
-    json_t *version = json_object_get(root, "version"), *list = json_object_get(root, "partitions");
-    if (version && json_integer_value(version) != 1)
-        return tool_fail(r, "Not supported version field value %lld", (long long)json_integer_value(version));
-    if (!json_is_array(list)) return tool_fail(r, "Missing partitions field");
-    *n = (int32_t)json_array_size(list);
+static bool read_list(struct tool_run *r, struct cut **v, int32_t *n) {
+    const struct jvalue *root = plan_file(r, "offset-json-file", ""), *list = jvalue_get(root, "partitions");
+    if (!root) return false;
+    if (!jvalue_is(list, J_ARRAY)) return tool_fail(r, "Missing partitions field");
+
+    *n = (int32_t)list->len;
     *v = arena_calloc(&r->admin.arena, (size_t)*n + 1, sizeof **v);
     if (!*v) return tool_fail(r, "too many partitions");
     for (int32_t i = 0; i < *n; i++)
-        if (!parse_one(r, json_array_get(list, (size_t)i), &(*v)[i])) return false;
+        if (!parse_cut(r, &list->items[i], &(*v)[i])) return false;
+
     if (*n) qsort(*v, (size_t)*n, sizeof **v, compare);
     for (int32_t i = 1; i < *n; i++)
         if (!compare(&(*v)[i - 1], &(*v)[i]))
             return tool_fail(r, "Offset json file contains duplicate topic partitions: %s-%d", (*v)[i].topic,
                              (*v)[i].partition);
     return true;
-}
-
-static bool read_list(struct tool_run *r, struct cut **v, int32_t *n) {
-    const char *path = tool_get(r, "offset-json-file");
-    uint8_t *bytes = NULL;
-    size_t len = 0;
-    json_error_t error;
-    if (input_read_text(path, FILE_MAX_BYTES, &bytes, &len)) return tool_fail(r, "%s", path);
-    json_t *root = json_loadb((char *)bytes, len, 0, &error);
-    free(bytes);
-    if (!root) return tool_fail(r, "The input string is not a valid JSON");
-    bool ok = parse_list(r, root, v, n);
-    json_decref(root);
-    return ok;
 }
 
 static bool find_leaders(struct tool_run *r, struct cut *v, int32_t n) {

@@ -87,9 +87,9 @@ static void add_group_metadata(struct strbuf *out, const char *text) {
 static void add_coordinated(struct dump *d, const struct record *r, const char *prefix, struct strbuf *key,
                             struct strbuf *value) {
     int16_t type = -1;
-    int err = log_decode_part(d->decode, MESSAGE_KEY, &type, r->key, r->key_len, "\"", key), value_err = 0;
+    int err = log_decode_part(d->decode, MESSAGE_KEY, &type, r->key, r->key_len, true, key), value_err = 0;
     if (!err && r->value)
-        value_err = log_decode_part(d->decode, MESSAGE_VALUE, &type, r->value, r->value_len, "\"", value);
+        value_err = log_decode_part(d->decode, MESSAGE_VALUE, &type, r->value, r->value_len, true, value);
     if (!err && !value_err) {
         strbuf_addf(&d->line, "%skey: %s payload: ", prefix, strbuf_str(key));
         if (!r->value)

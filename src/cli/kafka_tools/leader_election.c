@@ -1,5 +1,4 @@
 /* kafka-leader-election: org.apache.kafka.tools.LeaderElectionCommand. */
-#include <jansson.h>
 #include <stdio.h>
 
 #include "api/elect_leaders.h"
@@ -25,26 +24,20 @@ static enum outcome outcome_of(const struct election *e) {
 
 /* ---- what to elect ---- */
 
-/* The partitions from the command line or the file; *n -1: all. */
-static bool partitions(struct tool_run *r, struct plan *p) {
-    json_t *root = NULL, *list = NULL;
-    struct plan_part *one = arena_calloc(&r->admin.arena, 1, sizeof *one);
-    *p = (struct plan){one, tool_has(r, "topic") ? 1 : -1};
-    if (!one) return tool_fail(r, "too many partitions");
-    if (tool_has(r, "topic"))
-        *one = (struct plan_part){kstr_of(tool_get(r, "topic")), (int32_t)tool_number(r, "partition", 0)};
-    if (!tool_has(r, "path-to-json-file")) return true;
-    bool ok = plan_file(r, "path-to-json-file", "partitions", &root, &list);
-    if (ok && !json_is_array(list))
-        ok = tool_fail(r, "Replica election data is missing \"partitions\" field");
-    p->n = ok ? (int32_t)json_array_size(list) : 0;
-    p->parts = arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *p->parts);
-    for (int32_t i = 0; i < p->n && ok; i++)
-        ok = plan_place(r, json_array_get(list, (size_t)i), &p->parts[i]);
-    json_decref(root);
-    int32_t n = p->n;
+static bool read_partitions(struct tool_run *r, struct plan *p) {
+    const struct jvalue *root = plan_file(r, "path-to-json-file", PLAN_UNREADABLE);
+    const struct jvalue *list = jvalue_get(root, "partitions");
+    if (!root) return false;
+    if (!jvalue_is(list, J_ARRAY))
+        return tool_fail(r, "Replica election data is missing \"partitions\" field");
+
+    int32_t n = p->n = (int32_t)list->len;
+    p->parts = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *p->parts);
+    for (int32_t i = 0; i < n; i++)
+        if (!plan_place(r, &list->items[i], &p->parts[i])) return false;
+
     plan_sort(p);
-    return ok && (n == p->n || tool_fail(r, "Replica election data contains duplicate partitions"));
+    return n == p->n || tool_fail(r, "Replica election data contains duplicate partitions");
 }
 
 static bool request_election(struct tool_run *r, const struct plan *p, bool unclean,
@@ -138,12 +131,15 @@ static bool check(struct tool_run *r) {
 
 static bool run(struct tool_run *r) {
     struct elect_leaders_response a;
-    struct plan p;
+    struct plan_part one = {kstr_of(tool_get(r, "topic")), (int32_t)tool_number(r, "partition", 0)};
+    struct plan p = {&one, tool_has(r, "topic") ? 1 : -1}; /* -1: all */
     const char *type = tool_get(r, "election-type"), *old = tool_get(r, "admin.config");
     bool unclean = type && !strcasecmp(type, "unclean");
     if (type && !unclean && strcasecmp(type, "preferred") != 0)
         return tool_fail(r, "Cannot parse argument '%s' of option election-type", type);
-    if (!check(r) || !partitions(r, &p)) return false;
+    if (!check(r)) return false;
+    if (tool_has(r, "path-to-json-file") && !read_partitions(r, &p)) return false;
+
     if (old)
         puts("Option --admin.config has been deprecated and will be removed in a future version. Use "
              "--command-config instead.");

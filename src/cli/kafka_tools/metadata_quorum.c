@@ -40,6 +40,7 @@ static bool request_description(struct tool_run *r, struct quorum *q) {
 
 /* ---- status ---- */
 
+/* Kafka's tool joins this by hand, with blanks and without escapes, so the JSON writer cannot spell it. */
 static void print_replicas(const struct quorum *q, const REPLICA *v, int32_t n) {
     char id[UUID_TEXT];
     putchar('[');

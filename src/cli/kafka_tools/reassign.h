@@ -1,9 +1,10 @@
-/* Private to kafka-reassign-partitions: the plan in its JSON file, moves between log directories, and
- * throttles. All memory is from the run's arena. */
+/* For kafka-reassign-partitions: the plan in its JSON file, moves between log directories, and throttles.
+ * kafka-leader-election and kafka-delete-records read such files, too. All memory is from the run's arena. */
 #ifndef OTTLA_CLI_KAFKA_TOOLS_REASSIGN_H
 #define OTTLA_CLI_KAFKA_TOOLS_REASSIGN_H
 
 #include "api/list_partition_reassignments.h"
+#include "base/json/value.h"
 #include "cli/kafka_tools/topics.h"
 
 /* A partition and the brokers to which it should move, with a log directory for each (NULL: any). */
@@ -29,13 +30,14 @@ struct move {
     bool started;
 };
 
-/* Reads the JSON file that an option names, which must have version 1. *list: its list with this name (NULL:
- * none). The caller must free *root in either case. */
-struct json_t;
-bool plan_file(struct tool_run *r, const char *option, const char *name, struct json_t **root,
-               struct json_t **list);
+/* Reads the JSON file that an option names, which must have version 1. NULL: r->why, which is `unreadable`
+ * and the path if the file cannot be read. */
+#define PLAN_UNREADABLE "Unable to read file "
+const struct jvalue *plan_file(struct tool_run *r, const char *option, const char *unreadable);
+/* 0: it is no integer. */
+int64_t plan_integer(const struct jvalue *v);
 /* Gets the topic and partition of a JSON object. */
-bool plan_place(struct tool_run *r, struct json_t *item, struct plan_part *p);
+bool plan_place(struct tool_run *r, const struct jvalue *item, struct plan_part *p);
 /* Read --reassignment-json-file and --topics-to-move-json-file. false: r->why. */
 bool plan_read(struct tool_run *r, struct plan *p);
 bool plan_read_topics(struct tool_run *r, struct kstr **topics, int32_t *n);

@@ -1,5 +1,4 @@
 /* Reads and writes the JSON files of kafka-reassign-partitions. */
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,99 +10,104 @@ enum { FILE_MAX_BYTES = 64 << 20, TEXT_MAX = 64 << 20 };
 
 /* ---- reading ---- */
 
-bool plan_file(struct tool_run *r, const char *option, const char *name, json_t **root, json_t **list) {
+const struct jvalue *plan_file(struct tool_run *r, const char *option, const char *unreadable) {
     const char *path = tool_get(r, option);
     uint8_t *bytes = NULL;
     size_t n = 0;
-    json_error_t error;
-    if (input_read_text(path, FILE_MAX_BYTES, &bytes, &n))
-        return tool_fail(r, "Unable to read file %s", path);
-    *root = json_loadb((char *)bytes, n, 0, &error);
+    if (input_read_text(path, FILE_MAX_BYTES, &bytes, &n)) {
+        tool_fail(r, "%s%s", unreadable, path);
+        return NULL;
+    }
+
+    struct jvalue_rules rules = {.no_nul = true, .int64_only = true};
+    const struct jvalue *root = jvalue_load((char *)bytes, n, rules, &r->admin.arena, NULL);
     free(bytes);
-    if (!*root) return tool_fail(r, "The input string is not a valid JSON");
-    json_t *version = json_object_get(*root, "version");
-    if (version && json_integer_value(version) != 1)
-        return tool_fail(r, "Not supported version field value %lld", (long long)json_integer_value(version));
-    *list = json_object_get(*root, name);
+
+    const struct jvalue *version = jvalue_get(root, "version");
+    if (!jvalue_is(root, J_OBJECT) && !jvalue_is(root, J_ARRAY))
+        tool_fail(r, "The input string is not a valid JSON");
+    else if (version && plan_integer(version) != 1)
+        tool_fail(r, "Not supported version field value %lld", (long long)plan_integer(version));
+    else
+        return root;
+    return NULL;
+}
+
+int64_t plan_integer(const struct jvalue *v) {
+    int64_t number = 0;
+    jvalue_integer(v, INT64_MIN, INT64_MAX, &number);
+    return number;
+}
+
+static bool reject_dirs(struct tool_run *r, const struct jvalue *dirs, const struct plan_part *p) {
+    const char *replicas = "", *names = "";
+    for (int32_t i = 0; i < p->replicas_n; i++)
+        replicas = arena_printf(&r->admin.arena, "%s%s%d", replicas, i ? ", " : "", p->replicas[i]);
+    for (size_t i = 0; i < jvalue_count(dirs); i++)
+        names = arena_printf(&r->admin.arena, "%s%s%s", names, i ? ", " : "",
+                             jvalue_text(jvalue_item(dirs, i)) ?: "(null)");
+
+    return tool_fail(
+        r, "Size of replicas list [%s] is different from size of log dirs list [%s] for partition %.*s-%d",
+        replicas, names, p->topic.len, p->topic.s, p->partition);
+}
+
+bool plan_place(struct tool_run *r, const struct jvalue *item, struct plan_part *p) {
+    const struct jvalue *topic = jvalue_get(item, "topic"), *partition = jvalue_get(item, "partition");
+    if (!jvalue_is(topic, J_STRING)) return tool_fail(r, "No such field exists: `topic`");
+    if (!jvalue_is_integer(partition)) return tool_fail(r, "No such field exists: `partition`");
+
+    p->topic = jvalue_kstr(topic);
+    p->partition = (int32_t)plan_integer(partition);
     return true;
 }
 
-static struct kstr copy_text(struct tool_run *r, json_t *v) {
-    const char *text = arena_strndup(&r->admin.arena, json_string_value(v), json_string_length(v));
-    return kstr_of(text ? text : "");
-}
-
-static bool parse_dirs(struct tool_run *r, json_t *dirs, struct plan_part *p) {
-    size_t n = json_array_size(dirs);
-    if (n != (size_t)p->replicas_n) {
-        const char *replicas = "", *names = "";
-        for (int32_t i = 0; i < p->replicas_n; i++)
-            replicas = arena_printf(&r->admin.arena, "%s%s%d", replicas, i ? ", " : "", p->replicas[i]);
-        for (size_t i = 0; i < n; i++)
-            names = arena_printf(&r->admin.arena, "%s%s%s", names, i ? ", " : "",
-                                 json_string_value(json_array_get(dirs, i)));
-        return tool_fail(r,
-                         "Size of replicas list [%s] is different from size of log dirs list [%s] for "
-                         "partition %.*s-%d",
-                         replicas, names, p->topic.len, p->topic.s, p->partition);
-    }
-    for (int32_t i = 0; i < p->replicas_n; i++) {
-        const char *dir = json_string_value(json_array_get(dirs, (size_t)i));
-        if (dir && strcmp(dir, "any") != 0) p->dirs[i] = arena_strndup(&r->admin.arena, dir, strlen(dir));
-    }
-    return true;
-}
-
-bool plan_place(struct tool_run *r, json_t *item, struct plan_part *p) {
-    json_t *topic = json_object_get(item, "topic"), *partition = json_object_get(item, "partition");
-    if (!json_is_string(topic)) return tool_fail(r, "No such field exists: `topic`");
-    if (!json_is_integer(partition)) return tool_fail(r, "No such field exists: `partition`");
-    p->topic = copy_text(r, topic);
-    p->partition = (int32_t)json_integer_value(partition);
-    return true;
-}
-
-static bool parse_part(struct tool_run *r, json_t *item, struct plan_part *p) {
-    json_t *replicas = json_object_get(item, "replicas"), *dirs = json_object_get(item, "log_dirs");
+static bool parse_part(struct tool_run *r, const struct jvalue *item, struct plan_part *p) {
+    const struct jvalue *replicas = jvalue_get(item, "replicas"), *dirs = jvalue_get(item, "log_dirs");
     if (!plan_place(r, item, p)) return false;
-    if (!json_is_array(replicas)) return tool_fail(r, "No such field exists: `replicas`");
-    p->replicas_n = (int32_t)json_array_size(replicas);
+    if (!jvalue_is(replicas, J_ARRAY)) return tool_fail(r, "No such field exists: `replicas`");
+
+    p->replicas_n = (int32_t)replicas->len;
     p->replicas = arena_calloc(&r->admin.arena, (size_t)p->replicas_n + 1, sizeof *p->replicas);
     p->dirs = arena_calloc(&r->admin.arena, (size_t)p->replicas_n + 1, sizeof *p->dirs);
     if (!p->replicas || !p->dirs) return tool_fail(r, "too many replicas");
-    for (int32_t i = 0; i < p->replicas_n; i++)
-        p->replicas[i] = (int32_t)json_integer_value(json_array_get(replicas, (size_t)i));
-    return !dirs || parse_dirs(r, dirs, p);
+    for (uint32_t i = 0; i < replicas->len; i++) {
+        const char *dir = jvalue_text(jvalue_item(dirs, i));
+        p->replicas[i] = (int32_t)plan_integer(&replicas->items[i]);
+        if (dir && strcmp(dir, "any") != 0) p->dirs[i] = dir;
+    }
+    return !dirs || jvalue_count(dirs) == replicas->len || reject_dirs(r, dirs, p);
 }
 
 bool plan_read(struct tool_run *r, struct plan *p) {
-    json_t *root = NULL, *list = NULL;
-    bool ok = plan_file(r, "reassignment-json-file", "partitions", &root, &list);
-    *p = (struct plan){.n = ok ? (int32_t)json_array_size(list) : 0};
+    const struct jvalue *root = plan_file(r, "reassignment-json-file", PLAN_UNREADABLE);
+    if (!root) return false;
+
+    const struct jvalue *list = jvalue_get(root, "partitions");
+    p->n = (int32_t)jvalue_count(list);
     p->parts = arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *p->parts);
-    if (!p->parts) ok = tool_fail(r, "too many partitions");
-    for (int32_t i = 0; i < p->n && ok; i++)
-        ok = parse_part(r, json_array_get(list, (size_t)i), &p->parts[i]);
-    json_decref(root);
-    return ok;
+    if (!p->parts) return tool_fail(r, "too many partitions");
+    for (int32_t i = 0; i < p->n; i++)
+        if (!parse_part(r, &list->items[i], &p->parts[i])) return false;
+    return true;
 }
 
 bool plan_read_topics(struct tool_run *r, struct kstr **topics, int32_t *n) {
-    json_t *root = NULL, *list = NULL;
-    bool ok = plan_file(r, "topics-to-move-json-file", "topics", &root, &list);
-    *n = ok ? (int32_t)json_array_size(list) : 0;
+    const struct jvalue *root = plan_file(r, "topics-to-move-json-file", PLAN_UNREADABLE);
+    if (!root) return false;
+
+    const struct jvalue *list = jvalue_get(root, "topics");
+    *n = (int32_t)jvalue_count(list);
     *topics = arena_calloc(&r->admin.arena, (size_t)*n + 1, sizeof **topics);
-    for (int32_t i = 0; i < *n && ok; i++) {
-        json_t *name = json_object_get(json_array_get(list, (size_t)i), "topic");
-        if (!json_is_string(name)) ok = tool_fail(r, "No such field exists: `topic`");
-        if (ok) (*topics)[i] = copy_text(r, name);
-        for (int32_t k = 0; k < i && ok; k++)
-            if (kstr_equal((*topics)[k], (*topics)[i]))
-                ok = tool_fail(r, "List of topics to reassign contains duplicate entries: [%.*s]",
-                               (*topics)[i].len, (*topics)[i].s);
+    for (int32_t i = 0; i < *n; i++) {
+        struct kstr name = jvalue_kstr(jvalue_get(&list->items[i], "topic"));
+        if (name.len < 0) return tool_fail(r, "No such field exists: `topic`");
+        for (int32_t k = 0; k < i; k++)
+            if (kstr_equal((*topics)[k], name))
+                return tool_fail(r, "List of topics to reassign contains duplicate entries: [%s]", name.s);
+        (*topics)[i] = name;
     }
-    json_decref(root);
-    return ok;
+    return true;
 }
 
 /* ---- checks ---- */

@@ -64,6 +64,20 @@ static int end(struct session *s, int status) {
     return status;
 }
 
+/* Prints {key: name}, or the words and the name. */
+static void print_done(const struct cli *c, const char *key, const char *words, const char *name) {
+    struct json j;
+    json_init(&j);
+    json_open(&j, '{');
+    json_text(&j, key, name);
+    json_close(&j, '}');
+    if (c->json)
+        json_print(&j);
+    else
+        strbuf_free(&j.out);
+    if (!c->json) printf("%s %s\n", words, name);
+}
+
 /* ---- list ---- */
 
 static void keep_quiet(struct admin *a, const char *line) {}
@@ -207,7 +221,7 @@ static int change_rule(struct cli *c, bool sets) {
         records[n++] = setting_record(&a.arena, rule, name, value);
     }
     if (!status) status = store_change(&a, records, n);
-    if (!status) printf(c->json ? "{\"changed\":\"%s\"}\n" : "changed %s\n", alert_rules[rule].name);
+    if (!status) print_done(c, "changed", "changed", alert_rules[rule].name);
     admin_end(&a);
     return status;
 }
@@ -260,7 +274,7 @@ static int alert_unsilence(struct cli *c) {
     if (status) return end(&s, status);
     struct store_record r = silence_record(&s.admin.arena, named.id, NULL);
     status = store_change(&s.admin, &r, 1);
-    if (!status) printf(c->json ? "{\"removed\":\"%s\"}\n" : "removed the silence %s\n", named.id);
+    if (!status) print_done(c, "removed", "removed the silence", named.id);
     return end(&s, status);
 }
 

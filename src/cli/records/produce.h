@@ -1,10 +1,10 @@
-/* The produce verb's table, for completion; its input formats, for tests. */
+/* The input formats of `ottla produce`. */
 #ifndef OTTLA_CLI_RECORDS_PRODUCE_H
 #define OTTLA_CLI_RECORDS_PRODUCE_H
 
+#include "base/arena.h"
 #include "base/kstr.h"
 #include "base/strbuf.h"
-#include "cli/command.h"
 
 enum { PRODUCE_HEADERS_MAX = 100, PRODUCE_LINE_MAX = 1 << 30, PRODUCE_WHY = 200 };
 /* What produce_parse_json returns for the lines between the records of /api/topics/T/messages. */
@@ -22,7 +22,7 @@ struct produce_header {
 
 /* What a line of JSON says about the schema of its key or value. */
 struct produce_schema {
-    struct kstr json;    /* the key or value as it was typed; s NULL: the line has none */
+    struct kstr json;    /* the key or value as it was typed, without blanks; s NULL: the line has none */
     bool is_bytes;       /* it is given in base64 */
     int32_t id;          /* 0: none */
     const char *message; /* of Protobuf, or NULL */
@@ -38,7 +38,7 @@ struct produce_record {
     int headers_n;
     struct produce_schema key_schema, value_schema;
     struct strbuf bytes; /* decoded base64 and values that are JSON */
-    void *json;          /* the parsed line */
+    struct arena tree;   /* the parsed line */
 };
 
 void produce_record_init(struct produce_record *r);

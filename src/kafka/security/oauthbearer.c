@@ -70,7 +70,9 @@ static bool read_first(const char *at, size_t n, struct first *f) {
     return at + 1 == end && f->token.len;
 }
 
-/* The reason as JSON, which the client gets now, and again as the text of the final error. */
+/* The reason as JSON, which the client gets now, and again as the text of the final error. It is spelled
+ * as Kafka's OAuthBearerSaslServer does: with a blank after the comma, and no escapes. So the JSON writer is
+ * not used. */
 static int turn_away(struct oauth_server *s, const struct jwt_rules *rules, bool scope, struct strbuf *out) {
     struct strbuf json;
     strbuf_init(&json, SENTENCE_MAX);
