@@ -1,5 +1,6 @@
 /* ottla: one binary. The first argument is the verb, and the verb's file in cli/ does the rest. */
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/outside.h"
 #include "cli/terminal.h"

@@ -4,7 +4,7 @@
 #ifndef OTTLA_CLI_CLI_H
 #define OTTLA_CLI_CLI_H
 
-#include "cli/command.h"
+struct cli_command;
 
 enum cli_exit { CLI_DONE = 0, CLI_FAILED = 1, CLI_USAGE = 2 };
 

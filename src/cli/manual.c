@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "cli/cli.h"
+#include "cli/command.h"
 
 enum { PATH_BYTES = 4096 };
 

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/suggest.h"
 
 const struct cli_command *const cli_tables[] = {

@@ -31,8 +31,8 @@ enum log_decode log_decode_of(const char *path) {
     return DECODE_NONE;
 }
 
-/* Ends the object that `j` has begun in the buffer of `out` with "data", the message. After an error, `out` is
- * as long as it was. */
+/* Adds the message as "data" to the object that `j` has begun in the buffer of `out`, and ends it. After an
+ * error, `out` is as long as it was. */
 static int end_with_data(struct json *j, const struct message *m, const uint8_t *bytes, size_t n,
                          int16_t version, struct strbuf *out) {
     int err = message_print(m, bytes, n, version, json_begin_value(j, "data"), NULL);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/kafka_tools/dispatch.h"
 
 int kafka_storage_main(int argc, char **argv) {

@@ -8,6 +8,7 @@
 #include "api/create_acls.h"
 #include "api/delete_acls.h"
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/output.h"
 
 /* ---- showing ---- */

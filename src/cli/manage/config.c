@@ -7,6 +7,7 @@
 #include "api/incremental_alter_configs.h"
 #include "api/list_config_resources.h"
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/confirm.h"
 #include "cli/output.h"
 #include "cli/terminal.h"

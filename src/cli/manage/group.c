@@ -8,6 +8,7 @@
 #include "api/list_groups.h"
 #include "api/offset_delete.h"
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/admin/send.h"

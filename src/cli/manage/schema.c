@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/input.h"
 #include "cli/manage/schema_link.h"
 #include "cli/output.h"

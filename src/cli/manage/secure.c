@@ -32,6 +32,7 @@
 #include "base/random.h"
 #include "base/uuid.h"
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/input.h"
 #include "cli/output.h"
 #include "kafka/config/properties.h"

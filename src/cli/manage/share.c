@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/manage/group.h"
 #include "cli/output.h"
 #include "cli/terminal.h"

@@ -9,6 +9,7 @@
 #include "api/delete_topics.h"
 #include "base/io/clock.h"
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/confirm.h"
 #include "cli/manage/config.h"
 #include "cli/output.h"

@@ -6,6 +6,7 @@
 
 #include "base/io/clock.h"
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/output.h"
 #include "cli/terminal.h"
 #include "client/admin/send.h"

@@ -16,6 +16,7 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/confirm.h"
 #include "cli/input.h"
 #include "cli/records/kafka.h"

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/strbuf.h"
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "cli/input.h"
 #include "cli/outside.h"
 #include "cli/run/test_server.h"

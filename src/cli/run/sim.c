@@ -10,6 +10,7 @@
 #include "base/json/json.h"
 #include "base/mem.h"
 #include "cli/cli.h"
+#include "cli/command.h"
 #include "sim/run.h"
 
 enum { REAL_SECONDS_LEAST = 60, JOBS_MAX = 256 };

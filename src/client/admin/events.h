@@ -1,4 +1,4 @@
-/* Reads the recent events of a cluster's brokers (kafka/wire/event.h). All memory is from the asker's arena. */
+/* Reads the brokers' recent events (kafka/wire/event.h). All memory is from the asker's arena. */
 #ifndef OTTLA_CLIENT_ADMIN_EVENTS_H
 #define OTTLA_CLIENT_ADMIN_EVENTS_H
 
