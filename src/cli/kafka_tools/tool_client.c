@@ -92,7 +92,8 @@ bool tool_connect_either(struct tool_run *r, int timeout_ms) {
 /* ---- requests ---- */
 
 bool tool_done(struct tool_run *r, int err) {
-    return !err || tool_fail(r, "%s", client_why(r->admin.client));
+    if (err < 0) tool_fail(r, "%s", client_why(r->admin.client)); /* ADMIN_FAILED has set r->why */
+    return !err;
 }
 
 bool tool_ask(struct tool_run *r, int16_t key, const void *request, void *response) {

@@ -4,8 +4,10 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/container_of.h"
 #include "base/mem.h"
 #include "cli/kafka_tools/tool.h"
+#include "client/admin/why.h"
 
 static const struct tool_option common_options[] = {
     {"help", TOOL_FLAG, NULL, "show this help"}, {"version", TOOL_FLAG, NULL, "show the version"}, {0}};
@@ -141,9 +143,15 @@ static bool find_command(struct tool_run *r) {
     return tool_usage(r, "invalid choice: '%s' (choose from %s)", r->args[0], r->tool->commands);
 }
 
+/* The advice that follows a client's error in the line is about ottla's own options, so it is left out. */
+static void keep_failure(struct admin *a, const char *line) {
+    tool_fail(container_of(a, struct tool_run, admin), "%s", admin_why().err ? client_why(a->client) : line);
+}
+
 bool tool_begin(struct tool_run *r, const struct tool *t, int argc, char **argv) {
     memset(r, 0, sizeof *r);
     r->tool = t;
+    r->admin.fail = keep_failure;
     arena_init(&r->admin.arena, (size_t)TOOL_RESPONSE_MAX * 8);
     r->settings = xcalloc((size_t)argc, sizeof *r->settings);
     r->args = xcalloc((size_t)argc + 1, sizeof *r->args);

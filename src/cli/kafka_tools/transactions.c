@@ -12,9 +12,9 @@
 
 enum { CALL_MS = 60000, FENCE_MS = 30000, MINUTE_MS = 60000, STANDARD_MINUTES = 15 };
 
-/* Call this after a function of cli/manage/txn.h, which prints its own errors. */
+/* Call this after a function of cli/manage/txn.h, which has either printed its error or left it in r->why. */
 static bool done(struct tool_run *r, int status) {
-    if (status) r->status = 1;
+    if (status && !*r->why) r->status = 1;
     return !status;
 }
 
