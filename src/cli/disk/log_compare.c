@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/vec.h"
 #include "cli/disk/log.h"
+#include "client/admin/sort.h"
 
 /* Reads the batches of one replica, segment by segment. */
 struct replica_side {
@@ -51,8 +52,6 @@ static void add_segment(void *to, const char *name, bool is_dir) {
     vec_push(&s->segments, xasprintf("%s/%s", names->dir, name));
 }
 
-static int by_name(const void *a, const void *b) { return strcmp(*(char *const *)a, *(char *const *)b); }
-
 /* Moves to the next batch. An unreadable place counts as the end, because verifying that replica reports
  * it. */
 static int step(struct replica_side *s) {
@@ -72,7 +71,7 @@ static int step(struct replica_side *s) {
 static int begin(struct replica_side *s, const char *dir) {
     struct segment_names names = {dir, s};
     if (fs_list(fs_real(), dir, add_segment, &names)) return cli_fail("%s cannot be read", dir);
-    if (s->segments.n) qsort(s->segments.at, (size_t)s->segments.n, sizeof *s->segments.at, by_name);
+    sort_values(s->segments.at, s->segments.n);
     return step(s);
 }
 
@@ -263,7 +262,7 @@ int log_compare(struct verify *v, struct codec *codec, const char *path, const c
         return status;
     }
     if (fs_list(fs_real(), path, add_partition, &names)) status = cli_fail("%s cannot be read", path);
-    if (names.n) qsort(names.at, (size_t)names.n, sizeof *names.at, by_name);
+    sort_values(names.at, names.n);
     for (int i = 0; i < names.n; i++) {
         char *one = xasprintf("%s/%s", path, names.at[i]), *two = xasprintf("%s/%s", other, names.at[i]);
         if (!status && is_dir(two)) status = compare_partition(v, codec, one, two, sum);

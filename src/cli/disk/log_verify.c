@@ -22,6 +22,7 @@
 #include "base/vec.h"
 #include "cli/disk/log.h"
 #include "cli/output.h"
+#include "client/admin/sort.h"
 
 enum { PROBLEM_TEXT = 300, PER_FILE_MAX = 20, DEPTH_MAX = 2 };
 
@@ -364,10 +365,6 @@ static void add_name(void *to, const char *name, bool is_dir) {
     vec_push(names, xasprintf("%c%s", is_dir ? 'd' : 'f', name)); /* sorts files after directories */
 }
 
-static int compare_names(const void *a, const void *b) {
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 static int verify_path(struct verify *v, const char *path, int depth, int64_t *last);
 
 static int verify_dir(struct verify *v, const char *dir, int depth) {
@@ -375,7 +372,7 @@ static int verify_dir(struct verify *v, const char *dir, int depth) {
     int64_t last = -1;
     int status = 0;
     if (fs_list(fs_real(), dir, add_name, &names)) status = cli_fail("%s cannot be read", dir);
-    if (names.n) qsort(names.at, (size_t)names.n, sizeof *names.at, compare_names);
+    sort_values(names.at, names.n);
     for (int i = 0; i < names.n && !status; i++) {
         char *path = xasprintf("%s/%s", dir, names.at[i] + 1);
         enum log_kind kind = log_kind_of(path);

@@ -14,6 +14,7 @@
 #include "base/uuid.h"
 #include "cli/input.h"
 #include "cli/output.h"
+#include "client/admin/sort.h"
 #include "kafka/config/config.h"
 #include "node/cluster/log/directories.h"
 #include "node/cluster/log/format.h"
@@ -36,15 +37,11 @@ static struct config *load(struct cli *c) {
     return input_config(cli_get(c, "config"), overrides, n);
 }
 
-static int by_name(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* The directories that exist, sorted by name; free the array. */
 static const char **directories(const struct directories *d) {
     const char **dirs = xcalloc((size_t)d->n + 1, sizeof *dirs);
     for (int32_t i = 0; i < d->n; i++) dirs[i] = d->all[i].path;
-    qsort(dirs, (size_t)d->n, sizeof *dirs, by_name);
+    sort_values(dirs, d->n);
     return dirs;
 }
 
@@ -278,10 +275,6 @@ static void print_text(const struct directories *d, const struct directory *firs
     if (problems->len) printf("\nProblems:\n%s", strbuf_str(problems));
 }
 
-static int by_path(const void *a, const void *b) {
-    return strcmp(((const struct directory *)a)->path, ((const struct directory *)b)->path);
-}
-
 /* Returns 0 if a node can start with the directories. */
 static int run_info(struct cli *c) {
     struct config *config = load(c);
@@ -294,7 +287,7 @@ static int run_info(struct cli *c) {
     if (config_check_served(config, &problems)) strbuf_adds(&problems, "\n");
     size_t before = problems.len;
     if (!directories_look(&found, fs_real(), config_node(config), &why)) directories_check(&found, &why);
-    qsort(found.all, (size_t)found.n, sizeof *found.all, by_path);
+    sort_by(found.all, found.n, path);
     for (int32_t i = 0; i < found.n; i++) {
         add_problems(&found.all[i], first, &problems);
         if (!found.all[i].err && !first) first = &found.all[i];

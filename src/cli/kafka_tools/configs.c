@@ -14,6 +14,7 @@
 #include "cli/kafka_tools/topics.h"
 #include "cli/manage/group.h"
 #include "cli/terminal.h"
+#include "client/admin/sort.h"
 #include "kafka/config/properties.h"
 #include "kafka/wire/kerr.h"
 
@@ -179,12 +180,6 @@ static const char *source_name(int8_t source) {
     return source >= 0 && source < 9 ? names[source] : "UNKNOWN";
 }
 
-static int by_name(const void *x, const void *y) {
-    const ENTRY *a = x, *b = y;
-    int n = memcmp(a->name.s, b->name.s, (size_t)(a->name.len < b->name.len ? a->name.len : b->name.len));
-    return n ? n : a->name.len - b->name.len;
-}
-
 static struct kstr or_null(struct kstr s) { return s.len < 0 ? KSTR("null") : s; }
 
 static void print_entry(const ENTRY *k) {
@@ -217,7 +212,7 @@ static bool describe_one(struct tool_run *r, const struct kind *kind, struct kst
     if (!configs_ask(r, kind->resource, name, &a)) return false;
     int8_t source = kind->resource == CONFIG_BROKER && !name.len ? 3 : kind->source;
     ENTRY *v = a.results[0].configs;
-    if (a.results[0].configs_n > 0) qsort(v, (size_t)a.results[0].configs_n, sizeof *v, by_name);
+    sort_by(v, a.results[0].configs_n, name);
     for (int32_t i = 0; i < a.results[0].configs_n; i++)
         if (all || !source || v[i].config_source == source) print_entry(&v[i]);
     return true;

@@ -5,6 +5,7 @@
 #include "api/consumer_group_describe.h"
 #include "cli/kafka_tools/consumer_groups.h"
 #include "cli/terminal.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 #define WIDER(width, s) ((s).len > (width) ? (s).len : (width))
@@ -216,15 +217,11 @@ static bool describe_one(struct tool_run *r, struct kstr name) {
     return print_offsets(r, &g, verbose);
 }
 
-static int compare_names(const void *x, const void *y) {
-    return strcmp(((const struct kstr *)x)->s, ((const struct kstr *)y)->s);
-}
-
 bool consumer_groups_describe(struct tool_run *r) {
     struct kstr *names;
     int32_t n;
     if (!group_tool_named(r, &consumer_groups_kind, &names, &n)) return false;
-    if (n) qsort(names, (size_t)n, sizeof *names, compare_names);
+    sort_values(names, n);
     for (int32_t i = 0; i < n; i++)
         if (!describe_one(r, names[i])) return false;
     return true;

@@ -6,6 +6,7 @@
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/reassign.h"
 #include "cli/kafka_tools/topics.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { CALL_MS = 60000 };
@@ -17,12 +18,6 @@ struct cut {
     int64_t offset, low;
     int16_t error;
 };
-
-static int compare(const void *x, const void *y) {
-    const struct cut *a = x, *b = y;
-    int n = strcmp(a->topic, b->topic);
-    return n ? n : (a->partition > b->partition) - (a->partition < b->partition);
-}
 
 static bool parse_cut(struct tool_run *r, const struct jvalue *item, struct cut *c) {
     struct plan_part place;
@@ -44,9 +39,9 @@ static bool read_list(struct tool_run *r, struct cut **v, int32_t *n) {
     for (int32_t i = 0; i < *n; i++)
         if (!parse_cut(r, &list->items[i], &(*v)[i])) return false;
 
-    if (*n) qsort(*v, (size_t)*n, sizeof **v, compare);
+    sort_by_two(*v, *n, topic, partition);
     for (int32_t i = 1; i < *n; i++)
-        if (!compare(&(*v)[i - 1], &(*v)[i]))
+        if (!strcmp((*v)[i - 1].topic, (*v)[i].topic) && (*v)[i - 1].partition == (*v)[i].partition)
             return tool_fail(r, "Offset json file contains duplicate topic partitions: %s-%d", (*v)[i].topic,
                              (*v)[i].partition);
     return true;

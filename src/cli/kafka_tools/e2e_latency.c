@@ -10,6 +10,7 @@
 #include "cli/kafka_tools/console.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/records/kafka.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { CALL_MS = 60000, POLL_MS = 60000, FLUSH_MS = 1000, NS_PER_MS = 1000000, NAMED = 5 };
@@ -157,10 +158,6 @@ static bool one(struct latency *l, const char *topic, int64_t *ns) {
 
 /* ---- the run ---- */
 
-static int by_value(const void *a, const void *b) {
-    return (*(const int64_t *)a > *(const int64_t *)b) - (*(const int64_t *)a < *(const int64_t *)b);
-}
-
 /* Prints "12.5": one to six digits after the point. */
 static void print_progress(int64_t i, int64_t ns) {
     char text[40];
@@ -181,7 +178,7 @@ static bool loop(struct latency *l, const char *topic, int64_t n) {
         ms[i] = ns / NS_PER_MS;
     }
     if (ok) {
-        qsort(ms, (size_t)n, sizeof *ms, by_value);
+        sort_values(ms, n);
         printf("Avg latency: %.4f ms\nPercentiles: 50th = %d, 99th = %d, 99.9th = %d\n",
                total / (double)n / NS_PER_MS, (int)ms[(int64_t)((double)n * 0.5)],
                (int)ms[(int64_t)((double)n * 0.99)], (int)ms[(int64_t)((double)n * 0.999)]);

@@ -6,6 +6,7 @@
 #include "api/update_features.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
+#include "client/admin/sort.h"
 #include "kafka/features/version.h"
 
 enum { CALL_MS = 60000, UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3, LEVEL_TEXT = 24 };
@@ -30,12 +31,6 @@ static const char *level_text(struct kstr feature, int16_t level, char text[LEVE
     return text;
 }
 
-static int by_name(const void *x, const void *y) {
-    const struct api_versions_response_supported_feature_key *a = x, *b = y;
-    int n = memcmp(a->name.s, b->name.s, (size_t)(a->name.len < b->name.len ? a->name.len : b->name.len));
-    return n ? n : a->name.len - b->name.len;
-}
-
 static bool describe(struct tool_run *r) {
     struct api_versions_response a;
     char least[LEVEL_TEXT], most[LEVEL_TEXT], now[LEVEL_TEXT], epoch[24] = "-";
@@ -45,8 +40,7 @@ static bool describe(struct tool_run *r) {
     if (!tool_ask_versions(r, (int32_t)node, &a) || !tool_check(r, a.error_code, KSTR_NULL)) return false;
     if (a.finalized_features_epoch >= 0)
         snprintf(epoch, sizeof epoch, "%lld", (long long)a.finalized_features_epoch);
-    if (a.supported_features_n)
-        qsort(a.supported_features, (size_t)a.supported_features_n, sizeof *a.supported_features, by_name);
+    sort_by(a.supported_features, a.supported_features_n, name);
     for (int32_t i = 0; i < a.supported_features_n; i++) {
         const struct api_versions_response_supported_feature_key *f = &a.supported_features[i];
         int16_t level = 0;
@@ -146,13 +140,6 @@ static bool order(struct tool_run *r, struct update_features_request *q) {
     return true;
 }
 
-static int by_feature(const void *x, const void *y) {
-    const UPDATE *a = x, *b = y;
-    int32_t n = a->feature.len < b->feature.len ? a->feature.len : b->feature.len;
-    int c = memcmp(a->feature.s, b->feature.s, (size_t)n);
-    return c ? c : a->feature.len - b->feature.len;
-}
-
 /* The result for one feature: the error of the whole response, or its own. */
 static bool check_one(struct tool_run *r, const struct update_features_response *a, struct kstr feature) {
     for (int32_t i = 0; !a->error_code && i < a->results_n; i++)
@@ -165,7 +152,7 @@ static bool report(struct tool_run *r, struct update_features_request *q,
                    const struct update_features_response *a) {
     bool disable = !strcmp(r->command, "disable");
     int failed = 0;
-    qsort(q->feature_updates, (size_t)q->feature_updates_n, sizeof *q->feature_updates, by_feature);
+    sort_by(q->feature_updates, q->feature_updates_n, feature);
     for (int32_t i = 0; i < q->feature_updates_n; i++) {
         const UPDATE *u = &q->feature_updates[i];
         char to[24] = "";

@@ -7,6 +7,7 @@
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
 #include "client/admin/offsets.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { CALL_MS = 60000 };
@@ -116,16 +117,12 @@ struct labelled {
 };
 
 /* Sorts "topic-partition" as text, so 10 comes before 2. */
-static int by_label(const void *x, const void *y) {
-    return strcmp(((const struct labelled *)x)->label, ((const struct labelled *)y)->label);
-}
-
 static bool show(struct tool_run *r, struct offset_at *q, int n) {
     struct labelled *order = arena_calloc(&r->admin.arena, (size_t)n, sizeof *order);
     char name[100];
     if (!order) return tool_fail(r, "too many partitions");
     for (int i = 0; i < n; i++) order[i] = (struct labelled){label(&r->admin, &q[i]), &q[i]};
-    qsort(order, (size_t)n, sizeof *order, by_label);
+    sort_by(order, n, label);
     for (int i = 0; i < n; i++) {
         const struct offset_at *p = order[i].q;
         if (p->error)

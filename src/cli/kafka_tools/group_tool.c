@@ -10,6 +10,7 @@
 #include "api/offset_delete.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/terminal.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { TIMEOUT_MS = 30000 };
@@ -326,10 +327,6 @@ struct labelled {
     int32_t index;
 };
 
-static int by_label(const void *x, const void *y) {
-    return strcmp(((const struct labelled *)x)->label, ((const struct labelled *)y)->label);
-}
-
 /* Sorts by "topic-partition" as text, so 10 comes before 2. */
 static bool print_forgotten(struct tool_run *r, const struct group_view *g, const int16_t *codes) {
     int width = 15;
@@ -343,7 +340,7 @@ static bool print_forgotten(struct tool_run *r, const struct group_view *g, cons
         order[i].index = i;
         if (!order[i].label) return tool_fail(r, "too many partitions");
     }
-    if (g->partitions_n) qsort(order, (size_t)g->partitions_n, sizeof *order, by_label);
+    sort_by(order, g->partitions_n, label);
     printf("\n%-*s %-10s %-15s", width, "TOPIC", "PARTITION", "STATUS");
     for (int32_t i = 0; i < g->partitions_n; i++) {
         const struct group_partition *p = &g->partitions[order[i].index];

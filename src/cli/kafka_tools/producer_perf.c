@@ -11,6 +11,7 @@
 #include "cli/input.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/perf.h"
+#include "client/admin/sort.h"
 
 enum { SAMPLES = 500000, FLUSH_MS = 1000, PAYLOADS_MAX = 256 << 20, TRANSACTION_MS = 3000 };
 
@@ -78,10 +79,6 @@ static void record(struct stats *s, int32_t latency, int64_t bytes, int64_t now)
     s->window_latency_max = 0;
 }
 
-static int by_value(const void *a, const void *b) {
-    return (*(const int32_t *)a > *(const int32_t *)b) - (*(const int32_t *)a < *(const int32_t *)b);
-}
-
 static int percentile(const struct stats *s, double p) { return s->latencies[(int)(p * s->samples)]; }
 
 /* Formats a quotient as Java does: NaN where C prints nan. */
@@ -96,7 +93,7 @@ static const char *ratio(char text[40], double v, int digits) {
 static void print_total(struct stats *s) {
     double elapsed = (double)(clock_wall_ms() - s->start_ms), n = (double)s->count;
     char average[40], rate[40], mb[40];
-    qsort(s->latencies, (size_t)s->samples, sizeof *s->latencies, by_value);
+    sort_values(s->latencies, s->samples);
     printf("%lld%s records sent, %s records/sec (%s MB/sec), %s ms avg latency, %.2f ms max latency, %d ms "
            "50th, %d ms 95th, %d ms 99th, %d ms 99.9th.\n",
            (long long)s->count, s->steady ? " steady state" : "", ratio(rate, 1000 * n / elapsed, 6),

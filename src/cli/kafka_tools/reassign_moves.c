@@ -10,6 +10,7 @@
 #include "cli/kafka_tools/reassign.h"
 #include "cli/output.h"
 #include "client/admin/brokers.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { PAUSE_MS = 100, BYTES_TEXT = 24 };
@@ -207,11 +208,6 @@ static void add_broker(struct brokers *b, int32_t id) {
     b->ids[b->n++] = id;
 }
 
-static int by_value(const void *x, const void *y) {
-    const int32_t *a = x, *b = y;
-    return (*a > *b) - (*a < *b);
-}
-
 /* Makes room for n ids. If `there` is set, adds the active brokers. */
 static bool brokers_begin(struct tool_run *r, struct brokers *b, size_t n, bool there) {
     const int32_t *nodes;
@@ -229,7 +225,7 @@ static bool limit_brokers(struct tool_run *r, struct brokers *b, const char *con
                           const char *value) {
     struct changes c = {0};
     char text[BYTES_TEXT];
-    qsort(b->ids, (size_t)b->n, sizeof *b->ids, by_value);
+    sort_values(b->ids, b->n);
     for (int i = 0; i < n; i++) {
         if (value) {
             c.names[c.n] = names[i];
@@ -292,14 +288,11 @@ static struct course *courses(struct tool_run *r, const struct list_partition_re
     return v;
 }
 
-static int by_text(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* "0:1,0:2": the replicas of a topic's moves, sorted as text. */
 static const char *replicas_text(struct tool_run *r, const struct course *v, int32_t n, struct kstr topic,
                                  bool sources) {
-    size_t most = 0, count = 0;
+    size_t most = 0;
+    int32_t count = 0;
     for (int32_t i = 0; i < n; i++) most += (size_t)(v[i].sources_n + v[i].targets_n);
     const char **parts = arena_calloc(&r->admin.arena, most + 1, sizeof *parts), *text = "";
     for (int32_t i = 0; parts && i < n; i++) {
@@ -309,8 +302,8 @@ static const char *replicas_text(struct tool_run *r, const struct course *v, int
             parts[count++] = arena_printf(&r->admin.arena, "%d:%d", v[i].partition,
                                           sources ? v[i].sources[k] : v[i].targets[k]);
     }
-    if (count) qsort(parts, count, sizeof *parts, by_text);
-    for (size_t i = 0; i < count; i++)
+    sort_values(parts, count);
+    for (int32_t i = 0; i < count; i++)
         text = arena_printf(&r->admin.arena, "%s%s%s", text, i ? "," : "", parts[i]);
     return text;
 }
@@ -382,7 +375,7 @@ bool throttles_clear(struct tool_run *r, const struct plan *p) {
     if (!brokers_begin(r, &b, ids, true)) return false;
     for (int32_t i = 0; i < p->n; i++)
         for (int32_t k = 0; k < p->parts[i].replicas_n; k++) add_broker(&b, p->parts[i].replicas[k]);
-    qsort(b.ids, (size_t)b.n, sizeof *b.ids, by_value);
+    sort_values(b.ids, b.n);
     printf("Clearing broker-level throttles on broker%s %s\n", b.n == 1 ? "" : "s",
            format_ints(text, sizeof text, b.ids, b.n));
     if (!limit_brokers(r, &b, broker_limits, 3, NULL)) return false;

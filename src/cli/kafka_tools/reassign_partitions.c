@@ -9,6 +9,7 @@
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/reassign.h"
 #include "cli/output.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 #define ALTERED struct alter_partition_reassignments_response_reassignable_partition_response
@@ -196,12 +197,6 @@ struct usable {
     int32_t turn; /* the broker's position within its rack */
 };
 
-static int by_turn(const void *x, const void *y) {
-    const struct usable *a = x, *b = y;
-    if (a->turn != b->turn) return a->turn < b->turn ? -1 : 1;
-    return (a->id > b->id) - (a->id < b->id);
-}
-
 /* The active brokers of --broker-list, one from each rack in turn. */
 static bool find_usable(struct tool_run *r, const struct metadata_response *m, struct usable **v,
                         int32_t *n) {
@@ -228,7 +223,7 @@ static bool find_usable(struct tool_run *r, const struct metadata_response *m, s
         return tool_fail(r,
                          "Not all brokers have rack information. Add --disable-rack-aware in command line to "
                          "make replica assignment without rack information.");
-    if (*n) qsort(*v, (size_t)*n, sizeof **v, by_turn);
+    sort_by_two(*v, *n, turn, id);
     return true;
 }
 

@@ -5,6 +5,7 @@
 #include "cli/input.h"
 #include "cli/kafka_tools/reassign.h"
 #include "cli/output.h"
+#include "client/admin/sort.h"
 
 enum { FILE_MAX_BYTES = 64 << 20, TEXT_MAX = 64 << 20 };
 
@@ -112,10 +113,8 @@ bool plan_read_topics(struct tool_run *r, struct kstr **topics, int32_t *n) {
 
 /* ---- checks ---- */
 
-static int compare(const void *x, const void *y) {
-    const struct plan_part *a = x, *b = y;
-    int order = kstr_compare(a->topic, b->topic);
-    return order ? order : (a->partition > b->partition) - (a->partition < b->partition);
+static bool same_partition(const struct plan_part *a, const struct plan_part *b) {
+    return a->partition == b->partition && kstr_equal(a->topic, b->topic);
 }
 
 /* Appends "topic-0 contains multiple entries for 1" for each duplicate replica. */
@@ -143,7 +142,7 @@ bool plan_check(struct tool_run *r, const struct plan *p) {
         if (!p->parts[i].replicas_n) return tool_fail(r, "Partition replica list cannot be empty");
     for (int32_t i = 0; i < p->n; i++)
         for (int32_t k = 0; k < i; k++)
-            if (!compare(&p->parts[i], &p->parts[k]))
+            if (same_partition(&p->parts[i], &p->parts[k]))
                 return tool_fail(r, "Partition reassignment contains duplicate topic partitions: %.*s-%d",
                                  p->parts[i].topic.len, p->parts[i].topic.s, p->parts[i].partition);
     strbuf_init(&wrong, TEXT_MAX);
@@ -159,11 +158,11 @@ void plan_sort(struct plan *p) {
     int32_t kept = 0;
     for (int32_t i = 0; i < p->n; i++) {
         bool again = false;
-        for (int32_t k = i + 1; k < p->n && !again; k++) again = !compare(&p->parts[i], &p->parts[k]);
+        for (int32_t k = i + 1; k < p->n && !again; k++) again = same_partition(&p->parts[i], &p->parts[k]);
         if (!again) p->parts[kept++] = p->parts[i];
     }
     p->n = kept;
-    if (kept) qsort(p->parts, (size_t)kept, sizeof *p->parts, compare);
+    sort_by_two(p->parts, kept, topic, partition);
 }
 
 /* ---- printing ---- */

@@ -7,6 +7,7 @@
 #include "cli/kafka_tools/group_tool.h"
 #include "cli/terminal.h"
 #include "client/admin/shares.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 #define DESCRIBED struct group_describe_response_described_group
@@ -50,15 +51,6 @@ struct row {
     OFFSET p;
 };
 
-static int by_partition(const void *x, const void *y) {
-    const struct row *a = x, *b = y;
-    int n =
-        memcmp(a->topic.s, b->topic.s, (size_t)(a->topic.len < b->topic.len ? a->topic.len : b->topic.len));
-    if (!n) n = a->topic.len - b->topic.len;
-    return n ? n
-             : (a->p.partition_index > b->p.partition_index) - (a->p.partition_index < b->p.partition_index);
-}
-
 /* The partitions without an error, sorted. From the arena. */
 static bool sorted(struct tool_run *r, const OFFSETS *g, struct row **v, int32_t *n) {
     int32_t most = 1;
@@ -70,7 +62,7 @@ static bool sorted(struct tool_run *r, const OFFSETS *g, struct row **v, int32_t
         for (int32_t i = 0; i < g->topics[t].partitions_n; i++)
             if (!g->topics[t].partitions[i].error_code)
                 (*v)[(*n)++] = (struct row){g->topics[t].topic_name, g->topics[t].partitions[i]};
-    if (*n) qsort(*v, (size_t)*n, sizeof **v, by_partition);
+    sort_by_two(*v, *n, topic, p.partition_index);
     return true;
 }
 
@@ -139,18 +131,11 @@ static const char *assignment(struct tool_run *r, const MEMBER *m, int32_t *n) {
     return *n ? group_tool_assignment(r, &g, 0) : "";
 }
 
-static int by_id(const void *x, const void *y) {
-    const MEMBER *a = x, *b = y;
-    int32_t n = a->member_id.len < b->member_id.len ? a->member_id.len : b->member_id.len;
-    int c = memcmp(a->member_id.s, b->member_id.s, (size_t)n);
-    return c ? c : a->member_id.len - b->member_id.len;
-}
-
 static bool print_members(struct tool_run *r, const DESCRIBED *d) {
     bool verbose = tool_has(r, "verbose");
     int group = WIDER(15, d->group_id), member = 15, host = 15, client = 15;
     if (!is_there(d) || !d->members_n) return true;
-    qsort(d->members, (size_t)d->members_n, sizeof *d->members, by_id);
+    sort_by(d->members, d->members_n, member_id);
     for (int32_t i = 0; i < d->members_n; i++) {
         member = WIDER(member, d->members[i].member_id);
         host = WIDER(host, d->members[i].client_host);
@@ -174,10 +159,6 @@ static bool print_members(struct tool_run *r, const DESCRIBED *d) {
     return true;
 }
 
-static int compare_names(const void *x, const void *y) {
-    return strcmp(((const struct kstr *)x)->s, ((const struct kstr *)y)->s);
-}
-
 /* Gets the data of all groups before it prints the first one. */
 static bool describe(struct tool_run *r, const struct group_kind *k) {
     struct kstr *names;
@@ -185,7 +166,7 @@ static bool describe(struct tool_run *r, const struct group_kind *k) {
     if (!group_tool_named(r, k, &names, &n)) return false;
     DESCRIBED *d = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *d);
     if (!d) return tool_fail(r, "too many groups");
-    if (n) qsort(names, (size_t)n, sizeof *names, compare_names);
+    sort_values(names, n);
     for (int32_t i = 0; i < n; i++)
         if (!group_tool_describe(r, API_SHARE_GROUP_DESCRIBE, names[i], &d[i])) return false;
     for (int32_t i = 0; i < n; i++)
@@ -228,7 +209,7 @@ static bool forget(struct tool_run *r) {
     uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)r->settings_n, sizeof *hashes);
     if (!topics || !hashes) return tool_fail(r, "too many topics");
     for (int at = 0; (text = tool_next(r, "topic", &at));) topics[n++] = kstr_of(text);
-    qsort(topics, (size_t)n, sizeof *topics, compare_names);
+    sort_values(topics, n);
     int32_t all = n;
     n = 0;
     for (int32_t i = 0; i < all; i++)

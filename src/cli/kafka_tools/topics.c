@@ -9,6 +9,7 @@
 #include "base/uuid.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
+#include "client/admin/sort.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
 
@@ -16,15 +17,9 @@ enum { CALL_MS = 60000 };
 
 /* ---- which topics ---- */
 
-static int by_name(const void *a, const void *b) {
-    const struct metadata_response_metadata_response_topic *x = a, *y = b;
-    int n = memcmp(x->name.s, y->name.s, (size_t)(x->name.len < y->name.len ? x->name.len : y->name.len));
-    return n ? n : x->name.len - y->name.len;
-}
-
 bool topics_all(struct tool_run *r, struct metadata_response *m) {
     if (!tool_ask(r, API_METADATA, &(struct metadata_request){.topics_n = -1}, m)) return false;
-    if (m->topics_n) qsort(m->topics, (size_t)m->topics_n, sizeof *m->topics, by_name);
+    sort_by(m->topics, m->topics_n, name);
     return true;
 }
 

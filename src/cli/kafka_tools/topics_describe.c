@@ -8,6 +8,7 @@
 #include "base/uuid.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/manage/config.h"
+#include "client/admin/sort.h"
 
 enum { PAGE = 2000, REASSIGNMENTS_MS = 60000 };
 
@@ -38,12 +39,6 @@ static bool add_page(struct tool_run *r, const struct describe_topic_partitions_
     return true;
 }
 
-static int by_number(const void *x, const void *y) {
-    const struct describe_topic_partitions_response_describe_topic_partitions_response_partition *a = x,
-                                                                                                 *b = y;
-    return (a->partition_index > b->partition_index) - (a->partition_index < b->partition_index);
-}
-
 bool topics_ask(struct tool_run *r, const struct kstr *names, int32_t n, int32_t page,
                 struct topics_view *v) {
     struct describe_topic_partitions_request q;
@@ -65,9 +60,7 @@ bool topics_ask(struct tool_run *r, const struct kstr *names, int32_t n, int32_t
     }
     for (int32_t i = 0; i < v->topics_n; i++) {
         if (!tool_check(r, v->topics[i].error_code, KSTR_NULL)) return false;
-        if (v->topics[i].partitions_n)
-            qsort(v->topics[i].partitions, (size_t)v->topics[i].partitions_n, sizeof *v->topics[i].partitions,
-                  by_number);
+        sort_by(v->topics[i].partitions, v->topics[i].partitions_n, partition_index);
     }
     return true;
 }

@@ -133,9 +133,7 @@ static bool describe_producers(struct tool_run *r) {
 static int by_producer(const void *x, const void *y) {
     const struct txn_found *a = x, *b = y;
     if (a->p.producer_id != b->p.producer_id) return a->p.producer_id < b->p.producer_id ? -1 : 1;
-    int32_t n = a->topic.len < b->topic.len ? a->topic.len : b->topic.len;
-    int c = memcmp(a->topic.s, b->topic.s, (size_t)n);
-    if (!c) c = a->topic.len - b->topic.len;
+    int c = kstr_compare(a->topic, b->topic);
     return c ? c : a->partition - b->partition;
 }
 

@@ -13,6 +13,7 @@
 #include "cli/terminal.h"
 #include "client/admin/retention.h"
 #include "client/admin/send.h"
+#include "client/admin/sort.h"
 #include "client/admin/units.h"
 #include "kafka/wire/kerr.h"
 
@@ -70,11 +71,6 @@ int config_split(const char *text, struct kstr *name, struct kstr *value) {
 }
 
 /* ---- showing ---- */
-
-static int compare_rows(const void *x, const void *y) {
-    const struct describe_configs_response_describe_configs_resource_result *a = x, *b = y;
-    return kstr_compare(a->name, b->name);
-}
 
 static void row_json(struct json *j,
                      const struct describe_configs_response_describe_configs_resource_result *k, bool docs) {
@@ -179,9 +175,7 @@ static int config_describe(struct cli *c) {
         status = admin_refused(c->args[1], r.results[0].error_code, r.results[0].error_message);
         goto out;
     }
-    if (r.results[0].configs_n > 0)
-        qsort(r.results[0].configs, (size_t)r.results[0].configs_n,
-              sizeof(struct describe_configs_response_describe_configs_resource_result), compare_rows);
+    sort_by(r.results[0].configs, r.results[0].configs_n, name);
     if (c->json) {
         struct json j;
         json_init(&j);

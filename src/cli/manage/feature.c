@@ -10,6 +10,7 @@
 #include "cli/cli.h"
 #include "cli/manage/config.h"
 #include "cli/output.h"
+#include "client/admin/sort.h"
 #include "kafka/features/version.h"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
@@ -21,11 +22,6 @@ static int16_t finalized(const struct api_versions_response *r, struct kstr name
         if (kstr_equal(r->finalized_features[i].name, name))
             return r->finalized_features[i].max_version_level;
     return 0;
-}
-
-static int by_name(const void *x, const void *y) {
-    const struct api_versions_response_supported_feature_key *a = x, *b = y;
-    return kstr_compare(a->name, b->name);
 }
 
 static void show(const struct cli *c, const struct api_versions_response *r) {
@@ -69,9 +65,7 @@ static int feature_describe(struct cli *c) {
     if (!status) status = admin_ask(&a, API_API_VERSIONS, &q, &r);
     if (!status && r.error_code) status = admin_refused("features", r.error_code, KSTR_NULL);
     if (!status) {
-        if (r.supported_features_n)
-            qsort(r.supported_features, (size_t)r.supported_features_n, sizeof *r.supported_features,
-                  by_name);
+        sort_by(r.supported_features, r.supported_features_n, name);
         show(c, &r);
     }
     admin_end(&a);

@@ -6,6 +6,7 @@
 #include "cli/manage/moves.h"
 #include "cli/output.h"
 #include "client/admin/brokers.h"
+#include "client/admin/sort.h"
 
 enum { NOBODY = -1 };
 
@@ -26,11 +27,6 @@ static struct share *share_of(struct shares *s, int32_t id) {
         if (s->v[i].id == id) return &s->v[i];
     s->v[s->n] = (struct share){.id = id};
     return &s->v[s->n++];
-}
-
-static int by_id(const void *x, const void *y) {
-    const struct share *a = x, *b = y;
-    return (a->id > b->id) - (a->id < b->id);
 }
 
 static void show_shares(const struct cli *c, const struct shares *s) {
@@ -82,7 +78,7 @@ int cluster_leaders(struct cli *c) {
             if (p->replica_nodes_n > 0) share_of(&s, p->replica_nodes[0])->preferred++;
         }
     if (!status) {
-        qsort(s.v, (size_t)s.n, sizeof *s.v, by_id);
+        sort_by(s.v, s.n, id);
         show_shares(c, &s);
     }
     admin_end(&a);

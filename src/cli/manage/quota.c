@@ -9,6 +9,7 @@
 #include "cli/manage/config.h"
 #include "cli/output.h"
 #include "client/admin/send.h"
+#include "client/admin/sort.h"
 
 enum { MATCH_EXACT, MATCH_DEFAULT, MATCH_ANY, TYPES = 3 };
 
@@ -63,10 +64,6 @@ struct described {
     const char *text;
     const struct describe_client_quotas_response_entry_data *entry;
 };
-
-static int by_text(const void *a, const void *b) {
-    return strcmp(((const struct described *)a)->text, ((const struct described *)b)->text);
-}
 
 static void print_json(const struct described *v, int32_t n) {
     struct json j;
@@ -134,7 +131,7 @@ static int quota_describe(struct cli *c) {
         goto out;
     }
     for (int32_t i = 0; i < n; i++) v[i] = (struct described){entity_text(&a, &r.entries[i]), &r.entries[i]};
-    qsort(v, (size_t)n, sizeof *v, by_text);
+    sort_by(v, n, text);
     if (c->json)
         print_json(v, n);
     else

@@ -14,6 +14,7 @@
 #include "cli/manage/config.h"
 #include "cli/output.h"
 #include "client/admin/send.h"
+#include "client/admin/sort.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
 
@@ -156,11 +157,6 @@ static int topic_create(struct cli *c) {
 
 /* ---- list ---- */
 
-int topic_compare(const void *x, const void *y) {
-    const struct metadata_response_metadata_response_topic *a = x, *b = y;
-    return kstr_compare(a->name, b->name);
-}
-
 bool topic_is_internal(const struct metadata_response_metadata_response_topic *t) {
     return t->is_internal || topic_is_own(t->name.s, t->name.len);
 }
@@ -172,7 +168,7 @@ static int topic_list(struct cli *c) {
     int status = admin_begin(c, &a);
     if (!status) status = admin_metadata(&a, NULL, 0, &r);
     if (status) goto out;
-    if (r.topics_n > 0) qsort(r.topics, (size_t)r.topics_n, sizeof *r.topics, topic_compare);
+    sort_by(r.topics, r.topics_n, name);
     json_init(&j);
     json_open(&j, '[');
     for (int32_t i = 0; i < r.topics_n; i++) {

@@ -5,8 +5,6 @@
 #include "cli/admin.h"
 
 int topic_describe(struct cli *c);
-/* Topics of a Metadata response by name, for qsort. */
-int topic_compare(const void *a, const void *b);
 
 struct metadata_response_metadata_response_topic;
 /* Is it one of Kafka's internal topics, or of ottla's own? */

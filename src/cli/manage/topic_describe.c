@@ -12,6 +12,7 @@
 #include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
 #include "client/admin/send.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
 enum { PATIENCE_MS = 1000 /* for a node that may be down */ };
@@ -30,11 +31,6 @@ struct view {
     struct detail *details; /* for the partitions of all topics, in order */
     bool offsets;
 };
-
-static int compare_partitions(const void *x, const void *y) {
-    const struct metadata_response_metadata_response_partition *a = x, *b = y;
-    return (a->partition_index > b->partition_index) - (a->partition_index < b->partition_index);
-}
 
 /* ---- asking ---- */
 
@@ -123,13 +119,12 @@ static int select_topics(struct view *v) {
             continue;
         }
         if (topic_is_internal(t) && v->c->args_n == 0 && !cli_has(v->c, "internal")) continue;
-        if (t->partitions_n > 0)
-            qsort(t->partitions, (size_t)t->partitions_n, sizeof *t->partitions, compare_partitions);
+        sort_by(t->partitions, t->partitions_n, partition_index);
         partitions += (size_t)t->partitions_n;
         v->meta.topics[n++] = *t;
     }
     v->meta.topics_n = n;
-    if (n > 0) qsort(v->meta.topics, (size_t)n, sizeof *v->meta.topics, topic_compare);
+    sort_by(v->meta.topics, n, name);
     v->details = arena_calloc(&v->a->arena, partitions + 1, sizeof *v->details);
     struct detail *d = v->details;
     for (int32_t t = 0; t < n; t++)

@@ -8,6 +8,7 @@
 #include "api/fetch.h"
 #include "base/err.h"
 #include "client/admin/damage.h"
+#include "client/admin/sort.h"
 #include "kafka/record/control.h"
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
@@ -15,11 +16,6 @@
 enum { BY_NAME = 12, MEMORY_MAX = 1 << 30, PLAIN_MAX = 256 << 20, REPAIR_MS = 2000 };
 
 typedef struct fetch_response_aborted_transaction aborted;
-
-static int by_first_offset(const void *a, const void *b) {
-    const aborted *x = a, *y = b;
-    return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
-}
 
 /* Does the batch belong to an aborted transaction? Called for each batch in order; first_offset -1: this
  * one's marker has been passed. */
@@ -75,7 +71,7 @@ static void step_over(struct admin_fetch *f, const uint8_t *batch, int64_t base)
 void admin_fetch_read(struct admin_fetch *f, const struct fetch_response_partition_data *p) {
     struct codec *c = p->records.len > 0 ? codec_create() : NULL;
     int32_t aborted_n = p->aborted_transactions_n > 0 ? p->aborted_transactions_n : 0;
-    if (aborted_n) qsort(p->aborted_transactions, (size_t)aborted_n, sizeof(aborted), by_first_offset);
+    sort_by(p->aborted_transactions, aborted_n, first_offset);
     f->next = f->from;
     f->unreadable = f->withheld = false;
 

@@ -11,6 +11,7 @@
 #include "api/share_group_describe.h"
 #include "client/admin/groups.h"
 #include "client/admin/send.h"
+#include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 #include "records/consumer_protocol.h"
 
@@ -193,13 +194,6 @@ int group_try_delete(struct admin *a, const char *name, int16_t *code) {
 
 /* ---- all of them ---- */
 
-static int compare_groups(const void *x, const void *y) {
-    const struct list_groups_response_listed_group *a = x, *b = y;
-    struct kstr s = a->group_id, t = b->group_id;
-    int n = memcmp(s.s, t.s, (size_t)(s.len < t.len ? s.len : t.len));
-    return n ? n : s.len - t.len;
-}
-
 int group_ask_list(struct admin *a, struct list_groups_response_listed_group **v, int32_t *n) {
     struct list_groups_request q;
     struct list_groups_response r;
@@ -223,7 +217,7 @@ int group_ask_list(struct admin *a, struct list_groups_response_listed_group **v
         *v = more;
         *n += r.groups_n;
     }
-    if (*n) qsort(*v, (size_t)*n, sizeof **v, compare_groups);
+    sort_by(*v, *n, group_id);
     return 0;
 }
 
@@ -290,10 +284,8 @@ int group_ask_committed(struct admin *a, struct group_view *g) {
 
 static int compare_partitions(const void *x, const void *y) {
     const struct group_partition *a = x, *b = y;
-    int n =
-        memcmp(a->topic.s, b->topic.s, (size_t)(a->topic.len < b->topic.len ? a->topic.len : b->topic.len));
-    if (n || a->topic.len != b->topic.len) return n ? n : a->topic.len - b->topic.len;
-    return (a->partition > b->partition) - (a->partition < b->partition);
+    int order = kstr_compare(a->topic, b->topic);
+    return order ? order : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
 void group_sort(struct group_view *g) {

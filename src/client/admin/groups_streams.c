@@ -53,9 +53,7 @@ static int32_t count(const struct group_describe_response_task_ids *ids, int32_t
 
 static int by_task(const void *x, const void *y) {
     const struct group_task *a = x, *b = y;
-    int32_t n = a->subtopology.len < b->subtopology.len ? a->subtopology.len : b->subtopology.len;
-    int c = n > 0 ? memcmp(a->subtopology.s, b->subtopology.s, (size_t)n) : 0;
-    if (!c) c = a->subtopology.len - b->subtopology.len;
+    int c = kstr_compare(a->subtopology, b->subtopology);
     if (c) return c;
     if (a->partition != b->partition) return a->partition < b->partition ? -1 : 1;
     return strcmp(a->role, b->role);
