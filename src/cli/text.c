@@ -1,11 +1,26 @@
 #include "cli/text.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "base/charset.h"
 #include "base/utf8.h"
 
 bool utf8_is_valid(const void *bytes, size_t n) { return charset_is_utf8(bytes, n); }
+
+struct kstr text_strip(struct kstr text) {
+    while (text.len && isspace((unsigned char)text.s[text.len - 1])) text.len--;
+    while (text.len && isspace((unsigned char)*text.s)) text = (struct kstr){text.s + 1, text.len - 1};
+    return text;
+}
+
+bool text_next_item(const char **list, struct kstr *item) {
+    if (!*list || !**list) return false;
+
+    *item = (struct kstr){*list, (int32_t)strcspn(*list, ",")};
+    *list += item->len + (item->s[item->len] == ',');
+    return true;
+}
 
 static int hex(char c) {
     return c >= '0' && c <= '9' ? c - '0' : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10 : -1;

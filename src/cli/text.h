@@ -6,10 +6,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/kstr.h"
 #include "base/strbuf.h"
 
 /* Well-formed UTF-8 (no overlong forms, no surrogates)? */
 bool utf8_is_valid(const void *bytes, size_t n);
+/* Without the white space around it. */
+struct kstr text_strip(struct kstr text);
+/* Takes the next item off a list with commas. false: the list has ended; a last comma begins no item. */
+bool text_next_item(const char **list, struct kstr *item);
 /* Replaces escapes, which stand for characters that are hard to type in a shell: \t
  *  \\ \0 \xHH. Works in place. Returns the length, or -1 if the text is malformed. */
 long unescape(char *text);

@@ -1,6 +1,5 @@
 /* kafka-acls: org.apache.kafka.tools.AclCommand. The tool prints resources and their entries in no fixed
  * order; here they are sorted by their texts. */
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -10,6 +9,7 @@
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/terminal.h"
+#include "cli/text.h"
 #include "kafka/wire/acl.h"
 
 enum { CALL_MS = 60000 };
@@ -67,7 +67,7 @@ static int compare_resources(const void *x, const void *y) {
     return n ? n : a->pattern - b->pattern;
 }
 
-/* Finds the resource in the set, or adds it. NULL: no memory. */
+/* Finds the resource in the set, or adds it. */
 static struct resource *put(struct tool_run *r, struct resources *all, int8_t type, const char *name,
                             int8_t pattern) {
     struct resource key = {name, type, pattern, NULL, 0, 0};
@@ -75,8 +75,7 @@ static struct resource *put(struct tool_run *r, struct resources *all, int8_t ty
         if (!compare_resources(&all->v[i], &key)) return &all->v[i];
     if (all->n == all->cap) {
         int32_t cap = all->cap ? 2 * all->cap : 16;
-        struct resource *more = arena_calloc(&r->admin.arena, (size_t)cap, sizeof *more);
-        if (!more) return NULL;
+        struct resource *more = tool_array(r, cap, sizeof *more);
         if (all->n) memcpy(more, all->v, (size_t)all->n * sizeof *more);
         all->v = more;
         all->cap = cap;
@@ -91,19 +90,17 @@ static bool has_entry(const struct resource *x, const struct entry *e) {
     return false;
 }
 
-static bool put_entry(struct tool_run *r, struct resource *x, const struct entry *e) {
-    if (!x) return tool_fail(r, "too many resources");
-    if (has_entry(x, e)) return true;
+static void put_entry(struct tool_run *r, struct resource *x, const struct entry *e) {
+    if (has_entry(x, e)) return;
+
     if (x->n == x->cap) {
         int32_t cap = x->cap ? 2 * x->cap : 16;
-        struct entry *more = arena_calloc(&r->admin.arena, (size_t)cap, sizeof *more);
-        if (!more) return tool_fail(r, "too many entries");
+        struct entry *more = tool_array(r, cap, sizeof *more);
         if (x->n) memcpy(more, x->v, (size_t)x->n * sizeof *more);
         x->v = more;
         x->cap = cap;
     }
     x->v[x->n++] = *e;
-    return true;
 }
 
 static void sort(struct resources *all) {
@@ -115,11 +112,7 @@ static void sort(struct resources *all) {
 /* ---- what the options say ---- */
 
 static const char *trimmed(struct tool_run *r, const char *s) {
-    size_t n = strlen(s);
-    while (n && isspace((unsigned char)s[n - 1])) n--;
-    while (n && isspace((unsigned char)*s)) s++, n--;
-    const char *copy = arena_strndup(&r->admin.arena, s, n);
-    return copy ? copy : "";
+    return admin_cstr(&r->admin, text_strip(kstr_of(s)));
 }
 
 static int8_t pattern_type(const struct tool_run *r) {
@@ -130,7 +123,7 @@ static int8_t pattern_type(const struct tool_run *r) {
 }
 
 /* Adds the resources that --topic and similar options name, without entries. */
-static bool resources_of(struct tool_run *r, struct resources *all) {
+static void resources_of(struct tool_run *r, struct resources *all) {
     static const struct {
         const char *option;
         int8_t type;
@@ -141,13 +134,11 @@ static bool resources_of(struct tool_run *r, struct resources *all) {
                    {"user-principal", ACL_USER}};
     int8_t pattern = pattern_type(r);
     const char *text;
-    bool ok = true;
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-        for (int at = 0; ok && (text = tool_next(r, options[i].option, &at));)
-            ok = put(r, all, options[i].type, trimmed(r, text), pattern) != NULL;
-    if (ok && pattern == ACL_LITERAL && (tool_has(r, "cluster") || tool_has(r, "idempotent")))
-        ok = put(r, all, ACL_CLUSTER, "kafka-cluster", ACL_LITERAL) != NULL;
-    return ok || tool_fail(r, "too many resources");
+        for (int at = 0; (text = tool_next(r, options[i].option, &at));)
+            put(r, all, options[i].type, trimmed(r, text), pattern);
+    if (pattern == ACL_LITERAL && (tool_has(r, "cluster") || tool_has(r, "idempotent")))
+        put(r, all, ACL_CLUSTER, "kafka-cluster", ACL_LITERAL);
 }
 
 static bool check_principals(struct tool_run *r, const char *option) {
@@ -160,25 +151,26 @@ static bool check_principals(struct tool_run *r, const char *option) {
 }
 
 /* Adds entries for each principal and host that the options name. */
-static bool add_permission(struct tool_run *r, struct resource *x, unsigned bits, int8_t permission) {
+static void add_permission(struct tool_run *r, struct resource *x, unsigned bits, int8_t permission) {
     const char *principals = permission == ACL_ALLOW ? "allow-principal" : "deny-principal", *principal,
                *host, *hosts = permission == ACL_ALLOW ? "allow-host" : "deny-host";
     for (int at = 0; (principal = tool_next(r, principals, &at));)
         for (int op = 0; op < ACL_OPERATIONS; op++) {
             struct entry e = {trimmed(r, principal), "*", (int8_t)op, permission};
             if (!(bits & BIT(op))) continue;
-            if (!tool_has(r, hosts) && !put_entry(r, x, &e)) return false;
+            if (!tool_has(r, hosts)) put_entry(r, x, &e);
             for (int k = 0; (host = tool_next(r, hosts, &k));) {
                 e.host = trimmed(r, host);
-                if (!put_entry(r, x, &e)) return false;
+                put_entry(r, x, &e);
             }
         }
-    return true;
 }
 
-static bool add_entries(struct tool_run *r, struct resource *x, unsigned bits) {
-    if (!x) return tool_fail(r, "too many resources");
-    return add_permission(r, x, bits, ACL_ALLOW) && add_permission(r, x, bits, ACL_DENY);
+static void add_entries(struct tool_run *r, struct resources *all, const struct resource *given,
+                        unsigned bits) {
+    struct resource *x = put(r, all, given->type, given->name, given->pattern);
+    add_permission(r, x, bits, ACL_ALLOW);
+    add_permission(r, x, bits, ACL_DENY);
 }
 
 static unsigned operation_bits(const struct tool_run *r) {
@@ -201,9 +193,9 @@ static unsigned operation_bits(const struct tool_run *r) {
 }
 
 /* Adds the permissions that a producer and a consumer need. */
-static bool add_roles(struct tool_run *r, const struct resources *given, struct resources *all) {
-    bool producer = tool_has(r, "producer"), consumer = tool_has(r, "consumer"), ok = true;
-    for (int32_t i = 0; i < given->n && ok; i++) {
+static void add_roles(struct tool_run *r, const struct resources *given, struct resources *all) {
+    bool producer = tool_has(r, "producer"), consumer = tool_has(r, "consumer");
+    for (int32_t i = 0; i < given->n; i++) {
         const struct resource *x = &given->v[i];
         unsigned bits = 0;
         if (producer && x->type == ACL_TOPIC) bits = BIT(ACL_WRITE) | BIT(ACL_DESCRIBE) | BIT(ACL_CREATE);
@@ -211,9 +203,8 @@ static bool add_roles(struct tool_run *r, const struct resources *given, struct 
         if (producer && x->type == ACL_CLUSTER && tool_has(r, "idempotent")) bits = BIT(ACL_IDEMPOTENT_WRITE);
         if (consumer && x->type == ACL_TOPIC) bits |= BIT(ACL_READ) | BIT(ACL_DESCRIBE);
         if (consumer && x->type == ACL_GROUP) bits |= BIT(ACL_READ);
-        if (bits) ok = add_entries(r, put(r, all, x->type, x->name, x->pattern), bits);
+        if (bits) add_entries(r, all, x, bits);
     }
-    return ok;
 }
 
 /* Does each resource support the operations of its entries? */
@@ -234,22 +225,20 @@ static bool check_operations(struct tool_run *r, const struct resources *all) {
 
 /* The resources and entries that the command line describes. */
 static bool wanted(struct tool_run *r, struct resources *all) {
+    if (!check_principals(r, "allow-principal") || !check_principals(r, "deny-principal")) return false;
+
     struct resources given = {0};
-    bool ok = check_principals(r, "allow-principal") && check_principals(r, "deny-principal") &&
-              resources_of(r, &given);
-    if (!ok) return false;
+    resources_of(r, &given);
     if (!given.n)
         return tool_usage(r,
                           "You must provide at least one resource: --topic <topic> or --cluster or --group "
                           "<group> or --delegation-token <Delegation Token ID>");
     if (tool_has(r, "producer") || tool_has(r, "consumer"))
-        ok = add_roles(r, &given, all);
+        add_roles(r, &given, all);
     else
-        for (int32_t i = 0; i < given.n && ok; i++)
-            ok = add_entries(r, put(r, all, given.v[i].type, given.v[i].name, given.v[i].pattern),
-                             operation_bits(r));
+        for (int32_t i = 0; i < given.n; i++) add_entries(r, all, &given.v[i], operation_bits(r));
     sort(all);
-    return ok && check_operations(r, all);
+    return check_operations(r, all);
 }
 
 /* ---- list ---- */
@@ -274,7 +263,7 @@ static bool list_matching(struct tool_run *r, const struct resource *filter, str
             struct entry e = {admin_cstr(&r->admin, x->acls[k].principal),
                               admin_cstr(&r->admin, x->acls[k].host), x->acls[k].operation,
                               x->acls[k].permission_type};
-            if (!put_entry(r, to, &e)) return false;
+            put_entry(r, to, &e);
         }
     }
     return true;
@@ -299,7 +288,9 @@ static void print_acls(struct tool_run *r, const struct resources *all, const ch
 static bool list(struct tool_run *r) {
     struct resources filters = {0}, all = {0};
     const char *principal;
-    if (!resources_of(r, &filters) || !check_principals(r, "principal")) return false;
+    if (!check_principals(r, "principal")) return false;
+
+    resources_of(r, &filters);
     if (!filters.n && !list_matching(r, NULL, &all)) return false;
     for (int32_t i = 0; i < filters.n; i++)
         if (!list_matching(r, &filters.v[i], &all)) return false;
@@ -317,8 +308,7 @@ static bool list(struct tool_run *r) {
 static bool create(struct tool_run *r, const struct resource *x, const struct entry *v, int32_t n) {
     struct create_acls_request q = {.creations_n = n};
     struct create_acls_response a;
-    q.creations = arena_calloc(&r->admin.arena, (size_t)n, sizeof *q.creations);
-    if (!q.creations) return tool_fail(r, "too many entries");
+    q.creations = tool_array(r, n, sizeof *q.creations);
     for (int32_t i = 0; i < n; i++)
         q.creations[i] = (struct create_acls_request_acl_creation){.resource_type = x->type,
                                                                    .resource_name = kstr_of(x->name),
@@ -387,8 +377,7 @@ static bool confirmed(struct tool_run *r, const struct resource *x) {
 static bool remove_one(struct tool_run *r, const struct resource *x) {
     struct delete_acls_request q = {.filters_n = x->n ? x->n : 1};
     struct delete_acls_response a;
-    q.filters = arena_calloc(&r->admin.arena, (size_t)q.filters_n, sizeof *q.filters);
-    if (!q.filters) return tool_fail(r, "too many entries");
+    q.filters = tool_array(r, q.filters_n, sizeof *q.filters);
     for (int32_t i = 0; i < q.filters_n; i++)
         q.filters[i] = (struct delete_acls_request_delete_acls_filter){
             .resource_type_filter = x->type,
@@ -418,7 +407,7 @@ static bool check(struct tool_run *r) {
     bool producer = tool_has(r, "producer"), consumer = tool_has(r, "consumer"), topic = tool_has(r, "topic");
     if (tool_has(r, "bootstrap-server") == tool_has(r, "bootstrap-controller"))
         return tool_usage(r, "One of --bootstrap-server or --bootstrap-controller must be specified");
-    if (tool_has(r, "add") + tool_has(r, "remove") + tool_has(r, "list") != 1)
+    if (tool_count(r, "add remove list") != 1)
         return tool_usage(r, "Command must include exactly one action: --list, --add, --remove. ");
     if (!tool_excludes(r, "list", "producer consumer allow-host allow-principal deny-host deny-principal") ||
         !tool_excludes(r, "producer", "operation deny-principal deny-host") ||

@@ -67,12 +67,10 @@ static bool describe_one(struct tool_run *r, struct kstr name) {
     struct describe_configs_response_describe_configs_result d;
     print_escaped("Client metrics configs for %.*s are:\n", name.len, name.s);
     if (!describe_subscription(r, name, &d)) return false;
-    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)d.configs_n + 1, sizeof *hashes);
-    for (int32_t i = 0; hashes && i < d.configs_n; i++) hashes[i] = tool_hash(d.configs[i].name);
-    const int32_t *order = hashes ? tool_hash_order(r, hashes, d.configs_n, 0) : NULL;
-    if (!order) return tool_fail(r, "too many configurations");
+
+    tool_sort_by(r, d.configs, d.configs_n, name, 0);
     for (int32_t i = 0; i < d.configs_n; i++) {
-        struct kstr key = d.configs[order[i]].name, value = d.configs[order[i]].value;
+        struct kstr key = d.configs[i].name, value = d.configs[i].value;
         if (value.len < 0) value = KSTR("null");
         print_escaped("  %.*s=%.*s\n", key.len, key.s, value.len, value.s);
     }
@@ -109,7 +107,7 @@ static bool list(struct tool_run *r) {
 static bool check(struct tool_run *r) {
     const char *interval = tool_get(r, "interval");
     int64_t v;
-    if (tool_has(r, "alter") + tool_has(r, "delete") + tool_has(r, "describe") + tool_has(r, "list") != 1)
+    if (tool_count(r, "alter delete describe list") != 1)
         return tool_usage(
             r, "Command must include exactly one action: --alter, --delete, --describe or --list.");
     if (!tool_has(r, "bootstrap-server")) return tool_fail(r, "--bootstrap-server must be specified.");
@@ -126,8 +124,7 @@ static bool check(struct tool_run *r) {
 }
 
 static bool act(struct tool_run *r) {
-    struct changes *c = arena_calloc(&r->admin.arena, 1, sizeof *c);
-    if (!c) return tool_fail(r, "out of memory");
+    struct changes *c = tool_array(r, 1, sizeof *c);
     if (tool_has(r, "alter")) return alter(r, c);
     if (tool_has(r, "delete")) return remove_one(r, c);
     return tool_has(r, "describe") ? describe(r) : list(r);

@@ -14,6 +14,7 @@
 #include "cli/kafka_tools/topics.h"
 #include "cli/manage/group.h"
 #include "cli/terminal.h"
+#include "cli/text.h"
 #include "client/admin/sort.h"
 #include "kafka/config/properties.h"
 #include "kafka/wire/kerr.h"
@@ -228,7 +229,7 @@ bool configs_names(struct tool_run *r, enum config_type type, struct kstr **name
     if (type == CONFIG_TOPIC) return topics_select(r, NULL, false, names, n);
     if (type == CONFIG_BROKER || type == CONFIG_LOGGER) {
         if (!tool_done(r, client_nodes(r->admin.client, &nodes, &nodes_n))) return false;
-        *names = arena_calloc(&r->admin.arena, (size_t)nodes_n + 1, sizeof **names);
+        *names = tool_array(r, nodes_n, sizeof **names);
         for (int i = 0; i < nodes_n; i++)
             (*names)[(*n)++] = kstr_of(arena_printf(&r->admin.arena, "%d", nodes[i]));
         (*names)[(*n)++] = KSTR("");
@@ -240,13 +241,11 @@ bool configs_names(struct tool_run *r, enum config_type type, struct kstr **name
         return false;
     if (type == CONFIG_GROUP && group_ask_list(&r->admin, &groups, &count))
         return tool_fail(r, "%s", client_why(r->admin.client));
-    *names = arena_calloc(&r->admin.arena, (size_t)(a.config_resources_n + count) + 1, sizeof **names);
+    *names = tool_array(r, a.config_resources_n + count, sizeof **names);
     for (int32_t i = 0; i < count; i++) (*names)[(*n)++] = groups[i].group_id;
     for (int32_t i = 0; i < a.config_resources_n; i++) {
         struct kstr name = a.config_resources[i].resource_name;
-        int32_t k = 0;
-        while (k < *n && !kstr_equal((*names)[k], name)) k++;
-        if (k == *n) (*names)[(*n)++] = name;
+        if (!tool_has_name(*names, *n, name)) (*names)[(*n)++] = name;
     }
     return true;
 }
@@ -262,10 +261,8 @@ static bool describe_resources(struct tool_run *r, const struct kind *kind, cons
     }
     one = kstr_of(e->names[0]);
     if (!tool_has(r, "all") && one.len) {
-        bool there = false;
         if (!configs_names(r, kind->resource, &names, &n)) return false;
-        for (int32_t i = 0; i < n; i++) there = there || kstr_equal(names[i], one);
-        if (!there) {
+        if (!tool_has_name(names, n, one)) {
             printf("The %.*s '%s' doesn't exist and doesn't have dynamic config.\n", singular(kind->type),
                    kind->type, e->names[0]);
             return true;
@@ -286,9 +283,8 @@ static bool describe(struct tool_run *r, const struct entities *e) {
 
 /* The text without the spaces around it and, if `brackets` is set, without brackets. From the arena. */
 static const char *cleaned(struct tool_run *r, const char *s, size_t n, bool brackets) {
-    while (n && isspace((unsigned char)s[n - 1])) n--;
-    while (n && isspace((unsigned char)*s)) s++, n--;
-    char *text = arena_strndup(&r->admin.arena, s, n), *to = text;
+    struct kstr trimmed = text_strip((struct kstr){s, (int32_t)n});
+    char *text = arena_strndup(&r->admin.arena, trimmed.s, (size_t)trimmed.len), *to = text;
     if (!text) return "";
     for (const char *p = text; *p; p++)
         if (!brackets || (*p != '[' && *p != ']')) *to++ = *p;
@@ -352,11 +348,8 @@ static bool read_added(struct tool_run *r, struct changes *c) {
 static void parse_removed(struct tool_run *r, struct changes *c) {
     const char *text;
     for (int at = 0; (text = tool_next(r, "delete-config", &at));)
-        for (const char *p = text; *p && c->removed_n < CONFIGS_MAX; p += *p == ',') {
-            size_t n = strcspn(p, ",");
-            c->removed[c->removed_n++] = cleaned(r, p, n, false);
-            p += n;
-        }
+        for (struct kstr name; c->removed_n < CONFIGS_MAX && text_next_item(&text, &name);)
+            c->removed[c->removed_n++] = admin_cstr(&r->admin, text_strip(name));
 }
 
 /* Checks that the loggers exist. */
@@ -379,8 +372,7 @@ static bool check_loggers(struct tool_run *r, const char *name, const struct cha
 bool configs_alter(struct tool_run *r, enum config_type type, const char *name, const struct changes *c) {
     if (type == CONFIG_LOGGER && !check_loggers(r, name, c)) return false;
 
-    config_change *v = arena_calloc(&r->admin.arena, (size_t)(c->n + c->removed_n) + 1, sizeof *v);
-    if (!v) return tool_fail(r, "too many configurations");
+    config_change *v = tool_array(r, c->n + c->removed_n, sizeof *v);
     config_resource resource = {(int8_t)type, kstr_of(name), v};
     for (int i = 0; i < c->removed_n; i++)
         v[resource.configs_n++] = (config_change){kstr_of(c->removed[i]), CONFIG_DELETE, KSTR("")};
@@ -435,8 +427,8 @@ static bool alter_users(struct tool_run *r, const struct entities *e, const stru
 
 static bool alter(struct tool_run *r, const struct entities *e) {
     const struct kind *kind = kind_of(e->types[0]);
-    struct changes *c = arena_calloc(&r->admin.arena, 1, sizeof *c);
-    if (!c || !read_added(r, c) || !parse_added(r, c)) return false;
+    struct changes *c = tool_array(r, 1, sizeof *c);
+    if (!read_added(r, c) || !parse_added(r, c)) return false;
     parse_removed(r, c);
     bool ok = true;
     if (kind->resource)

@@ -80,12 +80,10 @@ static void print_entry(struct tool_run *r, const struct describe_client_quotas_
             first = false;
         }
     fputs(" are ", stdout);
-    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)e->values_n + 1, sizeof *hashes);
-    for (int32_t i = 0; hashes && i < e->values_n; i++) hashes[i] = tool_hash(e->values[i].key);
-    const int32_t *order = hashes ? tool_hash_order(r, hashes, e->values_n, e->values_n) : NULL;
-    for (int32_t i = 0; order && i < e->values_n; i++) {
-        print_escaped("%s%.*s=", i ? ", " : "", e->values[order[i]].key.len, e->values[order[i]].key.s);
-        print_double(e->values[order[i]].value);
+    tool_sort_by(r, e->values, e->values_n, key, e->values_n);
+    for (int32_t i = 0; i < e->values_n; i++) {
+        print_escaped("%s%.*s=", i ? ", " : "", e->values[i].key.len, e->values[i].key.s);
+        print_double(e->values[i].value);
     }
     putchar('\n');
 }
@@ -118,8 +116,7 @@ bool configs_alter_quotas(struct tool_run *r, const struct entities *e, const st
     struct alter_client_quotas_request q;
     struct alter_client_quotas_response a;
     if (!check_removed(r, e, c)) return false;
-    entry.ops = arena_calloc(&r->admin.arena, (size_t)(c->n + c->removed_n) + 1, sizeof *entry.ops);
-    if (!entry.ops) return tool_fail(r, "too many quotas");
+    entry.ops = tool_array(r, c->n + c->removed_n, sizeof *entry.ops);
     for (int i = 0; i < e->types_n; i++)
         entity[entry.entity_n++] = (struct alter_client_quotas_request_entity_data){
             kstr_of(quota_type(e->types[i])), *e->names[i] ? kstr_of(e->names[i]) : KSTR_NULL};

@@ -1,6 +1,5 @@
 #include "cli/kafka_tools/console.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,15 +10,14 @@
 #include "cli/input.h"
 #include "cli/records/kafka.h"
 #include "cli/records/librdkafka_security.h"
+#include "cli/text.h"
 #include "kafka/config/properties.h"
 
 enum { POLL_MS = 100, LOOK_TIMEOUT_MS = 5000, LOOK_EVERY_MS = 1000, LOOK_PAUSE_FACTOR = 20 };
 
 bool console_is_true(const char *text) {
-    while (isspace((unsigned char)*text)) text++;
-    size_t n = strlen(text);
-    while (n && isspace((unsigned char)text[n - 1])) n--;
-    return n == 4 && !strncasecmp(text, "true", 4);
+    struct kstr word = text_strip(kstr_of(text));
+    return word.len == 4 && !strncasecmp(word.s, "true", 4);
 }
 
 /* The value if the text is name=value. */
@@ -132,15 +130,20 @@ static bool set_idempotence(struct tool_run *r, rd_kafka_conf_t *conf) {
     return !can || console_set(r, conf, "enable.idempotence", "true");
 }
 
-rd_kafka_t *console_open(struct tool_run *r, rd_kafka_type_t type, rd_kafka_conf_t *conf) {
-    char why[300];
-    bool ok = type == RD_KAFKA_PRODUCER
-                  ? set_idempotence(r, conf)
-                  : is_given(r, "check.crcs") || console_set(r, conf, "check.crcs", "true"); /* as in Java */
-    if (!ok) {
+/* As in Java. */
+static bool set_defaults(struct tool_run *r, rd_kafka_type_t type, rd_kafka_conf_t *conf) {
+    if (type == RD_KAFKA_PRODUCER) return set_idempotence(r, conf);
+    return is_given(r, "check.crcs") || console_set(r, conf, "check.crcs", "true");
+}
+
+rd_kafka_t *console_open(struct tool_run *r, rd_kafka_type_t type, rd_kafka_conf_t *conf,
+                         bool is_configured) {
+    if (!is_configured || !set_defaults(r, type, conf)) {
         rdk()->conf_destroy(conf);
         return NULL;
     }
+
+    char why[300];
     if (type == RD_KAFKA_CONSUMER) kafka_explain_aborts();
     rd_kafka_t *rk = rdk()->new (type, conf, why, sizeof why);
     if (!rk) {

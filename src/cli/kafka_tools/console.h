@@ -22,8 +22,9 @@ bool console_configure(struct tool_run *r, rd_kafka_conf_t *conf, const char *ol
                        const char *old_file);
 /* Sets one property; false: r->why. */
 bool console_set(struct tool_run *r, rd_kafka_conf_t *conf, const char *name, const char *value);
-/* Always takes ownership of conf. NULL: r->why. */
-rd_kafka_t *console_open(struct tool_run *r, rd_kafka_type_t type, rd_kafka_conf_t *conf);
+/* Always takes ownership of conf. is_configured: the result of setting its properties. NULL: that was false,
+ * or the client cannot be made; r->why. */
+rd_kafka_t *console_open(struct tool_run *r, rd_kafka_type_t type, rd_kafka_conf_t *conf, bool is_configured);
 /* Sends one record, and waits while the queue is full. Takes ownership of the headers in v[]. false:
  * r->why. */
 bool console_send(struct tool_run *r, rd_kafka_t *rk, const rd_kafka_vu_t *v, size_t n);

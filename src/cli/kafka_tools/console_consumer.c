@@ -144,11 +144,7 @@ static bool configure(struct tool_run *r, rd_kafka_conf_t *conf, rd_kafka_topic_
 static bool read_all(struct tool_run *r, const struct console_format *f,
                      rd_kafka_topic_partition_list_t *positions) {
     rd_kafka_conf_t *conf = rdk()->conf_new();
-    if (!configure(r, conf, positions)) {
-        rdk()->conf_destroy(conf);
-        return false;
-    }
-    rd_kafka_t *rk = console_open(r, RD_KAFKA_CONSUMER, conf);
+    rd_kafka_t *rk = console_open(r, RD_KAFKA_CONSUMER, conf, configure(r, conf, positions));
     if (!rk) return false;
     kafka_catch_signals();
     struct console_topics topics = {0};

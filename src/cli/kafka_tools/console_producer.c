@@ -314,11 +314,8 @@ static bool run(struct tool_run *r) {
     struct line_reader reader;
     if (!check(r)) return false;
     rd_kafka_conf_t *conf = rdk()->conf_new();
-    if (!read_settings(r, &reader) || !configure(r, conf)) {
-        rdk()->conf_destroy(conf);
-        return false;
-    }
-    rd_kafka_t *rk = console_open(r, RD_KAFKA_PRODUCER, conf);
+    rd_kafka_t *rk =
+        console_open(r, RD_KAFKA_PRODUCER, conf, read_settings(r, &reader) && configure(r, conf));
     if (!rk) return false;
     bool ok = loop(r, rk, &reader);
     rdk()->destroy(rk);

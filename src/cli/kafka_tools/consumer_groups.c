@@ -115,9 +115,7 @@ static bool check(struct tool_run *r) {
     if (tool_has(r, "reset-offsets") && !check_reset(r)) return false;
     if (!tool_excludes(r, "group", "all-groups list") || !tool_excludes(r, "topic", "list describe"))
         return false;
-    int actions = tool_has(r, "list") + tool_has(r, "describe") + tool_has(r, "delete") +
-                  tool_has(r, "reset-offsets") + tool_has(r, "delete-offsets") +
-                  tool_has(r, "validate-regex");
+    int actions = tool_count(r, "list describe delete reset-offsets delete-offsets validate-regex");
     if (actions != 1)
         return tool_usage(r, "Command must include exactly one action: --list, --describe, --delete, "
                              "--reset-offsets, --delete-offsets, --validate-regex");

@@ -56,8 +56,8 @@ static void print_partition(const struct widths *w, const struct group_view *g,
 
 /* Sorts the members by how many partitions they have, most first, and otherwise keeps the group's order. */
 static int32_t *by_size(struct tool_run *r, const struct group_view *g) {
-    int32_t *order = arena_calloc(&r->admin.arena, (size_t)g->members_n + 1, sizeof *order);
-    for (int32_t i = 0; order && i < g->members_n; i++) {
+    int32_t *order = tool_array(r, g->members_n, sizeof *order);
+    for (int32_t i = 0; i < g->members_n; i++) {
         int32_t at = i;
         for (; at > 0 && g->members[order[at - 1]].partitions < g->members[i].partitions; at--)
             order[at] = order[at - 1];
@@ -80,7 +80,6 @@ static bool print_offsets(struct tool_run *r, const struct group_view *g, bool v
               "CURRENT-OFFSET", "LOG-END-OFFSET", "LAG", KSTR("CONSUMER-ID"), KSTR("HOST"),
               KSTR("CLIENT-ID"));
     int32_t *order = by_size(r, g);
-    if (!order) return tool_fail(r, "too many members");
     for (int32_t m = 0; m <= g->members_n; m++)
         for (int32_t i = 0; i < g->partitions_n; i++)
             if (g->partitions[i].member == (m < g->members_n ? order[m] : -1))
@@ -154,9 +153,8 @@ static void print_member(const struct group_view *g, int32_t i, const struct mem
 }
 
 static bool print_members(struct tool_run *r, const struct group_view *g, bool verbose) {
-    struct member_row *rows = arena_calloc(&r->admin.arena, (size_t)g->members_n + 1, sizeof *rows);
+    struct member_row *rows = tool_array(r, g->members_n, sizeof *rows);
     struct member_widths w;
-    if (!rows) return tool_fail(r, "too many members");
     is_there(g, g->members_n); /* only for its remark: the heading is always printed */
     for (int32_t i = 0; i < g->members_n; i++)
         rows[i] = (struct member_row){group_tool_assignment(r, g, i), target_text(r, g, i)};

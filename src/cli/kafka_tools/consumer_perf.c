@@ -129,11 +129,7 @@ static bool run(struct tool_run *r) {
     if (!right) return false;
     rd_kafka_conf_t *conf = rdk()->conf_new();
     console_rebalances(conf, &told);
-    if (!configure(r, conf)) {
-        rdk()->conf_destroy(conf);
-        return false;
-    }
-    rd_kafka_t *rk = console_open(r, RD_KAFKA_CONSUMER, conf);
+    rd_kafka_t *rk = console_open(r, RD_KAFKA_CONSUMER, conf, configure(r, conf));
     if (!rk) return false;
     kafka_catch_signals();
     p.read.start_ms = p.join_start_ms = clock_wall_ms();

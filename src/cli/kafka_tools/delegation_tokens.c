@@ -29,8 +29,7 @@ struct principals {
 static bool principals(struct tool_run *r, const char *option, struct principals *p) {
     const char *text;
     p->n = 0;
-    p->v = arena_calloc(&r->admin.arena, (size_t)r->settings_n, sizeof *p->v);
-    if (!p->v) return tool_fail(r, "too many principals");
+    p->v = tool_array(r, r->settings_n, sizeof *p->v);
     for (int at = 0; (text = tool_next(r, option, &at));) {
         const char *colon = strchr(text, ':');
         if (!colon)
@@ -93,8 +92,7 @@ static bool create(struct tool_run *r) {
     q.max_lifetime_ms = tool_number(r, "max-life-time-period", -1);
     print_escaped("Calling create token operation with renewers :%s , max-life-time-period :%lld\n",
                   principals_text(r, renewers.v, renewers.n), (long long)q.max_lifetime_ms);
-    q.renewers = arena_calloc(&r->admin.arena, (size_t)renewers.n + 1, sizeof *q.renewers);
-    if (!q.renewers) return tool_fail(r, "too many principals");
+    q.renewers = tool_array(r, renewers.n, sizeof *q.renewers);
     for (; q.renewers_n < renewers.n; q.renewers_n++) {
         q.renewers[q.renewers_n].principal_type = renewers.v[q.renewers_n].principal_type;
         q.renewers[q.renewers_n].principal_name = renewers.v[q.renewers_n].principal_name;
@@ -170,8 +168,7 @@ static bool describe(struct tool_run *r) {
     else
         puts("Calling describe token operation for current user.");
     describe_delegation_token_request_init(&q);
-    q.owners = arena_calloc(&r->admin.arena, (size_t)owners.n + 1, sizeof *q.owners);
-    if (!q.owners) return tool_fail(r, "too many principals");
+    q.owners = tool_array(r, owners.n, sizeof *q.owners);
     for (q.owners_n = 0; q.owners_n < owners.n; q.owners_n++)
         q.owners[q.owners_n] =
             (OWNER){owners.v[q.owners_n].principal_type, owners.v[q.owners_n].principal_name};
@@ -185,7 +182,7 @@ static bool describe(struct tool_run *r) {
 /* ---- the tool ---- */
 
 static bool check(struct tool_run *r) {
-    if (tool_has(r, "create") + tool_has(r, "renew") + tool_has(r, "expire") + tool_has(r, "describe") != 1)
+    if (tool_count(r, "create renew expire describe") != 1)
         return tool_usage(
             r, "Command must include exactly one action: --create, --renew, --expire or --describe");
     if (!tool_required(r, "bootstrap-server command-config")) return false;

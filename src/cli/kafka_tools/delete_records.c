@@ -34,8 +34,7 @@ static bool read_list(struct tool_run *r, struct cut **v, int32_t *n) {
     if (!jvalue_is(list, J_ARRAY)) return tool_fail(r, "Missing partitions field");
 
     *n = (int32_t)list->len;
-    *v = arena_calloc(&r->admin.arena, (size_t)*n + 1, sizeof **v);
-    if (!*v) return tool_fail(r, "too many partitions");
+    *v = tool_array(r, *n, sizeof **v);
     for (int32_t i = 0; i < *n; i++)
         if (!parse_cut(r, &list->items[i], &(*v)[i])) return false;
 

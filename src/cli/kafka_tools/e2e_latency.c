@@ -202,9 +202,7 @@ static rd_kafka_t *create(struct latency *l, rd_kafka_type_t type) {
              console_set(r, conf, "acks", tool_get(r, "producer-acks"));
     } else if (ok)
         ok = console_set(r, conf, "group.id", group) && console_set(r, conf, "enable.auto.commit", "false");
-    if (ok) return console_open(r, type, conf);
-    rdk()->conf_destroy(conf);
-    return NULL;
+    return console_open(r, type, conf, ok);
 }
 
 static void make_sample(struct latency *l) {

@@ -127,19 +127,6 @@ static bool put_named(struct tool_run *r, struct update_features_request *q, boo
     return true;
 }
 
-/* Sorts the updates as the tool's map does. */
-static bool order(struct tool_run *r, struct update_features_request *q) {
-    int32_t n = q->feature_updates_n;
-    UPDATE *sorted = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *sorted);
-    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *hashes);
-    for (int32_t i = 0; hashes && i < n; i++) hashes[i] = tool_hash(q->feature_updates[i].feature);
-    const int32_t *at = hashes ? tool_hash_order(r, hashes, n, 0) : NULL;
-    if (!sorted || !at) return tool_fail(r, "too many features");
-    for (int32_t i = 0; i < n; i++) sorted[i] = q->feature_updates[at[i]];
-    q->feature_updates = sorted;
-    return true;
-}
-
 /* The result for one feature: the error of the whole response, or its own. */
 static bool check_one(struct tool_run *r, const struct update_features_response *a, struct kstr feature) {
     for (int32_t i = 0; !a->error_code && i < a->results_n; i++)
@@ -177,9 +164,7 @@ static bool change(struct tool_run *r) {
     update_features_request_init(&q);
     q.timeout_ms = CALL_MS;
     q.validate_only = tool_has(r, "dry-run");
-    q.feature_updates =
-        arena_calloc(&r->admin.arena, (size_t)r->settings_n + FEATURES + 1, sizeof *q.feature_updates);
-    if (!q.feature_updates) return tool_fail(r, "too many features");
+    q.feature_updates = tool_array(r, r->settings_n + FEATURES, sizeof *q.feature_updates);
     if (release && !disable && (tool_has(r, "metadata") || tool_has(r, "feature")))
         return tool_fail(r, "Can not specify `release-version` with other feature flags.");
     if (release && !disable ? !put_release(r, &q, release, upgrade) : !put_named(r, &q, disable))
@@ -189,7 +174,9 @@ static bool change(struct tool_run *r) {
         q.feature_updates[i].upgrade_type = upgrade                 ? UPGRADE
                                             : tool_has(r, "unsafe") ? UNSAFE_DOWNGRADE
                                                                     : SAFE_DOWNGRADE;
-    return order(r, &q) && tool_ask_controller(r, API_UPDATE_FEATURES, &q, &a) && report(r, &q, &a);
+
+    tool_sort_by(r, q.feature_updates, q.feature_updates_n, feature, 0);
+    return tool_ask_controller(r, API_UPDATE_FEATURES, &q, &a) && report(r, &q, &a);
 }
 
 /* ---- what this release knows ---- */

@@ -2,10 +2,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/id_list.h"
 #include "base/java/regex.h"
 #include "base/mem.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
+#include "cli/text.h"
 #include "client/admin/offsets.h"
 #include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
@@ -69,17 +71,13 @@ static bool parse_filter(struct tool_run *r, struct filter *f) {
                 ids);
         return true;
     }
-    for (const char *p = rules; *p; p += *p == ',') {
-        size_t n = strcspn(p, ",");
-        if (!parse_rule(r, p, n, &f->rules[f->n++])) return false;
-        p += n;
-    }
+    for (struct kstr rule; text_next_item(&rules, &rule);)
+        if (!parse_rule(r, rule.s, (size_t)rule.len, &f->rules[f->n++])) return false;
     return true;
 }
 
 static bool passes(const struct filter *f, struct kstr topic, int32_t partition) {
-    bool listed = f->partitions_n == 0, matched = false;
-    for (int32_t i = 0; i < f->partitions_n; i++) listed = listed || f->partitions[i] == partition;
+    bool listed = !f->partitions_n || id_list_has(f->partitions, f->partitions_n, partition), matched = false;
     for (int i = 0; i < f->n && !matched; i++)
         matched = partition >= f->rules[i].from && partition < f->rules[i].to &&
                   regex_matches(f->rules[i].topic, topic.s, (size_t)topic.len);
@@ -118,9 +116,8 @@ struct labelled {
 
 /* Sorts "topic-partition" as text, so 10 comes before 2. */
 static bool show(struct tool_run *r, struct offset_at *q, int n) {
-    struct labelled *order = arena_calloc(&r->admin.arena, (size_t)n, sizeof *order);
+    struct labelled *order = tool_array(r, n, sizeof *order);
     char name[100];
-    if (!order) return tool_fail(r, "too many partitions");
     for (int i = 0; i < n; i++) order[i] = (struct labelled){label(&r->admin, &q[i]), &q[i]};
     sort_by(order, n, label);
     for (int i = 0; i < n; i++) {

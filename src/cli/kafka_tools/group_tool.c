@@ -10,6 +10,7 @@
 #include "api/offset_delete.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/terminal.h"
+#include "cli/text.h"
 #include "client/admin/sort.h"
 #include "kafka/wire/kerr.h"
 
@@ -49,17 +50,15 @@ bool group_tool_act(struct tool_run *r, const struct group_kind *k, bool (*act)(
 }
 
 const int32_t *group_tool_order(struct tool_run *r, const struct group_view *g, int32_t room) {
-    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *hashes);
-    for (int32_t i = 0; hashes && i < g->partitions_n; i++)
+    uint32_t *hashes = tool_array(r, g->partitions_n, sizeof *hashes);
+    for (int32_t i = 0; i < g->partitions_n; i++)
         hashes[i] = tool_hash_partition(g->partitions[i].topic, g->partitions[i].partition);
-    const int32_t *order = hashes ? tool_hash_order(r, hashes, g->partitions_n, room) : NULL;
-    if (!order) tool_fail(r, "too many partitions");
-    return order;
+    return tool_hash_order(r, hashes, g->partitions_n, room);
 }
 
 bool group_tool_check(struct tool_run *r) {
     bool describes = tool_has(r, "describe"), lists = tool_has(r, "list");
-    int parts = tool_has(r, "members") + tool_has(r, "offsets") + tool_has(r, "state");
+    int parts = tool_count(r, "members offsets state");
     if ((!describes && (tool_has(r, "members") || tool_has(r, "verbose") || tool_has(r, "offsets"))) ||
         (!describes && !lists && tool_has(r, "state")) || (!lists && tool_has(r, "type")))
         return tool_usage(r, "Option(s) are unavailable given other options on the command line");
@@ -77,24 +76,17 @@ bool group_tool_check(struct tool_run *r) {
 
 bool group_tool_is_among(struct kstr text, const char *words) {
     if (!words || !*words) return true;
-    for (const char *p = words; *p; p += *p == ',') {
-        while (*p == ' ') p++;
-        size_t n = strcspn(p, ","), len = n;
-        while (len && p[len - 1] == ' ') len--;
-        if ((size_t)text.len == len && !strncasecmp(text.s, p, len)) return true;
-        p += n;
+
+    for (struct kstr word; text_next_item(&words, &word);) {
+        word = text_strip(word);
+        if (text.len == word.len && !strncasecmp(text.s, word.s, (size_t)word.len)) return true;
     }
     return false;
 }
 
 bool group_tool_words_are(const char *words, const char *valid) {
-    for (const char *p = words; *p; p += *p == ',') {
-        while (*p == ' ') p++;
-        size_t n = strcspn(p, ","), len = n;
-        while (len && p[len - 1] == ' ') len--;
-        if (!group_tool_is_among((struct kstr){p, (int32_t)len}, valid)) return false;
-        p += n;
-    }
+    for (struct kstr word; text_next_item(&words, &word);)
+        if (!group_tool_is_among(text_strip(word), valid)) return false;
     return true;
 }
 
@@ -136,17 +128,15 @@ bool group_tool_list(struct tool_run *r, const struct group_kind *k) {
 }
 
 bool group_tool_named(struct tool_run *r, const struct group_kind *k, struct kstr **names, int32_t *n) {
-    GROUP *v = NULL;
-    const char *name;
-    int32_t count = r->settings_n;
-    bool all = tool_has(r, "all-groups");
-    if (all && !group_tool_ask_list(r, k, &v, &count)) return false;
-    *n = 0;
-    *names = arena_calloc(&r->admin.arena, (size_t)count + 1, sizeof **names);
-    if (!*names) return tool_fail(r, "too many groups");
-    for (int32_t i = 0; all && i < count; i++)
-        (*names)[(*n)++] = kstr_of(admin_cstr(&r->admin, v[i].group_id));
-    for (int at = 0; !all && (name = tool_next(r, "group", &at));) (*names)[(*n)++] = kstr_of(name);
+    if (!tool_has(r, "all-groups")) {
+        *names = tool_values(r, "group", n);
+        return true;
+    }
+
+    GROUP *v;
+    if (!group_tool_ask_list(r, k, &v, n)) return false;
+    *names = tool_array(r, *n, sizeof **names);
+    for (int32_t i = 0; i < *n; i++) (*names)[i] = kstr_of(admin_cstr(&r->admin, v[i].group_id));
     return true;
 }
 
@@ -199,13 +189,10 @@ bool group_tool_removable(struct tool_run *r, const struct group_kind *k, struct
     if (!group_tool_named(r, k, &names, &given) ||
         (k->type && !group_tool_ask_list(r, k, &groups, &groups_n)))
         return false;
-    *v = arena_calloc(&r->admin.arena, (size_t)given + 1, sizeof **v);
-    if (!*v) return tool_fail(r, "too many groups");
+    *v = tool_array(r, given, sizeof **v);
     *n = 0;
     for (int32_t i = 0; i < given; i++) {
-        int32_t at = 0;
-        while (at < *n && !kstr_equal((*v)[at].name, names[i])) at++;
-        if (at < *n) continue;
+        if (tool_has_name(names, i, names[i])) continue;
         const char *why = k->type ? refusal(r, k, groups, groups_n, names[i]) : NULL;
         (*v)[(*n)++] = (struct group_removal){names[i], why};
     }
@@ -213,40 +200,35 @@ bool group_tool_removable(struct tool_run *r, const struct group_kind *k, struct
 }
 
 /* Prints the deleted groups in quotes. */
-static void print_removed(const struct group_removal *v, const int32_t *order, int32_t n) {
+static void print_removed(const struct group_removal *v, int32_t n) {
     bool first = true;
     for (int32_t i = 0; i < n; i++) {
-        if (v[order[i]].why) continue;
-        print_escaped("%s'%s'", first ? "" : ", ", v[order[i]].name.s);
+        if (v[i].why) continue;
+        print_escaped("%s'%s'", first ? "" : ", ", v[i].name.s);
         first = false;
     }
 }
 
 /* Prints which groups were deleted and which were not, in the order of the tools' maps. */
-bool group_tool_report(struct tool_run *r, const struct group_kind *k, const struct group_removal *v,
+bool group_tool_report(struct tool_run *r, const struct group_kind *k, const struct group_removal *removals,
                        int32_t n) {
+    struct group_removal *v = memcpy(tool_array(r, n, sizeof *v), removals, (size_t)n * sizeof *v);
+    tool_sort_by(r, v, n, name, 0);
+
     int32_t failed = 0;
-    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *hashes);
-    for (int32_t i = 0; hashes && i < n; i++) {
-        hashes[i] = tool_hash(v[i].name);
-        failed += v[i].why != NULL;
-    }
-    const int32_t *order = hashes ? tool_hash_order(r, hashes, n, 0) : NULL;
-    if (!order) return tool_fail(r, "too many groups");
+    for (int32_t i = 0; i < n; i++) failed += v[i].why != NULL;
     if (!failed) {
         printf("Deletion of requested %s groups (%s", k->word, k->streams && !n ? "''" : "");
-        print_removed(v, order, n);
+        print_removed(v, n);
         puts(") was successful.");
         return true;
     }
     group_tool_error("Deletion of some %s groups failed:", k->word);
     for (int32_t i = 0; i < n; i++)
-        if (v[order[i]].why)
-            print_escaped("* Group '%s' could not be deleted due to: %s\n", v[order[i]].name.s,
-                          v[order[i]].why);
+        if (v[i].why) print_escaped("* Group '%s' could not be deleted due to: %s\n", v[i].name.s, v[i].why);
     if (failed < n) {
         printf("\nThese %s groups were deleted successfully: ", k->word);
-        print_removed(v, order, n);
+        print_removed(v, n);
         puts(k->streams ? "." : "");
     }
     return true;
@@ -296,9 +278,8 @@ static bool fill_forget(struct tool_run *r, struct group_view *g, struct offset_
     struct offset_delete_request_offset_delete_request_topic *t = NULL;
     offset_delete_request_init(q);
     q->group_id = g->name;
-    q->topics = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *q->topics);
-    __typeof__(t->partitions) p = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *p);
-    if (!q->topics || !p) return tool_fail(r, "too many partitions");
+    q->topics = tool_array(r, g->partitions_n, sizeof *q->topics);
+    __typeof__(t->partitions) p = tool_array(r, g->partitions_n, sizeof *p);
     for (int32_t i = 0; i < g->partitions_n; i++, p++) {
         if (g->partitions[i].partition < 0) continue;
         if (!t || !kstr_equal(t->name, g->partitions[i].topic)) {
@@ -331,8 +312,7 @@ struct labelled {
 static bool print_forgotten(struct tool_run *r, const struct group_view *g, const int16_t *codes) {
     int width = 15;
     char name[100], number[24], error[600];
-    struct labelled *order = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *order);
-    if (!order) return tool_fail(r, "too many partitions");
+    struct labelled *order = tool_array(r, g->partitions_n, sizeof *order);
     for (int32_t i = 0; i < g->partitions_n; i++) {
         const struct group_partition *p = &g->partitions[i];
         if (p->topic.len > width) width = p->topic.len;
@@ -390,9 +370,7 @@ bool group_tool_forget(struct tool_run *r, const struct group_kind *k, struct gr
     group_sort(&g);
     if (!fill_forget(r, &g, &q) || !tool_ask_coordinator(r, g.name.s, API_OFFSET_DELETE, &q, &a))
         return false;
-    int16_t *codes = arena_calloc(&r->admin.arena, (size_t)g.partitions_n + 1, sizeof *codes),
-            first = a.error_code;
-    if (!codes) return tool_fail(r, "too many partitions");
+    int16_t *codes = tool_array(r, g.partitions_n, sizeof *codes), first = a.error_code;
     for (int32_t i = 0; i < g.partitions_n; i++) {
         bool unknown = g.partitions[i].partition < 0;
         codes[i] = unknown        ? KERR_UNKNOWN_TOPIC_OR_PARTITION

@@ -26,7 +26,7 @@ struct group_kind {
 bool group_tool_act(struct tool_run *r, const struct group_kind *k, bool (*act)(struct tool_run *r));
 /* Rejects wrong command lines that all of the tools reject (tool_usage). */
 bool group_tool_check(struct tool_run *r);
-/* The order in which the tools iterate over a map of the partitions (tool_hash_order). NULL: r->why. */
+/* The order in which the tools iterate over a map of the partitions (tool_hash_order). */
 const int32_t *group_tool_order(struct tool_run *r, const struct group_view *g, int32_t room);
 /* The time of --to-datetime or --by-duration, one of which must be given. */
 bool group_tool_time(struct tool_run *r, int64_t *ms);

@@ -137,8 +137,7 @@ static bool read_plan(struct tool_run *r, struct group_view *g) {
     char fields[FIELDS][FIELD_MAX];
     uint8_t *bytes = NULL;
     size_t len = 0;
-    int at = 0, groups = 0;
-    while (tool_next(r, "group", &at)) groups++;
+    int groups = tool_times(r, "group");
     if (input_read_text(path, CSV_MAX_BYTES, &bytes, &len))
         return tool_fail(r, "java.nio.file.NoSuchFileException: %s", path);
     char *text = arena_strndup(&r->admin.arena, (char *)bytes, len);
@@ -168,11 +167,10 @@ static bool read_plan(struct tool_run *r, struct group_view *g) {
 
 bool group_tool_check_exist(struct tool_run *r, const struct group_view *g) {
     struct topics_view v;
-    struct kstr *names = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *names);
+    struct kstr *names = tool_array(r, g->partitions_n, sizeof *names);
     char missing[800] = "";
     size_t at = 0;
     int32_t n = 0;
-    if (!names) return tool_fail(r, "too many partitions");
     for (int32_t i = 0; i < g->partitions_n; i++)
         if (!i || !kstr_equal(g->partitions[i].topic, g->partitions[i - 1].topic))
             names[n++] = g->partitions[i].topic;
@@ -216,8 +214,7 @@ bool group_tool_commit(struct tool_run *r, const struct group_view *g, const int
 
 static bool to_time(struct tool_run *r, struct plan *p, int64_t ms) {
     struct group_view *g = &p->group;
-    struct offset_at *q = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *q);
-    if (!q) return tool_fail(r, "too many partitions");
+    struct offset_at *q = tool_array(r, g->partitions_n, sizeof *q);
     for (int32_t i = 0; i < g->partitions_n; i++)
         q[i] = (struct offset_at){.topic = g->partitions[i].topic,
                                   .partition = g->partitions[i].partition,
@@ -265,8 +262,7 @@ static bool by_offsets(struct tool_run *r, struct plan *p) {
 
 static bool where_to(struct tool_run *r, struct plan *p) {
     int64_t ms;
-    p->to = arena_calloc(&r->admin.arena, (size_t)p->group.partitions_n + 1, sizeof *p->to);
-    if (!p->to) return tool_fail(r, "too many partitions");
+    p->to = tool_array(r, p->group.partitions_n, sizeof *p->to);
     if (tool_has(r, "to-datetime") || tool_has(r, "by-duration"))
         return group_tool_time(r, &ms) && to_time(r, p, ms);
     return by_offsets(r, p);
@@ -319,7 +315,7 @@ static bool reset_one(struct tool_run *r, const struct group_kind *k, struct kst
     }
     if (!tool_done(r, group_ask_ends(&r->admin, &p->group))) return false;
     p->order = group_tool_order(r, &p->group, 0);
-    if (!p->order || !where_to(r, p)) return false;
+    if (!where_to(r, p)) return false;
     if (!tool_has(r, "execute")) return true;
     return (!p->group.partitions_n || k->commit(r, &p->group, p->to)) &&
            (missing || !k->after || k->after(r, name));
@@ -362,15 +358,13 @@ static void print_plans(const struct group_kind *k, const struct plan *plans, in
 bool group_tool_reset(struct tool_run *r, const struct group_kind *k) {
     struct kstr *names;
     int32_t n;
-    int at = 0, given = 0;
     if (!group_tool_named(r, k, &names, &n)) return false;
-    struct plan *plans = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *plans);
-    if (!plans) return tool_fail(r, "too many groups");
+    struct plan *plans = tool_array(r, n, sizeof *plans);
     for (int32_t i = 0; i < n; i++)
         if (!reset_one(r, k, names[i], &plans[i])) return false;
-    while (tool_next(r, "group", &at)) given++;
+
     if (tool_has(r, "export"))
-        print_csv(plans, n, given == 1);
+        print_csv(plans, n, tool_times(r, "group") == 1);
     else
         print_plans(k, plans, n);
     return true;

@@ -14,6 +14,7 @@ enum outcome { OUTCOME_ELECTED, OUTCOME_NOT_NEEDED, OUTCOME_FAILED };
 /* The result for one partition. */
 struct election {
     struct kstr topic;
+    int32_t partition;
     const RESULT *result;
 };
 
@@ -32,7 +33,7 @@ static bool read_partitions(struct tool_run *r, struct plan *p) {
         return tool_fail(r, "Replica election data is missing \"partitions\" field");
 
     int32_t n = p->n = (int32_t)list->len;
-    p->parts = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *p->parts);
+    p->parts = tool_array(r, n, sizeof *p->parts);
     for (int32_t i = 0; i < n; i++)
         if (!plan_place(r, &list->items[i], &p->parts[i])) return false;
 
@@ -47,8 +48,7 @@ static bool request_election(struct tool_run *r, const struct plan *p, bool uncl
     q.election_type = unclean;
     q.timeout_ms = CALL_MS / 2;
     q.topic_partitions_n = p->n;
-    if (p->n >= 0)
-        q.topic_partitions = arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *q.topic_partitions);
+    if (p->n >= 0) q.topic_partitions = tool_array(r, p->n, sizeof *q.topic_partitions);
     for (int32_t i = 0; i < p->n; i++) {
         q.topic_partitions[i].topic = p->parts[i].topic;
         q.topic_partitions[i].partitions = &p->parts[i].partition;
@@ -65,25 +65,21 @@ static int32_t select_outcome(struct tool_run *r, const struct elect_leaders_res
     int32_t most = 0, n = 0;
     for (int32_t t = 0; t < a->replica_election_results_n; t++)
         most += a->replica_election_results[t].partition_result_n;
-    struct election *found = arena_calloc(&r->admin.arena, (size_t)most + 1, sizeof *found);
-    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)most + 1, sizeof *hashes);
-    *v = arena_calloc(&r->admin.arena, (size_t)most + 1, sizeof **v);
-    for (int32_t t = 0; found && hashes && *v && t < a->replica_election_results_n; t++)
+
+    *v = tool_array(r, most, sizeof **v);
+    for (int32_t t = 0; t < a->replica_election_results_n; t++)
         for (int32_t i = 0; i < a->replica_election_results[t].partition_result_n; i++) {
-            struct election e = {a->replica_election_results[t].topic,
-                                 &a->replica_election_results[t].partition_result[i]};
-            if (outcome_of(&e) != outcome) continue;
-            hashes[n] = tool_hash_partition(e.topic, e.result->partition_id);
-            found[n++] = e;
+            const RESULT *result = &a->replica_election_results[t].partition_result[i];
+            struct election e = {a->replica_election_results[t].topic, result->partition_id, result};
+            if (outcome_of(&e) == outcome) (*v)[n++] = e;
         }
-    const int32_t *order = tool_hash_order(r, hashes, n, 0);
-    for (int32_t i = 0; i < n; i++) (*v)[i] = found[order[i]];
+    tool_sort_partitions(r, *v, n);
     return n;
 }
 
 static void print_names(const struct election *v, int32_t n) {
     for (int32_t i = 0; i < n; i++)
-        printf("%s%.*s-%d", i ? ", " : "", v[i].topic.len, v[i].topic.s, v[i].result->partition_id);
+        printf("%s%.*s-%d", i ? ", " : "", v[i].topic.len, v[i].topic.s, v[i].partition);
     putchar('\n');
 }
 
@@ -105,7 +101,7 @@ static bool show(struct tool_run *r, const struct elect_leaders_response *a, con
         printf("Error completing leader election (%s) for partition: %.*s-%d: "
                "org.apache.kafka.common.errors.%s: "
                "%s\n",
-               type, v[i].topic.len, v[i].topic.s, v[i].result->partition_id,
+               type, v[i].topic.len, v[i].topic.s, v[i].partition,
                tool_exception(v[i].result->error_code, name),
                admin_error_text(&r->admin, v[i].result->error_code, v[i].result->error_message));
     return !n || tool_fail(r, "%d replica(s) could not be elected", n);
@@ -119,7 +115,7 @@ static bool check(struct tool_run *r) {
         return tool_fail(r, "Missing required option(s): %s%s%s", server ? "" : "bootstrap-server",
                          server || type ? "" : ", ", type ? "" : "election-type");
     if (!tool_excludes(r, "admin.config", "command-config")) return false;
-    if (tool_has(r, "topic") + tool_has(r, "all-topic-partitions") + tool_has(r, "path-to-json-file") != 1)
+    if (tool_count(r, "topic all-topic-partitions path-to-json-file") != 1)
         return tool_fail(
             r, "One and only one of the following options is required: topic, all-topic-partitions, "
                "path-to-json-file");

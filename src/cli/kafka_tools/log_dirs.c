@@ -7,6 +7,7 @@
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/tool.h"
 #include "cli/output.h"
+#include "cli/text.h"
 #include "client/admin/brokers.h"
 #include "kafka/wire/kerr.h"
 
@@ -14,11 +15,9 @@ enum { CALL_MS = 60000 };
 
 static bool is_listed(const char *list, struct kstr topic) {
     bool any = false;
-    for (const char *p = list ? list : ""; *p; p += *p == ',') {
-        size_t n = strcspn(p, ",");
-        if (n == (size_t)topic.len && !memcmp(p, topic.s, n)) return true;
-        any = any || n;
-        p += n;
+    for (struct kstr name; text_next_item(&list, &name);) {
+        if (kstr_equal(name, topic)) return true;
+        any = any || name.len;
     }
     return !any;
 }
@@ -78,7 +77,7 @@ static bool brokers(struct tool_run *r, int32_t **ids, int32_t *n) {
     *n = count;
     if (!list || !*list) return true;
     if (tool_parse_ints(r, list, ids, n)) return tool_fail(r, "For input string: \"%s\"", list);
-    int32_t *wrong = arena_calloc(&r->admin.arena, (size_t)*n + 1, sizeof *wrong);
+    int32_t *wrong = tool_array(r, *n, sizeof *wrong);
     for (int32_t i = 0; i < *n; i++)
         if (!id_list_has(all, count, (*ids)[i]) && !id_list_has(wrong, missing, (*ids)[i]))
             wrong[missing++] = (*ids)[i];

@@ -241,8 +241,7 @@ static bool configure(struct perf *p, rd_kafka_conf_t *conf) {
 static bool check(struct tool_run *r, struct perf *p) {
     static const char old[] = "Option --%s has been deprecated and will be removed in a future version. "
                               "Use --%s instead.\n";
-    int payloads =
-        tool_has(r, "record-size") + tool_has(r, "payload-file") + tool_has(r, "payload-monotonic");
+    int payloads = tool_count(r, "record-size payload-file payload-monotonic");
     *p = (struct perf){.r = r,
                        .records = tool_number(r, "num-records", 0),
                        .warmup = tool_number(r, "warmup-records", 0),
@@ -280,11 +279,7 @@ static bool check(struct tool_run *r, struct perf *p) {
 
 static bool measure(struct perf *p) {
     rd_kafka_conf_t *conf = rdk()->conf_new();
-    if (!configure(p, conf)) {
-        rdk()->conf_destroy(conf);
-        return false;
-    }
-    rd_kafka_t *rk = console_open(p->r, RD_KAFKA_PRODUCER, conf);
+    rd_kafka_t *rk = console_open(p->r, RD_KAFKA_PRODUCER, conf, configure(p, conf));
     if (!rk) return false;
     bool ok = run_all(p, rk);
     rdk()->destroy(rk);

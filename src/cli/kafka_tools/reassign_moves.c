@@ -28,8 +28,7 @@ bool moves_of(struct tool_run *r, const struct plan *p, bool any, struct move **
     size_t most = 0;
     for (int32_t i = 0; i < p->n; i++) most += (size_t)p->parts[i].replicas_n;
     *n = 0;
-    *moves = arena_calloc(&r->admin.arena, most + 1, sizeof **moves);
-    if (!*moves) return tool_fail(r, "too many replicas");
+    *moves = tool_array(r, most, sizeof **moves);
     for (int32_t i = 0; i < p->n; i++)
         for (int32_t k = 0; k < p->parts[i].replicas_n; k++)
             if (any || p->parts[i].dirs[k])
@@ -60,8 +59,7 @@ static void keep_place(struct tool_run *r, struct move *moves, int32_t n, struct
 
 /* Finds the present directories of one broker's replicas. */
 static bool find_some(struct tool_run *r, struct move *moves, int32_t n) {
-    broker_logs_wanted *topics = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *topics);
-    if (!topics) return tool_fail(r, "too many replicas");
+    broker_logs_wanted *topics = tool_array(r, n, sizeof *topics);
     for (int32_t i = 0; i < n; i++) topics[i] = (broker_logs_wanted){moves[i].topic, &moves[i].partition, 1};
 
     struct describe_log_dirs_response a;
@@ -128,10 +126,9 @@ static bool start_some(struct tool_run *r, struct move *moves, int32_t n) {
     struct alter_replica_log_dirs_request q;
     struct alter_replica_log_dirs_response a;
     alter_replica_log_dirs_request_init(&q);
-    q.dirs = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *q.dirs);
+    q.dirs = tool_array(r, n, sizeof *q.dirs);
     struct alter_replica_log_dirs_request_alter_replica_log_dir_topic *topics =
-        arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *topics);
-    if (!q.dirs || !topics) return tool_fail(r, "too many replicas");
+        tool_array(r, n, sizeof *topics);
     for (int32_t i = 0; i < n; i++) {
         if (moves[i].started) continue;
         topics[i].name = moves[i].topic;
@@ -214,8 +211,7 @@ static bool brokers_begin(struct tool_run *r, struct brokers *b, size_t n, bool 
     int count;
     if (!tool_done(r, client_nodes(r->admin.client, &nodes, &count))) return false;
     b->n = 0;
-    b->ids = arena_calloc(&r->admin.arena, n + (size_t)count + 1, sizeof *b->ids);
-    if (!b->ids) return tool_fail(r, "too many brokers");
+    b->ids = tool_array(r, n + count, sizeof *b->ids);
     for (int i = 0; i < count && there; i++) add_broker(b, nodes[i]);
     return true;
 }
@@ -251,9 +247,9 @@ struct course {
 /* The elements of a that are not in b. From the arena. */
 static const int32_t *without(struct tool_run *r, const int32_t *a, int32_t n, const int32_t *b, int32_t m,
                               int32_t *left) {
-    int32_t *v = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *v);
+    int32_t *v = tool_array(r, n, sizeof *v);
     *left = 0;
-    for (int32_t i = 0; v && i < n; i++)
+    for (int32_t i = 0; i < n; i++)
         if (!id_list_has(b, m, a[i])) v[(*left)++] = a[i];
     return v;
 }
@@ -263,9 +259,9 @@ static struct course *courses(struct tool_run *r, const struct list_partition_re
                               const struct plan *plan, const struct plan *current, int32_t *n) {
     int32_t most = plan->n, k;
     for (int32_t t = 0; t < going->topics_n; t++) most += going->topics[t].partitions_n;
-    struct course *v = arena_calloc(&r->admin.arena, (size_t)most + 1, sizeof *v);
+    struct course *v = tool_array(r, most, sizeof *v);
     *n = 0;
-    for (int32_t t = 0; v && t < going->topics_n; t++)
+    for (int32_t t = 0; t < going->topics_n; t++)
         for (int32_t i = 0; i < going->topics[t].partitions_n; i++) {
             const struct list_partition_reassignments_response_ongoing_partition_reassignment *p =
                 &going->topics[t].partitions[i];
@@ -274,7 +270,7 @@ static struct course *courses(struct tool_run *r, const struct list_partition_re
                                  .targets_n = p->adding_replicas_n};
             c->sources = without(r, p->replicas, p->replicas_n, c->targets, c->targets_n, &c->sources_n);
         }
-    for (int32_t i = 0; v && i < plan->n; i++) {
+    for (int32_t i = 0; i < plan->n; i++) {
         const struct plan_part *to = &plan->parts[i];
         for (k = 0; k < *n; k++)
             if (v[k].partition == to->partition && kstr_equal(v[k].topic, to->topic)) break;
@@ -294,8 +290,8 @@ static const char *replicas_text(struct tool_run *r, const struct course *v, int
     size_t most = 0;
     int32_t count = 0;
     for (int32_t i = 0; i < n; i++) most += (size_t)(v[i].sources_n + v[i].targets_n);
-    const char **parts = arena_calloc(&r->admin.arena, most + 1, sizeof *parts), *text = "";
-    for (int32_t i = 0; parts && i < n; i++) {
+    const char **parts = tool_array(r, most, sizeof *parts), *text = "";
+    for (int32_t i = 0; i < n; i++) {
         if (!kstr_equal(v[i].topic, topic)) continue;
         int32_t ids = sources ? v[i].sources_n : v[i].targets_n;
         for (int32_t k = 0; k < ids; k++)
@@ -315,7 +311,6 @@ bool throttles_set(struct tool_run *r, const struct list_partition_reassignments
     struct brokers b;
     char value[BYTES_TEXT];
     const struct course *v = courses(r, going, plan, current, &n);
-    if (!v) return tool_fail(r, "too many partitions");
     for (int32_t i = 0; i < n; i++) {
         bool again = false;
         for (int32_t k = 0; k < i; k++) again = again || kstr_equal(v[k].topic, v[i].topic);
@@ -350,19 +345,12 @@ bool throttles_set_moves(struct tool_run *r, const struct move *moves, int32_t n
 
 /* The topics of the plan, each once, in the order of Java's hash set. */
 static int32_t topics_of(struct tool_run *r, const struct plan *p, struct kstr **names) {
-    struct kstr *v = arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *v);
-    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *hashes);
     int32_t n = 0;
-    *names = arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof **names);
-    for (int32_t i = 0; v && hashes && i < p->n; i++) {
-        bool again = false;
-        for (int32_t k = 0; k < n && !again; k++) again = kstr_equal(v[k], p->parts[i].topic);
-        if (again) continue;
-        hashes[n] = tool_hash(p->parts[i].topic);
-        v[n++] = p->parts[i].topic;
-    }
-    const int32_t *order = tool_hash_order(r, hashes, n, 0);
-    for (int32_t i = 0; i < n; i++) (*names)[i] = v[order[i]];
+    *names = tool_array(r, p->n, sizeof **names);
+    for (int32_t i = 0; i < p->n; i++)
+        if (!tool_has_name(*names, n, p->parts[i].topic)) (*names)[n++] = p->parts[i].topic;
+
+    tool_sort_names(r, *names, n);
     return n;
 }
 

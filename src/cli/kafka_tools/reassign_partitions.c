@@ -65,8 +65,7 @@ static bool no_topic(struct tool_run *r, struct kstr name) {
 /* The present replicas of the plan's partitions, in the plan's order. */
 static bool find_current(struct tool_run *r, const struct metadata_response *m, const struct plan *p,
                          struct plan *current) {
-    *current = (struct plan){arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *current->parts), p->n};
-    if (!current->parts) return tool_fail(r, "too many partitions");
+    *current = (struct plan){tool_array(r, p->n, sizeof *current->parts), p->n};
     for (int32_t i = 0; i < p->n; i++)
         if (!find_topic(m, p->parts[i].topic)) return no_topic(r, p->parts[i].topic);
     for (int32_t i = 0; i < p->n; i++) {
@@ -88,11 +87,8 @@ static bool find_current(struct tool_run *r, const struct metadata_response *m, 
 static bool find_dirs(struct tool_run *r, struct plan *p) {
     struct move *moves;
     int32_t n;
-    for (int32_t i = 0; i < p->n; i++) {
-        size_t size = (size_t)p->parts[i].replicas_n + 1;
-        if (!(p->parts[i].dirs = arena_calloc(&r->admin.arena, size, sizeof *p->parts[i].dirs)))
-            return tool_fail(r, "too many partitions");
-    }
+    for (int32_t i = 0; i < p->n; i++)
+        p->parts[i].dirs = tool_array(r, p->parts[i].replicas_n, sizeof *p->parts[i].dirs);
     if (!moves_of(r, p, true, &moves, &n) || !moves_find(r, moves, n)) return false;
     for (int32_t i = 0; i < p->n; i++)
         for (int32_t k = 0; k < p->parts[i].replicas_n; k++)
@@ -117,8 +113,7 @@ static bool list(struct tool_run *r) {
     int32_t n = 0;
     if (!ask_going(r, &a)) return false;
     for (int32_t t = 0; t < a.topics_n; t++) n += a.topics[t].partitions_n;
-    all.parts = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *all.parts);
-    if (!all.parts) return tool_fail(r, "too many partitions");
+    all.parts = tool_array(r, n, sizeof *all.parts);
     for (int32_t t = 0; t < a.topics_n; t++)
         for (int32_t i = 0; i < a.topics[t].partitions_n; i++)
             all.parts[all.n++] =
@@ -208,8 +203,8 @@ static bool find_usable(struct tool_run *r, const struct metadata_response *m, s
         for (int32_t k = 0; k < i; k++)
             if (ids[i] == ids[k]) return tool_fail(r, "Broker list contains duplicate entries: [%d]", ids[i]);
     *n = 0;
-    *v = arena_calloc(&r->admin.arena, (size_t)m->brokers_n + 1, sizeof **v);
-    for (int32_t b = 0; *v && b < m->brokers_n; b++)
+    *v = tool_array(r, m->brokers_n, sizeof **v);
+    for (int32_t b = 0; b < m->brokers_n; b++)
         for (int32_t i = 0; i < count; i++) {
             if (ids[i] != m->brokers[b].node_id) continue;
             struct usable *u = &(*v)[(*n)++];
@@ -242,9 +237,8 @@ static bool propose(struct tool_run *r, const TOPIC *t, const struct usable *bro
     uint64_t start = random_below(random, (uint64_t)n);
     for (int32_t i = 0; i < t->partitions_n; i++) {
         to[i] = (struct plan_part){t->name, i, .replicas_n = replicas};
-        to[i].replicas = arena_calloc(&r->admin.arena, (size_t)replicas + 1, sizeof *to[i].replicas);
-        to[i].dirs = arena_calloc(&r->admin.arena, (size_t)replicas + 1, sizeof *to[i].dirs);
-        if (!to[i].replicas || !to[i].dirs) return tool_fail(r, "too many partitions");
+        to[i].replicas = tool_array(r, replicas, sizeof *to[i].replicas);
+        to[i].dirs = tool_array(r, replicas, sizeof *to[i].dirs);
         for (int32_t k = 0; k < replicas; k++)
             to[i].replicas[k] = brokers[(start + (uint64_t)i + (uint64_t)k) % (uint64_t)n].id;
     }
@@ -266,9 +260,8 @@ static bool generate(struct tool_run *r) {
         if (!t) return no_topic(r, topics[i]);
         parts += (size_t)t->partitions_n;
     }
-    now.parts = arena_calloc(&r->admin.arena, parts + 1, sizeof *now.parts);
-    next.parts = arena_calloc(&r->admin.arena, parts + 1, sizeof *next.parts);
-    if (!now.parts || !next.parts) return tool_fail(r, "too many partitions");
+    now.parts = tool_array(r, parts, sizeof *now.parts);
+    next.parts = tool_array(r, parts, sizeof *next.parts);
     random_seed(&random, clock_entropy());
     for (int32_t i = 0; i < topics_n; i++) {
         const TOPIC *t = find_topic(&m, topics[i]);
@@ -316,10 +309,9 @@ static bool alter(struct tool_run *r, const struct plan *p, bool cancel) {
     int32_t wrong;
     alter_partition_reassignments_request_init(&q);
     q.allow_replication_factor_change = !tool_has(r, "disallow-replication-factor-change");
-    q.topics = arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *q.topics);
+    q.topics = tool_array(r, p->n, sizeof *q.topics);
     struct alter_partition_reassignments_request_reassignable_partition *parts =
-        arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *parts);
-    if (!q.topics || !parts) return tool_fail(r, "too many partitions");
+        tool_array(r, p->n, sizeof *parts);
     for (int32_t i = 0; i < p->n; i++) {
         parts[i].partition_index = p->parts[i].partition;
         parts[i].replicas = cancel ? NULL : p->parts[i].replicas;
@@ -395,8 +387,7 @@ static bool execute(struct tool_run *r) {
 
 static bool cancel_parts(struct tool_run *r, const struct plan *p) {
     struct list_partition_reassignments_response going;
-    struct plan active = {arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *p->parts), 0};
-    if (!active.parts) return tool_fail(r, "too many partitions");
+    struct plan active = {tool_array(r, p->n, sizeof *p->parts), 0};
     if (!ask_going(r, &going)) return false;
     for (int32_t i = 0; i < p->n; i++) {
         const ONGOING *one = find_going(&going, p->parts[i].topic, p->parts[i].partition);

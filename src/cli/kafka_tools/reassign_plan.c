@@ -69,9 +69,8 @@ static bool parse_part(struct tool_run *r, const struct jvalue *item, struct pla
     if (!jvalue_is(replicas, J_ARRAY)) return tool_fail(r, "No such field exists: `replicas`");
 
     p->replicas_n = (int32_t)replicas->len;
-    p->replicas = arena_calloc(&r->admin.arena, (size_t)p->replicas_n + 1, sizeof *p->replicas);
-    p->dirs = arena_calloc(&r->admin.arena, (size_t)p->replicas_n + 1, sizeof *p->dirs);
-    if (!p->replicas || !p->dirs) return tool_fail(r, "too many replicas");
+    p->replicas = tool_array(r, p->replicas_n, sizeof *p->replicas);
+    p->dirs = tool_array(r, p->replicas_n, sizeof *p->dirs);
     for (uint32_t i = 0; i < replicas->len; i++) {
         const char *dir = jvalue_text(jvalue_item(dirs, i));
         p->replicas[i] = (int32_t)plan_integer(&replicas->items[i]);
@@ -86,8 +85,7 @@ bool plan_read(struct tool_run *r, struct plan *p) {
 
     const struct jvalue *list = jvalue_get(root, "partitions");
     p->n = (int32_t)jvalue_count(list);
-    p->parts = arena_calloc(&r->admin.arena, (size_t)p->n + 1, sizeof *p->parts);
-    if (!p->parts) return tool_fail(r, "too many partitions");
+    p->parts = tool_array(r, p->n, sizeof *p->parts);
     for (int32_t i = 0; i < p->n; i++)
         if (!parse_part(r, &list->items[i], &p->parts[i])) return false;
     return true;
@@ -99,13 +97,12 @@ bool plan_read_topics(struct tool_run *r, struct kstr **topics, int32_t *n) {
 
     const struct jvalue *list = jvalue_get(root, "topics");
     *n = (int32_t)jvalue_count(list);
-    *topics = arena_calloc(&r->admin.arena, (size_t)*n + 1, sizeof **topics);
+    *topics = tool_array(r, *n, sizeof **topics);
     for (int32_t i = 0; i < *n; i++) {
         struct kstr name = jvalue_kstr(jvalue_get(&list->items[i], "topic"));
         if (name.len < 0) return tool_fail(r, "No such field exists: `topic`");
-        for (int32_t k = 0; k < i; k++)
-            if (kstr_equal((*topics)[k], name))
-                return tool_fail(r, "List of topics to reassign contains duplicate entries: [%s]", name.s);
+        if (tool_has_name(*topics, i, name))
+            return tool_fail(r, "List of topics to reassign contains duplicate entries: [%s]", name.s);
         (*topics)[i] = name;
     }
     return true;

@@ -60,20 +60,11 @@ static bool start_offsets(struct verification *v, const struct metadata_response
     return true;
 }
 
-static bool add_part(struct verification *v, struct part *to, struct kstr topic,
-                     const struct metadata_response_metadata_response_partition *p) {
-    *to = (struct part){topic, p->partition_index, p->replica_nodes_n};
-    to->replicas = arena_calloc(&v->r->admin.arena, (size_t)p->replica_nodes_n + 1, sizeof *to->replicas);
-    if (!to->replicas) return tool_fail(v->r, "too many partitions");
-    for (int32_t i = 0; i < p->replica_nodes_n; i++) to->replicas[i].broker = p->replica_nodes[i];
-    return true;
-}
-
 /* The partitions of the matching topics, sorted. */
 static bool choose(struct verification *v, struct metadata_response *m) {
     const char *include = tool_get(v->r, "topics-include");
     struct regex *pattern = tool_topic_pattern(v->r, include ? include : ".*");
-    int32_t most = 0, kept = 0, n = 0;
+    int32_t most = 0, kept = 0;
     if (!pattern) return false;
     for (int32_t t = 0; t < m->topics_n; t++)
         if (regex_matches(pattern, m->topics[t].name.s, (size_t)m->topics[t].name.len)) {
@@ -83,18 +74,17 @@ static bool choose(struct verification *v, struct metadata_response *m) {
     regex_free(pattern);
     m->topics_n = kept;
     if (!most) return tool_fail(v->r, "No topics found.");
-    struct part *all = arena_calloc(&v->r->admin.arena, (size_t)most, sizeof *all);
-    uint32_t *hashes = arena_calloc(&v->r->admin.arena, (size_t)most, sizeof *hashes);
-    v->parts = arena_calloc(&v->r->admin.arena, (size_t)most, sizeof *v->parts);
-    if (!all || !hashes || !v->parts) return tool_fail(v->r, "too many partitions");
+
+    v->parts = tool_array(v->r, most, sizeof *v->parts);
     for (int32_t t = 0; t < m->topics_n; t++)
-        for (int32_t i = 0; i < m->topics[t].partitions_n; i++, n++) {
-            if (!add_part(v, &all[n], m->topics[t].name, &m->topics[t].partitions[i])) return false;
-            hashes[n] = tool_hash_partition(all[n].topic, all[n].partition);
+        for (int32_t i = 0; i < m->topics[t].partitions_n; i++) {
+            const struct metadata_response_metadata_response_partition *p = &m->topics[t].partitions[i];
+            struct replica *replicas = tool_array(v->r, p->replica_nodes_n, sizeof *replicas);
+            for (int32_t k = 0; k < p->replica_nodes_n; k++) replicas[k].broker = p->replica_nodes[k];
+            v->parts[v->n++] =
+                (struct part){m->topics[t].name, p->partition_index, p->replica_nodes_n, replicas};
         }
-    const int32_t *order = tool_hash_order(v->r, hashes, n, 0);
-    for (int32_t i = 0; i < n; i++) v->parts[i] = all[order[i]];
-    v->n = n;
+    tool_sort_partitions(v->r, v->parts, v->n);
     return start_offsets(v, m);
 }
 

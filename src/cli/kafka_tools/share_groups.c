@@ -56,8 +56,7 @@ static bool sorted(struct tool_run *r, const OFFSETS *g, struct row **v, int32_t
     int32_t most = 1;
     for (int32_t t = 0; t < g->topics_n; t++) most += g->topics[t].partitions_n;
     *n = 0;
-    *v = arena_calloc(&r->admin.arena, (size_t)most, sizeof **v);
-    if (!*v) return tool_fail(r, "too many partitions");
+    *v = tool_array(r, most, sizeof **v);
     for (int32_t t = 0; t < g->topics_n; t++)
         for (int32_t i = 0; i < g->topics[t].partitions_n; i++)
             if (!g->topics[t].partitions[i].error_code)
@@ -164,8 +163,7 @@ static bool describe(struct tool_run *r, const struct group_kind *k) {
     struct kstr *names;
     int32_t n;
     if (!group_tool_named(r, k, &names, &n)) return false;
-    DESCRIBED *d = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *d);
-    if (!d) return tool_fail(r, "too many groups");
+    DESCRIBED *d = tool_array(r, n, sizeof *d);
     sort_values(names, n);
     for (int32_t i = 0; i < n; i++)
         if (!group_tool_describe(r, API_SHARE_GROUP_DESCRIBE, names[i], &d[i])) return false;
@@ -201,28 +199,23 @@ static void print_error(struct tool_run *r) {
 }
 
 static bool forget(struct tool_run *r) {
-    const char *text, *group = tool_get(r, "group");
-    ANSWER a;
-    int32_t n = 0;
-    int width = 15;
-    struct kstr *topics = arena_calloc(&r->admin.arena, (size_t)r->settings_n, sizeof *topics);
-    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)r->settings_n, sizeof *hashes);
-    if (!topics || !hashes) return tool_fail(r, "too many topics");
-    for (int at = 0; (text = tool_next(r, "topic", &at));) topics[n++] = kstr_of(text);
-    sort_values(topics, n);
-    int32_t all = n;
-    n = 0;
-    for (int32_t i = 0; i < all; i++)
+    int32_t given, n = 0;
+    struct kstr *topics = tool_values(r, "topic", &given);
+    sort_values(topics, given);
+    for (int32_t i = 0; i < given; i++)
         if (!n || !kstr_equal(topics[i], topics[n - 1])) topics[n++] = topics[i];
-    if (!tool_done(r, share_forget_offsets(&r->admin, group, topics, n, &a))) return false;
-    for (int32_t i = 0; i < n; i++) {
-        hashes[i] = tool_hash(topics[i]);
-        width = WIDER(width, topics[i]);
-    }
-    const int32_t *order = tool_hash_order(r, hashes, n, 0);
+
+    ANSWER a;
+    if (!tool_done(r, share_forget_offsets(&r->admin, tool_get(r, "group"), topics, n, &a))) return false;
+
+    struct kstr *in_map = memcpy(tool_array(r, n, sizeof *topics), topics, (size_t)n * sizeof *topics);
     int32_t first = 0;
-    while (order && first < n && check_topic(r, &a, topics[order[first]])) first++;
+    tool_sort_names(r, in_map, n);
+    while (first < n && check_topic(r, &a, in_map[first])) first++;
     if (first < n) print_error(r);
+
+    int width = 15;
+    for (int32_t i = 0; i < n; i++) width = WIDER(width, topics[i]);
     printf("\n%-*s STATUS", width, "TOPIC");
     for (int32_t i = 0; i < n; i++) {
         bool ok = check_topic(r, &a, topics[i]);
@@ -265,7 +258,6 @@ static bool refused(struct tool_run *r, const struct group_view *g,
                     const struct alter_share_group_offsets_response *a) {
     const char *text = "";
     const int32_t *order = group_tool_order(r, g, 0);
-    if (!order) return false;
     for (int32_t i = 0; i < g->partitions_n; i++) {
         const struct group_partition *p = &g->partitions[order[i]];
         if (partition_code(a, p))
@@ -277,8 +269,7 @@ static bool refused(struct tool_run *r, const struct group_view *g,
 
 static bool commit(struct tool_run *r, const struct group_view *g, const int64_t *to) {
     struct alter_share_group_offsets_response a;
-    struct offset_at *v = arena_calloc(&r->admin.arena, (size_t)g->partitions_n + 1, sizeof *v);
-    if (!v) return tool_fail(r, "too many partitions");
+    struct offset_at *v = tool_array(r, g->partitions_n, sizeof *v);
     for (int32_t i = 0; i < g->partitions_n; i++)
         v[i] = (struct offset_at){
             .topic = g->partitions[i].topic, .partition = g->partitions[i].partition, .offset = to[i]};
@@ -339,8 +330,7 @@ static bool check(struct tool_run *r) {
     if (tool_has(r, "reset-offsets") && !check_reset(r)) return false;
     if (!tool_excludes(r, "group", "all-groups list") || !tool_excludes(r, "topic", "list describe"))
         return false;
-    int actions = tool_has(r, "list") + tool_has(r, "describe") + tool_has(r, "delete") +
-                  tool_has(r, "reset-offsets") + tool_has(r, "delete-offsets");
+    int actions = tool_count(r, "list describe delete reset-offsets delete-offsets");
     return actions == 1 || tool_usage(r, "Command must include exactly one action: --list, --describe, "
                                          "--delete, --reset-offsets, --delete-offsets.");
 }

@@ -7,6 +7,7 @@
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/streams_groups.h"
 #include "cli/kafka_tools/topics.h"
+#include "cli/text.h"
 
 enum { CALL_MS = 60000, FILE_MAX = 64 << 20 };
 
@@ -34,27 +35,19 @@ struct reset {
 /* ---- lists ---- */
 
 /* The comma-separated values of an option. */
-static bool list_of(struct tool_run *r, const char *option, struct list *l) {
+static struct list list_of(struct tool_run *r, const char *option) {
     const char *text;
-    size_t most = 1;
-    for (int at = 0; (text = tool_next(r, option, &at));) most += strlen(text);
-    l->n = 0;
-    l->v = arena_calloc(&r->admin.arena, most, sizeof *l->v);
-    if (!l->v) return tool_fail(r, "too many topics");
+    int64_t most = 0;
+    for (int at = 0; (text = tool_next(r, option, &at));) most += (int64_t)strlen(text);
+
+    struct list l = {tool_array(r, most, sizeof *l.v)};
     for (int at = 0; (text = tool_next(r, option, &at));)
-        for (const char *p = text; *p; p += *p == ',') {
-            size_t n = strcspn(p, ",");
-            if (n) l->v[l->n++] = (struct kstr){p, (int32_t)n};
-            p += n;
-        }
-    return true;
+        for (struct kstr name; text_next_item(&text, &name);)
+            if (name.len) l.v[l.n++] = name;
+    return l;
 }
 
-static bool has(const struct list *l, struct kstr name) {
-    for (int32_t i = 0; i < l->n; i++)
-        if (kstr_equal(l->v[i], name)) return true;
-    return false;
-}
+static bool has(const struct list *l, struct kstr name) { return tool_has_name(l->v, l->n, name); }
 
 static void print_list(const char *front, const struct list *l) {
     printf("%s[", front);
@@ -77,8 +70,7 @@ static bool remove_members(struct tool_run *r, const struct group_view *g) {
     printf("Force deleting all active members in the group: %s\n", g->name.s);
     leave_group_request_init(&q);
     q.group_id = g->name;
-    q.members = arena_calloc(&r->admin.arena, (size_t)g->members_n, sizeof *q.members);
-    if (!q.members) return tool_fail(r, "too many members");
+    q.members = tool_array(r, g->members_n, sizeof *q.members);
     for (; q.members_n < g->members_n; q.members_n++) {
         leave_group_request_member_identity_init(&q.members[q.members_n]);
         q.members[q.members_n].member_id = g->members[q.members_n].id;
@@ -116,9 +108,8 @@ static int64_t within(const struct group_partition *p, int64_t offset) {
 }
 
 static bool to_time(struct tool_run *r, struct half *h) {
-    struct offset_at *q = arena_calloc(&r->admin.arena, (size_t)h->view.partitions_n + 1, sizeof *q);
+    struct offset_at *q = tool_array(r, h->view.partitions_n, sizeof *q);
     int64_t ms;
-    if (!q) return tool_fail(r, "too many partitions");
     if (!group_tool_time(r, &ms)) return false;
     for (int32_t i = 0; i < h->view.partitions_n; i++)
         q[i] = (struct offset_at){.topic = h->view.partitions[i].topic,
@@ -161,20 +152,19 @@ static bool to_plan(struct tool_run *r, struct half *h) {
     if (plan.partitions_n != h->view.partitions_n)
         return tool_fail(r, "the plan does not name the partitions of the input topics, and only these");
     const int32_t *order = group_tool_order(r, &plan, 0);
-    for (int32_t k = 0; order && k < plan.partitions_n; k++) {
+    for (int32_t k = 0; k < plan.partitions_n; k++) {
         const struct group_partition *p = &plan.partitions[order[k]], *own = &h->view.partitions[order[k]];
         if (p->partition != own->partition || !kstr_equal(p->topic, own->topic))
             return tool_fail(r, "the plan names a partition that is not one of the input topics");
         h->to[order[k]] = within(own, p->committed);
     }
-    return order != NULL;
+    return true;
 }
 
 static bool to_offsets(struct tool_run *r, struct half *h) {
     bool offset = tool_has(r, "to-offset"), shift = tool_has(r, "shift-by");
     int32_t n = h->view.partitions_n;
     const int32_t *order = group_tool_order(r, &h->view, n);
-    if (!order) return false;
     for (int32_t k = 0; k < n; k++) {
         const struct group_partition *p = &h->view.partitions[order[k]];
         int64_t at = p->committed < 0 ? p->end : p->committed;
@@ -241,9 +231,9 @@ static bool load(struct tool_run *r, const struct reset *x, const struct list *l
     if (!tool_done(r, group_ask_committed(&r->admin, &committed))) return false;
     group_tool_keep_committed(&h->view, &committed);
     if (!tool_done(r, group_ask_ends(&r->admin, &h->view))) return false;
-    h->to = arena_calloc(&r->admin.arena, (size_t)h->view.partitions_n + 1, sizeof *h->to);
+    h->to = tool_array(r, h->view.partitions_n, sizeof *h->to);
     h->order = group_tool_order(r, &h->view, 0);
-    return h->order && (h->to || tool_fail(r, "too many partitions"));
+    return true;
 }
 
 static bool reset_offsets(struct tool_run *r, struct reset *x) {
@@ -274,33 +264,24 @@ static bool reset_offsets(struct tool_run *r, struct reset *x) {
 /* ---- internal topics ---- */
 
 /* The topics that the application has created, in the order of the tool's list of all topics. */
-static bool inferred(struct tool_run *r, const struct reset *x, struct list *l) {
-    size_t most = (size_t)x->all.topics_n + 1;
-    struct kstr *names = arena_calloc(&r->admin.arena, most, sizeof *names);
-    uint32_t *hashes = arena_calloc(&r->admin.arena, most, sizeof *hashes);
+static struct list inferred(struct tool_run *r, const struct reset *x) {
+    struct kstr *names = tool_array(r, x->all.topics_n, sizeof *names);
     int32_t n = 0;
-    l->n = 0;
-    l->v = arena_calloc(&r->admin.arena, most, sizeof *l->v);
-    for (int32_t i = 0; names && hashes && i < x->all.topics_n; i++) {
-        if (x->all.topics[i].is_internal) continue;
-        hashes[n] = tool_hash(x->all.topics[i].name);
-        names[n++] = x->all.topics[i].name;
-    }
-    const int32_t *order = hashes ? tool_hash_order(r, hashes, n, 0) : NULL;
-    if (!order || !names || !l->v) return tool_fail(r, "too many topics");
-    for (int32_t i = 0; i < n; i++) {
-        struct kstr name = names[order[i]];
-        if (streams_groups_is_internal(name, x->group) && !has(&x->inputs, name) &&
-            !has(&x->intermediates, name))
-            l->v[l->n++] = name;
-    }
-    return true;
+    for (int32_t i = 0; i < x->all.topics_n; i++)
+        if (!x->all.topics[i].is_internal) names[n++] = x->all.topics[i].name;
+    tool_sort_names(r, names, n);
+
+    struct list kept = {names};
+    for (int32_t i = 0; i < n; i++)
+        if (streams_groups_is_internal(names[i], x->group) && !has(&x->inputs, names[i]) &&
+            !has(&x->intermediates, names[i]))
+            kept.v[kept.n++] = names[i];
+    return kept;
 }
 
 static bool delete_internal(struct tool_run *r, const struct reset *x) {
     struct delete_topics_response a;
-    struct list all, given;
-    if (!inferred(r, x, &all) || !list_of(r, "internal-topics", &given)) return false;
+    struct list all = inferred(r, x), given = list_of(r, "internal-topics");
     for (int32_t i = 0; i < given.n; i++)
         if (!has(&all, given.v[i]))
             return tool_fail(
@@ -336,8 +317,10 @@ static bool run(struct tool_run *r) {
              "--command-config instead.");
         config = tool_get(r, "config-file");
     }
-    if (!list_of(r, "input-topics", &x.inputs) || !list_of(r, "intermediate-topics", &x.intermediates) ||
-        !tool_connect_with(r, server ? server : "localhost:9092", config, CALL_MS) || !check_members(r, &x) ||
+
+    x.inputs = list_of(r, "input-topics");
+    x.intermediates = list_of(r, "intermediate-topics");
+    if (!tool_connect_with(r, server ? server : "localhost:9092", config, CALL_MS) || !check_members(r, &x) ||
         !topics_all(r, &x.all))
         return false;
     if (tool_has(r, "dry-run"))

@@ -118,8 +118,8 @@ static struct topics internal_topics(struct tool_run *r, struct kstr group) {
     for (int32_t s = 0; s < d.topology->subtopologies_n; s++)
         most += (size_t)(d.topology->subtopologies[s].repartition_source_topics_n +
                          d.topology->subtopologies[s].state_changelog_topics_n);
-    to.v = arena_calloc(&r->admin.arena, most, sizeof *to.v);
-    for (int32_t s = 0; to.v && s < d.topology->subtopologies_n; s++) {
+    to.v = tool_array(r, most, sizeof *to.v);
+    for (int32_t s = 0; s < d.topology->subtopologies_n; s++) {
         const struct group_describe_response_subtopology *one = &d.topology->subtopologies[s];
         add_internal(&d, one->repartition_source_topics, one->repartition_source_topics_n, &to);
         add_internal(&d, one->state_changelog_topics, one->state_changelog_topics_n, &to);
@@ -143,12 +143,12 @@ static bool delete_topics(struct tool_run *r, const struct topics *t, bool say) 
 
 /* After --reset-offsets: deletes the topics of --delete-all-internal-topics or --delete-internal-topic. */
 static bool after_reset(struct tool_run *r, struct kstr group) {
-    struct topics t = {0};
-    const char *text;
+    struct topics t;
     if (tool_has(r, "delete-all-internal-topics"))
         t = internal_topics(r, group);
-    else if ((t.v = arena_calloc(&r->admin.arena, (size_t)r->settings_n, sizeof *t.v)))
-        for (int at = 0; (text = tool_next(r, "delete-internal-topic", &at));) t.v[t.n++] = kstr_of(text);
+    else
+        t.v = tool_values(r, "delete-internal-topic", &t.n);
+
     if (!t.n || delete_topics(r, &t, false)) return true;
     if (r->code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
         group_tool_error("Deleting internal topics for group '%s' failed because the topics do not exist.",
@@ -201,8 +201,7 @@ static bool remove_groups(struct tool_run *r) {
     struct group_removal *v;
     int32_t n;
     if (!group_tool_removable(r, &kind, &v, &n)) return false;
-    struct topics *t = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *t);
-    if (!t) return tool_fail(r, "too many groups");
+    struct topics *t = tool_array(r, n, sizeof *t);
     for (int32_t i = 0; i < n && tool_has(r, "delete-all-internal-topics"); i++)
         if (!v[i].why) t[i] = internal_topics(r, v[i].name);
     if (!group_tool_remove(r, v, n)) return false;
@@ -219,8 +218,7 @@ static bool forget(struct tool_run *r) {
 /* ---- the tool ---- */
 
 static bool check_delete_offsets(struct tool_run *r) {
-    int at = 0, groups = 0;
-    while (tool_next(r, "group", &at)) groups++;
+    int groups = tool_times(r, "group");
     if ((!tool_has(r, "input-topic") && !tool_has(r, "all-input-topics")) || !groups)
         return tool_usage(r, "Option [delete-offsets] takes the [group] and one of these options: "
                              "[all-input-topics], [input-topic]");
@@ -267,8 +265,7 @@ static bool check(struct tool_run *r) {
     if (!tool_excludes(r, "group", "all-groups list") ||
         !tool_excludes(r, "input-topic", "list describe delete"))
         return false;
-    int actions = tool_has(r, "list") + tool_has(r, "describe") + tool_has(r, "delete") +
-                  tool_has(r, "reset-offsets") + tool_has(r, "delete-offsets");
+    int actions = tool_count(r, "list describe delete reset-offsets delete-offsets");
     return actions == 1 || tool_usage(r, "Command must include exactly one action: --list, --describe, "
                                          "--delete, --reset-offsets, or --delete-offsets.");
 }

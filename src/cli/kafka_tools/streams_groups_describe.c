@@ -140,7 +140,6 @@ static bool print_offsets(struct tool_run *r, const STREAMS_GROUP *d, bool verbo
     if (!has_members(d)) return true;
     for (int32_t i = 0; i < g.partitions_n; i++) topic = WIDER(topic, g.partitions[i].topic);
     const int32_t *order = group_tool_order(r, &g, 0);
-    if (!order) return false;
     printf("%-*s %-*s %-10s ", group, "GROUP", topic, "TOPIC", "PARTITION");
     if (verbose)
         printf("%-15s %-15s %-15s %-15s\n", "CURRENT-OFFSET", "LEADER-EPOCH", "LOG-END-OFFSET", "OFFSET-LAG");

@@ -3,6 +3,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "kafka/wire/kerr.h"
 
@@ -17,6 +18,15 @@ int tool_main(const struct tool *t, int argc, char **argv, bool (*run)(struct to
 
     tool_end(&r);
     return r.status;
+}
+
+void *tool_array(struct tool_run *r, int64_t n, size_t size) {
+    void *items = arena_calloc(&r->admin.arena, (size_t)(n + 1), size);
+    if (items) return items;
+
+    fflush(stdout);
+    fputs("the cluster's answers or the input take too much memory\n", stderr);
+    exit(1);
 }
 
 bool tool_fail(struct tool_run *r, const char *format, ...) {

@@ -10,6 +10,7 @@
 #include "base/strbuf.h"
 #include "cli/admin.h"
 #include "client/admin/send.h"
+#include "client/admin/sort.h"
 
 enum { TOOL_RESPONSE_MAX = 256 << 20 }; /* bytes */
 
@@ -68,6 +69,8 @@ struct tool_run {
 /* Runs a whole tool: parses the command line and calls `run`. If that returns false, it has either set
  * r->status, or r->why is printed to stderr, with status 1. */
 int tool_main(const struct tool *t, int argc, char **argv, bool (*run)(struct tool_run *r));
+/* n cleared items in the run's arena, never NULL. If that is full, the tool ends with status 1. */
+void *tool_array(struct tool_run *r, int64_t n, size_t size);
 /* Stores an error of Kafka's in r->code and r->why; true for code 0. message: from the broker, may be
  * null. */
 bool tool_check(struct tool_run *r, int16_t code, struct kstr message);
@@ -94,6 +97,12 @@ bool tool_has(const struct tool_run *r, const char *option);
 const char *tool_get(const struct tool_run *r, const char *option);
 /* The values of a repeated option, one at each call. Start with *at 0; NULL at the end. */
 const char *tool_next(const struct tool_run *r, const char *option, int *at);
+/* All of them, from the arena. */
+struct kstr *tool_values(struct tool_run *r, const char *option, int32_t *n);
+/* How often is the option given? */
+int tool_times(const struct tool_run *r, const char *option);
+/* How many of these space-separated options are given? */
+int tool_count(const struct tool_run *r, const char *options);
 /* Checks that all numeric options have numbers. false: r->why. */
 bool tool_numbers(struct tool_run *r);
 int64_t tool_number(const struct tool_run *r, const char *option, int64_t standard);
@@ -156,15 +165,25 @@ void tool_table(struct table *t);
  * expressions. NULL: r->why. */
 struct regex;
 struct regex *tool_topic_pattern(struct tool_run *r, const char *text);
+bool tool_has_name(const struct kstr *names, int32_t n, struct kstr name);
 /* Is it an internal topic, such as __consumer_offsets? */
 bool tool_is_internal(struct kstr topic);
 
-/* The order in which a java.util.HashMap of n entries returns them, which is the order in which the tools
- * print. Gives indexes into hashes, from the arena; NULL: no memory. room: the capacity with which the map
- * was created; 0: the default. */
+/* These sort an array as a java.util.HashMap returns its entries, which is the order in which the tools
+ * print. The key is the item itself or its `member`, an ASCII struct kstr, or its `topic` and `partition`.
+ * room: the capacity with which the map was created; 0: the default. */
+#define tool_sort_names(r, names, n)                                                                         \
+    tool_sort_items(r, names, n, sizeof(struct kstr), (struct sort_key){SORT_KSTR, 0}, (struct sort_key){0}, \
+                    0)
+#define tool_sort_by(r, items, n, member, room)                                                              \
+    tool_sort_items(r, items, n, sizeof *(items), SORT_KEY(items, member), (struct sort_key){0}, room)
+#define tool_sort_partitions(r, items, n)                                                                    \
+    tool_sort_items(r, items, n, sizeof *(items), SORT_KEY(items, topic), SORT_KEY(items, partition), 0)
+void tool_sort_items(struct tool_run *r, void *items, int32_t n, size_t size, struct sort_key name,
+                     struct sort_key partition, int32_t room);
+/* The same order as indexes into hashes, from the arena. */
 const int32_t *tool_hash_order(struct tool_run *r, const uint32_t *hashes, int32_t n, int32_t room);
-/* The Java hash codes of an ASCII string, and of a TopicPartition. */
-uint32_t tool_hash(struct kstr s);
+/* The Java hash code of a TopicPartition. */
 uint32_t tool_hash_partition(struct kstr topic, int32_t partition);
 
 #endif

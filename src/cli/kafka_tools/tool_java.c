@@ -54,6 +54,12 @@ struct regex *tool_topic_pattern(struct tool_run *r, const char *text) {
     return compiled;
 }
 
+bool tool_has_name(const struct kstr *names, int32_t n, struct kstr name) {
+    for (int32_t i = 0; i < n; i++)
+        if (kstr_equal(names[i], name)) return true;
+    return false;
+}
+
 bool tool_is_internal(struct kstr topic) {
     return kstr_is(topic, "__consumer_offsets") || kstr_is(topic, "__transaction_state") ||
            kstr_is(topic, "__share_group_state");
@@ -61,39 +67,51 @@ bool tool_is_internal(struct kstr topic) {
 
 /* ---- the order of hash maps ---- */
 
-uint32_t tool_hash(struct kstr s) {
+static uint32_t hash_text(struct kstr s) {
     uint32_t h = 0;
     for (int32_t i = 0; i < s.len; i++) h = h * 31 + (unsigned char)s.s[i];
     return h;
 }
 
 uint32_t tool_hash_partition(struct kstr topic, int32_t partition) {
-    return (31 + (uint32_t)partition) * 31 + tool_hash(topic);
+    return (31 + (uint32_t)partition) * 31 + hash_text(topic);
 }
 
 struct bucket {
-    uint32_t number;
-    int32_t index;
+    int32_t number, index;
 };
 
-static int by_bucket(const void *x, const void *y) {
-    const struct bucket *a = x, *b = y;
-    if (a->number != b->number) return a->number < b->number ? -1 : 1;
-    return (a->index > b->index) - (a->index < b->index);
-}
-
 const int32_t *tool_hash_order(struct tool_run *r, const uint32_t *hashes, int32_t n, int32_t room) {
-    uint32_t buckets = room ? 1 : 16;
-    struct bucket *v = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *v);
-    int32_t *order = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *order);
-    if (!v || !order) return NULL;
-
     /* HashMap has a power of two of buckets, and doubles them when they are three quarters full. */
+    uint32_t buckets = room ? 1 : 16;
     while (buckets < (uint32_t)room) buckets *= 2;
     while ((uint32_t)n > buckets * 3 / 4) buckets *= 2;
 
-    for (int32_t i = 0; i < n; i++) v[i] = (struct bucket){(hashes[i] ^ hashes[i] >> 16) & (buckets - 1), i};
-    if (n) qsort(v, (size_t)n, sizeof *v, by_bucket);
+    struct bucket *v = tool_array(r, n, sizeof *v);
+    for (int32_t i = 0; i < n; i++)
+        v[i] = (struct bucket){(int32_t)((hashes[i] ^ hashes[i] >> 16) & (buckets - 1)), i};
+    sort_by_two(v, n, number, index);
+
+    int32_t *order = tool_array(r, n, sizeof *order);
     for (int32_t i = 0; i < n; i++) order[i] = v[i].index;
     return order;
+}
+
+void tool_sort_items(struct tool_run *r, void *items, int32_t n, size_t size, struct sort_key name,
+                     struct sort_key partition, int32_t room) {
+    ASSERT(name.type == SORT_KSTR && (!partition.type || partition.type == SORT_INT32));
+    if (n < 2) return;
+
+    char *copy = memcpy(tool_array(r, n, size), items, (size_t)n * size);
+    uint32_t *hashes = tool_array(r, n, sizeof *hashes);
+    for (int32_t i = 0; i < n; i++) {
+        const char *item = copy + (size_t)i * size;
+        const struct kstr *text = (const void *)(item + name.offset);
+        const int32_t *number = (const void *)(item + partition.offset);
+        hashes[i] = partition.type ? tool_hash_partition(*text, *number) : hash_text(*text);
+    }
+
+    const int32_t *order = tool_hash_order(r, hashes, n, room);
+    for (int32_t i = 0; i < n; i++)
+        memcpy((char *)items + (size_t)i * size, copy + (size_t)order[i] * size, size);
 }

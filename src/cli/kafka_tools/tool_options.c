@@ -186,10 +186,19 @@ void tool_end(struct tool_run *r) {
 
 /* ---- the parsed options ---- */
 
-bool tool_has(const struct tool_run *r, const char *option) {
-    for (int i = 0; i < r->settings_n; i++)
-        if (!strcmp(r->settings[i].option->name, option)) return true;
-    return false;
+int tool_times(const struct tool_run *r, const char *option) {
+    int n = 0;
+    for (int i = 0; i < r->settings_n; i++) n += !strcmp(r->settings[i].option->name, option);
+    return n;
+}
+
+bool tool_has(const struct tool_run *r, const char *option) { return tool_times(r, option) > 0; }
+
+int tool_count(const struct tool_run *r, const char *options) {
+    char name[64];
+    int n = 0;
+    while (next_word(&options, name)) n += tool_has(r, name);
+    return n;
 }
 
 const char *tool_next(const struct tool_run *r, const char *option, int *at) {
@@ -198,6 +207,14 @@ const char *tool_next(const struct tool_run *r, const char *option, int *at) {
         if (!strcmp(s->option->name, option)) return s->value;
     }
     return NULL;
+}
+
+struct kstr *tool_values(struct tool_run *r, const char *option, int32_t *n) {
+    struct kstr *values = tool_array(r, r->settings_n, sizeof *values);
+    const char *text;
+    *n = 0;
+    for (int at = 0; (text = tool_next(r, option, &at));) values[(*n)++] = kstr_of(text);
+    return values;
 }
 
 const char *tool_get(const struct tool_run *r, const char *option) {

@@ -1,5 +1,4 @@
 /* kafka-topics: org.apache.kafka.tools.TopicCommand. */
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -9,6 +8,7 @@
 #include "base/uuid.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
+#include "cli/text.h"
 #include "client/admin/sort.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
@@ -30,14 +30,14 @@ bool topics_select(struct tool_run *r, const char *pattern, bool no_internal, st
     *n = 0;
     if (!topics_all(r, &m)) return false;
     if (pattern && !(re = tool_topic_pattern(r, pattern))) return false;
-    *names = arena_calloc(&r->admin.arena, (size_t)m.topics_n + 1, sizeof **names);
-    for (int32_t i = 0; *names && i < m.topics_n; i++) {
+    *names = tool_array(r, m.topics_n, sizeof **names);
+    for (int32_t i = 0; i < m.topics_n; i++) {
         struct kstr name = m.topics[i].name;
         if (no_internal && tool_is_internal(name)) continue;
         if (!re || regex_matches(re, name.s, (size_t)name.len)) (*names)[(*n)++] = name;
     }
     regex_free(re);
-    return *names || tool_fail(r, "too many topics");
+    return true;
 }
 
 /* A pattern such as ".*" must not change the topics of ottla's services along with the others. */
@@ -84,12 +84,10 @@ static bool parse_brokers(struct tool_run *r, const char *text, size_t len, stru
 
 static bool parse_assignment(struct tool_run *r, const char *text, struct assignment **v, int32_t *n) {
     *n = 0;
-    *v = arena_calloc(&r->admin.arena, text ? strlen(text) + 1 : 1, sizeof **v);
-    if (!*v) return tool_fail(r, "too long");
-    for (const char *p = text; p && *p; p += *p == ',') {
-        size_t len = strcspn(p, ",");
+    *v = tool_array(r, text ? (int64_t)strlen(text) : 0, sizeof **v);
+    for (struct kstr item; text_next_item(&text, &item);) {
         struct assignment *a = &(*v)[(*n)++];
-        if (!parse_brokers(r, p, len, a)) return false;
+        if (!parse_brokers(r, item.s, (size_t)item.len, a)) return false;
         if (a->n != (*v)->n) {
             char brokers[200];
             size_t at = 0;
@@ -98,27 +96,21 @@ static bool parse_assignment(struct tool_run *r, const char *text, struct assign
                     (size_t)snprintf(brokers + at, sizeof brokers - at, "%s%d", i ? ", " : "", a->brokers[i]);
             return tool_fail(r, "Partition %d has different replication factor: [%s]", *n - 1, brokers);
         }
-        p += len;
     }
     return true;
 }
 
-static struct kstr trimmed(const char *s, size_t n) {
-    while (n && isspace((unsigned char)s[n - 1])) n--;
-    while (n && isspace((unsigned char)*s)) s++, n--;
-    return (struct kstr){s, (int32_t)n};
-}
-
 static bool parse_configs(struct tool_run *r, struct create_topics_request_creatable_topic *t) {
     const char *text;
-    t->configs = arena_calloc(&r->admin.arena, (size_t)r->settings_n + 1, sizeof *t->configs);
+    t->configs = tool_array(r, r->settings_n, sizeof *t->configs);
     for (int at = 0; (text = tool_next(r, "config", &at));) {
         const char *eq = strchr(text, '=');
         if (!eq || !eq[1] || strchr(eq + 1, '='))
             return tool_fail(
                 r, "requirement failed: Invalid topic config: all configs to be added must be in the "
                    "format \"key=val\".");
-        struct kstr name = trimmed(text, (size_t)(eq - text)), value = trimmed(eq + 1, strlen(eq + 1));
+        struct kstr name = text_strip((struct kstr){text, (int32_t)(eq - text)}),
+                    value = text_strip(kstr_of(eq + 1));
         int32_t i = 0;
         while (i < t->configs_n && !kstr_equal(t->configs[i].name, name)) i++;
         if (i == t->configs_n) t->configs_n++;
@@ -146,7 +138,7 @@ static bool fill_topic(struct tool_run *r, struct create_topics_request_creatabl
         return tool_fail(r, "The partitions must be greater than 0");
     t->num_partitions = n ? -1 : (int32_t)partitions;
     t->replication_factor = n ? -1 : (int16_t)replicas;
-    t->assignments = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *t->assignments);
+    t->assignments = tool_array(r, n, sizeof *t->assignments);
     for (int32_t i = 0; i < n; i++)
         t->assignments[i] =
             (struct create_topics_request_creatable_replica_assignment){i, v[i].brokers, v[i].n};
@@ -201,7 +193,7 @@ static bool alter(struct tool_run *r) {
     if (!n) return true;
     create_partitions_request_init(&q);
     q.timeout_ms = CALL_MS;
-    q.topics = arena_calloc(&r->admin.arena, (size_t)n, sizeof *q.topics);
+    q.topics = tool_array(r, n, sizeof *q.topics);
     q.topics_n = n;
     for (int32_t i = 0; i < n; i++) {
         create_partitions_request_create_partitions_topic_init(&q.topics[i]);
@@ -211,8 +203,7 @@ static bool alter(struct tool_run *r) {
         if (!given) continue;
         if (!count_of(r, names[i], &count)) return false;
         q.topics[i].assignments_n = given > count ? given - count : 0;
-        q.topics[i].assignments =
-            arena_calloc(&r->admin.arena, (size_t)given + 1, sizeof *q.topics[i].assignments);
+        q.topics[i].assignments = tool_array(r, given, sizeof *q.topics[i].assignments);
         for (int32_t k = 0; k < q.topics[i].assignments_n; k++) {
             q.topics[i].assignments[k].broker_ids = v[count + k].brokers;
             q.topics[i].assignments[k].broker_ids_n = v[count + k].n;
@@ -229,7 +220,7 @@ bool topics_delete(struct tool_run *r, const struct kstr *names, int32_t n,
     struct delete_topics_request q;
     delete_topics_request_init(&q);
     q.timeout_ms = CALL_MS;
-    q.topics = arena_calloc(&r->admin.arena, (size_t)n, sizeof *q.topics);
+    q.topics = tool_array(r, n, sizeof *q.topics);
     for (int32_t i = 0; i < n; i++) {
         delete_topics_request_delete_topic_state_init(&q.topics[i]);
         q.topics[i].name = names[i];
@@ -279,8 +270,7 @@ static bool check_excluded(struct tool_run *r) {
 }
 
 static bool check(struct tool_run *r) {
-    int actions = tool_has(r, "create") + tool_has(r, "list") + tool_has(r, "alter") +
-                  tool_has(r, "describe") + tool_has(r, "delete");
+    int actions = tool_count(r, "create list alter describe delete");
     if (actions != 1)
         return tool_usage(
             r, "Command must include exactly one action: --list, --describe, --create, --alter or --delete");

@@ -20,16 +20,14 @@ static bool add_page(struct tool_run *r, const struct describe_topic_partitions_
     for (int32_t i = 0; i < a->topics_n; i++) {
         __typeof__(a->topics) from = &a->topics[i], to = v->topics_n ? &v->topics[v->topics_n - 1] : NULL;
         if (!to || !kstr_equal(to->name, from->name)) {
-            __typeof__(v->topics) more = arena_calloc(&r->admin.arena, (size_t)v->topics_n + 1, sizeof *more);
-            if (!more) return tool_fail(r, "too many topics");
+            __typeof__(v->topics) more = tool_array(r, v->topics_n, sizeof *more);
             if (v->topics_n) memcpy(more, v->topics, (size_t)v->topics_n * sizeof *more);
             v->topics = more;
             v->topics[v->topics_n++] = *from;
             continue;
         }
-        __typeof__(to->partitions) both = arena_calloc(
-            &r->admin.arena, (size_t)(to->partitions_n + from->partitions_n) + 1, sizeof *to->partitions);
-        if (!both) return tool_fail(r, "too many partitions");
+        __typeof__(to->partitions) both =
+            tool_array(r, to->partitions_n + from->partitions_n, sizeof *to->partitions);
         if (to->partitions_n) memcpy(both, to->partitions, (size_t)to->partitions_n * sizeof *both);
         if (from->partitions_n)
             memcpy(both + to->partitions_n, from->partitions, (size_t)from->partitions_n * sizeof *both);
@@ -46,8 +44,7 @@ bool topics_ask(struct tool_run *r, const struct kstr *names, int32_t n, int32_t
     describe_topic_partitions_request_init(&q);
     *v = (struct topics_view){0};
     q.response_partition_limit = page ? page : PAGE;
-    q.topics = arena_calloc(&r->admin.arena, (size_t)n + 1, sizeof *q.topics);
-    if (!q.topics) return tool_fail(r, "too many topics");
+    q.topics = tool_array(r, n, sizeof *q.topics);
     for (int32_t i = 0; i < n; i++) q.topics[i].name = names[i];
     q.topics_n = n;
     for (;;) {
@@ -149,15 +146,6 @@ static void print_partition(const TOPIC *t, const PARTITION *p, const MOVE *m) {
 
 enum { SOURCE_DEFAULT = 5 };
 
-/* The order of the configurations in the Java client's map. */
-static const int32_t *order_of(const struct describe *d, const CONFIGS *c) {
-    int32_t n = c ? c->configs_n : 0;
-    uint32_t *hashes = arena_calloc(&d->r->admin.arena, (size_t)n + 1, sizeof *hashes);
-    if (!hashes) return NULL;
-    for (int32_t i = 0; i < n; i++) hashes[i] = tool_hash(c->configs[i].name);
-    return tool_hash_order(d->r, hashes, n, 0);
-}
-
 static void print_configs(const struct describe *d, const TOPIC *t, const CONFIGS *c) {
     char id[UUID_TEXT];
     bool any = false;
@@ -171,9 +159,9 @@ static void print_configs(const struct describe *d, const TOPIC *t, const CONFIG
                ? replication_of(&t->partitions[0], move_of(d, t->name, t->partitions[0].partition_index))
                : 0);
     bool first = true;
-    const int32_t *order = order_of(d, c);
-    for (int32_t i = 0; c && order && i < c->configs_n; i++) {
-        const struct describe_configs_response_describe_configs_resource_result *k = &c->configs[order[i]];
+    if (c) tool_sort_by(d->r, c->configs, c->configs_n, name, 0);
+    for (int32_t i = 0; c && i < c->configs_n; i++) {
+        const struct describe_configs_response_describe_configs_resource_result *k = &c->configs[i];
         if (k->config_source == SOURCE_DEFAULT) continue;
         struct kstr name = k->name, value = k->value;
         printf("%s%.*s=%.*s", first ? "" : ",", name.len, name.s, value.len < 0 ? 4 : value.len,
@@ -202,7 +190,7 @@ static bool by_id(struct tool_run *r, const char *text, struct kstr **names, int
     if (uuid_parse(text, &id))
         return tool_fail(r, "Input string `%s` decoded as an id is not 16 bytes", text);
     if (!topics_all(r, &m)) return false;
-    *names = arena_calloc(&r->admin.arena, 1, sizeof **names);
+    *names = tool_array(r, 1, sizeof **names);
     for (int32_t i = 0; i < m.topics_n; i++)
         if (uuid_equal(&m.topics[i].topic_id, &id) &&
             !(tool_has(r, "exclude-internal") && tool_is_internal(m.topics[i].name)))
@@ -233,19 +221,6 @@ static bool ask_more(struct describe *d, const struct kstr *names, int32_t n) {
     return tool_ask_controller_once(r, API_LIST_PARTITION_REASSIGNMENTS, &q, &d->moves);
 }
 
-/* Sorts the topics as a hash map with this capacity does. */
-static bool reorder(struct describe *d, int32_t room) {
-    int32_t n = d->view.topics_n;
-    uint32_t *hashes = arena_calloc(&d->r->admin.arena, (size_t)n + 1, sizeof *hashes);
-    TOPIC *sorted = arena_calloc(&d->r->admin.arena, (size_t)n + 1, sizeof *sorted);
-    for (int32_t i = 0; hashes && i < n; i++) hashes[i] = tool_hash(d->view.topics[i].name);
-    const int32_t *order = hashes && sorted ? tool_hash_order(d->r, hashes, n, room) : NULL;
-    if (!order) return false;
-    for (int32_t i = 0; i < n; i++) sorted[i] = d->view.topics[order[i]];
-    d->view.topics = sorted;
-    return true;
-}
-
 bool topics_describe(struct tool_run *r) {
     struct describe d = {.r = r, .overrides = tool_has(r, "topics-with-overrides")};
     struct kstr *names;
@@ -259,8 +234,10 @@ bool topics_describe(struct tool_run *r) {
         return false;
     int32_t count = d.view.topics_n;
     /* In the Java client, topics pass through three maps. */
-    if (!reorder(&d, count) || !reorder(&d, count * 4 / 3 + 1) || !reorder(&d, count))
-        return tool_fail(r, "too many topics");
+    tool_sort_by(r, d.view.topics, count, name, count);
+    tool_sort_by(r, d.view.topics, count, name, count * 4 / 3 + 1);
+    tool_sort_by(r, d.view.topics, count, name, count);
+
     for (int32_t i = 0; i < count; i++) print_topic(&d, &d.view.topics[i]);
     return true;
 }

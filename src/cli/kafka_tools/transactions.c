@@ -46,21 +46,19 @@ static bool list(struct tool_run *r) {
 /* The partitions as "a-0,b-1", in the order of the tool's set. */
 static const char *partitions_text(struct tool_run *r,
                                    const struct describe_transactions_response_transaction_state *s) {
-    const char *text = "";
     int32_t n = 0, most = 0;
     for (int32_t t = 0; t < s->topics_n; t++) most += s->topics[t].partitions_n;
-    const char **names = arena_calloc(&r->admin.arena, (size_t)most + 1, sizeof *names);
-    uint32_t *hashes = arena_calloc(&r->admin.arena, (size_t)most + 1, sizeof *hashes);
-    for (int32_t t = 0; names && hashes && t < s->topics_n; t++)
-        for (int32_t i = 0; i < s->topics[t].partitions_n; i++) {
-            struct kstr topic = s->topics[t].topic;
-            hashes[n] = tool_hash_partition(topic, s->topics[t].partitions[i]);
-            names[n++] =
-                arena_printf(&r->admin.arena, "%.*s-%d", topic.len, topic.s, s->topics[t].partitions[i]);
-        }
-    const int32_t *order = hashes ? tool_hash_order(r, hashes, n, 0) : NULL;
-    for (int32_t i = 0; order && i < n; i++)
-        text = arena_printf(&r->admin.arena, "%s%s%s", text, i ? "," : "", names[order[i]]);
+
+    struct txn_found *v = tool_array(r, most, sizeof *v);
+    for (int32_t t = 0; t < s->topics_n; t++)
+        for (int32_t i = 0; i < s->topics[t].partitions_n; i++)
+            v[n++] = (struct txn_found){s->topics[t].topic, s->topics[t].partitions[i]};
+    tool_sort_partitions(r, v, n);
+
+    const char *text = "";
+    for (int32_t i = 0; i < n; i++)
+        text = arena_printf(&r->admin.arena, "%s%s%.*s-%d", text, i ? "," : "", v[i].topic.len, v[i].topic.s,
+                            v[i].partition);
     return text;
 }
 

@@ -122,11 +122,7 @@ static bool run(struct tool_run *r) {
         return tool_usage(r, "argument --acks: invalid choice: '%lld'", (long long)acks);
     if (!verifiable_old(r, "producer.config")) return false;
     rd_kafka_conf_t *conf = rdk()->conf_new();
-    if (!configure(&p, conf)) {
-        rdk()->conf_destroy(conf);
-        return false;
-    }
-    if (!(p.rk = console_open(r, RD_KAFKA_PRODUCER, conf))) return false;
+    if (!(p.rk = console_open(r, RD_KAFKA_PRODUCER, conf, configure(&p, conf)))) return false;
     kafka_catch_signals();
     bool ok = produce(&p);
     rdk()->destroy(p.rk);

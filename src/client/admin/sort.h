@@ -1,5 +1,5 @@
-/* Sorts the arrays of responses, and those made of them. A count below 1 is an empty array, which may be NULL.
- * Pure. */
+/* Sorts the arrays of responses, and those made of them. A count below 1 is an empty array, which may be
+ * NULL. Pure. */
 #ifndef OTTLA_CLIENT_ADMIN_SORT_H
 #define OTTLA_CLIENT_ADMIN_SORT_H
 
