@@ -52,11 +52,29 @@ libraries = [
 in_itself = get_option('b_sanitize') == 'none'
 deps = [threads]
 own_deps = [threads]
+own_sources = []
+
+# libcurl makes all outgoing HTTP requests. It is given OpenSSL's objects, so it must have the same OpenSSL as the program: both
+# are archives, or both are shared. A libcurl that is loaded at run time would bring a second one.
+cc.has_header('curl/curl.h', required: true)
+curl = cc.find_library('curl')
+curl_archive = run_command(cc.cmd_array(), get_option('c_link_args'), '-print-file-name=libcurl.a', check: true).stdout().strip()
+has_curl_in_itself = in_itself and curl_archive.startswith('/')
+deps += curl
+if has_curl_in_itself
+  own_deps += [cc.find_library('curl', static: true), cc.find_library('z', static: true)]
+  own_sources += custom_target('curl_absent', input: ['gen/curl_absent.py', curl_archive], output: 'curl_absent.c',
+    command: [python, '@INPUT@', '@OUTPUT@'])
+else
+  own_deps += curl
+endif
+
 foreach l : libraries
   # Ubuntu 22.04 has snappy without a .pc file
   shared = dependency(l, required: l != 'snappy')
   deps += shared.found() ? shared : cc.find_library(l)
-  own = dependency(l, static: in_itself, required: l != 'snappy')
+  as_archive = l in ['libssl', 'libcrypto'] ? has_curl_in_itself : in_itself
+  own = dependency(l, static: as_archive, required: l != 'snappy')
   own_deps += own.found() ? own : cc.find_library(l, static: in_itself)
 endforeach
 more_deps = [
@@ -82,8 +100,8 @@ if in_itself and meson.can_run_host_binaries() and cc.has_link_argument(packed)
   own_link_args += runs.compiled() and runs.returncode() == 0 ? packed : []
 endif
 own_link_args += '-Wl,--wrap=memcpy' # src/base/copy.c
-ottla = executable('ottla', 'src/main.c', generated, include_directories: inc, link_with: libottla, dependencies: own_deps,
-  link_args: own_link_args, install: not get_option('wheel'))
+ottla = executable('ottla', 'src/main.c', generated, own_sources, include_directories: inc, link_with: libottla,
+  dependencies: own_deps, link_args: own_link_args, install: not get_option('wheel'))
 glibc = [cc.get_define('__GLIBC__', prefix: '#include <features.h>'), cc.get_define('__GLIBC_MINOR__', prefix: '#include <features.h>')]
 summary('runs with', 'glibc @0@ or newer'.format('.'.join(glibc)))
 

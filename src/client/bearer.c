@@ -16,10 +16,10 @@
 #include "base/mem.h"
 #include "base/secret.h"
 #include "client/assertion.h"
+#include "kafka/security/https.h"
 #include "kafka/security/jaas.h"
+#include "kafka/security/jvm.h"
 #include "kafka/security/jwt.h"
-#include "kafka/security/tls_context.h"
-#include "kafka/security/web.h"
 
 enum { TOKEN_MAX = 1 << 20, TIMEOUT_MS = 10000, HOUR = 3600, SAID_MAX = 200 };
 
@@ -31,7 +31,7 @@ struct bearer {
     char *id, *secret, *scope; /* of the client; or NULL */
     bool encodes;              /* id and secret as in an address, which RFC 6749 asks for */
     struct assertion *assertion;
-    struct tls_cell tls; /* for the provider */
+    struct http_client *http; /* for the provider */
     int connect_ms, read_ms;
     bool node;
     int64_t backoff_ms, backoff_max_ms;
@@ -53,8 +53,6 @@ static const char *option(const struct jaas *jaas, const char *name) {
 
 static const char *either(const char *set, const char *option) { return set ? set : option; }
 
-static const char *option_of(const void *from, const char *name) { return option(from, name); }
-
 static int64_t number(const char *text, int64_t fallback) {
     return text ? strtoll(text, NULL, 10) : fallback;
 }
@@ -62,18 +60,6 @@ static int64_t number(const char *text, int64_t fallback) {
 static double part(const char *text, double fallback) { return text ? strtod(text, NULL) : fallback; }
 
 /* ---- settings ---- */
-
-/* To a provider with settings of its own among the module's options, else with the system's authorities. */
-static int open_tls(struct bearer *b, const struct jaas *jaas, struct strbuf *error) {
-    struct tls_settings settings;
-    struct tls_context context = {0};
-    bool https = b->url && !strncasecmp(b->url, "https:", 6);
-    tls_settings_of_https(&settings, option_of, jaas);
-    int err = https ? tls_context_open(&settings, TLS_CLIENT, &context, error) : 0;
-    tls_settings_free(&settings);
-    tls_cell_init(&b->tls, &context);
-    return err;
-}
 
 static void read_times(struct bearer *b, getter *get, const void *from) {
     b->connect_ms = (int)number(get(from, "sasl.login.connect.timeout.ms"), TIMEOUT_MS);
@@ -108,7 +94,7 @@ static int choose(struct bearer *b, getter *get, const void *from, struct strbuf
         return OE_INVALID;
     }
     b->way = FROM_FILE;
-    if (!strncasecmp(b->url, "file:", 5)) return 0;
+    if (url_is_file(b->url)) return 0;
     bool grants = names(class, "JwtBearerJwtRetriever");
     int err = assertion_read(&b->assertion, get, from, grants, error);
     b->way = grants ? BY_BEARER : b->assertion ? BY_ASSERTION : BY_SECRET;
@@ -137,7 +123,9 @@ int bearer_read(struct bearer **out, getter *get, const void *from, const struct
     b->scope = copy(either(get(from, "sasl.oauthbearer.scope"), option(jaas, "scope")));
     b->encodes = encodes && !strcasecmp(encodes, "true");
     read_times(b, get, from);
-    int err = open_tls(b, jaas, error);
+    b->http = http_client_create(jvm_proxy_for);
+
+    int err = b->url && url_is_https(b->url) ? https_enable_for_provider(b->http, jaas, error) : 0;
     if (!err) err = choose(b, get, from, error);
     if (!err) return 0;
     bearer_free(b);
@@ -158,7 +146,7 @@ void bearer_free(struct bearer *b) {
     secret_free(b->secret);
     free(b->scope);
     assertion_free(b->assertion);
-    tls_cell_free(&b->tls);
+    http_client_free(b->http);
     wipe(&b->token);
     strbuf_free(&b->why);
     mutex_destroy(&b->lock);
@@ -278,28 +266,30 @@ static int take_answer(const char *url, int status, const struct strbuf *text, s
                                                                                         : OE_INVALID;
 }
 
-/* OE_AGAIN: it may be different the next time. */
-static int ask_provider(struct bearer *b, struct strbuf *out, struct strbuf *error) {
-    struct strbuf basic, form, answer;
-    int status = 0;
+/* OE_AGAIN: it may be different the next time, though not before *retry_after_ms. */
+static int ask_provider(struct bearer *b, struct strbuf *out, int *retry_after_ms, struct strbuf *error) {
+    struct strbuf basic, form;
     strbuf_init(&basic, 2 * TOKEN_MAX);
     strbuf_init(&form, 4 * TOKEN_MAX);
-    strbuf_init(&answer, TOKEN_MAX);
     if (b->way == BY_SECRET) write_basic(b, &basic);
     int err = write_form(b, &form, error);
-    struct web_question q = {.url = b->url,
-                             .tls = &b->tls,
-                             .authorization = basic.len ? strbuf_str(&basic) : NULL,
-                             .form = strbuf_str(&form),
-                             .connect_ms = b->connect_ms,
-                             .timeout_ms = b->connect_ms + b->read_ms,
-                             .status = &status,
-                             .as_java = true};
-    if (!err && web_ask(&q, &answer, error)) err = OE_AGAIN;
-    if (!err) err = take_answer(b->url, status, &answer, out, error);
+
+    struct http_request request = {.url = b->url,
+                                   .headers = {{"Accept", "application/json"},
+                                               {"Authorization", basic.s},
+                                               {"Content-Type", "application/x-www-form-urlencoded"}},
+                                   .body = strbuf_str(&form),
+                                   .body_len = form.len,
+                                   .connect_ms = b->connect_ms,
+                                   .timeout_ms = b->connect_ms + b->read_ms};
+    struct http_response response = {0};
+    if (!err && http_send(b->http, &request, &response, error)) err = OE_AGAIN;
+    if (!err) err = take_answer(b->url, response.status, &response.body, out, error);
+    *retry_after_ms = response.retry_after_ms;
+
     wipe(&basic);
     wipe(&form);
-    wipe(&answer);
+    http_response_free(&response);
     return err;
 }
 
@@ -349,15 +339,18 @@ static int renew(struct bearer *b) {
         struct strbuf token;
         strbuf_init(&token, TOKEN_MAX);
         strbuf_reset(&b->why);
-        int err = ask_provider(b, &token, &b->why);
+        int retry_after_ms;
+        int err = ask_provider(b, &token, &retry_after_ms, &b->why);
         if (!err) keep(b, &token);
         wipe(&token);
         if (!err) return 0;
+
         b->pause_ms = b->pause_ms ? b->pause_ms * 2 : b->backoff_ms;
         if (b->pause_ms > b->backoff_max_ms) b->pause_ms = b->backoff_max_ms;
-        b->not_before_ms = clock_mono_ms() + b->pause_ms;
+        int64_t wait_ms = b->pause_ms > retry_after_ms ? b->pause_ms : retry_after_ms;
+        b->not_before_ms = clock_mono_ms() + wait_ms;
         if (b->node || err != OE_AGAIN || b->not_before_ms > give_up_ms) return err;
-        clock_sleep_ms((int)b->pause_ms);
+        clock_sleep_ms((int)wait_ms);
     }
 }
 

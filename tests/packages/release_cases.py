@@ -14,6 +14,8 @@ from unittest import mock
 from lib import bound
 from lib.broker import free_port
 from lib.case import ROOT, Failure, Skip, case, check, equal, main, run, wait_for
+from lib.certificates import Authority
+from lib.http_mock import HttpMock, response, server_context
 from lib.realm import REALM, Realm
 from lib.sasl import Guarded
 from shared import release
@@ -59,6 +61,20 @@ class Node:
         return output
 
 
+def fetches_over_https(command: list[str]) -> None:
+    """The authority is given as text, because the command may run in another root."""
+    with tempfile.TemporaryDirectory() as folder:
+        authority = Authority(folder)
+        with open(authority.certificate, encoding="ascii") as f:
+            trust = ["-X", "ssl.truststore.type=PEM", "-X", f"ssl.truststore.certificates={f.read()}"]
+
+        with HttpMock(lambda _: response(body=b'["orders"]'), server_context(authority.sign("/CN=registry"))) as registry:
+            words = [*command, "schema", "list", "-b", f"127.0.0.1:{free_port()}", "--registry", f"https://localhost:{registry.port}"]
+            equal(run([*words, *trust]).split(), ["orders"], "the subjects")
+            refused = subprocess.run(words, capture_output=True, text=True, check=False).stderr
+            check("its certificate is not accepted" in refused, f"without the authority: {refused}")
+
+
 def works(before: list[str], path: str = "/ottla") -> None:
     """What users do first, and what the file has libraries for."""
     with Node(before, path) as node:
@@ -70,6 +86,7 @@ def works(before: list[str], path: str = "/ottla") -> None:
         equal(json.loads(node.ask("bench", "produce", "-n", "10000", "--json"))["records"], 10000, "what bench wrote")
         with urllib.request.urlopen(f"{node.about['http']}/health/ready", timeout=20) as answer:
             equal(answer.status, 200, "the status of /health/ready")
+    fetches_over_https(node.command)
 
 
 def bare(root: str) -> str:
@@ -156,7 +173,7 @@ def contents(program: str) -> dict[str, dict[str, str]]:
     with open(f"{program}.spdx.json", encoding="utf-8") as f:
         document = json.load(f)
     packages = {p["name"]: p for p in document["packages"]}
-    for name in ("openssl", "librdkafka", "libmicrohttpd", "libisal", "gcc", "xxhash", "libzstd"):
+    for name in ("openssl", "librdkafka", "libmicrohttpd", "curl", "libisal", "gcc", "xxhash", "libzstd"):
         check(any(name in p.get("sourceInfo", "") for p in packages.values()), f"nothing of {name} is listed")
     for name, package in packages.items():
         check(package["licenseDeclared"] != "NOASSERTION", f"{name} has no licence")

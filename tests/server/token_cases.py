@@ -2,12 +2,9 @@
 ours that ask it for tokens."""
 
 import base64
-import contextlib
 import http.server
 import json
 import os
-import select
-import socket
 import ssl
 import subprocess
 import tempfile
@@ -20,6 +17,7 @@ from lib import sasl
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, wait_for
 from lib.certificates import Authority, openssl
+from lib.http_mock import HttpMock
 from lib.identity import Provider
 from lib.nodes import BOTH, Nodes
 from lib.sasl import Guarded, Refused
@@ -58,7 +56,6 @@ class Web:
                     self.send_header("Location", "keys")
                     self.send_header("Content-Length", "0")
                     self.end_headers()
-                    self.close_connection = False  # although the client has asked for that
                     return
                 with open(web.provider.path("keys.json"), "rb") as keys:
                     self.reply(keys.read())
@@ -155,32 +152,6 @@ def keys_are_reloaded_in_the_background():
             check(lets_in(broker, provider.token("new")), "the new key is refused")
 
 
-@contextlib.contextmanager
-def proxy_to(port):
-    """An HTTP proxy that knows only this port of this machine. Yields its own port, and the requests that it has had."""
-    asked = []
-
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_CONNECT(self):
-            asked.append(self.path)
-            with socket.create_connection(("127.0.0.1", port)) as far, contextlib.suppress(OSError):
-                self.send_response(200)
-                self.end_headers()
-                other = {far: self.connection, self.connection: far}
-                while data := (end := select.select(list(other), [], [])[0][0]).recv(65536):
-                    other[end].sendall(data)
-
-        def log_message(self, *_):
-            pass
-
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            yield server.server_port, asked
-        finally:
-            server.shutdown()
-
-
 @case(seconds=60, needs=())
 def the_jvms_proxy_and_trust_store_count():
     with tempfile.TemporaryDirectory() as folder:
@@ -190,11 +161,11 @@ def the_jvms_proxy_and_trust_store_count():
         settings = {**web.settings(), "listener.name.guarded.oauthbearer.sasl.jaas.config": f"{MODULE} required;"}
         trust = f"-Djavax.net.ssl.trustStore={web.authority.certificate} -Djavax.net.ssl.trustStoreType=PEM"
         for direct, proxied in (("", True), ("*.example|other", False)):  # any list includes this machine
-            with proxy_to(web.server.server_port) as (port, asked):
-                options = f"{trust} -Dhttps.proxyHost=127.0.0.1 -Dhttps.proxyPort={port} -Dhttp.nonProxyHosts={direct}"
+            with HttpMock(tunnels_to=web.server.server_port) as proxy:
+                options = f"{trust} -Dhttps.proxyHost=127.0.0.1 -Dhttps.proxyPort={proxy.port} -Dhttp.nonProxyHosts={direct}"
                 with mock.patch.dict(os.environ, KAFKA_OPTS=options), Guarded(**settings).start() as broker:
                     check(lets_in(broker, provider.token("rsa")), lambda: f"the keys were not loaded: {broker.log_tail()}")
-                equal(asked, [f"127.0.0.1:{web.server.server_port}"] * proxied, "what the proxy was asked")
+                equal(proxy.targets, [f"127.0.0.1:{web.server.server_port}"] * proxied, "what the proxy was asked")
 
 
 @case(seconds=60, needs=())

@@ -16,6 +16,7 @@ LICENCES = {
     "bsd-3-google": "BSD-3-Clause",
     "bsd-3-clause-cambridge with binary library-like packages exception": "BSD-3-Clause",
     "apache-2.0": "Apache-2.0",
+    "curl": "curl",
     "expat": "MIT",
     "zlib": "Zlib",
     "gpl-2": "GPL-2.0-only",

@@ -1,14 +1,17 @@
 /* What this system's compiler, headers and archives want of a newer glibc than the oldest that the release
  * runs with (old_glibc.py), each with the version that brought it. */
+#include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <link.h>
 #include <pthread.h>
 #include <signal.h>
+#include <spawn.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -33,6 +36,18 @@ static void construct(int argc, char **argv, char **environment) {
 int __wrap___libc_start_main(main_function *main, int argc, char **argv, constructor *init,
                              void (*fini)(void), void (*linker_fini)(void), void *stack_end) {
     return __real___libc_start_main(main, argc, argv, init ? init : construct, fini, linker_fini, stack_end);
+}
+
+/* 2.34. This closes those that are open now, as far as /proc tells. */
+int posix_spawn_file_actions_addclosefrom_np(posix_spawn_file_actions_t *actions, int first) {
+    DIR *open = opendir("/proc/self/fd");
+    if (!open) return errno;
+
+    for (const struct dirent *entry; (entry = readdir(open));) {
+        int fd = atoi(entry->d_name);
+        if (fd >= first) posix_spawn_file_actions_addclose(actions, fd);
+    }
+    return closedir(open);
 }
 
 /* 2.33: these are functions. The kernel's structure is the one of the headers on 64 bits. */

@@ -54,6 +54,8 @@ static int spawn(const char *path, int input, pid_t *child) {
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
     posix_spawn_file_actions_adddup2(&files, STDERR_FILENO, STDOUT_FILENO);
+    /* Some of the descriptors that libcurl opens lack O_CLOEXEC. */
+    posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
     choose_environment(environment);
     int err = posix_spawn(child, path, &files, &how, argv, environment);
     posix_spawn_file_actions_destroy(&files);

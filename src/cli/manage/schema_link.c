@@ -6,12 +6,12 @@
 #include <unistd.h>
 
 #include "base/io/clock.h"
+#include "base/io/http_client.h"
 #include "base/mem.h"
 #include "cli/text.h"
 #include "client/schemas/schema_store.h"
 #include "data/subjects/records.h"
 #include "data/subjects/subject.h"
-#include "kafka/security/tls_context.h"
 
 enum { LEVELS_MAX = 100, REFERENCED_MAX = 10000, WHY_MAX = 2000 };
 
@@ -42,8 +42,7 @@ void schema_link_close(struct schema_link *l) {
     hashmap_free(&l->parsed);
     registry_answer_free(&l->answer);
     schema_store_free(l->store);
-    if (l->tls) tls_cell_free(l->tls);
-    free(l->tls);
+    http_client_free(l->http);
     if (l->authorization) explicit_bzero(l->authorization, strlen(l->authorization));
     free(l->authorization);
     admin_end(&l->admin);

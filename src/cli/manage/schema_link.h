@@ -38,7 +38,7 @@ struct schema_link {
     const char *url; /* NULL: the cluster */
     struct admin admin;
     struct schema_store *store;
-    struct tls_cell *tls;
+    struct http_client *http;
     char *authorization;
     struct hashmap parsed;         /* the schemas that others refer to */
     struct registry_answer answer; /* of the last request */

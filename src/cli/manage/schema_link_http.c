@@ -13,11 +13,9 @@
 #include "cli/client_config.h"
 #include "cli/manage/schema_link.h"
 #include "client/security.h"
-#include "kafka/security/web.h"
+#include "kafka/security/https.h"
 
 enum { BODY_MAX = 8 * SCHEMA_TEXT_MAX, LINE_MAX_BYTES = 64 << 10, UNAUTHORIZED = 401, NOT_FOUND = 404 };
-
-static bool is_https(const char *url) { return !strncasecmp(url, "https://", 8); }
 
 static bool is_local(const char *url) {
     static const char hosts[][12] = {"localhost", "127.0.0.1", "[::1]"};
@@ -38,7 +36,8 @@ static void log_in(struct schema_link *l, const char *login) {
 
 static bool log_in_as_to_cluster(struct schema_link *l) {
     const struct client_security *s = l->admin.security;
-    if (l->authorization || !s || !s->who.user || !s->who.password || !(is_https(l->url) || is_local(l->url)))
+    if (l->authorization || !s || !s->who.user || !s->who.password ||
+        !(url_is_https(l->url) || is_local(l->url)))
         return false;
     char *login = xasprintf("%s:%s", s->who.user, s->who.password);
     log_in(l, login);
@@ -49,20 +48,17 @@ static bool log_in_as_to_cluster(struct schema_link *l) {
 
 static int open_tls(struct schema_link *l) {
     struct tls_settings settings;
-    struct tls_context context = {0};
     struct strbuf error;
     strbuf_init(&error, LINE_MAX_BYTES);
     tls_settings_read(&settings, client_config_get, l->c->client_config);
-    int status =
-        tls_context_open(&settings, TLS_CLIENT, &context, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
-    if (!status) tls_cell_init(l->tls = xmalloc(sizeof *l->tls), &context);
+    int status = https_enable(l->http, &settings, &error) ? cli_fail("%s", strbuf_str(&error)) : 0;
     tls_settings_free(&settings);
     strbuf_free(&error);
     return status;
 }
 
 int schema_link_open_http(struct schema_link *l) {
-    if ((!is_https(l->url) && strncasecmp(l->url, "http://", 7) != 0) || strpbrk(l->url, " \r\n?#") ||
+    if ((!url_is_https(l->url) && strncasecmp(l->url, "http://", 7) != 0) || strpbrk(l->url, " \r\n?#") ||
         strchr(":/", strstr(l->url, "://")[3]))
         return cli_wrong_usage("--registry: write http://HOST:PORT or https://HOST:PORT");
     if (strchr(l->url, '@'))
@@ -70,7 +66,9 @@ int schema_link_open_http(struct schema_link *l) {
     const char *login = getenv("OTTLA_REGISTRY_LOGIN");
     if (!login || !*login) login = client_config_get(l->c->client_config, "basic.auth.user.info");
     if (login) log_in(l, login);
-    return is_https(l->url) ? open_tls(l) : 0;
+
+    l->http = http_client_create(NULL);
+    return url_is_https(l->url) ? open_tls(l) : 0;
 }
 
 static void add_escaped(struct strbuf *url, const char *before, const char *text) {
@@ -116,11 +114,25 @@ static json_t *read_answer(struct schema_link *l, int status, json_t *body) {
     return NULL;
 }
 
+/* draft: the body, or NULL. Results as those of http_send. */
+static int send_request(struct schema_link *l, const char *method, const char *url, const char *draft,
+                        struct http_response *response, struct strbuf *error) {
+    struct http_request request = {.url = url,
+                                   .method = method,
+                                   .headers = {{"Accept", "application/json"},
+                                               {"Authorization", l->authorization},
+                                               {"Content-Type", draft ? "application/json" : NULL}},
+                                   .body = draft,
+                                   .body_len = draft ? strlen(draft) : 0,
+                                   .timeout_ms = l->admin.timeout_ms,
+                                   .response_max = BODY_MAX};
+    return http_send(l->http, &request, response, error);
+}
+
 json_t *schema_link_ask_http(struct schema_link *l, const struct schema_request *q) {
-    struct strbuf url, body, error;
+    struct strbuf url, error;
     size_t len = strlen(l->url);
     strbuf_init(&url, SIZE_MAX / 2);
-    strbuf_init(&body, BODY_MAX);
     strbuf_init(&error, LINE_MAX_BYTES);
     strbuf_add(&url, l->url, len - (l->url[len - 1] == '/'));
     add_path(&url, q);
@@ -128,26 +140,27 @@ json_t *schema_link_ask_http(struct schema_link *l, const struct schema_request 
     add_flag(&url, "permanent", q->permanent);
     add_flag(&url, "normalize", q->normalize);
     add_flag(&url, "verbose", q->question == ASK_CHECK);
+
+    const char *method = q->question >= ASK_DELETE_VERSION ? "DELETE" : NULL;
     char *draft = q->draft ? json_dumps(q->draft, JSON_COMPACT) : NULL;
-    int status = 0, err;
-    struct web_question w = {.url = strbuf_str(&url),
-                             .tls = l->tls,
-                             .json = draft,
-                             .timeout_ms = l->admin.timeout_ms,
-                             .status = &status,
-                             .method = q->question >= ASK_DELETE_VERSION ? "DELETE" : NULL,
-                             .most = BODY_MAX};
-    do {
-        strbuf_reset(&body);
-        w.authorization = l->authorization;
-        err = web_ask(&w, &body, &error);
-    } while (!err && status == UNAUTHORIZED && log_in_as_to_cluster(l));
-    if (err) registry_refuse(&l->answer, REGISTRY_TIMED_OUT, "%s", strbuf_str(&error));
-    json_t *result =
-        err ? NULL : read_answer(l, status, json_loadb(strbuf_str(&body), body.len, JSON_DECODE_ANY, NULL));
+    struct http_response response;
+    int err = send_request(l, method, strbuf_str(&url), draft, &response, &error);
+    if (!err && response.status == UNAUTHORIZED && log_in_as_to_cluster(l)) {
+        http_response_free(&response);
+        err = send_request(l, method, strbuf_str(&url), draft, &response, &error);
+    }
+
+    json_t *result = NULL;
+    if (err)
+        registry_refuse(&l->answer, REGISTRY_TIMED_OUT, "%s", strbuf_str(&error));
+    else
+        result =
+            read_answer(l, response.status,
+                        json_loadb(strbuf_str(&response.body), response.body.len, JSON_DECODE_ANY, NULL));
+
     free(draft);
     strbuf_free(&url);
-    strbuf_free(&body);
+    http_response_free(&response);
     strbuf_free(&error);
     return result;
 }

@@ -91,7 +91,7 @@ static bool is_reached_directly(struct arena *a, const char *host) {
            (listed && is_listed(a, listed, host));
 }
 
-bool jvm_proxy_for(const char *host, bool tls, struct jvm_proxy *out) {
+char *jvm_proxy_for(const char *host, bool tls) {
     enum { HTTP = 80, HTTPS = 443 };
     struct arena a;
     secret_arena_init(&a);
@@ -102,15 +102,17 @@ bool jvm_proxy_for(const char *host, bool tls, struct jvm_proxy *out) {
         port = jvm_property(&a, "proxyPort");
     }
 
-    bool used = proxy && *proxy && !is_reached_directly(&a, host);
-    if (used) {
+    char *url = NULL;
+    if (proxy && *proxy && is_reached_directly(&a, host)) {
+        url = xstrdup("");
+    } else if (proxy && *proxy) {
         int64_t number;
         if (!port || !text_integer(port, 1, UINT16_MAX, &number)) number = tls ? HTTPS : HTTP;
-        snprintf(out->host, sizeof out->host, "%s", proxy);
-        out->port = (int)number;
+        bool needs_brackets = strchr(proxy, ':') && *proxy != '[';
+        url = xasprintf(needs_brackets ? "http://[%s]:%d" : "http://%s:%d", proxy, (int)number);
     }
     secret_arena_free(&a);
-    return used;
+    return url;
 }
 
 /* ---- what is not followed ---- */

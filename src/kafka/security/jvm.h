@@ -22,11 +22,8 @@ const char *jvm_property(struct arena *a, const char *name);
 /* Is the property "true", in any case? */
 bool jvm_flag(const char *name);
 
-struct jvm_proxy {
-    char host[256];
-    int port;
-};
-/* The proxy for requests to this host by http, or by https (tls). false: they go there directly. */
-bool jvm_proxy_for(const char *host, bool tls, struct jvm_proxy *out);
+/* The http_proxy_rule (base/io/http_client.h) for requests that Apache Kafka makes too. It leaves the choice
+ * to the environment if the options name no proxy. */
+char *jvm_proxy_for(const char *host, bool tls);
 
 #endif

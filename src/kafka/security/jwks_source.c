@@ -10,14 +10,12 @@
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "kafka/security/jaas.h"
+#include "kafka/security/https.h"
+#include "kafka/security/jvm.h"
 #include "kafka/security/jwks.h"
 #include "kafka/security/refresher.h"
-#include "kafka/security/tls_context.h"
-#include "kafka/security/web.h"
 
 enum {
-    ANSWER_MAX = 1 << 20,
     SENTENCE_MAX = 8 << 10,
     TIMEOUT_MS = 10000,
     REQUEST_EVERY_MS = 60000, /* unknown keys cause at most one reload a minute, whoever sends the tokens */
@@ -28,7 +26,7 @@ enum {
 struct jwks_source {
     atomic_int refs;
     char *url;
-    struct tls_cell tls;
+    struct http_client *http;
     int64_t refresh_ms;
     struct refresher *refresher; /* frees the source */
 
@@ -37,19 +35,15 @@ struct jwks_source {
     int64_t next_request_ms; /* monotonic */
 };
 
-static const char *option_of(const void *from, const char *name) {
-    return from ? jaas_option(from, NULL, name) : NULL;
-}
+/* An http:// address needs TLS only if it redirects, so for it wrong settings are no error yet. */
+static int enable_https(struct jwks_source *s, const struct jaas *jaas, struct strbuf *error) {
+    if (url_is_https(s->url)) return https_enable_for_provider(s->http, jaas, error);
 
-static int open_tls(struct jwks_source *s, const struct jaas *jaas, struct strbuf *error) {
-    struct tls_settings settings;
-    struct tls_context context = {0};
-    tls_settings_of_https(&settings, option_of, jaas);
-    int err =
-        strncasecmp(s->url, "https:", 6) != 0 ? 0 : tls_context_open(&settings, TLS_CLIENT, &context, error);
-    tls_settings_free(&settings);
-    tls_cell_init(&s->tls, &context);
-    return err;
+    struct strbuf ignored;
+    strbuf_init(&ignored, SENTENCE_MAX);
+    if (!url_is_file(s->url)) https_enable_for_provider(s->http, jaas, &ignored);
+    strbuf_free(&ignored);
+    return 0;
 }
 
 /* Otherwise the only sign would be that tokens are refused. It is said once for each change. */
@@ -67,25 +61,25 @@ static void warn_of_missing_keys(const struct jwks_source *s, const struct jwks 
         LOG_WARN("server", "%s has no key for signatures, so every token is refused", s->url);
 }
 
-static int load_keys(struct jwks_source *s, struct strbuf *error) {
-    struct web_question q = {.url = s->url, .tls = &s->tls, .timeout_ms = TIMEOUT_MS, .as_java = true};
-    struct strbuf text, why;
+/* *retry_after_ms: how long the provider wants to be left alone, or 0. */
+static int load_keys(struct jwks_source *s, int *retry_after_ms, struct strbuf *error) {
+    struct http_response response;
+    struct strbuf why;
     struct jwks *keys = NULL;
-    strbuf_init(&text, ANSWER_MAX);
     strbuf_init(&why, SENTENCE_MAX);
 
-    int err = web_fetch(&q, &text, error);
-    if (!err && jwks_parse(strbuf_str(&text), text.len, &keys, &why)) {
+    int err = http_fetch(s->http, &(struct http_request){s->url, .timeout_ms = TIMEOUT_MS}, &response, error);
+    if (!err && jwks_parse(strbuf_str(&response.body), response.body.len, &keys, &why)) {
         strbuf_addf(error, "%s %s", s->url, strbuf_str(&why));
         err = OE_MALFORMED;
     }
-    if (text.s) explicit_bzero(text.s, text.len); /* it may have shared secrets */
-    strbuf_free(&text);
+    *retry_after_ms = response.retry_after_ms;
+    http_response_free(&response);
     strbuf_free(&why);
     if (err) return err;
 
     warn_of_missing_keys(s, keys);
-    if (jwks_has_secret(keys) && !web_is_file(s->url))
+    if (jwks_has_secret(keys) && !url_is_file(s->url))
         LOG_WARN("server",
                  "%s has a shared secret (kty oct): whoever can read it there can log in as any user",
                  s->url);
@@ -101,20 +95,28 @@ static int64_t reload(void *source) { /* the refresher's thread */
     struct jwks_source *s = source;
     struct strbuf error;
     strbuf_init(&error, SENTENCE_MAX);
-    int err = load_keys(s, &error);
+    int retry_after_ms;
+    int err = load_keys(s, &retry_after_ms, &error);
     if (err)
         LOG_LIMITED(LOG_WARN, "server",
                     "the keys of sasl.oauthbearer.jwks.endpoint.url could not be reloaded, and stay as they "
                     "were: %s",
                     strbuf_str(&error));
     strbuf_free(&error);
-    return err ? err : s->refresh_ms;
+    if (!retry_after_ms) return err ? err : s->refresh_ms;
+
+    /* Tokens with unknown keys must not cause a request before that time either. */
+    int64_t retry_ms = clock_mono_ms() + retry_after_ms;
+    mutex_lock(&s->lock);
+    if (s->next_request_ms < retry_ms) s->next_request_ms = retry_ms;
+    mutex_unlock(&s->lock);
+    return retry_after_ms;
 }
 
 static void source_free(void *source) {
     struct jwks_source *s = source;
     jwks_unref(s->keys);
-    tls_cell_free(&s->tls);
+    http_client_free(s->http);
     mutex_destroy(&s->lock);
     free(s->url);
     free(s);
@@ -122,10 +124,11 @@ static void source_free(void *source) {
 
 static int start_reloading(struct jwks_source *s, struct strbuf *error) {
     static const struct refresher_kind kind = {"jwks", reload, source_free};
-    if (web_is_file(s->url)) {
+    if (url_is_file(s->url)) {
+        int unused;
         s->refresh_ms = FILE_MS;
-        if (load_keys(s, error)) return OE_INVALID;
-    } else if (strncasecmp(s->url, "https://", 8) != 0 && strncasecmp(s->url, "http://", 7) != 0) {
+        if (load_keys(s, &unused, error)) return OE_INVALID;
+    } else if (!url_is_https(s->url) && strncasecmp(s->url, "http://", 7) != 0) {
         strbuf_addf(error, "%s does not begin with https://, http:// or file:", s->url);
         return OE_INVALID;
     }
@@ -141,9 +144,10 @@ int jwks_source_open(const char *url, int64_t refresh_ms, const struct jaas *jaa
     atomic_init(&s->refs, 1);
     s->url = xstrdup(url);
     s->refresh_ms = refresh_ms < REFRESH_LEAST_MS ? REFRESH_LEAST_MS : refresh_ms;
+    s->http = http_client_create(jvm_proxy_for);
     mutex_init(&s->lock);
 
-    int err = open_tls(s, jaas, error);
+    int err = enable_https(s, jaas, error);
     if (!err) err = start_reloading(s, error);
     if (err) source_free(s);
     *out = err ? NULL : s;
@@ -172,7 +176,7 @@ bool jwks_source_request(struct jwks_source *s) {
     bool pending = refresher_is_pending(s->refresher);
     if (!pending && now >= s->next_request_ms) {
         /* Without keys nobody gets in, and a file costs little: neither has to wait a minute. */
-        s->next_request_ms = now + (s->keys && !web_is_file(s->url) ? REQUEST_EVERY_MS : FILE_MS);
+        s->next_request_ms = now + (s->keys && !url_is_file(s->url) ? REQUEST_EVERY_MS : FILE_MS);
         refresher_request(s->refresher);
         pending = true;
     }

@@ -1,7 +1,6 @@
 #include "kafka/security/revocation.h"
 
 #include <openssl/err.h>
-#include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -10,13 +9,13 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/http_client.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "kafka/security/jvm.h"
 #include "kafka/security/pem.h"
 #include "kafka/security/refresher.h"
-#include "kafka/security/tls_context.h"
-#include "kafka/security/web.h"
 
 enum {
     LIST_MAX = 32 << 20,
@@ -33,6 +32,7 @@ enum {
 struct point {
     struct point *next;
     char *url;
+    struct http_client *http;
     int64_t first_by_ms;         /* monotonic: until when a handshake waits for the first list */
     struct refresher *refresher; /* frees the point */
     int users;                   /* with the lock of all points; it is not evicted while it has any */
@@ -68,25 +68,16 @@ int revocation_parse(const char *bytes, size_t n, STACK_OF(X509_CRL) * lists) {
 /* ---- one distribution point ---- */
 
 /* NULL with a sentence in *error. A list is signed, so the certificate of an https server is not checked. */
-static X509_CRL *fetch_list(const char *url, size_t *size, struct strbuf *error) {
-    struct tls_cell tls;
-    struct tls_context unchecked = {0};
-    if (!strncasecmp(url, "https:", 6)) unchecked.client = SSL_CTX_new(TLS_client_method());
-    tls_cell_init(&tls, &unchecked);
-    struct web_question q = {
-        .url = url, .tls = &tls, .timeout_ms = TIMEOUT_MS, .most = LIST_MAX, .as_java = true};
+static X509_CRL *fetch_list(const struct point *p, struct http_response *response, struct strbuf *error) {
+    struct http_request request = {p->url, .timeout_ms = TIMEOUT_MS, .response_max = LIST_MAX,
+                                   .trusts_anybody = true};
+    if (http_fetch(p->http, &request, response, error)) return NULL;
 
-    struct strbuf bytes;
     STACK_OF(X509_CRL) *lists = sk_X509_CRL_new_null();
-    strbuf_init(&bytes, LIST_MAX);
-    if (!web_fetch(&q, &bytes, error) && !revocation_parse(strbuf_str(&bytes), bytes.len, lists))
-        strbuf_addf(error, "%s is not a revocation list", url);
+    if (!revocation_parse(strbuf_str(&response->body), response->body.len, lists))
+        strbuf_addf(error, "%s is not a revocation list", p->url);
     X509_CRL *list = sk_X509_CRL_shift(lists);
-    *size = bytes.len;
-
     sk_X509_CRL_pop_free(lists, X509_CRL_free);
-    strbuf_free(&bytes);
-    tls_cell_free(&tls);
     return list;
 }
 
@@ -99,13 +90,16 @@ static bool is_newer(const X509_CRL *list, const X509_CRL *than) {
 static int64_t reload(void *point) { /* the refresher's thread, which alone changes p->list */
     struct point *p = point;
     struct strbuf error;
-    size_t size;
+    struct http_response response;
     strbuf_init(&error, SENTENCE_MAX);
-    X509_CRL *list = fetch_list(p->url, &size, &error);
+
+    X509_CRL *list = fetch_list(p, &response, &error);
+    size_t size = response.body.len;
+    http_response_free(&response);
     if (!list)
         LOG_LIMITED(LOG_WARN, "server", "a revocation list could not be loaded: %s", strbuf_str(&error));
     strbuf_free(&error);
-    if (!list) return OE_CLOSED;
+    if (!list) return response.retry_after_ms ?: OE_CLOSED;
 
     X509_CRL *unused = list;
     if (!p->list || !is_newer(p->list, list)) {
@@ -115,13 +109,14 @@ static int64_t reload(void *point) { /* the refresher's thread, which alone chan
         mutex_unlock(&p->lock);
     }
     X509_CRL_free(unused);
-    return (web_is_file(p->url) ? FILE_MS : REFRESH_MS) + (int64_t)size / BYTES_PER_MS;
+    return (url_is_file(p->url) ? FILE_MS : REFRESH_MS) + (int64_t)size / BYTES_PER_MS;
 }
 
 static void point_free(void *point) {
     struct point *p = point;
     X509_CRL_free(p->list);
     mutex_destroy(&p->lock);
+    http_client_free(p->http);
     free(p->url);
     free(p);
 }
@@ -130,6 +125,7 @@ static struct point *point_start(const char *url) {
     static const struct refresher_kind kind = {"revocation", reload, point_free};
     struct point *p = xcalloc(1, sizeof *p);
     p->url = xstrdup(url);
+    p->http = http_client_create(jvm_proxy_for);
     p->first_by_ms = clock_mono_ms() + FIRST_WAIT_MS;
     mutex_init(&p->lock);
 
@@ -197,7 +193,7 @@ static struct point *take_point(struct revocation *r, const GENERAL_NAME *name) 
     const char *url = (const char *)ASN1_STRING_get0_data(name->d.uniformResourceIdentifier);
     for (const char *c = url; *c; c++)
         if (*c <= ' ' || *c > '~') return NULL;
-    if (strncasecmp(url, "http", 4) != 0 && !web_is_file(url)) return NULL; /* ldap */
+    if (strncasecmp(url, "http", 4) != 0 && !url_is_file(url)) return NULL; /* ldap */
 
     mutex_lock(&r->lock);
     struct point **at = &r->points;

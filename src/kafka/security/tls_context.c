@@ -187,6 +187,12 @@ static int set_ciphers(SSL_CTX *c, const char *text, struct strbuf *error) {
     return err;
 }
 
+int tls_set_algorithms(SSL_CTX *side, const char *protocols, const char *ciphers, struct strbuf *error) {
+    int err = protocols ? set_protocols(side, protocols, error) : 0;
+    if (!err && ciphers) err = set_ciphers(side, ciphers, error);
+    return err;
+}
+
 /* OpenSSL frees a store's lookups with the context, so one that looks nothing up can own the data. The usual
  * way, an index of ex_data, would be a global. */
 struct kept {
@@ -239,8 +245,8 @@ static int open_side(const struct tls_settings *s, struct tls_context *c, bool s
     static const uint8_t name[] = "ottla"; /* sessions of clients with certificates need one */
     SSL_CTX *side = *out = SSL_CTX_new(server ? TLS_server_method() : TLS_client_method());
     if (!side) abort();
-    int err = s->protocols ? set_protocols(side, s->protocols, error) : 0;
-    if (!err && s->ciphers) err = set_ciphers(side, s->ciphers, error);
+
+    int err = tls_set_algorithms(side, s->protocols, s->ciphers, error);
     if (!err && c->keys) err = tls_keys_install(side, c->keys, error);
     if (!err && server) err = set_client_auth(side, s->client_auth, error);
     if (err) return err;

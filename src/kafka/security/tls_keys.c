@@ -67,6 +67,8 @@ static int choose_keys(SSL *connection, void *keys) {
     return 1;
 }
 
+void tls_keys_borrow(SSL_CTX *side, struct keystore *keys) { SSL_CTX_set_cert_cb(side, choose_keys, keys); }
+
 static void release_keys(void *keys) { keystore_free(keys); }
 
 int tls_keys_install(SSL_CTX *side, struct keystore *keys, struct strbuf *error) {
@@ -86,7 +88,7 @@ int tls_keys_install(SSL_CTX *side, struct keystore *keys, struct strbuf *error)
 
     if (keys->next) {
         tls_keep_with(side, keystore_ref(keys), release_keys);
-        SSL_CTX_set_cert_cb(side, choose_keys, keys);
+        tls_keys_borrow(side, keys);
     }
     return 0;
 }

@@ -283,6 +283,7 @@ int tls_trust_install(SSL_CTX *side, bool server, const struct tls_settings *s, 
                             .namesakes = sk_X509_new_null(),
                             .lists = sk_X509_CRL_new_null()};
     tls_keep_with(side, trust, trust_free);
+    SSL_CTX_set_app_data(side, trust);
     SSL_CTX_set_cert_verify_callback(side, verify_peer, trust);
 
     if (c->trusted)
@@ -297,4 +298,10 @@ int tls_trust_install(SSL_CTX *side, bool server, const struct tls_settings *s, 
         SSL_CTX_set_num_tickets(side, 0);
     }
     return err;
+}
+
+bool tls_trust_borrow(SSL_CTX *side, SSL_CTX *lender) {
+    SSL_CTX_set_verify(side, SSL_VERIFY_PEER, NULL);
+    SSL_CTX_set_cert_verify_callback(side, verify_peer, SSL_CTX_get_app_data(lender));
+    return SSL_CTX_set1_verify_cert_store(side, SSL_CTX_get_cert_store(lender));
 }

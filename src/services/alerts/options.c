@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "client/security.h"
+#include "kafka/security/https.h"
 
 enum { NAME_MAX_BYTES = 200, SENTENCE_MAX = 8 << 10, HOUR_MS = 60 * 60 * 1000, VALID_INTERVALS = 120 };
 
@@ -77,19 +78,18 @@ static int read_receivers(struct alerts_options *o, enum receiver_kind kind, str
 }
 
 /* Of the receivers; the system's authorities take memory, so they are loaded only when needed. */
-static int open_tls(struct alerts_options *o, struct strbuf *error) {
+static int open_http(struct alerts_options *o, struct strbuf *error) {
+    o->sending.http = http_client_create(NULL);
+
+    bool needs_tls = false;
+    for (int i = 0; i < o->receivers_n; i++) needs_tls |= url_is_https(o->receivers[i].target);
+    if (!needs_tls) return 0;
+
     struct tls_settings settings;
-    struct tls_context context = {0};
-    bool is_needed = false;
-    for (int i = 0; i < o->receivers_n; i++) is_needed |= !strncasecmp(o->receivers[i].target, "https:", 6);
-    if (!is_needed) return 0;
     tls_settings_read(&settings, own, o->cluster);
-    int err = tls_context_open(&settings, TLS_CLIENT, &context, error);
+    int err = https_enable(o->sending.http, &settings, error);
     tls_settings_free(&settings);
-    if (err) return err;
-    o->sending.tls = xcalloc(1, sizeof *o->sending.tls);
-    tls_cell_init(o->sending.tls, &context);
-    return 0;
+    return err;
 }
 
 static int open_client(struct alerts_options *o, struct strbuf *error) {
@@ -135,14 +135,13 @@ int alerts_options_read(struct alerts_options *o, const struct web_cluster *c, c
         return reject_setting(error, "client.sasl.username",
                               "alerts need a login of their own; set this key and its password");
     if (!o->receivers_n) receiver_init(&o->receivers[o->receivers_n++], RECEIVER_NOBODY, "", 0);
-    err = open_tls(o, error);
+    err = open_http(o, error);
     return err || o->lacks_login ? err : open_client(o, error);
 }
 
 void alerts_options_free(struct alerts_options *o) {
     for (int i = 0; i < o->receivers_n; i++) receiver_free(&o->receivers[i]);
-    if (o->sending.tls) tls_cell_free(o->sending.tls);
-    free(o->sending.tls);
+    http_client_free(o->sending.http);
     client_security_free(o->security);
 }
 

@@ -7,19 +7,13 @@
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/date.h"
+#include "base/io/http_client.h"
 #include "base/io/program.h"
 #include "base/mem.h"
 #include "base/secret.h"
-#include "kafka/security/web.h"
 #include "services/http/target.h"
 
-enum {
-    PATIENCE_MS = 10000,
-    CONNECT_MS = 3000,
-    LINE_MAX_BYTES = 8 << 10,
-    ANSWER_MAX = 1 << 20,
-    ANSWER_SHOWN = 200
-};
+enum { PATIENCE_MS = 10000, CONNECT_MS = 3000, LINE_MAX_BYTES = 8 << 10, ANSWER_SHOWN = 200 };
 
 const char *const receiver_kinds[] = {"alertmanager", "webhook", "program", "nobody"};
 
@@ -176,40 +170,48 @@ void receiver_body(const struct receiver *r, const struct sending *s, const stru
 
 /* ---- sending ---- */
 
-static int post(const struct receiver *r, const struct sending *s, const char *body, struct strbuf *why) {
-    struct strbuf answer, error;
-    int status = 0;
-    strbuf_init(&answer, ANSWER_MAX);
+static int post(const struct receiver *r, const struct sending *s, const struct strbuf *body,
+                int *retry_after_ms, struct strbuf *why) {
+    struct http_request request = {.url = r->target,
+                                   .headers = {{"Accept", "application/json"},
+                                               {"Authorization", r->authorization},
+                                               {"Content-Type", "application/json"}},
+                                   .body = strbuf_str(body),
+                                   .body_len = body->len,
+                                   .connect_ms = CONNECT_MS,
+                                   .timeout_ms = PATIENCE_MS};
+    struct http_response response;
+    struct strbuf error;
     strbuf_init(&error, LINE_MAX_BYTES);
-    int err = web_ask(&(struct web_question){.url = r->target,
-                                             .tls = s->tls,
-                                             .authorization = r->authorization,
-                                             .json = body,
-                                             .connect_ms = CONNECT_MS,
-                                             .timeout_ms = PATIENCE_MS,
-                                             .status = &status},
-                      &answer, &error);
-    bool is_accepted = status >= 200 && status < 300; /* even if the rest of the answer is broken */
-    const char *rest = key_after(strbuf_str(&error), r->target);
-    if (!is_accepted && status)
-        strbuf_addf(why, "it answers with status %d%s%.*s", status, answer.len ? ": " : "", ANSWER_SHOWN,
-                    strbuf_str(&answer));
-    else if (!is_accepted)
+    int err = http_send(s->http, &request, &response, &error);
+    *retry_after_ms = response.retry_after_ms;
+
+    /* The status counts even if the rest of the answer is broken. */
+    bool is_accepted = response.status >= 200 && response.status < 300;
+    if (!is_accepted && response.status) {
+        strbuf_addf(why, "it answers with status %d", response.status);
+        if (*retry_after_ms) strbuf_addf(why, ", and gets a pause of %d s", *retry_after_ms / 1000);
+        if (response.body.len) strbuf_addf(why, ": %.*s", ANSWER_SHOWN, response.body.s);
+    } else if (!is_accepted) {
+        const char *rest = key_after(strbuf_str(&error), r->target); /* its path may be a secret */
         strbuf_adds(why, rest ? rest + strspn(rest, ": ") : oerr_text(err));
-    strbuf_free(&answer);
+    }
+
+    http_response_free(&response);
     strbuf_free(&error);
     return is_accepted ? 0 : OE_CLOSED;
 }
 
 int receiver_send(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
-                  struct strbuf *why) {
+                  int *retry_after_ms, struct strbuf *why) {
     struct json j;
+    *retry_after_ms = 0;
     if (r->kind == RECEIVER_NOBODY) return 0;
     json_init(&j);
     receiver_body(r, s, m, clock_wall_ms(), &j);
     strbuf_adds(&j.out, "\n");
     int err = r->kind == RECEIVER_PROGRAM ? program_run(r->target, strbuf_str(&j.out), PATIENCE_MS, why)
-                                          : post(r, s, strbuf_str(&j.out), why);
+                                          : post(r, s, &j.out, retry_after_ms, why);
     strbuf_free(&j.out);
     return err;
 }

@@ -4,7 +4,7 @@
 
 #include "services/alerts/ledger.h"
 
-struct tls_cell;
+struct http_client;
 
 enum receiver_kind {
     RECEIVER_ALERTMANAGER,
@@ -24,9 +24,9 @@ struct receiver {
 
 /* What all messages of a web process have in common. */
 struct sending {
-    const char *console;  /* its URL, with a slash at the end */
-    struct tls_cell *tls; /* for https://… */
-    int64_t valid_ms;     /* how long Alertmanager believes an alert that is not repeated */
+    const char *console; /* its URL, with a slash at the end */
+    struct http_client *http;
+    int64_t valid_ms; /* how long Alertmanager believes an alert that is not repeated */
 };
 
 /* target: n characters of a setting. Returns NULL, or a static text that says what is wrong with them. Call
@@ -38,8 +38,9 @@ void receiver_free(struct receiver *r);
  * own webhooks (version 4). Pure. */
 void receiver_body(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
                    int64_t wall_ms, struct json *j);
-/* Blocks for up to ten seconds. Follows no redirect. 0, or an error with one line in *why. */
+/* Blocks for up to ten seconds. Follows no redirect. 0, or an error with one line in *why, and in
+ * *retry_after_ms how long the receiver wants to be left alone, or 0. */
 int receiver_send(const struct receiver *r, const struct sending *s, const struct message_alerts *m,
-                  struct strbuf *why);
+                  int *retry_after_ms, struct strbuf *why);
 
 #endif

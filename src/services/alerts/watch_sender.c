@@ -21,7 +21,7 @@ static void note_success(struct sender *s) {
     s->retry_ms = 0;
 }
 
-static void note_failure(struct sender *s, const char *why) {
+static void note_failure(struct sender *s, int retry_after_ms, const char *why) {
     free(s->failure);
     s->failure = alert_text(why);
     if (!s->failures)
@@ -31,22 +31,23 @@ static void note_failure(struct sender *s, const char *why) {
     /* The pause begins at half an interval, and doubles with each failure. */
     int64_t interval = s->watch->options.interval_ms;
     if (s->failures < FAILURES_MAX) s->failures++;
-    s->retry_ms =
-        clock_mono_ms() + sooner(interval * (1 << s->failures) / 4, RETRY_MOST_INTERVALS * interval);
+    int64_t pause_ms = sooner(interval * (1 << s->failures) / 4, RETRY_MOST_INTERVALS * interval);
+    s->retry_ms = clock_mono_ms() + (pause_ms > retry_after_ms ? pause_ms : retry_after_ms);
 }
 
 /* Releases the lock meanwhile. Returns whether the receiver has accepted the message. */
 static bool deliver(struct sender *s, const struct message_alerts *m) {
     struct watch *w = s->watch;
     struct strbuf why;
+    int retry_after_ms;
     strbuf_init(&why, WATCH_WHY_MAX);
 
     mutex_unlock(&w->lock);
-    int err = receiver_send(s->receiver, &w->options.sending, m, &why);
+    int err = receiver_send(s->receiver, &w->options.sending, m, &retry_after_ms, &why);
     mutex_lock(&w->lock);
 
     if (err)
-        note_failure(s, strbuf_str(&why));
+        note_failure(s, retry_after_ms, strbuf_str(&why));
     else
         note_success(s);
     strbuf_free(&why);

@@ -160,12 +160,11 @@ bool web_user_same_password(const struct web_user *a, const struct web_user *b) 
 
 void web_user_add_authorization(const struct web_user *user, struct strbuf *out) {
     char pair[2 * WEB_NAME_MAX + 2];
-    if (user->name && !*user->name) strbuf_addf(out, "Authorization: Bearer %s\r\n", user->password);
+    if (user->name && !*user->name) strbuf_addf(out, "Bearer %s", user->password);
     if (!web_user_name(user)) return;
     snprintf(pair, sizeof pair, "%s:%s", user->name, user->password);
-    strbuf_adds(out, "Authorization: Basic ");
+    strbuf_adds(out, "Basic ");
     base64_add(out, pair, strlen(pair));
-    strbuf_adds(out, "\r\n");
     explicit_bzero(pair, sizeof pair);
 }
 

@@ -76,7 +76,7 @@ const char *web_user_owner(const struct web_users *u, const struct web_user *use
 bool web_user_same_password(const struct web_user *a, const struct web_user *b);
 /* For connections of its own; lives as long as the user is held. NULL: in the clear. */
 struct client_security *web_user_security(const struct web_user *user);
-/* Appends the line of an HTTP header with which the user logs in at a peer, if there is a login. */
+/* Appends the value of the header Authorization with which the user logs in at a peer, if there is one. */
 void web_user_add_authorization(const struct web_user *user, struct strbuf *out);
 
 void web_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]);

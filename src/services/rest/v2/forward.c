@@ -1,5 +1,4 @@
-/* Each question has a connection of its own, and is HTTP/1.0, so that no answer comes in chunks. The header
- * Ottla-Door has the sender's id, its kind and its purpose, in hexadecimal. It grants nothing. */
+/* The header Ottla-Door has the sender's id, its kind and its purpose, in hexadecimal. It grants nothing. */
 #include "services/rest/v2/forward.h"
 
 #include <inttypes.h>
@@ -8,10 +7,10 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
-#include "base/io/stream.h"
+#include "base/io/http_client.h"
+#include "base/io/socket.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "kafka/security/web.h"
 #include "services/rest/routes.h"
 #include "services/rest/v2/instance.h"
 #include "services/rest/v2/peers.h"
@@ -27,8 +26,6 @@ enum {
     GLANCE_MS = 250, /* a client that has gone is noticed within this time */
     REQUEST_MAX = 2 << 20,
     ANSWER_MAX = 256 << 20,
-    PIECE = 64 << 10,
-    SENTENCE = 1000,
 };
 
 static const char receipt = 'y';
@@ -46,127 +43,115 @@ struct forward {
     /* the question that is out */
     char url[WEB_PEER_URL];
     enum forward_purpose asked;
-    struct stream stream; /* fd -1: none */
-    int64_t until_ms;
-    struct strbuf in;
-    char type[64];
-    bool awaits_receipt; /* the peer does */
+    struct http_call *call; /* NULL: none */
+    struct http_response response;
 };
 
 static void hang_up(struct forward *f) {
-    stream_end(&f->stream);
-    if (f->stream.fd >= 0) socket_close(f->stream.fd);
-    f->stream.fd = -1;
-    strbuf_free(&f->in);
-    strbuf_init(&f->in, ANSWER_MAX);
+    http_call_end(f->call);
+    f->call = NULL;
+    http_response_free(&f->response);
 }
 
 /* ---- asking ---- */
 
-static void add_header(struct strbuf *out, const char *name, const char *value) {
-    if (value) strbuf_addf(out, "%s: %.*s\r\n", name, (int)strcspn(value, "\r\n"), value);
-}
+static void write_url(const struct forward *f, struct web_request *q, struct strbuf *url) {
+    const char *host = strstr(f->url, "://") + 3;
+    strbuf_add(url, f->url, (size_t)(host - f->url) + strcspn(host, "/?#"));
 
-static void write_request(const struct forward *f, struct web_request *q, struct strbuf *out) {
-    const struct target *t = &q->target;
-    struct kstr group = kstr_of(f->group), name = kstr_of(f->name),
-                body = f->asked == FORWARD_REQUEST ? q->body : KSTR("");
     if (f->asked == FORWARD_REQUEST) {
-        strbuf_addf(out, "%s ", web_method_name(q->method));
-        for (int i = 0; i < t->parts_n; i++) strbuf_adds(out, v3_path(q, "/%S", &t->parts[i]));
+        const struct target *t = &q->target;
+        for (int i = 0; i < t->parts_n; i++) strbuf_adds(url, v3_path(q, "/%S", &t->parts[i]));
         for (int i = 0; i < t->query_n; i++)
-            strbuf_adds(out, v3_path(q, "%s%S=%S", i ? "&" : "?", &t->query[i].name, &t->query[i].value));
+            strbuf_adds(url, v3_path(q, "%s%S=%S", i ? "&" : "?", &t->query[i].name, &t->query[i].value));
     } else {
-        strbuf_adds(out, v3_path(q, "GET /consumers/%S/instances/%S/subscription", &group, &name));
+        struct kstr group = kstr_of(f->group), name = kstr_of(f->name);
+        strbuf_adds(url, v3_path(q, "/consumers/%S/instances/%S/subscription", &group, &name));
     }
-    strbuf_addf(out,
-                " HTTP/1.0\r\nHost: localhost\r\nOttla-Door: %" PRIx64 " %" PRIx64
-                " %x\r\nContent-Length: %d\r\n",
-                web_peers_own_id(f->peers), web_peers_kind(f->peers), (unsigned)f->asked, body.len);
-    add_header(out, "Accept", q->accept);
-    add_header(out, "Content-Type", q->content_type);
-    web_user_add_authorization(q->user, out);
-    strbuf_adds(out, "\r\n");
-    strbuf_add(out, body.s, (size_t)body.len);
 }
 
-/* Asks the peer at f->url. One that refuses the connection has ended, and its instances with it. */
-static void ask(struct forward *f, struct web_request *q, enum forward_purpose purpose) {
-    struct web_question question = {.url = f->url, .timeout_ms = QUESTION_MS};
-    struct strbuf request, why;
-    if (!strncasecmp(f->url, "https", 5)) question.tls = web_peers_tls(f->peers);
+/* Begins to ask the peer at f->url. */
+static void ask_peer(struct forward *f, struct web_request *q, enum forward_purpose purpose) {
     f->asked = purpose;
-    strbuf_init(&request, REQUEST_MAX);
-    strbuf_init(&why, SENTENCE);
-    write_request(f, q, &request);
-    int err = web_send(&question, &request, &f->stream, &why);
-    if (err && err != OE_NOTFOUND) {
-        LOG_LIMITED(LOG_WARN, "web", "another REST server: %s", strbuf_str(&why));
-        f->is_unsure = true;
+
+    struct strbuf url, authorization;
+    strbuf_init(&url, REQUEST_MAX);
+    strbuf_init(&authorization, REQUEST_MAX);
+    write_url(f, q, &url);
+    web_user_add_authorization(q->user, &authorization);
+    char *sender = xasprintf("%" PRIx64 " %" PRIx64 " %x", web_peers_own_id(f->peers),
+                             web_peers_kind(f->peers), (unsigned)purpose);
+
+    struct http_request request = {.url = strbuf_ok(&url) ? url.s : "",
+                                   .headers = {{"Host", "localhost"},
+                                               {"Ottla-Door", sender},
+                                               {"Accept", q->accept},
+                                               {"Content-Type", q->content_type},
+                                               {"Authorization", authorization.s}},
+                                   .timeout_ms = QUESTION_MS,
+                                   .connect_ms = QUESTION_MS,
+                                   .response_max = ANSWER_MAX,
+                                   .length_header = "Ottla-Length"};
+    if (purpose == FORWARD_REQUEST) {
+        request.method = web_method_name(q->method);
+        request.body = q->body.s;
+        request.body_len = (size_t)q->body.len;
+        request.timeout_ms = REQUEST_MS;
     }
-    f->until_ms = clock_mono_ms() + (purpose == FORWARD_REQUEST ? REQUEST_MS : QUESTION_MS);
-    if (request.s) explicit_bzero(request.s, request.len);
-    strbuf_free(&request);
+    f->call = http_call_begin(web_peers_http(f->peers, f->url), &request, &f->response);
+
+    if (authorization.s) explicit_bzero(authorization.s, authorization.len);
+    strbuf_free(&authorization);
+    strbuf_free(&url);
+    free(sender);
+}
+
+/* As http_call_step. */
+static int step_call(struct forward *f, struct wait *wait) {
+    struct strbuf why;
+    strbuf_init(&why, SIZE_MAX / 2);
+    int err = http_call_step(f->call, wait, &why);
+
+    if (err == OE_CLOSED && !f->response.was_sent)
+        LOG_LIMITED(LOG_WARN, "web", "another REST server: %s", strbuf_str(&why));
     strbuf_free(&why);
+    return err;
 }
 
-/* The status of a complete answer, whose header then ends with a NUL; 0: more is to come. */
-static int parse(struct forward *f, struct kstr *body) {
-    char *head = f->in.s, *end = f->in.len ? strstr(head, "\r\n\r\n") : NULL;
-    if (!end) return 0;
-    *end = 0;
-    const char *length = web_header_value(head, "content-length:");
-    if (!length) length = web_header_value(head, "ottla-length:");
-    size_t n = length ? strtoull(length, NULL, 10) : 0, there = (size_t)(head + f->in.len - end) - 4;
-    long status = strncmp(head, "HTTP/1.", 7) ? 0 : strtol(head + strcspn(head, " "), NULL, 10);
-    *body = (struct kstr){end + 4, (int32_t)(n < there ? n : there)};
-    if (there >= n) return status >= 200 && status < 600 ? (int)status : FORWARD_MISS;
-    *end = '\r';
-    return 0;
+/* The call stays open for the receipt. */
+static void copy_answer(struct forward *f, struct web_request *q) {
+    struct http_response *response = &f->response;
+    bool is_kafkas = !strncmp(response->content_type, "application/vnd.kafka.", 22);
+
+    q->type = is_kafkas ? response->content_type : "application/json";
+    q->status = response->status;
+    strbuf_add(&q->json.out, response->body.s, response->body.len);
+    strbuf_free(&response->body);
 }
 
-/* The answer's status; 0: it has not come yet; -1: it will not. */
-static int hear(struct forward *f, struct kstr *body) {
-    ssize_t n;
-    do {
-        char *room = strbuf_reserve(&f->in, PIECE);
-        n = room ? stream_recv(&f->stream, room, PIECE) : OE_LIMIT;
-        if (n > 0) f->in.len += (size_t)n;
-        if (room) f->in.s[f->in.len] = 0;
-    } while (n > 0);
-    int status = parse(f, body);
-    return status || (n == OE_AGAIN && clock_mono_ms() < f->until_ms) ? status : -1;
-}
-
-static void take_answer(struct forward *f, struct web_request *q, int status, struct kstr body) {
-    const char *type = web_header_value(f->in.s, "content-type:");
-    snprintf(f->type, sizeof f->type, "%.*s", type ? (int)strcspn(type, "\r\n") : 0, type ? type : "");
-    q->type = strncmp(f->type, "application/vnd.kafka.", 22) ? "application/json" : f->type;
-    q->status = status;
-    f->awaits_receipt = web_header_value(f->in.s, "ottla-length:") != NULL;
-    strbuf_add(&q->json.out, body.s, (size_t)body.len);
-    strbuf_free(&f->in);
-}
-
-/* FORWARD_NOWHERE: go on. */
-static enum forward_result on_answer(struct forward *f, struct web_request *q) {
-    struct kstr body;
-    int status = hear(f, &body);
-    if (!status) return FORWARD_WAITS;
-    bool is_miss = status == FORWARD_MISS || status == 401;
-    if (f->asked == FORWARD_REQUEST && status > 0 && !is_miss) {
-        take_answer(f, q, status, body);
+/* err: of the call, which is over. FORWARD_NOWHERE: go on. */
+static enum forward_result on_call_over(struct forward *f, struct web_request *q, int err) {
+    int status = err ? 0 : f->response.status;
+    bool is_miss = status == FORWARD_MISS || status == 401 || status >= 600;
+    if (f->asked == FORWARD_REQUEST && !err && !is_miss) {
+        copy_answer(f, q);
         return FORWARD_ANSWERED;
     }
     hang_up(f);
-    if (f->asked == FORWARD_REQUEST) web_peers_remember(f->peers, f->key, NULL);
-    if (f->asked == FORWARD_REQUEST)
+
+    /* A peer that refuses the connection has ended, and its instances with it. */
+    if (err == OE_NOTFOUND) return FORWARD_NOWHERE;
+    if (f->asked == FORWARD_REQUEST && f->response.was_sent) {
+        web_peers_remember(f->peers, f->key, NULL);
         return is_miss ? FORWARD_NOWHERE : FORWARD_UNSURE; /* it may have been done */
-    f->is_unsure |= status < 0 || status == 429 || status >= 500;
+    }
+
+    f->is_unsure |= err || status == 429 || (status >= 500 && !is_miss);
     if (status != 204) return FORWARD_NOWHERE;
+
     web_peers_remember(f->peers, f->key, f->url);
     if (f->purpose == FORWARD_CLAIM) return FORWARD_FOUND;
-    ask(f, q, FORWARD_REQUEST);
+    ask_peer(f, q, FORWARD_REQUEST);
     return FORWARD_NOWHERE;
 }
 
@@ -195,27 +180,35 @@ struct forward *forward_begin(struct web_request *q, enum forward_purpose purpos
                           .group = group,
                           .name = name,
                           .key = hash_bytes(owner, strlen(owner), key),
-                          .began_ms = clock_mono_ms(),
-                          .stream.fd = -1};
-    strbuf_init(&f->in, ANSWER_MAX);
-    if (purpose == FORWARD_REQUEST && web_peers_recall(peers, f->key, f->url)) ask(f, q, FORWARD_REQUEST);
+                          .began_ms = clock_mono_ms()};
+
+    if (purpose == FORWARD_REQUEST && web_peers_recall(peers, f->key, f->url))
+        ask_peer(f, q, FORWARD_REQUEST);
     return f;
 }
 
 enum forward_result forward_step(struct forward *f, struct web_request *q,
                                  void (*again)(struct web_request *q)) {
     for (;;) {
-        if (f->stream.fd >= 0) {
-            enum forward_result result = on_answer(f, q);
-            q->holds = f->in.cap;
-            if (result == FORWARD_WAITS) web_pause(q, again, &(struct wait){GLANCE_MS, &f->stream.fd, 1});
+        if (f->call) {
+            struct wait wait;
+            int err = step_call(f, &wait);
+            if (err == OE_AGAIN) {
+                if (wait.ms > GLANCE_MS) wait.ms = GLANCE_MS;
+                q->holds = f->response.body.cap;
+                web_pause(q, again, &wait);
+                return FORWARD_WAITS;
+            }
+
+            q->holds = 0;
+            enum forward_result result = on_call_over(f, q, err);
             if (result != FORWARD_NOWHERE) return result;
         } else if (!has_list(f)) {
             web_pause(q, again, &(struct wait){PAUSE_MS});
             return FORWARD_WAITS;
         } else if (f->next < f->list->n && *f->name) {
             memcpy(f->url, f->list->urls[f->next++], WEB_PEER_URL);
-            ask(f, q, f->purpose == FORWARD_CLAIM ? FORWARD_CLAIM : FORWARD_FIND);
+            ask_peer(f, q, f->purpose == FORWARD_CLAIM ? FORWARD_CLAIM : FORWARD_FIND);
         } else {
             return f->is_unsure ? FORWARD_UNSURE : FORWARD_NOWHERE;
         }
@@ -224,7 +217,7 @@ enum forward_result forward_step(struct forward *f, struct web_request *q,
 
 void forward_end(struct forward *f, bool is_delivered) {
     if (!f) return;
-    if (is_delivered && f->stream.fd >= 0 && f->awaits_receipt) stream_send(&f->stream, &receipt, 1, false);
+    if (is_delivered && f->call) http_call_acknowledge(f->call, receipt);
     hang_up(f);
     free(f->list);
     free(f);

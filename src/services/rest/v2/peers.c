@@ -19,6 +19,7 @@
 #include "client/security.h"
 #include "kafka/config/alerts.h"
 #include "kafka/config/rest.h"
+#include "kafka/security/https.h"
 #include "kafka/security/tls_context.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/v2/login.h"
@@ -35,7 +36,7 @@ struct web_peers {
     bool has_tried_login, has_tried_tls;
     struct login login; /* user NULL: it has none of its own */
     struct member *member;
-    struct tls_cell *tls;
+    struct http_client *http;
     struct web_peer_list *known;
     struct place {
         uint64_t key, url; /* digests */
@@ -274,26 +275,29 @@ static const char *tls_setting(const void *from, const char *name) {
     return peers->o.cluster->get(peers->o.cluster->from, key);
 }
 
-struct tls_cell *web_peers_tls(struct web_peers *peers) {
+static void enable_https(struct web_peers *peers) {
     struct tls_settings settings;
-    struct tls_context context = {0};
+    tls_settings_read(&settings, tls_setting, peers);
+    /* otherwise any client's certificate would pass for an announced peer's */
+    if (!peers->o.settings->peers && web_users_log_in(peers->o.users)) settings.identification = "https";
+
     struct strbuf why;
+    strbuf_init(&why, SENTENCE);
+    if (https_enable(peers->http, &settings, &why))
+        LOG_ERROR("web", "other REST servers cannot be reached by HTTPS: %s", strbuf_str(&why));
+    tls_settings_free(&settings);
+    strbuf_free(&why);
+}
+
+struct http_client *web_peers_http(struct web_peers *peers, const char *url) {
     mutex_lock(&peers->lock);
-    if (!peers->has_tried_tls) {
+    if (!peers->http) peers->http = http_client_create(http_no_proxy);
+    if (url_is_https(url) && !peers->has_tried_tls) {
         peers->has_tried_tls = true;
-        strbuf_init(&why, SENTENCE);
-        tls_settings_read(&settings, tls_setting, peers);
-        /* otherwise any client's certificate would pass for an announced peer's */
-        if (!peers->o.settings->peers && web_users_log_in(peers->o.users)) settings.identification = "https";
-        if (tls_context_open(&settings, TLS_CLIENT, &context, &why))
-            LOG_ERROR("web", "other REST servers cannot be reached by HTTPS: %s", strbuf_str(&why));
-        else
-            tls_cell_init(peers->tls = xcalloc(1, sizeof *peers->tls), &context);
-        tls_settings_free(&settings);
-        strbuf_free(&why);
+        enable_https(peers);
     }
     mutex_unlock(&peers->lock);
-    return peers->tls;
+    return peers->http;
 }
 
 /* ---- all ---- */
@@ -329,11 +333,10 @@ void web_peers_free(struct web_peers *peers) {
         member_leave(peers->member, &a);
         login_return(peers->login, &a);
     }
-    if (peers->tls) tls_cell_free(peers->tls);
+    http_client_free(peers->http);
     web_user_release(peers->login.users, peers->login.user);
     web_users_free(peers->login.users);
     mutex_destroy(&peers->lock);
-    free(peers->tls);
     free(peers->known);
     free(peers->places);
     free(peers);

@@ -18,8 +18,8 @@
 
 #define WEB_PEERS_GROUP "__ottla_doors"
 
+struct http_client;
 struct web_peers;
-struct tls_cell;
 
 /* What it points to outlives the peers. */
 struct web_peers_options {
@@ -61,7 +61,8 @@ bool web_peers_ask(struct web_peers *peers, struct web_peer_list *list);
  * it. */
 bool web_peers_recall(struct web_peers *peers, uint64_t key, char url[WEB_PEER_URL]);
 void web_peers_remember(struct web_peers *peers, uint64_t key, const char *url);
-/* For peers with HTTPS; blocks the first time. NULL: the settings are wrong, which the log says. */
-struct tls_cell *web_peers_tls(struct web_peers *peers);
+/* The client for requests to the peer at that URL, which use no proxy. Blocks the first time with HTTPS. If
+ * the settings for that are wrong, the log says so, and the requests fail. */
+struct http_client *web_peers_http(struct web_peers *peers, const char *url);
 
 #endif

@@ -1,0 +1,93 @@
+/* Every HTTP request that ottla makes, by libcurl. A client keeps its connections between requests, and may
+ * be used by several threads at once. It costs nothing before its first request. Not for loops, because it
+ * blocks, and not for simulations. */
+#ifndef OTTLA_BASE_IO_HTTP_CLIENT_H
+#define OTTLA_BASE_IO_HTTP_CLIENT_H
+
+#include <stdbool.h>
+
+#include "base/strbuf.h"
+
+struct http_call;
+struct http_client;
+struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
+struct wait;
+
+enum { HTTP_HEADERS = 8, HTTP_RETRY_AFTER_MAX_MS = 60000 };
+
+/* Chooses the way to a host, as a text that the caller frees: a proxy's URL, or "" for none. NULL leaves it
+ * to the environment (http_proxy, https_proxy, all_proxy, no_proxy), which never applies to loopback. */
+typedef char *http_proxy_rule(const char *host, bool is_https);
+http_proxy_rule http_no_proxy;
+
+/* Embedded in what knows the keys and whom to trust (kafka/security/https.h). */
+struct http_tls {
+    /* Sets up the context of one new connection, with the check of the host's name. Any thread. */
+    bool (*configure)(const struct http_tls *tls, struct ssl_ctx_st *context, const char *host);
+    void (*free)(struct http_tls *tls);
+};
+
+struct http_request {
+    const char *url;    /* http://… or https://…; any other is an error */
+    const char *method; /* NULL: POST with a body, GET without */
+    struct http_header {
+        const char *name, *value; /* without a value it is not sent */
+    } headers[HTTP_HEADERS];
+    const char *body; /* NULL: none. It must live until the request has ended. */
+    size_t body_len;
+
+    int timeout_ms;      /* for all of it */
+    int connect_ms;      /* for connecting, and for a host that takes no more bytes; 0: timeout_ms */
+    size_t response_max; /* bytes of the response's body; 0: 1 MiB */
+    bool trusts_anybody; /* the server's certificate is not checked: for what has a signature of its own */
+    /* A header that may give the body's length in the place of Content-Length. The response is then complete
+     * after so many bytes, while the server waits for http_call_acknowledge. Or NULL. */
+    const char *length_header;
+};
+
+/* After an error it has what came before that. */
+struct http_response {
+    int status; /* 0: none has come. Interim responses (1xx) are skipped. */
+    struct strbuf body;
+    char content_type[64];
+    int retry_after_ms; /* what a 429 or 503 asks for, up to HTTP_RETRY_AFTER_MAX_MS; or 0 */
+    bool was_sent;      /* false: the server cannot have seen the request */
+};
+/* Wipes the body, which may hold a secret. */
+void http_response_free(struct http_response *response);
+
+/* proxy_rule NULL: the environment decides. */
+struct http_client *http_client_create(http_proxy_rule *proxy_rule);
+/* Takes over tls. At most once, and before the first request to https://, which fails without it. */
+void http_client_set_tls(struct http_client *client, struct http_tls *tls);
+/* After all of its requests have ended. NULL is allowed. */
+void http_client_free(struct http_client *client);
+
+bool url_is_https(const char *url);
+bool url_is_file(const char *url);
+
+/* Follows no redirect. Returns 0 for a complete response of any status. Otherwise there is one line in *error
+ * that begins with the URL: OE_NOTFOUND if nothing listens there, else OE_CLOSED. The caller frees *response
+ * in either case. */
+int http_send(struct http_client *client, const struct http_request *request, struct http_response *response,
+              struct strbuf *error);
+/* The same for a document, so any status but 200 is an error. It also reads a file: URL. It follows up to
+ * five redirects, but none from https to http. The request's method, headers and body are not used, so no
+ * credentials reach another host. */
+int http_fetch(struct http_client *client, const struct http_request *request, struct http_response *response,
+               struct strbuf *error);
+
+/* ---- http_send in steps, for those who wait without a thread; one thread at a time ---- */
+
+/* *response must live as long as the call. */
+struct http_call *http_call_begin(struct http_client *client, const struct http_request *request,
+                                  struct http_response *response);
+/* Blocks only to connect and to send. OE_AGAIN: call it again after *wait, which is valid until then.
+ * Otherwise the call is over, with the results of http_send. */
+int http_call_step(struct http_call *call, struct wait *wait, struct strbuf *error);
+/* Sends one byte to a server that has answered with the length_header, and otherwise nothing. */
+void http_call_acknowledge(struct http_call *call, char byte);
+/* At any time: a call that is not over is cancelled. NULL is allowed. */
+void http_call_end(struct http_call *call);
+
+#endif
