@@ -53,6 +53,15 @@ void admin_end(struct admin *a) {
     arena_free(&a->arena);
 }
 
+int admin_run(struct cli *c) {
+    struct admin a;
+    int status = admin_begin(c, &a);
+    if (!status) status = c->command->with_admin(c, &a);
+
+    admin_end(&a);
+    return status;
+}
+
 int admin_refused(const char *what, int16_t code, struct kstr message) {
     char text[SENTENCE_MAX];
     admin_rejection(what, code, message, text, sizeof text);

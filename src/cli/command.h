@@ -35,6 +35,7 @@ struct cli_example {
     const char *line, *what;
 };
 
+struct admin;
 struct cli;
 struct client_config;
 
@@ -50,6 +51,8 @@ struct cli_command {
     unsigned flags;
     enum cli_hint hint; /* for the arguments */
     int least, most;    /* how many arguments; most -1: any number */
+
+    int (*with_admin)(struct cli *c, struct admin *a); /* what runs, if `run` is admin_run (cli/admin.h) */
 };
 
 /* A parsed command line. */

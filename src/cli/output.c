@@ -46,6 +46,13 @@ void table_adds(struct table *t, struct kstr s) {
     add_cell(t, s.len ? s.s : "", (size_t)s.len);
 }
 
+void table_add_known(struct table *t, int64_t number) {
+    if (number < 0)
+        table_add(t, "-");
+    else
+        table_add(t, "%lld", (long long)number);
+}
+
 /* The width on a terminal, estimated as the number of code points. */
 static int width_of(const char *s) {
     int n = 0;
@@ -92,13 +99,48 @@ void json_print(struct json *j) {
     strbuf_free(&j->out);
 }
 
-void output_print(bool json, struct json *j, struct table *t) {
-    if (json)
-        json_print(j);
-    else
-        table_print(t);
+void json_print_if(bool is_wanted, struct json *j) {
+    if (is_wanted) json_print(j);
     strbuf_free(&j->out);
+}
+
+/* ---- both ---- */
+
+void output_print(bool json, struct json *j, struct table *t) {
+    json_print_if(json, j);
+    if (!json) table_print(t);
     table_free(t);
+}
+
+void listing_init(struct listing *l, const char *const *headings, int columns) {
+    *l = (struct listing){0};
+    table_init(&l->table, headings, columns);
+    json_init(&l->json);
+    json_open(&l->json, '[');
+}
+
+void listing_begin_row(struct listing *l) {
+    if (l->has_rows) json_close(&l->json, '}');
+    json_open(&l->json, '{');
+    l->has_rows = true;
+}
+
+void listing_int(struct listing *l, const char *key, int64_t v) {
+    table_add(&l->table, "%lld", (long long)v);
+    json_int(&l->json, key, v);
+}
+
+void listing_str(struct listing *l, const char *key, struct kstr v) {
+    table_adds(&l->table, v);
+    json_str(&l->json, key, v);
+}
+
+void listing_text(struct listing *l, const char *key, const char *v) { listing_str(l, key, kstr_of(v)); }
+
+void listing_print(struct listing *l, bool json) {
+    if (l->has_rows) json_close(&l->json, '}');
+    json_close(&l->json, ']');
+    output_print(json, &l->json, &l->table);
 }
 
 /* ---- progress ---- */

@@ -22,15 +22,35 @@ void table_init(struct table *t, const char *const *headings, int columns);
 /* Adds the next cell; rows fill one after another. Control characters are escaped. */
 void table_add(struct table *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void table_adds(struct table *t, struct kstr s);
+void table_add_known(struct table *t, int64_t number); /* a negative one is unknown: "-" */
 /* Prints to stdout and frees. */
 void table_print(struct table *t);
 void table_free(struct table *t);
 
 /* Prints the line to stdout and frees. */
 void json_print(struct json *j);
+/* The same if it is wanted; otherwise only frees. */
+void json_print_if(bool is_wanted, struct json *j);
 
 /* For results that exist in both forms: prints the one that the user wants, and frees both. */
 void output_print(bool json, struct json *j, struct table *t);
+
+/* The same for a list: a table, or a JSON array with an object for each row. A value that is spelled
+ * differently in the two goes to `table` and `json` directly. */
+struct listing {
+    struct table table;
+    struct json json;
+    bool has_rows;
+};
+
+void listing_init(struct listing *l, const char *const *headings, int columns);
+void listing_begin_row(struct listing *l);
+/* These add the next cell, and the member `key`. */
+void listing_int(struct listing *l, const char *key, int64_t v);
+void listing_str(struct listing *l, const char *key, struct kstr v);
+void listing_text(struct listing *l, const char *key, const char *v);
+/* Prints one form to stdout, and frees. */
+void listing_print(struct listing *l, bool json);
 
 /* A progress line on stderr, overwritten at most ten times a second. Shown only if stderr is a terminal, and
  * stdout is not a pipe to a program that may write to it, too. */

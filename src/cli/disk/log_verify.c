@@ -448,10 +448,7 @@ int log_verify(struct cli *c) {
     json_int(&v.j, "bytes", v.bytes);
     if (cli_has(c, "against")) print_compared(&v, &sum);
     json_close(&v.j, '}');
-    if (c->json)
-        json_print(&v.j);
-    else
-        strbuf_free(&v.j.out);
+    json_print_if(c->json, &v.j);
     if (!c->json)
         printf("%lld files, %lld batches, %lld records, %s: %lld problem%s\n", (long long)v.files,
                (long long)v.batches, (long long)v.records, format_bytes(bytes, (double)v.bytes),

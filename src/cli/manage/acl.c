@@ -26,32 +26,25 @@ static int by_user(const void *x, const void *y) {
 
 static void show(const struct cli *c, struct acl_rule *v, int32_t n) {
     static const char *const headings[] = {"user", "may", "operation", "resource", "name", "from"};
-    struct json j;
-    struct table t;
     if (n) qsort(v, (size_t)n, sizeof *v, by_user);
-    json_init(&j);
-    json_open(&j, '[');
-    table_init(&t, headings, 6);
+
+    struct listing l;
+    listing_init(&l, headings, 6);
     for (int32_t i = 0; i < n; i++) {
         bool is_user = !strncmp(v[i].principal, "User:", 5), allows = v[i].permission == ACL_ALLOW;
-        json_open(&j, '{');
-        json_text(&j, "principal", v[i].principal);
-        json_text(&j, "permission", acl_permission_name(v[i].permission));
-        json_text(&j, "operation", acl_operation_name(v[i].operation));
-        json_text(&j, "type", acl_resource_name(v[i].type));
-        json_text(&j, "pattern", acl_pattern_name(v[i].pattern));
-        json_text(&j, "name", v[i].resource);
-        json_text(&j, "host", v[i].host);
-        json_close(&j, '}');
-        table_add(&t, "%s", v[i].principal + (is_user ? 5 : 0));
-        table_add(&t, "%s", allows ? "yes" : "no");
-        table_add(&t, "%s", acl_operation_name(v[i].operation));
-        table_add(&t, "%s", acl_resource_name(v[i].type));
-        table_add(&t, "%s%s", v[i].resource, v[i].pattern == ACL_PREFIXED ? "*" : "");
-        table_add(&t, "%s", v[i].host);
+        listing_begin_row(&l);
+        json_text(&l.json, "principal", v[i].principal);
+        table_add(&l.table, "%s", v[i].principal + (is_user ? 5 : 0));
+        json_text(&l.json, "permission", acl_permission_name(v[i].permission));
+        table_add(&l.table, "%s", allows ? "yes" : "no");
+        listing_text(&l, "operation", acl_operation_name(v[i].operation));
+        listing_text(&l, "type", acl_resource_name(v[i].type));
+        json_text(&l.json, "pattern", acl_pattern_name(v[i].pattern));
+        json_text(&l.json, "name", v[i].resource);
+        table_add(&l.table, "%s%s", v[i].resource, v[i].pattern == ACL_PREFIXED ? "*" : "");
+        listing_text(&l, "host", v[i].host);
     }
-    json_close(&j, ']');
-    output_print(c->json, &j, &t);
+    listing_print(&l, c->json);
 }
 
 static int acl_list(struct cli *c) {
@@ -186,15 +179,15 @@ static const char details[] =
     "A name that ends with * is a prefix; * alone matches every name. USER may have a type, as in\n"
     "User:alice; * is everybody. RESOURCE is topic, group, transactional-id, delegation-token or user with\n"
     "a NAME, or cluster.";
-#define COMMAND(name, arguments, summary, run, options, n, m)                                                \
+#define COMMAND(name, arguments, summary, run, options, n, m, ...)                                           \
     {                                                                                                        \
-        name, arguments, summary, run, NULL, options, examples, details, CLI_CLIENT | CLI_JSON, .least = n,  \
-                                                                                                .most = m    \
+        name, arguments, summary, run, NULL, options, examples, details, CLI_CLIENT | CLI_JSON,              \
+            .least = n, .most = m, __VA_ARGS__                                                               \
     }
 static const struct cli_command commands[] = {
     COMMAND("list", "[USER]", "show rules", acl_list, list_options, 0, 1),
     COMMAND("why", "USER OPERATION RESOURCE [NAME]", "explain why a user is allowed or denied an operation",
-            acl_why, why_options, 3, 4),
+            admin_run, why_options, 3, 4, .with_admin = acl_why),
     COMMAND("grant", "USER ROLE NAME", "let a user be a producer, a consumer or an admin", acl_grant,
             role_options, 3, 3),
     COMMAND("revoke", "USER ROLE NAME", "undo a grant", acl_revoke, role_options, 3, 3),

@@ -21,6 +21,6 @@ int acl_words(struct cli *c, struct admin *a, const char *user, char *const *wor
 int acl_role(struct cli *c, struct admin *a, const char *user, const char *role, const char *name,
              struct acl_rules *rules);
 
-int acl_why(struct cli *c);
+int acl_why(struct cli *c, struct admin *a);
 
 #endif

@@ -66,14 +66,11 @@ static int decide(struct cli *c, struct admin *a, const struct acl_rule *asked) 
     return w.allowed ? CLI_DONE : CLI_FAILED;
 }
 
-int acl_why(struct cli *c) {
-    struct admin a;
+int acl_why(struct cli *c, struct admin *a) {
     struct acl_rules asked = {0};
-    int status = admin_begin(c, &a);
-    if (!status) status = acl_words(c, &a, c->args[0], c->args + 1, c->args_n - 1, &asked);
+    int status = acl_words(c, a, c->args[0], c->args + 1, c->args_n - 1, &asked);
     if (!status && (asked.n != 1 || asked.v[0].pattern == ACL_PREFIXED))
         status = cli_wrong_usage("acl why: ask for one operation on one resource");
-    if (!status) status = decide(c, &a, &asked.v[0]);
-    admin_end(&a);
+    if (!status) status = decide(c, a, &asked.v[0]);
     return status;
 }

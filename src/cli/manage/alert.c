@@ -71,10 +71,7 @@ static void print_done(const struct cli *c, const char *key, const char *words, 
     json_open(&j, '{');
     json_text(&j, key, name);
     json_close(&j, '}');
-    if (c->json)
-        json_print(&j);
-    else
-        strbuf_free(&j.out);
+    json_print_if(c->json, &j);
     if (!c->json) printf("%s %s\n", words, name);
 }
 

@@ -29,12 +29,10 @@ static int ask_names(struct admin *a, struct kstr **names, int *n) {
     return 0;
 }
 
-static int client_metrics_list(struct cli *c) {
-    struct admin a;
+static int client_metrics_list(struct cli *c, struct admin *a) {
     struct kstr *names;
     int n = 0;
-    int status = admin_begin(c, &a);
-    if (!status) status = ask_names(&a, &names, &n);
+    int status = ask_names(a, &names, &n);
     if (!status && c->json) {
         struct json j;
         json_init(&j);
@@ -44,7 +42,6 @@ static int client_metrics_list(struct cli *c) {
         json_print(&j);
     }
     for (int i = 0; i < n && !status && !c->json; i++) print_escaped("%.*s\n", names[i].len, names[i].s);
-    admin_end(&a);
     return status;
 }
 
@@ -57,44 +54,34 @@ static struct kstr value_of(const struct describe_configs_response_describe_conf
 
 static void show(const struct cli *c, const struct describe_configs_response *r) {
     static const char *const headings[] = {"subscription", "-interval.ms", "match", "metrics"};
-    struct json j;
-    struct table t;
-    json_init(&j);
-    json_open(&j, '[');
-    table_init(&t, headings, KEYS + 1);
+
+    struct listing l;
+    listing_init(&l, headings, KEYS + 1);
     for (int32_t i = 0; i < r->results_n; i++) {
-        json_open(&j, '{');
-        json_str(&j, "subscription", r->results[i].resource_name);
-        table_adds(&t, r->results[i].resource_name);
-        for (int k = 0; k < KEYS; k++) {
-            json_str(&j, keys[k].key, value_of(&r->results[i], keys[k].key));
-            table_adds(&t, value_of(&r->results[i], keys[k].key));
-        }
-        json_close(&j, '}');
+        listing_begin_row(&l);
+        listing_str(&l, "subscription", r->results[i].resource_name);
+        for (int k = 0; k < KEYS; k++) listing_str(&l, keys[k].key, value_of(&r->results[i], keys[k].key));
     }
-    json_close(&j, ']');
-    output_print(c->json, &j, &t);
+    listing_print(&l, c->json);
 }
 
-static int client_metrics_describe(struct cli *c) {
-    struct admin a;
+static int client_metrics_describe(struct cli *c, struct admin *a) {
     struct kstr *names = NULL;
     struct describe_configs_response r = {0};
-    int n = 0, status = admin_begin(c, &a);
-    if (!status && c->args_n) {
-        names = arena_calloc(&a.arena, (size_t)c->args_n, sizeof *names);
-        if (!names) status = cli_fail("too many names");
-        for (; !status && n < c->args_n; n++) names[n] = kstr_of(c->args[n]);
-    } else if (!status) {
-        status = ask_names(&a, &names, &n);
+    int n = 0, status = 0;
+    if (c->args_n) {
+        names = arena_calloc(&a->arena, (size_t)c->args_n, sizeof *names);
+        if (!names) return cli_fail("too many names");
+        for (; n < c->args_n; n++) names[n] = kstr_of(c->args[n]);
+    } else {
+        status = ask_names(a, &names, &n);
     }
-    if (!status && n) status = config_ask(&a, CONFIG_CLIENT_METRICS, names, n, false, &r);
+    if (!status && n) status = config_ask(a, CONFIG_CLIENT_METRICS, names, n, false, &r);
     for (int32_t i = 0; i < r.results_n && !status; i++)
         if (r.results[i].error_code)
             status =
                 admin_refused("client-metrics describe", r.results[i].error_code, r.results[i].error_message);
     if (!status) show(c, &r);
-    admin_end(&a);
     return status;
 }
 
@@ -150,10 +137,10 @@ static const struct cli_example examples[] = {
     {0},
 };
 static const struct cli_command commands[] = {
-    {"list", "", "names of subscriptions", client_metrics_list, NULL, NULL, examples, NULL,
-     CLI_CLIENT | CLI_JSON},
-    {"describe", "[NAME...]", "show subscriptions", client_metrics_describe, NULL, NULL, examples, NULL,
-     CLI_CLIENT | CLI_JSON, .most = -1},
+    {"list", "", "names of subscriptions", admin_run, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON,
+     .with_admin = client_metrics_list},
+    {"describe", "[NAME...]", "show subscriptions", admin_run, NULL, NULL, examples, NULL,
+     CLI_CLIENT | CLI_JSON, .most = -1, .with_admin = client_metrics_describe},
     {"set", "NAME", "create or change a subscription", client_metrics_set, NULL, set_options, examples,
      details, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
     {"delete", "NAME", "delete a subscription", client_metrics_delete, NULL, NULL, examples, NULL,

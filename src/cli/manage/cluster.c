@@ -51,18 +51,15 @@ static void show(const struct cli *c, const struct describe_cluster_response *r,
     output_print(c->json, &j, &t);
 }
 
-static int cluster_describe(struct cli *c) {
-    struct admin a;
+static int cluster_describe(struct cli *c, struct admin *a) {
     struct quorum_view q;
     struct describe_cluster_request request;
     struct describe_cluster_response r = {0};
     describe_cluster_request_init(&request);
     request.include_fenced_brokers = true;
-    int status = admin_begin(c, &a);
-    if (!status) status = admin_ask(&a, API_DESCRIBE_CLUSTER, &request, &r);
+    int status = admin_ask(a, API_DESCRIBE_CLUSTER, &request, &r);
     if (!status && r.error_code) status = admin_refused("cluster describe", r.error_code, r.error_message);
-    if (!status) show(c, &r, quorum_try(&a, &q) ? q.metadata->leader_id : -1);
-    admin_end(&a);
+    if (!status) show(c, &r, quorum_try(a, &q) ? q.metadata->leader_id : -1);
     return status;
 }
 
@@ -109,19 +106,22 @@ static const struct cli_example examples[] = {
     {"ottla cluster unregister 4", "node 4 has gone for good"},
     {0},
 };
-#define COMMAND(name, arguments, summary, run, options, n, m)                                                \
+#define COMMAND(name, arguments, summary, run, options, n, m, ...)                                           \
     {                                                                                                        \
-        name, arguments, summary, run, NULL, options, examples, NULL, CLI_CLIENT | CLI_JSON, .least = n,     \
-                                                                                             .most = m       \
+        name, arguments, summary, run, NULL, options, examples, NULL, CLI_CLIENT | CLI_JSON,                 \
+            .least = n, .most = m, __VA_ARGS__                                                               \
     }
 static const struct cli_command commands[] = {
-    COMMAND("describe", "", "show the cluster's id and nodes", cluster_describe, NULL, 0, 0),
+    COMMAND("describe", "", "show the cluster's id and nodes", admin_run, NULL, 0, 0,
+            .with_admin = cluster_describe),
     COMMAND("health", "", "list problems and their causes", cluster_health, health_options, 0, 0),
-    COMMAND("quorum", "", "show the quorum's voters and observers", cluster_quorum, NULL, 0, 0),
+    COMMAND("quorum", "", "show the quorum's voters and observers", admin_run, NULL, 0, 0,
+            .with_admin = cluster_quorum),
     COMMAND("add-voter", "NODE HOST:PORT", "add a controller to the voters", cluster_add_voter, voter_options,
             2, 2),
     COMMAND("remove-voter", "NODE", "remove a controller from the voters", cluster_remove_voter, NULL, 1, 1),
-    COMMAND("leaders", "", "count the partitions that each broker leads", cluster_leaders, NULL, 0, 0),
+    COMMAND("leaders", "", "count the partitions that each broker leads", admin_run, NULL, 0, 0,
+            .with_admin = cluster_leaders),
     COMMAND("elect", "[TOPIC:PARTITION]...", "elect the preferred leaders", cluster_elect, elect_options, 0,
             -1),
     COMMAND("decommission", "BROKER", "move a broker's replicas to the others", cluster_decommission,

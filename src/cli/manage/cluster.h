@@ -5,7 +5,7 @@
 #include "cli/command.h"
 
 int cluster_health(struct cli *c);
-int cluster_leaders(struct cli *c);
+int cluster_leaders(struct cli *c, struct admin *a);
 int cluster_elect(struct cli *c);
 int cluster_decommission(struct cli *c);
 

@@ -324,25 +324,17 @@ static int config_list(struct cli *c) {
     if (!status) status = admin_done(&a, config_try_list(&a, (int8_t)type, &r));
     if (!status && r.error_code) status = admin_refused("config list", r.error_code, KSTR_NULL);
     if (status) goto out;
-    struct table t;
-    struct json j;
-    table_init(&t, headings, 2);
-    json_init(&j);
-    json_open(&j, '[');
+
+    struct listing l;
+    listing_init(&l, headings, 2);
     for (int32_t i = 0; i < r.config_resources_n; i++) {
         const struct list_config_resources_response_config_resource *k = &r.config_resources[i];
-        table_add(&t, "%s", type_name(k->resource_type));
-        if (k->resource_name.len)
-            table_adds(&t, k->resource_name);
-        else
-            table_add(&t, "default");
-        json_open(&j, '{');
-        json_text(&j, "type", type_name(k->resource_type));
-        json_str(&j, "name", k->resource_name);
-        json_close(&j, '}');
+        listing_begin_row(&l);
+        listing_text(&l, "type", type_name(k->resource_type));
+        json_str(&l.json, "name", k->resource_name);
+        table_adds(&l.table, k->resource_name.len ? k->resource_name : KSTR("default"));
     }
-    json_close(&j, ']');
-    output_print(c->json, &j, &t);
+    listing_print(&l, c->json);
 out:
     admin_end(&a);
     return status;

@@ -26,49 +26,39 @@ static int16_t finalized(const struct api_versions_response *r, struct kstr name
 
 static void show(const struct cli *c, const struct api_versions_response *r) {
     static const char *const headings[] = {"feature", "-finalized", "-least", "-most"};
-    struct json j;
-    struct table t;
-    json_init(&j);
-    json_open(&j, '[');
-    table_init(&t, headings, 4);
+
+    struct listing l;
+    listing_init(&l, headings, 4);
     for (int32_t i = 0; i < r->supported_features_n; i++) {
         const struct api_versions_response_supported_feature_key *f = &r->supported_features[i];
         int16_t level = finalized(r, f->name);
         bool mv = kstr_is(f->name, METADATA_VERSION);
-        json_open(&j, '{');
-        json_str(&j, "feature", f->name);
-        json_int(&j, "finalized", level);
-        if (mv) json_text(&j, "version", metadata_version_name(level));
-        json_int(&j, "least", f->min_version);
-        json_int(&j, "most", f->max_version);
-        json_close(&j, '}');
-        table_adds(&t, f->name);
+        listing_begin_row(&l);
+        listing_str(&l, "feature", f->name);
+        json_int(&l.json, "finalized", level);
+        if (mv) json_text(&l.json, "version", metadata_version_name(level));
         if (mv && metadata_version_name(level))
-            table_add(&t, "%d (%s)", level, metadata_version_name(level));
+            table_add(&l.table, "%d (%s)", level, metadata_version_name(level));
         else
-            table_add(&t, "%d", level);
-        table_add(&t, "%d", f->min_version);
-        table_add(&t, "%d", f->max_version);
+            table_add(&l.table, "%d", level);
+        listing_int(&l, "least", f->min_version);
+        listing_int(&l, "most", f->max_version);
     }
-    json_close(&j, ']');
-    output_print(c->json, &j, &t);
+    listing_print(&l, c->json);
 }
 
-static int feature_describe(struct cli *c) {
-    struct admin a;
+static int feature_describe(struct cli *c, struct admin *a) {
     struct api_versions_request q;
     struct api_versions_response r = {0};
     api_versions_request_init(&q);
     q.client_software_name = KSTR("ottla");
     q.client_software_version = KSTR(OTTLA_VERSION);
-    int status = admin_begin(c, &a);
-    if (!status) status = admin_ask(&a, API_API_VERSIONS, &q, &r);
+    int status = admin_ask(a, API_API_VERSIONS, &q, &r);
     if (!status && r.error_code) status = admin_refused("features", r.error_code, KSTR_NULL);
     if (!status) {
         sort_by(r.supported_features, r.supported_features_n, name);
         show(c, &r);
     }
-    admin_end(&a);
     return status;
 }
 
@@ -223,7 +213,8 @@ static const struct cli_example examples[] = {
     {0},
 };
 static const struct cli_command commands[] = {
-    {"describe", "", "show features", feature_describe, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON},
+    {"describe", "", "show features", admin_run, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON,
+     .with_admin = feature_describe},
     {"upgrade", "[FEATURE=LEVEL...]", "raise levels", feature_upgrade, NULL, upgrade_options, examples, NULL,
      CLI_CLIENT | CLI_JSON, .most = -1},
     {"downgrade", "[FEATURE=LEVEL...]", "lower levels", feature_downgrade, NULL, downgrade_options, examples,

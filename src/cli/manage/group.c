@@ -16,38 +16,26 @@
 
 /* ---- list ---- */
 
-static int group_list(struct cli *c) {
+static int group_list(struct cli *c, struct admin *a) {
     static const char *const headings[] = {"GROUP", "TYPE", "STATE", "PROTOCOL"};
     struct list_groups_response_listed_group *v;
-    struct admin a;
-    struct table t;
-    struct json j;
     int32_t n = 0;
     const char *state = cli_get(c, "state"), *type = cli_get(c, "type");
-    int status = admin_begin(c, &a);
-    if (!status) status = group_ask_list(&a, &v, &n);
-    if (status) goto out;
-    table_init(&t, headings, 4);
-    json_init(&j);
-    json_open(&j, '[');
+    int status = group_ask_list(a, &v, &n);
+    if (status) return status;
+
+    struct listing l;
+    listing_init(&l, headings, 4);
     for (int32_t i = 0; i < n; i++) {
         if ((state && !kstr_is(v[i].group_state, state)) || (type && !kstr_is(v[i].group_type, type)))
             continue;
-        table_adds(&t, v[i].group_id);
-        table_adds(&t, v[i].group_type);
-        table_adds(&t, v[i].group_state);
-        table_adds(&t, v[i].protocol_type);
-        json_open(&j, '{');
-        json_str(&j, "group", v[i].group_id);
-        json_str(&j, "type", v[i].group_type);
-        json_str(&j, "state", v[i].group_state);
-        json_str(&j, "protocol", v[i].protocol_type);
-        json_close(&j, '}');
+        listing_begin_row(&l);
+        listing_str(&l, "group", v[i].group_id);
+        listing_str(&l, "type", v[i].group_type);
+        listing_str(&l, "state", v[i].group_state);
+        listing_str(&l, "protocol", v[i].protocol_type);
     }
-    json_close(&j, ']');
-    output_print(c->json, &j, &t);
-out:
-    admin_end(&a);
+    listing_print(&l, c->json);
     return status;
 }
 
@@ -112,13 +100,6 @@ static void view_json(const struct group_view *g, struct json *j) {
     json_close(j, '}');
 }
 
-static void add_known(struct table *t, int64_t v) {
-    if (v < 0)
-        table_add(t, "-");
-    else
-        table_add(t, "%lld", (long long)v);
-}
-
 static void members_text(const struct group_view *g) {
     static const char *const headings[] = {"MEMBER", "INSTANCE", "CLIENT", "HOST", "-EPOCH", "-PARTITIONS"};
     struct table t;
@@ -128,7 +109,7 @@ static void members_text(const struct group_view *g) {
         table_adds(&t, g->members[i].instance);
         table_adds(&t, g->members[i].client);
         table_adds(&t, g->members[i].host);
-        add_known(&t, g->members[i].epoch);
+        table_add_known(&t, g->members[i].epoch);
         table_add(&t, "%d", g->members[i].partitions);
     }
     table_print(&t);
@@ -143,9 +124,9 @@ static void partitions_text(const struct group_view *g) {
         const struct group_partition *p = &g->partitions[i];
         table_adds(&t, p->topic);
         table_add(&t, "%d", p->partition);
-        add_known(&t, p->committed);
-        add_known(&t, p->end);
-        add_known(&t, lag_of(p));
+        table_add_known(&t, p->committed);
+        table_add_known(&t, p->end);
+        table_add_known(&t, lag_of(p));
         table_adds(&t, p->member < 0 ? KSTR("-") : g->members[p->member].client);
         table_adds(&t, p->member < 0 ? KSTR("-") : g->members[p->member].host);
     }
@@ -196,30 +177,26 @@ static int describe_one(struct cli *c, struct admin *a, const char *name, struct
     return 0;
 }
 
-static int group_describe(struct cli *c) {
+static int group_describe(struct cli *c, struct admin *a) {
     struct list_groups_response_listed_group *v = NULL;
-    struct admin a;
-    struct json j;
     int32_t n = c->args_n;
-    int result = CLI_DONE, status = admin_begin(c, &a);
+    int status = n ? 0 : group_ask_list(a, &v, &n);
+    if (status) return status;
+
+    struct json j;
     json_init(&j);
     json_open(&j, '[');
-    if (!status && c->args_n == 0) status = group_ask_list(&a, &v, &n);
-    for (int32_t i = 0; !status && i < n; i++) {
+    for (int32_t i = 0; i < n; i++) {
         if (v && !kstr_is(v[i].group_type, "classic") && !kstr_is(v[i].group_type, "consumer") &&
             !kstr_is(v[i].group_type, "streams"))
             continue;
         if (i && !c->json) putchar('\n');
-        int one = describe_one(c, &a, v ? admin_cstr(&a, v[i].group_id) : c->args[i], &j);
-        if (one) result = one;
+        int one = describe_one(c, a, v ? admin_cstr(a, v[i].group_id) : c->args[i], &j);
+        if (one) status = one;
     }
     json_close(&j, ']');
-    if (c->json && !status)
-        json_print(&j);
-    else
-        strbuf_free(&j.out);
-    admin_end(&a);
-    return status ? status : result;
+    json_print_if(c->json, &j);
+    return status;
 }
 
 /* ---- delete ---- */
@@ -265,17 +242,16 @@ static int forget_topics(struct cli *c, struct admin *a, const char *name) {
     return status;
 }
 
-static int group_delete(struct cli *c) {
-    struct admin a;
+static int group_delete(struct cli *c, struct admin *a) {
     struct json j;
-    int result = CLI_DONE, status = admin_begin(c, &a);
+    int status = CLI_DONE;
     json_init(&j);
     json_open(&j, '[');
-    for (int i = 0; !status && i < c->args_n; i++) {
+    for (int i = 0; i < c->args_n; i++) {
         bool offsets = cli_has(c, "topic");
-        int one = offsets ? forget_topics(c, &a, c->args[i]) : delete_group(&a, c->args[i]);
+        int one = offsets ? forget_topics(c, a, c->args[i]) : delete_group(a, c->args[i]);
         if (one) {
-            result = one;
+            status = one;
             continue;
         }
         json_open(&j, '{');
@@ -285,12 +261,8 @@ static int group_delete(struct cli *c) {
         if (!c->json) printf("%s: %s\n", c->args[i], offsets ? "offsets removed" : "deleted");
     }
     json_close(&j, ']');
-    if (c->json && !status)
-        json_print(&j);
-    else
-        strbuf_free(&j.out);
-    admin_end(&a);
-    return status ? status : result;
+    json_print_if(c->json, &j);
+    return status;
 }
 
 /* ---- tables ---- */
@@ -327,15 +299,16 @@ static const struct cli_example delete_examples[] = {
     {0},
 };
 static const struct cli_command commands[] = {
-    {"list", NULL, "list the groups", group_list, NULL, list_options, list_examples,
-     .flags = CLI_CLIENT | CLI_JSON},
-    {"describe", "[GROUP]...", "show members, offsets and lag", group_describe, NULL, NULL, describe_examples,
-     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .most = -1},
+    {"list", NULL, "list the groups", admin_run, NULL, list_options, list_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .with_admin = group_list},
+    {"describe", "[GROUP]...", "show members, offsets and lag", admin_run, NULL, NULL, describe_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .most = -1, .with_admin = group_describe},
     {"reset", "GROUP", "move a group's offsets; shows the plan unless --execute is given", group_reset, NULL,
      group_reset_options, reset_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1,
      .most = 1},
-    {"delete", "GROUP...", "delete groups, or their offsets of a topic", group_delete, NULL, delete_options,
-     delete_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = -1},
+    {"delete", "GROUP...", "delete groups, or their offsets of a topic", admin_run, NULL, delete_options,
+     delete_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = -1,
+     .with_admin = group_delete},
     {0},
 };
 const struct cli_command cli_group_command = {

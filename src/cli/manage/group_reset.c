@@ -118,10 +118,7 @@ static void show_plan(struct cli *c, const struct group_view *g, const struct gr
         const struct group_partition *k = &g->partitions[i];
         table_adds(&t, k->topic);
         table_add(&t, "%d", k->partition);
-        if (k->committed < 0)
-            table_add(&t, "-");
-        else
-            table_add(&t, "%lld", (long long)k->committed);
+        table_add_known(&t, k->committed);
         table_add(&t, "%lld", (long long)p->to[i]);
         table_add(&t, "%lld", (long long)(k->end - p->to[i]));
         json_open(&j, '{');

@@ -31,43 +31,34 @@ static struct share *share_of(struct shares *s, int32_t id) {
 
 static void show_shares(const struct cli *c, const struct shares *s) {
     static const char *const headings[] = {"-broker", "-leads", "-preferred", "-replicas"};
-    struct json j;
-    struct table t;
-    json_init(&j);
-    json_open(&j, '[');
-    table_init(&t, headings, 4);
+
+    struct listing l;
+    listing_init(&l, headings, 4);
     for (int32_t i = 0; i < s->n; i++) {
         const struct share *one = &s->v[i];
-        json_open(&j, '{');
-        json_int(&j, "broker", one->id);
-        json_int(&j, "leads", one->leads);
-        json_int(&j, "preferred", one->preferred);
-        json_int(&j, "replicas", one->replicas);
-        json_close(&j, '}');
+        listing_begin_row(&l);
+        json_int(&l.json, "broker", one->id);
         if (one->id == NOBODY)
-            table_add(&t, "none");
+            table_add(&l.table, "none");
         else
-            table_add(&t, "%d", one->id);
-        table_add(&t, "%d", one->leads);
-        table_add(&t, "%d", one->preferred);
-        table_add(&t, "%d", one->replicas);
+            table_add(&l.table, "%d", one->id);
+        listing_int(&l, "leads", one->leads);
+        listing_int(&l, "preferred", one->preferred);
+        listing_int(&l, "replicas", one->replicas);
     }
-    json_close(&j, ']');
-    output_print(c->json, &j, &t);
+    listing_print(&l, c->json);
 }
 
-int cluster_leaders(struct cli *c) {
-    struct admin a;
+int cluster_leaders(struct cli *c, struct admin *a) {
     struct metadata_response r;
     struct shares s = {0};
-    int status = admin_begin(c, &a);
-    if (!status) status = admin_metadata(&a, NULL, 0, &r);
+    int status = admin_metadata(a, NULL, 0, &r);
     size_t most = status ? 0 : (size_t)r.brokers_n + 1;
     for (int32_t t = 0; !status && t < r.topics_n; t++)
         for (int32_t p = 0; p < r.topics[t].partitions_n; p++)
             most +=
                 (size_t)r.topics[t].partitions[p].replica_nodes_n; /* r.brokers lacks brokers that are down */
-    if (!status) s.v = arena_calloc(&a.arena, most + 1, sizeof *s.v);
+    if (!status) s.v = arena_calloc(&a->arena, most + 1, sizeof *s.v);
     if (!status && !s.v) status = cli_fail("too many partitions");
     for (int32_t i = 0; !status && i < r.brokers_n; i++) share_of(&s, r.brokers[i].node_id);
     for (int32_t t = 0; !status && t < r.topics_n; t++)
@@ -81,7 +72,6 @@ int cluster_leaders(struct cli *c) {
         sort_by(s.v, s.n, id);
         show_shares(c, &s);
     }
-    admin_end(&a);
     return status;
 }
 

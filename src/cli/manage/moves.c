@@ -37,8 +37,5 @@ void moves_show(const struct cli *c, const struct move_to *v, int32_t n) {
         strbuf_free(&line);
     }
     json_close(&j, ']');
-    if (c->json)
-        json_print(&j);
-    else
-        strbuf_free(&j.out);
+    json_print_if(c->json, &j);
 }

@@ -60,14 +60,12 @@ static void add_replica(struct view *v, const REPLICA *r, const char *role) {
     table_add(&v->t, "%s", uuid_is_zero(&r->replica_directory_id) ? "-" : id);
 }
 
-int cluster_quorum(struct cli *c) {
+int cluster_quorum(struct cli *c, struct admin *a) {
     static const char *const headings[] = {"-node",     "role",    "-end",     "-lag",
                                            "caught up", "address", "directory"};
-    struct admin a;
     struct view v = {.now_ms = clock_wall_ms()};
-    int status = admin_begin(c, &a);
-    if (!status) status = quorum_ask(&a, &v.q);
-    if (status) goto out;
+    int status = quorum_ask(a, &v.q);
+    if (status) return status;
     json_init(&v.j);
     table_init(&v.t, headings, sizeof headings / sizeof *headings);
     json_open(&v.j, '{');
@@ -88,8 +86,6 @@ int cluster_quorum(struct cli *c) {
         printf("epoch %d, high watermark %lld\n", v.q.metadata->leader_epoch,
                (long long)v.q.metadata->high_watermark);
     output_print(c->json, &v.j, &v.t);
-out:
-    admin_end(&a);
     return status;
 }
 

@@ -5,7 +5,7 @@
 #include "cli/admin.h"
 #include "client/admin/quorum.h"
 
-int cluster_quorum(struct cli *c);
+int cluster_quorum(struct cli *c, struct admin *a);
 int cluster_add_voter(struct cli *c);
 int cluster_remove_voter(struct cli *c);
 

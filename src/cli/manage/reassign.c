@@ -45,104 +45,85 @@ static int parse_rate(struct cli *c, const char *text, int64_t *bytes) {
                : c->failed;
 }
 
-static int reassign_apply(struct cli *c) {
-    struct admin a;
+static int reassign_apply(struct cli *c, struct admin *a) {
     struct move_to *v = NULL;
     int64_t bytes = 0;
     int32_t moved;
     const char *rate = cli_get(c, "throttle");
-    int status = admin_begin(c, &a);
-    if (!status && rate) status = parse_rate(c, rate, &bytes);
-    if (!status) status = parse_all(c, &a, true, &v);
-    if (!status) status = moves_begin(&a, v, c->args_n, cli_has(c, "same-factor"), bytes);
-    if (!status && rate && !bytes) status = moves_limit(&a, 0);
+    int status = rate ? parse_rate(c, rate, &bytes) : 0;
+    if (!status) status = parse_all(c, a, true, &v);
+    if (!status) status = moves_begin(a, v, c->args_n, cli_has(c, "same-factor"), bytes);
+    if (!status && rate && !bytes) status = moves_limit(a, 0);
     if (!status && cli_has(c, "watch")) {
-        status = moves_watch(&a, v, c->args_n, &moved);
-        if (!status && bytes > 0) status = moves_limit(&a, 0);
+        status = moves_watch(a, v, c->args_n, &moved);
+        if (!status && bytes > 0) status = moves_limit(a, 0);
     }
     if (!status && c->json) print_count(c, "begun", "", c->args_n);
-    admin_end(&a);
     return status;
 }
 
-static int reassign_cancel(struct cli *c) {
-    struct admin a;
+static int reassign_cancel(struct cli *c, struct admin *a) {
     struct move_to *v = NULL;
-    int status = admin_begin(c, &a);
-    if (!status) status = parse_all(c, &a, false, &v);
-    if (!status) status = moves_begin(&a, v, c->args_n, false, 0);
+    int status = parse_all(c, a, false, &v);
+    if (!status) status = moves_begin(a, v, c->args_n, false, 0);
     if (!status && c->json) print_count(c, "cancelled", "", c->args_n);
-    admin_end(&a);
     return status;
 }
 
-static int reassign_watch(struct cli *c) {
-    struct admin a;
+static int reassign_watch(struct cli *c, struct admin *a) {
     int32_t moved = 0;
-    int status = admin_begin(c, &a);
-    if (!status) status = moves_watch(&a, NULL, -1, &moved);
+    int status = moves_watch(a, NULL, -1, &moved);
     if (!status && moved)
         print_count(c, "moved", "%lld partition%s moved\n", moved);
     else if (!status)
         print_count(c, "moved", "nothing is moving\n", 0);
-    admin_end(&a);
     return status;
 }
 
-static int reassign_throttle(struct cli *c) {
-    struct admin a;
+static int reassign_throttle(struct cli *c, struct admin *a) {
     struct list_partition_reassignments_response going = {0};
     int64_t bytes = 0;
-    int status = admin_begin(c, &a);
-    if (!status) status = parse_rate(c, c->args[0], &bytes);
-    if (!status) status = moves_ask(&a, &going);
+    int status = parse_rate(c, c->args[0], &bytes);
+    if (!status) status = moves_ask(a, &going);
     if (!status && bytes > 0 && !going.topics_n)
         status = cli_fail(
             "nothing is moving; a new move gets its limit when it starts: ottla reassign apply --throttle");
-    if (!status) status = moves_limit(&a, bytes);
+    if (!status) status = moves_limit(a, bytes);
     if (!status && c->json) print_count(c, "bytesPerSecond", "", bytes);
-    admin_end(&a);
     return status;
 }
 
 /* ---- list ---- */
 
+static void list_brokers(struct listing *l, const char *key, const int32_t *ids, int32_t n) {
+    char text[LINE];
+    json_ints(&l->json, key, ids, n);
+    table_add(&l->table, "%s", format_ints(text, sizeof text, ids, n));
+}
+
 static void show_list(const struct cli *c, const struct list_partition_reassignments_response *r) {
     static const char *const headings[] = {"topic", "-partition", "replicas", "adding", "removing"};
-    struct json j;
-    struct table t;
-    char text[LINE];
-    json_init(&j);
-    json_open(&j, '[');
-    table_init(&t, headings, 5);
+
+    struct listing l;
+    listing_init(&l, headings, 5);
     for (int32_t i = 0; i < r->topics_n; i++)
         for (int32_t k = 0; k < r->topics[i].partitions_n; k++) {
             const struct list_partition_reassignments_response_ongoing_partition_reassignment *p =
                 &r->topics[i].partitions[k];
-            json_open(&j, '{');
-            json_str(&j, "topic", r->topics[i].name);
-            json_int(&j, "partition", p->partition_index);
-            json_ints(&j, "replicas", p->replicas, p->replicas_n);
-            json_ints(&j, "adding", p->adding_replicas, p->adding_replicas_n);
-            json_ints(&j, "removing", p->removing_replicas, p->removing_replicas_n);
-            json_close(&j, '}');
-            table_adds(&t, r->topics[i].name);
-            table_add(&t, "%d", p->partition_index);
-            table_add(&t, "%s", format_ints(text, sizeof text, p->replicas, p->replicas_n));
-            table_add(&t, "%s", format_ints(text, sizeof text, p->adding_replicas, p->adding_replicas_n));
-            table_add(&t, "%s", format_ints(text, sizeof text, p->removing_replicas, p->removing_replicas_n));
+            listing_begin_row(&l);
+            listing_str(&l, "topic", r->topics[i].name);
+            listing_int(&l, "partition", p->partition_index);
+            list_brokers(&l, "replicas", p->replicas, p->replicas_n);
+            list_brokers(&l, "adding", p->adding_replicas, p->adding_replicas_n);
+            list_brokers(&l, "removing", p->removing_replicas, p->removing_replicas_n);
         }
-    json_close(&j, ']');
-    output_print(c->json, &j, &t);
+    listing_print(&l, c->json);
 }
 
-static int reassign_list(struct cli *c) {
-    struct admin a;
+static int reassign_list(struct cli *c, struct admin *a) {
     struct list_partition_reassignments_response r = {0};
-    int status = admin_begin(c, &a);
-    if (!status) status = moves_ask(&a, &r);
+    int status = moves_ask(a, &r);
     if (!status) show_list(c, &r);
-    admin_end(&a);
     return status;
 }
 
@@ -171,19 +152,18 @@ static bool reached(const struct metadata_response *r, const struct move_to *to)
     return false;
 }
 
-static int reassign_verify(struct cli *c) {
+static int reassign_verify(struct cli *c, struct admin *a) {
     static const char *const headings[] = {"partition", "state"};
-    struct admin a;
     struct list_partition_reassignments_response going = {0};
     struct metadata_response now = {0};
     struct move_to *v = NULL;
     struct json j;
     struct table t;
-    int status = admin_begin(c, &a), unreached = 0;
-    if (!status) status = parse_all(c, &a, true, &v);
-    if (!status) status = moves_ask(&a, &going);
-    if (!status) status = admin_metadata(&a, NULL, 0, &now);
-    if (status) goto out;
+    int unreached = 0;
+    int status = parse_all(c, a, true, &v);
+    if (!status) status = moves_ask(a, &going);
+    if (!status) status = admin_metadata(a, NULL, 0, &now);
+    if (status) return status;
     json_init(&j);
     json_open(&j, '{');
     table_init(&t, headings, 2);
@@ -192,16 +172,14 @@ static int reassign_verify(struct cli *c) {
                             : reached(&now, &v[i])                        ? "done"
                                                                           : "not done";
         unreached += strcmp(state, "done") != 0;
-        const char *name = arena_printf(&a.arena, "%.*s:%d", v[i].topic.len, v[i].topic.s, v[i].partition);
+        const char *name = arena_printf(&a->arena, "%.*s:%d", v[i].topic.len, v[i].topic.s, v[i].partition);
         json_text(&j, name, state);
         table_add(&t, "%s", name);
         table_add(&t, "%s", state);
     }
     json_close(&j, '}');
     output_print(c->json, &j, &t);
-out:
-    admin_end(&a);
-    return status ? status : unreached ? CLI_FAILED : CLI_DONE;
+    return unreached ? CLI_FAILED : CLI_DONE;
 }
 
 /* ---- propose ---- */
@@ -254,18 +232,18 @@ static const struct cli_example examples[] = {
 static const struct cli_command commands[] = {
     {"propose", "[TOPIC]...", "plan moves that spread replicas and leaders evenly", reassign_propose, NULL,
      propose_options, examples, NULL, CLI_CLIENT | CLI_JSON, HINT_TOPIC, .most = -1},
-    {"apply", "TOPIC:PARTITION=BROKER,...", "begin", reassign_apply, NULL, apply_options, examples, NULL,
-     CLI_CLIENT | CLI_JSON, .least = 1, .most = -1},
-    {"watch", "", "wait until nothing moves", reassign_watch, NULL, NULL, examples, NULL,
-     CLI_CLIENT | CLI_JSON},
-    {"throttle", "BYTES|off", "limit moves, in bytes per second for each broker", reassign_throttle, NULL,
-     NULL, examples, NULL, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
-    {"verify", "TOPIC:PARTITION=BROKER,...", "check whether a plan is complete", reassign_verify, NULL, NULL,
-     examples, NULL, CLI_CLIENT | CLI_JSON, .least = 1, .most = -1},
-    {"cancel", "TOPIC:PARTITION...", "return to the previous replicas", reassign_cancel, NULL, NULL, examples,
-     NULL, CLI_CLIENT | CLI_JSON, .least = 1, .most = -1},
-    {"list", "", "list the moves in progress", reassign_list, NULL, NULL, examples, NULL,
-     CLI_CLIENT | CLI_JSON},
+    {"apply", "TOPIC:PARTITION=BROKER,...", "begin", admin_run, NULL, apply_options, examples, NULL,
+     CLI_CLIENT | CLI_JSON, .least = 1, .most = -1, .with_admin = reassign_apply},
+    {"watch", "", "wait until nothing moves", admin_run, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON,
+     .with_admin = reassign_watch},
+    {"throttle", "BYTES|off", "limit moves, in bytes per second for each broker", admin_run, NULL, NULL,
+     examples, NULL, CLI_CLIENT | CLI_JSON, .least = 1, .most = 1, .with_admin = reassign_throttle},
+    {"verify", "TOPIC:PARTITION=BROKER,...", "check whether a plan is complete", admin_run, NULL, NULL,
+     examples, NULL, CLI_CLIENT | CLI_JSON, .least = 1, .most = -1, .with_admin = reassign_verify},
+    {"cancel", "TOPIC:PARTITION...", "return to the previous replicas", admin_run, NULL, NULL, examples, NULL,
+     CLI_CLIENT | CLI_JSON, .least = 1, .most = -1, .with_admin = reassign_cancel},
+    {"list", "", "list the moves in progress", admin_run, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON,
+     .with_admin = reassign_list},
     {0},
 };
 const struct cli_command cli_reassign_command = {"reassign", .summary = "move replicas between brokers",

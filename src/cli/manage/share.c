@@ -35,19 +35,12 @@ static int fetch_offsets(struct admin *a, const char *name, DESCRIBED_GROUP **g)
     return status;
 }
 
-static void add_known(struct table *t, int64_t v) {
-    if (v < 0)
-        table_add(t, "-");
-    else
-        table_add(t, "%lld", (long long)v);
-}
-
 static void show_partition(struct table *t, struct json *j, const DESCRIBED_TOPIC *topic,
                            const DESCRIBED *p) {
     table_adds(t, topic->topic_name);
     table_add(t, "%d", p->partition_index);
-    add_known(t, p->start_offset);
-    add_known(t, p->lag);
+    table_add_known(t, p->start_offset);
+    table_add_known(t, p->lag);
     table_add(t, "%d", p->leader_epoch);
     table_add(t, "%s", p->error_code ? kerr_name(p->error_code) : "");
     json_open(j, '{');
@@ -81,27 +74,22 @@ static void show(struct cli *c, const DESCRIBED_GROUP *g, struct json *j) {
         table_free(&t);
 }
 
-static int share_describe(struct cli *c) {
-    struct admin a;
+static int share_describe(struct cli *c, struct admin *a) {
     struct json j;
-    int result = CLI_DONE, status = admin_begin(c, &a);
+    int status = CLI_DONE;
     json_init(&j);
     json_open(&j, '[');
-    for (int i = 0; !status && i < c->args_n; i++) {
+    for (int i = 0; i < c->args_n; i++) {
         DESCRIBED_GROUP *g = NULL;
-        int one = fetch_offsets(&a, c->args[i], &g);
+        int one = fetch_offsets(a, c->args[i], &g);
         if (one)
-            result = one;
+            status = one;
         else
             show(c, g, &j);
     }
     json_close(&j, ']');
-    if (c->json && !status)
-        json_print(&j);
-    else
-        strbuf_free(&j.out);
-    admin_end(&a);
-    return status ? status : result;
+    json_print_if(c->json, &j);
+    return status;
 }
 
 /* ---- reset ---- */
@@ -205,11 +193,9 @@ static int forget(struct cli *c, struct admin *a, const char *name) {
     return 0;
 }
 
-static int share_delete(struct cli *c) {
-    struct admin a;
+static int share_delete(struct cli *c, struct admin *a) {
     struct json j;
-    int status = admin_begin(c, &a);
-    if (!status) status = forget(c, &a, c->args[0]);
+    int status = forget(c, a, c->args[0]);
     if (!status && c->json) {
         json_init(&j);
         json_open(&j, '{');
@@ -219,7 +205,6 @@ static int share_delete(struct cli *c) {
         json_print(&j);
     } else if (!status)
         printf("%s: offsets removed\n", c->args[0]);
-    admin_end(&a);
     return status;
 }
 
@@ -252,13 +237,14 @@ static const struct cli_example delete_examples[] = {
     {0},
 };
 static const struct cli_command commands[] = {
-    {"describe", "GROUP...", "show offsets and lag", share_describe, NULL, NULL, describe_examples,
-     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = -1},
+    {"describe", "GROUP...", "show offsets and lag", admin_run, NULL, NULL, describe_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = -1,
+     .with_admin = share_describe},
     {"reset", "GROUP", "move the start offsets; shows the plan unless --execute is given", share_reset, NULL,
      reset_options, reset_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1,
      .most = 1},
-    {"delete", "GROUP", "forget the offsets of topics", share_delete, NULL, delete_options, delete_examples,
-     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = 1},
+    {"delete", "GROUP", "forget the offsets of topics", admin_run, NULL, delete_options, delete_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .least = 1, .most = 1, .with_admin = share_delete},
     {0},
 };
 const struct cli_command cli_share_command = {

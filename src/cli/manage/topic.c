@@ -136,22 +136,16 @@ static int show_created(struct cli *c, struct admin *a, const struct create_topi
         json_close(&j, '}');
     }
     json_close(&j, ']');
-    if (c->json)
-        json_print(&j);
-    else
-        strbuf_free(&j.out);
+    json_print_if(c->json, &j);
     return status;
 }
 
-static int topic_create(struct cli *c) {
-    struct admin a;
+static int topic_create(struct cli *c, struct admin *a) {
     struct create_topics_request q;
     struct create_topics_response r;
-    int status = admin_begin(c, &a);
-    if (!status) status = fill_create(c, &a, &q);
-    if (!status) status = admin_done(&a, admin_send_controller(&a, API_CREATE_TOPICS, &q, &r));
-    if (!status) status = show_created(c, &a, &r);
-    admin_end(&a);
+    int status = fill_create(c, a, &q);
+    if (!status) status = admin_done(a, admin_send_controller(a, API_CREATE_TOPICS, &q, &r));
+    if (!status) status = show_created(c, a, &r);
     return status;
 }
 
@@ -161,13 +155,11 @@ bool topic_is_internal(const struct metadata_response_metadata_response_topic *t
     return t->is_internal || topic_is_own(t->name.s, t->name.len);
 }
 
-static int topic_list(struct cli *c) {
-    struct admin a;
+static int topic_list(struct cli *c, struct admin *a) {
     struct metadata_response r;
     struct json j;
-    int status = admin_begin(c, &a);
-    if (!status) status = admin_metadata(&a, NULL, 0, &r);
-    if (status) goto out;
+    int status = admin_metadata(a, NULL, 0, &r);
+    if (status) return status;
     sort_by(r.topics, r.topics_n, name);
     json_init(&j);
     json_open(&j, '[');
@@ -177,12 +169,7 @@ static int topic_list(struct cli *c) {
         json_str(&j, NULL, r.topics[i].name);
     }
     json_close(&j, ']');
-    if (c->json)
-        json_print(&j);
-    else
-        strbuf_free(&j.out);
-out:
-    admin_end(&a);
+    json_print_if(c->json, &j);
     return status;
 }
 
@@ -272,35 +259,29 @@ static int show_deleted(struct cli *c, struct admin *a, const struct delete_topi
         json_close(&j, '}');
     }
     json_close(&j, ']');
-    if (c->json)
-        json_print(&j);
-    else
-        strbuf_free(&j.out);
+    json_print_if(c->json, &j);
     return status;
 }
 
-static int topic_delete(struct cli *c) {
-    struct admin a;
+static int topic_delete(struct cli *c, struct admin *a) {
     struct delete_topics_request q;
     struct delete_topics_response r;
-    int status = admin_begin(c, &a);
+    int status = 0;
     for (int i = 0; i < c->args_n && !status; i++)
         status = confirm_internal_topic(c, c->args[i], "deleting it");
-    if (status) goto out;
+    if (status) return status;
 
     delete_topics_request_init(&q);
-    q.timeout_ms = a.timeout_ms;
-    q.topics = arena_calloc(&a.arena, (size_t)c->args_n, sizeof *q.topics);
-    q.topic_names = arena_calloc(&a.arena, (size_t)c->args_n, sizeof *q.topic_names);
+    q.timeout_ms = a->timeout_ms;
+    q.topics = arena_calloc(&a->arena, (size_t)c->args_n, sizeof *q.topics);
+    q.topic_names = arena_calloc(&a->arena, (size_t)c->args_n, sizeof *q.topic_names);
     q.topics_n = q.topic_names_n = c->args_n;
     for (int i = 0; i < c->args_n; i++) {
         delete_topics_request_delete_topic_state_init(&q.topics[i]);
         q.topics[i].name = q.topic_names[i] = kstr_of(c->args[i]);
     }
-    status = admin_done(&a, admin_send_controller(&a, API_DELETE_TOPICS, &q, &r));
-    if (!status) status = show_deleted(c, &a, &r);
-out:
-    admin_end(&a);
+    status = admin_done(a, admin_send_controller(a, API_DELETE_TOPICS, &q, &r));
+    if (!status) status = show_deleted(c, a, &r);
     return status;
 }
 
@@ -367,16 +348,17 @@ static const struct cli_example delete_examples[] = {
     {0},
 };
 static const struct cli_command commands[] = {
-    {"create", "TOPIC...", "create topics", topic_create, NULL, create_options, create_examples,
-     .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = -1},
-    {"list", NULL, "list the topics", topic_list, NULL, list_options, list_examples,
-     .flags = CLI_CLIENT | CLI_JSON},
-    {"describe", "[TOPIC]...", "show partitions, offsets and configuration", topic_describe, NULL,
-     describe_options, describe_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .most = -1},
+    {"create", "TOPIC...", "create topics", admin_run, NULL, create_options, create_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = -1, .with_admin = topic_create},
+    {"list", NULL, "list the topics", admin_run, NULL, list_options, list_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .with_admin = topic_list},
+    {"describe", "[TOPIC]...", "show partitions, offsets and configuration", admin_run, NULL,
+     describe_options, describe_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .most = -1,
+     .with_admin = topic_describe},
     {"alter", "TOPIC", "add partitions, change the configuration", topic_alter, NULL, alter_options,
      alter_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .least = 1, .most = 1},
-    {"delete", "TOPIC...", "delete topics", topic_delete, NULL, delete_options, delete_examples,
-     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .least = 1, .most = -1},
+    {"delete", "TOPIC...", "delete topics", admin_run, NULL, delete_options, delete_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .least = 1, .most = -1, .with_admin = topic_delete},
     {0},
 };
 const struct cli_command cli_topic_command = {

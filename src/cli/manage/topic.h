@@ -4,7 +4,7 @@
 
 #include "cli/admin.h"
 
-int topic_describe(struct cli *c);
+int topic_describe(struct cli *c, struct admin *a);
 
 struct metadata_response_metadata_response_topic;
 /* Is it one of Kafka's internal topics, or of ottla's own? */

@@ -189,13 +189,6 @@ static void topic_json(struct view *v, struct json *j,
     json_close(j, '}');
 }
 
-static void add_known(struct table *t, int64_t v) {
-    if (v < 0)
-        table_add(t, "?");
-    else
-        table_add(t, "%lld", (long long)v);
-}
-
 static void partitions_text(struct view *v, const struct metadata_response_metadata_response_topic *t,
                             const struct detail *d) {
     static const char *const headings[] = {"-PARTITION", "-LEADER", "-EPOCH", "REPLICAS",
@@ -215,8 +208,8 @@ static void partitions_text(struct view *v, const struct metadata_response_metad
         table_add(&table, "%s", format_ints(text, sizeof text, d->p->replica_nodes, d->p->replica_nodes_n));
         table_add(&table, "%s", format_ints(text, sizeof text, d->p->isr_nodes, d->p->isr_nodes_n));
         if (!v->offsets) continue;
-        add_known(&table, d->start);
-        add_known(&table, d->end);
+        table_add_known(&table, d->start);
+        table_add_known(&table, d->end);
         if (d->size < 0)
             table_add(&table, "?");
         else
@@ -260,18 +253,13 @@ static void show(struct view *v) {
         }
     }
     json_close(&j, ']');
-    if (v->c->json)
-        json_print(&j);
-    else
-        strbuf_free(&j.out);
+    json_print_if(v->c->json, &j);
 }
 
-int topic_describe(struct cli *c) {
-    struct admin a;
-    struct view v = {.c = c, .a = &a, .offsets = !cli_has(c, "no-offsets")};
-    int found = CLI_DONE, status = admin_begin(c, &a);
-    if (!status) status = admin_metadata(&a, c->args_n ? c->args : NULL, c->args_n, &v.meta);
-    if (status) goto out;
+int topic_describe(struct cli *c, struct admin *a) {
+    struct view v = {.c = c, .a = a, .offsets = !cli_has(c, "no-offsets")};
+    int found = CLI_DONE, status = admin_metadata(a, c->args_n ? c->args : NULL, c->args_n, &v.meta);
+    if (status) return status;
     found = select_topics(&v);
     if (v.meta.topics_n > 0) {
         status = ask_configs(&v);
@@ -279,7 +267,5 @@ int topic_describe(struct cli *c) {
         if (!status && v.offsets) status = ask_sizes(&v);
     }
     if (!status && (v.meta.topics_n > 0 || found == CLI_DONE)) show(&v);
-out:
-    admin_end(&a);
     return status ? status : found;
 }

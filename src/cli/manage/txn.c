@@ -64,38 +64,26 @@ static int fill_filters(struct cli *c, struct admin *a, struct list_transactions
     return c->failed;
 }
 
-static int txn_list(struct cli *c) {
+static int txn_list(struct cli *c, struct admin *a) {
     static const char *const headings[] = {"TRANSACTIONAL ID", "-COORDINATOR", "-PRODUCER", "STATE"};
     struct list_transactions_response_transaction_state *v;
     struct list_transactions_request q;
-    struct admin a;
-    struct table t;
-    struct json j;
     int32_t n, *nodes;
     list_transactions_request_init(&q);
-    int status = admin_begin(c, &a);
-    if (!status) status = fill_filters(c, &a, &q);
-    if (!status) status = txn_ask_list(&a, &q, &v, &nodes, &n);
-    if (status) goto out;
-    table_init(&t, headings, 4);
-    json_init(&j);
-    json_open(&j, '[');
+    int status = fill_filters(c, a, &q);
+    if (!status) status = txn_ask_list(a, &q, &v, &nodes, &n);
+    if (status) return status;
+
+    struct listing l;
+    listing_init(&l, headings, 4);
     for (int32_t i = 0; i < n; i++) {
-        table_adds(&t, v[i].transactional_id);
-        table_add(&t, "%d", nodes[i]);
-        table_add(&t, "%lld", (long long)v[i].producer_id);
-        table_adds(&t, v[i].transaction_state);
-        json_open(&j, '{');
-        json_str(&j, "id", v[i].transactional_id);
-        json_int(&j, "coordinator", nodes[i]);
-        json_int(&j, "producer", v[i].producer_id);
-        json_str(&j, "state", v[i].transaction_state);
-        json_close(&j, '}');
+        listing_begin_row(&l);
+        listing_str(&l, "id", v[i].transactional_id);
+        listing_int(&l, "coordinator", nodes[i]);
+        listing_int(&l, "producer", v[i].producer_id);
+        listing_str(&l, "state", v[i].transaction_state);
     }
-    json_close(&j, ']');
-    output_print(c->json, &j, &t);
-out:
-    admin_end(&a);
+    listing_print(&l, c->json);
     return status;
 }
 
@@ -144,15 +132,14 @@ static void describe_text(const struct describe_transactions_response_transactio
                       format_ints(text, sizeof text, s->topics[i].partitions, s->topics[i].partitions_n));
 }
 
-static int txn_describe(struct cli *c) {
+static int txn_describe(struct cli *c, struct admin *a) {
     struct describe_transactions_response_transaction_state *s = NULL;
-    struct admin a;
     struct json j;
-    int status = admin_begin(c, &a);
+    int status = 0;
     json_init(&j);
     json_open(&j, '[');
-    for (int i = 0; !status && i < c->args_n; i++) {
-        status = txn_ask(&a, c->args[i], &s);
+    for (int i = 0; i < c->args_n; i++) {
+        status = txn_ask(a, c->args[i], &s);
         if (!status && s->error_code) status = admin_refused(c->args[i], s->error_code, KSTR_NULL);
         if (status) break;
         if (c->json)
@@ -161,11 +148,7 @@ static int txn_describe(struct cli *c) {
             describe_text(s);
     }
     json_close(&j, ']');
-    if (c->json && !status)
-        json_print(&j);
-    else
-        strbuf_free(&j.out);
-    admin_end(&a);
+    json_print_if(c->json && !status, &j);
     return status;
 }
 
@@ -204,10 +187,10 @@ static const struct cli_example abort_examples[] = {
     {0},
 };
 static const struct cli_command commands[] = {
-    {"list", NULL, "list transactional ids and their state", txn_list, NULL, list_options, list_examples,
-     .flags = CLI_CLIENT | CLI_JSON},
-    {"describe", "ID...", "show transactions", txn_describe, NULL, NULL, describe_examples,
-     .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = -1},
+    {"list", NULL, "list transactional ids and their state", admin_run, NULL, list_options, list_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .with_admin = txn_list},
+    {"describe", "ID...", "show transactions", admin_run, NULL, NULL, describe_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = -1, .with_admin = txn_describe},
     {"producers", "TOPIC", "show the producers that partitions remember", txn_producers, NULL,
      txn_producers_options, producers_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC,
      .least = 1, .most = 1},

@@ -78,36 +78,23 @@ int txn_ask_producers(struct admin *a, struct txn_finding *f, const char *name, 
 static void print(struct cli *c, const struct txn_finding *f) {
     static const char *const headings[] = {"TOPIC",          "-PARTITION",         "-PRODUCER", "-EPOCH",
                                            "-LAST SEQUENCE", "-COORDINATOR EPOCH", "-OPEN FROM"};
-    struct table t;
-    struct json j;
-    table_init(&t, headings, 7);
-    json_init(&j);
-    json_open(&j, '[');
+
+    struct listing l;
+    listing_init(&l, headings, 7);
     for (int32_t i = 0; i < f->n; i++) {
         const struct txn_found *x = &f->v[i];
-        table_adds(&t, x->topic);
-        table_add(&t, "%d", x->partition);
-        table_add(&t, "%lld", (long long)x->p.producer_id);
-        table_add(&t, "%d", x->p.producer_epoch);
-        table_add(&t, "%d", x->p.last_sequence);
-        table_add(&t, "%d", x->p.coordinator_epoch);
-        if (x->p.current_txn_start_offset < 0)
-            table_add(&t, "-");
-        else
-            table_add(&t, "%lld", (long long)x->p.current_txn_start_offset);
-        json_open(&j, '{');
-        json_str(&j, "topic", x->topic);
-        json_int(&j, "partition", x->partition);
-        json_int(&j, "producer", x->p.producer_id);
-        json_int(&j, "epoch", x->p.producer_epoch);
-        json_int(&j, "last_sequence", x->p.last_sequence);
-        json_int(&j, "last_timestamp", x->p.last_timestamp);
-        json_int(&j, "coordinator_epoch", x->p.coordinator_epoch);
-        json_int(&j, "start_offset", x->p.current_txn_start_offset);
-        json_close(&j, '}');
+        listing_begin_row(&l);
+        listing_str(&l, "topic", x->topic);
+        listing_int(&l, "partition", x->partition);
+        listing_int(&l, "producer", x->p.producer_id);
+        listing_int(&l, "epoch", x->p.producer_epoch);
+        listing_int(&l, "last_sequence", x->p.last_sequence);
+        json_int(&l.json, "last_timestamp", x->p.last_timestamp);
+        listing_int(&l, "coordinator_epoch", x->p.coordinator_epoch);
+        json_int(&l.json, "start_offset", x->p.current_txn_start_offset);
+        table_add_known(&l.table, x->p.current_txn_start_offset);
     }
-    json_close(&j, ']');
-    output_print(c->json, &j, &t);
+    listing_print(&l, c->json);
 }
 
 int txn_producers(struct cli *c) {

@@ -23,48 +23,38 @@ static int parse_mechanism(const struct cli *c, int *m) {
 
 static void show(const struct cli *c, const struct describe_user_scram_credentials_response *r) {
     static const char *const headings[] = {"user", "mechanism", "-iterations"};
-    struct json j;
-    struct table t;
-    json_init(&j);
-    json_open(&j, '[');
-    table_init(&t, headings, 3);
+
+    struct listing l;
+    listing_init(&l, headings, 3);
     for (int32_t i = 0; i < r->results_n; i++)
         for (int32_t k = 0; k < r->results[i].credential_infos_n; k++) {
             const char *name = user_mechanism(r->results[i].credential_infos[k].mechanism);
-            if (!name) name = "unknown";
-            json_open(&j, '{');
-            json_str(&j, "user", r->results[i].user);
-            json_text(&j, "mechanism", name);
-            json_int(&j, "iterations", r->results[i].credential_infos[k].iterations);
-            json_close(&j, '}');
-            table_adds(&t, r->results[i].user);
-            table_add(&t, "%s", name);
-            table_add(&t, "%d", r->results[i].credential_infos[k].iterations);
+            listing_begin_row(&l);
+            listing_str(&l, "user", r->results[i].user);
+            listing_text(&l, "mechanism", name ? name : "unknown");
+            listing_int(&l, "iterations", r->results[i].credential_infos[k].iterations);
         }
-    json_close(&j, ']');
-    output_print(c->json, &j, &t);
+    listing_print(&l, c->json);
 }
 
-static int user_list(struct cli *c) {
-    struct admin a;
+static int user_list(struct cli *c, struct admin *a) {
     struct describe_user_scram_credentials_request q;
     struct describe_user_scram_credentials_response r = {0};
     describe_user_scram_credentials_request_init(&q);
-    int status = admin_begin(c, &a);
     q.users_n = c->args_n ? 0 : -1;
-    q.users = arena_calloc(&a.arena, (size_t)c->args_n + 1, sizeof *q.users);
-    if (!status && !q.users) status = cli_fail("too many users");
-    for (int i = 0; i < c->args_n && !status; i++) q.users[q.users_n++].name = kstr_of(c->args[i]);
-    if (!status) status = admin_ask(&a, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &q, &r);
+    q.users = arena_calloc(&a->arena, (size_t)c->args_n + 1, sizeof *q.users);
+    if (!q.users) return cli_fail("too many users");
+    for (int i = 0; i < c->args_n; i++) q.users[q.users_n++].name = kstr_of(c->args[i]);
+
+    int status = admin_ask(a, API_DESCRIBE_USER_SCRAM_CREDENTIALS, &q, &r);
     if (!status && r.error_code) status = admin_refused("user list", r.error_code, r.error_message);
     for (int32_t i = 0; i < r.results_n && !status; i++)
         if (r.results[i].error_code)
             status = r.results[i].error_code == KERR_RESOURCE_NOT_FOUND
-                         ? cli_fail("there is no user %s", admin_cstr(&a, r.results[i].user))
-                         : admin_refused(admin_cstr(&a, r.results[i].user), r.results[i].error_code,
+                         ? cli_fail("there is no user %s", admin_cstr(a, r.results[i].user))
+                         : admin_refused(admin_cstr(a, r.results[i].user), r.results[i].error_code,
                                          r.results[i].error_message);
     if (!status) show(c, &r);
-    admin_end(&a);
     return status;
 }
 
@@ -175,8 +165,8 @@ static const struct cli_example examples[] = {
     {0},
 };
 static const struct cli_command commands[] = {
-    {"list", "[USER...]", "show users", user_list, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON,
-     .most = -1},
+    {"list", "[USER...]", "show users", admin_run, NULL, NULL, examples, NULL, CLI_CLIENT | CLI_JSON,
+     .most = -1, .with_admin = user_list},
     {"add", "USER", "add a user or change its password", user_add, NULL, add_options, examples, add_details,
      CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
     {"delete", "USER", "delete a user's credentials", user_delete, NULL, delete_options, examples, NULL,

@@ -81,13 +81,6 @@ static void print_rebalances(const struct cli *c, struct admin *a, const struct 
 
 /* ---- groups ---- */
 
-static void add_known(struct table *t, int64_t v) {
-    if (v < 0)
-        table_add(t, "-");
-    else
-        table_add(t, "%lld", (long long)v);
-}
-
 static void add_duration(struct table *t, int64_t ms) {
     char text[DURATION_TEXT];
     table_add(t, "%s", format_duration(text, ms));
@@ -111,8 +104,8 @@ static void print_partitions(const struct cli *c, struct admin *a, const struct 
             shown++;
             table_add(&t, "%s", harmless(a, admin_cstr(a, p->topic)));
             table_add(&t, "%d", p->partition);
-            add_known(&t, p->committed);
-            add_known(&t, l->partitions[i].records);
+            table_add_known(&t, p->committed);
+            table_add_known(&t, l->partitions[i].records);
             add_duration(&t, l->partitions[i].age_ms);
             add_duration(&t, l->partitions[i].still_ms);
             table_add(&t, "%s", cause ? lag_cause_names[cause] : "-");
@@ -142,7 +135,7 @@ static void print_group(const struct cli *c, struct admin *a, const struct expla
 static void add_group(struct admin *a, const struct group_lag *l, struct table *t, struct json *j) {
     table_add(t, "%s", harmless(a, admin_cstr(a, l->view.name)));
     table_add(t, "%d", l->view.members_n);
-    add_known(t, l->verdict.records);
+    table_add_known(t, l->verdict.records);
     add_duration(t, l->verdict.age_ms);
     table_add(t, "%s", lag_cause_names[l->verdict.cause]);
     table_add(t, "%s", harmless(a, lag_sentence(a, l)));
@@ -223,55 +216,44 @@ static int why_group(struct cli *c) {
     return status;
 }
 
-static int why_topic(struct cli *c) {
+static int why_topic(struct cli *c, struct admin *a) {
     struct explanation x;
-    struct admin a;
-    int status = admin_begin(c, &a);
-    if (!status) status = explain_topic(&a, c->args[0], &x);
+    int status = explain_topic(a, c->args[0], &x);
     if (!status && x.missing)
         status = cli_fail("there is no topic '%s'; `ottla topic list` shows them", c->args[0]);
-    if (!status) print(c, &a, &x, "Every partition has a leader, and all replicas are in sync.");
-    admin_end(&a);
+    if (!status) print(c, a, &x, "Every partition has a leader, and all replicas are in sync.");
     return status;
 }
 
-static int why_node(struct cli *c) {
+static int why_node(struct cli *c, struct admin *a) {
     struct explanation x;
-    struct admin a;
     int32_t *id, n;
-    int status = admin_begin(c, &a);
-    if (!status && (admin_parse_ints(&a, c->args[0], strlen(c->args[0]), ',', &id, &n) || n != 1))
-        status = cli_wrong_usage(
+    if (admin_parse_ints(a, c->args[0], strlen(c->args[0]), ',', &id, &n) || n != 1)
+        return cli_wrong_usage(
             "why node: '%s' is not the id of a broker; `ottla cluster describe` shows them", c->args[0]);
-    if (!status) status = explain_node(&a, *id, &x);
+
+    int status = explain_node(a, *id, &x);
     if (!status && x.missing)
         status = cli_fail(
             "no broker %d is running, and none has replicas; `ottla cluster describe` shows the brokers",
             *id);
-    if (!status) print(c, &a, &x, "The broker is running, and all its replicas are in sync.");
-    admin_end(&a);
+    if (!status) print(c, a, &x, "The broker is running, and all its replicas are in sync.");
     return status;
 }
 
-static int why_client(struct cli *c) {
+static int why_client(struct cli *c, struct admin *a) {
     struct explanation x;
-    struct admin a;
-    int status = admin_begin(c, &a);
-    if (!status) status = explain_client(&a, c->args_n ? c->args[0] : NULL, &x);
-    if (!status) print(c, &a, &x, NULL);
-    admin_end(&a);
+    int status = explain_client(a, c->args_n ? c->args[0] : NULL, &x);
+    if (!status) print(c, a, &x, NULL);
     return status;
 }
 
-static int doctor(struct cli *c) {
+static int doctor(struct cli *c, struct admin *a) {
     struct explanation x;
-    struct admin a;
-    int status = admin_begin(c, &a);
-    if (!status) status = explain_cluster(&a, admin_bootstrap(c), &x);
-    if (!status) print(c, &a, &x, "This machine reaches every broker, and the cluster is healthy.");
+    int status = explain_cluster(a, admin_bootstrap(c), &x);
+    if (!status) print(c, a, &x, "This machine reaches every broker, and the cluster is healthy.");
     for (int32_t i = 0; !status && i < x.findings_n; i++)
         if (x.findings[i].severity == HEALTH_ERROR) status = CLI_FAILED;
-    admin_end(&a);
     return status;
 }
 
@@ -305,12 +287,12 @@ static const struct cli_example client_examples[] = {
 static const struct cli_command commands[] = {
     {"group", "[GROUP]", "why a group is behind, and why it rebalanced", why_group, NULL, group_options,
      group_examples, .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_GROUP, .most = 1},
-    {"topic", "TOPIC", "why replicas of a topic left the ISR", why_topic, NULL, options, topic_examples,
-     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .least = 1, .most = 1},
-    {"node", "ID", "why a broker is down or out of sync", why_node, NULL, options, node_examples,
-     .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = 1},
-    {"client", "[NAME]", "what a client was refused or throttled for", why_client, NULL, options,
-     client_examples, .flags = CLI_CLIENT | CLI_JSON, .most = 1},
+    {"topic", "TOPIC", "why replicas of a topic left the ISR", admin_run, NULL, options, topic_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .hint = HINT_TOPIC, .least = 1, .most = 1, .with_admin = why_topic},
+    {"node", "ID", "why a broker is down or out of sync", admin_run, NULL, options, node_examples,
+     .flags = CLI_CLIENT | CLI_JSON, .least = 1, .most = 1, .with_admin = why_node},
+    {"client", "[NAME]", "what a client was refused or throttled for", admin_run, NULL, options,
+     client_examples, .flags = CLI_CLIENT | CLI_JSON, .most = 1, .with_admin = why_client},
     {0},
 };
 const struct cli_command cli_why_command = {
@@ -323,7 +305,8 @@ static const struct cli_example doctor_examples[] = {
 const struct cli_command cli_doctor_command = {
     "doctor",
     .summary = "find out why clients cannot work with a cluster",
-    .run = doctor,
+    .run = admin_run,
+    .with_admin = doctor,
     .examples = doctor_examples,
     .details =
         "It checks that all bootstrap addresses lead to one cluster, connects to each broker at its "
