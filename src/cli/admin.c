@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "cli/client_config.h"
 #include "cli/outside.h"
 #include "client/security.h"

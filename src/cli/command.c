@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/err.h"
 #include "base/mem.h"
 #include "cli/client_config.h"
 #include "cli/suggest.h"

@@ -3,7 +3,6 @@
  * which does not show it. A server whose certificate is not trusted ends the search. */
 #include "cli/login.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -7,11 +7,9 @@
  * Each replica compacts its log at its own times. A compacted batch keeps its first and last offset, or
  * disappears; a record that both replicas still have must be the same. cleaner-offset-checkpoint says which
  * logs were compacted. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "base/mem.h"
 #include "base/vec.h"
 #include "cli/disk/log.h"

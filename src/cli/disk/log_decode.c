@@ -3,7 +3,6 @@
  *   offsets, transactions, share: key = type 2 | message, value = version 2 | message
  *   control: key = version 2 | type 2, value = version 2 | message (for the markers the version is not
  *            part of the message) */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"

@@ -9,7 +9,6 @@
 #include "base/crc32c.h"
 #include "base/err.h"
 #include "cli/disk/log.h"
-#include "cli/output.h"
 #include "cli/text.h"
 
 enum { LINE_MAX_BYTES = 1 << 30 };

@@ -1,8 +1,6 @@
 /* kafka-consumer-groups --describe. */
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "api/consumer_group_describe.h"
 #include "cli/kafka_tools/consumer_groups.h"
 #include "cli/terminal.h"
 #include "client/admin/sort.h"

@@ -1,6 +1,5 @@
 /* kafka-delete-records: org.apache.kafka.tools.DeleteRecordsCommand. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "api/delete_records.h"
 #include "cli/kafka_tools/dispatch.h"

@@ -1,6 +1,5 @@
 /* kafka-features: org.apache.kafka.tools.FeatureCommand. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "api/api_versions.h"
 #include "api/update_features.h"

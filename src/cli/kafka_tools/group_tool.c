@@ -3,9 +3,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "api/delete_groups.h"
 #include "api/list_groups.h"
 #include "api/offset_delete.h"
 #include "cli/kafka_tools/topics.h"

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "api/describe_topic_partitions.h"
 #include "base/io/clock.h"
 #include "cli/input.h"
 #include "cli/kafka_tools/group_tool.h"

@@ -10,7 +10,6 @@
 #include "api/add_raft_voter.h"
 #include "api/remove_raft_voter.h"
 #include "base/uuid.h"
-#include "cli/cli.h"
 #include "kafka/config/properties.h"
 
 #define ENDPOINT struct add_raft_voter_request_listener

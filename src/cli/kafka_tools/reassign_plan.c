@@ -1,10 +1,8 @@
 /* Reads and writes the JSON files of kafka-reassign-partitions. */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "cli/input.h"
 #include "cli/kafka_tools/reassign.h"
-#include "cli/output.h"
 #include "client/admin/sort.h"
 
 enum { FILE_MAX_BYTES = 64 << 20, TEXT_MAX = 64 << 20 };

@@ -3,7 +3,6 @@
  * followers. It compares the batches up to the high watermark. It ends after a signal, or with status 1 if
  * offsets differ. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "api/fetch.h"
 #include "base/io/clock.h"

@@ -1,8 +1,6 @@
 /* kafka-share-groups: org.apache.kafka.tools.consumer.group.ShareGroupCommand. */
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "api/share_group_describe.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/group_tool.h"
 #include "cli/terminal.h"

@@ -1,11 +1,9 @@
 /* kafka-topics: org.apache.kafka.tools.TopicCommand. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "api/create_partitions.h"
 #include "api/create_topics.h"
 #include "base/java/regex.h"
-#include "base/uuid.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/topics.h"
 #include "cli/text.h"

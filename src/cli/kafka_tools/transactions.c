@@ -1,5 +1,4 @@
 /* kafka-transactions: org.apache.kafka.tools.TransactionsCommand. */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/init_producer_id.h"

@@ -1,10 +1,7 @@
 /* kafka-verifiable-consumer: org.apache.kafka.tools.VerifiableConsumer, with librdkafka. Records that are
  * available at the same time become one event, at most as many as one poll of the Java client returns. Then
  * their offsets are committed. */
-#include <stdio.h>
-#include <stdlib.h>
 
-#include "base/mem.h"
 #include "cli/kafka_tools/console.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/verifiable.h"

@@ -1,9 +1,7 @@
 /* kafka-verifiable-share-consumer: org.apache.kafka.tools.VerifiableShareConsumer, with ottla's own client.
  * Accepts all records: at once (--acknowledgement-mode sync, async) or with the next poll (auto). */
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "base/mem.h"
 #include "cli/kafka_tools/configs.h"
 #include "cli/kafka_tools/dispatch.h"
 #include "cli/kafka_tools/share_tool.h"

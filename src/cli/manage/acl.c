@@ -2,7 +2,6 @@
  * once. acl_words.c reads and writes these words, acl_why.c explains decisions. */
 #include "cli/manage/acl.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/create_acls.h"

@@ -1,7 +1,6 @@
 /* ottla client-metrics list|describe|set|delete: which metrics clients push (KIP-714). Kafka keeps a
  * subscription as a configuration; these commands give its keys names of their own. */
 #include <stdio.h>
-#include <string.h>
 
 #include "api/incremental_alter_configs.h"
 #include "api/list_config_resources.h"

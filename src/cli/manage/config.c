@@ -2,7 +2,6 @@
 #include "cli/manage/config.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "api/incremental_alter_configs.h"
 #include "api/list_config_resources.h"

@@ -1,7 +1,6 @@
 /* ottla feature describe|upgrade|downgrade|version-mapping|dependencies: the features that a cluster's nodes
  * agree on. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/api_versions.h"

@@ -2,9 +2,7 @@
 #include "cli/manage/group.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "api/delete_groups.h"
 #include "api/list_groups.h"
 #include "api/offset_delete.h"
 #include "cli/cli.h"

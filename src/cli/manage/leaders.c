@@ -1,6 +1,5 @@
 /* ottla cluster leaders|elect: how many partitions each broker leads, and leader elections (KIP-460). */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "cli/manage/cluster.h"
 #include "cli/manage/moves.h"

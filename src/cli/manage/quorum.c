@@ -2,7 +2,6 @@
 #include "cli/manage/quorum.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/add_raft_voter.h"

@@ -1,7 +1,6 @@
 /* ottla reassign propose|apply|watch|throttle|verify|cancel|list: which brokers hold the replicas of
  * partitions. apply and verify accept what propose prints: TOPIC:PARTITION=BROKER,BROKER,… */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/cli.h"

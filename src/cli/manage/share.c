@@ -1,7 +1,6 @@
 /* ottla share describe|reset|delete: the offsets of share groups. `ottla group describe` shows their
  * members. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "cli/cli.h"
 #include "cli/command.h"

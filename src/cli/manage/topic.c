@@ -2,7 +2,6 @@
 #include "cli/manage/topic.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "api/create_partitions.h"
 #include "api/create_topics.h"

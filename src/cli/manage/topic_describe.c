@@ -2,7 +2,6 @@
  * What a broker does not answer, for example sizes, or configurations that the user may not see, is shown as
  * unknown. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "api/describe_log_dirs.h"
 #include "cli/manage/config.h"

@@ -2,7 +2,6 @@
 #include "cli/manage/txn.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/io/clock.h"
 #include "cli/cli.h"

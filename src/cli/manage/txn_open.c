@@ -2,7 +2,6 @@
  * A transaction hangs if no coordinator knows that it is open in this partition, so that it will never end
  * (TransactionsCommand.FindHangingTransactionsCommand, AbortTransactionCommand). */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "api/write_txn_markers.h"
 #include "base/io/clock.h"

@@ -1,6 +1,5 @@
 /* ottla user list|add|delete: SCRAM credentials (KIP-554). */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/describe_user_scram_credentials.h"

@@ -1,11 +1,7 @@
 #include "cli/records/consume_print.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/json/json.h"
 #include "base/kstr.h"
-#include "base/mem.h"
 #include "cli/records/produce.h"
 #include "cli/text.h"
 

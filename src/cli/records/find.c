@@ -3,13 +3,11 @@
  * are searched and shown as JSON. */
 #include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/base64.h"
 #include "base/io/clock.h"
 #include "base/io/date.h"
-#include "base/mem.h"
 #include "base/vec.h"
 #include "cli/admin.h"
 #include "cli/output.h"

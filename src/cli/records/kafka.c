@@ -1,7 +1,6 @@
 #include "cli/records/kafka.h"
 
 #include <signal.h>
-#include <stdlib.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

@@ -2,8 +2,6 @@
  * with a missing bracket would swallow the good ones after it. */
 #include "cli/records/produce_json.h"
 
-#include <string.h>
-
 #include "cli/records/produce.h"
 
 void json_reader_init(struct json_reader *j, struct lines *lines) {

@@ -1,6 +1,5 @@
 /* Parses the lines that `ottla produce` reads. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 

@@ -6,7 +6,6 @@
 #include "cli/records/produce_sender.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "base/io/clock.h"
 #include "cli/admin.h"

@@ -33,7 +33,6 @@
 #include "cli/output.h"
 #include "cli/run/server.h"
 #include "client/admin/admin.h"
-#include "kafka/config/config.h"
 #include "kafka/config/properties.h"
 #include "node/cluster/image/image.h"
 #include "node/cluster/log/format.h"

@@ -2,7 +2,6 @@
 
 #include "base/err.h"
 #include "client/admin/send.h"
-#include "client/admin/words.h"
 #include "kafka/wire/kerr.h"
 
 enum { PATIENCE_MS = 3000, CONTROLLERS_MAX = 64 };

@@ -4,14 +4,12 @@
  *   3. Have the brokers noticed clients that never arrived?
  *   4. The cluster's health, unless an address is certainly wrong: its checks would only wait.
  *   5. Were clients refused or throttled lately? */
-#include <stdio.h>
 
 #include "api/describe_configs.h"
 #include "base/host_port.h"
 #include "client/admin/configs.h"
 #include "client/admin/explain.h"
 #include "client/admin/send.h"
-#include "client/admin/words.h"
 
 #define BROKER struct metadata_response_metadata_response_broker
 

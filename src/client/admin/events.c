@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
 #include "client/admin/words.h"
 #include "kafka/wire/acl.h"
 

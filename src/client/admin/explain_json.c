@@ -1,6 +1,5 @@
 /* An explanation as JSON: what `ottla why --json` prints and /api/why answers. What is not known is null. */
 #include "client/admin/explain.h"
-#include "kafka/wire/acl.h"
 
 static void add_known(struct json *j, const char *key, int64_t v) {
     if (v < 0)

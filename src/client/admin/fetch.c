@@ -3,13 +3,9 @@
  * batches do not count. */
 #include "client/admin/fetch.h"
 
-#include <stdlib.h>
-
 #include "api/fetch.h"
-#include "base/err.h"
 #include "client/admin/damage.h"
 #include "client/admin/sort.h"
-#include "kafka/record/control.h"
 #include "kafka/record/hole.h"
 #include "kafka/wire/kerr.h"
 

@@ -3,7 +3,6 @@
  * that has topic names. */
 #include <stdlib.h>
 
-#include "api/consumer_group_describe.h"
 #include "api/delete_groups.h"
 #include "api/describe_groups.h"
 #include "api/list_groups.h"

@@ -6,7 +6,6 @@
 #include "api/incremental_alter_configs.h"
 #include "base/id_list.h"
 #include "base/strbuf.h"
-#include "client/admin/brokers.h"
 #include "client/admin/configs.h"
 #include "client/admin/moves.h"
 #include "client/admin/send.h"

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "api/list_offsets.h"
-#include "base/assert.h"
 #include "base/err.h"
 #include "client/admin/send.h"
 #include "kafka/wire/kerr.h"

@@ -4,8 +4,6 @@
  * ends. */
 #include "client/admin/spread.h"
 
-#include "base/assert.h"
-
 enum { NOWHERE = -1, ROUNDS = 20 };
 
 static void count_one(struct spread *s, const struct spread_partition *p, int32_t by, bool here) {
