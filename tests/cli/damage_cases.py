@@ -8,10 +8,10 @@ import tempfile
 
 from canned import NODE, Canned
 from lib.case import case, check, equal, main, run
-from lib.door import Door
 from lib.records import batch
 from lib.rest import Consumer
 from lib.subjects import version_record
+from lib.web import Web
 
 TOPIC_ID = "d" * 32
 GROUP_AUTHORIZATION_FAILED = 30
@@ -54,7 +54,7 @@ class Damaged(Canned):
         return {**super().coordinator({"coordinatorKeys": request.get("coordinatorKeys") or []}), "nodeId": NODE, "host": host, "port": port}
 
     def join(self, request):
-        if request["protocolType"] != "consumer":  # the doors' own group, which a door can do without
+        if request["protocolType"] != "consumer":  # the web processes' own group, which a web process can do without
             return {"errorCode": GROUP_AUTHORIZATION_FAILED}
         return {"generationId": 1, "protocolName": "range", "leader": "another", "memberId": "m"}
 
@@ -141,10 +141,10 @@ def find_and_the_console_leave_it_out():
     """They read on behind a batch whose size is known."""
     for what, second in {**DAMAGES, "the base offset": flipped(BATCHES[1], 3)}.items():
         wanted = ["a0", "a1"] if what in ("the magic byte", "a longer length", "zeros") else ["a0", "a1", "c4", "c5"]
-        with Damaged(second) as broker, Door(broker.bootstrap) as door:
+        with Damaged(second) as broker, Web(broker.bootstrap) as web:
             found = fails(ottla(broker, "find", "t", "--where", "offset >= 0", "--json"), what)
             equal(sorted(json.loads(line)["value"] for line in found.splitlines()), wanted, f"{what}: found")
-            *records, end = door.messages("t", **{"from": "start"})
+            *records, end = web.messages("t", **{"from": "start"})
             equal([r["value"]["text"] for r in records], wanted, f"{what}: shown")
             equal((end["damaged"], end["damaged_at"]), (True, {"partition": 0, "offset": "2"}), f"{what}: the end")
 
@@ -152,8 +152,8 @@ def find_and_the_console_leave_it_out():
 @case(needs=())
 def rest_gives_an_error_in_its_place():
     for what in ("a value", "the control bit", "the last offset"):
-        with Damaged(DAMAGES[what]) as broker, Door(broker.bootstrap) as door:
-            got = Consumer(door, "g", "binary").assign("t", 0).read(5)
+        with Damaged(DAMAGES[what]) as broker, Web(broker.bootstrap) as web:
+            got = Consumer(web, "g", "binary").assign("t", 0).read(5)
             equal([(r["offset"], r["value"]) for r in got], [(0, "YTA="), (1, "YTE="), (3, None), (4, "YzQ="), (5, "YzU=")], what)
             check(WHERE in got[2]["error"], got[2])
 

@@ -9,8 +9,8 @@ import uuid
 
 from lib.broker import Broker
 from lib.case import case, check, equal, main, wait_for
-from lib.door import AUTHORIZER, SCRAM, Door
 from lib.sasl import Guarded
+from lib.web import AUTHORIZER, SCRAM, Web
 
 own_broker = case(needs=(), seconds=120)
 MONEY = {"type": "record", "name": "shop.Money", "fields": [
@@ -87,25 +87,25 @@ def manage(ottla):
 
 
 @own_broker
-def without_a_door():
+def without_a_web_process():
     with Broker("ottla").start() as broker:
         manage(Commands("-b", broker.bootstrap))
 
 
 @own_broker
-def through_a_door():
-    with Broker("ottla").start() as broker, Door(broker.bootstrap) as door:
-        manage(Commands("--registry", door.address + "/"))
-        Commands("-b", broker.bootstrap).refused("does not answer as a schema registry", "schema", "list", "--registry", door.address + "/ui")
+def through_a_web_process():
+    with Broker("ottla").start() as broker, Web(broker.bootstrap) as web:
+        manage(Commands("--registry", web.address + "/"))
+        Commands("-b", broker.bootstrap).refused("does not answer as a schema registry", "schema", "list", "--registry", web.address + "/ui")
         lax = {**MONEY, "namespace": "x", "name": "my-db.Money"}
         ottla = Commands("-b", broker.bootstrap)
         ottla.refused("not a valid name", "schema", "register", "lax", stdin=lax)
-        status, _ = door.ask("/config/lax", "PUT", {"validateNewSchemas": False}, {"Content-Type": "application/json"})
+        status, _ = web.ask("/config/lax", "PUT", {"validateNewSchemas": False}, {"Content-Type": "application/json"})
         equal(status, 200, "no validation")
         ottla("schema", "register", "lax", stdin=lax)
         ottla("schema", "register", "strict", "-r", "m=lax", stdin=["null", "my-db.Money"])  # what is stored stays usable
-        ottla.refused("HOST:PORT", "schema", "list", "--registry", "http://:" + door.address.rsplit(":", 1)[1], status=2)
-        Commands().refused("OTTLA_REGISTRY_LOGIN", "schema", "list", "--registry", door.address.replace("//", "//a:b@"), status=2)
+        ottla.refused("HOST:PORT", "schema", "list", "--registry", "http://:" + web.address.rsplit(":", 1)[1], status=2)
+        Commands().refused("OTTLA_REGISTRY_LOGIN", "schema", "list", "--registry", web.address.replace("//", "//a:b@"), status=2)
 
 
 def in_base64(data):
@@ -233,7 +233,7 @@ def without_rights_on_the_topic():
     own_login = ("-X", "ottla.schemas.client.sasl.username=bob", "-X", "ottla.schemas.client.sasl.password=b",
                  "-X", "ottla.schemas.client.sasl.mechanism=PLAIN")  # fmt: skip
     rights = {**AUTHORIZER, "super.users": "User:ANONYMOUS;User:bob"}
-    with Guarded(**rights).start() as broker, Door(broker.guarded, *SCRAM, *own_login) as door:
+    with Guarded(**rights).start() as broker, Web(broker.guarded, *SCRAM, *own_login) as web:
         admin = Commands("-b", broker.bootstrap)
         alice = Commands("-b", broker.guarded, *SCRAM, "-X", "sasl.username=alice", "-X", "sasl.password=secret")
         register_order(admin)
@@ -247,9 +247,9 @@ def without_rights_on_the_topic():
         alice.refused("no right to read as group 'g'", *dump, "-g", "g")
         alice.refused("--registry", "find", "orders", "--value", "id", "--decode")
         alice.refused("--registry", "schema", "list")
-        check(f'"value":{LINE}' in alice(*dump, "--registry", door.address), "through the door, with the cluster's login")
-        Commands("--registry", door.address).refused("wants a login", "schema", "list")
-        equal(Commands(OTTLA_REGISTRY=door.address, OTTLA_REGISTRY_LOGIN="alice:secret")("schema", "list"), "orders-value\n", "subjects")
+        check(f'"value":{LINE}' in alice(*dump, "--registry", web.address), "through the web process, with the cluster's login")
+        Commands("--registry", web.address).refused("wants a login", "schema", "list")
+        equal(Commands(OTTLA_REGISTRY=web.address, OTTLA_REGISTRY_LOGIN="alice:secret")("schema", "list"), "orders-value\n", "subjects")
 
 
 main()

@@ -15,11 +15,11 @@ from canned import NODE, Canned
 from lib import keys, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import Skip, case, check, equal, main, run, wait_for
-from lib.door import Door
 from lib.nodes import Nodes
 from lib.receiver import Receiver, alert, options
 from lib.records import batch
 from lib.rest import Consumer
+from lib.web import Web
 
 CLUSTER_AUTHORIZATION_FAILED = 31
 
@@ -103,7 +103,7 @@ def a_loss_is_told_until_it_is_acknowledged():
         for words, status in ((["cluster", "health"], 1), (["doctor"], 1), (["why", "topic", "t"], 0), (["log", "scrub", "--status"], 1)):
             has(ottla(to, *words, status=status), "t:0 on broker 1: offsets 20 to 29 are lost", file)
 
-        with Door(to, *options(alertmanagers=receiver.url)):
+        with Web(to, *options(alertmanagers=receiver.url)):
             labels = {"node": 1, "topic": "t", "partition": 0, "offsets": "20-29"}
             equal(receiver.fires("RecordsLost", **labels)["summary"], "offsets 20-29 of t:0 are lost on broker 1", "the alert")
             has(alert(to, "list", status=None), "offsets 20-29 of t:0 are lost")
@@ -210,7 +210,7 @@ def damage_waits_for_the_only_whole_copy():
         equal(metrics(port)['ottla_log_damaged_records{topic="t",partition="0",first_offset="10",last_offset="19"}'], 10, "the metric")
         has(complaint(to, "find", "t", "--key", "k15"), "the batch at offset 10 is damaged")
 
-        with Door(to, *options(alertmanagers=receiver.url)):
+        with Web(to, *options(alertmanagers=receiver.url)):
             receiver.fires("RecordsDamaged", node=1, offsets="10-19")
             nodes[3].start()
             receiver.clears("RecordsDamaged", node=1, offsets="10-19")
@@ -290,8 +290,8 @@ def consumers_pass_a_hole_and_find_names_it():
         left = [*range(10), *range(20, 30)]
         equal([json.loads(line)["offset"] for line in ottla(to, "consume", "t", "-e", "--json").splitlines()], left, "consumed")
         run([ottla_binary(), "log", "verify", f"{broker.data}/t-0"])
-        with Door(to) as door:
-            equal([r["offset"] for r in Consumer(door, "g", "binary").assign("t", 0).read(20)], left, "by REST")
+        with Web(to) as web:
+            equal([r["offset"] for r in Consumer(web, "g", "binary").assign("t", 0).read(20)], left, "by REST")
 
         keys.fill(to, range(1200), prefix=b"other")
         for _ in ("scanned", "by the index"):

@@ -6,7 +6,7 @@ import subprocess
 from lib import sasl
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.door import Door
+from lib.web import Web
 
 SHA_256, SHA_512 = "SCRAM-SHA-256", "SCRAM-SHA-512"
 
@@ -53,10 +53,10 @@ def commands():
 
 @case(needs=())
 def console():
-    with sasl.Guarded().start() as broker, Door(broker.bootstrap) as door:
-        check_one_password(broker, lambda user, password: equal(door.ask("/api/users", "POST", {"user": user, "password": password})[0], 204, "set"),
-                           lambda user: equal(door.ask(f"/api/users/{user}", "DELETE")[0], 204, "deleted"))  # fmt: skip
-        equal(door.ask("/api/users/alice", "DELETE")[0], 404, "deleted again")
+    with sasl.Guarded().start() as broker, Web(broker.bootstrap) as web:
+        check_one_password(broker, lambda user, password: equal(web.ask("/api/users", "POST", {"user": user, "password": password})[0], 204, "set"),
+                           lambda user: equal(web.ask(f"/api/users/{user}", "DELETE")[0], 204, "deleted"))  # fmt: skip
+        equal(web.ask("/api/users/alice", "DELETE")[0], 404, "deleted again")
 
 
 @case(needs=())

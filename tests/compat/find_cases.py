@@ -5,8 +5,8 @@ import os
 
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.door import Door
 from lib.keys import create, fill, find, produce, unindexed, values
+from lib.web import Web
 
 
 def indexes(broker):
@@ -34,8 +34,8 @@ def kafka_keeps_the_index_and_cannot_make_it_lie():
         equal(values(to, "--key", "k2400", "--history"), ["kafka's", "2400"], "a scan on Kafka")
         equal(values(to, "--key", "k7"), ["7"], "the newest")
         check("the broker has no key index" in find(to, "--key", "k7")[2], "nothing is said of the scan")
-        with Door(to) as door:
-            end = door.messages("t", key="k7")[-1]
+        with Web(to) as web:
+            end = web.messages("t", key="k7")[-1]
             equal((end["index"], end["compaction"]), ("none", True), "REST")
         run([ottla_binary(), "topic", "alter", "t", "-c", "min.cleanable.dirty.ratio=0", "-c", "segment.bytes=9000000", "-b", to])
         wait_for(lambda: values(to, "--key", "k7", "--history") == ["7"], "Kafka to compact", 90)

@@ -23,7 +23,7 @@ def alert(bootstrap, *words, status=0):
 
 
 def replicate(nodes):
-    """Without a delay at the start, the doors may create their topic before all three nodes are there."""
+    """Without a delay at the start, the web processes may create their topic before all three nodes are there."""
     to = ["-b", nodes[1].bootstrap]
     (partition,) = wait_for(lambda: nodes[1].partitions("__ottla_alerts"), "the topic")
     if len(partition["replicaNodes"]) < 3:

@@ -1,4 +1,4 @@
-"""Requests of REST v2 to a door (lib/door.py)."""
+"""Requests of REST v2 to a web process (lib/web.py)."""
 
 import itertools
 from urllib.parse import quote
@@ -14,9 +14,9 @@ def media(form):
     return f"application/vnd.kafka.{form}.v2+json"
 
 
-def ask(door, path, method="GET", body=None, form=None):
+def ask(web, path, method="GET", body=None, form=None):
     kind = media(form) if form else V2
-    return door.ask(path, method, body, {"Content-Type": kind, "Accept": kind})
+    return web.ask(path, method, body, {"Content-Type": kind, "Accept": kind})
 
 
 def code(answer):
@@ -25,27 +25,27 @@ def code(answer):
     return body["error_code"] if status >= 400 else status
 
 
-def produce(door, topic, values, form="json", partitions=1, **more):
+def produce(web, topic, values, form="json", partitions=1, **more):
     """The values go to the partitions in turn."""
     records = [{"value": value, "partition": i % partitions} for i, value in enumerate(values)]
-    status, answer = ask(door, f"/topics/{topic}", "POST", {"records": records, **more}, form)
+    status, answer = ask(web, f"/topics/{topic}", "POST", {"records": records, **more}, form)
     equal((status, {offset["error"] for offset in answer.get("offsets", [])} or answer), (200, {None}), "produce")
     return answer
 
 
 class Consumer:
-    """An instance, whose requests go to the doors in turn. options: with _ for the dots."""
+    """An instance, whose requests go to the web processes in turn. options: with _ for the dots."""
 
-    def __init__(self, doors, group, form="json", **options):
-        doors = doors if isinstance(doors, list) else [doors]
-        self.doors, self.form = itertools.cycle(doors), form
+    def __init__(self, webs, group, form="json", **options):
+        webs = webs if isinstance(webs, list) else [webs]
+        self.webs, self.form = itertools.cycle(webs), form
         body = {"format": form, "auto.offset.reset": "earliest", **{name.replace("_", "."): v for name, v in options.items()}}
-        status, answer = ask(next(self.doors), f"/consumers/{quote(group, safe='')}", "POST", body)
+        status, answer = ask(next(self.webs), f"/consumers/{quote(group, safe='')}", "POST", body)
         equal(status, 200, f"create: {answer}")
-        self.path = answer["base_uri"].removeprefix(doors[0].address)
+        self.path = answer["base_uri"].removeprefix(webs[0].address)
 
     def ask(self, path="", method="GET", body=None):
-        return ask(next(self.doors), self.path + path, method, body, self.form)
+        return ask(next(self.webs), self.path + path, method, body, self.form)
 
     def do(self, path, body):
         equal(code(self.ask(path, "POST", body)), 200 if path == "/offsets" else 204, path)

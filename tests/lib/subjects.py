@@ -1,4 +1,4 @@
-"""Requests to a door's schema registry, and the topic in which it keeps the subjects."""
+"""Requests to a web process's schema registry, and the topic in which it keeps the subjects."""
 
 import base64
 import contextlib
@@ -10,7 +10,7 @@ from urllib.parse import quote
 from lib import records, wire
 from lib.broker import Broker, ottla_binary
 from lib.case import equal, run, wait_for
-from lib.door import Door
+from lib.web import Web
 
 TYPE = "application/vnd.schemaregistry.v1+json"
 NOOP = '{"keytype":"NOOP","magic":0}'
@@ -31,7 +31,7 @@ def reference(name, subject=None, version=1):
 
 
 class Registry:
-    """A client of the door at that address. Each thread keeps a connection of its own."""
+    """A client of the web process at that address. Each thread keeps a connection of its own."""
 
     def __init__(self, address, login=None):
         self.host, self.login, self.own = address.split("://")[1], login, threading.local()
@@ -81,8 +81,8 @@ class Registry:
 def registry():
     with Broker("ottla") as broker:
         broker.start()
-        with Door(broker.bootstrap) as door:
-            yield Registry(door.address), door
+        with Web(broker.bootstrap) as web:
+            yield Registry(web.address), web
 
 
 def basic(user, password):

@@ -13,9 +13,9 @@ from lib import sasl, wire
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, wait_for
 from lib.certificates import Authority, Secured
-from lib.door import Door
 from lib.nodes import Nodes
 from lib.sasl import MODULE, Guarded
+from lib.web import Web
 
 REVOCATION = "-Dcom.sun.net.ssl.checkRevocation=true"
 POINTS = "-Dcom.sun.security.enableCRLDP=true"
@@ -220,7 +220,7 @@ def a_list_outlasts_the_renewal_of_a_certificate():
 
 
 @case(needs=())
-def all_logins_of_a_door_share_the_lists():
+def all_logins_of_a_web_process_share_the_lists():
     documents = {}
     with serving(documents) as (url, _), Secured() as broker:
         with_point(broker.authority, "broker", f"{url}/list", to=broker.store)
@@ -230,10 +230,10 @@ def all_logins_of_a_door_share_the_lists():
                           "listener.name.secure.plain.sasl.jaas.config": f'{MODULE} required user_alice="a" user_bob="b";'})  # fmt: skip
         broker.start()
         settings = ("security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", f"ssl.ca.location={broker.authority.certificate}")
-        with checking_points(), Door(broker.secure, *(f"-X{s}" for s in settings)) as door:
-            wait_for(lambda: door.ask("/api/session", "POST", {"user": "alice", "password": "a"})[0] == 200, "the list")
+        with checking_points(), Web(broker.secure, *(f"-X{s}" for s in settings)) as web:
+            wait_for(lambda: web.ask("/api/session", "POST", {"user": "alice", "password": "a"})[0] == 200, "the list")
             documents.clear()
-            equal(door.ask("/api/session", "POST", {"user": "bob", "password": "b"})[0], 200, "a login while the list's server is down")
+            equal(web.ask("/api/session", "POST", {"user": "bob", "password": "b"})[0], 200, "a login while the list's server is down")
 
 
 @case(needs=())

@@ -16,10 +16,10 @@ from lib import sasl, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import Skip, case, check, equal, main, run, wait_for
 from lib.certificates import Authority
-from lib.door import Door
 from lib.nodes import BOTH, Nodes
 from lib.records import batch
 from lib.sasl import Guarded, Refused
+from lib.web import Web
 
 SCRAM_256 = 1
 TOKEN_REQUEST_NOT_ALLOWED = 64
@@ -137,13 +137,13 @@ def log_in(mechanism, bootstrap, **more):
 
 
 @case(needs=())
-def a_door_outlives_its_bootstrap_server():
+def a_web_process_outlives_its_bootstrap_server():
     """Each login makes a new client, which has never reached the cluster."""
     with Nodes(BOTH, "broker", connect=functools.partial(log_in, "PLAIN"), **inside("PLAIN")) as nodes:
-        with Door(nodes[2].bootstrap, "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=PLAIN") as door:
+        with Web(nodes[2].bootstrap, "-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=PLAIN") as web:
 
             def status(user, password):
-                return door.ask("/api/session", "POST", {"user": user, "password": password})[0]
+                return web.ask("/api/session", "POST", {"user": user, "password": password})[0]
 
             equal(status("alice", "secret"), 200, "before")
             nodes[2].kill()

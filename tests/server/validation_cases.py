@@ -12,13 +12,13 @@ import uuid
 from lib import wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, wait_for
-from lib.door import AUTHORIZER, Door, allow
 from lib.nodes import BOTH, Nodes
 from lib.receiver import Receiver, alert, options
 from lib.records import CODECS, batch, headers_of, record, varint
 from lib.sasl import Connection, Guarded
 from lib.validation import COUNTED, INVALID_RECORD, NO_LEADER_YET, NOT_ENOUGH_REPLICAS, ORDER, OUT_OF_ORDER, Cluster
 from lib.validation import conditions, framed, order, outcome, reasons, request
+from lib.web import AUTHORIZER, Web, allow
 
 IDS, SCHEMA, RULES = ({"ottla.value.validation": level} for level in ("id", "schema", "rules"))
 LETTERS = {**SCHEMA, "ottla.invalid.records": "dead-letter"}
@@ -122,12 +122,12 @@ def subjects_by_the_name_of_the_record():
 
 @case(needs=())
 def a_registry_gives_ids_and_guids():
-    with one_node(registry=False) as cluster, Door(cluster.bootstrap) as door:
+    with one_node(registry=False) as cluster, Web(cluster.bootstrap) as web:
         cluster.create("t", SCHEMA)
         fails(cluster, "t", order(1), "no schema has the id 1")
         for count in range(1, 11):
             body = {"schema": f'{{"type":"enum","name":"E","doc":"{count}","symbols":["A"]}}'}
-            status, given = door.ask("/subjects/t-value/versions", "POST", body, {"Content-Type": "application/json"})
+            status, given = web.ask("/subjects/t-value/versions", "POST", body, {"Content-Type": "application/json"})
             equal(status, 200, "the registration")
             equal(cluster.send("t", batch([framed(given["id"], b"\0")]))["errorCode"], 0, "the first answer for a new schema")
         guid = b"\1" + uuid.UUID(given["guid"]).bytes
@@ -322,12 +322,12 @@ def a_record_that_is_too_costly_for_the_loop_is_still_valid():
 
 @case(needs=())
 def a_producer_needs_no_right_on_schemas_or_dead_letters():
-    with Guarded(**AUTHORIZER).start() as broker, Door(broker.bootstrap) as door:
+    with Guarded(**AUTHORIZER).start() as broker, Web(broker.bootstrap) as web:
         cluster = Cluster(broker.bootstrap)
         cluster.begin_registry()
         cluster.create("t", LETTERS)
         n = cluster.register("t-value", ORDER)
-        equal(door.v3("acls", "POST", allow("User:alice", "WRITE", "t"))[0], 201, "an ACL")
+        equal(web.v3("acls", "POST", allow("User:alice", "WRITE", "t"))[0], 201, "an ACL")
 
         def send(user, password, *values):
             with Connection(broker.guarded, "PLAIN", user, password) as c:
@@ -344,16 +344,16 @@ def a_reason_quotes_only_a_schema_that_the_producer_may_read():
     """A producer can claim any id. Each of these reasons would have the word "hidden" from its schema."""
     schema = {"type": "record", "name": "Hidden", "fields": [{"name": "hidden", "type": "int"}]}
     by_record, by_both = ({**RULES, "confluent.value.subject.name.strategy": f"{name}NameStrategy"} for name in ("Record", "TopicRecord"))
-    with Guarded(**AUTHORIZER).start() as broker, Door(broker.bootstrap) as door:
+    with Guarded(**AUTHORIZER).start() as broker, Web(broker.bootstrap) as web:
         cluster = Cluster(broker.bootstrap)
         cluster.begin_registry()
         for topic, configs in {"r": by_record, "tr": by_both, "alias": RULES}.items():
             cluster.create(topic, configs)
-            equal(door.v3("acls", "POST", allow("User:*", "WRITE", topic))[0], 201, "an ACL")
+            equal(web.v3("acls", "POST", allow("User:*", "WRITE", topic))[0], 201, "an ACL")
         ruled = cluster.register("Hidden", schema, ruleSet=conditions(positive="message.hidden > 0"))
         unusable = cluster.register("Hidden", schema, ruleSet=conditions(hidden="("))
         cluster.write({"keytype": "CONFIG", "subject": "alias-value", "magic": 0}, {"subject": "alias-value", "alias": "Hidden"})
-        equal(door.v3("acls", "POST", allow("User:bob", "DESCRIBE", "Hidden"))[0], 201, "the last ACL")
+        equal(web.v3("acls", "POST", allow("User:bob", "DESCRIBE", "Hidden"))[0], 201, "the last ACL")
 
         def reason(user, password, topic, value):
             def ask(_):
@@ -398,7 +398,7 @@ def a_slow_batch_holds_up_no_other_client():
 
 @case(seconds=180, needs=())
 def an_alert_fires_and_why_has_the_reason():
-    with Receiver() as receiver, one_node() as cluster, Door(cluster.bootstrap, *options(alertmanagers=receiver.url)):
+    with Receiver() as receiver, one_node() as cluster, Web(cluster.bootstrap, *options(alertmanagers=receiver.url)):
         for topic, configs, fate in (("strict", IDS, "rejected"), ("lenient", LETTERS, "moved to the dead-letter topic")):
             cluster.create(topic, configs)
             cluster.produce(topic, [order(9)])

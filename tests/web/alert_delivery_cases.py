@@ -12,10 +12,10 @@ from unittest import mock
 from lib import certificates
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.door import Door
 from lib.nodes import BOTH, Nodes
 from lib.receiver import Receiver, alert, options, replicate
 from lib.sasl import Guarded
+from lib.web import Web
 
 FULL_DISK = ("set", "DiskLow", "threshold=100", "for=0s")
 
@@ -39,7 +39,7 @@ def topic_of(bootstrap):
 
 
 def three(receiver, **settings):
-    """Three nodes, each with a door; and the doors' ports."""
+    """Three nodes, each with a web process; and the web processes' ports."""
     ports = (free_port(), free_port(), free_port())
     alerts = {"webhooks": f"{receiver.url}/hook", "alertmanagers": receiver.url, "start_delay_ms": 0, **settings}
     listeners = tuple(f"HTTP://127.0.0.1:{port}" for port in ports)
@@ -52,7 +52,7 @@ def a_killed_node_is_told():
     with Receiver() as receiver:
         cluster, ports = three(receiver)
         with cluster as nodes:
-            wait_for(lambda: all(board(port) for port in ports), "the doors")
+            wait_for(lambda: all(board(port) for port in ports), "the web processes")
             replicate(nodes)
             node = nodes[1]
             node.kill()
@@ -61,7 +61,7 @@ def a_killed_node_is_told():
 
 
 def settle(node, port):
-    """Waits until every delivery is noted, and the node's door knows that. A door that dies earlier causes a repetition."""
+    """Waits until every delivery is noted, and the node's web process knows that. A web process that dies earlier causes a repetition."""
 
     def is_noted():
         notes = [note for key, note in topic_of(node.bootstrap).items() if key.startswith("sent/") and note]
@@ -79,7 +79,7 @@ def the_sender_dies():
     with Receiver() as receiver:
         cluster, ports = three(receiver, interval_ms=40)
         with cluster as nodes:
-            wait_for(lambda: all(board(port) for port in ports), "the doors")
+            wait_for(lambda: all(board(port) for port in ports), "the web processes")
             replicate(nodes)
             to = nodes[1].bootstrap
             alert(to, "silence", "DiskLow", "--node", "2", "--reason", "a new disk is on its way")
@@ -90,7 +90,7 @@ def the_sender_dies():
             def sender():
                 return [n for n in nodes.all if any(r["sends"] for r in board(ports[n.id - 1])["receivers"] if r["kind"] == "webhook")]
 
-            first = wait_for(sender, "a door that sends")[0]
+            first = wait_for(sender, "a web process that sends")[0]
             second, last = [n for n in nodes.all if n is not first]
             settle(last, ports[last.id - 1])
             before = len(receiver.hooked("NodeDown", node=first.id))
@@ -125,9 +125,9 @@ def a_topic_that_refuses_records():
         alert(to, *FULL_DISK)
         limit = [ottla_binary(), "config", "set", "topic", "__ottla_alerts", "-b", to]
         run([*limit, "max.message.bytes=1"])
-        with Door(to, *options(webhooks=receiver.url, topic_timeout_ms=1000)) as door:
+        with Web(to, *options(webhooks=receiver.url, topic_timeout_ms=1000)) as web:
             wait_for(lambda: receiver.hooked("DiskLow"), "the alert", 60)
-            equal(door.ask("/api/alerts")[1]["trouble"], "MESSAGE_TOO_LARGE", "what the console says")
+            equal(web.ask("/api/alerts")[1]["trouble"], "MESSAGE_TOO_LARGE", "what the console says")
             run([*limit, "max.message.bytes=1000000"])
             wait_for(lambda: any(note["told"] for key, note in topic_of(to).items() if key.startswith("sent/") and note), "the note", 60)
             equal(receiver.hooked("DiskLow"), ["firing"], "what was told")
@@ -135,30 +135,30 @@ def a_topic_that_refuses_records():
 
 @case(seconds=120, needs=())
 def a_topic_that_somebody_else_has_created():
-    with Broker("ottla").start() as broker, Door(broker.bootstrap, *options()) as door:
-        door.create("__ottla_alerts")
-        notice = wait_for(lambda: "Run: " in (n := str(door.ask("/api/alerts")[1]["notice"])) and n, "the advice", 60)
+    with Broker("ottla").start() as broker, Web(broker.bootstrap, *options()) as web:
+        web.create("__ottla_alerts")
+        notice = wait_for(lambda: "Run: " in (n := str(web.ask("/api/alerts")[1]["notice"])) and n, "the advice", 60)
         run([ottla_binary(), *notice.split("Run: ottla ")[1].split(), "-b", broker.bootstrap])
-        wait_for(lambda: not door.ask("/api/alerts")[1]["notice"], "the advice to help", 60)
+        wait_for(lambda: not web.ask("/api/alerts")[1]["notice"], "the advice to help", 60)
 
 
 @case(seconds=120, needs=())
 def a_receiver_that_is_down_gets_it_later():
-    """Even an alert that is over by then, and even from another door. A redirect is not followed."""
+    """Even an alert that is over by then, and even from another web process. A redirect is not followed."""
     with Broker("ottla") as broker, Receiver() as receiver:
         to = broker.start().bootstrap
         hook = options(webhooks=receiver.url.replace("//", "//ops:p%40ss@") + "/secret/path", cluster_name="prod")
         receiver.status = 307
         alert(to, *FULL_DISK)
-        with Door(to, *hook) as door:
-            (state,) = wait_for(lambda: [r for r in door.ask("/api/alerts")[1]["receivers"] if r["failure"]], "the failure")
+        with Web(to, *hook) as web:
+            (state,) = wait_for(lambda: [r for r in web.ask("/api/alerts")[1]["receivers"] if r["failure"]], "the failure")
             equal((state["name"], state["failure"]), (receiver.url, "it answers with status 307"), "what the console shows")
             alert(to, "set", "DiskLow", "threshold=0")
             wait_for(lambda: any(note["ends"] for key, note in topic_of(to).items() if key.startswith("sent/") and note), "its end", 60)
         broker.stop()
         broker.start()
         receiver.status = 200
-        with Door(to, *hook) as door:
+        with Web(to, *hook) as web:
             wait_for(lambda: "resolved" in receiver.hooked("DiskLow"), "the alert", 60)
         equal(receiver.hooked("DiskLow", node=1, cluster="prod", severity="warning"), ["firing", "resolved"], "what was told")
         equal({r[:2] for r in receiver.requests}, {("/secret/path", "Basic " + base64.b64encode(b"ops:p@ss").decode())}, "the requests")
@@ -225,31 +225,31 @@ def rights():
         alert(to, "set", "GroupBehind", "for=0s", "threshold=0", "all=true")
         alert(to, "silence", "all", "--group", "theirs")
         alert(to, *FULL_DISK)
-        with Door(broker.guarded, *login) as door:
-            door.login = "Basic " + base64.b64encode(b"alice:secret").decode()
-            check("login of their own" in door.ask("/api/alerts")[1]["notice"], "it does not say why there are no alerts")
-        with Door(broker.guarded, *login, *options(client_sasl_username="bob", client_sasl_password="b")) as door:
-            door.login = "Basic " + base64.b64encode(b"alice:secret").decode()
-            wait_for(lambda: "needs Describe on the cluster" in str(door.ask("/api/alerts")[1]["notice"]), "a word on missing rights", 60)
-        with Door(broker.guarded, *login, *options(client_sasl_username="alice", client_sasl_password="secret")) as door:
-            equal(door.ask("/api/alerts")[0], 401, "without a login")
-            door.login = "Basic " + base64.b64encode(b"alice:secret").decode()
-            wait_for(lambda: len(door.ask("/api/alerts")[1]["alerts"]) == 5, "four lags and a disk")
-            (silence,) = door.ask("/api/alerts")[1]["silences"]
-            door.login = "Basic " + base64.b64encode(b"bob:b").decode()
-            seen = door.ask("/api/alerts")[1]
+        with Web(broker.guarded, *login) as web:
+            web.login = "Basic " + base64.b64encode(b"alice:secret").decode()
+            check("login of their own" in web.ask("/api/alerts")[1]["notice"], "it does not say why there are no alerts")
+        with Web(broker.guarded, *login, *options(client_sasl_username="bob", client_sasl_password="b")) as web:
+            web.login = "Basic " + base64.b64encode(b"alice:secret").decode()
+            wait_for(lambda: "needs Describe on the cluster" in str(web.ask("/api/alerts")[1]["notice"]), "a word on missing rights", 60)
+        with Web(broker.guarded, *login, *options(client_sasl_username="alice", client_sasl_password="secret")) as web:
+            equal(web.ask("/api/alerts")[0], 401, "without a login")
+            web.login = "Basic " + base64.b64encode(b"alice:secret").decode()
+            wait_for(lambda: len(web.ask("/api/alerts")[1]["alerts"]) == 5, "four lags and a disk")
+            (silence,) = web.ask("/api/alerts")[1]["silences"]
+            web.login = "Basic " + base64.b64encode(b"bob:b").decode()
+            seen = web.ask("/api/alerts")[1]
             equal([a["labels"] for a in seen["alerts"]], [{"topic": "open", "group": "ours"}], "what bob sees")
             check("hidden" not in json.dumps(seen) and "theirs" not in json.dumps(seen), f"bob learns too much: {seen}")
             mine = {"rule": "GroupBehind", "labels": {"group": "ours"}, "duration": "1h"}
-            equal(door.ask("/api/alerts/silences", "POST", mine)[0], 403, "a silence")
-            equal(door.ask(f"/api/alerts/silences/{silence['id']}", "DELETE")[0], 404, "the end of a hidden one")
-            equal(door.ask("/api/alerts/rules/NodeDown", "PATCH", {"enabled": "false"})[0], 403, "a change of a rule")
+            equal(web.ask("/api/alerts/silences", "POST", mine)[0], 403, "a silence")
+            equal(web.ask(f"/api/alerts/silences/{silence['id']}", "DELETE")[0], 404, "the end of a hidden one")
+            equal(web.ask("/api/alerts/rules/NodeDown", "PATCH", {"enabled": "false"})[0], 403, "a change of a rule")
             ottla("acl", "add", "bob", "write", "topic", "__ottla_alerts")
-            made = wait_for(lambda: (got := door.ask("/api/alerts/silences", "POST", mine))[0] == 201 and got[1], "his new right")
+            made = wait_for(lambda: (got := web.ask("/api/alerts/silences", "POST", mine))[0] == 201 and got[1], "his new right")
             equal(made["by"], "bob", "its author")
             ottla("acl", "remove", "bob", "write", "topic", "__ottla_alerts")
-            wait_for(lambda: door.ask("/api/alerts/silences", "POST", mine)[0] == 403, "the end of his right")
-            equal(door.ask(f"/api/alerts/silences/{made['id']}", "DELETE")[0], 403, "the end of his own")
+            wait_for(lambda: web.ask("/api/alerts/silences", "POST", mine)[0] == 403, "the end of his right")
+            equal(web.ask(f"/api/alerts/silences/{made['id']}", "DELETE")[0], 403, "the end of his own")
 
 
 @case(seconds=120, needs=())
@@ -267,7 +267,7 @@ def an_application_cannot_forge_them():
         said = run([ottla_binary(), "acl", "why", "bob", "write", "topic", "_schemas", "-b", to], status=1)
         check("a rule must name it" in said, said)
 
-        with Door(to, *options()):
+        with Web(to, *options()):
             key, note = wait_for(lambda: [(k, v) for k, v in topic_of(to).items() if k.startswith("sent/") and v], "the note", 60)[0]
         alert(to, "unset", "DiskLow")
         alert(to, "set", "DiskLow", "threshold=0")
@@ -280,7 +280,7 @@ def an_application_cannot_forge_them():
 
 @case(seconds=120, needs=())
 def a_secured_node_needs_no_settings():
-    """Its door logs in as the node does."""
+    """Its web process logs in as the node does."""
     module = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="secret" user_alice="secret";'
     port = free_port()
     more = {"inter.broker.listener.name": "GUARDED", "sasl.mechanism.inter.broker.protocol": "PLAIN"}
@@ -294,7 +294,7 @@ def a_secured_node_needs_no_settings():
 
 @case(seconds=120, needs=())
 def a_login_in_a_jaas_file():
-    """The door gets the options of the node's module, not only a name and a password."""
+    """The web process gets the options of the node's module, not only a name and a password."""
     more = {"inter.broker.listener.name": "GUARDED", "sasl.mechanism.inter.broker.protocol": "OAUTHBEARER", "sasl.enabled.mechanisms": "OAUTHBEARER"}
     more.update({"ottla.web.listeners": f"HTTP://127.0.0.1:{free_port()}", "ottla.alerts.interval.ms": 40, "ottla.alerts.start.delay.ms": 0})
     module = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
@@ -329,30 +329,30 @@ def wrong_input():
                       ("set", "DiskLow", "threshold=101"), ("silence", "NodeDown", "--for", "0s"), ("silence", "all", "--topic", "")):  # fmt: skip
             alert(to, *words, status=2)
         alert(to, "unsilence", "NodeDown", status=1)
-        with Door(to, *options()) as door:
+        with Web(to, *options()) as web:
             bodies = [{"rule": "all", "duration": "1h", "labels": labels} for labels in ({"color": "x"}, [], {"topic": "x" * 2000})]
             for body in ({}, {"rule": "all"}, {"rule": "all", "duration": "99999999999999999999d"}, *bodies):
-                equal(door.ask("/api/alerts/silences", "POST", body)[0], 400, f"the silence {body}")
-            equal(door.ask("/api/alerts/rules/NodeDown", "PATCH", {"for": 5})[0], 400, "a number")
-            equal(door.ask("/api/alerts/rules/Nothing", "PATCH", {})[0], 404, "another rule")
-            equal(door.ask("/api/alerts/silences/0", "DELETE")[0], 404, "another silence")
-            equal(door.v3("topics")[1]["data"], [], "topics, while there is nothing to keep")
+                equal(web.ask("/api/alerts/silences", "POST", body)[0], 400, f"the silence {body}")
+            equal(web.ask("/api/alerts/rules/NodeDown", "PATCH", {"for": 5})[0], 400, "a number")
+            equal(web.ask("/api/alerts/rules/Nothing", "PATCH", {})[0], 404, "another rule")
+            equal(web.ask("/api/alerts/silences/0", "DELETE")[0], 404, "another silence")
+            equal(web.v3("topics")[1]["data"], [], "topics, while there is nothing to keep")
 
-            equal(door.ask("/api/alerts/rules/NodeDown", "PATCH", {"for": "2m"})[0], 204, "a change")
+            equal(web.ask("/api/alerts/rules/NodeDown", "PATCH", {"for": "2m"})[0], 204, "a change")
             garbage = [("rule/NodeDown/for", "never"), ("rule/Nothing/for", "1s"), ("silence/0123456789abcdef", '{"rule":7}'), ("silence/", "[")]
             for key, value in garbage:
                 record = {"key": {"type": "STRING", "data": key}, "value": {"type": "STRING", "data": value}}
-                equal(door.v3("topics/__ottla_alerts/records?force=true", "POST", record)[1]["error_code"], 200, "garbage")
+                equal(web.v3("topics/__ottla_alerts/records?force=true", "POST", record)[1]["error_code"], 200, "garbage")
             alert(to, "silence", "all", "--group", "a\x1b[2Jb", "--for", "forever")
-            wait_for(lambda: len(door.ask("/api/alerts")[1]["silences"]) == 1, "the one silence")
+            wait_for(lambda: len(web.ask("/api/alerts")[1]["silences"]) == 1, "the one silence")
             check("\x1b" not in alert(to, "silences"), "a name reaches the terminal as it is")
-            equal([r["settings"]["for"] for r in door.ask("/api/alerts/rules")[1] if r["rule"] == "NodeDown"], ["2m"], "the rule")
+            equal([r["settings"]["for"] for r in web.ask("/api/alerts/rules")[1] if r["rule"] == "NodeDown"], ["2m"], "the rule")
             equal(json.loads(alert(to, "unset", "NodeDown", "--json")), {"changed": "NodeDown"}, "what it prints")
             check(all(r["settings"] == r["defaults"] for r in json.loads(alert(to, "rules", "--json"))), "a rule has stayed changed")
-            equal(door.v3("topics/__ottla_alerts?force=true", "DELETE")[0], 204, "the topic's deletion")
-            wait_for(lambda: not door.ask("/api/alerts")[1]["silences"], "the silence to go with it")
+            equal(web.v3("topics/__ottla_alerts?force=true", "DELETE")[0], 204, "the topic's deletion")
+            wait_for(lambda: not web.ask("/api/alerts")[1]["silences"], "the silence to go with it")
             alert(to, "silence", "NodeDown")
-            wait_for(lambda: [s["rule"] for s in door.ask("/api/alerts")[1]["silences"]] == ["NodeDown"], "a silence in a new topic")
+            wait_for(lambda: [s["rule"] for s in web.ask("/api/alerts")[1]["silences"]] == ["NodeDown"], "a silence in a new topic")
 
 
 if __name__ == "__main__":

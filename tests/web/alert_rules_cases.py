@@ -12,10 +12,10 @@ from cli.canned import Canned
 from lib import certificates, wire
 from lib.broker import Broker, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
-from lib.door import Door
 from lib.nodes import Nodes
 from lib.receiver import Receiver, alert, options
 from lib.records import batch
+from lib.web import Web
 
 
 def ottla(bootstrap, *words, status=0):
@@ -67,7 +67,7 @@ def at_once(bootstrap, *rules):
 
 @case(seconds=180, needs=())
 def partitions():
-    """Broker 3 goes and comes back, and then broker 2, which has written on alone, and is all that the door was told of."""
+    """Broker 3 goes and comes back, and then broker 2, which has written on alone, and is all that the web process was told of."""
     with Nodes("broker,controller", "broker", "broker", auto_leader_rebalance_enable="false") as nodes, Receiver() as receiver:
         to = nodes[1].bootstrap
         place(nodes[1], "lonely", [3])
@@ -75,7 +75,7 @@ def partitions():
         place(nodes[1], "risky", [2, 3])
         nodes.in_sync(nodes[1], "strict", 2)
         at_once(to, "NodeDown", "PartitionOffline", "UnderMinIsr", "UnderReplicated", "LeadersUnbalanced")
-        with Door(nodes[2].bootstrap, *options(alertmanagers=receiver.url)):
+        with Web(nodes[2].bootstrap, *options(alertmanagers=receiver.url)):
             nodes[3].signal(signal.SIGTERM)
             nodes[3].ended()
             wait_for(lambda: write(nodes[2].bootstrap, "risky", 7), "records that only broker 2 has")
@@ -86,7 +86,7 @@ def partitions():
             found = {(a["rule"], *a["labels"].values()) for a in json.loads(alert(to, "list", "--json"))["alerts"]}
             check(found >= {("NodeDown", "3"), ("PartitionOffline", "lonely"), ("UnderMinIsr", "strict")}, f"the command: {found}")
 
-            for threshold in (100, 0):  # after these surveys, the door has seen the records
+            for threshold in (100, 0):  # after these surveys, the web process has seen the records
                 alert(to, "set", "DiskLow", f"threshold={threshold}", "for=0s")
                 receiver.becomes("firing" if threshold else "resolved", "DiskLow", node=1)
             nodes[2].kill()
@@ -114,7 +114,7 @@ def a_replica_that_falls_behind():
         to = nodes[1].bootstrap
         place(nodes[1], "t", [1, 2])
         alert(to, "set", "IsrFlapping", "threshold=2")
-        with Door(to, *options(alertmanagers=receiver.url, interval_ms=10)):
+        with Web(to, *options(alertmanagers=receiver.url, interval_ms=10)):
             wait_for(lambda: write(to, "t") and receiver.has("IsrFlapping"), "the alert", 40)
             receiver.fires("IsrFlapping", node=2)
             alert(to, "set", "IsrFlapping", "window=1ms")
@@ -130,7 +130,7 @@ def disks():
         to = broker.start().bootstrap
         alert(to, "set", "DiskLow", "threshold=100", "for=0s")
         second = next(folder for folder in folders if not os.path.exists(f"{folder}/__ottla_alerts-0"))
-        with Door(to, *options(alertmanagers=receiver.url)):
+        with Web(to, *options(alertmanagers=receiver.url)):
             check(second in receiver.fires("DiskLow", node=1, directory=second)["description"], "it does not name the directory")
             alert(to, "set", "DiskLow", "threshold=0")
             receiver.clears("DiskLow", directory=second)
@@ -157,7 +157,7 @@ def groups_on(kind):
         alert(to, "set", "GroupLagGrowing", "window=100ms", "threshold=10")
         alert(to, "set", "GroupStuck", "window=100ms")
         alert(to, "set", "TopicSilent", "window=100ms", "threshold=1")
-        with Door(to, *options(alertmanagers=receiver.url, interval_ms=10)):
+        with Web(to, *options(alertmanagers=receiver.url, interval_ms=10)):
             written = [5]
 
             def all_fire():
@@ -187,7 +187,7 @@ def groups_on(kind):
                 return receiver.has("TopicSilent")
 
             wait_for(falls_silent, "the topic to fall silent", 60)
-            # one record is not enough: if the door has not seen the pause before it, the topic falls silent again
+            # one record is not enough: if the web process has not seen the pause before it, the topic falls silent again
             receiver.becomes("resolved", "TopicSilent", lambda: write(to, "orders"), topic="orders")
 
 
@@ -206,7 +206,7 @@ def a_certificate_that_expires():
     """The tests' certificates are valid for 30 days."""
     with certificates.Secured().start() as broker, Receiver() as receiver:
         alert(broker.bootstrap, "set", "CertificateExpiring", "threshold=40")
-        with Door(broker.secure, "--ca", broker.authority.certificate, *options(alertmanagers=receiver.url)):
+        with Web(broker.secure, "--ca", broker.authority.certificate, *options(alertmanagers=receiver.url)):
             receiver.fires("CertificateExpiring", node=1)
             broker.authority.sign("/O=Tests/CN=broker", to=broker.store, days=100)
             receiver.clears("CertificateExpiring", node=1)
@@ -218,7 +218,7 @@ def a_certificate_of_another_listener():
     with certificates.Secured(inner=True) as broker, Receiver() as receiver:
         soon = broker.authority.sign("/O=Tests/CN=broker", to=broker.authority.path("soon.pem"), days=5)
         broker.configure({"listener.name.inner.ssl.keystore.location": soon})
-        with Door(broker.start().bootstrap, *options(alertmanagers=receiver.url)):
+        with Web(broker.start().bootstrap, *options(alertmanagers=receiver.url)):
             check("listener INNER" in receiver.fires("CertificateExpiring", node=1)["description"], "it does not name the listener")
             check("listener INNER" in alert(broker.bootstrap, "list"), "the command does not find it")
             broker.authority.sign("/O=Tests/CN=broker", to=soon, days=100)
@@ -265,7 +265,7 @@ def faults_that_only_a_fake_broker_has():
 
     answers = {"DescribeCluster": cluster, "DescribeQuorum": quorum, "DescribeLogDirs": directories, "Metadata": topics, "Fetch": fetch}
     with Canned(**answers) as broker, Receiver() as receiver:
-        with Door(broker.bootstrap, *options(alertmanagers=receiver.url, interval_ms=10, topic_timeout_ms=0)):
+        with Web(broker.bootstrap, *options(alertmanagers=receiver.url, interval_ms=10, topic_timeout_ms=0)):
             now.update(fetched=0, loss=1 << 30)
             equal(receiver.fires("NodeDown", node=4)["summary"], "controller 4 is down", "a node that is no broker")
             receiver.fires("DiskFilling", node=1, directory="/data")
@@ -299,8 +299,8 @@ def in_the_console():
             receiver.fires("GroupBehind")
             receiver.fires("DiskLow")
 
-        with Door(to, *options(alertmanagers=receiver.url)) as door:
-            door.browse("alerts", "alerts", fall_behind=fall_behind)
+        with Web(to, *options(alertmanagers=receiver.url)) as web:
+            web.browse("alerts", "alerts", fall_behind=fall_behind)
 
 
 if __name__ == "__main__":

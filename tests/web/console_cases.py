@@ -5,8 +5,8 @@ import os
 from lib import wire
 from lib.broker import Broker, ottla_binary
 from lib.case import case, equal, main, run
-from lib.door import Door
 from lib.sasl import Guarded
+from lib.web import Web
 from lib.why import HOUR_MS, create, produce
 
 
@@ -23,8 +23,8 @@ def with_records(broker):
 def offsets():
     with Broker("ottla") as broker:
         with_records(broker.start())
-        with Door(broker.bootstrap) as door:
-            door.browse("console", "offsets")
+        with Web(broker.bootstrap) as web:
+            web.browse("console", "offsets")
 
 
 def with_hourly_records(broker):
@@ -39,34 +39,34 @@ def with_hourly_records(broker):
 @case(seconds=170, needs=("browser",))
 def a_pasted_time_is_the_readers():
     os.environ.update(TZ="UTC", READER_ZONE="Asia/Tokyo")
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         with_hourly_records(broker)
-        door.browse("console", "pasted")
+        web.browse("console", "pasted")
 
 
 @case(seconds=170, needs=("browser",))
 def retention():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         with_hourly_records(broker)
-        door.browse("console", "retention")
+        web.browse("console", "retention")
 
 
 @case(seconds=170, needs=("browser",))
 def own_topics_are_guarded():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         run([ottla_binary(), "topic", "create", "orders", "_schemas", "-c", "cleanup.policy=compact", "-b", broker.bootstrap])
-        door.browse("console", "internal")
+        web.browse("console", "internal")
 
 
 @case(seconds=170, needs=("browser",))
 def sent_again():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        door.v3("topics", "POST", {"topic_name": "bytes", "partitions_count": 1})
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        web.v3("topics", "POST", {"topic_name": "bytes", "partitions_count": 1})
         sent = [{"type": "BINARY", "data": "AP8="}, {"type": "STRING", "data": "a\r\nb"}]
         for value in sent:
-            door.v3("topics/bytes/records", "POST", {"key": value, "value": value})
-        door.browse("console", "resend")
-        found = [(line["key"], line["value"]) for line in door.messages("bytes", **{"from": "start"})[:-1]]
+            web.v3("topics/bytes/records", "POST", {"key": value, "value": value})
+        web.browse("console", "resend")
+        found = [(line["key"], line["value"]) for line in web.messages("bytes", **{"from": "start"})[:-1]]
         equal(found[2:], found[:2], "the records that were sent again")
 
 
@@ -77,22 +77,22 @@ def exports():
         run([ottla_binary(), "topic", "create", "orders", "-p", "1", "-b", broker.bootstrap])
         lines = "".join(f'{{"key":"k{i}","value":"=1+{i + 1}"}}\n' for i in range(6000))
         run([ottla_binary(), "produce", "orders", "-f", "json", "-b", broker.bootstrap], stdin=lines.encode())
-        with Door(broker.bootstrap) as door:
-            door.browse("console", "exports")
+        with Web(broker.bootstrap) as web:
+            web.browse("console", "exports")
 
 
 @case(seconds=170, needs=("browser",))
 def login():
     options = ("-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=SCRAM-SHA-256")
-    with Guarded().start() as broker, Door(broker.guarded, *options) as door:
-        door.browse("console", "login")
+    with Guarded().start() as broker, Web(broker.guarded, *options) as web:
+        web.browse("console", "login")
 
 
 @case(seconds=170, needs=("browser",))
 def a_cluster_that_dies():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         broker.stop()
-        door.browse("console", "failing")
+        web.browse("console", "failing")
 
 
 if __name__ == "__main__":

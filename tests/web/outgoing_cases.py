@@ -13,11 +13,11 @@ from lib import sasl
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, wait_for
 from lib.certificates import Authority
-from lib.door import Door
 from lib.http_mock import HttpMock, response, server_context
 from lib.identity import Provider
 from lib.receiver import alert, options
 from lib.rest import ask, code
+from lib.web import Web
 
 MODULE = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
 NOWHERE = f"{'x' * 64}.invalid"  # too long to be sent to a name server
@@ -151,8 +151,8 @@ def alerting(receiver):
     """A web process with that webhook, and an alert that fires."""
     with Broker("ottla").start() as broker:
         alert(broker.bootstrap, "set", "DiskLow", "threshold=100", "for=0s")
-        with Door(broker.bootstrap, *options(webhooks=receiver.url)) as door:
-            yield door
+        with Web(broker.bootstrap, *options(webhooks=receiver.url)) as web:
+            yield web
 
 
 def statuses(receiver):
@@ -163,9 +163,9 @@ def statuses(receiver):
 @case(needs=())
 def an_interim_response_delivers_an_alert_once():
     """Its end follows on the same connection."""
-    with HttpMock(lambda _: b"HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n" + response()) as receiver, alerting(receiver) as door:
+    with HttpMock(lambda _: b"HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n" + response()) as receiver, alerting(receiver) as web:
         wait_for(lambda: statuses(receiver), "the alert")
-        alert(door.bootstrap, "set", "DiskLow", "threshold=0")
+        alert(web.bootstrap, "set", "DiskLow", "threshold=0")
         wait_for(lambda: "resolved" in statuses(receiver), "its end")
         equal(statuses(receiver), ["firing", "resolved"], "what was told")
         equal(len({request.connection for request in receiver.requests}), 1, "the connections")
@@ -175,8 +175,8 @@ def an_interim_response_delivers_an_alert_once():
 def a_receiver_gets_its_pause():
     """For up to a minute."""
     answers = [response(429, Retry_After=86400), response(503, Retry_After=1)]
-    with HttpMock(lambda _: answers.pop()) as receiver, alerting(receiver) as door:
-        failure = wait_for(lambda: "429" in (text := str(door.ask("/api/alerts")[1]["receivers"][0]["failure"])) and text, "the refusal")
+    with HttpMock(lambda _: answers.pop()) as receiver, alerting(receiver) as web:
+        failure = wait_for(lambda: "429" in (text := str(web.ask("/api/alerts")[1]["receivers"][0]["failure"])) and text, "the refusal")
         equal(failure, "it answers with status 429, and gets a pause of 60 s", "what the console shows")
         check(receiver.requests[1].time - receiver.requests[0].time > 0.9, "it was asked again too early")
 
@@ -218,14 +218,14 @@ def peers_are_reached_directly():
     found, topics = b"HTTP/1.1 204 No Content\r\n\r\n", response(body=b'{"topics":["t"]}')
     with HttpMock() as proxy, HttpMock(lambda r: topics if r.headers["Ottla-Door"].endswith(" 0") else found) as peer:
         with proxies(all_proxy=proxy.url), Broker("ottla").start() as broker:
-            with Door(broker.bootstrap, "-X", f"ottla.rest.peers=http://{NOWHERE},{peer.url}/") as door:
+            with Web(broker.bootstrap, "-X", f"ottla.rest.peers=http://{NOWHERE},{peer.url}/") as web:
                 for _ in range(2):
-                    equal(door.ask("/consumers/g/instances/c/subscription"), (200, {"topics": ["t"]}), "the peer's answer")
+                    equal(web.ask("/consumers/g/instances/c/subscription"), (200, {"topics": ["t"]}), "the peer's answer")
                 equal(peer.targets, ["/consumers/g/instances/c/subscription"] * 3, "what the peer was asked")
                 equal(len({request.connection for request in peer.requests}), 1, "the connections")
 
                 peer.answer, peer.closes = lambda _: b"HTTP/1.1 200 OK\r\nOttla-Length: 9\r\n\r\n[]", True
-                equal(code(ask(door, "/consumers/g/instances/c/subscription")), 50302, "an answer that ends early")
+                equal(code(ask(web, "/consumers/g/instances/c/subscription")), 50302, "an answer that ends early")
         equal(proxy.requests, [], "what the proxy was asked")
 
 

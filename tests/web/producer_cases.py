@@ -13,9 +13,9 @@ import threading
 from lib import bound, wire
 from lib.broker import free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.door import AUTHORIZER, SCRAM, Door, allow
 from lib.nodes import BOTH, Nodes
 from lib.sasl import Guarded
+from lib.web import AUTHORIZER, SCRAM, Web, allow
 
 PRODUCE, INIT_PRODUCER_ID, END_TXN = 0, 22, 26
 LARGE = 100_000  # bytes of a value; nine of them fill a batch
@@ -191,37 +191,37 @@ def a_successor_fences_the_producer():
         wait_for(lambda: stored(nodes[1]) == [1], "only the new one's key")
 
 
-def post(door, keys, size=10):
+def post(web, keys, size=10):
     """Through REST v3; a key of None is left out. Returns each record's offset, or its negative error code."""
     records = [{"key": None if key is None else {"type": "STRING", "data": str(key)}, "value": {"type": "STRING", "data": "x" * size}}
                for key in keys]  # fmt: skip
-    with door.open(f"/v3/clusters/{door.id}/topics/t/records", "POST", "".join(map(json.dumps, records)).encode()) as answer:
+    with web.open(f"/v3/clusters/{web.id}/topics/t/records", "POST", "".join(map(json.dumps, records)).encode()) as answer:
         return [line.get("offset", -line["error_code"]) for line in map(json.loads, answer)]
 
 
 @contextlib.contextmanager
 def rest(proxies):
-    with Door(proxies.bootstrap, "-X", "ottla.alerts.enable=false") as door:
-        equal(door.v3("topics/t")[0], 200, "the topic")
-        yield door
+    with Web(proxies.bootstrap, "-X", "ottla.alerts.enable=false") as web:
+        equal(web.v3("topics/t")[0], 200, "the topic")
+        yield web
 
 
 @case(needs=())
 def a_rejected_batch_among_others_in_flight():
     """Those behind it are out of sequence. The second time, their responses are lost as well."""
-    with cluster(log_cleanup_policy="compact") as (nodes, proxies), rest(proxies) as door:
-        equal(post(door, [*range(20), None, *range(20, 45)], LARGE), [*range(20), -400, *range(20, 45)], "offsets")
+    with cluster(log_cleanup_policy="compact") as (nodes, proxies), rest(proxies) as web:
+        equal(post(web, [*range(20), None, *range(20, 45)], LARGE), [*range(20), -400, *range(20, 45)], "offsets")
         with proxies.losing(PRODUCE, 4, after=1):
-            equal(post(door, [*range(45, 65), None, *range(65, 90)], LARGE), [*range(45, 65), -400, *range(65, 90)], "offsets")
+            equal(post(web, [*range(45, 65), None, *range(65, 90)], LARGE), [*range(45, 65), -400, *range(65, 90)], "offsets")
         equal(stored(nodes[1]), list(range(90)), "keys")
 
 
 @case(needs=())
 def rest_writes_without_a_producer_id():
     """As for a user with only Write on the topic, before Kafka 2.8."""
-    with cluster() as (nodes, proxies), rest(proxies) as door:
+    with cluster() as (nodes, proxies), rest(proxies) as web:
         proxies.refuses_ids = True
-        equal(post(door, range(20), LARGE), list(range(20)), "offsets")
+        equal(post(web, range(20), LARGE), list(range(20)), "offsets")
         check(INIT_PRODUCER_ID in proxies.requests, "it has not asked for an id")
         equal(stored(nodes[1]), list(range(20)), "keys")
         with Producer(proxies) as strict:
@@ -231,16 +231,16 @@ def rest_writes_without_a_producer_id():
 @case(needs=())
 def rest_keeps_its_producer_between_requests():
     """Its sequence must survive a rejected record, and a new topic of the same name."""
-    with cluster() as (nodes, proxies), rest(proxies) as door:
-        equal(post(door, [0, 1]), [0, 1], "at first")
-        equal(post(door, [-1], 2 << 20), [-413], "too large")
-        equal(post(door, [2]), [2], "after a rejected record")
+    with cluster() as (nodes, proxies), rest(proxies) as web:
+        equal(post(web, [0, 1]), [0, 1], "at first")
+        equal(post(web, [-1], 2 << 20), [-413], "too large")
+        equal(post(web, [2]), [2], "after a rejected record")
 
-        equal(door.v3("topics/t", "DELETE")[0], 204, "delete")
-        wait_for(lambda: door.v3("topics/t")[0] == 404, "the topic to be gone")
-        door.create("t")
+        equal(web.v3("topics/t", "DELETE")[0], 204, "delete")
+        wait_for(lambda: web.v3("topics/t")[0] == 404, "the topic to be gone")
+        web.create("t")
         with proxies.losing(PRODUCE, 1):
-            equal(post(door, [3, 4]), [0, 1], "in the new topic")
+            equal(post(web, [3, 4]), [0, 1], "in the new topic")
         equal(stored(nodes[1]), [3, 4], "keys")
         # A cluster that was formatted again looks the same, and may have given the old id to somebody else.
         equal(proxies.requests.count(INIT_PRODUCER_ID), 2, "requests for a producer id")
@@ -248,9 +248,9 @@ def rest_keeps_its_producer_between_requests():
 
 @case(needs=())
 def write_on_the_topic_is_the_only_right_that_rest_needs():
-    with Guarded(**AUTHORIZER).start() as broker, Door(broker.bootstrap) as admin, Door(broker.guarded, *SCRAM) as door:
+    with Guarded(**AUTHORIZER).start() as broker, Web(broker.bootstrap) as admin, Web(broker.guarded, *SCRAM) as web:
         admin.create("t")
-        door.id, door.login = admin.id, "Basic " + base64.b64encode(b"alice:secret").decode()
+        web.id, web.login = admin.id, "Basic " + base64.b64encode(b"alice:secret").decode()
         write = allow("User:alice", "WRITE", "t")
 
         def set_rights(path, method, body, count):
@@ -258,12 +258,12 @@ def write_on_the_topic_is_the_only_right_that_rest_needs():
             wait_for(lambda: len(admin.v3("acls")[1]["data"]) == count, "the ACLs")
 
         set_rights("acls", "POST", write, 1)
-        equal(post(door, [0, 1]), [0, 1], "with Write")
+        equal(post(web, [0, 1]), [0, 1], "with Write")
         set_rights("acls", "POST", allow("User:alice", "DESCRIBE", "t"), 2)
         set_rights("acls?resource_type=TOPIC&pattern_type=ANY&operation=WRITE&permission=ANY", "DELETE", None, 1)
-        equal(post(door, [2, 3]), [-403, -403], "with Describe")
+        equal(post(web, [2, 3]), [-403, -403], "with Describe")
         set_rights("acls", "POST", write, 2)
-        equal(post(door, [4]), [2], "with Write again, after a gap in the sequence")
+        equal(post(web, [4]), [2], "with Write again, after a gap in the sequence")
 
 
 if __name__ == "__main__":

@@ -4,9 +4,9 @@ import json
 
 from lib.broker import Broker, free_port
 from lib.case import case, equal, main, wait_for
-from lib.door import AUTHORIZER, Door, allow
 from lib.sasl import Guarded
 from lib.subjects import Registry, avro, basic, read_topic, reference, registry, write_topic
+from lib.web import AUTHORIZER, Web, allow
 
 ONE, TWO = avro("R", "a"), avro("R", "a", "b")
 
@@ -85,8 +85,8 @@ def a_topic_finds_its_subjects():
 def deletion_and_the_records():
     with Broker("ottla") as broker:
         broker.start()
-        with Door(broker.bootstrap) as door, Door(broker.bootstrap) as second:
-            r, other = Registry(door.address), Registry(second.address)
+        with Web(broker.bootstrap) as web, Web(broker.bootstrap) as second:
+            r, other = Registry(web.address), Registry(second.address)
             r.ask("POST", "/associations", topic("t", link("s", schema=ONE, frozen=True)))
             made, = other.get("/associations/subjects/s")
             resource = '"tenant":"default","resourceName":"t","resourceNamespace":"eu",'
@@ -127,13 +127,13 @@ def deletion_and_the_records():
 @case(seconds=120, needs=())
 def an_association_is_a_setting_of_its_topic():
     port = free_port()
-    with Guarded(**AUTHORIZER, **{"ottla.web.listeners": f"HTTP://127.0.0.1:{port}"}).start() as broker, Door(broker.bootstrap) as door:
-        admin, alice = Registry(door.address), Registry(f"http://127.0.0.1:{port}", basic("alice", "secret"))
+    with Guarded(**AUTHORIZER, **{"ottla.web.listeners": f"HTTP://127.0.0.1:{port}"}).start() as broker, Web(broker.bootstrap) as web:
+        admin, alice = Registry(web.address), Registry(f"http://127.0.0.1:{port}", basic("alice", "secret"))
         for name in ("pay", "orders"):
             admin.ask("POST", "/associations", topic(name, link(f"{name}-value", schema=ONE)))
         admin.expect(("POST /associations", topic("seen", link("secret", schema=TWO)), {}), ("POST /subjects/seen/versions", {"schema": ONE}, {}))
         for operation, name in (("ALTER_CONFIGS", "orders"), ("WRITE", "orders"), ("WRITE", "fed"), ("READ", "seen")):
-            equal(door.v3("acls", "POST", allow("User:alice", operation, name))[0], 201, "an ACL")
+            equal(web.v3("acls", "POST", allow("User:alice", operation, name))[0], 201, "an ACL")
         broker.wait_for_log("console and REST on")
         wait_for(lambda: subjects(alice, "resources/-/-") == ["orders-value", "secret"], "alice's associations")
         spy = {**link("orders-key", "key"), "schema": {"schema": avro("Spy", r="R"), "references": [reference("R", "pay-value")]}}

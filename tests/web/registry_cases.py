@@ -16,9 +16,9 @@ from urllib.parse import quote
 from lib import identity
 from lib.broker import Broker, free_port
 from lib.case import case, check, equal, frozen, main, wait_for
-from lib.door import AUTHORIZER, SCRAM, Door, allow
 from lib.sasl import Guarded
 from lib.subjects import TYPE, Registry, avro, basic, compact, create_topic, reference, registry, version_record, write_topic
+from lib.web import AUTHORIZER, SCRAM, Web, allow
 
 ONE, TWO, THREE = avro("R", "a"), avro("R", "a", "b"), avro("R", "a", "b", "c")
 BREAKS = avro("R", "a", needed="int")
@@ -365,25 +365,25 @@ def modes_and_contexts():
 
 @case(seconds=120, needs=())
 def the_rights_of_a_subject_are_those_of_its_topic():
-    """The door is the node's own, so it has the node's login. Nobody has a right on _schemas, and no other topic exists."""
+    """The web process is the node's own, so it has the node's login. Nobody has a right on _schemas, and no other topic exists."""
     port = free_port()
     mechanisms = {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
                   "listener.name.guarded.oauthbearer.sasl.jaas.config":
                   'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="node";'}  # fmt: skip
-    with Guarded(**AUTHORIZER, **mechanisms, **{"ottla.web.listeners": f"HTTP://127.0.0.1:{port}"}).start() as broker, Door(broker.bootstrap) as door:
+    with Guarded(**AUTHORIZER, **mechanisms, **{"ottla.web.listeners": f"HTTP://127.0.0.1:{port}"}).start() as broker, Web(broker.bootstrap) as web:
         address = f"http://127.0.0.1:{port}"
-        admin, alice, bob = Registry(door.address), Registry(address, basic("alice", "secret")), Registry(address, basic("bob", "b"))
+        admin, alice, bob = Registry(web.address), Registry(address, basic("alice", "secret")), Registry(address, basic("bob", "b"))
         order = body(avro("Order", to="Address"), references=[reference("Address")])
         equal([admin.register("Address", avro("Address", "zip")), admin.register("pay-value", avro("Pay", "confidential"))], [1, 2], "ids")
         equal(admin.register("orders-value", **order), 3, "the id")
-        equal(door.v3("acls", "POST", allow("User:alice", "READ", "orders"))[0], 201, "an ACL")
+        equal(web.v3("acls", "POST", allow("User:alice", "READ", "orders"))[0], 201, "an ACL")
         broker.wait_for_log("console and REST on")
         wait_for(lambda: alice.get("/subjects") == ["orders-value"], "alice's subjects")
 
         names = {"subject": "pay-value", "version": "1", "id": "2", "guid": guid(avro("Pay", "confidential")), "context": ".c"}
         free = {"/subjects": [], "/schemas": [], "/contexts": ["."], "/config": {"compatibilityLevel": "BACKWARD"}, "/mode": {"mode": "READWRITE"}}
         tried = 0
-        for route, methods in door.ask("/openapi.json")[1]["paths"].items():
+        for route, methods in web.ask("/openapi.json")[1]["paths"].items():
             for method in (m.upper() for m, about in methods.items() if about["operationId"].startswith("sr_") and "/associations" not in route):
                 path = re.sub(r"\{(\w+)\}", lambda m: names[m[1]], route)
                 got = bob.ask(method, path, {"schema": ONE, "compatibility": "NONE", "mode": "READONLY"} if method in ("POST", "PUT") else None)
@@ -401,7 +401,7 @@ def the_rights_of_a_subject_are_those_of_its_topic():
             ("POST /subjects/orders-key/versions", body(ONE), 40301),
         )
         for operation in ("WRITE", "ALTER_CONFIGS"):
-            equal(door.v3("acls", "POST", allow("User:alice", operation, "orders"))[0], 201, "an ACL")
+            equal(web.v3("acls", "POST", allow("User:alice", operation, "orders"))[0], 201, "an ACL")
         wait_for(lambda: alice.register("orders-key", ONE) == 4 and alice.ask("PUT", "/config/orders-key", {}) == {}, "the new rights")
         equal(admin.register("pay-key", ONE), 4, "the same schema")
         equal([admin.register(name, TWO) for name in ("pay-Two", ":.us:orders-Two")], [5, 1], "one schema in two contexts")
@@ -435,30 +435,30 @@ def the_rights_of_a_subject_are_those_of_its_topic():
         with tempfile.NamedTemporaryFile("w", encoding="utf-8") as file:
             print(token("alice", 3600).split()[1], file=file, flush=True)
             own = ("-X", "sasl.mechanism=OAUTHBEARER", "-X", f"sasl.oauthbearer.token.endpoint.url=file:{file.name}")
-            with Door(broker.guarded, *SCRAM[:2], *own) as other:
+            with Web(broker.guarded, *SCRAM[:2], *own) as other:
                 equal([other.ask("/v3/clusters", headers={"Authorization": login})[0] for login in (basic("any", "thing"), token("bob", 3600))],
-                      [401, 200], "at a door that has a token of its own")
-        with Door(broker.guarded, *SCRAM) as other:
+                      [401, 200], "at a web process that has a token of its own")
+        with Web(broker.guarded, *SCRAM) as other:
             without = Registry(other.address, alice.login)
-            check(without.get("/subjects") == 50001 and "ottla.schemas.client.sasl.username" in without.own.message, "a door without a login")
-        with Door(broker.guarded, *SCRAM, "-X", "ottla.schemas.client.sasl.username=bob", "-X", "ottla.schemas.client.sasl.password=b") as other:
+            check(without.get("/subjects") == 50001 and "ottla.schemas.client.sasl.username" in without.own.message, "a web process without a login")
+        with Web(broker.guarded, *SCRAM, "-X", "ottla.schemas.client.sasl.username=bob", "-X", "ottla.schemas.client.sasl.password=b") as other:
             weak = Registry(other.address, alice.login)
             check(weak.get("/subjects") == 50001 and "Read, Write and Create" in weak.own.message, "a login without rights")
-            equal(door.v3("acls", "POST", allow("User:bob", "READ", "_schemas"))[0], 201, "an ACL")
-            wait_for(lambda: weak.get("/schemas/ids/3/subjects") == ["orders-value"], "the door's new right")
+            equal(web.v3("acls", "POST", allow("User:bob", "READ", "_schemas"))[0], 201, "an ACL")
+            wait_for(lambda: weak.get("/schemas/ids/3/subjects") == ["orders-value"], "the web process's new right")
 
 
 @case(seconds=120, needs=())
 def few_changes_wait_for_the_cluster_and_their_rights_are_checked_again():
     port = free_port()
     patient = {"ottla.web.listeners": f"HTTP://127.0.0.1:{port}", "ottla.rest.schemas.timeout.ms": "3600000"}
-    with Guarded(**AUTHORIZER, **patient).start() as broker, Door(broker.bootstrap) as door:
+    with Guarded(**AUTHORIZER, **patient).start() as broker, Web(broker.bootstrap) as web:
         alice = Registry(f"http://127.0.0.1:{port}", basic("alice", "secret"))
-        equal(door.v3("acls", "POST", allow("User:alice", "WRITE", "orders"))[0], 201, "an ACL")
+        equal(web.v3("acls", "POST", allow("User:alice", "WRITE", "orders"))[0], 201, "an ACL")
         broker.wait_for_log("console and REST on")
         wait_for(lambda: alice.register("orders-value", ONE) == 1, "the right")
-        equal(door.v3("acls?resource_type=TOPIC&pattern_type=ANY&operation=ANY&permission=ANY", "DELETE")[0], 200, "no ACL")
-        wait_for(lambda: not door.v3("acls")[1]["data"], "the end of the right")
+        equal(web.v3("acls?resource_type=TOPIC&pattern_type=ANY&operation=ANY&permission=ANY", "DELETE")[0], 200, "no ACL")
+        wait_for(lambda: not web.v3("acls")[1]["data"], "the end of the right")
         with concurrent.futures.ThreadPoolExecutor(40) as pool:
             with frozen(broker.process):
                 changes = [pool.submit(alice.register, "orders-value", TWO) for _ in range(40)]
@@ -469,10 +469,10 @@ def few_changes_wait_for_the_cluster_and_their_rights_are_checked_again():
 
 @case(seconds=120, needs=())
 def limits_under_a_cap_on_memory_and_time():
-    with registry() as (r, door):
-        resource.prlimit(door.process.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
-        resource.prlimit(door.process.pid, resource.RLIMIT_CPU, (60, 60))
-        create_topic(door.bootstrap)  # with the default limit of 1 MiB for a batch
+    with registry() as (r, web):
+        resource.prlimit(web.process.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
+        resource.prlimit(web.process.pid, resource.RLIMIT_CPU, (60, 60))
+        create_topic(web.bootstrap)  # with the default limit of 1 MiB for a batch
         ring = [version_record(f"ring{n}", 1, n + 1, avro(f"N{n}", x=f"N{(n + 1) % 3}"),
                                references=[reference(f"N{(n + 1) % 3}", f"ring{(n + 1) % 3}")])
                 for n in range(3)]  # fmt: skip
@@ -481,14 +481,14 @@ def limits_under_a_cap_on_memory_and_time():
         net = [version_record(f"{side}{n}", 1, 5000 + 2 * n + (side == "B"), avro(f"{side}{n}"),
                               references=[reference(f"{s}{n - 1}") for s in "AB" if n])
                for n in range(40) for side in "AB"]  # fmt: skip
-        write_topic(door.bootstrap, ring + chain + net)
+        write_topic(web.bootstrap, ring + chain + net)
         equal(r.get("/schemas/ids/1")["references"], [reference("N1", "ring1")], "a schema in a circle, as it is stored")
         for refused, word in ((lambda: r.get("/schemas/ids/1?format=resolved"), "circle"),
                               (lambda: r.register("s", ONE, references=[reference("N0", "ring0")]), "circle"),
                               (lambda: r.register("s", ONE, references=[reference("C1999")]), "levels deep"),
                               (lambda: r.register("s", ONE, references=[reference("C0")] * 1001), "limit"),
                               (lambda: r.register("s", '{"type":"array","items":' * 100000 + '"int"' + "}" * 100000), ""),
-                              (lambda: r.register("s", f'{{"$ref":"{door.address}/openapi.json"}}', schemaType="JSON"), ""),
+                              (lambda: r.register("s", f'{{"$ref":"{web.address}/openapi.json"}}', schemaType="JSON"), ""),
                               (lambda: r.register("s", 'syntax = "proto3"; import "gone.proto"; message M { Gone g = 1; }',
                                                   schemaType="PROTOBUF"), "")):  # fmt: skip
             check(refused() == 42201 and word in r.own.message, lambda: r.own.message)
@@ -507,34 +507,34 @@ def limits_under_a_cap_on_memory_and_time():
         check(r.register("noise", noise) == 42209 and "max.message.bytes" in r.own.message, "more than the topic takes")
         wide = avro("Wide", *(f"column_{n}" for n in range(25000)))
         equal((len(wide) > 1 << 20, r.register("wide", wide), r.get("/schemas/ids/5081")["schema"] == wide), (True, 5081, True), "a wide record")
-        check(door.memory("VmHWM") < 400 << 20, "memory")
+        check(web.memory("VmHWM") < 400 << 20, "memory")
     with registry() as (r, _):
-        equal((r.register("noise", noise), r.get("/schemas/ids/1")["schema"] == noise), (1, True), "3 MB in a topic that the door has made")
+        equal((r.register("noise", noise), r.get("/schemas/ids/1")["schema"] == noise), (1, True), "3 MB in a topic that the web process has made")
 
 
 @case(needs=())
 def a_body_that_never_ends():
     """It has its answer while it is still being sent, and then loses its connection."""
-    with Broker("ottla") as broker, Door(broker.start().bootstrap, "-X", "ottla.rest.idle.timeout.ms=500") as door:
+    with Broker("ottla") as broker, Web(broker.start().bootstrap, "-X", "ottla.rest.idle.timeout.ms=500") as web:
         for size, pause, status in ((1 << 20, 0, 413), (1, 0.05, 408)):
-            with socket.create_connection(("127.0.0.1", int(door.address.rsplit(":", 1)[1])), 30) as s:
+            with socket.create_connection(("127.0.0.1", int(web.address.rsplit(":", 1)[1])), 30) as s:
                 s.sendall(b"POST /subjects/s/versions HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n")
                 with contextlib.suppress(ConnectionError):
                     while True:
                         s.sendall(b"%x\r\n%s\r\n" % (size, b" " * size))
                         time.sleep(pause)
                 equal(json.loads(s.recv(1000).split(b"\r\n\r\n")[1])["error_code"], status, "the answer")
-        equal(Registry(door.address).register("s", ONE), 1, "the next request")
+        equal(Registry(web.address).register("s", ONE), 1, "the next request")
 
 
 @case(seconds=180, needs=())
 def fifty_thousand_subjects():
     """Half of them share one id, as the keys of many topics do."""
-    with registry() as (r, door):
-        create_topic(door.bootstrap)
+    with registry() as (r, web):
+        create_topic(web.bootstrap)
         fields = [f"field_{n}" for n in range(12)]
         pairs = [version_record(f"t{n}-value", 1, n + 2, avro(f"R{n}", *fields)) for n in range(25000)]
-        write_topic(door.bootstrap, pairs + [version_record(f"t{n}-key", 1, 1, '"string"') for n in range(25000)])
+        write_topic(web.bootstrap, pairs + [version_record(f"t{n}-key", 1, 1, '"string"') for n in range(25000)])
         wait_for(lambda: r.get("/schemas/ids/25001") != 50002, "the whole topic", 120)
         names = r.get("/subjects")
         check(len(names) == 50000 and names == sorted(names), "all subjects in order")
@@ -545,13 +545,13 @@ def fifty_thousand_subjects():
             return r.register(f"new{n}-key", '"string"'), r.ask("POST", f"/subjects/{subject}/versions",
                                                                 body(avro(f"R{n}", *fields, "more")))["version"]
 
-        before = door.processor_ticks()
+        before = web.processor_ticks()
         r.get("/subjects?limit=1")
-        listing = door.processor_ticks() - before
+        listing = web.processor_ticks() - before
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             equal(set(pool.map(work, range(100))), {(1, 2)}, "an old id and a new version")
-        check(door.processor_ticks() - before < 50 * max(listing, 2), "200 changes cost as much as 50 passes over all subjects")
-        check(door.memory("VmHWM") < 200 << 20, "memory")
+        check(web.processor_ticks() - before < 50 * max(listing, 2), "200 changes cost as much as 50 passes over all subjects")
+        check(web.memory("VmHWM") < 200 << 20, "memory")
 
 
 if __name__ == "__main__":

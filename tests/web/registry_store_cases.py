@@ -1,4 +1,4 @@
-"""The topic _schemas: its bytes, taking it over, and several doors that write it while things fail."""
+"""The topic _schemas: its bytes, taking it over, and several web processes that write it while things fail."""
 
 import concurrent.futures
 import contextlib
@@ -14,9 +14,9 @@ import threading
 from lib import wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, frozen, main, run, wait_for
-from lib.door import Door
 from lib.nodes import BOTH, Nodes
 from lib.subjects import NOOP, Registry, avro, create_topic, read_topic, reference, version_record, write_topic
+from lib.web import Web
 
 ONE, TWO = avro("R", "a"), avro("R", "a", "b")
 AWAY = (50001, 50002)
@@ -34,8 +34,8 @@ def settled(register):
 
 @case(needs=())
 def records_are_those_of_the_original():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap, "-X", "ottla.alerts.enable=false") as door:
-        r = Registry(door.address)
+    with Broker("ottla") as broker, Web(broker.start().bootstrap, "-X", "ottla.alerts.enable=false") as web:
+        r = Registry(web.address)
         r.expect(("GET /subjects", []), ("POST /subjects/s/versions", {"schema": "{"}, 42201))
         equal(topics(broker.bootstrap), [], "topics before the first change")
         r.expect(
@@ -76,14 +76,14 @@ def records_are_those_of_the_original():
         equal(topics(broker.bootstrap), ["_schemas"], "topics")
         for got, pair in itertools.zip_longest(read_topic(broker.bootstrap), wanted):
             equal(got, pair, "a record")
-        equal(door.v3("topics/_schemas/configs/cleanup.policy")[1]["value"], "compact", "the policy")
+        equal(web.v3("topics/_schemas/configs/cleanup.policy")[1]["value"], "compact", "the policy")
 
 
 @case(needs=())
 def a_topic_of_the_original_is_followed_and_taken_over():
     settings = {"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "1"}
-    with Broker("ottla", extra=settings) as broker, Door(broker.start().bootstrap) as door, wire.Connection(broker.bootstrap) as other:
-        r = Registry(door.address)
+    with Broker("ottla", extra=settings) as broker, Web(broker.start().bootstrap) as web, wire.Connection(broker.bootstrap) as other:
+        r = Registry(web.address)
         create_topic(broker.bootstrap)
         quirk = '{"type":"record","name":"a-b","fields":7}'
         write_topic(broker.bootstrap, [
@@ -137,21 +137,21 @@ def a_topic_of_the_original_is_followed_and_taken_over():
 
 @case(seconds=120, needs=())
 def a_wrong_topic_is_reported_and_a_new_one_is_read():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        r = Registry(door.address)
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        r = Registry(web.address)
 
         def says(code, words):
             wait_for(lambda: r.register("s", TWO) == code and words in r.own.message, words)
 
         def delete():
-            equal(door.v3("topics/_schemas?force=true", "DELETE")[0], 204, "delete the topic")
+            equal(web.v3("topics/_schemas?force=true", "DELETE")[0], 204, "delete the topic")
             wait_for(lambda: r.get("/subjects") == [], "an empty registry")
 
         create_topic(broker.bootstrap, partitions=3)
         wait_for(lambda: r.get("/subjects") == 50001, "a refusal")
         says(50001, "3 partitions")
         delete()
-        door.create("_schemas")
+        web.create("_schemas")
         write_topic(broker.bootstrap, [version_record("old", 1, 7, ONE)])
         says(50001, "cleanup.policy=delete")
         equal(r.get("/subjects"), ["old"], "what it has is served")
@@ -164,9 +164,9 @@ def a_wrong_topic_is_reported_and_a_new_one_is_read():
 
 @case(seconds=120, needs=())
 def compaction_frees_no_id_and_hides_no_deletion():
-    """One door sleeps while the tombstone comes and goes; another starts afterwards."""
-    with Broker("ottla", extra={"log.cleaner.backoff.ms": "20"}) as broker, Door(broker.start().bootstrap) as door, Door(broker.bootstrap) as sleeper:
-        r = Registry(door.address)
+    """One web process sleeps while the tombstone comes and goes; another starts afterwards."""
+    with Broker("ottla", extra={"log.cleaner.backoff.ms": "20"}) as broker, Web(broker.start().bootstrap) as web, Web(broker.bootstrap) as sleeper:
+        r = Registry(web.address)
         create_topic(broker.bootstrap, "segment.ms=1", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0")
         equal([r.register("kept", ONE), r.register("gone", TWO), Registry(sleeper.address).get("/subjects")], [1, 2, ["gone", "kept"]], "ids")
         r.expect(("DELETE /subjects/gone", [1]), ("DELETE /subjects/gone?permanent=true", [1]))
@@ -177,7 +177,7 @@ def compaction_frees_no_id_and_hides_no_deletion():
 
         wait_for(is_compacted, "compaction", 50)
         equal(Registry(sleeper.address).get("/subjects?deleted=true"), ["kept"], "the subjects")
-        with Door(broker.bootstrap) as fresh:
+        with Web(broker.bootstrap) as fresh:
             equal(Registry(fresh.address).register("new", '"int"'), 3, "the next id")
 
 
@@ -190,8 +190,8 @@ def the_id_in_a_damaged_batch_is_not_given_again():
         with open(next(pathlib.Path(broker.properties).parent.rglob("_schemas-0/*.log")), "r+b") as log:
             log.seek(log.read().rindex(b"deleted"))
             log.write(b"D")
-        with Door(broker.bootstrap) as door:
-            r = Registry(door.address)
+        with Web(broker.bootstrap) as web:
+            r = Registry(web.address)
             equal([r.register("s", ONE), r.register("new", '"int"')], [1, 50001], "a known schema and a new one")
             check("cannot be read" in r.own.message, r.own.message)
 
@@ -209,17 +209,17 @@ def lost_records_free_no_id():
             log.write(b"D")
         broker.start().wait_for_log("offsets 1 to 1 are lost")
 
-        with Door(broker.bootstrap) as door:
+        with Web(broker.bootstrap) as web:
             levels = itertools.cycle(["FULL", "NONE"])
-            wait_for(lambda: Registry(door.address).get("/subjects") == ["s"], "the registry")
+            wait_for(lambda: Registry(web.address).get("/subjects") == ["s"], "the registry")
             run([ottla_binary(), "config", "set", "topic", "_schemas", "min.compaction.lag.ms=0", "--force", "-b", broker.bootstrap])
 
             def is_compacted(changes=itertools.count(1)):
-                Registry(door.address).expect(("PUT /config", {"compatibility": next(levels)}, {}))
+                Registry(web.address).expect(("PUT /config", {"compatibility": next(levels)}, {}))
                 return sum('"CONFIG"' in key for key, _ in read_topic(broker.bootstrap)) < next(changes)
 
             wait_for(is_compacted, "compaction", 50)
-        with Door(broker.bootstrap) as fresh:
+        with Web(broker.bootstrap) as fresh:
             r = Registry(fresh.address)
             equal([r.register("s", ONE), r.register("new", '"int"'), r.register("newer", '"long"')], [1, 3, 4], "the ids")
 
@@ -236,16 +236,16 @@ def a_record_behind_a_hole_does_not_account_for_it():
             log.write(b"L")
         run([ottla_binary(), "log", "scrub", "-b", broker.bootstrap], status=1)
         broker.wait_for_log("offsets 1 to 1 are lost")
-        with Door(broker.bootstrap) as door:
-            equal(settled(lambda: Registry(door.address).register("new", '"long"')), 4, "the next id")
+        with Web(broker.bootstrap) as web:
+            equal(settled(lambda: Registry(web.address).register("new", '"long"')), 4, "the next id")
 
 
 @case(needs=())
-def a_door_that_only_decodes_learns_that_an_id_has_changed():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+def a_web_process_that_only_decodes_learns_that_an_id_has_changed():
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
 
         def shows(text):
-            wait_for(lambda: door.messages("t", **{"from": "start"})[0]["value"].get("decoded") == text, f"{text} to be shown")
+            wait_for(lambda: web.messages("t", **{"from": "start"})[0]["value"].get("decoded") == text, f"{text} to be shown")
 
         create_topic(broker.bootstrap)
         write_topic(broker.bootstrap, [version_record("t-value", 1, 1, '"int"')])
@@ -258,8 +258,8 @@ def a_door_that_only_decodes_learns_that_an_id_has_changed():
 
 
 @case(needs=())
-def a_server_hands_its_door_each_setting_as_it_is():
-    """The door's complaint shows what it has got."""
+def a_server_hands_its_web_process_each_setting_as_it_is():
+    """The web process's complaint shows what it has got."""
     settings = {"ottla.web.listeners": f"HTTP://127.0.0.1:{free_port()}", "ottla.rest.peers": "",
                 "ottla.rest.ssl.key.password": r"\ a\rottla.rest.injected=1", r"ottla.rest.time\ out": "1"}  # fmt: skip
     with Broker("ottla", extra=settings) as broker:
@@ -324,7 +324,7 @@ def stale_writers(kind):
             print("listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,DETOUR:PLAINTEXT", file=out)
         broker.start()
         quiet = ("-X", "ottla.alerts.enable=false", "-X", "ottla.rest.schemas.timeout.ms=3600000")  # nothing is sent again for being late
-        with Door(f"127.0.0.1:{way.port}", *quiet) as one, Door(broker.bootstrap, *quiet) as two:
+        with Web(f"127.0.0.1:{way.port}", *quiet) as one, Web(broker.bootstrap, *quiet) as two:
             slow, fast, names = Registry(one.address), Registry(two.address), (f"N{n}" for n in itertools.count())
 
             def several(n):
@@ -354,7 +354,7 @@ def stale_writers(kind):
 
 
 @case(seconds=120, needs=())
-def a_door_that_has_missed_a_change_cannot_write():
+def a_web_process_that_has_missed_a_change_cannot_write():
     stale_writers("ottla")
 
 
@@ -364,16 +364,16 @@ def nor_can_it_in_front_of_apache_kafka():
 
 
 @case(seconds=120, needs=())
-def fifty_at_once_on_three_doors():
+def fifty_at_once_on_three_web_processes():
     with Broker("ottla") as broker, contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(50) as pool:
         broker.start()
-        doors = [Registry(stack.enter_context(Door(broker.bootstrap)).address) for _ in range(3)]
+        webs = [Registry(stack.enter_context(Web(broker.bootstrap)).address) for _ in range(3)]
         start = threading.Barrier(50)
 
         def register(n, subject, schema):
             start.wait()
-            number = settled(lambda: doors[n % 3].register(subject, schema))
-            equal(settled(lambda: doors[(n + 1) % 3].get(f"/subjects/{subject}/versions/latest"))["id"], number, "on another door")
+            number = settled(lambda: webs[n % 3].register(subject, schema))
+            equal(settled(lambda: webs[(n + 1) % 3].get(f"/subjects/{subject}/versions/latest"))["id"], number, "on another web process")
             return number
 
         equal(set(pool.map(lambda n: register(n, "same", ONE), range(50))), {1}, "the ids of one schema")
@@ -409,7 +409,7 @@ class Cable:
 
 @case(seconds=180, needs=())
 def a_leader_that_is_cut_off_is_left():
-    """Broker 2 loses the controller, and still takes itself for the leader. Two doors know only its address."""
+    """Broker 2 loses the controller, and still takes itself for the leader. Two web processes know only its address."""
     nodes = Nodes("controller", "broker", "broker", "broker", broker_session_timeout_ms=2000, broker_heartbeat_interval_ms=200,
                   listener_security_protocol_map="CONTROLLER:PLAINTEXT,CABLE:PLAINTEXT,PLAINTEXT:PLAINTEXT")  # fmt: skip
     cable, old = Cable(free_port()), nodes[2]
@@ -420,8 +420,8 @@ def a_leader_that_is_cut_off_is_left():
     with open(old.properties, "a", encoding="utf-8") as out:
         print(f"controller.listener.names=CABLE\ncontroller.quorum.voters=1@{cable.address}", file=out)
     way, hasty = Cable(old.port), ("-X", "ottla.rest.schemas.timeout.ms=1000")
-    with nodes, Door(old.bootstrap, *hasty) as one, Door(way.address) as two, Door(nodes[3].bootstrap) as three:
-        reader, writer, other = (Registry(door.address) for door in (one, two, three))
+    with nodes, Web(old.bootstrap, *hasty) as one, Web(way.address) as two, Web(nodes[3].bootstrap) as three:
+        reader, writer, other = (Registry(web.address) for web in (one, two, three))
         topic = {"name": "_schemas", "numPartitions": -1, "replicationFactor": -1, "configs": [{"name": "cleanup.policy", "value": "compact"}],
                  "assignments": [{"partitionIndex": 0, "brokerIds": [2, 3, 4]}]}  # fmt: skip
         equal(old.ask("CreateTopics", 7, topics=[topic], timeoutMs=10000)["topics"][0]["errorCode"], 0, "the topic")
@@ -435,7 +435,7 @@ def a_leader_that_is_cut_off_is_left():
         equal(settled(lambda: writer.register("c", '"int"')), 3, "the next id")
         equal(run([ottla_binary(), "schema", "list", "-b", old.bootstrap]).split(), ["a", "b", "c"], "a command")
         way.is_cut = True
-        equal(settled(lambda: writer.register("d", '"long"')), 4, "without the only address that the door was given")
+        equal(settled(lambda: writer.register("d", '"long"')), 4, "without the only address that the web process was given")
 
         leader = nodes[nodes[3].partitions("_schemas")[0]["leaderId"]]
         for node in (nodes[1], nodes[7 - leader.id]):
@@ -448,16 +448,16 @@ def a_leader_that_is_cut_off_is_left():
 
 
 @case(seconds=300, needs=())
-def doors_and_nodes_die_while_schemas_are_registered():
+def web_processes_and_nodes_die_while_schemas_are_registered():
     with Nodes(BOTH, BOTH, BOTH, broker_session_timeout_ms=2000, broker_heartbeat_interval_ms=200) as nodes:
         bootstrap = ",".join(node.bootstrap for node in nodes.all)
-        doors, answered, numbers, over = [Door(bootstrap) for _ in range(3)], {}, itertools.count(), threading.Event()
+        webs, answered, numbers, over = [Web(bootstrap) for _ in range(3)], {}, itertools.count(), threading.Event()
 
         def write(i):
             while not over.is_set():
                 name = f"R{next(numbers)}"
                 try:
-                    number = Registry(doors[i].address).register(name, avro(name))
+                    number = Registry(webs[i].address).register(name, avro(name))
                 except (OSError, http.client.HTTPException):
                     number = AWAY[0]
                 if number in AWAY:
@@ -472,19 +472,19 @@ def doors_and_nodes_die_while_schemas_are_registered():
         def leader():
             return nodes[nodes.in_sync(nodes[1], "_schemas", 3)[0]["leaderId"]]
 
-        def end(door):
-            door.process.send_signal(signal.SIGKILL)
-            door.process.communicate()
+        def end(web):
+            web.process.send_signal(signal.SIGKILL)
+            web.process.communicate()
 
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
             writers = [pool.submit(write, i % 3) for i in range(6)]
             try:
                 progress("at first")
                 for i in range(3):
-                    with frozen(doors[i].process):
-                        progress("beside a frozen door")
-                    end(doors[i])
-                    doors[i] = Door(bootstrap)
+                    with frozen(webs[i].process):
+                        progress("beside a frozen web process")
+                    end(webs[i])
+                    webs[i] = Web(bootstrap)
                 node = leader()
                 node.kill()
                 progress("after the leader has died")
@@ -496,12 +496,12 @@ def doors_and_nodes_die_while_schemas_are_registered():
             finally:
                 over.set()
                 concurrent.futures.wait(writers, 70)
-                for door in doors:
-                    end(door)
+                for web in webs:
+                    end(web)
             for writer in writers:
                 writer.result()
-        with Door(bootstrap) as door:
-            stored = {s["subject"]: s["id"] for s in settled(lambda: Registry(door.address).get("/schemas"))}
+        with Web(bootstrap) as web:
+            stored = {s["subject"]: s["id"] for s in settled(lambda: Registry(web.address).get("/schemas"))}
         equal({name: stored.get(name) for name in answered}, answered, "the ids that were answered")
         ids = [json.loads(value)["id"] for _, value in read_topic(bootstrap)]
         equal(ids, list(range(1, len(stored) + 1)), "the ids in the topic")

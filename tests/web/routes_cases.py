@@ -1,4 +1,4 @@
-"""The routes of the door, one by one: with the right input, without the right to it, and with too much."""
+"""The routes of the web process, one by one: with the right input, without the right to it, and with too much."""
 
 import base64
 import http.client
@@ -10,9 +10,9 @@ from urllib.parse import parse_qs, quote
 from lib import bound
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.door import AUTHORIZER, SCRAM, Door, allow
 from lib.nodes import BOTH, Nodes
 from lib.sasl import Guarded
+from lib.web import AUTHORIZER, SCRAM, Web, allow
 
 RULE = allow("User:carol", "READ", "orders")
 RECORD = {"value": {"type": "STRING", "data": "confidential"}}
@@ -79,9 +79,9 @@ def requests(cluster, member):
             *((m, f"/api/{p}", b, s) for m, p, b, s in own)]  # fmt: skip
 
 
-def routes(door):
+def routes(web):
     """What OpenAPI says of each, by method and path."""
-    paths = door.ask("/openapi.json")[1]["paths"]
+    paths = web.ask("/openapi.json")[1]["paths"]
     return {(method.upper(), path): about for path, methods in paths.items() for method, about in methods.items()}
 
 
@@ -123,7 +123,7 @@ def check_documented(told, named, asked):
 @case(seconds=180, needs=())
 def each_route_with_and_without_the_right():
     """bob has no ACL: he changes nothing, and learns no name. The same requests then succeed for a super user."""
-    with Guarded(**AUTHORIZER).start() as broker, Door(broker.bootstrap) as admin, Door(broker.guarded, *SCRAM) as door:
+    with Guarded(**AUTHORIZER).start() as broker, Web(broker.bootstrap) as admin, Web(broker.guarded, *SCRAM) as web:
         for topic in ("orders", "spare"):
             admin.create(topic)
         admin.v3("topics/orders/records", "POST", RECORD)
@@ -135,14 +135,14 @@ def each_route_with_and_without_the_right():
             asked = requests(admin.id, quote(member, safe=""))
             check_documented(routes(admin), admin.ask("/openapi.json")[1]["components"]["schemas"], asked)
 
-            door.login = "Basic " + base64.b64encode(b"bob:b").decode()
+            web.login = "Basic " + base64.b64encode(b"bob:b").decode()
             wrong = []
             for method, path, body, _ in asked:
-                status, answer = door.ask(path, method, body)
+                status, answer = web.ask(path, method, body)
                 told = [word for word in ("orders", "readers", "confidential", "alice") if word in str(answer) and word not in f"{path} {body}"]
                 if told or status not in ((200, 403) if method == "GET" else (403,)):
                     wrong.append(f"bob: {method} {path}: {status} {answer!r:.200}")
-            check("quorum does not answer" not in str(door.ask("/api/health")), "health takes a refusal for a failure")
+            check("quorum does not answer" not in str(web.ask("/api/health")), "health takes a refusal for a failure")
             for method, path, body, wanted in asked:
                 if method == "GET":  # a broker hears of a change later than the controller's answer
                     wait_for(lambda p=path, w=wanted: admin.ask(p)[0] == w, f"{wanted} from {path}")
@@ -157,54 +157,54 @@ def each_route_with_and_without_the_right():
 @case(seconds=180, needs=())
 def each_route_without_a_login_and_with_too_much():
     free = {("GET", "/openapi.json"), ("POST", "/api/session"), ("DELETE", "/api/session")}
-    with Guarded().start() as broker, Door(broker.guarded, *SCRAM) as door:
-        for method, route in routes(door):
+    with Guarded().start() as broker, Web(broker.guarded, *SCRAM) as web:
+        for method, route in routes(web):
             path = re.sub(r"\{\w+\}", "1", route)
             if (method, route) not in free:
-                equal(door.ask(path, method, {} if method in ("POST", "PUT", "PATCH") else None)[0], 401, f"{method} {route}")
+                equal(web.ask(path, method, {} if method in ("POST", "PUT", "PATCH") else None)[0], 401, f"{method} {route}")
             most = 64 << 20 if method == "POST" and re.search(r"/records(:batch)?$|^/api/moves$|/subjects/|^/topics/", route) else 1 << 20
-            status, answer = door.ask(path, method, bytes(most + 1))
+            status, answer = web.ask(path, method, bytes(most + 1))
             equal((status, answer["message"]), (413, f"the body has more than {most} bytes"), f"{method} {route}")
         for path, headers in ((f"/api/topics/{'x' * 100000}/partitions", {}), ("/api/topics", {"Cookie": "x" * 100000})):
             try:
-                check(door.ask(path, headers=headers)[0] in (414, 431), "a huge header is taken")
+                check(web.ask(path, headers=headers)[0] in (414, 431), "a huge header is taken")
             except (OSError, http.client.HTTPException):
                 pass  # it has closed the connection before all was sent
-        equal(door.ask("/openapi.json")[0], 200, "status")
+        equal(web.ask("/openapi.json")[0], 200, "status")
 
 
 @case(seconds=120, needs=())
 def a_move_from_its_plan_to_its_end():
-    with Nodes(BOTH, "broker") as nodes, Door(nodes[1].bootstrap) as door:
+    with Nodes(BOTH, "broker") as nodes, Web(nodes[1].bootstrap) as web:
         slow = [{"name": f"{side}.replication.throttled.replicas", "value": "*"} for side in ("leader", "follower")]
-        door.create("t", partitions_count=None, replicas_assignments={"0": [1]}, configs=slow)
+        web.create("t", partitions_count=None, replicas_assignments={"0": [1]}, configs=slow)
         for node in nodes.all:
             nodes.in_sync(node, "t", 1)
             for side in ("leader", "follower"):
                 path = f"brokers/{node.id}/configs/{side}.replication.throttled.rate"
-                equal(door.v3(path, "PUT", {"value": "1000"})[0], 204, "throttle")
-                wait_for(lambda p=path: door.v3(p)[1].get("value") == "1000", "the throttle")
+                equal(web.v3(path, "PUT", {"value": "1000"})[0], 204, "throttle")
+                wait_for(lambda p=path: web.v3(p)[1].get("value") == "1000", "the throttle")
         for _ in range(8):
-            door.v3("topics/t/records", "POST", {"value": {"type": "STRING", "data": "x" * 900000}})
+            web.v3("topics/t/records", "POST", {"value": {"type": "STRING", "data": "x" * 900000}})
 
         for wish, status in (({"brokers": [9]}, 400), ({"brokers": []}, 400), ({"topics": ["none"]}, 400), ({"decommission": 9}, 400)):
-            equal(door.ask("/api/moves/plan", "POST", wish)[0], status, json.dumps(wish))
-        (move,) = door.ask("/api/moves/plan", "POST", {"decommission": 1})[1]["moves"]
+            equal(web.ask("/api/moves/plan", "POST", wish)[0], status, json.dumps(wish))
+        (move,) = web.ask("/api/moves/plan", "POST", {"decommission": 1})[1]["moves"]
         equal((move["from"], move["to"], move["size"] // 900000), ([1], [2], 8), "the plan")
-        equal(door.ask("/api/moves", "POST", {"moves": [{**move, "from": [2]}]})[0], 409, "a plan that is out of date")
-        equal(door.ask("/api/moves")[1]["moves"], [], "moves")
-        equal(door.ask("/api/moves", "POST", {"moves": [move]}), (200, {"begun": 1}), "start")
-        equal(door.ask("/api/moves/plan", "POST", {})[0], 400, "a plan while replicas move")
-        equal(door.v3("topics/t/partitions/0/reassignment")[1]["adding_replicas"], [2], "REST v3")
-        (going,) = door.ask("/api/moves")[1]["moves"]
+        equal(web.ask("/api/moves", "POST", {"moves": [{**move, "from": [2]}]})[0], 409, "a plan that is out of date")
+        equal(web.ask("/api/moves")[1]["moves"], [], "moves")
+        equal(web.ask("/api/moves", "POST", {"moves": [move]}), (200, {"begun": 1}), "start")
+        equal(web.ask("/api/moves/plan", "POST", {})[0], 400, "a plan while replicas move")
+        equal(web.v3("topics/t/partitions/0/reassignment")[1]["adding_replicas"], [2], "REST v3")
+        (going,) = web.ask("/api/moves")[1]["moves"]
         check(going["copied"] < going["size"] == move["size"] and not going["stuck"], f"{going}")
 
-        equal(door.ask("/api/nodes/1", "DELETE")[0], 400, "a running broker is not unregistered")
+        equal(web.ask("/api/nodes/1", "DELETE")[0], 400, "a running broker is not unregistered")
         for node in nodes.all:
             for side in ("leader", "follower"):
-                door.v3(f"brokers/{node.id}/configs/{side}.replication.throttled.rate", "DELETE")
-        wait_for(lambda: not door.ask("/api/moves")[1]["moves"], "the end of the move", 60)
-        equal([(log["topic"], log["size"]) for log in door.ask("/api/nodes/2/logs")[1]], [("t", move["size"])], "the logs of broker 2")
+                web.v3(f"brokers/{node.id}/configs/{side}.replication.throttled.rate", "DELETE")
+        wait_for(lambda: not web.ask("/api/moves")[1]["moves"], "the end of the move", 60)
+        equal([(log["topic"], log["size"]) for log in web.ask("/api/nodes/2/logs")[1]], [("t", move["size"])], "the logs of broker 2")
 
 
 if __name__ == "__main__":

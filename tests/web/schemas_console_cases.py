@@ -7,8 +7,8 @@ import uuid
 
 from lib.broker import Broker, ottla_binary
 from lib.case import case, equal, main, run, wait_for
-from lib.door import AUTHORIZER, SCRAM, Door, allow
 from lib.sasl import Guarded
+from lib.web import AUTHORIZER, SCRAM, Web, allow
 
 HOSTILE = '<img src=x onerror="document.title=1">'
 story = case(seconds=240, needs=("browser",))
@@ -38,72 +38,72 @@ BILL = {"type": "record", "name": "Bill", "fields": [
 ]}  # fmt: skip
 
 
-def register(door, subject, schema, kind="AVRO"):
+def register(web, subject, schema, kind="AVRO"):
     body = {"schema": schema if isinstance(schema, str) else json.dumps(schema), "schemaType": kind}
-    status, answer = door.ask(f"/subjects/{subject}/versions", "POST", body, {"Content-Type": "application/json"})
+    status, answer = web.ask(f"/subjects/{subject}/versions", "POST", body, {"Content-Type": "application/json"})
     equal(status, 200, f"register {subject}: {answer}")
     return answer
 
 
-def write(door, topic, value, key=None, headers=()):
+def write(web, topic, value, key=None, headers=()):
     def binary(data):
         return data and {"type": "BINARY", "data": base64.b64encode(data).decode()}
 
     record = {"key": binary(key), "value": binary(value), "headers": [{"name": n, "value": binary(v)["data"]} for n, v in headers]}
-    equal(door.v3(f"topics/{topic}/records", "POST", record)[1]["error_code"], 200, "produce")
+    equal(web.v3(f"topics/{topic}/records", "POST", record)[1]["error_code"], 200, "produce")
 
 
 def framed(schema, data):
     return struct.pack(">bi", 0, schema["id"]) + data
 
 
-def values(door, topic, **query):
-    return [line["value"] for line in door.messages(topic, **{"from": "start"}, **query)[:-1]]
+def values(web, topic, **query):
+    return [line["value"] for line in web.messages(topic, **{"from": "start"}, **query)[:-1]]
 
 
 @case(needs=())
 def a_search_sees_decoded_records():
     record = {"type": "record", "name": "R", "fields": [{"name": "total", "type": ["null", "long"]}]}
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        door.create("t")
-        value, key = register(door, "t-value", record), register(door, "t-key", '"int"')
-        write(door, "t", framed(value, b"\x02\xf6\x01"), key=framed(key, b"\x9a\x01"))
-        write(door, "t", b"\x02\x0e", headers=[("__value_schema_id", b"\x01" + uuid.UUID(value["guid"]).bytes)])
-        write(door, "t", framed(value, b"\x08"))
-        write(door, "t", framed({"id": 999}, b"\x00"))
-        write(door, "t", b'{"total":500}')
-        found = values(door, "t")
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        web.create("t")
+        value, key = register(web, "t-value", record), register(web, "t-key", '"int"')
+        write(web, "t", framed(value, b"\x02\xf6\x01"), key=framed(key, b"\x9a\x01"))
+        write(web, "t", b"\x02\x0e", headers=[("__value_schema_id", b"\x01" + uuid.UUID(value["guid"]).bytes)])
+        write(web, "t", framed(value, b"\x08"))
+        write(web, "t", framed({"id": 999}, b"\x00"))
+        write(web, "t", b'{"total":500}')
+        found = values(web, "t")
         equal([v.get("decoded") for v in found], ['{"total":123}', '{"total":7}', None, None, None], "decoded")
         equal([v.get("schema") for v in found], [{"id": value["id"], "subject": "t-value", "version": 1}] * 3 + [None] * 2, "schemas")
         equal(["undecoded" in v for v in found], [False, False, True, True, False], "reasons")
         equal(base64.b64decode(found[0]["base64"]), framed(value, b"\x02\xf6\x01"), "the bytes, for an export")
-        equal(values(door, "t", value="123"), found[:1], "by a text in the value")
-        equal(values(door, "t", find="77"), found[:1], "by a text in the key")
-        equal(values(door, "t", where="value.total > 100"), [found[0], found[4]], "by a condition")
-        equal(values(door, "t", key_base64=base64.b64encode(framed(key, b"\x9a\x01")).decode(), value="total"), found[:1], "by the key's bytes")
+        equal(values(web, "t", value="123"), found[:1], "by a text in the value")
+        equal(values(web, "t", find="77"), found[:1], "by a text in the key")
+        equal(values(web, "t", where="value.total > 100"), [found[0], found[4]], "by a condition")
+        equal(values(web, "t", key_base64=base64.b64encode(framed(key, b"\x9a\x01")).decode(), value="total"), found[:1], "by the key's bytes")
 
 
 @case(needs=())
 def a_schema_that_the_user_may_not_see_decodes_nothing():
     own = ("-X", "ottla.schemas.client.sasl.username=alice", "-X", "ottla.schemas.client.sasl.password=secret")
-    with Guarded(**AUTHORIZER).start() as broker, Door(broker.bootstrap) as admin, Door(broker.guarded, *SCRAM, *own) as door:
+    with Guarded(**AUTHORIZER).start() as broker, Web(broker.bootstrap) as admin, Web(broker.guarded, *SCRAM, *own) as web:
         admin.create("t")
         for subject, schema in [("t-value", '"int"'), ("secret-value", '"long"')]:
             write(admin, "t", framed(register(admin, subject, schema), b"\x02"))
         for user, topic in [("User:alice", "_schemas"), ("User:bob", "t")]:
             equal(admin.v3("acls", "POST", allow(user, "READ", topic))[0], 201, "grant")
-        door.login = "Basic " + base64.b64encode(b"bob:b").decode()
+        web.login = "Basic " + base64.b64encode(b"bob:b").decode()
         row = {"subject": "t-value", "type": "AVRO", "version": 1, "id": 1}
-        wait_for(lambda: door.ask("/api/subjects") == (200, [row]), "bob's subjects")
-        seen, other = values(door, "t")
+        wait_for(lambda: web.ask("/api/subjects") == (200, [row]), "bob's subjects")
+        seen, other = values(web, "t")
         equal((seen["decoded"], sorted(other)), ("1", ["text", "undecoded"]), "what bob sees")
 
 
 @story
 def subjects():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        door.browse("schemas", "subjects")
-        equal(door.ask("/subjects?deleted=true")[1], ["..", "money"], "the subjects that are left")
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        web.browse("schemas", "subjects")
+        equal(web.ask("/subjects?deleted=true")[1], ["..", "money"], "the subjects that are left")
 
 
 @story
@@ -115,25 +115,25 @@ def fifty_thousand_subjects():
         records = [{"key": {"keytype": "SCHEMA", "subject": s, "version": 1, "magic": 1},
                     "value": {"subject": s, "version": 1, "id": 1, "schema": '"int"', "deleted": False}} for s in names]  # fmt: skip
         run([ottla_binary(), "produce", "_schemas", "-f", "json", *to], stdin="\n".join(map(json.dumps, records)).encode())
-        with Door(broker.bootstrap) as door:
-            wait_for(lambda: door.ask("/subjects/subject-49999/versions")[0] == 200, "the registry", seconds=120)
-            door.browse("schemas", "many")
+        with Web(broker.bootstrap) as web:
+            wait_for(lambda: web.ask("/subjects/subject-49999/versions")[0] == 200, "the registry", seconds=120)
+            web.browse("schemas", "many")
 
 
 @story
 def forms():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         for topic, schema, kind in [("orders", ORDER, "AVRO"), ("users", USER, "JSON"), ("clicks", CLICK, "PROTOBUF"), ("bills", BILL, "AVRO")]:
-            door.create(topic)
-            register(door, f"{topic}-value", schema, kind)
-        register(door, "orders-key", '"long"')
-        door.create("odd")
-        write(door, "odd", b"[" * 50000 + b"]" * 50000)
-        write(door, "odd", framed({"id": 99}, b"\2"))
+            web.create(topic)
+            register(web, f"{topic}-value", schema, kind)
+        register(web, "orders-key", '"long"')
+        web.create("odd")
+        write(web, "odd", b"[" * 50000 + b"]" * 50000)
+        write(web, "odd", framed({"id": 99}, b"\2"))
         for subject in ("%20", "%E2%80%AEa"):
-            register(door, subject, '"int"')
-        door.browse("schemas", "forms")
-        written = {topic: [v and json.loads(v["decoded"]) for v in values(door, topic)] for topic in ("orders", "users", "clicks", "bills")}
+            register(web, subject, '"int"')
+        web.browse("schemas", "forms")
+        written = {topic: [v and json.loads(v["decoded"]) for v in values(web, topic)] for topic in ("orders", "users", "clicks", "bills")}
         order = {"id": 2**63 - 1, "note": HOSTILE, "state": "PAID", "lines": [{"sku": "b"}], "before": None}
         equal(written["orders"], [order, order, None], "Avro, the same sent again, and a tombstone")
         equal(written["users"], [{"age": 36, HOSTILE: True, "labels": {"a": "b"}, "friend": {"age": 1}}, {"age": 2}], "JSON")

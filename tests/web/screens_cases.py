@@ -6,46 +6,46 @@ import os
 
 from lib.broker import Broker, ottla_binary
 from lib.case import ROOT, case, check, equal, main, run, wait_for
-from lib.door import AUTHORIZER, SCRAM, Door, allow
 from lib.nodes import BOTH, Nodes
 from lib.sasl import Guarded
+from lib.web import AUTHORIZER, SCRAM, Web, allow
 
 HOSTILE = '<img src=x onerror="document.title=1">'
 story = case(seconds=240, needs=("browser",))
 
 
-def write(door, n=1):
+def write(web, n=1):
     records = "".join(json.dumps({"key": {"type": "STRING", "data": f"k{i}"}, "value": {"data": {"n": i}}}) for i in range(n))
-    equal(door.v3("topics/orders/records", "POST", records.encode())[0], 200, "produce")
+    equal(web.v3("topics/orders/records", "POST", records.encode())[0], 200, "produce")
 
 
-def fill(door, bootstrap, group="readers"):
+def fill(web, bootstrap, group="readers"):
     """The topic orders with 103 records, of which a group has read 100."""
-    door.create("orders")
-    write(door, 100)
+    web.create("orders")
+    write(web, 100)
     run([ottla_binary(), "consume", "orders", "-g", group, "-e", "-b", bootstrap])
-    write(door, 3)
+    write(web, 3)
 
 
 @story
 def looks():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        fill(door, broker.bootstrap)
-        door.browse("screens", "looks")
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        fill(web, broker.bootstrap)
+        web.browse("screens", "looks")
 
 
 @story
 def overview():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        fill(door, broker.bootstrap, HOSTILE)
-        door.browse("screens", "overview", write=lambda: write(door))
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        fill(web, broker.bootstrap, HOSTILE)
+        web.browse("screens", "overview", write=lambda: write(web))
 
 
 @story
 def topics():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        door.browse("screens", "topics", more=lambda: [door.create(name) for name in ("other", "stays")])
-        equal([t["name"] for t in door.ask("/api/topics")[1]], ["stays"], "the topics that are left")
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        web.browse("screens", "topics", more=lambda: [web.create(name) for name in ("other", "stays")])
+        equal([t["name"] for t in web.ask("/api/topics")[1]], ["stays"], "the topics that are left")
 
 
 @story
@@ -58,31 +58,31 @@ def what_is_exported_is_imported():
         return None if value is None else {"type": "BINARY", "data": base64.b64encode(value).decode()}
 
     def content(topic):
-        lines = door.messages(topic, limit=5000, **{"from": "start"})[:-1]
+        lines = web.messages(topic, limit=5000, **{"from": "start"})[:-1]
         return {(line["partition"], line["offset"]): [line[x] for x in ("timestamp", "key", "value", "headers")] for line in lines}
 
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         for topic in ("from", "csv", "json"):
-            door.create(topic, partitions_count=2)
-        door.create("compacted", configs=[{"name": "cleanup.policy", "value": "compact"}])
+            web.create(topic, partitions_count=2)
+        web.create("compacted", configs=[{"name": "cleanup.policy", "value": "compact"}])
         headers = [{"name": "=h", "value": "AP8="}, {"name": "none", "value": None}, {"name": "=h", "value": ""}]
         records = [
             {"key": binary(values[i - 1]), "value": binary(v), "partition_id": i % 2, "headers": headers[: i % 4]}
             for i, v in enumerate(values)
         ]
-        equal(door.v3("topics/from/records", "POST", "".join(map(json.dumps, records)).encode())[0], 200, "produce")
-        door.browse("screens", "files")
+        equal(web.v3("topics/from/records", "POST", "".join(map(json.dumps, records)).encode())[0], 200, "produce")
+        web.browse("screens", "files")
         for topic in ("csv", "json"):
             equal(content(topic), content("from"), topic)
 
 
 @story
 def moves_and_a_node_that_dies():
-    with Nodes(BOTH, "broker", "broker") as nodes, Door(nodes[1].bootstrap) as door:
-        door.create("t", partitions_count=None, replicas_assignments=[{"partition_id": i, "broker_ids": [1]} for i in range(6)])
+    with Nodes(BOTH, "broker", "broker") as nodes, Web(nodes[1].bootstrap) as web:
+        web.create("t", partitions_count=None, replicas_assignments=[{"partition_id": i, "broker_ids": [1]} for i in range(6)])
 
         def are_placed(*counts):
-            """According to every broker, because the door may ask any."""
+            """According to every broker, because the web process may ask any."""
             views = [node.partitions("t") or [] for node in nodes.all if node.alive()]
             found = [[sum(b in p["replicaNodes"] for p in view) for b in (1, 2, 3)] for view in views]
             return found == [list(counts)] * len(views)
@@ -92,46 +92,46 @@ def moves_and_a_node_that_dies():
 
         def kill():
             probe = {"topic_name": "probe", "replicas_assignments": {"0": [3]}, "validate_only": True}
-            wait_for(lambda: door.v3("topics", "POST", probe)[0] == 200, "the controller to know that broker 3 takes replicas", seconds=60)
+            wait_for(lambda: web.v3("topics", "POST", probe)[0] == 200, "the controller to know that broker 3 takes replicas", seconds=60)
             nodes[3].kill()
 
         def throttle():
-            wait_for(lambda: not door.ask("/api/moves")[1]["throttle"], "the page to have removed its own throttle", seconds=60)
-            equal(door.v3("broker-configs/follower.replication.throttled.rate", "PUT", {"value": "1024"})[0], 204, "throttle")
+            wait_for(lambda: not web.ask("/api/moves")[1]["throttle"], "the page to have removed its own throttle", seconds=60)
+            equal(web.v3("broker-configs/follower.replication.throttled.rate", "PUT", {"value": "1024"})[0], 204, "throttle")
 
         placed(6, 0, 0)
-        door.browse("screens", "moves", balanced=lambda: placed(2, 2, 2), emptied=lambda: placed(3, 3, 0), kill=kill, throttle=throttle)
-        wait_for(lambda: door.ask("/api/moves")[1] == {"throttle": 0, "moves": []}, "no throttle and no move")
+        web.browse("screens", "moves", balanced=lambda: placed(2, 2, 2), emptied=lambda: placed(3, 3, 0), kill=kill, throttle=throttle)
+        wait_for(lambda: web.ask("/api/moves")[1] == {"throttle": 0, "moves": []}, "no throttle and no move")
 
 
 @story
 def security():
-    with Broker("ottla", extra=AUTHORIZER) as broker, Door(broker.start().bootstrap) as door:
-        door.create("orders")
-        door.browse("screens", "security")
+    with Broker("ottla", extra=AUTHORIZER) as broker, Web(broker.start().bootstrap) as web:
+        web.create("orders")
+        web.browse("screens", "security")
 
 
 @story
 def a_user_who_may_see_little():
-    with Guarded(**AUTHORIZER).start() as broker, Door(broker.bootstrap) as admin, Door(broker.guarded, *SCRAM) as door:
+    with Guarded(**AUTHORIZER).start() as broker, Web(broker.bootstrap) as admin, Web(broker.guarded, *SCRAM) as web:
         fill(admin, broker.bootstrap)
         admin.create("secret")
         equal(admin.v3("acls", "POST", allow("User:bob", "READ", "orders"))[0], 201, "grant")
-        door.browse("screens", "little")
+        web.browse("screens", "little")
 
 
 @story
 def many_topics():
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
-        door.create_many(10000)
-        door.browse("screens", "many")
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
+        web.create_many(10000)
+        web.browse("screens", "many")
 
 
 @case(seconds=300, needs=("browser", "java"))
 def in_front_of_apache_kafka():
-    with Broker("kafka", extra=AUTHORIZER) as broker, Door(broker.start().bootstrap) as door:
-        fill(door, broker.bootstrap)
-        door.browse("screens", "apache")
+    with Broker("kafka", extra=AUTHORIZER) as broker, Web(broker.start().bootstrap) as web:
+        fill(web, broker.bootstrap)
+        web.browse("screens", "apache")
 
 
 @case(needs=())
@@ -139,10 +139,10 @@ def under_100_kb():
     """All files of the console together, as a browser gets them."""
     names = os.listdir(os.path.join(ROOT, "src", "services", "console", "pages"))
     size = 0
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door:
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         for name in names:
             path = "/" if name == "index.html" else f"/ui/{name}"
-            with door.open(path, headers={"Accept": "text/html", "Accept-Encoding": "gzip"}) as answer:
+            with web.open(path, headers={"Accept": "text/html", "Accept-Encoding": "gzip"}) as answer:
                 size += len(answer.read())
     check(size < 100000, f"the console has {size} bytes")
 

@@ -6,8 +6,8 @@ import tempfile
 from lib import records, wire
 from lib.broker import Broker, ottla_binary
 from lib.case import case, check, equal, main, run
-from lib.door import Door
 from lib.saved import CSV_FILES, JSON_FILES, RECORDS, REFUSED_FILES
+from lib.web import Web
 
 story = case(seconds=120, needs=("browser",))
 
@@ -22,7 +22,7 @@ def each_reads_the_others_files():
     headers = [("b", b"1"), ("2", b"\xff"), ("1", None)]
     written = [(b"k", b"a", ()), (None, b'{"text":"a"}', headers), (b"\xff", None, [("h", b"1"), ("h", b"")]), (b"", b"\xed\xa0\x80", ()),
                (b"=1", b'\xef\xbb\xbf"a",\r\nb\n', ()), (b"typed", b"\0\0\0\0\1\x0e", ())]
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door, tempfile.TemporaryDirectory() as name:
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web, tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name)
 
         def ottla(*args, **options):
@@ -32,7 +32,7 @@ def each_reads_the_others_files():
             return ottla("consume", topic, "-e", "-f", "json").replace(f'{{"topic":"{topic}"', '{"topic":"from"')
 
         for topic in ("from", "imported", "csv", "json"):
-            door.create(topic)
+            web.create(topic)
         for subject in ("from-value", "imported-value"):
             ottla("schema", "register", subject, stdin=b'"long"')
         with wire.Connection(broker.bootstrap) as c:
@@ -43,7 +43,7 @@ def each_reads_the_others_files():
         (folder / "stray").write_text('{"value":"a","partition":0}\n{"value":"b","partition":1}\n')
         (folder / "edited").write_text('{"key": {"n": 12345678901234567890, "1": 0.10}, "value": 8, "valueSchemaId": 1}')
 
-        door.browse("transfer", "exchange", name)
+        web.browse("transfer", "exchange", name)
         equal(parsed((folder / "from.jsonl").read_text()), parsed(consumed), "the export")
         *same, edited = dump("imported").splitlines(keepends=True)
         equal("".join(same), consumed, "the import")
@@ -57,17 +57,17 @@ def each_reads_the_others_files():
 def files_as_people_save_them():
     good = {**{f"csv-{name}": data for name, data in CSV_FILES.items()}, **{f"json-{name}": data for name, data in JSON_FILES.items()}}
     bad = {f"refused-{i}": file for i, file in enumerate(REFUSED_FILES)}
-    with Broker("ottla") as broker, Door(broker.start().bootstrap) as door, tempfile.TemporaryDirectory() as folder:
-        door.create("t")
+    with Broker("ottla") as broker, Web(broker.start().bootstrap) as web, tempfile.TemporaryDirectory() as folder:
+        web.create("t")
         for name, data in {**good, **{name: data for name, (_, data, _) in bad.items()}}.items():
             pathlib.Path(folder, name).write_bytes(data)
-        said = dict(json.loads(line) for line in door.browse("transfer", "saved", folder))
+        said = dict(json.loads(line) for line in web.browse("transfer", "saved", folder))
 
         for name, (_, _, words) in bad.items():
             check("cannot be imported" in said[name] and words in said[name], said[name])
         for name, words in (("csv-cp1252", "windows-1252"), ("csv-title", "line 3"), ("csv-other-column", "comment")):
             check(words in said[name], said[name])
-        got = [(r["key"] and r["key"]["text"], r["value"] and r["value"]["text"]) for r in door.messages("t", limit=1000, **{"from": "start"})[:-1]]
+        got = [(r["key"] and r["key"]["text"], r["value"] and r["value"]["text"]) for r in web.messages("t", limit=1000, **{"from": "start"})[:-1]]
         for at, name in enumerate(sorted(good)):
             equal(got[at * len(RECORDS):(at + 1) * len(RECORDS)], RECORDS, f"{name}, of which it said {said[name]}")
 

@@ -3,7 +3,7 @@
 from lib import wire
 from lib.broker import Broker
 from lib.case import case, equal, main, wait_for
-from lib.door import Door
+from lib.web import Web
 from lib.why import LONG_SESSIONS, Classic, DeadPort, Modern, ask_for_leaders, commit, coordinated, create, fill, produce, start_astray, why
 
 HOSTILE = '<img src=x onerror="document.title=1">'
@@ -34,13 +34,13 @@ def with_streams(c):
     wait_for(has_tasks, "the tasks of a streams group")
 
 
-def offsets(door, group):
-    return {f'{p["topic"]}:{p["partition"]}': p["committed"] for p in door.ask(f"/api/groups/{group}")[1]["partitions"]}
+def offsets(web, group):
+    return {f'{p["topic"]}:{p["partition"]}': p["committed"] for p in web.ask(f"/api/groups/{group}")[1]["partitions"]}
 
 
 @case(seconds=170, needs=("browser",))
 def groups_and_refusals():
-    with Broker("ottla", extra=SETTINGS).start() as broker, wire.Connection(broker.bootstrap, HOSTILE) as c, Door(broker.bootstrap) as door:
+    with Broker("ottla", extra=SETTINGS).start() as broker, wire.Connection(broker.bootstrap, HOSTILE) as c, Web(broker.bootstrap) as web:
         with_groups(c)
         Classic(broker, HOSTILE, "orders", HOSTILE).join().commit({0: 3})
         Modern(broker, "modern", "orders", "new")
@@ -48,32 +48,32 @@ def groups_and_refusals():
         wait_for(lambda: wire.errors_in(c.call("AlterShareGroupOffsets", 0, groupId="queue", topics=starts)) <= {0}, "a share group")
         with_streams(c)
         produce(c, "orders", [b"x" * 3000])
-        door.browse("why", "groups", one_is_set=lambda: equal(offsets(door, "left"), {"orders:0": "3", "orders:1": "9"}, "offsets"))
-        equal(offsets(door, "left"), {"orders:0": "10", "orders:1": "10", "returns:0": "10"}, "offsets of two topics")
+        web.browse("why", "groups", one_is_set=lambda: equal(offsets(web, "left"), {"orders:0": "3", "orders:1": "9"}, "offsets"))
+        equal(offsets(web, "left"), {"orders:0": "10", "orders:1": "10", "returns:0": "10"}, "offsets of two topics")
 
 
 @case(seconds=170, needs=("browser",))
 def a_wrong_address():
     with DeadPort() as dead, Broker("ottla") as broker, start_astray(broker, dead) as c:
         wait_for(lambda: ask_for_leaders(c, "t") and why(broker, "client")["findings"], "a client that is missed", 40)
-        with Door(broker.bootstrap) as door:
-            door.browse("why", "address", f"advertised.listeners=PLAINTEXT://{broker.bootstrap}")
+        with Web(broker.bootstrap) as web:
+            web.browse("why", "address", f"advertised.listeners=PLAINTEXT://{broker.bootstrap}")
 
 
 @case(needs=())
 def wrong_requests():
-    with Broker("ottla", extra=SETTINGS).start() as broker, wire.Connection(broker.bootstrap) as c, Door(broker.bootstrap) as door:
+    with Broker("ottla", extra=SETTINGS).start() as broker, wire.Connection(broker.bootstrap) as c, Web(broker.bootstrap) as web:
         with_groups(c)
         for path in ("groups/none", "topics/none", "topics/a%20b", "nodes/7", "nodes/x"):
-            equal(door.ask(f"/api/why/{path}")[0], 404, path)
+            equal(web.ask(f"/api/why/{path}")[0], 404, path)
         good = {"topic": "orders", "partition": 0, "offset": "5"}
         lists = ([1], [{**good, "offset": 5}], [{**good, "offset": "-1"}], [good, {**good, "partition": 2}])
         others = ({"offsets": [good], "topics": []}, {"to": "end", "topics": [1]}, {"to": "end", "topics": ["orders"] * 1001})
         for body in (*({"offsets": one} for one in lists), *others):
-            status = door.ask("/api/groups/left/reset", "POST", {**body, "execute": True})[0]
+            status = web.ask("/api/groups/left/reset", "POST", {**body, "execute": True})[0]
             equal(status >= 400, True, f"{status} for {str(body)[:100]}")
-        equal(offsets(door, "left"), {"orders:0": "3", "orders:1": "4"}, "offsets after wrong requests")
-        plan = door.ask("/api/groups/left/reset", "POST", {"offsets": [{**good, "offset": str(2**63 - 1)}]})[1]
+        equal(offsets(web, "left"), {"orders:0": "3", "orders:1": "4"}, "offsets after wrong requests")
+        plan = web.ask("/api/groups/left/reset", "POST", {"offsets": [{**good, "offset": str(2**63 - 1)}]})[1]
         equal([(p["now"], p["new"]) for p in plan["partitions"]], [("3", "10")], "an offset beyond the end")
 
 

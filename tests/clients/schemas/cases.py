@@ -11,7 +11,7 @@ import os
 from formats.protoc import Official
 from lib.broker import Broker
 from lib.case import case, check, equal, main, run, wait_for
-from lib.door import Door
+from lib.web import Web
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 FORMATS = ("avro", "json", "protobuf")
@@ -35,11 +35,11 @@ def read(name):
         return f.read()
 
 
-def new_client(door):
+def new_client(web):
     """One that has cached nothing."""
     from confluent_kafka.schema_registry import SchemaRegistryClient
 
-    return SchemaRegistryClient({"url": door.address, "timeout": 60})
+    return SchemaRegistryClient({"url": web.address, "timeout": 60})
 
 
 def context(topic):
@@ -51,14 +51,14 @@ def context(topic):
 class Python:
     """The serializers of confluent-kafka. A format's name is also its topic."""
 
-    def __init__(self, door):
-        self.door = door
+    def __init__(self, web):
+        self.web = web
         self.order = Official(read("order.proto"), {"customer.proto": read("customer.proto")}).type("shop.Order")
 
     def write(self, name, **settings):
         from confluent_kafka.schema_registry import Schema, SchemaReference, avro, json_schema, protobuf
 
-        client = new_client(self.door)
+        client = new_client(self.web)
         if name == "protobuf":
             return protobuf.ProtobufSerializer(self.order, client, settings)(self.order(**ORDER), context(name))
         reference, customer, order = TEXTS[name.upper()]
@@ -72,7 +72,7 @@ class Python:
         from confluent_kafka.schema_registry import avro, json_schema, protobuf
         from google.protobuf.json_format import MessageToDict
 
-        client = new_client(self.door)
+        client = new_client(self.web)
         if name == "protobuf":
             return MessageToDict(protobuf.ProtobufDeserializer(self.order, {}, client)(record, context(name)))
         deserializer = avro.AvroDeserializer(client) if name == "avro" else json_schema.JSONDeserializer(None, schema_registry_client=client)
@@ -81,17 +81,17 @@ class Python:
 
 @contextlib.contextmanager
 def registry():
-    with Broker("ottla").start() as broker, Door(broker.bootstrap) as door:
-        yield door
+    with Broker("ottla").start() as broker, Web(broker.bootstrap) as web:
+        yield web
 
 
 def converse(command, formats=FORMATS, **more):
     """more: fields that the client adds, in a version of its own."""
-    with registry() as door:
-        python = Python(door)
+    with registry() as web:
+        python = Python(web)
         records = {name: python.write(name) for name in FORMATS}
         lines = "".join(f"{name} {records[name].hex()}\n" for name in formats)
-        answers = [bytes.fromhex(line) for line in run([*command, door.address, HERE], stdin=lines.encode(), seconds=100).split()]
+        answers = [bytes.fromhex(line) for line in run([*command, web.address, HERE], stdin=lines.encode(), seconds=100).split()]
         equal(len(answers), len(formats), "answers")
         for name, answer in zip(formats, answers):
             equal(python.read(name, answer), {**ORDER, "id": 8, **more}, f"the answer in {name}")
@@ -103,17 +103,17 @@ def confluent_kafka():
     """Through topics; and every way in which a serializer can find its schema gives the same record."""
     from confluent_kafka import Consumer, Producer, TopicPartition
 
-    with registry() as door:
-        python, producer = Python(door), Producer({"bootstrap.servers": door.bootstrap})
+    with registry() as web:
+        python, producer = Python(web), Producer({"bootstrap.servers": web.bootstrap})
         for name in FORMATS:
             record = python.write(name)
             known = {"auto.register.schemas": False}
             for settings in ({}, known, {**known, "use.latest.version": True}, {**known, "normalize.schemas": True}):
                 equal(python.write(name, **settings), record, f"{name} with {settings}")
-            door.create(name)
+            web.create(name)
             producer.produce(name, record)
         equal(producer.flush(60), 0, "records that were not sent")
-        consumer = Consumer({"bootstrap.servers": door.bootstrap, "group.id": "readers", "enable.auto.commit": False})
+        consumer = Consumer({"bootstrap.servers": web.bootstrap, "group.id": "readers", "enable.auto.commit": False})
         consumer.assign([TopicPartition(name, 0, 0) for name in FORMATS])
         for _ in FORMATS:
             message = wait_for(lambda: [m for m in consumer.consume(1, 1) if not m.error()], "a record", seconds=60)[0]
@@ -137,16 +137,16 @@ def confluent_kafka_protobuf_with_imports():
     kind = Official(text % "int32", files).type("Outer.Inner")
     message = kind(n=1)
     message.deep.below.below.below.below.below.at.seconds = 5
-    with registry() as door:
+    with registry() as web:
         for topic, skip in (("skipped", True), ("registered", False)):
-            record = protobuf.ProtobufSerializer(kind, new_client(door), {"skip.known.types": skip})(message, context(topic))
-            equal(protobuf.ProtobufDeserializer(kind, {}, new_client(door))(record, context(topic)), message, f"known types {topic}")
-            served = new_client(door).get_latest_version(f"{topic}-value", fmt="serialized").schema.schema_str
+            record = protobuf.ProtobufSerializer(kind, new_client(web), {"skip.known.types": skip})(message, context(topic))
+            equal(protobuf.ProtobufDeserializer(kind, {}, new_client(web))(record, context(topic)), message, f"known types {topic}")
+            served = new_client(web).get_latest_version(f"{topic}-value", fmt="serialized").schema.schema_str
             outer = FileDescriptorProto.FromString(base64.b64decode(served)).message_type[1]
             equal((record[5:8], outer.nested_type[2].name), (b"\x04\x02\x04", "Inner"), "the record's indexes, and where they lead")
         changed = Official(text % "string", files).type("Outer.Inner")
         try:
-            protobuf.ProtobufSerializer(changed, new_client(door))(changed(), context("skipped"))
+            protobuf.ProtobufSerializer(changed, new_client(web))(changed(), context("skipped"))
             check(False, "the change was accepted")
         except SchemaRegistryError as e:
             check(e.http_status_code == 409 and "#/Outer/Inner/2" in e.error_message, e.error_message)

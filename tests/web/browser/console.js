@@ -16,7 +16,7 @@ const stories = {
     await page.getByText("100 records behind").waitFor();
   },
 
-  /** A time that is copied from the page means the record that it was copied from, wherever the door is. */
+  /** A time that is copied from the page means the record that it was copied from, wherever the web process is. */
   async pasted(page) {
     await go(page, "#/topics/hourly/messages?from=start", "hourly");
     const shown = await page.locator("summary time").nth(12).textContent();

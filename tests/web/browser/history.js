@@ -13,7 +13,7 @@ async function drawn(page, name, pattern) {
   }
 }
 
-/** An answer of the door in which a node was away for a while, and another one is no ottla. */
+/** An answer of the web process in which a node was away for a while, and another one is no ottla. */
 function withGap() {
   const line = [1024, 2048, null, null, 4096, 3072];
   const nodes = [{ id: 1, state: "ok", series: { cpu: [0.5, 0.5, null, null, 0.25, 0.25] } }, { id: 2, state: "unsupported", series: {} }, { id: 3, state: "away", series: {} }];

@@ -1,5 +1,5 @@
 // A reader of the console, for files of stories: each ends with tell({ async name(page, ...words) { … } }), and is run as
-// `node FILE ADDRESS NAME [WORD]...` (Door.browse in tests/lib/door.py). A story fails if the page throws, or breaks its own
+// `node FILE ADDRESS NAME [WORD]...` (Web.browse in tests/lib/web.py). A story fails if the page throws, or breaks its own
 // Content-Security-Policy. Exit status 1 and a line say what was wrong.
 //
 // PICTURES=folder keeps a picture of each page that is judged; SCREENSHOT=file one of the page on which a story has failed.

@@ -13,7 +13,7 @@ from lib.case import ROOT, check, equal, run, wait_for
 
 # Of a broker with ACLs, on which those who do not log in may do everything.
 AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
-# Of a door whose users log in.
+# Of a web process whose users log in.
 SCRAM = ("-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=SCRAM-SHA-256")
 
 
@@ -23,7 +23,7 @@ def allow(principal, operation, topic):
             "operation": operation, "permission": "ALLOW"}  # fmt: skip
 
 
-class Door:
+class Web:
     """options: of `ottla web`. The context manager ends the process."""
 
     def __init__(self, bootstrap, *options, listen="HTTP://127.0.0.1:0"):
@@ -115,7 +115,7 @@ class Door:
         return said
 
 
-class KeptDoor(Door):
+class NodeWeb(Web):
     """One that a node has started; waits until it answers."""
 
     def __init__(self, address):  # pylint: disable=super-init-not-called
@@ -127,4 +127,4 @@ class KeptDoor(Door):
             except OSError:
                 return False
 
-        wait_for(answers, f"the door at {address}", 60)
+        wait_for(answers, f"the web process at {address}", 60)

@@ -1,4 +1,4 @@
-"""Who is let in at the door, and what a stranger's page may not do."""
+"""Whom the web process lets in, and what a stranger's page may not do."""
 
 import base64
 import contextlib
@@ -18,8 +18,8 @@ import urllib.request
 from lib import certificates, wire
 from lib.broker import Broker, free_port, ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
-from lib.door import Door
 from lib.sasl import Guarded
+from lib.web import Web
 
 
 def parent(pid):
@@ -30,24 +30,24 @@ def parent(pid):
         return None
 
 
-def slow_reader(door, context=None, headers=b""):
+def slow_reader(web, context=None, headers=b""):
     """A socket that has asked for all records of the topic t."""
     reader = socket.socket()
     reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
     reader.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1000)  # or the system buffers megabytes for each
-    reader.connect(("127.0.0.1", int(door.address.rsplit(":", 1)[1])))
+    reader.connect(("127.0.0.1", int(web.address.rsplit(":", 1)[1])))
     reader = context.wrap_socket(reader) if context else reader
     reader.sendall(b"GET /api/topics/t/messages?from=start&limit=1000000 HTTP/1.1\r\nHost: localhost\r\n%s\r\n" % headers)
     return reader
 
 
-def wait_until_idle(door, seconds=30):
+def wait_until_idle(web, seconds=30):
     def is_idle():
-        before = door.processor_ticks()
+        before = web.processor_ticks()
         time.sleep(1)
-        return door.processor_ticks() - before <= 1
+        return web.processor_ticks() - before <= 1
 
-    wait_for(is_idle, "an idle door", seconds)
+    wait_for(is_idle, "an idle web process", seconds)
 
 
 def basic(user, password):
@@ -56,57 +56,57 @@ def basic(user, password):
 
 @case(needs=())
 def pages_of_strangers():
-    """A name that a stranger has pointed here is not the door's; nor may his page change anything."""
+    """A name that a stranger has pointed here is not the web process's; nor may his page change anything."""
     topic = {"topic_name": "t"}
     with Broker("ottla") as broker:
         broker.start()
-        with Door(broker.bootstrap) as door:
-            port = door.address.rsplit(":", 1)[1]
+        with Web(broker.bootstrap) as web:
+            port = web.address.rsplit(":", 1)[1]
             own = f"http://127.0.0.1:{port}"
-            equal(door.ask("/v3/clusters", headers={"Host": f"evil.example:{port}"})[0], 403, "another name")
-            equal(door.ask("/v3/clusters", headers={"Host": f"localhost:{port}"})[0], 200, "localhost")
-            equal(door.ask("/v3/clusters", headers={"Cookie": "a=" + "x" * 15000})[0], 200, "the cookies of other programs on localhost")
-            equal(door.ask("/v3/clusters", headers={"Authorization": "Bearer " + "x" * 30000})[0], 200, "a long token")
-            path = f"/v3/clusters/{door.ask('/v3/clusters')[1]['data'][0]['cluster_id']}/topics"
+            equal(web.ask("/v3/clusters", headers={"Host": f"evil.example:{port}"})[0], 403, "another name")
+            equal(web.ask("/v3/clusters", headers={"Host": f"localhost:{port}"})[0], 200, "localhost")
+            equal(web.ask("/v3/clusters", headers={"Cookie": "a=" + "x" * 15000})[0], 200, "the cookies of other programs on localhost")
+            equal(web.ask("/v3/clusters", headers={"Authorization": "Bearer " + "x" * 30000})[0], 200, "a long token")
+            path = f"/v3/clusters/{web.ask('/v3/clusters')[1]['data'][0]['cluster_id']}/topics"
             for origin in ("http://evil.example", "null", f"http://127.0.0.1:{int(port) + 1}", f"{own}.evil.example"):
-                equal(door.ask(path, "POST", topic, {"Origin": origin})[0], 403, origin)
-            equal(door.ask(path)[1]["data"], [], "nothing was made")
-            equal(door.ask(path, "POST", topic, {"Origin": own})[0], 201, "its own page")
-            with door.open("/v3/clusters") as answer:
+                equal(web.ask(path, "POST", topic, {"Origin": origin})[0], 403, origin)
+            equal(web.ask(path)[1]["data"], [], "nothing was made")
+            equal(web.ask(path, "POST", topic, {"Origin": own})[0], 201, "its own page")
+            with web.open("/v3/clusters") as answer:
                 check(not answer.headers["Set-Cookie"], "a cookie without a login")
             try:
-                door.open(path, "OPTIONS")
+                web.open(path, "OPTIONS")
             except urllib.error.HTTPError as e:
                 equal((e.code, e.headers["Allow"]), (405, "GET, POST"), "methods")
-            with door.open("/", headers={"Accept": "text/html"}) as page:
+            with web.open("/", headers={"Accept": "text/html"}) as page:
                 check("default-src 'self'" in page.headers["Content-Security-Policy"], "no policy")
                 check("<html" in page.read().decode(), "no page")
-        with Door(broker.bootstrap, "--name", "kafka.example, other.example") as door:
-            equal(door.ask("/v3/clusters", headers={"Host": "Kafka.example"})[0], 200, "a name that it was given")
-            equal(door.ask("/v3/clusters", headers={"Host": "evil.example"})[0], 403, "another name")
+        with Web(broker.bootstrap, "--name", "kafka.example, other.example") as web:
+            equal(web.ask("/v3/clusters", headers={"Host": "Kafka.example"})[0], 200, "a name that it was given")
+            equal(web.ask("/v3/clusters", headers={"Host": "evil.example"})[0], 403, "another name")
 
 
 @case(needs=())
 def users_have_their_own_rights():
-    """With the passwords of the cluster; the door knows none of its own."""
+    """With the passwords of the cluster; the web process knows none of its own."""
     with Guarded().start() as broker:
         options = ("-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=SCRAM-SHA-256")
-        with Door(broker.guarded, *options) as door:
-            equal(door.ask("/v3/clusters")[0], 401, "nobody")
-            door.login = basic("alice", "wrong")
-            equal(door.ask("/v3/clusters")[0], 401, "a wrong password")
-            door.login = basic("alice", "secret")
-            equal(door.ask("/v3/clusters")[0], 200, "the right one")
-            door.login = None
-            equal(door.ask("/api/session", "POST", {"user": "alice", "password": "no"})[0], 401, "login")
-            with door.open("/api/session", "POST", {"user": "alice", "password": "secret"}) as answer:
+        with Web(broker.guarded, *options) as web:
+            equal(web.ask("/v3/clusters")[0], 401, "nobody")
+            web.login = basic("alice", "wrong")
+            equal(web.ask("/v3/clusters")[0], 401, "a wrong password")
+            web.login = basic("alice", "secret")
+            equal(web.ask("/v3/clusters")[0], 200, "the right one")
+            web.login = None
+            equal(web.ask("/api/session", "POST", {"user": "alice", "password": "no"})[0], 401, "login")
+            with web.open("/api/session", "POST", {"user": "alice", "password": "secret"}) as answer:
                 cookie = answer.headers["Set-Cookie"]
             check("HttpOnly" in cookie and "SameSite=Strict" in cookie, cookie)
             mine = {"Cookie": cookie.split(";")[0]}
-            equal(door.ask("/api/session", headers=mine), (200, {"login": True, "user": "alice"}), "session")
-            equal(door.ask("/api/session", "DELETE", headers=mine)[0], 204, "log out")
-            equal(door.ask("/api/session", headers=mine)[0], 401, "the cookie is worth nothing any more")
-            codes = [door.ask("/api/session", "POST", {"user": "alice", "password": str(i)})[0] for i in range(12)]
+            equal(web.ask("/api/session", headers=mine), (200, {"login": True, "user": "alice"}), "session")
+            equal(web.ask("/api/session", "DELETE", headers=mine)[0], 204, "log out")
+            equal(web.ask("/api/session", headers=mine)[0], 401, "the cookie is worth nothing any more")
+            codes = [web.ask("/api/session", "POST", {"user": "alice", "password": str(i)})[0] for i in range(12)]
             check(codes[-1] == 429 and 401 in codes, f"{codes}: passwords can be tried without end")
 
 
@@ -115,39 +115,39 @@ def a_new_password_ends_old_sessions():
     """The console asks for it; a browser's own window would come before the console's."""
     with Guarded().start() as broker:
         options = ("-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=SCRAM-SHA-256")
-        with Door(broker.guarded, *options) as door, Door(broker.bootstrap) as admin:
+        with Web(broker.guarded, *options) as web, Web(broker.bootstrap) as admin:
             for more, wanted in (({}, 'Basic realm="Kafka"'), ({"X-Requested-With": "console"}, None)):
                 try:
-                    door.open("/v3/clusters", headers=more)
+                    web.open("/v3/clusters", headers=more)
                 except urllib.error.HTTPError as e:
                     equal((e.code, e.headers["WWW-Authenticate"]), (401, wanted), "without a login")
-            with door.open("/api/session", "POST", {"user": "alice", "password": "secret"}) as answer:
+            with web.open("/api/session", "POST", {"user": "alice", "password": "secret"}) as answer:
                 mine = {"Cookie": answer.headers["Set-Cookie"].split(";")[0]}
-            equal(door.ask("/v3/clusters", headers=mine)[0], 200, "session")
+            equal(web.ask("/v3/clusters", headers=mine)[0], 200, "session")
             changed = {"user": "alice", "password": "new", "mechanism": "SCRAM-SHA-256"}
             equal(admin.ask("/api/users", "POST", changed)[0], 204, "new password")
             broker.stop()
             broker.start()  # which ends the connections that the old one has opened
-            equal(door.ask("/v3/clusters", headers=mine)[0], 401, "the old password")
+            equal(web.ask("/v3/clusters", headers=mine)[0], 401, "the old password")
 
 
 @case(needs=())
 def many_who_watch():
-    """A thousand connections to the door, and as many to the cluster, with the limit that a shell gives; others are served meanwhile."""
+    """A thousand connections to the web process, and as many to the cluster, with the limit that a shell gives; others are served meanwhile."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (1024, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
     with Broker("ottla") as broker:
         broker.start()
-        with Door(broker.bootstrap) as door:
+        with Web(broker.bootstrap) as web:
             resource.setrlimit(resource.RLIMIT_NOFILE, (4096, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
-            door.v3("topics", "POST", {"topic_name": "t", "partitions_count": 6})
-            host, port = door.address.removeprefix("http://").split(":")
+            web.v3("topics", "POST", {"topic_name": "t", "partitions_count": 6})
+            host, port = web.address.removeprefix("http://").split(":")
             watchers = [socket.create_connection((host, int(port))) for _ in range(600)]
             for watcher in watchers:
                 watcher.sendall(b"GET /api/topics/t/messages?live=true HTTP/1.1\r\nHost: localhost\r\n\r\n")
             for watcher in watchers:
                 watcher.settimeout(30)
                 check(watcher.recv(12, socket.MSG_WAITALL) == b"HTTP/1.1 200", "a watcher was refused")
-            equal(door.v3("topics/t/records", "POST", {"value": {"type": "STRING", "data": "news"}})[0], 200, "produce")
+            equal(web.v3("topics/t/records", "POST", {"value": {"type": "STRING", "data": "news"}})[0], 200, "produce")
             for watcher in watchers:
                 got = b""
                 while b"news" not in got:
@@ -169,29 +169,29 @@ def without_logins_only_this_machine():
 @case(seconds=180, needs=())
 def slow_and_large_requests():
     """A body beyond the limit, a client that never ends its request, and 1,000 that read nothing: others are served, with the
-    memory that a server gives its door."""
+    memory that a server gives its web process."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (4096, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
     with Broker("ottla") as broker:
         broker.start()
-        with Door(broker.bootstrap) as door:
-            resource.prlimit(door.process.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
-            door.create("t")
-            host, port = door.address.removeprefix("http://").split(":")
+        with Web(broker.bootstrap) as web:
+            resource.prlimit(web.process.pid, resource.RLIMIT_DATA, (1 << 30, 1 << 30))
+            web.create("t")
+            host, port = web.address.removeprefix("http://").split(":")
             connection = http.client.HTTPConnection(host, int(port), timeout=30)
-            connection.request("POST", f"/v3/clusters/{door.id}/topics", b"x" * (2 << 20), {"Host": f"{host}:{port}"})
+            connection.request("POST", f"/v3/clusters/{web.id}/topics", b"x" * (2 << 20), {"Host": f"{host}:{port}"})
             equal(connection.getresponse().status, 413, "status")
             connection.close()
             half = socket.create_connection((host, int(port)))
             half.sendall(b"POST /api/session HTTP/1.1\r\nHost: localhost\r\nContent-Length: 100\r\n\r\n{")
             record = json.dumps({"value": {"type": "STRING", "data": "x" * 100000}}).encode()
-            equal(door.v3("topics/t/records", "POST", record * 5)[0], 200, "produce")
-            readers = [slow_reader(door) for _ in range(1000)]
+            equal(web.v3("topics/t/records", "POST", record * 5)[0], 200, "produce")
+            readers = [slow_reader(web) for _ in range(1000)]
             for reader in readers:
                 reader.recv(1)  # the beginning of its answer, or the end of its connection
-            equal(len(door.messages("t")), 6, "the lines of a reader who keeps up")
-            wait_until_idle(door, 120)
-            peak = door.memory("VmHWM") >> 20
-            check(peak < 500, f"the door has taken {peak} MiB")
+            equal(len(web.messages("t")), 6, "the lines of a reader who keeps up")
+            wait_until_idle(web, 120)
+            peak = web.memory("VmHWM") >> 20
+            check(peak < 500, f"the web process has taken {peak} MiB")
             for reader in readers:
                 reader.close()
             half.close()
@@ -203,38 +203,38 @@ def a_search_ends_with_its_reader():
     with Broker("ottla") as broker:
         broker.start()
         run([ottla_binary(), "topic", "create", "t", "-p", "1", "-b", broker.bootstrap])
-        with Door(broker.bootstrap) as door, wire.Connection(broker.bootstrap) as _:
-            host, port = door.address.removeprefix("http://").split(":")
+        with Web(broker.bootstrap) as web, wire.Connection(broker.bootstrap) as _:
+            host, port = web.address.removeprefix("http://").split(":")
             for _ in range(50):
                 with socket.create_connection((host, int(port))) as reader:
                     reader.sendall(b"GET /api/topics/t/messages?live=true HTTP/1.1\r\nHost: localhost\r\n\r\n")
                     reader.recv(100)
-            wait_until_idle(door)
+            wait_until_idle(web)
 
 
 @case(needs=())
 def a_search_over_https_ends_with_its_reader():
-    """However the reader leaves: by closing, by a reset, or with a request behind that the door has not read.
+    """However the reader leaves: by closing, by a reset, or with a request behind that the web process has not read.
     One who stays, and takes nothing of an answer that has ended, costs no processor time."""
     search = b"GET /api/topics/t/messages?live=true HTTP/1.1\r\nHost: localhost\r\n\r\n"
     with Broker("ottla") as broker, tempfile.TemporaryDirectory() as folder:
         path = certificates.Authority(folder).sign("/CN=one")
-        with Door(broker.start().bootstrap, "--certificate", path, listen="HTTPS://127.0.0.1:0") as door:
-            door.create("t")
+        with Web(broker.start().bootstrap, "--certificate", path, listen="HTTPS://127.0.0.1:0") as web:
+            web.create("t")
             context = ssl._create_unverified_context()  # pylint: disable=protected-access
 
             def pairs():
                 """Each HTTPS request holds one end of a pair of sockets until it is over."""
-                with open(f"/proc/{door.process.pid}/net/unix", encoding="utf-8", errors="replace") as f:
+                with open(f"/proc/{web.process.pid}/net/unix", encoding="utf-8", errors="replace") as f:
                     local = {f"socket:[{line.split()[6]}]" for line in f if len(line.split()) > 6}
                 found = 0
-                for fd in os.scandir(f"/proc/{door.process.pid}/fd"):
+                for fd in os.scandir(f"/proc/{web.process.pid}/fd"):
                     with contextlib.suppress(OSError):
                         found += int(fd.name) > 2 and os.readlink(fd.path) in local
                 return found
 
             for way in ("close", "reset", "unread"):
-                with context.wrap_socket(socket.create_connection(("127.0.0.1", int(door.address.rsplit(":", 1)[1])))) as reader:
+                with context.wrap_socket(socket.create_connection(("127.0.0.1", int(web.address.rsplit(":", 1)[1])))) as reader:
                     reader.sendall(search)
                     check(reader.recv(65536).startswith(b"HTTP/1.1 200"), "no search")
                     wait_for(pairs, "the search")
@@ -244,16 +244,16 @@ def a_search_over_https_ends_with_its_reader():
                         reader.sendall(search)
                 wait_for(lambda: not pairs(), f"the end of the search ({way})", seconds=30)
 
-            door.v3("topics/t/records", "POST", {"value": {"type": "STRING", "data": "x" * 150000}})
-            with slow_reader(door, context, b"Connection: close\r\n") as reader:
+            web.v3("topics/t/records", "POST", {"value": {"type": "STRING", "data": "x" * 150000}})
+            with slow_reader(web, context, b"Connection: close\r\n") as reader:
                 reader.recv(1)
                 wait_for(lambda: pairs() <= 1, "the HTTP server to have sent all, and closed its end")
-                wait_until_idle(door)
+                wait_until_idle(web)
 
 
 @case(needs=())
 def https():
-    """With the door's own certificate; a new one counts from the next connection on."""
+    """With the web process's own certificate; a new one counts from the next connection on."""
     with Broker("ottla") as broker, tempfile.TemporaryDirectory() as folder:
         broker.start()
         authority = certificates.Authority(folder)
@@ -263,14 +263,14 @@ def https():
             with open(path, encoding="ascii") as f:
                 return ssl.get_server_certificate((host, int(port))).strip() in f.read()
 
-        with Door(broker.bootstrap, "--certificate", path, listen="HTTPS://127.0.0.1:0") as door:
-            check(door.address.startswith("https://"), door.address)
-            equal(door.ask("/v3/clusters")[1]["data"][0]["metadata"]["self"].split(":")[0], "https", "links")
+        with Web(broker.bootstrap, "--certificate", path, listen="HTTPS://127.0.0.1:0") as web:
+            check(web.address.startswith("https://"), web.address)
+            equal(web.ask("/v3/clusters")[1]["data"][0]["metadata"]["self"].split(":")[0], "https", "links")
             run([ottla_binary(), "topic", "create", "t", "-p", "1", "-b", broker.bootstrap])
             record = json.dumps({"value": {"type": "STRING", "data": "x" * 100000}}).encode()
-            equal(door.v3("topics/t/records", "POST", record * 100)[0], 200, "10 MB")
-            equal(len(door.messages("t", limit=1000)), 101, "records back")
-            host, port = door.address.removeprefix("https://").split(":")
+            equal(web.v3("topics/t/records", "POST", record * 100)[0], 200, "10 MB")
+            equal(len(web.messages("t", limit=1000)), 101, "records back")
+            host, port = web.address.removeprefix("https://").split(":")
             check(is_shown(), "another certificate")
             authority.sign("/CN=two", to=path)
             wait_for(is_shown, "the new certificate")
