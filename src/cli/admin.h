@@ -12,8 +12,8 @@ const char *admin_bootstrap(const struct cli *c);
 /* Returns 0, or an exit status after one line on stderr. Call admin_end in either case. */
 int admin_begin(struct cli *c, struct admin *a);
 void admin_end(struct admin *a);
-/* Runs the command's `with_admin` between the two. A command that checks its arguments before it logs in calls
- * them itself. */
+/* Runs the command's `with_admin` between the two. A command that checks its arguments before it logs in
+ * calls them itself. */
 int admin_run(struct cli *c);
 /* Prints one line for an error code of Kafka's about `what`; returns CLI_FAILED. message: from the broker,
  * may be null. */
