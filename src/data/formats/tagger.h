@@ -4,7 +4,7 @@
 #define OTTLA_DATA_FORMATS_TAGGER_H
 
 #include "base/hashmap.h"
-#include "data/formats/avro/tree.h"
+#include "data/formats/avro/json.h"
 #include "data/formats/tags.h"
 
 struct tagger {

@@ -4,7 +4,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "data/formats/avro/logical.h"
-#include "data/formats/avro/tree.h"
+#include "data/formats/avro/json.h"
 #include "data/formats/avro/types.h"
 
 /* Names are repeated in JSON, so a few bytes can stand for very much of it. */

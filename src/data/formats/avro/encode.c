@@ -13,7 +13,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "data/formats/avro/logical.h"
-#include "data/formats/avro/tree.h"
+#include "data/formats/avro/json.h"
 #include "data/formats/avro/types.h"
 
 enum { STEPS_FREE = 1 << 20, STEPS_PER_BYTE = 16, BYTES_PER_STEP = 8, STEPS_PER_FAULT = 4, RANKS = 3 };

@@ -11,7 +11,7 @@
 #ifndef OTTLA_DATA_FORMATS_AVRO_LOGICAL_H
 #define OTTLA_DATA_FORMATS_AVRO_LOGICAL_H
 
-#include "data/formats/avro/tree.h"
+#include "data/formats/avro/json.h"
 #include "data/formats/avro/types.h"
 
 enum { DECIMAL_DIGITS_MAX = 1000, DECIMAL_BYTES_MAX = 416 /* enough for these digits */ };

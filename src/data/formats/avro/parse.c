@@ -19,7 +19,7 @@
 #include "base/hashmap.h"
 #include "data/formats/avro/logical.h"
 #include "data/formats/avro/program.h"
-#include "data/formats/avro/tree.h"
+#include "data/formats/avro/json.h"
 #include "data/formats/avro/types.h"
 
 enum {

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/hashmap.h"
-#include "data/formats/avro/tree.h"
+#include "data/formats/avro/json.h"
 #include "data/formats/avro/types.h"
 
 struct printer {

@@ -1,7 +1,7 @@
 /* JSON as Avro needs it: members in their author's order, integers apart from reals, comments in a schema,
  * and text that is written as Java's Jackson writes it. Pure. */
-#ifndef OTTLA_DATA_FORMATS_AVRO_TREE_H
-#define OTTLA_DATA_FORMATS_AVRO_TREE_H
+#ifndef OTTLA_DATA_FORMATS_AVRO_JSON_H
+#define OTTLA_DATA_FORMATS_AVRO_JSON_H
 
 #include "base/json/json.h"
 #include "base/arena.h"

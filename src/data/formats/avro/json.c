@@ -1,5 +1,5 @@
 /* Makes trees from those of base/json/value.h, and prints them. */
-#include "data/formats/avro/tree.h"
+#include "data/formats/avro/json.h"
 
 #include <errno.h>
 #include <math.h>
