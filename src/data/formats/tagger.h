@@ -4,7 +4,7 @@
 #define OTTLA_DATA_FORMATS_TAGGER_H
 
 #include "base/hashmap.h"
-#include "data/formats/avro/json.h"
+#include "base/json/value.h"
 #include "data/formats/tags.h"
 
 struct tagger {
@@ -30,12 +30,15 @@ void tagger_leave(struct tagger *t, size_t before);
 struct schema_tag **tagger_append(struct tagger *t, struct schema_tag **last, const char *name);
 /* Of what the path names. true: *tags are others now, and the format must store them. */
 bool tagger_visit(struct tagger *t, unsigned place, struct schema_tag **tags);
-/* The same for an object of Avro or JSON Schema; it reads and stores the tags itself. */
-void tagger_visit_object(struct tagger *t, unsigned place, struct tree *object);
+/* The same for an object of Avro or JSON Schema; it reads and stores the tags itself. That gives the
+ * object other members: pointers to those that it had must not be used afterwards. */
+void tagger_visit_object(struct tagger *t, unsigned place, const struct jvalue *object);
+/* A string, or another scalar as it is written. NULL: v is, or it is an array or an object. */
+const char *tagger_scalar_text(const struct jvalue *v);
 
 /* The formats' walks. */
-void avro_walk_tags(struct tagger *t, struct tree *type);
-void json_walk_tags(struct tagger *t, struct tree *schema);
+void avro_walk_tags(struct tagger *t, const struct jvalue *type);
+void json_walk_tags(struct tagger *t, const struct jvalue *schema);
 /* Prints the result unless out is NULL. */
 int pb_walk_tags(struct tagger *t, const struct schema *s, const struct strbuf *text, struct strbuf *out,
                  struct schema_problem *why);

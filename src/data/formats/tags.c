@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "data/formats/avro/json.h"
 #include "data/formats/format.h"
 #include "data/formats/tagger.h"
 
@@ -90,40 +91,56 @@ bool tagger_visit(struct tagger *t, unsigned place, struct schema_tag **tags) {
     return changes && differ;
 }
 
-void tagger_visit_object(struct tagger *t, unsigned place, struct tree *object) {
-    struct schema_tag *tags = NULL, **last = &tags;
-    struct tree *list = tree_get(object, ATTRIBUTE), **at = &object->first;
-    if (object->kind != TREE_OBJECT) return;
-    for (const struct tree *x = list && list->kind == TREE_ARRAY ? list->first : NULL; x; x = x->next)
-        if (x->text) last = tagger_append(t, last, x->text);
-    if (!tagger_visit(t, place, &tags)) return;
-    while (*at != list) at = &(*at)->next;
-    struct tree *rest = list ? list->next : NULL;
-    *at = rest;
-    if (!tags || !(list = tagger_new(t, sizeof *list))) return;
-    *list = (struct tree){TREE_ARRAY, .key = ATTRIBUTE, .key_len = sizeof ATTRIBUTE - 1, .next = rest};
-    *at = list;
-    for (at = &list->first; tags && (*at = tagger_new(t, sizeof **at)); tags = tags->next, at = &(*at)->next)
-        **at = (struct tree){TREE_STRING, (uint32_t)strlen(tags->name), tags->name};
+const char *tagger_scalar_text(const struct jvalue *v) {
+    static const char words[][6] = {[J_NULL] = "null", [J_FALSE] = "false", [J_TRUE] = "true"};
+    if (!v || v->kind == J_ARRAY || v->kind == J_OBJECT) return NULL;
+    return v->kind == J_NUMBER || v->kind == J_STRING ? v->text : words[v->kind];
 }
 
-/* So that they are printed with all their digits. */
-static void keep_numbers(struct tree *x) {
-    if (x->kind == TREE_REAL) x->kind = TREE_INTEGER;
-    for (struct tree *child = x->first; child; child = child->next) keep_numbers(child);
+/* The object with these tags in place of its own. NULL: the arena is full. */
+static const struct jvalue *with_tags(struct tagger *t, const struct jvalue *object,
+                                      const struct schema_tag *tags) {
+    uint32_t count = 0;
+    for (const struct schema_tag *tag = tags; tag; tag = tag->next) count++;
+    struct jvalue *names = tagger_new(t, count * sizeof *names);
+    struct jmember *members = tagger_new(t, object->len * sizeof *members);
+    if (!names || !members) return NULL;
+
+    for (uint32_t i = 0; tags; tags = tags->next) names[i++] = jvalue_string(tags->name);
+    if (count)
+        return jvalue_with(object, ATTRIBUTE, (struct jvalue){J_ARRAY, count, .items = names}, t->memory);
+
+    size_t kept = 0;
+    const struct jmember *m;
+    for (size_t i = 0; (m = jvalue_member_at(object, i)); i++)
+        if (!kstr_is(jvalue_kstr(&m->name), ATTRIBUTE)) members[kept++] = *m;
+    return jvalue_object(members, kept, t->memory);
+}
+
+void tagger_visit_object(struct tagger *t, unsigned place, const struct jvalue *object) {
+    if (object->kind != J_OBJECT) return;
+
+    struct schema_tag *tags = NULL, **last = &tags;
+    const struct jvalue *list = jvalue_get(object, ATTRIBUTE);
+    for (uint32_t i = 0; i < jvalue_count(list); i++) {
+        const char *name = tagger_scalar_text(&list->items[i]);
+        if (name) last = tagger_append(t, last, name);
+    }
+    if (!tagger_visit(t, place, &tags)) return;
+
+    const struct jvalue *changed = with_tags(t, object, tags);
+    t->is_full |= !changed;
+    if (changed) *(struct jvalue *)object = *changed; /* nobody but this walk has the tree */
 }
 
 static int walk_tree(struct tagger *t, const struct schema *s, const struct strbuf *text, struct strbuf *out,
                      struct schema_problem *why) {
     struct arena memory;
-    struct tree *root;
+    struct jvalue root;
     arena_init(&memory, TREE_BYTES_MAX);
-    int err = tree_parse(text->s, text->len, TREE_DATA, &memory, &root, why);
-    if (!err) (s->type == SCHEMA_AVRO ? avro_walk_tags : json_walk_tags)(t, root);
-    if (!err && out) {
-        keep_numbers(root);
-        tree_print(root, out);
-    }
+    int err = avro_json_parse(text->s, text->len, &memory, &root, why);
+    if (!err) (s->type == SCHEMA_AVRO ? avro_walk_tags : json_walk_tags)(t, &root);
+    if (!err && out) jvalue_print(&root, JPRINT_AS_WRITTEN, out);
     arena_free(&memory);
     return err;
 }

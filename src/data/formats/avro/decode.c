@@ -56,7 +56,7 @@ static void decode_real(struct decoder *d, bool single) {
         memcpy(&value, take(d, sizeof value), sizeof value);
 
     unsigned style = (single ? REAL_FLOAT : REAL_DOUBLE) | (d->plain ? REAL_SPELLED : 0);
-    tree_print_real(value, style, json_begin_value(&d->json, NULL));
+    avro_print_real(value, style, json_begin_value(&d->json, NULL));
 }
 
 static void decode(struct decoder *d, const struct avro_type *t);

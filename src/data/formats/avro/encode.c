@@ -37,10 +37,9 @@ static bool spend(struct encoder *e, int64_t steps) {
     return false;
 }
 
-static bool mismatch(struct encoder *e, const struct avro_type *t, const struct tree *json) {
-    if (json->kind == TREE_INTEGER || json->kind == TREE_REAL)
-        return WRONG(e, "expected %s, not %.40s", t->name, json->text);
-    return WRONG(e, "expected %s, not %s", t->name, tree_kind_name(json));
+static bool mismatch(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
+    if (json->kind == J_NUMBER) return WRONG(e, "expected %s, not %.40s", t->name, json->text);
+    return WRONG(e, "expected %s, not %s", t->name, avro_json_kind(json));
 }
 
 static void add_long(struct encoder *e, int64_t value) {
@@ -55,14 +54,14 @@ static void add_counted(struct encoder *e, const void *bytes, size_t len) {
 
 /* ---- values that hold no others ---- */
 
-static bool encode_integer(struct encoder *e, const struct avro_type *t, const struct tree *json) {
+static bool encode_integer(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
     int64_t value = 0;
-    if (json->kind == TREE_STRING && t->logical && !e->in_default) {
+    if (json->kind == J_STRING && t->logical && !e->in_default) {
         if (!logical_read_time(t, json, &value)) return WRONG(e, "expected %s", logical_example(t));
-    } else if (json->kind == TREE_REAL && !e->in_default) {
-        double real = strtod(json->text, NULL);
+    } else if (json->kind == J_NUMBER && !jvalue_is_integer(json) && !e->in_default) {
+        double real = jvalue_real(json);
         if (!(fabs(real) < 0x1p53) || (double)(value = (int64_t)real) != real) return mismatch(e, t, json);
-    } else if (!tree_integer(json, &value))
+    } else if (!jvalue_integer(json, INT64_MIN, INT64_MAX, &value))
         return mismatch(e, t, json);
     if (t->kind == AVRO_INT && value != (int32_t)value)
         return WRONG(e, "%" PRId64 " is too large for an int", value);
@@ -70,9 +69,9 @@ static bool encode_integer(struct encoder *e, const struct avro_type *t, const s
     return true;
 }
 
-static bool encode_real(struct encoder *e, const struct avro_type *t, const struct tree *json) {
-    bool number = json->kind == TREE_INTEGER || json->kind == TREE_REAL;
-    bool word = json->kind == TREE_STRING && strlen(json->text) == json->len &&
+static bool encode_real(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
+    bool number = json->kind == J_NUMBER;
+    bool word = json->kind == J_STRING && strlen(json->text) == json->len &&
                 (!strcmp(json->text, "NaN") || !strcmp(json->text + (*json->text == '-'), "Infinity"));
     if (!number && !word) return mismatch(e, t, json);
     double value = strtod(json->text, NULL);
@@ -87,7 +86,7 @@ static bool encode_real(struct encoder *e, const struct avro_type *t, const stru
 }
 
 /* Each character is one byte. */
-static bool encode_characters(struct encoder *e, const struct avro_type *t, const struct tree *json) {
+static bool encode_characters(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
     const uint8_t *p = (const uint8_t *)json->text, *end = p + json->len;
     uint32_t count = 0;
     for (const uint8_t *q = p; q < end; q += *q < 0x80 ? 1 : 2, count++)
@@ -103,8 +102,8 @@ static bool encode_characters(struct encoder *e, const struct avro_type *t, cons
     return true;
 }
 
-static bool encode_bytes(struct encoder *e, const struct avro_type *t, const struct tree *json) {
-    if (e->loosely && json->kind == TREE_STRING) return true;
+static bool encode_bytes(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
+    if (e->loosely && json->kind == J_STRING) return true;
     if (!e->in_default && logical_is_shown(t, json, e->plain)) {
         struct logical_bytes value;
         if (!spend(e, t->scale + t->precision)) return false;
@@ -117,27 +116,26 @@ static bool encode_bytes(struct encoder *e, const struct avro_type *t, const str
         strbuf_add(e->out, value.at, value.len);
         return true;
     }
-    return json->kind == TREE_STRING ? encode_characters(e, t, json) : mismatch(e, t, json);
+    return json->kind == J_STRING ? encode_characters(e, t, json) : mismatch(e, t, json);
 }
 
 /* How many bytes of a user's text a message shows: whole characters. */
-static int shown(const char *text, size_t len) {
-    size_t n = len < 60 ? len : 60;
-    while (n < len && (text[n] & 0xc0) == 0x80) n--;
+static int shown(const struct jvalue *string) {
+    size_t n = string->len < 60 ? string->len : 60;
+    while (n < string->len && (string->text[n] & 0xc0) == 0x80) n--;
     return (int)n;
 }
 
-static bool encode_symbol(struct encoder *e, const struct avro_type *t, const struct tree *json) {
-    if (json->kind != TREE_STRING) return mismatch(e, t, json);
+static bool encode_symbol(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
+    if (json->kind != J_STRING) return mismatch(e, t, json);
     const struct avro_member *symbol = avro_find(t, json->text, json->len);
     if (symbol) add_long(e, symbol - t->members);
-    return symbol || e->loosely ||
-           WRONG(e, "'%.*s' is not a symbol of %s", shown(json->text, json->len), json->text, t->name);
+    return symbol || e->loosely || WRONG(e, "'%.*s' is not a symbol of %s", shown(json), json->text, t->name);
 }
 
 /* ---- records, arrays, maps ---- */
 
-static bool encode(struct encoder *e, const struct avro_type *t, const struct tree *json);
+static bool encode(struct encoder *e, const struct avro_type *t, const struct jvalue *json);
 
 static bool encode_default(struct encoder *e, const struct avro_member *field) {
     const char *text = field->notes->default_value;
@@ -150,13 +148,13 @@ static bool encode_default(struct encoder *e, const struct avro_member *field) {
     }
     uint64_t memory[16];
     struct arena arena;
-    struct tree *json;
+    struct jvalue json;
     arena_init_with(&arena, memory, sizeof memory, TREE_BYTES_MAX);
-    bool outer = e->in_default, ok = !tree_parse(text, len, TREE_DATA, &arena, &json, &e->unread);
+    bool outer = e->in_default, ok = !avro_json_parse(text, len, &arena, &json, &e->unread);
     e->in_default = true;
     e->defaults++;
     if (ok)
-        ok = encode(e, field->type, json);
+        ok = encode(e, field->type, &json);
     else
         avro_fault_set(&e->fault, OE_LIMIT, "the default is too large");
     e->defaults--;
@@ -165,7 +163,7 @@ static bool encode_default(struct encoder *e, const struct avro_member *field) {
     return ok;
 }
 
-static bool encode_field(struct encoder *e, const struct avro_member *field, const struct tree *json) {
+static bool encode_field(struct encoder *e, const struct avro_member *field, const struct jvalue *json) {
     bool ok;
     if (json)
         ok = encode(e, field->type, json);
@@ -177,44 +175,52 @@ static bool encode_field(struct encoder *e, const struct avro_member *field, con
     return ok;
 }
 
-static bool encode_fields(struct encoder *e, const struct avro_type *t, const struct tree *json) {
+static bool encode_fields(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
     if (!spend(e, t->count)) return false;
-    const struct tree **values = calloc(t->count + 1, sizeof(struct tree *));
+    const struct jvalue **values = calloc(t->count + 1, sizeof(const struct jvalue *));
     if (!values) {
         avro_fault_set(&e->fault, OE_NOMEM, "there is no memory for the value");
         return false;
     }
+
     bool ok = true;
-    for (const struct tree *m = json->first; m && ok; m = m->next) {
-        const struct avro_member *field = avro_find(t, m->key, m->key_len);
-        if (field) values[field - t->members] = m;
-        ok = spend(e, 1 + m->key_len / BYTES_PER_STEP) &&
+    for (uint32_t i = 0; i < json->len && ok; i++) {
+        const struct jmember *m = jvalue_member_at(json, i);
+        const struct avro_member *field = avro_find(t, m->name.text, m->name.len);
+        if (field) values[field - t->members] = &m->value;
+        ok = spend(e, 1 + m->name.len / BYTES_PER_STEP) &&
              (field || e->in_default || e->skips_unknown ||
-              WRONG(e, "'%.*s' is not a field of %s", shown(m->key, m->key_len), m->key, t->name));
+              WRONG(e, "'%.*s' is not a field of %s", shown(&m->name), m->name.text, t->name));
     }
+
     for (uint32_t i = 0; i < t->count && ok; i++) ok = encode_field(e, &t->members[i], values[i]);
     free(values);
     return ok;
 }
 
-static bool encode_items(struct encoder *e, const struct avro_type *t, const struct tree *json) {
-    uint32_t index = 0;
+static bool encode_items(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
     if (json->len) add_long(e, json->len);
-    for (const struct tree *item = json->first; item; item = item->next, index++) {
-        if (item->key) add_counted(e, item->key, item->key_len);
-        if (spend(e, item->key_len / BYTES_PER_STEP) && encode(e, t->members->type, item)) continue;
-        if (item->key)
-            avro_fault_within(&e->fault, ".%.*s", shown(item->key, item->key_len), item->key);
+
+    for (uint32_t i = 0; i < json->len; i++) {
+        const struct jmember *entry = jvalue_member_at(json, i); /* of a map */
+        if (entry) add_counted(e, entry->name.text, entry->name.len);
+        if (spend(e, entry ? entry->name.len / BYTES_PER_STEP : 0) &&
+            encode(e, t->members->type, entry ? &entry->value : &json->items[i]))
+            continue;
+
+        if (entry)
+            avro_fault_within(&e->fault, ".%.*s", shown(&entry->name), entry->name.text);
         else
-            avro_fault_within(&e->fault, "[%u]", index);
+            avro_fault_within(&e->fault, "[%u]", i);
         return false;
     }
+
     add_long(e, 0);
     return true;
 }
 
-static bool encode_nested(struct encoder *e, const struct avro_type *t, const struct tree *json) {
-    if (json->kind != (t->kind == AVRO_ARRAY ? TREE_ARRAY : TREE_OBJECT)) return mismatch(e, t, json);
+static bool encode_nested(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
+    if (json->kind != (t->kind == AVRO_ARRAY ? J_ARRAY : J_OBJECT)) return mismatch(e, t, json);
     if (e->depth == DATA_DEPTH_MAX) {
         avro_fault_set(&e->fault, OE_LIMIT, "values are nested more than %d deep", DATA_DEPTH_MAX);
         return false;
@@ -228,18 +234,20 @@ static bool encode_nested(struct encoder *e, const struct avro_type *t, const st
 /* ---- unions ---- */
 
 /* When a branch is tried on a bare value: 0 first, RANKS never. */
-static int rank(const struct encoder *e, const struct avro_type *t, const struct tree *json) {
+static int rank(const struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
     bool whole = t->kind == AVRO_INT || t->kind == AVRO_LONG,
          real = t->kind == AVRO_FLOAT || t->kind == AVRO_DOUBLE;
     bool bytes = t->kind == AVRO_BYTES || t->kind == AVRO_FIXED;
     if (bytes && logical_is_shown(t, json, e->plain)) return 1;
     switch (json->kind) {
-    case TREE_NULL: return t->kind == AVRO_NULL ? 0 : RANKS;
-    case TREE_BOOLEAN: return t->kind == AVRO_BOOLEAN ? 0 : RANKS;
-    case TREE_INTEGER: return whole ? 0 : real ? 1 + (t->kind == AVRO_FLOAT) : RANKS;
-    case TREE_REAL: return whole ? 2 : real ? t->kind == AVRO_FLOAT : RANKS;
-    case TREE_ARRAY: return t->kind == AVRO_ARRAY ? 0 : RANKS;
-    case TREE_OBJECT: return t->kind == AVRO_RECORD ? 0 : t->kind == AVRO_MAP ? 2 : RANKS;
+    case J_NULL: return t->kind == AVRO_NULL ? 0 : RANKS;
+    case J_FALSE:
+    case J_TRUE: return t->kind == AVRO_BOOLEAN ? 0 : RANKS;
+    case J_NUMBER:
+        if (whole) return jvalue_is_integer(json) ? 0 : 2;
+        return real ? jvalue_is_integer(json) + (t->kind == AVRO_FLOAT) : RANKS;
+    case J_ARRAY: return t->kind == AVRO_ARRAY ? 0 : RANKS;
+    case J_OBJECT: return t->kind == AVRO_RECORD ? 0 : t->kind == AVRO_MAP ? 2 : RANKS;
     default:
         if (t->kind == AVRO_ENUM || (whole && t->logical)) return 0;
         return t->kind == AVRO_STRING ? 1 : bytes || real ? 2 : RANKS;
@@ -254,7 +262,7 @@ struct tries {
 
 /* Returns whether the search is over: then *ok is its result. */
 static bool try_branch(struct encoder *e, struct tries *tries, const struct avro_member *branch,
-                       const struct tree *json, bool *ok) {
+                       const struct jvalue *json, bool *ok) {
     size_t len = e->out->len;
     add_long(e, branch - tries->in->members);
     if ((*ok = encode(e, branch->type, json)) || e->fault.error != OE_MALFORMED) return true;
@@ -263,7 +271,7 @@ static bool try_branch(struct encoder *e, struct tries *tries, const struct avro
     return !spend(e, STEPS_PER_FAULT);
 }
 
-static bool try_bare(struct encoder *e, struct tries *tries, const struct tree *json, bool *ok) {
+static bool try_bare(struct encoder *e, struct tries *tries, const struct jvalue *json, bool *ok) {
     const struct avro_type *t = tries->in;
     for (int pass = 0; pass < (e->in_default ? 1 : RANKS); pass++) {
         if (!spend(e, t->count / BYTES_PER_STEP)) return true;
@@ -282,33 +290,33 @@ static bool try_bare(struct encoder *e, struct tries *tries, const struct tree *
     return false;
 }
 
-static bool encode_union(struct encoder *e, const struct avro_type *t, const struct tree *json) {
-    const struct tree *inside =
-        json->kind == TREE_OBJECT && json->len == 1 && !e->in_default ? json->first : NULL;
-    const struct avro_member *named = inside ? avro_find(t, inside->key, inside->key_len) : NULL;
+static bool encode_union(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
+    const struct jmember *inside = json->len == 1 && !e->in_default ? jvalue_member_at(json, 0) : NULL;
+    const struct avro_member *named = inside ? avro_find(t, inside->name.text, inside->name.len) : NULL;
     struct tries tries = {.in = t};
     bool ok = false;
-    bool over = (named && !e->plain && try_branch(e, &tries, named, inside, &ok)) ||
+    bool over = (named && !e->plain && try_branch(e, &tries, named, &inside->value, &ok)) ||
                 try_bare(e, &tries, json, &ok) ||
-                (named && e->plain && try_branch(e, &tries, named, inside, &ok));
+                (named && e->plain && try_branch(e, &tries, named, &inside->value, &ok));
     if (!over && tries.first) e->fault = *tries.first;
     free(tries.first);
     if (over || tries.count) return ok;
-    if (inside)
-        return WRONG(e, "the union has no type '%.*s'", shown(inside->key, inside->key_len), inside->key);
-    return WRONG(e, "the union has no type for %s", tree_kind_name(json));
+    if (inside) return WRONG(e, "the union has no type '%.*s'", shown(&inside->name), inside->name.text);
+    return WRONG(e, "the union has no type for %s", avro_json_kind(json));
 }
 
-static bool encode(struct encoder *e, const struct avro_type *t, const struct tree *json) {
-    if (!spend(e, 1 + (json->text ? json->len / BYTES_PER_STEP : 0))) return false;
+static bool encode(struct encoder *e, const struct avro_type *t, const struct jvalue *json) {
+    bool has_text = json->kind == J_STRING || json->kind == J_NUMBER;
+    if (!spend(e, 1 + (has_text ? json->len / BYTES_PER_STEP : 0))) return false;
+
     switch (t->kind) {
-    case AVRO_NULL: return json->kind == TREE_NULL || mismatch(e, t, json);
+    case AVRO_NULL: return json->kind == J_NULL || mismatch(e, t, json);
     case AVRO_BOOLEAN:
-        if (json->kind == TREE_BOOLEAN) strbuf_add(e->out, *json->text == 't' ? "\1" : "", 1);
-        return json->kind == TREE_BOOLEAN || mismatch(e, t, json);
+        if (jvalue_is_bool(json)) strbuf_add(e->out, json->kind == J_TRUE ? "\1" : "", 1);
+        return jvalue_is_bool(json) || mismatch(e, t, json);
     case AVRO_STRING:
-        if (json->kind == TREE_STRING) add_counted(e, json->text, json->len);
-        return json->kind == TREE_STRING || mismatch(e, t, json);
+        if (json->kind == J_STRING) add_counted(e, json->text, json->len);
+        return json->kind == J_STRING || mismatch(e, t, json);
     case AVRO_INT:
     case AVRO_LONG: return encode_integer(e, t, json);
     case AVRO_FLOAT:
@@ -326,10 +334,10 @@ int avro_encode(const struct schema *s, const struct schema_data *json, struct s
     struct encoder e = {.out = out, .plain = json->plain, .skips_unknown = json->skips_unknown};
     e.steps = STEPS_FREE + STEPS_PER_BYTE * (int64_t)json->len;
     struct arena arena;
-    struct tree *value;
+    struct jvalue value;
     arena_init(&arena, TREE_BYTES_MAX);
-    int err = tree_parse((const char *)json->bytes, json->len, TREE_DATA, &arena, &value, why);
-    if (!err && !encode(&e, avro_of(s)->root.type, value)) err = avro_fault_tell(&e.fault, why);
+    int err = avro_json_parse((const char *)json->bytes, json->len, &arena, &value, why);
+    if (!err && !encode(&e, avro_of(s)->root.type, &value)) err = avro_fault_tell(&e.fault, why);
     if (!err && !strbuf_ok(out)) err = schema_refuse(why, OE_LIMIT, "the value is too large");
     arena_free(&arena);
     return err;

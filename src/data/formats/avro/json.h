@@ -1,46 +1,25 @@
-/* JSON as Avro needs it: members in their author's order, integers apart from reals, comments in a schema,
- * and text that is written as Java's Jackson writes it. Pure. */
+/* JSON as Avro needs it: comments in a schema, and numbers that are written as Java's Jackson writes them.
+ * Pure. */
 #ifndef OTTLA_DATA_FORMATS_AVRO_JSON_H
 #define OTTLA_DATA_FORMATS_AVRO_JSON_H
 
-#include "base/json/json.h"
-#include "base/arena.h"
+#include "base/json/value.h"
 #include "data/formats/schema.h"
 
 enum { TREE_BYTES_MAX = 128 << 20 }; /* the limit for an arena that holds a tree */
 
-enum tree_kind { TREE_NULL, TREE_BOOLEAN, TREE_INTEGER, TREE_REAL, TREE_STRING, TREE_ARRAY, TREE_OBJECT };
-
-struct tree {
-    enum tree_kind kind;
-    uint32_t len;     /* of the text; of an array or object, the number of its children */
-    const char *text; /* of a scalar: a string's UTF-8, or the token; ends with a NUL */
-    const char *key;  /* within an object; ends with a NUL */
-    uint32_t key_len, position;
-    struct tree *first, *next;
-};
-
-enum tree_source {
-    TREE_DATA,
-    TREE_SCHEMA, /* may have comments */
-    TREE_SORTED, /* members come out sorted by key */
-};
-
-/* *out lies in the arena. Of two members with one key, the last counts. OE_MALFORMED, OE_LIMIT. */
-int tree_parse(const char *text, size_t len, enum tree_source source, struct arena *a, struct tree **out,
-               struct schema_problem *why);
-/* NULL if it has no such member, or is no object. */
-struct tree *tree_get(const struct tree *object, const char *key);
-/* false: it is no integer, or out of range. */
-bool tree_integer(const struct tree *t, int64_t *value);
+/* *out lies in the arena, with c_strings. OE_MALFORMED, OE_LIMIT. */
+int avro_json_parse(const char *text, size_t len, struct arena *a, struct jvalue *out,
+                    struct schema_problem *why);
+/* The same of a schema, which may have comments. */
+int avro_json_parse_schema(const char *text, size_t len, struct arena *a, struct jvalue *out,
+                           struct schema_problem *why);
 /* "a string" */
-const char *tree_kind_name(const struct tree *t);
+const char *avro_json_kind(const struct jvalue *v);
 
-void tree_write(struct json *j, const struct tree *t);
-/* Of a member of an object: "key":value */
-void tree_write_member(struct json *j, const struct tree *t);
-/* As tree_write, with ESCAPES_JACKSON. */
-void tree_print(const struct tree *t, struct strbuf *out);
+/* sorted: members by name, not in their author's order. */
+void avro_json_write(struct json *j, const struct jvalue *v, bool sorted);
+void avro_json_write_member(struct json *j, const struct jmember *m, bool sorted);
 
 enum real_style {
     REAL_DOUBLE = 0,
@@ -49,6 +28,6 @@ enum real_style {
 };
 
 /* The fewest digits that give the same value again, or "NaN", "Infinity" or "-Infinity" in quotes. */
-void tree_print_real(double value, unsigned style, struct strbuf *out);
+void avro_print_real(double value, unsigned style, struct strbuf *out);
 
 #endif

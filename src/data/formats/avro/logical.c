@@ -40,24 +40,23 @@ static const struct {
 
 static const char duration_parts[3][16] = {"months", "days", "milliseconds"};
 
-static void recognize_decimal(struct avro_type *t, const struct tree *json) {
-    const struct tree *given_scale = tree_get(json, "scale");
+static void recognize_decimal(struct avro_type *t, const struct jvalue *json) {
+    const struct jvalue *given_scale = jvalue_get(json, "scale");
     int64_t precision, scale = 0, most = DECIMAL_DIGITS_MAX;
     if (t->kind == AVRO_FIXED)
         most = t->count > DECIMAL_BYTES_MAX ? 0 : (8 * (int64_t)t->count - 1) * 30103 / 100000;
-    if (!tree_integer(tree_get(json, "precision"), &precision) ||
-        (given_scale && !tree_integer(given_scale, &scale)))
+    if (!jvalue_integer(jvalue_get(json, "precision"), 1, DECIMAL_DIGITS_MAX, &precision) || precision > most)
         return;
-    if (precision < 1 || precision > most || precision > DECIMAL_DIGITS_MAX || scale < 0 || scale > precision)
-        return;
+    if (given_scale && !jvalue_integer(given_scale, 0, precision, &scale)) return;
+
     t->logical = LOGICAL_DECIMAL;
     t->precision = (int32_t)precision;
     t->scale = (int32_t)scale;
 }
 
-void logical_recognize(struct avro_type *t, const struct tree *json) {
-    const struct tree *name = tree_get(json, "logicalType");
-    if (!name || name->kind != TREE_STRING) return;
+void logical_recognize(struct avro_type *t, const struct jvalue *json) {
+    const struct jvalue *name = jvalue_get(json, "logicalType");
+    if (!jvalue_is(name, J_STRING)) return;
     for (size_t i = 0; i < sizeof known / sizeof *known; i++) {
         if (known[i].kind != t->kind || strcmp(known[i].name, name->text) != 0) continue;
         if (known[i].logical == LOGICAL_DECIMAL)
@@ -170,7 +169,7 @@ static bool take_time(const char **p, int64_t second, int64_t *ticks) {
     return true;
 }
 
-bool logical_read_time(const struct avro_type *t, const struct tree *string, int64_t *value) {
+bool logical_read_time(const struct avro_type *t, const struct jvalue *string, int64_t *value) {
     const char *p = string->text, *end = p + string->len;
     int64_t second = ticks_per_second(t), day = 0, ticks = 0;
     if (t->logical == LOGICAL_DATE) return take_date(&p, value) && p == end;
@@ -228,7 +227,7 @@ struct decimal {
     char digits[2 * DECIMAL_DIGITS_MAX];
 };
 
-static bool scan_decimal(const struct tree *json, struct decimal *d) {
+static bool scan_decimal(const struct jvalue *json, struct decimal *d) {
     const char *p = json->text;
     d->negative = take(&p, "-");
     d->count = d->scale = 0;
@@ -267,7 +266,7 @@ static uint8_t *unscaled(struct decimal *d, int64_t scale, int64_t precision, ui
     return begin;
 }
 
-static bool read_decimal(const struct avro_type *t, const struct tree *json, struct logical_bytes *value) {
+static bool read_decimal(const struct avro_type *t, const struct jvalue *json, struct logical_bytes *value) {
     struct decimal d;
     bool big = t->logical == LOGICAL_BIG_DECIMAL;
     uint8_t *end = value->room + sizeof value->room - VARINT_MAX;
@@ -321,17 +320,16 @@ bool logical_show_bytes(const struct avro_type *t, const uint8_t *bytes, size_t 
 }
 
 /* A person may type "n/a" or "$5" for a decimal, but no control character. */
-static bool is_typed(const struct tree *string) {
+static bool is_typed(const struct jvalue *string) {
     uint32_t i = 0;
     while (i < string->len && (uint8_t)string->text[i] >= ' ') i++;
     return i == string->len || is_digit(string->text[*string->text == '-']);
 }
 
-bool logical_is_shown(const struct avro_type *t, const struct tree *json, bool plain) {
-    if (t->logical == LOGICAL_UUID) return json->kind == TREE_STRING && json->len == UUID_CHARACTERS;
-    if (t->logical == LOGICAL_DURATION) return json->kind == TREE_OBJECT;
-    return t->logical && (json->kind == TREE_INTEGER || json->kind == TREE_REAL ||
-                          (plain && json->kind == TREE_STRING && is_typed(json)));
+bool logical_is_shown(const struct avro_type *t, const struct jvalue *json, bool plain) {
+    if (t->logical == LOGICAL_UUID) return json->kind == J_STRING && json->len == UUID_CHARACTERS;
+    if (t->logical == LOGICAL_DURATION) return json->kind == J_OBJECT;
+    return t->logical && (json->kind == J_NUMBER || (plain && json->kind == J_STRING && is_typed(json)));
 }
 
 static bool read_uuid(const char *p, uint8_t *bytes) {
@@ -344,17 +342,17 @@ static bool read_uuid(const char *p, uint8_t *bytes) {
     return true;
 }
 
-static bool read_duration(const struct tree *json, uint8_t *bytes) {
+static bool read_duration(const struct jvalue *json, uint8_t *bytes) {
     for (size_t i = 0; i < 3; i++) {
         int64_t n;
-        if (json->len != 3 || !tree_integer(tree_get(json, duration_parts[i]), &n) || n != (uint32_t)n)
+        if (json->len != 3 || !jvalue_integer(jvalue_get(json, duration_parts[i]), 0, UINT32_MAX, &n))
             return false;
         put_u32(bytes + 4 * i, __builtin_bswap32((uint32_t)n));
     }
     return true;
 }
 
-bool logical_read_bytes(const struct avro_type *t, const struct tree *json, struct logical_bytes *value) {
+bool logical_read_bytes(const struct avro_type *t, const struct jvalue *json, struct logical_bytes *value) {
     value->at = value->room;
     value->len = t->count;
     if (t->logical == LOGICAL_UUID) return read_uuid(json->text, value->room);

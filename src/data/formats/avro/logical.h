@@ -24,7 +24,7 @@ struct logical_bytes {
 
 /* Sets the logical type, precision and scale from the type's JSON. An invalid logical type is ignored, as
  * the specification says. */
-void logical_recognize(struct avro_type *t, const struct tree *json);
+void logical_recognize(struct avro_type *t, const struct jvalue *json);
 
 /* Both append JSON. false: the value has no such form, and nothing was appended. */
 bool logical_show_time(const struct avro_type *t, int64_t value, struct strbuf *out);
@@ -32,10 +32,10 @@ bool logical_show_bytes(const struct avro_type *t, const uint8_t *bytes, size_t 
 
 /* Whether the JSON is meant as the logical form of a bytes or fixed type. A decimal in quotes could also be
  * the bytes themselves, so it counts only with `plain`. */
-bool logical_is_shown(const struct avro_type *t, const struct tree *json, bool plain);
+bool logical_is_shown(const struct avro_type *t, const struct jvalue *json, bool plain);
 /* false: it is not a value of the type. Nothing is rounded. */
-bool logical_read_time(const struct avro_type *t, const struct tree *string, int64_t *value);
-bool logical_read_bytes(const struct avro_type *t, const struct tree *json, struct logical_bytes *value);
+bool logical_read_time(const struct avro_type *t, const struct jvalue *string, int64_t *value);
+bool logical_read_bytes(const struct avro_type *t, const struct jvalue *json, struct logical_bytes *value);
 /* For messages: "a date such as 2024-02-29". */
 const char *logical_example(const struct avro_type *t);
 

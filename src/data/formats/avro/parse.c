@@ -96,22 +96,25 @@ static const char *keep_text(struct builder *b) {
     return kept;
 }
 
-static const char *keep_json(struct builder *b, const struct tree *json) {
+static const char *keep_json(struct builder *b, const struct jvalue *json) {
     if (!json) return NULL;
-    tree_print(json, &b->text);
+
+    struct json j = {b->text, .escapes = ESCAPES_JACKSON};
+    avro_json_write(&j, json, false);
+    b->text = j.out;
     return keep_text(b);
 }
 
 /* ---- names ---- */
 
-static const struct tree *string_at(const struct tree *json, const char *key) {
-    const struct tree *value = tree_get(json, key);
-    return value && value->kind == TREE_STRING ? value : NULL;
+static const struct jvalue *string_at(const struct jvalue *json, const char *key) {
+    const struct jvalue *value = jvalue_get(json, key);
+    return jvalue_is(value, J_STRING) ? value : NULL;
 }
 
 /* What even a stored schema's names must be. */
-static bool usable_name(struct builder *b, const struct tree *name, const char *what) {
-    if (!name || name->kind != TREE_STRING) return refuse(b, OE_MALFORMED, "%s must be a string", what);
+static bool usable_name(struct builder *b, const struct jvalue *name, const char *what) {
+    if (!jvalue_is(name, J_STRING)) return refuse(b, OE_MALFORMED, "%s must be a string", what);
     if (name->len > NAME_MAX_BYTES)
         return refuse(b, OE_LIMIT, "%s is longer than %d bytes", what, NAME_MAX_BYTES);
     return strlen(name->text) == name->len || refuse(b, OE_MALFORMED, "%s has a NUL character", what);
@@ -171,7 +174,7 @@ static struct avro_type *declare(struct builder *b) {
     return t;
 }
 
-static const struct avro_type *use_name(struct builder *b, const struct tree *name) {
+static const struct avro_type *use_name(struct builder *b, const struct jvalue *name) {
     if (!usable_name(b, name, "a type's name")) return NULL;
     enum avro_kind kind = avro_kind_named(name->text);
     if (kind < AVRO_RECORD) return &primitives[kind];
@@ -184,8 +187,8 @@ static const struct avro_type *use_name(struct builder *b, const struct tree *na
     return t;
 }
 
-static struct avro_type *define(struct builder *b, const struct tree *json) {
-    const struct tree *name = tree_get(json, "name"), *space = string_at(json, "namespace");
+static struct avro_type *define(struct builder *b, const struct jvalue *json) {
+    const struct jvalue *name = jvalue_get(json, "name"), *space = string_at(json, "namespace");
     if (!usable_name(b, name, "the \"name\" of a record, enum or fixed")) return NULL;
     if (space && !usable_name(b, space, "a namespace")) return NULL;
     if (space)
@@ -216,39 +219,41 @@ static uint32_t distinct(const char **names, uint32_t count) {
 }
 
 /* of: the named type; NULL for a field. */
-static void read_aliases(struct builder *b, const struct tree *list, const struct avro_type *of,
+static void read_aliases(struct builder *b, const struct jvalue *list, const struct avro_type *of,
                          struct avro_notes *notes) {
-    if (list->kind != TREE_ARRAY) {
+    if (list->kind != J_ARRAY) {
         refuse(b, OE_MALFORMED, "\"aliases\" must be an array of strings");
         return;
     }
     if (!(notes->aliases = allocate(b, list->len, sizeof(char *)))) return;
-    uint32_t count = 0;
-    for (const struct tree *alias = list->first; alias; alias = alias->next) {
+
+    for (uint32_t i = 0; i < list->len; i++) {
+        const struct jvalue *alias = &list->items[i];
         if (!usable_name(b, alias, "an alias")) return;
         if (of)
             qualify(b, alias->text, of->name, avro_space_len(of));
         else
             strbuf_adds(&b->text, alias->text);
-        if (!(notes->aliases[count++] = keep_text(b))) return;
+        if (!(notes->aliases[i] = keep_text(b))) return;
     }
-    notes->alias_count = distinct(notes->aliases, count);
+    notes->alias_count = distinct(notes->aliases, list->len);
 }
 
 /* words: between blanks, " a b ". */
-static bool among(const struct tree *member, const char *words) {
+static bool among(const struct jvalue *name, const char *words) {
     char word[16];
-    if (member->key_len + 3 > sizeof word || strcspn(member->key, " ") != member->key_len) return false;
-    snprintf(word, sizeof word, " %.13s ", member->key);
+    if (name->len + 3 > sizeof word || strcspn(name->text, " ") != name->len) return false;
+    snprintf(word, sizeof word, " %.13s ", name->text);
     return strstr(words, word) != NULL;
 }
 
-static const char *read_properties(struct builder *b, const struct tree *json, const char *reserved) {
+static const char *read_properties(struct builder *b, const struct jvalue *json, const char *reserved) {
     struct json j = {b->text, .escapes = ESCAPES_JACKSON};
-    for (const struct tree *m = json->first; m; m = m->next) {
-        if (among(m, reserved)) continue;
+    const struct jmember *m;
+    for (size_t i = 0; (m = jvalue_member_at(json, i)); i++) {
+        if (among(&m->name, reserved)) continue;
         if (!j.out.len) json_open(&j, '{');
-        tree_write_member(&j, m);
+        avro_json_write_member(&j, m, false);
     }
     if (j.out.len) json_close(&j, '}');
 
@@ -267,17 +272,17 @@ static const struct avro_notes *keep_notes(struct builder *b, const struct avro_
     return kept;
 }
 
-static const struct avro_type *annotate(struct builder *b, struct avro_type *t, const struct tree *json) {
+static const struct avro_type *annotate(struct builder *b, struct avro_type *t, const struct jvalue *json) {
     static const char reserved[] =
         " default doc fields items name namespace size symbols values type aliases ";
     struct avro_notes notes = {0};
     notes.properties = read_properties(b, json, t->kind == AVRO_ENUM ? reserved : strchr(reserved + 1, ' '));
     if (avro_named(t)) {
-        const struct tree *aliases = tree_get(json, "aliases");
+        const struct jvalue *aliases = jvalue_get(json, "aliases");
         notes.doc = keep_json(b, string_at(json, "doc"));
         if (aliases) read_aliases(b, aliases, t, &notes);
     }
-    const struct tree *symbol = t->kind == AVRO_ENUM ? string_at(json, "default") : NULL;
+    const struct jvalue *symbol = t->kind == AVRO_ENUM ? string_at(json, "default") : NULL;
     if (symbol && !avro_find(t, symbol->text, symbol->len))
         return refuse(b, OE_MALFORMED, "the default '%s' is not a symbol of %s", symbol->text, t->name);
     notes.default_value = keep_json(b, symbol);
@@ -285,21 +290,21 @@ static const struct avro_type *annotate(struct builder *b, struct avro_type *t, 
     return (t->notes = keep_notes(b, &notes)) ? t : NULL;
 }
 
-static const char *read_default(struct builder *b, const struct tree *value, const struct avro_type *t) {
-    if (value && value->kind == TREE_NULL) return null_by_default.default_value;
-    if (value && value->kind == TREE_STRING && (t->kind == AVRO_FLOAT || t->kind == AVRO_DOUBLE)) {
+static const char *read_default(struct builder *b, const struct jvalue *value, const struct avro_type *t) {
+    if (jvalue_is(value, J_NULL)) return null_by_default.default_value;
+    if (jvalue_is(value, J_STRING) && (t->kind == AVRO_FLOAT || t->kind == AVRO_DOUBLE)) {
         char *end; /* Java takes a number in quotes here */
         double real = strtod(value->text, &end);
         if (value->len && end == value->text + value->len && isfinite(real)) {
-            tree_print_real(real, REAL_DOUBLE, &b->text);
+            avro_print_real(real, REAL_DOUBLE, &b->text);
             return keep_text(b);
         }
     }
     return keep_json(b, value);
 }
 
-static const char *read_order(struct builder *b, const struct tree *order) {
-    const char *word = !order ? "ascending" : order->kind == TREE_STRING ? order->text : "";
+static const char *read_order(struct builder *b, const struct jvalue *order) {
+    const char *word = !order ? "ascending" : order->kind == J_STRING ? order->text : "";
     if (!strcasecmp(word, "descending")) return "\"descending\"";
     if (!strcasecmp(word, "ignore")) return "\"ignore\"";
     if (!strcasecmp(word, "ascending")) return NULL;
@@ -308,7 +313,7 @@ static const char *read_order(struct builder *b, const struct tree *order) {
 
 /* ---- types ---- */
 
-static const struct avro_type *read_type(struct builder *b, const struct tree *json, int depth);
+static const struct avro_type *read_type(struct builder *b, const struct jvalue *json, int depth);
 
 static bool make_members(struct builder *b, struct avro_type *t, uint32_t count) {
     if (!(t->members = allocate(b, count, sizeof *t->members))) return false;
@@ -337,64 +342,65 @@ static bool sort_members(struct builder *b, struct avro_type *t, const char *wha
     return !b->error;
 }
 
-static const char *read_member_name(struct builder *b, const struct tree *name, const char *what) {
+static const char *read_member_name(struct builder *b, const struct jvalue *name, const char *what) {
     return usable_name(b, name, what) && valid_name(b, name->text, false) ? keep(b, name->text, name->len)
                                                                           : NULL;
 }
 
-static bool read_field(struct builder *b, const struct tree *json, struct avro_member *field, int depth) {
-    const struct tree *type = tree_get(json, "type"), *aliases = tree_get(json, "aliases");
-    if (!(field->name = read_member_name(b, tree_get(json, "name"), "the \"name\" of a field"))) return false;
+static bool read_field(struct builder *b, const struct jvalue *json, struct avro_member *field, int depth) {
+    const struct jvalue *type = jvalue_get(json, "type"), *aliases = jvalue_get(json, "aliases");
+    if (!(field->name = read_member_name(b, jvalue_get(json, "name"), "the \"name\" of a field")))
+        return false;
     b->field = field->name;
     if (!type) return refuse(b, OE_MALFORMED, "\"type\" is missing");
     if (!(field->type = read_type(b, type, depth))) return false;
     struct avro_notes notes = {0};
     notes.doc = keep_json(b, string_at(json, "doc"));
-    notes.default_value = read_default(b, tree_get(json, "default"), field->type);
-    notes.order = read_order(b, tree_get(json, "order"));
+    notes.default_value = read_default(b, jvalue_get(json, "default"), field->type);
+    notes.order = read_order(b, jvalue_get(json, "order"));
     notes.properties = read_properties(b, json, " default doc name order type aliases ");
     if (aliases) read_aliases(b, aliases, NULL, &notes);
     b->field = NULL;
     return (field->notes = keep_notes(b, &notes)) != NULL;
 }
 
-static bool read_fields(struct builder *b, struct avro_type *t, const struct tree *list, int depth) {
+static bool read_fields(struct builder *b, struct avro_type *t, const struct jvalue *list, int depth) {
     const struct avro_type *outer = b->record;
     const char *outer_field = b->field;
     b->record = t;
     b->field = NULL;
-    if (!list || list->kind != TREE_ARRAY) return refuse(b, OE_MALFORMED, "\"fields\" must be an array");
+    if (!jvalue_is(list, J_ARRAY)) return refuse(b, OE_MALFORMED, "\"fields\" must be an array");
     if (!make_members(b, t, list->len)) return false;
-    struct avro_member *field = t->members;
-    for (const struct tree *json = list->first; json; json = json->next)
-        if (!read_field(b, json, field++, depth)) return false;
+
+    for (uint32_t i = 0; i < list->len; i++)
+        if (!read_field(b, &list->items[i], &t->members[i], depth)) return false;
     bool ok = sort_members(b, t, "field");
     b->record = outer;
     b->field = outer_field;
     return ok;
 }
 
-static bool read_symbols(struct builder *b, struct avro_type *t, const struct tree *list) {
-    if (!list || list->kind != TREE_ARRAY)
+static bool read_symbols(struct builder *b, struct avro_type *t, const struct jvalue *list) {
+    if (!jvalue_is(list, J_ARRAY))
         return refuse(b, OE_MALFORMED, "the \"symbols\" of %s must be an array", t->name);
     if (!make_members(b, t, list->len)) return false;
-    struct avro_member *symbol = t->members;
-    for (const struct tree *json = list->first; json; json = json->next, symbol++)
-        if (!(symbol->name = read_member_name(b, json, "a symbol"))) return false;
+
+    for (uint32_t i = 0; i < list->len; i++)
+        if (!(t->members[i].name = read_member_name(b, &list->items[i], "a symbol"))) return false;
     return sort_members(b, t, "symbol");
 }
 
-static bool read_size(struct builder *b, struct avro_type *t, const struct tree *json) {
+static bool read_size(struct builder *b, struct avro_type *t, const struct jvalue *json) {
     int64_t size;
-    if (!tree_integer(json, &size) || size < 0 || size > INT32_MAX)
+    if (!jvalue_integer(json, 0, INT32_MAX, &size))
         return refuse(b, OE_MALFORMED, "the \"size\" of %s must be a number of bytes", t->name);
     t->count = (uint32_t)size;
     return true;
 }
 
-static bool read_items(struct builder *b, struct avro_type *t, const struct tree *json, int depth) {
+static bool read_items(struct builder *b, struct avro_type *t, const struct jvalue *json, int depth) {
     const char *key = t->kind == AVRO_ARRAY ? "items" : "values";
-    const struct tree *items = tree_get(json, key);
+    const struct jvalue *items = jvalue_get(json, key);
     if (!items) return refuse(b, OE_MALFORMED, "the %s has no \"%s\"", t->name, key);
     if (!make_members(b, t, 1)) return false;
     t->members->name = key;
@@ -402,22 +408,24 @@ static bool read_items(struct builder *b, struct avro_type *t, const struct tree
 }
 
 /* Where the union is kept if it is ["null", primitive]; otherwise NULL. */
-static const struct avro_type **shared_union(struct builder *b, const struct tree *json) {
-    const struct tree *first = json->first;
-    if (json->len != 2 || first->kind != TREE_STRING || first->next->kind != TREE_STRING) return NULL;
-    enum avro_kind kind = avro_kind_named(first->next->text);
-    bool optional = first->len == 4 && !strcmp(first->text, "null") && kind < AVRO_RECORD;
-    return optional && first->next->len == strlen(first->next->text) ? &b->optional[kind] : NULL;
+static const struct avro_type **shared_union(struct builder *b, const struct jvalue *json) {
+    const char *second = jvalue_text(jvalue_item(json, 1));
+    if (json->len != 2 || !second || !kstr_is(jvalue_kstr(&json->items[0]), "null")) return NULL;
+
+    enum avro_kind kind = avro_kind_named(second);
+    return kind < AVRO_RECORD ? &b->optional[kind] : NULL;
 }
 
-static const struct avro_type *read_union(struct builder *b, const struct tree *json, int depth) {
+static const struct avro_type *read_union(struct builder *b, const struct jvalue *json, int depth) {
     const struct avro_type **shared = shared_union(b, json);
     if (shared && *shared != NULL) return *shared;
     struct avro_type *t = new_type(b, AVRO_UNION, avro_kind_name(AVRO_UNION));
     if (!t || !make_members(b, t, json->len)) return NULL;
-    struct avro_member *branch = t->members;
-    for (const struct tree *item = json->first; item; item = item->next, branch++) {
-        if (item->kind == TREE_ARRAY) return refuse(b, OE_MALFORMED, "a union cannot hold another union");
+
+    for (uint32_t i = 0; i < json->len; i++) {
+        const struct jvalue *item = &json->items[i];
+        struct avro_member *branch = &t->members[i];
+        if (item->kind == J_ARRAY) return refuse(b, OE_MALFORMED, "a union cannot hold another union");
         if (!(branch->type = read_type(b, item, depth))) return NULL;
         branch->name = branch->type->name;
     }
@@ -426,13 +434,13 @@ static const struct avro_type *read_union(struct builder *b, const struct tree *
 }
 
 /* depth: of the types around it. */
-static const struct avro_type *read_type(struct builder *b, const struct tree *json, int depth) {
-    if (json->kind == TREE_STRING) return use_name(b, json);
-    if (json->kind == TREE_ARRAY) return read_union(b, json, depth);
-    if (json->kind != TREE_OBJECT)
+static const struct avro_type *read_type(struct builder *b, const struct jvalue *json, int depth) {
+    if (json->kind == J_STRING) return use_name(b, json);
+    if (json->kind == J_ARRAY) return read_union(b, json, depth);
+    if (json->kind != J_OBJECT)
         return refuse(b, OE_MALFORMED, "a type is a name, an object or an array, not %s",
-                      tree_kind_name(json));
-    const struct tree *word = tree_get(json, "type");
+                      avro_json_kind(json));
+    const struct jvalue *word = jvalue_get(json, "type");
     if (!usable_name(b, word, "the \"type\" of an object")) return NULL;
     bool is_error = !strcmp(word->text, "error");
     enum avro_kind kind = is_error ? AVRO_RECORD : avro_kind_named(word->text);
@@ -443,9 +451,9 @@ static const struct avro_type *read_type(struct builder *b, const struct tree *j
     t->kind = kind;
     t->is_error = is_error;
     if (kind >= AVRO_RECORD && depth == SCHEMA_DEPTH_MAX) return too_deep(b);
-    bool ok = kind == AVRO_RECORD  ? read_fields(b, t, tree_get(json, "fields"), depth + 1)
-              : kind == AVRO_ENUM  ? read_symbols(b, t, tree_get(json, "symbols"))
-              : kind == AVRO_FIXED ? read_size(b, t, tree_get(json, "size"))
+    bool ok = kind == AVRO_RECORD  ? read_fields(b, t, jvalue_get(json, "fields"), depth + 1)
+              : kind == AVRO_ENUM  ? read_symbols(b, t, jvalue_get(json, "symbols"))
+              : kind == AVRO_FIXED ? read_size(b, t, jvalue_get(json, "size"))
                                    : kind < AVRO_RECORD || read_items(b, t, json, depth + 1);
     return ok ? annotate(b, t, json) : NULL;
 }
@@ -570,7 +578,7 @@ void avro_free(struct schema *s) {
 }
 
 /* Replaces b->schema by a new one, with room for as much as the one before took. */
-static void build(struct builder *b, const struct tree *json) {
+static void build(struct builder *b, const struct jvalue *json) {
     hashmap_free(&b->own);
     memset(b->optional, 0, sizeof b->optional);
     avro_free((struct schema *)b->schema);
@@ -588,14 +596,14 @@ static void build(struct builder *b, const struct tree *json) {
 int avro_parse(const struct schema_source *source, struct schema **out, struct schema_problem *why) {
     struct builder b = {.source = source, .why = why};
     struct arena scratch;
-    struct tree *json;
+    struct jvalue json;
     arena_init(&scratch, TREE_BYTES_MAX);
     strbuf_init(&b.text, TREE_BYTES_MAX);
     hashmap_init(&b.referenced, (uintptr_t)&b);
     hashmap_init(&b.own, (uintptr_t)&b);
-    b.error = tree_parse(source->text, source->len, TREE_SCHEMA, &scratch, &json, why);
+    b.error = avro_json_parse_schema(source->text, source->len, &scratch, &json, why);
     if (!b.error) collect_references(&b);
-    for (int pass = 0; pass < 2 && !b.error; pass++) build(&b, json);
+    for (int pass = 0; pass < 2 && !b.error; pass++) build(&b, &json);
     arena_free(&scratch);
     if (!b.error) finish(&b);
     if (b.error)

@@ -6,6 +6,7 @@
  *   normalized  a name                 sorted
  *   resolved    defined                in the author's order
  *   meaning     defined                sorted */
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -54,16 +55,14 @@ static void add_name(struct printer *p, const char *full, const struct avro_type
     }
 }
 
-/* Valid until the next call. NULL: the output has failed. */
-static struct tree *sorted_tree(struct printer *p, const char *json) {
+/* *out is valid until the next call. false: the output has failed. */
+static bool parse_again(struct printer *p, const char *json, struct jvalue *out) {
     struct schema_problem why;
-    struct tree *t;
     arena_reset(&p->scratch);
-    if (tree_parse(json, strlen(json), TREE_SORTED, &p->scratch, &t, &why)) {
-        p->json.out.failed = true;
-        return NULL;
-    }
-    return t;
+    if (!avro_json_parse(json, strlen(json), &p->scratch, out, &why)) return true;
+
+    p->json.out.failed = true;
+    return false;
 }
 
 /* of: the type that has them, or NULL for a field. */
@@ -73,15 +72,22 @@ static void add_properties(struct printer *p, const char *json, const struct avr
         strbuf_add(json_begin_value(&p->json, NULL), json + 1, strlen(json) - 2); /* without the braces */
         return;
     }
-    const struct tree *t = sorted_tree(p, json);
-    if (!t) return;
+
+    struct jvalue object;
+    if (!parse_again(p, json, &object)) return;
+
     /* Confluent puts those of a logical type first. */
     static const char leading[][12] = {"logicalType", "precision", "scale"};
-    const struct tree *first[3] = {NULL};
+    const struct jmember *first[3] = {NULL};
     int count = !of || !of->logical ? 0 : of->logical != LOGICAL_DECIMAL ? 1 : of->scale ? 3 : 2;
-    for (int i = 0; i < count; i++) tree_write_member(&p->json, first[i] = tree_get(t, leading[i]));
-    for (const struct tree *m = t->first; m; m = m->next)
-        if (m != first[0] && m != first[1] && m != first[2]) tree_write_member(&p->json, m);
+    for (int i = 0; i < count; i++) {
+        struct jvalue name = jvalue_string(leading[i]);
+        first[i] = jvalue_member(&object, &name);
+        avro_json_write_member(&p->json, first[i], true);
+    }
+
+    for (const struct jmember *m = object.members; m < object.members + object.len; m++)
+        if (m != first[0] && m != first[1] && m != first[2]) avro_json_write_member(&p->json, m, true);
 }
 
 static int compare_names(const void *a, const void *b) {
@@ -113,13 +119,18 @@ static void add_default(struct printer *p, const struct avro_member *field) {
         add_attribute(p, "default", json);
         return;
     }
-    struct tree *value = sorted_tree(p, json);
-    if (!value) return;
+
+    struct jvalue value;
+    if (!parse_again(p, json, &value)) return;
+
     const struct avro_type *t = field->type;
     int kind = t->kind == AVRO_UNION && t->count ? t->members->kind : t->kind;
-    if (value->kind == TREE_INTEGER && (kind == AVRO_FLOAT || kind == AVRO_DOUBLE)) value->kind = TREE_REAL;
+    bool is_real = value.kind == J_NUMBER && (kind == AVRO_FLOAT || kind == AVRO_DOUBLE);
     json_key(&p->json, "default");
-    tree_write(&p->json, value);
+    if (is_real && isfinite(jvalue_real(&value)))
+        avro_print_real(jvalue_real(&value), REAL_DOUBLE, json_begin_value(&p->json, NULL));
+    else
+        avro_json_write(&p->json, &value, true);
 }
 
 static void add_type(struct printer *p, const struct avro_type *t, const struct avro_type *in);
