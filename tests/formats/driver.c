@@ -1,7 +1,6 @@
 /* data/formats/schema.h for tests in other languages: a request is a line of JSON on stdin, its answer a line
  * on stdout. driver.py shows the requests. A schema is named by the id that `parse` gave it; texts and data
  * travel in base64, so that they can hold any bytes. */
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +8,7 @@
 #include "base/assert.h"
 #include "base/base64.h"
 #include "base/err.h"
+#include "base/json/value.h"
 #include "base/mem.h"
 #include "data/formats/format.h"
 
@@ -17,37 +17,33 @@ enum { BYTES_MAX = 1 << 30 };
 static struct schema **schemas; /* by id; NULL once released */
 static size_t schema_count;
 
-static struct schema **place_of(const json_t *request, const char *key) {
-    const json_t *id = json_object_get(request, key);
-    ASSERT(json_is_integer(id) && (size_t)json_integer_value(id) < schema_count);
-    return &schemas[json_integer_value(id)];
+/* 0 if it is missing. */
+static int32_t number_of(const struct jvalue *x) {
+    int64_t number = 0;
+    jvalue_integer(x, INT32_MIN, INT32_MAX, &number);
+    return (int32_t)number;
 }
 
-static int number_of(const json_t *request, const char *key) {
-    return (int)json_integer_value(json_object_get(request, key));
+static struct schema **place_of(const struct jvalue *request, const char *key) {
+    const struct jvalue *id = jvalue_get(request, key);
+    ASSERT(jvalue_is_integer(id) && (size_t)number_of(id) < schema_count);
+    return &schemas[number_of(id)];
 }
 
-static bool flag_of(const json_t *request, const char *key) {
-    return json_is_true(json_object_get(request, key));
+static bool flag_of(const struct jvalue *request, const char *key) {
+    return jvalue_is(jvalue_get(request, key), J_TRUE);
 }
 
-static json_t *in_base64(const char *bytes, size_t len) {
-    struct strbuf b;
-    strbuf_init(&b, SIZE_MAX / 2);
-    base64_add(&b, bytes, len);
-    json_t *text = json_string(strbuf_str(&b));
-    strbuf_free(&b);
-    return text;
+static void put_text(struct json *j, const char *key, const char *text) {
+    json_base64(j, key, text, strlen(text));
 }
-
-static json_t *text_of(const char *s) { return in_base64(s, strlen(s)); }
 
 /* In memory of exactly their size, so that a sanitizer sees a read beyond them. The caller frees them. */
-static uint8_t *input_of(const json_t *request, size_t *len) {
-    const json_t *text = json_object_get(request, "in");
+static uint8_t *input_of(const struct jvalue *request, size_t *len) {
+    const struct jvalue *text = jvalue_get(request, "in");
     struct strbuf b;
     strbuf_init(&b, BYTES_MAX);
-    int err = text ? base64_decode(json_string_value(text), json_string_length(text), &b) : 0;
+    int err = text ? base64_decode(text->text, text->len, &b) : 0;
     ASSERT(!err && strbuf_ok(&b));
     *len = b.len;
     uint8_t *bytes = memcpy(xmalloc(b.len ? b.len : 1), strbuf_str(&b), b.len);
@@ -55,17 +51,17 @@ static uint8_t *input_of(const json_t *request, size_t *len) {
     return bytes;
 }
 
-static int parse(const json_t *request, const struct schema_data *in, json_t *answer,
+static int parse(const struct jvalue *request, const struct schema_data *in, struct json *answer,
                  struct schema_problem *why) {
-    const json_t *list = json_object_get(request, "references");
-    size_t count = json_array_size(list);
+    const struct jvalue *list = jvalue_get(request, "references");
+    size_t count = jvalue_count(list);
     struct schema_reference *references = xcalloc(count + 1, sizeof *references);
     for (size_t i = 0; i < count; i++) {
-        const json_t *r = json_array_get(list, i);
-        references[i].name = json_string_value(json_object_get(r, "name"));
+        const struct jvalue *r = jvalue_item(list, i);
+        references[i].name = jvalue_text(jvalue_get(r, "name"));
         references[i].schema = *place_of(r, "id");
     }
-    struct schema_source source = {.type = (enum schema_type)number_of(request, "type"),
+    struct schema_source source = {.type = (enum schema_type)number_of(jvalue_get(request, "type")),
                                    .text = (const char *)in->bytes,
                                    .len = in->len,
                                    .references = references,
@@ -76,33 +72,40 @@ static int parse(const json_t *request, const struct schema_data *in, json_t *an
     free(references);
     if (err) return err;
     schemas = xrealloc(schemas, (schema_count + 1) * sizeof(struct schema *));
-    json_object_set_new(answer, "id", json_integer((json_int_t)schema_count));
-    json_object_set_new(answer, "size", json_integer((json_int_t)schema_size(s)));
+    json_int(answer, "id", (int64_t)schema_count);
+    json_int(answer, "size", (int64_t)schema_size(s));
     schemas[schema_count++] = s;
     return 0;
 }
 
-static void note_conflict(void *list, const struct schema_conflict *c) {
-    json_array_append_new(list, json_pack("[ooo]", text_of(c->rule), text_of(c->path), text_of(c->text)));
+static void note_conflict(void *answer, const struct schema_conflict *c) {
+    json_open(answer, '[');
+    put_text(answer, NULL, c->rule);
+    put_text(answer, NULL, c->path);
+    put_text(answer, NULL, c->text);
+    json_close(answer, ']');
 }
 
-static void compare(const json_t *request, json_t *answer) {
+static void compare(const struct jvalue *request, struct json *answer) {
     const struct schema *reader = *place_of(request, "id"), *writer = *place_of(request, "writer");
-    json_t *conflicts = json_array();
-    struct schema_conflicts to = {note_conflict, conflicts, flag_of(request, "reader_is_new")};
+    struct schema_conflicts to = {note_conflict, answer, flag_of(request, "reader_is_new")};
+    json_key(answer, "conflicts");
+    json_open(answer, '[');
+
+    size_t before = answer->out.len;
     bool reads = schema_reads(reader, writer, &to);
-    ASSERT(reads == !json_array_size(conflicts));
+    ASSERT(reads == (answer->out.len == before));
     ASSERT(reads == schema_reads(reader, writer, &(struct schema_conflicts){0}));
-    json_object_set_new(answer, "conflicts", conflicts);
+    json_close(answer, ']');
 }
 
 /* Prints the fields that schema_read_fields gives for the names of the request. */
-static int read_fields(const struct schema *s, const json_t *names, const struct schema_data *in,
+static int read_fields(const struct schema *s, const struct jvalue *names, const struct schema_data *in,
                        struct strbuf *out, struct schema_problem *why) {
     struct field_set wanted = {0};
-    for (size_t i = 0; i < json_array_size(names); i++) {
-        const json_t *name = json_array_get(names, i);
-        field_set_add(&wanted, json_string_value(name), json_string_length(name));
+    for (size_t i = 0; i < jvalue_count(names); i++) {
+        const struct jvalue *name = jvalue_item(names, i);
+        field_set_add(&wanted, name->text, name->len);
     }
 
     struct arena arena;
@@ -163,22 +166,22 @@ static void check_fields(const struct schema *s, const struct schema_data *in) {
     strbuf_free(&json);
 }
 
-static int perform(const json_t *request, const struct schema_data *in, json_t *answer, struct strbuf *out,
-                   struct schema_problem *why) {
-    const char *op = json_string_value(json_object_get(request, "op"));
+static int perform(const struct jvalue *request, const struct schema_data *in, struct json *answer,
+                   struct strbuf *out, struct schema_problem *why) {
+    const char *op = jvalue_text(jvalue_get(request, "op"));
     if (!strcmp(op, "parse")) return parse(request, in, answer, why);
     struct schema **s = place_of(request, "id");
     if (!strcmp(op, "check")) return schema_check(*s, in, why);
     if (!strcmp(op, "encode")) return schema_encode(*s, in, out, why);
-    if (!strcmp(op, "fields")) return read_fields(*s, json_object_get(request, "names"), in, out, why);
+    if (!strcmp(op, "fields")) return read_fields(*s, jvalue_get(request, "names"), in, out, why);
     if (!strcmp(op, "decode")) {
         check_fields(*s, in);
         return schema_decode(*s, in, in->plain ? JSON_PLAIN : JSON_STANDARD, out, why);
     }
     if (!strcmp(op, "print"))
-        schema_print(*s, (enum schema_form)number_of(request, "form"), out);
+        schema_print(*s, (enum schema_form)number_of(jvalue_get(request, "form")), out);
     else if (!strcmp(op, "name"))
-        json_object_set_new(answer, "named", json_boolean(schema_name(*s, in->message, out)));
+        json_bool(answer, "named", schema_name(*s, in->message, out));
     else if (!strcmp(op, "reads"))
         compare(request, answer);
     else {
@@ -189,44 +192,52 @@ static int perform(const json_t *request, const struct schema_data *in, json_t *
     return strbuf_ok(out) ? 0 : schema_refuse(why, OE_LIMIT, "the text is too long");
 }
 
-static json_t *answer_to(const json_t *request) {
-    const json_t *indexes = json_object_get(request, "message");
-    struct message_indexes message = {.count = (int32_t)json_array_size(indexes)};
+static void answer_to(const struct jvalue *request, struct json *answer) {
+    const struct jvalue *indexes = jvalue_get(request, "message");
+    struct message_indexes message = {.count = (int32_t)jvalue_count(indexes)};
     ASSERT(message.count <= MESSAGE_INDEXES_MAX);
-    for (int32_t i = 0; i < message.count; i++)
-        message.at[i] = (int32_t)json_integer_value(json_array_get(indexes, (size_t)i));
+    for (int32_t i = 0; i < message.count; i++) message.at[i] = number_of(&indexes->items[i]);
     size_t len;
     uint8_t *bytes = input_of(request, &len);
     struct schema_data in = {message.count ? &message : NULL, bytes, len, flag_of(request, "plain")};
     struct schema_problem why = {""};
     struct strbuf out;
     strbuf_init(&out, BYTES_MAX);
-    json_t *answer = json_object();
+
+    json_open(answer, '{');
     int err = perform(request, &in, answer, &out, &why);
     ASSERT(err ? why.text[0] != '\0' : strbuf_ok(&out));
     if (err) {
         const char *name = err == OE_MALFORMED ? "MALFORMED" : err == OE_LIMIT ? "LIMIT" : oerr_text(err);
-        json_object_set_new(answer, "error", json_string(name));
-        json_object_set_new(answer, "why", text_of(why.text));
+        json_text(answer, "error", name);
+        put_text(answer, "why", why.text);
     } else
-        json_object_set_new(answer, "out", in_base64(strbuf_str(&out), out.len));
+        json_base64(answer, "out", strbuf_str(&out), out.len);
+    json_close(answer, '}');
+
     strbuf_free(&out);
     free(bytes);
-    return answer;
 }
 
 int main(void) {
     char *line = NULL;
     size_t cap = 0;
     while (getline(&line, &cap, stdin) > 0) {
-        json_t *request = json_loads(line, 0, NULL);
+        struct arena arena;
+        arena_init(&arena, SIZE_MAX / 2);
+        const struct jvalue *request =
+            jvalue_load(line, strlen(line), (struct jvalue_rules){0}, &arena, NULL);
         ASSERT(request);
-        json_t *answer = answer_to(request);
-        json_dumpf(answer, stdout, JSON_COMPACT);
-        putchar('\n');
+
+        struct json answer;
+        json_init(&answer);
+        answer_to(request, &answer);
+        ASSERT(strbuf_ok(&answer.out));
+        puts(answer.out.s);
         fflush(stdout);
-        json_decref(answer);
-        json_decref(request);
+
+        strbuf_free(&answer.out);
+        arena_free(&arena);
     }
     for (size_t i = 0; i < schema_count; i++) schema_release(schemas[i]);
     free(schemas);

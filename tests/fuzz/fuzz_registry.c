@@ -81,8 +81,8 @@ static void change(struct registry *r, struct registry_change *c) {
     registry_release(before);
 }
 
-static void associate(struct registry *r, const json_t *body, struct registry_answer *a) {
-    struct association_request q = {.is_dry_run = json_is_true(json_object_get(body, "flag"))};
+static void associate(struct registry *r, const struct jvalue *body, struct registry_answer *a) {
+    struct association_request q = {.is_dry_run = records_flag_at(body, "flag")};
     if (!association_request_read(&q, body, ASSOCIATION_VERBS, &a->arena, a)) return;
     for (struct association_step *s = q.steps; s < q.steps + q.count; s++)
         s->subject = s->subject ? subject_qualify(&a->arena, s->subject, NULL)
@@ -93,21 +93,19 @@ static void associate(struct registry *r, const json_t *body, struct registry_an
 static void step(struct registry *r, char verb, const char *subject, const char *text) {
     struct registry_draft d;
     struct registry_answer a;
-    json_t *body;
+    const struct jvalue *body;
     registry_answer_init(&a);
-    records_load(text, strlen(text), VALUES_MAX, &body);
+    records_load(text, strlen(text), VALUES_MAX, &a.arena, &body);
     if (body && verb == 'a') {
         associate(r, body, &a);
     } else if (body && registry_draft_read(&d, body, &a.arena, &a)) {
-        bool flag = json_is_true(json_object_get(body, "flag"));
+        bool flag = records_flag_at(body, "flag");
         d.normalize = flag;
         subject = subject_qualify(&a.arena, subject, NULL);
         registry_look_up(r, subject, &d, flag, &a);
-        change(r,
-               &(struct registry_change){(enum registry_verb)(verb & 7), subject, &d, d.version, flag, body,
-                                         json_string_value(json_object_get(body, "mode")), flag, flag});
+        change(r, &(struct registry_change){(enum registry_verb)(verb & 7), subject, &d, d.version, flag,
+                                            body, records_text_at(body, "mode"), flag, flag});
     }
-    json_decref(body);
     registry_answer_free(&a);
 }
 

@@ -35,7 +35,9 @@ static int wrong(const struct reader *r, int error, const char *what) {
     return error;
 }
 
-static int too_large(const struct reader *r) { return wrong(r, OE_LIMIT, "it takes too much memory"); }
+static int too_large(const struct reader *r) {
+    return wrong(r, r->rules.tells_nomem ? OE_NOMEM : OE_LIMIT, "it takes too much memory");
+}
 
 /* The next byte that is not a blank, or -1. */
 static int peek(struct reader *r) {
@@ -103,7 +105,7 @@ static int32_t unit_at(const uint8_t *p, const uint8_t *end) {
     return unit;
 }
 
-/* Replaces a string by a copy without escapes. */
+/* Replaces a string by a copy without escapes. That is shorter, so there is room for a NUL after it. */
 static int unescape(struct reader *r, struct jvalue *s) {
     static const char letters[] = "\"\\/bfnrt", meant[] = "\"\\/\b\f\n\r\t";
     const uint8_t *p = (const uint8_t *)s->text, *end = p + s->len;
@@ -132,6 +134,8 @@ static int unescape(struct reader *r, struct jvalue *s) {
             return wrong(r, OE_MALFORMED, "a string has half a surrogate pair");
         to += utf8_put((unsigned)c, (char *)to);
     }
+
+    *to = 0;
     *s = (struct jvalue){J_STRING, (uint32_t)(to - copy), .text = (const char *)copy};
     return 0;
 }
@@ -150,9 +154,8 @@ static int read_string(struct reader *r, struct jvalue *out) {
     if (!take(r, '"'))
         return wrong(r, OE_MALFORMED, p < end && *p < ' ' ? "a control character in a string" : "not UTF-8");
     *out = (struct jvalue){J_STRING, (uint32_t)(p - from), .text = (const char *)from};
-    int err = escaped ? unescape(r, out) : 0;
-    if (!err && r->rules.c_strings) err = copy_with_nul(r, out);
-    return err;
+    if (escaped) return unescape(r, out);
+    return r->rules.c_strings ? copy_with_nul(r, out) : 0;
 }
 
 static bool push(struct reader *r, const struct jmember *m) {

@@ -42,9 +42,10 @@ struct jvalue_rules {
     /* Each string, name and number is copied into the arena, with a NUL after it. Half a surrogate pair is
      * malformed. */
     bool c_strings;
-    bool c_types;    /* c_strings, and a NUL in a name and a number beyond a double's range are malformed */
-    bool no_nul;     /* a NUL in any string is malformed */
-    bool int64_only; /* a number without a fraction or an exponent is malformed unless an int64_t holds it */
+    bool c_types;     /* c_strings, and a NUL in a name and a number beyond a double's range are malformed */
+    bool no_nul;      /* a NUL in any string is malformed */
+    bool int64_only;  /* a number without a fraction or an exponent is malformed unless an int64_t holds it */
+    bool tells_nomem; /* a lack of memory is OE_NOMEM, so that OE_LIMIT blames the text alone */
 };
 
 /* The tree is in the arena and borrows from the text. OE_MALFORMED or OE_LIMIT: `why`, which is NULL or has

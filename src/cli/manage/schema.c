@@ -5,12 +5,15 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/charset.h"
+#include "base/vec.h"
 #include "cli/cli.h"
 #include "cli/command.h"
 #include "cli/input.h"
 #include "cli/manage/schema_link.h"
 #include "cli/output.h"
 #include "cli/text.h"
+#include "data/subjects/records.h"
 
 enum { PRINTED_MAX = 8 * SCHEMA_TEXT_MAX };
 
@@ -20,8 +23,8 @@ static int not_found(struct schema_link *l, const struct schema_request *q) {
     return cli_fail("%s", schema_link_explain(l, q));
 }
 
-static int number_at(const json_t *object, const char *key) {
-    return (int)json_integer_value(json_object_get(object, key));
+static int number_at(const struct jvalue *object, const char *key) {
+    return schema_link_number(jvalue_get(object, key));
 }
 
 /* kept: the control characters that stay. */
@@ -34,40 +37,45 @@ static void print_line(FILE *to, const char *text, size_t len, const char *kept)
 }
 
 /* Prints the answer if --json asks for that, and says whether it did. */
-static bool print_json(const struct cli *c, const json_t *answer) {
+static bool print_json(const struct cli *c, const struct jvalue *answer) {
     if (!c->json) return false;
-    json_dumpf(answer, stdout, JSON_COMPACT | JSON_ENCODE_ANY);
-    putchar('\n');
+
+    struct strbuf text;
+    strbuf_init(&text, SIZE_MAX / 2);
+    jvalue_print(answer, JPRINT_AS_WRITTEN, &text);
+    puts(strbuf_str(&text));
+    strbuf_free(&text);
     return true;
 }
 
 /* ---- list and get ---- */
 
-static int list_versions(struct schema_link *l, struct schema_request *q, const json_t *numbers) {
+static int list_versions(struct schema_link *l, struct schema_request *q, const struct jvalue *numbers) {
     static const char *const headings[] = {"-version", "-id", "type", "-references", "state"};
-    json_t *all = json_array();
+    VEC(struct jvalue) all = {0};
     struct table t;
     table_init(&t, headings, 5);
     q->question = ASK_VERSION;
     int status = 0;
-    for (size_t i = 0; i < json_array_size(numbers) && !status; i++) {
-        q->number = (int32_t)json_integer_value(json_array_get(numbers, i));
-        json_t *v = schema_link_ask(l, q);
+    for (size_t i = 0; i < jvalue_count(numbers) && !status; i++) {
+        q->number = schema_link_number(&numbers->items[i]);
+        const struct jvalue *v = schema_link_ask(l, q);
         if (!v && !schema_link_lacks(l)) status = refused(l);
         if (!v) continue; /* deleted meanwhile */
-        enum schema_type type = registry_type(json_string_value(json_object_get(v, "schemaType")) ?: "AVRO");
+        enum schema_type type = registry_type(records_text_at(v, "schemaType") ?: "AVRO");
         table_add(&t, "%d", q->number);
         table_add(&t, "%d", number_at(v, "id"));
         table_add(&t, "%s", type == SCHEMA_TYPES ? "other" : schema_type_name(type));
-        table_add(&t, "%zu", json_array_size(json_object_get(v, "references")));
-        table_add(&t, "%s", json_is_true(json_object_get(v, "deleted")) ? "deleted" : "active");
-        json_array_append_new(all, v);
+        table_add(&t, "%u", jvalue_count(jvalue_get(v, "references")));
+        table_add(&t, "%s", records_flag_at(v, "deleted") ? "deleted" : "active");
+        vec_push(&all, *v);
     }
-    if (status || print_json(l->c, all))
+
+    if (status || print_json(l->c, &(struct jvalue){J_ARRAY, (uint32_t)all.n, .items = all.at}))
         table_free(&t);
     else
         table_print(&t);
-    json_decref(all);
+    vec_free(&all);
     return status;
 }
 
@@ -75,16 +83,16 @@ static int list(struct schema_link *l) {
     struct cli *c = l->c;
     struct schema_request q = {c->args_n ? ASK_VERSIONS : ASK_SUBJECTS, c->args_n ? c->args[0] : NULL,
                                .deleted = cli_has(c, "deleted")};
-    json_t *answer = schema_link_ask(l, &q);
+    const struct jvalue *answer = schema_link_ask(l, &q);
     if (!answer) return not_found(l, &q);
-    int status = c->args_n ? list_versions(l, &q, answer) : 0;
-    if (!c->args_n && !print_json(c, answer))
-        for (size_t i = 0; i < json_array_size(answer); i++) {
-            const json_t *name = json_array_get(answer, i);
-            print_line(stdout, json_string_value(name), json_string_length(name), "");
-        }
-    json_decref(answer);
-    return status;
+    if (c->args_n) return list_versions(l, &q, answer);
+    if (print_json(c, answer)) return 0;
+
+    for (uint32_t i = 0; i < jvalue_count(answer); i++) {
+        const struct jvalue *name = &answer->items[i];
+        print_line(stdout, records_text(name) ?: "", name->kind == J_STRING ? name->len : 0, "");
+    }
+    return 0;
 }
 
 /* The value of --version, or `standard`. */
@@ -94,18 +102,21 @@ static int32_t version_of(struct cli *c, int32_t standard) {
     return (int32_t)cli_number(c, "version", 1, INT32_MAX, standard);
 }
 
-/* Replaces the version's text. */
-static bool resolve(struct schema_link *l, json_t *version) {
+/* The version with its references inside its text. NULL: refused. */
+static const struct jvalue *resolve(struct schema_link *l, const struct jvalue *version) {
     struct schema *parsed = schema_link_parse(l, version);
-    if (!parsed) return false;
+    if (!parsed) return NULL;
+
     struct strbuf text;
     strbuf_init(&text, PRINTED_MAX);
     schema_print(parsed, FORM_RESOLVED, &text);
-    bool ok = (strbuf_ok(&text) && !json_object_set_new(version, "schema", json_stringn(text.s, text.len))) ||
-              registry_refuse_memory(&l->answer);
+    const char *kept = strbuf_ok(&text) ? arena_strndup(&l->results, text.s, text.len) : NULL;
     strbuf_free(&text);
     schema_release(parsed);
-    return ok;
+
+    version = kept ? jvalue_with(version, "schema", jvalue_string(kept), &l->results) : NULL;
+    if (!version) registry_refuse_memory(&l->answer);
+    return version;
 }
 
 static int get(struct schema_link *l) {
@@ -116,25 +127,23 @@ static int get(struct schema_link *l) {
         return cli_wrong_usage("give a subject and perhaps --version, or --id");
     struct schema_request q = {id ? ASK_ID : ASK_VERSION, c->args_n ? c->args[0] : NULL, id ?: number,
                                .deleted = cli_has(c, "deleted")};
-    json_t *version = schema_link_ask(l, &q);
+    const struct jvalue *version = schema_link_ask(l, &q);
     /* as in the options that name a schema; but a subject's name may have that form, too */
     if (l->answer.code == REGISTRY_NO_SUBJECT && !id && !cli_has(c, "version") && strchr(q.subject, '@')) {
         schema_link_place(l, q.subject, &q);
         version = schema_link_ask(l, &q);
     }
     if (!version) return not_found(l, &q);
-    int status = !cli_has(c, "resolved") || resolve(l, version) ? 0 : refused(l);
-    const json_t *text = json_object_get(version, "schema");
-    if (!status && !print_json(c, version)) {
-        const char *s = json_string_value(text) ?: "";
-        size_t len = strlen(s);
-        if (isatty(STDOUT_FILENO))
-            print_line(stdout, s, len, "\n\t");
-        else
-            printf("%s%s", s, len && s[len - 1] == '\n' ? "" : "\n");
-    }
-    json_decref(version);
-    return status;
+    if (cli_has(c, "resolved") && !(version = resolve(l, version))) return refused(l);
+    if (print_json(c, version)) return 0;
+
+    const char *text = records_text_at(version, "schema") ?: "";
+    size_t len = strlen(text);
+    if (isatty(STDOUT_FILENO))
+        print_line(stdout, text, len, "\n\t");
+    else
+        printf("%s%s", text, len && text[len - 1] == '\n' ? "" : "\n");
+    return 0;
 }
 
 /* ---- register and check ---- */
@@ -143,43 +152,47 @@ static bool ends_with(const char *text, const char *end) {
     return strlen(text) >= strlen(end) && !strcmp(text + strlen(text) - strlen(end), end);
 }
 
-static bool has_any(const json_t *object, const char *const *names) {
-    while (*names && !json_object_get(object, *names)) names++;
+static bool has_any(const struct jvalue *object, const char *const *names) {
+    while (*names && !jvalue_get(object, *names)) names++;
     return *names != NULL;
 }
 
 /* Whether it has something that only JSON Schema has. Avro would ignore such a keyword, and check nothing. */
-static bool is_json_schema(const json_t *json) {
+static bool is_json_schema(const struct jvalue *json) {
     static const char *const avro[] = {"fields", "symbols", "logicalType", NULL};
     static const char *const keywords[] = {"$schema",     "$id",       "$ref",      "$defs",    "definitions",
                                            "properties",  "required",  "enum",      "const",    "pattern",
                                            "format",      "minLength", "maxLength", "minItems", "maxItems",
                                            "uniqueItems", "oneOf",     "anyOf",     "allOf",    NULL};
-    const char *word = json_string_value(json_object_get(json, "type")) ?: "";
-    if (json_is_boolean(json) || json_object_get(json, "$schema")) return true;
-    if (!json_is_object(json) || has_any(json, avro)) return false;
-    if (!strcmp(word, "array") && is_json_schema(json_object_get(json, "items"))) return true;
+    const char *word = records_text_at(json, "type") ?: "";
+    if (jvalue_is_bool(json) || jvalue_get(json, "$schema")) return true;
+    if (!jvalue_is(json, J_OBJECT) || has_any(json, avro)) return false;
+    if (!strcmp(word, "array") && is_json_schema(jvalue_get(json, "items"))) return true;
     return !*word || !strcmp(word, "object") || !strcmp(word, "number") || !strcmp(word, "integer") ||
            has_any(json, keywords);
 }
 
 /* Without --type: by the file's name, else by its text. What could be Avro is taken for that. */
-static enum schema_type type_of(const struct cli *c, const char *path, const char *text) {
-    const char *given = cli_get(c, "type");
+static enum schema_type type_of(struct schema_link *l, const char *path, const char *text) {
+    const char *given = cli_get(l->c, "type");
     if (given)
         return !strcmp(given, "avro") ? SCHEMA_AVRO : !strcmp(given, "json") ? SCHEMA_JSON : SCHEMA_PROTOBUF;
     if (ends_with(path, ".avsc")) return SCHEMA_AVRO;
     if (ends_with(path, ".proto")) return SCHEMA_PROTOBUF;
-    json_t *json = json_loads(text, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
-    bool is_json = is_json_schema(json);
-    json_decref(json);
-    if (is_json) return SCHEMA_JSON;
+    if (is_json_schema(jvalue_load(text, strlen(text), (struct jvalue_rules){0}, &l->results, NULL)))
+        return SCHEMA_JSON;
     return ends_with(path, ".json") || strchr("{[\"", text[strspn(text, " \t\r\n")]) ? SCHEMA_AVRO
                                                                                      : SCHEMA_PROTOBUF;
 }
 
 /* Adds each --reference NAME=SUBJECT[@VERSION]. */
-static int read_references(struct schema_link *l, json_t *references) {
+static int read_references(struct schema_link *l, struct registry_schema *draft) {
+    size_t count = 0;
+    for (int at = 0; cli_next(l->c, "reference", &at);) count++;
+    struct registry_reference *references = arena_calloc(&l->results, count, sizeof *references);
+    if (!references) return cli_fail("out of memory");
+    draft->references = references;
+
     const char *text;
     for (int at = 0; (text = cli_next(l->c, "reference", &at));) {
         const char *equal = strchr(text, '=');
@@ -187,24 +200,25 @@ static int read_references(struct schema_link *l, json_t *references) {
         if (!equal || equal == text || !equal[1])
             return cli_wrong_usage("--reference %s: write NAME=SUBJECT[@VERSION]", text);
         schema_link_place(l, equal + 1, &q);
-        json_t *version = schema_link_ask(l, &q);
+        const struct jvalue *version = schema_link_ask(l, &q);
         if (!version) return cli_fail("--reference %s: %s", text, schema_link_why(l));
-        int err = json_array_append_new(references, json_pack("{ss% ss si}", "name", text,
-                                                              (size_t)(equal - text), "subject", q.subject,
-                                                              "version", number_at(version, "version")));
-        json_decref(version);
-        if (err) return cli_wrong_usage("--reference: the name is not UTF-8");
+
+        const char *name = arena_strndup(&l->results, text, (size_t)(equal - text));
+        if (!name) return cli_fail("out of memory");
+        if (!charset_is_utf8(name, strlen(name)))
+            return cli_wrong_usage("--reference: the name is not UTF-8");
+        references[draft->reference_count++] =
+            (struct registry_reference){name, q.subject, number_at(version, "version")};
     }
     return 0;
 }
 
-/* The caller releases *draft. */
-static int read_draft(struct schema_link *l, json_t **draft) {
+/* The draft borrows from the link. */
+static int read_draft(struct schema_link *l, struct registry_schema *draft) {
     const char *subject = l->c->args[0], *path = l->c->args_n > 1 ? l->c->args[1] : "-";
     const char *name = strcmp(path, "-") != 0 ? path : "standard input";
     uint8_t *bytes;
     size_t len;
-    *draft = NULL;
     /* A subject may be named like its file, but then the schema is in a pipe, or follows. */
     bool lacks_subject = strchr(subject, '.') && !access(subject, R_OK) &&
                          (name == path ? access(path, F_OK) != 0 : isatty(STDIN_FILENO));
@@ -215,13 +229,15 @@ static int read_draft(struct schema_link *l, json_t **draft) {
         return errno == EFBIG
                    ? cli_fail("%s is larger than a schema may be: %d MiB", name, SCHEMA_TEXT_MAX >> 20)
                    : cli_fail("%s cannot be read: %s", name, strerror(errno));
-    const char *text = (const char *)bytes;
-    *draft = json_pack("{ss% ss s[]}", "schema", text, len, "schemaType",
-                       schema_type_name(type_of(l->c, path, text)), "references");
+
+    const char *text = arena_strndup(&l->results, (const char *)bytes, len);
     free(bytes);
-    if (!*draft || !len)
-        return cli_fail("%s %s", name, len ? "is not UTF-8 text; save it as UTF-8" : "is empty");
-    return read_references(l, json_object_get(*draft, "references"));
+    if (!text) return cli_fail("out of memory");
+    if (!len) return cli_fail("%s is empty", name);
+    if (!charset_is_utf8(text, len)) return cli_fail("%s is not UTF-8 text; save it as UTF-8", name);
+
+    *draft = (struct registry_schema){schema_type_name(type_of(l, path, text)), text, len};
+    return read_references(l, draft);
 }
 
 /* The text between two marks in one of Confluent's messages; s NULL: the first is not there. */
@@ -234,13 +250,13 @@ static struct kstr between(const char *message, const char *before, const char *
 }
 
 /* Tells why a check has failed: a line for the whole, and one for each conflict. */
-static int tell_conflicts(const char *subject, const json_t *reasons) {
+static int tell_conflicts(const char *subject, const struct jvalue *reasons) {
     struct strbuf head, lines;
     strbuf_init(&head, PRINTED_MAX);
     strbuf_init(&lines, PRINTED_MAX);
     strbuf_addf(&head, "ottla: the schema cannot be registered under '%s'", subject);
-    for (size_t i = 0; i < json_array_size(reasons); i++) {
-        const char *message = json_string_value(json_array_get(reasons, i)) ?: "";
+    for (size_t i = 0; i < jvalue_count(reasons); i++) {
+        const char *message = records_text(jvalue_item(reasons, i)) ?: "";
         struct kstr rule = between(message, "{errorType:'", "'"),
                     what = between(message, "description:'", "', additionalInfo:");
         if (rule.s && what.s) {
@@ -266,26 +282,27 @@ static int tell_conflicts(const char *subject, const json_t *reasons) {
 
 /* The subject's name may be mistyped. */
 static void tell_compatible(struct schema_link *l, const char *subject) {
-    json_decref(schema_link_ask(l, &(struct schema_request){ASK_VERSIONS, subject}));
+    schema_link_ask(l, &(struct schema_request){ASK_VERSIONS, subject});
     if (l->answer.code == REGISTRY_NO_SUBJECT) cli_fail("'%s' has no version to compare with", subject);
     puts("compatible");
 }
 
 static int check(struct schema_link *l) {
     struct cli *c = l->c;
-    json_t *draft = NULL, *answer = NULL;
-    struct schema_request q = {ASK_CHECK, c->args[0], version_of(c, 0), .normalize = cli_has(c, "normalize")};
+    struct registry_schema draft;
+    struct schema_request q = {ASK_CHECK, c->args[0], version_of(c, 0), .draft = &draft,
+                               .normalize = cli_has(c, "normalize")};
     int status = c->failed ? c->failed : read_draft(l, &draft);
-    q.draft = draft;
-    if (!status && !(answer = schema_link_ask(l, &q))) status = refused(l);
-    if (!status && !json_is_true(json_object_get(answer, "is_compatible")))
-        status = print_json(c, answer) ? CLI_FAILED
-                                       : tell_conflicts(q.subject, json_object_get(answer, "messages"));
-    else if (!status && !print_json(c, answer))
-        tell_compatible(l, q.subject);
-    json_decref(answer);
-    json_decref(draft);
-    return status;
+    if (status) return status;
+
+    const struct jvalue *answer = schema_link_ask(l, &q);
+    if (!answer) return refused(l);
+
+    bool is_compatible = records_flag_at(answer, "is_compatible");
+    if (print_json(c, answer)) return is_compatible ? 0 : CLI_FAILED;
+    if (!is_compatible) return tell_conflicts(q.subject, jvalue_get(answer, "messages"));
+    tell_compatible(l, q.subject);
+    return 0;
 }
 
 /* The refusal has the conflicts in one long line; a check has them one by one. */
@@ -293,27 +310,25 @@ static int explain_refusal(struct schema_link *l, struct schema_request *q) {
     if (registry_status(l->answer.code) != registry_status(REGISTRY_INCOMPATIBLE)) return refused(l);
     const char *why = arena_printf(&l->admin.arena, "%s", schema_link_why(l));
     q->question = ASK_CHECK;
-    json_t *answer = schema_link_ask(l, q);
-    const json_t *reasons = json_object_get(answer, "messages");
-    int status = json_array_size(reasons) ? tell_conflicts(q->subject, reasons) : cli_fail("%s", why);
-    json_decref(answer);
-    return status;
+    const struct jvalue *reasons = jvalue_get(schema_link_ask(l, q), "messages");
+    return jvalue_count(reasons) ? tell_conflicts(q->subject, reasons) : cli_fail("%s", why);
 }
 
 static int register_draft(struct schema_link *l) {
     struct cli *c = l->c;
-    json_t *draft, *answer = NULL;
+    struct registry_schema draft;
     int status = read_draft(l, &draft);
-    struct schema_request q = {ASK_REGISTER, c->args[0], .draft = draft,
+    if (status) return status;
+
+    struct schema_request q = {ASK_REGISTER, c->args[0], .draft = &draft,
                                .normalize = cli_has(c, "normalize")};
-    if (!status && !(answer = schema_link_ask(l, &q))) status = explain_refusal(l, &q);
-    if (!status && !print_json(c, answer)) {
-        printf("%s: id %d", q.subject, number_at(answer, "id"));
-        printf(number_at(answer, "version") ? ", version %d\n" : "\n", number_at(answer, "version"));
-    }
-    json_decref(answer);
-    json_decref(draft);
-    return status;
+    const struct jvalue *answer = schema_link_ask(l, &q);
+    if (!answer) return explain_refusal(l, &q);
+    if (print_json(c, answer)) return 0;
+
+    printf("%s: id %d", q.subject, number_at(answer, "id"));
+    printf(number_at(answer, "version") ? ", version %d\n" : "\n", number_at(answer, "version"));
+    return 0;
 }
 
 /* ---- delete ---- */
@@ -324,23 +339,22 @@ static int delete_versions(struct schema_link *l) {
     int32_t version = version_of(c, 0);
     if (c->failed) return c->failed;
     struct schema_request q = {version ? ASK_DELETE_VERSION : ASK_DELETE_SUBJECT, c->args[0], version};
-    json_t *answer = schema_link_ask(l, &q);
+    const struct jvalue *answer = schema_link_ask(l, &q);
     int code = l->answer.code;
     q.permanent = cli_has(c, "permanent");
     if (q.permanent && (answer || code == REGISTRY_SUBJECT_DELETED || code == REGISTRY_VERSION_DELETED)) {
-        if (json_is_integer(answer)) q.number = (int32_t)json_integer_value(answer);
-        json_decref(answer);
+        if (jvalue_is_integer(answer)) q.number = schema_link_number(answer);
         answer = schema_link_ask(l, &q);
     }
     if (!answer) return not_found(l, &q);
-    json_t *versions = json_is_array(answer) ? answer : json_pack("[o]", answer);
-    if (!print_json(c, versions)) {
-        printf("%s: deleted version%s", q.subject, json_array_size(versions) == 1 ? "" : "s");
-        for (size_t i = 0; i < json_array_size(versions); i++)
-            printf("%s %d", i ? "," : "", (int)json_integer_value(json_array_get(versions, i)));
-        puts(q.permanent ? " for good" : "; records that use it can still be read");
-    }
-    json_decref(versions);
+
+    struct jvalue versions = answer->kind == J_ARRAY ? *answer : (struct jvalue){J_ARRAY, 1, .items = answer};
+    if (print_json(c, &versions)) return 0;
+
+    printf("%s: deleted version%s", q.subject, versions.len == 1 ? "" : "s");
+    for (uint32_t i = 0; i < versions.len; i++)
+        printf("%s %d", i ? "," : "", schema_link_number(&versions.items[i]));
+    puts(q.permanent ? " for good" : "; records that use it can still be read");
     return 0;
 }
 

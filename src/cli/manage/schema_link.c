@@ -25,6 +25,7 @@ int schema_link_open(struct schema_link *l, struct cli *c) {
     *l = (struct schema_link){c, cli_get(c, "registry") ?: env && *env ? env : NULL};
     hashmap_init(&l->parsed, clock_entropy());
     registry_answer_init(&l->answer);
+    arena_init(&l->results, SIZE_MAX / 2);
     int status = admin_begin(c, &l->admin);
     if (status) return status;
     if (l->url) return schema_link_open_http(l);
@@ -41,6 +42,7 @@ void schema_link_close(struct schema_link *l) {
     }
     hashmap_free(&l->parsed);
     registry_answer_free(&l->answer);
+    arena_free(&l->results);
     schema_store_free(l->store);
     http_client_free(l->http);
     if (l->authorization) explicit_bzero(l->authorization, strlen(l->authorization));
@@ -48,12 +50,17 @@ void schema_link_close(struct schema_link *l) {
     admin_end(&l->admin);
 }
 
-json_t *schema_link_ask(struct schema_link *l, const struct schema_request *q) {
+const struct jvalue *schema_link_ask(struct schema_link *l, const struct schema_request *q) {
     registry_answer_free(&l->answer);
     registry_answer_init(&l->answer);
-    json_t *result = l->url ? schema_link_ask_http(l, q) : schema_link_ask_cluster(l, q);
+    const struct jvalue *result = l->url ? schema_link_ask_http(l, q) : schema_link_ask_cluster(l, q);
     if (!result && !l->answer.code) registry_refuse_memory(&l->answer);
     return result;
+}
+
+int32_t schema_link_number(const struct jvalue *x) {
+    int64_t number;
+    return jvalue_integer(x, INT32_MIN, INT32_MAX, &number) ? (int32_t)number : 0;
 }
 
 bool schema_link_lacks(const struct schema_link *l) {
@@ -76,13 +83,12 @@ const char *schema_link_explain(struct schema_link *l, const struct schema_reque
     const char *why = arena_printf(memory, "%s", schema_link_why(l)) ?: "the registry has refused";
     if (l->answer.code != REGISTRY_NO_SUBJECT || !q->subject) return why;
     const char *advice = "`ottla schema list` shows the subjects.";
-    json_t *versions = schema_link_ask(
+    const struct jvalue *versions = schema_link_ask(
         l, &(struct schema_request){ASK_VERSIONS, arena_printf(memory, "%s-value", q->subject) ?: ""});
     if (versions)
         advice = "That is a topic's name; add -value for the subject of its values.";
     else if (!access(q->subject, R_OK) && strchr(q->subject, '.'))
         advice = "That is a file; `ottla schema register SUBJECT FILE` registers it.";
-    json_decref(versions);
     return arena_printf(memory, "%s %s", why, advice) ?: why;
 }
 
@@ -96,7 +102,7 @@ void schema_link_place(struct schema_link *l, const char *text, struct schema_re
 
 /* ---- parsing ---- */
 
-static struct schema *parse(struct schema_link *l, const json_t *version, int level);
+static struct schema *parse(struct schema_link *l, const struct jvalue *version, int level);
 
 /* Borrowed from the link. */
 static struct schema *parse_reference(struct schema_link *l, const char *subject, int32_t number, int level) {
@@ -106,10 +112,9 @@ static struct schema *parse_reference(struct schema_link *l, const char *subject
     if (!r && (level == LEVELS_MAX || l->parsed.count == REFERENCED_MAX)) {
         registry_refuse(&l->answer, REGISTRY_BAD_SCHEMA, "the references are too many, or go in a circle");
     } else if (!r) {
-        json_t *version =
+        const struct jvalue *version =
             schema_link_ask(l, &(struct schema_request){ASK_VERSION, subject, number, .deleted = true});
         struct schema *s = version ? parse(l, version, level + 1) : NULL;
-        json_decref(version);
         if (s && !(r = hashmap_get(&l->parsed, place, len))) {
             r = xmalloc(sizeof *r + len);
             r->schema = schema_hold(s);
@@ -143,7 +148,7 @@ static struct schema *parse_read(struct schema_link *l, const struct registry_sc
     return parsed;
 }
 
-static struct schema *parse(struct schema_link *l, const json_t *version, int level) {
+static struct schema *parse(struct schema_link *l, const struct jvalue *version, int level) {
     struct registry_schema s = {0};
     struct arena memory;
     struct schema *parsed = NULL;
@@ -152,11 +157,11 @@ static struct schema *parse(struct schema_link *l, const json_t *version, int le
         registry_refuse(&l->answer, REGISTRY_BAD_SCHEMA,
                         "the registry's answer has no schema of a known type");
     else
-        parsed = parse_read(l, &s, json_string_value(json_object_get(version, "subject")), level);
+        parsed = parse_read(l, &s, records_text_at(version, "subject"), level);
     arena_free(&memory);
     return parsed;
 }
 
-struct schema *schema_link_parse(struct schema_link *l, const json_t *version) {
+struct schema *schema_link_parse(struct schema_link *l, const struct jvalue *version) {
     return parse(l, version, 0);
 }

@@ -3,9 +3,8 @@
 #ifndef OTTLA_CLI_MANAGE_SCHEMA_LINK_H
 #define OTTLA_CLI_MANAGE_SCHEMA_LINK_H
 
-#include <jansson.h>
-
 #include "base/hashmap.h"
+#include "base/json/value.h"
 #include "cli/admin.h"
 #include "data/subjects/answer.h"
 
@@ -29,7 +28,7 @@ struct schema_request {
     const char *subject;
     int32_t number; /* an id, a version or VERSION_LATEST; ASK_CHECK with 0: all that the level names */
     const uint8_t *guid;
-    const json_t *draft; /* {"schema", "schemaType", "references"} */
+    const struct registry_schema *draft;
     bool deleted, permanent, normalize;
 };
 
@@ -42,15 +41,18 @@ struct schema_link {
     char *authorization;
     struct hashmap parsed;         /* the schemas that others refer to */
     struct registry_answer answer; /* of the last request */
+    struct arena results;          /* of all requests; a caller that asks without end resets it */
 };
 
 /* Connects to nothing yet. 0, or an exit status after one line; call schema_link_close in either case. */
 int schema_link_open(struct schema_link *l, struct cli *c);
 void schema_link_close(struct schema_link *l);
-/* The caller releases the result. NULL: l->answer has a code and a message. */
-json_t *schema_link_ask(struct schema_link *l, const struct schema_request *q);
+/* The result is in l->results. NULL: l->answer has a code and a message. */
+const struct jvalue *schema_link_ask(struct schema_link *l, const struct schema_request *q);
+/* An id, a version or a code in a result; 0: x is none. */
+int32_t schema_link_number(const struct jvalue *x);
 /* Parses the answer to ASK_VERSION, ASK_ID or ASK_GUID, and asks for its references. As above. */
-struct schema *schema_link_parse(struct schema_link *l, const json_t *version);
+struct schema *schema_link_parse(struct schema_link *l, const struct jvalue *version);
 /* Whether the refusal is the registry's own word that something does not exist. */
 bool schema_link_lacks(const struct schema_link *l);
 /* The refusal, safe for a terminal. Valid until the next request. */
@@ -61,8 +63,8 @@ const char *schema_link_explain(struct schema_link *l, const struct schema_reque
 void schema_link_place(struct schema_link *l, const char *text, struct schema_request *q);
 
 /* For schema_link.c. */
-json_t *schema_link_ask_cluster(struct schema_link *l, const struct schema_request *q);
+const struct jvalue *schema_link_ask_cluster(struct schema_link *l, const struct schema_request *q);
 int schema_link_open_http(struct schema_link *l);
-json_t *schema_link_ask_http(struct schema_link *l, const struct schema_request *q);
+const struct jvalue *schema_link_ask_http(struct schema_link *l, const struct schema_request *q);
 
 #endif

@@ -5,103 +5,105 @@
 
 #include "cli/manage/schema_link.h"
 #include "client/schemas/schema_store.h"
+#include "data/subjects/records.h"
 #include "data/subjects/settings.h"
 #include "data/subjects/subject.h"
 
-static json_t *list_subjects(const struct registry *r, bool deleted) {
+/* Each of these writes its result into a->body, or refuses. */
+
+static void list_subjects(const struct registry *r, bool deleted, struct registry_answer *a) {
     size_t count;
     const char **names = registry_names(r, NAMES_SUBJECTS, NULL, &count);
-    json_t *list = json_array();
+    json_open(&a->body, '[');
     for (size_t i = 0; i < count; i++)
-        if (registry_has(r, names[i], deleted)) json_array_append_new(list, json_string(names[i]));
+        if (registry_has(r, names[i], deleted)) json_text(&a->body, NULL, names[i]);
+    json_close(&a->body, ']');
     free(names);
-    return list;
 }
 
-static json_t *list_versions(const struct registry *r, const char *subject, bool deleted,
-                             struct registry_answer *a) {
+static void list_versions(const struct registry *r, const char *subject, bool deleted,
+                          struct registry_answer *a) {
     if (subject_is_context(subject) || !registry_has(r, subject, deleted)) {
         registry_refuse_subject(a, subject);
-        return NULL;
+        return;
     }
+
     const struct registry_version *const *all;
-    json_t *list = json_array();
+    json_open(&a->body, '[');
     for (size_t i = 0, count = registry_versions(r, subject, &all); i < count; i++)
-        if (deleted || !all[i]->deleted) json_array_append_new(list, json_integer(all[i]->version));
-    return list;
+        if (deleted || !all[i]->deleted) json_int(&a->body, NULL, all[i]->version);
+    json_close(&a->body, ']');
 }
 
-static json_t *describe(const struct registry_version *v, struct registry_answer *a) {
+static void describe(const struct registry_version *v, struct registry_answer *a) {
     if (!v) {
         if (!a->code) registry_refuse(a, REGISTRY_NO_SCHEMA, "Schema not found");
-        return NULL;
+        return;
     }
-    const struct registry_schema *s = v->schema;
+
+    struct json *j = &a->body;
     char guid[GUID_TEXT];
-    json_t *references = s->reference_count ? json_array() : NULL;
-    for (const struct registry_reference *r = s->references;
-         references && r < s->references + s->reference_count; r++)
-        json_array_append_new(references, json_pack("{ss ss si}", "name", r->name, "subject", r->subject,
-                                                    "version", r->version));
-    return json_pack("{ss si si ss ss so* so* so* ss% sI sb}", "subject", v->subject, "version", v->version,
-                     "id", v->id, "guid", guid_format(s->guid, guid), "schemaType", s->type, "references",
-                     references, "metadata", s->metadata ? json_loads(s->metadata, 0, NULL) : NULL, "ruleSet",
-                     s->rule_set ? json_loads(s->rule_set, 0, NULL) : NULL, "schema", s->text, s->len, "ts",
-                     (json_int_t)v->timestamp, "deleted", v->deleted);
+    json_open(j, '{');
+    json_text(j, "subject", v->subject);
+    json_int(j, "version", v->version);
+    json_int(j, "id", v->id);
+    json_text(j, "guid", guid_format(v->schema->guid, guid));
+    records_write_schema(j, v->schema);
+    json_int(j, "ts", v->timestamp);
+    json_bool(j, "deleted", v->deleted);
+    json_close(j, '}');
 }
 
-static json_t *check(const struct registry *r, const char *subject, int32_t version,
-                     const struct registry_draft *d, struct registry_answer *a) {
+static void check(const struct registry *r, const char *subject, int32_t version,
+                  const struct registry_draft *d, struct registry_answer *a) {
     bool ok = registry_check(r, subject, version, d, a);
-    if (!ok && a->code != REGISTRY_INCOMPATIBLE) return NULL;
+    if (!ok && a->code != REGISTRY_INCOMPATIBLE) return;
+
     a->code = 0;
-    return json_pack("{sb so}", "is_compatible", ok, "messages",
-                     ok ? json_array() : json_loads(a->details, 0, NULL));
+    json_open(&a->body, '{');
+    json_bool(&a->body, "is_compatible", ok);
+    json_raw(&a->body, "messages", ok ? "[]" : a->details);
+    json_close(&a->body, '}');
 }
 
-static json_t *change(struct schema_link *l, const struct registry_change *c) {
-    if (!schema_store_change(l->store, c, &l->answer)) return NULL;
-    return json_loads(strbuf_str(&l->answer.body.out), JSON_DECODE_ANY, NULL);
-}
-
-/* memory: outlives l->answer, which a change may clear. */
-static json_t *answer(struct schema_link *l, const struct registry *r, const struct schema_request *q,
-                      struct arena *memory) {
+static void answer(struct schema_link *l, const struct registry *r, const struct schema_request *q) {
     struct registry_answer *a = &l->answer;
-    struct registry_draft draft = {0};
-    const char *subject = q->subject ? subject_qualify(memory, q->subject, NULL) : NULL;
-    if (subject) subject = registry_unalias(r, subject, memory);
-    if ((q->subject && !subject) || (q->draft && !registry_draft_read(&draft, q->draft, memory, a)))
-        return NULL;
-    draft.normalize = q->normalize;
+    /* Not in the answer's arena, which a change may clear. */
+    const char *subject = q->subject ? subject_qualify(&l->results, q->subject, NULL) : NULL;
+    if (subject) subject = registry_unalias(r, subject, &l->results);
+    if (q->subject && !subject) {
+        registry_refuse_memory(a);
+        return;
+    }
+
+    struct registry_draft draft = {.normalize = q->normalize};
+    if (q->draft) draft.schema = *q->draft;
     struct registry_change c = {CHANGE_REGISTER, subject, &draft, q->number, q->permanent};
     switch (q->question) {
-    case ASK_SUBJECTS: return list_subjects(r, q->deleted);
-    case ASK_VERSIONS: return list_versions(r, subject, q->deleted, a);
-    case ASK_VERSION: return describe(registry_find(r, subject, q->number, q->deleted, a), a);
-    case ASK_ID: return describe(registry_by_id(r, q->number, subject), a);
-    case ASK_GUID: return describe(registry_by_guid(r, q->guid, NULL), a);
-    case ASK_CHECK: return check(r, subject, q->number, &draft, a);
+    case ASK_SUBJECTS: list_subjects(r, q->deleted, a); return;
+    case ASK_VERSIONS: list_versions(r, subject, q->deleted, a); return;
+    case ASK_VERSION: describe(registry_find(r, subject, q->number, q->deleted, a), a); return;
+    case ASK_ID: describe(registry_by_id(r, q->number, subject), a); return;
+    case ASK_GUID: describe(registry_by_guid(r, q->guid, NULL), a); return;
+    case ASK_CHECK: check(r, subject, q->number, &draft, a); return;
     case ASK_REGISTER: break;
     case ASK_DELETE_VERSION: c.verb = CHANGE_DELETE_VERSION; break;
     case ASK_DELETE_SUBJECT: c.verb = CHANGE_DELETE_SUBJECT; break;
     }
-    return change(l, &c);
+    schema_store_change(l->store, &c, a);
 }
 
-json_t *schema_link_ask_cluster(struct schema_link *l, const struct schema_request *q) {
+const struct jvalue *schema_link_ask_cluster(struct schema_link *l, const struct schema_request *q) {
     struct registry *r = schema_store_read(l->store, &l->answer);
-    struct arena memory;
-    arena_init(&memory, SCHEMA_TEXT_MAX);
-    json_t *result = l->answer.code ? NULL : answer(l, r, q, &memory);
+    if (!l->answer.code) answer(l, r, q);
+    registry_release(r);
+
+    const struct strbuf *body = &l->answer.body.out;
+    const struct jvalue *result = NULL;
+    if (!l->answer.code && strbuf_ok(body))
+        result = jvalue_load(body->s, body->len, (struct jvalue_rules){0}, &l->results, NULL);
 
     /* An id stands for one schema whatever else is lost; any other answer may be wrong. */
     bool is_sure = result && (q->question == ASK_ID || q->question == ASK_GUID);
-    if (!is_sure && !schema_store_check_whole(l->store, &l->answer)) {
-        json_decref(result);
-        result = NULL;
-    }
-    arena_free(&memory);
-    registry_release(r);
-    return result;
+    return is_sure || schema_store_check_whole(l->store, &l->answer) ? result : NULL;
 }

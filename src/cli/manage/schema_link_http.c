@@ -13,6 +13,7 @@
 #include "cli/client_config.h"
 #include "cli/manage/schema_link.h"
 #include "client/security.h"
+#include "data/subjects/records.h"
 #include "kafka/security/https.h"
 
 enum { BODY_MAX = 8 * SCHEMA_TEXT_MAX, LINE_MAX_BYTES = 64 << 10, UNAUTHORIZED = 401, NOT_FOUND = 404 };
@@ -97,20 +98,31 @@ static void add_flag(struct strbuf *url, const char *name, bool is_set) {
     if (is_set) strbuf_addf(url, "%c%s=true", strchr(strbuf_str(url), '?') ? '&' : '?', name);
 }
 
-/* Takes over the body, which may be NULL. */
-static json_t *read_answer(struct schema_link *l, int status, json_t *body) {
+/* The caller frees it. */
+static char *print_draft(const struct registry_schema *draft) {
+    struct json j;
+    json_init(&j);
+    json_open(&j, '{');
+    records_write_schema(&j, draft);
+    json_close(&j, '}');
+    return strbuf_detach(&j.out);
+}
+
+static const struct jvalue *read_answer(struct schema_link *l, int status, const struct strbuf *text) {
+    struct jvalue_rules rules = {.no_nul = true, .int64_only = true};
+    const struct jvalue *body = jvalue_load(text->s, text->len, rules, &l->results, NULL);
     if (status == 200 && body) return body;
-    const char *message = json_string_value(json_object_get(body, "message"));
-    json_int_t code = json_integer_value(json_object_get(body, "error_code"));
+
+    const char *message = records_text_at(body, "message");
+    int32_t code = schema_link_number(jvalue_get(body, "error_code"));
     if (status == UNAUTHORIZED)
         registry_refuse(&l->answer, REGISTRY_DENIED, "%s %s; set $OTTLA_REGISTRY_LOGIN to USER:PASSWORD",
                         l->url, l->authorization ? "refuses the login" : "wants a login");
-    else if (message && code > 0 && code != NOT_FOUND && code <= INT32_MAX)
+    else if (message && code > 0 && code != NOT_FOUND)
         registry_refuse(&l->answer, (enum registry_code)code, "%s", message);
     else
         registry_refuse(&l->answer, REGISTRY_STORE_FAILED,
                         "%s does not answer as a schema registry (status %d)", l->url, status);
-    json_decref(body);
     return NULL;
 }
 
@@ -129,7 +141,7 @@ static int send_request(struct schema_link *l, const char *method, const char *u
     return http_send(l->http, &request, response, error);
 }
 
-json_t *schema_link_ask_http(struct schema_link *l, const struct schema_request *q) {
+const struct jvalue *schema_link_ask_http(struct schema_link *l, const struct schema_request *q) {
     struct strbuf url, error;
     size_t len = strlen(l->url);
     strbuf_init(&url, SIZE_MAX / 2);
@@ -142,7 +154,7 @@ json_t *schema_link_ask_http(struct schema_link *l, const struct schema_request 
     add_flag(&url, "verbose", q->question == ASK_CHECK);
 
     const char *method = q->question >= ASK_DELETE_VERSION ? "DELETE" : NULL;
-    char *draft = q->draft ? json_dumps(q->draft, JSON_COMPACT) : NULL;
+    char *draft = q->draft ? print_draft(q->draft) : NULL;
     struct http_response response;
     int err = send_request(l, method, strbuf_str(&url), draft, &response, &error);
     if (!err && response.status == UNAUTHORIZED && log_in_as_to_cluster(l)) {
@@ -150,13 +162,11 @@ json_t *schema_link_ask_http(struct schema_link *l, const struct schema_request 
         err = send_request(l, method, strbuf_str(&url), draft, &response, &error);
     }
 
-    json_t *result = NULL;
+    const struct jvalue *result = NULL;
     if (err)
         registry_refuse(&l->answer, REGISTRY_TIMED_OUT, "%s", strbuf_str(&error));
     else
-        result =
-            read_answer(l, response.status,
-                        json_loadb(strbuf_str(&response.body), response.body.len, JSON_DECODE_ANY, NULL));
+        result = read_answer(l, response.status, &response.body);
 
     free(draft);
     strbuf_free(&url);

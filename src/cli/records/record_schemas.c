@@ -110,10 +110,10 @@ static const char *name_of(bool is_key) { return is_key ? "key" : "value"; }
 
 /* The caller releases it. NULL: the link says why. */
 static struct schema *fetch(struct record_schemas *s, const struct schema_request *q, int32_t *id) {
-    json_t *version = schema_link_ask(&s->link, q);
+    const struct jvalue *version = schema_link_ask(&s->link, q);
     struct schema *schema = version ? schema_link_parse(&s->link, version) : NULL;
-    *id = q->question == ASK_ID ? q->number : (int32_t)json_integer_value(json_object_get(version, "id"));
-    json_decref(version);
+    *id = q->question == ASK_ID ? q->number : schema_link_number(jvalue_get(version, "id"));
+    arena_reset(&s->link.results);
     return schema;
 }
 

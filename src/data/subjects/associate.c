@@ -25,16 +25,15 @@ bool association_refuse(struct registry_answer *a, const char *member, const cha
 /* ---- the request ---- */
 
 /* NULL if it is missing or empty. */
-static const char *text_of(const json_t *x, const char *member, struct registry_answer *a) {
-    const json_t *value = json_object_get(x, member);
-    const char *text = json_string_value(value);
-    if (text ? strlen(text) != json_string_length(value) : value && !json_is_null(value))
-        association_refuse(a, member, "must be a string without NUL");
+static const char *text_of(const struct jvalue *x, const char *member, struct registry_answer *a) {
+    const struct jvalue *value = jvalue_get(x, member);
+    const char *text = jvalue_text(value);
+    if (!text && !jvalue_is_absent(value)) association_refuse(a, member, "must be a string without NUL");
     return text && *text ? text : NULL;
 }
 
 /* Its place among the words, which end with NULL; -1 if it is missing. */
-static int choice_of(const json_t *x, const char *member, const char *const *words, const char *why,
+static int choice_of(const struct jvalue *x, const char *member, const char *const *words, const char *why,
                      struct registry_answer *a) {
     const char *text = text_of(x, member, a);
     for (int i = 0; text && words[i]; i++)
@@ -43,7 +42,7 @@ static int choice_of(const json_t *x, const char *member, const char *const *wor
     return -1;
 }
 
-static const char *name_of(const json_t *x, const char *member, struct registry_answer *a) {
+static const char *name_of(const struct jvalue *x, const char *member, struct registry_answer *a) {
     static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-";
     const char *name = text_of(x, member, a);
     if (!name || strlen(name) > RESOURCE_TEXT_MAX || name[strspn(name, allowed)])
@@ -51,34 +50,34 @@ static const char *name_of(const json_t *x, const char *member, struct registry_
     return name;
 }
 
-static bool read_step(struct association_step *s, const json_t *x, enum association_verb verb,
+static bool read_step(struct association_step *s, const struct jvalue *x, enum association_verb verb,
                       struct arena *memory, struct registry_answer *a) {
     static const char *const verbs[] = {"CREATE", "UPSERT", "DELETE", NULL},
                              *const types[] = {"key", "value", NULL},
                              *const lifecycles[] = {"WEAK", "STRONG", NULL};
-    const json_t *schema = json_object_get(x, "schema"), *frozen = json_object_get(x, "frozen");
+    const struct jvalue *schema = jvalue_get(x, "schema"), *frozen = jvalue_get(x, "frozen");
     int named = verb < ASSOCIATION_VERBS ? (int)verb : choice_of(x, "opType", verbs, "", a);
-    if (!json_is_object(x)) return association_refuse(a, "associations", "must be objects");
+    if (!jvalue_is(x, J_OBJECT)) return association_refuse(a, "associations", "must be objects");
     if (named < 0) return association_refuse(a, "opType", "must be CREATE, UPSERT or DELETE");
     *s = (struct association_step){(enum association_verb)named};
     s->type = types[choice_of(x, "associationType", types, "must be either 'key' or 'value'", a) != 0];
-    s->cascades = json_is_true(json_object_get(x, "cascadeLifecycle"));
+    s->cascades = records_flag_at(x, "cascadeLifecycle");
     if (s->verb == ASSOCIATION_DELETE) return !a->code;
     s->subject = text_of(x, "subject", a);
     s->strong =
         (enum association_wish)(WISH_NO + choice_of(x, "lifecycle", lifecycles, "must be STRONG or WEAK", a));
-    s->frozen = json_is_true(frozen) ? WISH_YES : json_is_false(frozen) ? WISH_NO : WISH_UNSAID;
-    if (frozen && !json_is_null(frozen) && !s->frozen) association_refuse(a, "frozen", "must be a boolean");
-    s->has_draft = schema && !json_is_null(schema);
-    if (s->has_draft && !json_is_object(schema)) association_refuse(a, "schema", "must be an object");
+    if (jvalue_is_bool(frozen)) s->frozen = frozen->kind == J_TRUE ? WISH_YES : WISH_NO;
+    if (!jvalue_is_absent(frozen) && !s->frozen) association_refuse(a, "frozen", "must be a boolean");
+    s->has_draft = !jvalue_is_absent(schema);
+    if (s->has_draft && !jvalue_is(schema, J_OBJECT)) association_refuse(a, "schema", "must be an object");
     if (a->code || (s->has_draft && !registry_draft_read(&s->draft, schema, memory, a))) return false;
-    s->draft.normalize = json_is_true(json_object_get(x, "normalize"));
+    s->draft.normalize = records_flag_at(x, "normalize");
     return true;
 }
 
-bool association_request_read(struct association_request *q, const json_t *body, enum association_verb verb,
-                              struct arena *memory, struct registry_answer *a) {
-    const json_t *steps = json_object_get(body, "associations");
+bool association_request_read(struct association_request *q, const struct jvalue *body,
+                              enum association_verb verb, struct arena *memory, struct registry_answer *a) {
+    const struct jvalue *steps = jvalue_get(body, "associations");
     const char *id = text_of(body, "resourceId", a);
     if (id && q->resource.id && strcmp(id, q->resource.id) != 0)
         return association_refuse(a, "resourceId", "must be the same in the path and in the body");
@@ -89,10 +88,10 @@ bool association_request_read(struct association_request *q, const json_t *body,
     q->resource.space = name_of(body, "resourceNamespace", a);
     q->resource.name = name_of(body, "resourceName", a);
     choice_of(body, "resourceType", (const char *[]){RESOURCE_TOPIC, NULL}, "must be 'topic'", a);
-    size_t n = json_array_size(steps);
+    size_t n = jvalue_count(steps);
     if (!a->code && !n) association_refuse(a, "associations", "cannot be null or empty");
     for (q->count = 0; !a->code && q->count < n && q->count < 2; q->count++)
-        read_step(&q->steps[q->count], json_array_get(steps, q->count), verb, memory, a);
+        read_step(&q->steps[q->count], jvalue_item(steps, q->count), verb, memory, a);
     if (!a->code && (n > 2 || (n == 2 && q->steps[0].type == q->steps[1].type)))
         association_refuse(a, "associationType", "may only appear once per request");
     return !a->code;
@@ -136,7 +135,7 @@ struct run {
     struct registry *fork;
     struct registry_answer *answer;
     const struct registry_record *replayed; /* the last one */
-    json_t *result;
+    struct json result;
 };
 
 static bool catch_up(struct run *u) {
@@ -242,8 +241,9 @@ static bool associate(struct run *u, const struct association_step *s, const str
     if (s->has_draft && !change(u, &(struct registry_change){CHANGE_REGISTER, x.subject, &s->draft}))
         return false;
     if (!registry_has(u->fork, x.subject, false)) return association_refuse_no_version(a, x.subject);
-    association_answer_add(u->result, &x,
-                           s->has_draft ? registry_version(u->fork, x.subject, a->version, false) : NULL);
+    if (!u->request->is_dry_run)
+        association_answer_add(&u->result, &x,
+                               s->has_draft ? registry_version(u->fork, x.subject, a->version, false) : NULL);
     if (!old || old->is_strong != x.is_strong) association_put(a, &x, true);
     return catch_up(u);
 }
@@ -265,19 +265,17 @@ static bool is_of_resource(struct run *u) {
 
 void decide_associate(const struct registry *r, const struct association_request *q,
                       struct registry_answer *a) {
-    struct run u = {q, registry_fork(r), a, .result = association_answer(&q->resource)};
-    bool ok = u.result ? is_of_resource(&u) : registry_refuse_memory(a);
+    struct run u = {q, registry_fork(r), a};
+    association_answer_begin(&u.result, &q->resource);
+
+    bool ok = is_of_resource(&u);
     for (size_t i = 0; ok && i < q->count; i++) {
         const struct association_step *s = &q->steps[i];
         const struct association *old = existing(u.fork, &q->resource, s->type);
         ok = s->verb == ASSOCIATION_DELETE ? dissociate(&u, s, old) : associate(&u, s, old);
     }
-    if (q->is_dry_run) {
-        a->records = a->last_record = NULL;
-        json_array_clear(json_object_get(u.result, "associations"));
-    }
-    strbuf_reset(&a->body.out);
-    if (ok) records_dump(u.result, &a->body.out);
-    json_decref(u.result);
+
+    if (q->is_dry_run) a->records = a->last_record = NULL;
+    association_answer_end(&u.result, a);
     registry_release(u.fork);
 }

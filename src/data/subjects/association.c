@@ -106,17 +106,24 @@ const struct association *registry_association(const struct registry *r, const c
 
 void association_put(struct registry_answer *a, const struct association *x, bool exists) {
     const struct resource *r = &x->resource;
-    records_put(a,
-                json_pack("{sssssssssssssssi}", "keytype", "ASSOC", "tenant", "default", "resourceName",
-                          r->name, "resourceNamespace", r->space, "resourceType", r->type, "associationType",
-                          x->type, "subject", x->subject, "magic", 0),
-                !exists
-                    ? NULL
-                    : json_pack("{sssssssssssssssssssb}", "guid", x->guid, "tenant", "default",
-                                "resourceName", r->name, "resourceNamespace", r->space, "resourceId", r->id,
-                                "resourceType", r->type, "associationType", x->type, "subject", x->subject,
-                                "lifecycle", association_lifecycle(x), "frozen", x->is_frozen),
-                !exists);
+    struct record_writer w;
+    records_begin(&w, "ASSOC");
+    json_text(&w.key, "tenant", "default");
+    json_text(&w.key, "resourceName", r->name);
+    json_text(&w.key, "resourceNamespace", r->space);
+    json_text(&w.key, "resourceType", r->type);
+    json_text(&w.key, "associationType", x->type);
+    json_text(&w.key, "subject", x->subject);
+    json_int(&w.key, "magic", 0);
+
+    json_text(&w.value, "guid", x->guid);
+    json_text(&w.value, "tenant", "default");
+    association_write_resource(&w.value, r);
+    json_text(&w.value, "associationType", x->type);
+    json_text(&w.value, "subject", x->subject);
+    json_text(&w.value, "lifecycle", association_lifecycle(x));
+    json_bool(&w.value, "frozen", x->is_frozen);
+    records_put(a, &w, !exists);
 }
 
 static void index_in(struct pmap *all, enum association_index index, const char *name, struct item *x,
@@ -149,20 +156,17 @@ static void index_item(struct pmap *all, struct item *x, bool adds) {
     index_in(all, BY_NOTHING, "", x, adds);
 }
 
-static const char *text_of(const json_t *x, const char *name) {
-    return json_string_value(json_object_get(x, name));
-}
-
 /* NULL: a member is missing or too long. */
-static struct item *item_read(const char *subject, const json_t *key, const json_t *value) {
+static struct item *item_read(const char *subject, const struct jvalue *key, const struct jvalue *value) {
     enum { IN_KEY = 5, TEXTS = 7 };
-    struct association x = {{text_of(key, "resourceName"), text_of(key, "resourceNamespace"),
-                             value ? text_of(value, "resourceId") : "", text_of(key, "resourceType")},
-                            text_of(key, "associationType"),
+    struct association x = {{records_text_at(key, "resourceName"), records_text_at(key, "resourceNamespace"),
+                             value ? records_text_at(value, "resourceId") : "",
+                             records_text_at(key, "resourceType")},
+                            records_text_at(key, "associationType"),
                             subject,
-                            value ? text_of(value, "guid") : "",
-                            !strcmp(text_of(value, "lifecycle") ?: "", "STRONG"),
-                            json_is_true(json_object_get(value, "frozen"))};
+                            value ? records_text_at(value, "guid") : "",
+                            !strcmp(records_text_at(value, "lifecycle") ?: "", "STRONG"),
+                            records_flag_at(value, "frozen")};
     const char **texts[TEXTS] = {&x.resource.name, &x.resource.space, &x.resource.type, &x.type,
                                  &x.subject,       &x.resource.id,    &x.guid};
     size_t size = 0;
@@ -182,8 +186,8 @@ static struct item *item_read(const char *subject, const json_t *key, const json
     return item;
 }
 
-int associations_replay(struct pmap *all, const char *subject, const json_t *key, const json_t *value,
-                        int64_t timestamp) {
+int associations_replay(struct pmap *all, const char *subject, const struct jvalue *key,
+                        const struct jvalue *value, int64_t timestamp) {
     struct item *x = subject_is_context(subject) ? NULL : item_read(subject, key, value);
     if (!x) return OE_MALFORMED;
     const struct pmap *set = set_of(all, BY_NOTHING, "");
@@ -198,18 +202,44 @@ int associations_replay(struct pmap *all, const char *subject, const json_t *key
 
 /* ---- answers ---- */
 
-json_t *association_answer(const struct resource *resource) {
-    return json_pack("{ss*ss*ss*sss[]}", "resourceName", resource->name, "resourceNamespace", resource->space,
-                     "resourceId", resource->id, "resourceType", resource->type, "associations");
+void association_write_resource(struct json *j, const struct resource *resource) {
+    if (resource->name) json_text(j, "resourceName", resource->name);
+    if (resource->space) json_text(j, "resourceNamespace", resource->space);
+    if (resource->id) json_text(j, "resourceId", resource->id);
+    json_text(j, "resourceType", resource->type);
 }
 
-void association_answer_add(json_t *answer, const struct association *x,
+void association_answer_begin(struct json *j, const struct resource *resource) {
+    json_init(j);
+    j->escapes = ESCAPES_JACKSON_BYTES;
+    json_open(j, '{');
+    association_write_resource(j, resource);
+    json_key(j, "associations");
+    json_open(j, '[');
+}
+
+void association_answer_add(struct json *j, const struct association *x,
                             const struct registry_version *schema) {
-    char guid[GUID_TEXT];
-    json_t *version = schema ? records_version(schema) : NULL;
-    if (version) json_object_set_new(version, "guid", json_string(guid_format(schema->schema->guid, guid)));
-    json_array_append_new(json_object_get(answer, "associations"),
-                          json_pack("{sssssssbso*}", "subject", x->subject, "associationType", x->type,
-                                    "lifecycle", association_lifecycle(x), "frozen", x->is_frozen, "schema",
-                                    version));
+    json_open(j, '{');
+    json_text(j, "subject", x->subject);
+    json_text(j, "associationType", x->type);
+    json_text(j, "lifecycle", association_lifecycle(x));
+    json_bool(j, "frozen", x->is_frozen);
+
+    if (schema) {
+        char guid[GUID_TEXT];
+        json_key(j, "schema");
+        json_open(j, '{');
+        records_write_version(j, schema);
+        json_text(j, "guid", guid_format(schema->schema->guid, guid));
+        json_close(j, '}');
+    }
+    json_close(j, '}');
+}
+
+void association_answer_end(struct json *j, struct registry_answer *a) {
+    json_close(j, ']');
+    json_close(j, '}');
+    strbuf_free(&a->body.out);
+    a->body.out = j->out;
 }

@@ -11,8 +11,7 @@
 #ifndef OTTLA_DATA_SUBJECTS_ASSOCIATION_H
 #define OTTLA_DATA_SUBJECTS_ASSOCIATION_H
 
-#include <jansson.h>
-
+#include "base/json/value.h"
 #include "data/subjects/decide.h"
 
 #define RESOURCE_TOPIC "topic" /* the only type of resource that a request may name */
@@ -44,13 +43,17 @@ static inline const char *association_lifecycle(const struct association *x) {
     return x->is_strong ? "STRONG" : "WEAK";
 }
 
-/* ---- answers; the caller releases them ---- */
+/* ---- answers: {"resourceName":…,"associations":[…]} ---- */
 
-/* {"resourceName":…,"associations":[]} */
-json_t *association_answer(const struct resource *resource);
-/* Adds x to such an answer. schema may be NULL. */
-void association_answer_add(json_t *answer, const struct association *x,
+/* Writes resourceName, resourceNamespace and resourceId unless they are NULL, and resourceType. */
+void association_write_resource(struct json *j, const struct resource *resource);
+/* Initializes j, and writes up to the list. */
+void association_answer_begin(struct json *j, const struct resource *resource);
+/* schema may be NULL. */
+void association_answer_add(struct json *j, const struct association *x,
                             const struct registry_version *schema);
+/* Its buffer becomes the body of `a`. */
+void association_answer_end(struct json *j, struct registry_answer *a);
 
 /* ---- changes ---- */
 
@@ -81,8 +84,8 @@ struct association_request {
 /* Reads {"resourceName":…,"associations":[…]} into *q, of which only is_dry_run and perhaps the resource's id
  * are set. With ASSOCIATION_VERBS each step names its verb. *q borrows from the body and from `memory`.
  * false: refused. */
-bool association_request_read(struct association_request *q, const json_t *body, enum association_verb verb,
-                              struct arena *memory, struct registry_answer *a);
+bool association_request_read(struct association_request *q, const struct jvalue *body,
+                              enum association_verb verb, struct arena *memory, struct registry_answer *a);
 /* The subject of a step that names none: that of the association as it is, else ":.namespace:topic-type" for
  * a new strong one, else NULL. */
 const char *association_usual_subject(const struct registry *r, const struct association_request *q,

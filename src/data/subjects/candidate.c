@@ -13,44 +13,41 @@
 
 enum { CONTRACT_MAX = 1 << 20 }; /* bytes; later versions inherit them */
 
-bool registry_draft_read(struct registry_draft *d, const json_t *body, struct arena *memory,
+bool registry_draft_read(struct registry_draft *d, const struct jvalue *body, struct arena *memory,
                          struct registry_answer *a) {
     *d = (struct registry_draft){.id = -1};
     const char *wrong = records_read_schema(body, memory, &d->schema);
-    if (!wrong && !records_read_int(json_object_get(body, "id"), &d->id)) wrong = "id";
-    if (!wrong && !records_read_int(json_object_get(body, "version"), &d->version)) wrong = "version";
+    if (!wrong && !records_read_int(jvalue_get(body, "id"), &d->id)) wrong = "id";
+    if (!wrong && !records_read_int(jvalue_get(body, "version"), &d->version)) wrong = "version";
     d->has_id = d->id >= 0;
     if (wrong) return registry_refuse_member(a, wrong);
     if (!tagging_read(d, body, "schemaTagsToAdd", "schemaTagsToRemove", memory, a)) return false;
-    d->propagates_tags = json_is_true(json_object_get(body, "propagateSchemaTags"));
+    d->propagates_tags = records_flag_at(body, "propagateSchemaTags");
     d->is_always_new = d->tags && !d->has_id;
     if (d->is_always_new && !d->version) d->version = VERSION_LATEST;
     return true;
 }
 
-bool candidate_set_contract(struct candidate *c, json_t *metadata, json_t *rules) {
-    json_decref(c->metadata);
-    json_decref(c->rules);
-    c->schema.metadata = records_text(c->metadata = metadata, &c->answer->arena);
-    c->schema.rule_set = records_text(c->rules = rules, &c->answer->arena);
-    if (strlen(c->schema.metadata ?: "") + strlen(c->schema.rule_set ?: "") > CONTRACT_MAX)
+bool candidate_set_contract(struct candidate *c, const char *metadata, const char *rules) {
+    c->schema.metadata = metadata;
+    c->schema.rule_set = rules;
+    if (strlen(metadata ?: "") + strlen(rules ?: "") > CONTRACT_MAX)
         return registry_refuse(c->answer, REGISTRY_TOO_LARGE,
                                "The schema is too large: its metadata and rules have more than %d bytes",
                                CONTRACT_MAX);
-    return (!metadata == !c->schema.metadata && !rules == !c->schema.rule_set) ||
-           registry_refuse_memory(c->answer);
+
+    c->metadata = contract_load(metadata, &c->answer->arena);
+    return c->metadata || !metadata || registry_refuse_memory(c->answer);
 }
 
-static bool read_contract(struct candidate *c) {
-    json_t *given[] = {contract_load(c->schema.metadata), contract_load(c->schema.rule_set)}, *metadata,
-           *rules;
-    bool ok = contract_read(CONTRACT_METADATA, given[0], &metadata) && !metadata == !c->schema.metadata;
-    ok &= contract_read(CONTRACT_RULES, given[1], &rules) && !rules == !c->schema.rule_set;
-    json_decref(given[0]);
-    json_decref(given[1]);
-    return candidate_set_contract(c, metadata, rules) &&
-           (ok || registry_refuse(c->answer, REGISTRY_BAD_REQUEST,
-                                  "The metadata or the rule set has the wrong form"));
+/* Brings *text, which may be NULL, into the one form. */
+static bool read_contract(struct candidate *c, enum contract_part part, const char **text) {
+    if (!*text) return true;
+
+    struct arena *memory = &c->answer->arena;
+    return (contract_read(part, contract_load(*text, memory), memory, text) && *text) ||
+           registry_refuse(c->answer, REGISTRY_BAD_REQUEST,
+                           "The metadata or the rule set has the wrong form");
 }
 
 static int by_subject(const void *a, const void *b) {
@@ -84,29 +81,24 @@ static bool pin_references(struct candidate *c) {
 
 bool candidate_begin(struct candidate *c, const struct registry *r, const char *subject,
                      const struct registry_draft *d, struct registry_answer *a) {
-    *c = (struct candidate){r,
-                            subject,
-                            a,
-                            registry_config(r, subject, true),
-                            registry_mode(r, subject, true),
-                            .schema = d->schema};
+    *c = (struct candidate){r, subject, a, .mode = registry_mode(r, subject, true), .schema = d->schema};
+    if (registry_config(r, subject, true, &a->arena, &c->config)) return registry_refuse_memory(a);
+
     c->imports = !strcmp(c->mode, "IMPORT") || !strcmp(c->mode, "FORWARD");
-    c->normalize = !c->imports && (d->normalize || json_is_true(json_object_get(c->config, "normalize")));
+    c->normalize = !c->imports && (d->normalize || registry_config_is(&c->config, SETTING_NORMALIZE, "true"));
     if (!c->schema.type) c->schema.type = "AVRO";
-    if (!c->config) return registry_refuse_memory(a);
+
     if (c->schema.len > SCHEMA_TEXT_MAX)
         return registry_refuse(a, REGISTRY_TOO_LARGE,
                                "The schema is too large: it has %zu bytes, and the limit is %d",
                                c->schema.len, SCHEMA_TEXT_MAX);
-    return read_contract(c) && pin_references(c);
+
+    const char *metadata = c->schema.metadata, *rules = c->schema.rule_set;
+    return read_contract(c, CONTRACT_METADATA, &metadata) && read_contract(c, CONTRACT_RULES, &rules) &&
+           candidate_set_contract(c, metadata, rules) && pin_references(c);
 }
 
-void candidate_end(struct candidate *c) {
-    json_decref(c->config);
-    json_decref(c->metadata);
-    json_decref(c->rules);
-    schema_release(c->parsed);
-}
+void candidate_end(struct candidate *c) { schema_release(c->parsed); }
 
 bool candidate_is_empty(const struct candidate *c) {
     for (size_t i = 0; i < c->schema.len; i++)
@@ -167,7 +159,7 @@ bool candidate_parse(struct candidate *c) {
 }
 
 bool candidate_check_new(struct candidate *c) {
-    if (json_is_false(json_object_get(c->config, "validateNewSchemas"))) return true;
+    if (registry_config_is(&c->config, SETTING_VALIDATE_NEW_SCHEMAS, "false")) return true;
     if (c->is_flawed) return refuse_text(c, &c->flaw);
     for (size_t i = 0; i < c->schema.reference_count; i++) {
         const struct registry_version *v =
@@ -181,31 +173,31 @@ bool candidate_check_new(struct candidate *c) {
     return true;
 }
 
-static json_t *inherit(const struct candidate *c, enum contract_part part, const char *previous) {
+/* *out gets the configuration's default, over that `own`, and over that the configuration's override. */
+static bool inherit(const struct candidate *c, enum contract_part part, const char *own, const char **out) {
     bool is_metadata = part == CONTRACT_METADATA;
-    json_t *given = is_metadata ? c->metadata : c->rules,
-           *own = given ? json_incref(given) : contract_load(previous);
-    json_t *base = contract_merge(
-        part, json_object_get(c->config, is_metadata ? "defaultMetadata" : "defaultRuleSet"), own);
-    json_t *all = contract_merge(
-        part, base, json_object_get(c->config, is_metadata ? "overrideMetadata" : "overrideRuleSet"));
-    json_decref(own);
-    json_decref(base);
-    return all;
+    const char *override = c->config.of[is_metadata ? SETTING_OVERRIDE_METADATA : SETTING_OVERRIDE_RULES];
+    *out = c->config.of[is_metadata ? SETTING_DEFAULT_METADATA : SETTING_DEFAULT_RULES];
+    return contract_merge(part, out, own, &c->answer->arena) &&
+           contract_merge(part, out, override, &c->answer->arena);
 }
 
 bool candidate_inherit(struct candidate *c, int32_t version, bool stamps) {
     const struct registry_version *latest = registry_version(c->registry, c->subject, VERSION_LATEST, false);
-    json_t *metadata = inherit(c, CONTRACT_METADATA, latest ? latest->schema->metadata : NULL);
-    if (version && (stamps || contract_property(metadata, PROPERTY_VERSION))) {
+    const struct registry_schema *previous = latest ? latest->schema : &c->schema;
+    struct arena *memory = &c->answer->arena;
+    const char *metadata, *rules;
+    if (!inherit(c, CONTRACT_METADATA, c->schema.metadata ?: previous->metadata, &metadata) ||
+        !inherit(c, CONTRACT_RULES, c->schema.rule_set ?: previous->rule_set, &rules))
+        return registry_refuse_memory(c->answer);
+
+    if (version && (stamps || contract_property(contract_load(metadata, memory), PROPERTY_VERSION))) {
         char number[16];
         snprintf(number, sizeof number, "%d", version);
-        json_t *stamped = contract_with_property(metadata, PROPERTY_VERSION, number);
-        json_decref(metadata);
-        metadata = stamped;
+        if (!contract_set_property(&metadata, PROPERTY_VERSION, number, memory))
+            return registry_refuse_memory(c->answer);
     }
-    return candidate_set_contract(c, metadata,
-                                  inherit(c, CONTRACT_RULES, latest ? latest->schema->rule_set : NULL));
+    return candidate_set_contract(c, metadata, rules);
 }
 
 /* ---- the same schema ---- */
@@ -213,19 +205,19 @@ bool candidate_inherit(struct candidate *c, int32_t version, bool stamps) {
 /* If only one side has PROPERTY_VERSION, the rest decides; the candidate's must then be the version's
  * number. */
 static bool same_metadata(const struct candidate *c, const struct registry_version *v) {
-    if (!c->metadata && !v->schema->metadata) return true;
-    json_t *other = contract_load(v->schema->metadata);
-    const char *mine = contract_property(c->metadata, PROPERTY_VERSION);
-    bool same = json_equal(c->metadata, other);
-    if (!mine != !contract_property(other, PROPERTY_VERSION) &&
-        (!mine || strtol(mine, NULL, 10) == v->version)) {
-        json_t *a = contract_with_property(c->metadata, PROPERTY_VERSION, NULL);
-        json_t *b = contract_with_property(other, PROPERTY_VERSION, NULL);
-        same = json_equal(a, b);
-        json_decref(a);
-        json_decref(b);
-    }
-    json_decref(other);
+    const char *mine = c->schema.metadata, *other = v->schema->metadata;
+    if (!strcmp(mine ?: "", other ?: "")) return true;
+
+    struct arena scratch;
+    arena_init(&scratch, CONTRACT_TREE_MAX);
+    const char *my_number = contract_property(c->metadata, PROPERTY_VERSION);
+    const char *other_number = contract_property(contract_load(other, &scratch), PROPERTY_VERSION);
+    bool may_be_same =
+        !my_number != !other_number && (!my_number || strtol(my_number, NULL, 10) == v->version);
+
+    bool same = may_be_same && contract_set_property(&mine, PROPERTY_VERSION, NULL, &scratch) &&
+                contract_set_property(&other, PROPERTY_VERSION, NULL, &scratch) && !strcmp(mine, other);
+    arena_free(&scratch);
     return same;
 }
 
@@ -276,7 +268,7 @@ static const struct registry_version *look_up_in(const struct registry *r, const
         candidate_begin(&c, r, subject, d, a) ? candidate_find(&c, deleted, false) : NULL;
     /* a registration of the draft has inherited, too */
     if (!v && !a->code && registry_has(r, subject, false) && candidate_inherit(&c, 0, false) &&
-        (c.metadata || c.rules))
+        (c.schema.metadata || c.schema.rule_set))
         v = candidate_find(&c, deleted, false);
     candidate_end(&c);
     return v;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/hashmap.h"
 #include "data/subjects/contract.h"
 #include "data/subjects/records.h"
 #include "data/subjects/state.h"
@@ -42,74 +43,77 @@ static const char *next_reserved(const char **list, size_t *len) {
     return *len ? name : NULL;
 }
 
-static json_t *reserved_of(const json_t *metadata) {
-    const char *name, *list = contract_property(metadata, PROPERTY_RESERVED) ?: "";
-    json_t *names = json_object();
-    for (size_t len; (name = next_reserved(&list, &len));) {
-        json_t *text = json_stringn(name, len);
-        json_object_set_new(names, json_string_value(text), text);
-    }
-    return names;
-}
-
-/* The names of the top level's fields, as the keys of an object. They are read from the canonical text. */
-static json_t *fields_of(const struct candidate *c) {
-    json_t *names = json_object(), *field;
-    size_t i;
+/* Collects the names of the top level's fields. They are read from the canonical text. */
+static void collect_fields(const struct candidate *c, struct arena *scratch, struct hashmap *names) {
     if (c->parsed->type == SCHEMA_PROTOBUF) { /* "  string name = 1;" */
         for (const char *line = c->schema.text, *end; (end = strchr(line, '\n')); line = end + 1) {
             const char *equals = strspn(line, " ") == 2 ? memmem(line, (size_t)(end - line), " = ", 3) : NULL;
             const char *blank = equals ? memrchr(line, ' ', (size_t)(equals - line)) : NULL;
-            if (!blank || blank < line + 2) continue;
-            field = json_stringn(blank + 1, (size_t)(equals - blank - 1));
-            json_object_set_new(names, json_string_value(field), field);
+            if (blank && blank >= line + 2)
+                hashmap_put(names, blank + 1, (size_t)(equals - blank - 1), names);
         }
-        return names;
+        return;
     }
-    json_t *root = json_loadb(c->schema.text, c->schema.len, JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, NULL);
-    if (c->parsed->type == SCHEMA_JSON) json_object_update(names, json_object_get(root, "properties"));
-    json_array_foreach(c->parsed->type == SCHEMA_AVRO ? json_object_get(root, "fields") : NULL, i, field) {
-        json_object_set(names, json_string_value(json_object_get(field, "name")), field);
+
+    const struct jvalue *root =
+        jvalue_load(c->schema.text, c->schema.len, (struct jvalue_rules){0}, scratch, NULL);
+    const struct jvalue *fields = jvalue_get(root, c->parsed->type == SCHEMA_JSON ? "properties" : "fields");
+    for (uint32_t i = 0; c->parsed->type == SCHEMA_AVRO && i < jvalue_count(fields); i++) {
+        const char *name = records_text_at(&fields->items[i], "name");
+        if (name) hashmap_put(names, name, strlen(name), names);
     }
-    json_decref(root);
-    return names;
+    for (uint32_t i = 0; c->parsed->type == SCHEMA_JSON && jvalue_is(fields, J_OBJECT) && i < fields->len;
+         i++)
+        hashmap_put(names, fields->members[i].name.text, fields->members[i].name.len, names);
 }
 
-static void tell_field(struct check *k, const char *rule, const char *name, const char *what) {
-    const char *text = arena_printf(&k->candidate->answer->arena, "The field '%.200s' %s", name, what);
+static void tell_field(struct check *k, const char *rule, const char *name, size_t len, const char *what) {
+    int shown = len < 200 ? (int)len : 200;
+    const char *text = arena_printf(&k->candidate->answer->arena, "The field '%.*s' %s", shown, name, what);
     tell(k, &(struct schema_conflict){rule, "/", text ? text : what});
 }
 
 static void check_reserved(struct check *k, const struct registry_version *previous) {
-    json_t *metadata = previous ? contract_load(previous->schema->metadata) : NULL, *value;
-    json_t *before = reserved_of(metadata), *now = reserved_of(k->candidate->metadata);
-    json_t *fields = json_object_size(now) ? fields_of(k->candidate) : NULL;
-    const char *name;
+    struct arena scratch;
+    struct hashmap reserved, fields;
+    arena_init(&scratch, CONTRACT_TREE_MAX);
+    hashmap_init(&reserved, (uintptr_t)k);
+    hashmap_init(&fields, (uintptr_t)k);
     k->version = previous ? previous->version : 0;
-    json_object_foreach(before, name, value) {
-        if (!json_object_get(now, name))
-            tell_field(k, "RESERVED_FIELD_REMOVED", name,
+
+    const struct jvalue *metadata = previous ? contract_load(previous->schema->metadata, &scratch) : NULL;
+    const char *before = contract_property(metadata, PROPERTY_RESERVED) ?: "";
+    const char *now = contract_property(k->candidate->metadata, PROPERTY_RESERVED) ?: "", *name;
+    size_t len;
+    for (const char *list = now; (name = next_reserved(&list, &len));) hashmap_put(&reserved, name, len, k);
+    if (reserved.count) collect_fields(k->candidate, &scratch, &fields);
+
+    /* Both loops change their set, so that a repeated name is told once. */
+    while ((name = next_reserved(&before, &len)))
+        if (!hashmap_put(&reserved, name, len, k))
+            tell_field(k, "RESERVED_FIELD_REMOVED", name, len,
                        "is reserved in the old schema's metadata, but not in the new one's");
-    }
-    json_object_foreach(now, name, value) {
-        if (json_object_get(fields, name))
-            tell_field(k, "FIELD_CONFLICTS_WITH_RESERVED_FIELD", name, "of the new schema is reserved");
-    }
-    json_decref(fields);
-    json_decref(now);
-    json_decref(before);
-    json_decref(metadata);
+    while ((name = next_reserved(&now, &len)))
+        if (hashmap_del(&fields, name, len))
+            tell_field(k, "FIELD_CONFLICTS_WITH_RESERVED_FIELD", name, len, "of the new schema is reserved");
+
+    hashmap_free(&fields);
+    hashmap_free(&reserved);
+    arena_free(&scratch);
 }
 
 /* ---- versions ---- */
 
 static bool is_of_group(const struct candidate *c, const struct registry_version *v) {
-    const char *group = json_string_value(json_object_get(c->config, "compatibilityGroup"));
+    const char *group = c->config.of[SETTING_GROUP];
     if (!group) return true;
-    json_t *metadata = contract_load(v->schema->metadata);
-    const char *mine = contract_property(c->metadata, group), *other = contract_property(metadata, group);
+
+    struct arena scratch;
+    arena_init(&scratch, CONTRACT_TREE_MAX);
+    const char *mine = contract_property(c->metadata, group);
+    const char *other = contract_property(contract_load(v->schema->metadata, &scratch), group);
     bool same = mine && other ? !strcmp(mine, other) : mine == other;
-    json_decref(metadata);
+    arena_free(&scratch);
     return same;
 }
 
@@ -173,17 +177,17 @@ static bool refuse(struct candidate *c, const struct registry_version *old, bool
         a, REGISTRY_INCOMPATIBLE,
         "Schema being registered is incompatible with an earlier schema for subject \"%s\", details: [%s]",
         c->subject, strbuf_str(&d.plain));
-    if (!a->details || !a->level) registry_refuse_memory(a);
+    if (!a->details) registry_refuse_memory(a);
     strbuf_free(&d.list.out);
     strbuf_free(&d.plain);
     return false;
 }
 
 bool compatibility_check(struct candidate *c, const struct registry_version *only) {
-    const char *level = json_string_value(json_object_get(c->config, "compatibilityLevel"));
-    const char *policy = json_string_value(json_object_get(c->config, "compatibilityPolicy"));
-    bool validates = json_is_true(json_object_get(c->config, "validateFields"));
-    struct check k = {c, .is_lenient = policy && !strcmp(policy, "LENIENT"), .end = &c->answer->conflicts};
+    const char *level = c->config.of[SETTING_LEVEL];
+    bool validates = registry_config_is(&c->config, SETTING_VALIDATE_FIELDS, "true");
+    struct check k = {c, .is_lenient = registry_config_is(&c->config, SETTING_POLICY, "LENIENT"),
+                      .end = &c->answer->conflicts};
     const struct registry_version *const *all = &only, *old = NULL;
     if (validates)
         check_reserved(&k, only ? only : registry_version(c->registry, c->subject, VERSION_LATEST, false));
@@ -195,7 +199,7 @@ bool compatibility_check(struct candidate *c, const struct registry_version *onl
         if (!strstr(level, "_TRANSITIVE")) break;
     }
     if (!k.count || c->answer->code) return !c->answer->code;
-    c->answer->level = arena_printf(&c->answer->arena, "%s", level);
+    c->answer->level = level; /* a constant */
     return refuse(c, old, validates);
 }
 

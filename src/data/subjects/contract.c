@@ -2,13 +2,14 @@
  * for a string, and unknown members are ignored. */
 #include "data/subjects/contract.h"
 
+#include <float.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "base/hashmap.h"
 
 enum shape { TEXT, FLAG, SET, MAP, MAP_OF_SETS, RULES };
-enum { RULE_NAME_MAX = 64 };
+enum { RULE_NAME_MAX = 64, TEXT_MAX = 128 << 20 };
 
 struct member {
     const char *name;
@@ -52,154 +53,208 @@ static int by_text(const void *a, const void *b) {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* ---- reading; each returns NULL if x has the wrong shape ---- */
+/* ---- reading: each writes x in the one form, or returns false ---- */
 
-static json_t *read_text(const json_t *x) {
-    if (json_is_string(x)) return json_string(json_string_value(x));
-    if (json_is_boolean(x)) return json_string(json_is_true(x) ? "true" : "false");
-    if (json_is_integer(x)) return json_sprintf("%lld", (long long)json_integer_value(x));
-    return json_is_real(x) ? json_sprintf("%.15g", json_real_value(x)) : NULL;
+struct writer {
+    struct json json;
+    struct arena scratch;
+};
+
+const char *contract_scalar_text(const struct jvalue *x, int digits, struct arena *memory) {
+    int64_t integer;
+    if (x->kind == J_STRING) return x->text;
+    if (jvalue_is_bool(x)) return x->kind == J_TRUE ? "true" : "false";
+    if (jvalue_integer(x, INT64_MIN, INT64_MAX, &integer))
+        return arena_printf(memory, "%lld", (long long)integer);
+    return x->kind == J_NUMBER ? arena_printf(memory, "%.*g", digits, jvalue_real(x)) : NULL;
 }
 
-static json_t *read_map(const json_t *x, json_t *(*read_value)(const json_t *)) {
-    if (!json_is_object(x)) return NULL;
-    const char *key, **keys = xcalloc(json_object_size(x) + 1, sizeof *keys);
-    json_t *value, *map = json_object();
-    size_t n = 0;
-    json_object_foreach((json_t *)x, key, value) {
-        if (!json_is_null(value)) keys[n++] = key;
-    }
-    qsort(keys, n, sizeof *keys, by_text);
-    for (size_t i = 0; i < n && map; i++) {
-        if (!json_object_set_new(map, keys[i], read_value(json_object_get(x, keys[i])))) continue;
-        json_decref(map);
-        map = NULL;
-    }
-    free(keys);
-    return map;
+static bool write_text(struct writer *w, const struct jvalue *x) {
+    const char *text = contract_scalar_text(x, DBL_DIG, &w->scratch);
+    if (text) json_text(&w->json, NULL, text);
+    return text != NULL;
 }
 
-static json_t *read_set(const json_t *x) {
-    json_t *value, *seen = json_object(), *set = NULL;
-    const char *key;
-    bool ok = json_is_array(x);
-    for (size_t i = 0; ok && i < json_array_size(x); i++) {
-        json_t *text = read_text(json_array_get(x, i));
-        ok = text && !json_object_set_new(seen, json_string_value(text), text);
+static bool write_map(struct writer *w, const struct jvalue *x,
+                      bool (*write_value)(struct writer *, const struct jvalue *)) {
+    if (x->kind != J_OBJECT) return false;
+
+    json_open(&w->json, '{');
+    for (const struct jmember *m = x->members; m < x->members + x->len; m++) {
+        if (m->value.kind == J_NULL) continue;
+        json_key(&w->json, m->name.text);
+        if (!write_value(w, &m->value)) return false;
     }
-    json_t *sorted = ok ? read_map(seen, read_text) : NULL;
-    if (sorted) set = json_array();
-    json_object_foreach(sorted, key, value) { json_array_append(set, value); }
-    json_decref(sorted);
-    json_decref(seen);
-    return set;
+    json_close(&w->json, '}');
+    return true;
 }
 
-static json_t *read_object(const json_t *x, const struct member *members);
+static bool write_set(struct writer *w, const struct jvalue *x) {
+    const char **texts = arena_calloc(&w->scratch, jvalue_count(x), sizeof *texts);
+    if (!texts || x->kind != J_ARRAY) return false;
 
-static json_t *read_rules(const json_t *x) {
-    json_t *rules = json_is_array(x) ? json_array() : NULL;
-    for (size_t i = 0; rules && i < json_array_size(x); i++) {
-        if (!json_array_append_new(rules, read_object(json_array_get(x, i), rule_members))) continue;
-        json_decref(rules);
-        rules = NULL;
-    }
-    return rules;
+    for (uint32_t i = 0; i < x->len; i++)
+        if (!(texts[i] = contract_scalar_text(&x->items[i], DBL_DIG, &w->scratch))) return false;
+    qsort(texts, x->len, sizeof *texts, by_text);
+
+    json_open(&w->json, '[');
+    for (uint32_t i = 0; i < x->len; i++)
+        if (!i || strcmp(texts[i - 1], texts[i]) != 0) json_text(&w->json, NULL, texts[i]);
+    json_close(&w->json, ']');
+    return true;
 }
 
-static json_t *read_member(const json_t *x, const struct member *m) {
+static bool write_object(struct writer *w, const struct jvalue *x, const struct member *members);
+
+static bool write_rules(struct writer *w, const struct jvalue *x) {
+    if (x->kind != J_ARRAY) return false;
+
+    json_open(&w->json, '[');
+    for (uint32_t i = 0; i < x->len; i++)
+        if (!write_object(w, &x->items[i], rule_members)) return false;
+    json_close(&w->json, ']');
+    return true;
+}
+
+static bool write_member(struct writer *w, const struct jvalue *x, const struct member *m) {
     switch (m->shape) {
-    case FLAG: return json_is_boolean(x) ? json_boolean(json_is_true(x)) : NULL;
-    case SET: return read_set(x);
-    case MAP: return read_map(x, read_text);
-    case MAP_OF_SETS: return read_map(x, read_set);
-    case RULES: return read_rules(x);
-    default:
-        return !m->values || (json_is_string(x) && is_among(json_string_value(x), m->values)) ? read_text(x)
-                                                                                              : NULL;
+    case FLAG: json_bool(&w->json, NULL, x->kind == J_TRUE); return jvalue_is_bool(x);
+    case SET: return write_set(w, x);
+    case MAP: return write_map(w, x, write_text);
+    case MAP_OF_SETS: return write_map(w, x, write_set);
+    case RULES: return write_rules(w, x);
+    default: return (!m->values || (x->kind == J_STRING && is_among(x->text, m->values))) && write_text(w, x);
     }
 }
 
-static bool is_empty(const json_t *x) {
-    return !json_is_boolean(x) && !json_string_length(x) && !json_array_size(x) && !json_object_size(x);
-}
+static bool write_object(struct writer *w, const struct jvalue *x, const struct member *members) {
+    struct json *j = &w->json;
+    if (x->kind != J_OBJECT) return false;
 
-static json_t *read_object(const json_t *x, const struct member *members) {
-    json_t *object = json_is_object(x) ? json_object() : NULL;
-    for (const struct member *m = members; object && m->name; m++) {
-        const json_t *given = json_object_get(x, m->name);
-        json_t *value = given && !json_is_null(given) ? read_member(given, m)
-                        : m->shape == FLAG            ? json_false()
-                                                      : json_string(m->standard ? m->standard : "");
-        if (!value) {
-            json_decref(object);
-            return NULL;
+    json_open(j, '{');
+    for (const struct member *m = members; m->name; m++) {
+        const struct jvalue *given = jvalue_get(x, m->name);
+        if (jvalue_is_absent(given)) {
+            if (m->shape == FLAG) json_bool(j, m->name, false);
+            if (m->standard) json_text(j, m->name, m->standard);
+            continue;
         }
-        if (!is_empty(value)) json_object_set(object, m->name, value);
-        json_decref(value);
+
+        struct json before = *j;
+        json_key(j, m->name);
+        size_t value_at = j->out.len;
+        if (!write_member(w, given, m) || !strbuf_ok(&j->out)) return false;
+
+        /* Only "", [] and {} are this short. Such a member is taken back. */
+        if (j->out.len - value_at == 2) {
+            j->out.s[j->out.len = before.out.len] = '\0';
+            j->comma = before.comma;
+        }
     }
-    return object;
+    json_close(j, '}');
+    return true;
 }
 
-bool contract_read(enum contract_part part, const json_t *x, json_t **out) {
+bool contract_read(enum contract_part part, const struct jvalue *x, struct arena *memory, const char **out) {
     *out = NULL;
-    if (!x || json_is_null(x)) return true;
-    *out = read_object(x, part == CONTRACT_METADATA ? metadata_members : rule_set_members);
+    if (jvalue_is_absent(x)) return true;
+
+    struct writer w = {{.escapes = ESCAPES_JACKSON_BYTES}};
+    strbuf_init(&w.json.out, TEXT_MAX);
+    arena_init(&w.scratch, CONTRACT_TREE_MAX);
+    if (write_object(&w, x, part == CONTRACT_METADATA ? metadata_members : rule_set_members) &&
+        strbuf_ok(&w.json.out))
+        *out = arena_strndup(memory, w.json.out.s, w.json.out.len);
+
+    arena_free(&w.scratch);
+    strbuf_free(&w.json.out);
     return *out != NULL;
 }
 
-json_t *contract_load(const char *text) { return text ? json_loads(text, 0, NULL) : NULL; }
-
-/* ---- changing ---- */
-
-static const char *text_of(const json_t *object, const char *name) {
-    return json_string_value(json_object_get(object, name));
+const struct jvalue *contract_load(const char *text, struct arena *memory) {
+    struct jvalue_rules rules = {.no_nul = true, .int64_only = true};
+    return text ? jvalue_load(text, strlen(text), rules, memory, NULL) : NULL;
 }
 
-/* The rules of `under` that `over` does not replace, then those of `over`. */
-static json_t *merge_rules(const json_t *under, const json_t *over) {
-    json_t *rule, *names = json_object(), *rules = json_array();
-    size_t i;
-    json_array_foreach(over, i, rule) { json_object_set(names, text_of(rule, "name") ?: "", rule); }
-    json_array_foreach(under, i, rule) {
-        if (!json_object_get(names, text_of(rule, "name") ?: "")) json_array_append(rules, rule);
-    }
-    json_array_extend(rules, (json_t *)over);
-    json_decref(names);
-    return rules;
+/* ---- changing: each makes a tree in scratch memory, and reads that ---- */
+
+static const char *text_of(const struct jvalue *object, const char *name) {
+    return jvalue_text(jvalue_get(object, name));
 }
 
-json_t *contract_merge(enum contract_part part, const json_t *under, const json_t *over) {
-    if (!under || !over) return json_incref((json_t *)(under ? under : over));
-    json_t *value, *merged, *both = json_deep_copy(under);
-    const char *key;
-    json_object_foreach((json_t *)over, key, value) {
-        json_t *old = json_object_get(both, key);
-        if (json_is_object(old))
-            json_object_update(old, value);
-        else if (json_is_array(old) && part == CONTRACT_METADATA)
-            json_array_extend(old, value);
-        else if (json_is_array(old))
-            json_object_set_new(both, key, merge_rules(old, value));
-        else
-            json_object_set(both, key, value);
-    }
-    contract_read(part, both, &merged);
-    json_decref(both);
+static const char *name_of(const struct jvalue *rule) { return text_of(rule, "name") ?: ""; }
+
+/* Returns whether it is new to the set. */
+static bool add_name(struct hashmap *names, const char *name) {
+    return !hashmap_put(names, name, strlen(name), names);
+}
+
+/* The object, in which the array of that name loses the rules that are `unwanted` and gains the items of
+ * `more`, which may be NULL. */
+static const struct jvalue *edit_array(const struct jvalue *object, const char *name,
+                                       const struct hashmap *unwanted, const struct jvalue *more,
+                                       struct arena *scratch) {
+    const struct jvalue *old = jvalue_get(object, name);
+    struct jvalue *items = arena_calloc(scratch, (size_t)old->len + jvalue_count(more), sizeof *items);
+    if (!items) return NULL;
+
+    uint32_t n = 0;
+    for (const struct jvalue *x = old->items; x < old->items + old->len; x++)
+        if (!hashmap_get(unwanted, name_of(x), strlen(name_of(x)))) items[n++] = *x;
+    for (uint32_t i = 0; i < jvalue_count(more); i++) items[n++] = more->items[i];
+    return jvalue_with(object, name, (struct jvalue){J_ARRAY, n, .items = items}, scratch);
+}
+
+static const struct jvalue *merge_member(enum contract_part part, const struct jvalue *under,
+                                         const struct jmember *over, struct arena *scratch) {
+    const struct jvalue *old = jvalue_get(under, over->name.text), *value = &over->value;
+    if (jvalue_is(old, J_OBJECT)) value = jvalue_merge(old, value, scratch);
+    if (!value) return NULL;
+    if (!jvalue_is(old, J_ARRAY)) return jvalue_with(under, over->name.text, *value, scratch);
+
+    struct hashmap replaced;
+    hashmap_init(&replaced, (uintptr_t)&replaced);
+    for (uint32_t i = 0; part == CONTRACT_RULES && i < jvalue_count(value); i++)
+        add_name(&replaced, name_of(&value->items[i]));
+    const struct jvalue *merged = edit_array(under, over->name.text, &replaced, value, scratch);
+    hashmap_free(&replaced);
     return merged;
 }
 
-const char *contract_property(const json_t *metadata, const char *name) {
-    return text_of(json_object_get(metadata, "properties"), name);
+bool contract_merge(enum contract_part part, const char **under, const char *over, struct arena *memory) {
+    if (!*under || !over) {
+        if (over) *under = over;
+        return true;
+    }
+
+    struct arena scratch;
+    arena_init(&scratch, CONTRACT_TREE_MAX);
+    const struct jvalue *merged = contract_load(*under, &scratch), *more = contract_load(over, &scratch);
+    for (uint32_t i = 0; merged && more && i < more->len; i++)
+        merged = merge_member(part, merged, &more->members[i], &scratch);
+
+    bool ok = merged && more && contract_read(part, merged, memory, under);
+    arena_free(&scratch);
+    return ok;
 }
 
-json_t *contract_with_property(const json_t *metadata, const char *name, const char *value) {
-    json_t *result, *copy = metadata ? json_deep_copy(metadata) : json_object();
-    if (!json_object_get(copy, "properties")) json_object_set_new(copy, "properties", json_object());
-    json_object_set_new(json_object_get(copy, "properties"), name, value ? json_string(value) : json_null());
-    contract_read(CONTRACT_METADATA, copy, &result);
-    json_decref(copy);
-    return result;
+const char *contract_property(const struct jvalue *metadata, const char *name) {
+    return text_of(jvalue_get(metadata, "properties"), name);
+}
+
+bool contract_set_property(const char **metadata, const char *name, const char *value, struct arena *memory) {
+    struct arena scratch;
+    arena_init(&scratch, CONTRACT_TREE_MAX);
+    const struct jvalue *old = contract_load(*metadata ?: "{}", &scratch);
+    const struct jvalue *properties =
+        jvalue_with(jvalue_get(old, "properties"), name,
+                    value ? jvalue_string(value) : (struct jvalue){J_NULL}, &scratch);
+    const struct jvalue *changed =
+        old && properties ? jvalue_with(old, "properties", *properties, &scratch) : NULL;
+
+    bool ok = changed && contract_read(CONTRACT_METADATA, changed, memory, metadata);
+    arena_free(&scratch);
+    return ok;
 }
 
 /* ---- rules ---- */
@@ -214,7 +269,7 @@ static bool is_rule_name(const char *name) {
     return true;
 }
 
-static const char *check_rule(const json_t *rule, const char *name, bool migrates) {
+static const char *check_rule(const struct jvalue *rule, const char *name, bool migrates) {
     const char *mode = text_of(rule, "mode");
     if (!is_rule_name(name))
         return "its name must have 1 to 64 letters, digits, '_' or '-', and begin with a letter or '_'";
@@ -231,64 +286,86 @@ static const char *check_rule(const json_t *rule, const char *name, bool migrate
     return NULL;
 }
 
-const char *contract_check_rules(const json_t *rules, const char **name) {
-    json_t *list, *names = json_object();
-    const char *key, *wrong = NULL;
-    json_object_foreach((json_t *)rules, key, list) {
-        for (size_t i = 0; !wrong && i < json_array_size(list); i++) {
-            const json_t *rule = json_array_get(list, i);
-            *name = text_of(rule, "name") ?: "";
-            wrong = json_object_get(names, *name) ? "another rule has the same name"
-                                                  : check_rule(rule, *name, !strcmp(key, "migrationRules"));
-            json_object_set_new(names, *name, json_true());
+const char *contract_check_rules(const struct jvalue *rules, const char **name) {
+    struct hashmap names;
+    hashmap_init(&names, (uintptr_t)&names);
+
+    const char *wrong = NULL;
+    const struct jmember *list;
+    for (size_t i = 0; (list = jvalue_member_at(rules, i)); i++) {
+        const struct jvalue *rule;
+        for (size_t k = 0; !wrong && (rule = jvalue_item(&list->value, k)); k++) {
+            *name = name_of(rule);
+            wrong = add_name(&names, *name)
+                        ? check_rule(rule, *name, !strcmp(list->name.text, "migrationRules"))
+                        : "another rule has the same name";
         }
     }
-    json_decref(names);
+
+    hashmap_free(&names);
     return wrong;
 }
 
-json_t *contract_without_rules(const json_t *rules, const json_t *names) {
-    json_t *list, *result, *copy = json_deep_copy(rules), *unwanted = json_object();
-    const char *key;
-    for (size_t i = 0; i < json_array_size(names); i++)
-        json_object_set_new(unwanted, json_string_value(json_array_get(names, i)), json_true());
-    json_object_foreach(copy, key, list) {
-        for (size_t i = json_array_size(list); i--;)
-            if (json_object_get(unwanted, text_of(json_array_get(list, i), "name")))
-                json_array_remove(list, i);
-    }
-    contract_read(CONTRACT_RULES, copy, &result);
-    json_decref(unwanted);
-    json_decref(copy);
-    return result;
+bool contract_remove_rules(const char **rules, const struct jvalue *names, struct arena *memory) {
+    if (!*rules) return true;
+
+    struct hashmap unwanted;
+    hashmap_init(&unwanted, (uintptr_t)&unwanted);
+    const struct jvalue *name;
+    for (size_t i = 0; (name = jvalue_item(names, i)); i++)
+        if (name->kind == J_STRING && *name->text) add_name(&unwanted, name->text);
+
+    struct arena scratch;
+    arena_init(&scratch, CONTRACT_TREE_MAX);
+    const struct jvalue *left = contract_load(*rules, &scratch);
+    for (const struct member *m = rule_set_members; left && m->name; m++)
+        if (jvalue_count(jvalue_get(left, m->name)))
+            left = edit_array(left, m->name, &unwanted, NULL, &scratch);
+
+    bool ok = left && contract_read(CONTRACT_RULES, left, memory, rules);
+    arena_free(&scratch);
+    hashmap_free(&unwanted);
+    return ok;
 }
 
-bool contract_has_rule_of_type(const json_t *rules, const char *type) {
-    json_t *list;
-    const char *key;
-    json_object_foreach((json_t *)rules, key, list) {
-        for (size_t i = 0; i < json_array_size(list); i++)
-            if (!strcmp(text_of(json_array_get(list, i), "type") ?: "", type)) return true;
+bool contract_has_rule_of_type(const char *rules, const char *type) {
+    struct arena scratch;
+    arena_init(&scratch, CONTRACT_TREE_MAX);
+    const struct jvalue *set = contract_load(rules, &scratch), *rule;
+
+    bool has = false;
+    for (const struct member *m = rule_set_members; m->name; m++) {
+        const struct jvalue *list = jvalue_get(set, m->name);
+        for (size_t i = 0; (rule = jvalue_item(list, i)); i++)
+            has |= !strcmp(text_of(rule, "type") ?: "", type);
     }
-    return false;
+
+    arena_free(&scratch);
+    return has;
 }
 
 /* ---- the guid ---- */
 
-static void add_values(const json_t *x, bool with_keys, struct strbuf *out) {
-    json_t *value;
-    const char *key;
-    if (json_is_string(x)) strbuf_adds(out, json_string_value(x));
-    if (json_is_true(x)) strbuf_adds(out, "\1");
-    for (size_t i = 0; i < json_array_size(x); i++) add_values(json_array_get(x, i), false, out);
-    json_object_foreach((json_t *)x, key, value) {
-        if (with_keys) strbuf_adds(out, key);
-        add_values(value, true, out); /* an object that is a member is a map */
+static void add_values(const struct jvalue *x, bool with_keys, struct strbuf *out) {
+    if (x->kind == J_STRING) strbuf_adds(out, x->text);
+    if (x->kind == J_TRUE) strbuf_adds(out, "\1");
+    for (uint32_t i = 0; i < jvalue_count(x); i++) add_values(&x->items[i], false, out);
+
+    const struct jmember *m;
+    for (size_t i = 0; (m = jvalue_member_at(x, i)); i++) {
+        if (with_keys) strbuf_adds(out, m->name.text);
+        add_values(&m->value, true, out); /* an object that is a member is a map */
     }
 }
 
-void contract_digest_input(const json_t *x, struct strbuf *out) {
-    if (!x) return;
+void contract_digest_input(const char *text, struct strbuf *out) {
+    if (!text) return;
+
+    struct arena scratch;
+    arena_init(&scratch, CONTRACT_TREE_MAX);
+    const struct jvalue *x = contract_load(text, &scratch);
+    out->failed |= !x;
     strbuf_adds(out, "\1");
-    add_values(x, false, out);
+    if (x) add_values(x, false, out);
+    arena_free(&scratch);
 }

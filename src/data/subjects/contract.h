@@ -5,34 +5,39 @@
  *   rule set  {"migrationRules":[rule],"domainRules":[rule],"encodingRules":[rule],"enableAt":where}
  *   rule      name, doc, kind, mode, type, tags, params, expr, onSuccess, onFailure, disabled
  *
- * Pure. A function that returns a json_t gives the caller a reference. NULL stands for "none" everywhere. */
+ * Pure. Each is passed as its text, or NULL for none. A new text is in `memory`. A function that returns false
+ * lacks memory, unless it names another reason. */
 #ifndef OTTLA_DATA_SUBJECTS_CONTRACT_H
 #define OTTLA_DATA_SUBJECTS_CONTRACT_H
 
-#include <jansson.h>
-
-#include "base/strbuf.h"
+#include "base/json/value.h"
 
 #define PROPERTY_VERSION "confluent:version"
 
 enum contract_part { CONTRACT_METADATA, CONTRACT_RULES };
 
-/* Brings what a client has sent into that form. false: it has the wrong shape. */
-bool contract_read(enum contract_part part, const json_t *x, json_t **out);
-/* Of text in that form. */
-json_t *contract_load(const char *text);
+/* The limit for an arena that holds such a text as a tree. The text has been bounded before. */
+enum { CONTRACT_TREE_MAX = 1 << 30 };
+
+/* Jackson takes any scalar for a string. A real gets so many significant digits, and a string ends at its first
+ * NUL. NULL: x is null, an array or an object. */
+const char *contract_scalar_text(const struct jvalue *x, int digits, struct arena *memory);
+/* Brings what a client has sent into that form. false also: it has the wrong shape. */
+bool contract_read(enum contract_part part, const struct jvalue *x, struct arena *memory, const char **out);
+/* NULL: the text is, or is no JSON, or the arena is full. */
+const struct jvalue *contract_load(const char *text, struct arena *memory);
 /* `over` wins: by name among tags, properties and rules. */
-json_t *contract_merge(enum contract_part part, const json_t *under, const json_t *over);
+bool contract_merge(enum contract_part part, const char **under, const char *over, struct arena *memory);
 /* NULL: it is not set. */
-const char *contract_property(const json_t *metadata, const char *name);
-/* Never returns NULL. value NULL removes the property. */
-json_t *contract_with_property(const json_t *metadata, const char *name, const char *value);
+const char *contract_property(const struct jvalue *metadata, const char *name);
+/* *metadata is not NULL afterwards. value NULL removes the property. */
+bool contract_set_property(const char **metadata, const char *name, const char *value, struct arena *memory);
 /* What is wrong with a rule set, or NULL; *name is then the rule's, or "". */
-const char *contract_check_rules(const json_t *rules, const char **name);
-/* names: an array. */
-json_t *contract_without_rules(const json_t *rules, const json_t *names);
-bool contract_has_rule_of_type(const json_t *rules, const char *type);
+const char *contract_check_rules(const struct jvalue *rules, const char **name);
+/* names: an array, or NULL. */
+bool contract_remove_rules(const char **rules, const struct jvalue *names, struct arena *memory);
+bool contract_has_rule_of_type(const char *rules, const char *type);
 /* Appends what a guid covers of it. */
-void contract_digest_input(const json_t *x, struct strbuf *out);
+void contract_digest_input(const char *text, struct strbuf *out);
 
 #endif

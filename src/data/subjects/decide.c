@@ -67,8 +67,8 @@ void decide_drop(const struct registry *r, const struct registry_version *v, str
 
 static void drop_settings(const struct registry *r, const char *subject, struct registry_answer *a) {
     if (subject_is_context(subject)) return;
-    if (registry_own_mode(r, subject)) records_put_of_subject(a, "MODE", subject, NULL);
-    if (registry_own_config(r, subject)) records_put_of_subject(a, "CONFIG", subject, NULL);
+    if (registry_own_mode(r, subject)) records_drop_setting(a, "MODE", subject);
+    if (registry_own_config(r, subject)) records_drop_setting(a, "CONFIG", subject);
 }
 
 /* Whether it is the last version that an association has. */
@@ -149,8 +149,10 @@ static void delete_subject(const struct registry *r, const struct registry_chang
     } else {
         /* compaction removes the subject's previous record of this kind, so this one covers no less */
         int32_t before = registry_deleted_up_to(r, c->subject);
-        records_put_of_subject(a, "DELETE_SUBJECT", c->subject,
-                               json_pack("{si}", "version", a->version > before ? a->version : before));
+        struct record_writer w;
+        records_begin_of_subject(&w, "DELETE_SUBJECT", c->subject);
+        json_int(&w.value, "version", a->version > before ? a->version : before);
+        records_put(a, &w, false);
     }
 }
 

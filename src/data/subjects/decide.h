@@ -7,7 +7,7 @@
 
 struct association_request;
 struct schema_tags;
-struct json_t; /* of jansson */
+struct jvalue;
 
 /* A schema as a client sends it. All but the text may be left zero. */
 struct registry_draft {
@@ -22,12 +22,12 @@ struct registry_draft {
     const struct schema_tags *tags;                        /* changes to the text */
     bool propagates_tags;                                  /* from the latest version */
     bool is_always_new;                                    /* also if the subject has the schema */
-    const struct json_t *rules_to_merge, *rules_to_remove; /* into and from those of the latest version */
+    const struct jvalue *rules_to_merge, *rules_to_remove; /* into and from those of the latest version */
 };
 
 /* Reads the body of a request: {"schema":…,"schemaType":…,"references":…,"metadata":…,"ruleSet":…}. The draft
  * borrows from the body and from `memory`. false: refused. */
-bool registry_draft_read(struct registry_draft *d, const struct json_t *body, struct arena *memory,
+bool registry_draft_read(struct registry_draft *d, const struct jvalue *body, struct arena *memory,
                          struct registry_answer *a);
 
 /* ---- questions; NULL or false: refused ---- */
@@ -64,7 +64,7 @@ struct registry_change {
     const struct registry_draft *draft; /* CHANGE_REGISTER */
     int32_t version;                    /* CHANGE_DELETE_VERSION */
     bool permanent;                     /* both deletions */
-    const struct json_t *config;        /* CHANGE_SET_CONFIG: {"compatibility":"FULL",…} */
+    const struct jvalue *config;        /* CHANGE_SET_CONFIG: {"compatibility":"FULL",…} */
     const char *mode;                   /* CHANGE_SET_MODE */
     bool force;                         /* CHANGE_SET_MODE: IMPORT although there are schemas */
     bool recursive;                     /* CHANGE_DELETE_MODE: of the context's subjects, too */

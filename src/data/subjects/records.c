@@ -1,153 +1,154 @@
 #include "data/subjects/records.h"
 
+#include <float.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
 #include "base/bytes.h"
+#include "base/charset.h"
 #include "base/err.h"
 #include "data/subjects/contract.h"
 #include "data/subjects/subject.h"
 
 enum { RECORD_MAX = 128 << 20 };
 
-/* ---- JSON ---- */
-
-void records_quote(const char *s, size_t len, struct strbuf *out) {
-    json_quote(out, s, len, ESCAPES_JACKSON_BYTES);
-}
-
-static void write_value(struct json *j, const json_t *x) {
-    const char *key;
-    json_t *value;
-    size_t i;
-    switch (json_typeof(x)) {
-    case JSON_OBJECT:
-        json_open(j, '{');
-        json_object_foreach((json_t *)x, key, value) {
-            json_key(j, key);
-            write_value(j, value);
-        }
-        json_close(j, '}');
-        break;
-    case JSON_ARRAY:
-        json_open(j, '[');
-        json_array_foreach(x, i, value) { write_value(j, value); }
-        json_close(j, ']');
-        break;
-    case JSON_STRING:
-        json_str(j, NULL, (struct kstr){json_string_value(x), (int32_t)json_string_length(x)});
-        break;
-    case JSON_INTEGER: json_int(j, NULL, json_integer_value(x)); break;
-    case JSON_TRUE:
-    case JSON_FALSE: json_bool(j, NULL, json_is_true(x)); break;
-    default: json_nil(j, NULL);
-    }
-}
-
-void records_dump(const json_t *x, struct strbuf *out) {
-    struct json j = {*out, .escapes = ESCAPES_JACKSON_BYTES};
-    write_value(&j, x);
-    *out = j.out;
-}
-
-const char *records_text(const json_t *x, struct arena *memory) {
-    struct strbuf b;
-    if (!x) return NULL;
-    strbuf_init(&b, RECORD_MAX);
-    records_dump(x, &b);
-    const char *text = strbuf_ok(&b) ? arena_strndup(memory, b.s, b.len) : NULL;
-    strbuf_free(&b);
-    return text;
-}
-
 /* ---- writing ---- */
 
-void records_put(struct registry_answer *a, json_t *key, json_t *value, bool is_tombstone) {
+void records_json_init(struct json *j) {
+    *j = (struct json){.escapes = ESCAPES_JACKSON_BYTES};
+    strbuf_init(&j->out, RECORD_MAX);
+}
+
+void records_begin(struct record_writer *w, const char *keytype) {
+    records_json_init(&w->key);
+    records_json_init(&w->value);
+    json_open(&w->key, '{');
+    json_open(&w->value, '{');
+    json_text(&w->key, "keytype", keytype);
+}
+
+void records_begin_of_subject(struct record_writer *w, const char *keytype, const char *subject) {
+    records_begin(w, keytype);
+    if (*subject) {
+        json_text(&w->key, "subject", subject);
+        json_text(&w->value, "subject", subject);
+    }
+    json_int(&w->key, "magic", 0);
+}
+
+/* NULL: no memory. */
+static const char *close_and_keep(struct json *j, struct arena *memory) {
+    json_close(j, '}');
+    return strbuf_ok(&j->out) ? arena_strndup(memory, j->out.s, j->out.len) : NULL;
+}
+
+void records_put(struct registry_answer *a, struct record_writer *w, bool is_tombstone) {
     struct registry_record *r = a->code ? NULL : arena_calloc(&a->arena, 1, sizeof *r);
-    if (r) *r = (struct registry_record){NULL, records_text(key, &a->arena), records_text(value, &a->arena)};
+    if (r) r->key = close_and_keep(&w->key, &a->arena);
+    if (r && !is_tombstone) r->value = close_and_keep(&w->value, &a->arena);
+    strbuf_free(&w->key.out);
+    strbuf_free(&w->value.out);
+
     if (r && r->key && (r->value || is_tombstone)) {
         *(a->last_record ? &a->last_record->next : &a->records) = r;
         a->last_record = r;
     } else if (!a->code) {
         registry_refuse_memory(a);
     }
-    json_decref(key);
-    json_decref(value);
 }
 
-static json_t *version_key(const struct registry_version *v) {
-    return json_pack("{sssssisi}", "keytype", "SCHEMA", "subject", v->subject, "version", v->version, "magic",
-                     1);
-}
+void records_write_schema(struct json *j, const struct registry_schema *s) {
+    json_text(j, "schemaType", s->type);
 
-static json_t *references_of(const struct registry_schema *s) {
-    json_t *list = s->reference_count ? json_array() : NULL;
-    for (size_t i = 0; i < s->reference_count; i++) {
-        const struct registry_reference *r = &s->references[i];
-        json_array_append_new(
-            list, json_pack("{sssssi}", "name", r->name, "subject", r->subject, "version", r->version));
+    if (s->reference_count) {
+        json_key(j, "references");
+        json_open(j, '[');
+        for (const struct registry_reference *r = s->references; r < s->references + s->reference_count;
+             r++) {
+            json_open(j, '{');
+            json_text(j, "name", r->name);
+            json_text(j, "subject", r->subject);
+            json_int(j, "version", r->version);
+            json_close(j, '}');
+        }
+        json_close(j, ']');
     }
-    return list;
+
+    if (s->metadata) json_raw(j, "metadata", s->metadata);
+    if (s->rule_set) json_raw(j, "ruleSet", s->rule_set);
+    json_str(j, "schema", (struct kstr){s->text, (int32_t)s->len});
 }
 
-/* A record has its guid only if that cannot be computed: the original encrypts sensitive metadata. */
-static json_t *md5_of(const struct registry_schema *s) {
+void records_write_version(struct json *j, const struct registry_version *v) {
+    json_text(j, "subject", v->subject);
+    json_int(j, "version", v->version);
+    json_int(j, "id", v->id);
+
+    /* A record has its guid only if that cannot be computed: the original encrypts sensitive metadata. */
     uint8_t computed[GUID_BYTES];
-    struct strbuf b;
-    if (!records_guid(s, computed) || !memcmp(computed, s->guid, GUID_BYTES)) return NULL;
-    strbuf_init(&b, RECORD_MAX);
-    base64_add(&b, s->guid, GUID_BYTES);
-    json_t *text = json_string(strbuf_str(&b));
-    strbuf_free(&b);
-    return text;
+    if (records_guid(v->schema, computed) && memcmp(computed, v->schema->guid, GUID_BYTES) != 0)
+        json_base64(j, "md5", v->schema->guid, GUID_BYTES);
+
+    records_write_schema(j, v->schema);
+    json_bool(j, "deleted", v->deleted);
 }
 
-json_t *records_version(const struct registry_version *v) {
-    const struct registry_schema *s = v->schema;
-    return json_pack("{sssisiso*ssso*so*so*ss%sb}", "subject", v->subject, "version", v->version, "id", v->id,
-                     "md5", md5_of(s), "schemaType", s->type, "references", references_of(s), "metadata",
-                     contract_load(s->metadata), "ruleSet", contract_load(s->rule_set), "schema", s->text,
-                     s->len, "deleted", v->deleted);
+static void put_version(struct registry_answer *a, const struct registry_version *v, bool is_tombstone) {
+    struct record_writer w;
+    records_begin(&w, "SCHEMA");
+    json_text(&w.key, "subject", v->subject);
+    json_int(&w.key, "version", v->version);
+    json_int(&w.key, "magic", 1);
+
+    if (!is_tombstone) records_write_version(&w.value, v);
+    records_put(a, &w, is_tombstone);
 }
 
 void records_put_version(struct registry_answer *a, const struct registry_version *v) {
-    records_put(a, version_key(v), records_version(v), false);
+    /* The writer would escape such bytes, and they would be read back as other characters. */
+    if (!a->code && !charset_is_utf8(v->schema->text, v->schema->len))
+        registry_refuse(a, REGISTRY_STORE_FAILED, "The schema's canonical text is not UTF-8");
+    put_version(a, v, false);
 }
 
 void records_drop_version(struct registry_answer *a, const struct registry_version *v) {
-    records_put(a, version_key(v), NULL, true);
+    put_version(a, v, true);
 }
 
-void records_put_of_subject(struct registry_answer *a, const char *keytype, const char *subject,
-                            json_t *members) {
-    const char *name = *subject ? subject : NULL;
-    json_t *value = members ? json_pack("{ss*}", "subject", name) : NULL;
-    if (members) json_object_update(value, members);
-    records_put(a, json_pack("{ssss*si}", "keytype", keytype, "subject", name, "magic", 0), value, !members);
-    json_decref(members);
+void records_drop_setting(struct registry_answer *a, const char *keytype, const char *subject) {
+    struct record_writer w;
+    records_begin_of_subject(&w, keytype, subject);
+    records_put(a, &w, true);
 }
 
 /* ".eu" of ":.eu:orders" */
-static json_t *context_of(const char *subject) {
+static struct kstr context_of(const char *subject) {
     size_t len = subject_context_len(subject);
-    return len ? json_stringn(subject + 1, len - 2) : json_string(".");
+    return len ? (struct kstr){subject + 1, (int32_t)len - 2} : KSTR(".");
 }
 
 void records_put_context(struct registry_answer *a, const char *subject, bool exists) {
-    records_put(a,
-                json_pack("{sssssosi}", "keytype", "CONTEXT", "tenant", "default", "context",
-                          context_of(subject), "magic", 0),
-                exists ? json_pack("{ssso}", "tenant", "default", "context", context_of(subject)) : NULL,
-                !exists);
+    struct record_writer w;
+    records_begin(&w, "CONTEXT");
+    json_text(&w.key, "tenant", "default");
+    json_str(&w.key, "context", context_of(subject));
+    json_int(&w.key, "magic", 0);
+
+    json_text(&w.value, "tenant", "default");
+    json_str(&w.value, "context", context_of(subject));
+    records_put(a, &w, !exists);
 }
 
 void records_put_max_id(struct registry_answer *a, const struct registry *r, const char *subject) {
+    struct record_writer w;
+    records_begin(&w, "NOOP");
+    json_int(&w.key, "magic", 0);
+    json_str(&w.key, "context", context_of(subject));
+
     int64_t next = registry_next_id(r, subject);
-    int id = next > INT32_MAX ? INT32_MAX : (int)(next - 1);
-    records_put(a, json_pack("{sssiso}", "keytype", "NOOP", "magic", 0, "context", context_of(subject)),
-                json_pack("{si}", "maxId", id), false);
+    json_int(&w.value, "maxId", next > INT32_MAX ? INT32_MAX : next - 1);
+    records_put(a, &w, false);
 }
 
 /* ---- reading ---- */
@@ -166,75 +167,62 @@ struct records_count records_count(const char *text, size_t len) {
     return (struct records_count){commas + containers, containers, quotes / 2};
 }
 
-int records_load(const char *text, size_t len, size_t most, json_t **out) {
-    json_error_t why;
+int records_load(const char *text, size_t len, size_t most, struct arena *memory, const struct jvalue **out) {
     *out = NULL;
-    if (!len) return OE_MALFORMED;
     if (len > most && records_count(text, len).values > most) return OE_LIMIT;
-    *out = json_loadb(text, len, JSON_ALLOW_NUL, &why);
-    if (json_is_object(*out)) return 0;
-    /* jansson leaves the error unset in most places where it lacks memory */
-    int err =
-        !*out && (!*why.text || json_error_code(&why) == json_error_out_of_memory) ? OE_NOMEM : OE_MALFORMED;
-    json_decref(*out);
-    *out = NULL;
-    return err;
+
+    struct jvalue_rules rules = {JVALUE_LOAD_DEPTH_MAX, .c_types = true, .int64_only = true,
+                                 .tells_nomem = true};
+    struct jvalue *root = arena_alloc(memory, sizeof *root);
+    int err = root ? jvalue_parse_with(text, len, rules, memory, root, NULL) : OE_NOMEM;
+    if (err == OE_NOMEM) return err;
+    if (err || root->kind != J_OBJECT) return OE_MALFORMED;
+
+    *out = root;
+    return 0;
 }
 
-static bool is_absent(const json_t *x) { return !x || json_is_null(x); }
+bool records_read_int(const struct jvalue *x, int32_t *v) {
+    if (jvalue_is_absent(x)) return true;
+    if ((x->kind != J_NUMBER && x->kind != J_STRING) || !x->len) return false;
 
-bool records_read_int(const json_t *x, int32_t *v) {
-    char *end = NULL;
-    if (is_absent(x)) return true;
-    double d = json_string_length(x) ? strtod(json_string_value(x), &end) : json_number_value(x);
-    if (end ? *end != 0 : !json_is_number(x)) return false;
+    char *end;
+    double d = strtod(x->text, &end);
+    if (*end) return false;
     if (!(d >= INT32_MIN && d <= INT32_MAX) || d != (int32_t)d) return false;
     *v = (int32_t)d;
     return true;
 }
 
 /* A reference that lacks a member is read, and fails when it is resolved. */
-static bool read_references(const json_t *list, struct arena *memory, struct registry_schema *s) {
-    if (is_absent(list)) return true;
-    struct registry_reference *all = arena_calloc(memory, json_array_size(list) + 1, sizeof *all);
-    if (!all || !json_is_array(list)) return false;
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *x = json_array_get(list, i);
-        all[i].name = json_string_value(json_object_get(x, "name")) ?: "";
-        all[i].subject = json_string_value(json_object_get(x, "subject")) ?: "";
-        if (!json_is_object(x) || !records_read_int(json_object_get(x, "version"), &all[i].version))
+static bool read_references(const struct jvalue *list, struct arena *memory, struct registry_schema *s) {
+    if (jvalue_is_absent(list)) return true;
+    struct registry_reference *all = arena_calloc(memory, jvalue_count(list) + 1, sizeof *all);
+    if (!all || !jvalue_is(list, J_ARRAY)) return false;
+    for (size_t i = 0; i < jvalue_count(list); i++) {
+        const struct jvalue *x = jvalue_item(list, i);
+        all[i].name = records_text_at(x, "name") ?: "";
+        all[i].subject = records_text_at(x, "subject") ?: "";
+        if (!jvalue_is(x, J_OBJECT) || !records_read_int(jvalue_get(x, "version"), &all[i].version))
             return false;
     }
     s->references = all;
-    s->reference_count = json_array_size(list);
+    s->reference_count = jvalue_count(list);
     return true;
 }
 
-static bool read_contract(enum contract_part part, const json_t *x, struct arena *memory, const char **text) {
-    json_t *read;
-    if (!contract_read(part, x, &read)) return false;
-    *text = records_text(read, memory);
-    bool ok = *text || !read;
-    json_decref(read);
-    return ok;
-}
+const char *records_read_schema(const struct jvalue *x, struct arena *memory, struct registry_schema *s) {
+    const struct jvalue *text = jvalue_get(x, "schema"), *type = jvalue_get(x, "schemaType");
+    *s = (struct registry_schema){records_text(type) ?: "AVRO",
+                                  text ? contract_scalar_text(text, FLT_DIG, memory) : NULL};
+    if (s->text) s->len = text->kind == J_STRING ? text->len : strlen(s->text);
 
-const char *records_read_schema(const json_t *x, struct arena *memory, struct registry_schema *s) {
-    const json_t *text = json_object_get(x, "schema"), *type = json_object_get(x, "schemaType");
-    *s = (struct registry_schema){json_string_value(type) ?: "AVRO", json_string_value(text),
-                                  json_string_length(text)};
-    if (json_is_boolean(text) || json_is_number(text)) { /* Jackson takes any scalar for a string */
-        s->text = json_is_real(text) ? arena_printf(memory, "%g", json_real_value(text))
-                                     : records_text(text, memory);
-        s->len = s->text ? strlen(s->text) : 0;
-    }
-    if (!s->text && !is_absent(text)) return "schema";
-    if (!json_is_string(type) && !is_absent(type)) return "schemaType";
-    if (!read_references(json_object_get(x, "references"), memory, s)) return "references";
-    if (!read_contract(CONTRACT_METADATA, json_object_get(x, "metadata"), memory, &s->metadata))
-        return "metadata";
-    return read_contract(CONTRACT_RULES, json_object_get(x, "ruleSet"), memory, &s->rule_set) ? NULL
-                                                                                              : "ruleSet";
+    if (!s->text && !jvalue_is_absent(text)) return "schema";
+    if (!records_text(type) && !jvalue_is_absent(type)) return "schemaType";
+    if (!read_references(jvalue_get(x, "references"), memory, s)) return "references";
+    if (!contract_read(CONTRACT_METADATA, jvalue_get(x, "metadata"), memory, &s->metadata)) return "metadata";
+    if (!contract_read(CONTRACT_RULES, jvalue_get(x, "ruleSet"), memory, &s->rule_set)) return "ruleSet";
+    return NULL;
 }
 
 /* ---- equality ---- */
@@ -254,11 +242,9 @@ bool records_guid(const struct registry_schema *s, uint8_t guid[GUID_BYTES]) {
         strbuf_adds(&b, s->references[i].subject);
         strbuf_add(&b, version, sizeof version);
     }
-    for (int i = 0; i < 2; i++) {
-        json_t *part = contract_load(i ? s->rule_set : s->metadata);
-        contract_digest_input(part, &b);
-        json_decref(part);
-    }
+    contract_digest_input(s->metadata, &b);
+    contract_digest_input(s->rule_set, &b);
+
     bool ok = records_digest(&b, guid);
     strbuf_free(&b);
     return ok;

@@ -17,45 +17,69 @@
 #ifndef OTTLA_DATA_SUBJECTS_RECORDS_H
 #define OTTLA_DATA_SUBJECTS_RECORDS_H
 
-#include <jansson.h>
-
+#include "base/json/value.h"
 #include "data/subjects/answer.h"
 
 #define NOOP_KEY "{\"keytype\":\"NOOP\",\"magic\":0}"
 
+/* ---- writing ---- */
+
+/* As json_init, with the escapes of Jackson's UTF-8. */
+void records_json_init(struct json *j);
+
+/* A record that is being written. Its key and its value are open objects. */
+struct record_writer {
+    struct json key, value;
+};
+
+/* The key has its keytype then. */
+void records_begin(struct record_writer *w, const char *keytype);
+/* For DELETE_SUBJECT, CLEAR_SUBJECT, CONFIG or MODE. The key is complete, and the value has the subject. */
+void records_begin_of_subject(struct record_writer *w, const char *keytype, const char *subject);
+
 /* Each appends a record to the answer, or refuses it for lack of memory. */
-void records_put(struct registry_answer *a, json_t *key, json_t *value, bool is_tombstone); /* takes both */
+void records_put(struct registry_answer *a, struct record_writer *w, bool is_tombstone); /* ends the writer */
 void records_put_version(struct registry_answer *a, const struct registry_version *v);
 void records_drop_version(struct registry_answer *a, const struct registry_version *v);
-/* DELETE_SUBJECT, CLEAR_SUBJECT, CONFIG or MODE. Takes over `members`; NULL makes a tombstone. */
-void records_put_of_subject(struct registry_answer *a, const char *keytype, const char *subject,
-                            json_t *members);
+/* A tombstone for CONFIG or MODE. */
+void records_drop_setting(struct registry_answer *a, const char *keytype, const char *subject);
 /* Of the subject's context. */
 void records_put_context(struct registry_answer *a, const char *subject, bool exists);
 /* The highest id that may have been given there, also by a lost record. */
 void records_put_max_id(struct registry_answer *a, const struct registry *r, const char *subject);
 
-/* The value of its record, which the caller releases. NULL: no memory. */
-json_t *records_version(const struct registry_version *v);
-/* Appends compact JSON, escaped as Jackson does it. Numbers must be whole. */
-void records_dump(const json_t *x, struct strbuf *out);
-void records_quote(const char *s, size_t len, struct strbuf *out); /* as a string */
-/* As records_dump, in the arena. NULL if x is, or if the arena is full. */
-const char *records_text(const json_t *x, struct arena *memory);
+/* These write members into an open object: those of the version's record, and of them schemaType, references,
+ * metadata, ruleSet and schema. */
+void records_write_version(struct json *j, const struct registry_version *v);
+void records_write_schema(struct json *j, const struct registry_schema *s);
+
+/* ---- reading ---- */
 
 /* A parsed value takes up to a hundred times the bytes of its text, so they are counted first. */
 struct records_count {
     size_t values, containers, strings; /* members and items; objects and lists; names too */
 };
 struct records_count records_count(const char *text, size_t len);
-/* Parses the JSON object of a record or a request. The caller releases *out, which is NULL after
+/* Parses the JSON object of a record or a request into the arena, with c_types. *out is NULL after
  * OE_MALFORMED, OE_NOMEM, or OE_LIMIT: it has more than `most` members and items. */
-int records_load(const char *text, size_t len, size_t most, json_t **out);
+int records_load(const char *text, size_t len, size_t most, struct arena *memory, const struct jvalue **out);
+/* Of a string, which ends at its first NUL. NULL: x is something else, or NULL. */
+static inline const char *records_text(const struct jvalue *x) {
+    return jvalue_is(x, J_STRING) ? x->text : NULL;
+}
+static inline const char *records_text_at(const struct jvalue *object, const char *name) {
+    return records_text(jvalue_get(object, name));
+}
+static inline bool records_flag_at(const struct jvalue *object, const char *name) {
+    return jvalue_is(jvalue_get(object, name), J_TRUE);
+}
 /* Reads the members schema, schemaType, references, metadata and ruleSet of a record or a request; *s borrows
  * from x and the arena. Returns the name of a member that has the wrong shape, or NULL. */
-const char *records_read_schema(const json_t *x, struct arena *memory, struct registry_schema *s);
+const char *records_read_schema(const struct jvalue *x, struct arena *memory, struct registry_schema *s);
 /* A number, or a string that holds one. If x is NULL or null, *v stays. */
-bool records_read_int(const json_t *x, int32_t *v);
+bool records_read_int(const struct jvalue *x, int32_t *v);
+
+/* ---- equality ---- */
 
 /* MD5 of the text, references, metadata and rules. false: no memory. */
 bool records_guid(const struct registry_schema *s, uint8_t guid[GUID_BYTES]);

@@ -25,9 +25,9 @@ static void answer_with(struct registry_answer *a, const struct registry_version
     json_close(&a->body, '}');
 }
 
-static bool has_defaults(const json_t *config) {
-    return json_object_get(config, "defaultMetadata") || json_object_get(config, "overrideMetadata") ||
-           json_object_get(config, "defaultRuleSet") || json_object_get(config, "overrideRuleSet");
+static bool has_defaults(const struct registry_config *config) {
+    return config->of[SETTING_DEFAULT_METADATA] || config->of[SETTING_OVERRIDE_METADATA] ||
+           config->of[SETTING_DEFAULT_RULES] || config->of[SETTING_OVERRIDE_RULES];
 }
 
 /* The version that makes the registration needless, or NULL. */
@@ -125,7 +125,7 @@ static const struct registry_version *decide(struct candidate *c, const struct r
     if ((d->tags || d->propagates_tags) && !c->imports) take_previous_text(c);
     if (!tagging_apply(c, d)) return NULL;
     const struct registry_version *const *all,
-        *old = d->is_always_new || (has_defaults(c->config) && !c->imports) ? NULL : find_existing(c, d);
+        *old = d->is_always_new || (has_defaults(&c->config) && !c->imports) ? NULL : find_existing(c, d);
     size_t n = registry_versions(c->registry, c->subject, &all);
     int32_t last = n ? all[n - 1]->version : 0, next = last < INT32_MAX ? last + 1 : 0;
     if (old || a->code) return old;
@@ -152,7 +152,7 @@ static const struct registry_version *decide(struct candidate *c, const struct r
 void decide_register(const struct registry *r, const char *subject, const struct registry_draft *d,
                      struct registry_answer *a) {
     struct candidate c;
-    if (candidate_begin(&c, r, subject, d, a) && settings_check_rules(c.rules, a) &&
+    if (candidate_begin(&c, r, subject, d, a) && settings_check_rules(c.schema.rule_set, a) &&
         settings_check_subject(subject, false, a)) {
         const struct registry_version *existing = decide(&c, d);
         if (existing) answer_with(a, existing);

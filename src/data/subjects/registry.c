@@ -40,7 +40,7 @@
 enum map { SUBJECTS, IDS, GUIDS, REFERRERS, CONTEXTS, CONFIGS, MODES, ASSOCIATIONS, MAPS };
 enum {
     NAME_LIMIT = 2 * SUBJECT_MAX, /* of a subject in a record */
-    MEMORY_MAX = 256 << 20,       /* for reading one */
+    MEMORY_MAX = 1 << 30,         /* for reading one */
     VALUES_MAX = 1 << 20,         /* in its JSON */
 };
 
@@ -632,18 +632,17 @@ static struct schema_body *copy_schema(const struct registry_schema *s) {
 
 struct replay {
     struct registry *registry;
-    const char *subject;       /* "" if the key has none */
-    const json_t *key, *value; /* value NULL: a tombstone */
+    const char *subject;              /* "" if the key has none */
+    const struct jvalue *key, *value; /* value NULL: a tombstone */
     int64_t timestamp;
     struct arena memory;
 };
 
-static bool read_guid(const json_t *md5, struct registry_schema *s) {
+static bool read_guid(const struct jvalue *md5, struct registry_schema *s) {
     struct strbuf b;
     strbuf_init(&b, 4 * GUID_BYTES);
-    bool is_given = json_is_string(md5) &&
-                    !base64_decode(json_string_value(md5), json_string_length(md5), &b) &&
-                    b.len == GUID_BYTES;
+    bool is_given =
+        jvalue_is(md5, J_STRING) && !base64_decode(md5->text, md5->len, &b) && b.len == GUID_BYTES;
     if (is_given) memcpy(s->guid, b.s, GUID_BYTES);
     strbuf_free(&b);
     return is_given || records_guid(s, s->guid);
@@ -651,16 +650,14 @@ static bool read_guid(const json_t *md5, struct registry_schema *s) {
 
 static int replay_schema(struct replay *p) {
     struct registry_schema s;
-    struct registry_version v = {p->subject, 0, -1, json_is_true(json_object_get(p->value, "deleted")),
-                                 p->timestamp};
+    struct registry_version v = {p->subject, 0, -1, records_flag_at(p->value, "deleted"), p->timestamp};
     struct key k;
-    if (!records_read_int(json_object_get(p->key, "version"), &v.version) || v.version < 1)
-        return OE_MALFORMED;
+    if (!records_read_int(jvalue_get(p->key, "version"), &v.version) || v.version < 1) return OE_MALFORMED;
     if (!p->value) {
         drop_version(p->registry, p->subject, v.version);
         return 0;
     }
-    if (!records_read_int(json_object_get(p->value, "id"), &v.id) || v.id < 0 ||
+    if (!records_read_int(jvalue_get(p->value, "id"), &v.id) || v.id < 0 ||
         records_read_schema(p->value, &p->memory, &s) || !s.text)
         return OE_MALFORMED;
     const struct registry_version *twin =
@@ -670,7 +667,7 @@ static int replay_schema(struct replay *p) {
     struct schema_body *copy = NULL;
     if (twin && records_same_schema(twin->schema, &s))
         v.schema = twin->schema;
-    else if (read_guid(json_object_get(p->value, "md5"), &s) && (copy = copy_schema(&s)))
+    else if (read_guid(jvalue_get(p->value, "md5"), &s) && (copy = copy_schema(&s)))
         v.schema = &copy->schema;
     else
         return OE_NOMEM;
@@ -682,7 +679,7 @@ static int replay_schema(struct replay *p) {
 static int replay_delete_subject(struct replay *p) {
     const struct registry_version *const *all;
     int32_t last = 0;
-    if (!records_read_int(json_object_get(p->value, "version"), &last)) return OE_MALFORMED;
+    if (!records_read_int(jvalue_get(p->value, "version"), &last)) return OE_MALFORMED;
     for (size_t i = 0; i < registry_versions(p->registry, p->subject, &all) && all[i]->version <= last; i++) {
         struct registry_version v = *all[i];
         if (v.deleted) continue;
@@ -721,19 +718,26 @@ static int put_setting(struct replay *p, enum map map, const char *text) {
 }
 
 static int replay_config(struct replay *p) {
-    json_t *config = settings_read_config(p->value);
-    int err = put_setting(p, CONFIGS, records_text(config, &p->memory));
-    json_decref(config);
+    if (!p->value) return put_setting(p, CONFIGS, NULL);
+
+    struct registry_config config;
+    struct strbuf text;
+    settings_read_config(p->value, &p->memory, &config);
+    strbuf_init(&text, MEMORY_MAX);
+    registry_config_print(&config, &text);
+
+    int err = strbuf_ok(&text) ? put_setting(p, CONFIGS, text.s) : OE_NOMEM;
+    strbuf_free(&text);
     return err;
 }
 
 static int replay_mode(struct replay *p) {
-    return put_setting(p, MODES, settings_mode_named(json_string_value(json_object_get(p->value, "mode"))));
+    return put_setting(p, MODES, settings_mode_named(records_text_at(p->value, "mode")));
 }
 
 /* That the key names; NULL: none. */
 static struct entry *edit_context(struct replay *p) {
-    const char *name = json_string_value(json_object_get(p->key, "context"));
+    const char *name = records_text_at(p->key, "context");
     if (!name || *name != '.' || strchr(name, ':') || strlen(name) > SUBJECT_MAX) return NULL;
     name = name[1] ? arena_printf(&p->memory, ":%s:", name) : "";
     return name ? edit(p->registry, CONTEXTS, name, strlen(name)) : NULL;
@@ -748,7 +752,7 @@ static int replay_context(struct replay *p) {
 static int replay_noop(struct replay *p) {
     struct entry *context = p->value ? edit_context(p) : NULL;
     int32_t id = 0;
-    if (!context || !records_read_int(json_object_get(p->value, "maxId"), &id)) return 0;
+    if (!context || !records_read_int(jvalue_get(p->value, "maxId"), &id)) return 0;
 
     if (id > context->max_id) context->max_id = id;
     context->lost_before = p->registry->lost; /* its writer has counted them in */
@@ -756,8 +760,8 @@ static int replay_noop(struct replay *p) {
 }
 
 static int replay(struct replay *p) {
-    const char *type = json_string_value(json_object_get(p->key, "keytype"));
-    const char *subject = json_string_value(json_object_get(p->key, "subject"));
+    const char *type = records_text_at(p->key, "keytype");
+    const char *subject = records_text_at(p->key, "subject");
     if (!type || (subject && strlen(subject) >= NAME_LIMIT)) return OE_MALFORMED;
     p->subject = subject_qualify(&p->memory, subject ? subject : "", NULL);
     if (!p->subject) return OE_NOMEM;
@@ -774,17 +778,17 @@ static int replay(struct replay *p) {
 }
 
 int registry_replay(struct registry *r, const struct record *record) {
-    json_t *key, *value = NULL;
-    int err =
-        records_load((const char *)record->key, record->key ? (size_t)record->key_len : 0, VALUES_MAX, &key);
-    if (!err && record->value)
-        err = records_load((const char *)record->value, (size_t)record->value_len, VALUES_MAX, &value);
-    struct replay p = {r, NULL, key, value, record->timestamp};
+    struct replay p = {r, .timestamp = record->timestamp};
     arena_init(&p.memory, MEMORY_MAX);
+
+    size_t key_len = record->key ? (size_t)record->key_len : 0;
+    int err = records_load((const char *)record->key, key_len, VALUES_MAX, &p.memory, &p.key);
+    if (!err && record->value)
+        err = records_load((const char *)record->value, (size_t)record->value_len, VALUES_MAX, &p.memory,
+                           &p.value);
     if (!err) err = replay(&p);
+
     arena_free(&p.memory);
-    json_decref(key);
-    json_decref(value);
     return err == OE_LIMIT ? OE_MALFORMED : err;
 }
 

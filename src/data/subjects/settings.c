@@ -5,36 +5,34 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/err.h"
 #include "data/subjects/contract.h"
 #include "data/subjects/records.h"
 #include "data/subjects/state.h"
 #include "data/subjects/subject.h"
 
-#define LEVEL "compatibilityLevel"
-
 enum kind { TEXT, FLAG, LEVEL_NAME, POLICY_NAME, METADATA, RULES };
 
-/* In the order of a record. */
 static const struct key {
     char name[20];
     enum kind kind;
     bool is_global; /* a subject with a configuration of its own takes it from the global one */
-} keys[] = {
-    {"alias", TEXT},
-    {"aliasForDeks", TEXT},
-    {"normalize", FLAG, true},
-    {"validateFields", FLAG, true},
-    {"validateNewSchemas", FLAG, true},
-    {"validateRules", FLAG, true},
-    {LEVEL, LEVEL_NAME, true},
-    {"compatibilityPolicy", POLICY_NAME, true},
-    {"compatibilityGroup", TEXT, true},
-    {"defaultMetadata", METADATA},
-    {"overrideMetadata", METADATA},
-    {"defaultRuleSet", RULES},
-    {"overrideRuleSet", RULES},
+} keys[SETTINGS] = {
+    [SETTING_ALIAS] = {"alias", TEXT},
+    [SETTING_ALIAS_FOR_DEKS] = {"aliasForDeks", TEXT},
+    [SETTING_NORMALIZE] = {"normalize", FLAG, true},
+    [SETTING_VALIDATE_FIELDS] = {"validateFields", FLAG, true},
+    [SETTING_VALIDATE_NEW_SCHEMAS] = {"validateNewSchemas", FLAG, true},
+    [SETTING_VALIDATE_RULES] = {"validateRules", FLAG, true},
+    [SETTING_LEVEL] = {"compatibilityLevel", LEVEL_NAME, true},
+    [SETTING_POLICY] = {"compatibilityPolicy", POLICY_NAME, true},
+    [SETTING_GROUP] = {"compatibilityGroup", TEXT, true},
+    [SETTING_DEFAULT_METADATA] = {"defaultMetadata", METADATA},
+    [SETTING_OVERRIDE_METADATA] = {"overrideMetadata", METADATA},
+    [SETTING_DEFAULT_RULES] = {"defaultRuleSet", RULES},
+    [SETTING_OVERRIDE_RULES] = {"overrideRuleSet", RULES},
 };
-enum { KEYS = sizeof keys / sizeof *keys, NAME = 20 };
+enum { NAME = 20 };
 
 static const char levels[][NAME] = {
     "NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE",
@@ -50,31 +48,67 @@ static const char *among(const char (*names)[NAME], const char *name) {
 
 const char *settings_mode_named(const char *name) { return among(modes, name); }
 
-/* ---- reading ---- */
+/* ---- reading and writing ---- */
 
-/* NULL: x does not fit the key. */
-static json_t *read_value(const struct key *k, const json_t *x) {
-    const char *text = json_string_value(x);
-    json_t *part;
+/* The result borrows from x or from `memory`. NULL: x does not fit the key. */
+static const char *read_value(const struct key *k, const struct jvalue *x, struct arena *memory) {
+    const char *text = records_text(x);
     switch (k->kind) {
-    case TEXT: return json_string(text);
+    case TEXT: return text;
     case FLAG:
-        if (text && (!strcmp(text, "true") || !strcmp(text, "false"))) return json_boolean(*text == 't');
-        return json_is_boolean(x) ? json_boolean(json_is_true(x)) : NULL;
-    case LEVEL_NAME: return json_string(among(levels, text));
-    case POLICY_NAME: return json_string(among(policies, text));
-    default: contract_read(k->kind == METADATA ? CONTRACT_METADATA : CONTRACT_RULES, x, &part); return part;
+        if (jvalue_is_bool(x)) return x->kind == J_TRUE ? "true" : "false";
+        return text && (!strcmp(text, "true") || !strcmp(text, "false")) ? text : NULL;
+    case LEVEL_NAME: return among(levels, text);
+    case POLICY_NAME: return among(policies, text);
+    default:
+        contract_read(k->kind == METADATA ? CONTRACT_METADATA : CONTRACT_RULES, x, memory, &text);
+        return text;
     }
 }
 
-json_t *settings_read_config(const json_t *x) {
-    json_t *config = x ? json_object() : NULL;
-    for (const struct key *k = keys; config && k < keys + KEYS; k++) {
-        json_t *value = read_value(k, json_object_get(x, k->name));
-        if (value && (k->kind != TEXT || json_string_length(value))) json_object_set(config, k->name, value);
-        json_decref(value);
+void settings_read_config(const struct jvalue *x, struct arena *memory, struct registry_config *out) {
+    for (int i = 0; i < SETTINGS; i++) out->of[i] = read_value(&keys[i], jvalue_get(x, keys[i].name), memory);
+}
+
+/* Of what a registry keeps, or of NULL. false: no memory. */
+static bool load_config(const char *text, struct arena *memory, struct registry_config *out) {
+    const struct jvalue *x = contract_load(text, memory);
+    settings_read_config(x, memory, out);
+
+    for (int i = 0; i < SETTINGS; i++)
+        if (!out->of[i] && jvalue_get(x, keys[i].name)) return false;
+    return x || !text;
+}
+
+/* A request calls the level "compatibility". */
+static const char *requested_name(const struct key *k) {
+    return k->kind == LEVEL_NAME ? "compatibility" : k->name;
+}
+
+/* Into an open object. as_requested: with a request's names, and with its empty texts, which are not stored. */
+static void write_members(struct json *j, const struct registry_config *config, bool as_requested) {
+    for (int i = 0; i < SETTINGS; i++) {
+        const struct key *k = &keys[i];
+        const char *value = config->of[i], *name = as_requested ? requested_name(k) : k->name;
+        if (!value || (!*value && !as_requested)) continue;
+
+        if (k->kind == FLAG || k->kind == METADATA || k->kind == RULES)
+            json_raw(j, name, value);
+        else
+            json_text(j, name, value);
     }
-    return config;
+}
+
+static void print_config(const struct registry_config *config, bool as_requested, struct strbuf *out) {
+    struct json j = {*out, .escapes = ESCAPES_JACKSON_BYTES};
+    json_open(&j, '{');
+    write_members(&j, config, as_requested);
+    json_close(&j, '}');
+    *out = j.out;
+}
+
+void registry_config_print(const struct registry_config *config, struct strbuf *out) {
+    print_config(config, false, out);
 }
 
 /* The setting of the subject's context, else of GLOBAL_CONTEXT. */
@@ -93,22 +127,20 @@ static const char *of_context(const struct registry *r, const char *subject,
 
 static bool is_top(const char *subject) { return !*subject || !strcmp(subject, GLOBAL_CONTEXT); }
 
-json_t *registry_config(const struct registry *r, const char *subject, bool inherited) {
+int registry_config(const struct registry *r, const char *subject, bool inherited, struct arena *memory,
+                    struct registry_config *out) {
     const char *own = registry_own_config(r, subject),
                *above = inherited ? of_context(r, subject, registry_own_config) : NULL;
-    if (!own && !inherited && !is_top(subject)) return NULL;
-    json_t *config = contract_load(own     ? own
-                                   : above ? above
-                                           : "{}"),
-           *under = own ? contract_load(above) : NULL;
-    for (const struct key *k = keys; under && k < keys + KEYS; k++)
-        if (k->is_global && !json_object_get(config, k->name))
-            json_object_set(config, k->name, json_object_get(under, k->name));
-    if (!json_object_get(config, LEVEL)) json_object_set_new(config, LEVEL, json_string("BACKWARD"));
-    json_t *ordered = settings_read_config(config);
-    json_decref(under);
-    json_decref(config);
-    return ordered;
+    if (!own && !inherited && !is_top(subject)) return OE_NOTFOUND;
+
+    struct registry_config under;
+    if (!load_config(own ?: above, memory, out) || !load_config(own ? above : NULL, memory, &under))
+        return OE_NOMEM;
+
+    for (int i = 0; i < SETTINGS; i++)
+        if (keys[i].is_global && !out->of[i]) out->of[i] = under.of[i];
+    if (!out->of[SETTING_LEVEL]) out->of[SETTING_LEVEL] = "BACKWARD";
+    return 0;
 }
 
 const char *registry_mode(const struct registry *r, const char *subject, bool inherited) {
@@ -123,10 +155,14 @@ const char *registry_mode(const struct registry *r, const char *subject, bool in
 }
 
 const char *registry_unalias(const struct registry *r, const char *subject, struct arena *memory) {
-    json_t *config = subject_is_context(subject) ? NULL : contract_load(registry_own_config(r, subject));
-    const char *alias = json_string_value(json_object_get(config, "alias"));
+    const char *own = subject_is_context(subject) ? NULL : registry_own_config(r, subject);
+    if (!own) return subject;
+
+    struct arena scratch;
+    arena_init(&scratch, CONTRACT_TREE_MAX);
+    const char *alias = records_text_at(contract_load(own, &scratch), "alias");
     const char *name = alias ? subject_qualify(memory, alias, subject) : subject;
-    json_decref(config);
+    arena_free(&scratch);
     return name;
 }
 
@@ -147,25 +183,25 @@ bool settings_check_subject(const char *subject, bool for_settings, struct regis
                            subject, SUBJECT_MAX);
 }
 
-bool settings_check_rules(const json_t *rules, struct registry_answer *a) {
+bool settings_check_rules(const char *text, struct registry_answer *a) {
+    const struct jvalue *rules = contract_load(text, &a->arena);
+    if (text && !rules) return registry_refuse_memory(a);
+
     const char *name = "", *wrong = contract_check_rules(rules, &name);
     return !wrong || registry_refuse(a, REGISTRY_BAD_RULES, "Invalid rule '%.200s': %s", name, wrong);
 }
 
 /* ---- configurations ---- */
 
-/* A request calls the level "compatibility". */
-static const char *requested_name(const struct key *k) {
-    return k->kind == LEVEL_NAME ? "compatibility" : k->name;
-}
-
 /* A member that is null removes the setting. */
-static bool update(json_t *config, const struct key *k, const json_t *x, struct registry_answer *a) {
+static bool update(const char **value, const struct key *k, const struct jvalue *x,
+                   struct registry_answer *a) {
     if (!x) return true;
-    json_object_del(config, k->name);
-    if (json_is_null(x)) return true;
-    if (!json_object_set_new(config, k->name, read_value(k, x)))
-        return k->kind != RULES || settings_check_rules(json_object_get(config, k->name), a);
+
+    *value = read_value(k, x, &a->arena);
+    if (x->kind == J_NULL) return true;
+    if (*value) return k->kind != RULES || settings_check_rules(*value, a);
+
     if (k->kind == LEVEL_NAME)
         return registry_refuse(a, REGISTRY_BAD_LEVEL,
                                "Invalid compatibility level. Valid values are none, backward, forward, full, "
@@ -173,36 +209,38 @@ static bool update(json_t *config, const struct key *k, const json_t *x, struct 
     if (k->kind == POLICY_NAME)
         return registry_refuse(a, REGISTRY_BAD_LEVEL,
                                "Invalid compatibility policy. Valid values are strict and lenient");
-    return registry_refuse(a, REGISTRY_BAD_REQUEST, "The member '%s' of the request has the wrong form",
-                           k->name);
+    return registry_refuse_member(a, k->name);
 }
 
 void decide_set_config(const struct registry *r, const struct registry_change *c, struct registry_answer *a) {
-    json_t *config = contract_load(registry_own_config(r, c->subject) ?: "{}");
-    bool ok = config || registry_refuse_memory(a);
-    for (const struct key *k = keys; ok && k < keys + KEYS; k++)
-        ok = update(config, k, json_object_get(c->config, requested_name(k)), a);
-    if (ok && settings_check_subject(c->subject, true, a) && settings_allow_change(r, c->subject, a)) {
-        json_t *shown = json_object();
-        for (const struct key *k = keys; k < keys + KEYS; k++)
-            json_object_set(shown, requested_name(k), json_object_get(config, k->name));
-        records_dump(shown, &a->body.out);
-        json_decref(shown);
-        records_put_of_subject(a, "CONFIG", c->subject, settings_read_config(config));
-    }
-    json_decref(config);
+    struct registry_config config;
+    bool ok =
+        load_config(registry_own_config(r, c->subject), &a->arena, &config) || registry_refuse_memory(a);
+    for (int i = 0; ok && i < SETTINGS; i++)
+        ok = update(&config.of[i], &keys[i], jvalue_get(c->config, requested_name(&keys[i])), a);
+    if (!ok || !settings_check_subject(c->subject, true, a) || !settings_allow_change(r, c->subject, a))
+        return;
+
+    print_config(&config, true, &a->body.out);
+
+    struct record_writer w;
+    records_begin_of_subject(&w, "CONFIG", c->subject);
+    write_members(&w.value, &config, false);
+    records_put(a, &w, false);
 }
 
 void decide_delete_config(const struct registry *r, const struct registry_change *c,
                           struct registry_answer *a) {
-    json_t *config = registry_config(r, c->subject, false);
-    if (!config) {
+    struct registry_config config;
+    int err = registry_config(r, c->subject, false, &a->arena, &config);
+    if (err == OE_NOMEM) {
+        registry_refuse_memory(a);
+    } else if (err) {
         registry_refuse_subject(a, c->subject);
     } else if (settings_allow_change(r, c->subject, a)) {
-        records_dump(config, &a->body.out);
-        if (registry_own_config(r, c->subject)) records_put_of_subject(a, "CONFIG", c->subject, NULL);
+        registry_config_print(&config, &a->body.out);
+        if (registry_own_config(r, c->subject)) records_drop_setting(a, "CONFIG", c->subject);
     }
-    json_decref(config);
 }
 
 /* ---- modes ---- */
@@ -239,7 +277,10 @@ static void clear_for_import(const struct registry *r, const char *subject, stru
     } else {
         drop_all(r, subject, subject, a);
     }
-    records_put_of_subject(a, "CLEAR_SUBJECT", subject, json_object());
+
+    struct record_writer w;
+    records_begin_of_subject(&w, "CLEAR_SUBJECT", subject);
+    records_put(a, &w, false);
 }
 
 void decide_set_mode(const struct registry *r, const struct registry_change *c, struct registry_answer *a) {
@@ -254,7 +295,11 @@ void decide_set_mode(const struct registry *r, const struct registry_change *c, 
     } else {
         if (!strcmp(mode, "IMPORT") && !c->force && strcmp(registry_mode(r, c->subject, true), mode) != 0)
             clear_for_import(r, c->subject, a);
-        records_put_of_subject(a, "MODE", c->subject, json_pack("{ss}", "mode", mode));
+
+        struct record_writer w;
+        records_begin_of_subject(&w, "MODE", c->subject);
+        json_text(&w.value, "mode", mode);
+        records_put(a, &w, false);
         answer_mode(a, c->mode);
     }
 }
@@ -270,9 +315,9 @@ void decide_delete_mode(const struct registry *r, const struct registry_change *
     if (c->recursive && subject_is_context(c->subject)) {
         size_t n;
         const char **names = registry_names(r, NAMES_WITH_MODE, c->subject, &n);
-        for (size_t i = 0; i < n; i++) records_put_of_subject(a, "MODE", names[i], NULL);
+        for (size_t i = 0; i < n; i++) records_drop_setting(a, "MODE", names[i]);
         free(names);
     } else if (registry_own_mode(r, c->subject)) {
-        records_put_of_subject(a, "MODE", c->subject, NULL);
+        records_drop_setting(a, "MODE", c->subject);
     }
 }

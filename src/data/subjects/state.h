@@ -2,10 +2,9 @@
 #ifndef OTTLA_DATA_SUBJECTS_STATE_H
 #define OTTLA_DATA_SUBJECTS_STATE_H
 
-#include <jansson.h>
-
 #include "base/pmap.h"
 #include "data/subjects/association.h"
+#include "data/subjects/settings.h"
 
 /* ---- registry.c ---- */
 
@@ -34,8 +33,8 @@ const struct pmap *registry_association_map(const struct registry *r);
 
 void associations_init(struct pmap *all);
 /* Of an ASSOC record. value NULL: a tombstone. OE_MALFORMED. */
-int associations_replay(struct pmap *all, const char *subject, const json_t *key, const json_t *value,
-                        int64_t timestamp);
+int associations_replay(struct pmap *all, const char *subject, const struct jvalue *key,
+                        const struct jvalue *value, int64_t timestamp);
 /* Appends its record or its tombstone to the answer. */
 void association_put(struct registry_answer *a, const struct association *x, bool exists);
 
@@ -69,11 +68,11 @@ struct candidate {
     const struct registry *registry;
     const char *subject;
     struct registry_answer *answer;
-    json_t *config;                /* that applies to the subject */
+    struct registry_config config; /* that applies to the subject */
     const char *mode;              /* likewise */
     bool normalize, imports;       /* imports: the mode takes ids and versions as they come */
     struct registry_schema schema; /* canonical after candidate_parse */
-    json_t *metadata, *rules;      /* those of `schema` */
+    const struct jvalue *metadata; /* that of `schema` */
     struct schema *parsed;
     bool is_flawed; /* it may be looked up or imported, but is not fit to be new */
     struct schema_problem flaw;
@@ -88,8 +87,8 @@ void candidate_end(struct candidate *c);
 bool candidate_is_empty(const struct candidate *c);
 /* The text must outlive the candidate. */
 void candidate_set_text(struct candidate *c, const char *text, size_t len);
-/* Takes over both. */
-bool candidate_set_contract(struct candidate *c, json_t *metadata, json_t *rules);
+/* As in data/subjects/contract.h; both must outlive the candidate. */
+bool candidate_set_contract(struct candidate *c, const char *metadata, const char *rules);
 /* Does nothing the second time. */
 bool candidate_parse(struct candidate *c);
 /* A new schema may not be flawed, or refer to a deleted one. */
@@ -117,14 +116,15 @@ void decide_register(const struct registry *r, const char *subject, const struct
 
 /* ---- settings.c ---- */
 
-/* The settings among the members of x, in their order. Those that it does not understand are left out. */
-json_t *settings_read_config(const json_t *x);
+/* The settings among the members of x; those that it does not understand are left out. *out borrows from x and
+ * from `memory`. */
+void settings_read_config(const struct jvalue *x, struct arena *memory, struct registry_config *out);
 /* The name of a mode as a constant; NULL: there is no such mode. */
 const char *settings_mode_named(const char *name);
 /* false: refused, because the subject is read-only. */
 bool settings_allow_change(const struct registry *r, const char *subject, struct registry_answer *a);
 bool settings_check_subject(const char *subject, bool for_settings, struct registry_answer *a);
-bool settings_check_rules(const json_t *rules, struct registry_answer *a);
+bool settings_check_rules(const char *text, struct registry_answer *a);
 void decide_set_config(const struct registry *r, const struct registry_change *c, struct registry_answer *a);
 void decide_delete_config(const struct registry *r, const struct registry_change *c,
                           struct registry_answer *a);

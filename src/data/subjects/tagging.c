@@ -10,54 +10,55 @@
 
 /* ---- requests ---- */
 
-static bool is_list(const json_t *x) { return !x || json_is_null(x) || json_is_array(x); }
+static bool is_list(const struct jvalue *x) { return jvalue_is_absent(x) || x->kind == J_ARRAY; }
 
 /* Puts them before *all. false: the wrong form, or no memory. */
-static bool read_changes(const json_t *list, bool removes, struct arena *memory, struct schema_tags **all) {
-    for (size_t i = json_array_size(list); i--;) {
-        const json_t *entity = json_object_get(json_array_get(list, i), "schemaEntity"),
-                     *names = json_object_get(json_array_get(list, i), "tags");
-        const char *path = json_string_value(json_object_get(entity, "entityPath")),
-                   *type = json_string_value(json_object_get(entity, "entityType")) ?: "";
+static bool read_changes(const struct jvalue *list, bool removes, struct arena *memory,
+                         struct schema_tags **all) {
+    for (size_t i = jvalue_count(list); i--;) {
+        const struct jvalue *entity = jvalue_get(jvalue_item(list, i), "schemaEntity"),
+                            *names = jvalue_get(jvalue_item(list, i), "tags");
+        const char *path = records_text_at(entity, "entityPath"),
+                   *type = records_text_at(entity, "entityType") ?: "";
         struct schema_tags *change = arena_calloc(memory, 1, sizeof *change);
-        struct schema_tag *tags = arena_calloc(memory, json_array_size(names) + 1, sizeof *tags);
+        struct schema_tag *tags = arena_calloc(memory, jvalue_count(names) + 1, sizeof *tags);
         bool is_field = !strcasecmp(type, "sr_field");
         if (!change || !tags || !path || !is_list(names) || (!is_field && strcasecmp(type, "sr_record") != 0))
             return false;
         *change = (struct schema_tags){*all, path, is_field, removes};
         *all = change;
-        for (size_t at = json_array_size(names); at--; change->first = &tags[at]) {
-            tags[at] = (struct schema_tag){change->first, json_string_value(json_array_get(names, at))};
+        for (size_t at = jvalue_count(names); at--; change->first = &tags[at]) {
+            tags[at] = (struct schema_tag){change->first, records_text(jvalue_item(names, at))};
             if (!tags[at].name) return false;
         }
     }
     return is_list(list);
 }
 
-bool tagging_read(struct registry_draft *d, const json_t *body, const char *to_add, const char *to_remove,
-                  struct arena *memory, struct registry_answer *a) {
+bool tagging_read(struct registry_draft *d, const struct jvalue *body, const char *to_add,
+                  const char *to_remove, struct arena *memory, struct registry_answer *a) {
     struct schema_tags *all = NULL;
-    if (!read_changes(json_object_get(body, to_remove), true, memory, &all))
+    if (!read_changes(jvalue_get(body, to_remove), true, memory, &all))
         return registry_refuse_member(a, to_remove);
-    if (!read_changes(json_object_get(body, to_add), false, memory, &all))
+    if (!read_changes(jvalue_get(body, to_add), false, memory, &all))
         return registry_refuse_member(a, to_add);
     d->tags = all;
     return true;
 }
 
-static const json_t *given(const json_t *body, const char *name) {
-    const json_t *x = json_object_get(body, name);
-    return json_is_null(x) ? NULL : x;
+static const struct jvalue *given(const struct jvalue *body, const char *name) {
+    const struct jvalue *x = jvalue_get(body, name);
+    return jvalue_is(x, J_NULL) ? NULL : x;
 }
 
-bool tagging_draft(struct registry_draft *d, const struct registry_version *v, const json_t *body,
+bool tagging_draft(struct registry_draft *d, const struct registry_version *v, const struct jvalue *body,
                    struct arena *memory, struct registry_answer *a) {
     struct registry_schema s;
     const char *wrong = records_read_schema(body, memory, &s);
     *d = (struct registry_draft){*v->schema, .version = VERSION_LATEST,
                                  .rules_to_merge = given(body, "rulesToMerge"),
                                  .rules_to_remove = given(body, "rulesToRemove")};
-    if (!records_read_int(json_object_get(body, "newVersion"), &d->version)) wrong = "newVersion";
+    if (!records_read_int(jvalue_get(body, "newVersion"), &d->version)) wrong = "newVersion";
     if (!is_list(d->rules_to_remove)) wrong = "rulesToRemove";
     if (wrong) return registry_refuse_member(a, wrong);
     if (s.rule_set && (d->rules_to_merge || d->rules_to_remove))
@@ -102,19 +103,16 @@ static bool propagate(struct candidate *c, const struct registry_version *latest
 
 static bool change_rules(struct candidate *c, const struct registry_draft *d,
                          const struct registry_version *latest) {
-    json_t *more;
-    if (!contract_read(CONTRACT_RULES, d->rules_to_merge, &more))
-        return registry_refuse_member(c->answer, "rulesToMerge");
-    json_t *old = contract_load(latest ? latest->schema->rule_set : NULL),
-           *merged = contract_merge(CONTRACT_RULES, old, more);
-    bool ok = settings_check_rules(more, c->answer) &&
-              candidate_set_contract(c, json_incref(c->metadata),
-                                     contract_without_rules(merged, d->rules_to_remove)) &&
-              settings_check_rules(c->rules, c->answer);
-    json_decref(merged);
-    json_decref(old);
-    json_decref(more);
-    return ok;
+    struct registry_answer *a = c->answer;
+    const char *more, *rules = latest ? latest->schema->rule_set : NULL;
+    if (!contract_read(CONTRACT_RULES, d->rules_to_merge, &a->arena, &more))
+        return registry_refuse_member(a, "rulesToMerge");
+    if (!settings_check_rules(more, a)) return false;
+
+    if (!contract_merge(CONTRACT_RULES, &rules, more, &a->arena) ||
+        !contract_remove_rules(&rules, d->rules_to_remove, &a->arena))
+        return registry_refuse_memory(a);
+    return candidate_set_contract(c, c->schema.metadata, rules) && settings_check_rules(rules, a);
 }
 
 bool tagging_apply(struct candidate *c, const struct registry_draft *d) {
@@ -126,17 +124,17 @@ bool tagging_apply(struct candidate *c, const struct registry_draft *d) {
 
 /* ---- answers ---- */
 
-static bool is_wanted(const struct schema_tag *tag, const json_t *wanted) {
+static bool is_wanted(const struct schema_tag *tag, const struct jvalue *wanted) {
     for (; tag; tag = tag->next) {
-        for (size_t i = 0; i < json_array_size(wanted); i++) {
-            const char *name = json_string_value(json_array_get(wanted, i));
+        for (size_t i = 0; i < jvalue_count(wanted); i++) {
+            const char *name = records_text(jvalue_item(wanted, i));
             if (!strcmp(name, "*") || !strcmp(name, tag->name)) return true;
         }
     }
     return false;
 }
 
-bool tagging_put_found(struct json *j, const struct schema *s, const json_t *wanted,
+bool tagging_put_found(struct json *j, const struct schema *s, const struct jvalue *wanted,
                        struct registry_answer *a) {
     struct schema_problem why;
     struct schema_tags *x;

@@ -3,19 +3,18 @@
 #ifndef OTTLA_DATA_SUBJECTS_TAGGING_H
 #define OTTLA_DATA_SUBJECTS_TAGGING_H
 
-#include <jansson.h>
-
+#include "base/json/value.h"
 #include "data/subjects/decide.h"
 
 /* Reads the members of that name into d->tags: [{"schemaEntity":{"entityPath":…,"entityType":…},"tags":[…]}].
  * The draft borrows from the body and from `memory`, here and below. */
-bool tagging_read(struct registry_draft *d, const json_t *body, const char *to_add, const char *to_remove,
-                  struct arena *memory, struct registry_answer *a);
+bool tagging_read(struct registry_draft *d, const struct jvalue *body, const char *to_add,
+                  const char *to_remove, struct arena *memory, struct registry_answer *a);
 /* The draft of a new version that is v with other tags, metadata or rules, as POST …/tags asks for it. */
-bool tagging_draft(struct registry_draft *d, const struct registry_version *v, const json_t *body,
+bool tagging_draft(struct registry_draft *d, const struct registry_version *v, const struct jvalue *body,
                    struct arena *memory, struct registry_answer *a);
 /* Writes the member "schemaTags" with all that has one of the wanted tags, or any if "*" is among them. */
-bool tagging_put_found(struct json *j, const struct schema *s, const json_t *wanted,
+bool tagging_put_found(struct json *j, const struct schema *s, const struct jvalue *wanted,
                        struct registry_answer *a);
 
 #endif

@@ -1,10 +1,10 @@
 #include "services/registry/ask.h"
 
-#include <jansson.h>
 #include <stdlib.h>
 
 #include "base/err.h"
 #include "data/subjects/association.h"
+#include "data/subjects/records.h"
 #include "data/subjects/settings.h"
 #include "data/subjects/subject.h"
 #include "kafka/wire/acl.h"
@@ -167,7 +167,7 @@ static bool may_associate(struct ask *k, const struct association_request *q) {
 /* An alias shows its target: a broker that validates the subject's topic judges by the target's schemas, and
  * its refusals quote them. */
 static bool may_alias(struct ask *k, const struct registry_change *c) {
-    const char *alias = json_string_value(json_object_get(c->config, "alias"));
+    const char *alias = records_text_at(c->config, "alias");
     if (!alias || !*alias) return true;
 
     const char *target = subject_qualify(&k->answer.arena, alias, c->subject);

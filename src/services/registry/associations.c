@@ -19,13 +19,13 @@ enum { BATCH_MAX = 1000 };
 struct filter {
     struct resource resource;
     const char *subject;
-    const json_t *types, *lifecycles;
+    const struct jvalue *types, *lifecycles;
 };
 
-static bool is_among(const char *word, const json_t *words) {
-    for (size_t i = 0; i < json_array_size(words); i++)
-        if (!strcmp(word, json_string_value(json_array_get(words, i)) ?: "")) return true;
-    return !json_array_size(words);
+static bool is_among(const char *word, const struct jvalue *words) {
+    for (size_t i = 0; i < jvalue_count(words); i++)
+        if (!strcmp(word, records_text(jvalue_item(words, i)) ?: "")) return true;
+    return !jvalue_count(words);
 }
 
 static bool is_any(const char *name) { return !name || !strcmp(name, ANY_RESOURCE); }
@@ -37,9 +37,9 @@ static bool fits(const struct association *x, const struct filter *f) {
 }
 
 /* NONE selects subjects without an association. */
-static void check_lifecycles(struct ask *k, const json_t *words) {
-    for (size_t i = 0; i < json_array_size(words); i++) {
-        const char *word = json_string_value(json_array_get(words, i));
+static void check_lifecycles(struct ask *k, const struct jvalue *words) {
+    for (size_t i = 0; i < jvalue_count(words); i++) {
+        const char *word = records_text(jvalue_item(words, i));
         if (strcmp(word, "STRONG") != 0 && strcmp(word, "WEAK") != 0 && strcmp(word, "NONE") != 0)
             association_refuse(&k->answer, "lifecycle", "must be STRONG or WEAK");
     }
@@ -73,10 +73,7 @@ static void put_association(struct json *j, const struct association *x) {
     json_open(j, '{');
     json_text(j, "subject", x->subject);
     json_text(j, "guid", x->guid);
-    json_text(j, "resourceName", x->resource.name);
-    json_text(j, "resourceNamespace", x->resource.space);
-    json_text(j, "resourceId", x->resource.id);
-    json_text(j, "resourceType", x->resource.type);
+    association_write_resource(j, &x->resource);
     json_text(j, "associationType", x->type);
     json_text(j, "lifecycle", association_lifecycle(x));
     json_bool(j, "frozen", x->is_frozen);
@@ -89,14 +86,11 @@ static const char *resource_type(const char *given) { return given && *given ? g
 
 /* The same with the query's conditions. */
 static const struct association **find_as_asked(struct ask *k, struct filter f, bool by_lifecycle) {
-    json_t *types = call_values(k->q, "associationType"), *lifecycles = call_values(k->q, "lifecycle");
+    struct jvalue types = call_values(k, "associationType"), lifecycles = call_values(k, "lifecycle");
     f.resource.type = resource_type(call_text(k->q, "resourceType", NULL));
-    f.types = types;
-    f.lifecycles = by_lifecycle ? lifecycles : NULL;
-    const struct association **list = find(k, &f);
-    json_decref(types);
-    json_decref(lifecycles);
-    return list;
+    f.types = &types;
+    f.lifecycles = by_lifecycle ? &lifecycles : NULL;
+    return find(k, &f);
 }
 
 static void answer_list(struct ask *k, struct filter f) {
@@ -130,33 +124,30 @@ void associations_ask(struct ask *k, struct association_query *query) {
     if (!call_text(q, "resourceType", NULL) && !call_text(q, "associationType", NULL) &&
         !call_text(q, "lifecycle", NULL))
         return;
-    check_lifecycles(k, query->lifecycles = call_values(q, "lifecycle"));
+
+    query->lifecycles = call_values(k, "lifecycle");
+    check_lifecycles(k, &query->lifecycles);
     query->seen = find_as_asked(k, (struct filter){0}, false);
     while (query->seen[query->count]) query->count++;
     qsort(query->seen, query->count, sizeof(void *), by_address);
 }
 
-void association_query_free(struct association_query *query) {
-    json_decref(query->lifecycles);
-    free(query->seen);
-}
-
 bool associations_select(const struct ask *k, const struct association_query *query, const char *subject,
-                         struct json *members) {
+                         struct json *fitting) {
     if (!query->seen) return true;
     const struct association **list = registry_associations(k->snapshot, BY_SUBJECT, subject);
     bool has_any = false, is_wanted = false;
     for (size_t i = 0; list[i]; i++) {
         if (!bsearch(&list[i], query->seen, query->count, sizeof(void *), by_address)) continue;
         has_any = true;
-        if (!is_among(association_lifecycle(list[i]), query->lifecycles)) continue;
-        if (!is_wanted) strbuf_adds(&members->out, ",\"associations\":[");
-        put_association(members, list[i]);
+        if (!is_among(association_lifecycle(list[i]), &query->lifecycles)) continue;
+        if (!is_wanted) json_open(fitting, '[');
+        put_association(fitting, list[i]);
         is_wanted = true;
     }
-    if (is_wanted) json_close(members, ']');
+    if (is_wanted) json_close(fitting, ']');
     free(list);
-    return has_any ? is_wanted : json_array_size(query->lifecycles) && is_among("NONE", query->lifecycles);
+    return has_any ? is_wanted : query->lifecycles.len && is_among("NONE", &query->lifecycles);
 }
 
 /* ---- changing ---- */
@@ -178,7 +169,7 @@ static bool is_strong(const struct ask *k, const struct association_request *r,
 }
 
 /* The answer is then in k->answer. id may be NULL. */
-static bool change(struct ask *k, const json_t *body, enum association_verb verb, const char *id) {
+static bool change(struct ask *k, const struct jvalue *body, enum association_verb verb, const char *id) {
     struct web_request *q = k->q;
     struct association_request r = {{.id = id}, .is_dry_run = call_flag(q, "dryRun")};
     if (!q->context) q->context = call_text(q, "context", NULL);
@@ -192,16 +183,12 @@ static bool change(struct ask *k, const json_t *body, enum association_verb verb
     return !k->answer.code && ask_change(k, &(struct registry_change){CHANGE_ASSOCIATE, .associations = &r});
 }
 
-static void pass_on(struct ask *k) {
-    strbuf_add(&k->q->json.out, strbuf_str(&k->answer.body.out), k->answer.body.out.len);
-}
-
 REGISTRY_ROUTE(sr_associate) {
-    if (change(k, call_body(k), ASSOCIATION_CREATE, NULL)) pass_on(k);
+    if (change(k, call_body(k), ASSOCIATION_CREATE, NULL)) call_pass_on(k);
 }
 
 REGISTRY_ROUTE(sr_set_associations) {
-    if (change(k, call_body(k), ASSOCIATION_UPSERT, q->args[0].s)) pass_on(k);
+    if (change(k, call_body(k), ASSOCIATION_UPSERT, q->args[0].s)) call_pass_on(k);
 }
 
 REGISTRY_ROUTE(sr_dissociate) {
@@ -226,15 +213,18 @@ REGISTRY_ROUTE(sr_dissociate) {
 
 /* `one` leaves its result in the answer of its ask. A failure of the cluster ends the whole batch, or each of
  * the other requests would wait for it, too. */
-static void answer_batch(struct ask *k, void (*one)(struct ask *k, const json_t *request)) {
-    const json_t *body = call_body(k), *requests = json_object_get(body, "requests");
+static void answer_batch(struct ask *k, void (*one)(struct ask *k, const struct jvalue *request)) {
+    const struct jvalue *body = call_body(k), *requests = jvalue_get(body, "requests");
     struct json *j = &k->q->json;
-    size_t n = json_array_size(requests);
+    size_t n = jvalue_count(requests);
     if (body && (!n || n > BATCH_MAX)) association_refuse(&k->answer, "requests", "must be 1 to 1000");
-    strbuf_adds(&j->out, "{\"results\":[");
+
+    json_open(j, '{');
+    json_key(j, "results");
+    json_open(j, '[');
     for (size_t i = 0; i < n && !k->answer.code && strbuf_ok(&j->out); i++) {
         struct ask each;
-        if (ask_begin(&each, k->q)) one(&each, json_array_get(requests, i));
+        if (ask_begin(&each, k->q)) one(&each, jvalue_item(requests, i));
         const struct registry_answer *refusal = ask_refusal(&each);
         if (refusal && registry_status(refusal->code) == 500)
             registry_refuse(&k->answer, (enum registry_code)refusal->code, "%s", refusal->message);
@@ -243,48 +233,55 @@ static void answer_batch(struct ask *k, void (*one)(struct ask *k, const json_t 
         if (refusal)
             call_put_refusal(j, refusal);
         else
-            pass_on(&each);
+            call_pass_on(&each);
         json_close(j, '}');
         ask_end(&each);
     }
-    strbuf_adds(&j->out, "]}");
+    json_close(j, ']');
+    json_close(j, '}');
     k->q->status = 207;
 }
 
-static const char *member(const json_t *x, const char *name) {
-    const char *text = json_string_value(json_object_get(x, name));
+static const char *member(const struct jvalue *x, const char *name) {
+    const char *text = records_text_at(x, name);
     return text && *text ? text : NULL;
 }
 
-static void get_one(struct ask *k, const json_t *request) {
+static void get_one(struct ask *k, const struct jvalue *request) {
     struct resource r = {member(request, "resourceName"), member(request, "resourceNamespace"),
                          member(request, "resourceId"), resource_type(member(request, "resourceType"))};
     if (!r.id && (is_any(r.name) || !r.space)) {
         association_refuse(&k->answer, "resourceId", "is needed, or resourceName and resourceNamespace");
         return;
     }
-    json_t *lifecycles = json_pack("[s*]", member(request, "lifecycle"));
+
+    const char *lifecycle = member(request, "lifecycle");
+    struct jvalue word = jvalue_string(lifecycle ?: ""),
+                  lifecycles = {J_ARRAY, lifecycle != NULL, .items = &word};
     const struct association **list =
-        find(k, &(struct filter){r, NULL, json_object_get(request, "associationTypes"), lifecycles});
-    json_t *result = association_answer(list[0] ? &list[0]->resource : &r);
+        find(k, &(struct filter){r, NULL, jvalue_get(request, "associationTypes"), &lifecycles});
+
+    struct json result;
+    association_answer_begin(&result, list[0] ? &list[0]->resource : &r);
     for (size_t i = 0; list[i] && !k->answer.code; i++) {
         const char *subject = list[i]->subject;
         if (strcmp(list[i]->resource.id, list[0]->resource.id) != 0)
             association_refuse(&k->answer, "resourceName", "several resources have it; ask by resourceId");
         else if (!call_flag(k->q, "includeSchemas"))
-            association_answer_add(result, list[i], NULL);
+            association_answer_add(&result, list[i], NULL);
         else if (rights_need(k, subject, ACL_DESCRIBE))
-            association_answer_add(result, list[i],
+            association_answer_add(&result, list[i],
                                    registry_version(k->snapshot, subject, VERSION_LATEST, false));
     }
-    if (result) records_dump(result, &k->answer.body.out);
-    if (!result || !strbuf_ok(&k->answer.body.out)) registry_refuse_memory(&k->answer);
-    json_decref(result);
-    json_decref(lifecycles);
+    association_answer_end(&result, &k->answer);
+
+    if (!strbuf_ok(&k->answer.body.out)) registry_refuse_memory(&k->answer);
     free(list);
 }
 
-static void change_one(struct ask *k, const json_t *request) { change(k, request, ASSOCIATION_VERBS, NULL); }
+static void change_one(struct ask *k, const struct jvalue *request) {
+    change(k, request, ASSOCIATION_VERBS, NULL);
+}
 
 REGISTRY_ROUTE(sr_get_associations) { answer_batch(k, get_one); }
 

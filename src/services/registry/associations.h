@@ -7,17 +7,17 @@
 
 /* A request's resourceType, associationType and lifecycle. */
 struct association_query {
-    json_t *lifecycles;
+    struct jvalue lifecycles;
     const struct association **seen; /* those of the types that the user may see; NULL: there is no query */
     size_t count;
 };
 
-/* Asks the cluster for the rights on all topics at once, not for each subject. May refuse the ask. */
+/* Asks the cluster for the rights on all topics at once, not for each subject. May refuse the ask. The
+ * caller frees query->seen. */
 void associations_ask(struct ask *k, struct association_query *query);
-void association_query_free(struct association_query *query);
-/* Whether the query, if there is one, asks for the subject. The associations that fit are then in `members`,
- * which was empty, as `,"associations":[…]`. */
+/* Whether the query, if there is one, asks for the subject. The associations that fit are then in `fitting`,
+ * which was empty, as an array; it stays empty if there are none. */
 bool associations_select(const struct ask *k, const struct association_query *query, const char *subject,
-                         struct json *members);
+                         struct json *fitting);
 
 #endif

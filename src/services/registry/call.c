@@ -107,12 +107,15 @@ bool call_flag(const struct web_request *q, const char *name) {
     return !strcasecmp(call_text(q, name, ""), "true");
 }
 
-json_t *call_values(const struct web_request *q, const char *name) {
-    json_t *values = json_array();
-    for (int i = 0; i < q->target.query_n; i++)
-        if (kstr_is(q->target.query[i].name, name))
-            json_array_append_new(values, json_string_nocheck(q->target.query[i].value.s));
-    return values;
+struct jvalue call_values(struct ask *k, const char *name) {
+    const struct target *t = &k->q->target;
+    struct jvalue *values = arena_calloc(&k->q->admin.arena, (size_t)t->query_n, sizeof *values);
+    if (!values) registry_refuse_memory(&k->answer);
+
+    uint32_t n = 0;
+    for (int i = 0; values && i < t->query_n; i++)
+        if (kstr_is(t->query[i].name, name)) values[n++] = jvalue_string(t->query[i].value.s);
+    return (struct jvalue){J_ARRAY, n, .items = values};
 }
 
 bool call_version(struct ask *k, struct kstr text, int32_t *version) {
@@ -126,12 +129,14 @@ bool call_version(struct ask *k, struct kstr text, int32_t *version) {
                                  text.s);
 }
 
-const json_t *call_body(struct ask *k) {
+const struct jvalue *call_body(struct ask *k) {
     struct web_request *q = k->q;
     struct kstr text = q->body.len > BODY_MAX ? KSTR_NULL : q->body;
     int err = text.len < 0 ? OE_LIMIT : web_afford(q, budget_estimate(text));
-    if (!err) err = records_load(text.s, (size_t)text.len, VALUES_MAX, &q->parsed);
-    if (!err) return q->parsed;
+    const struct jvalue *body;
+    if (!err) err = records_load(text.s, (size_t)text.len, VALUES_MAX, &q->body_arena, &body);
+    if (!err) return body;
+
     if (err == OE_NOMEM)
         registry_refuse_memory(&k->answer);
     else if (err == OE_LIMIT)
@@ -147,15 +152,18 @@ const json_t *call_body(struct ask *k) {
 }
 
 bool call_draft(struct ask *k, struct registry_draft *d) {
-    const json_t *body = call_body(k);
+    const struct jvalue *body = call_body(k);
     if (!body || !registry_draft_read(d, body, &k->q->admin.arena, &k->answer)) return false;
     d->normalize = call_flag(k->q, "normalize");
     return true;
 }
 
+void call_pass_on(struct ask *k) {
+    strbuf_add(json_begin_value(&k->q->json, NULL), strbuf_str(&k->answer.body.out), k->answer.body.out.len);
+}
+
 void call_change(struct ask *k, const struct registry_change *c) {
-    if (c->subject && ask_change(k, c))
-        strbuf_add(&k->q->json.out, strbuf_str(&k->answer.body.out), k->answer.body.out.len);
+    if (c->subject && ask_change(k, c)) call_pass_on(k);
 }
 
 bool page_read(struct ask *k, struct page *p) {
@@ -200,7 +208,7 @@ static bool add_text(struct ask *k, const struct registry_version *v, const char
     const char *text = parsed ? strbuf_str(&printed) : v->schema->text;
     size_t len = parsed ? printed.len : v->schema->len;
     if (quoted)
-        records_quote(text, len, out);
+        json_quote(out, text, len, ESCAPES_JACKSON_BYTES);
     else
         strbuf_add(out, text, len);
     schema_release(parsed);
@@ -229,11 +237,10 @@ static void put_object(struct json *j, const char *key, const char *text) {
 }
 
 static void put_tags(struct ask *k, const struct registry_version *v) {
-    json_t *wanted = call_values(k->q, "findTags");
+    struct jvalue wanted = call_values(k, "findTags");
     struct schema *parsed = ask_parse(k, v);
-    if (parsed) tagging_put_found(&k->q->json, parsed, wanted, &k->answer);
+    if (parsed) tagging_put_found(&k->q->json, parsed, &wanted, &k->answer);
     schema_release(parsed);
-    json_decref(wanted);
 }
 
 bool call_put_version(struct ask *k, const struct registry_version *v, unsigned parts) {

@@ -3,8 +3,7 @@
 #ifndef OTTLA_SERVICES_REGISTRY_CALL_H
 #define OTTLA_SERVICES_REGISTRY_CALL_H
 
-#include <jansson.h>
-
+#include "base/json/value.h"
 #include "base/vec.h"
 #include "services/registry/ask.h"
 
@@ -25,13 +24,15 @@ bool call_negotiate(struct web_request *q);
 /* The value of the query, or `standard`. */
 const char *call_text(const struct web_request *q, const char *name, const char *standard);
 bool call_flag(const struct web_request *q, const char *name);
-/* All values of that name, as an array that the caller releases. */
-json_t *call_values(const struct web_request *q, const char *name);
+/* All values of that name, as an array that lives as long as the request. */
+struct jvalue call_values(struct ask *k, const char *name);
 /* A number or "latest". */
 bool call_version(struct ask *k, struct kstr text, int32_t *version);
 /* The body, which lives as long as the request. */
-const json_t *call_body(struct ask *k);
+const struct jvalue *call_body(struct ask *k);
 bool call_draft(struct ask *k, struct registry_draft *d);
+/* Answers with the body of the ask's answer, or writes it as the next value. */
+void call_pass_on(struct ask *k);
 /* Makes the change, and answers with its result. */
 void call_change(struct ask *k, const struct registry_change *c);
 

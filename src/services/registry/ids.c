@@ -4,7 +4,6 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "data/subjects/contract.h"
-#include "data/subjects/records.h"
 #include "data/subjects/settings.h"
 #include "data/subjects/subject.h"
 #include "services/registry/associations.h"
@@ -153,20 +152,50 @@ void sr_types(struct web_request *q) {
     if (call_negotiate(q)) strbuf_adds(&q->json.out, "[\"JSON\",\"PROTOBUF\",\"AVRO\"]");
 }
 
-/* The visible aliases with the prefix, as lists under the subjects that they stand for. */
-static json_t *aliases_of(struct ask *k, const char *prefix) {
-    json_t *aliases = json_object();
+struct alias {
+    const char *subject, *name;
+};
+
+/* Sorted by subject, then by name. */
+struct aliases {
+    VEC_OF(struct alias);
+    int passed; /* how many belong to subjects that have been listed */
+};
+
+static int by_subject(const void *a, const void *b) {
+    const struct alias *x = a, *y = b;
+    return strcmp(x->subject, y->subject) ?: strcmp(x->name, y->name);
+}
+
+/* The visible ones with the prefix. */
+static void find_aliases(struct ask *k, const char *prefix, struct aliases *aliases) {
     size_t n;
     const char **names = registry_names(k->snapshot, NAMES_WITH_CONFIG, prefix, &n);
     if (!rights_filter(k, names, &n)) n = 0;
+
     for (size_t i = 0; i < n; i++) {
-        const char *subject = registry_unalias(k->snapshot, names[i], &k->answer.arena);
-        if (!subject || subject == names[i]) continue;
-        if (!json_object_get(aliases, subject)) json_object_set_new(aliases, subject, json_array());
-        json_array_append_new(json_object_get(aliases, subject), json_string(names[i]));
+        struct alias alias = {registry_unalias(k->snapshot, names[i], &k->answer.arena), names[i]};
+        if (alias.subject && alias.subject != alias.name) vec_push(aliases, alias);
     }
+    if (aliases->n) qsort(aliases->at, (size_t)aliases->n, sizeof *aliases->at, by_subject);
     free(names);
-    return aliases;
+}
+
+/* Writes the member "aliases" if the subject has any. Subjects must come in their order. */
+static void put_aliases(struct json *j, const char *subject, struct aliases *aliases) {
+    while (aliases->passed < aliases->n && strcmp(aliases->at[aliases->passed].subject, subject) < 0)
+        aliases->passed++;
+
+    int at = aliases->passed;
+    for (; at < aliases->n && !strcmp(aliases->at[at].subject, subject); at++) {
+        if (at == aliases->passed) {
+            json_key(j, "aliases");
+            json_open(j, '[');
+        }
+        const char *name = aliases->at[at].name;
+        json_quote(json_begin_value(j, NULL), name, strlen(name), ESCAPES_JACKSON_BYTES);
+    }
+    if (at > aliases->passed) json_close(j, ']');
 }
 
 static int by_text(const void *a, const void *b) {
@@ -174,26 +203,25 @@ static int by_text(const void *a, const void *b) {
 }
 
 /* Those with the prefix, and those that have such an alias. */
-static const char **subjects_of(struct ask *k, const char *prefix, json_t *aliases, size_t *n) {
-    const char *subject, **names = registry_names(k->snapshot, NAMES_SUBJECTS, prefix, n);
-    json_t *list;
-    if (!json_object_size(aliases)) return names;
-    names = xrealloc(names, (*n + json_object_size(aliases)) * sizeof *names);
-    json_object_foreach(aliases, subject, list) {
-        if (!subject_has_prefix(subject, prefix)) names[(*n)++] = subject;
+static const char **subjects_of(struct ask *k, const char *prefix, const struct aliases *aliases, size_t *n) {
+    const char **names = registry_names(k->snapshot, NAMES_SUBJECTS, prefix, n);
+    if (!aliases->n) return names;
+
+    names = xrealloc(names, (*n + (size_t)aliases->n) * sizeof *names);
+    for (int i = 0; i < aliases->n; i++) {
+        const char *subject = aliases->at[i].subject;
+        bool is_repeated = i && !strcmp(subject, aliases->at[i - 1].subject);
+        if (!is_repeated && !subject_has_prefix(subject, prefix)) names[(*n)++] = subject;
     }
     qsort(names, *n, sizeof *names, by_text);
     return names;
 }
 
 static bool has_rule(const struct registry_version *v, const char *type) {
-    json_t *rules = *type ? contract_load(v->schema->rule_set) : NULL;
-    bool has = !*type || contract_has_rule_of_type(rules, type);
-    json_decref(rules);
-    return has;
+    return !*type || contract_has_rule_of_type(v->schema->rule_set, type);
 }
 
-static void list_subject(struct ask *k, const char *subject, const json_t *aliases,
+static void list_subject(struct ask *k, const char *subject, struct aliases *aliases,
                          const struct association_query *query, struct page *page) {
     const struct registry_version *const *all;
     struct json *j = &k->q->json;
@@ -209,9 +237,8 @@ static void list_subject(struct ask *k, const char *subject, const json_t *alias
             continue;
         json_open(j, '{');
         call_put_version(k, all[i], WITH_PLACE | WITH_ID);
-        if (aliases) json_key(j, "aliases");
-        if (aliases) records_dump(aliases, &j->out);
-        strbuf_adds(&j->out, strbuf_str(&associations.out));
+        put_aliases(j, subject, aliases);
+        if (associations.out.len) json_raw(j, "associations", associations.out.s);
         json_close(j, '}');
     }
     j->out.failed |= !strbuf_ok(&associations.out);
@@ -223,16 +250,19 @@ REGISTRY_ROUTE(sr_schemas) {
     struct page page;
     size_t n;
     if (!prefix || !page_read(k, &page)) return;
-    json_t *aliases = call_flag(q, "aliases") ? aliases_of(k, prefix) : NULL;
-    const char **names = subjects_of(k, prefix, aliases, &n);
+
+    struct aliases aliases = {0};
+    if (call_flag(q, "aliases")) find_aliases(k, prefix, &aliases);
+    const char **names = subjects_of(k, prefix, &aliases, &n);
     if (!rights_filter(k, names, &n)) n = 0;
     struct association_query query;
     associations_ask(k, &query);
     json_open(&q->json, '[');
     for (size_t i = 0; i < n && page.room > 0 && !k->answer.code && strbuf_ok(&q->json.out); i++)
-        list_subject(k, names[i], json_object_get(aliases, names[i]), &query, &page);
+        list_subject(k, names[i], &aliases, &query, &page);
     json_close(&q->json, ']');
-    association_query_free(&query);
+
+    free(query.seen);
     free(names);
-    json_decref(aliases);
+    vec_free(&aliases);
 }

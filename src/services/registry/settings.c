@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/err.h"
 #include "data/subjects/records.h"
 #include "services/registry/call.h"
 #include "services/registry/rights.h"
@@ -15,17 +16,21 @@ static const char *scope_of(struct ask *k, bool in_path) {
 
 static void show_config(struct ask *k, const char *subject) {
     if (!subject || !rights_need(k, subject, ACL_DESCRIBE)) return;
-    json_t *config = registry_config(k->snapshot, subject, call_flag(k->q, "defaultToGlobal"));
-    if (config)
-        records_dump(config, &k->q->json.out);
+
+    struct registry_config config;
+    int err =
+        registry_config(k->snapshot, subject, call_flag(k->q, "defaultToGlobal"), &k->answer.arena, &config);
+    if (!err)
+        registry_config_print(&config, &k->q->json.out);
+    else if (err == OE_NOMEM)
+        registry_refuse_memory(&k->answer);
     else
         registry_refuse(&k->answer, REGISTRY_NO_CONFIG,
                         "Subject '%s' does not have subject-level compatibility configured", subject);
-    json_decref(config);
 }
 
 static void set_config(struct ask *k, const char *subject) {
-    const json_t *body = call_body(k);
+    const struct jvalue *body = call_body(k);
     if (body) call_change(k, &(struct registry_change){CHANGE_SET_CONFIG, subject, .config = body});
 }
 
@@ -48,11 +53,11 @@ static void show_mode(struct ask *k, const char *subject) {
 }
 
 static void set_mode(struct ask *k, const char *subject) {
-    const json_t *body = call_body(k);
+    const struct jvalue *body = call_body(k);
     if (body)
-        call_change(k, &(struct registry_change){CHANGE_SET_MODE, subject,
-                                                 .mode = json_string_value(json_object_get(body, "mode")),
-                                                 .force = call_flag(k->q, "force")});
+        call_change(k,
+                    &(struct registry_change){CHANGE_SET_MODE, subject, .mode = records_text_at(body, "mode"),
+                                              .force = call_flag(k->q, "force")});
 }
 
 static void delete_mode(struct ask *k, const char *subject) {

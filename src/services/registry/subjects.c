@@ -62,7 +62,10 @@ static const char *next_value(const struct target *t, const char *name, int *at)
 }
 
 static bool has_properties(const struct registry_version *v, const struct target *t) {
-    json_t *metadata = contract_load(v->schema->metadata);
+    struct arena scratch;
+    arena_init(&scratch, CONTRACT_TREE_MAX);
+    const struct jvalue *metadata = contract_load(v->schema->metadata, &scratch);
+
     bool has = metadata != NULL;
     const char *key, *value;
     for (int keys = 0, values = 0;
@@ -70,7 +73,8 @@ static bool has_properties(const struct registry_version *v, const struct target
         const char *found = contract_property(metadata, key);
         has = found && !strcmp(found, value);
     }
-    json_decref(metadata);
+
+    arena_free(&scratch);
     return has;
 }
 
@@ -120,7 +124,7 @@ REGISTRY_ROUTE(sr_version_text) { call_answer_text(k, version_of(k, call_flag(q,
 
 REGISTRY_ROUTE(sr_tag) {
     const struct registry_version *v = version_of(k, false);
-    const json_t *body = v ? call_body(k) : NULL;
+    const struct jvalue *body = v ? call_body(k) : NULL;
     struct registry_draft d;
     if (body && tagging_draft(&d, v, body, &q->admin.arena, &k->answer))
         call_change(k, &(struct registry_change){CHANGE_REGISTER, v->subject, &d});
