@@ -73,17 +73,19 @@ static int read_number(struct reader *r, struct jvalue *out) {
         if (!take(r, '-')) take(r, '+');
         size_t digits = take_digits(r);
         if (!digits) return wrong(r, OE_MALFORMED, "a digit is expected");
-        if (digits > EXPONENT_DIGITS_MAX) return wrong(r, OE_LIMIT, "the exponent is too long");
+        if (digits > EXPONENT_DIGITS_MAX && !r->rules.lenient)
+            return wrong(r, OE_LIMIT, "the exponent is too long");
     }
 
-    *out = (struct jvalue){J_NUMBER, (uint32_t)(r->at - from), .text = (const char *)from};
+    enum jkind kind = r->rules.numbers_as_strings ? J_STRING : J_NUMBER;
+    *out = (struct jvalue){kind, (uint32_t)(r->at - from), .text = (const char *)from};
     if (!r->rules.c_strings) return 0;
 
     int err = copy_with_nul(r, out);
     if (err) return err;
 
     int64_t integer;
-    bool is_too_large = r->rules.c_types && isinf(jvalue_real(out));
+    bool is_too_large = r->rules.c_types && !r->rules.lenient && isinf(jvalue_real(out));
     if (r->rules.int64_only && jvalue_is_integer(out))
         is_too_large = !jvalue_integer(out, INT64_MIN, INT64_MAX, &integer);
     return is_too_large ? wrong(r, OE_MALFORMED, "the number is too large") : 0;
@@ -130,8 +132,10 @@ static int unescape(struct reader *r, struct jvalue *s) {
         }
 
         if (r->rules.no_nul && !c) return wrong(r, OE_MALFORMED, "a string has a NUL");
-        if (r->rules.c_strings && c >= 0xd800 && c < 0xe000)
-            return wrong(r, OE_MALFORMED, "a string has half a surrogate pair");
+        if (r->rules.c_strings && c >= 0xd800 && c < 0xe000) {
+            if (!r->rules.lenient) return wrong(r, OE_MALFORMED, "a string has half a surrogate pair");
+            c = '?';
+        }
         to += utf8_put((unsigned)c, (char *)to);
     }
 

@@ -46,6 +46,10 @@ struct jvalue_rules {
     bool no_nul;      /* a NUL in any string is malformed */
     bool int64_only;  /* a number without a fraction or an exponent is malformed unless an int64_t holds it */
     bool tells_nomem; /* a lack of memory is OE_NOMEM, so that OE_LIMIT blames the text alone */
+    /* With c_strings: half a surrogate pair becomes "?", as Java encodes it, and a number may have any size.
+     * Such a number must not be compared, or printed by value. */
+    bool lenient;
+    bool numbers_as_strings; /* 1.50 is read as "1.50" */
 };
 
 /* The tree is in the arena and borrows from the text. OE_MALFORMED or OE_LIMIT: `why`, which is NULL or has
