@@ -2,13 +2,12 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/json/json_typed.h"
 #include "fuzz.h"
 #include "services/http/lenient.h"
 
 enum { MEMORY = 16 << 20 };
 
-static void convert(json_t *x, struct arena *a) {
+static void convert(const struct jvalue *x, struct arena *a) {
     struct strbuf bytes;
     struct kstr text;
     int64_t number;
@@ -25,42 +24,42 @@ static void convert(json_t *x, struct arena *a) {
     strbuf_free(&bytes);
 }
 
-/* A record's data is taken from the text, so the text must have what the parser has found. */
-static void compare_with_text(const json_t *member, struct kstr typed) {
-    json_error_t why;
-    ASSERT(!member == (typed.len < 0));
-    json_t *again = member ? lenient_parse(typed, JSON_DECODE_ANY | JSON_ALLOW_NUL, &why) : NULL;
-    ASSERT(!member || json_equal(member, again));
-    json_decref(again);
+static struct kstr print(const struct jvalue *x, struct strbuf *out) {
+    strbuf_init(out, MEMORY);
+    jvalue_print(x, JPRINT_AS_WRITTEN, out);
+    return (struct kstr){strbuf_str(out), (int32_t)out->len};
 }
 
-static void quote_numbers(struct kstr body) {
-    struct strbuf quoted;
-    json_error_t why;
-    strbuf_init(&quoted, MEMORY);
-    lenient_quote_numbers(body, &quoted);
-    json_t *parsed = lenient_parse((struct kstr){quoted.s, (int32_t)quoted.len}, JSON_ALLOW_NUL, &why);
-    ASSERT(parsed);
-    json_decref(parsed);
-    strbuf_free(&quoted);
+/* A record's data is taken from the text, so the text must have what the parser has found. */
+static void compare_with_text(const struct jmember *member, struct kstr body, struct arena *a) {
+    struct strbuf typed, first, second;
+    strbuf_init(&typed, MEMORY);
+    jvalue_print_source(body, member->offset, &typed);
+    lenient_replace_surrogates(typed.s, typed.len);
+
+    const struct jvalue *again = lenient_parse((struct kstr){typed.s, (int32_t)typed.len}, false, a, NULL);
+    ASSERT(again && kstr_equal(print(&member->value, &first), print(again, &second)));
+    strbuf_free(&typed);
+    strbuf_free(&first);
+    strbuf_free(&second);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct arena a;
-    json_error_t why;
-    arena_init(&a, MEMORY);
+    arena_init(&a, SIZE_MAX);
     char *copy = arena_calloc(&a, size + 1, 1);
     if (size) memcpy(copy, data, size);
 
     struct kstr body = lenient_utf8((struct kstr){copy, (int32_t)size}, &a);
-    json_t *parsed = lenient_parse(body, JSON_ALLOW_NUL, &why);
-    if (json_is_object(parsed)) {
-        json_t *member = json_object_get(parsed, "data");
-        convert(member, &a);
-        compare_with_text(member, json_typed_member((struct kstr){strchr(body.s, '{'), body.len}, "data"));
-        quote_numbers(body);
-    }
-    json_decref(parsed);
+    const struct jvalue *parsed = lenient_parse(body, false, &a, NULL);
+    const struct jvalue *with_strings = lenient_parse(body, true, &a, NULL);
+    ASSERT(!parsed == !with_strings);
+    convert(jvalue_get(parsed, "data"), &a);
+    convert(jvalue_get(with_strings, "data"), &a);
+
+    struct jvalue name = jvalue_string("data");
+    const struct jmember *member = jvalue_member(parsed, &name);
+    if (member) compare_with_text(member, body, &a);
     arena_free(&a);
     return 0;
 }

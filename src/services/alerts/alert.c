@@ -1,7 +1,6 @@
 #include "services/alerts/alert.h"
 
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -56,13 +55,13 @@ void subject_write(struct json *j, const struct subject *s) {
         if (s->labels[i]) json_text(j, label_names[i], s->labels[i]);
 }
 
-bool subject_read(struct subject *s, const json_t *labels) {
+bool subject_read(struct subject *s, const struct jvalue *labels) {
     size_t known = 0;
     for (int i = 0; i < LABELS; i++) {
-        const char *text = s->labels[i] = json_string_value(json_object_get(labels, label_names[i]));
+        const char *text = s->labels[i] = jvalue_text(jvalue_get(labels, label_names[i]));
         known += text && *text && strlen(text) <= LABEL_MAX;
     }
-    return !labels || (json_is_object(labels) && known == json_object_size(labels));
+    return !labels || (jvalue_is(labels, J_OBJECT) && known == labels->len);
 }
 
 /* ---- alerts ---- */
@@ -103,18 +102,18 @@ void alert_write(struct json *j, const struct alert *a) {
     json_int(j, "since", a->starts_ms);
 }
 
-bool alert_read(struct alert *a, const json_t *object) {
+bool alert_read(struct alert *a, const struct jvalue *object) {
     struct alert read = {0};
-    const char *id, *rule, *severity;
-    json_t *labels;
-    json_int_t since;
-    if (json_unpack((json_t *)object, "{ss ss ss so sI}", "id", &id, "rule", &rule, "severity", &severity,
-                    "labels", &labels, "since", &since))
-        return false;
+    const char *id = jvalue_text(jvalue_get(object, "id"));
+    const char *rule = jvalue_text(jvalue_get(object, "rule"));
+    const char *severity = jvalue_text(jvalue_get(object, "severity"));
+    const struct jvalue *labels = jvalue_get(object, "labels");
+    if (!id || !rule || !labels) return false;
+    if (!jvalue_integer(jvalue_get(object, "since"), 0, TIME_MOST_MS, &read.starts_ms)) return false;
 
     int level = alert_name_index(severity_names, SEVERITIES, severity);
     read.rule = rule_find(rule);
-    if (level < 0 || read.rule < 0 || since < 0 || since > TIME_MOST_MS) return false;
+    if (level < 0 || read.rule < 0) return false;
     if (!subject_read(&read.subject, labels) || !advice_fits(read.rule, &read.subject)) return false;
 
     /* With another alert's id, it would take that one's place. */
@@ -122,7 +121,6 @@ bool alert_read(struct alert *a, const json_t *object) {
     if (strcmp(id, read.id) != 0) return false;
 
     read.severity = (enum severity)level;
-    read.starts_ms = since;
     alert_copy(a, &read);
     advice_set_texts(a);
     return true;

@@ -2,9 +2,7 @@
 #ifndef OTTLA_SERVICES_ALERTS_ALERT_H
 #define OTTLA_SERVICES_ALERTS_ALERT_H
 
-#include "base/json/json.h"
-
-struct json_t; /* of jansson */
+#include "base/json/value.h"
 
 enum severity { SEVERITY_CRITICAL, SEVERITY_WARNING, SEVERITY_INFO, SEVERITIES };
 extern const char *const severity_names[]; /* "critical", "warning", "info" */
@@ -50,7 +48,7 @@ void subject_free(struct subject *s);
 /* Adds the labels to the open object. */
 void subject_write(struct json *j, const struct subject *s);
 /* Borrows from the object, which may be NULL. false: a label is unknown, empty, too long or no text. */
-bool subject_read(struct subject *s, const struct json_t *labels);
+bool subject_read(struct subject *s, const struct jvalue *labels);
 
 /* A bounded copy that is safe to print, which the caller frees. */
 char *alert_text(const char *text);
@@ -64,6 +62,6 @@ void alert_free(struct alert *a);
 void alert_write(struct json *j, const struct alert *a);
 /* The reverse, but the object's texts are ignored: they are rebuilt from rule and labels (advice.h). false:
  * the object is no alert that a rule of this release could have found, and *a is untouched. */
-bool alert_read(struct alert *a, const struct json_t *object);
+bool alert_read(struct alert *a, const struct jvalue *object);
 
 #endif

@@ -1,6 +1,5 @@
 #include "services/alerts/book.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -16,6 +15,11 @@ struct store_record json_record(struct arena *a, const char *key, struct json *j
     const char *value = arena_strndup(a, strbuf_str(&j->out), j->out.len);
     strbuf_free(&j->out);
     return (struct store_record){value ? key : NULL, value};
+}
+
+const struct jvalue *json_of_record(struct arena *a, const struct store_record *r) {
+    struct jvalue_rules rules = {.no_nul = true, .int64_only = true};
+    return r->value ? jvalue_load(r->value, strlen(r->value), rules, a, NULL) : NULL;
 }
 
 void book_init(struct book *b, uint64_t seed) {
@@ -108,21 +112,28 @@ struct store_record silence_record(struct arena *a, const char *id, const struct
     return json_record(a, key, &j);
 }
 
-static void apply_silence(struct book *b, const char *id, const char *value, int64_t wall_ms) {
-    struct silence read = {0};
-    const char *rule;
-    json_t *labels;
-    json_int_t until;
+/* All but the id. It borrows from the object. */
+static bool read_silence(struct silence *s, const struct jvalue *object, int64_t wall_ms) {
+    const char *rule = jvalue_text(jvalue_get(object, "rule"));
+    const struct jvalue *labels = jvalue_get(object, "labels");
+    s->by = jvalue_text(jvalue_get(object, "by"));
+    s->reason = jvalue_text(jvalue_get(object, "reason"));
+    if (!rule || !labels || !s->by || !s->reason) return false;
+
+    if (!subject_read(&s->subject, labels) || silence_prepare(s, rule, "forever", wall_ms)) return false;
+    return jvalue_integer(jvalue_get(object, "until"), 0, TIME_MOST_MS, &s->until_ms);
+}
+
+static void apply_silence(struct book *b, const char *id, const struct store_record *r, int64_t wall_ms) {
     if (strlen(id) != ALERT_ID - 1 || strspn(id, "0123456789abcdef") != ALERT_ID - 1) return;
     free_silence(hashmap_del(&b->silences, id, ALERT_ID));
-    json_t *object = value ? json_loads(value, 0, NULL) : NULL;
-    bool is_valid = object &&
-                    !json_unpack(object, "{ss so sI ss ss}", "rule", &rule, "labels", &labels, "until",
-                                 &until, "by", &read.by, "reason", &read.reason) &&
-                    until >= 0 && until <= TIME_MOST_MS && subject_read(&read.subject, labels) &&
-                    !silence_prepare(&read, rule, "forever", wall_ms);
+
+    struct arena arena;
+    struct silence read = {0};
+    arena_init(&arena, RECORD_TREE_MAX);
+    bool is_valid = read_silence(&read, json_of_record(&arena, r), wall_ms);
     memcpy(read.id, id, ALERT_ID);
-    read.until_ms = is_valid ? until : 0;
+
     if (is_valid && !silence_has_ended(&read, wall_ms) && book_has_room(b, &read, wall_ms)) {
         struct silence *s = xmalloc(sizeof *s);
         *s = read;
@@ -131,7 +142,7 @@ static void apply_silence(struct book *b, const char *id, const char *value, int
         s->reason = alert_text(read.reason);
         hashmap_put(&b->silences, s->id, ALERT_ID, s);
     }
-    json_decref(object);
+    arena_free(&arena);
 }
 
 /* ---- rules ---- */
@@ -142,7 +153,7 @@ struct store_record setting_record(struct arena *a, int rule, const char *settin
 
 void book_apply(struct book *b, const struct store_record *r, int64_t wall_ms) {
     const char *id = key_after(r->key, "silence/"), *name = key_after(r->key, "rule/");
-    if (id) apply_silence(b, id, r->value, wall_ms);
+    if (id) apply_silence(b, id, r, wall_ms);
     for (int i = 0; name && i < RULES; i++) {
         const char *rest = key_after(name, alert_rules[i].name);
         if (rest && *rest == '/') rule_set(&alert_rules[i], &b->values[i], rest + 1, r->value);

@@ -13,7 +13,7 @@
 #include "services/alerts/rules.h"
 #include "services/alerts/store.h"
 
-enum { SILENCES_MAX = 1000 };
+enum { SILENCES_MAX = 1000, RECORD_TREE_MAX = 64 << 20 /* bytes, for json_of_record */ };
 
 /* Covers the alerts that have its rule and all of its labels. A label that ends with "*" is a prefix. */
 struct silence {
@@ -55,5 +55,7 @@ struct store_record setting_record(struct arena *a, int rule, const char *settin
 const char *key_after(const char *text, const char *prefix);
 /* A record whose value is the JSON text, which is freed. If the arena is full, its key is NULL. */
 struct store_record json_record(struct arena *a, const char *key, struct json *j);
+/* The value as a tree in the arena. NULL: it is a tombstone, or not JSON. */
+const struct jvalue *json_of_record(struct arena *a, const struct store_record *r);
 
 #endif

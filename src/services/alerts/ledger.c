@@ -1,6 +1,5 @@
 #include "services/alerts/ledger.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -55,12 +54,11 @@ static struct note *put(struct ledger *o, const struct alert *a, const char *clu
 
 /* ---- reading records ---- */
 
-static void apply_lease(struct ledger *o, json_t *object, int64_t mono_ms) {
-    const char *process;
-    json_int_t term;
-    if (json_unpack(object, "{sI ss}", "term", &term, "door", &process) || term <= o->term ||
-        term > INT64_MAX / 2)
-        return;
+static void apply_lease(struct ledger *o, const struct jvalue *object, int64_t mono_ms) {
+    const char *process = jvalue_text(jvalue_get(object, "door"));
+    int64_t term;
+    if (!process || !jvalue_integer(jvalue_get(object, "term"), o->term + 1, INT64_MAX / 2, &term)) return;
+
     o->term = term;
     o->heard_ms = *process ? mono_ms : mono_ms - LEASE_MS;
     snprintf(o->holder, ALERT_ID, "%s", process);
@@ -70,20 +68,21 @@ static void apply_lease(struct ledger *o, json_t *object, int64_t mono_ms) {
 }
 
 static void apply_note(struct ledger *o, struct judge *judge, const char *id, bool is_tombstone,
-                       json_t *object, int64_t mono_ms) {
+                       const struct jvalue *object, int64_t mono_ms) {
     struct note *n = strlen(id) == ALERT_ID - 1 ? hashmap_get(&o->notes, id, ALERT_ID) : NULL;
-    struct alert a;
-    const char *cluster;
-    json_int_t ends;
-    int told;
     if (n && !is_saved(n)) return; /* this process's record will come after it */
     if (n && is_tombstone) {
         judge_doubt(judge, &n->alert, mono_ms);
         drop(o, n);
         return;
     }
-    if (!object || json_unpack(object, "{ss sI sb}", "cluster", &cluster, "ends", &ends, "told", &told) ||
-        ends < 0 || ends > TIME_MOST_MS || !alert_read(&a, object))
+
+    const char *cluster = jvalue_text(jvalue_get(object, "cluster"));
+    const struct jvalue *told = jvalue_get(object, "told");
+    int64_t ends;
+    struct alert a;
+    if (!cluster || !jvalue_is_bool(told)) return;
+    if (!jvalue_integer(jvalue_get(object, "ends"), 0, TIME_MOST_MS, &ends) || !alert_read(&a, object))
         return;
 
     /* What this process has found out itself says more than the texts that follow from the labels. */
@@ -93,7 +92,7 @@ static void apply_note(struct ledger *o, struct judge *judge, const char *id, bo
     alert_free(&a);
     if (!n) return;
     n->ends_ms = ends;
-    n->told = told;
+    n->told = told->kind == J_TRUE;
     if (ends) judge_doubt(judge, &n->alert, mono_ms);
 }
 
@@ -101,12 +100,15 @@ void ledger_apply(struct ledger *o, struct judge *judge, const struct store_reco
     const char *lease = key_after(r->key, "sender/"), *rest = lease ? lease : key_after(r->key, "sent/");
     if (rest) rest = key_after(rest, o->receiver);
     if (!rest || *rest != (lease ? 0 : '/')) return;
-    json_t *object = r->value ? json_loads(r->value, 0, NULL) : NULL;
-    if (!lease)
-        apply_note(o, judge, rest + 1, !r->value, object, mono_ms);
-    else if (object)
+
+    struct arena arena;
+    arena_init(&arena, RECORD_TREE_MAX);
+    const struct jvalue *object = json_of_record(&arena, r);
+    if (lease)
         apply_lease(o, object, mono_ms);
-    json_decref(object);
+    else
+        apply_note(o, judge, rest + 1, !r->value, object, mono_ms);
+    arena_free(&arena);
 }
 
 void ledger_start_over(struct ledger *o) {

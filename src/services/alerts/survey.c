@@ -389,7 +389,7 @@ static void see_damage(struct taking *w, struct seen_broker *b) {
 
 /* ---- invalid records ---- */
 
-/* From the broker's events; Apache Kafka notes none. */
+/* From the broker's recent events; Apache Kafka has none. */
 static void see_invalid(struct taking *w, const struct seen_broker *b) {
     struct survey *out = w->out;
     struct describe_causes_request q;

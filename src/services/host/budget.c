@@ -13,11 +13,11 @@ enum {
     REQUEST_MAX = ALL_MAX - RESERVE,
     SMALL = 4 << 20, /* a request that may use the reserve */
     LARGE = 128 << 20,
-    /* What jansson and malloc take, in bytes. A name counts as a string. */
-    FOR_VALUE = 48,
-    FOR_CONTAINER = 208,
-    FOR_STRING = 80,
-    FOR_BYTE = 3, /* the parser's buffer doubles, and a string is copied from there */
+    /* Bytes that are more than enough for the tree and the parser's stack. A name counts as a string. */
+    FOR_VALUE = 64,
+    FOR_CONTAINER = 192,
+    FOR_STRING = 64,
+    FOR_BYTE = 3, /* a string with escapes is copied twice */
 };
 
 size_t budget_estimate(struct kstr text) {

@@ -1,4 +1,4 @@
-/* The memory that parsed JSON takes in the web process. A tree has up to a hundred times the bytes of its
+/* The memory that parsed JSON takes in the web process. A tree has many times the bytes of its
  * text, so its size is estimated, and taken from the budget, before the text is parsed. Any thread. */
 #ifndef OTTLA_SERVICES_HOST_BUDGET_H
 #define OTTLA_SERVICES_HOST_BUDGET_H
@@ -12,7 +12,7 @@ struct web_budget {
     _Atomic size_t taken;
 };
 
-/* Bytes for jansson's tree of the text, and for one more copy of its strings. The text need not be JSON. */
+/* Bytes for the tree of the text, and for one more copy of its strings. The text need not be JSON. */
 size_t budget_estimate(struct kstr text);
 /* 0; OE_LIMIT: no request may have so much; OE_NOMEM: others have it now. had: what the request has taken
  * already. */

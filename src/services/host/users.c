@@ -7,7 +7,6 @@
 #include "services/host/users.h"
 
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +16,7 @@
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "base/io/thread.h"
+#include "base/json/value.h"
 #include "base/mem.h"
 #include "base/siphash.h"
 #include "client/bearer.h"
@@ -125,19 +125,25 @@ struct client_security *web_user_security(const struct web_user *user) {
 /* Appends whose token it claims to be. One without a subject stands only for itself. */
 static void add_bearer(const char *token, struct strbuf *out) {
     const char *payload = token + strcspn(token, ".");
-    struct strbuf text;
     payload += *payload == '.';
+
+    struct strbuf text;
+    struct arena arena;
+    const struct jvalue *claims = NULL;
     strbuf_init(&text, BEARER_MAX);
-    json_t *claims = base64_decode_url(payload, strcspn(payload, "."), &text)
-                         ? NULL
-                         : json_loadb(strbuf_str(&text), text.len, 0, NULL);
-    const char *subject = json_string_value(json_object_get(claims, "sub")),
-               *issuer = json_string_value(json_object_get(claims, "iss"));
+    arena_init(&arena, SIZE_MAX); /* the text is bounded */
+    if (!base64_decode_url(payload, strcspn(payload, "."), &text))
+        claims = jvalue_load(text.s, text.len, (struct jvalue_rules){.no_nul = true, .int64_only = true},
+                             &arena, NULL);
+
+    const char *subject = jvalue_text(jvalue_get(claims, "sub"));
+    const char *issuer = jvalue_text(jvalue_get(claims, "iss"));
     if (subject)
         strbuf_addf(out, "%zu %s %s", strlen(subject), subject, issuer ? issuer : "");
     else
         strbuf_adds(out, token);
-    json_decref(claims);
+
+    arena_free(&arena);
     strbuf_free(&text);
 }
 

@@ -48,7 +48,7 @@ struct kstr lenient_utf8(struct kstr text, struct arena *a) {
     return has_mark ? (struct kstr){text.s + 3, text.len - 3} : text;
 }
 
-/* ---- rewriting JSON, which may be broken ---- */
+/* ---- JSON ---- */
 
 /* The code of the \u escape at p; 0: there is none. */
 static unsigned escape_at(const char *p, const char *end) {
@@ -58,87 +58,23 @@ static unsigned escape_at(const char *p, const char *end) {
     return strspn(digits, "0123456789abcdefABCDEF") == 4 ? (unsigned)strtoul(digits, NULL, 16) : 0;
 }
 
-void lenient_replace_surrogates(struct kstr text, struct strbuf *out) {
-    const char *copied = text.s, *end = text.s + text.len;
-    for (const char *p = text.s; p < end && (p = memchr(p, '\\', (size_t)(end - p)));) {
+void lenient_replace_surrogates(char *json, size_t len) {
+    const char *end = json + len;
+
+    for (char *p = json; p < end && (p = memchr(p, '\\', (size_t)(end - p)));) {
         unsigned c = escape_at(p, end);
         if (is_high_surrogate(c) && is_low_surrogate(escape_at(p + ESCAPE, end))) {
             p += 2 * (ptrdiff_t)ESCAPE;
-        } else if (is_high_surrogate(c) || is_low_surrogate(c)) {
-            strbuf_add(out, copied, (size_t)(p - copied));
-            strbuf_adds(out, "\\u003f");
-            copied = p += ESCAPE;
-        } else {
-            p += p + 1 < end ? 2 : 1;
+            continue;
         }
+        if (is_high_surrogate(c) || is_low_surrogate(c)) memcpy(p, "\\u003f", ESCAPE);
+        p += p + 1 < end ? 2 : 1;
     }
-    strbuf_add(out, copied, (size_t)(end - copied));
 }
 
-/* The next number from p on, which is not within a string; null: there is none. */
-static struct kstr find_number(const char *p, const char *end) {
-    for (bool in_string = false; p < end; p++) {
-        if (in_string && *p == '\\' && p + 1 < end)
-            p++;
-        else if (*p == '"')
-            in_string = !in_string;
-        else if (!in_string && (*p == '-' || isdigit((unsigned char)*p)))
-            break;
-    }
-
-    const char *start = p;
-    while (p < end && *p && strchr("0123456789+-.eE", *p)) p++;
-    return p > start ? (struct kstr){start, (int32_t)(p - start)} : KSTR_NULL;
-}
-
-/* Appends the text, in which `rewrite` appends each number. */
-static void rewrite_numbers(struct kstr text, void (*rewrite)(struct kstr number, struct strbuf *out),
-                            struct strbuf *out) {
-    const char *p = text.s, *end = text.s + text.len;
-    for (struct kstr number; (number = find_number(p, end)).len > 0; p = number.s + number.len) {
-        strbuf_add(out, p, (size_t)(number.s - p));
-        rewrite(number, out);
-    }
-    strbuf_add(out, p, (size_t)(end - p));
-}
-
-static void quote_number(struct kstr number, struct strbuf *out) {
-    strbuf_addf(out, "\"%.*s\"", (int)number.len, number.s);
-}
-
-void lenient_quote_numbers(struct kstr text, struct strbuf *out) { rewrite_numbers(text, quote_number, out); }
-
-/* The text has a NUL after it. A record gets its numbers as they were typed, so the value does not matter. */
-static void cap_number(struct kstr number, struct strbuf *out) {
-    char *end;
-    if (isinf(strtod(number.s, &end)) && end == number.s + number.len) number = KSTR("1e308");
-    strbuf_add(out, number.s, (size_t)number.len);
-}
-
-json_t *lenient_parse(struct kstr text, size_t flags, json_error_t *why) {
-    /* jansson passes over a NUL after a number, but the text that is stored would end there. */
-    if (memchr(text.s, 0, (size_t)text.len)) {
-        *why = (json_error_t){.line = 1, .text = "it has a NUL byte"};
-        return NULL;
-    }
-
-    flags |= JSON_DECODE_INT_AS_REAL;
-    json_t *parsed = json_loadb(text.s, (size_t)text.len, flags, why);
-    if (parsed) return parsed;
-
-    /* Hardly any text needs this, so it costs the others nothing. */
-    struct strbuf whole, finite;
-    strbuf_init(&whole, INT32_MAX);
-    strbuf_init(&finite, INT32_MAX);
-    lenient_replace_surrogates(text, &whole);
-    rewrite_numbers((struct kstr){strbuf_str(&whole), (int32_t)whole.len}, cap_number, &finite);
-    bool is_complete = strbuf_ok(&whole) && strbuf_ok(&finite);
-    strbuf_free(&whole);
-
-    bool has_changed = !kstr_equal(text, (struct kstr){strbuf_str(&finite), (int32_t)finite.len});
-    if (is_complete && has_changed) parsed = json_loadb(finite.s, finite.len, flags, why);
-    strbuf_free(&finite);
-    return parsed;
+const struct jvalue *lenient_parse(struct kstr text, bool numbers_as_strings, struct arena *a, char *why) {
+    struct jvalue_rules rules = {.lenient = true, .numbers_as_strings = numbers_as_strings};
+    return jvalue_load(text.s, (size_t)text.len, rules, a, why);
 }
 
 /* ---- values ---- */
@@ -150,31 +86,28 @@ static struct kstr trim(struct kstr text) {
 }
 
 /* Null: it is no string. */
-static struct kstr trimmed_string(const json_t *x) {
-    if (!json_is_string(x)) return KSTR_NULL;
-    return trim((struct kstr){json_string_value(x), (int32_t)json_string_length(x)});
-}
+static struct kstr trimmed_string(const struct jvalue *x) { return trim(jvalue_kstr(x)); }
 
 bool lenient_is_name(struct kstr text, const char *name) {
     text = trim(text);
     return text.len == (int32_t)strlen(name) && !strncasecmp(text.s, name, strlen(name));
 }
 
-bool lenient_is_absent(const json_t *x) {
-    return !x || json_is_null(x) || !trimmed_string(x).len || kstr_is(trimmed_string(x), "null");
+bool lenient_is_absent(const struct jvalue *x) {
+    return jvalue_is_absent(x) || !trimmed_string(x).len || kstr_is(trimmed_string(x), "null");
 }
 
 /* A number, also in quotes. */
-static bool read_real(const json_t *x, double *v) {
+static bool read_real(const struct jvalue *x, double *v) {
     struct kstr text = trimmed_string(x);
     char *end;
-    *v = json_number_value(x);
-    if (text.len <= 0) return json_is_number(x);
+    *v = jvalue_real(x);
+    if (text.len <= 0) return jvalue_is(x, J_NUMBER);
     *v = strtod(text.s, &end);
     return end == text.s + text.len && strspn(text.s, "0123456789+-.eE") == (size_t)text.len;
 }
 
-bool lenient_integer(const json_t *x, int64_t *v) {
+bool lenient_integer(const struct jvalue *x, int64_t *v) {
     struct kstr text = trimmed_string(x);
     double real;
     if (text.len > 0 && !number_parse(text, INT64_MIN, INT64_MAX, v)) return true;
@@ -183,26 +116,26 @@ bool lenient_integer(const json_t *x, int64_t *v) {
     return true;
 }
 
-bool lenient_boolean(const json_t *x, bool *v) {
+bool lenient_boolean(const struct jvalue *x, bool *v) {
     struct kstr text = trimmed_string(x);
     int64_t number = 0;
     bool is_number = lenient_integer(x, &number);
-    *v = json_is_true(x) || lenient_is_name(text, "true") || number;
-    return *v || is_number || json_is_false(x) || lenient_is_name(text, "false");
+    *v = jvalue_is(x, J_TRUE) || lenient_is_name(text, "true") || number;
+    return *v || is_number || jvalue_is(x, J_FALSE) || lenient_is_name(text, "false");
 }
 
-bool lenient_text(const json_t *x, struct arena *a, struct kstr *v) {
+bool lenient_text(const struct jvalue *x, struct arena *a, struct kstr *v) {
     int64_t number;
-    if (json_is_boolean(x))
-        *v = json_is_true(x) ? KSTR("true") : KSTR("false");
-    else if (json_is_number(x) && lenient_integer(x, &number) && (double)number == json_number_value(x))
+    if (jvalue_is_bool(x))
+        *v = jvalue_is(x, J_TRUE) ? KSTR("true") : KSTR("false");
+    else if (jvalue_is(x, J_NUMBER) && lenient_integer(x, &number) && (double)number == jvalue_real(x))
         *v = kstr_of(arena_printf(a, "%lld", (long long)number));
     else
         return false;
     return v->len >= 0;
 }
 
-bool lenient_time(const json_t *x, int64_t now_ms, int64_t *ms) {
+bool lenient_time(const struct jvalue *x, int64_t now_ms, int64_t *ms) {
     double number;
     if (read_real(x, &number)) {
         bool is_seconds =
@@ -214,8 +147,8 @@ bool lenient_time(const json_t *x, int64_t now_ms, int64_t *ms) {
         return true;
     }
 
-    const char *text = json_string_value(x);
-    return text && strlen(text) == json_string_length(x) && !times_parse(text, now_ms, ms);
+    const char *text = jvalue_text(x);
+    return text && !times_parse(text, now_ms, ms);
 }
 
 /* ---- bytes ---- */
@@ -230,27 +163,27 @@ static bool add_base64(const char *text, size_t n, struct strbuf *out) {
     return !base64_decode(text, whole, out) && (whole == n || !base64_decode(last, sizeof last, out));
 }
 
-bool lenient_base64(const json_t *x, struct strbuf *out) {
-    return json_is_string(x) && add_base64(json_string_value(x), json_string_length(x), out);
+bool lenient_base64(const struct jvalue *x, struct strbuf *out) {
+    return jvalue_is(x, J_STRING) && add_base64(x->text, x->len, out);
 }
 
 /* Java's bytes have a sign, so both -1 and 255 are taken. */
-static bool add_numbers(const json_t *list, struct strbuf *out) {
-    for (size_t i = 0; i < json_array_size(list); i++) {
+static bool add_numbers(const struct jvalue *list, struct strbuf *out) {
+    for (size_t i = 0; i < jvalue_count(list); i++) {
         int64_t number;
-        if (!lenient_integer(json_array_get(list, i), &number) || number < INT8_MIN || number > UINT8_MAX)
+        if (!lenient_integer(jvalue_item(list, i), &number) || number < INT8_MIN || number > UINT8_MAX)
             return false;
         strbuf_add(out, &(uint8_t){(uint8_t)number}, 1);
     }
     return true;
 }
 
-bool lenient_bytes(const json_t *x, struct strbuf *out) {
-    if (json_is_array(x)) return add_numbers(x, out);
-    if (!json_is_string(x) || strlen(json_string_value(x)) != json_string_length(x)) return false;
+bool lenient_bytes(const struct jvalue *x, struct strbuf *out) {
+    if (jvalue_is(x, J_ARRAY)) return add_numbers(x, out);
+    if (!jvalue_text(x)) return false;
 
     /* A piece ends with its line or its padding. Only the last one may lack its padding. */
-    for (const char *p = json_string_value(x); *(p += strspn(p, blanks));) {
+    for (const char *p = x->text; *(p += strspn(p, blanks));) {
         size_t n = strcspn(p, "= \t\r\n");
         n += strspn(p + n, "=");
         bool is_last = !p[n + strspn(p + n, blanks)];
@@ -281,17 +214,18 @@ static struct kstr next_name(const char **list) {
     return name;
 }
 
-const char *lenient_stray_member(json_t *object, const char *known) {
-    const char *name;
-    json_t *value;
+const char *lenient_stray_member(const struct jvalue *object, const char *known) {
+    const struct jmember *member;
 
-    json_object_foreach(object, name, value) {
+    for (size_t i = 0; (member = jvalue_member_at(object, i)); i++) {
+        const char *name = member->name.text;
         bool is_known = false, may_stand_in = false;
         const char *list = known;
         for (struct kstr one; (one = next_name(&list)).len;) {
             bool is_wanted = one.s == known || resembles(name, one);
             is_known |= kstr_is(one, name);
-            may_stand_in |= is_wanted && !json_object_getn(object, one.s, (size_t)one.len);
+            may_stand_in |= is_wanted && !jvalue_member(object, &(struct jvalue){J_STRING, (uint32_t)one.len,
+                                                                                 .text = one.s});
         }
         if (!is_known && may_stand_in) return name;
     }

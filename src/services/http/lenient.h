@@ -3,46 +3,40 @@
 #ifndef OTTLA_SERVICES_HTTP_LENIENT_H
 #define OTTLA_SERVICES_HTTP_LENIENT_H
 
-#include <jansson.h>
-
-#include "base/arena.h"
-#include "base/kstr.h"
-#include "base/strbuf.h"
+#include "base/json/value.h"
 
 /* ---- texts ---- */
 
 /* A body in UTF-8 or UTF-16, with or without a byte order mark, as UTF-8 without one. Like the body it has a
  * NUL after it; it is a part of the body, or in the arena. */
 struct kstr lenient_utf8(struct kstr body, struct arena *a);
-/* Appends the JSON with "?" for each \u escape that is half of a character, as Java encodes those. JavaScript
- * writes them when it has cut a string. The length stays the same. */
-void lenient_replace_surrogates(struct kstr text, struct strbuf *out);
-/* Appends the JSON with each number in quotes, so that it keeps its digits if a text was meant. */
-void lenient_quote_numbers(struct kstr text, struct strbuf *out);
-/* json_loadb, but it also takes such escapes, and numbers beyond a double. All numbers become reals, and of
- * members with the same name the last counts. */
-json_t *lenient_parse(struct kstr text, size_t flags, json_error_t *why);
+/* Overwrites each \u escape that is half of a character with one for "?", as Java encodes those. JavaScript
+ * writes them when it has cut a string. */
+void lenient_replace_surrogates(char *json, size_t len);
+/* jvalue_load, but it does the same to strings, and takes numbers of any size. numbers_as_strings: so that a
+ * number can be read as whatever is wanted, also as a text with all its digits. */
+const struct jvalue *lenient_parse(struct kstr text, bool numbers_as_strings, struct arena *a, char *why);
 
 /* ---- values ---- */
 
 /* Is it missing or null? Where a number, a boolean or a time is wanted, "" and "null" count as null. */
-bool lenient_is_absent(const json_t *x);
+bool lenient_is_absent(const struct jvalue *x);
 
 /* These return false if x cannot be read like that. */
 
 /* 3, "3", " +3 "; a fraction is cut off. */
-bool lenient_integer(const json_t *x, int64_t *v);
+bool lenient_integer(const struct jvalue *x, int64_t *v);
 /* true, "true", "True", 1. */
-bool lenient_boolean(const json_t *x, bool *v);
+bool lenient_boolean(const struct jvalue *x, bool *v);
 /* A boolean or a whole number as text, constant or in the arena. */
-bool lenient_text(const json_t *x, struct arena *a, struct kstr *v);
+bool lenient_text(const struct jvalue *x, struct arena *a, struct kstr *v);
 /* A time of times_parse, as ms since 1970. Jackson takes a number for seconds, and ottla's own clients mean
  * ms. So one with a fraction, or with ten digits, is seconds: as ms, it would lie in the spring of 1970. */
-bool lenient_time(const json_t *x, int64_t now_ms, int64_t *ms);
+bool lenient_time(const struct jvalue *x, int64_t now_ms, int64_t *ms);
 /* Appends a record's data, in base64 with any number of "=" at its end (Guava). */
-bool lenient_base64(const json_t *x, struct strbuf *out);
+bool lenient_base64(const struct jvalue *x, struct strbuf *out);
 /* Appends a header's value (Jackson's byte[]): the same, also in several lines; or a list of numbers. */
-bool lenient_bytes(const json_t *x, struct strbuf *out);
+bool lenient_bytes(const struct jvalue *x, struct strbuf *out);
 
 /* Is the text that constant's name, whatever its case and the blanks around it? */
 bool lenient_is_name(struct kstr text, const char *name);
@@ -54,6 +48,6 @@ bool lenient_is_name(struct kstr text, const char *name);
  *
  * known: the members' names, separated by spaces. Any name may have been meant for the first, and a similar
  * one for each of the others. */
-const char *lenient_stray_member(json_t *object, const char *known);
+const char *lenient_stray_member(const struct jvalue *object, const char *known);
 
 #endif

@@ -1,6 +1,5 @@
 #include "services/http/login.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -124,7 +123,7 @@ static void begin_session(struct web_request *q, struct web_user *user) {
 /* POST {"user":…,"password":…} */
 void web_log_in(struct web_request *q) {
     struct kstr name = KSTR_NULL, password = KSTR_NULL;
-    json_t *body = web_body(q);
+    const struct jvalue *body = web_body(q);
     if (!body || !web_member_text(q, body, "user", &name) || !web_member_text(q, body, "password", &password))
         return;
 

@@ -143,6 +143,7 @@ void web_give_back(struct web_request *q, size_t bytes) {
 void web_forget_body(struct web_request *q) {
     json_decref(q->parsed);
     q->parsed = NULL;
+    q->body_tree = NULL;
     arena_reset(&q->body_arena);
     web_give_back(q, q->afforded);
 }

@@ -3,7 +3,7 @@
 #ifndef OTTLA_SERVICES_HTTP_REQUEST_H
 #define OTTLA_SERVICES_HTTP_REQUEST_H
 
-#include "base/json/json.h"
+#include "base/json/value.h"
 #include "client/admin/admin.h"
 #include "services/host/budget.h"
 #include "base/io/waiting.h"
@@ -51,11 +51,11 @@ struct web_request {
     const char *content_type; /* of the body, or NULL */
     /* Asks the cluster as that user. Its arena lives as long as the request; a failure becomes the answer. */
     struct admin admin;
-    struct json_t *parsed; /* web_body's */
-    /* For the body as a tree (base/json/value.h), until web_forget_body. web_afford comes first. */
-    struct arena body_arena;
-    size_t afforded;           /* web_afford's, in bytes */
-    struct web_budget *budget; /* the web process's */
+    struct json_t *parsed;          /* web_body's */
+    struct arena body_arena;        /* for the body as a tree, after web_afford and until web_forget_body */
+    const struct jvalue *body_tree; /* web_body's */
+    size_t afforded;                /* web_afford's, in bytes */
+    struct web_budget *budget;      /* the web process's */
     struct body_account account;
 
     int status;       /* 200 */
@@ -101,25 +101,26 @@ bool web_afford_or_refuse(struct web_request *q, size_t bytes);
 void web_give_back(struct web_request *q, size_t bytes);
 /* Frees the parsed body and returns all bytes, so that a slow reader of the answer does not keep them. */
 void web_forget_body(struct web_request *q);
-/* The body as a JSON object, which lives as long as the request; if that is lenient, its numbers are strings.
+/* The body as a JSON object, until web_forget_body; if the request is lenient, its numbers are strings.
  * NULL: an error answer is set. */
-struct json_t *web_body(struct web_request *q);
+const struct jvalue *web_body(struct web_request *q);
 /* The same for a body with records, whose strings may have NULs; web_member_text refuses those. */
-struct json_t *web_records_body(struct web_request *q);
+const struct jvalue *web_records_body(struct web_request *q);
 /* false: not a whole number. */
-bool web_whole(const struct json_t *x, int64_t *v);
+bool web_whole(const struct jvalue *x, int64_t *v);
 /* A time, as ms since 1970. If it is absent or null, *ms stays. false: it is no time. */
-bool web_read_time(const struct web_request *q, const struct json_t *x, int64_t *ms);
+bool web_read_time(const struct web_request *q, const struct jvalue *x, int64_t *ms);
 /* Its members, of the type that is wanted. Absent and null are allowed: *v stays. false: an error answer is
  * set. The text borrows from the object, and may have no NUL within; unless it is a long one, it fits a
  * string of Kafka's protocol. */
-bool web_member_text(struct web_request *q, const struct json_t *object, const char *name, struct kstr *v);
-bool web_member_long_text(struct web_request *q, const struct json_t *object, const char *name,
+bool web_member_text(struct web_request *q, const struct jvalue *object, const char *name, struct kstr *v);
+bool web_member_long_text(struct web_request *q, const struct jvalue *object, const char *name,
                           struct kstr *v);
-bool web_member_int(struct web_request *q, const struct json_t *object, const char *name, int64_t min,
+bool web_member_int(struct web_request *q, const struct jvalue *object, const char *name, int64_t min,
                     int64_t max, int64_t *v);
-bool web_member_bool(struct web_request *q, const struct json_t *object, const char *name, bool *v);
-bool web_member_list(struct web_request *q, const struct json_t *object, const char *name, struct json_t **v);
+bool web_member_bool(struct web_request *q, const struct jvalue *object, const char *name, bool *v);
+bool web_member_list(struct web_request *q, const struct jvalue *object, const char *name,
+                     const struct jvalue **v);
 /* "http://localhost:8080": how the request has named the web process. */
 const char *web_origin(struct web_request *q);
 void web_add_header(struct web_request *q, const char *name, const char *value);

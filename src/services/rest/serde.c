@@ -1,12 +1,10 @@
 #include "services/rest/serde.h"
 
-#include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 #include "base/base64.h"
 #include "base/err.h"
-#include "base/json/json_typed.h"
 #include "data/formats/framing.h"
 #include "data/subjects/subject.h"
 #include "services/http/lenient.h"
@@ -135,45 +133,51 @@ int web_schema_for(struct web_request *q, struct kstr topic, bool is_key, const 
 
 /* ---- to bytes ---- */
 
-static int encode_by_schema(struct web_request *q, const struct web_choice *choice, struct kstr typed,
-                            struct strbuf *out, struct schema_problem *why) {
+static int encode_by_schema(struct web_request *q, const struct web_choice *choice, struct kstr source,
+                            uint32_t offset, struct strbuf *out, struct schema_problem *why) {
     const struct web_schema *s = &choice->schema;
     struct strbuf json;
     strbuf_init(&json, WEB_DATA_MAX);
-    lenient_replace_surrogates(typed, &json);
+    jvalue_print_source(source, offset, &json);
+    if (json.len) lenient_replace_surrogates(json.s, json.len);
 
     struct schema_data data = {&choice->message, (const uint8_t *)strbuf_str(&json), json.len,
                                .skips_unknown = q->is_lenient};
     framing_write(s->parsed, s->version->id, &choice->message, out);
     int err = schema_encode(s->parsed, &data, out, why);
     strbuf_free(&json);
-    return err ? refuse(why, SERDE_BAD_REQUEST, "the data does not fit schema %d: %s", s->version->id,
-                        why->text)
-               : 0;
+    if (!err) return 0;
+    return refuse(why, SERDE_BAD_REQUEST, "the data does not fit schema %d: %s", s->version->id, why->text);
 }
 
-int web_encode(struct web_request *q, enum web_format f, const struct web_choice *choice, const json_t *data,
-               struct kstr typed, struct kbytes *out, struct schema_problem *why) {
+int web_encode(struct web_request *q, enum web_format f, const struct web_choice *choice,
+               const struct web_data *data, struct kbytes *out, struct schema_problem *why) {
+    struct jvalue name = jvalue_string(data->name);
+    const struct jmember *member = jvalue_member(data->object, &name);
+    *out = KBYTES_NULL;
+    if (!member || member->value.kind == J_NULL) return 0;
+
     struct strbuf b;
     int code = 0;
     strbuf_init(&b, WEB_DATA_MAX);
     if (f == FORMAT_BINARY) {
-        if (!lenient_base64(data, &b))
+        if (!lenient_base64(&member->value, &b))
             code = refuse(why, SERDE_BAD_REQUEST, "the data of type BINARY must be base64");
     } else if (f == FORMAT_STRING) {
-        if (json_is_string(data))
-            strbuf_add(&b, json_string_value(data), json_string_length(data));
+        if (member->value.kind == J_STRING)
+            strbuf_add(&b, member->value.text, member->value.len);
         else
             code = refuse(why, SERDE_BAD_REQUEST, "the data of type STRING must be a string");
     } else if (f == FORMAT_JSON) {
-        json_typed_add(&b, typed);
+        jvalue_print_source(data->source, member->offset, &b);
     } else {
-        code = encode_by_schema(q, choice, typed, &b, why);
+        code = encode_by_schema(q, choice, data->source, member->offset, &b, why);
     }
+
     /* not NULL, which would be null */
     const uint8_t *bytes = b.len && !code ? arena_memdup(&q->admin.arena, b.s, b.len) : (const uint8_t *)"";
     if (!code && (!bytes || !strbuf_ok(&b))) code = refuse(why, SERDE_BAD_REQUEST, "the data is too large");
-    *out = code ? KBYTES_NULL : (struct kbytes){bytes, (int32_t)b.len};
+    if (!code) *out = (struct kbytes){bytes, (int32_t)b.len};
     strbuf_free(&b);
     return code;
 }
@@ -197,16 +201,18 @@ static int decode_by_schema(struct decoding *d, struct kstr topic, const struct 
 }
 
 static int check_json(struct web_request *q, struct kstr text, struct schema_problem *why) {
-    json_error_t error;
     size_t bytes = budget_estimate(text);
     int err = web_afford(q, bytes);
     if (err == OE_LIMIT) return refuse(why, SERDE_BAD_DATA, "it has too many values");
     if (err) return refuse(why, SERDE_UNAVAILABLE, "%s", budget_why(err));
-    json_t *parsed = lenient_parse(text, JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
-    int code = parsed ? 0 : refuse(why, SERDE_BAD_DATA, "it is not JSON: %s", error.text);
-    json_decref(parsed);
+
+    struct arena arena;
+    char fault[JVALUE_WHY];
+    arena_init(&arena, q->body_arena.limit);
+    bool is_json = lenient_parse(text, false, &arena, fault) != NULL;
+    arena_free(&arena);
     web_give_back(q, bytes);
-    return code;
+    return is_json ? 0 : refuse(why, SERDE_BAD_DATA, "it is not JSON: %s", fault);
 }
 
 int web_decode(struct decoding *d, enum web_format f, struct kstr topic, const struct record *r, bool is_key,

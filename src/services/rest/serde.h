@@ -56,10 +56,17 @@ struct web_choice {
 int web_schema_for(struct web_request *q, struct kstr topic, bool is_key, const struct schema_wish *wish,
                    struct web_choice *choice, struct schema_problem *why);
 
-/* data: a value of the body that is not null; typed: the same as text (base/json/json_typed.h); choice: for a
- * format with a schema. *out is in the request's arena. 0 or SERDE_BAD_REQUEST. */
+/* A key or value in a request: a member of an object. */
+struct web_data {
+    struct kstr source; /* the text that was parsed */
+    const struct jvalue *object;
+    const char *name;
+};
+
+/* choice: for a format with a schema. *out is in the request's arena, or null if the data is null or absent.
+ * 0 or SERDE_BAD_REQUEST. */
 int web_encode(struct web_request *q, enum web_format f, const struct web_choice *choice,
-               const struct json_t *data, struct kstr typed, struct kbytes *out, struct schema_problem *why);
+               const struct web_data *data, struct kbytes *out, struct schema_problem *why);
 
 /* Appends the record's key or value, which is not null, as JSON. 0; SERDE_BAD_DATA: it will never decode;
  * SERDE_DENIED or SERDE_UNAVAILABLE: it cannot be done now. After an error nothing is appended. */

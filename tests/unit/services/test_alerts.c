@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include <jansson.h>
 #include <stdio.h>
 
 #include "services/alerts/advice.h"
@@ -95,25 +94,34 @@ static void append(struct store_record r) {
     if (r.key) w.records[w.records_n++] = r;
 }
 
+static const char *text_of(const struct jvalue *object, const char *name) {
+    const char *text = jvalue_text(jvalue_get(object, name));
+    assert_non_null(text);
+    return text;
+}
+
 static void post(const struct message_alerts *m) {
     struct json j;
     json_init(&j);
     receiver_body(&(struct receiver){RECEIVER_ALERTMANAGER}, &(struct sending){"/", NULL, INT64_C(24) * HOUR},
                   m, w.now, &j);
-    json_t *body = json_loads(strbuf_str(&j.out), 0, NULL);
-    assert_int_equal(json_array_size(body), m->n);
+
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX);
+    const struct jvalue *body = jvalue_load(j.out.s, j.out.len, (struct jvalue_rules){0}, &arena, NULL);
+    assert_int_equal(jvalue_count(body), m->n);
     for (int i = 0; i < m->n; i++) {
         assert_true(advice_fits(m->notes[i].alert.rule, &m->notes[i].alert.subject));
-        const char *rule, *summary, *cause, *mend, *ends;
-        assert_int_equal(json_unpack(json_array_get(body, (size_t)i), "{s{ss} s{ss ss ss} ss}", "labels",
-                                     "alertname", &rule, "annotations", "summary", &summary, "description",
-                                     &cause, "mend", &mend, "endsAt", &ends),
-                         0);
+        const struct jvalue *alert = jvalue_item(body, (size_t)i), *texts = jvalue_get(alert, "annotations");
+        const char *rule = text_of(jvalue_get(alert, "labels"), "alertname"),
+                   *ends = text_of(alert, "endsAt");
+        const char *summary = text_of(texts, "summary"), *cause = text_of(texts, "description");
+        const char *mend = text_of(texts, "mend");
         assert_true(*summary && *cause && !strncmp(mend, "ottla ", 6));
         assert_null(strstr(strbuf_str(&j.out), "forged"));
         strbuf_addf(&w.told, "%c%s ", strncmp(ends, "1970-01-01", 10) ? '+' : '-', rule);
     }
-    json_decref(body);
+    arena_free(&arena);
     strbuf_free(&j.out);
 }
 

@@ -1,7 +1,5 @@
 /* Alerts, their rules and silences. A change is a record that the user writes to the alerts' topic, so the
  * cluster's ACLs decide who may make it. */
-#include <jansson.h>
-
 #include "base/io/clock.h"
 #include "services/alerts/watch.h"
 #include "services/console/routes.h"
@@ -32,13 +30,14 @@ static bool change(struct web_request *q, const struct store_record *v, int n) {
 void api_set_alert_rule(struct web_request *q) {
     struct store_record records[RULE_SETTINGS];
     int rule = rule_find(q->args[0].s), n = 0;
-    json_t *body = rule < 0 ? NULL : web_body(q);
+    const struct jvalue *body = rule < 0 ? NULL : web_body(q);
     if (rule < 0) web_refuse(q, 404, 0, "there is no such rule");
     if (!body) return;
-    for (void *at = json_object_iter(body); at; at = json_object_iter_next(body, at)) {
+
+    for (size_t i = 0; i < body->len; i++) {
         struct rule_values values = alert_rules[rule].standard;
         struct kstr text = KSTR_NULL;
-        const char *name = json_object_iter_key(at);
+        const char *name = jvalue_member_at(body, i)->name.text;
         if (!web_member_text(q, body, name, &text)) return;
         const char *wrong = rule_set(&alert_rules[rule], &values, name, text.s);
         if (wrong) {
@@ -54,16 +53,19 @@ void api_set_alert_rule(struct web_request *q) {
 void api_silence(struct web_request *q) {
     struct kstr rule = KSTR(""), duration = KSTR(""), reason = KSTR("");
     struct silence s = {.by = web_user_name(q->user)};
-    json_t *body = web_body(q);
+    const struct jvalue *body = web_body(q);
     if (!body || !web_member_text(q, body, "rule", &rule) ||
         !web_member_text(q, body, "duration", &duration) || !web_member_text(q, body, "reason", &reason))
         return;
-    const char *wrong = !subject_read(&s.subject, json_object_get(body, "labels"))
-                            ? "labels must be an object with a node, directory, topic, group, partition or "
-                              "offsets, each a text"
-                        : reason.len > ALERT_TEXT_MAX
-                            ? "the reason is too long"
-                            : silence_prepare(&s, rule.s, duration.s, clock_wall_ms());
+
+    const char *wrong;
+    if (!subject_read(&s.subject, jvalue_get(body, "labels")))
+        wrong = "labels must be an object with a node, directory, topic, group, partition or offsets, each a "
+                "text";
+    else if (reason.len > ALERT_TEXT_MAX)
+        wrong = "the reason is too long";
+    else
+        wrong = silence_prepare(&s, rule.s, duration.s, clock_wall_ms());
     if (!wrong && !watch_has_room(q->alerts, &s)) wrong = "there are too many silences; remove some";
     if (wrong) {
         web_refuse(q, 400, 0, "%s", wrong);

@@ -1,6 +1,4 @@
 /* What the console asks before it changes a configuration through REST v3. */
-#include <jansson.h>
-
 #include "client/admin/retention.h"
 #include "client/admin/units.h"
 #include "kafka/record/own_topics.h"
@@ -11,15 +9,15 @@ static void add_warning(struct json *j, const char *warning) {
 }
 
 /* Reads [{"name":…,"value":…}]; a null value means the default. NULL: the request is refused. */
-static config_change *read_changes(struct web_request *q, const json_t *list) {
-    config_change *changes = arena_calloc(&q->admin.arena, json_array_size(list) + 1, sizeof *changes);
+static config_change *read_changes(struct web_request *q, const struct jvalue *list) {
+    config_change *changes = arena_calloc(&q->admin.arena, jvalue_count(list) + 1, sizeof *changes);
     if (!changes) web_refuse(q, 413, 0, "too many configurations");
 
-    for (size_t i = 0; changes && i < json_array_size(list); i++) {
+    for (size_t i = 0; changes && i < jvalue_count(list); i++) {
         config_change *change = &changes[i];
         change->name = change->value = KSTR_NULL;
-        if (!web_member_text(q, json_array_get(list, i), "name", &change->name) ||
-            !web_member_text(q, json_array_get(list, i), "value", &change->value))
+        if (!web_member_text(q, jvalue_item(list, i), "name", &change->name) ||
+            !web_member_text(q, jvalue_item(list, i), "value", &change->value))
             return NULL;
         if (change->name.len <= 0) {
             web_refuse(q, 400, 0, "each of configs must have a name");
@@ -34,7 +32,7 @@ static config_change *read_changes(struct web_request *q, const json_t *list) {
  * the values as brokers take them, and with warnings about what they would delete. Changes nothing. */
 void api_preview_configs(struct web_request *q) {
     struct kstr topic = KSTR_NULL, broker = KSTR_NULL;
-    json_t *body = web_body(q), *list = NULL;
+    const struct jvalue *body = web_body(q), *list = NULL;
     if (!body || !web_member_text(q, body, "topic", &topic) || !web_member_text(q, body, "broker", &broker) ||
         !web_member_list(q, body, "configs", &list))
         return;
@@ -42,7 +40,7 @@ void api_preview_configs(struct web_request *q) {
     if (!changes) return;
 
     struct json *j = &q->json;
-    int n = (int)json_array_size(list);
+    int n = (int)jvalue_count(list);
     json_open(j, '{');
     json_key(j, "warnings");
     json_open(j, '[');

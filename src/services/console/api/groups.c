@@ -1,6 +1,4 @@
 /* Groups of all kinds: list, show with lag, new offsets with a preview, delete. */
-#include <jansson.h>
-
 #include "api/delete_groups.h"
 #include "api/list_groups.h"
 #include "base/io/clock.h"
@@ -116,10 +114,10 @@ void api_group(struct web_request *q) {
 
 /* {"to":"start"|"end"|OFFSET|TIME} or {"shift":N}, with "topic" or "topics", and "partitions", for some of
  * them; or {"offsets":[{"topic":…,"partition":…,"offset":"…"}]}. "execute":true does it. */
-static bool read_reset(struct web_request *q, json_t *body, struct group_reset *r) {
+static bool read_reset(struct web_request *q, const struct jvalue *body, struct group_reset *r) {
     struct kstr to = KSTR_NULL;
     int64_t shift = 0;
-    const json_t *has_shift = json_object_get(body, "shift");
+    const struct jvalue *has_shift = jvalue_get(body, "shift");
     if (!web_member_text(q, body, "to", &to) ||
         !web_member_int(q, body, "shift", -(INT64_C(1) << 53), INT64_C(1) << 53, &shift))
         return false;
@@ -138,18 +136,19 @@ static bool read_reset(struct web_request *q, json_t *body, struct group_reset *
 }
 
 /* Leaves these numbers of every topic. */
-static bool choose_numbers(struct web_request *q, json_t *list, struct group_view *g) {
-    json_t *one;
-    size_t i;
-    int32_t left = 0;
+static bool choose_numbers(struct web_request *q, const struct jvalue *list, struct group_view *g) {
     int64_t n;
-    json_array_foreach(list, i, one) if (!web_whole(one, &n)) {
+    for (size_t i = 0; i < list->len; i++) {
+        if (web_whole(&list->items[i], &n)) continue;
         web_refuse(q, 400, 0, "partitions must list whole numbers");
         return false;
     }
+
+    int32_t left = 0;
     for (int32_t k = 0; k < g->partitions_n; k++) {
         bool is_named = false;
-        json_array_foreach(list, i, one) is_named |= web_whole(one, &n) && n == g->partitions[k].partition;
+        for (size_t i = 0; i < list->len; i++)
+            is_named |= web_whole(&list->items[i], &n) && n == g->partitions[k].partition;
         if (is_named) g->partitions[left++] = g->partitions[k];
     }
     g->partitions_n = left;
@@ -157,11 +156,10 @@ static bool choose_numbers(struct web_request *q, json_t *list, struct group_vie
 }
 
 /* Adds the partitions of a topic: those of the list, or all. False: the request is refused. */
-static bool choose_topic(struct web_request *q, struct kstr topic, json_t *list, struct group_view *chosen) {
+static bool choose_topic(struct web_request *q, struct kstr topic, const struct jvalue *list,
+                         struct group_view *chosen) {
     struct metadata_response m;
     char *name = (char *)admin_cstr(&q->admin, topic);
-    json_t *one;
-    size_t i;
     if (admin_metadata(&q->admin, &name, 1, &m)) return false;
     if (m.topics_n != 1 || m.topics[0].error_code) {
         web_refuse_kafka(q, name, KERR_UNKNOWN_TOPIC_OR_PARTITION, KSTR_NULL);
@@ -169,9 +167,9 @@ static bool choose_topic(struct web_request *q, struct kstr topic, json_t *list,
     }
     for (int32_t p = 0; !list && p < m.topics[0].partitions_n; p++)
         group_partition(&q->admin, chosen, topic, p);
-    json_array_foreach(list, i, one) {
+    for (size_t i = 0; i < jvalue_count(list); i++) {
         int64_t p;
-        if (!web_whole(one, &p) || p < 0 || p >= m.topics[0].partitions_n) {
+        if (!web_whole(&list->items[i], &p) || p < 0 || p >= m.topics[0].partitions_n) {
             web_refuse(q, 400, 0, "%s has the partitions 0 to %d", name, m.topics[0].partitions_n - 1);
             return false;
         }
@@ -181,7 +179,7 @@ static bool choose_topic(struct web_request *q, struct kstr topic, json_t *list,
 }
 
 /* One item of "offsets". */
-static bool read_offset(struct web_request *q, const json_t *item, struct offset_at *at) {
+static bool read_offset(struct web_request *q, const struct jvalue *item, struct offset_at *at) {
     struct kstr offset = KSTR_NULL;
     int64_t partition = -1;
     at->topic = KSTR_NULL;
@@ -199,32 +197,34 @@ static bool read_offset(struct web_request *q, const json_t *item, struct offset
 
 /* Leaves the partitions that the body names. One that the group has not read yet can be given an offset,
  * too. */
-static bool choose(struct web_request *q, json_t *body, json_t *offsets, struct group_view *g) {
+static bool choose(struct web_request *q, const struct jvalue *body, const struct jvalue *offsets,
+                   struct group_view *g) {
     struct group_view chosen = *g;
     struct kstr topic = KSTR_NULL;
     struct offset_at at;
-    json_t *list = NULL, *topics = NULL, *one;
-    size_t i;
+    const struct jvalue *list = NULL, *topics = NULL;
     if (!web_member_text(q, body, "topic", &topic) || !web_member_list(q, body, "topics", &topics) ||
         !web_member_list(q, body, "partitions", &list))
         return false;
     if (topic.len < 0 && !topics && !offsets) return !list || choose_numbers(q, list, g);
-    if (json_array_size(topics) > TOPICS_MAX || (offsets && (topics || list || topic.len >= 0))) {
+    if (jvalue_count(topics) > TOPICS_MAX || (offsets && (topics || list || topic.len >= 0))) {
         web_refuse(q, 400, 0, "give either offsets, or at most %d topics", TOPICS_MAX);
         return false;
     }
+
     chosen.partitions = NULL;
     chosen.partitions_n = chosen.partitions_cap = 0;
     if (topic.len >= 0 && !choose_topic(q, topic, list, &chosen)) return false;
-    json_array_foreach(topics, i, one) {
-        if (!json_is_string(one)) web_refuse(q, 400, 0, "topics must list names");
-        if (!json_is_string(one) || !choose_topic(q, kstr_of(json_string_value(one)), list, &chosen))
-            return false;
+    for (size_t i = 0; i < jvalue_count(topics); i++) {
+        struct kstr name = jvalue_kstr(&topics->items[i]);
+        if (name.len < 0) web_refuse(q, 400, 0, "topics must list names");
+        if (name.len < 0 || !choose_topic(q, name, list, &chosen)) return false;
     }
-    json_array_foreach(offsets, i, one) {
-        if (!read_offset(q, one, &at)) return false;
+    for (size_t i = 0; i < jvalue_count(offsets); i++) {
+        if (!read_offset(q, &offsets->items[i], &at)) return false;
         group_partition(&q->admin, &chosen, at.topic, at.partition);
     }
+
     group_sort(g);
     for (struct group_partition *p = chosen.partitions; p != chosen.partitions + chosen.partitions_n; p++) {
         const struct group_partition *old = group_find_partition(g, p->topic, p->partition);
@@ -235,18 +235,19 @@ static bool choose(struct web_request *q, json_t *body, json_t *offsets, struct 
 }
 
 /* Like all new offsets, these are kept within what their partitions have. */
-static void take_offsets(struct web_request *q, json_t *offsets, const struct group_view *g,
+static void take_offsets(struct web_request *q, const struct jvalue *offsets, const struct group_view *g,
                          struct group_reset *r) {
-    struct offset_at at;
-    json_t *one;
-    size_t i;
-    json_array_foreach(offsets, i, one) {
-        const struct group_partition *p =
-            read_offset(q, one, &at) ? group_find_partition(g, at.topic, at.partition) : NULL;
-        if (p)
-            r->to[p - g->partitions] = at.offset < p->start ? p->start
-                                       : at.offset > p->end ? p->end
-                                                            : at.offset;
+    for (size_t i = 0; i < jvalue_count(offsets); i++) {
+        struct offset_at at;
+        if (!read_offset(q, &offsets->items[i], &at)) continue;
+        const struct group_partition *p = group_find_partition(g, at.topic, at.partition);
+        if (!p) continue;
+
+        if (at.offset < p->start)
+            at.offset = p->start;
+        else if (at.offset > p->end)
+            at.offset = p->end;
+        r->to[p - g->partitions] = at.offset;
     }
 }
 
@@ -265,7 +266,7 @@ void api_reset_group(struct web_request *q) {
     struct group_view g;
     struct json *j = &q->json;
     bool missing, execute = false;
-    json_t *body = web_body(q), *offsets = NULL;
+    const struct jvalue *body = web_body(q), *offsets = NULL;
     if (!body || !web_member_list(q, body, "offsets", &offsets) || (!offsets && !read_reset(q, body, &r)) ||
         !web_member_bool(q, body, "execute", &execute) || !ask(q, &g, &missing) ||
         !choose(q, body, offsets, &g) || group_ask_ends(&q->admin, &g))

@@ -1,6 +1,5 @@
 /* Moves of replicas. A plan changes nothing: the console shows it, and sends it back to start it. The web
  * process keeps no state, so the moves go on without it, and any page or `ottla reassign` can follow them. */
-#include <jansson.h>
 #include <stdlib.h>
 
 #include "client/admin/brokers.h"
@@ -18,17 +17,17 @@ static void *room(struct web_request *q, size_t n, size_t size) {
 }
 
 /* A member that lists broker ids. Absent: *n stays. false: an error answer is set. */
-static bool read_brokers(struct web_request *q, const json_t *object, const char *name, int32_t **v,
+static bool read_brokers(struct web_request *q, const struct jvalue *object, const char *name, int32_t **v,
                          int32_t *n) {
-    json_t *list = NULL;
+    const struct jvalue *list = NULL;
     if (!web_member_list(q, object, name, &list)) return false;
     if (!list) return true;
-    size_t size = json_array_size(list);
+    size_t size = jvalue_count(list);
     bool good = size > 0 && size <= REPLICAS_MAX;
     if (good && !(*v = room(q, size, sizeof **v))) return false;
     for (*n = 0; good && (size_t)*n < size; (*n)++) {
         int64_t id = -1;
-        good = web_whole(json_array_get(list, (size_t)*n), &id) && id >= 0 && id <= INT32_MAX;
+        good = web_whole(jvalue_item(list, (size_t)*n), &id) && id >= 0 && id <= INT32_MAX;
         (*v)[*n] = (int32_t)id;
     }
     if (!good) web_refuse(q, 400, 400, "%s must list the ids of one or more brokers", name);
@@ -67,12 +66,12 @@ static void answer_count(struct web_request *q, const char *name, int64_t n) {
 
 /* ---- planning ---- */
 
-static bool read_topics(struct web_request *q, const json_t *body, struct plan_wish *w) {
-    json_t *list = NULL;
+static bool read_topics(struct web_request *q, const struct jvalue *body, struct plan_wish *w) {
+    const struct jvalue *list = NULL;
     if (!web_member_list(q, body, "topics", &list)) return false;
-    char **names = room(q, json_array_size(list), sizeof *names);
-    for (size_t i = 0; names && i < json_array_size(list); i++) {
-        names[w->topics_n++] = (char *)(uintptr_t)json_string_value(json_array_get(list, i));
+    char **names = room(q, jvalue_count(list), sizeof *names);
+    for (size_t i = 0; names && i < jvalue_count(list); i++) {
+        names[w->topics_n++] = (char *)(uintptr_t)jvalue_text(jvalue_item(list, i));
         if (names[i]) continue;
         web_refuse(q, 400, 400, "topics must list names");
         return false;
@@ -86,7 +85,7 @@ static bool read_topics(struct web_request *q, const json_t *body, struct plan_w
 static bool read_wish(struct web_request *q, struct plan_wish *w) {
     int64_t gone = -1, factor = 0;
     int32_t *brokers = NULL;
-    json_t *body = web_body(q);
+    const struct jvalue *body = web_body(q);
     if (!body || !web_member_int(q, body, "decommission", 0, INT32_MAX, &gone)) return false;
     *w = (struct plan_wish){.gone = (int32_t)gone, .even = gone < 0};
     if (gone >= 0) return true;
@@ -130,7 +129,7 @@ void api_plan_moves(struct web_request *q) {
 /* ---- starting ---- */
 
 /* A move with "from" starts only if the partition is still there: its plan may have been made an hour ago. */
-static bool read_move(struct web_request *q, const json_t *object, const struct move_to *places,
+static bool read_move(struct web_request *q, const struct jvalue *object, const struct move_to *places,
                       size_t places_n, struct move_to *to) {
     int64_t partition = -1;
     int32_t *from = NULL, from_n = 0;
@@ -158,14 +157,14 @@ static bool read_move(struct web_request *q, const json_t *object, const struct 
 /* {"moves":[{"topic","partition","to":[…],"from":[…]}],"throttle":BYTES,"decommission":ID}. The broker of
  * "decommission" gets no new replicas from now on. */
 void api_begin_moves(struct web_request *q) {
-    json_t *body = web_body(q), *list = NULL;
+    const struct jvalue *body = web_body(q), *list = NULL;
     int64_t rate = 0, gone = -1;
     size_t places_n;
     if (!body || !web_member_list(q, body, "moves", &list) ||
         !web_member_int(q, body, "throttle", 0, rate_max, &rate) ||
         !web_member_int(q, body, "decommission", 0, INT32_MAX, &gone))
         return;
-    size_t n = json_array_size(list);
+    size_t n = jvalue_count(list);
     if (!n) {
         web_refuse(q, 400, 400, "moves is missing or empty");
         return;
@@ -174,7 +173,7 @@ void api_begin_moves(struct web_request *q) {
     struct move_to *v = places ? room(q, n, sizeof *v) : NULL;
     if (!v) return;
     for (size_t i = 0; i < n; i++)
-        if (!read_move(q, json_array_get(list, i), places, places_n, &v[i])) return;
+        if (!read_move(q, jvalue_item(list, i), places, places_n, &v[i])) return;
     if (moves_begin(&q->admin, v, (int)n, false, rate)) return;
     json_open(&q->json, '{');
     json_int(&q->json, "begun", (int64_t)n);
@@ -184,7 +183,7 @@ void api_begin_moves(struct web_request *q) {
 
 /* {"throttle":BYTES}; 0 removes it. */
 void api_throttle_moves(struct web_request *q) {
-    json_t *body = web_body(q);
+    const struct jvalue *body = web_body(q);
     int64_t rate = -1;
     if (!body || !web_member_int(q, body, "throttle", 0, rate_max, &rate)) return;
     if (rate < 0)

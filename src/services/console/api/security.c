@@ -1,5 +1,5 @@
 /* Users with a password of the cluster, and quotas: show and change. And what the ACLs allow a user. */
-#include <jansson.h>
+#include <math.h>
 
 #include "api/alter_client_quotas.h"
 #include "api/describe_client_quotas.h"
@@ -50,7 +50,7 @@ void api_users(struct web_request *q) {
 /* {"user":…,"password":…}: adds the user, or gives another password. With "mechanism" only for that one. */
 void api_set_user(struct web_request *q) {
     struct kstr name = KSTR_NULL, password = KSTR_NULL, mechanism = KSTR_NULL;
-    json_t *body = web_body(q);
+    const struct jvalue *body = web_body(q);
     if (!body || !web_member_text(q, body, "user", &name) ||
         !web_member_text(q, body, "password", &password) ||
         !web_member_text(q, body, "mechanism", &mechanism))
@@ -111,24 +111,26 @@ void api_quotas(struct web_request *q) {
     json_close(j, ']');
 }
 
-static bool read_quotas(struct web_request *q, const json_t *body,
+static bool read_quotas(struct web_request *q, const struct jvalue *body,
                         struct alter_client_quotas_request_entry_data *e) {
-    json_t *entity = json_object_get(body, "entity"), *quotas = json_object_get(body, "quotas"), *v;
-    const char *name;
-    bool good = json_object_size(entity) > 0 && json_object_size(entity) <= PARTS &&
-                json_object_size(quotas) > 0 && json_object_size(quotas) <= QUOTAS;
-    json_object_foreach(entity, name, v) {
-        good &= json_is_string(v) || json_is_null(v);
-        if (!good) break;
-        e->entity[e->entity_n++] = (struct alter_client_quotas_request_entity_data){
-            kstr_of(name), json_is_string(v) ? kstr_of(json_string_value(v)) : KSTR_NULL};
+    static const double largest = 1e308; /* a larger number would be infinite */
+    const struct jvalue *entity = jvalue_get(body, "entity"), *quotas = jvalue_get(body, "quotas");
+    bool good = jvalue_is(entity, J_OBJECT) && entity->len > 0 && entity->len <= PARTS &&
+                jvalue_is(quotas, J_OBJECT) && quotas->len > 0 && quotas->len <= QUOTAS;
+
+    for (size_t i = 0; good && i < entity->len; i++) {
+        const struct jmember *m = jvalue_member_at(entity, i);
+        good = m->value.kind == J_STRING || m->value.kind == J_NULL;
+        e->entity[e->entity_n++] =
+            (struct alter_client_quotas_request_entity_data){jvalue_kstr(&m->name), jvalue_kstr(&m->value)};
     }
-    json_object_foreach(quotas, name, v) {
-        good &= json_is_number(v) || json_is_null(v);
-        if (!good) break;
-        e->ops[e->ops_n++] = (struct alter_client_quotas_request_op_data){kstr_of(name), json_number_value(v),
-                                                                          json_is_null(v)};
+    for (size_t i = 0; good && i < quotas->len; i++) {
+        const struct jmember *m = jvalue_member_at(quotas, i);
+        good = m->value.kind == J_NUMBER || m->value.kind == J_NULL;
+        e->ops[e->ops_n++] = (struct alter_client_quotas_request_op_data){
+            jvalue_kstr(&m->name), fmin(jvalue_real(&m->value), largest), m->value.kind == J_NULL};
     }
+
     if (!good)
         web_refuse(q, 400, 400,
                    "write {\"entity\":{\"user\":NAME},\"quotas\":{\"producer_byte_rate\":NUMBER}}; a null "
@@ -142,7 +144,7 @@ void api_set_quotas(struct web_request *q) {
     struct alter_client_quotas_request_entry_data e = {.entity = entity, .ops = ops};
     struct alter_client_quotas_request a = {.entries = &e, .entries_n = 1};
     struct alter_client_quotas_response r;
-    json_t *body = web_body(q);
+    const struct jvalue *body = web_body(q);
     if (!body || !read_quotas(q, body, &e) || !web_call_any(q, API_ALTER_CLIENT_QUOTAS, &a, &r)) return;
     int16_t code = r.entries_n == 1 ? r.entries[0].error_code : KERR_UNKNOWN_SERVER_ERROR;
     if (code)

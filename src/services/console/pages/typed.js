@@ -1,4 +1,4 @@
-// JSON as it was typed, as base/json/json_typed.h has it for the commands. JSON.parse rounds 12345678901234567890, and moves the member "1" to the
+// JSON as it was typed, as jvalue_print_source (base/json/value.h) has it for the commands. JSON.parse rounds 12345678901234567890, and moves the member "1" to the
 // front; what a user sends as a record has to arrive as it is.
 
 function skip(text, at, characters) {

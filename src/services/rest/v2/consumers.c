@@ -1,7 +1,5 @@
 /* The routes of a consumer instance, except for reading: its subscription or assignment, its positions, and
  * its group's offsets. */
-#include <jansson.h>
-
 #include "base/hashmap.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/routes.h"
@@ -37,7 +35,7 @@ static bool is_topic(struct web_request *q, struct kstr name) {
 
 enum item { PARTITION, WITH_OFFSET, WITH_TIME };
 
-static bool read_time(struct web_request *q, const json_t *x, int64_t *ms) {
+static bool read_time(struct web_request *q, const struct jvalue *x, int64_t *ms) {
     *ms = -1;
     if (web_read_time(q, x, ms) && *ms >= 0) return true;
     web_refuse(q, 422, 0, "timestamp must be like 2026-01-31T12:00:00Z");
@@ -45,7 +43,7 @@ static bool read_time(struct web_request *q, const json_t *x, int64_t *ms) {
 }
 
 /* A time goes into `offset`. */
-static bool read_item(struct web_request *q, json_t *item, enum item kind, struct position *to) {
+static bool read_item(struct web_request *q, const struct jvalue *item, enum item kind, struct position *to) {
     static const char members[][40] = {"topic partition", "topic partition offset metadata",
                                        "topic partition timestamp metadata"};
     int64_t partition = -1;
@@ -57,20 +55,20 @@ static bool read_item(struct web_request *q, json_t *item, enum item kind, struc
         return false;
     to->partition = (int32_t)partition;
     if (partition < 0) return v2_missing(q, "partition");
-    if (kind == WITH_TIME) return read_time(q, json_object_get(item, "timestamp"), &to->offset);
+    if (kind == WITH_TIME) return read_time(q, jvalue_get(item, "timestamp"), &to->offset);
     return kind == PARTITION || to->offset >= 0 || v2_missing(q, "offset");
 }
 
 /* The body's list of that name, sorted; *n is -1 if there is none. NULL: an error answer is set. */
-static struct position *read_list(struct web_request *q, const json_t *body, const char *name, enum item kind,
-                                  int32_t *n) {
-    json_t *list = NULL;
+static struct position *read_list(struct web_request *q, const struct jvalue *body, const char *name,
+                                  enum item kind, int32_t *n) {
+    const struct jvalue *list = NULL;
     if (!body || !web_member_list(q, body, name, &list)) return NULL;
-    struct position *v = arena_calloc(&q->admin.arena, json_array_size(list) + 1, sizeof *v);
+    struct position *v = arena_calloc(&q->admin.arena, jvalue_count(list) + 1, sizeof *v);
     if (!v) refuse_size(q);
-    for (size_t i = 0; v && i < json_array_size(list); i++)
-        if (!read_item(q, json_array_get(list, i), kind, &v[i])) return NULL;
-    *n = v && list ? positions_sort(v, (int32_t)json_array_size(list)) : -1;
+    for (size_t i = 0; v && i < jvalue_count(list); i++)
+        if (!read_item(q, jvalue_item(list, i), kind, &v[i])) return NULL;
+    *n = v && list ? positions_sort(v, (int32_t)jvalue_count(list)) : -1;
     return v;
 }
 
@@ -126,16 +124,15 @@ static void unsubscribe(struct web_request *q, struct instance *in) {
 }
 
 static void subscribe(struct web_request *q, struct instance *in) {
-    json_t *body = v2_body(q, "topics topic_pattern", false), *list = NULL;
+    const struct jvalue *body = v2_body(q, "topics topic_pattern", false), *list = NULL;
     struct kstr pattern = KSTR_NULL;
     if (!body || !web_member_list(q, body, "topics", &list) ||
         !web_member_text(q, body, "topic_pattern", &pattern) || !has_room(q))
         return;
-    int32_t n = (int32_t)json_array_size(list);
+    int32_t n = (int32_t)jvalue_count(list);
     struct kstr *names = arena_calloc(&q->admin.arena, (size_t)n + 1, sizeof *names);
     for (int32_t i = 0; names && i < n; i++) {
-        const json_t *name = json_array_get(list, (size_t)i);
-        names[i] = (struct kstr){json_string_value(name), (int32_t)json_string_length(name)};
+        names[i] = jvalue_kstr(&list->items[i]);
         if (!is_topic(q, names[i])) return;
     }
     if (!names)
@@ -284,7 +281,7 @@ static void end_seeking(struct web_request *q, struct instance *in, const struct
 }
 
 static void seek(struct web_request *q, struct instance *in) {
-    json_t *body = v2_body(q, "offsets timestamps", false);
+    const struct jvalue *body = v2_body(q, "offsets timestamps", false);
     int32_t offsets_n, times_n;
     struct position *offsets = read_list(q, body, "offsets", WITH_OFFSET, &offsets_n);
     struct position *times = offsets ? read_list(q, body, "timestamps", WITH_TIME, &times_n) : NULL;

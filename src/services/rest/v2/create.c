@@ -1,6 +1,5 @@
 /* POST /consumers/GROUP: a new consumer instance. Its name is unique among the user's in the group, in all
  * web processes. */
-#include <jansson.h>
 #include <strings.h>
 
 #include "base/err.h"
@@ -25,12 +24,15 @@ struct creation {
 };
 
 /* *choice: the index of the member's value among the words; it stays if there is none. */
-static bool read_choice(struct web_request *q, const json_t *body, const char *name, const char *words,
+static bool read_choice(struct web_request *q, const struct jvalue *body, const char *name, const char *words,
                         int *choice) {
-    const json_t *x = json_object_get(body, name);
-    const char *text = json_is_boolean(x) ? (json_is_true(x) ? "true" : "false") : json_string_value(x);
+    const struct jvalue *x = jvalue_get(body, name);
+    if (jvalue_is_absent(x)) return true;
+
+    const char *text = jvalue_kstr(x).s;
+    if (jvalue_is_bool(x)) text = x->kind == J_TRUE ? "true" : "false";
+
     int i = 0;
-    if (!x || json_is_null(x)) return true;
     for (const char *p = words; text && *(p += strspn(p, ", ")); p += strcspn(p, ","), i++) {
         if (strcspn(p, ",") != strlen(text) || strncasecmp(p, text, strlen(text)) != 0) continue;
         *choice = i;
@@ -43,7 +45,7 @@ static bool read_choice(struct web_request *q, const json_t *body, const char *n
     return false;
 }
 
-static bool read_number(struct web_request *q, const json_t *body, const char *name, int64_t least,
+static bool read_number(struct web_request *q, const struct jvalue *body, const char *name, int64_t least,
                         int64_t *v) {
     if (v2_number(q, body, name, least, INT32_MAX, v)) return true;
     web_refuse(q, 422, BAD_CONFIGURATION, "Invalid consumer configuration: %s must be a whole number from %d",
@@ -51,7 +53,7 @@ static bool read_number(struct web_request *q, const json_t *body, const char *n
     return false;
 }
 
-static bool read_options(struct web_request *q, const json_t *body, struct instance_options *o) {
+static bool read_options(struct web_request *q, const struct jvalue *body, struct instance_options *o) {
     static const int64_t resets[] = {OFFSET_LATEST, OFFSET_EARLIEST, OFFSET_NONE};
     int format = FORMAT_BINARY, reset = 0, commits = 1, isolation = 0;
     *o = (struct instance_options){.min_bytes = -1, .timeout_ms = POLL_MS, .refresh_ms = REFRESH_MS};
@@ -122,7 +124,7 @@ void v2_create_consumer(struct web_request *q) {
     int32_t port;
     struct creation *c = q->state = arena_calloc(&q->admin.arena, 1, sizeof *c);
     q->done = end;
-    json_t *body = v2_begin(q) ? v2_body(q, members, true) : NULL;
+    const struct jvalue *body = v2_begin(q) ? v2_body(q, members, true) : NULL;
     if (!body || !read_options(q, body, &o) || !web_member_text(q, body, "name", &name) ||
         !web_member_text(q, body, "id", &name))
         return;

@@ -1,9 +1,6 @@
 /* Produce: a list of records in the format that Content-Type names. If one of them cannot be encoded, none is
  * written; what the cluster refuses is reported for each record. */
-#include <jansson.h>
-
 #include "base/io/clock.h"
-#include "base/json/json_typed.h"
 #include "client/admin/configs.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/produce.h"
@@ -31,7 +28,8 @@ static bool refuse(struct web_request *q, int code, const char *what, const stru
     return false;
 }
 
-static bool find_schema(struct web_request *q, struct production *p, const json_t *body, enum side side) {
+static bool find_schema(struct web_request *q, struct production *p, const struct jvalue *body,
+                        enum side side) {
     struct schema_wish wish = {.format = (int)p->format, .text = KSTR_NULL};
     struct schema_problem why;
     struct kstr message = KSTR_NULL;
@@ -49,30 +47,29 @@ static bool find_schema(struct web_request *q, struct production *p, const json_
     return !code || refuse(q, code, id ? names[side].id : names[side].schema, &why);
 }
 
-static bool encode(struct web_request *q, const struct production *p, size_t index, const json_t *record,
-                   struct kstr typed, enum side side, struct kbytes *out) {
-    const json_t *data = json_object_get(record, names[side].data);
-    struct schema_problem why;
-    *out = KBYTES_NULL;
-    if (!data || json_is_null(data)) return true;
-    if (web_format_has_schema((int)p->format) && !p->schemas[side].schema.parsed) {
+static bool encode(struct web_request *q, const struct production *p, size_t index,
+                   const struct jvalue *record, enum side side, struct kbytes *out) {
+    bool is_given = !jvalue_is_absent(jvalue_get(record, names[side].data));
+    if (is_given && web_format_has_schema((int)p->format) && !p->schemas[side].schema.parsed) {
         web_refuse(q, 422, side == KEY ? KEY_SCHEMA_MISSING : VALUE_SCHEMA_MISSING,
                    "the records have a %s, so the request needs %s or %s", names[side].data,
                    names[side].schema, names[side].id);
         return false;
     }
-    int code = web_encode(q, p->format, &p->schemas[side], data, json_typed_member(typed, names[side].data),
-                          out, &why);
+
+    struct schema_problem why;
+    struct web_data data = {q->body, record, names[side].data};
+    int code = web_encode(q, p->format, &p->schemas[side], &data, out, &why);
     return !code ||
            refuse(q, code, arena_printf(&q->admin.arena, "records[%zu].%s", index, names[side].data), &why);
 }
 
 /* Checks their shape before any schema is registered. */
-static bool read_partitions(struct web_request *q, json_t *list, int32_t standard,
+static bool read_partitions(struct web_request *q, const struct jvalue *list, int32_t standard,
                             struct producer_record *v) {
     int64_t now = clock_wall_ms();
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        json_t *record = json_array_get(list, i);
+    for (size_t i = 0; i < jvalue_count(list); i++) {
+        const struct jvalue *record = jvalue_item(list, i);
         int64_t partition = standard;
         if (!v2_object(q, record, "key value partition") ||
             !v2_number(q, record, "partition", 0, INT32_MAX, &partition))
@@ -82,18 +79,12 @@ static bool read_partitions(struct web_request *q, json_t *list, int32_t standar
     return true;
 }
 
-static bool encode_all(struct web_request *q, const struct production *p, const json_t *list,
+static bool encode_all(struct web_request *q, const struct production *p, const struct jvalue *list,
                        struct producer_record *v) {
-    const char *object = strchr(q->body.s, '{');
-    struct kstr all =
-        json_typed_member((struct kstr){object, (int32_t)(q->body.s + q->body.len - object)}, "records");
-    const char *at = all.s + 1;
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        struct kstr typed = json_typed_item(&at);
-        if (!encode(q, p, i, json_array_get(list, i), typed, KEY, &v[i].key) ||
-            !encode(q, p, i, json_array_get(list, i), typed, VALUE, &v[i].value))
+    for (size_t i = 0; i < list->len; i++)
+        if (!encode(q, p, i, &list->items[i], KEY, &v[i].key) ||
+            !encode(q, p, i, &list->items[i], VALUE, &v[i].value))
             return false;
-    }
     return true;
 }
 
@@ -136,24 +127,23 @@ static void add_results(struct web_request *q, const struct production *p, const
     json_close(&q->json, '}');
 }
 
-static json_t *list_of_body(struct web_request *q) {
-    json_t *body = v2_body(
-               q, "records key_schema key_schema_id key_message value_schema value_schema_id value_message",
-               false),
-           *list = NULL;
+static const struct jvalue *list_of_body(struct web_request *q) {
+    static const char members[] =
+        "records key_schema key_schema_id key_message value_schema value_schema_id value_message";
+    const struct jvalue *body = v2_body(q, members, false), *list = NULL;
     if (!body || !web_member_list(q, body, "records", &list)) return NULL;
-    return json_array_size(list) || v2_missing(q, "records") ? list : NULL;
+    return jvalue_count(list) || v2_missing(q, "records") ? list : NULL;
 }
 
-static void encode_and_write(struct web_request *q, struct production *p, json_t *list,
+static void encode_and_write(struct web_request *q, struct production *p, const struct jvalue *list,
                              const struct metadata_response *metadata, int32_t partition) {
-    int n = (int)json_array_size(list);
+    int n = (int)jvalue_count(list);
     if (!web_afford_or_refuse(q, (size_t)n * WEB_RECORD_BYTES)) return;
     struct producer_record *v = arena_calloc(&q->admin.arena, (size_t)n, sizeof *v);
     if (!v) {
         web_refuse(q, 413, 0, "too many records");
-    } else if (read_partitions(q, list, partition, v) && find_schema(q, p, q->parsed, KEY) &&
-               find_schema(q, p, q->parsed, VALUE) && encode_all(q, p, list, v)) {
+    } else if (read_partitions(q, list, partition, v) && find_schema(q, p, q->body_tree, KEY) &&
+               find_schema(q, p, q->body_tree, VALUE) && encode_all(q, p, list, v)) {
         web_produce(q, q->args[0], metadata, v, n);
         add_results(q, p, v, n);
     }
@@ -181,7 +171,7 @@ static void produce(struct web_request *q) {
     struct metadata_request_metadata_request_topic topic;
     struct metadata_request m;
     struct metadata_response r;
-    json_t *list = list_of_body(q);
+    const struct jvalue *list = list_of_body(q);
     metadata_request_init(&m);
     metadata_request_metadata_request_topic_init(&topic);
     topic.name = q->args[0];

@@ -1,6 +1,5 @@
 #include "services/rest/v2/v2.h"
 
-#include <jansson.h>
 #include <strings.h>
 
 #include "services/http/lenient.h"
@@ -59,33 +58,37 @@ static bool has_word(const char *words, const char *word) {
     return false;
 }
 
-bool v2_object(struct web_request *q, json_t *object, const char *members) {
-    if (!json_is_object(object)) {
+bool v2_object(struct web_request *q, const struct jvalue *object, const char *members) {
+    if (!jvalue_is(object, J_OBJECT)) {
         web_refuse(q, 400, 0, "expected an object with the fields: %s", members);
         return false;
     }
-    for (void *i = json_object_iter(object); i; i = json_object_iter_next(object, i)) {
-        if (has_word(members, json_object_iter_key(i))) continue;
-        web_refuse(q, 422, 0, "Unrecognized field: %.200s (known: %s)", json_object_iter_key(i), members);
+
+    for (size_t i = 0; i < object->len; i++) {
+        const char *name = jvalue_member_at(object, i)->name.text;
+        if (has_word(members, name)) continue;
+        web_refuse(q, 422, 0, "Unrecognized field: %.200s (known: %s)", name, members);
         return false;
     }
     return true;
 }
 
-json_t *v2_body(struct web_request *q, const char *members, bool may_be_absent) {
+const struct jvalue *v2_body(struct web_request *q, const char *members, bool may_be_absent) {
+    static const struct jvalue empty = {J_OBJECT};
     bool is_absent = !q->body.s[strspn(q->body.s, " \t\r\n")] || kstr_is(q->body, "null");
     if (is_absent && !may_be_absent) {
         web_refuse(q, 422, 0, "the request needs a body with the fields: %s", members);
         return NULL;
     }
-    if (is_absent && !q->parsed) q->parsed = json_object();
-    json_t *body = web_records_body(q);
+    if (is_absent) return &empty;
+
+    const struct jvalue *body = web_records_body(q);
     return body && v2_object(q, body, members) ? body : NULL;
 }
 
-bool v2_number(struct web_request *q, const json_t *object, const char *name, int64_t min, int64_t max,
+bool v2_number(struct web_request *q, const struct jvalue *object, const char *name, int64_t min, int64_t max,
                int64_t *v) {
-    const json_t *x = json_object_get(object, name);
+    const struct jvalue *x = jvalue_get(object, name);
     int64_t n;
     if (lenient_is_absent(x)) return true;
     bool is_number = lenient_integer(x, &n);

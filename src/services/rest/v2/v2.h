@@ -21,11 +21,11 @@ bool v2_accepts(const struct web_request *q, enum web_format f);
 
 /* The body, which must be an object with no other members than these: "topics topic_pattern". An absent body
  * counts as {} if that is allowed. */
-struct json_t *v2_body(struct web_request *q, const char *members, bool may_be_absent);
+const struct jvalue *v2_body(struct web_request *q, const char *members, bool may_be_absent);
 /* The same check for an item of a list. */
-bool v2_object(struct web_request *q, struct json_t *object, const char *members);
+bool v2_object(struct web_request *q, const struct jvalue *object, const char *members);
 /* As web_member_int, but the number may stand in quotes, and one out of range is a 422. */
-bool v2_number(struct web_request *q, const struct json_t *object, const char *name, int64_t min, int64_t max,
+bool v2_number(struct web_request *q, const struct jvalue *object, const char *name, int64_t min, int64_t max,
                int64_t *v);
 /* Answers with 422 that the field is needed. Returns false. */
 bool v2_missing(struct web_request *q, const char *name);

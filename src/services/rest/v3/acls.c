@@ -1,6 +1,4 @@
 /* Rights: show, grant, take away. */
-#include <jansson.h>
-
 #include "api/create_acls.h"
 #include "api/delete_acls.h"
 #include "api/describe_acls.h"
@@ -94,7 +92,8 @@ void v3_acls(struct web_request *q) {
     v3_close_list(q);
 }
 
-static bool read_rule(struct web_request *q, json_t *from, struct create_acls_request_acl_creation *c) {
+static bool read_rule(struct web_request *q, const struct jvalue *from,
+                      struct create_acls_request_acl_creation *c) {
     struct kstr type = KSTR_NULL, pattern = KSTR_NULL, operation = KSTR_NULL, permission = KSTR_NULL;
     create_acls_request_acl_creation_init(c);
     return web_member_text(q, from, "resource_type", &type) &&
@@ -109,13 +108,13 @@ static bool read_rule(struct web_request *q, json_t *from, struct create_acls_re
            parse(q, "permission", permission, acl_permission_name, ACL_PERMISSIONS, &c->permission_type);
 }
 
-static void create(struct web_request *q, json_t *const *list, size_t n) {
+static void create(struct web_request *q, const struct jvalue *list, size_t n) {
     struct create_acls_request c;
     struct create_acls_response r;
     create_acls_request_init(&c);
     c.creations = arena_calloc(&q->admin.arena, n, sizeof *c.creations);
     for (size_t i = 0; i < n; i++)
-        if (!read_rule(q, list[i], &c.creations[c.creations_n++])) return;
+        if (!read_rule(q, &list[i], &c.creations[c.creations_n++])) return;
     if (!web_call_any(q, API_CREATE_ACLS, &c, &r)) return;
     for (int32_t i = 0; i < r.results_n; i++)
         if (r.results[i].error_code) {
@@ -127,22 +126,20 @@ static void create(struct web_request *q, json_t *const *list, size_t n) {
 
 void v3_create_acl(struct web_request *q) {
     struct kstr id;
-    json_t *body = web_body(q);
-    if (body && v3_cluster(q, &id)) create(q, &body, 1);
+    const struct jvalue *body = web_body(q);
+    if (body && v3_cluster(q, &id)) create(q, body, 1);
 }
 
 void v3_create_acls(struct web_request *q) {
     struct kstr id;
-    json_t *body = web_body(q), *data = NULL;
+    const struct jvalue *body = web_body(q), *data = NULL;
     if (!body || !web_member_list(q, body, "data", &data) || !v3_cluster(q, &id)) return;
-    size_t n = json_array_size(data);
+    size_t n = jvalue_count(data);
     if (!n || n > RULES_MAX) {
         web_refuse(q, 400, 400, "data must list 1 to %d rules", RULES_MAX);
         return;
     }
-    json_t **list = arena_calloc(&q->admin.arena, n, sizeof *list);
-    for (size_t i = 0; i < n; i++) list[i] = json_array_get(data, i);
-    create(q, list, n);
+    create(q, data->items, n);
 }
 
 void v3_delete_acls(struct web_request *q) {

@@ -1,7 +1,5 @@
 /* Configurations of topics, of one broker, and of all brokers: show, set, back to the default. One set of
  * functions for the three, which differ in their kind, path and resource. */
-#include <jansson.h>
-
 #include "api/describe_configs.h"
 #include "api/incremental_alter_configs.h"
 #include "kafka/wire/kerr.h"
@@ -233,7 +231,7 @@ static void change_one(struct web_request *q, const struct owner *o, int8_t oper
     c.config_operation = operation;
     c.value = KSTR_NULL;
     if (operation == SET) {
-        json_t *body = web_body(q);
+        const struct jvalue *body = web_body(q);
         if (!body || !v3_check_members(q, body, "value") || !web_member_text(q, body, "value", &c.value))
             return;
         if (c.value.len < 0) c.config_operation = DELETE;
@@ -243,13 +241,13 @@ static void change_one(struct web_request *q, const struct owner *o, int8_t oper
 
 /* {"data":[{"name":…,"value":…,"operation":"SET"|"DELETE"}],"validate_only":…} */
 static void change_many(struct web_request *q, const struct owner *o) {
-    json_t *body = web_body(q), *data = NULL;
+    const struct jvalue *body = web_body(q), *data = NULL;
     bool only_validate = false;
     if (!body || !v3_check_members(q, body, "data validate_only") ||
         !web_member_list(q, body, "data", &data) ||
         !web_member_bool(q, body, "validate_only", &only_validate))
         return;
-    size_t n = json_array_size(data);
+    size_t n = jvalue_count(data);
     if (!n || n > CHANGES_MAX) {
         web_refuse(q, 400, 400, "data must list 1 to %d changes", CHANGES_MAX);
         return;
@@ -259,10 +257,10 @@ static void change_many(struct web_request *q, const struct owner *o) {
     for (size_t i = 0; i < n; i++) {
         struct kstr operation = KSTR("SET");
         v[i].value = KSTR_NULL;
-        if (!v3_check_members(q, json_array_get(data, i), "value name operation") ||
-            !web_member_text(q, json_array_get(data, i), "name", &v[i].name) ||
-            !web_member_text(q, json_array_get(data, i), "value", &v[i].value) ||
-            !web_member_text(q, json_array_get(data, i), "operation", &operation))
+        if (!v3_check_members(q, jvalue_item(data, i), "value name operation") ||
+            !web_member_text(q, jvalue_item(data, i), "name", &v[i].name) ||
+            !web_member_text(q, jvalue_item(data, i), "value", &v[i].value) ||
+            !web_member_text(q, jvalue_item(data, i), "operation", &operation))
             return;
 
         bool deletes = lenient_is_name(operation, "DELETE");

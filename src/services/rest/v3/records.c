@@ -1,9 +1,6 @@
 /* Produce: one record, a stream of records with an answer for each, or a batch whose entries have names. */
-#include <jansson.h>
-
 #include "base/io/clock.h"
 #include "base/io/date.h"
-#include "base/json/json_typed.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
 #include "services/rest/produce.h"
@@ -49,9 +46,9 @@ static void forget_schemas(struct entries *e) {
     for (int i = 0; i < FOUND_MAX; i++) web_schema_release(&e->found[i].choice.schema);
 }
 
-static bool is_given(const json_t *x) { return x && !json_is_null(x); }
+static bool is_given(const struct jvalue *x) { return !jvalue_is_absent(x); }
 
-static bool read_id(const json_t *x, int32_t *id) {
+static bool read_id(const struct jvalue *x, int32_t *id) {
     int64_t n = 0;
     bool is_valid = lenient_is_absent(x) || (lenient_integer(x, &n) && n > 0 && n <= INT32_MAX);
     *id = is_valid ? (int32_t)n : 0;
@@ -64,39 +61,32 @@ static struct kstr keep(struct web_request *q, struct kstr text) {
     return copy ? (struct kstr){copy, text.len} : KSTR_NULL;
 }
 
-static struct kstr text_of(const json_t *x) {
-    return json_is_string(x) ? (struct kstr){json_string_value(x), (int32_t)json_string_length(x)}
-                             : KSTR_NULL;
-}
-
 /* A string, or a number or boolean in its place. */
-static struct kstr name_of(struct web_request *q, const json_t *x) {
+static struct kstr name_of(struct web_request *q, const struct jvalue *x) {
     struct kstr name;
-    return lenient_text(x, &q->admin.arena, &name) ? name : text_of(x);
+    return lenient_text(x, &q->admin.arena, &name) ? name : jvalue_kstr(x);
 }
 
-static bool read_strategy(const json_t *x, enum subject_strategy *strategy) {
+static bool read_strategy(const struct jvalue *x, enum subject_strategy *strategy) {
     static const char names[][20] = {"TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"};
     for (*strategy = BY_TOPIC; is_given(x) && *strategy <= BY_TOPIC_AND_RECORD; ++*strategy)
-        if (lenient_is_name(text_of(x), names[*strategy])) return true;
+        if (lenient_is_name(jvalue_kstr(x), names[*strategy])) return true;
     return !is_given(x);
 }
 
 /* It is absent, or a string without NUL. */
-static bool is_name(const json_t *x) {
-    return !is_given(x) || (json_is_string(x) && kstr_is(text_of(x), json_string_value(x)));
-}
+static bool is_name(const struct jvalue *x) { return !is_given(x) || jvalue_text(x); }
 
 /* *names_schema: it has a field that is about schemas. */
-static const char *read_wish(const json_t *part, struct schema_wish *w, bool *names_schema) {
-    const json_t *subject = json_object_get(part, "subject"), *text = json_object_get(part, "schema"),
-                 *strategy = json_object_get(part, "subject_name_strategy"),
-                 *message = json_object_get(part, "message");
-    w->message = json_string_value(message);
-    w->subject = json_string_value(subject);
-    w->text = text_of(text);
-    if (!read_id(json_object_get(part, "schema_id"), &w->id) ||
-        !read_id(json_object_get(part, "schema_version"), &w->version))
+static const char *read_wish(const struct jvalue *part, struct schema_wish *w, bool *names_schema) {
+    const struct jvalue *subject = jvalue_get(part, "subject"), *text = jvalue_get(part, "schema"),
+                        *strategy = jvalue_get(part, "subject_name_strategy"),
+                        *message = jvalue_get(part, "message");
+    w->message = jvalue_text(message);
+    w->subject = jvalue_text(subject);
+    w->text = jvalue_kstr(text);
+    if (!read_id(jvalue_get(part, "schema_id"), &w->id) ||
+        !read_id(jvalue_get(part, "schema_version"), &w->version))
         return "schema_id and schema_version must be whole numbers from 1";
     if (!read_strategy(strategy, &w->strategy))
         return "subject_name_strategy must be TOPIC_NAME, RECORD_NAME or TOPIC_RECORD_NAME";
@@ -145,43 +135,47 @@ static const char *wrong_with(struct entry *to, int code, const char *why) {
     return why ? why : "there is no memory";
 }
 
-/* {"type":…,"data":…,"schema":…}; typed: the same as text. Without a type or a word about schemas, the data
- * is for the latest schema of the topic's subject, or plain JSON if there is none. */
-static const char *take_data(struct web_request *q, struct entries *e, bool is_key, json_t *part,
-                             struct kstr typed, struct kbytes *out) {
+/* {"type":…,"data":…,"schema":…}; source: the text that was parsed. Without a type or a word about schemas,
+ * the data is for the latest schema of the topic's subject, or plain JSON if there is none. */
+static const char *take_data(struct web_request *q, struct entries *e, bool is_key, const struct jvalue *part,
+                             struct kstr source, struct kbytes *out) {
     static const char known[] =
         "data type schema schema_id schema_version subject subject_name_strategy message";
-    const json_t *data = json_object_get(part, "data"), *named = json_object_get(part, "type");
+    const struct jvalue *named = jvalue_get(part, "type");
     struct entry *to = &e->v[e->n - 1];
     struct part *told = is_key ? &to->key : &to->value;
-    struct schema_wish wish = {.format = web_format_parse(text_of(named))};
+    struct schema_wish wish = {.format = web_format_parse(jvalue_kstr(named))};
     struct schema_problem why;
     const struct found *f = NULL;
     bool names_schema = false;
     *out = KBYTES_NULL;
     if (!is_given(part)) return NULL;
-    if (!json_is_object(part)) return "key and value must be objects with type and data";
+    if (!jvalue_is(part, J_OBJECT)) return "key and value must be objects with type and data";
     if (is_given(named) && wish.format == FORMAT_NONE)
         return "the type must be BINARY, STRING, JSON, AVRO, JSONSCHEMA or PROTOBUF";
+
     const char *wrong = v3_why_stray(q, part, known) ?: read_wish(part, &wish, &names_schema);
     if (wrong) return wrong_with(to, SERDE_BAD_REQUEST, wrong);
+
     wish.is_optional = wish.format == FORMAT_NONE && !names_schema;
     if (wish.format == FORMAT_NONE || web_format_has_schema(wish.format))
         f = find_schema(q, e, is_key, &wish);
     if (f && f->code) return wrong_with(to, f->code, f->why);
-    const struct web_schema *s = f && f->choice.schema.parsed ? &f->choice.schema : NULL;
-    enum web_format format = s   ? (enum web_format)s->parsed->type
-                             : f ? FORMAT_JSON
-                                 : (enum web_format)wish.format;
-    *told = (struct part){web_format_name(format), s ? f->subject : NULL, s ? s->version->id : 0,
-                          s ? s->version->version : 0};
-    if (!is_given(data) ||
-        !web_encode(q, format, s ? &f->choice : NULL, data, json_typed_member(typed, "data"), out, &why))
+
+    enum web_format format = f ? FORMAT_JSON : (enum web_format)wish.format;
+    if (f && f->choice.schema.parsed) {
+        const struct web_schema *s = &f->choice.schema;
+        format = (enum web_format)s->parsed->type;
+        *told = (struct part){.subject = f->subject, .id = s->version->id, .version = s->version->version};
+    }
+    told->type = web_format_name(format);
+
+    if (!web_encode(q, format, f ? &f->choice : NULL, &(struct web_data){source, part, "data"}, out, &why))
         return NULL;
     return wrong_with(to, SERDE_BAD_REQUEST, arena_printf(&q->admin.arena, "%s", why.text));
 }
 
-static bool read_header_value(struct web_request *q, const json_t *x, struct kbytes *out) {
+static bool read_header_value(struct web_request *q, const struct jvalue *x, struct kbytes *out) {
     struct strbuf bytes;
     *out = KBYTES_NULL;
     if (!is_given(x)) return true;
@@ -195,19 +189,20 @@ static bool read_header_value(struct web_request *q, const json_t *x, struct kby
     return out->len >= 0;
 }
 
-static const char *take_headers(struct web_request *q, json_t *list, struct producer_record *r) {
+static const char *take_headers(struct web_request *q, const struct jvalue *list, struct producer_record *r) {
     static const char wrong[] = "headers must list objects with a name, and a value in base64";
-    size_t i, n = json_array_size(list);
-    json_t *h;
-    if (!list || json_is_null(list)) return NULL;
-    if (!json_is_array(list) || n > HEADERS_MAX) return wrong;
+    size_t n = jvalue_count(list);
+    if (jvalue_is_absent(list)) return NULL;
+    if (!jvalue_is(list, J_ARRAY) || n > HEADERS_MAX) return wrong;
     r->headers = arena_calloc(&q->admin.arena, n + 1, sizeof *r->headers);
     if (!r->headers) return "there is no memory";
-    json_array_foreach(list, i, h) {
+
+    for (size_t i = 0; i < n; i++) {
+        const struct jvalue *h = &list->items[i];
         if (lenient_stray_member(h, "value name")) return wrong;
-        struct kstr name = keep(q, name_of(q, json_object_get(h, "name")));
+        struct kstr name = keep(q, name_of(q, jvalue_get(h, "name")));
         struct kbytes bytes;
-        if (name.len < 0 || !read_header_value(q, json_object_get(h, "value"), &bytes)) return wrong;
+        if (name.len < 0 || !read_header_value(q, jvalue_get(h, "value"), &bytes)) return wrong;
         r->headers[r->headers_n++] = (struct record_header){name.s, bytes.p, name.len, bytes.len};
     }
     return NULL;
@@ -219,26 +214,23 @@ static struct producer_record *add_entry(struct entries *e) {
     return r;
 }
 
-static void take_record(struct web_request *q, json_t *object, struct kstr typed, struct entries *e) {
+static void take_record(struct web_request *q, const struct jvalue *object, struct kstr source,
+                        struct entries *e) {
     struct entry *to = &e->v[e->n];
     int64_t n;
     struct producer_record *r = add_entry(e);
-    const json_t *partition = json_object_get(object, "partition_id"), *id = json_object_get(object, "id");
+    const struct jvalue *partition = jvalue_get(object, "partition_id"), *id = jvalue_get(object, "id");
     if (is_given(id)) to->id = keep(q, name_of(q, id));
     to->code = SERDE_BAD_REQUEST;
-    if (!json_is_object(object)) { /* it would be written as a record without key and value */
+    if (!jvalue_is(object, J_OBJECT)) { /* it would be written as a record without key and value */
         to->wrong = "a record must be a JSON object";
         return;
     }
     to->wrong = v3_why_stray(q, object, "value key headers timestamp partition_id id");
-    if (!to->wrong)
-        to->wrong =
-            take_data(q, e, true, json_object_get(object, "key"), json_typed_member(typed, "key"), &r->key);
-    if (!to->wrong)
-        to->wrong = take_data(q, e, false, json_object_get(object, "value"),
-                              json_typed_member(typed, "value"), &r->value);
-    if (!to->wrong) to->wrong = take_headers(q, json_object_get(object, "headers"), r);
-    if (!to->wrong && !web_read_time(q, json_object_get(object, "timestamp"), &r->timestamp))
+    if (!to->wrong) to->wrong = take_data(q, e, true, jvalue_get(object, "key"), source, &r->key);
+    if (!to->wrong) to->wrong = take_data(q, e, false, jvalue_get(object, "value"), source, &r->value);
+    if (!to->wrong) to->wrong = take_headers(q, jvalue_get(object, "headers"), r);
+    if (!to->wrong && !web_read_time(q, jvalue_get(object, "timestamp"), &r->timestamp))
         to->wrong = "timestamp must be like 2026-01-31T12:00:00Z";
     if (to->wrong || lenient_is_absent(partition)) return;
     if (!lenient_integer(partition, &n) || n < INT32_MIN || n > INT32_MAX)
@@ -384,7 +376,6 @@ static int count_objects(const struct web_request *q, struct row s) {
 /* Only one record at a time is parsed. One that the budget has no room for gets an error of its own. Returns
  * why it is not JSON, or NULL. */
 static const char *take_object(struct web_request *q, struct kstr text, struct entries *e) {
-    json_error_t why;
     size_t bytes = budget_estimate(text);
     int err = web_afford(q, bytes);
     if (err) {
@@ -392,12 +383,14 @@ static const char *take_object(struct web_request *q, struct kstr text, struct e
         add_entry(e);
         return NULL;
     }
-    json_t *object = lenient_parse(text, JSON_ALLOW_NUL, &why);
+
+    char why[JVALUE_WHY];
+    const struct jvalue *object = lenient_parse(text, false, &q->body_arena, why);
     bool is_json = object != NULL;
     if (is_json) take_record(q, object, text, e);
-    json_decref(object);
+    arena_reset(&q->body_arena);
     web_give_back(q, bytes);
-    return is_json ? NULL : arena_printf(&q->admin.arena, "the rest is not JSON: %s", why.text) ?: "not JSON";
+    return is_json ? NULL : arena_printf(&q->admin.arena, "the rest is not JSON: %s", why) ?: "not JSON";
 }
 
 /* Takes the complete objects of the body, and sets q->taken. Returns why the rest is of no use, or NULL. */
@@ -488,15 +481,13 @@ void v3_produce(struct web_request *q) {
 static void produce_batch(struct web_request *q) {
     struct entries e = {0};
     struct metadata_response metadata;
-    json_t *body = web_records_body(q), *list = NULL, *object;
-    size_t i;
+    const struct jvalue *body = web_records_body(q), *list = NULL;
     if (!body || !web_member_list(q, body, "entries", &list) ||
         !v3_cluster_and_topic(q, q->args[1], &metadata) || !v3_may_change(q, q->args[1]) ||
-        !make_room(q, &e, (int)json_array_size(list)))
+        !make_room(q, &e, (int)jvalue_count(list)))
         return;
-    struct kstr typed = json_typed_member((struct kstr){strchr(q->body.s, '{'), q->body.len}, "entries");
-    const char *at = list ? typed.s + 1 : NULL;
-    json_array_foreach(list, i, object) { take_record(q, object, json_typed_item(&at), &e); }
+
+    for (size_t i = 0; i < jvalue_count(list); i++) take_record(q, &list->items[i], q->body, &e);
     forget_schemas(&e);
     if (!e.n) {
         web_refuse(q, 400, 400, "entries is missing or empty");

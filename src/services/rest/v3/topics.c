@@ -1,5 +1,5 @@
 /* Topics: list, show, create, add partitions, delete. */
-#include <jansson.h>
+#include <stdlib.h>
 
 #include "api/create_partitions.h"
 #include "api/create_topics.h"
@@ -66,50 +66,49 @@ static int16_t create_code(const void *response) {
     return r->topics_n == 1 ? moved(r->topics[0].error_code) : 0;
 }
 
-static bool read_configs(struct web_request *q, json_t *list, new_topic *t) {
-    t->configs = arena_calloc(&q->admin.arena, json_array_size(list) + 1, sizeof *t->configs);
-    for (size_t i = 0; t->configs && i < json_array_size(list); i++) {
+static bool read_configs(struct web_request *q, const struct jvalue *list, new_topic *t) {
+    t->configs = arena_calloc(&q->admin.arena, jvalue_count(list) + 1, sizeof *t->configs);
+    for (size_t i = 0; t->configs && i < jvalue_count(list); i++) {
         struct create_topics_request_creatable_topic_config *c = &t->configs[t->configs_n++];
         create_topics_request_creatable_topic_config_init(c);
         c->value = KSTR_NULL;
-        if (!web_member_text(q, json_array_get(list, i), "name", &c->name) ||
-            !web_member_text(q, json_array_get(list, i), "value", &c->value))
+        if (!web_member_text(q, jvalue_item(list, i), "name", &c->name) ||
+            !web_member_text(q, jvalue_item(list, i), "value", &c->value))
             return false;
     }
     return true;
 }
 
-static bool add_assignment(struct web_request *q, int64_t partition, const json_t *brokers, new_topic *t) {
+static bool add_assignment(struct web_request *q, int64_t partition, const struct jvalue *brokers,
+                           new_topic *t) {
     struct create_topics_request_creatable_replica_assignment *a = &t->assignments[t->assignments_n++];
     a->partition_index = (int32_t)partition;
-    a->broker_ids = arena_calloc(&q->admin.arena, json_array_size(brokers) + 1, sizeof *a->broker_ids);
-    bool good = a->broker_ids && json_is_array(brokers) && partition >= 0 && partition <= PARTITIONS_MAX;
-    for (size_t i = 0; good && i < json_array_size(brokers); i++) {
+    a->broker_ids = arena_calloc(&q->admin.arena, jvalue_count(brokers) + 1, sizeof *a->broker_ids);
+    bool good = a->broker_ids && jvalue_is(brokers, J_ARRAY) && partition >= 0 && partition <= PARTITIONS_MAX;
+    for (size_t i = 0; good && i < jvalue_count(brokers); i++) {
         int64_t node = -1;
-        good = lenient_integer(json_array_get(brokers, i), &node) && node >= 0 && node <= INT32_MAX;
+        good = lenient_integer(jvalue_item(brokers, i), &node) && node >= 0 && node <= INT32_MAX;
         a->broker_ids[a->broker_ids_n++] = (int32_t)node;
     }
     return good;
 }
 
 /* {"0":[1,2],"1":[2,3]}, or [{"partition_id":0,"broker_ids":[1,2]},…] */
-static bool read_assignments(struct web_request *q, json_t *all, new_topic *t) {
-    const char *key;
-    json_t *one;
-    size_t i;
+static bool read_assignments(struct web_request *q, const struct jvalue *all, new_topic *t) {
+    if (jvalue_is_absent(all)) return true;
+
+    t->assignments = arena_calloc(&q->admin.arena, all->len + 1, sizeof *t->assignments);
+    bool good = t->assignments && (all->kind == J_OBJECT || all->kind == J_ARRAY);
+
     int64_t partition;
-    if (!all || json_is_null(all)) return true;
-    t->assignments = arena_calloc(&q->admin.arena, json_object_size(all) + json_array_size(all) + 1,
-                                  sizeof *t->assignments);
-    bool good = t->assignments && (json_is_object(all) || json_is_array(all));
-    json_object_foreach(all, key, one) {
-        good = good && !number_parse(kstr_of(key), 0, PARTITIONS_MAX, &partition) &&
-               add_assignment(q, partition, one, t);
-    }
-    json_array_foreach(all, i, one) {
-        good = good && lenient_integer(json_object_get(one, "partition_id"), &partition) &&
-               add_assignment(q, partition, json_object_get(one, "broker_ids"), t);
-    }
+    const struct jmember *member;
+    for (size_t i = 0; good && (member = jvalue_member_at(all, i)); i++)
+        good = !number_parse(jvalue_kstr(&member->name), 0, PARTITIONS_MAX, &partition) &&
+               add_assignment(q, partition, &member->value, t);
+    for (size_t i = 0; good && i < jvalue_count(all); i++)
+        good = lenient_integer(jvalue_get(&all->items[i], "partition_id"), &partition) &&
+               add_assignment(q, partition, jvalue_get(&all->items[i], "broker_ids"), t);
+
     if (!good) web_refuse(q, 400, 400, "replicas_assignments must name a list of brokers for each partition");
     return good;
 }
@@ -117,7 +116,8 @@ static bool read_assignments(struct web_request *q, json_t *all, new_topic *t) {
 static bool read_topic(struct web_request *q, new_topic *t, bool *validate_only) {
     static const char known[] =
         "topic_name partitions_count replication_factor replicas_assignments configs validate_only";
-    json_t *body = web_body(q), *configs = NULL, *assignments = json_object_get(body, "replicas_assignments");
+    const struct jvalue *body = web_body(q), *configs = NULL,
+                        *assignments = jvalue_get(body, "replicas_assignments");
     int64_t partitions = -1, replicas = -1;
     create_topics_request_creatable_topic_init(t);
     t->name = KSTR_NULL;
@@ -178,7 +178,7 @@ void v3_change_topic(struct web_request *q) {
     struct metadata_response m;
     struct kstr id;
     int64_t count = 0;
-    json_t *body = web_body(q);
+    const struct jvalue *body = web_body(q);
     if (!body || !web_member_int(q, body, "partitions_count", 1, PARTITIONS_MAX, &count)) return;
     if (!count) {
         web_refuse(q, 400, 400, "partitions_count is missing");

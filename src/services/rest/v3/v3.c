@@ -137,14 +137,14 @@ bool v3_metadata(struct web_request *q, struct kstr topic, struct metadata_respo
     return ask_metadata(q, &topic, 1, r) && v3_check_topic(q, topic, r);
 }
 
-const char *v3_why_stray(struct web_request *q, json_t *object, const char *known) {
+const char *v3_why_stray(struct web_request *q, const struct jvalue *object, const char *known) {
     const char *name = lenient_stray_member(object, known);
     if (!name) return NULL;
     return arena_printf(&q->admin.arena, "Unrecognized field \"%.200s\" (known: %s)", name, known)
                ?: "Unrecognized field";
 }
 
-bool v3_check_members(struct web_request *q, json_t *object, const char *known) {
+bool v3_check_members(struct web_request *q, const struct jvalue *object, const char *known) {
     const char *why = v3_why_stray(q, object, known);
     if (why) web_refuse(q, 422, 0, "%s", why);
     return !why;

@@ -42,9 +42,9 @@ bool v3_metadata(struct web_request *q, struct kstr topic, struct metadata_respo
 bool v3_may_change(struct web_request *q, struct kstr topic);
 
 /* Refuses an object with a stray member (lenient_stray_member). false: an error answer is set. */
-bool v3_check_members(struct web_request *q, struct json_t *object, const char *known);
+bool v3_check_members(struct web_request *q, const struct jvalue *object, const char *known);
 /* Why such an object is refused, in the arena; NULL: it is not. */
-const char *v3_why_stray(struct web_request *q, struct json_t *object, const char *known);
+const char *v3_why_stray(struct web_request *q, const struct jvalue *object, const char *known);
 
 void v3_sort_partitions(struct metadata_response_metadata_response_topic *t);
 /* The first offset of a partition, and the next one. false: an error answer is set. */
