@@ -15,9 +15,7 @@ struct web_process {
     struct service_host host;
     struct web_server *http;
 
-    struct web_registry *registry;
-    struct watch *alerts;
-    struct instances *instances;
+    struct services services;
     struct web_peers *peers;
     char *announced_host; /* a copy for the peers, which outlive the HTTP server */
 };
@@ -28,25 +26,26 @@ static void open_instances(struct web_process *web, const struct web_cluster *cl
     struct web_server_endpoint endpoint = web_server_endpoint(web->http);
 
     web->announced_host = xstrdup(endpoint.host);
-    web->peers = web_peers_create(&(struct web_peers_options){.workers = host->workers,
-                                                              .waiting = host->waiting,
-                                                              .users = host->users,
-                                                              .cluster = cluster,
-                                                              .own = web_registry_cluster(web->registry),
-                                                              .settings = &host->settings,
-                                                              .host = web->announced_host,
-                                                              .port = endpoint.port,
-                                                              .is_secure = endpoint.is_secure,
-                                                              .is_everywhere = endpoint.is_everywhere});
-    web->instances = instances_create(
+    web->peers =
+        web_peers_create(&(struct web_peers_options){.workers = host->workers,
+                                                     .waiting = host->waiting,
+                                                     .users = host->users,
+                                                     .cluster = cluster,
+                                                     .own = web_registry_cluster(web->services.registry),
+                                                     .settings = &host->settings,
+                                                     .host = web->announced_host,
+                                                     .port = endpoint.port,
+                                                     .is_secure = endpoint.is_secure,
+                                                     .is_everywhere = endpoint.is_everywhere});
+    web->services.instances = instances_create(
         &(struct instances_options){host->workers, host->waiting, host->users, web->peers, &host->settings});
 }
 
 static int open_services(struct web_process *web, const struct web_process_options *o, struct strbuf *error) {
-    web->registry = web_registry_create(&o->cluster, &o->settings);
+    web->services.registry = web_registry_create(&o->cluster, &o->settings);
 
     int err = watch_open(&o->cluster, &o->settings, web_users_log_in(web->host.users), o->supervised,
-                         web_server_address(web->http, 0), &web->alerts, error);
+                         web_server_address(web->http, 0), &web->services.alerts, error);
     if (err) return err;
 
     if (service_host_start(&web->host)) {
@@ -62,9 +61,7 @@ static int serve_http(struct web_process *web, struct strbuf *error) {
                             .routes_n = web_routes_n,
                             .answer_file = file_answer,
                             .answer_at_once = registry_by_id_at_once,
-                            .instances = web->instances,
-                            .alerts = web->alerts,
-                            .registry = web->registry};
+                            .services = &web->services};
     return web_server_start(web->http, &site, error);
 }
 
@@ -92,11 +89,11 @@ void web_process_close(struct web_process *web) {
     service_host_stop(&web->host);
     web_server_free(web->http);
 
-    instances_free(web->instances);
+    instances_free(web->services.instances);
     web_peers_free(web->peers);
-    watch_close(web->alerts);
+    watch_close(web->services.alerts);
     service_host_free(&web->host);
-    web_registry_free(web->registry);
+    web_registry_free(web->services.registry);
     free(web->announced_host);
     free(web);
 }

@@ -39,8 +39,6 @@ void budget_give(struct web_budget *b, size_t bytes) {
     atomic_fetch_sub(&b->taken, bytes);
 }
 
-int budget_status(int err) { return err == OE_LIMIT ? 413 : 503; }
-
 const char *budget_why(int err) {
     return err == OE_LIMIT ? "the JSON has too many values; send fewer at a time"
                            : "the server is busy with other large requests; try again";

@@ -19,8 +19,7 @@ size_t budget_estimate(struct kstr text);
 int budget_take(struct web_budget *b, size_t bytes, size_t had);
 /* After the memory has been freed. */
 void budget_give(struct web_budget *b, size_t bytes);
-/* For an error of budget_take: 413 or 503, and the sentence for the client. */
-int budget_status(int err);
+/* The sentence for the client, for an error of budget_take. */
 const char *budget_why(int err);
 
 #endif

@@ -1,6 +1,6 @@
 /* A user is kept while a session or a request holds it, and for LOGIN_MS after the cluster has last accepted
- * it. Its clients of the cluster are kept for the next request, IDLE_CLIENTS at most. What Authorization said
- * is kept only as a keyed hash; the password itself is needed for each new connection to the cluster.
+ * it. Its clients of the cluster are kept for the next request, IDLE_CLIENTS at most. A login is found by a keyed
+ * hash of name and password; the password itself is needed for each new connection to the cluster.
  *
  * Kafka does not end a connection when its user is deleted or gets another password. So a login that is in
  * use is checked now and then, on a new connection. */
@@ -164,15 +164,7 @@ bool web_user_same_password(const struct web_user *a, const struct web_user *b) 
     return !a->password || !strcmp(a->password, b->password);
 }
 
-void web_user_add_authorization(const struct web_user *user, struct strbuf *out) {
-    char pair[2 * WEB_NAME_MAX + 2];
-    if (user->name && !*user->name) strbuf_addf(out, "Bearer %s", user->password);
-    if (!web_user_name(user)) return;
-    snprintf(pair, sizeof pair, "%s:%s", user->name, user->password);
-    strbuf_adds(out, "Basic ");
-    base64_add(out, pair, strlen(pair));
-    explicit_bzero(pair, sizeof pair);
-}
+const char *web_user_secret(const struct web_user *user) { return user->password; }
 
 static struct client *new_client(struct web_users *u, struct web_user *user, int timeout_ms) {
     struct client *c;
@@ -468,37 +460,16 @@ int web_users_by_password(struct web_users *u, struct kstr name, struct kstr pas
     return OE_INVALID;
 }
 
-/* RFC 6750's characters; another could end the token within SASL's message. */
+/* Only RFC 6750's characters, because another could end the token within SASL's message. */
 static bool is_token(const char *text) {
     size_t n = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~+/=");
     return n && n <= BEARER_MAX && !text[n];
 }
 
-int web_users_by_authorization(struct web_users *u, const char *header, const struct web_caller *caller,
-                               struct web_user **out, struct strbuf *why) {
-    const char *text = header + strcspn(header, " ");
-    struct strbuf pair;
-    int err = OE_INVALID;
-    text += strspn(text, " ");
+int web_users_by_token(struct web_users *u, const char *token, const struct web_caller *caller,
+                       struct web_user **out, struct strbuf *why) {
     *out = NULL;
-    strbuf_init(&pair, 4 * WEB_NAME_MAX);
-    if (!strncasecmp(header, "bearer ", strlen("bearer ")) && is_token(text)) {
-        err = log_in(u, KSTR(""), kstr_of(text), caller, out, why);
-    } else if (!strncasecmp(header, "basic ", strlen("basic ")) &&
-               !base64_decode(text, strlen(text), &pair) && pair.len) {
-        char *colon = memchr(pair.s, ':', pair.len);
-        if (colon) {
-            *colon = 0;
-            struct kstr name = {pair.s, (int32_t)(colon - pair.s)},
-                        password = {colon + 1, (int32_t)(pair.s + pair.len - colon - 1)};
-            err = web_users_by_password(u, name, password, caller, out, why);
-        }
-    }
-    if (err && !why->len)
-        strbuf_adds(why, "the header Authorization must be Basic with name:password, or Bearer with a token");
-    if (pair.s) explicit_bzero(pair.s, pair.cap);
-    strbuf_free(&pair);
-    return err;
+    return is_token(token) ? log_in(u, KSTR(""), kstr_of(token), caller, out, why) : OE_INVALID;
 }
 
 void web_user_digest(const struct web_users *u, const struct web_user *user, struct kstr about,

@@ -3,8 +3,8 @@
  * allowed. Otherwise, and when the web process was started with a login of its own, everybody who reaches it
  * has the web process's rights.
  *
- * A login costs the cluster milliseconds, so it is remembered: by a session, which a browser names in its
- * cookie, or for a minute by what Authorization says. While it is in use, it is checked again. Any thread. */
+ * A login costs the cluster milliseconds, so it is remembered: by a session, whose token the front gives
+ * to its client, or for a minute by name and password. While it is in use, it is checked again. Any thread. */
 #ifndef OTTLA_SERVICES_HOST_USERS_H
 #define OTTLA_SERVICES_HOST_USERS_H
 
@@ -54,9 +54,9 @@ struct web_caller {
  * the cluster does not answer. */
 int web_users_by_password(struct web_users *u, struct kstr name, struct kstr password,
                           const struct web_caller *caller, struct web_user **out, struct strbuf *why);
-/* The same by the header Authorization: Basic, or a bearer token for the cluster's OAUTHBEARER. */
-int web_users_by_authorization(struct web_users *u, const char *header, const struct web_caller *caller,
-                               struct web_user **out, struct strbuf *why);
+/* The same by a bearer token, for the cluster's OAUTHBEARER. *why stays empty if the text is no token. */
+int web_users_by_token(struct web_users *u, const char *token, const struct web_caller *caller,
+                       struct web_user **out, struct strbuf *why);
 /* The user of a session, or without a login the one that all share. NULL: there is none, or no proof. */
 struct web_user *web_users_by_session(struct web_users *u, const char *token, enum web_proof proof);
 /* For a request that lasts. 0, OE_AGAIN, or OE_INVALID: the cluster no longer accepts the login. */
@@ -76,8 +76,8 @@ const char *web_user_owner(const struct web_users *u, const struct web_user *use
 bool web_user_same_password(const struct web_user *a, const struct web_user *b);
 /* For connections of its own; lives as long as the user is held. NULL: in the clear. */
 struct client_security *web_user_security(const struct web_user *user);
-/* Appends the value of the header Authorization with which the user logs in at a peer, if there is one. */
-void web_user_add_authorization(const struct web_user *user, struct strbuf *out);
+/* The password or the bearer token, to log in at a peer. NULL: nobody in particular. */
+const char *web_user_secret(const struct web_user *user);
 
 void web_session_begin(struct web_users *u, struct web_user *user, char token[WEB_TOKEN]);
 void web_session_end(struct web_users *u, const char *token);

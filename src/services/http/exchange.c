@@ -594,9 +594,7 @@ void *exchange_begin(void *arg, const char *uri, struct MHD_Connection *c) {
     q->account = body_account_of_everybody(&all->bodies);
     q->budget = &all->host->budget;
     q->users = all->host->users;
-    q->instances = all->site.instances;
-    q->alerts = all->site.alerts;
-    q->registry = all->site.registry;
+    q->services = all->site.services;
 
     arena_init(&q->body_arena, MEMORY_MAX);
     arena_init(&q->admin.arena, MEMORY_MAX);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/err.h"
 
 enum { WHY_MAX = 2000, COOKIE_NAME = 16 };
@@ -33,6 +34,69 @@ static const char *session_token(const struct web_request *q, char token[WEB_TOK
     return NULL;
 }
 
+/* ---- the header Authorization ---- */
+
+/* What follows the scheme's name; NULL: the header has another scheme. */
+static const char *credentials_of(const char *header, const char *scheme) {
+    size_t len = strlen(scheme);
+    if (strncasecmp(header, scheme, len) != 0 || header[len] != ' ') return NULL;
+    return header + len + strspn(header + len, " ");
+}
+
+/* base64 of name:password (RFC 7617). *why stays empty if it is not that. */
+static int log_in_by_basic(struct web_request *q, const char *base64, const struct web_caller *caller,
+                           struct strbuf *why) {
+    struct strbuf pair;
+    strbuf_init(&pair, 4 * WEB_NAME_MAX);
+    bool is_decoded = !base64_decode(base64, strlen(base64), &pair) && pair.len;
+    char *colon = is_decoded ? memchr(pair.s, ':', pair.len) : NULL;
+
+    int err = OE_INVALID;
+    if (colon) {
+        *colon = 0;
+        struct kstr name = {pair.s, (int32_t)(colon - pair.s)};
+        struct kstr password = {colon + 1, (int32_t)pair.len - name.len - 1};
+        err = web_users_by_password(q->users, name, password, caller, &q->user, why);
+    }
+
+    if (pair.s) explicit_bzero(pair.s, pair.cap);
+    strbuf_free(&pair);
+    return err;
+}
+
+/* Sets q->user. Errors: those of web_users_by_password. */
+static int log_in_by_header(struct web_request *q, enum web_proof proof, struct strbuf *why) {
+    struct web_caller caller = {q->client, proof};
+    const char *token = credentials_of(q->authorization, "Bearer");
+    const char *base64 = credentials_of(q->authorization, "Basic");
+
+    int err = OE_INVALID;
+    q->user = NULL;
+    if (token)
+        err = web_users_by_token(q->users, token, &caller, &q->user, why);
+    else if (base64)
+        err = log_in_by_basic(q, base64, &caller, why);
+
+    if (err && !why->len)
+        strbuf_adds(why, "the header Authorization must be Basic with name:password, or Bearer with a token");
+    return err;
+}
+
+void web_user_add_authorization(const struct web_user *user, struct strbuf *out) {
+    const char *name = web_user_name(user), *secret = web_user_secret(user);
+    if (!secret) return;
+    if (!name) {
+        strbuf_addf(out, "Bearer %s", secret);
+        return;
+    }
+
+    char pair[2 * WEB_NAME_MAX + 2];
+    snprintf(pair, sizeof pair, "%s:%s", name, secret);
+    strbuf_adds(out, "Basic ");
+    base64_add(out, pair, strlen(pair));
+    explicit_bzero(pair, sizeof pair);
+}
+
 /* ---- the user of a request ---- */
 
 /* Where nobody logs in, Authorization is ignored, and all requests have the same user. */
@@ -52,7 +116,7 @@ static void demand_login(struct web_request *q, const char *why) {
     if (!q->by_script) web_add_header(q, "WWW-Authenticate", "Basic realm=\"Kafka\"");
 }
 
-/* The HTTP status for an error of web_users_by_password or web_users_by_authorization. */
+/* The HTTP status for an error of web_users_by_password or web_users_by_token. */
 static int status_of_failed_login(int err) {
     if (err == OE_INVALID) return 401;
     if (err == OE_LIMIT) return 429;
@@ -67,8 +131,7 @@ bool web_identify(struct web_request *q, enum web_proof proof) {
     if (uses_session(q))
         q->user = user_of_session(q, proof);
     else
-        err = web_users_by_authorization(q->users, q->authorization, &(struct web_caller){q->client, proof},
-                                         &q->user, &why);
+        err = log_in_by_header(q, proof, &why);
 
     bool is_refused = !q->user && proof != WEB_PROOF_AT_ONCE;
     if (is_refused && err == OE_INVALID)

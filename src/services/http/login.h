@@ -26,4 +26,7 @@ bool web_confirm_login(struct web_request *q);
 /* For an answer that has begun and may have no end: is its login, or its session, still valid? */
 bool web_is_still_logged_in(struct web_request *q);
 
+/* Appends the value of the header Authorization with which the user logs in at a peer, if there is one. */
+void web_user_add_authorization(const struct web_user *user, struct strbuf *out);
+
 #endif

@@ -154,8 +154,10 @@ int web_afford(struct web_request *q, size_t bytes) {
     return err;
 }
 
+int web_afford_status(int err) { return err == OE_LIMIT ? 413 : 503; }
+
 bool web_afford_or_refuse(struct web_request *q, size_t bytes) {
     int err = web_afford(q, bytes);
-    if (err) web_refuse(q, budget_status(err), 0, "%s", budget_why(err));
+    if (err) web_refuse(q, web_afford_status(err), 0, "%s", budget_why(err));
     return !err;
 }

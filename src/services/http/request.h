@@ -14,11 +14,8 @@ enum web_method { WEB_GET, WEB_POST, WEB_PUT, WEB_PATCH, WEB_DELETE, WEB_METHODS
 
 enum { WEB_ARGS = 8, WEB_HEADERS = 4 };
 
-struct instances;
 struct json_t; /* of jansson */
-struct watch;
-struct web_cluster;
-struct web_registry;
+struct services;
 struct web_user;
 struct web_users;
 
@@ -44,11 +41,9 @@ struct web_request {
 
     struct web_users *users;
     struct web_user *user;
-    struct instances *instances;
-    struct watch *alerts;
-    struct web_registry *registry;
-    const char *context;      /* of the registry, if the path begins with /contexts/NAME/; or NULL */
-    const char *content_type; /* of the body, or NULL */
+    const struct services *services; /* services/host/services.h */
+    const char *context;             /* of the registry, if the path begins with /contexts/NAME/; or NULL */
+    const char *content_type;        /* of the body, or NULL */
     /* Asks the cluster as that user. Its arena lives as long as the request; a failure becomes the answer. */
     struct admin admin;
     struct json_t *parsed;          /* web_body's */
@@ -97,6 +92,8 @@ bool web_call_any(struct web_request *q, int16_t key, const void *request, void 
 int web_afford(struct web_request *q, size_t bytes);
 /* The same. false: an error answer is set. */
 bool web_afford_or_refuse(struct web_request *q, size_t bytes);
+/* The HTTP status for an error of web_afford: 413 or 503. */
+int web_afford_status(int err);
 /* Returns some of them early. */
 void web_give_back(struct web_request *q, size_t bytes);
 /* Frees the parsed body and returns all bytes, so that a slow reader of the answer does not keep them. */

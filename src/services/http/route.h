@@ -47,10 +47,7 @@ struct web_site {
     bool (*answer_file)(struct web_request *q, const char *encodings, const char *seen);
     bool (*answer_at_once)(struct web_request *q);
 
-    /* The services' state, which each request points at. */
-    struct instances *instances;
-    struct watch *alerts;
-    struct web_registry *registry;
+    const struct services *services; /* for each request */
 };
 
 /* The first route that fits, with q->args and q->context set. NULL: none; then *methods has a bit

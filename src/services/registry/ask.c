@@ -32,7 +32,7 @@ bool ask_begin(struct ask *k, struct web_request *q) {
 }
 
 bool ask_begin_known(struct ask *k, struct web_request *q) {
-    struct schema_store *store = q->registry->store;
+    struct schema_store *store = q->services->registry->store;
     init(k, q);
     k->remembers_ms = BUSY_MS;
     k->snapshot = store ? schema_store_peek(store) : NULL;
@@ -203,7 +203,7 @@ static bool is_registered(struct ask *k, const struct registry_change *c) {
 }
 
 bool ask_change(struct ask *k, const struct registry_change *c) {
-    struct schema_store *store = k->q->registry->store;
+    struct schema_store *store = k->q->services->registry->store;
     if (!may_change(k, c)) return false;
     if (k->failure.code) { /* those rights may be an hour old, which is too old for a write */
         if (is_registered(k, c)) return true;

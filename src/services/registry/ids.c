@@ -59,7 +59,7 @@ bool registry_by_id_at_once(struct web_request *q) {
     struct ask k;
     int64_t id;
     if (!type || call_flag(q, "fetchMaxId") || call_text(q, "findTags", NULL) ||
-        number_parse(q->args[0], 0, INT32_MAX, &id) || !is_busy(q->registry))
+        number_parse(q->args[0], 0, INT32_MAX, &id) || !is_busy(q->services->registry))
         return false;
     const char *hint = ask_begin_known(&k, q) ? hint_of(&k) : NULL;
     const struct registry_version *v = hint ? registry_by_id(k.snapshot, (int32_t)id, hint) : NULL;

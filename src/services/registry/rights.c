@@ -50,7 +50,7 @@ void rights_forget(struct web_registry *w) {
 }
 
 static void remember(struct ask *k, struct kstr topic, int32_t operations) {
-    struct web_registry *w = k->q->registry;
+    struct web_registry *w = k->q->services->registry;
     struct grant *g = xmalloc(sizeof *g);
     *g = (struct grant){.operations = operations, .asked_ms = clock_mono_ms()};
     web_user_digest(k->q->users, k->q->user, topic, g->key);
@@ -64,7 +64,7 @@ static void remember(struct ask *k, struct kstr topic, int32_t operations) {
 
 /* 0: nothing. */
 static int32_t recall(struct ask *k, const char *subject) {
-    struct web_registry *w = k->q->registry;
+    struct web_registry *w = k->q->services->registry;
     int64_t since = clock_mono_ms() - k->remembers_ms;
     uint64_t key[2];
     if (!k->remembers_ms) return 0;
@@ -106,7 +106,7 @@ static bool ask_cluster(struct ask *k, int32_t *operations) {
 
 /* Only a user who may list ACLs is asked for them, so that no denial is logged. */
 static bool ask_is_open(struct ask *k, bool *is_open) {
-    struct web_registry *w = k->q->registry;
+    struct web_registry *w = k->q->services->registry;
     struct describe_acls_request q = {
         ACL_TOPIC, KSTR(SCHEMAS_TOPIC), ACL_LITERAL, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
     struct describe_acls_response r = {0};

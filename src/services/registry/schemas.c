@@ -9,7 +9,7 @@ enum { RECENT_MS = 100 };
 /* An id can be deleted for good, and then imported with another schema. So what is known serves only for a
  * moment. */
 static bool begin_recent(struct ask *k, struct web_request *q) {
-    return ask_begin_known(k, q) && schema_store_is_recent(q->registry->store, RECENT_MS);
+    return ask_begin_known(k, q) && schema_store_is_recent(q->services->registry->store, RECENT_MS);
 }
 
 /* Ends the ask. */
@@ -75,7 +75,7 @@ int web_schema_register(struct web_request *q, const char *subject, const struct
     subject = begin_with(&k, q, subject);
     if (subject && ask_change(&k, &(struct registry_change){CHANGE_REGISTER, subject, d})) {
         registry_release(k.snapshot);
-        k.snapshot = schema_store_peek(q->registry->store);
+        k.snapshot = schema_store_peek(q->services->registry->store);
         v = registry_id_in_subject(k.snapshot, subject, k.answer.id);
         if (!v)
             registry_refuse(&k.answer, REGISTRY_TIMED_OUT,

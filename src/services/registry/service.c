@@ -94,7 +94,7 @@ static void open_store(struct web_registry *w, bool users_log_in, struct registr
 }
 
 struct schema_store *web_registry_store(struct web_request *q, struct registry_answer *a) {
-    struct web_registry *w = q->registry;
+    struct web_registry *w = q->services->registry;
     mutex_lock(&w->opening);
     if (!w->store) {
         open_store(w, web_users_log_in(q->users), a);

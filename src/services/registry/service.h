@@ -9,6 +9,7 @@
 #include "base/io/thread.h"
 #include "client/schemas/schema_store.h"
 #include "kafka/config/config.h"
+#include "services/host/services.h"
 #include "services/host/users.h"
 #include "services/http/request.h"
 

@@ -3,10 +3,11 @@
 #include "base/io/clock.h"
 #include "services/alerts/watch.h"
 #include "services/console/routes.h"
+#include "services/host/services.h"
 
 void api_alerts(struct web_request *q) {
     struct board b = {&q->admin};
-    if (!watch_board(q->alerts, &b)) {
+    if (!watch_board(q->services->alerts, &b)) {
         web_refuse(q, 507, 0, "there are too many alerts");
         return;
     }
@@ -16,13 +17,13 @@ void api_alerts(struct web_request *q) {
 
 void api_alert_rules(struct web_request *q) {
     struct rule_values values[RULES];
-    watch_rules(q->alerts, values);
+    watch_rules(q->services->alerts, values);
     rules_write(&q->json, values);
 }
 
 static bool change(struct web_request *q, const struct store_record *v, int n) {
     if (store_change(&q->admin, v, n)) return false;
-    watch_catch_up(q->alerts);
+    watch_catch_up(q->services->alerts);
     return true;
 }
 
@@ -66,7 +67,8 @@ void api_silence(struct web_request *q) {
         wrong = "the reason is too long";
     else
         wrong = silence_prepare(&s, rule.s, duration.s, clock_wall_ms());
-    if (!wrong && !watch_has_room(q->alerts, &s)) wrong = "there are too many silences; remove some";
+    if (!wrong && !watch_has_room(q->services->alerts, &s))
+        wrong = "there are too many silences; remove some";
     if (wrong) {
         web_refuse(q, 400, 0, "%s", wrong);
         return;
@@ -81,7 +83,7 @@ void api_silence(struct web_request *q) {
 void api_unsilence(struct web_request *q) {
     struct board b = {&q->admin};
     int i = 0;
-    if (watch_board(q->alerts, &b)) board_finish(&b); /* a hidden silence is not there */
+    if (watch_board(q->services->alerts, &b)) board_finish(&b); /* a hidden silence is not there */
     while (i < b.silences_n && !kstr_is(q->args[0], b.silences[i].id)) i++;
     struct store_record r = silence_record(&q->admin.arena, q->args[0].s, NULL);
     if (i == b.silences_n)

@@ -135,7 +135,7 @@ void v2_create_consumer(struct web_request *q) {
         web_refuse_kafka(q, q->args[0].s, KERR_GROUP_AUTHORIZATION_FAILED, KSTR_NULL);
         return;
     }
-    int err = instance_add(q->instances, q->user, q->args[0].s, name.s, &o, &c->instance);
+    int err = instance_add(q->services->instances, q->user, q->args[0].s, name.s, &o, &c->instance);
     if (err == OE_EXISTS) {
         refuse_existing(q);
     } else if (err) {

@@ -11,6 +11,7 @@
 #include "base/io/socket.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "services/http/login.h"
 #include "services/rest/routes.h"
 #include "services/rest/v2/instance.h"
 #include "services/rest/v2/peers.h"
@@ -171,7 +172,7 @@ static bool has_list(struct forward *f) {
 struct forward *forward_begin(struct web_request *q, enum forward_purpose purpose, const char *group,
                               const char *name) {
     struct forward *f = xcalloc(1, sizeof *f);
-    struct web_peers *peers = instances_peers(q->instances);
+    struct web_peers *peers = instances_peers(q->services->instances);
     char owner[WEB_OWNER];
     web_user_owner(q->users, q->user, owner);
     uint64_t key = hash_bytes(name, strlen(name), hash_bytes(group, strlen(group), web_peers_own_id(peers)));
@@ -226,7 +227,7 @@ void forward_end(struct forward *f, bool is_delivered) {
 /* ---- being asked ---- */
 
 enum forward_purpose forward_sender(const struct web_request *q, bool *yields) {
-    const struct web_peers *peers = instances_peers(q->instances);
+    const struct web_peers *peers = instances_peers(q->services->instances);
     char *rest;
     uint64_t id = strtoull(q->forwarded_by, &rest, 16), kind = strtoull(rest, &rest, 16),
              purpose = strtoull(rest, NULL, 16);

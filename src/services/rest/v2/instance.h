@@ -6,6 +6,7 @@
 #ifndef OTTLA_SERVICES_REST_V2_INSTANCE_H
 #define OTTLA_SERVICES_REST_V2_INSTANCE_H
 
+#include "services/host/services.h"
 #include "services/host/settings.h"
 #include "services/rest/serde.h"
 #include "services/rest/v2/login.h"

@@ -41,7 +41,7 @@ static bool answer_peer(struct web_request *q, const char *group, const char *na
     enum forward_purpose purpose = forward_sender(q, &yields);
     if (purpose == FORWARD_REQUEST) return false;
     if (purpose != FORWARD_FOREIGN &&
-        instance_contest(q->instances, q->user, group, name, yields && purpose == FORWARD_CLAIM))
+        instance_contest(q->services->instances, q->user, group, name, yields && purpose == FORWARD_CLAIM))
         q->status = 204;
     else
         refuse_missing(q);
@@ -54,7 +54,7 @@ struct visit *visit_begin(struct web_request *q) {
     struct visit *v = q->state = arena_calloc(&q->admin.arena, 1, sizeof *v);
     q->done = end;
     v->began_ms = clock_mono_ms();
-    v->instance = instance_find(q->instances, q->user, group, name);
+    v->instance = instance_find(q->services->instances, q->user, group, name);
     if (v->instance) return v;
     if (q->forwarded_by || q->args[0].len > INSTANCE_NAME_MAX || q->args[1].len > INSTANCE_NAME_MAX) {
         refuse_missing(q);

@@ -379,7 +379,7 @@ static const char *take_object(struct web_request *q, struct kstr text, struct e
     size_t bytes = budget_estimate(text);
     int err = web_afford(q, bytes);
     if (err) {
-        e->v[e->n] = (struct entry){budget_why(err), budget_status(err)};
+        e->v[e->n] = (struct entry){budget_why(err), web_afford_status(err)};
         add_entry(e);
         return NULL;
     }
