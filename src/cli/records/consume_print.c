@@ -27,8 +27,8 @@ static void add_json_part(struct json *j, const struct consumed *c, bool is_key)
     struct record_part part = part_of(c, is_key);
     const struct decoded_part *d = c->schemas ? record_schemas_decode(c->schemas, &part) : NULL;
 
-    if (d && produce_can_parse(d->json.s, d->json.len)) {
-        json_raw(j, names->text, strbuf_str(&d->json));
+    if (d && produce_can_parse(d->json.s, (size_t)d->json.len)) {
+        json_raw(j, names->text, d->json.s);
         if (d->id) json_int(j, names->schema_id, d->id);
         if (d->message.len) json_str(j, names->message, (struct kstr){d->message.s, (int32_t)d->message.len});
         json_base64(j, names->base64, part.bytes, part.len);
@@ -44,7 +44,8 @@ static void add_json_part(struct json *j, const struct consumed *c, bool is_key)
 struct kbytes consume_readable(const struct consumed *c, bool is_key) {
     struct record_part part = part_of(c, is_key);
     const struct decoded_part *d = c->schemas ? record_schemas_decode(c->schemas, &part) : NULL;
-    return (struct kbytes){d ? (const void *)d->json.s : part.bytes, (int32_t)(d ? d->json.len : part.len)};
+    if (d) return (struct kbytes){(const uint8_t *)d->json.s, d->json.len};
+    return (struct kbytes){part.bytes, (int32_t)part.len};
 }
 
 static void add_bare_part(struct strbuf *out, const struct consumed *c, bool is_key) {

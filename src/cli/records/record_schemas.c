@@ -1,7 +1,4 @@
-/* Remembers the registry's answer for each id, also that there is none: a schema is registered before its
- * first record is written.
- *
- * Many bytes only look like a prefix; every small 64-bit number does. So an id is asked for only while there
+/* Many bytes only look like a prefix; every small 64-bit number does. So an id is asked for only while there
  * is credit, which each unknown id uses up and time restores. Keys and values have their own, because
  * numbers as keys often come with values that have a schema. A registry that is away gets a rest. */
 #include "cli/records/record_schemas.h"
@@ -10,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/container_of.h"
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "cli/text.h"
 #include "client/schemas/schema_store.h"
-#include "data/formats/framing.h"
 
 enum {
     KNOWN_MAX = 10000,
@@ -22,14 +19,6 @@ enum {
     MISS_MS = 100, /* earns the credit for one more */
     REST_MS = 30000,
     PART_MAX = 1 << 30,
-    MAGIC_GUID = 1,
-};
-
-/* The registry's answer for the bytes that name a schema, in a topic: contexts have ids of their own. */
-struct known {
-    struct schema *schema; /* NULL: there is none, or it cannot be parsed */
-    int32_t id;
-    char key[];
 };
 
 /* What there is for keys, and again for values. */
@@ -45,50 +34,24 @@ struct record_schemas {
     struct cli *c;
     struct schema_link link;
     enum { LINK_CLOSED, LINK_OPEN, LINK_BROKEN } state;
-    struct hashmap known;
+    struct schema_codec codec;
     int64_t credit_ms[2]; /* by is_key: unknown ids have been paid for up to this time */
     int64_t resting_ms;   /* until when the registry is left alone; 0: it has never failed */
     bool has_told_misfit;
     struct message_indexes message;
     struct side sides[2]; /* by is_key */
-    struct strbuf scratch, why;
+    struct strbuf why;
 };
-
-struct record_schemas *record_schemas_create(struct cli *c) {
-    struct record_schemas *s = xcalloc(1, sizeof *s);
-    s->c = c;
-    s->credit_ms[0] = s->credit_ms[1] = INT64_MIN;
-    hashmap_init(&s->known, clock_entropy());
-    strbuf_init(&s->scratch, PART_MAX);
-    strbuf_init(&s->why, PART_MAX);
-    for (int i = 0; i < 2; i++) {
-        strbuf_init(&s->sides[i].bytes, PART_MAX);
-        strbuf_init(&s->sides[i].decoded.json, PART_MAX);
-        strbuf_init(&s->sides[i].decoded.message, PART_MAX);
-    }
-    return s;
-}
-
-static void forget(struct record_schemas *s) {
-    struct hashmap_entry *e;
-    for (size_t i = 0; (e = hashmap_next(&s->known, &i));) {
-        schema_release(((struct known *)e->value)->schema);
-        free(e->value);
-    }
-    hashmap_free(&s->known);
-}
 
 void record_schemas_free(struct record_schemas *s) {
     if (!s) return;
-    forget(s);
+    schema_codec_free(&s->codec);
     if (s->state != LINK_CLOSED) schema_link_close(&s->link);
     for (int i = 0; i < 2; i++) {
         schema_release(s->sides[i].schema);
         strbuf_free(&s->sides[i].bytes);
-        strbuf_free(&s->sides[i].decoded.json);
         strbuf_free(&s->sides[i].decoded.message);
     }
-    strbuf_free(&s->scratch);
     strbuf_free(&s->why);
     free(s);
 }
@@ -130,56 +93,46 @@ static bool may_ask(struct record_schemas *s, const struct schema_request *q, in
     return is_likely;
 }
 
-static struct known *look_up_schema(struct record_schemas *s, struct schema_request *q,
-                                    const struct record_part *part) {
-    if (!may_ask(s, q, &s->credit_ms[part->is_key])) return NULL;
-    char *subject = xasprintf("%s-%s", part->topic, name_of(part->is_key));
-    int32_t id;
-    q->subject = subject;
-    struct schema *schema = fetch(s, q, &id);
-    free(subject);
-    if (!schema && schema_link_lacks(&s->link)) {
-        s->credit_ms[part->is_key] += MISS_MS;
-    } else if (!schema && s->link.answer.code == REGISTRY_BAD_SCHEMA) {
-        cli_fail("schema %d cannot be used: %s", id, schema_link_why(&s->link));
-    } else if (!schema) {
-        if (!s->resting_ms) cli_fail("schemas cannot be read: %s", schema_link_why(&s->link));
-        s->resting_ms = clock_mono_ms() + REST_MS;
-        return NULL;
+static bool look_up_schema(struct schema_codec *codec, const struct schema_query *query,
+                           struct known_schema *out, struct schema_problem *why) {
+    struct record_schemas *s = container_of(codec, struct record_schemas, codec);
+    struct schema_request q = {query->guid ? ASK_GUID : ASK_ID, query->subject, query->id,
+                               .guid = query->guid};
+    if (!may_ask(s, &q, &s->credit_ms[query->is_key])) return false;
+
+    out->parsed = fetch(s, &q, &out->id);
+    if (out->parsed) return true;
+
+    if (schema_link_lacks(&s->link)) {
+        s->credit_ms[query->is_key] += MISS_MS;
+        return true;
     }
-    if (s->known.count == KNOWN_MAX) forget(s);
-    struct known *k = xmalloc(sizeof *k + s->scratch.len);
-    *k = (struct known){schema, id};
-    hashmap_put(&s->known, memcpy(k->key, s->scratch.s, s->scratch.len), s->scratch.len, k);
-    return k;
+    if (s->link.answer.code == REGISTRY_BAD_SCHEMA) {
+        cli_fail("schema %d cannot be used: %s", out->id, schema_link_why(&s->link));
+        return true;
+    }
+
+    if (!s->resting_ms) cli_fail("schemas cannot be read: %s", schema_link_why(&s->link));
+    s->resting_ms = clock_mono_ms() + REST_MS;
+    return false;
 }
 
-/* q: ASK_ID or ASK_GUID. NULL: there is no such schema, as far as can be known. Valid until the next call. */
-static const struct known *find(struct record_schemas *s, struct schema_request *q,
-                                const struct record_part *part) {
-    strbuf_reset(&s->scratch);
-    strbuf_add(&s->scratch, part->topic, strlen(part->topic) + 1);
-    strbuf_add(&s->scratch, &part->is_key, sizeof part->is_key);
-    if (q->guid)
-        strbuf_add(&s->scratch, q->guid, GUID_BYTES);
-    else
-        strbuf_add(&s->scratch, &q->number, sizeof q->number);
-    const struct known *k = hashmap_get(&s->known, s->scratch.s, s->scratch.len);
-    if (!k) k = look_up_schema(s, q, part);
-    return k && k->schema ? k : NULL;
+struct record_schemas *record_schemas_create(struct cli *c) {
+    struct record_schemas *s = xcalloc(1, sizeof *s);
+    s->c = c;
+    s->credit_ms[0] = s->credit_ms[1] = INT64_MIN;
+    s->codec = (struct schema_codec){look_up_schema, JSON_PLAIN, PART_MAX, KNOWN_MAX};
+    schema_codec_init(&s->codec);
+
+    strbuf_init(&s->why, PART_MAX);
+    for (int i = 0; i < 2; i++) {
+        strbuf_init(&s->sides[i].bytes, PART_MAX);
+        strbuf_init(&s->sides[i].decoded.message, PART_MAX);
+    }
+    return s;
 }
 
 /* ---- decoding ---- */
-
-/* Newer clients may put the prefix into a header, with the guid instead of the id. */
-static const struct record_header *prefix_header(const struct record_part *part) {
-    const char *name = part->is_key ? "__key_schema_id" : "__value_schema_id";
-    for (size_t i = part->headers_n; i--;) {
-        const struct record_header *h = &part->headers[i];
-        if (h->value && kstr_is((struct kstr){h->key, h->key_len}, name)) return h;
-    }
-    return NULL;
-}
 
 static const char *misfit(struct record_schemas *s, bool is_key, int32_t id, const char *why) {
     strbuf_reset(&s->why);
@@ -189,31 +142,24 @@ static const char *misfit(struct record_schemas *s, bool is_key, int32_t id, con
 }
 
 const struct decoded_part *record_schemas_decode(struct record_schemas *s, const struct record_part *part) {
-    const struct record_header *header = prefix_header(part);
-    const uint8_t *prefix = header ? header->value : part->bytes;
-    size_t len = header ? (size_t)header->value_len : part->len, skipped = 0;
-    struct schema_request q = {ASK_ID};
-    if (!part->bytes) return NULL;
-    if (header && len > GUID_BYTES && prefix[0] == MAGIC_GUID) {
-        q = (struct schema_request){ASK_GUID, .guid = prefix + 1};
-        skipped = 1 + GUID_BYTES - FRAMING_ID_BYTES; /* the rest is as after an id */
-    } else if (!framing_id(prefix, len, &q.number) || q.number <= 0) {
-        return NULL;
-    }
-    const struct known *k = find(s, &q, part);
-    if (!k) return NULL;
-    struct decoded_part *d = &s->sides[part->is_key].decoded;
-    struct framed f = {prefix + skipped, len - skipped, header ? part->bytes : NULL, part->len};
-    struct schema_problem why;
-    strbuf_reset(&d->message);
-    if (framing_decode(k->schema, &f, JSON_PLAIN, &s->message, &d->json, &why)) {
+    struct decoded found;
+    schema_codec_decode(&s->codec, part, &found);
+    const struct schema *schema = found.schema.parsed;
+    if (!schema) return NULL;
+
+    if (found.json.len < 0) {
         if (!s->has_told_misfit && !part->is_key)
-            cli_fail("%s; such records are printed as they are", misfit(s, false, k->id, why.text));
+            cli_fail("%s; such records are printed as they are",
+                     misfit(s, false, found.schema.id, found.why.text));
         s->has_told_misfit |= !part->is_key;
         return NULL;
     }
-    if (k->schema->type == SCHEMA_PROTOBUF) schema_name(k->schema, &s->message, &d->message);
-    d->id = k->id;
+
+    struct decoded_part *d = &s->sides[part->is_key].decoded;
+    d->json = found.json;
+    d->id = found.schema.id;
+    strbuf_reset(&d->message);
+    if (schema->type == SCHEMA_PROTOBUF) schema_name(schema, &found.message, &d->message);
     return d;
 }
 
@@ -227,6 +173,7 @@ int record_schemas_choose(struct record_schemas *s, const char *topic, bool is_k
         return side->message ? cli_wrong_usage("--%s-message needs --%s", name_of(is_key), option) : 0;
     int status = open_link(s);
     if (status) return status;
+
     char *subject = xasprintf("%s-%s", topic, name_of(is_key));
     struct schema_request q = {ASK_VERSION, subject, VERSION_LATEST};
     int64_t id;
@@ -234,6 +181,7 @@ int record_schemas_choose(struct record_schemas *s, const char *topic, bool is_k
         q = (struct schema_request){ASK_ID, subject, (int32_t)id};
     else if (strcmp(which, "latest") != 0)
         schema_link_place(&s->link, which, &q);
+
     side->schema = fetch(s, &q, &side->id);
     if (!side->schema) status = cli_fail("--%s %s: %s", option, which, schema_link_explain(&s->link, &q));
     free(subject);
@@ -250,28 +198,29 @@ const char *record_schemas_encode(struct record_schemas *s, const struct record_
         id = side->id;
         if (side->message || schema->type != SCHEMA_PROTOBUF) message = side->message;
     } else if (id) {
-        const struct known *k = find(s, &(struct schema_request){ASK_ID, .number = id}, json);
-        if (!k) {
+        schema = schema_codec_find(&s->codec, json, id);
+        if (!schema) {
             strbuf_reset(&s->why);
             strbuf_addf(&s->why, "the registry does not give schema %d; name another with --%s-schema", id,
                         name_of(json->is_key));
             return strbuf_str(&s->why);
         }
-        schema = k->schema;
     } else {
         return NULL;
     }
+
     if (!schema_find_message(schema, message, &s->message))
         return misfit(s, json->is_key, id, "it has no such message");
+
     struct schema_problem why;
     struct schema_data data = {&s->message, json->bytes, json->len, .plain = true};
     strbuf_reset(&side->bytes);
-    framing_write(schema, id, &s->message, &side->bytes);
-    if (schema_encode(schema, &data, &side->bytes, &why)) {
+    if (schema_codec_encode(schema, id, &data, &side->bytes, &why)) {
         bool is_bare = json->is_key && json->len && isalpha(*data.bytes) && strstr(why.text, "invalid JSON");
         return misfit(s, json->is_key, id,
                       is_bare ? "it must be JSON, so put text in double quotes" : why.text);
     }
+
     *bytes = side->bytes.s;
     *len = side->bytes.len;
     return NULL;

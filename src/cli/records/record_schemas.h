@@ -4,22 +4,12 @@
 #define OTTLA_CLI_RECORDS_RECORD_SCHEMAS_H
 
 #include "cli/manage/schema_link.h"
-#include "kafka/record/record.h"
+#include "client/schemas/schema_codec.h"
 
 struct record_schemas;
 
-/* The key or the value of a record. */
-struct record_part {
-    const char *topic;
-    bool is_key;
-    const void *bytes; /* NULL: null */
-    size_t len;
-    const struct record_header *headers; /* one of them may name the schema, instead of a prefix */
-    size_t headers_n;
-};
-
 struct decoded_part {
-    struct strbuf json;    /* JSON_PLAIN */
+    struct kstr json;      /* JSON_PLAIN, with a NUL after it */
     struct strbuf message; /* Protobuf's; empty otherwise */
     int32_t id;            /* 0: the registry has not told it */
 };

@@ -1,1 +1,1 @@
-sources += files('schema_reader.c', 'schema_store.c', 'schema_writer.c')
+sources += files('schema_codec.c', 'schema_reader.c', 'schema_store.c', 'schema_writer.c')

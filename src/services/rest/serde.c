@@ -5,7 +5,6 @@
 
 #include "base/base64.h"
 #include "base/err.h"
-#include "data/formats/framing.h"
 #include "data/subjects/subject.h"
 #include "services/http/lenient.h"
 
@@ -143,8 +142,7 @@ static int encode_by_schema(struct web_request *q, const struct web_choice *choi
 
     struct schema_data data = {&choice->message, (const uint8_t *)strbuf_str(&json), json.len,
                                .skips_unknown = q->is_lenient};
-    framing_write(s->parsed, s->version->id, &choice->message, out);
-    int err = schema_encode(s->parsed, &data, out, why);
+    int err = schema_codec_encode(s->parsed, s->version->id, &data, out, why);
     strbuf_free(&json);
     if (!err) return 0;
     return refuse(why, SERDE_BAD_REQUEST, "the data does not fit schema %d: %s", s->version->id, why->text);
@@ -187,15 +185,17 @@ int web_encode(struct web_request *q, enum web_format f, const struct web_choice
 static int decode_by_schema(struct decoding *d, struct kstr topic, const struct record *r, bool is_key,
                             struct strbuf *out, struct schema_problem *why) {
     struct decoded found;
-    decoding_read(d, topic, r, is_key, &found);
+    schema_codec_decode_record(&d->codec, topic, r, is_key, &found);
     if (found.json.len >= 0) {
         strbuf_add(out, found.json.s, (size_t)found.json.len);
         return 0;
     }
-    if (found.subject)
-        return refuse(why, SERDE_BAD_DATA, "it does not fit schema %d: %s", found.id, found.why.text);
-    if (!found.refusal) return refuse(why, SERDE_BAD_DATA, "it does not begin with the id of a schema");
-    int code = code_of(found.refusal);
+
+    if (found.schema.parsed)
+        return refuse(why, SERDE_BAD_DATA, "it does not fit schema %d: %s", found.schema.id, found.why.text);
+    if (!found.schema.refusal)
+        return refuse(why, SERDE_BAD_DATA, "it does not begin with the id of a schema");
+    int code = code_of(found.schema.refusal);
     *why = found.why;
     return code == SERDE_DENIED || code == SERDE_UNAVAILABLE ? code : SERDE_BAD_DATA;
 }

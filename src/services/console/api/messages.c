@@ -52,19 +52,19 @@ struct messages {
 static void add_message(struct json *j, const struct decoded *d) {
     struct strbuf name;
     strbuf_init(&name, TEXT_MAX);
-    if (schema_name(d->parsed, &d->message, &name) && strbuf_ok(&name))
+    if (schema_name(d->schema.parsed, &d->message, &name) && strbuf_ok(&name))
         json_text(j, "message", strbuf_str(&name));
     strbuf_free(&name);
 }
 
 static void add_decoded(struct json *j, const struct decoded *d) {
-    if (d->subject) {
+    if (d->schema.subject) {
         json_key(j, "schema");
         json_open(j, '{');
-        json_int(j, "id", d->id);
-        json_text(j, "subject", d->subject);
-        json_int(j, "version", d->version);
-        if (d->json.len >= 0 && d->parsed->type == SCHEMA_PROTOBUF) add_message(j, d);
+        json_int(j, "id", d->schema.id);
+        json_text(j, "subject", d->schema.subject);
+        json_int(j, "version", d->schema.version);
+        if (d->json.len >= 0 && d->schema.parsed->type == SCHEMA_PROTOBUF) add_message(j, d);
         json_close(j, '}');
     }
     if (d->json.len >= 0)
@@ -121,9 +121,9 @@ static void format_record(void *ctx, struct strbuf *to, int32_t partition, const
     json_int(j, "partition", partition);
     add_offset(j, "offset", r->offset);
     json_int(j, "timestamp", r->timestamp);
-    decoding_read(&m->decoding, m->decoding.q->args[0], r, true, &decoded);
+    schema_codec_decode_record(&m->decoding.codec, m->decoding.q->args[0], r, true, &decoded);
     add_bytes(j, "key", r->key, r->key ? r->key_len : -1, &decoded);
-    decoding_read(&m->decoding, m->decoding.q->args[0], r, false, &decoded);
+    schema_codec_decode_record(&m->decoding.codec, m->decoding.q->args[0], r, false, &decoded);
     add_bytes(j, "value", r->value, r->value ? r->value_len : -1, &decoded);
     json_key(j, "headers");
     json_open(j, '[');
@@ -141,7 +141,7 @@ static void format_record(void *ctx, struct strbuf *to, int32_t partition, const
 static void put_decoded(struct messages *m, const struct record *r, bool is_key, const uint8_t **bytes,
                         int32_t *len) {
     struct decoded decoded;
-    decoding_read(&m->decoding, m->decoding.q->args[0], r, is_key, &decoded);
+    schema_codec_decode_record(&m->decoding.codec, m->decoding.q->args[0], r, is_key, &decoded);
     if (decoded.json.len < 0) return;
     *bytes = (const uint8_t *)decoded.json.s;
     *len = decoded.json.len;
@@ -253,7 +253,7 @@ static void done(struct web_request *q) {
     struct messages *m = q->state;
     search_end(m->search);
     where_free(m->options.filter.where);
-    decoding_free(&m->decoding);
+    schema_codec_free(&m->decoding.codec);
     strbuf_free(&m->key);
     free(m);
 }

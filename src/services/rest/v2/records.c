@@ -219,7 +219,7 @@ static void end(struct web_request *q, struct visit *v) {
         positions_settle(&p->in->consumer.positions,
                          q->status == 200 && (q->forwarded_by ? forward_has_receipt(q) : q->is_delivered));
     if (p->is_reading) instance_end_reading(p->in);
-    decoding_free(&p->decoding);
+    schema_codec_free(&p->decoding.codec);
 }
 
 void v2_records(struct web_request *q) {
