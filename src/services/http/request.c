@@ -1,6 +1,5 @@
 #include "services/http/request.h"
 
-#include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -141,8 +140,6 @@ void web_give_back(struct web_request *q, size_t bytes) {
 }
 
 void web_forget_body(struct web_request *q) {
-    json_decref(q->parsed);
-    q->parsed = NULL;
     q->body_tree = NULL;
     arena_reset(&q->body_arena);
     web_give_back(q, q->afforded);

@@ -14,7 +14,6 @@ enum web_method { WEB_GET, WEB_POST, WEB_PUT, WEB_PATCH, WEB_DELETE, WEB_METHODS
 
 enum { WEB_ARGS = 8, WEB_HEADERS = 4 };
 
-struct json_t; /* of jansson */
 struct services;
 struct web_user;
 struct web_users;
@@ -46,7 +45,6 @@ struct web_request {
     const char *content_type;        /* of the body, or NULL */
     /* Asks the cluster as that user. Its arena lives as long as the request; a failure becomes the answer. */
     struct admin admin;
-    struct json_t *parsed;          /* web_body's */
     struct arena body_arena;        /* for the body as a tree, after web_afford and until web_forget_body */
     const struct jvalue *body_tree; /* web_body's */
     size_t afforded;                /* web_afford's, in bytes */

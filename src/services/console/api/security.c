@@ -113,7 +113,6 @@ void api_quotas(struct web_request *q) {
 
 static bool read_quotas(struct web_request *q, const struct jvalue *body,
                         struct alter_client_quotas_request_entry_data *e) {
-    static const double largest = 1e308; /* a larger number would be infinite */
     const struct jvalue *entity = jvalue_get(body, "entity"), *quotas = jvalue_get(body, "quotas");
     bool good = jvalue_is(entity, J_OBJECT) && entity->len > 0 && entity->len <= PARTS &&
                 jvalue_is(quotas, J_OBJECT) && quotas->len > 0 && quotas->len <= QUOTAS;
@@ -126,9 +125,9 @@ static bool read_quotas(struct web_request *q, const struct jvalue *body,
     }
     for (size_t i = 0; good && i < quotas->len; i++) {
         const struct jmember *m = jvalue_member_at(quotas, i);
-        good = m->value.kind == J_NUMBER || m->value.kind == J_NULL;
+        good = m->value.kind == J_NULL || (m->value.kind == J_NUMBER && isfinite(jvalue_real(&m->value)));
         e->ops[e->ops_n++] = (struct alter_client_quotas_request_op_data){
-            jvalue_kstr(&m->name), fmin(jvalue_real(&m->value), largest), m->value.kind == J_NULL};
+            jvalue_kstr(&m->name), jvalue_real(&m->value), m->value.kind == J_NULL};
     }
 
     if (!good)
