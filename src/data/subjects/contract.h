@@ -5,8 +5,8 @@
  *   rule set  {"migrationRules":[rule],"domainRules":[rule],"encodingRules":[rule],"enableAt":where}
  *   rule      name, doc, kind, mode, type, tags, params, expr, onSuccess, onFailure, disabled
  *
- * Pure. Each is passed as its text, or NULL for none. A new text is in `memory`. A function that returns false
- * lacks memory, unless it names another reason. */
+ * Pure. Each is passed as its text, or NULL for none. A new text is in `memory`. A function that returns
+ * false lacks memory, unless it names another reason. */
 #ifndef OTTLA_DATA_SUBJECTS_CONTRACT_H
 #define OTTLA_DATA_SUBJECTS_CONTRACT_H
 
@@ -19,8 +19,8 @@ enum contract_part { CONTRACT_METADATA, CONTRACT_RULES };
 /* The limit for an arena that holds such a text as a tree. The text has been bounded before. */
 enum { CONTRACT_TREE_MAX = 1 << 30 };
 
-/* Jackson takes any scalar for a string. A real gets so many significant digits, and a string ends at its first
- * NUL. NULL: x is null, an array or an object. */
+/* Jackson takes any scalar for a string. A real gets so many significant digits, and a string ends at its
+ * first NUL. NULL: x is null, an array or an object. */
 const char *contract_scalar_text(const struct jvalue *x, int digits, struct arena *memory);
 /* Brings what a client has sent into that form. false also: it has the wrong shape. */
 bool contract_read(enum contract_part part, const struct jvalue *x, struct arena *memory, const char **out);

@@ -85,7 +85,8 @@ static const char *requested_name(const struct key *k) {
     return k->kind == LEVEL_NAME ? "compatibility" : k->name;
 }
 
-/* Into an open object. as_requested: with a request's names, and with its empty texts, which are not stored. */
+/* Into an open object. as_requested: with a request's names, and with its empty texts, which are not
+ * stored. */
 static void write_members(struct json *j, const struct registry_config *config, bool as_requested) {
     for (int i = 0; i < SETTINGS; i++) {
         const struct key *k = &keys[i];

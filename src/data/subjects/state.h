@@ -116,8 +116,8 @@ void decide_register(const struct registry *r, const char *subject, const struct
 
 /* ---- settings.c ---- */
 
-/* The settings among the members of x; those that it does not understand are left out. *out borrows from x and
- * from `memory`. */
+/* The settings among the members of x; those that it does not understand are left out. *out borrows from x
+ * and from `memory`. */
 void settings_read_config(const struct jvalue *x, struct arena *memory, struct registry_config *out);
 /* The name of a mode as a constant; NULL: there is no such mode. */
 const char *settings_mode_named(const char *name);

@@ -1,6 +1,6 @@
 /* A user is kept while a session or a request holds it, and for LOGIN_MS after the cluster has last accepted
- * it. Its clients of the cluster are kept for the next request, IDLE_CLIENTS at most. A login is found by a keyed
- * hash of name and password; the password itself is needed for each new connection to the cluster.
+ * it. Its clients of the cluster are kept for the next request, IDLE_CLIENTS at most. A login is found by a
+ * keyed hash of name and password; the password itself is needed for each new connection to the cluster.
  *
  * Kafka does not end a connection when its user is deleted or gets another password. So a login that is in
  * use is checked now and then, on a new connection. */

@@ -4,7 +4,8 @@
  * has the web process's rights.
  *
  * A login costs the cluster milliseconds, so it is remembered: by a session, whose token the front gives
- * to its client, or for a minute by name and password. While it is in use, it is checked again. Any thread. */
+ * to its client, or for a minute by name and password. While it is in use, it is checked again. Any
+ * thread. */
 #ifndef OTTLA_SERVICES_HOST_USERS_H
 #define OTTLA_SERVICES_HOST_USERS_H
 

@@ -1,5 +1,5 @@
-/* A codec (client/schemas/schema_codec.h) that asks the web process's registry, with the rights of a request's
- * user. It is used on the request's worker, and may be freed on any thread. */
+/* A codec (client/schemas/schema_codec.h) that asks the web process's registry, with the rights of a
+ * request's user. It is used on the request's worker, and may be freed on any thread. */
 #ifndef OTTLA_SERVICES_REST_DECODING_H
 #define OTTLA_SERVICES_REST_DECODING_H
 
