@@ -45,7 +45,6 @@ libraries = [
   'libpcre2-8', # patterns in Java's syntax that users write: client metrics
   're2',        # regular expressions of consumer groups: the library whose syntax they have
   'libisal',    # compression.type=gzip, CRC-32 of old messages
-  'jansson',    # the CLI reads records as JSON
 ]
 # The program has them in itself where the machine has them as archives: the dynamic linker is half of a start's time, and one
 # file is what a user copies. Tests and benchmarks, of which there are many, link them as they are. A sanitizer wants the latter.
