@@ -1,5 +1,5 @@
-/* Doors watch a made-up cluster with a moved clock, and share a topic in memory. What they would post to
- * Alertmanager is read back from its JSON, one line an alert. */
+/* Web processes watch a made-up cluster with a moved clock, and share a topic in memory. What they would
+ * post to Alertmanager is read back from its JSON, one line an alert. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,17 +12,17 @@
 #include "services/alerts/advice.h"
 #include "services/alerts/receiver.h"
 
-enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DOORS = 3, RECORDS = 1 << 16, TOPICS = 150 };
+enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, WEBS = 3, RECORDS = 1 << 16, TOPICS = 150 };
 #define GIB (INT64_C(1) << 30)
 
-static struct door {
+static struct web {
     bool runs, alone;
     struct judge judge;
     struct book book;
     struct ledger ledger;
     int read;          /* records of the topic */
     int64_t survey_ms; /* its next one */
-} doors[DOORS];
+} webs[WEBS];
 
 static struct {
     int64_t now;
@@ -42,20 +42,20 @@ static struct {
     struct strbuf told;
 } w;
 
-static void start_door(int i) {
+static void start_web(int i) {
     char id[ALERT_ID];
     snprintf(id, sizeof id, "%d-%d", i, (int)(w.now / SECOND));
-    doors[i] = (struct door){.runs = true, .survey_ms = w.now + i * 10 * SECOND};
-    judge_init(&doors[i].judge, 1);
-    book_init(&doors[i].book, 2);
-    ledger_init(&doors[i].ledger, "receiver", id, 3);
+    webs[i] = (struct web){.runs = true, .survey_ms = w.now + i * 10 * SECOND};
+    judge_init(&webs[i].judge, 1);
+    book_init(&webs[i].book, 2);
+    ledger_init(&webs[i].ledger, "receiver", id, 3);
 }
 
-static void kill_door(int i) {
-    judge_free(&doors[i].judge);
-    book_free(&doors[i].book);
-    ledger_free(&doors[i].ledger);
-    doors[i].runs = false;
+static void kill_web(int i) {
+    judge_free(&webs[i].judge);
+    book_free(&webs[i].book);
+    ledger_free(&webs[i].ledger);
+    webs[i].runs = false;
 }
 
 /* Everything is well. */
@@ -77,13 +77,13 @@ static int begin(void **state) {
     arena_init(&w.arena, SIZE_MAX);
     strbuf_init(&w.told, 1 << 20);
     be_well();
-    start_door(0);
+    start_web(0);
     return 0;
 }
 
 static int end(void **state) {
-    for (int i = 0; i < DOORS; i++)
-        if (doors[i].runs) kill_door(i);
+    for (int i = 0; i < WEBS; i++)
+        if (webs[i].runs) kill_web(i);
     arena_free(&w.arena);
     strbuf_free(&w.told);
     return 0;
@@ -125,11 +125,11 @@ static void post(const struct message_alerts *m) {
     strbuf_free(&j.out);
 }
 
-static struct ledger_facts facts_of(struct door *d) {
+static struct ledger_facts facts_of(struct web *d) {
     return (struct ledger_facts){&d->judge, &d->book, "cluster", {w.now, w.now}, d->alone};
 }
 
-static void read_topic(struct door *d) {
+static void read_topic(struct web *d) {
     for (; !d->alone && d->read < w.records_n; d->read++) {
         book_apply(&d->book, &w.records[d->read], w.now);
         ledger_apply(&d->ledger, &d->judge, &w.records[d->read], w.now);
@@ -137,7 +137,7 @@ static void read_topic(struct door *d) {
     memcpy(d->judge.values, d->book.values, sizeof d->book.values);
 }
 
-static void write_topic(struct door *d) {
+static void write_topic(struct web *d) {
     struct ledger_facts f = facts_of(d);
     bool has_news = ledger_update(&d->ledger, &f);
     if (d->alone) return;
@@ -147,7 +147,7 @@ static void write_topic(struct door *d) {
     ledger_saved(&d->ledger, true);
 }
 
-static void deliver(struct door *d) {
+static void deliver(struct web *d) {
     static struct message_alerts m;
     struct ledger_facts f = facts_of(d);
     if (w.receiver_is_down || !ledger_next(&d->ledger, &f, &m)) return;
@@ -156,22 +156,22 @@ static void deliver(struct door *d) {
     message_alerts_free(&m);
 }
 
-static void look(struct door *d) {
+static void look(struct web *d) {
     judge_probe(&d->judge, &w.probe, (struct moment){w.now, w.now});
     if (w.now < d->survey_ms || !w.probe.reached) return;
     judge_survey(&d->judge, &w.survey, (struct moment){w.now, w.now});
     d->survey_ms = w.now + 30 * SECOND;
 }
 
-/* All doors read before any of them writes, so they race for the lease. */
+/* All web processes read before any of them writes, so they race for the lease. */
 static void pass(int64_t ms) {
-    static void (*const steps[])(struct door * d) = {look,        read_topic, write_topic, read_topic,
-                                                     write_topic, read_topic, deliver,     write_topic};
+    static void (*const steps[])(struct web * d) = {look,        read_topic, write_topic, read_topic,
+                                                    write_topic, read_topic, deliver,     write_topic};
     for (int64_t until = w.now + ms; w.now < until; w.now += SECOND) {
         if (w.each_second) w.each_second();
         for (size_t s = 0; s < sizeof steps / sizeof *steps; s++)
-            for (int i = 0; i < DOORS; i++)
-                if (doors[i].runs) steps[s](&doors[i]);
+            for (int i = 0; i < WEBS; i++)
+                if (webs[i].runs) steps[s](&webs[i]);
     }
 }
 
@@ -232,7 +232,7 @@ static void test_states(void **state) {
     AFTER(MINUTE, "");
     assert_int_equal(w.records_n, 0);
     for (int i = 0; i < (int)(sizeof cases / sizeof *cases); i++) {
-        doors[0].survey_ms = w.now;
+        webs[0].survey_ms = w.now;
         fault(i);
         AFTER(cases[i].after_ms, "");
         AFTER(SECOND, arena_printf(&w.arena, "+%s ", cases[i].rule));
@@ -361,16 +361,16 @@ static void test_a_storm_is_bounded(void **state) {
     w.survey.topics_n = 0;
     pass(2 * MINUTE);
     assert_int_equal(w.told.len, (size_t)2 * (ALERTS_OF_A_RULE + 1) * strlen("+PartitionOffline "));
-    assert_int_equal(doors[0].ledger.notes.count, 0);
+    assert_int_equal(webs[0].ledger.notes.count, 0);
 }
 
-/* ---- several doors ---- */
+/* ---- several web processes ---- */
 
 static int holder(void) {
     int found = -1;
-    for (int i = 0; i < DOORS; i++) {
-        struct ledger_facts f = facts_of(&doors[i]);
-        if (!doors[i].runs || !ledger_may_deliver(&doors[i].ledger, &f)) continue;
+    for (int i = 0; i < WEBS; i++) {
+        struct ledger_facts f = facts_of(&webs[i]);
+        if (!webs[i].runs || !ledger_may_deliver(&webs[i].ledger, &f)) continue;
         assert_int_equal(found, -1);
         found = i;
     }
@@ -379,9 +379,9 @@ static int holder(void) {
 }
 
 /* Their surveys are 10 s apart, so each sees the change at another time. */
-static void test_three_doors_tell_once(void **state) {
-    start_door(1);
-    start_door(2);
+static void test_three_web_processes_tell_once(void **state) {
+    start_web(1);
+    start_web(2);
     for (int round = 0; round < 30; round++) {
         w.disk.failure = "KAFKA_STORAGE_ERROR";
         w.nodes[1].fenced = round % 2;
@@ -390,27 +390,27 @@ static void test_three_doors_tell_once(void **state) {
                          strlen(round % 2 ? "+LogDirectoryFailed +NodeDown " : "+LogDirectoryFailed "));
         strbuf_reset(&w.told);
         int dying = holder();
-        kill_door(dying);
+        kill_web(dying);
         w.nodes[1].fenced = false;
         AFTER(LEASE_MS + 2 * SECOND, round % 2 ? "-NodeDown " : "");
-        start_door(dying);
+        start_web(dying);
         AFTER(MINUTE + round * SECOND, "");
         be_well();
         AFTER(2 * MINUTE, "-LogDirectoryFailed ");
     }
 }
 
-static void test_a_new_door_has_no_history_yet(void **state) {
+static void test_a_new_web_process_has_no_history_yet(void **state) {
     w.broker.behind = 1;
     w.each_second = read_nothing;
     pass(10 * MINUTE);
     strbuf_reset(&w.told);
-    kill_door(0);
-    start_door(1);
+    kill_web(0);
+    start_web(1);
     AFTER(HOUR, "");
-    kill_door(1);
+    kill_web(1);
     be_well();
-    start_door(2);
+    start_web(2);
     AFTER(2 * MINUTE, "-UnderReplicated ");
     AFTER(10 * MINUTE, "-GroupStuck ");
 }
@@ -421,18 +421,18 @@ static void test_nothing_is_lost(void **state) {
     pass(MINUTE);
     be_well();
     pass(MINUTE);
-    kill_door(0);
-    start_door(1);
+    kill_web(0);
+    start_web(1);
     w.receiver_is_down = false;
     AFTER(MINUTE, "+NodeDown -NodeDown ");
 
-    doors[1].alone = true;
+    webs[1].alone = true;
     w.nodes[1].fenced = true;
     AFTER(MINUTE, "+NodeDown ");
-    doors[1].alone = false;
+    webs[1].alone = false;
     AFTER(SECOND, "");
-    kill_door(1);
-    start_door(2);
+    kill_web(1);
+    start_web(2);
     AFTER(MINUTE, "");
     be_well();
     AFTER(MINUTE, "-NodeDown ");
@@ -444,8 +444,8 @@ static void test_silences(void **state) {
     w.topics[0].offline = 1;
     w.nodes[0].fenced = w.nodes[1].fenced = true;
     AFTER(10 * MINUTE, "+NodeDown ");
-    kill_door(0);
-    start_door(1);
+    kill_web(0);
+    start_web(1);
     AFTER(49 * MINUTE, "");
     AFTER(2 * MINUTE, "+PartitionOffline ");
     w.topics[0].offline = 0;
@@ -456,7 +456,7 @@ static void test_silences(void **state) {
 }
 
 static void test_the_first_minute(void **state) {
-    doors[0].judge.quiet_until_ms = w.now + MINUTE;
+    webs[0].judge.quiet_until_ms = w.now + MINUTE;
     w.nodes[1].fenced = true;
     AFTER(MINUTE, "");
     AFTER(SECOND, "+NodeDown ");
@@ -520,8 +520,8 @@ int main(void) {
         TEST(test_a_topic_that_falls_silent),
         TEST(test_what_cannot_be_seen_stays),
         TEST(test_a_storm_is_bounded),
-        TEST(test_three_doors_tell_once),
-        TEST(test_a_new_door_has_no_history_yet),
+        TEST(test_three_web_processes_tell_once),
+        TEST(test_a_new_web_process_has_no_history_yet),
         TEST(test_nothing_is_lost),
         TEST(test_silences),
         TEST(test_the_first_minute),
