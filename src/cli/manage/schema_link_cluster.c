@@ -1,7 +1,6 @@
 /* Answers a command's requests from the topic `_schemas`, as a web process would. Changes go through the same
  * store as a web process's, so they need no web process, and are safe beside any number of them. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "cli/manage/schema_link.h"
 #include "client/schemas/schema_store.h"

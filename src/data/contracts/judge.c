@@ -13,7 +13,6 @@
  * If steps 3 and 4 are off or have a shortcut, a key or value with the previous one's id skips the judge. */
 #include "data/contracts/judge.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"

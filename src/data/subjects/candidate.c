@@ -8,7 +8,6 @@
 #include "data/subjects/records.h"
 #include "data/subjects/settings.h"
 #include "data/subjects/state.h"
-#include "data/subjects/subject.h"
 #include "data/subjects/tagging.h"
 
 enum { CONTRACT_MAX = 1 << 20 }; /* bytes; later versions inherit them */

@@ -5,7 +5,6 @@
  *   3. Unless it is imported, it inherits metadata and rules, and 1 is tried again.
  *   4. Unless it is imported, it must be compatible.
  *   5. It gets the id that the same schema has in another subject of the context, or else the next one. */
-#include <string.h>
 
 #include "base/assert.h"
 #include "data/subjects/records.h"

@@ -21,7 +21,6 @@
  *   5. No entry has a later generation than a registry that has it. */
 #include "data/subjects/registry.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

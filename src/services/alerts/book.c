@@ -1,6 +1,5 @@
 #include "services/alerts/book.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/mem.h"

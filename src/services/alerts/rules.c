@@ -1,7 +1,6 @@
 #include "services/alerts/rules.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/number.h"
 #include "services/alerts/checks.h"

@@ -6,7 +6,6 @@
 #include "api/list_groups.h"
 #include "api/offset_fetch.h"
 #include "base/io/clock.h"
-#include "base/mem.h"
 #include "client/admin/lag.h"
 #include "kafka/wire/kerr.h"
 #include "services/alerts/alert.h"

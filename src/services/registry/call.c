@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "data/subjects/records.h"
 #include "data/subjects/subject.h"
 #include "data/subjects/tagging.h"

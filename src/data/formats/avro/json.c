@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "data/formats/format.h"
-
 /* A union adds one level to each level of a value, and a record within a union four to a schema. */
 enum { TREE_DEPTH_MAX = 2 * DATA_DEPTH_MAX + 2 };
 

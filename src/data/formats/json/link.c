@@ -2,7 +2,6 @@
  * reference of the registry by its name, or a resource that such a reference knows. Nothing is fetched. A
  * pointer may lead to JSON that is no schema by its position (#/components/schemas/Order), even in another
  * document: it is loaded then, and its nodes belong to this one. */
-#include <stdlib.h>
 
 #include "base/err.h"
 #include "data/formats/json/loader.h"

@@ -9,7 +9,6 @@
  *   topics        [{name, bytes_in, bytes_out, records_in}]: the busiest of the range, per second
  *
  * Nodes may answer with different steps. The finest is used, and the values of the others are repeated. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -9,7 +9,6 @@
 #include "client/admin/users.h"
 #include "kafka/wire/kerr.h"
 #include "services/console/routes.h"
-#include "services/host/users.h"
 
 enum { PARTS = 8, QUOTAS = 32 };
 

@@ -2,7 +2,6 @@
  * the names, or the schemas' whole texts. */
 #include <stdlib.h>
 
-#include "data/subjects/subject.h"
 #include "services/console/routes.h"
 #include "services/registry/call.h"
 #include "services/registry/rights.h"

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 
 #include "client/admin/configs.h"
-#include "client/admin/offsets.h"
 #include "kafka/record/own_topics.h"
 #include "services/rest/routes.h"
 #include "services/rest/v2/v2.h"

@@ -3,7 +3,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "base/err.h"
 #include "kafka/record/own_topics.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
