@@ -244,13 +244,11 @@ static void add_route(struct web_request *q, const struct route *r) {
     struct details d = {.status = "200"};
     for (size_t i = 0; i < sizeof details / sizeof *details; i++)
         if (details[i].answer == r->answer) d = details[i];
-    json_key(j, keys[r->method]);
-    json_open(j, '{');
+    json_open_member(j, keys[r->method], '{');
     json_text(j, "operationId", r->name);
     json_text(j, "summary", r->summary);
     if (r->flags & ROUTE_OPEN) add_literal(j, "security", "[]");
-    json_key(j, "parameters");
-    json_open(j, '[');
+    json_open_member(j, "parameters", '[');
     for (const char *p = r->path; (p = strchr(p, '{')); p++)
         add_parameter(j, (struct kstr){p + 1, (int32_t)strcspn(p + 1, "}")}, true);
     for (const char *p = d.query; p; p = strchr(p, ' ')) {
@@ -283,16 +281,13 @@ void web_openapi(struct web_request *q) {
     struct json *j = &q->json;
     json_open(j, '{');
     json_text(j, "openapi", "3.1.0");
-    json_key(j, "info");
-    json_open(j, '{');
+    json_open_member(j, "info", '{');
     json_text(j, "title", "ottla");
     json_text(j, "version", OTTLA_VERSION);
     json_close(j, '}');
     add_literal(j, "security", "[{'basic':[]},{'bearer':[]},{}]");
-    json_key(j, "components");
-    json_open(j, '{');
-    json_key(j, "schemas");
-    json_open(j, '{');
+    json_open_member(j, "components", '{');
+    json_open_member(j, "schemas", '{');
     for (size_t i = 0; i < sizeof schemas / sizeof *schemas; i++)
         add_literal(j, schemas[i].name, schemas[i].schema);
     json_close(j, '}');
@@ -303,12 +298,10 @@ void web_openapi(struct web_request *q) {
                 "{'schema':{'type':'object','required':['error_code','message'],"
                 "'properties':{'error_code':{'type':'integer'},'message':{'type':'string'}}}}}}}");
     json_close(j, '}');
-    json_key(j, "paths");
-    json_open(j, '{');
+    json_open_member(j, "paths", '{');
     for (const struct route *r = web_routes; r < web_routes + web_routes_n; r++) {
         if (!is_first(r)) continue;
-        json_key(j, r->path);
-        json_open(j, '{');
+        json_open_member(j, r->path, '{');
         for (const struct route *of = r; of < web_routes + web_routes_n; of++)
             if (!strcmp(of->path, r->path)) add_route(q, of);
         json_close(j, '}');

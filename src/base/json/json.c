@@ -42,6 +42,11 @@ void json_raw(struct json *j, const char *key, const char *json) {
     strbuf_adds(json_begin_value(j, key), json);
 }
 
+void json_open_member(struct json *j, const char *key, char bracket) {
+    json_key(j, key);
+    json_open(j, bracket);
+}
+
 void json_int(struct json *j, const char *key, int64_t v) { strbuf_add_int(json_begin_value(j, key), v); }
 
 void json_double(struct json *j, const char *key, double v) {

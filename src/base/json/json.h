@@ -34,6 +34,7 @@ struct json {
 void json_init(struct json *j);                /* with a buffer of its own, which the caller frees */
 void json_open(struct json *j, char bracket);  /* '{' or '[' */
 void json_close(struct json *j, char bracket); /* '}' or ']' */
+void json_open_member(struct json *j, const char *key, char bracket);
 void json_key(struct json *j, const char *key);
 void json_key_bytes(struct json *j, const char *key, size_t len);
 

@@ -93,8 +93,7 @@ static void add_headers(struct dump *d, const struct record *r) {
     const uint8_t *at = r->headers;
     int32_t left = r->header_count;
     if (d->c->json) {
-        json_key(&d->line, "headerKeys");
-        json_open(&d->line, '[');
+        json_open_member(&d->line, "headerKeys", '[');
     } else {
         strbuf_adds(&d->line.out, " headerKeys: [");
     }

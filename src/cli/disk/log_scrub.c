@@ -348,13 +348,11 @@ static void write_node(struct json *j, const struct scrubbing *s, const struct s
     json_int(j, "bytes_repaired", work.repaired);
     json_int(j, "files_repaired", work.files);
 
-    json_key(j, "directories");
-    json_open(j, '[');
+    json_open_member(j, "directories", '[');
     for (int32_t i = 0; i < answer->directories_n; i++) write_directory(j, &answer->directories[i]);
     json_close(j, ']');
 
-    json_key(j, "ranges");
-    json_open(j, '[');
+    json_open_member(j, "ranges", '[');
     for (int32_t i = 0; i < answer->ranges_n; i++) write_range(j, &answer->ranges[i]);
     json_close(j, ']');
     json_int(j, "ranges_left_out", answer->ranges_left_out);

@@ -433,8 +433,7 @@ int log_verify(struct cli *c) {
     progress_init(&v.progress);
     json_init(&v.j);
     json_open(&v.j, '{');
-    json_key(&v.j, "problems");
-    json_open(&v.j, '[');
+    json_open_member(&v.j, "problems", '[');
     for (int i = 0; i < c->args_n; i++) {
         int one = verify_path(&v, c->args[i], 0, NULL);
         if (one) status = one;

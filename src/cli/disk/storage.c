@@ -231,8 +231,7 @@ static void print_json(const struct directories *d, const struct strbuf *problem
     json_init(&j);
     json_open(&j, '{');
 
-    json_key(&j, "directories");
-    json_open(&j, '[');
+    json_open_member(&j, "directories", '[');
     for (int32_t i = 0; i < d->n; i++) {
         const struct directory *x = &d->all[i];
         json_open(&j, '{');
@@ -248,8 +247,7 @@ static void print_json(const struct directories *d, const struct strbuf *problem
     }
     json_close(&j, ']');
 
-    json_key(&j, "problems");
-    json_open(&j, '[');
+    json_open_member(&j, "problems", '[');
     const char *p = strbuf_str(problems);
     for (size_t len; *p; p += len + 1) {
         len = strcspn(p, "\n");

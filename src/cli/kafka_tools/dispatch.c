@@ -74,8 +74,7 @@ static void print_installed(const char *folder) {
     json_init(&j);
     json_open(&j, '{');
     json_text(&j, "folder", folder);
-    json_key(&j, "tools");
-    json_open(&j, '[');
+    json_open_member(&j, "tools", '[');
     for (const struct tool_entry *t = tools; t->name; t++) json_text(&j, NULL, t->name);
     json_close(&j, ']');
     json_close(&j, '}');

@@ -38,8 +38,7 @@ static void add_directory(struct json *j, const struct describe_log_dirs_respons
                           const char *topics) {
     char name[100], class[140];
     json_open(j, '{');
-    json_key(j, "partitions");
-    json_open(j, '[');
+    json_open_member(j, "partitions", '[');
     for (int32_t t = 0; t < d->topics_n; t++)
         for (int32_t i = 0; is_listed(topics, d->topics[t].name) && i < d->topics[t].partitions_n; i++)
             add_partition(j, d->topics[t].name, &d->topics[t].partitions[i]);
@@ -57,8 +56,7 @@ static bool add_broker(struct tool_run *r, struct json *j, int32_t id) {
         return false;
     json_open(j, '{');
     json_int(j, "broker", id);
-    json_key(j, "logDirs");
-    json_open(j, '[');
+    json_open_member(j, "logDirs", '[');
     for (int32_t i = 0; i < a.results_n; i++) add_directory(j, &a.results[i], tool_get(r, "topic-list"));
     json_close(j, ']');
     json_close(j, '}');
@@ -100,8 +98,7 @@ static bool run(struct tool_run *r) {
     puts("Querying brokers for log directories information");
     json_init(&j);
     json_open(&j, '{');
-    json_key(&j, "brokers");
-    json_open(&j, '[');
+    json_open_member(&j, "brokers", '[');
     for (int32_t i = 0; i < n && ok; i++) ok = id_list_has(ids, i, ids[i]) || add_broker(r, &j, ids[i]);
     json_close(&j, ']');
     json_int(&j, "version", 1);

@@ -173,16 +173,14 @@ const char *plan_json(struct tool_run *r, const struct plan *p) {
     json_init(&j);
     json_open(&j, '{');
     json_int(&j, "version", 1);
-    json_key(&j, "partitions");
-    json_open(&j, '[');
+    json_open_member(&j, "partitions", '[');
     for (int32_t i = 0; i < p->n; i++) {
         const struct plan_part *v = &p->parts[i];
         json_open(&j, '{');
         json_str(&j, "topic", v->topic);
         json_int(&j, "partition", v->partition);
         json_ints(&j, "replicas", v->replicas, v->replicas_n);
-        json_key(&j, "log_dirs");
-        json_open(&j, '[');
+        json_open_member(&j, "log_dirs", '[');
         for (int32_t k = 0; k < v->replicas_n; k++) json_text(&j, NULL, v->dirs[k] ? v->dirs[k] : "any");
         json_close(&j, ']');
         json_close(&j, '}');

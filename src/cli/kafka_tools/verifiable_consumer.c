@@ -29,8 +29,7 @@ struct consumer {
 static void put_partitions(const char *name, const rd_kafka_topic_partition_list_t *list) {
     struct json j;
     verifiable_begin(&j, name);
-    json_key(&j, "partitions");
-    json_open(&j, '[');
+    json_open_member(&j, "partitions", '[');
     for (int i = 0; i < list->cnt; i++) {
         verifiable_place(&j, kstr_of(list->elems[i].topic), list->elems[i].partition);
         json_close(&j, '}');
@@ -66,8 +65,7 @@ static void put_consumed(const struct consumer *c, int64_t count) {
     struct json j;
     verifiable_begin(&j, "records_consumed");
     json_int(&j, "count", count);
-    json_key(&j, "partitions");
-    json_open(&j, '[');
+    json_open_member(&j, "partitions", '[');
     for (int i = 0; i < c->parts_n; i++) {
         const struct part *p = &c->parts[i];
         verifiable_place(&j, kstr_of(p->topic), p->partition);
@@ -108,8 +106,7 @@ static void commit(struct consumer *c) {
             c->parts[i].last + 1;
     rd_kafka_resp_err_t err = rdk()->commit(c->rk, list, 0);
     verifiable_begin(&j, "offsets_committed");
-    json_key(&j, "offsets");
-    json_open(&j, '[');
+    json_open_member(&j, "offsets", '[');
     for (int i = 0; i < list->cnt; i++) {
         verifiable_place(&j, kstr_of(list->elems[i].topic), list->elems[i].partition);
         json_int(&j, "offset", list->elems[i].offset);

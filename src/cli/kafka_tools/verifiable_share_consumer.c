@@ -24,8 +24,7 @@ static void put_offsets(struct json *j, const struct consumer *c, int32_t partit
     verifiable_place(j, kstr_of(c->share.topic), partition);
     for (int i = 0; i < c->share.records.n; i++) count += c->share.records.at[i].partition == partition;
     json_int(j, "count", count);
-    json_key(j, "offsets");
-    json_open(j, '[');
+    json_open_member(j, "offsets", '[');
     for (int i = 0; i < c->share.records.n; i++)
         if (c->share.records.at[i].partition == partition)
             json_int(j, NULL, c->share.records.at[i].record.offset);
@@ -37,8 +36,7 @@ static void put_offsets(struct json *j, const struct consumer *c, int32_t partit
  * Returns how many records there are. */
 static int64_t put_partitions(struct json *j, const struct consumer *c, int16_t error) {
     int64_t n = 0;
-    json_key(j, "partitions");
-    json_open(j, '[');
+    json_open_member(j, "partitions", '[');
     for (int i = 0; i < c->share.records.n; i++) {
         const struct share_record *s = &c->share.records.at[i];
         bool again = false;

@@ -22,8 +22,7 @@ static void show(const struct cli *c, const struct describe_cluster_response *r,
     json_open(&j, '{');
     json_str(&j, "cluster", r->cluster_id);
     json_int(&j, "controller", controller);
-    json_key(&j, "brokers");
-    json_open(&j, '[');
+    json_open_member(&j, "brokers", '[');
     table_init(&t, headings, 4);
     for (int32_t i = 0; i < r->brokers_n; i++) {
         const struct describe_cluster_response_describe_cluster_broker *b = &r->brokers[i];

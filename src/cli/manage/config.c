@@ -82,8 +82,7 @@ static void row_json(struct json *j,
     json_bool(j, "sensitive", k->is_sensitive);
     if (docs) {
         json_str(j, "documentation", k->documentation);
-        json_key(j, "synonyms");
-        json_open(j, '[');
+        json_open_member(j, "synonyms", '[');
         for (int32_t i = 0; i < k->synonyms_n; i++) {
             json_open(j, '{');
             json_str(j, "name", k->synonyms[i].name);

@@ -44,8 +44,7 @@ static int64_t lag_of(const struct group_partition *p) {
 }
 
 static void tasks_json(const struct group_view *g, struct json *j) {
-    json_key(j, "tasks");
-    json_open(j, '[');
+    json_open_member(j, "tasks", '[');
     for (int32_t i = 0; i < g->tasks_n; i++) {
         json_open(j, '{');
         json_str(j, "subtopology", g->tasks[i].subtopology);
@@ -65,8 +64,7 @@ static void view_json(const struct group_view *g, struct json *j) {
     json_str(j, "assignor", g->assignor);
     if (g->epoch >= 0) json_int(j, "epoch", g->epoch);
     if (g->epoch >= 0) json_int(j, "assignment_epoch", g->assignment_epoch);
-    json_key(j, "members");
-    json_open(j, '[');
+    json_open_member(j, "members", '[');
     for (int32_t i = 0; i < g->members_n; i++) {
         json_open(j, '{');
         json_str(j, "member", g->members[i].id);
@@ -79,8 +77,7 @@ static void view_json(const struct group_view *g, struct json *j) {
     }
     json_close(j, ']');
     if (kstr_is(g->type, "streams")) tasks_json(g, j);
-    json_key(j, "partitions");
-    json_open(j, '[');
+    json_open_member(j, "partitions", '[');
     for (int32_t i = 0; i < g->partitions_n; i++) {
         const struct group_partition *p = &g->partitions[i];
         json_open(j, '{');

@@ -112,8 +112,7 @@ static void show_plan(struct cli *c, const struct group_view *g, const struct gr
     json_bool(&j, "executed", executed);
     if (p->target == RESET_TO_TIME) json_int(&j, "timestamp", p->value);
     if (p->target == RESET_TO_TIME && !c->json) echo_time(p->value);
-    json_key(&j, "partitions");
-    json_open(&j, '[');
+    json_open_member(&j, "partitions", '[');
     for (int32_t i = 0; i < g->partitions_n; i++) {
         const struct group_partition *k = &g->partitions[i];
         table_adds(&t, k->topic);

@@ -71,8 +71,7 @@ int cluster_quorum(struct cli *c, struct admin *a) {
     json_int(&v.j, "leader", v.q.metadata->leader_id);
     json_int(&v.j, "epoch", v.q.metadata->leader_epoch);
     json_int(&v.j, "highWatermark", v.q.metadata->high_watermark);
-    json_key(&v.j, "nodes");
-    json_open(&v.j, '[');
+    json_open_member(&v.j, "nodes", '[');
     for (int32_t i = 0; i < v.q.metadata->current_voters_n; i++) {
         const REPLICA *r = &v.q.metadata->current_voters[i];
         add_replica(&v, r, r == v.q.leader ? "leader" : "voter");

@@ -71,8 +71,7 @@ static void print_json(const struct described *v, int32_t n) {
     json_open(&j, '[');
     for (int32_t i = 0; i < n; i++) {
         json_open(&j, '{');
-        json_key(&j, "entity");
-        json_open(&j, '{');
+        json_open_member(&j, "entity", '{');
         for (int32_t k = 0; k < v[i].entry->entity_n; k++) {
             struct kstr type = v[i].entry->entity[k].entity_type;
             for (int t = 0; t < TYPES; t++)
@@ -80,8 +79,7 @@ static void print_json(const struct described *v, int32_t n) {
                     json_str(&j, parts[t].type, v[i].entry->entity[k].entity_name);
         }
         json_close(&j, '}');
-        json_key(&j, "quotas");
-        json_open(&j, '{');
+        json_open_member(&j, "quotas", '{');
         for (int32_t k = 0; k < v[i].entry->values_n; k++) {
             char key[128];
             struct kstr name = v[i].entry->values[k].key;

@@ -58,8 +58,7 @@ static void show(struct cli *c, const DESCRIBED_GROUP *g, struct json *j) {
     table_init(&t, headings, 6);
     json_open(j, '{');
     json_str(j, "group", g->group_id);
-    json_key(j, "partitions");
-    json_open(j, '[');
+    json_open_member(j, "partitions", '[');
     for (int32_t k = 0; k < g->topics_n; k++)
         for (int32_t i = 0; i < g->topics[k].partitions_n; i++)
             show_partition(&t, j, &g->topics[k], &g->topics[k].partitions[i]);
@@ -132,8 +131,7 @@ static void show_plan(struct cli *c, const char *name, const struct offset_at *v
     json_open(&j, '{');
     json_text(&j, "group", name);
     json_bool(&j, "executed", executed);
-    json_key(&j, "partitions");
-    json_open(&j, '[');
+    json_open_member(&j, "partitions", '[');
     for (int i = 0; i < n; i++) {
         table_adds(&t, v[i].topic);
         table_add(&t, "%d", v[i].partition);

@@ -159,15 +159,13 @@ static void topic_json(struct view *v, struct json *j,
     json_text(j, "id", uuid_format(&t->topic_id, id));
     json_bool(j, "internal", topic_is_internal(t));
     json_int(j, "replicationFactor", replication_of(t));
-    json_key(j, "configs");
-    json_open(j, '{');
+    json_open_member(j, "configs", '{');
     const struct describe_configs_response_describe_configs_result *r = configs_of(v, t->name);
     for (int32_t i = 0; r && i < r->configs_n; i++)
         if (r->configs[i].config_source == 1)
             json_str(j, admin_cstr(v->a, r->configs[i].name), r->configs[i].value);
     json_close(j, '}');
-    json_key(j, "partitions");
-    json_open(j, '[');
+    json_open_member(j, "partitions", '[');
     for (int32_t i = 0; i < t->partitions_n; i++, d++) {
         if (!wanted(v, d->p)) continue;
         json_open(j, '{');

@@ -107,8 +107,7 @@ static void describe_json(struct json *j, const struct describe_transactions_res
     json_int(j, "epoch", s->producer_epoch);
     json_int(j, "timeout_ms", s->transaction_timeout_ms);
     json_int(j, "start_ms", s->transaction_start_time_ms);
-    json_key(j, "topics");
-    json_open(j, '{');
+    json_open_member(j, "topics", '{');
     for (int32_t i = 0; i < s->topics_n; i++) {
         char key[256];
         snprintf(key, sizeof key, "%.*s", s->topics[i].topic.len, s->topics[i].topic.s);

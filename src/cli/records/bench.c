@@ -282,8 +282,7 @@ static void latency_json(const struct bench *b, struct json *j) {
         const char *name;
         double part;
     } points[] = {{"p50", .5}, {"p90", .9}, {"p95", .95}, {"p99", .99}, {"p99.9", .999}, {"max", 1}};
-    json_key(j, "latencyMs");
-    json_open(j, '{');
+    json_open_member(j, "latencyMs", '{');
     json_double(j, "mean", b->latency.count ? (double)b->latency.sum / (double)b->latency.count / 1000 : 0);
     for (size_t i = 0; i < sizeof points / sizeof *points; i++)
         json_double(j, points[i].name, (double)histogram_at(&b->latency, points[i].part) / 1000);

@@ -78,8 +78,7 @@ static bool names_repeat(const struct record_header *h, size_t n) {
 /* {"name":value,…}, or [["name",value],…] if a name occurs twice. */
 static void add_headers(struct json *j, const struct record_header *h, size_t n) {
     bool pairs = names_repeat(h, n);
-    json_key(j, "headers");
-    json_open(j, pairs ? '[' : '{');
+    json_open_member(j, "headers", pairs ? '[' : '{');
     for (size_t i = 0; i < n; i++) {
         if (pairs) {
             json_open(j, '[');

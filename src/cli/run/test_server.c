@@ -258,8 +258,7 @@ static void say_serves(const struct test *t) {
     add_http(&j, t, t->members);
     json_int(&j, "pid", getpid());
     json_text(&j, "data", t->folder);
-    json_key(&j, "nodes");
-    json_open(&j, '[');
+    json_open_member(&j, "nodes", '[');
     for (const struct member *m = t->members; m < t->members + t->n; m++) {
         json_open(&j, '{');
         json_int(&j, "id", m->id);
@@ -358,8 +357,7 @@ static void clear(const struct test *t) {
     arena_init(&a.arena, RESPONSE_MAX);
     json_init(&j);
     json_open(&j, '{');
-    json_key(&j, "deleted");
-    json_open(&j, '[');
+    json_open_member(&j, "deleted", '[');
     int status = client_create(&(struct client_options){.bootstrap = bootstrap,
                                                         .client_id = "ottla-test",
                                                         .timeout_ms = CALL_MS,

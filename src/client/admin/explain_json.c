@@ -23,10 +23,7 @@ static void add_name(struct json *j, const char *key, struct kstr s) {
     json_str(j, key, s.len > 0 ? s : KSTR_NULL);
 }
 
-static void begin_list(struct json *j, const char *key) {
-    json_key(j, key);
-    json_open(j, '[');
-}
+static void begin_list(struct json *j, const char *key) { json_open_member(j, key, '['); }
 
 static void add_events(struct admin *a, struct json *j, const struct node_event *v, int32_t n) {
     begin_list(j, "events");

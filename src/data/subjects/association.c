@@ -214,8 +214,7 @@ void association_answer_begin(struct json *j, const struct resource *resource) {
     j->escapes = ESCAPES_JACKSON_BYTES;
     json_open(j, '{');
     association_write_resource(j, resource);
-    json_key(j, "associations");
-    json_open(j, '[');
+    json_open_member(j, "associations", '[');
 }
 
 void association_answer_add(struct json *j, const struct association *x,
@@ -228,8 +227,7 @@ void association_answer_add(struct json *j, const struct association *x,
 
     if (schema) {
         char guid[GUID_TEXT];
-        json_key(j, "schema");
-        json_open(j, '{');
+        json_open_member(j, "schema", '{');
         records_write_version(j, schema);
         json_text(j, "guid", guid_format(schema->schema->guid, guid));
         json_close(j, '}');

@@ -62,8 +62,7 @@ void records_write_schema(struct json *j, const struct registry_schema *s) {
     json_text(j, "schemaType", s->type);
 
     if (s->reference_count) {
-        json_key(j, "references");
-        json_open(j, '[');
+        json_open_member(j, "references", '[');
         for (const struct registry_reference *r = s->references; r < s->references + s->reference_count;
              r++) {
             json_open(j, '{');

@@ -147,13 +147,11 @@ bool tagging_put_found(struct json *j, const struct schema *s, const struct jval
         if (!has_any) json_open(j, '[');
         has_any = true;
         json_open(j, '{');
-        json_key(j, "schemaEntity");
-        json_open(j, '{');
+        json_open_member(j, "schemaEntity", '{');
         json_text(j, "entityPath", x->path);
         json_text(j, "entityType", x->is_field ? "sr_field" : "sr_record");
         json_close(j, '}');
-        json_key(j, "tags");
-        json_open(j, '[');
+        json_open_member(j, "tags", '[');
         for (const struct schema_tag *tag = x->first; tag; tag = tag->next) json_text(j, NULL, tag->name);
         json_close(j, ']');
         json_close(j, '}');

@@ -92,8 +92,7 @@ void alert_write(struct json *j, const struct alert *a) {
     json_text(j, "id", a->id);
     json_text(j, "rule", alert_rules[a->rule].name);
     json_text(j, "severity", severity_names[a->severity]);
-    json_key(j, "labels");
-    json_open(j, '{');
+    json_open_member(j, "labels", '{');
     subject_write(j, &a->subject);
     json_close(j, '}');
     json_text(j, "summary", a->summary);

@@ -184,8 +184,7 @@ void board_write(struct json *j, const struct board *b) {
     json_open(j, '{');
     json_text(j, "notice", b->notice);
     json_text(j, "trouble", b->trouble);
-    json_key(j, "alerts");
-    json_open(j, '[');
+    json_open_member(j, "alerts", '[');
     for (const struct board_alert *a = b->alerts; a < b->alerts + b->alerts_n; a++) {
         json_open(j, '{');
         alert_write(j, &a->alert);
@@ -194,12 +193,10 @@ void board_write(struct json *j, const struct board *b) {
         json_close(j, '}');
     }
     json_close(j, ']');
-    json_key(j, "silences");
-    json_open(j, '[');
+    json_open_member(j, "silences", '[');
     for (int i = 0; i < b->silences_n; i++) silence_write(j, &b->silences[i]);
     json_close(j, ']');
-    json_key(j, "receivers");
-    json_open(j, '[');
+    json_open_member(j, "receivers", '[');
     for (int i = 0; i < b->receivers_n; i++) {
         json_open(j, '{');
         json_text(j, "kind", b->receivers[i].kind);

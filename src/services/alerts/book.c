@@ -92,8 +92,7 @@ void silence_write(struct json *j, const struct silence *s) {
     json_open(j, '{');
     json_text(j, "id", s->id);
     json_text(j, "rule", s->rule < 0 ? all_rules : alert_rules[s->rule].name);
-    json_key(j, "labels");
-    json_open(j, '{');
+    json_open_member(j, "labels", '{');
     subject_write(j, &s->subject);
     json_close(j, '}');
     json_int(j, "until", s->until_ms);

@@ -177,8 +177,7 @@ const char *rule_set(const struct rule *r, struct rule_values *v, const char *se
 
 static void write_values(struct json *j, const char *key, const struct rule *r, const struct rule_values *v) {
     char text[SETTING_TEXT];
-    json_key(j, key);
-    json_open(j, '{');
+    json_open_member(j, key, '{');
     for (enum rule_setting s = 0; s < RULE_SETTINGS; s++)
         if (rule_has(r, s)) json_text(j, rule_setting_names[s], rule_get(v, s, text));
     json_close(j, '}');

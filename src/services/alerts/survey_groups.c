@@ -10,6 +10,7 @@
 #include "kafka/wire/kerr.h"
 #include "services/alerts/alert.h"
 #include "services/alerts/survey.h"
+#include "client/admin/sort.h"
 
 enum { BY_NAME = 9, GROUPS_A_REQUEST = 500, EXAMINED_MAX = 50, EXAMINING_MS = 5000 };
 
@@ -38,11 +39,6 @@ static struct seen_reader *add_reader(struct gathering *g, struct seen_reader r)
     return &out->readers[out->readers_n++];
 }
 
-static int by_partition(const void *x, const void *y) {
-    const struct seen_position *a = x, *b = y;
-    return (a->partition > b->partition) - (a->partition < b->partition);
-}
-
 static void add_topic(struct gathering *g, struct seen_reader r, const committed *t) {
     const struct topic_past *past = hashmap_get(&g->s->topics, t->name.s, (size_t)t->name.len);
     if (!past) return; /* it has been deleted, or is hidden */
@@ -61,7 +57,7 @@ static void add_topic(struct gathering *g, struct seen_reader r, const committed
         r.lag = p->end - offset < INT64_MAX - r.lag ? r.lag + (p->end - offset) : INT64_MAX;
         if (p->end_before < 0 || offset < p->end_before) r.lag_ms = -1;
     }
-    if (is_known) qsort(r.positions, (size_t)r.positions_n, sizeof *r.positions, by_partition);
+    if (is_known) sort_by(r.positions, r.positions_n, partition);
     add_reader(g, is_known ? r : (struct seen_reader){r.group});
 }
 

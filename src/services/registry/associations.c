@@ -220,8 +220,7 @@ static void answer_batch(struct ask *k, void (*one)(struct ask *k, const struct 
     if (body && (!n || n > BATCH_MAX)) association_refuse(&k->answer, "requests", "must be 1 to 1000");
 
     json_open(j, '{');
-    json_key(j, "results");
-    json_open(j, '[');
+    json_open_member(j, "results", '[');
     for (size_t i = 0; i < n && !k->answer.code && strbuf_ok(&j->out); i++) {
         struct ask each;
         if (ask_begin(&each, k->q)) one(&each, jvalue_item(requests, i));

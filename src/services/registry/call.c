@@ -217,8 +217,7 @@ static bool add_text(struct ask *k, const struct registry_version *v, const char
 
 static void put_references(struct ask *k, const struct registry_version *v, bool qualified) {
     struct json *j = &k->q->json;
-    json_key(j, "references");
-    json_open(j, '[');
+    json_open_member(j, "references", '[');
     for (size_t i = 0; i < v->schema->reference_count; i++) {
         const struct registry_reference *r = &v->schema->references[i];
         json_open(j, '{');

@@ -11,6 +11,7 @@
 #include "services/registry/rights.h"
 #include "services/registry/routes.h"
 #include "services/registry/service.h"
+#include "client/admin/sort.h"
 
 enum {
     PERIOD_MS = 100,
@@ -162,11 +163,6 @@ struct aliases {
     int passed; /* how many belong to subjects that have been listed */
 };
 
-static int by_subject(const void *a, const void *b) {
-    const struct alias *x = a, *y = b;
-    return strcmp(x->subject, y->subject) ?: strcmp(x->name, y->name);
-}
-
 /* The visible ones with the prefix. */
 static void find_aliases(struct ask *k, const char *prefix, struct aliases *aliases) {
     size_t n;
@@ -177,7 +173,7 @@ static void find_aliases(struct ask *k, const char *prefix, struct aliases *alia
         struct alias alias = {registry_unalias(k->snapshot, names[i], &k->answer.arena), names[i]};
         if (alias.subject && alias.subject != alias.name) vec_push(aliases, alias);
     }
-    if (aliases->n) qsort(aliases->at, (size_t)aliases->n, sizeof *aliases->at, by_subject);
+    sort_by_two(aliases->at, aliases->n, subject, name);
     free(names);
 }
 
@@ -189,17 +185,12 @@ static void put_aliases(struct json *j, const char *subject, struct aliases *ali
     int at = aliases->passed;
     for (; at < aliases->n && !strcmp(aliases->at[at].subject, subject); at++) {
         if (at == aliases->passed) {
-            json_key(j, "aliases");
-            json_open(j, '[');
+            json_open_member(j, "aliases", '[');
         }
         const char *name = aliases->at[at].name;
         json_quote(json_begin_value(j, NULL), name, strlen(name), ESCAPES_JACKSON_BYTES);
     }
     if (at > aliases->passed) json_close(j, ']');
-}
-
-static int by_text(const void *a, const void *b) {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
 /* Those with the prefix, and those that have such an alias. */
@@ -213,7 +204,7 @@ static const char **subjects_of(struct ask *k, const char *prefix, const struct 
         bool is_repeated = i && !strcmp(subject, aliases->at[i - 1].subject);
         if (!is_repeated && !subject_has_prefix(subject, prefix)) names[(*n)++] = subject;
     }
-    qsort(names, *n, sizeof *names, by_text);
+    sort_values(names, (int64_t)*n);
     return names;
 }
 

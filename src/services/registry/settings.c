@@ -112,11 +112,9 @@ void sr_cluster_id(struct web_request *q) {
 
     struct json *j = &q->json;
     json_open(j, '{');
-    json_key(j, "scope");
-    json_open(j, '{');
+    json_open_member(j, "scope", '{');
     json_raw(j, "path", "[]");
-    json_key(j, "clusters");
-    json_open(j, '{');
+    json_open_member(j, "clusters", '{');
     json_str(j, "kafka-cluster", r.cluster_id);
     json_text(j, "schema-registry-cluster", "schema-registry");
     for (int i = 0; i < 3; i++) json_close(j, '}');

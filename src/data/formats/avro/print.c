@@ -29,10 +29,7 @@ static void add_attribute(struct printer *p, const char *key, const char *json) 
     if (json) json_raw(&p->json, key, json);
 }
 
-static void open_list(struct printer *p, const char *key) {
-    json_key(&p->json, key);
-    json_open(&p->json, '[');
-}
+static void open_list(struct printer *p, const char *key) { json_open_member(&p->json, key, '['); }
 
 /* Whether the first `len` bytes of a full name are the namespace of `in`, which may be NULL. */
 static bool in_space(const char *name, size_t len, const struct avro_type *in) {

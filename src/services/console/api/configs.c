@@ -42,8 +42,7 @@ void api_preview_configs(struct web_request *q) {
     struct json *j = &q->json;
     int n = (int)jvalue_count(list);
     json_open(j, '{');
-    json_key(j, "warnings");
-    json_open(j, '[');
+    json_open_member(j, "warnings", '[');
     for (int i = 0; i < n; i++) {
         add_warning(j, units_doubt(&q->admin.arena, changes[i].name, changes[i].value));
         changes[i].value = units_resolve(&q->admin.arena, changes[i].name, changes[i].value);
@@ -57,8 +56,7 @@ void api_preview_configs(struct web_request *q) {
         add_warning(j, retention_preview(&q->admin, CONFIG_BROKER, broker.s, changes, n));
     json_close(j, ']');
 
-    json_key(j, "configs");
-    json_open(j, '[');
+    json_open_member(j, "configs", '[');
     for (int i = 0; i < n; i++) {
         json_open(j, '{');
         json_str(j, "name", changes[i].name);

@@ -96,8 +96,7 @@ static void answer_groups(struct web_request *q, struct kstr topic) {
     int32_t n, i = 0;
     if (!ask_ends(q, topic, &e) || group_ask_list(&q->admin, &v, &n)) return;
     json_open(&q->json, '{');
-    json_key(&q->json, "groups");
-    json_open(&q->json, '[');
+    json_open_member(&q->json, "groups", '[');
     for (; i < n && q->status == 200 && clock_mono_ms() < until; i++) {
         struct arena kept = q->admin.arena; /* a group's offsets are gone before the next one's come */
         arena_init(&q->admin.arena, GROUP_MEMORY);

@@ -95,16 +95,13 @@ void api_group(struct web_request *q) {
     json_int(j, "epoch", g->epoch);
     json_int(j, "coordinator", client_coordinator(q->admin.client));
     explanation_lag_json(&q->admin, &l, j);
-    json_key(j, "members");
-    json_open(j, '[');
+    json_open_member(j, "members", '[');
     for (int32_t i = 0; i < g->members_n; i++) add_member(j, &g->members[i]);
     json_close(j, ']');
-    json_key(j, "tasks");
-    json_open(j, '[');
+    json_open_member(j, "tasks", '[');
     for (int32_t i = 0; i < g->tasks_n; i++) add_task(j, &g->tasks[i]);
     json_close(j, ']');
-    json_key(j, "partitions");
-    json_open(j, '[');
+    json_open_member(j, "partitions", '[');
     for (int32_t i = 0; i < g->partitions_n; i++) add_partition(q, &l, i);
     json_close(j, ']');
     json_close(j, '}');
@@ -282,8 +279,7 @@ void api_reset_group(struct web_request *q) {
     json_bool(j, "executed", execute);
     json_int(j, "members", g.members_n);
     if (r.target == RESET_TO_TIME) json_int(j, "timestamp", r.value);
-    json_key(j, "partitions");
-    json_open(j, '[');
+    json_open_member(j, "partitions", '[');
     for (int32_t i = 0; i < g.partitions_n; i++) {
         json_open(j, '{');
         json_str(j, "topic", g.partitions[i].topic);

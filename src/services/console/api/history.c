@@ -202,14 +202,12 @@ static void add_value(struct json *j, double v) {
 static void add_series(struct history *h) {
     struct json *j = &h->q->json;
     const series **of = arena_calloc(&h->q->admin.arena, (size_t)h->n + 1, sizeof(const series *));
-    json_key(j, "series");
-    json_open(j, '{');
+    json_open_member(j, "series", '{');
     for (int32_t k = 0; of && h->grid && k < h->grid->series_n; k++) {
         struct kstr name = h->grid->series[k].name;
         enum rule rule = rule_of(h, name);
         for (int32_t i = 0; i < h->n; i++) of[i] = series_named(&h->answers[i], name);
-        json_key(j, admin_cstr(&h->q->admin, name));
-        json_open(j, '[');
+        json_open_member(j, admin_cstr(&h->q->admin, name), '[');
         for (int32_t p = 0; p < h->grid->series[0].points_n; p++) add_value(j, together(h, of, rule, p));
         json_close(j, ']');
     }
@@ -222,13 +220,11 @@ static void add_node(struct history *h, const struct answer *a) {
     json_open(j, '{');
     json_int(j, "id", a->node);
     json_text(j, "state", states[a->state]);
-    json_key(j, "series");
-    json_open(j, '{');
+    json_open_member(j, "series", '{');
     for (size_t k = 0; h->in.top && k < sizeof each / sizeof *each; k++) {
         const series *s = series_named(a, kstr_of(each[k]));
         if (!s) continue;
-        json_key(j, each[k]);
-        json_open(j, '[');
+        json_open_member(j, each[k], '[');
         for (int32_t p = 0; p < h->grid->series[0].points_n; p++) add_value(j, value_at(h, a, s, p));
         json_close(j, ']');
     }
@@ -265,8 +261,7 @@ static void add_topics(struct history *h) {
         all[merged - 1].records_in += or_zero(one.records_in);
     }
     if (merged) qsort(all, merged, sizeof *all, busiest_first);
-    json_key(j, "topics");
-    json_open(j, '[');
+    json_open_member(j, "topics", '[');
     for (size_t i = 0; i < merged && i < TOP; i++) {
         json_open(j, '{');
         json_str(j, "name", all[i].name);
@@ -288,8 +283,7 @@ static void add_nodes(struct history *h) {
         arena_calloc(&h->q->admin.arena, (size_t)h->n + 1, sizeof(const struct answer *));
     for (int32_t i = 0; all && i < h->n; i++) all[i] = &h->answers[i];
     if (all) qsort(all, (size_t)h->n, sizeof(const struct answer *), by_node);
-    json_key(&h->q->json, "nodes");
-    json_open(&h->q->json, '[');
+    json_open_member(&h->q->json, "nodes", '[');
     for (int32_t i = 0; all && i < h->n; i++) add_node(h, all[i]);
     json_close(&h->q->json, ']');
 }

@@ -59,8 +59,7 @@ static void add_message(struct json *j, const struct decoded *d) {
 
 static void add_decoded(struct json *j, const struct decoded *d) {
     if (d->schema.subject) {
-        json_key(j, "schema");
-        json_open(j, '{');
+        json_open_member(j, "schema", '{');
         json_int(j, "id", d->schema.id);
         json_text(j, "subject", d->schema.subject);
         json_int(j, "version", d->schema.version);
@@ -82,8 +81,7 @@ static void add_bytes(struct json *j, const char *name, const uint8_t *bytes, in
         json_nil(j, name);
         return;
     }
-    json_key(j, name);
-    json_open(j, '{');
+    json_open_member(j, name, '{');
     if (charset_is_utf8(bytes, (size_t)n)) {
         while (shown < n && (bytes[shown] & 0xc0) == 0x80) shown--;
         json_str(j, "text", (struct kstr){(const char *)bytes, shown});
@@ -125,8 +123,7 @@ static void format_record(void *ctx, struct strbuf *to, int32_t partition, const
     add_bytes(j, "key", r->key, r->key ? r->key_len : -1, &decoded);
     schema_codec_decode_record(&m->decoding.codec, m->decoding.q->args[0], r, false, &decoded);
     add_bytes(j, "value", r->value, r->value ? r->value_len : -1, &decoded);
-    json_key(j, "headers");
-    json_open(j, '[');
+    json_open_member(j, "headers", '[');
     while (record_next_header(&at, r->headers + r->headers_len, &left, &h)) {
         json_open(j, '{');
         json_str(j, "name", (struct kstr){h.key, h.key_len});
@@ -183,8 +180,7 @@ static void add_index(struct json *j, const struct messages *m, const struct sea
 /* The first damaged batch. A live search has no end, so its progress tells, too. */
 static void add_damage(struct json *j, const struct search_report *r) {
     if (!r->unreadable) return;
-    json_key(j, "damaged_at");
-    json_open(j, '{');
+    json_open_member(j, "damaged_at", '{');
     json_int(j, "partition", r->damaged_partition);
     add_offset(j, "offset", r->damaged_offset);
     json_close(j, '}');
@@ -193,8 +189,7 @@ static void add_damage(struct json *j, const struct search_report *r) {
 static void add_progress(struct json *j, const struct messages *m) {
     struct search_report r = search_report(m->search);
     json_open(j, '{');
-    json_key(j, "progress");
-    json_open(j, '{');
+    json_open_member(j, "progress", '{');
     json_int(j, "seen", r.seen);
     json_int(j, "left", r.left);
     add_index(j, m, &r);
@@ -219,8 +214,7 @@ static void add_end(struct json *j, const struct messages *m, enum search_state 
     if (r.unreadable) json_bool(j, "damaged", true);
     add_damage(j, &r);
     if (missing >= 0) {
-        json_key(j, "missing");
-        json_open(j, '[');
+        json_open_member(j, "missing", '[');
         for (; missing >= 0; missing = search_next_missing(m->search, &at)) json_int(j, NULL, missing);
         json_close(j, ']');
     }

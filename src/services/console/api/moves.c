@@ -112,8 +112,7 @@ void api_plan_moves(struct web_request *q) {
         sizes[i].at = (struct move_to){.topic = v[i].topic, .partition = v[i].partition};
     moves_count_bytes(&q->admin, sizes, n);
     json_open(j, '{');
-    json_key(j, "moves");
-    json_open(j, '[');
+    json_open_member(j, "moves", '[');
     for (int32_t i = 0; i < n; i++) {
         const struct move_to *now = bsearch(&v[i], places, places_n, sizeof *places, move_order);
         if (!now) continue; /* deleted meanwhile */
@@ -213,8 +212,7 @@ void api_moves(struct web_request *q) {
     if (q->status != 200) return;
     json_open(j, '{');
     json_int(j, "throttle", moves_rate(&q->admin));
-    json_key(j, "moves");
-    json_open(j, '[');
+    json_open_member(j, "moves", '[');
     for (int32_t i = 0; i < n; i++) {
         const move_going *g = v[i].going;
         open_move(j, &v[i]);

@@ -22,8 +22,7 @@ static void add_directories(struct web_request *q, int32_t node) {
     struct describe_log_dirs_response r;
     struct json *j = &q->json;
     int err = broker_try_logs(&q->admin, node, NULL, 0, PATIENCE_MS, &r);
-    json_key(j, "directories");
-    json_open(j, '[');
+    json_open_member(j, "directories", '[');
     for (int32_t i = 0; !err && i < r.results_n; i++) {
         json_open(j, '{');
         json_str(j, "path", r.results[i].log_dir);
@@ -91,8 +90,7 @@ void api_overview(struct web_request *q) {
     json_int(j, "partitions", partitions);
     json_int(j, "leaderless", leaderless);
     json_int(j, "behind", behind);
-    json_key(j, "brokers");
-    json_open(j, '[');
+    json_open_member(j, "brokers", '[');
     for (int32_t i = 0; i < r.brokers_n; i++) add_broker(q, &r.brokers[i], &m);
     json_close(j, ']');
     json_close(j, '}');
@@ -119,8 +117,7 @@ void api_quorum(struct web_request *q) {
     json_open(j, '{');
     json_int(j, "leader", v.metadata->leader_id);
     json_int(j, "epoch", v.metadata->leader_epoch);
-    json_key(j, "nodes");
-    json_open(j, '[');
+    json_open_member(j, "nodes", '[');
     add_replicas(j, &v, "voter", v.metadata->current_voters, v.metadata->current_voters_n);
     add_replicas(j, &v, "observer", v.metadata->observers, v.metadata->observers_n);
     json_close(j, ']');

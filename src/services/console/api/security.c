@@ -94,14 +94,12 @@ void api_quotas(struct web_request *q) {
     json_open(j, '[');
     for (int32_t i = 0; i < r.entries_n; i++) {
         json_open(j, '{');
-        json_key(j, "entity");
-        json_open(j, '{');
+        json_open_member(j, "entity", '{');
         for (int32_t k = 0; k < r.entries[i].entity_n; k++)
             json_str(j, admin_cstr(&q->admin, r.entries[i].entity[k].entity_type),
                      r.entries[i].entity[k].entity_name);
         json_close(j, '}');
-        json_key(j, "quotas");
-        json_open(j, '{');
+        json_open_member(j, "quotas", '{');
         for (int32_t k = 0; k < r.entries[i].values_n; k++)
             json_double(j, admin_cstr(&q->admin, r.entries[i].values[k].key), r.entries[i].values[k].value);
         json_close(j, '}');

@@ -1,11 +1,11 @@
 /* One topic: its partitions with all that the console shows of them. */
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "client/admin/brokers.h"
 #include "client/admin/offsets.h"
 #include "services/console/routes.h"
 #include "services/rest/v3/v3.h"
+#include "client/admin/sort.h"
 
 enum { PATIENCE_MS = 3000 };
 
@@ -47,18 +47,13 @@ static void add_sizes(struct web_request *q, int32_t node, const struct metadata
             }
 }
 
-static int by_number(const void *a, const void *b) {
-    const partition *x = a, *y = b;
-    return (x->partition_index > y->partition_index) - (x->partition_index < y->partition_index);
-}
-
 void api_partitions(struct web_request *q) {
     struct metadata_response m;
     struct json *j = &q->json;
     if (!v3_metadata(q, q->args[0], &m)) return;
     partition *p = m.topics[0].partitions;
     int32_t n = m.topics[0].partitions_n;
-    if (n) qsort(p, (size_t)n, sizeof *p, by_number);
+    sort_by(p, n, partition_index);
     int64_t *sizes = arena_calloc(&q->admin.arena, (size_t)n + 1, sizeof *sizes);
     const struct offset_at *first = ask_offsets(q, &m, OFFSET_EARLIEST);
     const struct offset_at *last = first ? ask_offsets(q, &m, OFFSET_LATEST) : NULL;

@@ -1,11 +1,11 @@
 /* The list of topics with what REST v3 does not tell: how large they are, and how well. */
-#include <stdlib.h>
 
 #include "base/hashmap.h"
 #include "base/io/clock.h"
 #include "client/admin/brokers.h"
 #include "kafka/record/own_topics.h"
 #include "services/console/routes.h"
+#include "client/admin/sort.h"
 
 enum { PATIENCE_MS = 3000 };
 
@@ -23,11 +23,6 @@ static void add_sizes(struct web_request *q, int32_t node, const struct hashmap 
             for (int32_t k = 0; size && k < logs->partitions_n; k++)
                 *size += logs->partitions[k].partition_size;
         }
-}
-
-static int by_name(const void *a, const void *b) {
-    const topic *x = a, *y = b;
-    return kstr_compare(x->name, y->name);
 }
 
 static void add_topic(struct json *j, const topic *t, int64_t size) {
@@ -53,7 +48,7 @@ void api_topics(struct web_request *q) {
     if (admin_metadata(&q->admin, NULL, 0, &m)) return;
     int64_t *sizes = arena_calloc(&q->admin.arena, (size_t)m.topics_n + 1, sizeof *sizes);
     if (!sizes) return;
-    if (m.topics_n) qsort(m.topics, (size_t)m.topics_n, sizeof *m.topics, by_name);
+    sort_by(m.topics, m.topics_n, name);
     hashmap_init(&places, clock_entropy());
     for (int32_t i = 0; i < m.topics_n; i++)
         hashmap_put(&places, m.topics[i].name.s, (size_t)m.topics[i].name.len, &sizes[i]);

@@ -79,8 +79,7 @@ static struct position *read_partitions(struct web_request *q, int32_t *n) {
 
 static void open_list(struct web_request *q, const char *name) {
     json_open(&q->json, '{');
-    json_key(&q->json, name);
-    json_open(&q->json, '[');
+    json_open_member(&q->json, name, '[');
 }
 
 static void close_list(struct web_request *q) {

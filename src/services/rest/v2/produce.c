@@ -115,8 +115,7 @@ static void add_result(struct web_request *q, const struct producer_record *r) {
 static void add_results(struct web_request *q, const struct production *p, const struct producer_record *v,
                         int n) {
     json_open(&q->json, '{');
-    json_key(&q->json, "offsets");
-    json_open(&q->json, '[');
+    json_open_member(&q->json, "offsets", '[');
     for (int i = 0; i < n; i++) add_result(q, &v[i]);
     json_close(&q->json, ']');
     for (enum side side = KEY; side <= VALUE; side++)

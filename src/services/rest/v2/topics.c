@@ -1,11 +1,11 @@
 /* What REST v2 shows of the cluster: brokers, topics, partitions and their offsets. */
-#include <stdlib.h>
 
 #include "client/admin/configs.h"
 #include "kafka/record/own_topics.h"
 #include "services/rest/routes.h"
 #include "services/rest/v2/v2.h"
 #include "services/rest/v3/v3.h"
+#include "client/admin/sort.h"
 
 typedef struct metadata_response_metadata_response_partition partition;
 typedef struct metadata_response_metadata_response_topic topic;
@@ -17,21 +17,16 @@ void v2_brokers(struct web_request *q) {
     m.allow_auto_topic_creation = false;
     if (!v2_begin(q) || !web_call_any(q, API_METADATA, &m, &r)) return;
     json_open(&q->json, '{');
-    json_key(&q->json, "brokers");
-    json_open(&q->json, '[');
+    json_open_member(&q->json, "brokers", '[');
     for (int32_t i = 0; i < r.brokers_n; i++) json_int(&q->json, NULL, r.brokers[i].node_id);
     json_close(&q->json, ']');
     json_close(&q->json, '}');
 }
 
-static int by_name(const void *a, const void *b) {
-    return kstr_compare(((const topic *)a)->name, ((const topic *)b)->name);
-}
-
 void v2_topics(struct web_request *q) {
     struct metadata_response r;
     if (!v2_begin(q) || !v3_metadata(q, KSTR_NULL, &r)) return;
-    if (r.topics_n) qsort(r.topics, (size_t)r.topics_n, sizeof *r.topics, by_name);
+    sort_by(r.topics, r.topics_n, name);
     json_open(&q->json, '[');
     for (int32_t i = 0; i < r.topics_n; i++)
         if (!r.topics[i].is_internal && !topic_is_own(r.topics[i].name.s, r.topics[i].name.len))
@@ -43,8 +38,7 @@ static void add_partition(struct json *j, const partition *p) {
     json_open(j, '{');
     json_int(j, "partition", p->partition_index);
     json_int(j, "leader", p->leader_id);
-    json_key(j, "replicas");
-    json_open(j, '[');
+    json_open_member(j, "replicas", '[');
     for (int32_t i = 0; i < p->replica_nodes_n; i++) {
         bool in_sync = false;
         for (int32_t k = 0; k < p->isr_nodes_n; k++) in_sync |= p->isr_nodes[k] == p->replica_nodes[i];
@@ -79,8 +73,7 @@ void v2_one_topic(struct web_request *q) {
     }
     json_open(&q->json, '{');
     json_str(&q->json, "name", q->args[0]);
-    json_key(&q->json, "configs");
-    json_open(&q->json, '{');
+    json_open_member(&q->json, "configs", '{');
     for (int32_t i = 0; c.results_n && i < c.results[0].configs_n; i++)
         json_str(&q->json, admin_cstr(&q->admin, c.results[0].configs[i].name),
                  c.results[0].configs[i].value);

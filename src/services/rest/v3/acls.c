@@ -169,8 +169,7 @@ void v3_delete_acls(struct web_request *q) {
         return;
     }
     json_open(&q->json, '{');
-    json_key(&q->json, "data");
-    json_open(&q->json, '[');
+    json_open_member(&q->json, "data", '[');
     for (int32_t i = 0; i < r.filter_results[0].matching_acls_n; i++) {
         const struct delete_acls_response_delete_acls_matching_acl *m = &r.filter_results[0].matching_acls[i];
         add_rule(q, id,

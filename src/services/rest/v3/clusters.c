@@ -30,13 +30,11 @@ void v3_clusters(struct web_request *q) {
     if (!ask_brokers(q, &r)) return;
     json_open(j, '{');
     json_text(j, "kind", "KafkaClusterList");
-    json_key(j, "metadata");
-    json_open(j, '{');
+    json_open_member(j, "metadata", '{');
     json_text(j, "self", v3_path(q, "%s/v3/clusters", web_origin(q)));
     json_nil(j, "next");
     json_close(j, '}');
-    json_key(j, "data");
-    json_open(j, '[');
+    json_open_member(j, "data", '[');
     add_cluster(q, &r);
     v3_close_list(q);
 }

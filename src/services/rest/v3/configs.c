@@ -94,8 +94,7 @@ static void add_config(struct web_request *q, const struct owner *o,
     json_bool(j, "is_read_only", c->read_only);
     json_bool(j, "is_sensitive", c->is_sensitive);
     json_text(j, "source", source_name(c->config_source));
-    json_key(j, "synonyms");
-    json_open(j, '[');
+    json_open_member(j, "synonyms", '[');
     for (int32_t i = 0; i < c->synonyms_n; i++) {
         json_open(j, '{');
         json_str(j, "name", c->synonyms[i].name);

@@ -1,11 +1,11 @@
 /* Partitions, their replicas and offsets, and moves that go on. */
-#include <stdlib.h>
 
 #include "api/list_partition_reassignments.h"
 #include "client/admin/offsets.h"
 #include "kafka/wire/kerr.h"
 #include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"
+#include "client/admin/sort.h"
 
 typedef struct metadata_response_metadata_response_partition partition;
 typedef struct metadata_response_metadata_response_topic topic;
@@ -41,14 +41,7 @@ static bool find_partition(struct web_request *q, struct place *p) {
     return false;
 }
 
-static int by_number(const void *a, const void *b) {
-    const partition *x = a, *y = b;
-    return (x->partition_index > y->partition_index) - (x->partition_index < y->partition_index);
-}
-
-void v3_sort_partitions(topic *t) {
-    if (t->partitions_n) qsort(t->partitions, (size_t)t->partitions_n, sizeof *t->partitions, by_number);
-}
+void v3_sort_partitions(topic *t) { sort_by(t->partitions, t->partitions_n, partition_index); }
 
 static void add_place(struct web_request *q, struct kstr topic_name, int32_t n) {
     json_str(&q->json, "topic_name", topic_name);

@@ -267,8 +267,7 @@ static bool write_entries(struct web_request *q, struct entries *e,
 
 static void add_part(struct web_request *q, const char *name, const struct part *p, struct kbytes data) {
     if (!p->type) return;
-    json_key(&q->json, name);
-    json_open(&q->json, '{');
+    json_open_member(&q->json, name, '{');
     json_text(&q->json, "type", p->type);
     if (p->subject) {
         json_text(&q->json, "subject", p->subject);
@@ -497,8 +496,7 @@ static void produce_batch(struct web_request *q) {
     q->status = 207;
     json_open(&q->json, '{');
     for (int failures = 0; failures < 2; failures++) {
-        json_key(&q->json, failures ? "failures" : "successes");
-        json_open(&q->json, '[');
+        json_open_member(&q->json, failures ? "failures" : "successes", '[');
         for (int k = 0; k < e.n; k++) {
             bool failed = e.v[k].wrong || e.records[k].error;
             if (failed != failures) continue;

@@ -1,5 +1,4 @@
 /* Topics: list, show, create, add partitions, delete. */
-#include <stdlib.h>
 
 #include "api/create_partitions.h"
 #include "api/create_topics.h"
@@ -9,6 +8,7 @@
 #include "services/http/lenient.h"
 #include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"
+#include "client/admin/sort.h"
 
 typedef struct create_topics_request_creatable_topic new_topic;
 
@@ -35,16 +35,11 @@ static void add_known(struct web_request *q, struct kstr id,
               t->partitions_n);
 }
 
-static int by_name(const void *a, const void *b) {
-    const struct metadata_response_metadata_response_topic *x = a, *y = b;
-    return kstr_compare(x->name, y->name);
-}
-
 void v3_topics(struct web_request *q) {
     struct metadata_response r;
     struct kstr id;
     if (!v3_cluster(q, &id) || !v3_metadata(q, KSTR_NULL, &r)) return;
-    if (r.topics_n) qsort(r.topics, (size_t)r.topics_n, sizeof *r.topics, by_name);
+    sort_by(r.topics, r.topics_n, name);
     v3_open_list(q, "KafkaTopicList", id, "topics");
     for (int32_t i = 0; i < r.topics_n; i++) add_known(q, id, &r.topics[i]);
     v3_close_list(q);

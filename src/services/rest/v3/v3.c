@@ -61,8 +61,7 @@ void v3_open(struct web_request *q, const char *kind, struct kstr cluster, const
     struct json *j = &q->json;
     json_open(j, '{');
     json_text(j, "kind", kind);
-    json_key(j, "metadata");
-    json_open(j, '{');
+    json_open_member(j, "metadata", '{');
     add_address(q, "self", cluster, path);
     const char *whole = arena_printf(&q->admin.arena, "crn:///kafka=%.*s%s%s", cluster.len, cluster.s,
                                      *name ? "/" : "", name);
@@ -75,13 +74,11 @@ void v3_open_list(struct web_request *q, const char *kind, struct kstr cluster, 
     struct json *j = &q->json;
     json_open(j, '{');
     json_text(j, "kind", kind);
-    json_key(j, "metadata");
-    json_open(j, '{');
+    json_open_member(j, "metadata", '{');
     add_address(q, "self", cluster, path);
     json_nil(j, "next");
     json_close(j, '}');
-    json_key(j, "data");
-    json_open(j, '[');
+    json_open_member(j, "data", '[');
 }
 
 void v3_close_list(struct web_request *q) {
@@ -90,8 +87,7 @@ void v3_close_list(struct web_request *q) {
 }
 
 void v3_related(struct web_request *q, const char *key, struct kstr cluster, const char *path) {
-    json_key(&q->json, key);
-    json_open(&q->json, '{');
+    json_open_member(&q->json, key, '{');
     add_address(q, "related", cluster, path);
     json_close(&q->json, '}');
 }
