@@ -168,19 +168,6 @@ static bool check(struct tool_run *r, struct entities *e) {
 
 /* ---- describe ---- */
 
-static const char *source_name(int8_t source) {
-    static const char *const names[] = {"UNKNOWN",
-                                        "DYNAMIC_TOPIC_CONFIG",
-                                        "DYNAMIC_BROKER_CONFIG",
-                                        "DYNAMIC_DEFAULT_BROKER_CONFIG",
-                                        "STATIC_BROKER_CONFIG",
-                                        "DEFAULT_CONFIG",
-                                        "DYNAMIC_BROKER_LOGGER_CONFIG",
-                                        "DYNAMIC_CLIENT_METRICS_CONFIG",
-                                        "DYNAMIC_GROUP_CONFIG"};
-    return source >= 0 && source < 9 ? names[source] : "UNKNOWN";
-}
-
 static struct kstr or_null(struct kstr s) { return s.len < 0 ? KSTR("null") : s; }
 
 static void print_entry(const ENTRY *k) {
@@ -189,7 +176,7 @@ static void print_entry(const ENTRY *k) {
                   k->is_sensitive ? "true" : "false");
     for (int32_t i = 0; i < k->synonyms_n; i++) {
         value = or_null(k->synonyms[i].value);
-        print_escaped("%s%s:%.*s=%.*s", i ? ", " : "", source_name(k->synonyms[i].source),
+        print_escaped("%s%s:%.*s=%.*s", i ? ", " : "", config_source_name(k->synonyms[i].source),
                       k->synonyms[i].name.len, k->synonyms[i].name.s, value.len, value.s);
     }
     puts("}");

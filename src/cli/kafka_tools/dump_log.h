@@ -17,7 +17,7 @@ struct dump {
     enum log_decode decode;
     enum plain key, value;
     bool contents, deep, skip_metadata, verify_only, sanity_only;
-    int64_t max_bytes, max_message;
+    int64_t max_bytes;
     struct codec *codec;
     struct strbuf line;
     struct strbuf complaints[COMPLAINTS];

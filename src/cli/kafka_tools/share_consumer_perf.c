@@ -10,7 +10,7 @@
 #include "cli/kafka_tools/share_tool.h"
 #include "cli/records/kafka.h"
 
-enum { POLL_MS = 100, CALL_MS = 60000 };
+enum { POLL_MS = 100 };
 
 struct perf {
     struct tool_run *r;

@@ -241,7 +241,6 @@ static bool remove_topics(struct tool_run *r) {
 
 /* ---- the tool ---- */
 
-#define ACTIONS "alter create describe list delete"
 #define REPORTS                                                                                              \
     "under-replicated-partitions under-min-isr-partitions at-min-isr-partitions unavailable-partitions"
 

@@ -46,7 +46,7 @@ static int parse_type(const char *text, enum config_type *type) {
         "'%s' has no configuration: it must be topic, broker, group, client-metrics or logger", text);
 }
 
-const char *config_source_name(int8_t source) {
+static const char *source_name(int8_t source) {
     static const char *const names[] = {"unknown", "topic",  "broker",         "cluster", "server.properties",
                                         "default", "logger", "client-metrics", "group"};
     return source >= 0 && source < (int)(sizeof names / sizeof *names) ? names[source] : "unknown";
@@ -76,7 +76,7 @@ static void row_json(struct json *j,
     json_open(j, '{');
     json_str(j, "name", k->name);
     json_str(j, "value", k->value);
-    json_text(j, "source", config_source_name(k->config_source));
+    json_text(j, "source", source_name(k->config_source));
     json_text(j, "type", value_type_name(k->config_type));
     json_bool(j, "readOnly", k->read_only);
     json_bool(j, "sensitive", k->is_sensitive);
@@ -87,7 +87,7 @@ static void row_json(struct json *j,
             json_open(j, '{');
             json_str(j, "name", k->synonyms[i].name);
             json_str(j, "value", k->synonyms[i].value);
-            json_text(j, "source", config_source_name(k->synonyms[i].source));
+            json_text(j, "source", source_name(k->synonyms[i].source));
             json_close(j, '}');
         }
         json_close(j, ']');
@@ -137,14 +137,14 @@ static void rows_text(const struct describe_configs_response_describe_configs_re
             if (shown > 1) putchar('\n');
             print_escaped("%.*s = %.*s  (%s, %s%s)\n", k->name.len, k->name.s,
                           k->value.len < 0 ? 0 : k->value.len, k->value.s ? k->value.s : "",
-                          value_type_name(k->config_type), config_source_name(k->config_source),
+                          value_type_name(k->config_type), source_name(k->config_source),
                           k->read_only ? ", needs a restart" : "");
             print_documentation(k->documentation);
             continue;
         }
         table_adds(&t, k->name);
         add_value(&t, k);
-        table_add(&t, "%s", config_source_name(k->config_source));
+        table_add(&t, "%s", source_name(k->config_source));
         table_add(&t, "%s%s", value_type_name(k->config_type), k->read_only ? ", read-only" : "");
     }
     if (!shown)

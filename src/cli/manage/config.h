@@ -10,7 +10,6 @@
 int config_split(const char *text, struct kstr *name, struct kstr *value);
 /* As units_resolve (client/admin/units.h), with a warning on stderr if a unit seems to be missing. */
 struct kstr config_resolve_units(struct admin *a, struct kstr name, struct kstr value);
-const char *config_source_name(int8_t source);
 /* Sets what the option named `set` says (name=value), and removes what the one named `unset` says. Obeys
  * --validate-only, and asks before records are given up (cli/confirm.h). 0 or an exit status. */
 int config_alter(struct cli *c, struct admin *a, enum config_type type, const char *name, const char *set,

@@ -5,6 +5,19 @@
 
 bool config_is_own(int8_t source) { return source > 0 && source != 5; }
 
+const char *config_source_name(int8_t source) {
+    static const char *const names[] = {"UNKNOWN",
+                                        "DYNAMIC_TOPIC_CONFIG",
+                                        "DYNAMIC_BROKER_CONFIG",
+                                        "DYNAMIC_DEFAULT_BROKER_CONFIG",
+                                        "STATIC_BROKER_CONFIG",
+                                        "DEFAULT_CONFIG",
+                                        "DYNAMIC_BROKER_LOGGER_CONFIG",
+                                        "DYNAMIC_CLIENT_METRICS_CONFIG",
+                                        "DYNAMIC_GROUP_CONFIG"};
+    return source >= 0 && source < 9 ? names[source] : "UNKNOWN";
+}
+
 int32_t config_broker(enum config_type type, struct kstr name) {
     int32_t id = 0;
     if ((type != CONFIG_BROKER && type != CONFIG_LOGGER) || name.len <= 0 || name.len > 9) return -1;

@@ -18,6 +18,8 @@ enum config_type {
 
 /* Is the value set on the resource itself, rather than a default? (The source in DescribeConfigs) */
 bool config_is_own(int8_t source);
+/* Its name in Kafka's ConfigEntry.ConfigSource. */
+const char *config_source_name(int8_t source);
 /* Configurations of brokers and loggers must be requested from the node itself. Returns its id, or -1 for
  * other types. */
 int32_t config_broker(enum config_type type, struct kstr name);

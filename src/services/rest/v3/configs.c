@@ -1,14 +1,12 @@
 /* Configurations of topics, of one broker, and of all brokers: show, set, back to the default. One set of
  * functions for the three, which differ in their kind, path and resource. */
-#include "api/describe_configs.h"
-#include "api/incremental_alter_configs.h"
+#include "client/admin/configs.h"
 #include "kafka/wire/kerr.h"
 #include "services/http/lenient.h"
 #include "services/rest/routes.h"
 #include "services/rest/v3/v3.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, CHANGES_MAX = 1000, ONE_MAX = 64 << 20 };
-enum { SET, DELETE }; /* AlterConfigOp.OpType */
+enum { CHANGES_MAX = 1000, ONE_MAX = 64 << 20 };
 
 /* Whose configuration it is. */
 struct owner {
@@ -23,7 +21,7 @@ struct owner {
 
 static void name_topic(struct web_request *q, struct owner *o, struct kstr name) {
     o->name = name;
-    o->type = RESOURCE_TOPIC;
+    o->type = CONFIG_TOPIC;
     o->node = -1;
     o->kind = "KafkaTopicConfig";
     o->path = v3_path(q, "topics/%S/configs", &o->name);
@@ -40,7 +38,7 @@ static bool of_topic(struct web_request *q, struct owner *o) {
 
 static void name_broker(struct web_request *q, struct owner *o, int32_t node) {
     o->name = kstr_of(v3_path(q, "%d", node));
-    o->type = RESOURCE_BROKER;
+    o->type = CONFIG_BROKER;
     o->node = node;
     o->kind = "KafkaBrokerConfig";
     o->path = v3_path(q, "brokers/%d/configs", o->node);
@@ -58,7 +56,7 @@ static bool of_broker(struct web_request *q, struct owner *o) {
 static bool of_all_brokers(struct web_request *q, struct owner *o) {
     if (!v3_cluster(q, &o->cluster)) return false;
     o->name = KSTR("");
-    o->type = RESOURCE_BROKER;
+    o->type = CONFIG_BROKER;
     o->node = -1;
     o->kind = "KafkaClusterConfig";
     o->path = "broker-configs";
@@ -69,37 +67,26 @@ static bool of_all_brokers(struct web_request *q, struct owner *o) {
 
 /* ---- show ---- */
 
-static const char *source_name(int8_t source) {
-    static const char *const names[] = {"UNKNOWN",
-                                        "DYNAMIC_TOPIC_CONFIG",
-                                        "DYNAMIC_BROKER_CONFIG",
-                                        "DYNAMIC_DEFAULT_BROKER_CONFIG",
-                                        "STATIC_BROKER_CONFIG",
-                                        "DEFAULT_CONFIG",
-                                        "DYNAMIC_BROKER_LOGGER_CONFIG"};
-    return source > 0 && source < (int)(sizeof names / sizeof *names) ? names[source] : names[0];
-}
-
 static void add_config(struct web_request *q, const struct owner *o,
                        const struct describe_configs_response_describe_configs_resource_result *c) {
     enum { DEFAULT = 5 };
     struct json *j = &q->json;
     v3_open(q, o->kind, o->cluster, v3_path(q, "%s/%S", o->path, &c->name),
             v3_path(q, "%s=%R", o->resource, &c->name));
-    if (o->type == RESOURCE_TOPIC) json_str(j, "topic_name", o->name);
+    if (o->type == CONFIG_TOPIC) json_str(j, "topic_name", o->name);
     if (o->node >= 0) json_int(j, "broker_id", o->node);
     if (!o->name.len) json_text(j, "config_type", "BROKER");
     json_str(j, "name", c->name);
     json_str(j, "value", c->value);
     json_bool(j, "is_read_only", c->read_only);
     json_bool(j, "is_sensitive", c->is_sensitive);
-    json_text(j, "source", source_name(c->config_source));
+    json_text(j, "source", config_source_name(c->config_source));
     json_open_member(j, "synonyms", '[');
     for (int32_t i = 0; i < c->synonyms_n; i++) {
         json_open(j, '{');
         json_str(j, "name", c->synonyms[i].name);
         json_str(j, "value", c->synonyms[i].value);
-        json_text(j, "source", source_name(c->synonyms[i].source));
+        json_text(j, "source", config_source_name(c->synonyms[i].source));
         json_close(j, '}');
     }
     json_close(j, ']');
@@ -198,7 +185,7 @@ static void change(struct web_request *q, const struct owner *o,
     struct incremental_alter_configs_request_alter_configs_resource what;
     struct incremental_alter_configs_request a;
     struct incremental_alter_configs_response r;
-    if (o->type == RESOURCE_TOPIC && !v3_may_change(q, o->name)) return;
+    if (o->type == CONFIG_TOPIC && !v3_may_change(q, o->name)) return;
 
     incremental_alter_configs_request_init(&a);
     incremental_alter_configs_request_alter_configs_resource_init(&what);
@@ -229,11 +216,11 @@ static void change_one(struct web_request *q, const struct owner *o, int8_t oper
     c.name = q->args[o->arg];
     c.config_operation = operation;
     c.value = KSTR_NULL;
-    if (operation == SET) {
+    if (operation == CONFIG_SET) {
         const struct jvalue *body = web_body(q);
         if (!body || !v3_check_members(q, body, "value") || !web_member_text(q, body, "value", &c.value))
             return;
-        if (c.value.len < 0) c.config_operation = DELETE;
+        if (c.value.len < 0) c.config_operation = CONFIG_DELETE;
     }
     change(q, o, &c, 1, false);
 }
@@ -267,7 +254,7 @@ static void change_many(struct web_request *q, const struct owner *o) {
             web_refuse(q, 400, 400, "each change needs a name, and its operation must be SET or DELETE");
             return;
         }
-        v[i].config_operation = deletes || v[i].value.len < 0 ? DELETE : SET;
+        v[i].config_operation = deletes || v[i].value.len < 0 ? CONFIG_DELETE : CONFIG_SET;
     }
     change(q, o, v, (int32_t)n, only_validate);
 }
@@ -285,11 +272,11 @@ static void change_many(struct web_request *q, const struct owner *o) {
     }                                                                                                        \
     void v3_set_##what##_config(struct web_request *q) {                                                     \
         struct owner o;                                                                                      \
-        if (of(q, &o)) change_one(q, &o, SET);                                                               \
+        if (of(q, &o)) change_one(q, &o, CONFIG_SET);                                                        \
     }                                                                                                        \
     void v3_reset_##what##_config(struct web_request *q) {                                                   \
         struct owner o;                                                                                      \
-        if (of(q, &o)) change_one(q, &o, DELETE);                                                            \
+        if (of(q, &o)) change_one(q, &o, CONFIG_DELETE);                                                     \
     }                                                                                                        \
     void v3_alter_##what##_configs(struct web_request *q) {                                                  \
         struct owner o;                                                                                      \
