@@ -95,6 +95,8 @@ def a_loss_is_told_until_it_is_acknowledged():
         equal(metrics(port)[f"ottla_log_damage_found_total{directory}"], 1, "ranges found")
         check(metrics(port)[f"ottla_log_scrubbed_bytes_total{directory}"] > 2_400_000, "two passes")
 
+        # A pass that ends before the repair is not saved, so that the next process looks for the damage again.
+        has(ottla(to, "log", "scrub", status=1), "no new damage found")
         ended = metrics(port)[f"ottla_log_last_scrub_timestamp_seconds{directory}"]
         broker.stop()
         broker.start()
