@@ -292,7 +292,7 @@ def bad_answers():
 @case(needs=())
 def a_server_that_claims_http_2():
     """The process goes on to use that connection."""
-    answers = [response(), b"HTTP/2 500\r\nContent-Length: 0\r\n\r\n"]
+    answers = [response(), b"HTTP/2 500 X\r\nContent-Length: 0\r\n\r\n"]
     with HttpMock(lambda _: answers.pop() if answers else response()) as receiver, alerting(receiver):
         wait_for(lambda: len(receiver.requests) > 1, "the second attempt")
 
