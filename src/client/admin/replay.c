@@ -18,7 +18,7 @@ int16_t replay_fetch(struct admin *a, struct admin_fetch *fetch) {
 static int16_t restart_at_first_offset(struct admin *a, struct replay *replay) {
     struct admin_fetch *fetch = &replay->fetch;
     struct offset_at first = {fetch->topic, fetch->partition, fetch->leader, OFFSET_EARLIEST};
-    if (offsets_try(a, &first, 1)) return KERR_UNKNOWN_SERVER_ERROR;
+    if (offsets_ask(a, &first, 1, false)) return KERR_NETWORK_EXCEPTION;
     if (first.error) return first.error;
     if (first.offset == fetch->from) return KERR_OFFSET_NOT_AVAILABLE;
 

@@ -35,7 +35,7 @@ int draw_below(int n) { return (int)(sim_draw(sim_running) % (uint64_t)n); }
 
 /* ---- the cluster ---- */
 
-struct client *world_client(const struct world *w) {
+struct client *world_patient_client(const struct world *w, int timeout_ms) {
     char bootstrap[256] = "";
     for (int i = 0; i < w->cluster.members_n; i++) {
         size_t at = strlen(bootstrap);
@@ -43,10 +43,12 @@ struct client *world_client(const struct world *w) {
     }
 
     struct client *client;
-    if (client_create(&(struct client_options){bootstrap, "story", CALL_MS, MEMORY_MAX}, &client))
+    if (client_create(&(struct client_options){bootstrap, "story", timeout_ms, MEMORY_MAX}, &client))
         fail("%s", client_why(client));
     return client;
 }
+
+struct client *world_client(const struct world *w) { return world_patient_client(w, CALL_MS); }
 
 static void log_failure(struct admin *a, const char *line) { LOG_INFO("story", "%s", line); }
 
