@@ -49,8 +49,9 @@ void consumer_begin_poll(struct consumer *c, struct fetcher_poll *poll);
  * error code:
  *   KERR_REBALANCE_IN_PROGRESS  The assignment has changed, so another member may be given the records of
  *                               earlier polls that are not committed. The next poll goes on.
- *   KERR_OFFSET_OUT_OF_RANGE    Records have been deleted before they were read, or a former leader that is
- *                               cut off lacks them. The position stays: poll again, or seek. */
+ *   KERR_OFFSET_OUT_OF_RANGE    Records have been deleted before they were read, or a former leader lacks
+ *                               them, and no broker has told of a newer one. The position stays: poll again,
+ *                               or seek. */
 int16_t consumer_poll(struct consumer *c, struct fetcher_poll *poll, struct waiting *waiting, int timeout_ms);
 /* Makes the positions that have moved a part of the open transaction. As producer_commit_offsets. */
 int16_t consumer_commit_in_transaction(struct consumer *c, struct producer *producer);

@@ -230,6 +230,7 @@ static bool add_partitions(struct fetcher_poll *poll, int32_t leader, struct fet
         }
         fetch_request_fetch_partition_init(partition);
         partition->partition = at->partition;
+        partition->current_leader_epoch = at->leader_epoch;
         partition->fetch_offset = at->taken;
         partition->partition_max_bytes = PARTITION_BYTES;
         partition++;

@@ -47,9 +47,12 @@ bool positions_assign(struct positions *p, struct position *v, int32_t n, bool k
             arena_free(&memory);
             return false;
         }
-        int64_t offset = old ? old->offset : OFFSET_COMMITTED;
-        next[i] = (struct position){{name, v[i].topic.len},   v[i].partition, -1, offset, offset,
-                                    old ? old->committed : -1};
+
+        next[i] = (struct position){.partition = v[i].partition, .offset = OFFSET_COMMITTED, .committed = -1};
+        if (old) next[i] = *old;
+        next[i].topic = (struct kstr){name, v[i].topic.len};
+        next[i].leader = -1;
+        next[i].taken = next[i].offset;
     }
     arena_free(&p->memory);
     *p = (struct positions){memory, next, n, p->epoch + 1};
@@ -71,6 +74,19 @@ void positions_settle(struct positions *p, bool is_delivered) {
 
 /* ---- looking up ---- */
 
+/* false: the broker that tells this is behind. */
+static bool note_leader(struct position *one, const struct uuid *topic_id,
+                        const struct metadata_response_metadata_response_partition *told) {
+    /* A topic that is created again counts its epochs from 0. Before Kafka 2.8 no id shows that. */
+    bool is_same_topic = !uuid_is_zero(topic_id) && uuid_equal(topic_id, &one->topic_id);
+    if (is_same_topic && told->leader_epoch < one->leader_epoch) return false;
+
+    one->leader = told->leader_id;
+    one->leader_epoch = told->leader_epoch;
+    one->topic_id = *topic_id;
+    return true;
+}
+
 int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, struct metadata_response *r) {
     struct kstr *names = arena_calloc(&a->arena, (size_t)n + 1, sizeof *names);
     int32_t names_n = 0;
@@ -79,14 +95,18 @@ int16_t positions_ask_leaders(struct admin *a, struct position *v, int32_t n, st
         if (begins_topic(v, i)) names[names_n++] = v[i].topic;
     int16_t code = ask_topics(a, names, names_n, r);
     if (code) return code;
+
+    bool is_behind = false;
     for (int32_t t = 0; t < r->topics_n; t++) {
         const struct metadata_response_metadata_response_topic *topic = &r->topics[t];
         if (topic->error_code && !client_retriable(topic->error_code)) code = topic->error_code;
         for (int32_t i = 0; i < topic->partitions_n; i++) {
             struct position *one = positions_find(v, n, topic->name, topic->partitions[i].partition_index);
-            if (one && one->leader < 0) one->leader = topic->partitions[i].leader_id;
+            if (one && one->leader < 0)
+                is_behind |= !note_leader(one, &topic->topic_id, &topic->partitions[i]);
         }
     }
+    if (is_behind) client_move_on(a->client);
     return code;
 }
 

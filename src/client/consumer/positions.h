@@ -3,6 +3,7 @@
 #ifndef OTTLA_CLIENT_CONSUMER_POSITIONS_H
 #define OTTLA_CLIENT_CONSUMER_POSITIONS_H
 
+#include "base/uuid.h"
 #include "client/admin/offsets.h"
 
 /* An offset that is yet to be looked up is this one, OFFSET_EARLIEST or OFFSET_LATEST. */
@@ -15,6 +16,10 @@ struct position {
     int64_t taken;        /* after the last one in the answer that is under way; else `offset` */
     int64_t committed;    /* as far as this consumer knows; -1: nothing */
     struct kstr metadata; /* only in lists of a request */
+    /* The newest that any broker has told of, for the topic with this id. A fetch carries it, so that a former
+     * leader refuses the fetch instead of calling the offset out of range (KIP-320). */
+    int32_t leader_epoch;
+    struct uuid topic_id;
 };
 
 static inline bool position_has_moved(const struct position *one) {
