@@ -50,9 +50,11 @@ void pipeline_send(struct pipeline *p, int16_t key, int16_t at_most, const void 
 
     int version = client_version(connection, key, at_most);
     int err = version;
-    if (version >= 0)
+    if (version >= 0) {
+        p->written++;
         err = client_send_behind(connection, key, (int16_t)version, request, clock_mono_ms() + p->timeout_ms,
                                  receive_oldest, p);
+    }
     if (err) pipeline_fail(p, err, connection->why);
 }
 

@@ -18,6 +18,7 @@ struct pipeline {
     struct arena *arena; /* the responses and `why` borrow from it */
     /* the result; zero at first */
     int sent, received; /* requests; the first `received` of them have their response */
+    int written;        /* the first so many of them may have reached the node */
     int err;            /* the first failure, as of client_do */
     const char *why;    /* of that failure, for a human; may be NULL */
     void *responses[PIPELINE_DEPTH];

@@ -13,7 +13,9 @@
  *   3. When the oldest batch is known not to be stored, neither are those behind it. Then the window is
  *      rewound: its records are cut into new batches.
  *   4. New batches reuse the sequences of rewound ones only if each request with those was answered.
- *      Otherwise one may still arrive, and a new epoch fences it. */
+ *      Otherwise one may still arrive, and a new epoch fences it.
+ *   5. A rejection speaks only of its own attempt. If an earlier one may have stored the batch, its records
+ *      fail with the error of that one, and are not cut into new batches. */
 #include "api/produce.h"
 #include "base/err.h"
 #include "base/io/clock.h"
@@ -40,7 +42,8 @@ struct batch {
     int records_n;
     size_t bytes; /* at most */
     int32_t sequence;
-    bool is_in_doubt; /* an attempt has failed in a way that may have stored it, or may yet */
+    bool needs_fence; /* rule 4: an attempt has failed with a retriable error */
+    int16_t doubt;    /* rule 5: the error of an attempt that may have stored it, or may yet; 0: none */
 
     /* this round's attempt */
     int request; /* its place in the leader's pipeline; -1: not sent */
@@ -84,6 +87,9 @@ bool producer_error_is_invalid_record(int16_t error) {
     return error == KERR_INVALID_RECORD || error == KERR_INVALID_TIMESTAMP || error == KERR_CORRUPT_MESSAGE ||
            error == KERR_INVALID_TOPIC_EXCEPTION;
 }
+
+/* A broker may send any code, even the one that means PENDING here. */
+static int16_t error_from_wire(int16_t error) { return error == PENDING ? KERR_UNKNOWN_SERVER_ERROR : error; }
 
 static struct producer_partition *partition_of(const struct job *job, const struct queue *queue) {
     return &job->topic->partitions.at[queue->partition];
@@ -260,7 +266,7 @@ static void read_outcome(const struct leader *leader, int32_t partition, struct 
     for (int32_t i = 0; response->responses_n == 1 && i < response->responses->partition_responses_n; i++) {
         if (response->responses->partition_responses[i].index != partition) continue;
         batch->response = &response->responses->partition_responses[i];
-        batch->error = batch->response->error_code;
+        batch->error = error_from_wire(batch->response->error_code);
         batch->message = batch->response->error_message;
     }
 
@@ -269,6 +275,12 @@ static void read_outcome(const struct leader *leader, int32_t partition, struct 
         batch->error = 0;
         batch->response = NULL;
     }
+}
+
+/* Has this round's attempt gone unanswered, by the leader or by its followers? */
+static bool is_unanswered(const struct leader *leader, const struct batch *batch) {
+    if (batch->request >= leader->pipeline.received) return batch->request < leader->pipeline.written;
+    return batch->error == KERR_REQUEST_TIMED_OUT || batch->error == KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
 }
 
 static void acknowledge_batch(struct batch *batch) {
@@ -339,7 +351,8 @@ static void exchange_batches(struct job *job) {
             read_outcome(leader, queue->partition, batch);
             if (!batch->error) acknowledge_batch(batch);
             if (client_retriable(batch->error) && !producer_error_is_invalid_record(batch->error))
-                batch->is_in_doubt = true;
+                batch->needs_fence = true;
+            if (is_unanswered(leader, batch)) batch->doubt = batch->error;
         }
     }
     vec_free(&leaders);
@@ -391,8 +404,21 @@ static void rewind_rejected(struct job *job, struct queue *queue) {
     struct producer_partition *partition = partition_of(job, queue);
     partition->sequence = queue->window[0].sequence;
     for (int i = 0; i < queue->window_n; i++)
-        if (queue->window[i].is_in_doubt || !queue->window[i].error) partition->has_gap = true;
+        if (queue->window[i].needs_fence || !queue->window[i].error) partition->has_gap = true;
     rewind_window(queue);
+}
+
+/* Fails the oldest batch for good. Returns as settle_failure does. */
+static bool give_up_batch(struct job *job, struct queue *queue) {
+    struct batch *batch = &queue->window[0];
+    partition_of(job, queue)->has_gap = true;
+
+    if (is_transactional(job)) {
+        fail_queue(job, queue, batch->error, batch->message); /* the transaction is lost anyway */
+        return false;
+    }
+    fail_batch(batch);
+    return true;
 }
 
 /* Decides about the oldest batch, which has failed. true: it has its result, and leaves the window. */
@@ -409,6 +435,19 @@ static bool settle_failure(struct job *job, struct queue *queue) {
         return false;
     }
 
+    bool is_refused = error == KERR_MESSAGE_TOO_LARGE || producer_error_is_invalid_record(error);
+    bool names_records = batch->response && batch->response->record_errors_n > 0;
+    /* An earlier batch is missing, or the leader has forgotten the producer. At 0 it can be neither. */
+    bool is_out_of_sequence = error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER || error == KERR_UNKNOWN_PRODUCER_ID;
+
+    /* Rule 5. A producer without an id allows duplicates. */
+    if (batch->doubt && job->producer->id != NO_PRODUCER_ID &&
+        (is_refused || names_records || is_out_of_sequence)) {
+        batch->error = batch->doubt;
+        batch->message = KSTR("an attempt has gone unanswered, and the next one was rejected");
+        return give_up_batch(job, queue);
+    }
+
     if (error == KERR_MESSAGE_TOO_LARGE && batch->records_n > 1) {
         queue->batch_bytes = batch->bytes / 2;
         rewind_rejected(job, queue);
@@ -416,26 +455,18 @@ static bool settle_failure(struct job *job, struct queue *queue) {
     }
 
     bool has_named_records = fail_named_records(batch);
-    if (has_named_records || error == KERR_MESSAGE_TOO_LARGE || producer_error_is_invalid_record(error)) {
+    if (has_named_records || is_refused) {
         if (!has_named_records) fail_batch(batch);
         rewind_rejected(job, queue);
         return false;
     }
 
-    /* An earlier batch is missing, or the leader has forgotten the producer. At 0 it can be neither. */
-    bool is_out_of_sequence = error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER || error == KERR_UNKNOWN_PRODUCER_ID;
-    partition_of(job, queue)->has_gap = true;
     if (is_out_of_sequence && batch->sequence > 0 && !is_transactional(job)) {
+        partition_of(job, queue)->has_gap = true;
         rewind_window(queue);
         return false;
     }
-
-    if (is_transactional(job)) {
-        fail_queue(job, queue, error, batch->message); /* the transaction is lost anyway */
-        return false;
-    }
-    fail_batch(batch);
-    return true;
+    return give_up_batch(job, queue);
 }
 
 static void settle_queue(struct job *job, struct queue *queue) {
@@ -463,7 +494,7 @@ static bool is_id_refused(const struct job *job) {
 /* Waits a moment, and looks the leaders up. If the topic is gone, so is the reason to retry. */
 static void prepare_retry(struct job *job) {
     clock_sleep_ms(RETRY_PAUSE_MS);
-    int16_t error = producer_refresh_topic(job->producer, job->topic, METADATA_WAIT_MS);
+    int16_t error = error_from_wire(producer_refresh_topic(job->producer, job->topic, METADATA_WAIT_MS));
     if (!error || error == KERR_NETWORK_EXCEPTION) return;
 
     for (int i = 0; i < job->queues_n; i++) fail_queue(job, &job->queues[i], error, KSTR_NULL);

@@ -1,5 +1,8 @@
 /* Each story has one fault at a moment that random faults seldom hit. */
+#include "api/incremental_alter_configs.h"
 #include "api/update_features.h"
+#include "base/io/thread.h"
+#include "client/admin/replay.h"
 #include "world.h"
 
 enum { TRANSACTION_MS = 60000, RECORDS = 12 };
@@ -51,6 +54,65 @@ static void a_stale_connection_is_opened_again_without_time_to_retry(struct worl
     clock_sleep_ms(CALL_MS); /* until it leads again */
     expect_code(ledger_write(&ledger, p, 1, -1, 0), 0, "the write on a connection that is closed");
     check_topic(w, &ledger);
+}
+
+static int set_batch_limit(struct admin *a, const char *bytes) {
+    enum { TOPIC = 2 };
+    struct incremental_alter_configs_request_alterable_config config = {.name = KSTR("max.message.bytes"),
+                                                                        .value = kstr_of(bytes)};
+    struct incremental_alter_configs_request_alter_configs_resource topic = {TOPIC, KSTR("t"), &config, 1};
+    struct incremental_alter_configs_request request = {.resources = &topic, .resources_n = 1};
+    struct incremental_alter_configs_response response;
+    return admin_ask(a, API_INCREMENTAL_ALTER_CONFIGS, &request, &response);
+}
+
+static void *lower_limit_and_heal(void *admin) {
+    clock_sleep_ms(CALL_MS / 4);
+    set_batch_limit(admin, "300"); /* enough for any one record; its answer is held up too */
+    sim_net_heal(sim_running);
+    return NULL;
+}
+
+/* The batches are stored, but the answer is lost. By the time of the retry they are too large. */
+static void a_batch_that_may_be_stored_is_not_split(struct world *w) {
+    struct ledger ledger = {"t"};
+    struct producer *p = create_producer(world_client(w), NULL);
+    struct admin a = world_admin(w);
+    world_create_topic(w, "t");
+
+    /* Both connect while answers still arrive. */
+    if (set_batch_limit(&a, "100000")) fail("%s", client_why(a.client));
+    expect_code(ledger_write(&ledger, p, RECORDS, -1, SETTLE_MS), 0, "the first write");
+
+    struct thread operator;
+    sim_net_block(w->cluster.members[0].host, w->host, true);
+    if (thread_start(&operator, "operator", 0, lower_limit_and_heal, &a)) fail("no thread");
+    int16_t code = ledger_write(&ledger, p, RECORDS, -1, SETTLE_MS);
+    thread_join(&operator);
+
+    expect_code(ledger_write(&ledger, p, RECORDS, -1, SETTLE_MS), 0, "the next write");
+    check_topic(w, &ledger);
+    expect_code(code, KERR_NETWORK_EXCEPTION, "the write whose answer is lost");
+}
+
+static void ignore_restart(void *ctx, int64_t offset) {}
+
+static bool stop_replay(void *ctx, const struct admin_fetch *fetch) { return false; }
+
+static void a_replay_waits_for_the_first_offset_as_long_as_for_records(struct world *w) {
+    struct admin a = world_admin(w);
+    world_create_topic(w, "t");
+    a.client = world_patient_client(w, SETTLE_MS);
+    a.timeout_ms = SETTLE_MS;
+    sim_net_set(w->sim, &(struct sim_net_settings){.delay_ns = INT64_C(3000000000)});
+
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        struct replay replay = {.fetch = {.topic = KSTR("t"), .partition = i, .leader = 1, .from = 1},
+                                .restart = ignore_restart,
+                                .fetched = stop_replay};
+        expect_code(replay_to_end(&a, &replay), 0, "a replay from beyond the end");
+        if (replay.fetch.from != 0) fail("it has not begun again");
+    }
 }
 
 /* The commit times out, and its retry succeeds. TCP delivers the first one during the next transaction. */
@@ -144,6 +206,8 @@ const struct story stories[] = {
     {"faults", play_faults, 3, 6, "group.min.session.timeout.ms=1000"},
     STORY(an_unknown_host_is_not_waited_for, 1, 1, "advertised.listeners=PLAINTEXT://nowhere:9092"),
     STORY(a_stale_connection_is_opened_again_without_time_to_retry, 1, 1),
+    STORY(a_batch_that_may_be_stored_is_not_split, 1, 1),
+    STORY(a_replay_waits_for_the_first_offset_as_long_as_for_records, 1, 1),
     STORY(a_late_commit_does_not_end_the_next_transaction, 1, 1),
     STORY(a_transaction_that_has_begun_unnoticed_is_aborted, 1, 1),
     STORY(a_transaction_that_the_coordinator_does_not_know_is_aborted, 1, 1),

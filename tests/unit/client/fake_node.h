@@ -1,5 +1,5 @@
-/* A fake node on its own threads, for the tests of ottla's client. It answers ApiVersions, Metadata and
- * FindCoordinator as it is told to, one byte at a time. */
+/* A fake node on its own threads, for the tests of ottla's client. It answers ApiVersions, Metadata,
+ * FindCoordinator and Produce as it is told to, one byte at a time. */
 #ifndef OTTLA_TEST_FAKE_NODE_H
 #define OTTLA_TEST_FAKE_NODE_H
 
@@ -11,6 +11,7 @@
 #include "api/find_coordinator.h"
 #include "api/header.h"
 #include "api/metadata.h"
+#include "api/produce.h"
 #include "base/io/clock.h"
 #include "base/io/connect.h"
 #include "base/io/socket.h"
@@ -37,6 +38,12 @@ struct server {
     _Atomic int connections, ended, dropped; /* ended: by the client; dropped: of these, by a reset */
     _Atomic enum manner manner;
     _Atomic int stop;
+
+    /* about the topic "t", which has one partition */
+    _Atomic int16_t produce_error;
+    _Atomic int16_t topic_error; /* only after the first Produce */
+    _Atomic int leader_epoch;
+    _Atomic uint8_t topic_id; /* its first byte; 0: there is no topic */
 };
 
 static int receive_exactly(struct server *s, int fd, uint8_t *p, size_t n) {
@@ -77,11 +84,13 @@ static void answer(struct server *s, int fd, const struct request_header *h, con
 
 static void answer_versions(struct server *s, int fd, const struct request_header *h) {
     struct api_versions_response r;
-    struct api_versions_response_api_version keys[] = {
-        {API_METADATA, 0, 9}, {API_API_VERSIONS, 0, 4}, {API_FIND_COORDINATOR, 0, 4}};
+    struct api_versions_response_api_version keys[] = {{API_METADATA, 0, s->topic_id ? 10 : 9},
+                                                       {API_API_VERSIONS, 0, 4},
+                                                       {API_FIND_COORDINATOR, 0, 4},
+                                                       {API_PRODUCE, 3, 9}};
     api_versions_response_init(&r);
     r.api_keys = keys;
-    r.api_keys_n = 3;
+    r.api_keys_n = s->topic_id ? 4 : 3;
     int16_t version = h->request_api_version;
     if (s->manner == OLD_VERSIONS) {
         keys[1].max_version = 0;
@@ -102,6 +111,14 @@ static void answer_metadata(struct server *s, int fd, const struct request_heade
     r.brokers = &b;
     r.brokers_n = 1;
     r.controller_id = 7;
+
+    struct metadata_response_metadata_response_partition partition = {.leader_id = 7,
+                                                                      .leader_epoch = s->leader_epoch};
+    struct metadata_response_metadata_response_topic topic = {
+        .name = KSTR("t"), .topic_id = {{s->topic_id}}, .partitions = &partition, .partitions_n = 1};
+    if (s->requests[API_PRODUCE] > 0) topic.error_code = s->topic_error;
+    r.topics = &topic;
+    r.topics_n = s->topic_id ? 1 : 0;
     answer(s, fd, h, api_find(API_METADATA), &r, h->request_api_version);
 }
 
@@ -118,6 +135,17 @@ static void answer_coordinator(struct server *s, int fd, const struct request_he
     r.coordinators = &k;
     r.coordinators_n = 1;
     answer(s, fd, h, api_find(API_FIND_COORDINATOR), &r, h->request_api_version);
+}
+
+static void answer_produce(struct server *s, int fd, const struct request_header *h) {
+    struct produce_response_partition_produce_response partition;
+    produce_response_partition_produce_response_init(&partition);
+    partition.error_code = s->produce_error;
+
+    struct produce_response_topic_produce_response topic = {
+        .name = KSTR("t"), .partition_responses = &partition, .partition_responses_n = 1};
+    struct produce_response r = {.responses = &topic, .responses_n = 1};
+    answer(s, fd, h, api_find(API_PRODUCE), &r, h->request_api_version);
 }
 
 static void serve(struct server *s, int fd) {
@@ -139,6 +167,8 @@ static void serve(struct server *s, int fd) {
             answer_versions(s, fd, &h);
         else if (h.request_api_key == API_METADATA)
             answer_metadata(s, fd, &h);
+        else if (h.request_api_key == API_PRODUCE)
+            answer_produce(s, fd, &h);
         else
             answer_coordinator(s, fd, &h);
     }

@@ -9,6 +9,8 @@
 #include <cmocka.h>
 
 #include "client/client.h"
+#include "client/consumer/positions.h"
+#include "client/producer/producer.h"
 #include "fake_node.h"
 #include "base/io/clock.h"
 
@@ -224,15 +226,88 @@ static void nobody_there(void **state) {
     client_destroy(c);
 }
 
+static struct client *start_with_topic(struct server *s) {
+    char bootstrap[32];
+    struct client *c;
+    start(s, POLITE);
+    s->topic_id = 1;
+
+    snprintf(bootstrap, sizeof bootstrap, "127.0.0.1:%d", s->port);
+    assert_int_equal(client_create(&(struct client_options){bootstrap, "test", 60000, 1 << 20}, &c), 0);
+    return c;
+}
+
+static int16_t write_record(int16_t produce_error, int16_t topic_error) {
+    struct server s;
+    struct client *c = start_with_topic(&s);
+    s.produce_error = produce_error;
+    s.topic_error = topic_error;
+
+    struct arena arena;
+    arena_init(&arena, 1 << 20);
+    struct producer_record record = {.key = KBYTES_NULL, .value = KBYTES_NULL};
+    producer_write(producer_of_client(c),
+                   &(struct producer_write){KSTR("t"), &record, 1, &arena, 60000, 60000});
+    assert_int_equal(s.requests[API_PRODUCE], 1);
+
+    arena_free(&arena);
+    client_destroy(c);
+    stop(&s);
+    return record.error;
+}
+
+/* The producer uses that number for "no result yet". */
+static void lowest_error_code_fails_a_write(void **state) {
+    assert_int_equal(write_record(INT16_MIN, 0), KERR_UNKNOWN_SERVER_ERROR);
+    assert_int_equal(write_record(KERR_NOT_LEADER_OR_FOLLOWER, INT16_MIN), KERR_UNKNOWN_SERVER_ERROR);
+}
+
+static void consumer_takes_no_former_leader(void **state) {
+    static const struct {
+        uint8_t topic_id;
+        int told_epoch, leader, kept_epoch;
+    } steps[] = {{1, 5, 7, 5}, {1, 4, -1, 5}, {1, 5, 7, 5}, {1, 6, 7, 6}, {2, 0, 7, 0}};
+    struct server s;
+    struct admin a = {.client = start_with_topic(&s), .timeout_ms = 60000};
+    struct positions all = {0};
+    arena_init(&a.arena, 1 << 20);
+    arena_init(&all.memory, 1 << 20);
+
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        struct metadata_response response;
+        s.topic_id = steps[i].topic_id;
+        s.leader_epoch = steps[i].told_epoch;
+
+        assert_true(positions_assign(&all, &(struct position){KSTR("t")}, 1, true)); /* forgets the leader */
+        assert_int_equal(positions_ask_leaders(&a, all.v, all.n, &response), 0);
+        assert_int_equal(all.v->leader, steps[i].leader);
+        assert_int_equal(all.v->leader_epoch, steps[i].kept_epoch);
+    }
+
+    arena_free(&all.memory);
+    arena_free(&a.arena);
+    client_destroy(a.client);
+    stop(&s);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(addresses),      cmocka_unit_test(versions),
-        cmocka_unit_test(retriable),      cmocka_unit_test(bootstrap_lists),
-        cmocka_unit_test(polite),         cmocka_unit_test(old_versions),
-        cmocka_unit_test(finds_nodes),    cmocka_unit_test(coordinator_comes_late),
-        cmocka_unit_test(connects_again), cmocka_unit_test(gives_up),
-        cmocka_unit_test(distrusts),      cmocka_unit_test(nobody_there),
-        cmocka_unit_test(no_such_node),   cmocka_unit_test(wrong_advertised_address),
+        cmocka_unit_test(addresses),
+        cmocka_unit_test(versions),
+        cmocka_unit_test(retriable),
+        cmocka_unit_test(bootstrap_lists),
+        cmocka_unit_test(polite),
+        cmocka_unit_test(old_versions),
+        cmocka_unit_test(finds_nodes),
+        cmocka_unit_test(coordinator_comes_late),
+        cmocka_unit_test(connects_again),
+        cmocka_unit_test(gives_up),
+        cmocka_unit_test(distrusts),
+        cmocka_unit_test(nobody_there),
+        cmocka_unit_test(no_such_node),
+        cmocka_unit_test(wrong_advertised_address),
+        cmocka_unit_test(lowest_error_code_fails_a_write),
+        cmocka_unit_test(consumer_takes_no_former_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
