@@ -10,8 +10,7 @@
  *     any         an error, the peer's end, a time-out  CLOSED: all calls fail, the back-off begins
  *
  * 1. fd >= 0 from CONNECTING on.
- * 2. Calls are in one of two lists: `waiting` (not sent) and `sent`, in the order of their correlation ids. A
- *    call that was taken back while it was sent leaves a ghost in its place, since its answer comes.
+ * 2. Calls are in one of two lists: `waiting` (not sent) and `sent`, in the order of their correlation ids.
  * 3. `done` is called from a callback of the loop only: failures go through the timer, which is set to now.
  * 4. A session may have an end. Before it comes, calls wait until all answers are there, and the node is
  *    shown again who this is (`entering` while READY).
@@ -131,16 +130,6 @@ static struct channel_call *calls_take(struct calls *l) {
     return call;
 }
 
-static bool calls_remove(struct calls *l, const struct channel_call *call) {
-    for (struct channel_call **p = &l->first; *p; p = &(*p)->next) {
-        if (*p != call) continue;
-        *p = call->next;
-        if (!*p) l->last = p;
-        return true;
-    }
-    return false;
-}
-
 /* ---- time ---- */
 
 static int64_t earliest(const struct calls *l, int64_t at) {
@@ -196,8 +185,6 @@ static void close_fd(struct channel *c) {
     c->fd.fd = -1;
 }
 
-static void drop_ghosts(struct calls *l);
-
 static void end_entry(struct channel *c) {
     struct entry *e = c->entry;
     c->entry = NULL;
@@ -217,7 +204,6 @@ static void end(struct channel *c, const char *what) {
     c->resume_ms = 0;
     c->again_ms = INT64_MAX;
     end_entry(c);
-    drop_ghosts(&c->sent);
     fail_all(c, &c->sent);
     fail_all(c, &c->waiting);
     writer_reset(&c->out);
@@ -460,25 +446,6 @@ static void versions_asked(struct channel_call *call, int err, struct reader *bo
 }
 
 /* ---- receiving ---- */
-
-/* The place of a call that was taken back while it was in flight. */
-static void ghost_done(struct channel_call *call, int err, struct reader *body) {
-    (void)err, (void)body;
-    free(call);
-}
-
-static void drop_ghosts(struct calls *l) {
-    struct calls kept;
-    calls_init(&kept);
-    for (struct channel_call *k; (k = calls_take(l));) {
-        if (k->done == ghost_done)
-            free(k);
-        else
-            calls_add(&kept, k);
-    }
-    *l = kept;
-    if (!l->first) l->last = &l->first;
-}
 
 static void answered(struct channel *c, const uint8_t *frame, size_t n) {
     struct channel_call *k = c->sent.first;
@@ -771,19 +738,5 @@ void channel_send(struct channel *c, struct channel_call *call) {
     if (call->deadline_ms < c->armed_ms) arm_at(c, call->deadline_ms);
 }
 
-void channel_forget(struct channel *c, struct channel_call *call) {
-    if (calls_remove(&c->waiting, call) || calls_remove(&c->failed, call)) return;
-    for (struct channel_call **p = &c->sent.first; *p; p = &(*p)->next) {
-        if (*p != call) continue;
-        struct channel_call *ghost = xcalloc(1, sizeof *ghost);
-        *ghost = *call;
-        ghost->done = ghost_done;
-        if (!ghost->next) c->sent.last = &ghost->next;
-        *p = ghost;
-        return;
-    }
-}
-
-bool channel_is_open(const struct channel *c) { return c->state == CHANNEL_READY; }
 const char *channel_why(const struct channel *c) { return c->why; }
 const struct client_address *channel_address(const struct channel *c) { return &c->to; }

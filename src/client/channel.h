@@ -66,11 +66,8 @@ struct channel *channel_create(const struct channel_options *o, const struct cli
 /* Each call that has no answer gets OE_CLOSED. */
 void channel_destroy(struct channel *c); /* NULL is allowed */
 void channel_send(struct channel *c, struct channel_call *call);
-/* Cancels a call; its `done` is not called. If it was already sent, the node may still execute it. */
-void channel_forget(struct channel *c, struct channel_call *call);
 /* Ends the connection, if there is one; calls get OE_CLOSED. The next call connects again. */
 void channel_reset(struct channel *c);
-bool channel_is_open(const struct channel *c);
 /* Why there is no connection, for a human. */
 const char *channel_why(const struct channel *c);
 const struct client_address *channel_address(const struct channel *c);

@@ -157,11 +157,6 @@ static struct node *find_node(const struct client *c, int32_t id) {
     return NULL;
 }
 
-const struct client_address *client_node_address(const struct client *c, int32_t id) {
-    const struct node *n = find_node(c, id);
-    return n ? &n->address : NULL;
-}
-
 const struct client_address *client_bootstrap_address(const struct client *c) {
     return &c->bootstrap[c->bootstrap_at];
 }

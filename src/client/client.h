@@ -71,8 +71,6 @@ struct x509_st *client_node_certificate(const struct client *c, int32_t id);
 void client_move_on(struct client *c);
 /* The bootstrap server that has answered last. */
 const struct client_address *client_bootstrap_address(const struct client *c);
-/* NULL when the node is not known. */
-const struct client_address *client_node_address(const struct client *c, int32_t id);
 
 /* May the request be sent again after this error of Kafka's? */
 bool client_retriable(int16_t code);

@@ -56,8 +56,9 @@ void producer_destroy(struct producer *p);
 struct producer *producer_of_client(struct client *client);
 
 /* Stores each record at most once, and in the given order within its partition. A record that the topic
- * rejects costs the others nothing, unless an earlier attempt with them has gone unanswered. Sets the result of every record, and returns the first error among
- * them. A transactional producer writes only inside a transaction. */
+ * rejects costs the others nothing, unless an earlier attempt with them has gone unanswered. Sets the result
+ * of every record, and returns the first error among them. A transactional producer writes only inside a
+ * transaction. */
 int16_t producer_write(struct producer *p, const struct producer_write *write);
 /* Does this error mean that the record itself is wrong, so that it will never be accepted? */
 bool producer_error_is_invalid_record(int16_t error);

@@ -131,7 +131,6 @@ static void sends_in_order(void **state) {
     }
     assert_int_equal(t.brokers, CALLS + 1);
     assert_int_equal(t.node.connections, 1);
-    assert_true(channel_is_open(t.channel));
     close_channel();
     assert_int_equal(t.lost, 0); /* the caller destroyed the channel, so it is not told */
 }
@@ -203,7 +202,7 @@ static void refuses_what_the_node_does_not_know(void **state) {
     assert_int_equal(t.done, 4); /* the callback does not run within the call */
     run(1);
     assert_int_equal(t.outcome[0], OE_UNSUPPORTED);
-    assert_true(channel_is_open(t.channel));
+    assert_int_equal(t.lost, 0);
     close_channel();
 }
 
@@ -282,28 +281,6 @@ static void memory_follows_what_has_come(void **state) {
     close_channel();
 }
 
-static void takes_back(void **state) {
-    open_channel(POLITE, "127.0.0.1");
-    channel_send(t.channel, &t.calls[0]);
-    channel_send(t.channel, &t.calls[1]);
-    channel_forget(t.channel, &t.calls[1]); /* not sent yet */
-    run(1);
-    channel_send(t.channel, &t.calls[1]);
-    channel_send(t.channel, &t.calls[2]);
-    channel_send(t.channel, &t.calls[3]);
-    channel_forget(t.channel, &t.calls[2]); /* in flight: its response will be ignored */
-    channel_forget(t.channel, &t.calls[3]); /* the last */
-    channel_send(t.channel, &t.calls[4]);
-    run(2);
-    assert_int_equal(t.order[1], 1);
-    assert_int_equal(t.order[2], 4);
-    assert_int_equal(t.done, 3);
-    channel_send(t.channel, &t.calls[2]);
-    channel_forget(t.channel, &t.calls[2]);
-    close_channel(); /* while the response to a forgotten call may still arrive */
-    assert_int_equal(t.done, 3);
-}
-
 static void distrusts(void **state) {
     static const enum manner manners[] = {WRONG_CORRELATION, HUGE_FRAME};
     for (int i = 0; i < 2; i++) {
@@ -339,7 +316,6 @@ int main(void) {
         cmocka_unit_test(waits_no_longer_than_asked),
         cmocka_unit_test(what_comes_in_is_waited_for),
         cmocka_unit_test(memory_follows_what_has_come),
-        cmocka_unit_test(takes_back),
         cmocka_unit_test(distrusts),
         cmocka_unit_test(destroyed_with_calls),
     };

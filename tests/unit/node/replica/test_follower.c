@@ -293,6 +293,19 @@ static void who_leads_by_then_cuts_nothing(void **state) { /* R-222 */
     assert_int_equal(end_at(w, 1), 8);
 }
 
+static void ignore_outcome(struct channel_call *call, int err, struct reader *body) {}
+
+/* Takes the fetch out of the link's channel, unnoticed by the link. */
+static void take_fetch_back(struct link *l) {
+    typeof(l->call.done) done = l->call.done;
+    l->call.done = ignore_outcome;
+    channel_destroy(l->channel);
+    l->call.done = done;
+
+    l->channel = NULL;
+    link_locate(l);
+}
+
 /* The leader responds to the fetch in flight with an error. */
 static void refuse(struct link *l, int16_t error) {
     const struct api *api = api_find(API_FETCH);
@@ -303,7 +316,7 @@ static void refuse(struct link *l, int16_t error) {
     writer_init(&w, 1 << 10);
     assert_int_equal(api->response->encode(&r, &w, api->stable), 0);
     struct reader body = reader_of(w.buf, writer_len(&w));
-    channel_forget(l->channel, &l->call);
+    take_fetch_back(l);
     l->call.version = api->stable;
     l->call.done(&l->call, 0, &body);
     writer_free(&w);
