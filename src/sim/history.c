@@ -10,7 +10,6 @@
 #include "base/hashmap.h"
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_host.h"
-#include "base/mem.h"
 #include "base/random.h"
 #include "base/vec.h"
 
@@ -29,10 +28,10 @@ void history_init(struct history *h, const char *name, int partitions) {
 
 void history_free(struct history *h) {
     for (int p = 0; p < h->partitions_n; p++) {
-        free(h->partitions[p].at);
+        vec_free(&h->partitions[p].numbers);
         vec_free(&h->partitions[p].sequences);
     }
-    free(h->records);
+    vec_free(&h->records);
 }
 
 void history_broken(struct history *h, const char *format, ...) {
@@ -47,17 +46,14 @@ void history_broken(struct history *h, const char *format, ...) {
 }
 
 uint32_t history_send(struct history *h, int32_t partition, int64_t id) {
-    if (h->n == h->cap) {
-        h->cap = h->cap ? 2 * h->cap : 1024;
-        h->records = xrealloc(h->records, h->cap * sizeof *h->records);
-    }
-    h->records[h->n] = (struct sent_record){.acknowledged = -1, .seen = -1, .partition = partition, .id = id};
-    return h->n++;
+    vec_push(&h->records,
+             (struct sent_record){.acknowledged = -1, .seen = -1, .partition = partition, .id = id});
+    return (uint32_t)h->records.n - 1;
 }
 
 void history_send_as(struct history *h, uint32_t number, int64_t id) {
-    h->records[number].id = id;
-    h->records[number].seen = -1;
+    h->records.at[number].id = id;
+    h->records.at[number].seen = -1;
 }
 
 /* The length of a record's value, and where its bytes begin in the noise. */
@@ -76,14 +72,8 @@ size_t history_value(const struct history *h, uint32_t number, uint8_t *to) {
 }
 
 static uint32_t *slot(struct history_partition *p, int64_t offset) {
-    if ((uint64_t)offset >= p->cap) {
-        size_t before = p->cap;
-        p->cap = p->cap ? p->cap : 1024;
-        while ((uint64_t)offset >= p->cap) p->cap *= 2;
-        p->at = xrealloc(p->at, p->cap * sizeof *p->at);
-        memset(p->at + before, 0, (p->cap - before) * sizeof *p->at);
-    }
-    return &p->at[offset];
+    while (p->numbers.n <= offset) vec_push(&p->numbers, 0);
+    return &p->numbers.at[offset];
 }
 
 /* Notes which record is at the offset. H2. */
@@ -96,7 +86,7 @@ static void set(struct history *h, int32_t partition, int64_t offset, uint32_t n
 }
 
 void history_acknowledged(struct history *h, uint32_t number, int64_t offset) {
-    struct sent_record *r = &h->records[number];
+    struct sent_record *r = &h->records.at[number];
     struct history_partition *p = &h->partitions[r->partition];
     ASSERT(offset >= 0);
     set(h, r->partition, offset, number);
@@ -112,7 +102,7 @@ void history_acknowledged(struct history *h, uint32_t number, int64_t offset) {
 static int64_t identify(struct history *h, const struct history_seen *r) {
     const uint8_t *noise;
     uint32_t number = r->n >= VALUE_LEAST ? get_u32(r->value) : UINT32_MAX;
-    if (number < h->n && h->records[number].partition == r->partition &&
+    if (number < (uint32_t)h->records.n && h->records.at[number].partition == r->partition &&
         value_of(h, number, &noise) == (size_t)r->n && !memcmp(noise + 4, r->value + 4, (size_t)r->n - 4))
         return number;
     history_broken(h, "H5: offset %lld of partition %d is nothing that anybody sent there",
@@ -122,7 +112,7 @@ static int64_t identify(struct history *h, const struct history_seen *r) {
 
 /* H3, H4. Copies under an earlier producer id are checked when the whole partition is read. */
 static void check_once(struct history *h, uint32_t number, const struct history_seen *r) {
-    struct sent_record *s = &h->records[number];
+    struct sent_record *s = &h->records.at[number];
     if (s->id != r->id) return;
     if ((s->id >= 0 || s->times <= 1) && s->seen >= 0 && s->seen != r->offset)
         history_broken(h, "%s: record %u of partition %d is at offset %lld and at %lld",
@@ -169,13 +159,13 @@ void history_whole_begin(struct history *h, int32_t partition) {
 }
 
 void history_whole_end(struct history *h, int32_t partition) {
-    const struct history_partition *p = &h->partitions[partition];
+    struct history_partition *p = &h->partitions[partition];
     if (p->next < p->end)
         history_broken(h, "H1: partition %d ends at offset %lld, but %lld is acknowledged", partition,
                        (long long)p->next, (long long)p->end - 1);
-    for (uint32_t i = 0; i < h->n; i++) {
-        const struct sent_record *r = &h->records[i];
-        if (r->partition == partition && r->acknowledged >= 0 && p->at[r->acknowledged] != i + 1)
+    for (uint32_t i = 0; i < (uint32_t)h->records.n; i++) {
+        const struct sent_record *r = &h->records.at[i];
+        if (r->partition == partition && r->acknowledged >= 0 && *slot(p, r->acknowledged) != i + 1)
             history_broken(h, "H1: record %u is not at offset %lld of partition %d", i,
                            (long long)r->acknowledged, partition);
     }
@@ -186,9 +176,10 @@ void history_power_cut(struct history *h) {
     if (h->replicated) return;
     for (int i = 0; i < h->partitions_n; i++) {
         struct history_partition *p = &h->partitions[i];
-        for (size_t k = 0; k < p->cap; k++)
-            if (p->at[k] && h->records[p->at[k] - 1].acknowledged != (int64_t)k) p->at[k] = 0;
+        for (int k = 0; k < p->numbers.n; k++)
+            if (p->numbers.at[k] && h->records.at[p->numbers.at[k] - 1].acknowledged != k)
+                p->numbers.at[k] = 0;
     }
-    for (uint32_t i = 0; i < h->n; i++)
-        if (h->records[i].acknowledged < 0) h->records[i].seen = -1;
+    for (uint32_t i = 0; i < (uint32_t)h->records.n; i++)
+        if (h->records.at[i].acknowledged < 0) h->records.at[i].seen = -1;
 }

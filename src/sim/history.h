@@ -50,9 +50,8 @@ struct history_sequence {
 };
 
 struct history_partition {
-    uint32_t *at; /* by offset: the record's number + 1; 0: unknown */
-    size_t cap;
-    int64_t end; /* the offset after the last acknowledged record */
+    VEC(uint32_t) numbers; /* by offset: the record's number + 1; 0: unknown */
+    int64_t end;           /* the offset after the last acknowledged record */
     /* While the whole partition is read: */
     int64_t next; /* the next offset */
     VEC(struct history_sequence) sequences;
@@ -65,8 +64,7 @@ struct history_group {
 };
 
 struct history {
-    struct sent_record *records;
-    uint32_t n, cap;
+    VEC(struct sent_record) records; /* by number */
     struct history_partition partitions[HISTORY_PARTITIONS];
     int partitions_n;
     struct history_group groups[HISTORY_GROUPS][HISTORY_PARTITIONS];

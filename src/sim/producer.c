@@ -94,8 +94,9 @@ static void make_batch(struct producer *p) {
     struct flight *f = &p->flights[p->n++];
     struct batch_options o = BATCH_OPTIONS_NONE;
     uint8_t value[HISTORY_VALUE_MAX];
-    *f = (struct flight){
-        .first = h->n, .starts = starts(p), .count = 1 + (int)sim_client_below(p->c, RECORDS_MOST)};
+    *f = (struct flight){.first = (uint32_t)h->records.n,
+                         .starts = starts(p),
+                         .count = 1 + (int)sim_client_below(p->c, RECORDS_MOST)};
     if (idempotent(p)) {
         o.producer_id = p->id;
         o.producer_epoch = p->epoch;
@@ -131,7 +132,7 @@ static int send_batch(struct producer *p, struct client_connection *k, struct fl
     request.timeout_ms = ANSWER_MS;
     request.topic_data = &topic;
     request.topic_data_n = 1;
-    for (int i = 0; i < f->count; i++) p->c->cluster->history.records[f->first + (uint32_t)i].times++;
+    for (int i = 0; i < f->count; i++) p->c->cluster->history.records.at[f->first + (uint32_t)i].times++;
     f->sent = true;
     return client_send(k, API_PRODUCE, (int16_t)version, &request, clock_mono_ms() + ANSWER_MS);
 }

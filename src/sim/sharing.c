@@ -6,13 +6,12 @@
 
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_host.h"
-#include "base/mem.h"
 #include "node/cluster/image/image.h"
 #include "node/server/node.h"
 #include "sim/cluster.h"
 
 void sharing_free(struct sharing *s) {
-    for (int p = 0; p < HISTORY_PARTITIONS; p++) free(s->partitions[p].records);
+    for (int p = 0; p < HISTORY_PARTITIONS; p++) vec_free(&s->partitions[p].records);
 }
 
 int64_t sharing_now(void) { return sim_now_ns(sim_running) / 1000000; }
@@ -31,14 +30,8 @@ int32_t sharing_begin(struct sharing *s, int sharer) { return ++s->sessions * SH
 
 static struct shared_record *slot(struct sharing *s, int32_t partition, int64_t offset) {
     typeof(&s->partitions[0]) p = &s->partitions[partition];
-    if ((uint64_t)offset >= p->cap) {
-        size_t before = p->cap;
-        p->cap = p->cap ? p->cap : 1024;
-        while ((uint64_t)offset >= p->cap) p->cap *= 2;
-        p->records = xrealloc(p->records, p->cap * sizeof *p->records);
-        memset(p->records + before, 0, (p->cap - before) * sizeof *p->records);
-    }
-    return &p->records[offset];
+    while (p->records.n <= offset) vec_push(&p->records, (struct shared_record){0});
+    return &p->records.at[offset];
 }
 
 /* ---- what is given ---- */

@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 #include "sim/history.h"
+#include "base/vec.h"
 
 enum { SHARERS = 3 };
 
@@ -38,9 +39,8 @@ struct shared_record {
 
 struct sharing {
     struct {
-        struct shared_record *records; /* by offset */
-        size_t cap;
-        int64_t next; /* the first record that no member was given */
+        VEC(struct shared_record) records; /* by offset */
+        int64_t next;                      /* the first record that no member was given */
     } partitions[HISTORY_PARTITIONS];
     int32_t sessions; /* so far */
     struct {

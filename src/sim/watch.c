@@ -28,23 +28,17 @@ const bool watch_is_compacted[WATCH_TOPICS] = {[2] = true, [3] = true};
 void watch_free(struct watch *w) {
     for (int t = 0; t < WATCH_TOPICS; t++)
         for (int p = 0; p < HISTORY_PARTITIONS; p++) {
-            free(w->partitions[t][p].batches);
+            vec_free(&w->partitions[t][p].batches);
             vec_free(&w->partitions[t][p].leaders);
         }
-    free(w->images);
-    free(w->epochs);
+    vec_free(&w->images);
+    vec_free(&w->epochs);
 }
 
 /* The element for an offset. The array grows as needed, filled with zeros. */
-static uint64_t *slot(uint64_t **array, size_t *cap, int64_t offset) {
-    if ((uint64_t)offset >= *cap) {
-        size_t before = *cap;
-        *cap = *cap ? *cap : 1024;
-        while ((uint64_t)offset >= *cap) *cap *= 2;
-        *array = xrealloc(*array, *cap * sizeof **array);
-        memset(*array + before, 0, (*cap - before) * sizeof **array);
-    }
-    return &(*array)[offset];
+static uint64_t *slot(struct watch_hashes *hashes, int64_t offset) {
+    while (hashes->n <= offset) vec_push(hashes, 0);
+    return &hashes->at[offset];
 }
 
 void watch_note(struct cluster *c) {
@@ -110,7 +104,7 @@ static void check_image(const struct look *l) {
                        (long long)l->at->image - 1, (long long)i->offset);
     if (i->offset < 0 || i->offset + 1 == l->at->image || i->in_transaction >= 0) return;
     l->at->image = i->offset + 1;
-    uint64_t is = digest(i), *known = slot(&w->images, &w->images_cap, i->offset);
+    uint64_t is = digest(i), *known = slot(&w->images, i->offset);
     w->images_n += *known != 0;
     if (*known && *known != is)
         history_broken(l->h, "C2: node %d has other metadata at offset %lld than another node", l->n->id,
@@ -144,12 +138,9 @@ void watch_quorum(struct member *m) {
     if (s.epoch < *epoch)
         history_broken(h, "C5: node %d goes back in the quorum, from epoch %d to %d", id, *epoch, s.epoch);
     *epoch = s.epoch;
-    if (s.epoch >= w->epochs_n) {
-        w->epochs = xrealloc(w->epochs, ((size_t)s.epoch + 1) * sizeof *w->epochs);
-        memset(w->epochs + w->epochs_n, 0, (size_t)(s.epoch + 1 - w->epochs_n) * sizeof *w->epochs);
-        w->epochs_n = s.epoch + 1;
-    }
-    struct watch_epoch *e = &w->epochs[s.epoch];
+
+    while (w->epochs.n <= s.epoch) vec_push(&w->epochs, (struct watch_epoch){0});
+    struct watch_epoch *e = &w->epochs.at[s.epoch];
     if (!agrees(&e->leader, s.leader))
         history_broken(h, "C5: epoch %d of the quorum is led by %d, node %d says by %d", s.epoch, e->leader,
                        id, s.leader);
@@ -163,7 +154,7 @@ void watch_quorum(struct member *m) {
 /* The batch or record at this offset must have the same hash on all nodes. */
 static void check_same(const struct look *l, int t, int32_t index, int64_t offset, uint64_t is) {
     struct watch_partition *p = &l->w->partitions[t][index];
-    uint64_t *known = slot(&p->batches, &p->cap, offset);
+    uint64_t *known = slot(&p->batches, offset);
     is |= 1;
     l->w->batches_n += *known != 0;
     if (*known && *known != is)

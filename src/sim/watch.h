@@ -28,12 +28,15 @@ enum { WATCH_TOPICS = 5, WATCH_NODES = 6 };
 extern const char *const watch_topics[WATCH_TOPICS]; /* CLUSTER_TOPIC is the first */
 extern const bool watch_is_compacted[WATCH_TOPICS];
 
+struct watch_hashes {
+    VEC_OF(uint64_t);
+};
+
 struct watch_partition {
-    uint64_t *batches; /* hashes of batches (or records) by first offset; 0: none, or unknown */
-    size_t cap;
-    int64_t end;          /* the highest high watermark so far */
-    int64_t deletable;    /* somebody has asked to delete the records below it */
-    VEC(int32_t) leaders; /* by epoch; LEADER_UNKNOWN: not reported yet */
+    struct watch_hashes batches; /* hashes of batches (or records) by first offset; 0: none, or unknown */
+    int64_t end;                 /* the highest high watermark so far */
+    int64_t deletable;           /* somebody has asked to delete the records below it */
+    VEC(int32_t) leaders;        /* by epoch; LEADER_UNKNOWN: not reported yet */
 };
 
 /* An epoch of the quorum, as reported by the nodes; 0: not reported. */
@@ -43,12 +46,11 @@ struct watch_epoch {
 
 struct watch {
     struct watch_partition partitions[WATCH_TOPICS][HISTORY_PARTITIONS];
-    uint64_t *images; /* hashes by offset; 0: no node was seen at that offset */
-    size_t images_cap;
-    struct watch_epoch *epochs;
-    int32_t epochs_n, epoch_of[WATCH_NODES]; /* epoch_of: the highest epoch of each node */
-    int64_t newest;                          /* offset of the newest metadata that any node has had */
-    int64_t batches_n, images_n;             /* how many comparisons were made */
+    struct watch_hashes images; /* hashes by offset; 0: no node was seen at that offset */
+    VEC(struct watch_epoch) epochs;
+    int32_t epoch_of[WATCH_NODES]; /* the highest epoch of each node */
+    int64_t newest;                /* offset of the newest metadata that any node has had */
+    int64_t batches_n, images_n;   /* how many comparisons were made */
 };
 
 /* How far a node's process has been checked; all zero when it starts. */

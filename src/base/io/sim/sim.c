@@ -35,11 +35,7 @@ void sim_event_cancel(struct sim *s, struct sim_event *e) {
 
 static void make_ready(struct sim_task *t) {
     struct sim_host *h = t->host;
-    if (h->ready_n == h->ready_cap) {
-        h->ready_cap = h->ready_cap ? 2 * h->ready_cap : 16;
-        h->ready = xrealloc(h->ready, h->ready_cap * sizeof(struct sim_task *));
-    }
-    h->ready[h->ready_n++] = t;
+    vec_push(&h->ready, t);
     if (!h->paused) h->sim->ready_n++;
 }
 
@@ -149,8 +145,8 @@ void sim_tasks_kill(struct sim_host *h) {
         if (t != s->current) free_task(t);
     }
     h->tasks = NULL;
-    if (!h->paused) s->ready_n -= h->ready_n;
-    h->ready_n = 0;
+    if (!h->paused) s->ready_n -= h->ready.n;
+    h->ready.n = 0;
     if (!own) return;
     s->gone = s->current;
     vanish(s);
@@ -159,11 +155,11 @@ void sim_tasks_kill(struct sim_host *h) {
 /* One of the ready tasks of hosts that are not paused; NULL: there is none. */
 static struct sim_task *pick(struct sim *s) {
     if (!s->ready_n) return NULL;
-    size_t at = s->ready_n > 1 ? random_below(&s->random, s->ready_n) : 0;
+    int at = s->ready_n > 1 ? (int)random_below(&s->random, (uint64_t)s->ready_n) : 0;
     struct sim_host *h = s->hosts;
-    for (; h->paused || at >= h->ready_n; h = h->next) at -= h->paused ? 0 : h->ready_n;
-    struct sim_task *t = h->ready[at];
-    h->ready[at] = h->ready[--h->ready_n];
+    for (; h->paused || at >= h->ready.n; h = h->next) at -= h->paused ? 0 : h->ready.n;
+    struct sim_task *t = h->ready.at[at];
+    vec_swap_remove(&h->ready, at);
     s->ready_n--;
     return t;
 }

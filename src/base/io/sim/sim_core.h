@@ -8,6 +8,7 @@
 #include "base/io/sim/sim.h"
 #include "base/io/sim/sim_host.h"
 #include "base/random.h"
+#include "base/vec.h"
 
 struct sim_net;
 
@@ -49,8 +50,7 @@ struct sim_host {
     bool up, paused;
     struct sim_event resume;
     struct sim_task *tasks;
-    struct sim_task **ready;
-    size_t ready_n, ready_cap;
+    VEC(struct sim_task *) ready;
     int exit_status;
     struct sim_queue ended;            /* tasks that wait for the process to end */
     int sockets;                       /* open */
@@ -67,7 +67,7 @@ struct sim {
     struct sim_task *gone;    /* a task that has ended; its stack is in use until the next switch */
     struct sim_host *hosts;
     int hosts_n;
-    size_t ready_n; /* ready tasks of hosts that are not paused */
+    int ready_n; /* ready tasks of hosts that are not paused */
     uint32_t next_task;
     uint64_t hash, switches;
     struct sim_net *net;

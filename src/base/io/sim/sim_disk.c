@@ -355,7 +355,7 @@ static int unlink_kind(struct sim_disk *d, const char *path, bool is_dir) {
     if (i < 0) return OE_NOTFOUND;
     struct node *n = dir->names.at[i].node;
     if (n->is_dir != is_dir) return OE_IO;
-    if (is_dir && n->names.count) return OE_EXISTS;
+    if (is_dir && n->names.n) return OE_EXISTS;
     int err = step(d, 0, NULL);
     if (!err || err == OE_NOSPC) node_change(dir, last, NULL, NULL);
     return err == OE_NOSPC ? 0 : err;
@@ -404,9 +404,8 @@ static int sim_list(struct fs *fs, const char *path, void (*each)(void *to, cons
     if (!dir || !dir->is_dir) return d->dead ? OE_IO : OE_NOTFOUND;
     if (!has_descriptor(d)) return OE_DESCRIPTORS;
     struct names copy = {0}; /* because `each` may delete names */
-    for (int i = 0; i < dir->names.count; i++)
-        node_names_set(&copy, dir->names.at[i].s, dir->names.at[i].node);
-    for (int i = 0; i < copy.count; i++) {
+    for (int i = 0; i < dir->names.n; i++) node_names_set(&copy, dir->names.at[i].s, dir->names.at[i].node);
+    for (int i = 0; i < copy.n; i++) {
         const struct node *n = copy.at[i].node;
         each(to, &(struct fs_entry){copy.at[i].s, n->inode, n->is_dir, false});
     }

@@ -32,7 +32,7 @@ void sim_destroy(struct sim *s) {
     sim_net_free(s);
     for (struct sim_host *h = s->hosts, *next; h; h = next) {
         next = h->next;
-        free(h->ready);
+        vec_free(&h->ready);
         free(h);
     }
     heap_free(&s->events);
@@ -109,7 +109,7 @@ static void disk_died(void *arg, bool cut) { end_process(host_of(arg), KILLED, c
 static void resume(struct sim_event *e) {
     struct sim_host *h = container_of(e, struct sim_host, resume);
     h->paused = false;
-    h->sim->ready_n += h->ready_n;
+    h->sim->ready_n += h->ready.n;
 }
 
 struct sim_host *sim_host_add(struct sim *s, const char *name, struct sim_disk *disk) {
@@ -146,7 +146,6 @@ void sim_host_start(struct sim_host *h, const char *name, void *(*run)(void *arg
 }
 
 bool sim_host_runs(const struct sim_host *h) { return h->tasks != NULL; }
-bool sim_host_is_up(const struct sim_host *h) { return h->up; }
 int sim_host_status(const struct sim_host *h) { return h->exit_status; }
 int sim_host_sockets(const struct sim_host *h) { return h->sockets; }
 
@@ -177,7 +176,7 @@ void sim_host_limit_descriptors(struct sim_host *h, int n) {
 
 void sim_host_pause(struct sim_host *h, int64_t ns) {
     sim_note(h->sim, 3);
-    if (!h->paused) h->sim->ready_n -= h->ready_n;
+    if (!h->paused) h->sim->ready_n -= h->ready.n;
     h->paused = true;
     sim_event_set(h->sim, &h->resume, h->sim->now + ns);
 }

@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/io/sim/sim_core.h"
 #include "base/mem.h"
+#include "base/vec.h"
 
 enum {
     FD_FIRST = 1000000,
@@ -82,8 +83,8 @@ struct sim_poll {
 
 struct sim_net {
     struct sim_net_settings settings;
-    struct sim_socket **sockets;
-    int sockets_n, next_port;
+    VEC(struct sim_socket *) sockets;
+    int next_port;
     struct conn *conns;
     int conns_n;
     bool blocked[HOSTS_MAX][HOSTS_MAX];
@@ -150,12 +151,9 @@ static struct sim_socket *new_socket(struct sim_host *h, struct end *e) {
 static int give_fd(struct sim_socket *k) {
     struct sim_net *n = net_of(k->host);
     int at = 0;
-    while (at < n->sockets_n && n->sockets[at]) at++;
-    if (at == n->sockets_n) {
-        n->sockets = xrealloc(n->sockets, (size_t)(at + 1) * sizeof(struct sim_socket *));
-        n->sockets_n++;
-    }
-    n->sockets[at] = k;
+    while (at < n->sockets.n && n->sockets.at[at]) at++;
+    if (at == n->sockets.n) vec_push(&n->sockets, NULL);
+    n->sockets.at[at] = k;
     k->host->sockets++;
     return k->fd = FD_FIRST + at;
 }
@@ -163,8 +161,8 @@ static int give_fd(struct sim_socket *k) {
 static struct sim_socket *socket_of(int fd) {
     struct sim_host *h = sim_current_host();
     const struct sim_net *n = net_of(h);
-    ASSERT(fd >= FD_FIRST && fd < FD_FIRST + n->sockets_n);
-    struct sim_socket *k = n->sockets[fd - FD_FIRST];
+    ASSERT(fd >= FD_FIRST && fd < FD_FIRST + n->sockets.n);
+    struct sim_socket *k = n->sockets.at[fd - FD_FIRST];
     ASSERT(k && k->host == h); /* neither closed nor of another host */
     return k;
 }
@@ -251,8 +249,8 @@ static void be_reset(struct end *e) {
 
 static struct sim_socket *listener(const struct sim_host *h, int port) {
     const struct sim_net *n = net_of(h);
-    for (int i = 0; i < n->sockets_n; i++) {
-        struct sim_socket *k = n->sockets[i];
+    for (int i = 0; i < n->sockets.n; i++) {
+        struct sim_socket *k = n->sockets.at[i];
         if (k && k->host == h && !k->end && k->port == port) return k;
     }
     return NULL;
@@ -372,7 +370,7 @@ static void close_socket(struct sim_socket *k, bool silently) {
     sim_wake_all(&k->waiting);
     for (int i = 0; i < k->waiting_n; i++) close_socket(k->accept[i], silently);
     if (k->fd >= 0) {
-        n->sockets[k->fd - FD_FIRST] = NULL;
+        n->sockets.at[k->fd - FD_FIRST] = NULL;
         k->host->sockets--;
     }
     free(k->accept);
@@ -392,8 +390,8 @@ static void close_socket(struct sim_socket *k, bool silently) {
 
 void sim_net_ended(struct sim_host *h, bool off) {
     struct sim_net *n = net_of(h);
-    for (int i = 0; i < n->sockets_n; i++)
-        if (n->sockets[i] && n->sockets[i]->host == h) close_socket(n->sockets[i], off);
+    for (int i = 0; i < n->sockets.n; i++)
+        if (n->sockets.at[i] && n->sockets.at[i]->host == h) close_socket(n->sockets.at[i], off);
     ASSERT(h->sockets == 0);
 }
 
@@ -629,7 +627,7 @@ void sim_net_free(struct sim *s) {
         next = c->next;
         free_conn(c);
     }
-    free(s->net->sockets);
+    vec_free(&s->net->sockets);
     free(s->net);
 }
 

@@ -16,7 +16,7 @@ static uint32_t hash_name(const char *s) { return (uint32_t)hash_bytes(s, strlen
 
 int node_names_find(const struct names *n, const char *s) {
     uint32_t hash = hash_name(s);
-    for (int i = 0; i < n->count; i++)
+    for (int i = 0; i < n->n; i++)
         if (n->at[i].hash == hash && !strcmp(n->at[i].s, s)) return i;
     return -1;
 }
@@ -25,16 +25,12 @@ static void node_names_remove(struct names *n, const char *s) {
     int i = node_names_find(n, s);
     if (i < 0) return;
     free(n->at[i].s);
-    n->at[i] = n->at[--n->count];
+    vec_swap_remove(n, i);
 }
 
 void node_names_set(struct names *n, const char *s, struct node *node) {
     node_names_remove(n, s);
-    if (n->count == n->cap) {
-        n->cap = n->cap ? 2 * n->cap : 8;
-        n->at = xrealloc(n->at, (size_t)n->cap * sizeof *n->at);
-    }
-    n->at[n->count++] = (struct name){xstrdup(s), hash_name(s), node};
+    vec_push(n, (struct name){xstrdup(s), hash_name(s), node});
 }
 
 static void apply(struct names *n, const struct change *c) {
@@ -51,9 +47,8 @@ void node_drop_changes(struct node *dir) {
 }
 
 void node_names_free(struct names *n) {
-    for (int i = 0; i < n->count; i++) free(n->at[i].s);
-    free(n->at);
-    *n = (struct names){0};
+    for (int i = 0; i < n->n; i++) free(n->at[i].s);
+    vec_free(n);
 }
 
 void node_change(struct node *dir, const char *from, const char *to, struct node *node) {
@@ -136,7 +131,7 @@ void node_cut_names(struct node *n, struct random *random) {
     for (int i = 0; i < keep; i++) apply(&n->durable_names, &n->changes.at[i]);
     node_drop_changes(n);
     node_names_free(&n->names);
-    for (int i = 0; i < n->durable_names.count; i++)
+    for (int i = 0; i < n->durable_names.n; i++)
         node_names_set(&n->names, n->durable_names.at[i].s, n->durable_names.at[i].node);
 }
 
@@ -162,7 +157,7 @@ void node_remember(struct node *n) {
     p->size = n->durable_size;
     p->bytes = xmalloc(p->size + 1);
     if (p->size) memcpy(p->bytes, n->durable, p->size);
-    for (int i = 0; i < n->durable_names.count; i++) {
+    for (int i = 0; i < n->durable_names.n; i++) {
         const struct name *name = &n->durable_names.at[i];
         node_names_set(&p->names, name->s, name->node);
         node_remember(name->node);
@@ -179,7 +174,7 @@ void node_go_back(struct node *n) {
     node_drop_changes(n);
     node_names_free(&n->names);
     node_names_free(&n->durable_names);
-    for (int i = 0; i < p->names.count; i++) {
+    for (int i = 0; i < p->names.n; i++) {
         node_names_set(&n->names, p->names.at[i].s, p->names.at[i].node);
         node_names_set(&n->durable_names, p->names.at[i].s, p->names.at[i].node);
         node_go_back(p->names.at[i].node);

@@ -20,8 +20,7 @@ struct name {
     struct node *node;
 };
 struct names {
-    struct name *at;
-    int count, cap;
+    VEC_OF(struct name);
 };
 /* from NULL: to appears; to NULL: from disappears; both: renamed. */
 struct change {
