@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/io/ahead.h"
 #include "cli/client_config.h"
 #include "cli/outside.h"
 #include "client/security.h"
@@ -33,6 +34,7 @@ int admin_begin(struct cli *c, struct admin *a) {
     memset(a, 0, sizeof *a);
     a->fail = tell;
     arena_init(&a->arena, (size_t)RESPONSE_MAX * 8);
+    if (getenv("OTTLA_TEST_SKIP_PAUSES")) clock_skip_pauses();
     a->timeout_ms = (int)cli_number(c, "timeout-ms", 1, 3600000, 30000);
     int status = c->failed ? c->failed : secure(c, a);
     if (status) return status;

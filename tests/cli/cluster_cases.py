@@ -14,6 +14,8 @@ with open(os.path.join(os.path.dirname(__file__), "../../docs/operations.md"), e
     MANUAL = manual.read()
 MORE = {"broker.session.timeout.ms": "3000", "default.replication.factor": "3", "min.insync.replicas": "2"}
 
+SKIP_PAUSES = {"OTTLA_TEST_SKIP_PAUSES": "1"}
+
 
 class Nodes:
     """Nodes 1, 2, … on this machine, broker and controller each; the first three are the quorum that it begins with."""
@@ -52,12 +54,14 @@ class Nodes:
         except Failure:
             return []
 
-    def ottla(self, *args, status=0, stdin=None):
+    def ottla(self, *args, status=0, stdin=None, skips_pauses=False):
+        """skips_pauses: for a command that need not wait for any change of the cluster."""
         servers = ",".join(n.bootstrap for n in self.nodes.values() if n.alive())
-        return run([os.environ["OTTLA"], *args], env={"OTTLA_BOOTSTRAP": servers}, status=status, stdin=stdin)
+        env = {"OTTLA_BOOTSTRAP": servers, **(SKIP_PAUSES if skips_pauses else {})}
+        return run([os.environ["OTTLA"], *args], env=env, status=status, stdin=stdin)
 
-    def json(self, *args, status=0):
-        return json.loads(self.ottla(*args, "--json", status=status))
+    def json(self, *args, **options):
+        return json.loads(self.ottla(*args, "--json", **options))
 
     def voter(self, node):
         return next(n for n in self.json("cluster", "quorum")["nodes"] if n["node"] == node and n["role"] != "observer")
@@ -152,8 +156,15 @@ def without_a_majority():
         nodes.healthy()
         for i in (2, 3):
             nodes.nodes[i].kill()
-        check("the controller quorum does not answer" in nodes.ottla("cluster", "health", status=1), "health")
-        partitions = nodes.json("topic", "describe", "orders")[0]["partitions"]
+
+        def health_misses_the_quorum():
+            told = subprocess.run([os.environ["OTTLA"], "cluster", "health", "-b", nodes.nodes[1].bootstrap],
+                                  env={**os.environ, **SKIP_PAUSES}, capture_output=True, check=False, timeout=60)
+            return told.returncode == 1 and b"the controller quorum does not answer" in told.stdout
+
+        # If node 1 led the quorum, it takes a moment to notice that it is alone.
+        wait_for(health_misses_the_quorum, "health to miss the quorum", 60)
+        partitions = nodes.json("topic", "describe", "orders", skips_pauses=True)[0]["partitions"]
         equal({p["leader"] == 1 for p in partitions if p["end"] == 0}, {True}, "who tells its offsets")
         got = subprocess.run([os.environ["OTTLA"], "topic", "create", "more", "--timeout-ms", "1000", "-b", nodes.nodes[1].bootstrap],
                              capture_output=True, check=False, timeout=30)

@@ -1,5 +1,6 @@
 """The command line as people use it: typing errors, habits from other tools, pipes and terminals, wrong
 addresses."""
+import concurrent.futures
 import fcntl
 import json
 import os
@@ -182,15 +183,21 @@ def read_by_head():
         equal((got.returncode, got.stderr, len(got.stdout.splitlines())), (0, b"", 1), command)
 
 
+def timed_out(broker, *commands):
+    """How each of the commands ends. They wait for their time-outs side by side."""
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        return list(pool.map(lambda args: ended(*args, "--timeout-ms", "2000", "-b", broker.bootstrap, stdin=b"x\n"), commands))
+
+
 @case(needs=())
 def a_partition_without_leader():
     """--timeout-ms limits every wait."""
     topic = {"name": "t", "partitions": [{"errorCode": 5, "partitionIndex": 0, "leaderId": -1, "replicaNodes": [1], "isrNodes": []}]}
     with Canned(topics=[topic]) as broker:
-        for more in [["-e"], []]:
-            status, _, said = ended("consume", "t", "--timeout-ms", "2000", "-b", broker.bootstrap, *more)
+        *consumers, producer = timed_out(broker, ["consume", "t", "-e"], ["consume", "t"], ["produce", "t"])
+        for status, _, said in consumers:
             check(status == 1 and "partition 0 has no leader" in said, f"{status} {said}")
-        status, _, said = ended("produce", "t", "--timeout-ms", "2000", "-b", broker.bootstrap, stdin=b"x\n")
+        status, _, said = producer
         check(status == 1 and "1 of 1 records were not sent" in said, f"{status} {said}")
 
 
@@ -249,9 +256,8 @@ def one_of_the_advertised_addresses_leads_nowhere():
     with Canned(Metadata=lambda _: {"brokers": brokers, "controllerId": 1, "clusterId": "c", "topics": [topic]}) as broker:
         host, _, port = broker.bootstrap.rpartition(":")
         brokers += [{"nodeId": 1, "host": host, "port": int(port)}, {"nodeId": 2, "host": "127.0.0.1", "port": 1}]
-        for args in [["consume", "t", "-e"], ["produce", "t"]]:
-            status, _, said = ended(*args, "--timeout-ms", "2000", "-b", broker.bootstrap, stdin=b"x\n")
-            check(status == 1 and "the cluster sent you to 127.0.0.1:1" in said, f"{args}: {status} {said}")
+        for status, _, said in timed_out(broker, ["consume", "t", "-e"], ["produce", "t"]):
+            check(status == 1 and "the cluster sent you to 127.0.0.1:1" in said, f"{status} {said}")
 
 
 @case(needs=())

@@ -446,6 +446,10 @@ def a_leader_that_is_cut_off_is_left():
         wait_for(lambda: reader.get("/schemas/ids/5") in AWAY and "broker 2 still leads" in reader.own.message, "the old leader", 60)
         equal(settled(lambda: reader.get("/schemas/ids/2/subjects")), ["b"], "what the old leader lacks")
 
+        for door in (one, two, three):  # all at once, because each takes seconds to stop without its cluster
+            door.process.terminate()
+        equal([door.process.wait(timeout=20) for door in (one, two, three)], [0, 0, 0], "how the doors end")
+
 
 @case(seconds=300, needs=())
 def web_processes_and_nodes_die_while_schemas_are_registered():

@@ -13,4 +13,8 @@ void clock_advance(int64_t ms);
 /* The wall clock shows the real time again: the next test's clients have no other. */
 void clock_return(void);
 
+/* From now on clock_sleep_ms moves clock_mono_ms forward instead of waiting. Only for a process with one
+ * thread that has deadlines. */
+void clock_skip_pauses(void);
+
 #endif

@@ -9,7 +9,10 @@
 #include "base/io/ahead.h"
 #include "base/io/sim/sim.h"
 
-static struct { _Atomic int64_t all, wall; } moved; /* ms */
+static struct {
+    _Atomic int64_t all, wall, skipped; /* ms */
+    bool skips_pauses;
+} moved;
 
 int64_t clock_ahead_ms(void) { return atomic_load_explicit(&moved.all, memory_order_relaxed); }
 
@@ -22,11 +25,14 @@ void clock_advance(int64_t ms) {
 
 void clock_return(void) { atomic_store(&moved.wall, 0); }
 
+void clock_skip_pauses(void) { moved.skips_pauses = true; }
+
 int64_t clock_mono_ns(void) {
     if (simulated()) return sim_mono_ns();
     struct timespec t;
     clock_gettime(CLOCK_MONOTONIC, &t);
-    return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
+    return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec +
+           atomic_load_explicit(&moved.skipped, memory_order_relaxed) * 1000000;
 }
 
 int64_t clock_mono_ms(void) { return clock_mono_ns() / 1000000; }
@@ -49,6 +55,10 @@ void clock_sleep_ms(int ms) {
     struct timespec t = {ms / 1000, (long)(ms % 1000) * 1000000};
     if (simulated()) {
         sim_sleep_ns(ms * INT64_C(1000000));
+        return;
+    }
+    if (moved.skips_pauses) {
+        atomic_fetch_add(&moved.skipped, ms);
         return;
     }
     while (nanosleep(&t, &t) && errno == EINTR) {}

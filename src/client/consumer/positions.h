@@ -16,8 +16,8 @@ struct position {
     int64_t taken;        /* after the last one in the answer that is under way; else `offset` */
     int64_t committed;    /* as far as this consumer knows; -1: nothing */
     struct kstr metadata; /* only in lists of a request */
-    /* The newest that any broker has told of, for the topic with this id. A fetch carries it, so that a former
-     * leader refuses the fetch instead of calling the offset out of range (KIP-320). */
+    /* The newest that any broker has told of, for the topic with this id. A fetch carries it, so that a
+     * former leader refuses the fetch instead of calling the offset out of range (KIP-320). */
     int32_t leader_epoch;
     struct uuid topic_id;
 };
