@@ -101,8 +101,10 @@ def redirects_that_are_not_followed():
                 (None, f"ftp://127.0.0.1:{plain.port}/", "is not a valid URL"),
                 (None, "/again", "redirects too often"),
             ):
-                with HttpMock(lambda _, to=location: response(302, Location=to), context) as server, identity.node(server.url) as node:
+                server = HttpMock(lambda _, to=location: response(302, Location=to), context)
+                with server, identity.node(server.url.replace("//", "//ops:hush@")) as node:
                     node.wait_for_log(words)
+                    check("hush" not in node.log_tail(), "the log has the password of the address")
                     check(not identity.gets_in(node), f"the keys of {location} are used")
             equal(server.targets[:7], ["/", *["/again"] * 5, "/"], "the first attempt in a circle")
             equal(plain.requests, [], "requests without TLS")

@@ -53,7 +53,7 @@ struct http_client {
 struct http_call {
     struct http_client *client;
     struct http_response *response;
-    char *url, *host;
+    char *url, *host; /* the URL without a login */
     int connect_ms;
     int64_t deadline_ms; /* monotonic */
     const char *refusal; /* why it has not begun, or NULL */
@@ -73,6 +73,13 @@ struct http_call {
 bool url_is_https(const char *url) { return !strncasecmp(url, "https://", 8); }
 
 bool url_is_file(const char *url) { return !strncasecmp(url, "file:", 5); }
+
+char *url_without_login(const char *url) {
+    const char *slashes = strstr(url, "://");
+    const char *host = slashes ? slashes + 3 : url;
+    const char *at = memrchr(host, '@', strcspn(host, "/?#"));
+    return xasprintf("%.*s%s", (int)(host - url), url, at ? at + 1 : host);
+}
 
 char *http_no_proxy(const char *host, bool is_https) { return xstrdup(""); }
 
@@ -246,13 +253,13 @@ static size_t on_body(char *bytes, size_t one, size_t n, void *arg) {
 /* ---- beginning a call ---- */
 
 /* Sets the call's parsed_url and host. */
-static bool parse_url(struct http_call *call) {
-    if (!url_is_https(call->url) && strncasecmp(call->url, "http://", 7) != 0) return false;
+static bool parse_url(struct http_call *call, const char *url) {
+    if (!url_is_https(url) && strncasecmp(url, "http://", 7) != 0) return false;
 
     /* "." and ".." stay in the path, where they may be names. */
     char *host;
     call->parsed_url = curl_url();
-    if (curl_url_set(call->parsed_url, CURLUPART_URL, call->url, CURLU_PATH_AS_IS) ||
+    if (curl_url_set(call->parsed_url, CURLUPART_URL, url, CURLU_PATH_AS_IS) ||
         curl_url_get(call->parsed_url, CURLUPART_HOST, &host, 0))
         return false;
 
@@ -342,7 +349,7 @@ static const char *start_transfer(struct http_call *call, const struct http_requ
     call->easy = curl_easy_init();
     if (!call->easy) abort();
 
-    if (!parse_url(call)) return "is not a valid URL";
+    if (!parse_url(call, request->url)) return "is not a valid URL";
     if (url_is_https(call->url) && !set_tls(call, request->trusts_anybody))
         return "cannot be contacted: TLS is not available";
     set_message(call, request);
@@ -362,7 +369,7 @@ struct http_call *http_call_begin(struct http_client *client, const struct http_
     struct http_call *call = xmalloc(sizeof *call);
     *call = (struct http_call){.client = client,
                                .response = response,
-                               .url = xstrdup(request->url),
+                               .url = url_without_login(request->url),
                                .connect_ms = request->connect_ms ?: request->timeout_ms,
                                .deadline_ms = clock_mono_ms() + request->timeout_ms,
                                .length_header = request->length_header,
@@ -573,7 +580,7 @@ int http_fetch(struct http_client *client, const struct http_request *request, s
         if (!location)
             strbuf_addf(error, "%s answers %d", call->url, response->status);
         else if (redirects == REDIRECTS_MAX)
-            strbuf_addf(error, "%s redirects too often", request->url);
+            strbuf_addf(error, "%s redirects too often", call->url);
         else if (url_is_https(call->url) && !url_is_https(location))
             strbuf_addf(error, "%s redirects to an address without https", call->url);
         else

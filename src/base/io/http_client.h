@@ -65,6 +65,8 @@ void http_client_free(struct http_client *client);
 
 bool url_is_https(const char *url);
 bool url_is_file(const char *url);
+/* For messages: without "name:password@" before the host. The caller frees it. */
+char *url_without_login(const char *url);
 
 /* Follows no redirect. Returns 0 for a complete response of any status. Otherwise there is one line in *error
  * that begins with the URL: OE_NOTFOUND if nothing listens there, else OE_CLOSED. The caller frees *response

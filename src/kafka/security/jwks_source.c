@@ -25,7 +25,7 @@ enum {
 
 struct jwks_source {
     atomic_int refs;
-    char *url;
+    char *url, *shown_url;
     struct http_client *http;
     int64_t refresh_ms;
     struct refresher *refresher; /* frees the source */
@@ -56,9 +56,9 @@ static void warn_of_missing_keys(const struct jwks_source *s, const struct jwks 
             "server",
             "%s: %zu of %zu keys cannot be used: a key needs kty RSA (2048 bits or more), EC, OKP or oct, "
             "the members of that type, and an x5c only if that is its own certificate",
-            s->url, unusable, usable + unusable);
+            s->shown_url, unusable, usable + unusable);
     else if (!usable)
-        LOG_WARN("server", "%s has no key for signatures, so every token is refused", s->url);
+        LOG_WARN("server", "%s has no key for signatures, so every token is refused", s->shown_url);
 }
 
 /* *retry_after_ms: how long the provider wants to be left alone, or 0. */
@@ -70,7 +70,7 @@ static int load_keys(struct jwks_source *s, int *retry_after_ms, struct strbuf *
 
     int err = http_fetch(s->http, &(struct http_request){s->url, .timeout_ms = TIMEOUT_MS}, &response, error);
     if (!err && jwks_parse(strbuf_str(&response.body), response.body.len, &keys, &why)) {
-        strbuf_addf(error, "%s %s", s->url, strbuf_str(&why));
+        strbuf_addf(error, "%s %s", s->shown_url, strbuf_str(&why));
         err = OE_MALFORMED;
     }
     *retry_after_ms = response.retry_after_ms;
@@ -82,7 +82,7 @@ static int load_keys(struct jwks_source *s, int *retry_after_ms, struct strbuf *
     if (jwks_has_secret(keys) && !url_is_file(s->url))
         LOG_WARN("server",
                  "%s has a shared secret (kty oct): whoever can read it there can log in as any user",
-                 s->url);
+                 s->shown_url);
     mutex_lock(&s->lock);
     struct jwks *before = s->keys;
     s->keys = keys;
@@ -119,6 +119,7 @@ static void source_free(void *source) {
     http_client_free(s->http);
     mutex_destroy(&s->lock);
     free(s->url);
+    free(s->shown_url);
     free(s);
 }
 
@@ -129,12 +130,12 @@ static int start_reloading(struct jwks_source *s, struct strbuf *error) {
         s->refresh_ms = FILE_MS;
         if (load_keys(s, &unused, error)) return OE_INVALID;
     } else if (!url_is_https(s->url) && strncasecmp(s->url, "http://", 7) != 0) {
-        strbuf_addf(error, "%s does not begin with https://, http:// or file:", s->url);
+        strbuf_addf(error, "%s does not begin with https://, http:// or file:", s->shown_url);
         return OE_INVALID;
     }
 
     s->refresher = refresher_start(&kind, s);
-    if (!s->refresher) strbuf_addf(error, "no thread could be started to load %s", s->url);
+    if (!s->refresher) strbuf_addf(error, "no thread could be started to load %s", s->shown_url);
     return s->refresher ? 0 : OE_INVALID;
 }
 
@@ -143,6 +144,7 @@ int jwks_source_open(const char *url, int64_t refresh_ms, const struct jaas *jaa
     struct jwks_source *s = xcalloc(1, sizeof *s);
     atomic_init(&s->refs, 1);
     s->url = xstrdup(url);
+    s->shown_url = url_without_login(url);
     s->refresh_ms = refresh_ms < REFRESH_LEAST_MS ? REFRESH_LEAST_MS : refresh_ms;
     s->http = http_client_create(jvm_proxy_for);
     mutex_init(&s->lock);
