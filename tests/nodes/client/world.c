@@ -48,7 +48,9 @@ struct client *world_patient_client(const struct world *w, int timeout_ms) {
     return client;
 }
 
-struct client *world_client(const struct world *w) { return world_patient_client(w, CALL_MS); }
+struct client *world_client(const struct world *w) {
+    return world_patient_client(w, CALL_MS);
+}
 
 static void log_failure(struct admin *a, const char *line) { LOG_INFO("story", "%s", line); }
 
