@@ -4,6 +4,7 @@ status (sides.py).
 import json
 import os
 import re
+import time
 
 from lib.case import Failure, bootstrap, case, equal, main, run, wait_for
 from sides import AT, Sides
@@ -160,7 +161,9 @@ def groups_offsets_records_and_directories():
     with Sides() as both:
         both.both("topic", "create", "@-t", "-p", "12")
         both.both("topic", "create", "@-u", "-p", "1")
-        both.both("produce", "@-t", "-p", "2", stdin=b"x\n" * 12)
+        now = int(time.time() * 1000)  # the same times on both sides, and the latest in the middle
+        timed = "".join(f'{{"value":"x","timestamp":{now - abs(i - 7)}}}\n' for i in range(12))
+        both.both("produce", "@-t", "-p", "2", "-f", "json", stdin=timed.encode())
         both.both("produce", "@-u", stdin=b"x\n" * 5)
         both.both("consume", "@-t", "-e", "-g", "@-g")
 

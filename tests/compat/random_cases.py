@@ -215,7 +215,7 @@ class Transactional:
     def init(self, **fields):
         wanted = {"transactionalId": self.id, "transactionTimeoutMs": 600_000, **fields}
         version = self.rng.choice(versions_of("InitProducerId", 3))
-        self.twins.ask("InitProducerId", version, lambda a: a.update(producerId=min(0, a["producerId"])), BUSY, **wanted)
+        self.twins.ask("InitProducerId", version, lambda a: a.update(hasId=a.pop("producerId") >= 0), BUSY, **wanted)
         if not self.twins.answers[0]["errorCode"]:
             self.twins.keep(self.id, "producerId")
             self.begin(self.twins.answers[0]["producerEpoch"])

@@ -184,7 +184,7 @@ def same_bytes() -> None:
             run(["cmp", first, second])
         if not shutil.which("lintian"):
             raise Skip("lintian is not installed")
-        run(["lintian", "--allow-root", "--fail-on", "error", *both[0]])
+        run(["lintian", "--allow-root", "--fail-on", "error", *both[0]], seconds=150)
 
 
 @case(seconds=200, needs=())
