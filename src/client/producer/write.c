@@ -15,7 +15,8 @@
  *   4. New batches reuse the sequences of rewound ones only if each request with those was answered.
  *      Otherwise one may still arrive, and a new epoch fences it.
  *   5. A rejection speaks only of its own attempt. If an earlier one may have stored the batch, its records
- *      fail with the error of that one, and are not cut into new batches. */
+ *      fail with the error of that one, and are not cut into new batches. But if the next batch is out of
+ *      sequence, the leader does not have this one. */
 #include "api/produce.h"
 #include "base/err.h"
 #include "base/io/clock.h"
@@ -421,6 +422,12 @@ static bool give_up_batch(struct job *job, struct queue *queue) {
     return true;
 }
 
+/* Rule 5. A producer without an id allows duplicates. */
+static bool is_oldest_in_doubt(const struct job *job, const struct queue *queue) {
+    if (!queue->window[0].doubt || job->producer->id == NO_PRODUCER_ID) return false;
+    return queue->window_n == 1 || queue->window[1].error != KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+}
+
 /* Decides about the oldest batch, which has failed. true: it has its result, and leaves the window. */
 static bool settle_failure(struct job *job, struct queue *queue) {
     struct batch *batch = &queue->window[0];
@@ -440,9 +447,7 @@ static bool settle_failure(struct job *job, struct queue *queue) {
     /* An earlier batch is missing, or the leader has forgotten the producer. At 0 it can be neither. */
     bool is_out_of_sequence = error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER || error == KERR_UNKNOWN_PRODUCER_ID;
 
-    /* Rule 5. A producer without an id allows duplicates. */
-    if (batch->doubt && job->producer->id != NO_PRODUCER_ID &&
-        (is_refused || names_records || is_out_of_sequence)) {
+    if (is_oldest_in_doubt(job, queue) && (is_refused || names_records || is_out_of_sequence)) {
         batch->error = batch->doubt;
         batch->message = KSTR("an attempt has gone unanswered, and the next one was rejected");
         return give_up_batch(job, queue);
