@@ -1,0 +1,18 @@
+/* What names mean to one statement: pg_catalog and information_schema, which describe the user's tables as
+ * PostgreSQL would, and those tables. Any thread. */
+#ifndef OTTLA_SERVICES_SQL_CATALOG_CATALOG_H
+#define OTTLA_SERVICES_SQL_CATALOG_CATALOG_H
+
+#include "services/sql/compiler/compiler.h"
+#include "services/sql/tables/tables.h"
+
+struct sql_catalog;
+
+/* Takes a snapshot of the tables, and sets the context's `catalog` and `names`, and all of the environment.
+ * Asks the cluster nothing yet. The context is borrowed. */
+struct sql_catalog *sql_catalog_open(struct sql_tables *tables, struct sql_context *context,
+                                     struct sql_environment *environment);
+/* Ends the life of its relations. NULL is allowed. */
+void sql_catalog_close(struct sql_catalog *catalog);
+
+#endif

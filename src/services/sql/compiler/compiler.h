@@ -1,0 +1,46 @@
+/* From PostgreSQL's SQL to a plan. The compiler resolves names and types as PostgreSQL's analyzer does, so
+ * the engine decides neither. What it does not know is refused with 0A000. One thread. */
+#ifndef OTTLA_SERVICES_SQL_COMPILER_COMPILER_H
+#define OTTLA_SERVICES_SQL_COMPILER_COMPILER_H
+
+#include "base/json/value.h"
+#include "services/sql/compiler/plan.h"
+
+struct sql_statement {
+    const char *kind;          /* "SelectStmt" */
+    const struct jvalue *node; /* its members, as libpg_query writes them; texts end with a NUL */
+    int32_t location, length;  /* bytes of the text */
+};
+
+/* Parses any number of statements into the arena. text: valid UTF-8. */
+int sql_parse(const char *text, struct arena *arena, struct sql_statement **statements, int *n,
+              struct sql_error *error);
+
+/* What names mean. */
+struct sql_environment {
+    const struct sql_context *context;
+    /* schema NULL: by the search path. *out lives as long as the plan is used. 42P01: there is none. */
+    int (*find_relation)(const struct sql_context *context, const char *schema, const char *name,
+                         const struct sql_relation **out, struct sql_error *error);
+    const struct sql_function_list *functions; /* beside the built-in ones */
+};
+
+struct sql_compilation {
+    const struct sql_environment *environment;
+    const uint32_t
+        *parameters; /* the types that the client has named; 0: to be inferred, as are further ones */
+    int parameters_n;
+    bool takes_parameters;
+    /* For INSERT: the query's columns are cast to these as in an assignment. There may be fewer. */
+    const struct sql_column *targets;
+    int targets_n;
+    struct arena *arena; /* gets the plan */
+};
+
+/* select: the members of a SelectStmt, which is also what VALUES and TABLE are. */
+int sql_compile(const struct sql_compilation *compilation, const struct jvalue *select, struct sql_plan *plan,
+                struct sql_error *error);
+/* type_name: the members of a TypeName. */
+int sql_resolve_type(const struct jvalue *type_name, struct sql_type *type, struct sql_error *error);
+
+#endif

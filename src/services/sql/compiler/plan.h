@@ -1,0 +1,46 @@
+/* A query as the engine runs it. Its text is in the engine's dialect, and has nothing of the user's text:
+ *
+ *   ottla_scan(N)         the rows of scans[N], with the columns c0, c1 and so on
+ *   ottla_call(N, ...)    calls[N], a function with code of our own; ottla_volatile(N, ...) if it is volatile
+ *   ottla_numeric_sum(x)  the aggregate that adds numerics
+ *   $N                    the user's parameter N, and after the last of those the constants
+ *
+ * Each column of the result has the engine's type for its storage (values/type.h). */
+#ifndef OTTLA_SERVICES_SQL_COMPILER_PLAN_H
+#define OTTLA_SERVICES_SQL_COMPILER_PLAN_H
+
+#include "services/sql/functions/function.h"
+#include "services/sql/values/relation.h"
+
+struct sql_plan_scan {
+    const struct sql_relation *relation;
+    struct sql_top top;
+};
+
+struct sql_constant {
+    uint32_t type;
+    struct sql_value value;
+};
+
+struct sql_result_column {
+    const char *name;
+    struct sql_type type;
+    uint32_t relation; /* where it comes from unchanged; 0: it is computed */
+    int16_t number;    /* of the column there, from 1 */
+};
+
+struct sql_plan {
+    const char *text;
+    const struct sql_result_column *columns;
+    int columns_n;
+    const uint32_t *parameters; /* their types; the text need not use all */
+    int parameters_n;
+    const struct sql_constant *constants;
+    int constants_n;
+    const struct sql_plan_scan *scans;
+    int scans_n;
+    const struct sql_call *calls;
+    int calls_n;
+};
+
+#endif

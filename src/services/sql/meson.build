@@ -1,0 +1,8 @@
+subdir('catalog')
+subdir('compiler')
+subdir('engine')
+subdir('functions')
+subdir('session')
+subdir('tables')
+subdir('values')
+subdir('wire')

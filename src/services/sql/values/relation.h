@@ -1,0 +1,79 @@
+/* A table that a query can read: a topic, or a table of the catalog. The engine keeps no rows of its own, and
+ * gets them all through this interface. */
+#ifndef OTTLA_SERVICES_SQL_VALUES_RELATION_H
+#define OTTLA_SERVICES_SQL_VALUES_RELATION_H
+
+#include "services/sql/values/value.h"
+
+struct sql_column {
+    const char *name;
+    struct sql_type type;
+};
+
+enum sql_comparison { SQL_EQUAL, SQL_AT_LEAST, SQL_AT_MOST };
+
+/* What all wanted rows have in common. It only lets a scan read less: the engine checks each row again. */
+struct sql_bound {
+    int column;
+    enum sql_comparison comparison;
+    const struct sql_value *values; /* not null, of the column's type; SQL_EQUAL: one of them */
+    int values_n;
+};
+
+/* The query reads nothing else, and wants only its first rows in the order of one column. */
+struct sql_top {
+    int64_t rows; /* LIMIT plus OFFSET; 0: it is no such query */
+    int column;
+    bool is_descending;
+};
+
+/* Borrowed until the scan is closed. */
+struct sql_scan_request {
+    const int *columns; /* those that are wanted, as indexes of the relation's; there may be none */
+    int columns_n;
+    const struct sql_bound *bounds;
+    int bounds_n;
+    struct sql_top top;
+    const struct sql_context *context;
+};
+
+enum { SQL_ROWS_MAX = 2048 };
+
+/* Some rows: columns[i][r] is the request's column i in row r. */
+struct sql_rows {
+    struct sql_value **columns;
+    int n;
+    struct arena *arena; /* for their texts; the reader resets it before the next rows */
+};
+
+/* What each source's own struct begins with. */
+struct sql_scan {
+    int parts; /* which threads may read side by side, each by one thread at a time */
+};
+
+struct sql_relation;
+
+/* The engine's threads call these. */
+struct sql_source {
+    int (*open)(const struct sql_relation *relation, const struct sql_scan_request *request,
+                struct sql_scan **out, struct sql_error *error);
+    /* Gives up to SQL_ROWS_MAX rows; none: the part has ended. Texts may also lie in the part's own memory,
+     * until its next call. Blocks. */
+    int (*read)(struct sql_scan *scan, int part, struct sql_rows *rows, struct sql_error *error);
+    void (*close)(struct sql_scan *scan);
+    /* Appends lines for EXPLAIN that say what will be read. May be NULL. */
+    void (*explain)(const struct sql_scan *scan, struct strbuf *out);
+    /* From 0 to 1. Any thread; may be NULL. */
+    double (*progress)(const struct sql_scan *scan);
+};
+
+struct sql_relation {
+    uint32_t oid;
+    const char *schema, *name;
+    const struct sql_column *columns;
+    int columns_n;
+    int64_t estimated_rows;
+    const struct sql_source *source;
+};
+
+#endif
