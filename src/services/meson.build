@@ -4,5 +4,6 @@ subdir('host')
 subdir('http')
 subdir('registry')
 subdir('rest')
+subdir('sql')
 
 sources += files('openapi.c', 'routes.c', 'web_process.c')

@@ -25,6 +25,7 @@ PATHS = {
     "packages": ("packages", "packaging/", "pyproject.toml", "package.json", "tools/releas", "meson.build", "src/cli/run/"),
     "formats": ("src/data/", "src/base/json/"),
     "web": ("src/services/", "src/client/", "src/data/"),
+    "sql": ("src/services/sql/", "src/client/", "src/data/"),
     "cli": ("src/cli/", "src/client/"),
     "sim": ("src/sim/", *NODE),
     "nodes": ("src/sim/", *NODE),

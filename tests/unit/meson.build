@@ -30,5 +30,5 @@ subdir('services')
 foreach t : unit_tests
   name = fs.stem(t)
   exe = executable(name, t, generated, include_directories: inc, link_with: unit_helpers + [libottla], dependencies: deps + [cmocka])
-  test(name, exe, suite: 'unit', timeout: 120)
+  test(name, exe, suite: 'unit', timeout: 120, env: {'OTTLA_SQL_LIBRARIES': meson.project_build_root() / 'sql'})
 endforeach

@@ -30,6 +30,9 @@ LAYERS = {
     "data": [["data/formats"], ["data/cel", "data/subjects"], ["data/contracts"]],
     "client": [["client"], ["client/admin"], ["client/consumer", "client/scan", "client/schemas"]],
     "services": [["services/host"], ["services/http"], ["services/alerts", "services/registry"], ["services/rest"],
+                 ["services/sql/values"], ["services/sql/libraries", "services/sql/functions"],
+                 ["services/sql/compiler", "services/sql/tables"], ["services/sql/engine", "services/sql/catalog"],
+                 ["services/sql/session"], ["services/sql/wire"],
                  ["services/console"], ["services"]],
     "node": [
         ["node/storage", "node/quota", "node/cluster/image", "node/cluster/raft"],

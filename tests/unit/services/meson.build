@@ -1,1 +1,3 @@
+subdir('sql')
+
 unit_tests += files('test_alerts.c')

@@ -72,6 +72,8 @@ struct sql_function_list {
 
 /* The lists of this folder; ends with NULL. */
 extern const struct sql_function_list *const sql_builtin_functions[];
+/* Casts with code of their own, from arguments[0] to `result`. One from a type to itself applies a modifier. */
+extern const struct sql_function_list sql_time_casts, sql_json_casts;
 
 /* ---- casts ---- */
 

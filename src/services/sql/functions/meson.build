@@ -1,1 +1,5 @@
-sources += files()
+subdir('json')
+subdir('text')
+subdir('time')
+
+sources += files('lists.c')

@@ -1,1 +1,4 @@
+subdir('json')
+subdir('time')
+
 sources += files('error.c')
