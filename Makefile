@@ -12,6 +12,7 @@
 #   make check               what a compiler does not see: borders, lengths, banned functions, clang-tidy, cppcheck, ruff, mypy and others;
 #                            clang's analyzer sees ANALYZED=60 files, 0 for all
 #   make build               build/ottla, and the programs of tests and benchmarks
+#   make sql                 the libraries that SQL needs, DuckDB and libpg_query: build/sql/; `make run` and the tests do this
 #   make release             one file that runs on any Linux with glibc 2.28 or newer, its checksum, and the list of what is in it:
 #                            build/release/; MACHINE=aarch64: for arm64, with Debian's cross compiler
 #   make image               the same in a container image, for `docker load` and `podman load`: build/ottla-image.tar
@@ -68,11 +69,11 @@ SAN_ENV += TSAN_OPTIONS=halt_on_error=1:report_thread_leaks=0
 TESTS := $(or $(TESTS),--quick unit wire fuzz sim/nodes server/broker)
 endif
 
-.PHONY: all build program release deb rpm image packages run cluster test test-share test-all test-apps test-cluster check bench bench-cluster sim soak fuzz install deps deps-build deps-check deps-test format lint clean
+.PHONY: all build program sql release deb rpm image packages run cluster test sql-if-possible test-share test-all test-apps test-cluster check bench bench-cluster sim soak fuzz install deps deps-build deps-sql deps-check deps-test format lint clean
 all: build
 
-deps: deps-build deps-check deps-test
-deps-build deps-check deps-test:
+deps: deps-build deps-sql deps-check deps-test
+deps-build deps-sql deps-check deps-test:
 ifneq ($(DEPS),0)
 	@tools/deps $(@:deps-%=%)
 endif
@@ -88,28 +89,35 @@ endif
 build: program
 	@ninja -C $(B)
 
+sql: deps-sql
+	@tools/sql-libraries $(B)/sql
+
 release: $(if $(MACHINE),deps-build,program)
 	@tools/release --build $(B) $(if $(MACHINE),--machine $(MACHINE))
 
-deb rpm: release
+deb rpm: release deps-sql
 	@packaging/$@/build $(B)/release/ottla-$$(uname -m) $(B)/$@
 
-image: release
+image: release deps-sql
 	@packaging/image/build $(B)/release/ottla-$$(uname -m) $(B)
 
 packages: release
 	@packages/build $(B)/release/ottla-$$(uname -m) $(B)/packages
 
-run: program
+# Without the libraries a node still starts, and only the tests of SQL fail.
+sql-if-possible:
+	@$(MAKE) -s sql || echo "make: going on without SQL" >&2
+
+run: program sql-if-possible
 	@tools/run $(B)/ottla
 
-test: build deps-test
+test: build sql-if-possible deps-test
 	@$(SAN_ENV) tests/run --build $(B) --minutes $(if $(SAN),90,$(TEST_MINUTES)) $(TESTS)
 
-test-share: build deps-test
+test-share: build sql-if-possible deps-test
 	@tests/run --build $(B) --minutes $(TEST_MINUTES) --share $(SHARE_MINUTES)
 
-test-all: build deps-test
+test-all: build sql-if-possible deps-test
 	@CLUSTER_MINUTES=$(CLUSTER_MINUTES) tests/run --build $(B) --minutes 1440 --all
 
 cluster: build
@@ -150,7 +158,7 @@ soak: build
 fuzz: deps-build deps-check
 	@tests/fuzz/run $(SECONDS) $(TARGETS)
 
-install: build
+install: build deps-sql
 	@packaging/install $(B)/ottla "$(PREFIX)" "$(DESTDIR)"
 
 format: deps-check

@@ -6,6 +6,10 @@ Summary: Apache Kafka in one native binary
 License: Apache-2.0
 Requires(pre): /usr/sbin/useradd
 Requires(post): /usr/bin/setpriv
+Recommends: libstdc++, tzdata
+# Only SQL loads these libraries, so a node must be installable where they do not run.
+%global __requires_exclude_from ^/usr/lib/ottla/
+%global __provides_exclude_from ^/usr/lib/ottla/
 %global debug_package %{nil}
 %global __strip /bin/true
 %global _build_id_links none
@@ -50,6 +54,7 @@ if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl --no-reload disabl
 %files
 %config(noreplace) /etc/ottla/server.properties
 /usr/bin/ottla
+/usr/lib/ottla
 /usr/lib/systemd/system/ottla.service
 /usr/lib/sysusers.d/ottla.conf
 /usr/share/man/man1/*
