@@ -1,1 +1,1 @@
-sources += files()
+sources += files('forms.c', 'sort_key.c', 'walk.c')
