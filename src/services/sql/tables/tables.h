@@ -12,6 +12,8 @@ struct sql_snapshot;
 /* Does not connect. Borrows what the options point to. */
 struct sql_tables *sql_tables_create(const struct client_options *cluster);
 void sql_tables_destroy(struct sql_tables *tables); /* after its snapshots; NULL is allowed */
+/* While the flag is set, finding a table fails with 57014 instead of waiting for the cluster. Borrowed. */
+void sql_tables_cancel_by(struct sql_tables *tables, const atomic_bool *is_cancelled);
 
 /* The cluster as one statement sees it. A table that it has found keeps its columns, and the ends of its
  * partitions. Any thread may use a snapshot. */
@@ -30,7 +32,18 @@ int sql_snapshot_list(struct sql_snapshot *snapshot, const struct sql_table_name
 int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const char *name,
                       const struct sql_relation **out, struct sql_error *error);
 
+/* A scan fails with this SQLSTATE at a value that does not fit the type which a sample gave its column. The
+ * column is wider in the next snapshot, so a statement that has sent nothing yet may be run again. */
+#define SQL_STATE_WIDENED "2200G"
+
 /* ---- writing ---- */
+
+/* Is it a topic without a schema, to which an INSERT may bring fields that are no columns yet? */
+bool sql_relation_takes_new_fields(const struct sql_relation *relation);
+/* For such a topic: *out has the relation's columns and then these, of any type. It is only for
+ * sql_tables_insert, and lives as long as the relation. The names are copied. */
+int sql_relation_add_fields(const struct sql_relation *relation, const struct sql_column *fields, int n,
+                            const struct sql_relation **out, struct sql_error *error);
 
 /* Adds a row to the session's transaction, which its own later snapshots see. columns: indexes of the
  * relation's; the values have their types, and are copied. */
@@ -44,5 +57,44 @@ void sql_tables_roll_back(struct sql_tables *tables, int64_t mark);
 /* Stores all rows of the transaction or none, and returns when the next snapshot will see them. 08007: it is
  * not known which. In any case the transaction is over. */
 int sql_tables_commit(struct sql_tables *tables, struct sql_error *error);
+
+/* ---- for queries that go on ---- */
+
+struct sql_offset_range {
+    int32_t partition;
+    int64_t from, to; /* `to` is not read any more */
+};
+
+/* The first offset and the committed end of each partition, in their order. They live as long as the
+ * snapshot. 42P01: there is no such topic. */
+int sql_snapshot_offsets(struct sql_snapshot *snapshot, const char *topic,
+                         const struct sql_offset_range **ranges, int *n, struct sql_error *error);
+/* Scans of public.TOPIC that are opened from now on read only these offsets, and none of the transaction's
+ * rows; latest.TOPIC stays whole. At most one range for each partition; copied. 72000: some of the records
+ * have been deleted; 22023: a range lies beyond the topic. */
+int sql_snapshot_pin(struct sql_snapshot *snapshot, const char *topic, const struct sql_offset_range *ranges,
+                     int n, struct sql_error *error);
+
+struct sql_position {
+    const char *topic;
+    int32_t partition;
+    int64_t offset;       /* of the next record to read */
+    const char *metadata; /* may be NULL */
+};
+
+struct sql_progress {
+    const char *transactional_id, *group;
+    const struct sql_position *positions; /* those of a topic follow each other */
+    int positions_n;
+};
+
+/* Fences whoever has used the id before, and aborts what they left open. Call it before reading the group's
+ * offsets. It replaces the claim that these tables had before. */
+int sql_tables_claim(struct sql_tables *tables, const char *transactional_id, struct sql_error *error);
+/* Like sql_tables_commit, and the group's offsets are part of the transaction; there may be no rows. It does
+ * not wait until the rows can be read. After any error the claim is lost. 55000: the id is not claimed, or
+ * another has claimed it since. */
+int sql_tables_commit_progress(struct sql_tables *tables, const struct sql_progress *progress,
+                               struct sql_error *error);
 
 #endif
