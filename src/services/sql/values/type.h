@@ -90,6 +90,7 @@ struct sql_type_info {
     char category;           /* typcategory */
     bool is_preferred;       /* typispreferred */
     uint32_t element, array; /* 0: it is no array; it has none */
+    const char *label;       /* "integer", "integer[]" */
 };
 
 /* All types, in the order of their OIDs. */
@@ -103,5 +104,20 @@ void sql_type_print(struct sql_type type, struct strbuf *out);
 const char *sql_type_label(uint32_t oid);
 
 static inline struct sql_type sql_type_of(uint32_t oid) { return (struct sql_type){oid, -1}; }
+
+/* The modifier of varchar(n) and char(n) is n plus this. That of numeric(p, s) is p << 16 | s plus this, where
+ * s has 11 bits with a sign. */
+enum { SQL_MODIFIER_BASE = 4 };
+
+static inline int sql_modifier_precision(int32_t modifier) { return (modifier - SQL_MODIFIER_BASE) >> 16; }
+static inline int sql_modifier_scale(int32_t modifier) {
+    return (((modifier - SQL_MODIFIER_BASE) & 0x7ff) ^ 0x400) - 0x400;
+}
+
+/* Is it regclass or one of its siblings: an OID that is written as a name? */
+static inline bool sql_type_names_object(uint32_t oid) {
+    return oid == SQL_REGPROC || oid == SQL_REGCLASS || oid == SQL_REGTYPE || oid == SQL_REGNAMESPACE ||
+           oid == SQL_REGROLE;
+}
 
 #endif
