@@ -2,4 +2,5 @@ subdir('json')
 subdir('text')
 subdir('time')
 
-sources += files('lists.c')
+sources += files('aggregates.c', 'casts.c', 'floats.c', 'general.c', 'integers.c', 'lists.c', 'numerics.c',
+  'statistics.c', 'trigonometry.c')
