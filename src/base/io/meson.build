@@ -3,4 +3,5 @@ sources += files(
   'log_writer.c', 'loop.c', 'machine.c', 'mount.c', 'pages.c', 'process.c', 'program.c', 'relay.c', 'resolve.c',
   'shmem.c', 'socket.c', 'space.c', 'stream.c', 'supervisor.c', 'thread.c', 'tls.c', 'waiting.c', 'worker.c',
 )
+sources += files('private_dir.c')
 subdir('sim')

@@ -1,6 +1,6 @@
 /* A query as the engine runs it. Its text is in the engine's dialect, and has nothing of the user's text:
  *
- *   ottla_scan(N)         the rows of scans[N], with the columns c0, c1 and so on
+ *   ottla_scan(N)         the rows of scans[N]; after a column of the engine's own, c0, c1 and so on
  *   ottla_call(N, ...)    calls[N], a function with code of our own; ottla_volatile(N, ...) if it is volatile
  *   ottla_numeric_sum(x)  the aggregate that adds numerics
  *   $N                    the user's parameter N, and after the last of those the constants

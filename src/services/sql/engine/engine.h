@@ -1,5 +1,8 @@
 /* Runs plans on DuckDB. A process has one engine, which one thread uses, except where a function says
- * otherwise. Its own threads call the plan's sources and functions. */
+ * otherwise. Its own threads call the plan's sources and functions, also between two calls for rows.
+ *
+ * With $OTTLA_SQL_TRACE set, each plan's text goes to stderr, and errors have DuckDB's message as their
+ * detail. */
 #ifndef OTTLA_SERVICES_SQL_ENGINE_ENGINE_H
 #define OTTLA_SERVICES_SQL_ENGINE_ENGINE_H
 
@@ -11,6 +14,8 @@ struct sql_query;
 struct sql_engine_limits {
     int64_t memory_bytes, spill_bytes;
     int threads;
+    /* The one file that sql_engine_write_parquet may write. NULL for all but a user's own process. */
+    const char *output_path;
 };
 
 /* Loads the library, and locks the engine away from files, the network and its own settings. If the library
@@ -34,11 +39,16 @@ int sql_query_begin(struct sql_engine *engine, const struct sql_execution *execu
 int sql_query_next(struct sql_query *query, const struct sql_value **row, struct sql_error *error);
 /* From 0 to 1, by its scans. Any thread. */
 double sql_query_progress(struct sql_query *query);
-/* Also before the last row. NULL is allowed. */
+/* Also before the last row; it waits for the reads that have begun. NULL is allowed. */
 void sql_query_end(struct sql_query *query);
 
 /* Appends lines that say what each scan would read, and reads no rows. */
 int sql_engine_explain(struct sql_engine *engine, const struct sql_execution *execution, struct strbuf *out,
                        struct sql_error *error);
+
+/* Writes the result to the limits' output_path, and counts its rows. After a failure, the file may be missing
+ * or incomplete. */
+int sql_engine_write_parquet(struct sql_engine *engine, const struct sql_execution *execution, int64_t *rows,
+                             struct sql_error *error);
 
 #endif

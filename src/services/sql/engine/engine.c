@@ -1,0 +1,203 @@
+/* DuckDB's instance, and the thread that interrupts it.
+ *
+ * Only the compiler's text reaches DuckDB, so the settings here are a second wall: no files but the spill
+ * folder, no network, no extensions, and no way to change any of that. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "services/sql/engine/internal.h"
+
+enum { WATCH_EVERY_MS = 10, WATCHER_STACK = 256 * 1024, NUMBER_MAX = 32 };
+
+/* ---- the watcher: a step of DuckDB can take hours, and a context's flag wakes nobody ---- */
+
+static void *watch(void *argument) {
+    struct sql_engine *engine = argument;
+    mutex_lock(&engine->lock);
+    while (!engine->is_closing) {
+        const struct sql_query *query = engine->running;
+        engine->is_watcher_idle = !query;
+        if (!query) {
+            cond_wait(&engine->changed, &engine->lock);
+            if (engine->is_closing) break;
+        } else if (query_is_cancelled(query) ||
+                   (query->deadline_ms && clock_mono_ms() > query->deadline_ms)) {
+            duck.connection_interrupt(query->connection, NULL);
+        }
+
+        engine->is_watcher_idle = false;
+        cond_wait_until(&engine->changed, &engine->lock, clock_mono_ns() + WATCH_EVERY_MS * INT64_C(1000000));
+    }
+    mutex_unlock(&engine->lock);
+    return NULL;
+}
+
+void engine_enter(struct sql_query *query) {
+    struct sql_engine *engine = query->engine;
+    mutex_lock(&engine->lock);
+    engine->running = query;
+    if (engine->is_watcher_idle) cond_signal(&engine->changed);
+    mutex_unlock(&engine->lock);
+}
+
+void engine_leave(struct sql_query *query) {
+    mutex_lock(&query->engine->lock);
+    query->engine->running = NULL;
+    mutex_unlock(&query->engine->lock);
+}
+
+struct sql_query *engine_find_bound_query(struct duck_info *arguments, int *number,
+                                          struct duck_error **failure) {
+    void *engine;
+    struct duck_value *value = NULL;
+    int code = duck.function_bind_get_user_data(arguments, &engine, failure) ||
+               duck.function_bind_get_arg_value(arguments, 0, &value, failure) ||
+               duck.value_get_int(value, number, failure);
+    duck.value_destroy(&value);
+    if (code) return NULL;
+
+    struct sql_query *query = ((struct sql_engine *)engine)->running;
+    ASSERT(query);
+    return query;
+}
+
+/* ---- the instance ---- */
+
+static int create_instance(struct sql_engine *engine, const struct sql_engine_limits *limits,
+                           struct duck_error **failure) {
+    char memory[NUMBER_MAX], threads[NUMBER_MAX];
+    snprintf(memory, sizeof memory, "%" PRId64 "B", limits->memory_bytes);
+    snprintf(threads, sizeof threads, "%d", limits->threads > 0 ? limits->threads : 1);
+
+    const char *const options[][2] = {
+        {"max_memory", memory},
+        {"temp_directory", engine->spill.path}, /* empty: it does not spill */
+        {"threads", threads},
+        {"async_threads", "0"},
+        {"pin_threads", "off"},
+        {"autoinstall_known_extensions", "false"},
+        {"autoload_known_extensions", "false"},
+        {"allow_community_extensions", "false"},
+        {"allow_persistent_secrets", "false"},
+        /* The instance holds no data, so an internal error need not end more than its statement. */
+        {"disable_database_invalidation", "true"},
+        /* It would take two scans with different bounds for the same, since it does not see those. */
+        {"disabled_optimizers", "common_subplan"},
+        /* As in PostgreSQL. */
+        {"integer_division", "true"},
+        {"default_null_order", "nulls_last_on_asc_first_on_desc"},
+        {"ieee_floating_point_ops", "false"},
+    };
+    enum { OPTIONS = sizeof options / sizeof *options };
+
+    struct duck_str names[OPTIONS], values[OPTIONS];
+    for (int i = 0; i < OPTIONS; i++) {
+        names[i] = duck_str_of(options[i][0]);
+        values[i] = duck_str_of(options[i][1]);
+    }
+    return duck.environment_create(&engine->environment, failure) ||
+           duck.instance_create_with_options(engine->environment, names, values, OPTIONS, &engine->instance,
+                                             failure);
+}
+
+static int set_option(struct duck_config *config, const char *name, const char *value,
+                      struct duck_error **failure) {
+    struct duck_str name_text = duck_str_of(name), value_text = duck_str_of(value);
+    return duck.config_set_option_text(config, &name_text, &value_text, DUCK_SETTING_SCOPE_GLOBAL, failure);
+}
+
+/* DuckDB reads the setting as a list in its own text form. */
+static int allow_output(struct duck_config *config, const char *path, struct duck_error **failure) {
+    struct strbuf list;
+    strbuf_init(&list, 2 * strlen(path) + NUMBER_MAX);
+    strbuf_adds(&list, "['");
+    for (const char *c = path; *c; c++) {
+        if (*c == '\'' || *c == '\\') strbuf_adds(&list, "\\");
+        strbuf_add(&list, c, 1);
+    }
+    strbuf_adds(&list, "']");
+
+    int code = set_option(config, "allowed_paths", strbuf_str(&list), failure) ||
+               set_option(config, "TimeZone", "UTC", failure);
+    strbuf_free(&list);
+    return code;
+}
+
+static int lock_instance(struct sql_engine *engine, const struct sql_engine_limits *limits,
+                         struct duck_error **failure) {
+    /* As an option of the start, this limit is accepted and has no effect. */
+    char spill[NUMBER_MAX];
+    snprintf(spill, sizeof spill, "%" PRId64 "B", limits->spill_bytes);
+
+    struct duck_config *config;
+    return duck.instance_get_config(engine->instance, &config, failure) ||
+           set_option(config, "max_temp_directory_size", spill, failure) ||
+           (engine->output_path && allow_output(config, engine->output_path, failure)) ||
+           set_option(config, "enable_external_access", "false", failure) ||
+           set_option(config, "lock_configuration", "true", failure);
+}
+
+static int start_engine(struct sql_engine *engine, const struct sql_engine_limits *limits,
+                        struct sql_error *error) {
+    struct duck_error *failure = NULL;
+    struct duck_factory *factory;
+    if (create_instance(engine, limits, &failure) ||
+        duck.instance_get_factory(engine->instance, &factory, &failure))
+        return failure_report(&failure, error);
+    if (vector_types_create(&engine->types, factory, error)) return OE_INVALID;
+
+    struct duck_connection *connection = NULL;
+    int code = duck.connection_create(engine->instance, &connection, &failure) ||
+               scan_register(engine, connection, &failure) || call_register(engine, connection, &failure) ||
+               numeric_sum_register(engine, connection, &failure) || lock_instance(engine, limits, &failure);
+    duck.connection_destroy(&connection);
+    if (code) return failure_report(&failure, error);
+
+    engine->has_watcher = !thread_start(&engine->watcher, "sql-watcher", WATCHER_STACK, watch, engine);
+    return engine->has_watcher ? 0 : sql_fail(error, "53000", "could not start a thread");
+}
+
+int sql_engine_open(const struct sql_engine_limits *limits, struct sql_engine **out,
+                    struct sql_error *error) {
+    *out = NULL;
+    if (duck_load(error)) return OE_INVALID;
+
+    struct sql_engine *engine = xcalloc(1, sizeof *engine);
+    mutex_init(&engine->lock);
+    cond_init(&engine->changed);
+    if (limits->output_path) engine->output_path = xstrdup(limits->output_path);
+
+    /* Without the folder, only statements that outgrow the memory fail. */
+    if (limits->spill_bytes > 0) private_dir_reserve(&engine->spill, "ottla-sql");
+
+    if (start_engine(engine, limits, error)) {
+        sql_engine_close(engine);
+        return OE_INVALID;
+    }
+    *out = engine;
+    return 0;
+}
+
+void sql_engine_close(struct sql_engine *engine) {
+    if (!engine) return;
+
+    mutex_lock(&engine->lock);
+    engine->is_closing = true;
+    cond_signal(&engine->changed);
+    mutex_unlock(&engine->lock);
+    if (engine->has_watcher) thread_join(&engine->watcher);
+
+    vector_types_destroy(&engine->types);
+    duck.instance_destroy(&engine->instance);
+    duck.environment_destroy(&engine->environment);
+    private_dir_release(&engine->spill);
+
+    cond_destroy(&engine->changed);
+    mutex_destroy(&engine->lock);
+    free(engine->output_path);
+    free(engine);
+}
