@@ -1,5 +1,6 @@
 /* A session: its settings, transaction, prepared statements and portals. It knows no protocol, and tells its
- * results to a receiver. A process has one; one thread, except for sql_session_cancel. Functions block.
+ * results to a receiver. A process has one; one thread, except where a function says otherwise. Functions
+ * block.
  *
  * A function that fails has also aborted the transaction, as in PostgreSQL. The location of its error is a
  * byte of the text that was given to sql_session_run or sql_session_prepare. */
@@ -63,6 +64,8 @@ int sql_session_open(const struct sql_session_options *options, struct sql_sessi
 void sql_session_close(struct sql_session *session); /* rolls back; NULL is allowed */
 /* Ends the statement that runs, if there is one. Any thread, also in a signal's handler. */
 void sql_session_cancel(struct sql_session *session);
+/* Of the query that was read last, from 0 to 1; -1: it has ended. Any thread. */
+double sql_session_progress(struct sql_session *session);
 /* 'I': idle; 'T': in a transaction; 'E': in one that has failed. */
 char sql_session_status(const struct sql_session *session);
 /* For an error of the front itself. */
@@ -92,7 +95,7 @@ int sql_session_describe_statement(struct sql_session *session, const char *name
 int sql_session_describe_portal(struct sql_session *session, const char *name, struct sql_description *rows,
                                 struct sql_error *error);
 /* rows_max 0: all. *is_suspended: that many were given, and `complete` was not called. */
-int sql_session_execute(struct sql_session *session, const char *portal, int64_t rows_max, bool *is_suspended,
+int sql_session_execute(struct sql_session *session, const char *name, int64_t rows_max, bool *is_suspended,
                         struct sql_error *error);
 void sql_session_close_statement(struct sql_session *session, const char *name);
 void sql_session_close_portal(struct sql_session *session, const char *name);

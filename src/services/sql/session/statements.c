@@ -1,0 +1,93 @@
+#include "services/sql/session/statements.h"
+
+#include "services/sql/session/tree.h"
+
+/* ---- what is refused ---- */
+
+#define NEWER_RECORD                                                                                         \
+    "Records never change. INSERT a newer one with the same _key, or a tombstone (only a _key), and read "   \
+    "the "                                                                                                   \
+    "table of the same name in the schema latest."
+
+static const struct refusal {
+    const char *node, *name, *hint;
+} refusals[] = {
+    {"AlterTableStmt", "ALTER TABLE",
+     "The columns are the fields of the records, or of the topic's schema. `ottla config` changes a topic."},
+    {"CreateRoleStmt", "CREATE ROLE", "The users are Kafka's: see `ottla user`."},
+    {"CreateSchemaStmt", "CREATE SCHEMA", "All topics are in the schema public."},
+    {"CreateStmt", "CREATE TABLE", "Every topic is a table: run `ottla topic create NAME`."},
+    {"CreateTableAsStmt", "CREATE ... AS", "Run `ottla topic create NAME`, then INSERT INTO NAME SELECT ..."},
+    {"DeleteStmt", "DELETE", NEWER_RECORD},
+    {"DropStmt", "DROP", "To remove a table, run `ottla topic delete NAME`."},
+    {"GrantStmt", "GRANT or REVOKE", "The rights are Kafka's: see `ottla acl`."},
+    {"IndexStmt", "CREATE INDEX",
+     "Conditions on _partition, _offset, _timestamp and _key read less without one."},
+    {"ListenStmt", "LISTEN", "Run `ottla consume TOPIC` to follow a topic."},
+    {"LockStmt", "LOCK",
+     "Topics have no locks: a statement reads up to the ends that they have at its start."},
+    {"MergeStmt", "MERGE", NEWER_RECORD},
+    {"NotifyStmt", "NOTIFY", "INSERT a record into a topic."},
+    {"TransactionStmt", "a prepared transaction", "Use COMMIT."},
+    {"TruncateStmt", "TRUNCATE", "Delete the topic and create it again, or lower its retention.ms."},
+    {"UpdateStmt", "UPDATE", NEWER_RECORD},
+    {"VacuumStmt", "VACUUM or ANALYZE", "Topics need neither."},
+    {"ViewStmt", "CREATE VIEW", "Name the query with WITH, or PREPARE it."},
+    {NULL, "this statement",
+     "Topics are read with SELECT and COPY TO, and written with INSERT and COPY FROM."},
+};
+
+static int refuse(struct sql_portal *portal, struct sql_error *error) {
+    const struct refusal *refusal = refusals;
+    while (refusal->node && strcmp(refusal->node, portal->statement.kind)) refusal++;
+
+    sql_fail(error, "0A000", "%s is not supported", refusal->name);
+    return sql_add_hint(error, "%s", refusal->hint);
+}
+
+static const struct sql_statement_kind refused_kind = {"", .analyze = refuse};
+
+/* ---- the table ---- */
+
+static const struct sql_statement_kind empty_kind = {NULL, .ends_failure = true};
+/* Pools send it before they hand a connection on. Nothing listens. */
+static const struct sql_statement_kind unlisten_kind = {.tag = "UNLISTEN"};
+
+static const struct {
+    const char *node;
+    const struct sql_statement_kind *kind;
+    const char *variant; /* the node's member `kind`; NULL: any */
+} kinds[] = {
+    {"SelectStmt", &sql_select_kind, NULL},
+    {"InsertStmt", &sql_insert_kind, NULL},
+    {"CopyStmt", &sql_copy_kind, NULL},
+    {"ExplainStmt", &sql_explain_kind, NULL},
+    {"TransactionStmt", &sql_begin_kind, "TRANS_STMT_BEGIN"},
+    {"TransactionStmt", &sql_start_kind, "TRANS_STMT_START"},
+    {"TransactionStmt", &sql_commit_kind, "TRANS_STMT_COMMIT"},
+    {"TransactionStmt", &sql_rollback_kind, "TRANS_STMT_ROLLBACK"},
+    {"TransactionStmt", &sql_savepoint_kind, "TRANS_STMT_SAVEPOINT"},
+    {"TransactionStmt", &sql_release_kind, "TRANS_STMT_RELEASE"},
+    {"TransactionStmt", &sql_rollback_to_kind, "TRANS_STMT_ROLLBACK_TO"},
+    {"VariableSetStmt", &sql_set_kind, NULL},
+    {"VariableShowStmt", &sql_show_kind, NULL},
+    {"DiscardStmt", &sql_discard_kind, NULL},
+    {"UnlistenStmt", &unlisten_kind, NULL},
+    {"PrepareStmt", &sql_prepare_kind, NULL},
+    {"ExecuteStmt", &sql_execute_kind, NULL},
+    {"DeallocateStmt", &sql_deallocate_kind, NULL},
+    {"DeclareCursorStmt", &sql_declare_kind, NULL},
+    {"FetchStmt", &sql_fetch_kind, NULL},
+    {"ClosePortalStmt", &sql_close_kind, NULL},
+};
+
+const struct sql_statement_kind *sql_statement_kind_of(const struct sql_statement *statement) {
+    if (!statement->kind) return &empty_kind;
+
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        if (strcmp(kinds[i].node, statement->kind)) continue;
+        if (!kinds[i].variant || tree_text_is(statement->node, "kind", kinds[i].variant))
+            return kinds[i].kind;
+    }
+    return &refused_kind;
+}

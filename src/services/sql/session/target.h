@@ -1,0 +1,23 @@
+/* The table and the columns that an INSERT or a COPY names. */
+#ifndef OTTLA_SERVICES_SQL_SESSION_TARGET_H
+#define OTTLA_SERVICES_SQL_SESSION_TARGET_H
+
+#include "services/sql/session/portal.h"
+
+/* In the portal's arena. */
+struct sql_target {
+    const struct sql_relation *relation;
+    int *indexes; /* of the relation's columns */
+    struct sql_column *columns;
+    int n;
+};
+
+/* Opens the portal's select, and finds the statement's relation. names: ResTarget or String nodes; NULL: all
+ * columns. */
+int sql_target_find(struct sql_portal *portal, const struct jvalue *names, struct sql_target *target,
+                    struct sql_error *error);
+/* Before the first row is written. command: for messages. */
+int sql_target_begin_writing(struct sql_portal *portal, const struct sql_target *target, const char *command,
+                             struct sql_error *error);
+
+#endif
