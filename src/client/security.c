@@ -89,6 +89,7 @@ static int read_login(struct client_security *s, const char *(*get)(const void *
     set_credentials(s);
     if (!s->who.user) s->who.user = s->user = secret_copy(get(from, "sasl.username"));
     if (!s->who.password) s->who.password = s->password = secret_copy(get(from, "sasl.password"));
+    s->who.has_keys = get(from, SCRAM_KEYS_GIVEN) != NULL;
     if (s->who.user && s->who.password) return 0;
     strbuf_adds(error,
                 "the user to log in as is missing: set sasl.jaas.config, or sasl.username and sasl.password");

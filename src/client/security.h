@@ -7,6 +7,9 @@
 #include "kafka/security/sasl.h"
 #include "kafka/security/tls_context.h"
 
+/* The setting by which `ottla web` says that sasl.password is a text of sasl_scram_keys. */
+#define SCRAM_KEYS_GIVEN "ottla.scram.keys.given"
+
 struct bearer;
 struct config_outside;
 struct jaas;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "services/alerts/watch.h"
 #include "services/console/files.h"
@@ -14,6 +15,7 @@
 struct web_process {
     struct service_host host;
     struct web_server *http;
+    struct sql_server *sql;
 
     struct services services;
     struct web_peers *peers;
@@ -65,14 +67,30 @@ static int serve_http(struct web_process *web, struct strbuf *error) {
     return web_server_start(web->http, &site, error);
 }
 
+/* The listeners are bound before the services open, because alerts and peers are told their addresses. */
+static int open_http(struct web_process *web, const struct web_process_options *o, struct strbuf *error) {
+    int err = web_server_open(&o->http, &web->host, &web->http, error);
+    if (!err) err = open_services(web, o, error);
+    if (!err) err = serve_http(web, error);
+    return err;
+}
+
+/* Under a node, a wrong setting of SQL does not take the console down. */
+static int open_sql(struct web_process *web, const struct web_process_options *o, struct strbuf *error) {
+    int err = sql_server_open(&o->sql, &web->host, &web->sql, error);
+    if (!err || !o->supervised) return err;
+
+    LOG_ERROR("sql", "%s; going on without SQL", strbuf_str(error));
+    strbuf_reset(error);
+    return 0;
+}
+
 int web_process_open(const struct web_process_options *o, struct web_process **out, struct strbuf *error) {
     struct web_process *web = xcalloc(1, sizeof *web);
 
-    /* The listeners are bound before the services open, because alerts and peers are told their addresses. */
     int err = service_host_open(&web->host, &o->cluster, &o->settings, error);
-    if (!err) err = web_server_open(&o->http, &web->host, &web->http, error);
-    if (!err) err = open_services(web, o, error);
-    if (!err) err = serve_http(web, error);
+    if (!err && o->http.listeners) err = open_http(web, o, error);
+    if (!err && o->sql.listeners) err = open_sql(web, o, error);
 
     *out = err ? NULL : web;
     if (err) web_process_close(web);
@@ -80,11 +98,16 @@ int web_process_open(const struct web_process_options *o, struct web_process **o
 }
 
 const char *web_process_address(const struct web_process *web, int i) {
-    return web_server_address(web->http, i);
+    return web->http ? web_server_address(web->http, i) : NULL;
+}
+
+const char *web_process_sql_address(const struct web_process *web, int i) {
+    return web->sql ? sql_server_address(web->sql, i) : NULL;
 }
 
 void web_process_close(struct web_process *web) {
     /* All requests end first, because they use the services. */
+    sql_server_close(web->sql);
     web_server_drain(web->http);
     service_host_stop(&web->host);
     web_server_free(web->http);

@@ -1,5 +1,6 @@
-/* ottla web: the console and the HTTP interfaces of a cluster, until SIGINT, SIGTERM or SIGHUP. */
+/* ottla web: the console, the HTTP interfaces and SQL of a cluster, until SIGINT, SIGTERM or SIGHUP. */
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,8 @@
 #include "cli/client_config.h"
 #include "cli/outside.h"
 #include "cli/run/web_supervisor.h"
+#include "kafka/config/sql.h"
+#include "services/sql/wire/backend.h"
 #include "services/web_process.h"
 
 enum { SENTENCE_MAX = 8 << 10, KEPT_MEMORY = 1 << 30 };
@@ -26,10 +29,33 @@ static void *wait_for_end(void *arg) {
     return NULL;
 }
 
-/* A stranger's search or schema may cost this process its life, but not the node its memory. */
+/* A stranger's search or schema may cost this process its life, but not the node its memory. The hard limit
+ * stays, because the processes of SQL set limits of their own. */
 static void live_with_server(void) {
-    setrlimit(RLIMIT_DATA, &(struct rlimit){KEPT_MEMORY, KEPT_MEMORY});
+    struct rlimit limit;
+    if (!getrlimit(RLIMIT_DATA, &limit) && limit.rlim_cur > KEPT_MEMORY) {
+        limit.rlim_cur = KEPT_MEMORY;
+        setrlimit(RLIMIT_DATA, &limit);
+    }
     thread_start_detached("server", 0, wait_for_end, NULL);
+}
+
+static void print_addresses(const struct web_process *web, bool is_supervised) {
+    const char *address;
+    for (int i = 0; (address = web_process_address(web, i)); i++) {
+        if (is_supervised)
+            LOG_INFO("web", "console and REST on %s", address);
+        else
+            printf("%s\n", address);
+    }
+
+    for (int i = 0; (address = web_process_sql_address(web, i)); i++) {
+        if (is_supervised)
+            LOG_INFO("sql", "connect with: psql '%s'", address);
+        else
+            printf("%s\n", address);
+    }
+    fflush(stdout);
 }
 
 static int serve(const struct web_process_options *o) {
@@ -48,12 +74,7 @@ static int serve(const struct web_process_options *o) {
     strbuf_free(&error);
     if (status) return status;
     if (o->supervised) live_with_server();
-    for (int i = 0; web_process_address(web, i); i++)
-        if (o->supervised)
-            LOG_INFO("web", "console and REST on %s", web_process_address(web, i));
-        else
-            printf("%s\n", web_process_address(web, i));
-    fflush(stdout);
+    print_addresses(web, o->supervised);
     sigwait(&signals, &number);
     web_process_close(web);
     return CLI_DONE;
@@ -66,9 +87,41 @@ static const char *certificate(const void *from, const char *name) {
     return client_config_get(from, own);
 }
 
+/* The socket over which the node tells stored keys; -1: there is none. */
+static int take_keys_fd(const struct client_config *f) {
+    if (!client_config_get(f, WEB_KEYS_GIVEN)) return -1;
+    fcntl(WEB_KEYS_FD, F_SETFD, FD_CLOEXEC);
+    fcntl(WEB_KEYS_FD, F_SETFL, O_NONBLOCK);
+    return WEB_KEYS_FD;
+}
+
+static struct sql_server_options sql_options(const struct cli *c, const struct client_config *f,
+                                             const struct web_process_options *web) {
+    static char *const command[] = {"ottla", "web", "--sql-backend", NULL};
+    const char *listeners = cli_get(c, "sql");
+    if (!listeners) listeners = client_config_get(f, CONFIG_SQL_LISTENERS);
+
+    return (struct sql_server_options){.listeners = listeners && *listeners ? listeners : NULL,
+                                       .command = command,
+                                       .bootstrap = web->cluster.bootstrap,
+                                       .settings = web->settings,
+                                       .certificate = certificate,
+                                       .from = f,
+                                       .open_to_all = web->http.open_to_all,
+                                       .keys_fd = web->supervised ? take_keys_fd(f) : -1};
+}
+
+static int run_backend(void) {
+    return sql_backend_run(cli_outside()) ? cli_fail("--sql-backend is only for `ottla web` itself")
+                                          : CLI_DONE;
+}
+
 static int run(struct cli *c) {
+    if (cli_has(c, "sql-backend")) return run_backend();
+
     struct client_config *f;
     const char *listen = cli_get(c, "listen");
+    if (!listen && !cli_has(c, "kept")) listen = "HTTP://127.0.0.1:8080";
     int status = cli_check_jvm_options(false);
     if (!status) status = client_config_of(c, &f);
     if (status) return status;
@@ -79,7 +132,7 @@ static int run(struct cli *c) {
                                                 .get = client_config_get,
                                                 .from = f,
                                                 .outside = cli_outside()},
-                                    .http = {.listeners = listen ? listen : "HTTP://127.0.0.1:8080",
+                                    .http = {.listeners = listen,
                                              .certificate = certificate,
                                              .from = f,
                                              .names = cli_get(c, "name"),
@@ -88,6 +141,7 @@ static int run(struct cli *c) {
     struct config_pair *pairs = xcalloc((size_t)f->n + 1, sizeof *pairs);
     for (int i = 0; i < f->n; i++) pairs[i] = (struct config_pair){f->at[i].name, f->at[i].value};
     o.settings = (struct config_layer){pairs, f->n};
+    o.sql = sql_options(c, f, &o);
     if (o.supervised) close(WEB_SETTINGS_FD); /* a program that gets alerts must not inherit it */
     status = serve(&o);
     free(pairs);
@@ -97,16 +151,20 @@ static int run(struct cli *c) {
 static const struct cli_option options[] = {
     {0, "listen", "ADDRESSES",
      "HTTP:// or HTTPS://HOST:PORT, or several separated by commas (default: HTTP://127.0.0.1:8080)"},
-    {0, "certificate", "FILE", "for HTTPS://…: the certificate with its chain and key, as PEM", NULL,
-     HINT_FILE},
+    {0, "sql", "ADDRESSES",
+     "also serve SQL to PostgreSQL's clients: PLAINTEXT:// or SSL://HOST:PORT, or several"},
+    {0, "certificate", "FILE", "for HTTPS:// and SSL://: the certificate with its chain and key, as PEM",
+     NULL, HINT_FILE},
     {0, "name", "NAMES", "additional host names that browsers use for this server, separated by commas"},
     {0, "kept", NULL, "for `ottla server`: exit when standard input ends"},
+    {0, "sql-backend", NULL, "for `ottla web` itself: serve one connection of SQL"},
     {0, "open-to-all", NULL, "serve other machines even though visitors do not log in"},
     {0}};
 static const struct cli_example examples[] = {
     {"ottla web", "the console of the node on this machine, at http://127.0.0.1:8080/"},
     {"ottla web -b kafka1:9092 --listen HTTP://127.0.0.1:8000",
      "for another cluster, which may run Apache Kafka"},
+    {"ottla web --sql PLAINTEXT://127.0.0.1:5432", "also let psql and JDBC programs query the topics"},
     {"ottla web -X ottla.alerts.alertmanagers=http://localhost:9093", "also send alerts to an Alertmanager"},
     {0}};
 const struct cli_command cli_web_command = {

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,10 +20,13 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/strbuf.h"
+#include "cli/run/web_keys.h"
 #include "kafka/config/alerts.h"
 #include "kafka/config/config.h"
 #include "kafka/config/rest.h"
+#include "kafka/config/sql.h"
 #include "kafka/security/jaas_source.h"
+#include "node/server/node.h"
 
 enum {
     SETTINGS_MAX = 1 << 20,
@@ -34,6 +38,9 @@ enum {
 
 struct web_supervisor {
     struct thread thread;
+    struct node *node;
+    bool gives_keys, takes_512; /* web_keys.h */
+
     struct mutex lock; /* of all that follows */
     struct cond changed;
     char *listeners, *settings;
@@ -70,12 +77,17 @@ static const struct listener *listener_for_clients(const struct config *c) {
     return found;
 }
 
+static bool has_mechanism(const struct config *c, const struct listener *l, const char *name) {
+    const char *enabled = config_for_listener(c, l->name, NULL, CFG_SASL_ENABLED_MECHANISMS);
+    bool has_sasl = l->protocol == PROTOCOL_SASL_PLAINTEXT || l->protocol == PROTOCOL_SASL_SSL;
+    return has_sasl && enabled && strstr(enabled, name);
+}
+
 /* The first mechanism that users with passwords can use. */
 static const char *password_mechanism(const struct config *c, const struct listener *l) {
     static const char *const known[] = {"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"};
-    const char *enabled = config_for_listener(c, l->name, NULL, CFG_SASL_ENABLED_MECHANISMS);
-    for (size_t i = 0; enabled && i < sizeof known / sizeof *known; i++)
-        if (strstr(enabled, known[i])) return known[i];
+    for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+        if (has_mechanism(c, l, known[i])) return known[i];
     return known[0];
 }
 
@@ -147,7 +159,7 @@ static int add_alerts(struct strbuf *b, const struct config *c) {
     return n;
 }
 
-static char *settings_of(const struct config *c, const struct listener *l) {
+static char *settings_of(const struct config *c, const struct listener *l, bool gives_keys) {
     static const enum cfg_id trust[] = {CFG_SSL_TRUSTSTORE_TYPE, CFG_SSL_TRUSTSTORE_LOCATION,
                                         CFG_SSL_TRUSTSTORE_PASSWORD, CFG_SSL_TRUSTSTORE_CERTIFICATES};
     static const enum cfg_id own[] = {CFG_SSL_KEYSTORE_TYPE,     CFG_SSL_KEYSTORE_LOCATION,
@@ -167,19 +179,22 @@ static char *settings_of(const struct config *c, const struct listener *l) {
     }
     if (l->protocol == PROTOCOL_SASL_PLAINTEXT || l->protocol == PROTOCOL_SASL_SSL)
         add_setting(&b, "sasl.mechanism", password_mechanism(c, l));
+    if (gives_keys) add_setting(&b, WEB_KEYS_GIVEN, "true");
     add_alerts(&b, c);
     add_node_login(&b, CONFIG_SCHEMAS_CLIENT, c);
     struct config_layer fixed = config_layer(c, SOURCE_STATIC);
     for (const struct config_pair *p = fixed.pairs; p < fixed.pairs + fixed.n; p++)
-        if (config_rest_name(p->name)) add_setting(&b, p->name, p->value);
+        if (config_rest_name(p->name) || config_sql_name(p->name)) add_setting(&b, p->name, p->value);
     return strbuf_detach(&b);
 }
 
 /* ---- the child ---- */
 
-/* With the lock. *life gets the end of the pipe that must stay open. 0 or an errno. */
-static int start_child(struct web_supervisor *s, int *life) {
-    char *argv[] = {"ottla", "web", "--kept", "--config-file", "/dev/fd/3", "--listen", s->listeners, NULL};
+/* With the lock. keys: the child's end of that socket, or -1. *life gets the end of the pipe that must stay
+ * open. 0 or an errno. */
+static int start_child(struct web_supervisor *s, int keys, int *life) {
+    char *listen = *s->listeners ? "--listen" : NULL;
+    char *argv[] = {"ottla", "web", "--kept", "--config-file", "/dev/fd/3", listen, s->listeners, NULL};
     posix_spawn_file_actions_t files;
     posix_spawnattr_t how;
     sigset_t none;
@@ -196,6 +211,7 @@ static int start_child(struct web_supervisor *s, int *life) {
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_adddup2(&files, ends[0], STDIN_FILENO);
     posix_spawn_file_actions_adddup2(&files, settings, WEB_SETTINGS_FD);
+    if (keys >= 0) posix_spawn_file_actions_adddup2(&files, keys, WEB_KEYS_FD);
     int err = posix_spawn(&s->child, "/proc/self/exe", &files, &how, argv, environ);
     posix_spawn_file_actions_destroy(&files);
     posix_spawnattr_destroy(&how);
@@ -206,6 +222,19 @@ static int start_child(struct web_supervisor *s, int *life) {
         s->child = 0;
         close(ends[1]);
     }
+    return err;
+}
+
+/* The node's end blocks. The child's lies beyond the numbers that it is given its descriptors under. 0 or an
+ * errno. */
+static int open_keys_socket(int *own, int *childs) {
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends)) return errno;
+
+    *own = ends[0];
+    *childs = fcntl(ends[1], F_DUPFD_CLOEXEC, WEB_KEYS_FD + 1);
+    int err = *childs < 0 ? errno : 0;
+    close(ends[1]);
     return err;
 }
 
@@ -223,22 +252,38 @@ static void wait_for_child(struct web_supervisor *s, pid_t child) {
     mutex_unlock(&s->lock);
 }
 
+/* With the lock, which it lets go while the child runs. 0, or an errno: it has not started. */
+static int run_child(struct web_supervisor *s) {
+    int keys = -1, childs_keys = -1, life = -1;
+    int err = s->gives_keys ? open_keys_socket(&keys, &childs_keys) : 0;
+    if (!err) err = start_child(s, childs_keys, &life);
+    if (childs_keys >= 0) close(childs_keys);
+    if (err) {
+        if (keys >= 0) close(keys);
+        return err;
+    }
+
+    pid_t child = s->child;
+    mutex_unlock(&s->lock);
+    if (keys >= 0) {
+        web_keys_serve(s->node, keys, s->takes_512);
+        close(keys);
+    }
+    wait_for_child(s, child);
+    close(life);
+    mutex_lock(&s->lock);
+    return 0;
+}
+
 static void *supervise(void *arg) {
     struct web_supervisor *s = arg;
-    int pause = PAUSE_FIRST_MS, life;
+    int pause = PAUSE_FIRST_MS;
     mutex_lock(&s->lock);
     while (!s->stopping) {
         int64_t began = clock_mono_ms();
-        int err = start_child(s, &life);
-        if (err) {
-            LOG_ERROR("web", "the console cannot be started: %s", strerror(err));
-        } else {
-            pid_t child = s->child;
-            mutex_unlock(&s->lock);
-            wait_for_child(s, child);
-            close(life);
-            mutex_lock(&s->lock);
-        }
+        int err = run_child(s);
+        if (err) LOG_ERROR("web", "the console cannot be started: %s", strerror(err));
+
         int64_t now = clock_mono_ms();
         if (now - began > PAUSE_MOST_MS) pause = PAUSE_FIRST_MS; /* it had run well */
         while (!s->stopping && cond_wait_until(&s->changed, &s->lock, (now + pause) * 1000000)) {}
@@ -250,19 +295,26 @@ static void *supervise(void *arg) {
 
 /* ---- the server's side ---- */
 
-struct web_supervisor *web_supervisor_start(const struct config *c) {
-    const char *listeners = config_web_listeners(c);
+struct web_supervisor *web_supervisor_start(struct node *node) {
+    const struct config *c = node->config;
+    const char *listeners = config_web_listeners(c), *sql = config_raw(c, CONFIG_SQL_LISTENERS);
     const struct listener *l = listener_for_clients(c);
+    bool has_sql = sql && *sql;
     if (!*listeners && add_alerts(NULL, c))
         LOG_WARN("web", CONFIG_ALERTS "… has no effect without ottla.web.listeners");
-    if (!*listeners) return NULL;
+    if (!*listeners && !has_sql) return NULL;
     if (!l) {
-        LOG_ERROR("web", "ottla.web.listeners has no effect on a node that is only a controller");
+        LOG_ERROR("web", "%s has no effect on a node that is only a controller",
+                  *listeners ? "ottla.web.listeners" : CONFIG_SQL_LISTENERS);
         return NULL;
     }
+
     struct web_supervisor *s = xcalloc(1, sizeof *s);
+    s->node = node;
+    s->gives_keys = has_sql && has_mechanism(c, l, "SCRAM-SHA-256");
+    s->takes_512 = has_mechanism(c, l, "SCRAM-SHA-512");
     s->listeners = xstrdup(listeners);
-    s->settings = settings_of(c, l);
+    s->settings = settings_of(c, l, s->gives_keys);
     mutex_init(&s->lock);
     cond_init(&s->changed);
     if (!thread_start(&s->thread, "web-supervisor", 0, supervise, s)) return s;

@@ -64,6 +64,9 @@ struct sasl_users {
 struct sasl_server {
     const struct sasl_mechanism *mechanism;
     uint8_t random[SASL_RANDOM];
+    /* SCRAM: a protocol that names the user outside the exchange, as PostgreSQL's does, sets this before the
+     * first step. The name within the exchange is then ignored. Borrowed. */
+    const char *named_user;
     /* Valid when the exchange is over. */
     char *user; /* NUL-ended, but may have zeros of its own */
     size_t user_len;
@@ -81,6 +84,10 @@ int sasl_server_step(struct sasl_server *s, const struct sasl_users *users, cons
                      struct strbuf *out);
 void sasl_server_free(struct sasl_server *s); /* NULL is allowed */
 
+/* After SCRAM has succeeded with a named_user: appends the keys that the proof has shown, as a text. With it
+ * a client can log in as that user (has_keys), so it is as secret as the password. */
+void sasl_scram_keys(const struct sasl_server *s, struct strbuf *out);
+
 /* ---- the client's side ---- */
 
 /* Borrowed for the life of the exchange. */
@@ -88,6 +95,7 @@ struct sasl_credentials {
     const char *user, *password;
     const char *bearer;        /* the token, for OAUTHBEARER */
     bool token;                /* they are those of a delegation token */
+    bool has_keys;             /* the password is a text of sasl_scram_keys */
     struct kerberos *kerberos; /* for GSSAPI, */
     const char *host;          /* and the server's name */
 };

@@ -46,13 +46,14 @@ struct scram_server {
     struct scram s;
     bool begun, known;
     uint8_t stored_key[KEY_MAX], server_key[KEY_MAX];
+    uint8_t client_key[KEY_MAX]; /* only with a named_user */
 };
 
 struct scram_client {
     struct sasl_client base;
     struct scram s;
     int step;
-    uint8_t salted[KEY_MAX];
+    uint8_t server_key[KEY_MAX];
 };
 
 /* ---- pieces of messages ---- */
@@ -201,11 +202,38 @@ static bool read_first(const uint8_t *in, size_t n, struct first_message *m) {
            take_extensions(&t, &m->token);
 }
 
+/* With a named_user. "y" says that the client could bind the channel, which was not offered. */
+static bool read_nameless_first(const uint8_t *in, size_t n, struct first_message *m) {
+    struct text t = text_of(in, n);
+    bool token;
+    *m = (struct first_message){0};
+    if (!skip(&t, "n,,") && !skip(&t, "y,,")) return false;
+
+    m->bare = (struct kstr){t.at, (int32_t)(t.end - t.at)};
+    if (!skip(&t, "n=")) return false;
+    while (t.at < t.end && *t.at != ',') t.at++;
+    return skip(&t, ",r=") && take_nonce(&t, &m->nonce) && take_extensions(&t, &token);
+}
+
+/* Reads the first message, and sets the user. */
+static bool read_user(struct sasl_server *s, const uint8_t *in, size_t n, struct first_message *m) {
+    if (s->named_user) {
+        s->user = xstrdup(s->named_user);
+        s->user_len = strlen(s->user);
+        return read_nameless_first(in, n, m);
+    }
+
+    if (read_first(in, n, m)) s->user = read_name(m->user, &s->user_len);
+    return s->user != NULL;
+}
+
 /* A salt for somebody who is not known, as long as that of *k and with the same characters. */
 static void make_up_salt(struct scram_server *c, const struct sasl_scram_key *k, struct strbuf *salt) {
     size_t len = k->salt.len > 0 ? (size_t)k->salt.len : NONCE_TEXT - 2;
     uint8_t key[KEY_MAX] = {0}, block[KEY_MAX];
-    if (k->server_key.len == c->s.key_len) memcpy(key, k->server_key.p, (size_t)k->server_key.len);
+    /* The other user's key may be of the other hash. Without any key, everybody could compute the salt. */
+    if (k->server_key.len > 0 && k->server_key.len <= KEY_MAX)
+        memcpy(key, k->server_key.p, (size_t)k->server_key.len);
     sign(&c->s, key, c->base.user, c->base.user_len, block);
     while (salt->len < len && strbuf_ok(salt)) {
         char text[NONCE_TEXT];
@@ -240,9 +268,7 @@ static int server_first(struct scram_server *c, const struct sasl_users *users, 
     struct strbuf salt;
     char nonce[NONCE_TEXT];
     scram_begin(&c->s, c->base.mechanism);
-    if (!read_first(in, n, &m)) return OE_INVALID;
-    c->base.user = read_name(m.user, &c->base.user_len);
-    if (!c->base.user) return OE_INVALID;
+    if (!read_user(&c->base, in, n, &m)) return OE_INVALID;
     if (m.acts_for.len && !kstr_equal(m.acts_for, (struct kstr){c->base.user, (int32_t)c->base.user_len}))
         return sasl_refuse(c->base.why, "Authentication failed: Client requested an authorization id that is "
                                         "different from username");
@@ -315,6 +341,7 @@ static int server_final(struct scram_server *c, const uint8_t *in, size_t n, str
     mix(&c->s, proof, signature);
     bool good = digest(&c->s, proof, stored) && !CRYPTO_memcmp(stored, c->stored_key, (size_t)c->s.key_len) &&
                 c->known;
+    if (good && c->base.named_user) memcpy(c->client_key, proof, (size_t)c->s.key_len);
     OPENSSL_cleanse(proof, sizeof proof);
     if (!good || !sign_messages(&c->s, c->server_key, signature)) return OE_INVALID;
     strbuf_adds(out, "v=");
@@ -329,6 +356,15 @@ static int server_step(struct sasl_server *s, const struct sasl_users *users, co
 }
 
 static void server_end(struct sasl_server *s) { strbuf_free(&((struct scram_server *)s)->s.messages); }
+
+/* CLIENT KEY,SERVER KEY in base64. */
+void sasl_scram_keys(const struct sasl_server *s, struct strbuf *out) {
+    const struct scram_server *c = (const struct scram_server *)s;
+    strbuf_reserve(out, 4 * KEY_MAX); /* growing would leave a copy behind */
+    base64_add(out, c->client_key, (size_t)c->s.key_len);
+    strbuf_adds(out, ",");
+    base64_add(out, c->server_key, (size_t)c->s.key_len);
+}
 
 /* ---- the client's side ---- */
 
@@ -366,13 +402,28 @@ static bool read_server_first(const uint8_t *in, size_t n, struct server_first *
     return take_extensions(&t, &token);
 }
 
-static int client_proof(struct scram_client *c, const struct server_first *m, struct strbuf *out) {
+/* Sets the client's key and the server's. */
+static bool derive_keys(struct scram_client *c, const struct server_first *m, uint8_t client[KEY_MAX]) {
     const char *password = c->base.credentials->password;
+    if (c->base.credentials->has_keys) {
+        const char *comma = strchr(password, ',');
+        return comma && read_key(&c->s, password, (size_t)(comma - password), client) &&
+               read_key(&c->s, comma + 1, strlen(comma + 1), c->server_key);
+    }
+
+    uint8_t salted[KEY_MAX];
+    bool good = PKCS5_PBKDF2_HMAC(password, (int)strlen(password), (const uint8_t *)m->salt.s,
+                                  (int)m->salt.len, m->iterations, c->s.hash, c->s.key_len, salted) == 1 &&
+                sign(&c->s, salted, "Client Key", 10, client) &&
+                sign(&c->s, salted, "Server Key", 10, c->server_key);
+    OPENSSL_cleanse(salted, sizeof salted);
+    return good;
+}
+
+static int client_proof(struct scram_client *c, const struct server_first *m, struct strbuf *out) {
     uint8_t client[KEY_MAX], stored[KEY_MAX], signature[KEY_MAX];
     struct strbuf *all = &c->s.messages;
-    if (PKCS5_PBKDF2_HMAC(password, (int)strlen(password), (const uint8_t *)m->salt.s, (int)m->salt.len,
-                          m->iterations, c->s.hash, c->s.key_len, c->salted) != 1 ||
-        !sign(&c->s, c->salted, "Client Key", 10, client) || !digest(&c->s, client, stored))
+    if (!derive_keys(c, m, client) || !digest(&c->s, client, stored))
         return sasl_refuse(c->base.why, "OpenSSL cannot compute the proof");
     size_t from = all->len + 1;
     strbuf_addf(all, ",c=biws,r=%.*s", (int)m->nonce.len, m->nonce.s);
@@ -407,16 +458,15 @@ static int client_final(struct scram_client *c, const uint8_t *in, size_t n, str
 }
 
 static int client_verify(struct scram_client *c, const uint8_t *in, size_t n) {
-    uint8_t key[KEY_MAX], ours[KEY_MAX], theirs[KEY_MAX];
+    uint8_t ours[KEY_MAX], theirs[KEY_MAX];
     struct text t = text_of(in, n);
     if (skip(&t, "e="))
         return sasl_refuse(c->base.why, "the server answers: %.*s", (int)(t.end - t.at), t.at);
     const char *end = n ? memchr(in, ',', n) : NULL;
     if (!end) end = t.end;
     bool good = skip(&t, "v=") && read_key(&c->s, t.at, (size_t)(end - t.at), theirs) &&
-                sign(&c->s, c->salted, "Server Key", 10, key) && sign_messages(&c->s, key, ours) &&
+                sign_messages(&c->s, c->server_key, ours) &&
                 !CRYPTO_memcmp(ours, theirs, (size_t)c->s.key_len);
-    OPENSSL_cleanse(key, sizeof key);
     return good ? 0
                 : sasl_refuse(c->base.why,
                               "the server cannot prove that it knows the password: it may be an impostor");

@@ -1,1 +1,1 @@
-sources += files('budget.c', 'host.c', 'lockout.c', 'settings.c', 'users.c')
+sources += files('budget.c', 'certificate.c', 'host.c', 'lockout.c', 'settings.c', 'stored_keys.c', 'users.c')

@@ -39,6 +39,8 @@ enum {
     BEARER_MAX = 64 << 10,
 };
 
+#define BARRED "too many wrong passwords from this address; try again in a minute"
+
 struct web_user {
     uint64_t key[2];       /* of name and password */
     char *name, *password; /* with a bearer token: "", and the token */
@@ -406,7 +408,7 @@ static int log_in(struct web_users *u, struct kstr name, struct kstr password,
 
     /* Also for a login that is remembered: otherwise its password could be guessed without end. */
     if (is_barred(u, caller->address, name, password, key)) {
-        strbuf_adds(why, "too many wrong passwords from this address; try again in a minute");
+        strbuf_adds(why, BARRED);
         return OE_LIMIT;
     }
 
@@ -458,6 +460,22 @@ int web_users_by_password(struct web_users *u, struct kstr name, struct kstr pas
     if (is_text(name) && is_text(password)) return log_in(u, name, password, caller, out, why);
     strbuf_adds(why, "a name and a password are needed");
     return OE_INVALID;
+}
+
+int web_users_by_proof(struct web_users *u, struct kstr name, const char *address, bool is_right,
+                       struct strbuf *why) {
+    uint64_t key[2] = {clock_entropy()};
+    struct login_attempt attempt = attempt_of(u, address, name, KSTR(""), key);
+
+    mutex_lock(&u->lock);
+    bool barred = lockout_bars(&u->lockout, &attempt, clock_mono_ms());
+    if (!barred && is_right) lockout_note_success(&u->lockout, &attempt);
+    if (!barred && !is_right) lockout_note_failure(&u->lockout, &attempt, clock_mono_ms());
+    mutex_unlock(&u->lock);
+
+    if (!barred) return is_right ? 0 : OE_INVALID;
+    strbuf_adds(why, BARRED);
+    return OE_LIMIT;
 }
 
 /* Only RFC 6750's characters, because another could end the token within SASL's message. */

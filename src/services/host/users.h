@@ -58,6 +58,10 @@ int web_users_by_password(struct web_users *u, struct kstr name, struct kstr pas
 /* The same by a bearer token, for the cluster's OAUTHBEARER. *why stays empty if the text is no token. */
 int web_users_by_token(struct web_users *u, const char *token, const struct web_caller *caller,
                        struct web_user **out, struct strbuf *why);
+/* For a login whose proof the caller has checked itself: only the lockout decides, with the same results.
+ * Each wrong proof counts as another password. No user is held. */
+int web_users_by_proof(struct web_users *u, struct kstr name, const char *address, bool is_right,
+                       struct strbuf *why);
 /* The user of a session, or without a login the one that all share. NULL: there is none, or no proof. */
 struct web_user *web_users_by_session(struct web_users *u, const char *token, enum web_proof proof);
 /* For a request that lasts. 0, OE_AGAIN, or OE_INVALID: the cluster no longer accepts the login. */

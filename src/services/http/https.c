@@ -3,27 +3,23 @@
 #include "services/http/https.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/container_of.h"
 #include "base/err.h"
-#include "base/io/clock.h"
 #include "base/io/loop.h"
 #include "base/io/stream.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "kafka/security/tls_context.h"
+#include "services/host/certificate.h"
 
 enum {
     LISTENERS = 8,
     PIECE = 16 << 10,
-    FOLLOW_MS = 5000,
     HANDSHAKE_MS = 10000,
     REST_MS = 60000,
     RETRY_MS = 100,        /* after running out of descriptors */
     ACCEPTED_AT_ONCE = 64, /* then the other connections have their turn */
-    SENTENCE = 8 << 10
 };
 
 struct pipe {
@@ -56,7 +52,7 @@ struct listening {
 
 struct https {
     struct https_options options;
-    struct tls_cell tls;
+    struct web_certificate *certificate;
     struct loop *loop;
     struct thread thread;
     bool runs;
@@ -64,7 +60,6 @@ struct https {
     int n;
     struct tunnel *tunnels; /* the newest first */
     int tunnels_n;          /* without those that are evicted */
-    struct timer follow;
 };
 
 /* ---- a connection ---- */
@@ -210,7 +205,7 @@ static bool make_room(struct https *h) {
 static void begin_tunnel(struct listening *l, int fd, const struct socket_peer *peer) {
     struct https *h = l->https;
     struct tunnel *t = xcalloc(1, sizeof *t);
-    struct tls *tls = make_room(h) ? tls_cell_accept(&h->tls, fd) : NULL;
+    struct tls *tls = make_room(h) ? tls_cell_accept(web_certificate_tls(h->certificate), fd) : NULL;
     *t = (struct tunnel){.https = h,
                          .outer = {on_outer, fd},
                          .inner = {.fd = -1},
@@ -259,47 +254,17 @@ static void on_accept(struct loop_fd *f, uint32_t events) {
     }
 }
 
-/* ---- the certificate ---- */
-
-static int open_context(struct https *h, const uint8_t *but, struct tls_context *c, struct strbuf *error) {
-    struct tls_settings s;
-    uint8_t digest[32];
-    int err = OE_EXISTS;
-    tls_settings_read(&s, h->options.get, h->options.from);
-    tls_settings_digest(&s, digest);
-    if (!but || memcmp(digest, but, sizeof digest) != 0) err = tls_context_open(&s, TLS_SERVER, c, error);
-    tls_settings_free(&s);
-    return err;
-}
-
-/* A file that was replaced counts; one that cannot be used does not, and the old one stays. */
-static void on_follow(struct timer *timer) {
-    struct https *h = container_of(timer, struct https, follow);
-    struct tls_context next;
-    struct strbuf why;
-    strbuf_init(&why, SENTENCE);
-    int err = open_context(h, h->tls.now.made_from, &next, &why);
-    if (!err) tls_cell_set(&h->tls, &next);
-    if (err && err != OE_EXISTS)
-        LOG_LIMITED(LOG_WARN, "web", "the old certificate stays: %s", strbuf_str(&why));
-    strbuf_free(&why);
-    loop_timer_set(h->loop, timer, loop_now(h->loop) + FOLLOW_MS);
-}
-
 /* ---- all ---- */
 
 int https_create(const struct https_options *o, struct https **out, struct strbuf *error) {
-    struct https *h = xcalloc(1, sizeof *h);
-    struct tls_context c;
+    struct web_certificate *certificate;
+    *out = NULL;
+    int err = web_certificate_open(o->get, o->from, &certificate, error);
+    if (err) return err;
+
+    struct https *h = *out = xcalloc(1, sizeof *h);
     h->options = *o;
-    h->follow.on_due = on_follow;
-    int err = open_context(h, NULL, &c, error);
-    *out = err ? NULL : h;
-    if (err) {
-        free(h);
-        return err;
-    }
-    tls_cell_init(&h->tls, &c);
+    h->certificate = certificate;
     h->loop = loop_create();
     return 0;
 }
@@ -312,7 +277,7 @@ void https_add(struct https *h, int listener, int fd) {
 static void *run(void *arg) {
     struct https *h = arg;
     for (int i = 0; i < h->n; i++) loop_add(h->loop, &h->listeners[i].event, LOOP_READ);
-    loop_timer_set(h->loop, &h->follow, clock_mono_ms() + FOLLOW_MS);
+    web_certificate_follow(h->certificate, h->loop);
     loop_run(h->loop);
     for (struct tunnel *t = h->tunnels, *next; t; t = next) {
         next = t->next;
@@ -339,6 +304,6 @@ void https_free(struct https *h) {
     }
     for (int i = 0; i < h->n; i++) socket_close(h->listeners[i].event.fd);
     loop_destroy(h->loop);
-    tls_cell_free(&h->tls);
+    web_certificate_free(h->certificate);
     free(h);
 }

@@ -1,0 +1,36 @@
+/* Another process of this program, for work that may crash, hang or take too much memory. It shares two
+ * sockets with its parent, and nothing else. Not in a simulation. */
+#ifndef OTTLA_BASE_IO_CHILD_H
+#define OTTLA_BASE_IO_CHILD_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* ---- in the parent ---- */
+
+/* arguments: its argv. folder: its $TMPDIR; NULL: ours. Of the rest of the environment it gets only what
+ * libraries need. It dies with the calling thread. The caller closes *data and *control, which do not block.
+ * 0, or OE_LIMIT or OE_UNSUPPORTED with a static text in *why. */
+int child_start(char *const *arguments, const char *folder, int *pid, int *data, int *control,
+                const char **why);
+void child_kill(int pid);
+
+enum { CHILD_ENDING = 64 };
+/* Call it once, usually when the sockets have ended. Kills the child if it still runs. False if it has not
+ * exited with 0; then `ending` says how: "signal 11 (Segmentation fault)". */
+bool child_reap(int pid, char ending[CHILD_ENDING]);
+
+/* ---- in the child ---- */
+
+enum { CHILD_DATA_FD = 0, CHILD_CONTROL_FD = 3 };
+
+/* First of all. From now on it gives way to other processes, and is the first to be killed if the machine
+ * runs out of memory. name: for ps, at most 15 characters. */
+void child_begin(const char *name);
+/* Lets the thread that reads CHILD_CONTROL_FD see an end. The parent sees none until the process has
+ * ended. */
+void child_end_control(void);
+/* Allocations beyond this fail, for good. Does nothing under a sanitizer, which maps terabytes. */
+void child_limit_memory(int64_t bytes);
+
+#endif

@@ -1,0 +1,249 @@
+/* Each message becomes a call of the session. Answers gather in the channel, and leave when the client is
+ * told that we are ready, at a Flush, after an error, and whenever they are many.
+ *
+ * After an error in the extended protocol, all messages up to the next Sync are skipped. */
+#include "services/sql/wire/backend.h"
+
+#include "base/io/child.h"
+#include "base/io/machine.h"
+#include "client/security.h"
+#include "services/sql/wire/reply.h"
+#include "services/sql/wire/results.h"
+#include "services/sql/wire/settings.h"
+#include "services/sql/wire/setup.h"
+
+enum {
+    SENTENCE_MAX = 8 << 10,
+    CALL_MS = 15000, /* for an answer of the cluster */
+    RESPONSE_MAX = 256 << 20,
+    BASE_BYTES = 512 << 20,  /* of the process, besides what the engine counts */
+    THREAD_BYTES = 32 << 20, /* likewise: a stack, and the records of a scan */
+};
+
+struct backend {
+    struct sql_channel channel;
+    struct sql_results results;
+    struct arena memory; /* of the setup and the start-up message */
+    struct client_security *security;
+    struct sql_session_options options;
+    struct sql_session *session;
+    bool is_skipping;
+};
+
+/* ---- messages ---- */
+
+static int describe_statement(struct backend *backend, const char *name, struct sql_error *error) {
+    const uint32_t *types;
+    int types_n;
+    struct sql_description rows;
+    if (sql_session_describe_statement(backend->session, name, &types, &types_n, &rows, error))
+        return OE_INVALID;
+
+    sql_reply_parameter_description(&backend->channel.out, types, types_n);
+    sql_reply_description(&backend->channel.out, &rows);
+    return 0;
+}
+
+static int describe_portal(struct backend *backend, const char *name, struct sql_error *error) {
+    struct sql_description rows;
+    if (sql_session_describe_portal(backend->session, name, &rows, error)) return OE_INVALID;
+
+    sql_reply_description(&backend->channel.out, &rows);
+    return 0;
+}
+
+static int execute_portal(struct backend *backend, const struct sql_message *message,
+                          struct sql_error *error) {
+    bool is_suspended = false;
+    if (sql_session_execute(backend->session, message->name, message->rows_max, &is_suspended, error))
+        return OE_INVALID;
+
+    if (is_suspended) sql_reply_empty(&backend->channel.out, SQL_REPLY_PORTAL_SUSPENDED);
+    return 0;
+}
+
+static int call_session(struct backend *backend, char kind, const struct sql_message *message,
+                        struct sql_error *error) {
+    struct sql_session *session = backend->session;
+    struct strbuf *out = &backend->channel.out;
+
+    switch (kind) {
+    case SQL_MESSAGE_QUERY: return sql_session_run(session, message->text, error);
+    case SQL_MESSAGE_PARSE:
+        if (sql_session_prepare(session, message->name, message->text, message->types, message->types_n,
+                                error))
+            return OE_INVALID;
+        sql_reply_empty(out, SQL_REPLY_PARSE_COMPLETE);
+        return 0;
+    case SQL_MESSAGE_BIND:
+        if (sql_session_bind(session, &message->binding, error)) return OE_INVALID;
+        sql_reply_empty(out, SQL_REPLY_BIND_COMPLETE);
+        return 0;
+    case SQL_MESSAGE_DESCRIBE:
+        if (message->is_portal) return describe_portal(backend, message->name, error);
+        return describe_statement(backend, message->name, error);
+    case SQL_MESSAGE_EXECUTE: return execute_portal(backend, message, error);
+    case SQL_MESSAGE_CLOSE:
+        if (message->is_portal)
+            sql_session_close_portal(session, message->name);
+        else
+            sql_session_close_statement(session, message->name);
+        sql_reply_empty(out, SQL_REPLY_CLOSE_COMPLETE);
+        return 0;
+    case SQL_MESSAGE_SYNC: return sql_session_sync(session, error);
+    default: return 0;
+    }
+}
+
+static void report_ready(struct backend *backend) {
+    char status = sql_session_status(backend->session);
+    sql_reply_bytes(&backend->channel.out, SQL_REPLY_READY, (struct kstr){&status, 1});
+}
+
+/* body: null if it was too long. */
+static int parse_message(char kind, struct kstr body, struct arena *arena, struct sql_message *out,
+                         struct sql_error *error) {
+    if (body.len < 0) return sql_message_fail_length(error);
+    if (kind == SQL_MESSAGE_FUNCTION_CALL)
+        return sql_fail(error, "0A000", "fastpath function calls are not supported");
+    return sql_message_parse(kind, body, arena, out, error);
+}
+
+static void answer_message(struct backend *backend, char kind, struct kstr body) {
+    struct sql_results *results = &backend->results;
+    struct sql_message message = {0};
+    struct sql_error error;
+    struct arena arena;
+    arena_init(&arena, SIZE_MAX); /* the body is bounded */
+
+    sql_control_set_activity(results->control, SQL_WORKING);
+    int err = parse_message(kind, body, &arena, &message, &error);
+    results->text = message.text;
+    if (err)
+        sql_session_abort(backend->session);
+    else
+        err = call_session(backend, kind, &message, &error);
+    sql_control_set_activity(results->control, SQL_IDLE);
+
+    if (err)
+        sql_reply_error(&backend->channel.out, results->has_lost_client ? "FATAL" : "ERROR", &error,
+                        results->text);
+    results->text = NULL;
+    arena_free(&arena);
+
+    bool ends_turn =
+        kind == SQL_MESSAGE_QUERY || kind == SQL_MESSAGE_SYNC || kind == SQL_MESSAGE_FUNCTION_CALL;
+    backend->is_skipping = err && !ends_turn;
+    if (ends_turn && !results->has_lost_client) report_ready(backend);
+    if (err || ends_turn || kind == SQL_MESSAGE_FLUSH || backend->channel.out.len >= SQL_FLUSH_BYTES)
+        sql_channel_flush(&backend->channel);
+}
+
+/* A client may go on with a COPY that has failed, until it reads the error. */
+static bool is_rest_of_copy(char kind) {
+    return kind == SQL_MESSAGE_COPY_DATA || kind == SQL_MESSAGE_COPY_DONE || kind == SQL_MESSAGE_COPY_FAIL;
+}
+
+/* 0 when the client has left. An error ends the connection. */
+static int serve_messages(struct backend *backend, struct sql_error *error) {
+    while (!backend->channel.is_broken && !backend->results.has_lost_client) {
+        char kind = 0;
+        struct kstr body = KSTR_NULL;
+        int err = sql_channel_receive(&backend->channel, SQL_MESSAGE_MAX, &kind, &body);
+        if (err == OE_CLOSED || kind == SQL_MESSAGE_TERMINATE) return 0;
+        if (!sql_message_is_known(kind))
+            return sql_fail(error, "08P01", "invalid frontend message type %d", (unsigned char)kind);
+        if (err == OE_NOMEM) return sql_fail_memory(error);
+        if (err == OE_MALFORMED) return sql_fail(error, "08P01", "invalid message length");
+
+        bool is_skipped = backend->is_skipping && kind != SQL_MESSAGE_SYNC;
+        if (!is_skipped && !is_rest_of_copy(kind)) answer_message(backend, kind, body);
+    }
+    return 0;
+}
+
+/* ---- the process ---- */
+
+/* The engine keeps its own limit, but does not count all that it allocates, and its allocator holds more
+ * address space than memory. */
+static int64_t process_limit(const struct sql_settings *settings) {
+    return 2 * settings->memory_bytes + BASE_BYTES + settings->threads * THREAD_BYTES;
+}
+
+static int read_settings(struct backend *backend, const struct sql_setup *setup,
+                         const struct config_outside *outside, struct sql_settings *settings,
+                         struct sql_error *error) {
+    struct strbuf why;
+    strbuf_init(&why, SENTENCE_MAX);
+    int err = sql_settings_read(settings, &setup->settings, machine_memory(), machine_cores(), &why);
+    if (!err) err = client_security_read(&backend->security, sql_setup_get, setup, outside, &why);
+    if (err) sql_fail(error, "F0000", "%s", strbuf_str(&why));
+    strbuf_free(&why);
+    return err;
+}
+
+static int open_session(struct backend *backend, const struct sql_setup *setup,
+                        const struct config_outside *outside, struct sql_error *error) {
+    struct sql_startup startup;
+    struct sql_settings settings;
+    if (sql_startup_parse(setup->startup, &backend->memory, &startup, error)) return OE_INVALID;
+    if (read_settings(backend, setup, outside, &settings, error)) return OE_INVALID;
+    child_limit_memory(process_limit(&settings));
+
+    backend->options = (struct sql_session_options){.cluster = {.bootstrap = setup->bootstrap,
+                                                                .client_id = "ottla-sql",
+                                                                .timeout_ms = CALL_MS,
+                                                                .max_response = RESPONSE_MAX,
+                                                                .security = backend->security},
+                                                    .user = startup.user,
+                                                    .database = startup.database,
+                                                    .process_id = (int32_t)setup->key.process_id,
+                                                    .settings = startup.settings,
+                                                    .settings_n = startup.settings_n,
+                                                    .limits = {.memory_bytes = settings.memory_bytes,
+                                                               .spill_bytes = settings.spill_bytes,
+                                                               .threads = (int)settings.threads},
+                                                    .timeout_max_ms = settings.statement_ms,
+                                                    .receiver = &backend->results.receiver};
+
+    sql_reply_authentication(&backend->channel.out, SQL_AUTHENTICATION_OK, KSTR(""));
+    if (sql_session_open(&backend->options, &backend->session, error)) return OE_INVALID;
+
+    backend->results.control = sql_control_start(backend->session);
+    if (!backend->results.control) return sql_fail(error, "53000", "could not start a thread");
+
+    sql_reply_backend_key(&backend->channel.out, setup->key);
+    report_ready(backend);
+    sql_channel_flush(&backend->channel);
+    return 0;
+}
+
+static int receive_setup(struct backend *backend, struct sql_setup *setup) {
+    char kind;
+    struct kstr body;
+    if (sql_channel_receive(&backend->channel, SQL_SETUP_MAX, &kind, &body)) return OE_INVALID;
+    return sql_setup_parse(body, &backend->memory, setup) ? OE_INVALID : 0;
+}
+
+int sql_backend_run(const struct config_outside *outside) {
+    child_begin("ottla-sql");
+
+    struct backend backend = {0};
+    sql_channel_init(&backend.channel, CHILD_DATA_FD);
+    sql_results_init(&backend.results, &backend.channel);
+    arena_init(&backend.memory, SIZE_MAX); /* the setup is bounded */
+
+    struct sql_setup setup;
+    struct sql_error error;
+    int err = receive_setup(&backend, &setup);
+    if (!err && (open_session(&backend, &setup, outside, &error) || serve_messages(&backend, &error)))
+        sql_reply_error(&backend.channel.out, "FATAL", &error, NULL);
+    sql_channel_flush(&backend.channel);
+
+    sql_control_stop(backend.results.control);
+    sql_session_close(backend.session);
+    client_security_free(backend.security);
+    arena_free(&backend.memory);
+    sql_channel_free(&backend.channel);
+    return err;
+}

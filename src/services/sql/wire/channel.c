@@ -1,0 +1,162 @@
+#include "services/sql/wire/channel.h"
+
+#include "base/bytes.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/connect.h"
+
+enum {
+    PIECE = 64 << 10,     /* read at once. Memory grows with what arrives, not with what a header claims */
+    KEPT = 1 << 20,       /* a larger buffer is freed when it is empty */
+    LENGTH_MAX = 1 << 30, /* of any message, as in PostgreSQL */
+    LENGTH_BYTES = 4,
+    WAIT_MS = 60 * 60 * 1000, /* at a time */
+};
+
+void sql_channel_init(struct sql_channel *channel, int fd) {
+    *channel = (struct sql_channel){.stream = {fd}};
+    strbuf_init(&channel->in, LENGTH_MAX);
+    strbuf_init(&channel->out, LENGTH_MAX);
+}
+
+void sql_channel_free(struct sql_channel *channel) {
+    if (channel->in.s) explicit_bzero(channel->in.s, channel->in.cap);
+    strbuf_free(&channel->in);
+    strbuf_free(&channel->out);
+}
+
+static bool is_late(const struct sql_channel *channel) {
+    return channel->deadline_ms && clock_mono_ms() >= channel->deadline_ms;
+}
+
+/* It may return 0 before the socket is ready. */
+static int wait_for_socket(const struct sql_channel *channel, bool to_write) {
+    int64_t left_ms = channel->deadline_ms ? channel->deadline_ms - clock_mono_ms() : WAIT_MS;
+    if (left_ms <= 0) return OE_TIMEOUT;
+
+    int err = connect_wait(channel->stream.fd, to_write, left_ms < WAIT_MS ? (int)left_ms : WAIT_MS);
+    return err == OE_CLOSED ? err : 0;
+}
+
+/* ---- reading ---- */
+
+static size_t count_unread(const struct sql_channel *channel) { return channel->in.len - channel->in_at; }
+
+struct kstr sql_channel_unread(const struct sql_channel *channel) {
+    return (struct kstr){strbuf_str(&channel->in) + channel->in_at, (int32_t)count_unread(channel)};
+}
+
+static void drop_taken(struct sql_channel *channel) {
+    struct strbuf *in = &channel->in;
+    if (!channel->in_at) return;
+
+    in->len = count_unread(channel);
+    memmove(in->s, in->s + channel->in_at, in->len);
+    channel->in_at = 0;
+    if (!in->len && in->cap > KEPT) strbuf_free(in);
+}
+
+/* Until n bytes are unread. */
+static int fill(struct sql_channel *channel, size_t n) {
+    while (count_unread(channel) < n) {
+        if (is_late(channel)) return OE_TIMEOUT;
+
+        drop_taken(channel);
+        char *room = strbuf_reserve(&channel->in, PIECE);
+        if (!room) return OE_NOMEM;
+
+        ssize_t got = stream_recv(&channel->stream, room, PIECE);
+        if (got > 0) {
+            channel->in.len += (size_t)got;
+            continue;
+        }
+        int err = got == OE_AGAIN ? wait_for_socket(channel, false) : OE_CLOSED;
+        if (err) return err;
+    }
+    return 0;
+}
+
+static int take(struct sql_channel *channel, size_t n, struct kstr *bytes) {
+    int err = fill(channel, n);
+    if (err) return err;
+
+    *bytes = (struct kstr){sql_channel_unread(channel).s, (int32_t)n};
+    channel->in_at += n;
+    return 0;
+}
+
+static int skip(struct sql_channel *channel, size_t n) {
+    while (n) {
+        struct kstr piece;
+        int err = take(channel, n < PIECE ? n : PIECE, &piece);
+        if (err) return err;
+        n -= (size_t)piece.len;
+    }
+    return 0;
+}
+
+static int take_length(struct sql_channel *channel, size_t *body_bytes) {
+    struct kstr bytes;
+    int err = take(channel, LENGTH_BYTES, &bytes);
+    if (err) return err;
+
+    uint32_t length = get_u32(bytes.s);
+    if (length < LENGTH_BYTES || length > LENGTH_MAX) return OE_MALFORMED;
+    *body_bytes = length - LENGTH_BYTES;
+    return 0;
+}
+
+int sql_channel_receive(struct sql_channel *channel, size_t most, char *kind, struct kstr *body) {
+    struct kstr letter;
+    int err = take(channel, 1, &letter);
+    if (err) return err;
+    *kind = letter.s[0];
+
+    size_t n;
+    err = take_length(channel, &n);
+    if (err) return err;
+    if (n <= most) return take(channel, n, body);
+
+    err = skip(channel, n);
+    return err ? err : OE_LIMIT;
+}
+
+int sql_channel_receive_startup(struct sql_channel *channel, size_t most, struct kstr *body) {
+    size_t n;
+    int err = take_length(channel, &n);
+    if (err) return err;
+    return n <= most ? take(channel, n, body) : OE_MALFORMED;
+}
+
+/* ---- writing ---- */
+
+int sql_channel_flush(struct sql_channel *channel) {
+    struct strbuf *out = &channel->out;
+    int err = channel->is_broken ? OE_CLOSED : 0;
+    if (!strbuf_ok(out)) err = OE_NOMEM;
+
+    for (size_t at = 0; at < out->len && !err;) {
+        ssize_t sent = stream_send(&channel->stream, out->s + at, out->len - at, false);
+        if (sent > 0)
+            at += (size_t)sent;
+        else
+            err = sent == OE_AGAIN ? wait_for_socket(channel, true) : OE_CLOSED;
+    }
+
+    if (out->cap > KEPT) strbuf_free(out);
+    strbuf_reset(out);
+    channel->is_broken = err != 0;
+    return err;
+}
+
+int sql_channel_start_tls(struct sql_channel *channel, struct tls *tls) {
+    channel->stream.tls = tls;
+
+    int err;
+    while ((err = tls_handshake(tls)) == OE_AGAIN) {
+        err = wait_for_socket(channel, tls_waits_to_write(tls));
+        if (err) break;
+    }
+    channel->is_broken = err != 0;
+    return err;
+}

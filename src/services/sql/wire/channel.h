@@ -1,0 +1,37 @@
+/* Whole messages over a socket, for a thread that may block. One thread at a time. */
+#ifndef OTTLA_SERVICES_SQL_WIRE_CHANNEL_H
+#define OTTLA_SERVICES_SQL_WIRE_CHANNEL_H
+
+#include "base/io/stream.h"
+#include "base/kstr.h"
+#include "base/strbuf.h"
+
+struct sql_channel {
+    struct stream stream;
+    int64_t deadline_ms; /* of all that waits; monotonic. 0: none */
+    struct strbuf in;    /* its bytes from in_at on are not taken yet */
+    size_t in_at;
+    struct strbuf out; /* append messages here */
+    bool is_broken;    /* a flush has failed, and all later ones do */
+};
+
+void sql_channel_init(struct sql_channel *channel, int fd);
+/* Wipes what was read. It leaves the stream as it is. */
+void sql_channel_free(struct sql_channel *channel);
+
+/* The functions that block return 0, OE_CLOSED, OE_TIMEOUT or OE_NOMEM. */
+
+/* *body lives until the next call. OE_LIMIT: it was longer than `most` and has been skipped, and *kind is
+ * set. OE_MALFORMED: no message has such a length. */
+int sql_channel_receive(struct sql_channel *channel, size_t most, char *kind, struct kstr *body);
+/* The same for a message without a letter. One that is too long is OE_MALFORMED. */
+int sql_channel_receive_startup(struct sql_channel *channel, size_t most, struct kstr *body);
+/* What has been read beyond the last message. */
+struct kstr sql_channel_unread(const struct sql_channel *channel);
+
+/* Sends `out`, and empties it. */
+int sql_channel_flush(struct sql_channel *channel);
+/* Takes over a new `tls`. Also OE_INVALID, with tls_why. */
+int sql_channel_start_tls(struct sql_channel *channel, struct tls *tls);
+
+#endif

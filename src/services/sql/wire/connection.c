@@ -1,0 +1,358 @@
+/* A connection ends when its backend has ended, and the client has taken the last bytes. A timer ticks while
+ * any of these rules may become due:
+ *
+ *   1. A statement that has waited too long for its turn is refused.
+ *   2. A backend is killed if it goes on for `kill_ms` after its time limit, a cancel, or its client's
+ *      leaving. The time does not run while it waits for the client to read.
+ *   3. A client that has stopped reading gives up its statement's place, and queues for it when it reads
+ *      again.
+ *   4. A client that does not read for `send_ms` counts as gone.
+ *   5. The work of a client that has gone is cancelled, after a moment for what it has sent last. */
+#include "services/sql/wire/connection.h"
+
+#include "base/container_of.h"
+#include "base/io/child.h"
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/config/sql.h"
+#include "services/sql/wire/tunnel.h"
+
+enum {
+    TICK_MS = 50,
+    STALL_MS = 200,     /* of rule 3 */
+    LINGER_MS = 500,    /* of rule 5 */
+    SHUTDOWN_MS = 1000, /* a node gives its web process three seconds to end */
+    NOTES_AT_ONCE = 16,
+};
+
+enum statement_state { STATEMENT_NONE, STATEMENT_WAITING, STATEMENT_RUNNING };
+
+/* Times are monotonic; 0: there is none. */
+struct sql_connection {
+    struct sql_connections *all;
+    struct sql_cancel_key key;
+    struct sql_tunnel tunnel;
+    struct timer tick;
+
+    int pid;              /* of the backend */
+    struct loop_fd notes; /* their end is that of the backend; then fd is -1 */
+
+    enum statement_state statement;
+    struct sql_ticket ticket;
+    int64_t queue_end_ms;
+    int64_t timeout_at_ms, cancelled_at_ms;
+    int64_t stalled_at_ms; /* when the backend was last seen held up by the client */
+    int64_t gone_at_ms;
+    int64_t ended_at_ms; /* when we have told the backend to end */
+    bool is_shut_down;
+
+    bool has_farewell;
+    struct sql_error farewell; /* the client's last message */
+};
+
+static int64_t now_of(const struct sql_connection *c) { return loop_now(c->all->loop); }
+
+static bool has_backend(const struct sql_connection *c) { return c->notes.fd >= 0; }
+
+/* The backend has at most a few notes to read, so the socket takes this one. */
+static void send_note(const struct sql_connection *c, enum sql_note_kind kind) {
+    struct sql_note note = {.kind = kind};
+    if (has_backend(c)) socket_send(c->notes.fd, &note, sizeof note, false);
+}
+
+/* Only the first reason counts. */
+static void set_farewell(struct sql_connection *c, const char *state, const char *message,
+                         const char *detail) {
+    if (c->has_farewell) return;
+    c->has_farewell = true;
+    sql_fail(&c->farewell, state, "%s", message);
+    sql_add_detail(&c->farewell, "%s", detail);
+}
+
+static void start_ticking(struct sql_connection *c) {
+    if (!heap_has(&c->tick.node)) loop_timer_set(c->all->loop, &c->tick, now_of(c) + TICK_MS);
+}
+
+/* ---- statements ---- */
+
+static void on_granted(struct sql_ticket *ticket) {
+    struct sql_connection *c = container_of(ticket, struct sql_connection, ticket);
+    if (c->statement == STATEMENT_WAITING) {
+        c->statement = STATEMENT_RUNNING;
+        send_note(c, SQL_NOTE_ADMITTED);
+    } else {
+        c->tunnel.is_paused = false;
+        sql_tunnel_move(&c->tunnel);
+    }
+}
+
+static void end_statement(struct sql_connection *c) {
+    c->statement = STATEMENT_NONE;
+    c->timeout_at_ms = 0;
+    sql_admission_release(&c->all->admission, &c->ticket);
+
+    if (!c->tunnel.is_paused) return;
+    c->tunnel.is_paused = false;
+    sql_tunnel_move(&c->tunnel);
+}
+
+static void refuse_statement(struct sql_connection *c, enum sql_note_kind why) {
+    end_statement(c);
+    send_note(c, why);
+}
+
+static void queue_statement(struct sql_connection *c, int64_t timeout_ms) {
+    end_statement(c);
+    if (c->cancelled_at_ms || c->ended_at_ms) {
+        send_note(c, SQL_NOTE_CANCELLED);
+        return;
+    }
+
+    c->statement = STATEMENT_WAITING;
+    c->queue_end_ms = now_of(c) + c->all->settings->queue_ms;
+    c->timeout_at_ms = timeout_ms > 0 && timeout_ms <= UINT32_MAX ? now_of(c) + timeout_ms : 0;
+    sql_admission_request(&c->all->admission, &c->ticket);
+}
+
+/* Lets the backend's output through without a place, so that it gets as far as to notice that it must
+ * stop. */
+static void cancel_statement(struct sql_connection *c) {
+    if (c->cancelled_at_ms) return;
+    c->cancelled_at_ms = now_of(c);
+    send_note(c, SQL_NOTE_CANCEL);
+    if (c->statement == STATEMENT_WAITING) refuse_statement(c, SQL_NOTE_CANCELLED);
+
+    c->tunnel.is_paused = false;
+    sql_tunnel_move(&c->tunnel);
+    start_ticking(c);
+}
+
+/* ---- the backend ---- */
+
+static void end_backend(struct sql_connection *c) {
+    if (c->ended_at_ms) return;
+    c->ended_at_ms = now_of(c);
+    sql_tunnel_end_input(&c->tunnel);
+    cancel_statement(c);
+}
+
+static void kill_backend(struct sql_connection *c, const char *why) {
+    if (!c->has_farewell && !c->gone_at_ms)
+        LOG_LIMITED(LOG_WARN, "sql", "killing the process %u of a connection: it has not stopped after %s",
+                    c->key.process_id, why);
+    set_farewell(c, "57014", "terminating connection because its statement did not stop",
+                 "It had been cancelled, or had passed its time limit.");
+    child_kill(c->pid);
+}
+
+static void reap_backend(struct sql_connection *c) {
+    loop_remove(c->all->loop, &c->notes);
+    socket_close(c->notes.fd);
+    c->notes.fd = -1;
+    c->cancelled_at_ms = 0;
+    end_statement(c);
+
+    char how[CHILD_ENDING];
+    if (child_reap(c->pid, how) || c->has_farewell) return;
+    if (!c->gone_at_ms)
+        LOG_LIMITED(LOG_WARN, "sql", "the process %u of a connection has ended with %s", c->key.process_id,
+                    how);
+
+    set_farewell(c, "57P02", "terminating connection because its process has crashed", "");
+    sql_add_detail(&c->farewell, "It has ended with %s. Other connections go on.", how);
+    sql_add_hint(&c->farewell, "If the statement needs much memory, see " CONFIG_SQL "memory.bytes.");
+}
+
+/* The backend runs strangers' statements, so its notes may come in any order without harm to others. */
+static void read_notes(struct sql_connection *c) {
+    for (int i = 0; i < NOTES_AT_ONCE; i++) {
+        struct sql_note note;
+        ssize_t got = socket_recv(c->notes.fd, &note, sizeof note);
+        if (got == OE_AGAIN) return;
+        if (got != sizeof note) {
+            reap_backend(c);
+            return;
+        }
+
+        if (note.kind == SQL_NOTE_ADMIT) queue_statement(c, note.timeout_ms);
+        if (note.kind == SQL_NOTE_LEAVE) end_statement(c);
+        if (note.kind == SQL_NOTE_STOPPED) c->cancelled_at_ms = 0;
+    }
+}
+
+/* ---- the rules ---- */
+
+static bool has_passed(const struct sql_connection *c, int64_t since_ms, int64_t ms) {
+    return since_ms && now_of(c) >= since_ms + ms;
+}
+
+static void check_queue(struct sql_connection *c) {
+    if (c->statement != STATEMENT_WAITING) return;
+    if (has_passed(c, c->timeout_at_ms, 0))
+        refuse_statement(c, SQL_NOTE_TIMED_OUT);
+    else if (has_passed(c, c->queue_end_ms, 0))
+        refuse_statement(c, SQL_NOTE_BUSY);
+}
+
+static void check_client(struct sql_connection *c) {
+    struct sql_tunnel *tunnel = &c->tunnel;
+
+    int64_t blocked_at_ms = tunnel->client.blocked_at_ms;
+    bool is_stalled = has_passed(c, blocked_at_ms, STALL_MS);
+    if (is_stalled || tunnel->is_paused) c->stalled_at_ms = now_of(c);
+    if (is_stalled && c->statement == STATEMENT_RUNNING) {
+        sql_admission_release(&c->all->admission, &c->ticket);
+        tunnel->is_paused = !c->cancelled_at_ms;
+    }
+
+    if (c->is_shut_down ? is_stalled : has_passed(c, blocked_at_ms, c->all->settings->send_ms)) {
+        tunnel->client.is_deaf = true;
+        sql_tunnel_move(tunnel);
+    }
+
+    /* A client is not read while its backend takes nothing, so the tunnel does not see it leave. */
+    if (!c->gone_at_ms && sql_tunnel_is_pending(&tunnel->backend) &&
+        socket_peer_ended(tunnel->client.stream.fd))
+        c->gone_at_ms = now_of(c);
+    if (has_passed(c, c->gone_at_ms, LINGER_MS)) end_backend(c);
+}
+
+static void check_backend(struct sql_connection *c) {
+    int64_t kill_ms = c->all->settings->kill_ms;
+    if (!has_backend(c)) return;
+
+    if (has_passed(c, c->ended_at_ms, c->is_shut_down ? SHUTDOWN_MS : kill_ms)) {
+        kill_backend(c, "the connection's end");
+        return;
+    }
+    if (c->stalled_at_ms && !has_passed(c, c->stalled_at_ms, kill_ms)) return;
+
+    if (has_passed(c, c->cancelled_at_ms, kill_ms))
+        kill_backend(c, "a cancel");
+    else if (has_passed(c, c->timeout_at_ms, kill_ms))
+        kill_backend(c, "its time limit");
+}
+
+static void close_connection(struct sql_connection *c) {
+    struct sql_connections *all = c->all;
+    loop_timer_cancel(all->loop, &c->tick);
+    sql_tunnel_close(&c->tunnel);
+
+    int place = 0;
+    while (all->open.at[place] != c) place++;
+    vec_swap_remove(&all->open, place);
+    free(c);
+    all->on_closed(all);
+}
+
+/* After every event. It may free the connection. */
+static void follow_tunnel(struct sql_connection *c) {
+    struct sql_tunnel *tunnel = &c->tunnel;
+
+    bool is_over = !has_backend(c) && (tunnel->backend.has_ended || tunnel->client.is_deaf);
+    if (is_over && c->has_farewell) {
+        c->has_farewell = false;
+        sql_tunnel_add_error(tunnel, &c->farewell);
+    }
+    if (is_over && !sql_tunnel_is_pending(&tunnel->client)) {
+        close_connection(c);
+        return;
+    }
+
+    /* The second half of rule 3. */
+    bool reads_again = tunnel->is_paused && !sql_tunnel_is_pending(&tunnel->client);
+    if (reads_again && c->ticket.state == SQL_TICKET_UNUSED)
+        sql_admission_request(&c->all->admission, &c->ticket);
+
+    bool is_gone = tunnel->client.has_ended || tunnel->client.is_deaf;
+    if (is_gone && !c->gone_at_ms) c->gone_at_ms = now_of(c);
+
+    bool is_idle = c->statement == STATEMENT_NONE && !c->cancelled_at_ms && !c->gone_at_ms &&
+                   !c->ended_at_ms && !sql_tunnel_is_pending(&tunnel->client) &&
+                   !sql_tunnel_is_pending(&tunnel->backend);
+    if (!is_idle) start_ticking(c);
+}
+
+static void on_tunnel(struct sql_tunnel *tunnel) {
+    follow_tunnel(container_of(tunnel, struct sql_connection, tunnel));
+}
+
+static void on_notes(struct loop_fd *event, uint32_t events) {
+    struct sql_connection *c = container_of(event, struct sql_connection, notes);
+    read_notes(c);
+    follow_tunnel(c);
+}
+
+static void on_tick(struct timer *timer) {
+    struct sql_connection *c = container_of(timer, struct sql_connection, tick);
+    check_queue(c);
+    check_client(c);
+    check_backend(c);
+    follow_tunnel(c);
+}
+
+/* ---- all connections ---- */
+
+/* Returns the socket for the client's bytes, or OE_INVALID. */
+static int start_backend(struct sql_connection *c, struct sql_error *error) {
+    struct sql_connections *all = c->all;
+    int data;
+    const char *why;
+    if (child_start(all->command, all->settings->spill_dir, &c->pid, &data, &c->notes.fd, &why)) {
+        LOG_LIMITED(LOG_WARN, "sql", "cannot start the process of a connection: %s", why);
+        return sql_fail(error, "53000", "could not start a process for the connection: %s", why);
+    }
+    if (!loop_add(all->loop, &c->notes, LOOP_READ)) return data;
+
+    char how[CHILD_ENDING];
+    child_reap(c->pid, how);
+    socket_close(data);
+    socket_close(c->notes.fd);
+    return sql_fail_memory(error);
+}
+
+int sql_connections_add(struct sql_connections *all, const struct sql_channel *client,
+                        struct sql_setup *setup, const struct sql_login *login, struct sql_error *error) {
+    if (all->open.n >= all->settings->connections_max) {
+        sql_fail(error, "53300", "sorry, too many clients already");
+        return sql_add_hint(error, "Close idle connections, or raise " CONFIG_SQL "connections.max.");
+    }
+
+    struct sql_connection *c = xmalloc(sizeof *c);
+    *c = (struct sql_connection){
+        .all = all, .tick.on_due = on_tick, .notes.on_events = on_notes, .ticket.on_granted = on_granted};
+    int data = start_backend(c, error);
+    if (data < 0) {
+        free(c);
+        return OE_INVALID;
+    }
+    c->key = setup->key = (struct sql_cancel_key){(uint32_t)c->pid, (uint32_t)clock_entropy()};
+    vec_push(&all->open, c);
+
+    struct kstr unread = sql_channel_unread(client);
+    sql_tunnel_init(&c->tunnel, all->loop, client->stream, data, on_tunnel);
+    sql_setup_write(setup, login, &c->tunnel.backend.pending);
+    strbuf_add(&c->tunnel.backend.pending, unread.s, (size_t)unread.len);
+    sql_tunnel_move(&c->tunnel);
+    start_ticking(c);
+    return 0;
+}
+
+void sql_connections_cancel(struct sql_connections *all, struct sql_cancel_key key) {
+    vec_each (each, &all->open) {
+        struct sql_connection *c = *each;
+        if (c->key.process_id == key.process_id && c->key.secret == key.secret && has_backend(c))
+            cancel_statement(c);
+    }
+}
+
+void sql_connections_shut_down(struct sql_connections *all) {
+    vec_each (each, &all->open) {
+        struct sql_connection *c = *each;
+        c->is_shut_down = true;
+        set_farewell(c, "57P01", "terminating connection due to administrator command", "");
+        end_backend(c);
+        start_ticking(c);
+    }
+}

@@ -1,0 +1,149 @@
+#include "services/sql/wire/control.h"
+
+#include <stdlib.h>
+
+#include "base/io/child.h"
+#include "base/io/connect.h"
+#include "base/io/socket.h"
+#include "base/io/thread.h"
+#include "base/mem.h"
+#include "kafka/config/sql.h"
+#include "services/sql/wire/setup.h"
+
+enum { STACK_BYTES = 256 << 10, WAIT_MS = 60 * 60 * 1000 };
+
+struct sql_control {
+    struct sql_session *session;
+    struct thread thread;
+    atomic_bool is_cancelled; /* changes only with the lock */
+
+    struct mutex lock; /* of all that follows, and of sending */
+    struct cond answered;
+    enum sql_activity activity;
+    bool owes_stopped;
+    enum sql_note_kind answer; /* SQL_NOTE_ADMIT: none has come yet */
+    bool has_ended;            /* no more notes will come */
+};
+
+/* With the lock. A socket of one machine takes so few bytes as a whole, or not at all. */
+static void send_note(enum sql_note_kind kind, int64_t timeout_ms) {
+    struct sql_note note = {kind, timeout_ms};
+    while (socket_send(CHILD_CONTROL_FD, &note, sizeof note, false) == OE_AGAIN)
+        connect_wait(CHILD_CONTROL_FD, true, WAIT_MS);
+}
+
+/* ---- the thread ---- */
+
+static bool receive_note(struct sql_note *note) {
+    ssize_t got;
+    while ((got = socket_recv(CHILD_CONTROL_FD, note, sizeof *note)) == OE_AGAIN)
+        connect_wait(CHILD_CONTROL_FD, false, WAIT_MS);
+    return got == sizeof *note;
+}
+
+/* With the lock. */
+static void cancel_work(struct sql_control *control) {
+    if (control->activity != SQL_IDLE) {
+        control->is_cancelled = true;
+        sql_session_cancel(control->session);
+    }
+
+    if (control->activity == SQL_WORKING)
+        control->owes_stopped = true;
+    else
+        send_note(SQL_NOTE_STOPPED, 0);
+}
+
+static void *read_notes(void *arg) {
+    struct sql_control *control = arg;
+
+    for (bool has_note = true; has_note;) {
+        struct sql_note note;
+        has_note = receive_note(&note);
+
+        mutex_lock(&control->lock);
+        if (!has_note)
+            control->has_ended = true;
+        else if (note.kind == SQL_NOTE_CANCEL)
+            cancel_work(control);
+        else
+            control->answer = (enum sql_note_kind)note.kind;
+        cond_signal(&control->answered);
+        mutex_unlock(&control->lock);
+    }
+    return NULL;
+}
+
+static void free_control(struct sql_control *control) {
+    cond_destroy(&control->answered);
+    mutex_destroy(&control->lock);
+    free(control);
+}
+
+struct sql_control *sql_control_start(struct sql_session *session) {
+    struct sql_control *control = xcalloc(1, sizeof *control);
+    control->session = session;
+    mutex_init(&control->lock);
+    cond_init(&control->answered);
+    if (!thread_start(&control->thread, "sql-control", STACK_BYTES, read_notes, control)) return control;
+
+    free_control(control);
+    return NULL;
+}
+
+void sql_control_stop(struct sql_control *control) {
+    if (!control) return;
+
+    child_end_control();
+    thread_join(&control->thread);
+    free_control(control);
+}
+
+/* ---- the main thread ---- */
+
+void sql_control_set_activity(struct sql_control *control, enum sql_activity activity) {
+    mutex_lock(&control->lock);
+    control->activity = activity;
+    if (activity == SQL_IDLE) control->is_cancelled = false;
+    if (activity != SQL_WORKING && control->owes_stopped) {
+        control->owes_stopped = false;
+        send_note(SQL_NOTE_STOPPED, 0);
+    }
+    mutex_unlock(&control->lock);
+}
+
+static int fail_cancelled(struct sql_error *error) {
+    return sql_fail(error, "57014", "canceling statement due to user request");
+}
+
+int sql_control_check(const struct sql_control *control, struct sql_error *error) {
+    return atomic_load_explicit(&control->is_cancelled, memory_order_relaxed) ? fail_cancelled(error) : 0;
+}
+
+int sql_control_admit(struct sql_control *control, int64_t timeout_ms, struct sql_error *error) {
+    /* The session forgets a cancel that comes between two statements of one message. */
+    if (sql_control_check(control, error)) return OE_INVALID;
+
+    mutex_lock(&control->lock);
+    control->answer = SQL_NOTE_ADMIT;
+    send_note(SQL_NOTE_ADMIT, timeout_ms);
+    while (control->answer == SQL_NOTE_ADMIT && !control->has_ended)
+        cond_wait(&control->answered, &control->lock);
+    enum sql_note_kind answer = control->answer;
+    mutex_unlock(&control->lock);
+
+    switch (answer) {
+    case SQL_NOTE_ADMITTED: return 0;
+    case SQL_NOTE_TIMED_OUT: return sql_fail(error, "57014", "canceling statement due to statement timeout");
+    case SQL_NOTE_BUSY:
+        sql_fail(error, "53400", "too many statements are running");
+        return sql_add_hint(error, "Try again later, or raise " CONFIG_SQL "statements.max.");
+    default: return fail_cancelled(error);
+    }
+}
+
+void sql_control_leave(struct sql_control *control) {
+    mutex_lock(&control->lock);
+    send_note(SQL_NOTE_LEAVE, 0);
+    mutex_unlock(&control->lock);
+}

@@ -1,0 +1,37 @@
+/* A client proves that it is a Kafka user, in a way that lets its backend log in to the cluster as that user.
+ *
+ * SCRAM-SHA-256 cannot be passed on to a broker, because libpq leaves the name out of what it signs. But who
+ * has the user's stored key can check the proof, and learns from it the key that a client logs in with. Only
+ * a node has stored keys, and it tells them to its own web process (services/host/stored_keys.h).
+ *
+ * Otherwise the client is asked for its password, which the cluster checks. That needs TLS or loopback.
+ *
+ * Blocks; any thread. */
+#ifndef OTTLA_SERVICES_SQL_WIRE_LOGIN_H
+#define OTTLA_SERVICES_SQL_WIRE_LOGIN_H
+
+#include "services/sql/wire/channel.h"
+#include "services/sql/wire/setup.h"
+
+struct stored_keys;
+struct web_users;
+
+/* Who knows the users. */
+struct sql_authority {
+    struct web_users *users;
+    struct stored_keys *keys; /* NULL: no node gives them */
+};
+
+struct sql_applicant {
+    struct sql_channel *channel;
+    const char *address; /* numeric */
+    const char *user;
+    struct arena *memory; /* for the login's secret, which the caller wipes */
+};
+
+/* The last message may still be in the channel's output. 0; OE_INVALID with an error for the client; or an
+ * error of the channel. */
+int sql_log_in(const struct sql_authority *authority, const struct sql_applicant *applicant,
+               struct sql_login *out, struct sql_error *error);
+
+#endif

@@ -1,0 +1,151 @@
+#include "services/sql/wire/results.h"
+
+#include "base/container_of.h"
+#include "services/sql/wire/reply.h"
+
+static struct sql_results *results_of(struct sql_receiver *receiver) {
+    return container_of(receiver, struct sql_results, receiver);
+}
+
+static struct strbuf *output_of(struct sql_receiver *receiver) { return &results_of(receiver)->channel->out; }
+
+static int fail_connection(struct sql_results *results, struct sql_error *error) {
+    results->has_lost_client = true;
+    return sql_fail(error, "08006", "connection to client lost");
+}
+
+/* After a message that began at `start`. One that did not fit is taken back, so that an error can follow. */
+static int finish_message(struct sql_results *results, size_t start, struct sql_error *error) {
+    struct strbuf *out = &results->channel->out;
+    if (!strbuf_ok(out)) {
+        out->len = start;
+        out->failed = false;
+        sql_fail_memory(error);
+        return sql_add_detail(error, "A row of the result is too large.");
+    }
+
+    if (out->len < SQL_FLUSH_BYTES) return 0;
+    if (sql_channel_flush(results->channel)) return fail_connection(results, error);
+    return sql_control_check(results->control, error);
+}
+
+/* ---- results ---- */
+
+static int describe_rows(struct sql_receiver *receiver, const struct sql_description *rows,
+                         struct sql_error *error) {
+    size_t start = output_of(receiver)->len;
+    if (rows->columns_n >= 0) sql_reply_description(output_of(receiver), rows);
+    return finish_message(results_of(receiver), start, error);
+}
+
+static int send_row(struct sql_receiver *receiver, const struct sql_description *rows,
+                    const struct sql_value *values, const struct sql_context *context,
+                    struct sql_error *error) {
+    size_t start = output_of(receiver)->len;
+    sql_reply_row(output_of(receiver), rows, values, context);
+    return finish_message(results_of(receiver), start, error);
+}
+
+static void complete_statement(struct sql_receiver *receiver, const char *tag) {
+    struct strbuf *out = output_of(receiver);
+    if (tag)
+        sql_reply_bytes(out, SQL_REPLY_COMMAND_COMPLETE, (struct kstr){tag, (int32_t)strlen(tag) + 1});
+    else
+        sql_reply_empty(out, SQL_REPLY_EMPTY_QUERY);
+}
+
+/* A notice may be about a wait that follows, so it leaves at once. */
+static void send_notice(struct sql_receiver *receiver, const char *severity, const struct sql_error *notice) {
+    struct sql_results *results = results_of(receiver);
+    sql_reply_error(&results->channel->out, severity, notice, results->text);
+    sql_channel_flush(results->channel);
+}
+
+static void report_setting(struct sql_receiver *receiver, const char *name, const char *value) {
+    sql_reply_parameter_status(output_of(receiver), name, value);
+}
+
+/* ---- COPY ---- */
+
+static int begin_copy(struct sql_receiver *receiver, bool to_client, enum sql_format format, int columns_n,
+                      struct sql_error *error) {
+    struct sql_results *results = results_of(receiver);
+    sql_reply_copy(&results->channel->out, to_client, format, columns_n);
+    if (!to_client && sql_channel_flush(results->channel)) return fail_connection(results, error);
+    return 0;
+}
+
+static int write_copy(struct sql_receiver *receiver, struct kstr data, struct sql_error *error) {
+    size_t start = output_of(receiver)->len;
+    sql_reply_bytes(output_of(receiver), SQL_REPLY_COPY_DATA, data);
+    return finish_message(results_of(receiver), start, error);
+}
+
+static void end_copy(struct sql_receiver *receiver) {
+    sql_reply_empty(output_of(receiver), SQL_REPLY_COPY_DONE);
+}
+
+static int fail_copy(struct kstr body, struct sql_error *error) {
+    struct arena arena;
+    struct sql_message message;
+    arena_init(&arena, SIZE_MAX); /* the body is bounded */
+    if (!sql_message_parse(SQL_MESSAGE_COPY_FAIL, body, &arena, &message, error))
+        sql_fail(error, "57014", "COPY from stdin failed: %s", message.text);
+    arena_free(&arena);
+    return OE_INVALID;
+}
+
+static int read_copy(struct sql_receiver *receiver, struct kstr *data, struct sql_error *error) {
+    struct sql_results *results = results_of(receiver);
+
+    for (;;) {
+        if (sql_control_check(results->control, error)) return OE_INVALID;
+
+        char kind = 0;
+        sql_control_set_activity(results->control, SQL_COPYING);
+        int err = sql_channel_receive(results->channel, SQL_MESSAGE_MAX, &kind, data);
+        sql_control_set_activity(results->control, SQL_WORKING);
+        if (err == OE_LIMIT) return sql_message_fail_length(error);
+        if (err) return fail_connection(results, error);
+
+        switch (kind) {
+        case SQL_MESSAGE_COPY_DATA:
+            if (data->len) return 0;
+            break;
+        case SQL_MESSAGE_COPY_DONE: *data = KSTR_NULL; return sql_control_check(results->control, error);
+        case SQL_MESSAGE_COPY_FAIL: return fail_copy(*data, error);
+        case SQL_MESSAGE_FLUSH:
+        case SQL_MESSAGE_SYNC: break; /* drivers send these behind Execute, before they know of the COPY */
+        default:
+            results->has_lost_client = true;
+            return sql_fail(error, "08P01", "unexpected message type 0x%02X during COPY from stdin",
+                            (unsigned char)kind);
+        }
+    }
+}
+
+/* ---- taking turns ---- */
+
+static int admit_statement(struct sql_receiver *receiver, const char *text, int64_t timeout_ms,
+                           struct sql_error *error) {
+    return sql_control_admit(results_of(receiver)->control, timeout_ms, error);
+}
+
+static void leave_statement(struct sql_receiver *receiver) {
+    sql_control_leave(results_of(receiver)->control);
+}
+
+void sql_results_init(struct sql_results *results, struct sql_channel *channel) {
+    *results = (struct sql_results){.receiver = {.describe = describe_rows,
+                                                 .row = send_row,
+                                                 .complete = complete_statement,
+                                                 .notice = send_notice,
+                                                 .setting = report_setting,
+                                                 .copy_begin = begin_copy,
+                                                 .copy_write = write_copy,
+                                                 .copy_end = end_copy,
+                                                 .copy_read = read_copy,
+                                                 .admit = admit_statement,
+                                                 .leave = leave_statement},
+                                    .channel = channel};
+}

@@ -1,0 +1,355 @@
+#include "services/sql/wire/server.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "base/container_of.h"
+#include "base/host_port.h"
+#include "base/io/connect.h"
+#include "base/io/machine.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "kafka/config/sql.h"
+#include "services/host/certificate.h"
+#include "services/host/stored_keys.h"
+#include "services/sql/libraries/libraries.h"
+#include "services/sql/wire/connection.h"
+#include "services/sql/wire/startup.h"
+
+enum {
+    LISTENERS_MAX = 8,
+    HOST_MAX = 256,
+    BACKLOG = 512,
+    ACCEPTED_AT_ONCE = 64, /* then the connections have their turn */
+    RETRY_MS = 100,        /* after running out of descriptors */
+    /* Beyond so many newcomers the oldest gives way, so that silent ones cannot keep all others out. */
+    NEWCOMERS_MAX = 256,
+    /* One that has given way may still wait for the cluster. */
+    THREADS_MAX = NEWCOMERS_MAX + 64,
+    STACK_BYTES = 512 << 10,
+};
+
+struct listener_socket {
+    struct sql_server *server;
+    char host[HOST_MAX];
+    int port;
+    bool is_secure;
+    char address[HOST_MAX + 64];
+    struct loop_fd event;
+    struct timer retry; /* while it is set, the loop does not watch the socket */
+};
+
+/* A newcomer with its thread. The loop touches only the last member until the mail has come. */
+struct greeting {
+    struct sql_server *server;
+    struct sql_newcomer newcomer;
+    struct thread thread;
+    struct mail done;
+    int err;
+    bool is_evicted;
+};
+
+struct sql_server {
+    struct sql_server_options options;
+    struct sql_settings settings;
+    struct sql_authority authority;
+    struct web_certificate *certificate; /* NULL: no listener needs one */
+    struct listener_socket listeners[LISTENERS_MAX];
+    int listeners_n;
+
+    struct loop *loop;
+    struct thread thread;
+    bool is_running;
+    struct mail stop;
+
+    /* The loop's. */
+    VEC(struct greeting *) greetings; /* the oldest first */
+    struct sql_connections connections;
+    bool is_stopping;
+};
+
+static void stop_if_done(struct sql_server *server) {
+    if (server->is_stopping && !server->greetings.n && !server->connections.open.n) loop_stop(server->loop);
+}
+
+/* ---- newcomers ---- */
+
+static void free_greeting(struct greeting *greeting, bool closes_socket) {
+    struct sql_newcomer *newcomer = &greeting->newcomer;
+    if (closes_socket) {
+        stream_end(&newcomer->channel.stream);
+        socket_close(newcomer->channel.stream.fd);
+    }
+
+    if (newcomer->login.secret) explicit_bzero(newcomer->login.secret, strlen(newcomer->login.secret));
+    sql_channel_free(&newcomer->channel);
+    arena_free(&newcomer->memory);
+    free(greeting);
+}
+
+/* True: a connection has taken over the socket. */
+static bool serve_newcomer(struct sql_server *server, struct sql_newcomer *newcomer) {
+    if (newcomer->startup.kind == SQL_STARTUP_CANCEL) {
+        sql_connections_cancel(&server->connections, newcomer->startup.key);
+        return false;
+    }
+
+    struct sql_setup setup = {.bootstrap = server->options.bootstrap,
+                              .settings = server->options.settings,
+                              .startup = newcomer->startup_body};
+    struct sql_error error;
+    if (!sql_connections_add(&server->connections, &newcomer->channel, &setup, &newcomer->login, &error))
+        return true;
+
+    sql_newcomer_refuse(newcomer, &error);
+    return false;
+}
+
+static void on_greeted(struct mail *mail) {
+    struct greeting *greeting = container_of(mail, struct greeting, done);
+    struct sql_server *server = greeting->server;
+    thread_join(&greeting->thread);
+
+    int place = 0;
+    while (server->greetings.at[place] != greeting) place++;
+    vec_remove(&server->greetings, place);
+
+    bool is_taken = !greeting->err && !greeting->is_evicted && serve_newcomer(server, &greeting->newcomer);
+    free_greeting(greeting, !is_taken);
+    stop_if_done(server);
+}
+
+static void *run_greeting(void *arg) {
+    struct greeting *greeting = arg;
+    greeting->err = sql_newcomer_greet(&greeting->newcomer);
+    loop_post(greeting->server->loop, &greeting->done);
+    return NULL;
+}
+
+/* Leaves the newest `kept` alone. The threads of the others see their clients leave. */
+static void evict_newcomers(struct sql_server *server, int kept) {
+    for (int i = 0; i < server->greetings.n - kept; i++) {
+        struct greeting *greeting = server->greetings.at[i];
+        if (!greeting->is_evicted) socket_break(greeting->newcomer.channel.stream.fd);
+        greeting->is_evicted = true;
+    }
+}
+
+static void begin_greeting(struct listener_socket *listener, int fd, const struct socket_peer *peer) {
+    struct sql_server *server = listener->server;
+    struct greeting *greeting = xcalloc(1, sizeof *greeting);
+    greeting->server = server;
+    greeting->done.deliver = on_greeted;
+
+    struct sql_newcomer *newcomer = &greeting->newcomer;
+    sql_channel_init(&newcomer->channel, fd);
+    newcomer->channel.deadline_ms = loop_now(server->loop) + server->settings.login_ms;
+    newcomer->peer = *peer;
+    newcomer->tls = listener->is_secure ? web_certificate_tls(server->certificate) : NULL;
+    newcomer->authority = server->authority;
+    arena_init(&newcomer->memory, SIZE_MAX); /* it reads a few short messages */
+
+    if (thread_start(&greeting->thread, "sql-login", STACK_BYTES, run_greeting, greeting)) {
+        LOG_LIMITED(LOG_WARN, "sql", "a connection is refused: cannot start a thread");
+        free_greeting(greeting, true);
+        return;
+    }
+    vec_push(&server->greetings, greeting);
+    evict_newcomers(server, NEWCOMERS_MAX);
+}
+
+/* ---- accepting ---- */
+
+static void watch_listener(struct timer *retry) {
+    struct listener_socket *listener = container_of(retry, struct listener_socket, retry);
+    struct loop *loop = listener->server->loop;
+    if (loop_add(loop, &listener->event, LOOP_READ)) loop_timer_set(loop, retry, loop_now(loop) + RETRY_MS);
+}
+
+static void on_accept(struct loop_fd *event, uint32_t events) {
+    struct listener_socket *listener = container_of(event, struct listener_socket, event);
+    struct sql_server *server = listener->server;
+
+    for (int i = 0; i < ACCEPTED_AT_ONCE; i++) {
+        struct socket_peer peer;
+        int fd = server->greetings.n < THREADS_MAX ? socket_accept(event->fd, &peer) : OE_LIMIT;
+        if (fd == OE_AGAIN) return;
+        if (fd >= 0) begin_greeting(listener, fd, &peer);
+        if (fd >= 0 || fd == OE_CLOSED) continue;
+
+        /* The connection stays in the backlog, so the loop would tell of it again and again. */
+        LOG_LIMITED(LOG_WARN, "sql", "connections have to wait: %s", oerr_text(fd));
+        loop_remove(server->loop, event);
+        loop_timer_set(server->loop, &listener->retry, loop_now(server->loop) + RETRY_MS);
+        return;
+    }
+}
+
+static void on_closed(struct sql_connections *connections) {
+    stop_if_done(container_of(connections, struct sql_server, connections));
+}
+
+static void on_stop(struct mail *mail) {
+    struct sql_server *server = container_of(mail, struct sql_server, stop);
+    server->is_stopping = true;
+
+    for (int i = 0; i < server->listeners_n; i++) {
+        loop_timer_cancel(server->loop, &server->listeners[i].retry);
+        loop_remove(server->loop, &server->listeners[i].event);
+    }
+    evict_newcomers(server, 0);
+    sql_connections_shut_down(&server->connections);
+    stop_if_done(server);
+}
+
+static void *run_loop(void *arg) {
+    struct sql_server *server = arg;
+    for (int i = 0; i < server->listeners_n; i++) watch_listener(&server->listeners[i].retry);
+    if (server->certificate) web_certificate_follow(server->certificate, server->loop);
+
+    loop_run(server->loop);
+    return NULL;
+}
+
+/* ---- the listeners ---- */
+
+static bool has_prefix(const char *text, size_t n, const char *prefix) {
+    return n > strlen(prefix) && !strncasecmp(text, prefix, strlen(prefix));
+}
+
+static int parse_listener(const char *text, size_t n, struct listener_socket *out, struct strbuf *error) {
+    struct host_port at;
+    out->is_secure = has_prefix(text, n, "SSL://");
+    bool has_scheme = out->is_secure || has_prefix(text, n, "PLAINTEXT://");
+    if (!has_scheme || !host_port_parse(text, n, &at) || at.port > UINT16_MAX || at.host_len >= HOST_MAX) {
+        strbuf_addf(error, CONFIG_SQL_LISTENERS ": %.*s is not PLAINTEXT://host:port or SSL://host:port",
+                    (int)n, text);
+        return OE_INVALID;
+    }
+
+    snprintf(out->host, sizeof out->host, "%.*s", (int)at.host_len, at.host);
+    out->port = at.port;
+    return 0;
+}
+
+/* Returns how many, or OE_INVALID. */
+static int parse_listeners(const char *list, struct listener_socket out[LISTENERS_MAX],
+                           struct strbuf *error) {
+    int n = 0;
+    for (const char *at = list; *(at += strspn(at, ", ")); at += strcspn(at, ", ")) {
+        if (n == LISTENERS_MAX) {
+            strbuf_addf(error, CONFIG_SQL_LISTENERS ": more than %d listeners", LISTENERS_MAX);
+            return OE_INVALID;
+        }
+        if (parse_listener(at, strcspn(at, ", "), &out[n++], error)) return OE_INVALID;
+    }
+    return n;
+}
+
+static int prepare_listener(struct sql_server *server, const struct listener_socket *listener,
+                            struct strbuf *error) {
+    const struct sql_server_options *options = &server->options;
+
+    bool may_be_public = options->open_to_all || web_users_log_in(server->authority.users);
+    if (!may_be_public && !connect_is_loopback(listener->host)) {
+        strbuf_addf(error,
+                    "SQL users do not log in, so anyone who can reach %s:%d could read and write all topics; "
+                    "listen on 127.0.0.1, or pass --open-to-all to `ottla web`",
+                    listener->host, listener->port);
+        return OE_INVALID;
+    }
+
+    if (!listener->is_secure || server->certificate) return 0;
+    return web_certificate_open(options->certificate, options->from, &server->certificate, error);
+}
+
+static void bind_listener(struct sql_server *server, const struct listener_socket *wanted) {
+    const char *why;
+    int port = wanted->port, fd = socket_listen(wanted->host, &port, BACKLOG, &why);
+    if (fd < 0) {
+        LOG_ERROR("sql", "cannot listen on %s:%d (" CONFIG_SQL_LISTENERS "): %s; going on without it",
+                  wanted->host, wanted->port, why);
+        return;
+    }
+
+    struct listener_socket *listener = &server->listeners[server->listeners_n++];
+    *listener = (struct listener_socket){.server = server,
+                                         .is_secure = wanted->is_secure,
+                                         .event = {on_accept, fd},
+                                         .retry.on_due = watch_listener};
+
+    bool is_everywhere = !*wanted->host || !strcmp(wanted->host, "0.0.0.0") || !strcmp(wanted->host, "::");
+    const char *host = is_everywhere ? "localhost" : wanted->host;
+    bool is_six = strchr(host, ':');
+    snprintf(listener->address, sizeof listener->address, "postgresql://%s%s%s:%d/ottla%s", is_six ? "[" : "",
+             host, is_six ? "]" : "", port, wanted->is_secure ? "?sslmode=require" : "");
+}
+
+static int open_listeners(struct sql_server *server, struct strbuf *error) {
+    struct listener_socket wanted[LISTENERS_MAX] = {0};
+    int n = parse_listeners(server->options.listeners, wanted, error);
+    if (n < 0) return n;
+
+    for (int i = 0; i < n; i++)
+        if (prepare_listener(server, &wanted[i], error)) return OE_INVALID;
+    for (int i = 0; i < n; i++) bind_listener(server, &wanted[i]);
+    return 0;
+}
+
+const char *sql_server_address(const struct sql_server *server, int i) {
+    return i < server->listeners_n ? server->listeners[i].address : NULL;
+}
+
+/* ---- opening and closing ---- */
+
+static int start_loop(struct sql_server *server, struct strbuf *error) {
+    server->loop = loop_create();
+    server->stop.deliver = on_stop;
+    server->connections =
+        (struct sql_connections){.loop = server->loop,
+                                 .settings = &server->settings,
+                                 .command = server->options.command,
+                                 .admission.free_places = (int)server->settings.statements_max,
+                                 .on_closed = on_closed};
+
+    server->is_running = !thread_start(&server->thread, "sql", 0, run_loop, server);
+    if (server->is_running) return 0;
+    strbuf_adds(error, "cannot start a thread for SQL");
+    return OE_LIMIT;
+}
+
+int sql_server_open(const struct sql_server_options *options, struct service_host *host,
+                    struct sql_server **out, struct strbuf *error) {
+    struct sql_server *server = xcalloc(1, sizeof *server);
+    server->options = *options;
+    server->authority.users = host->users;
+    if (options->keys_fd >= 0) server->authority.keys = stored_keys_create(options->keys_fd);
+
+    int err =
+        sql_settings_read(&server->settings, &options->settings, machine_memory(), machine_cores(), error);
+    if (!err) err = open_listeners(server, error);
+    if (!err) err = start_loop(server, error);
+
+    struct sql_error missing;
+    if (!err && sql_libraries_check(&missing)) LOG_WARN("sql", "%s", missing.message);
+
+    *out = err ? NULL : server;
+    if (err) sql_server_close(server);
+    return err;
+}
+
+void sql_server_close(struct sql_server *server) {
+    if (!server) return;
+    if (server->is_running) {
+        loop_post(server->loop, &server->stop);
+        thread_join(&server->thread);
+    }
+
+    for (int i = 0; i < server->listeners_n; i++) socket_close(server->listeners[i].event.fd);
+    if (server->loop) loop_destroy(server->loop);
+    web_certificate_free(server->certificate);
+    stored_keys_free(server->authority.keys);
+    vec_free(&server->greetings);
+    vec_free(&server->connections.open);
+    free(server);
+}

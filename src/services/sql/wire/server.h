@@ -1,0 +1,39 @@
+/* The SQL front of the web process: listeners for PostgreSQL's protocol.
+ *
+ *   server.c      accepts, on a loop with a thread of its own
+ *   startup.h     TLS, the start-up message and the login (login.h), on a thread for each newcomer
+ *   connection.h  from then on, on the loop: starts a backend, and passes the bytes to and fro (tunnel.h)
+ *   backend.h     that process: it turns messages into calls of a session, and results into messages
+ *
+ * One thread opens and closes it. */
+#ifndef OTTLA_SERVICES_SQL_WIRE_SERVER_H
+#define OTTLA_SERVICES_SQL_WIRE_SERVER_H
+
+#include "services/host/host.h"
+
+struct sql_server;
+
+/* What these point to outlives the server. */
+struct sql_server_options {
+    const char *listeners; /* "PLAINTEXT://host:port,SSL://…"; port 0: any free one */
+    char *const *command;  /* the arguments with which this program runs sql_backend_run */
+    const char *bootstrap;
+    struct config_layer settings;
+    /* The settings of the certificate for SSL://, ssl.keystore.… */
+    const char *(*certificate)(const void *from, const char *name);
+    const void *from;
+    bool open_to_all; /* serve other machines, too, though nobody logs in */
+    int keys_fd;      /* where a node tells stored keys (services/host/stored_keys.h); -1: none does */
+};
+
+/* Listens and serves. A port that cannot be had, and missing libraries, cost only a line in the log. 0, or an
+ * error with one line in *error. */
+int sql_server_open(const struct sql_server_options *options, struct service_host *host,
+                    struct sql_server **out, struct strbuf *error);
+/* Ends all connections. NULL is allowed. */
+void sql_server_close(struct sql_server *server);
+
+/* "postgresql://127.0.0.1:5432/ottla" of the i-th listener that is bound; NULL: there are fewer. */
+const char *sql_server_address(const struct sql_server *server, int i);
+
+#endif

@@ -1,0 +1,27 @@
+/* The keys that begin with ottla.sql. Pure. */
+#ifndef OTTLA_SERVICES_SQL_WIRE_SETTINGS_H
+#define OTTLA_SERVICES_SQL_WIRE_SETTINGS_H
+
+#include "base/strbuf.h"
+#include "kafka/config/config.h"
+
+struct sql_settings {
+    /* of all connections */
+    int64_t connections_max, statements_max;
+    int64_t queue_ms; /* how long a statement waits for its turn */
+
+    /* of each connection */
+    int64_t memory_bytes, spill_bytes, threads;
+    const char *spill_dir; /* borrowed; NULL: $TMPDIR, or else /var/tmp */
+    int64_t statement_ms;  /* 0: no limit */
+    int64_t login_ms;      /* for all of the start-up */
+    int64_t send_ms;       /* how long a client may leave a result unread */
+    int64_t kill_ms;       /* how long a statement may take to stop, before its process is killed */
+};
+
+/* Some defaults follow from the machine's bytes of memory (0: unknown) and its cores. 0, or OE_INVALID with
+ * one line in *error. */
+int sql_settings_read(struct sql_settings *settings, const struct config_layer *all, int64_t memory_bytes,
+                      int cores, struct strbuf *error);
+
+#endif
