@@ -16,6 +16,8 @@ enum sql_function_flag {
     SQL_AGGREGATE = 16,   /* see `finish` */
     SQL_WINDOW = 32,      /* only with OVER */
     SQL_ORDERED_SET = 64, /* WITHIN GROUP; the last argument is the ordered one */
+    /* An aggregate that adds up parts of its argument, so that DISTINCT would apply to each part alone. */
+    SQL_NO_DISTINCT = 128,
 };
 
 /* One use of a function in a statement. */

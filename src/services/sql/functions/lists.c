@@ -11,6 +11,17 @@ const struct sql_function_list *const sql_builtin_functions[] = {
     &sql_statistical_functions,
 
     /* time/ */
+    &sql_interval_functions,
+    &sql_number_from_char_functions,
+    &sql_number_to_char_functions,
+    &sql_time_arithmetic_functions,
+    &sql_time_extract_functions,
+    &sql_time_from_char_functions,
+    &sql_time_make_functions,
+    &sql_time_now_functions,
+    &sql_time_to_char_functions,
+    &sql_time_truncate_functions,
+    &sql_time_zone_functions,
 
     /* text/ and json/ */
 

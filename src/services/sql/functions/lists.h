@@ -16,6 +16,18 @@ extern const struct sql_function_list sql_statistical_functions;
 
 /* ---- time/ ---- */
 
+extern const struct sql_function_list sql_interval_functions;
+extern const struct sql_function_list sql_number_from_char_functions;
+extern const struct sql_function_list sql_number_to_char_functions;
+extern const struct sql_function_list sql_time_arithmetic_functions;
+extern const struct sql_function_list sql_time_extract_functions;
+extern const struct sql_function_list sql_time_from_char_functions;
+extern const struct sql_function_list sql_time_make_functions;
+extern const struct sql_function_list sql_time_now_functions;
+extern const struct sql_function_list sql_time_to_char_functions;
+extern const struct sql_function_list sql_time_truncate_functions;
+extern const struct sql_function_list sql_time_zone_functions;
+
 /* ---- text/ and json/ ---- */
 
 #endif

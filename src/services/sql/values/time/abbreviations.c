@@ -1,5 +1,5 @@
-/* The abbreviations of time zones that PostgreSQL knows by default. They mean an offset, whatever the date: CET
- * is +01 in summer too. Only those whose offset has changed over the years are looked up in a zone. */
+/* The abbreviations of time zones that PostgreSQL knows by default. They mean an offset, whatever the date:
+ * CET is +01 in summer too. Only those whose offset has changed over the years are looked up in a zone. */
 #include "services/sql/values/time/local.h"
 
 #include <stdlib.h>

@@ -19,7 +19,7 @@ enum {
 
     SQL_FIRST_DAY = -SQL_JULIAN_1970, /* 4714-11-24 BC */
     SQL_LAST_DAY = 2145042905,        /* 5874897-12-31 */
-    /* 294246-12-31. PostgreSQL's timestamps go on for 30 years more, since its 64 bits begin 30 years later. */
+    /* 294246-12-31. PostgreSQL's timestamps go on for 30 years more, since it counts from 2000. */
     SQL_LAST_TIMESTAMP_DAY = 106751981,
 };
 
@@ -97,7 +97,8 @@ enum {
 static inline int sql_interval_fields(int32_t modifier) {
     return modifier < 0 ? SQL_KEEPS_ALL : modifier >> 16 & SQL_KEEPS_ALL;
 }
-/* Rounds a time, timestamp or interval to the type's precision, and drops the fields that it does not keep. */
+/* Rounds a time, timestamp or interval to the type's precision, and drops the fields that it does not
+ * keep. */
 int sql_time_apply_modifier(struct sql_type type, struct sql_value *value, struct sql_error *error);
 
 #endif

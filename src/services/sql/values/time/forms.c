@@ -93,7 +93,8 @@ int sql_time_read(struct sql_type type, enum sql_format format, struct kstr byte
 
 /* ---- output ---- */
 
-/* These write at `at`, and return where they have ended. Results have millions of rows, so none uses printf. */
+/* These write at `at`, and return where they have ended. Results have millions of rows, so none uses
+ * printf. */
 
 static char *print_text(char *at, const char *text) {
     while (*text) *at++ = *text++;

@@ -1,5 +1,5 @@
-/* From text to an interval, in three syntaxes: PostgreSQL's ("1 day 2 hours ago"), SQL's ("1-2 3 4:05:06") and
- * ISO 8601's ("P1Y2M3DT4H", "P0001-02-03T04:05:06").
+/* From text to an interval, in three syntaxes: PostgreSQL's ("1 day 2 hours ago"), SQL's ("1-2 3 4:05:06")
+ * and ISO 8601's ("P1Y2M3DT4H", "P0001-02-03T04:05:06").
  *
  * A fraction goes to the smaller units: that of a year to whole months, that of a month to 30 days. */
 #include "services/sql/values/time/input.h"

@@ -20,7 +20,8 @@ static inline struct sql_zone_spec sql_session_zone(const struct sql_context *co
     return (struct sql_zone_spec){.zone = context ? context->zone : NULL};
 }
 
-/* By a file's name or a POSIX rule, in any case. 0, OE_NOTFOUND, or OE_LIMIT: the process has used too many. */
+/* By a file's name or a POSIX rule, in any case. 0, OE_NOTFOUND, or OE_LIMIT: the process has used too
+ * many. */
 int sql_zone_load(struct kstr name, const struct sql_zone **out);
 /* For a name in lower case, such as "cest". false: it is no abbreviation, or its zone's file is missing. */
 bool sql_zone_abbreviation(const char *name, struct sql_zone_spec *spec);

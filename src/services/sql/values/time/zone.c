@@ -1,7 +1,7 @@
 /* Finds zones by their names, keeps them, and converts times with them (zone.h and local.h).
  *
- * A user's text never becomes a path: each part of a name is looked up in a listing of its folder, and the path
- * is made of the entries that matched. That also finds names in any case.
+ * A user's text never becomes a path: each part of a name is looked up in a listing of its folder, and the
+ * path is made of the entries that matched. That also finds names in any case.
  *
  * Zones are kept in a hash table from which nothing is removed, so that it needs no lock. */
 #include "services/sql/values/time/local.h"
@@ -285,8 +285,8 @@ int64_t sql_to_local(struct sql_zone_spec spec, int64_t utc_us) {
 int64_t sql_to_utc(struct sql_zone_spec spec, int64_t local_us) {
     if (!spec.zone) return local_us - spec.offset * SQL_SECOND_US;
 
-    /* Offsets are less than a day, and two changes lie at least two days apart. So only the first change after
-     * the day before can matter, and it does if the time, read by the new offset, is not before it. */
+    /* Offsets are less than a day, and two changes lie at least two days apart. So only the first change
+     * after the day before can matter, and it does if the time, read by the new offset, is not before it. */
     int64_t local = sql_floor_div(local_us, SQL_SECOND_US);
     struct sql_period period = sql_zone_rules_period(&spec.zone->rules, local - SQL_DAY_SECONDS);
     int32_t offset = period.offset->seconds;

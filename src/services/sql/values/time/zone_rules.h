@@ -17,8 +17,8 @@ struct sql_offset {
 
 /* When in each year daylight saving time begins, or ends. */
 struct sql_yearly_change {
-    char
-        form; /* 'M': the weekday `day` in a week of a month; 'J': a day from 1, without leap days; 0: from 0 */
+    /* 'M': the weekday `day` in a week of a month; 'J': a day from 1, without leap days; 0: a day from 0 */
+    char form;
     int month, week, day;
     int32_t seconds; /* on the clock before the change */
 };
@@ -47,7 +47,8 @@ bool sql_zone_rules_parse(const char *text, struct sql_zone_rules *rules);
 void sql_zone_rules_free(struct sql_zone_rules *rules);
 
 struct sql_period sql_zone_rules_period(const struct sql_zone_rules *rules, int64_t time);
-/* What an abbreviation, in any case, last meant at that time, or else first meant. NULL: it was never used. */
+/* What an abbreviation, in any case, last meant at that time, or else first meant. NULL: it was never
+ * used. */
 const struct sql_offset *sql_zone_rules_meaning(const struct sql_zone_rules *rules, const char *abbreviation,
                                                 int64_t time);
 

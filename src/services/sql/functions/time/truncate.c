@@ -1,0 +1,119 @@
+/* date_trunc and date_bin. Queries call them for each row that they group, so the usual units need no
+ * calendar, and divide by constants. */
+#include "services/sql/functions/time/shared.h"
+
+static bool is_truncatable(enum sql_unit unit) {
+    return unit != SQL_UNIT_NONE && unit <= SQL_UNIT_MILLENNIUM;
+}
+
+static int fail_unit(struct sql_call *call, struct kstr name, enum sql_unit unit) {
+    return sql_fail_unit(call, name, unit != SQL_UNIT_NONE && unit < SQL_UNIT_DOW, call->function->result);
+}
+
+/* What lies below a unit of at most an hour, with the sign of `us`. */
+static int64_t remainder_below(int64_t us, enum sql_unit unit) {
+    switch (unit) {
+    case SQL_UNIT_MILLISECOND: return us % 1000;
+    case SQL_UNIT_SECOND: return us % SQL_SECOND_US;
+    case SQL_UNIT_MINUTE: return us % SQL_MINUTE_US;
+    case SQL_UNIT_HOUR: return us % SQL_HOUR_US;
+    default: return 0;
+    }
+}
+
+/* Centuries and millennia begin with a year 1, decades with a year 0. */
+static int64_t first_day_of(int64_t days, enum sql_unit unit) {
+    if (unit == SQL_UNIT_DAY) return days;
+    if (unit == SQL_UNIT_WEEK) return sql_monday_of(days);
+
+    struct sql_date date = sql_date_of(days), first = {date.year, 1, 1};
+    switch (unit) {
+    case SQL_UNIT_MONTH: return days - date.day + 1;
+    case SQL_UNIT_QUARTER: first.month = date.month - (date.month - 1) % 3; break;
+    case SQL_UNIT_DECADE: first.year -= (int)sql_floor_mod(date.year, 10); break;
+    case SQL_UNIT_CENTURY: first.year -= (int)sql_floor_mod(date.year - 1, 100); break;
+    case SQL_UNIT_MILLENNIUM: first.year -= (int)sql_floor_mod(date.year - 1, 1000); break;
+    default: break;
+    }
+    return sql_days_of(first);
+}
+
+static int truncate_timestamp(struct sql_call *call, const struct sql_value *arguments,
+                              struct sql_value *result) {
+    int64_t us = result->integer = arguments[1].integer;
+    if (!sql_timestamp_is_finite(us)) return 0;
+
+    struct sql_zone_spec zone = sql_zone_of_type(call, call->function->result);
+    if (call->arguments_n == 3) {
+        if (sql_zone_spec_find(arguments[2].text, &zone, call->error)) return OE_INVALID;
+        zone.abbreviation = NULL; /* here it stands for its whole zone */
+    }
+    enum sql_unit unit = sql_unit_of_call(call, arguments[0].text);
+    if (!is_truncatable(unit)) return fail_unit(call, arguments[0].text, unit);
+
+    /* Within a day the offset stays, so an hour that a change repeats makes two groups. */
+    int64_t local = sql_to_local(zone, us);
+    if (unit < SQL_UNIT_DAY) {
+        result->integer -= remainder_below(sql_floor_mod(local, SQL_HOUR_US), unit);
+        return 0;
+    }
+
+    int64_t first = first_day_of(sql_floor_div(local, SQL_DAY_US), unit);
+    return sql_timestamp_of(zone, first, 0, &result->integer) ? 0
+                                                              : sql_fail_time_range(call->error, "timestamp");
+}
+
+static int truncate_interval(struct sql_call *call, const struct sql_value *arguments,
+                             struct sql_value *result) {
+    static const int months[] = {
+        [SQL_UNIT_MONTH] = 1,    [SQL_UNIT_QUARTER] = 3,    [SQL_UNIT_YEAR] = 12,
+        [SQL_UNIT_DECADE] = 120, [SQL_UNIT_CENTURY] = 1200, [SQL_UNIT_MILLENNIUM] = 12000,
+    };
+    struct sql_interval interval = arguments[1].interval;
+    enum sql_unit unit = sql_unit_of_call(call, arguments[0].text);
+    if (!is_truncatable(unit) || unit == SQL_UNIT_WEEK) return fail_unit(call, arguments[0].text, unit);
+
+    if (unit < SQL_UNIT_DAY)
+        interval.us -= remainder_below(interval.us, unit);
+    else if (unit == SQL_UNIT_DAY)
+        interval.us = 0;
+    else
+        interval = (struct sql_interval){.months = interval.months - interval.months % months[unit]};
+    result->interval = interval;
+    return 0;
+}
+
+/* Bins have a fixed length, so the zone plays no part. */
+static int date_bin(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
+    struct sql_interval stride = arguments[0].interval;
+    int64_t us = result->integer = arguments[1].integer, origin = arguments[2].integer;
+
+    if (!sql_timestamp_is_finite(us)) return 0;
+    if (!sql_timestamp_is_finite(origin)) return sql_fail(call->error, "22008", "origin out of range");
+    if (stride.months)
+        return sql_fail(call->error, "0A000",
+                        "timestamps cannot be binned into intervals containing months or years");
+
+    int64_t length, distance;
+    if (__builtin_mul_overflow(stride.days, SQL_DAY_US, &length) ||
+        __builtin_add_overflow(length, stride.us, &length))
+        return sql_fail_time_range(call->error, "interval");
+    if (length <= 0) return sql_fail(call->error, "22008", "stride must be greater than zero");
+    if (__builtin_sub_overflow(us, origin, &distance)) return sql_fail_time_range(call->error, "interval");
+
+    if (__builtin_sub_overflow(us, sql_floor_mod(distance, length), &result->integer) ||
+        !sql_timestamp_in_range(result->integer))
+        return sql_fail_time_range(call->error, "timestamp");
+    return 0;
+}
+
+static const struct sql_function rows[] = {
+    {"date_trunc", {SQL_TEXT, SQL_TIMESTAMP}, SQL_TIMESTAMP, truncate_timestamp},
+    {"date_trunc", {SQL_TEXT, SQL_TIMESTAMPTZ}, SQL_TIMESTAMPTZ, truncate_timestamp},
+    {"date_trunc", {SQL_TEXT, SQL_TIMESTAMPTZ, SQL_TEXT}, SQL_TIMESTAMPTZ, truncate_timestamp},
+    {"date_trunc", {SQL_TEXT, SQL_INTERVAL}, SQL_INTERVAL, truncate_interval},
+    {"date_bin", {SQL_INTERVAL, SQL_TIMESTAMP, SQL_TIMESTAMP}, SQL_TIMESTAMP, date_bin},
+    {"date_bin", {SQL_INTERVAL, SQL_TIMESTAMPTZ, SQL_TIMESTAMPTZ}, SQL_TIMESTAMPTZ, date_bin},
+};
+
+const struct sql_function_list sql_time_truncate_functions = SQL_FUNCTION_LIST(rows);
