@@ -35,7 +35,7 @@ static int close_cursor(struct cursor *c) {
 }
 
 /* NULL after an error. */
-static const char *read_bytes(struct cursor *c, size_t n) {
+static const char *take_bytes(struct cursor *c, size_t n) {
     if (n > c->left) reject(c, "insufficient data left in message");
     if (c->err) return NULL;
 
@@ -45,31 +45,31 @@ static const char *read_bytes(struct cursor *c, size_t n) {
     return bytes;
 }
 
-static uint16_t read_u16(struct cursor *c) {
-    const char *bytes = read_bytes(c, 2);
+static uint16_t take_u16(struct cursor *c) {
+    const char *bytes = take_bytes(c, 2);
     return bytes ? get_u16(bytes) : 0;
 }
 
-static uint32_t read_u32(struct cursor *c) {
-    const char *bytes = read_bytes(c, 4);
+static uint32_t take_u32(struct cursor *c) {
+    const char *bytes = take_bytes(c, 4);
     return bytes ? get_u32(bytes) : 0;
 }
 
 /* A length, which is -1 for null, and so many bytes. */
-static struct kstr read_sized(struct cursor *c) {
-    int32_t len = (int32_t)read_u32(c);
-    const char *bytes = len == -1 ? NULL : read_bytes(c, (uint32_t)len);
+static struct kstr take_sized(struct cursor *c) {
+    int32_t len = (int32_t)take_u32(c);
+    const char *bytes = len == -1 ? NULL : take_bytes(c, (uint32_t)len);
     return bytes ? (struct kstr){bytes, len} : KSTR_NULL;
 }
 
 /* The bytes before the next NUL. */
-static struct kstr read_terminated(struct cursor *c) {
+static struct kstr take_terminated(struct cursor *c) {
     const char *end = c->left ? memchr(c->at, 0, c->left) : NULL;
     if (!end) reject(c, "invalid string in message");
     if (!end || c->err) return KSTR("");
 
     struct kstr text = {c->at, (int32_t)(end - c->at)};
-    read_bytes(c, (size_t)text.len + 1);
+    take_bytes(c, (size_t)text.len + 1);
     return text;
 }
 
@@ -91,8 +91,8 @@ static void check_utf8(struct cursor *c, struct kstr text) {
     }
 }
 
-static const char *read_text(struct cursor *c) {
-    struct kstr text = read_terminated(c);
+static const char *take_text(struct cursor *c) {
+    struct kstr text = take_terminated(c);
     check_utf8(c, text);
 
     char *copy = allocate(c, (size_t)text.len, 1);
@@ -128,8 +128,8 @@ static int read_parameters(struct cursor *c, struct sql_startup *out) {
     out->extensions = allocate(c, most, sizeof *out->extensions);
     if (!out->settings || !out->extensions) return OE_INVALID;
 
-    for (const char *name; *(name = read_text(c));) {
-        const char *value = read_text(c);
+    for (const char *name; *(name = take_text(c));) {
+        const char *value = take_text(c);
         if (!c->err) add_parameter(c, (struct sql_setting){name, value}, out);
     }
     if (close_cursor(c)) return OE_INVALID;
@@ -145,7 +145,7 @@ int sql_startup_parse(struct kstr body, struct arena *arena, struct sql_startup 
     struct cursor c = open_cursor(body, arena, error);
     *out = (struct sql_startup){.user = "", .database = ""};
 
-    uint32_t version = read_u32(&c);
+    uint32_t version = take_u32(&c);
     if (c.err) return c.err;
 
     switch (version) {
@@ -153,8 +153,8 @@ int sql_startup_parse(struct kstr body, struct arena *arena, struct sql_startup 
     case GSS_REQUEST: out->kind = SQL_STARTUP_GSS; return close_cursor(&c);
     case CANCEL_REQUEST:
         out->kind = SQL_STARTUP_CANCEL;
-        out->key.process_id = read_u32(&c);
-        out->key.secret = read_u32(&c);
+        out->key.process_id = take_u32(&c);
+        out->key.secret = take_u32(&c);
         return close_cursor(&c);
     default: break;
     }
@@ -170,35 +170,35 @@ int sql_startup_parse(struct kstr body, struct arena *arena, struct sql_startup 
 
 int sql_password_parse(struct kstr body, struct kstr *password, struct sql_error *error) {
     struct cursor c = open_cursor(body, NULL, error);
-    *password = read_terminated(&c);
+    *password = take_terminated(&c);
     return close_cursor(&c);
 }
 
 int sql_sasl_parse(struct kstr body, struct kstr *mechanism, struct kstr *response, struct sql_error *error) {
     struct cursor c = open_cursor(body, NULL, error);
-    *mechanism = read_terminated(&c);
-    *response = read_sized(&c);
+    *mechanism = take_terminated(&c);
+    *response = take_sized(&c);
     return close_cursor(&c);
 }
 
 /* ---- the session ---- */
 
 static void read_parse(struct cursor *c, struct sql_message *out) {
-    out->name = read_text(c);
-    out->text = read_text(c);
-    out->types_n = read_u16(c);
+    out->name = take_text(c);
+    out->text = take_text(c);
+    out->types_n = take_u16(c);
 
     uint32_t *types = allocate(c, (size_t)out->types_n, sizeof *types);
-    for (int i = 0; types && i < out->types_n; i++) types[i] = read_u32(c);
+    for (int i = 0; types && i < out->types_n; i++) types[i] = take_u32(c);
     out->types = types;
 }
 
 static const enum sql_format *read_formats(struct cursor *c, int *n) {
-    *n = read_u16(c);
+    *n = take_u16(c);
     enum sql_format *formats = allocate(c, (size_t)*n, sizeof *formats);
 
     for (int i = 0; formats && i < *n && !c->err; i++) {
-        uint16_t code = read_u16(c);
+        uint16_t code = take_u16(c);
         if (code > 1) c->err = sql_fail(c->error, "22023", "unsupported format code: %d", (int16_t)code);
         formats[i] = code ? SQL_FORMAT_BINARY : SQL_FORMAT_TEXT;
     }
@@ -206,13 +206,13 @@ static const enum sql_format *read_formats(struct cursor *c, int *n) {
 }
 
 static void read_bind(struct cursor *c, struct sql_binding *out) {
-    out->portal = read_text(c);
-    out->statement = read_text(c);
+    out->portal = take_text(c);
+    out->statement = take_text(c);
     out->parameter_formats = read_formats(c, &out->parameter_formats_n);
 
-    out->parameters_n = read_u16(c);
+    out->parameters_n = take_u16(c);
     struct kstr *parameters = allocate(c, (size_t)out->parameters_n, sizeof *parameters);
-    for (int i = 0; parameters && i < out->parameters_n; i++) parameters[i] = read_sized(c);
+    for (int i = 0; parameters && i < out->parameters_n; i++) parameters[i] = take_sized(c);
     out->parameters = parameters;
 
     out->result_formats = read_formats(c, &out->result_formats_n);
@@ -220,17 +220,17 @@ static void read_bind(struct cursor *c, struct sql_binding *out) {
 
 /* Of Describe and Close. */
 static void read_target(struct cursor *c, const char *what, struct sql_message *out) {
-    const char *type = read_bytes(c, 1);
+    const char *type = take_bytes(c, 1);
     if (type && *type != 'S' && *type != 'P')
         c->err = sql_fail(c->error, "08P01", "invalid %s message subtype %d", what, (unsigned char)*type);
 
     out->is_portal = type && *type == 'P';
-    out->name = read_text(c);
+    out->name = take_text(c);
 }
 
 static void read_execute(struct cursor *c, struct sql_message *out) {
-    out->name = read_text(c);
-    out->rows_max = (int32_t)read_u32(c);
+    out->name = take_text(c);
+    out->rows_max = (int32_t)take_u32(c);
     if (out->rows_max < 0) out->rows_max = 0;
 }
 
@@ -247,7 +247,7 @@ int sql_message_parse(char kind, struct kstr body, struct arena *arena, struct s
 
     switch (kind) {
     case SQL_MESSAGE_QUERY:
-    case SQL_MESSAGE_COPY_FAIL: out->text = read_text(&c); break;
+    case SQL_MESSAGE_COPY_FAIL: out->text = take_text(&c); break;
     case SQL_MESSAGE_PARSE: read_parse(&c, out); break;
     case SQL_MESSAGE_BIND: read_bind(&c, &out->binding); break;
     case SQL_MESSAGE_DESCRIBE: read_target(&c, "DESCRIBE", out); break;
