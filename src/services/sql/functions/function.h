@@ -20,6 +20,9 @@ enum sql_function_flag {
     SQL_NO_DISTINCT = 128,
 };
 
+/* Added to a type's OID: a list of such values, which code takes and gives as an array. */
+#define SQL_SET_OF UINT32_C(0x80000000)
+
 /* One use of a function in a statement. */
 struct sql_call {
     const struct sql_function *function;
@@ -58,7 +61,8 @@ struct sql_function {
     const char *engine;
     unsigned flags;
     /* Of an aggregate: its `engine` gives one value for each of these types, separated by ";", and `code`
-     * makes the result of them. 0 after the last; none: `engine` gives the result. */
+     * makes the result of them. 0 after the last; none: `engine` gives the result. SQL_ANY in place i is a list
+     * of the values of argument i, which may be arrays themselves: its type is theirs with SQL_SET_OF. */
     uint32_t finish[3];
     const struct sql_function_column *columns; /* ends with a NULL name; NULL: it returns no rows */
 };

@@ -24,6 +24,18 @@ const struct sql_function_list *const sql_builtin_functions[] = {
     &sql_time_zone_functions,
 
     /* text/ and json/ */
+    &sql_array_functions,
+    &sql_bytes_functions,
+    &sql_json_access_functions,
+    &sql_json_build_functions,
+    &sql_json_change_functions,
+    &sql_json_containment_functions,
+    &sql_json_path_functions,
+    &sql_letter_functions,
+    &sql_like_functions,
+    &sql_printing_functions,
+    &sql_regexp_functions,
+    &sql_string_functions,
 
     NULL,
 };

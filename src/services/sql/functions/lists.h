@@ -30,4 +30,17 @@ extern const struct sql_function_list sql_time_zone_functions;
 
 /* ---- text/ and json/ ---- */
 
+extern const struct sql_function_list sql_array_functions;
+extern const struct sql_function_list sql_bytes_functions;
+extern const struct sql_function_list sql_json_access_functions;
+extern const struct sql_function_list sql_json_build_functions;
+extern const struct sql_function_list sql_json_change_functions;
+extern const struct sql_function_list sql_json_containment_functions;
+extern const struct sql_function_list sql_json_path_functions;
+extern const struct sql_function_list sql_letter_functions;
+extern const struct sql_function_list sql_like_functions;
+extern const struct sql_function_list sql_printing_functions;
+extern const struct sql_function_list sql_regexp_functions;
+extern const struct sql_function_list sql_string_functions;
+
 #endif

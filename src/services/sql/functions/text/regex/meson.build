@@ -1,0 +1,1 @@
+sources += files('automaton.c', 'match.c', 'parse.c', 'sets.c')
