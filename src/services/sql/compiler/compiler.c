@@ -1,0 +1,105 @@
+/* The entry point: sets a compilation up, and turns its outermost query into the plan. */
+#include "services/sql/compiler/tree.h"
+
+enum { SCRATCH_MAX = 256 << 20, PARAMETERS_MAX = 65535 };
+
+/* The constants are numbered after the parameters, so these are counted first. */
+static int find_last_parameter(const struct jvalue *tree) {
+    int last = node_integer(jvalue_get(tree, "ParamRef"), "number");
+    if (last > PARAMETERS_MAX) return 0;
+
+    for (uint32_t i = 0; (tree->kind == J_ARRAY || tree->kind == J_OBJECT) && i < tree->len; i++) {
+        int found = find_last_parameter(tree->kind == J_ARRAY ? &tree->items[i] : &tree->members[i].value);
+        if (found > last) last = found;
+    }
+    return last;
+}
+
+static void declare_parameters(struct compiler *c, const struct jvalue *select) {
+    const struct sql_compilation *compilation = c->compilation;
+    int used = compilation->takes_parameters ? find_last_parameter(select) : 0;
+    c->parameters_n = used > compilation->parameters_n ? used : compilation->parameters_n;
+    c->parameters = compile_alloc(c, (size_t)c->parameters_n * sizeof *c->parameters);
+
+    for (int i = 0; i < compilation->parameters_n; i++) {
+        uint32_t type = compilation->parameters[i];
+        if (!type || type == SQL_UNKNOWN) continue;
+
+        if (!sql_type_by_oid(type) || (type_category(type) == 'P' && type != SQL_VOID))
+            compile_refuse(c, -1, compile_format(c, "a parameter of the type with OID %u", type));
+        c->parameters[i] = type;
+    }
+}
+
+static struct sql_result_column describe_column(struct compiler *c, const char *name, const struct expr *e) {
+    struct sql_result_column column = {compile_keep(c, name, strlen(name) + 1), e->type};
+    if (e->kind == EXPR_COLUMN) {
+        column.relation = e->variable->relation;
+        column.number = e->variable->number;
+    }
+    return column;
+}
+
+static void plan_query(struct compiler *c, const struct query *query, struct sql_plan *plan) {
+    const struct sql_compilation *compilation = c->compilation;
+    struct LIST_OF(struct sql_result_column) columns = {0};
+    struct text list = {0};
+
+    for (int i = 0; i < query->columns.n; i++) {
+        struct expr *e = query->columns.at[i].expr;
+        if (compilation->targets && i == compilation->targets_n)
+            compile_fail(c, e->location, "42601", "INSERT has more expressions than target columns");
+        if (compilation->targets) e = coerce_to_target(c, e, &compilation->targets[i]);
+
+        const char *printed = print_expr(c, e);
+        compile_list(c, &list,
+                     compile_format(c, "CAST(%s AS %s) AS r%d", printed, print_type(c, e->type.oid), i));
+        PUSH(c, columns, describe_column(c, query->columns.at[i].name, e));
+    }
+
+    const char *text =
+        compile_format(c, "SELECT %s FROM (%s)", list.len ? list.s : "true", query_sorted_text(c, query));
+    plan->text = compile_keep(c, text, strlen(text) + 1);
+    plan->columns = compile_keep(c, columns.at, (size_t)columns.n * sizeof *columns.at);
+    plan->columns_n = columns.n;
+}
+
+static void make_plan(struct compiler *c, const struct jvalue *select, struct sql_plan *plan) {
+    declare_parameters(c, select);
+    struct query query =
+        analyze_query(c, select, c->compilation->targets ? UNKNOWNS_ARE_INSERTED : UNKNOWNS_ARE_TEXT);
+    plan_query(c, &query, plan);
+
+    for (int i = 0; i < c->parameters_n; i++)
+        if (!c->parameters[i])
+            compile_fail(c, -1, "42P18", "could not determine data type of parameter $%d", i + 1);
+
+    plan->parameters = compile_keep(c, c->parameters, (size_t)c->parameters_n * sizeof *c->parameters);
+    plan->parameters_n = c->parameters_n;
+    plan->constants = compile_keep(c, c->constants.at, (size_t)c->constants.n * sizeof *c->constants.at);
+    plan->constants_n = c->constants.n;
+    plan->scans = compile_keep(c, c->scans.at, (size_t)c->scans.n * sizeof *c->scans.at);
+    plan->scans_n = c->scans.n;
+    plan->calls = compile_keep(c, c->calls.at, (size_t)c->calls.n * sizeof *c->calls.at);
+    plan->calls_n = c->calls.n;
+}
+
+/* The compiler is not a local of the function that calls setjmp, so it keeps its values after the jump. */
+static int try_plan(struct compiler *c, const struct jvalue *select, struct sql_plan *plan) {
+    if (setjmp(c->failure)) return OE_INVALID;
+
+    make_plan(c, select, plan);
+    return 0;
+}
+
+int sql_compile(const struct sql_compilation *compilation, const struct jvalue *select, struct sql_plan *plan,
+                struct sql_error *error) {
+    struct compiler c = {
+        .compilation = compilation, .context = compilation->environment->context, .error = error};
+    arena_init(&c.scratch, SCRATCH_MAX);
+
+    *plan = (struct sql_plan){0};
+    int result = try_plan(&c, select, plan);
+    arena_free(&c.scratch);
+    return result;
+}

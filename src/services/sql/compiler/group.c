@@ -1,0 +1,210 @@
+/* GROUP BY. Grouping sets are expanded here, so the engine sees only a list of sets of plain columns. */
+#include "services/sql/compiler/tree.h"
+
+enum { SETS_MAX = 4096, CUBE_MAX = 12, SET_KEYS_MAX = 64 };
+
+struct sets LIST_OF(uint64_t);
+
+/* ---- analyzing ---- */
+
+/* Returns the bits of the keys that an expression or a list in brackets stands for. */
+static uint64_t add_keys(struct compiler *c, struct select *select, const struct jvalue *node) {
+    const struct jvalue *row = jvalue_get(node, "RowExpr"), *items = jvalue_get(row, "args");
+    uint64_t bits = 0;
+    if (node_text_is(row, "row_format", "COERCE_IMPLICIT_CAST")) {
+        for (int i = 0; i < node_count(items); i++) bits |= add_keys(c, select, node_at(items, i));
+        return bits;
+    }
+
+    struct expr *e = order_find_target(c, select, node, "GROUP BY");
+    c->scope->clause = (struct clause){"GROUP BY", HAS_SET};
+    if (e->flags & HAS_AGGREGATE) analyze_check_allowed(c, HAS_AGGREGATE, expr_locate(e, HAS_AGGREGATE));
+    if (e->flags & HAS_WINDOW) analyze_check_allowed(c, HAS_WINDOW, expr_locate(e, HAS_WINDOW));
+    order_check_equality(c, e);
+
+    struct exprs keys = e->kind == EXPR_ROW ? e->arguments : EXPRS(c, e);
+    for (int i = 0; i < keys.n; i++) {
+        int index = expr_index(c, select->group, keys.at[i]);
+        if (index < 0) {
+            index = select->group.n;
+            PUSH(c, select->group, keys.at[i]);
+        }
+        if (index >= SET_KEYS_MAX && c->scope->has_grouping_sets)
+            compile_refuse(c, e->location, "grouping sets of more than 64 expressions");
+        bits |= UINT64_C(1) << (index % SET_KEYS_MAX);
+    }
+    return bits;
+}
+
+static void add_set(struct compiler *c, struct sets *sets, uint64_t set) {
+    if (sets->n == SETS_MAX)
+        compile_fail(c, -1, "54001", "too many grouping sets present (maximum %d)", SETS_MAX);
+    compile_step(c);
+    PUSH(c, *sets, set);
+}
+
+static void expand_item(struct compiler *c, struct select *select, const struct jvalue *node,
+                        struct sets *sets) {
+    const struct jvalue *set = jvalue_get(node, "GroupingSet"), *content = jvalue_get(set, "content");
+    int n = node_count(content);
+
+    if (node_text_is(set, "kind", "GROUPING_SET_SETS")) {
+        for (int i = 0; i < n; i++) expand_item(c, select, node_at(content, i), sets);
+        return;
+    }
+    if (node_text_is(set, "kind", "GROUPING_SET_CUBE") && n > CUBE_MAX)
+        compile_fail(c, node_location(set), "54011", "CUBE is limited to %d elements", CUBE_MAX);
+
+    int first = sets->n;
+    add_set(c, sets, set ? 0 : add_keys(c, select, node));
+    for (int i = 0; i < n; i++) {
+        /* ROLLUP adds each element to the last set, and CUBE to all that it has so far. */
+        uint64_t bits = add_keys(c, select, node_at(content, i));
+        int end = sets->n;
+        for (int k = node_text_is(set, "kind", "GROUPING_SET_CUBE") ? first : end - 1; k < end; k++)
+            add_set(c, sets, sets->at[k] | bits);
+    }
+}
+
+void analyze_group(struct compiler *c, struct select *select) {
+    const struct jvalue *list = jvalue_get(select->fields, "groupClause");
+    struct sets all = {0};
+    add_set(c, &all, 0);
+
+    for (int i = 0; i < node_count(list); i++) {
+        struct sets item = {0}, product = {0};
+        expand_item(c, select, node_at(list, i), &item);
+        for (int a = 0; a < all.n; a++)
+            for (int b = 0; b < item.n; b++) add_set(c, &product, all.at[a] | item.at[b]);
+        all = product;
+    }
+
+    for (int i = 0; all.n > 1 && i < all.n; i++) {
+        bool is_repeated = false;
+        for (int k = 0; k < i && node_flag(select->fields, "groupDistinct"); k++)
+            is_repeated |= all.at[k] == all.at[i];
+        if (!is_repeated) PUSH(c, select->sets, all.at[i]);
+    }
+}
+
+/* ---- rewriting what is computed after the groups ---- */
+
+struct grouping {
+    const struct select *select;
+    struct exprs values, keys; /* the columns for each of GROUP BY, and for its sort key */
+    struct layer *input;
+    struct layer output; /* the aggregates */
+};
+
+static _Noreturn void fail_ungrouped(struct compiler *c, const struct expr *column, bool is_in_subquery) {
+    const struct variable *v = column->variable;
+    if (is_in_subquery)
+        compile_fail(c, column->location, "42803",
+                     "subquery uses ungrouped column \"%s.%s\" from outer query", v->table, v->name);
+    compile_fail(c, column->location, "42803",
+                 "column \"%s.%s\" must appear in the GROUP BY clause or be used in an aggregate function",
+                 v->table, v->name);
+}
+
+static struct expr *add_grouping(struct compiler *c, struct grouping *g, const struct expr *e) {
+    struct exprs keys = {0};
+    for (int i = 0; i < e->arguments.n; i++) {
+        int index = expr_index(c, g->select->group, e->arguments.at[i]);
+        if (index < 0)
+            compile_fail(c, e->arguments.at[i]->location, "42803",
+                         "arguments to GROUPING must be grouping expressions of the associated query level");
+        PUSH(c, keys, g->keys.at[index]);
+    }
+    return layer_add(c, &g->output, expr_join(c, e->type, "CAST(GROUPING(", ", ", ") AS INTEGER)", keys));
+}
+
+static struct expr *add_aggregate(struct compiler *c, struct grouping *g, const struct expr *e) {
+    struct exprs arguments = {0};
+    for (int i = 0; i < e->arguments.n; i++) {
+        struct expr *argument = e->arguments.at[i];
+        if (argument->kind == EXPR_FIRST_ROW) {
+            struct exprs partition =
+                expr_list(c, argument->arguments.at, (size_t)argument->arguments.n * sizeof(struct expr *));
+            for (int k = 0; k < g->keys.n; k++) PUSH(c, partition, g->keys.at[k]);
+            argument =
+                expr_join(c, argument->type, "row_number() OVER (PARTITION BY ", ", ", ") = 1", partition);
+            argument = layer_add(c, g->input, argument);
+        }
+        PUSH(c, arguments, argument);
+    }
+    return layer_add(c, &g->output, expr_with_arguments(c, e, arguments));
+}
+
+static struct expr *rewrite(struct compiler *c, struct grouping *g, struct expr *e) {
+    if (e->kind == EXPR_CONSTANT && !g->select->sets.n) return e;
+    int index = expr_index(c, g->select->group, e);
+    if (index >= 0) return expr_from(c, g->values.at[index], e->location);
+
+    if (e->kind == EXPR_AGGREGATE) return expr_from(c, add_aggregate(c, g, e), e->location);
+    if (e->kind == EXPR_GROUPING) return add_grouping(c, g, e);
+    if (e->kind == EXPR_COLUMN && e->variable->level == c->scope->level) fail_ungrouped(c, e, false);
+
+    struct exprs arguments = {0};
+    for (int i = 0; i < e->arguments.n; i++) {
+        struct expr *argument = e->arguments.at[i];
+        if (e->kind != EXPR_SUBQUERY)
+            argument = rewrite(c, g, argument);
+        else if (argument->variable->level == c->scope->level &&
+                 expr_index(c, g->select->group, argument) < 0)
+            fail_ungrouped(c, argument, true);
+        PUSH(c, arguments, argument);
+    }
+
+    struct expr *rewritten = expr_with_arguments(c, e, arguments);
+    rewritten->presence = NULL;
+    return rewritten;
+}
+
+/* ---- printing ---- */
+
+static const char *print_sets(struct compiler *c, const struct grouping *g) {
+    if (!g->select->sets.n)
+        return g->keys.n ? compile_format(c, " GROUP BY %s", print_exprs(c, g->keys)) : "";
+
+    struct text sets = {0};
+    for (int i = 0; i < g->select->sets.n; i++) {
+        struct exprs keys = {0};
+        for (int k = 0; k < g->keys.n; k++)
+            if (g->select->sets.at[i] >> k & 1) PUSH(c, keys, g->keys.at[k]);
+        compile_list(c, &sets, compile_format(c, "(%s)", print_exprs(c, keys)));
+    }
+    return compile_format(c, " GROUP BY GROUPING SETS (%s)", sets.s);
+}
+
+/* A value keeps its name, by which subqueries know it. Of values with one sort key, any stands for all. */
+static const char *print_values(struct compiler *c, const struct grouping *g) {
+    struct text list = {0};
+    for (int i = 0; i < g->values.n; i++) {
+        int value = g->values.at[i]->variable->id, key = g->keys.at[i]->variable->id;
+        if (value == key)
+            compile_append(c, &list, ", x%d", value);
+        else
+            compile_append(c, &list, ", CASE WHEN GROUPING(x%d) = 0 THEN first(x%d) END AS x%d", key, value,
+                           value);
+    }
+    return text_string(list);
+}
+
+void group_rows(struct compiler *c, const struct select *select, struct layer *layer, struct exprs exprs) {
+    struct grouping g = {select, .input = layer, .output = {.level = layer->level}};
+    g.values = expr_list(c, select->group.at, (size_t)select->group.n * sizeof(struct expr *));
+    layer_expand_sets(c, layer, g.values, NULL);
+    for (int i = 0; i < g.values.n; i++)
+        g.values.at[i] = layer_add(c, layer, coerce_unknown(c, g.values.at[i]));
+    layer_close(c, layer);
+    for (int i = 0; i < g.values.n; i++) PUSH(c, g.keys, layer_add(c, layer, expr_key(c, g.values.at[i])));
+    layer_close(c, layer);
+
+    for (int i = 0; i < exprs.n; i++) exprs.at[i] = rewrite(c, &g, exprs.at[i]);
+    layer_close(c, layer);
+
+    /* The count makes it a grouped query even without keys and aggregates. */
+    layer->from =
+        compile_format(c, "(SELECT count(*) AS x%d%s%s FROM %s%s)", ++c->last_id, print_values(c, &g),
+                       text_string(g.output.list), layer->from, print_sets(c, &g));
+}

@@ -1,0 +1,193 @@
+/* Prints an analyzed SELECT, as layers from the inside out. A layer that has nothing to do is left out.
+ *
+ *   FROM and WHERE, groups, HAVING, windows, sets, the values that are sorted, their sort keys,
+ *   and last the select list with DISTINCT, ORDER BY and LIMIT. */
+#include "services/sql/compiler/tree.h"
+
+struct expr *query_add_output(struct compiler *c, struct text *list, const struct expr *e) {
+    if (e->kind == EXPR_ROW) {
+        struct exprs fields = {0};
+        for (int i = 0; i < e->arguments.n; i++)
+            PUSH(c, fields, query_add_output(c, list, coerce_unknown(c, e->arguments.at[i])));
+
+        struct expr *row = expr_with_arguments(c, e, fields);
+        if (e->presence) row->presence = query_add_output(c, list, e->presence);
+        return row;
+    }
+
+    struct expr *column = expr_new_column(c, e->type, c->scope->level);
+    column->location = e->location;
+    if (e->kind == EXPR_COLUMN) {
+        column->variable->relation = e->variable->relation;
+        column->variable->number = e->variable->number;
+    }
+    compile_list(c, list, compile_format(c, "%s AS x%d", print_expr(c, e), column->variable->id));
+    return column;
+}
+
+const char *query_sorted_text(struct compiler *c, const struct query *query) {
+    if (!query->is_unsorted || !query->order.n) return query->text;
+    return compile_format(c, "SELECT * FROM (%s)%s", query->text, print_order(c, query->order));
+}
+
+/* ---- all expressions of a SELECT as one list, which layers rewrite in place ---- */
+
+static struct exprs gather_exprs(struct compiler *c, const struct select *select) {
+    struct exprs all = {0};
+    for (int i = 0; i < select->targets.n; i++) PUSH(c, all, select->targets.at[i].expr);
+    for (int i = 0; i < select->order.n; i++) PUSH(c, all, select->order.at[i].expr);
+    for (int i = 0; i < select->distinct.n; i++) PUSH(c, all, select->distinct.at[i]);
+    if (select->having) PUSH(c, all, select->having);
+    return all;
+}
+
+static void scatter_exprs(struct select *select, struct exprs all) {
+    int next = 0;
+    for (int i = 0; i < select->targets.n; i++) select->targets.at[i].expr = all.at[next++];
+    for (int i = 0; i < select->order.n; i++) select->order.at[i].expr = all.at[next++];
+    for (int i = 0; i < select->distinct.n; i++) select->distinct.at[i] = all.at[next++];
+}
+
+static struct expr *compute(struct compiler *c, struct layer *layer, struct expr *e) {
+    if (e->type.oid == SQL_UNKNOWN) return e;
+
+    struct expr *computed;
+    if (e->kind == EXPR_ROW) {
+        struct exprs fields = {0};
+        for (int i = 0; i < e->arguments.n; i++) PUSH(c, fields, compute(c, layer, e->arguments.at[i]));
+        computed = expr_with_arguments(c, e, fields);
+    } else {
+        computed = expr_copy(c, layer_add(c, layer, e));
+    }
+    computed->location = e->location;
+    return computed;
+}
+
+/* Leaves only columns in the SELECT, and sort keys in its order and its DISTINCT. */
+static void compute_keys(struct compiler *c, struct select *select, struct layer *layer) {
+    struct exprs all = gather_exprs(c, select);
+    for (int i = 0; i < all.n; i++) all.at[i] = compute(c, layer, all.at[i]);
+    layer_close(c, layer);
+
+    for (int i = select->targets.n; i < all.n; i++) all.at[i] = layer_add(c, layer, expr_key(c, all.at[i]));
+    layer_close(c, layer);
+    scatter_exprs(select, all);
+}
+
+/* ---- LIMIT ---- */
+
+static bool has_ties(const struct select *select) {
+    return node_text_is(select->fields, "limitOption", "LIMIT_OPTION_WITH_TIES");
+}
+
+/* Lets a scan read only its end. */
+static void find_top(struct compiler *c, const struct select *select, unsigned flags) {
+    const struct range *from = c->scope->from;
+    if (!from->relation || from->condition || select->where || select->distinct.n || select->order.n != 1)
+        return;
+    if ((flags & (HAS_WINDOW | HAS_SET)) || !select->limit || !expr_is_value(select->limit) ||
+        has_ties(select))
+        return;
+    if (select->offset && !expr_is_value(select->offset)) return;
+
+    struct sort_key key = select->order.at[0];
+    if (key.expr->kind != EXPR_COLUMN || key.expr->variable->level != c->scope->level) return;
+
+    int64_t rows = select->limit->value.integer + (select->offset ? select->offset->value.integer : 0);
+    if (key.nulls_first == key.is_descending)
+        c->scans.at[from->scan].top =
+            (struct sql_top){rows, key.expr->variable->number - 1, key.is_descending};
+}
+
+/* keys: those that the user has named. */
+static const char *print_limit(struct compiler *c, const struct select *select, struct layer *layer,
+                               struct sort_keys keys) {
+    const char *offset = select->offset ? print_expr(c, select->offset) : NULL;
+    const char *skip = offset ? compile_format(c, " OFFSET %s", offset) : "";
+    if (!select->limit) return skip;
+
+    const char *limit = print_expr(c, select->limit);
+    if (!has_ties(select)) return compile_format(c, " LIMIT %s%s", limit, skip);
+
+    layer->from =
+        compile_format(c, "(SELECT * FROM %s QUALIFY %s > 0 AND rank() OVER (%s) <= %s + coalesce(%s, 0))",
+                       layer->from, limit, print_order(c, keys), limit, offset ? offset : "0");
+    return skip;
+}
+
+/* ---- the layers ---- */
+
+/* Adds the layers up to the sets. Returns the order that the rows have by then, if they have one. */
+static struct sort_keys compute_rows(struct compiler *c, struct select *select, struct layer *layer,
+                                     bool is_grouped) {
+    const struct scope *scope = c->scope;
+    struct exprs all = gather_exprs(c, select);
+    if (is_grouped) group_rows(c, select, layer, all);
+    if (select->having)
+        layer->from = compile_format(c, "%s WHERE %s", layer->from, print_filter(c, all.at[--all.n]));
+    select->having = NULL;
+
+    for (int i = 0; i < all.n; i++) all.at[i] = layer_lift(c, layer, all.at[i], EXPR_WINDOW);
+    layer_close(c, layer);
+
+    /* What orders the rows only in part still breaks the ties of ORDER BY. */
+    struct sort_keys order = {0};
+    bool is_ordered = is_grouped ? !select->group.n : scope->from->is_ordered && !scope->has_sorted_window;
+    bool keeps_order = (is_ordered || select->order.n) && (select->is_distinct_on || !select->distinct.n);
+    for (int i = 0; keeps_order && !is_grouped && i < scope->from->order.n; i++)
+        PUSH(c, order, scope->from->order.at[i]);
+    layer_expand_sets(c, layer, all, keeps_order ? &order : NULL);
+
+    scatter_exprs(select, all);
+    return order;
+}
+
+static void keep_distinct(struct compiler *c, const struct select *select, struct layer *layer) {
+    const char *order = select->is_distinct_on ? print_order(c, select->order) : "";
+    layer->from = compile_format(c, "(SELECT DISTINCT ON (%s) * FROM %s%s)", print_exprs(c, select->distinct),
+                                 layer->from, order);
+}
+
+struct query query_of_select(struct compiler *c, struct select *select) {
+    const struct range *from = c->scope->from;
+    bool is_grouped = c->scope->is_grouped || c->scope->has_aggregates;
+    unsigned flags = select->where ? select->where->flags : 0;
+    struct exprs all = gather_exprs(c, select);
+    for (int i = 0; i < all.n; i++) flags |= all.at[i]->flags;
+    if (!is_grouped) find_top(c, select, flags);
+
+    struct layer layer = {print_range(c, from), c->scope->level};
+    if (select->where)
+        layer.from = compile_format(c, "%s WHERE %s", layer.from, print_filter(c, select->where));
+    struct sort_keys inherited = compute_rows(c, select, &layer, is_grouped);
+    if (select->order.n || select->distinct.n) compute_keys(c, select, &layer);
+
+    struct sort_keys named = select->order;
+    for (int i = 0; i < inherited.n; i++) PUSH(c, select->order, inherited.at[i]);
+    if (select->distinct.n) keep_distinct(c, select, &layer);
+    const char *limit = print_limit(c, select, &layer, named);
+
+    /* Joins, subqueries and windows lose the order of their input. It is restored only where it matters. */
+    struct query query = {0};
+    bool has_lost_order = from->is_unsorted || (flags & (HAS_SUBQUERY | HAS_WINDOW));
+    bool sorts = named.n || (has_lost_order && *limit);
+    query.is_unsorted = has_lost_order && !sorts;
+    query.is_single =
+        !(flags & HAS_SET) && (is_grouped ? !select->group.n && !select->sets.n : from->is_single);
+
+    struct text list = {0};
+    for (int i = 0; i < select->targets.n; i++) {
+        struct field target = select->targets.at[i];
+        if (target.expr->type.oid != SQL_UNKNOWN) target.expr = query_add_output(c, &list, target.expr);
+        PUSH(c, query.columns, target);
+    }
+    for (int i = 0; i < select->order.n; i++) {
+        PUSH(c, query.order, select->order.at[i]);
+        query.order.at[i].expr = query_add_output(c, &list, select->order.at[i].expr);
+    }
+    if (!list.len) query_add_output(c, &list, expr_boolean(c, true));
+
+    query.text = compile_format(c, "SELECT %s FROM %s%s%s", list.s, layer.from,
+                                sorts ? print_order(c, query.order) : "", limit);
+    return query;
+}

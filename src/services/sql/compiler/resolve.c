@@ -1,0 +1,262 @@
+/* Chooses among the rows of a function or an operator, as in sections 10.2 and 10.3 of PostgreSQL's manual:
+ *
+ * 1. A row with exactly the arguments' types wins. An operator's unknown argument counts as its other one.
+ * 2. Otherwise the rows that the arguments can be cast to implicitly remain,
+ * 3. of these, those with the most exact types, and then with the most exact or preferred ones,
+ * 4. of these, those that take unknown arguments as texts, or as the preferred type of the only category,
+ * 5. and last the only row that fits if the unknown arguments have the type of all the others. */
+#include "services/sql/compiler/tree.h"
+
+enum { ARGUMENTS_MAX = 100 };
+
+/* In PostgreSQL these take `anycompatible`: their polymorphic arguments are cast to a common type. */
+static const char compatible_functions[] = " || array_append array_cat array_position array_positions "
+                                           "array_prepend array_remove array_replace lag lead width_bucket ";
+
+struct candidates LIST_OF(const struct sql_function *);
+
+static int count_declared(const struct sql_function *function) {
+    int n = 0;
+    while (n < SQL_SIGNATURE_MAX && function->arguments[n]) n++;
+    return n;
+}
+
+static uint32_t declared_type(const struct sql_function *function, int i) {
+    int n = count_declared(function);
+    return function->arguments[i < n || !n ? i : n - 1];
+}
+
+static bool is_polymorphic(uint32_t type) {
+    return type == SQL_ANYARRAY || type == SQL_ANYELEMENT || type == SQL_ANYNONARRAY;
+}
+
+static bool is_preferred(uint32_t type) {
+    const struct sql_type_info *info = sql_type_by_oid(type);
+    return info && info->is_preferred;
+}
+
+static void add_candidates(struct compiler *c, const struct sql_function_list *list, struct call_site site,
+                           struct candidates *candidates) {
+    for (int i = 0; list && i < list->n; i++) {
+        const struct sql_function *row = &list->rows[i];
+        if (row->name[0] != site.name[0] || !same_name(row->name, site.name)) continue;
+
+        int n = count_declared(row);
+        if (row->flags & SQL_VARIADIC ? site.arguments.n >= n - 1 : site.arguments.n == n)
+            PUSH(c, *candidates, row);
+    }
+}
+
+/* What ANYELEMENT stands for: SQL_UNKNOWN if no argument says it, and 0 if they disagree. */
+static uint32_t find_element(const struct sql_function *function, const uint32_t *types, int n) {
+    uint32_t element = SQL_UNKNOWN;
+    for (int i = 0; i < n; i++) {
+        uint32_t declared = declared_type(function, i), type = types[i];
+        if (!is_polymorphic(declared) || type == SQL_UNKNOWN) continue;
+
+        if (declared == SQL_ANYNONARRAY && type_element(type)) return 0;
+        if (declared == SQL_ANYARRAY) type = type_element(type);
+        if (!type) return 0;
+
+        if (element != SQL_UNKNOWN && element != type) {
+            if (!name_is_among(function->name, compatible_functions)) return 0;
+            if (type_category(type) != type_category(element)) return 0;
+            if (type_coerces(type, element)) continue;
+            if (!type_coerces(element, type)) return 0;
+        }
+        element = type;
+    }
+    return element;
+}
+
+static bool accepts(const struct sql_function *function, const uint32_t *types, int n) {
+    for (int i = 0; i < n; i++) {
+        uint32_t declared = declared_type(function, i);
+        if (declared != SQL_ANY && !is_polymorphic(declared) && !type_coerces(types[i], declared))
+            return false;
+    }
+    return find_element(function, types, n) != 0;
+}
+
+static int count_matches(const struct sql_function *function, const uint32_t *types, int n,
+                         bool or_preferred) {
+    int matches = 0;
+    for (int i = 0; i < n; i++) {
+        uint32_t declared = declared_type(function, i);
+        bool is_as_good =
+            or_preferred && is_preferred(declared) && type_category(declared) == type_category(types[i]);
+        matches += types[i] != SQL_UNKNOWN && (declared == types[i] || is_as_good);
+    }
+    return matches;
+}
+
+static const struct sql_function *find_exact(struct candidates candidates, const uint32_t *types, int n) {
+    for (int i = 0; i < candidates.n; i++)
+        if (count_matches(candidates.at[i], types, n, false) == n) return candidates.at[i];
+    return NULL;
+}
+
+static struct candidates keep_accepting(struct compiler *c, struct candidates candidates,
+                                        const uint32_t *types, int n) {
+    struct candidates kept = {0};
+    for (int i = 0; i < candidates.n; i++)
+        if (accepts(candidates.at[i], types, n)) PUSH(c, kept, candidates.at[i]);
+    return kept;
+}
+
+static struct candidates keep_best(struct compiler *c, struct candidates candidates, const uint32_t *types,
+                                   int n, bool or_preferred) {
+    struct candidates kept = {0};
+    int best = -1;
+    for (int i = 0; i < candidates.n; i++) {
+        int matches = count_matches(candidates.at[i], types, n, or_preferred);
+        if (matches > best) {
+            best = matches;
+            kept.n = 0;
+        }
+        if (matches == best) PUSH(c, kept, candidates.at[i]);
+    }
+    return kept;
+}
+
+/* What an unknown argument is taken as. A category of 0: the rows disagree. */
+struct guess {
+    char category;
+    bool is_preferred;
+};
+
+static struct guess guess_category(struct candidates candidates, int argument) {
+    struct guess guess = {type_category(declared_type(candidates.at[0], argument)), false};
+    for (int i = 1; i < candidates.n && guess.category != 'S'; i++) {
+        char category = type_category(declared_type(candidates.at[i], argument));
+        if (category != guess.category) guess.category = category == 'S' ? 'S' : 0;
+    }
+
+    for (int i = 0; i < candidates.n; i++) {
+        uint32_t declared = declared_type(candidates.at[i], argument);
+        guess.is_preferred |= type_category(declared) == guess.category && is_preferred(declared);
+    }
+    return guess;
+}
+
+static struct candidates keep_guessed(struct compiler *c, struct candidates candidates, const uint32_t *types,
+                                      int n) {
+    struct guess guesses[ARGUMENTS_MAX] = {0};
+    for (int k = 0; k < n; k++) {
+        if (types[k] != SQL_UNKNOWN) continue;
+        guesses[k] = guess_category(candidates, k);
+        if (!guesses[k].category) return candidates;
+    }
+
+    struct candidates kept = {0};
+    for (int i = 0; i < candidates.n; i++) {
+        bool fits = true;
+        for (int k = 0; k < n && fits; k++) {
+            uint32_t declared = declared_type(candidates.at[i], k);
+            if (types[k] != SQL_UNKNOWN) continue;
+            fits = type_category(declared) == guesses[k].category &&
+                   is_preferred(declared) == guesses[k].is_preferred;
+        }
+        if (fits) PUSH(c, kept, candidates.at[i]);
+    }
+    return kept.n ? kept : candidates;
+}
+
+/* Gives all arguments the type of the known ones. false: they have none, or several. */
+static bool assume_same_type(const uint32_t *types, int n, uint32_t *assumed) {
+    uint32_t known = SQL_UNKNOWN;
+    for (int i = 0; i < n; i++) {
+        if (types[i] == SQL_UNKNOWN) continue;
+        if (known != SQL_UNKNOWN && known != types[i]) return false;
+        known = types[i];
+    }
+
+    for (int i = 0; i < n; i++) assumed[i] = known;
+    return known != SQL_UNKNOWN;
+}
+
+static const struct sql_function *choose_row(struct compiler *c, struct call_site site,
+                                             const uint32_t *types) {
+    struct candidates candidates = {0};
+    for (int i = 0; sql_builtin_functions[i]; i++)
+        add_candidates(c, sql_builtin_functions[i], site, &candidates);
+    add_candidates(c, c->compilation->environment->functions, site, &candidates);
+
+    int n = site.arguments.n;
+    uint32_t assumed[ARGUMENTS_MAX] = {0};
+    bool has_one_type = assume_same_type(types, n, assumed);
+    const struct sql_function *exact =
+        find_exact(candidates, site.is_operator && has_one_type ? assumed : types, n);
+    if (exact) return exact;
+
+    candidates = keep_accepting(c, candidates, types, n);
+    if (!candidates.n) return NULL;
+    candidates = keep_best(c, candidates, types, n, false);
+    candidates = keep_best(c, candidates, types, n, true);
+    if (candidates.n > 1) candidates = keep_guessed(c, candidates, types, n);
+    if (candidates.n > 1 && has_one_type) candidates = keep_accepting(c, candidates, assumed, n);
+    if (candidates.n != 1) resolve_fail(c, site, true);
+    return candidates.at[0];
+}
+
+uint32_t resolve_polymorphic(struct compiler *c, uint32_t declared, uint32_t element) {
+    if (declared == SQL_ANYARRAY) return type_array(c, element, -1);
+    return is_polymorphic(declared) ? element : declared;
+}
+
+bool resolve_try(struct compiler *c, struct call_site site, struct resolved *out) {
+    int n = site.arguments.n;
+    if (n > ARGUMENTS_MAX)
+        compile_fail(c, site.location, "54023", "cannot pass more than %d arguments to a function",
+                     ARGUMENTS_MAX);
+
+    uint32_t types[ARGUMENTS_MAX] = {0};
+    for (int i = 0; i < n; i++) types[i] = site.arguments.at[i]->type.oid;
+    const struct sql_function *function = choose_row(c, site, types);
+    if (!function) return false;
+
+    *out = (struct resolved){function, .element = find_element(function, types, n)};
+    if (out->element == SQL_UNKNOWN && name_is_among(site.name, compatible_functions))
+        out->element = SQL_TEXT;
+    for (int i = 0; i < n; i++) {
+        struct expr *argument = site.arguments.at[i];
+        uint32_t declared = declared_type(function, i);
+        if (is_polymorphic(declared) && out->element == SQL_UNKNOWN)
+            compile_fail(c, -1, "42804",
+                         "could not determine polymorphic type because input has type unknown");
+
+        if (declared == SQL_ANY)
+            argument = coerce_unknown(c, argument);
+        else if (declared != SQL_ANYARRAY || type_element(types[i]) != out->element)
+            argument = coerce_implicitly(c, argument, resolve_polymorphic(c, declared, out->element));
+        PUSH(c, out->arguments, argument);
+    }
+    out->result = resolve_polymorphic(c, function->result, out->element);
+    return true;
+}
+
+struct resolved resolve_call(struct compiler *c, struct call_site site) {
+    struct resolved resolved;
+    if (!resolve_try(c, site, &resolved)) resolve_fail(c, site, false);
+    return resolved;
+}
+
+void resolve_fail(struct compiler *c, struct call_site site, bool is_ambiguous) {
+    const char *state = is_ambiguous ? "42725" : "42883",
+               *problem = is_ambiguous ? "is not unique" : "does not exist";
+    struct text types = {0};
+    for (int i = 0; i < site.arguments.n; i++) {
+        if (site.is_operator && i == site.arguments.n - 1)
+            compile_append(c, &types, "%s%s ", i ? " " : "", site.name);
+        compile_append(c, &types, "%s%s", i && !site.is_operator ? ", " : "",
+                       sql_type_label(site.arguments.at[i]->type.oid));
+    }
+
+    if (site.is_operator)
+        sql_fail_at(c->error, site.location, state, "operator %s: %s", problem, text_string(types));
+    else
+        sql_fail_at(c->error, site.location, state, "function %s(%s) %s", site.name, text_string(types),
+                    problem);
+    sql_add_hint(c->error, "You might need to add explicit type casts.");
+    compile_abort(c);
+}

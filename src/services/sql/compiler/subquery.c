@@ -1,0 +1,101 @@
+/* Subqueries in expressions. One is printed as soon as it is analyzed: its outer columns keep their names in
+ * every layer of the outer query, so nothing in it needs to change later. */
+#include "services/sql/compiler/tree.h"
+
+struct subquery {
+    const struct jvalue *link;
+    struct query query;
+    struct exprs references; /* to the present level and those around it */
+};
+
+static struct subquery analyze_link(struct compiler *c, const struct jvalue *link) {
+    int first = c->references.n;
+    c->subqueries_open++;
+    struct subquery s = {link,
+                         analyze_query(c, node_fields(jvalue_get(link, "subselect")), UNKNOWNS_ARE_TEXT)};
+    c->subqueries_open--;
+
+    for (int i = first; i < c->references.n; i++)
+        if (c->references.at[i]->variable->level <= c->scope->level)
+            PUSH(c, s.references, c->references.at[i]);
+    if (s.query.columns.n)
+        PUSH(c, c->subquery_names, (struct subquery_name){link, s.query.columns.at[0].name});
+    return s;
+}
+
+static struct expr *select_from(struct compiler *c, const struct subquery *s, const char *list,
+                                struct sql_type type) {
+    struct expr *e =
+        expr_make(c, EXPR_SUBQUERY, type, compile_format(c, "(SELECT %s FROM (%s))", list, s->query.text),
+                  s->references);
+    e->source = s->link;
+    e->location = node_location(s->link);
+    return e;
+}
+
+static struct expr *only_column(struct compiler *c, const struct subquery *s) {
+    if (s->query.columns.n == 1) return s->query.columns.at[0].expr;
+    compile_fail(c, node_location(s->link), "42601", "subquery must return only one column");
+}
+
+static struct expr *select_array(struct compiler *c, const struct subquery *s) {
+    struct expr *column = only_column(c, s);
+    struct sql_type type = {type_array(c, column->type.oid, node_location(s->link)), column->type.modifier};
+    const char *list = compile_format(c, "list(%s%s)", print_expr(c, column), print_order(c, s->query.order));
+    return expr_make(c, EXPR_FUNCTION, type, "coalesce($1, [])", EXPRS(c, select_from(c, s, list, type)));
+}
+
+struct expr *analyze_row_subquery(struct compiler *c, const struct jvalue *link) {
+    struct subquery s = analyze_link(c, link);
+    struct fields fields = {0};
+    for (int i = 0; i < s.query.columns.n; i++) {
+        struct field column = s.query.columns.at[i];
+        column.expr = select_from(c, &s, print_expr(c, column.expr), column.expr->type);
+        column.expr->number = i;
+        PUSH(c, fields, column);
+    }
+    return expr_row(c, fields);
+}
+
+/* IN, ANY and ALL. */
+static struct expr *compare_with_rows(struct compiler *c, const struct subquery *s, bool is_all) {
+    const char *name =
+        jvalue_get(s->link, "operName") ? node_last_name(jvalue_get(s->link, "operName")) : "=";
+    int32_t location = node_location(s->link);
+    struct expr *left = analyze_expr(c, jvalue_get(s->link, "testexpr"));
+    struct exprs values = left->kind == EXPR_ROW ? left->arguments : EXPRS(c, left);
+
+    if (values.n != s->query.columns.n || !values.n)
+        compile_fail(c, location, "42601", "subquery has too %s columns",
+                     values.n < s->query.columns.n ? "many" : "few");
+    if (values.n > 1 && !same_name(name, is_all ? "<>" : "="))
+        compile_refuse(c, location, "this comparison with the rows of a subquery");
+    if (!compare_is_operator(name))
+        return compare_with_array(c, name, values.at[0], select_array(c, s), is_all, location);
+
+    struct exprs keys = {0}, columns = {0};
+    for (int i = 0; i < values.n; i++) {
+        struct expr *value = values.at[i], *column = s->query.columns.at[i].expr;
+        compare_prepare(c, name, &value, &column, location);
+        PUSH(c, keys, expr_key(c, value));
+        PUSH(c, columns, expr_key(c, column));
+    }
+
+    const char *after = compile_format(c, ") %s %s $%d", name, is_all ? "ALL" : "ANY", keys.n + 1);
+    const char *text = expr_join(c, sql_type_of(SQL_BOOL), "(", ", ", after, keys)->text;
+    PUSH(c, keys, select_from(c, s, print_exprs(c, columns), sql_type_of(SQL_BOOL)));
+    return expr_make(c, EXPR_TEMPLATE, sql_type_of(SQL_BOOL), text, keys);
+}
+
+struct expr *analyze_subquery(struct compiler *c, const struct jvalue *link) {
+    struct subquery s = analyze_link(c, link);
+    const char *kind = node_text(link, "subLinkType");
+
+    if (same_name(kind, "EXISTS_SUBLINK"))
+        return TEMPLATE(c, SQL_BOOL, "EXISTS $1", select_from(c, &s, "true", sql_type_of(SQL_BOOL)));
+    if (same_name(kind, "ARRAY_SUBLINK")) return select_array(c, &s);
+    if (!same_name(kind, "EXPR_SUBLINK")) return compare_with_rows(c, &s, same_name(kind, "ALL_SUBLINK"));
+
+    struct expr *column = only_column(c, &s);
+    return select_from(c, &s, print_expr(c, column), column->type);
+}
