@@ -93,7 +93,8 @@ static struct sort_keys analyze_input_order(struct compiler *c, const struct jva
 
 /* The engine's DISTINCT sees neither sort keys nor the function's own arguments, if a template computes with
  * them. Where that matters, a filter lets only the first of equal rows pass: returns it, or NULL. */
-static struct expr *analyze_distinct_input(struct compiler *c, struct aggregate *a, struct expr *filter) {
+static struct expr *analyze_distinct_input(struct compiler *c, struct aggregate *a, unsigned flags,
+                                           struct expr *filter) {
     struct exprs keys = {0};
     bool has_sort_key = false;
     for (int i = 0; i < a->direct.n; i++) {
@@ -102,7 +103,7 @@ static struct expr *analyze_distinct_input(struct compiler *c, struct aggregate 
         has_sort_key |= keys.at[i] != a->arguments.at[i];
     }
 
-    bool is_plain = name_is_among(a->name, " count sum avg min max ");
+    bool is_plain = name_is_among(a->name, " count sum avg min max ") && !(flags & SQL_NO_DISTINCT);
     a->is_distinct = !has_sort_key && (is_plain || (c->scope->has_grouping_sets && keeps_order(a->name)));
     if (a->is_distinct) return NULL;
 
@@ -133,7 +134,8 @@ static struct aggregate begin_aggregate(struct compiler *c, const struct jvalue 
 
     struct sort_keys order = analyze_input_order(c, call, &a);
     for (int i = 0; i < order.n; i++) order.at[i].expr = guard_argument(c, order.at[i].expr, filter);
-    struct expr *first = node_flag(call, "agg_distinct") ? analyze_distinct_input(c, &a, filter) : NULL;
+    struct expr *first =
+        node_flag(call, "agg_distinct") ? analyze_distinct_input(c, &a, flags, filter) : NULL;
     a.order = order_template(c, order, &a.arguments);
 
     if (filter || first) {
@@ -215,14 +217,13 @@ struct expr *analyze_aggregate(struct compiler *c, const struct jvalue *call, st
     struct aggregate a = begin_aggregate(c, call, resolved.arguments, function->flags);
     if (!function->finish[0]) return apply_template(c, &a, function->engine, resolved.result);
 
-    /* An aggregate of "any" keeps its values in the type that they have. */
-    uint32_t element = resolved.element;
-    if (element == SQL_UNKNOWN && a.direct.n) element = a.direct.at[a.direct.n - 1]->type.oid;
-
     struct exprs parts = {0};
     const char *at = function->engine;
-    for (size_t i = 0; i < sizeof function->finish / sizeof *function->finish && function->finish[i]; i++)
-        PUSH(c, parts, read_part(c, &a, &at, resolve_polymorphic(c, function->finish[i], element)));
+    for (size_t i = 0; i < sizeof function->finish / sizeof *function->finish && function->finish[i]; i++) {
+        uint32_t type = resolve_polymorphic(c, function->finish[i], resolved.element);
+        if (type == SQL_ANY) type = a.direct.at[i]->type.oid | SQL_SET_OF;
+        PUSH(c, parts, read_part(c, &a, &at, type));
+    }
     return call_apply(c, function, sql_type_of(resolved.result), parts);
 }
 

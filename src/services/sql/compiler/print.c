@@ -18,6 +18,8 @@ const char *print_type(struct compiler *c, uint32_t type) {
         [SQL_STORE_TIME] = "TIME",           [SQL_STORE_UUID] = "UUID",     [SQL_STORE_INTERVAL] = "INTERVAL",
         [SQL_STORE_TIMESTAMP] = "TIMESTAMP",
     };
+    if (type & SQL_SET_OF) return compile_format(c, "%s[]", print_type(c, type & ~SQL_SET_OF));
+
     const struct sql_type_info *info = sql_type_by_oid(type);
     if (!info) compile_refuse(c, -1, "a value of this type");
 
