@@ -318,8 +318,10 @@ static int16_t send_offsets(struct producer *p, const struct producer_offsets *o
         if (i == 0 || !kstr_equal(one->topic, offsets->at[i - 1].topic))
             request.topics[request.topics_n++] = (typeof(*request.topics)){one->topic, &partitions[i]};
         request.topics[request.topics_n - 1].partitions_n++;
-        partitions[i] = (typeof(*partitions)){
-            .partition_index = one->partition, .committed_offset = one->offset, .committed_leader_epoch = -1};
+        partitions[i] = (typeof(*partitions)){.partition_index = one->partition,
+                                              .committed_offset = one->offset,
+                                              .committed_leader_epoch = -1,
+                                              .committed_metadata = one->metadata};
     }
 
     int16_t code = call_coordinator(p, (struct client_call){.key = API_TXN_OFFSET_COMMIT,

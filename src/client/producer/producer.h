@@ -13,6 +13,8 @@
 
 struct producer;
 
+enum { PRODUCER_BATCH_BYTES = 900 << 10 }; /* below max.message.bytes, 1 MiB by default */
+
 struct producer_options {
     const char *transactional_id; /* copied; NULL: no transactions */
     int transaction_timeout_ms;
@@ -44,6 +46,9 @@ struct producer_write {
     /* Retry only after a broken connection or a change of leader, and report other retriable errors, such as
      * too few replicas, at once. */
     bool fails_fast;
+    /* A batch that the leader rejects is not cut again, so all its records fail. Records of one partition are
+     * one batch if they take at most PRODUCER_BATCH_BYTES, as producer_record_bytes counts. */
+    bool keeps_batches_whole;
     /* What the cluster has just said about this one topic. NULL: the producer uses what it knows, or asks. */
     const struct metadata_response *metadata;
 };
@@ -60,6 +65,8 @@ struct producer *producer_of_client(struct client *client);
  * of every record, and returns the first error among them. A transactional producer writes only inside a
  * transaction. */
 int16_t producer_write(struct producer *p, const struct producer_write *write);
+/* The most that a record takes in a batch. */
+size_t producer_record_bytes(const struct producer_record *record);
 /* Does this error mean that the record itself is wrong, so that it will never be accepted? */
 bool producer_error_is_invalid_record(int16_t error);
 
@@ -69,6 +76,7 @@ struct producer_offset {
     struct kstr topic;
     int32_t partition;
     int64_t offset; /* of the next record to read */
+    struct kstr metadata;
 };
 
 struct producer_offsets {

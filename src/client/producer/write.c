@@ -27,7 +27,6 @@
 #include "kafka/wire/kerr.h"
 
 enum {
-    BATCH_BYTES = 900 << 10, /* below max.message.bytes, 1 MiB by default */
     REQUEST_BYTES = 1 << 20, /* a request with one batch may be larger */
     REQUEST_BATCHES = 256,
     RECORD_OVERHEAD = 64, /* bytes, at most */
@@ -114,7 +113,7 @@ static void fail_batch(struct batch *batch) {
 
 /* ---- windows ---- */
 
-static size_t record_bytes(const struct producer_record *record) {
+size_t producer_record_bytes(const struct producer_record *record) {
     size_t bytes = RECORD_OVERHEAD;
     if (record->key.len > 0) bytes += (size_t)record->key.len;
     if (record->value.len > 0) bytes += (size_t)record->value.len;
@@ -174,7 +173,7 @@ static void fill_window(struct job *job, struct queue *queue) {
         *batch = (struct batch){.records = queue->next, .sequence = partition->sequence, .error = PENDING};
 
         for (; queue->next < queue->end; queue->next++) {
-            size_t bytes = record_bytes(*queue->next);
+            size_t bytes = producer_record_bytes(*queue->next);
             if (batch->records_n > 0 && batch->bytes + bytes > queue->batch_bytes) break;
             batch->bytes += bytes;
             batch->records_n++;
@@ -453,7 +452,7 @@ static bool settle_failure(struct job *job, struct queue *queue) {
         return give_up_batch(job, queue);
     }
 
-    if (error == KERR_MESSAGE_TOO_LARGE && batch->records_n > 1) {
+    if (error == KERR_MESSAGE_TOO_LARGE && batch->records_n > 1 && !job->write->keeps_batches_whole) {
         queue->batch_bytes = batch->bytes / 2;
         rewind_rejected(job, queue);
         return false;
@@ -461,7 +460,7 @@ static bool settle_failure(struct job *job, struct queue *queue) {
 
     bool has_named_records = fail_named_records(batch);
     if (has_named_records || is_refused) {
-        if (!has_named_records) fail_batch(batch);
+        if (!has_named_records || job->write->keeps_batches_whole) fail_batch(batch);
         rewind_rejected(job, queue);
         return false;
     }
@@ -579,7 +578,7 @@ static int16_t build_queues(struct job *job) {
     for (int i = 0; i < n; i++) {
         if (i == 0 || sorted[i]->partition != sorted[i - 1]->partition)
             job->queues[job->queues_n++] = (struct queue){
-                .partition = sorted[i]->partition, .next = &sorted[i], .batch_bytes = BATCH_BYTES};
+                .partition = sorted[i]->partition, .next = &sorted[i], .batch_bytes = PRODUCER_BATCH_BYTES};
         job->queues[job->queues_n - 1].end = &sorted[i + 1];
     }
     return 0;
