@@ -1,5 +1,5 @@
-/* The properties of a JSON Schema, for data/formats/outline.h: its own, and those that it has through $ref and
- * allOf. */
+/* The properties of a JSON Schema, for data/formats/outline.h: its own, and those that it has through $ref
+ * and allOf. */
 #include "data/formats/outline.h"
 
 #include "base/err.h"
@@ -12,7 +12,8 @@ struct gathering {
     int most, visits;
 };
 
-/* Generators write "a string or null" as a choice. Returns the only branch that is not null, if there is one. */
+/* Generators write "a string or null" as a choice. Returns the only branch that is not null, if there is
+ * one. */
 static const struct node *without_null(const struct node *n) {
     const struct entries *choice = &n->many[n->many[ONE_OF].n ? ONE_OF : ANY_OF];
     const struct node *other = n;

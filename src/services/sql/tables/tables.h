@@ -1,5 +1,6 @@
 /* Topics as tables: the schemas `public` and `latest`, and the cluster's own figures in `ottla`. All is read
- * and written with one user's login. One thread, except where a function says otherwise; all of them block. */
+ * and written with one user's login. One thread, except where a function says otherwise; all of them
+ * block. */
 #ifndef OTTLA_SERVICES_SQL_TABLES_TABLES_H
 #define OTTLA_SERVICES_SQL_TABLES_TABLES_H
 
@@ -38,7 +39,7 @@ int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const c
 
 /* ---- writing ---- */
 
-/* Is it a topic without a schema, to which an INSERT may bring fields that are no columns yet? */
+/* Is it a topic with neither a schema nor fields yet, so that an INSERT may name any? */
 bool sql_relation_takes_new_fields(const struct sql_relation *relation);
 /* For such a topic: *out has the relation's columns and then these, of any type. It is only for
  * sql_tables_insert, and lives as long as the relation. The names are copied. */

@@ -1,0 +1,32 @@
+/* From a field's JSON to the value of its column. Records with a schema come here as JSON, too. A value is
+ * taken exactly or not at all; only a fraction is rounded to a float, and a time to microseconds. Pure. */
+#ifndef OTTLA_SERVICES_SQL_TABLES_CELL_H
+#define OTTLA_SERVICES_SQL_TABLES_CELL_H
+
+#include "data/formats/outline.h"
+#include "services/sql/tables/members.h"
+#include "services/sql/values/value.h"
+
+/* 4714-11-24 BC, PostgreSQL's first day */
+#define SQL_FIRST_DAY INT64_C(-2440588)
+#define SQL_DAY_US INT64_C(86400000000)
+
+struct sql_cell_form {
+    uint32_t type;             /* the column's */
+    enum outline_kind written; /* what the writer's schema says; OUTLINE_NESTED without one */
+    bool counts_time;          /* as Avro: a number stands for days, or for 10^-scale seconds */
+    int scale;
+};
+
+/* *out borrows from the token and the arena. OE_MALFORMED: the value does not fit, and the error is not
+ * filled in. */
+int sql_cell_read(const struct sql_token *token, const struct sql_cell_form *form, struct arena *arena,
+                  struct sql_value *out, struct sql_error *error);
+
+/* A record's time in microseconds. One beyond PostgreSQL's range is infinite. */
+static inline int64_t sql_time_of_record(int64_t ms) {
+    if (ms > SQL_TIMESTAMP_INFINITY / 1000) return SQL_TIMESTAMP_INFINITY;
+    return ms < SQL_FIRST_DAY * SQL_DAY_US / 1000 ? -SQL_TIMESTAMP_INFINITY : ms * 1000;
+}
+
+#endif

@@ -1,0 +1,244 @@
+#include "services/sql/tables/cluster.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "kafka/wire/acl.h"
+#include "kafka/wire/kerr.h"
+
+enum {
+    CALL_MS = 10000, /* for one request, so that a silent leader leaves time to find the next */
+    PAUSE_MS = 50,
+    RESPONSE_MAX = 256 << 20,
+    TOPIC_NAME_MAX = 249,
+};
+
+typedef struct metadata_response_metadata_response_topic described_topic;
+
+void sql_cluster_init(struct sql_cluster *cluster, const struct client_options *options) {
+    *cluster = (struct sql_cluster){.options = *options};
+    cluster->options.max_response = RESPONSE_MAX;
+    mutex_init(&cluster->lock);
+}
+
+void sql_cluster_free(struct sql_cluster *cluster) {
+    for (struct sql_link *link = cluster->idle, *next; link; link = next) {
+        next = link->next;
+        client_destroy(link->admin.client);
+        arena_free(&link->admin.arena);
+        free(link);
+    }
+    mutex_destroy(&cluster->lock);
+}
+
+/* ---- links ---- */
+
+static void keep_failure(struct admin *admin, const char *line) {
+    struct sql_link *link = (struct sql_link *)admin;
+    link->why = admin_why();
+    /* The line for a failed connection ends with advice about options of the commands. */
+    snprintf(link->line, sizeof link->line, "%s", link->why.err ? client_why(admin->client) : line);
+}
+
+struct sql_link *sql_link_take(struct sql_cluster *cluster) {
+    mutex_lock(&cluster->lock);
+    struct sql_link *link = cluster->idle;
+    if (link) cluster->idle = link->next;
+    mutex_unlock(&cluster->lock);
+    if (link) return link;
+
+    struct client_options options = cluster->options;
+    if (options.timeout_ms > CALL_MS) options.timeout_ms = CALL_MS;
+    link = xcalloc(1, sizeof *link);
+    link->admin =
+        (struct admin){.security = options.security, .timeout_ms = options.timeout_ms, .fail = keep_failure};
+    arena_init(&link->admin.arena, RESPONSE_MAX);
+    int err = client_create(&options, &link->admin.client);
+    ASSERT(!err); /* the service has checked the addresses */
+    return link;
+}
+
+void sql_link_return(struct sql_cluster *cluster, struct sql_link *link) {
+    arena_reset(&link->admin.arena);
+
+    mutex_lock(&cluster->lock);
+    link->next = cluster->idle;
+    cluster->idle = link;
+    mutex_unlock(&cluster->lock);
+}
+
+/* ---- errors ---- */
+
+/* An unreachable cluster is not of the class 08, because drivers take that for the end of their
+ * connection. */
+const char *sql_state_of_code(int16_t code) {
+    switch (code) {
+    case KERR_TOPIC_AUTHORIZATION_FAILED:
+    case KERR_GROUP_AUTHORIZATION_FAILED:
+    case KERR_CLUSTER_AUTHORIZATION_FAILED:
+    case KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED: return "42501";
+    case KERR_MESSAGE_TOO_LARGE:
+    case KERR_RECORD_LIST_TOO_LARGE: return "54000";
+    case KERR_INVALID_RECORD:
+    case KERR_INVALID_TIMESTAMP: return "23514";
+    case KERR_PRODUCER_FENCED:
+    case KERR_INVALID_PRODUCER_EPOCH: return "55000";
+    default: return client_retriable(code) ? "58030" : "58000";
+    }
+}
+
+int sql_link_fail(const struct sql_link *link, struct sql_error *error) {
+    int16_t code = link->why.code;
+    if (link->why.err) code = client_refusal(link->admin.client) ?: KERR_NETWORK_EXCEPTION;
+    return sql_fail(error, sql_state_of_code(code), "could not ask the cluster: %s", link->line);
+}
+
+int sql_fail_topic(struct sql_error *error, int16_t code, const char *topic, const struct client *client) {
+    if (code == KERR_TOPIC_AUTHORIZATION_FAILED)
+        return sql_fail(error, "42501", "permission denied for table %s", topic);
+    if (code == KERR_NETWORK_EXCEPTION)
+        return sql_fail(error, sql_state_of_code(code), "could not reach topic \"%s\": %s", topic,
+                        client_why(client));
+    return sql_fail(error, sql_state_of_code(code), "topic \"%s\": %s (%s)", topic, kerr_message(code),
+                    kerr_name(code));
+}
+
+int sql_check_cancelled(const atomic_bool *is_cancelled, struct sql_error *error) {
+    if (!is_cancelled || !atomic_load_explicit(is_cancelled, memory_order_relaxed)) return 0;
+    return sql_fail(error, "57014", "canceling statement due to user request");
+}
+
+/* ---- topics ---- */
+
+/* The answer lies in the link's arena. 0 or Kafka's error code. */
+static int16_t describe_topic(struct sql_link *link, const char *name, const described_topic **out) {
+    struct metadata_request_metadata_request_topic topic = {.name = kstr_of(name)};
+    struct metadata_request request = {
+        .topics = &topic, .topics_n = 1, .include_topic_authorized_operations = true};
+    struct metadata_response response;
+
+    if (admin_ask(&link->admin, API_METADATA, &request, &response)) return KERR_NETWORK_EXCEPTION;
+    if (response.topics_n != 1) return KERR_UNKNOWN_SERVER_ERROR;
+    *out = response.topics;
+    return response.topics->error_code;
+}
+
+static int32_t leader_of(const described_topic *topic, int32_t partition) {
+    if (partition < topic->partitions_n && topic->partitions[partition].partition_index == partition)
+        return topic->partitions[partition].leader_id;
+
+    for (int32_t i = 0; i < topic->partitions_n; i++)
+        if (topic->partitions[i].partition_index == partition) return topic->partitions[i].leader_id;
+    return -1;
+}
+
+int sql_retry_prepare(struct sql_retry *retry, struct sql_link *link, int16_t code,
+                      struct offset_at *partitions, int n, struct sql_error *error) {
+    const struct sql_topic *topic = retry->topic;
+    int64_t now = clock_mono_ms();
+    bool is_first = !retry->until_ms;
+    if (is_first) retry->until_ms = now + retry->cluster->options.timeout_ms;
+
+    if (!client_retriable(code) || now >= retry->until_ms)
+        return sql_fail_topic(error, code, topic->name, link->admin.client);
+    if (sql_check_cancelled(retry->is_cancelled, error)) return OE_INVALID;
+    if (!is_first) clock_sleep_ms(PAUSE_MS);
+
+    const described_topic *described = NULL;
+    arena_reset(&link->admin.arena);
+    code = describe_topic(link, topic->name, &described);
+    if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION || (!code && !uuid_equal(&described->topic_id, &topic->id)))
+        return sql_fail(error, "42P01", "topic \"%s\" has been deleted", topic->name);
+
+    for (int i = 0; i < n && !code; i++) partitions[i].leader = leader_of(described, partitions[i].partition);
+    return 0;
+}
+
+int sql_topic_ask_offsets(struct sql_retry *retry, struct offset_at *queries, int n,
+                          struct sql_error *error) {
+    struct sql_link *link = sql_link_take(retry->cluster);
+    int err = 0;
+
+    while (!err) {
+        int16_t code = offsets_ask(&link->admin, queries, n, true) ? KERR_NETWORK_EXCEPTION : 0;
+        for (int i = 0; i < n && !code; i++) code = queries[i].error;
+        if (!code) break;
+        err = sql_retry_prepare(retry, link, code, queries, n, error);
+    }
+    sql_link_return(retry->cluster, link);
+    return err;
+}
+
+/* The ends first, so that they are as near to the statement's start as can be. */
+static int ask_extent(struct sql_cluster *cluster, struct sql_topic *topic, struct sql_error *error) {
+    struct sql_retry retry = {cluster, topic, cluster->is_cancelled};
+    int n = topic->partitions_n;
+    struct offset_at *queries = xcalloc((size_t)n + 1, sizeof *queries);
+    for (int i = 0; i < n; i++)
+        queries[i] = (struct offset_at){kstr_of(topic->name), i, topic->partitions[i].leader, OFFSET_LATEST};
+
+    int err = sql_topic_ask_offsets(&retry, queries, n, error);
+    for (int i = 0; i < n; i++) {
+        topic->partitions[i].end = queries[i].offset;
+        queries[i].timestamp = OFFSET_EARLIEST;
+    }
+
+    if (!err) err = sql_topic_ask_offsets(&retry, queries, n, error);
+    for (int i = 0; i < n; i++) {
+        struct sql_partition *partition = &topic->partitions[i];
+        partition->leader = queries[i].leader;
+        partition->start = queries[i].offset;
+        if (partition->end < partition->start) partition->end = partition->start;
+    }
+    free(queries);
+    return err;
+}
+
+static struct sql_topic *copy_topic(const described_topic *described, const char *name, struct arena *arena) {
+    struct sql_topic *topic = arena_calloc(arena, 1, sizeof *topic);
+    if (!topic) return NULL;
+
+    /* INT32_MIN: the broker is too old to tell, and will refuse the first fetch. */
+    int32_t rights = described->topic_authorized_operations;
+    topic->may_read = rights == INT32_MIN || (rights & 1 << ACL_READ);
+    topic->id = described->topic_id;
+    topic->name = arena_strndup(arena, name, strlen(name));
+    topic->partitions_n = described->partitions_n;
+    topic->partitions = arena_calloc(arena, (size_t)topic->partitions_n, sizeof *topic->partitions);
+    if (!topic->name || !topic->partitions) return NULL;
+
+    for (int i = 0; i < topic->partitions_n; i++) topic->partitions[i].leader = leader_of(described, i);
+    return topic;
+}
+
+static bool is_topic_name(const char *name) {
+    size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    return length > 0 && length <= TOPIC_NAME_MAX && !name[length];
+}
+
+int sql_topic_find(struct sql_cluster *cluster, const char *name, struct arena *arena, struct sql_topic **out,
+                   struct sql_error *error) {
+    *out = NULL;
+    if (!is_topic_name(name)) return 0;
+
+    struct sql_link *link = sql_link_take(cluster);
+    const described_topic *described = NULL;
+    struct sql_topic *topic = NULL;
+    int16_t code = describe_topic(link, name, &described);
+    int err = 0;
+
+    if (!code) {
+        topic = copy_topic(described, name, arena);
+        if (!topic) err = sql_fail_memory(error);
+    } else if (code != KERR_UNKNOWN_TOPIC_OR_PARTITION && code != KERR_INVALID_TOPIC_EXCEPTION) {
+        err = sql_fail_topic(error, code, name, link->admin.client);
+    }
+    sql_link_return(cluster, link);
+
+    if (topic) err = ask_extent(cluster, topic, error);
+    if (!err) *out = topic;
+    return err;
+}

@@ -1,0 +1,441 @@
+/* Every record takes the same way: its value becomes JSON unless it is that, members.h picks the wanted
+ * members into slots, and cell.h converts them. A resolution maps one writer's schema to the slots. */
+#include "services/sql/tables/decoder.h"
+
+#include "client/schemas/schema_codec.h"
+#include "data/formats/framing.h"
+#include "services/sql/tables/bytes.h"
+#include "services/sql/tables/cell.h"
+#include "services/sql/tables/reader.h"
+#include "services/sql/tables/tables.h"
+
+enum {
+    JSON_MAX = 256 << 20, /* bytes of one value */
+    MEMORY_MAX = 64 << 20,
+    RESOLUTIONS_MAX = 64, /* then all are forgotten */
+    SCHEMAS_MAX = 1000,
+    WRITTEN_FIELDS_MAX = 4 * SQL_FIELDS_MAX,
+    SHOWN_BYTES = 60, /* of a value in a message */
+};
+
+struct resolution {
+    struct schema *schema; /* held; NULL: JSON, whose members have the names of the table's fields */
+    struct message_indexes message;
+    struct field_set wanted;
+    struct sql_picker picker;
+    /* by slot */
+    struct sql_cell_form *forms;
+    struct sql_token *defaults;
+    struct arena arena;
+};
+
+struct sql_decoder {
+    struct schema_codec codec; /* first */
+    const struct sql_table *table;
+    const struct sql_layout *layout;
+    const int *columns;
+    int columns_n;
+    unsigned needs;
+    bool wants_value;
+
+    /* A slot for each wanted field. */
+    int *slots;  /* by wanted column; -1: it is no field */
+    int *fields; /* by slot */
+    int slots_n;
+    struct sql_token *tokens; /* by slot; of the record at hand */
+
+    struct resolution plain, resolutions[RESOLUTIONS_MAX];
+    int resolutions_n;
+    struct strbuf json;
+    struct arena arena;
+};
+
+/* ---- resolutions ---- */
+
+static struct sql_cell_form form_of(const struct sql_layout *layout, int field) {
+    const struct schema *schema = layout->value.schema;
+    return (struct sql_cell_form){layout->columns[field].type.oid, layout->fields[field].kind,
+                                  schema && schema->type == SCHEMA_AVRO, layout->fields[field].scale};
+}
+
+static bool begin_resolution(const struct sql_decoder *decoder, struct resolution *resolution) {
+    *resolution = (struct resolution){0};
+    arena_init(&resolution->arena, MEMORY_MAX);
+    resolution->forms = arena_calloc(&resolution->arena, (size_t)decoder->slots_n, sizeof *resolution->forms);
+    resolution->defaults =
+        arena_calloc(&resolution->arena, (size_t)decoder->slots_n, sizeof *resolution->defaults);
+    if (!resolution->forms || !resolution->defaults) return false;
+
+    for (int slot = 0; slot < decoder->slots_n; slot++)
+        resolution->forms[slot] = form_of(decoder->layout, decoder->fields[slot]);
+    return sql_picker_init(&resolution->picker, decoder->slots_n, &resolution->arena);
+}
+
+static void free_resolution(struct resolution *resolution) {
+    schema_release(resolution->schema);
+    vec_free(&resolution->wanted);
+    arena_free(&resolution->arena);
+}
+
+static const struct schema_field *find_named(const struct schema_field *fields, int n, struct kstr name) {
+    for (int i = 0; i < n; i++)
+        if (kstr_equal(fields[i].name, name)) return &fields[i];
+    return NULL;
+}
+
+/* A field that has been renamed: one of the writer's that the table has under no name. */
+static const struct schema_field *find_renamed(const struct sql_layout *layout,
+                                               const struct schema_field *field,
+                                               const struct schema_outline *writer) {
+    for (int i = 0; i < writer->fields_n; i++) {
+        const struct schema_field *written = &writer->fields[i];
+        bool is_it = field->number && written->number == field->number;
+        for (uint32_t k = 0; k < field->aliases_n; k++) is_it |= kstr_is(written->name, field->aliases[k]);
+        if (is_it && !find_named(layout->fields, layout->fields_n, written->name)) return written;
+    }
+    return NULL;
+}
+
+static bool set_default(struct resolution *resolution, int slot, const char *json) {
+    const char *padded = sql_copy_padded(&resolution->arena, json, strlen(json));
+    return padded && sql_token_read(padded, strlen(json), &resolution->defaults[slot]);
+}
+
+/* false: there is no memory. */
+static bool resolve_fields(const struct sql_decoder *decoder, struct resolution *resolution) {
+    const struct sql_layout *layout = decoder->layout;
+    struct schema_outline writer;
+    if (schema_outline(resolution->schema, &resolution->message, WRITTEN_FIELDS_MAX, &resolution->arena,
+                       &writer))
+        return false;
+
+    /* In a topic with several types of records, the others share only names with the table's. */
+    bool is_same = sql_is_same_record(resolution->schema, &resolution->message, layout->value.schema,
+                                      &layout->value.message);
+
+    for (int slot = 0; slot < decoder->slots_n; slot++) {
+        const struct schema_field *field = &layout->fields[decoder->fields[slot]];
+        const struct schema_field *written = find_named(writer.fields, writer.fields_n, field->name);
+        if (!written && is_same) written = find_renamed(layout, field, &writer);
+        if (!written && is_same && field->absent && !set_default(resolution, slot, field->absent))
+            return false;
+
+        /* The outline does not look into a union of records, so the name is tried in any case. */
+        struct kstr name = written ? written->name : field->name;
+        field_set_add(&resolution->wanted, name.s, (size_t)name.len);
+        sql_picker_add(&resolution->picker, name, slot);
+        if (!written) continue;
+
+        resolution->forms[slot].written = written->kind;
+        if (written->kind >= OUTLINE_TIME && written->kind <= OUTLINE_LOCAL_TIMESTAMP)
+            resolution->forms[slot].scale = written->scale;
+    }
+    resolution->wanted.all = decoder->wants_value;
+    return true;
+}
+
+static bool is_resolution_of(const struct resolution *resolution, const struct schema *schema,
+                             const struct message_indexes *message) {
+    return resolution->schema == schema && resolution->message.count == message->count &&
+           !memcmp(resolution->message.at, message->at, (size_t)message->count * sizeof *message->at);
+}
+
+/* Valid until the next call. NULL: there is no memory. */
+static const struct resolution *find_resolution(struct sql_decoder *decoder, const struct schema *schema,
+                                                const struct message_indexes *message) {
+    for (int i = decoder->resolutions_n; i--;)
+        if (is_resolution_of(&decoder->resolutions[i], schema, message)) return &decoder->resolutions[i];
+
+    if (decoder->resolutions_n == RESOLUTIONS_MAX)
+        while (decoder->resolutions_n) free_resolution(&decoder->resolutions[--decoder->resolutions_n]);
+
+    struct resolution *resolution = &decoder->resolutions[decoder->resolutions_n];
+    bool ok = begin_resolution(decoder, resolution);
+    resolution->schema = schema_hold((struct schema *)schema);
+    resolution->message = *message;
+    if (!ok || !resolve_fields(decoder, resolution)) {
+        free_resolution(resolution);
+        return NULL;
+    }
+    decoder->resolutions_n++;
+    return resolution;
+}
+
+/* ---- a decoder's life ---- */
+
+static bool look_up_schema(struct schema_codec *codec, const struct schema_query *query,
+                           struct known_schema *out, struct schema_problem *why) {
+    const struct registry *registry = ((struct sql_decoder *)codec)->layout->registry;
+    const struct registry_version *version = query->guid
+                                                 ? registry_by_guid(registry, query->guid, NULL)
+                                                 : registry_by_id(registry, query->id, query->subject);
+    if (version && registry_parse(registry, version, &out->parsed, why)) out->parsed = NULL;
+    return true;
+}
+
+static void add_wanted_column(struct sql_decoder *decoder, int i) {
+    const struct sql_layout *layout = decoder->layout;
+    int column = decoder->columns[i], own = column - layout->fields_n;
+
+    /* A header may name the schema. */
+    if (own == SQL_OWN_KEY) decoder->needs |= SQL_KEEP_KEY | (layout->key.schema ? SQL_KEEP_HEADERS : 0);
+    if (own < 0 || own == SQL_OWN_VALUE)
+        decoder->needs |= SQL_KEEP_VALUE | (layout->value.schema ? SQL_KEEP_HEADERS : 0);
+    if (own == SQL_OWN_HEADERS) decoder->needs |= SQL_KEEP_HEADERS;
+    if (own == SQL_OWN_VALUE) decoder->wants_value = true;
+
+    decoder->slots[i] = -1;
+    if (own >= 0) return;
+
+    int slot = 0;
+    while (slot < decoder->slots_n && decoder->fields[slot] != column) slot++;
+    if (slot == decoder->slots_n) decoder->fields[decoder->slots_n++] = column;
+    decoder->slots[i] = slot;
+}
+
+struct sql_decoder *sql_decoder_create(const struct sql_table *table, const int *columns, int n) {
+    struct sql_decoder *decoder = calloc(1, sizeof *decoder);
+    if (!decoder) return NULL;
+    decoder->table = table;
+    decoder->layout = table->layout;
+    decoder->columns = columns;
+    decoder->columns_n = n;
+    decoder->codec = (struct schema_codec){look_up_schema, JSON_PLAIN, JSON_MAX, SCHEMAS_MAX};
+    if (table->layout->registry) schema_codec_init(&decoder->codec);
+    strbuf_init(&decoder->json, JSON_MAX);
+
+    arena_init(&decoder->arena, MEMORY_MAX);
+    decoder->slots = arena_calloc(&decoder->arena, (size_t)n, sizeof *decoder->slots);
+    decoder->fields = arena_calloc(&decoder->arena, (size_t)n, sizeof *decoder->fields);
+    decoder->tokens = arena_calloc(&decoder->arena, (size_t)n, sizeof *decoder->tokens);
+    bool ok = decoder->slots && decoder->fields && decoder->tokens;
+    for (int i = 0; i < n && ok; i++) add_wanted_column(decoder, i);
+
+    if (!ok || !begin_resolution(decoder, &decoder->plain)) {
+        sql_decoder_destroy(decoder);
+        return NULL;
+    }
+    for (int slot = 0; slot < decoder->slots_n; slot++)
+        sql_picker_add(&decoder->plain.picker, table->layout->fields[decoder->fields[slot]].name, slot);
+    return decoder;
+}
+
+void sql_decoder_destroy(struct sql_decoder *decoder) {
+    if (!decoder) return;
+
+    for (int i = 0; i < decoder->resolutions_n; i++) free_resolution(&decoder->resolutions[i]);
+    free_resolution(&decoder->plain);
+    schema_codec_free(&decoder->codec);
+    strbuf_free(&decoder->json);
+    arena_free(&decoder->arena);
+    free(decoder);
+}
+
+unsigned sql_decoder_needs(const struct sql_decoder *decoder) { return decoder->needs; }
+
+/* ---- values with a schema ---- */
+
+/* A record's value, ready for members.h. */
+struct value {
+    struct kstr text; /* padded; null: a tombstone */
+    const struct resolution *resolution;
+};
+
+static bool names_schema_in_header(const struct record *record) {
+    struct record_header header;
+    const uint8_t *at = record->headers;
+    for (int32_t left = record->header_count;
+         left && record_next_header(&at, record->headers + record->headers_len, &left, &header);)
+        if (kstr_is((struct kstr){header.key, header.key_len}, "__value_schema_id")) return true;
+    return false;
+}
+
+static int keep_json(struct kstr json, const struct resolution *resolution, struct arena *arena,
+                     struct value *out, struct sql_error *error) {
+    *out = (struct value){{sql_copy_padded(arena, json.s, (size_t)json.len), json.len}, resolution};
+    return out->text.s && resolution ? 0 : sql_fail_memory(error);
+}
+
+/* The usual case: an id in front of the data. OE_NOTFOUND: it is another. */
+static int decode_framed(struct sql_decoder *decoder, const struct record *record, struct arena *arena,
+                         struct value *out, struct sql_error *error) {
+    const char *topic = decoder->table->topic->name;
+    size_t len = (size_t)record->value_len;
+    int32_t id;
+    if (!framing_id(record->value, len, &id) || names_schema_in_header(record)) return OE_NOTFOUND;
+
+    const struct schema *schema = schema_codec_find(&decoder->codec, &(struct record_part){topic}, id);
+    if (!schema) return OE_NOTFOUND;
+    if (schema->type == SCHEMA_JSON) {
+        out->text = (struct kstr){out->text.s + FRAMING_ID_BYTES, out->text.len - FRAMING_ID_BYTES};
+        return 0;
+    }
+
+    struct message_indexes message;
+    struct schema_data data;
+    struct schema_problem why;
+    if (framing_read(schema, record->value, len, &message, &data, &why)) return OE_NOTFOUND;
+    const struct resolution *resolution = find_resolution(decoder, schema, &message);
+    if (!resolution) return sql_fail_memory(error);
+
+    strbuf_reset(&decoder->json);
+    int err = schema_decode_fields(schema, &data, &resolution->wanted, &decoder->json, &why);
+    if (err == OE_MALFORMED) return OE_NOTFOUND;
+    if (err)
+        return sql_fail(error, "54000", "a record of topic \"%s\" cannot be decoded: %s", topic, why.text);
+    return keep_json((struct kstr){decoder->json.s, (int32_t)decoder->json.len}, resolution, arena, out,
+                     error);
+}
+
+/* Leaves *out as it is if no schema decodes the value. */
+static int decode_value(struct sql_decoder *decoder, const struct record *record, struct arena *arena,
+                        struct value *out, struct sql_error *error) {
+    int err = decode_framed(decoder, record, arena, out, error);
+    if (err != OE_NOTFOUND) return err;
+
+    struct decoded decoded;
+    schema_codec_decode_record(&decoder->codec, kstr_of(decoder->table->topic->name), record, false,
+                               &decoded);
+    if (decoded.json.len < 0) return 0;
+
+    const struct schema *schema = decoded.schema.parsed;
+    const struct resolution *resolution = &decoder->plain;
+    if (schema->type != SCHEMA_JSON) resolution = find_resolution(decoder, schema, &decoded.message);
+    return keep_json(decoded.json, resolution, arena, out, error);
+}
+
+/* ---- our own columns; false: the arena is full ---- */
+
+/* json: padded. Where the schema says that it is a string, that is shown without its quotes. */
+static bool show_json(struct kstr json, const struct sql_subject *subject, struct arena *arena,
+                      struct sql_value *out) {
+    struct sql_token token;
+    struct sql_error error;
+    if (subject->is_string && sql_token_read(json.s, (size_t)json.len, &token) &&
+        token.kind == SQL_TOKEN_STRING)
+        return !sql_cell_read(&token, &(struct sql_cell_form){SQL_TEXT}, arena, out, &error);
+    return sql_text_of_bytes(json, arena, &out->text);
+}
+
+static bool show_key(struct sql_decoder *decoder, const struct record *record, struct arena *arena,
+                     struct sql_value *out) {
+    if (decoder->layout->key.schema) {
+        struct decoded decoded;
+        schema_codec_decode_record(&decoder->codec, kstr_of(decoder->table->topic->name), record, true,
+                                   &decoded);
+        struct kstr json = decoded.json;
+        if (json.len >= 0) {
+            json.s = sql_copy_padded(arena, json.s, (size_t)json.len);
+            return json.s && show_json(json, &decoder->layout->key, arena, out);
+        }
+    }
+    return sql_text_of_bytes((struct kstr){(const char *)record->key, record->key_len}, arena, &out->text);
+}
+
+/* Of two headers with one name, jsonb keeps the last, as Kafka's lastHeader does. */
+static int show_headers(struct sql_decoder *decoder, const struct record *record, struct arena *arena,
+                        struct sql_value *out, struct sql_error *error) {
+    out->text = KSTR("{}");
+    if (!record->header_count) return 0;
+
+    strbuf_reset(&decoder->json);
+    struct json json = {decoder->json};
+    struct record_header header;
+    const uint8_t *at = record->headers, *end = at + record->headers_len;
+    bool ok = true;
+
+    json_open(&json, '{');
+    for (int32_t left = record->header_count; ok && record_next_header(&at, end, &left, &header);) {
+        struct kstr name, value = KSTR_NULL;
+        ok = sql_text_of_bytes((struct kstr){header.key, header.key_len}, arena, &name) &&
+             (!header.value ||
+              sql_text_of_bytes((struct kstr){header.value, header.value_len}, arena, &value));
+        json_key_bytes(&json, name.s, (size_t)name.len);
+        json_str(&json, NULL, value);
+    }
+    json_close(&json, '}');
+    decoder->json = json.out;
+
+    struct kstr text = {arena_memdup(arena, json.out.s, json.out.len), (int32_t)json.out.len};
+    if (!ok || !strbuf_ok(&json.out) || !text.s) return sql_fail_memory(error);
+    return sql_value_read(sql_type_of(SQL_JSONB), SQL_FORMAT_TEXT, text, &(struct sql_context){0}, arena, out,
+                          error);
+}
+
+/* ---- rows ---- */
+
+static int fail_misfit(const struct sql_decoder *decoder, int slot, const struct record *record,
+                       int32_t partition, struct sql_error *error) {
+    const struct sql_table *table = decoder->table;
+    const struct sql_column *column = &decoder->layout->columns[decoder->fields[slot]];
+    struct kstr name = decoder->layout->fields[decoder->fields[slot]].name;
+    const struct sql_token *token = &decoder->tokens[slot];
+    bool is_sampled = !decoder->layout->value.schema;
+
+    sql_fail(error, is_sampled ? SQL_STATE_WIDENED : "22000",
+             "a value of column \"%s\" of topic \"%s\" does not fit its type %s", column->name,
+             table->topic->name, sql_type_label(column->type.oid));
+
+    int shown = 0;
+    while (shown < token->len && shown < SHOWN_BYTES && (uint8_t)token->text[shown] < 0x80) shown++;
+    sql_add_detail(error, "Partition %d has %.*s%s at offset %lld.", partition, shown, token->text,
+                   shown < token->len ? "..." : "", (long long)record->offset);
+    if (!is_sampled) return sql_add_hint(error, "The column _value has the whole record.");
+
+    mutex_lock(table->sample_lock);
+    uint32_t type = sql_fields_widen(&table->sample->fields, name, token) ?: column->type.oid;
+    mutex_unlock(table->sample_lock);
+    return sql_add_hint(error, "In this session the column is now %s. Run the statement again.",
+                        sql_type_label(type));
+}
+
+static void pick_fields(struct sql_decoder *decoder, const struct value *value) {
+    for (int slot = 0; slot < decoder->slots_n; slot++)
+        decoder->tokens[slot] = value->resolution->defaults[slot];
+
+    if (!value->text.s || !sql_members_pick(value->text.s, (size_t)value->text.len,
+                                            &value->resolution->picker, decoder->tokens))
+        memset(decoder->tokens, 0, (size_t)decoder->slots_n * sizeof *decoder->tokens);
+}
+
+int sql_decoder_add_row(struct sql_decoder *decoder, const struct record *record, int32_t partition,
+                        struct sql_rows *rows, struct sql_error *error) {
+    const struct sql_layout *layout = decoder->layout;
+    struct value value = {{(const char *)record->value, record->value_len}, &decoder->plain};
+    if (layout->value.schema && record->value && decoder->needs & SQL_KEEP_VALUE &&
+        decode_value(decoder, record, rows->arena, &value, error))
+        return OE_INVALID;
+    if (decoder->slots_n) pick_fields(decoder, &value);
+
+    for (int i = 0; i < decoder->columns_n; i++) {
+        struct sql_value *cell = &rows->columns[i][rows->n];
+        int slot = decoder->slots[i], err = 0;
+        bool ok = true;
+
+        cell->is_null = false;
+        switch (decoder->columns[i] - layout->fields_n) {
+        case SQL_OWN_PARTITION: cell->integer = partition; break;
+        case SQL_OWN_OFFSET:
+            *cell = (struct sql_value){.integer = record->offset, .is_null = record->offset < 0};
+            break;
+        case SQL_OWN_TIMESTAMP: cell->integer = sql_time_of_record(record->timestamp); break;
+        case SQL_OWN_HEADERS: err = show_headers(decoder, record, rows->arena, cell, error); break;
+        case SQL_OWN_KEY:
+            cell->is_null = !record->key;
+            ok = cell->is_null || show_key(decoder, record, rows->arena, cell);
+            break;
+        case SQL_OWN_VALUE:
+            cell->is_null = !record->value;
+            ok = cell->is_null || show_json(value.text, &layout->value, rows->arena, cell);
+            break;
+        default:
+            err = sql_cell_read(&decoder->tokens[slot], &value.resolution->forms[slot], rows->arena, cell,
+                                error);
+        }
+
+        if (err == OE_MALFORMED) return fail_misfit(decoder, slot, record, partition, error);
+        if (err || !ok) return err ?: sql_fail_memory(error);
+    }
+    rows->n++;
+    return 0;
+}

@@ -1,0 +1,27 @@
+/* Makes rows of a topic's records, and decodes only the columns that are asked for.
+ *
+ * A value that is no JSON object, and that no known schema decodes, is a row whose fields are NULL. A record
+ * with an older schema is resolved by the names of its fields, then by Avro's aliases or Protobuf's numbers;
+ * a field that its schema lacks has the newest schema's default. Keys and values with a schema are shown as
+ * JSON, all others as bytes.h says.
+ *
+ * One thread at a time; it does not block. */
+#ifndef OTTLA_SERVICES_SQL_TABLES_DECODER_H
+#define OTTLA_SERVICES_SQL_TABLES_DECODER_H
+
+#include "services/sql/tables/table.h"
+
+struct sql_decoder;
+
+/* columns: indexes of the table's; borrowed. NULL: there is no memory. */
+struct sql_decoder *sql_decoder_create(const struct sql_table *table, const int *columns, int n);
+void sql_decoder_destroy(struct sql_decoder *decoder); /* NULL is allowed */
+/* What it reads of a record, for struct sql_reader. */
+unsigned sql_decoder_needs(const struct sql_decoder *decoder);
+
+/* Appends a row, which borrows from the record. The value must be padded. A field that does not fit a sampled
+ * column widens it in the session's sample, and fails with SQL_STATE_WIDENED. */
+int sql_decoder_add_row(struct sql_decoder *decoder, const struct record *record, int32_t partition,
+                        struct sql_rows *rows, struct sql_error *error);
+
+#endif

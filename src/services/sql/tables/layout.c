@@ -1,0 +1,202 @@
+#include "services/sql/tables/layout.h"
+
+#include <stdio.h>
+
+#include "base/charset.h"
+#include "data/formats/framing.h"
+
+enum { SUBJECT_MAX = 300, RECORD_NAME_MAX = 64 << 10, UINT64_DIGITS = 20 };
+
+static const struct sql_column own_columns[SQL_OWN_COLUMNS] = {
+    {"_partition", {SQL_INT4, -1}}, {"_offset", {SQL_INT8, -1}}, {"_timestamp", {SQL_TIMESTAMPTZ, -1}},
+    {"_key", {SQL_TEXT, -1}},       {"_value", {SQL_TEXT, -1}},  {"_headers", {SQL_JSONB, -1}},
+};
+
+static const uint32_t types[OUTLINE_KINDS] = {
+    [OUTLINE_NESTED] = SQL_JSONB,
+    [OUTLINE_BOOLEAN] = SQL_BOOL,
+    [OUTLINE_INT16] = SQL_INT2,
+    [OUTLINE_INT32] = SQL_INT4,
+    [OUTLINE_INT64] = SQL_INT8,
+    [OUTLINE_UINT64] = SQL_NUMERIC,
+    [OUTLINE_FLOAT] = SQL_FLOAT4,
+    [OUTLINE_DOUBLE] = SQL_FLOAT8,
+    [OUTLINE_DECIMAL] = SQL_NUMERIC,
+    [OUTLINE_STRING] = SQL_TEXT,
+    [OUTLINE_UUID] = SQL_UUID,
+    [OUTLINE_LATIN1_BYTES] = SQL_BYTEA,
+    [OUTLINE_BASE64_BYTES] = SQL_BYTEA,
+    [OUTLINE_DATE] = SQL_DATE,
+    [OUTLINE_TIME] = SQL_TIME,
+    [OUTLINE_TIMESTAMP] = SQL_TIMESTAMPTZ,
+    [OUTLINE_LOCAL_TIMESTAMP] = SQL_TIMESTAMP,
+    [OUTLINE_DURATION] = SQL_INTERVAL,
+    [OUTLINE_DATE_MESSAGE] = SQL_DATE,
+    [OUTLINE_DECIMAL_MESSAGE] = SQL_NUMERIC,
+};
+
+static struct sql_type numeric_type(int32_t precision, int32_t scale) {
+    return (struct sql_type){SQL_NUMERIC, (precision << 16 | scale) + 4}; /* as PostgreSQL packs it */
+}
+
+static struct sql_type type_of_field(const struct schema_field *field) {
+    if (field->kind == OUTLINE_UINT64) return numeric_type(UINT64_DIGITS, 0);
+    if (field->kind == OUTLINE_DECIMAL && field->precision)
+        return numeric_type(field->precision, field->scale);
+    return sql_type_of(types[field->kind]);
+}
+
+/* ---- columns ---- */
+
+struct building {
+    struct sql_layout *layout;
+    struct arena *arena;
+    struct sql_picker taken; /* the names of the columns */
+};
+
+static bool begin_columns(struct building *building, int fields_n) {
+    struct sql_layout *layout = building->layout;
+    layout->columns =
+        arena_calloc(building->arena, (size_t)fields_n + SQL_OWN_COLUMNS, sizeof *layout->columns);
+    layout->fields = arena_calloc(building->arena, (size_t)fields_n, sizeof *layout->fields);
+    return layout->columns && layout->fields && sql_picker_init(&building->taken, fields_n, building->arena);
+}
+
+/* false: the arena is full. */
+static bool add_column(struct building *building, const struct schema_field *field, struct sql_type type) {
+    struct kstr name = field->name;
+    if (!name.len || name.len > SQL_MEMBER_NAME_MAX || memchr(name.s, 0, (size_t)name.len)) return true;
+    if (name.len > SQL_NAME_BYTES) {
+        name.len = SQL_NAME_BYTES;
+        while (((uint8_t)name.s[name.len] & 0xC0) == 0x80) name.len--;
+    }
+    if (!charset_is_utf8(name.s, (size_t)name.len)) return true;
+
+    const char *suffix = "";
+    for (int i = 0; i < SQL_OWN_COLUMNS; i++)
+        if (kstr_is(name, own_columns[i].name)) suffix = "_";
+    const char *column = arena_printf(building->arena, "%.*s%s", name.len, name.s, suffix);
+    if (!column) return false;
+
+    struct sql_layout *layout = building->layout;
+    if (sql_picker_add(&building->taken, kstr_of(column), layout->fields_n) != layout->fields_n) return true;
+    layout->columns[layout->fields_n] = (struct sql_column){column, type};
+    layout->fields[layout->fields_n++] = *field;
+    return true;
+}
+
+static bool add_sampled_columns(struct building *building, const struct sql_sample *sample) {
+    struct sql_fields merged = {0};
+    const struct sql_fields *fields = &sample->fields;
+    if (sample->uncommitted.n) {
+        sql_fields_merge(&merged, &sample->fields);
+        sql_fields_merge(&merged, &sample->uncommitted);
+        fields = &merged;
+    }
+
+    bool ok = begin_columns(building, fields->n);
+    for (int i = 0; i < fields->n && ok; i++) {
+        const struct sql_field *field = fields->at[i];
+        const char *name = arena_strndup(building->arena, field->name, strlen(field->name));
+        ok = name && add_column(building, &(struct schema_field){kstr_of(name)},
+                                sql_type_of(field->type ?: SQL_TEXT));
+    }
+    sql_fields_clear(&merged);
+    return ok;
+}
+
+static bool add_declared_columns(struct building *building) {
+    struct sql_subject *value = &building->layout->value;
+    struct schema_outline outline;
+    if (schema_outline(value->schema, &value->message, SQL_FIELDS_MAX, building->arena, &outline))
+        return false;
+    value->is_string = outline.is_string;
+
+    bool ok = begin_columns(building, outline.fields_n);
+    for (int i = 0; i < outline.fields_n && ok; i++)
+        ok = add_column(building, &outline.fields[i], type_of_field(&outline.fields[i]));
+    return ok;
+}
+
+/* ---- schemas ---- */
+
+bool sql_is_same_record(const struct schema *a, const struct message_indexes *in_a, const struct schema *b,
+                        const struct message_indexes *in_b) {
+    struct strbuf first, second;
+    strbuf_init(&first, RECORD_NAME_MAX);
+    strbuf_init(&second, RECORD_NAME_MAX);
+    bool is_same = a->type == b->type && schema_name(a, in_a, &first) && schema_name(b, in_b, &second) &&
+                   !strcmp(strbuf_str(&first), strbuf_str(&second));
+    strbuf_free(&first);
+    strbuf_free(&second);
+    return is_same;
+}
+
+/* A schema that cannot be parsed, such as one of another format, counts as none. */
+static void find_subject(const struct registry *registry, const char *name, struct sql_subject *subject) {
+    const struct registry_version *newest = registry_version(registry, name, VERSION_LATEST, false);
+    struct schema *schema;
+    struct schema_problem why;
+    if (newest && !registry_parse(registry, newest, &schema, &why))
+        *subject = (struct sql_subject){schema, newest->id, {.count = 1}};
+}
+
+/* A file of Protobuf has several messages. The table is of the one that the sampled record has. */
+static void choose_message(const struct registry *registry, const struct registry_version *written,
+                           const struct sql_sample *sample, struct sql_subject *value) {
+    struct schema *writer;
+    struct schema_problem why;
+    if (value->schema->type != SCHEMA_PROTOBUF || registry_parse(registry, written, &writer, &why)) return;
+
+    struct message_indexes message;
+    struct schema_data data;
+    struct strbuf name;
+    strbuf_init(&name, RECORD_NAME_MAX);
+    if (!framing_read(writer, sample->framed, sample->framed_len, &message, &data, &why) &&
+        schema_name(writer, &message, &name) &&
+        schema_find_message(value->schema, strbuf_str(&name), &message))
+        value->message = message;
+    strbuf_free(&name);
+    schema_release(writer);
+}
+
+static void find_schemas(struct sql_layout *layout, const struct sql_sample *sample,
+                         const struct registry *registry) {
+    char name[SUBJECT_MAX];
+    snprintf(name, sizeof name, "%s-key", sample->topic);
+    find_subject(registry, name, &layout->key);
+    snprintf(name, sizeof name, "%s-value", sample->topic);
+    find_subject(registry, name, &layout->value);
+
+    int32_t id;
+    if (!framing_id(sample->framed, sample->framed_len, &id)) return;
+    const struct registry_version *written = registry_by_id(registry, id, name);
+    if (!written) return;
+
+    if (!layout->value.schema && !sample->fields.n) find_subject(registry, written->subject, &layout->value);
+    if (layout->value.schema) choose_message(registry, written, sample, &layout->value);
+}
+
+int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample, struct registry *registry,
+                     struct arena *arena, struct sql_error *error) {
+    *layout = (struct sql_layout){0};
+    if (registry) find_schemas(layout, sample, registry);
+    if (layout->key.schema || layout->value.schema) layout->registry = registry_hold(registry);
+
+    struct schema_outline key = {0};
+    if (layout->key.schema && schema_outline(layout->key.schema, NULL, 0, arena, &key))
+        return sql_fail_memory(error);
+    layout->key.is_string = key.is_string;
+
+    struct building building = {layout, arena};
+    bool ok = layout->value.schema ? add_declared_columns(&building) : add_sampled_columns(&building, sample);
+    if (!ok) return sql_fail_memory(error);
+    memcpy(layout->columns + layout->fields_n, own_columns, sizeof own_columns);
+    return 0;
+}
+
+void sql_layout_free(struct sql_layout *layout) {
+    schema_release(layout->key.schema);
+    schema_release(layout->value.schema);
+    registry_release(layout->registry);
+}

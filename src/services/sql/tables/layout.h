@@ -1,0 +1,53 @@
+/* The columns of a topic, as one snapshot has them: its fields, then the parts that every record has.
+ *
+ * A field's column has the field's name, cut to PostgreSQL's 63 bytes. The name of one of our columns gets a
+ * "_" after it. A field whose name is empty, or taken by an earlier column, has none. Pure. */
+#ifndef OTTLA_SERVICES_SQL_TABLES_LAYOUT_H
+#define OTTLA_SERVICES_SQL_TABLES_LAYOUT_H
+
+#include "data/formats/outline.h"
+#include "data/subjects/registry.h"
+#include "services/sql/tables/sample.h"
+#include "services/sql/values/relation.h"
+
+enum { SQL_NAME_BYTES = 63 };
+
+/* The index of such a column is this plus the layout's fields_n. */
+enum sql_own_column {
+    SQL_OWN_PARTITION,
+    SQL_OWN_OFFSET,
+    SQL_OWN_TIMESTAMP,
+    SQL_OWN_KEY,
+    SQL_OWN_VALUE,
+    SQL_OWN_HEADERS,
+    SQL_OWN_COLUMNS
+};
+
+/* The newest schema of a topic's keys or values. */
+struct sql_subject {
+    struct schema *schema; /* held; NULL: there is none */
+    int32_t id;
+    struct message_indexes message;
+    bool is_string; /* each key or value is one */
+};
+
+struct sql_layout {
+    struct sql_column *columns;  /* fields_n + SQL_OWN_COLUMNS */
+    struct schema_field *fields; /* without a schema they have only names */
+    int fields_n;
+    struct sql_subject key, value;
+    struct registry *registry; /* held; NULL if neither has a schema */
+};
+
+/* By the subjects TOPIC-key and TOPIC-value. If the latter is missing and the sample has no fields, the first
+ * record with a schema's id names the subject. Otherwise the sample gives the columns. The registry may be
+ * NULL. Call sql_layout_free also after an error. */
+int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample, struct registry *registry,
+                     struct arena *arena, struct sql_error *error);
+void sql_layout_free(struct sql_layout *layout);
+
+/* Do both schemas describe the same record or message? */
+bool sql_is_same_record(const struct schema *a, const struct message_indexes *in_a, const struct schema *b,
+                        const struct message_indexes *in_b);
+
+#endif

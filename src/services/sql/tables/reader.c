@@ -1,0 +1,172 @@
+#include "services/sql/tables/reader.h"
+
+#include <stdlib.h>
+
+#include "base/io/clock.h"
+#include "client/admin/fetch.h"
+#include "kafka/wire/kerr.h"
+#include "services/sql/tables/members.h"
+
+enum {
+    FIRST_FETCH_BYTES = 32 << 10,
+    LAST_FETCH_BYTES = 2 << 20,
+    /* A fetch may decompress to much more than its size. What lies beyond these is fetched again. */
+    KEPT_BYTES_ENOUGH = 32 << 20,
+    KEPT_RECORDS_ENOUGH = 1 << 18,
+    KEPT_BYTES_MAX = 512 << 20,
+    THROTTLED_PAUSE_MS = 20,
+};
+
+struct attempt {
+    struct sql_reader *reader;
+    struct admin_fetch fetch;
+    bool lacks_memory;
+};
+
+void sql_reader_free(struct sql_reader *reader) {
+    arena_free(&reader->arena);
+    free(reader->memory);
+    free(reader->records);
+    reader->memory = NULL;
+    reader->records = NULL;
+    reader->memory_bytes = 0;
+    reader->records_n = reader->records_cap = 0;
+}
+
+int sql_fail_overtaken(struct sql_error *error, const char *topic, int32_t partition, int64_t offset) {
+    sql_fail(error, "72000", "records of topic \"%s\" were deleted before they could be read", topic);
+    return sql_add_detail(error, "Partition %d no longer has offset %lld.", partition, (long long)offset);
+}
+
+/* ---- keeping records ---- */
+
+/* The arena's first block grows to what fetches have needed, so that a long scan allocates nothing. */
+static void forget_records(struct sql_reader *reader) {
+    size_t overflow = reader->arena.used;
+    arena_free(&reader->arena);
+
+    if (overflow && reader->memory_bytes + overflow <= KEPT_BYTES_ENOUGH) {
+        free(reader->memory);
+        reader->memory_bytes += overflow;
+        reader->memory = malloc(reader->memory_bytes);
+    }
+    arena_init_with(&reader->arena, reader->memory, reader->memory_bytes, KEPT_BYTES_MAX);
+    reader->records_n = 0;
+}
+
+static bool make_room(struct sql_reader *reader) {
+    if (reader->records_n < reader->records_cap) return true;
+
+    int cap = reader->records_cap ? 2 * reader->records_cap : 64;
+    struct record *records = realloc(reader->records, (size_t)cap * sizeof *records);
+    if (!records) return false;
+    reader->records = records;
+    reader->records_cap = cap;
+    return true;
+}
+
+static bool copy_record(struct sql_reader *reader, const struct record *record) {
+    struct record *copy = &reader->records[reader->records_n];
+    *copy = *record;
+    copy->key = copy->value = copy->headers = NULL;
+    copy->header_count = 0;
+
+    if (reader->keeps & SQL_KEEP_KEY && record->key) {
+        copy->key = arena_memdup(&reader->arena, record->key, (size_t)record->key_len);
+        if (!copy->key) return false;
+    }
+    if (reader->keeps & SQL_KEEP_VALUE && record->value) {
+        copy->value =
+            (const uint8_t *)sql_copy_padded(&reader->arena, record->value, (size_t)record->value_len);
+        if (!copy->value) return false;
+    }
+    if (reader->keeps & SQL_KEEP_HEADERS && record->header_count) {
+        copy->headers = arena_memdup(&reader->arena, record->headers, record->headers_len);
+        copy->header_count = record->header_count;
+        if (!copy->headers) return false;
+    }
+    reader->records_n++;
+    return true;
+}
+
+static void keep_record(void *context, const struct record *record) {
+    struct attempt *attempt = context;
+    struct sql_reader *reader = attempt->reader;
+    if (reader->wants && !reader->wants(reader->context, record)) return;
+
+    if (!make_room(reader) || !copy_record(reader, record)) attempt->lacks_memory = true;
+    if (attempt->lacks_memory || reader->arena.used > KEPT_BYTES_ENOUGH ||
+        reader->records_n >= KEPT_RECORDS_ENOUGH)
+        attempt->fetch.to = record->offset + 1;
+}
+
+/* ---- fetching ---- */
+
+/* Takes over a broker's answer. 0; or a retriable code of Kafka's, if it has brought nothing. */
+static int16_t advance(struct sql_reader *reader, const struct admin_fetch *fetch) {
+    if (fetch->next > fetch->from) {
+        reader->next = fetch->next < fetch->to ? fetch->next : fetch->to;
+        if (reader->next < reader->to && reader->fetch_bytes < LAST_FETCH_BYTES) reader->fetch_bytes *= 4;
+        if (reader->next == reader->to && reader->fetch_bytes > FIRST_FETCH_BYTES) reader->fetch_bytes /= 4;
+        return 0;
+    }
+
+    if (fetch->throttled) {
+        clock_sleep_ms(THROTTLED_PAUSE_MS);
+        return 0;
+    }
+
+    /* A new leader does not know at once how much is committed. */
+    if (fetch->last_stable < reader->to) return KERR_OFFSET_NOT_AVAILABLE;
+    reader->next = reader->to; /* compaction has left no batch there */
+    return 0;
+}
+
+static int fetch_with(struct sql_reader *reader, struct sql_link *link, struct sql_error *error) {
+    const struct sql_topic *topic = reader->topic;
+    struct sql_retry retry = {reader->cluster, topic, reader->is_cancelled};
+
+    for (;;) {
+        struct attempt attempt = {.reader = reader};
+        attempt.fetch = (struct admin_fetch){.topic = kstr_of(topic->name),
+                                             .partition = reader->partition,
+                                             .leader = reader->leader,
+                                             .from = reader->next,
+                                             .to = reader->to,
+                                             .bytes = reader->fetch_bytes,
+                                             .each = keep_record,
+                                             .ctx = &attempt,
+                                             .topic_id = topic->id,
+                                             .leader_epoch = NO_LEADER_EPOCH};
+        const struct admin_fetch *fetch = &attempt.fetch;
+        int16_t code = KERR_LEADER_NOT_AVAILABLE;
+        if (reader->leader >= 0) code = admin_fetch(&link->admin, &attempt.fetch);
+
+        if (attempt.lacks_memory) return sql_fail_memory(error);
+        if (code == KERR_OFFSET_OUT_OF_RANGE)
+            return sql_fail_overtaken(error, topic->name, reader->partition, reader->next);
+        if (!code && fetch->unreadable)
+            return sql_fail(error, "XX001", ADMIN_DAMAGED, topic->name, reader->partition,
+                            (long long)fetch->damaged_offset);
+        if (!code) code = advance(reader, fetch);
+        if (!code) return 0;
+
+        struct offset_at partition = {.partition = reader->partition, .leader = reader->leader};
+        if (sql_retry_prepare(&retry, link, code, &partition, 1, error)) return OE_INVALID;
+        reader->leader = partition.leader;
+    }
+}
+
+int sql_reader_fetch(struct sql_reader *reader, struct sql_error *error) {
+    if (!reader->fetch_bytes) {
+        reader->fetch_bytes = FIRST_FETCH_BYTES;
+        reader->leader = reader->topic->partitions[reader->partition].leader;
+    }
+    forget_records(reader);
+    if (sql_check_cancelled(reader->is_cancelled, error)) return OE_INVALID;
+
+    struct sql_link *link = sql_link_take(reader->cluster);
+    int err = fetch_with(reader, link, error);
+    sql_link_return(reader->cluster, link);
+    return err;
+}

@@ -1,0 +1,281 @@
+#include "services/sql/tables/selection.h"
+
+#include "base/mem.h"
+#include "client/scan/locate.h"
+#include "services/sql/tables/bytes.h"
+#include "services/sql/tables/cell.h"
+
+enum {
+    NEAR_OFFSETS = 1000,
+    INDEXED_KEYS_MAX = 100, /* each costs a request to each leader */
+    MEMORY_MAX = 256 << 20,
+};
+
+/* ---- ranges ---- */
+
+void sql_ranges_add(struct sql_ranges *ranges, struct sql_range range, int64_t gap) {
+    if (range.from >= range.to) return;
+
+    struct sql_range *last = ranges->n ? &ranges->at[ranges->n - 1] : NULL;
+    if (!last || range.from - last->to > gap)
+        vec_push(ranges, range);
+    else if (range.to > last->to)
+        last->to = range.to;
+}
+
+void sql_ranges_add_offsets(struct sql_ranges *ranges, const int64_t *offsets, int64_t n,
+                            struct sql_range within) {
+    for (int64_t i = 0; i < n; i++)
+        if (offsets[i] >= within.from && offsets[i] < within.to)
+            sql_ranges_add(ranges, (struct sql_range){offsets[i], offsets[i] + 1}, NEAR_OFFSETS);
+}
+
+void sql_ranges_cut(struct sql_ranges *ranges, int64_t from) {
+    int kept = 0;
+    vec_each (range, ranges) {
+        if (range->from < from) range->from = from;
+        if (range->from < range->to) ranges->at[kept++] = *range;
+    }
+    ranges->n = kept;
+}
+
+struct sql_range sql_ranges_take_last(struct sql_ranges *ranges, int64_t span) {
+    struct sql_range *last = &ranges->at[ranges->n - 1], taken = *last;
+    if (taken.to - taken.from > span)
+        taken.from = last->to = taken.to - span;
+    else
+        ranges->n--;
+    return taken;
+}
+
+int64_t sql_ranges_count(const struct sql_ranges *ranges) {
+    int64_t count = 0;
+    for (int i = 0; i < ranges->n; i++) count += ranges->at[i].to - ranges->at[i].from;
+    return count;
+}
+
+/* ---- bounds ---- */
+
+int sql_compare_integers(const void *a, const void *b) {
+    int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+    return (x > y) - (x < y);
+}
+
+static int compare_keys(const void *a, const void *b) {
+    return kstr_compare(*(const struct kstr *)a, *(const struct kstr *)b);
+}
+
+static bool has_integer(const struct sql_wanted_integers *wanted, int64_t value) {
+    if (value < wanted->least || value > wanted->most) return false;
+    return !wanted->listed ||
+           bsearch(&value, wanted->listed, (size_t)wanted->listed_n, sizeof value, sql_compare_integers);
+}
+
+static bool has_key(const struct sql_selection *selection, struct kstr key) {
+    return !selection->keys ||
+           bsearch(&key, selection->keys, (size_t)selection->keys_n, sizeof key, compare_keys);
+}
+
+bool sql_selection_has(const struct sql_selection *selection, const struct record *record) {
+    return has_key(selection, (struct kstr){(const char *)record->key, record->key_len}) &&
+           has_integer(&selection->times, sql_time_of_record(record->timestamp)) &&
+           has_integer(&selection->offsets, record->offset);
+}
+
+/* These two return false if the arena is full. */
+
+static bool narrow_integers(struct sql_wanted_integers *wanted, const struct sql_bound *bound,
+                            struct arena *arena) {
+    if (bound->comparison != SQL_EQUAL) {
+        int64_t value = bound->values->integer;
+        if (bound->comparison == SQL_AT_LEAST && value > wanted->least) wanted->least = value;
+        if (bound->comparison == SQL_AT_MOST && value < wanted->most) wanted->most = value;
+        return true;
+    }
+
+    int64_t *listed = arena_calloc(arena, (size_t)bound->values_n, sizeof *listed);
+    if (!listed) return false;
+    int n = 0;
+    for (int i = 0; i < bound->values_n; i++)
+        if (has_integer(wanted, bound->values[i].integer)) listed[n++] = bound->values[i].integer;
+    qsort(listed, (size_t)n, sizeof *listed, sql_compare_integers);
+
+    *wanted = (struct sql_wanted_integers){n ? listed[0] : 1, n ? listed[n - 1] : 0, listed, n};
+    return true;
+}
+
+static bool narrow_keys(struct sql_selection *selection, const struct sql_bound *bound) {
+    struct kstr *keys = arena_calloc(&selection->arena, (size_t)bound->values_n, sizeof *keys);
+    if (!keys) return false;
+    int n = 0;
+    for (int i = 0; i < bound->values_n; i++) {
+        if (!sql_bytes_of_text(bound->values[i].text, &selection->arena, &keys[n])) return false;
+        if (!keys[n].s) keys[n].s = "";
+        if (has_key(selection, keys[n])) n++;
+    }
+    qsort(keys, (size_t)n, sizeof *keys, compare_keys);
+
+    selection->keys = keys;
+    selection->keys_n = 0;
+    for (int i = 0; i < n; i++)
+        if (!i || !kstr_equal(keys[i], keys[i - 1])) keys[selection->keys_n++] = keys[i];
+    return true;
+}
+
+static bool apply_bound(struct sql_selection *selection, const struct sql_table *table,
+                        const struct sql_bound *bound) {
+    int own = bound->column - table->layout->fields_n;
+
+    /* "At least" may stand for "greater than". */
+    if (bound->comparison != SQL_EQUAL) selection->is_exact = false;
+
+    /* With a schema, many strings of bytes are shown as the same key. */
+    if (own == SQL_OWN_KEY && bound->comparison == SQL_EQUAL && !table->layout->key.schema) {
+        selection->tests_records = true;
+        return narrow_keys(selection, bound);
+    }
+    if (table->is_latest || own < SQL_OWN_PARTITION || own > SQL_OWN_TIMESTAMP) {
+        selection->is_exact = false;
+        return true;
+    }
+
+    if (own == SQL_OWN_PARTITION) return narrow_integers(&selection->partitions, bound, &selection->arena);
+    selection->tests_records = true;
+    return narrow_integers(own == SQL_OWN_OFFSET ? &selection->offsets : &selection->times, bound,
+                           &selection->arena);
+}
+
+/* ---- where to read ---- */
+
+static void select_offsets(struct sql_selection *selection, const struct sql_table *table,
+                           int32_t partition) {
+    const struct sql_wanted_integers *offsets = &selection->offsets;
+    const struct sql_partition *extent = &table->topic->partitions[partition];
+    struct sql_range range = {extent->start, extent->end};
+    if (table->pinned) range = table->pinned[partition];
+
+    if (offsets->least > range.from) range.from = offsets->least;
+    if (offsets->most < range.to) range.to = offsets->most + 1;
+    if (offsets->listed)
+        sql_ranges_add_offsets(&selection->ranges[partition], offsets->listed, offsets->listed_n, range);
+    else
+        sql_ranges_add(&selection->ranges[partition], range, 0);
+}
+
+int sql_ranges_cut_at_time(struct sql_ranges *ranges, int32_t first, int n, int64_t us,
+                           struct sql_retry *retry, struct sql_error *error) {
+    if (us <= 0) return 0; /* to ListOffsets, negative times mean something else */
+
+    const struct sql_topic *topic = retry->topic;
+    struct offset_at *queries = xcalloc((size_t)n + 1, sizeof *queries);
+    int asked = 0;
+    for (int32_t i = first; i < first + n; i++)
+        if (ranges[i - first].n)
+            queries[asked++] =
+                (struct offset_at){kstr_of(topic->name), i, topic->partitions[i].leader, (us - 1) / 1000 + 1};
+
+    int err = sql_topic_ask_offsets(retry, queries, asked, error);
+    for (int i = 0; i < asked && !err; i++)
+        sql_ranges_cut(&ranges[queries[i].partition - first],
+                       queries[i].offset < 0 ? INT64_MAX : queries[i].offset);
+    free(queries);
+    return err;
+}
+
+static int compare_ranges(const void *a, const void *b) {
+    return sql_compare_integers(&((const struct sql_range *)a)->from, &((const struct sql_range *)b)->from);
+}
+
+/* Adds the places where one key may be to found[partition], in no order. Each partition has at most one range
+ * in the selection. Returns whether an index has answered. */
+static bool locate_one_key(const struct sql_selection *selection, const struct sql_topic *topic,
+                           struct sql_link *link, struct kstr key, struct sql_ranges *found) {
+    struct located *partitions = xcalloc((size_t)topic->partitions_n + 1, sizeof *partitions);
+    struct located **open = xcalloc((size_t)topic->partitions_n + 1, sizeof(struct located *));
+    bool has_index = false;
+    int open_n = 0;
+
+    for (int32_t i = 0; i < topic->partitions_n; i++) {
+        const struct sql_ranges *ranges = &selection->ranges[i];
+        if (!ranges->n) continue;
+        partitions[i] = (struct located){i, topic->partitions[i].leader, ranges->at->from, ranges->at->to};
+        open[open_n++] = &partitions[i];
+    }
+
+    /* An answer may cover only the beginning of what was asked. */
+    while (open_n) {
+        locate_key(&link->admin, kstr_of(topic->name), key, false, open, open_n);
+        int left = 0;
+        for (int i = 0; i < open_n; i++) {
+            struct located *one = open[i];
+            has_index |= !one->not_offered;
+            for (int32_t k = 0; k < one->ranges_n; k++)
+                vec_push(&found[one->partition],
+                         (struct sql_range){one->ranges[k].from_offset, one->ranges[k].to_offset});
+
+            one->from = one->to;
+            one->to = selection->ranges[one->partition].at->to;
+            if (one->from < one->to) open[left++] = one;
+        }
+        open_n = left;
+    }
+
+    for (int32_t i = 0; i < topic->partitions_n; i++) free(partitions[i].ranges);
+    free(partitions);
+    free(open);
+    return has_index;
+}
+
+/* Any partition may have the key: producers choose partitions as they like. */
+static int cut_by_keys(struct sql_selection *selection, const struct sql_table *table,
+                       const atomic_bool *is_cancelled, struct sql_error *error) {
+    struct sql_ranges *found = xcalloc((size_t)selection->partitions_n + 1, sizeof *found);
+    struct sql_link *link = sql_link_take(table->cluster);
+    int err = 0;
+
+    for (int i = 0; i < selection->keys_n && !err; i++) {
+        selection->uses_key_index |= locate_one_key(selection, table->topic, link, selection->keys[i], found);
+        err = sql_check_cancelled(is_cancelled, error);
+    }
+    sql_link_return(table->cluster, link);
+
+    for (int i = 0; i < selection->partitions_n; i++) {
+        if (found[i].n) qsort(found[i].at, (size_t)found[i].n, sizeof *found[i].at, compare_ranges);
+        selection->ranges[i].n = 0;
+        vec_each (range, &found[i]) sql_ranges_add(&selection->ranges[i], *range, 0);
+        vec_free(&found[i]);
+    }
+    free(found);
+    return err;
+}
+
+int sql_selection_init(struct sql_selection *selection, const struct sql_table *table,
+                       const struct sql_scan_request *request, struct sql_error *error) {
+    const struct sql_wanted_integers any = {INT64_MIN, INT64_MAX};
+    int n = table->topic->partitions_n;
+    *selection = (struct sql_selection){any, any, any, .is_exact = true, .partitions_n = n};
+    selection->ranges = xcalloc((size_t)n + 1, sizeof *selection->ranges);
+    arena_init(&selection->arena, MEMORY_MAX);
+
+    for (int i = 0; i < request->bounds_n; i++)
+        if (!apply_bound(selection, table, &request->bounds[i])) return sql_fail_memory(error);
+    if (selection->times.least > selection->times.most || (selection->keys && !selection->keys_n)) return 0;
+
+    for (int32_t i = 0; i < n; i++)
+        if (has_integer(&selection->partitions, i)) select_offsets(selection, table, i);
+    if (selection->offsets.listed) return 0; /* no index would make that less */
+
+    struct sql_retry retry = {table->cluster, table->topic, request->context->is_cancelled};
+    selection->uses_time_index = selection->times.least > 0;
+    if (sql_ranges_cut_at_time(selection->ranges, 0, n, selection->times.least, &retry, error))
+        return OE_INVALID;
+
+    if (!selection->keys || selection->keys_n > INDEXED_KEYS_MAX) return 0;
+    return cut_by_keys(selection, table, retry.is_cancelled, error);
+}
+
+void sql_selection_free(struct sql_selection *selection) {
+    for (int i = 0; i < selection->partitions_n; i++) vec_free(&selection->ranges[i]);
+    free(selection->ranges);
+    arena_free(&selection->arena);
+}

@@ -1,0 +1,62 @@
+/* From a scan's bounds to the offsets that it must read, and to a test of each record that spares decoding
+ * the others. The partition, offset, time and key count; the last two by the brokers' indexes.
+ *
+ * A record may be older than those before it, so a latest time cannot end the reading. */
+#ifndef OTTLA_SERVICES_SQL_TABLES_SELECTION_H
+#define OTTLA_SERVICES_SQL_TABLES_SELECTION_H
+
+#include "services/sql/tables/table.h"
+
+/* Ascending, apart from each other, and not empty. {0}: none. */
+struct sql_ranges {
+    VEC_OF(struct sql_range);
+};
+
+/* Adds a range that begins at or after all others, and joins it to the last if at most `gap` offsets lie
+ * between them. */
+void sql_ranges_add(struct sql_ranges *ranges, struct sql_range range, int64_t gap);
+/* Adds ascending offsets. Those that lie near each other share a range, since a fetch brings many records. */
+void sql_ranges_add_offsets(struct sql_ranges *ranges, const int64_t *offsets, int64_t n,
+                            struct sql_range within);
+/* Removes the offsets below `from`. */
+void sql_ranges_cut(struct sql_ranges *ranges, int64_t from);
+/* Removes at most `span` offsets from the end of the last range, and returns them. There must be one. */
+struct sql_range sql_ranges_take_last(struct sql_ranges *ranges, int64_t span);
+int64_t sql_ranges_count(const struct sql_ranges *ranges);
+
+/* The values that an integer column may have. */
+struct sql_wanted_integers {
+    int64_t least, most;
+    int64_t *listed; /* sorted; NULL: all between the two */
+    int listed_n;
+};
+
+struct sql_selection {
+    struct sql_wanted_integers partitions, offsets, times; /* times in µs */
+    struct kstr *keys;                                     /* as bytes, sorted, each once; NULL: any */
+    int keys_n;
+    bool is_exact; /* a record that passes the test is one that the bounds ask for */
+    bool tests_records;
+
+    struct sql_ranges *ranges; /* by partition */
+    int partitions_n;
+    bool uses_time_index, uses_key_index;
+    struct arena arena;
+};
+
+/* Of a table of `latest` only the bounds on the key count, because a record that fails the others may still
+ * replace one that passes them. Blocks. Call sql_selection_free also after an error. */
+int sql_selection_init(struct sql_selection *selection, const struct sql_table *table,
+                       const struct sql_scan_request *request, struct sql_error *error);
+void sql_selection_free(struct sql_selection *selection);
+/* Any thread. */
+bool sql_selection_has(const struct sql_selection *selection, const struct record *record);
+
+/* Cuts the ranges of n partitions, from `first` on, at their first record of at least this time. Blocks. */
+int sql_ranges_cut_at_time(struct sql_ranges *ranges, int32_t first, int n, int64_t us,
+                           struct sql_retry *retry, struct sql_error *error);
+
+/* For qsort and bsearch of int64_t. */
+int sql_compare_integers(const void *a, const void *b);
+
+#endif

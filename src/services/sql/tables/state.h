@@ -1,0 +1,32 @@
+/* What a session's tables keep between statements. snapshot.c reads it, and transaction.c writes rows. */
+#ifndef OTTLA_SERVICES_SQL_TABLES_STATE_H
+#define OTTLA_SERVICES_SQL_TABLES_STATE_H
+
+#include "services/sql/tables/commit.h"
+
+struct schema_store;
+
+/* The memory of a transaction's rows. The transaction holds it, and so does each snapshot that sees rows. */
+struct sql_row_memory {
+    struct arena arena;
+    atomic_int holders;
+};
+
+struct sql_tables {
+    struct sql_cluster cluster;
+
+    struct mutex lock;      /* of this paragraph, of the samples, and of what snapshots have found */
+    struct hashmap samples; /* by topic; they live as long as the tables */
+    struct schema_store *store;
+    struct registry *registry; /* as it was last read; NULL: not yet, or the user may not read it */
+
+    struct sql_row_memory *row_memory; /* NULL: the transaction has never had a row */
+    const struct sql_pending_row *newest;
+    VEC(struct sql_sample *) written; /* the topics that it has had rows for */
+    uint64_t keyless_bytes;           /* chooses the partition for rows without a key */
+    struct sql_committer committer;
+};
+
+void sql_row_memory_release(struct sql_row_memory *memory); /* NULL is allowed */
+
+#endif

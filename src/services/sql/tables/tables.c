@@ -1,0 +1,420 @@
+/* A session's tables, and their snapshots. To find a topic, a snapshot asks for its leaders and offsets,
+ * brings the session's sample up to date, and then reads the registry. In that order the registry has the
+ * schema of each record that the snapshot can see. */
+#include "services/sql/tables/tables.h"
+
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "client/schemas/schema_store.h"
+#include "kafka/record/murmur2.h"
+#include "kafka/record/own_topics.h"
+#include "services/sql/tables/reader.h"
+#include "services/sql/tables/state.h"
+#include "services/sql/tables/system.h"
+
+enum {
+    SNAPSHOT_MEMORY_MAX = 512 << 20,
+    /* Below 2^31, because some drivers keep an OID in a signed integer. */
+    FIRST_TOPIC_OID = 20000,
+    TOPIC_OIDS = 1000000000, /* pairs of them: public.TOPIC and latest.TOPIC */
+};
+
+struct found_topic {
+    struct sql_table whole, latest;
+    struct sql_layout layout;
+};
+
+struct sql_snapshot {
+    struct sql_tables *tables;
+    struct sql_row_memory *row_memory;
+    const struct sql_pending_row *pending;
+    struct sql_system_table system[SQL_SYSTEM_TABLES];
+
+    /* under the tables' lock */
+    struct arena arena;
+    struct hashmap found; /* by topic */
+    bool has_read_registry;
+    struct sql_table_name *names; /* NULL: not listed yet. Those of `public` come first, sorted */
+    int names_n, topics_n;
+};
+
+struct sql_tables *sql_tables_create(const struct client_options *cluster) {
+    struct sql_tables *tables = xcalloc(1, sizeof *tables);
+    sql_cluster_init(&tables->cluster, cluster);
+    mutex_init(&tables->lock);
+    hashmap_init(&tables->samples, clock_entropy());
+    tables->committer.cluster = &tables->cluster;
+    return tables;
+}
+
+void sql_tables_destroy(struct sql_tables *tables) {
+    if (!tables) return;
+
+    sql_tables_roll_back(tables, 0);
+    sql_committer_free(&tables->committer);
+    hashmap_each (struct sql_sample, sample, &tables->samples) sql_sample_destroy(sample);
+    hashmap_free(&tables->samples);
+    registry_release(tables->registry);
+    schema_store_free(tables->store);
+    mutex_destroy(&tables->lock);
+    sql_cluster_free(&tables->cluster);
+    free(tables);
+}
+
+void sql_tables_cancel_by(struct sql_tables *tables, const atomic_bool *is_cancelled) {
+    tables->cluster.is_cancelled = is_cancelled;
+}
+
+struct sql_snapshot *sql_snapshot_take(struct sql_tables *tables) {
+    struct sql_snapshot *snapshot = xmalloc(sizeof *snapshot);
+    *snapshot = (struct sql_snapshot){tables, tables->row_memory, tables->newest};
+    if (snapshot->row_memory) snapshot->row_memory->holders++;
+
+    for (int i = 0; i < SQL_SYSTEM_TABLES; i++)
+        snapshot->system[i] = sql_system_table_make(&tables->cluster, i);
+    arena_init(&snapshot->arena, SNAPSHOT_MEMORY_MAX);
+    hashmap_init(&snapshot->found, tables->samples.seed);
+    return snapshot;
+}
+
+void sql_snapshot_release(struct sql_snapshot *snapshot) {
+    if (!snapshot) return;
+
+    hashmap_each (struct found_topic, found, &snapshot->found) sql_layout_free(&found->layout);
+    hashmap_free(&snapshot->found);
+    arena_free(&snapshot->arena);
+    sql_row_memory_release(snapshot->row_memory);
+    free(snapshot);
+}
+
+/* ---- listing ---- */
+
+static uint32_t oid_by_name(const char *topic) {
+    return FIRST_TOPIC_OID + 2 * (murmur2(topic, strlen(topic)) % TOPIC_OIDS);
+}
+
+static int compare_names(const void *a, const void *b) {
+    return strcmp(((const struct sql_table_name *)a)->name, ((const struct sql_table_name *)b)->name);
+}
+
+static int compare_oids(const void *a, const void *b) {
+    uint32_t x = ((const struct sql_table_name *)a)->oid, y = ((const struct sql_table_name *)b)->oid;
+    return x == y ? compare_names(a, b) : (x > y) - (x < y);
+}
+
+/* Internal topics are left out, as Kafka's tools do. They can still be read by name. */
+static int keep_names(struct sql_snapshot *snapshot, const struct metadata_response *metadata,
+                      struct sql_error *error) {
+    struct sql_table_name *names =
+        arena_calloc(&snapshot->arena, 2 * (size_t)metadata->topics_n + SQL_SYSTEM_TABLES, sizeof *names);
+    if (!names) return sql_fail_memory(error);
+
+    int n = 0;
+    for (int32_t i = 0; i < metadata->topics_n; i++) {
+        struct kstr topic = metadata->topics[i].name;
+        if (topic.len <= 0 || metadata->topics[i].is_internal || topic_is_own(topic.s, topic.len)) continue;
+
+        const char *name = arena_strndup(&snapshot->arena, topic.s, (size_t)topic.len);
+        if (!name) return sql_fail_memory(error);
+        names[n++] = (struct sql_table_name){oid_by_name(name), "public", name};
+    }
+
+    /* Of two names with one hash, the later gets the next OID. */
+    qsort(names, (size_t)n, sizeof *names, compare_oids);
+    for (int i = 1; i < n; i++)
+        if (names[i].oid <= names[i - 1].oid) names[i].oid = names[i - 1].oid + 2;
+    qsort(names, (size_t)n, sizeof *names, compare_names);
+
+    for (int i = 0; i < n; i++)
+        names[n + i] = (struct sql_table_name){names[i].oid + 1, "latest", names[i].name};
+    for (int i = 0; i < SQL_SYSTEM_TABLES; i++) {
+        const struct sql_relation *relation = &snapshot->system[i].relation;
+        names[2 * n + i] = (struct sql_table_name){relation->oid, relation->schema, relation->name};
+    }
+    snapshot->names = names;
+    snapshot->topics_n = n;
+    snapshot->names_n = 2 * n + SQL_SYSTEM_TABLES;
+    return 0;
+}
+
+static int list_topics(struct sql_snapshot *snapshot, struct sql_error *error) {
+    if (snapshot->names) return 0;
+
+    struct sql_link *link = sql_link_take(&snapshot->tables->cluster);
+    struct metadata_response metadata;
+    int err = admin_metadata(&link->admin, NULL, 0, &metadata) ? sql_link_fail(link, error)
+                                                               : keep_names(snapshot, &metadata, error);
+    sql_link_return(&snapshot->tables->cluster, link);
+    return err;
+}
+
+int sql_snapshot_list(struct sql_snapshot *snapshot, const struct sql_table_name **names, int *n,
+                      struct sql_error *error) {
+    mutex_lock(&snapshot->tables->lock);
+    int err = list_topics(snapshot, error);
+    *names = snapshot->names;
+    *n = snapshot->names_n;
+    mutex_unlock(&snapshot->tables->lock);
+    return err;
+}
+
+static uint32_t oid_of_topic(const struct sql_snapshot *snapshot, const char *topic) {
+    const struct sql_table_name *listed = NULL, wanted = {.name = topic};
+    if (snapshot->names)
+        listed = bsearch(&wanted, snapshot->names, (size_t)snapshot->topics_n, sizeof wanted, compare_names);
+    return listed ? listed->oid : oid_by_name(topic);
+}
+
+/* PostgreSQL's parser cuts a name after 63 bytes, and a topic's may have 249. Replaces *name by that of the
+ * topic which it stands for. */
+static int complete_name(struct sql_snapshot *snapshot, const char **name, struct sql_error *error) {
+    if (strlen(*name) != SQL_NAME_BYTES) return 0;
+    if (list_topics(snapshot, error)) return OE_INVALID;
+
+    const char *first = NULL;
+    for (int i = 0; i < snapshot->topics_n; i++) {
+        const char *topic = snapshot->names[i].name;
+        if (strncmp(topic, *name, SQL_NAME_BYTES) != 0) continue;
+        if (!topic[SQL_NAME_BYTES]) return 0;
+        if (first)
+            return sql_fail(error, "42P09", "the names of several topics begin with the %d bytes \"%s\"",
+                            SQL_NAME_BYTES, *name);
+        first = topic;
+    }
+    if (first) *name = first;
+    return 0;
+}
+
+/* ---- finding ---- */
+
+/* A user who may not read `_schemas` has no registry, and sees values with a schema as bytes. */
+static int read_registry(struct sql_snapshot *snapshot, struct sql_error *error) {
+    struct sql_tables *tables = snapshot->tables;
+    const struct client_options *options = &tables->cluster.options;
+    if (!tables->store)
+        tables->store = schema_store_create(
+            &(struct schema_store_options){options->bootstrap, options->security, options->timeout_ms, true});
+
+    struct registry_answer answer;
+    registry_answer_init(&answer);
+    registry_release(tables->registry);
+    tables->registry = schema_store_read(tables->store, &answer);
+
+    int err = 0;
+    if (answer.code == REGISTRY_TIMED_OUT)
+        err = sql_fail(error, "58030", "could not read schemas: %s", answer.message);
+    if (answer.code) {
+        registry_release(tables->registry);
+        tables->registry = NULL;
+    }
+    registry_answer_free(&answer);
+    snapshot->has_read_registry = !err;
+    return err;
+}
+
+static struct sql_sample *find_sample(struct sql_tables *tables, const char *topic) {
+    struct sql_sample *sample = hashmap_get(&tables->samples, topic, strlen(topic));
+    if (sample) return sample;
+
+    sample = sql_sample_create(topic);
+    hashmap_put(&tables->samples, sample->topic, strlen(topic), sample);
+    return sample;
+}
+
+static int find_layout(struct sql_snapshot *snapshot, const struct sql_topic *topic,
+                       struct sql_sample *sample, struct sql_layout *layout, struct sql_error *error) {
+    struct sql_tables *tables = snapshot->tables;
+    bool is_due = sql_sample_is_due(sample, topic);
+    if (is_due && topic->may_read && sql_sample_update(sample, &tables->cluster, topic, error))
+        return OE_INVALID;
+
+    /* A topic of plain JSON needs the registry only to notice that it has got a schema. A statement that
+     * lists the tables is about the catalog, and reads it once for all. */
+    bool needs_registry = is_due || sample->has_schema;
+    if (needs_registry && !(snapshot->names && snapshot->has_read_registry) &&
+        read_registry(snapshot, error)) {
+        sample->sampled_ms = 0;
+        return OE_INVALID;
+    }
+
+    int err = sql_layout_build(layout, sample, tables->registry, &snapshot->arena, error);
+    sample->has_schema = layout->registry != NULL;
+    return err;
+}
+
+static void make_tables(struct sql_snapshot *snapshot, const struct sql_topic *topic,
+                        struct sql_sample *sample, struct found_topic *found) {
+    struct sql_relation relation = {oid_of_topic(snapshot, topic->name),
+                                    "public",
+                                    topic->name,
+                                    found->layout.columns,
+                                    found->layout.fields_n + SQL_OWN_COLUMNS,
+                                    .source = &sql_topic_source};
+    for (int i = 0; i < topic->partitions_n; i++)
+        relation.estimated_rows += topic->partitions[i].end - topic->partitions[i].start;
+
+    found->whole = (struct sql_table){.relation = relation,
+                                      .snapshot = snapshot,
+                                      .cluster = &snapshot->tables->cluster,
+                                      .topic = topic,
+                                      .layout = &found->layout,
+                                      .sample = sample,
+                                      .sample_lock = &snapshot->tables->lock,
+                                      .pending = snapshot->pending};
+    found->latest = found->whole;
+    found->latest.is_latest = true;
+    found->latest.relation.schema = "latest";
+    found->latest.relation.oid++;
+}
+
+/* With the lock. *out NULL: there is no such topic. */
+static int find_topic(struct sql_snapshot *snapshot, const char *name, struct found_topic **out,
+                      struct sql_error *error) {
+    *out = hashmap_get(&snapshot->found, name, strlen(name));
+    if (*out) return 0;
+
+    struct sql_topic *topic;
+    if (sql_check_cancelled(snapshot->tables->cluster.is_cancelled, error) ||
+        sql_topic_find(&snapshot->tables->cluster, name, &snapshot->arena, &topic, error))
+        return OE_INVALID;
+    if (!topic) return 0;
+
+    struct found_topic *found = arena_calloc(&snapshot->arena, 1, sizeof *found);
+    if (!found) return sql_fail_memory(error);
+    struct sql_sample *sample = find_sample(snapshot->tables, name);
+    if (find_layout(snapshot, topic, sample, &found->layout, error)) {
+        sql_layout_free(&found->layout);
+        return OE_INVALID;
+    }
+
+    make_tables(snapshot, topic, sample, found);
+    hashmap_put(&snapshot->found, topic->name, strlen(name), found);
+    *out = found;
+    return 0;
+}
+
+int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const char *name,
+                      const struct sql_relation **out, struct sql_error *error) {
+    *out = NULL;
+    for (int i = 0; i < SQL_SYSTEM_TABLES && !strcmp(schema, SQL_SYSTEM_SCHEMA); i++)
+        if (!strcmp(name, snapshot->system[i].relation.name)) *out = &snapshot->system[i].relation;
+
+    bool is_latest = !strcmp(schema, "latest");
+    if (!is_latest && strcmp(schema, "public") != 0) return 0;
+
+    struct found_topic *found = NULL;
+    mutex_lock(&snapshot->tables->lock);
+    int err = complete_name(snapshot, &name, error);
+    if (!err) err = find_topic(snapshot, name, &found, error);
+    mutex_unlock(&snapshot->tables->lock);
+
+    if (found) *out = is_latest ? &found->latest.relation : &found->whole.relation;
+    return err;
+}
+
+/* ---- new fields ---- */
+
+bool sql_relation_takes_new_fields(const struct sql_relation *relation) {
+    if (relation->source != &sql_topic_source) return false;
+
+    /* Records that name a schema which the user cannot see must not get JSON among them. */
+    const struct sql_table *table = (const struct sql_table *)relation;
+    mutex_lock(table->sample_lock);
+    bool is_framed = table->sample->framed_len > 0;
+    mutex_unlock(table->sample_lock);
+    return !table->is_latest && !table->layout->fields_n && !table->layout->value.schema && !is_framed;
+}
+
+static const struct sql_table *extend_table(const struct sql_table *table, const struct sql_column *fields,
+                                            int n, struct arena *arena) {
+    int own_n = table->relation.columns_n;
+    struct sql_table *copy = arena_memdup(arena, table, sizeof *table);
+    struct sql_column *columns = arena_calloc(arena, (size_t)own_n + (size_t)n, sizeof *columns);
+    if (!copy || !columns) return NULL;
+
+    memcpy(columns, table->relation.columns, (size_t)own_n * sizeof *columns);
+    for (int i = 0; i < n; i++) {
+        const char *name = arena_strndup(arena, fields[i].name, strlen(fields[i].name));
+        if (!name) return NULL;
+        columns[own_n + i] = (struct sql_column){name, fields[i].type};
+    }
+    copy->relation.columns = columns;
+    copy->relation.columns_n += n;
+    return copy;
+}
+
+int sql_relation_add_fields(const struct sql_relation *relation, const struct sql_column *fields, int n,
+                            const struct sql_relation **out, struct sql_error *error) {
+    if (n > SQL_FIELDS_MAX)
+        return sql_fail(error, "54011", "tables can have at most %d fields", SQL_FIELDS_MAX);
+
+    const struct sql_table *table = (const struct sql_table *)relation;
+    mutex_lock(table->sample_lock);
+    const struct sql_table *extended = extend_table(table, fields, n, &table->snapshot->arena);
+    mutex_unlock(table->sample_lock);
+
+    if (!extended) return sql_fail_memory(error);
+    *out = &extended->relation;
+    return 0;
+}
+
+/* ---- offsets ---- */
+
+/* Finds public.TOPIC, and returns cleared memory with `size` bytes for each partition. NULL: it has
+ * failed. */
+static void *allocate_by_partition(struct sql_snapshot *snapshot, const char *name, size_t size,
+                                   struct sql_table **table, struct sql_error *error) {
+    struct found_topic *found;
+    void *memory = NULL;
+
+    mutex_lock(&snapshot->tables->lock);
+    int err = find_topic(snapshot, name, &found, error);
+    if (!err && !found) sql_fail(error, "42P01", "relation \"%s\" does not exist", name);
+    if (found) {
+        *table = &found->whole;
+        memory = arena_calloc(&snapshot->arena, (size_t)found->whole.topic->partitions_n, size);
+        if (!memory) sql_fail_memory(error);
+    }
+    mutex_unlock(&snapshot->tables->lock);
+    return memory;
+}
+
+int sql_snapshot_offsets(struct sql_snapshot *snapshot, const char *topic,
+                         const struct sql_offset_range **ranges, int *n, struct sql_error *error) {
+    struct sql_table *table;
+    struct sql_offset_range *extents = allocate_by_partition(snapshot, topic, sizeof *extents, &table, error);
+    if (!extents) return OE_INVALID;
+
+    *n = table->topic->partitions_n;
+    for (int i = 0; i < *n; i++)
+        extents[i] =
+            (struct sql_offset_range){i, table->topic->partitions[i].start, table->topic->partitions[i].end};
+    *ranges = extents;
+    return 0;
+}
+
+static int check_range(const struct sql_topic *topic, const struct sql_offset_range *range,
+                       struct sql_error *error) {
+    if (range->partition < 0 || range->partition >= topic->partitions_n || range->from > range->to ||
+        range->to > topic->partitions[range->partition].end)
+        return sql_fail(error, "22023", "topic \"%s\" has no offsets %lld to %lld in partition %d",
+                        topic->name, (long long)range->from, (long long)range->to, range->partition);
+
+    if (range->from < range->to && range->from < topic->partitions[range->partition].start)
+        return sql_fail_overtaken(error, topic->name, range->partition, range->from);
+    return 0;
+}
+
+int sql_snapshot_pin(struct sql_snapshot *snapshot, const char *topic, const struct sql_offset_range *ranges,
+                     int n, struct sql_error *error) {
+    struct sql_table *table;
+    struct sql_range *pinned = allocate_by_partition(snapshot, topic, sizeof *pinned, &table, error);
+    if (!pinned) return OE_INVALID;
+
+    for (int i = 0; i < n; i++) {
+        if (check_range(table->topic, &ranges[i], error)) return OE_INVALID;
+        pinned[ranges[i].partition] = (struct sql_range){ranges[i].from, ranges[i].to};
+    }
+    table->pinned = pinned;
+    return 0;
+}
