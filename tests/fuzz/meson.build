@@ -17,6 +17,7 @@ fuzz_targets = {
   'protobuf': files(),
   'cel': files(),
   'lenient': files('../../src/services/http/lenient.c'),
+  'sql_wire': files(),
   'validation': files(),
   'produce_input': files(),
 }

@@ -116,14 +116,14 @@ static void answer_message(struct backend *backend, char kind, struct kstr body)
     struct arena arena;
     arena_init(&arena, SIZE_MAX); /* the body is bounded */
 
-    sql_control_set_activity(results->control, SQL_WORKING);
+    sql_control_begin_work(results->control);
     int err = parse_message(kind, body, &arena, &message, &error);
     results->text = message.text;
     if (err)
         sql_session_abort(backend->session);
     else
         err = call_session(backend, kind, &message, &error);
-    sql_control_set_activity(results->control, SQL_IDLE);
+    sql_control_end_work(results->control);
 
     if (err)
         sql_reply_error(&backend->channel.out, results->has_lost_client ? "FATAL" : "ERROR", &error,

@@ -30,8 +30,8 @@ static bool is_late(const struct sql_channel *channel) {
 }
 
 /* It may return 0 before the socket is ready. */
-static int wait_for_socket(const struct sql_channel *channel, bool to_write) {
-    int64_t left_ms = channel->deadline_ms ? channel->deadline_ms - clock_mono_ms() : WAIT_MS;
+static int wait_for_socket(const struct sql_channel *channel, bool to_write, int64_t deadline_ms) {
+    int64_t left_ms = deadline_ms ? deadline_ms - clock_mono_ms() : WAIT_MS;
     if (left_ms <= 0) return OE_TIMEOUT;
 
     int err = connect_wait(channel->stream.fd, to_write, left_ms < WAIT_MS ? (int)left_ms : WAIT_MS);
@@ -70,7 +70,7 @@ static int fill(struct sql_channel *channel, size_t n) {
             channel->in.len += (size_t)got;
             continue;
         }
-        int err = got == OE_AGAIN ? wait_for_socket(channel, false) : OE_CLOSED;
+        int err = got == OE_AGAIN ? wait_for_socket(channel, false, channel->deadline_ms) : OE_CLOSED;
         if (err) return err;
     }
     return 0;
@@ -130,23 +130,39 @@ int sql_channel_receive_startup(struct sql_channel *channel, size_t most, struct
 
 /* ---- writing ---- */
 
-int sql_channel_flush(struct sql_channel *channel) {
-    struct strbuf *out = &channel->out;
-    int err = channel->is_broken ? OE_CLOSED : 0;
-    if (!strbuf_ok(out)) err = OE_NOMEM;
+static int send_output(struct sql_channel *channel, int64_t deadline_ms) {
+    const struct strbuf *out = &channel->out;
+    if (channel->is_broken) return OE_CLOSED;
+    if (!strbuf_ok(out)) return OE_NOMEM;
 
-    for (size_t at = 0; at < out->len && !err;) {
-        ssize_t sent = stream_send(&channel->stream, out->s + at, out->len - at, false);
+    int err = 0;
+    while (channel->out_at < out->len && !err) {
+        ssize_t sent =
+            stream_send(&channel->stream, out->s + channel->out_at, out->len - channel->out_at, false);
         if (sent > 0)
-            at += (size_t)sent;
+            channel->out_at += (size_t)sent;
         else
-            err = sent == OE_AGAIN ? wait_for_socket(channel, true) : OE_CLOSED;
+            err = sent == OE_AGAIN ? wait_for_socket(channel, true, deadline_ms) : OE_CLOSED;
     }
+    return err;
+}
 
-    if (out->cap > KEPT) strbuf_free(out);
-    strbuf_reset(out);
+/* Returns err, the result of sending. */
+static int empty_output(struct sql_channel *channel, int err) {
+    if (channel->out.cap > KEPT) strbuf_free(&channel->out);
+    strbuf_reset(&channel->out);
+    channel->out_at = 0;
     channel->is_broken = err != 0;
     return err;
+}
+
+int sql_channel_flush(struct sql_channel *channel) {
+    return empty_output(channel, send_output(channel, channel->deadline_ms));
+}
+
+int sql_channel_flush_within(struct sql_channel *channel, int ms) {
+    int err = send_output(channel, clock_mono_ms() + ms);
+    return err == OE_TIMEOUT ? err : empty_output(channel, err);
 }
 
 int sql_channel_start_tls(struct sql_channel *channel, struct tls *tls) {
@@ -154,7 +170,7 @@ int sql_channel_start_tls(struct sql_channel *channel, struct tls *tls) {
 
     int err;
     while ((err = tls_handshake(tls)) == OE_AGAIN) {
-        err = wait_for_socket(channel, tls_waits_to_write(tls));
+        err = wait_for_socket(channel, tls_waits_to_write(tls), channel->deadline_ms);
         if (err) break;
     }
     channel->is_broken = err != 0;

@@ -12,6 +12,7 @@ struct sql_channel {
     struct strbuf in;    /* its bytes from in_at on are not taken yet */
     size_t in_at;
     struct strbuf out; /* append messages here */
+    size_t out_at;     /* so many of its bytes have left */
     bool is_broken;    /* a flush has failed, and all later ones do */
 };
 
@@ -31,6 +32,8 @@ struct kstr sql_channel_unread(const struct sql_channel *channel);
 
 /* Sends `out`, and empties it. */
 int sql_channel_flush(struct sql_channel *channel);
+/* The same within so many ms. After OE_TIMEOUT the rest is kept for the next flush. */
+int sql_channel_flush_within(struct sql_channel *channel, int ms);
 /* Takes over a new `tls`. Also OE_INVALID, with tls_why. */
 int sql_channel_start_tls(struct sql_channel *channel, struct tls *tls);
 

@@ -2,12 +2,11 @@
  * any of these rules may become due:
  *
  *   1. A statement that has waited too long for its turn is refused.
- *   2. A backend is killed if it goes on for `kill_ms` after its time limit, a cancel, or its client's
- *      leaving. The time does not run while it waits for the client to read.
- *   3. A client that has stopped reading gives up its statement's place, and queues for it when it reads
- *      again.
- *   4. A client that does not read for `send_ms` counts as gone.
- *   5. The work of a client that has gone is cancelled, after a moment for what it has sent last. */
+ *   2. A backend is killed if it goes on for `kill_ms` after its time limit, a cancel, or the order to end.
+ *   3. A client that does not read for `send_ms` counts as gone.
+ *   4. The backend of a client that has gone is told to end, after a moment for what that has sent last.
+ *
+ * A backend that waits for its client gives up its place, and with it the time limit (control.h). */
 #include "services/sql/wire/connection.h"
 
 #include "base/container_of.h"
@@ -20,13 +19,10 @@
 
 enum {
     TICK_MS = 50,
-    STALL_MS = 200,     /* of rule 3 */
-    LINGER_MS = 500,    /* of rule 5 */
+    LINGER_MS = 500,    /* of rule 4 */
     SHUTDOWN_MS = 1000, /* a node gives its web process three seconds to end */
     NOTES_AT_ONCE = 16,
 };
-
-enum statement_state { STATEMENT_NONE, STATEMENT_WAITING, STATEMENT_RUNNING };
 
 /* Times are monotonic; 0: there is none. */
 struct sql_connection {
@@ -38,11 +34,9 @@ struct sql_connection {
     int pid;              /* of the backend */
     struct loop_fd notes; /* their end is that of the backend; then fd is -1 */
 
-    enum statement_state statement;
     struct sql_ticket ticket;
     int64_t queue_end_ms;
     int64_t timeout_at_ms, cancelled_at_ms;
-    int64_t stalled_at_ms; /* when the backend was last seen held up by the client */
     int64_t gone_at_ms;
     int64_t ended_at_ms; /* when we have told the backend to end */
     bool is_shut_down;
@@ -77,24 +71,12 @@ static void start_ticking(struct sql_connection *c) {
 /* ---- statements ---- */
 
 static void on_granted(struct sql_ticket *ticket) {
-    struct sql_connection *c = container_of(ticket, struct sql_connection, ticket);
-    if (c->statement == STATEMENT_WAITING) {
-        c->statement = STATEMENT_RUNNING;
-        send_note(c, SQL_NOTE_ADMITTED);
-    } else {
-        c->tunnel.is_paused = false;
-        sql_tunnel_move(&c->tunnel);
-    }
+    send_note(container_of(ticket, struct sql_connection, ticket), SQL_NOTE_ADMITTED);
 }
 
 static void end_statement(struct sql_connection *c) {
-    c->statement = STATEMENT_NONE;
     c->timeout_at_ms = 0;
     sql_admission_release(&c->all->admission, &c->ticket);
-
-    if (!c->tunnel.is_paused) return;
-    c->tunnel.is_paused = false;
-    sql_tunnel_move(&c->tunnel);
 }
 
 static void refuse_statement(struct sql_connection *c, enum sql_note_kind why) {
@@ -102,29 +84,24 @@ static void refuse_statement(struct sql_connection *c, enum sql_note_kind why) {
     send_note(c, why);
 }
 
-static void queue_statement(struct sql_connection *c, int64_t timeout_ms) {
+static void queue_statement(struct sql_connection *c, const struct sql_note *note) {
     end_statement(c);
     if (c->cancelled_at_ms || c->ended_at_ms) {
         send_note(c, SQL_NOTE_CANCELLED);
         return;
     }
 
-    c->statement = STATEMENT_WAITING;
-    c->queue_end_ms = now_of(c) + c->all->settings->queue_ms;
-    c->timeout_at_ms = timeout_ms > 0 && timeout_ms <= UINT32_MAX ? now_of(c) + timeout_ms : 0;
+    bool has_limit = note->timeout_ms > 0 && note->timeout_ms <= UINT32_MAX;
+    c->timeout_at_ms = has_limit ? now_of(c) + note->timeout_ms : 0;
+    c->queue_end_ms = note->kind == SQL_NOTE_ADMIT ? now_of(c) + c->all->settings->queue_ms : 0;
     sql_admission_request(&c->all->admission, &c->ticket);
 }
 
-/* Lets the backend's output through without a place, so that it gets as far as to notice that it must
- * stop. */
 static void cancel_statement(struct sql_connection *c) {
     if (c->cancelled_at_ms) return;
     c->cancelled_at_ms = now_of(c);
     send_note(c, SQL_NOTE_CANCEL);
-    if (c->statement == STATEMENT_WAITING) refuse_statement(c, SQL_NOTE_CANCELLED);
-
-    c->tunnel.is_paused = false;
-    sql_tunnel_move(&c->tunnel);
+    if (c->ticket.state == SQL_TICKET_QUEUED) refuse_statement(c, SQL_NOTE_CANCELLED);
     start_ticking(c);
 }
 
@@ -175,7 +152,7 @@ static void read_notes(struct sql_connection *c) {
             return;
         }
 
-        if (note.kind == SQL_NOTE_ADMIT) queue_statement(c, note.timeout_ms);
+        if (note.kind == SQL_NOTE_ADMIT || note.kind == SQL_NOTE_RESUME) queue_statement(c, &note);
         if (note.kind == SQL_NOTE_LEAVE) end_statement(c);
         if (note.kind == SQL_NOTE_STOPPED) c->cancelled_at_ms = 0;
     }
@@ -188,7 +165,7 @@ static bool has_passed(const struct sql_connection *c, int64_t since_ms, int64_t
 }
 
 static void check_queue(struct sql_connection *c) {
-    if (c->statement != STATEMENT_WAITING) return;
+    if (c->ticket.state != SQL_TICKET_QUEUED) return;
     if (has_passed(c, c->timeout_at_ms, 0))
         refuse_statement(c, SQL_NOTE_TIMED_OUT);
     else if (has_passed(c, c->queue_end_ms, 0))
@@ -198,15 +175,8 @@ static void check_queue(struct sql_connection *c) {
 static void check_client(struct sql_connection *c) {
     struct sql_tunnel *tunnel = &c->tunnel;
 
-    int64_t blocked_at_ms = tunnel->client.blocked_at_ms;
-    bool is_stalled = has_passed(c, blocked_at_ms, STALL_MS);
-    if (is_stalled || tunnel->is_paused) c->stalled_at_ms = now_of(c);
-    if (is_stalled && c->statement == STATEMENT_RUNNING) {
-        sql_admission_release(&c->all->admission, &c->ticket);
-        tunnel->is_paused = !c->cancelled_at_ms;
-    }
-
-    if (c->is_shut_down ? is_stalled : has_passed(c, blocked_at_ms, c->all->settings->send_ms)) {
+    int64_t patience_ms = c->is_shut_down ? TICK_MS : c->all->settings->send_ms;
+    if (has_passed(c, tunnel->client.blocked_at_ms, patience_ms)) {
         tunnel->client.is_deaf = true;
         sql_tunnel_move(tunnel);
     }
@@ -222,13 +192,9 @@ static void check_backend(struct sql_connection *c) {
     int64_t kill_ms = c->all->settings->kill_ms;
     if (!has_backend(c)) return;
 
-    if (has_passed(c, c->ended_at_ms, c->is_shut_down ? SHUTDOWN_MS : kill_ms)) {
+    if (has_passed(c, c->ended_at_ms, c->is_shut_down ? SHUTDOWN_MS : kill_ms))
         kill_backend(c, "the connection's end");
-        return;
-    }
-    if (c->stalled_at_ms && !has_passed(c, c->stalled_at_ms, kill_ms)) return;
-
-    if (has_passed(c, c->cancelled_at_ms, kill_ms))
+    else if (has_passed(c, c->cancelled_at_ms, kill_ms))
         kill_backend(c, "a cancel");
     else if (has_passed(c, c->timeout_at_ms, kill_ms))
         kill_backend(c, "its time limit");
@@ -260,18 +226,13 @@ static void follow_tunnel(struct sql_connection *c) {
         return;
     }
 
-    /* The second half of rule 3. */
-    bool reads_again = tunnel->is_paused && !sql_tunnel_is_pending(&tunnel->client);
-    if (reads_again && c->ticket.state == SQL_TICKET_UNUSED)
-        sql_admission_request(&c->all->admission, &c->ticket);
-
     bool is_gone = tunnel->client.has_ended || tunnel->client.is_deaf;
     if (is_gone && !c->gone_at_ms) c->gone_at_ms = now_of(c);
 
-    bool is_idle = c->statement == STATEMENT_NONE && !c->cancelled_at_ms && !c->gone_at_ms &&
-                   !c->ended_at_ms && !sql_tunnel_is_pending(&tunnel->client) &&
-                   !sql_tunnel_is_pending(&tunnel->backend);
-    if (!is_idle) start_ticking(c);
+    bool has_statement = c->ticket.state != SQL_TICKET_UNUSED;
+    bool must_stop = c->cancelled_at_ms || c->gone_at_ms || c->ended_at_ms;
+    bool is_blocked = sql_tunnel_is_pending(&tunnel->client) || sql_tunnel_is_pending(&tunnel->backend);
+    if (has_statement || must_stop || is_blocked) start_ticking(c);
 }
 
 static void on_tunnel(struct sql_tunnel *tunnel) {

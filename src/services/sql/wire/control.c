@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/io/child.h"
+#include "base/io/clock.h"
 #include "base/io/connect.h"
 #include "base/io/socket.h"
 #include "base/io/thread.h"
@@ -12,14 +13,20 @@
 
 enum { STACK_BYTES = 256 << 10, WAIT_MS = 60 * 60 * 1000 };
 
+enum activity { IDLE, WORKING, PAUSED };
+
 struct sql_control {
     struct sql_session *session;
     struct thread thread;
     atomic_bool is_cancelled; /* changes only with the lock */
 
+    /* The main thread's. */
+    bool is_admitted;    /* also during a pause */
+    int64_t deadline_ms; /* of that statement; 0: none */
+
     struct mutex lock; /* of all that follows, and of sending */
     struct cond answered;
-    enum sql_activity activity;
+    enum activity activity;
     bool owes_stopped;
     enum sql_note_kind answer; /* SQL_NOTE_ADMIT: none has come yet */
     bool has_ended;            /* no more notes will come */
@@ -43,12 +50,12 @@ static bool receive_note(struct sql_note *note) {
 
 /* With the lock. */
 static void cancel_work(struct sql_control *control) {
-    if (control->activity != SQL_IDLE) {
+    if (control->activity != IDLE) {
         control->is_cancelled = true;
         sql_session_cancel(control->session);
     }
 
-    if (control->activity == SQL_WORKING)
+    if (control->activity == WORKING)
         control->owes_stopped = true;
     else
         send_note(SQL_NOTE_STOPPED, 0);
@@ -101,16 +108,20 @@ void sql_control_stop(struct sql_control *control) {
 
 /* ---- the main thread ---- */
 
-void sql_control_set_activity(struct sql_control *control, enum sql_activity activity) {
+static void set_activity(struct sql_control *control, enum activity activity) {
     mutex_lock(&control->lock);
     control->activity = activity;
-    if (activity == SQL_IDLE) control->is_cancelled = false;
-    if (activity != SQL_WORKING && control->owes_stopped) {
+    if (activity == IDLE) control->is_cancelled = false;
+    if (activity != WORKING && control->owes_stopped) {
         control->owes_stopped = false;
         send_note(SQL_NOTE_STOPPED, 0);
     }
     mutex_unlock(&control->lock);
 }
+
+void sql_control_begin_work(struct sql_control *control) { set_activity(control, WORKING); }
+
+void sql_control_end_work(struct sql_control *control) { set_activity(control, IDLE); }
 
 static int fail_cancelled(struct sql_error *error) {
     return sql_fail(error, "57014", "canceling statement due to user request");
@@ -120,13 +131,16 @@ int sql_control_check(const struct sql_control *control, struct sql_error *error
     return atomic_load_explicit(&control->is_cancelled, memory_order_relaxed) ? fail_cancelled(error) : 0;
 }
 
-int sql_control_admit(struct sql_control *control, int64_t timeout_ms, struct sql_error *error) {
-    /* The session forgets a cancel that comes between two statements of one message. */
+static int ask_for_place(struct sql_control *control, enum sql_note_kind question, struct sql_error *error) {
+    /* The session forgets a cancel that comes just before it begins to work. */
     if (sql_control_check(control, error)) return OE_INVALID;
+
+    int64_t left_ms = control->deadline_ms - clock_mono_ms();
+    if (left_ms < 1) left_ms = control->deadline_ms ? 1 : 0;
 
     mutex_lock(&control->lock);
     control->answer = SQL_NOTE_ADMIT;
-    send_note(SQL_NOTE_ADMIT, timeout_ms);
+    send_note(question, left_ms);
     while (control->answer == SQL_NOTE_ADMIT && !control->has_ended)
         cond_wait(&control->answered, &control->lock);
     enum sql_note_kind answer = control->answer;
@@ -142,8 +156,31 @@ int sql_control_admit(struct sql_control *control, int64_t timeout_ms, struct sq
     }
 }
 
-void sql_control_leave(struct sql_control *control) {
+static void give_up_place(struct sql_control *control) {
     mutex_lock(&control->lock);
     send_note(SQL_NOTE_LEAVE, 0);
     mutex_unlock(&control->lock);
+}
+
+int sql_control_admit(struct sql_control *control, int64_t timeout_ms, struct sql_error *error) {
+    control->deadline_ms = timeout_ms ? clock_mono_ms() + timeout_ms : 0;
+    int err = ask_for_place(control, SQL_NOTE_ADMIT, error);
+    control->is_admitted = !err;
+    return err;
+}
+
+void sql_control_leave(struct sql_control *control) {
+    control->is_admitted = false;
+    give_up_place(control);
+}
+
+void sql_control_pause(struct sql_control *control) {
+    if (control->is_admitted) give_up_place(control);
+    set_activity(control, PAUSED);
+}
+
+int sql_control_resume(struct sql_control *control, struct sql_error *error) {
+    set_activity(control, WORKING);
+    if (control->is_admitted) return ask_for_place(control, SQL_NOTE_RESUME, error);
+    return sql_control_check(control, error);
 }

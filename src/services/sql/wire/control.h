@@ -7,23 +7,24 @@
 
 struct sql_control;
 
-/* What the main thread does, which decides what a cancel means. */
-enum sql_activity {
-    SQL_IDLE,    /* between messages: nothing */
-    SQL_WORKING, /* it ends the message's work, and the web process waits for that */
-    SQL_COPYING, /* waiting for the client's data: it ends the work when those come */
-};
-
 /* The session outlives it. NULL: there is no thread. */
 struct sql_control *sql_control_start(struct sql_session *session);
 void sql_control_stop(struct sql_control *control); /* NULL is allowed */
 
-void sql_control_set_activity(struct sql_control *control, enum sql_activity activity);
+/* Around the work on a message. A cancel at any other time has no effect. */
+void sql_control_begin_work(struct sql_control *control);
+void sql_control_end_work(struct sql_control *control);
 /* 57014 if the work on this message has been cancelled. */
 int sql_control_check(const struct sql_control *control, struct sql_error *error);
 
 /* As `admit` and `leave` of struct sql_receiver. */
 int sql_control_admit(struct sql_control *control, int64_t timeout_ms, struct sql_error *error);
 void sql_control_leave(struct sql_control *control);
+
+/* Around a wait for the client in the middle of the work. Meanwhile the statement has no place, and the web
+ * process does not expect it to stop. sql_control_resume waits for the statement's turn, or fails with
+ * 57014. */
+void sql_control_pause(struct sql_control *control);
+int sql_control_resume(struct sql_control *control, struct sql_error *error);
 
 #endif

@@ -3,6 +3,8 @@
 #include "base/container_of.h"
 #include "services/sql/wire/reply.h"
 
+enum { PATIENCE_MS = 200 }; /* with a client that does not read; then its statement gives up its place */
+
 static struct sql_results *results_of(struct sql_receiver *receiver) {
     return container_of(receiver, struct sql_results, receiver);
 }
@@ -12,6 +14,16 @@ static struct strbuf *output_of(struct sql_receiver *receiver) { return &results
 static int fail_connection(struct sql_results *results, struct sql_error *error) {
     results->has_lost_client = true;
     return sql_fail(error, "08006", "connection to client lost");
+}
+
+static int flush_results(struct sql_results *results, struct sql_error *error) {
+    int err = sql_channel_flush_within(results->channel, PATIENCE_MS);
+    if (err != OE_TIMEOUT)
+        return err ? fail_connection(results, error) : sql_control_check(results->control, error);
+
+    sql_control_pause(results->control);
+    if (sql_channel_flush(results->channel)) return fail_connection(results, error);
+    return sql_control_resume(results->control, error);
 }
 
 /* After a message that began at `start`. One that did not fit is taken back, so that an error can follow. */
@@ -24,9 +36,7 @@ static int finish_message(struct sql_results *results, size_t start, struct sql_
         return sql_add_detail(error, "A row of the result is too large.");
     }
 
-    if (out->len < SQL_FLUSH_BYTES) return 0;
-    if (sql_channel_flush(results->channel)) return fail_connection(results, error);
-    return sql_control_check(results->control, error);
+    return out->len < SQL_FLUSH_BYTES ? 0 : flush_results(results, error);
 }
 
 /* ---- results ---- */
@@ -54,11 +64,14 @@ static void complete_statement(struct sql_receiver *receiver, const char *tag) {
         sql_reply_empty(out, SQL_REPLY_EMPTY_QUERY);
 }
 
-/* A notice may be about a wait that follows, so it leaves at once. */
+/* A notice may be about a wait that follows, so it leaves at once. If that fails, the session learns it
+ * by its own cancel or time limit. */
 static void send_notice(struct sql_receiver *receiver, const char *severity, const struct sql_error *notice) {
     struct sql_results *results = results_of(receiver);
     sql_reply_error(&results->channel->out, severity, notice, results->text);
-    sql_channel_flush(results->channel);
+
+    struct sql_error ignored;
+    if (results->control) flush_results(results, &ignored);
 }
 
 static void report_setting(struct sql_receiver *receiver, const char *name, const char *value) {
@@ -71,8 +84,7 @@ static int begin_copy(struct sql_receiver *receiver, bool to_client, enum sql_fo
                       struct sql_error *error) {
     struct sql_results *results = results_of(receiver);
     sql_reply_copy(&results->channel->out, to_client, format, columns_n);
-    if (!to_client && sql_channel_flush(results->channel)) return fail_connection(results, error);
-    return 0;
+    return to_client ? 0 : flush_results(results, error);
 }
 
 static int write_copy(struct sql_receiver *receiver, struct kstr data, struct sql_error *error) {
@@ -99,20 +111,18 @@ static int read_copy(struct sql_receiver *receiver, struct kstr *data, struct sq
     struct sql_results *results = results_of(receiver);
 
     for (;;) {
-        if (sql_control_check(results->control, error)) return OE_INVALID;
-
         char kind = 0;
-        sql_control_set_activity(results->control, SQL_COPYING);
+        sql_control_pause(results->control);
         int err = sql_channel_receive(results->channel, SQL_MESSAGE_MAX, &kind, data);
-        sql_control_set_activity(results->control, SQL_WORKING);
-        if (err == OE_LIMIT) return sql_message_fail_length(error);
-        if (err) return fail_connection(results, error);
+        if (err && err != OE_LIMIT) return fail_connection(results, error);
+        if (sql_control_resume(results->control, error)) return OE_INVALID;
+        if (err) return sql_message_fail_length(error);
 
         switch (kind) {
         case SQL_MESSAGE_COPY_DATA:
             if (data->len) return 0;
             break;
-        case SQL_MESSAGE_COPY_DONE: *data = KSTR_NULL; return sql_control_check(results->control, error);
+        case SQL_MESSAGE_COPY_DONE: *data = KSTR_NULL; return 0;
         case SQL_MESSAGE_COPY_FAIL: return fail_copy(*data, error);
         case SQL_MESSAGE_FLUSH:
         case SQL_MESSAGE_SYNC: break; /* drivers send these behind Execute, before they know of the COPY */

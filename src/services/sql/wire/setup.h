@@ -36,11 +36,12 @@ const char *sql_setup_get(const void *setup, const char *name);
 enum sql_note_kind {
     /* from the backend */
     SQL_NOTE_ADMIT,   /* may a statement run? */
+    SQL_NOTE_RESUME,  /* may it go on? It waits as long as it takes */
     SQL_NOTE_LEAVE,   /* it has stopped running */
     SQL_NOTE_STOPPED, /* the answer to SQL_NOTE_CANCEL */
     /* to the backend */
     SQL_NOTE_CANCEL,
-    /* the answers to SQL_NOTE_ADMIT */
+    /* the answers to SQL_NOTE_ADMIT and SQL_NOTE_RESUME */
     SQL_NOTE_ADMITTED,
     SQL_NOTE_BUSY,
     SQL_NOTE_TIMED_OUT,
@@ -50,7 +51,7 @@ enum sql_note_kind {
 /* Sent as it is in memory: both ends are the same program. */
 struct sql_note {
     int64_t kind;       /* enum sql_note_kind */
-    int64_t timeout_ms; /* SQL_NOTE_ADMIT: the time that the statement has left; 0: no limit */
+    int64_t timeout_ms; /* of these two: the time that the statement has left; 0: no limit */
 };
 
 #endif

@@ -51,14 +51,12 @@ static bool send_pending(struct sql_tunnel *tunnel, struct sql_tunnel_side *to) 
     return true;
 }
 
-static bool may_read(const struct sql_tunnel *tunnel, const struct sql_tunnel_side *from,
-                     const struct sql_tunnel_side *to) {
-    bool is_paused = from == &tunnel->backend && tunnel->is_paused;
-    return !from->has_ended && !is_paused && !sql_tunnel_is_pending(to);
+static bool may_read(const struct sql_tunnel_side *from, const struct sql_tunnel_side *to) {
+    return !from->has_ended && !sql_tunnel_is_pending(to);
 }
 
 static void move_bytes(struct sql_tunnel *tunnel, struct sql_tunnel_side *from, struct sql_tunnel_side *to) {
-    for (int pieces = 0; send_pending(tunnel, to) && may_read(tunnel, from, to); pieces++) {
+    for (int pieces = 0; send_pending(tunnel, to) && may_read(from, to); pieces++) {
         if (pieces >= PIECES_AT_ONCE && !stream_has_more(&from->stream)) return;
 
         char *room = strbuf_reserve(&to->pending, PIECE);
@@ -77,7 +75,7 @@ static void move_bytes(struct sql_tunnel *tunnel, struct sql_tunnel_side *from, 
 /* A socket for which nothing is awaited leaves the loop, which would report its hang-up again and again. */
 static void watch_side(struct sql_tunnel *tunnel, struct sql_tunnel_side *side,
                        const struct sql_tunnel_side *other) {
-    uint32_t events = may_read(tunnel, side, other) ? LOOP_READ : 0;
+    uint32_t events = may_read(side, other) ? LOOP_READ : 0;
     if (sql_tunnel_is_pending(side)) events |= LOOP_WRITE;
     if (events == side->watched) return;
 

@@ -26,7 +26,6 @@ struct sql_tunnel {
     /* After each event. The owner may close and free the tunnel in it. */
     void (*on_change)(struct sql_tunnel *tunnel);
     struct sql_tunnel_side client, backend;
-    bool is_paused; /* the backend is not read */
 
     /* Where the backend's output stands within a message. */
     uint8_t header[SQL_HEADER_BYTES];

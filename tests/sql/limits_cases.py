@@ -1,0 +1,217 @@
+"""What one connection may take from the others, and how a statement is stopped. After each error, the next statement works."""
+
+import contextlib
+import os
+import signal
+import struct
+import tempfile
+
+from lib import pgwire, sql
+from lib.broker import Broker
+from lib.case import case, check, equal, main, running, wait_for
+
+from front import FOREVER, backend_of, cancel, ends_with, has_answer, send_query
+
+ONE = "select count(*) from generate_series(1, 1)"  # needs the engine, and so a place
+MUCH_OUTPUT = "select g, repeat('x', 1000) from generate_series(1, 30000) g"  # more than the sockets hold
+
+
+def limited(**settings):
+    return sql.alone(*(word for name, value in settings.items() for word in ("-X", f"ottla.sql.{name.replace('_', '.')}={value}")))
+
+
+def works(connection):
+    equal(connection.rows(ONE), [["1"]], "the next statement")
+
+
+def occupy(holder, other, statement=FOREVER):
+    """With room for one statement: returns when the holder's has it."""
+    send_query(holder, statement)
+
+    def is_refused():
+        if has_answer(holder):  # it has lost the race for the place, or has run out of time
+            check(holder.ask().state in ("53400", "57014"), "the statement has ended early")
+            send_query(holder, statement)
+        return other.query(ONE).state == "53400"
+
+    wait_for(is_refused, "the other statement to be refused")
+
+
+def stop(pid):
+    """A stopped process stands for one in a function that never looks at the time."""
+    os.kill(pid, signal.SIGSTOP)
+
+    def is_running(thread):
+        with open(f"/proc/{pid}/task/{thread}/stat", encoding="utf-8") as file:
+            return file.read().rpartition(")")[2].split()[0] not in "TZ"
+
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has been killed already
+        wait_for(lambda: not any(map(is_running, os.listdir(f"/proc/{pid}/task"))), "the process to stop")
+
+
+def wait_for_place(connection):
+    wait_for(lambda: connection.query(ONE).rows == [["1"]], "the place to be free")
+
+
+@case(needs=())
+def cancels_and_turns():
+    with limited(statements_max=1, queue_timeout_ms=200) as service, service.connect() as holder, service.connect() as other:
+        cancel(service.port, holder.cancel_key)  # of nothing
+        wait_for_place(holder)
+
+        occupy(holder, other)
+        cancel(service.port, holder.cancel_key[:4] + other.cancel_key[4:])
+        sql.fails(other, ONE, "53400")
+        check(not has_answer(holder), "a wrong key has cancelled the statement")
+
+        cancel(service.port, holder.cancel_key)
+        answer = holder.ask()
+        equal((answer.state, answer.status), ("57014", "I"), "the answer to a cancel")
+        works(holder)
+
+        # A portal that waits for its client has no place.
+        holder.rows("begin")
+        answer = holder.ask(pgwire.parse(MUCH_OUTPUT), pgwire.bind(), pgwire.execute(rows=1), pgwire.SYNC)
+        equal(answer.kinds, "12DsZ", "the first row")
+        wait_for_place(other)
+
+        # Neither has a client that has left.
+        with service.connect() as leaver:
+            occupy(leaver, other)
+        wait_for_place(other)
+        wait_for(lambda: not running(backend_of(leaver)), "its process to end")
+
+
+@case(needs=())
+def the_queue():
+    with limited(statements_max=1, queue_timeout_ms=600000) as service, contextlib.ExitStack() as stack:
+        holder, *waiting = (stack.enter_context(service.connect()) for _ in range(4))
+        send_query(holder, FOREVER)
+
+        # The time in the queue counts for statement_timeout.
+        waiting[0].rows("set statement_timeout = 300")
+        wait_for(lambda: [waiting[0].query(ONE).state for _ in range(2)] == ["57014"] * 2, "statements to time out in the queue")
+
+        for connection in waiting[1:]:
+            send_query(connection, ONE)
+        wait_for(lambda: cancel(service.port, waiting[1].cancel_key) or has_answer(waiting[1]), "a cancel in the queue")
+        equal(waiting[1].ask().state, "57014", "its answer")
+
+        check(not has_answer(waiting[2]), "a second statement has run")
+        cancel(service.port, holder.cancel_key)
+        equal(waiting[2].ask().rows, [["1"]], "the statement whose turn has come")
+
+
+@case(needs=())
+def clients_that_do_not_read():
+    with limited(statements_max=1, queue_timeout_ms=600000) as service, service.connect() as slow, service.connect() as other:
+        send_query(slow, MUCH_OUTPUT)
+        equal(slow.receive()[0], "T", "the first message")
+        works(other)
+
+        answer = slow.ask()
+        equal((answer.tags, answer.error), (["SELECT 30000"], {}), "the end of the result")
+        check([int(row[0]) for row in answer.raw_rows] == list(range(1, 30001)), "rows are missing")
+
+    with limited(send_timeout_ms=100) as service, service.connect() as deaf:
+        send_query(deaf, MUCH_OUTPUT)
+        wait_for(lambda: not running(backend_of(deaf)), "the process of a client that never reads to end")
+
+
+@case(needs=())
+def processes_that_crash_or_hang():
+    with limited(statements_max=1, queue_timeout_ms=200, kill_delay_ms=200) as service, service.connect() as other:
+        with service.connect() as connection:
+            occupy(connection, other)
+            os.kill(backend_of(connection), signal.SIGKILL)
+            ends_with(connection.ask(), "57P02", "the answer after a crash")
+            works(other)
+
+        with service.connect() as connection:
+            occupy(connection, other)
+            stop(backend_of(connection))
+            cancel(service.port, connection.cancel_key)
+            ends_with(connection.ask(), "57014", "the answer to a cancel")
+            works(other)
+
+        with service.connect() as connection:
+            occupy(connection, other)
+            stop(backend_of(connection))
+        wait_for(lambda: not running(backend_of(connection)), "the process of a client that has left to be killed")
+
+
+@case(needs=())
+def time_limits():
+    with limited(statement_timeout_ms=300) as service, service.connect() as connection:
+        connection.rows("set statement_timeout = 0")  # does not lift the server's limit
+        sql.fails(connection, FOREVER, "57014")
+        wait_for_place(connection)
+
+    with limited(login_timeout_ms=100) as service, service.connect(start=False) as silent:
+        ends_with(silent.ask(), "57014", "the answer to a client that says nothing")
+
+    with limited(statements_max=1, queue_timeout_ms=100, kill_delay_ms=200) as service, service.connect() as other:
+        # The process has to be stopped before the limit, so a slow machine gets a longer one.
+        for timeout_ms in (1000, 4000, 16000):
+            with service.connect() as connection:
+                connection.rows(f"set statement_timeout = {timeout_ms}")
+                occupy(connection, other)
+                stop(backend_of(connection))
+                answer = connection.ask()
+            if not answer.status:
+                break
+        ends_with(answer, "57014", "the answer of a statement that ignores its limit")
+        works(other)
+
+
+@case(needs=())
+def connections_and_messages():
+    with limited(connections_max=2) as service, service.connect() as first:
+        with service.connect() as second, service.connect() as third:
+            ends_with(third.greeting, "53300", "the answer to a third client")
+            cancel(service.port, second.cancel_key)  # needs no room
+            ends_with(second.ask(b"Q" + struct.pack(">i", -1)), "08P01", "the answer to an impossible length")
+
+        # Silent newcomers take no room either: the oldest give way.
+        with contextlib.ExitStack() as stack:
+            silent = [stack.enter_context(service.connect(start=False)) for _ in range(300)]
+            equal(silent[0].receive(), ("", b""), "what the oldest of them gets")
+            with service.connect() as connection:
+                works(connection)
+
+        with service.connect(start=False) as connection:
+            ends_with(connection.ask(b"GET / HTTP/1.1\r\n\r\n"), "08P01", "the answer to HTTP")
+
+        answer = first.ask(pgwire.message("Q", bytes((128 << 20) + 1)))
+        equal((answer.state, answer.status), ("54000", "I"), "the answer to a message that is too long")
+        equal(first.ask(pgwire.message("F")).state, "0A000", "the answer to a function call")
+        works(first)
+
+
+@case(needs=())
+def memory():
+    with tempfile.TemporaryDirectory() as folder:
+        with limited(memory_bytes=32 << 20, spill_bytes=1 << 20, spill_dir=folder, threads=1) as service, service.connect() as connection:
+            answer = connection.query("select count(distinct repeat('x', 2000) || g) from generate_series(1, 1000000) g")
+            check(answer.state in ("53100", "53200", "53400"), f"the answer beyond the limits: {answer.error or answer.rows}")
+            works(connection)
+            check(os.listdir(folder), "ottla.sql.spill.dir is not used")
+
+            pid = backend_of(connection)
+            check(os.getpriority(os.PRIO_PROCESS, pid) >= 10, "the process has no low priority")
+            with open(f"/proc/{pid}/oom_score_adj", encoding="ascii") as file:
+                equal(file.read(), "1000\n", "how soon the system kills it for memory")
+
+
+@case(needs=())
+def a_backend_dies_with_the_web_process():
+    with Broker("ottla") as broker:
+        service = sql.Sql(broker.start().bootstrap)
+        with service.process, service.connect() as connection:
+            stop(backend_of(connection))  # so it cannot notice anything by itself
+            service.process.kill()
+            wait_for(lambda: not running(backend_of(connection)), "the backend to end")
+
+
+if __name__ == "__main__":
+    main()
