@@ -205,7 +205,7 @@ int sql_prepared_pass_arguments(struct sql_portal *portal, struct sql_error *err
     if (!wanted->n) return 0;
     if (jvalue_count(arguments) != (uint32_t)wanted->n) {
         sql_fail(error, "42601", "wrong number of parameters for prepared statement \"%s\"",
-                 tree_text(portal->statement.node, "name"));
+                 tree_text(portal->statement.node, "name") ?: "");
         return sql_add_detail(error, "Expected %d parameters but got %u.", wanted->n,
                               jvalue_count(arguments));
     }
