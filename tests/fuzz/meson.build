@@ -20,6 +20,7 @@ fuzz_targets = {
   'sql_wire': files(),
   'validation': files(),
   'produce_input': files(),
+  'sql_time': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets

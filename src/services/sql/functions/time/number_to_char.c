@@ -3,6 +3,7 @@
  * A number is first rounded to the template's scale, as a text. That text is then laid into the template's
  * places, which are its digits and its point, so that the points meet. The places before the text are
  * padding. */
+#include <ctype.h>
 #include <float.h>
 #include <math.h>
 #include <stdio.h>
@@ -57,13 +58,12 @@ static void choose_signs(struct layout *l) {
     char plain = l->is_negative ? '-' : '+', blank = l->is_unpadded ? 0 : ' ';
 
     if (HAS(t, ANCHORED_SIGN)) {
-        *(t->before_sign >= 0 && t->before_sign < t->before ? &l->sign : &l->last_sign) = plain;
-    } else if (HAS(t, MINUS) || HAS(t, SIGN)) {
-        if (HAS(t, BRACKETS)) l->last_sign = l->is_negative ? '>' : ' ';
+        bool is_leading = t->before_sign >= 0 && t->before_sign < t->before + t->shift;
+        *(is_leading ? &l->sign : &l->last_sign) = plain;
     } else if (HAS(t, BRACKETS)) {
         l->sign = l->is_negative ? '<' : blank;
         l->last_sign = l->is_negative ? '>' : blank;
-    } else {
+    } else if (!HAS(t, MINUS) && !HAS(t, SIGN)) {
         l->sign = l->is_negative ? '-' : blank;
     }
 }
@@ -137,7 +137,7 @@ static void print_roman(struct layout *l, bool is_upper) {
 
 static int print_ordinal(struct sql_call *call, struct layout *l, bool is_upper) {
     if (l->roman || l->is_negative || HAS(l->template, POINT) || l->digits.s[0] == '#') return 0;
-    if (l->digits.s[0] > '9')
+    if (!isdigit((unsigned char)l->digits.s[0]))
         return sql_fail(call->error, "22P02", "\"%.*s\" is not a number", l->digits.len, l->digits.s);
 
     l->at = add_text(l->at, kstr_of(sql_ordinal_suffix(l->digits, is_upper)));
