@@ -73,6 +73,7 @@ select v, justify_hours(v::interval), justify_days(v::interval), justify_interva
 select justify_hours(interval '2147483647 days 24 hours');
 select a, b, age(a::timestamp, b::timestamp) from (values ('2024-01-31 12:00'), ('2024-03-01'), ('2023-02-28 23:59:59.5'), ('2024-02-29'), ('0005-06-15 BC')) a(a),
   (values ('2024-01-31 12:00'), ('2024-03-01'), ('2023-02-28 23:59:59.5'), ('2024-02-29'), ('0005-06-15 BC')) b(b);
+-- refused
 select age(timestamp 'infinity', timestamp '2024-01-01');
 with t(t) as (values (time '1:00'), ('2:00'), ('3:00'), (null))
 select a.t, b.t, c.t, d.t, (a.t, b.t) overlaps (c.t, d.t) from t a, t b, t c, t d;

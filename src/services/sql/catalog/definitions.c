@@ -83,6 +83,8 @@ const struct catalog_definition catalog_definitions[] = {
      "rowsecurity=f"},
     {PG, "pg_tablespace", 1213, 'r', ONCE(catalog_fill_one),
      "oid:oid=1663 spcname:name=pg_default spcowner:oid=10 spcacl:_aclitem spcoptions:_text"},
+    {PG, "pg_timezone_names", 12126, 'v', ONCE(catalog_fill_time_zones),
+     "name:text* abbrev* utc_offset:interval* is_dst:bool*"},
     {PG, "pg_type", 1247, 'r', ONCE(catalog_fill_types),
      "oid:oid* typname:name* typnamespace:oid=11 typowner=10 typlen:int2* typbyval:bool* typtype:char* "
      "typcategory* typispreferred:bool* typisdefined=t typdelim:char=, typrelid:oid=0 "

@@ -131,6 +131,8 @@ catalog_fill catalog_fill_one, catalog_fill_namespaces, catalog_fill_types, cata
     catalog_fill_settings, catalog_fill_activity;
 catalog_table_fill catalog_fill_class, catalog_fill_attributes, catalog_fill_pg_tables, catalog_fill_pg_views,
     catalog_fill_statistics, catalog_fill_user_statistics;
+/* time_zones.c */
+catalog_fill catalog_fill_time_zones;
 /* information_schema.c */
 catalog_fill catalog_fill_schemata;
 catalog_table_fill catalog_fill_tables, catalog_fill_views, catalog_fill_columns, catalog_fill_privileges;

@@ -100,8 +100,9 @@ static int age(struct sql_call *call, const struct sql_value *arguments, struct 
         int64_t now = sql_to_local(sql_session_zone(call->context), call->context->transaction_us);
         to = sql_to_utc(zone, now - sql_floor_mod(now, SQL_DAY_US));
     }
-    if (!sql_timestamp_in_range(to) || !sql_timestamp_in_range(from))
-        return sql_fail_time_range(call->error, "timestamp");
+    /* PostgreSQL 15 takes infinity for the greatest number, and gives an age of 292,000 years. */
+    if (!sql_timestamp_is_finite(to) || !sql_timestamp_is_finite(from))
+        return sql_fail(call->error, "0A000", "the age of an infinite timestamp is not supported");
 
     int sign = to < from ? -1 : 1;
     int64_t late = sql_to_local(zone, sign > 0 ? to : from), early = sql_to_local(zone, sign > 0 ? from : to);
