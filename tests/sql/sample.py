@@ -71,7 +71,7 @@ def produce(service):
         service.create(topic, partitions_count=max(r.partition for r in records) + 1)
         for r in records:
             key, value = (None if text is None else text.encode() for text in (r.key, r.text))
-            headers = [(name.encode(), text.encode()) for name, text in r.headers.items()]
+            headers = [(name, text.encode()) for name, text in r.headers.items()]
             service.append(topic, r.partition, [(key, value, headers)], r.time_ms)
 
 
