@@ -251,7 +251,7 @@ static int copy_to(struct sql_copy *copy, const struct sql_target *target, struc
     return sql_copy_to_client(copy, error);
 }
 
-static int copy_from(struct sql_copy *copy, const struct sql_target *target, struct sql_error *error) {
+static int copy_from(struct sql_copy *copy, struct sql_target *target, struct sql_error *error) {
     copy->columns = target->columns;
     copy->columns_n = target->n;
 
@@ -270,12 +270,14 @@ static int run_copy(struct sql_portal *portal, struct sql_error *error) {
     if (jvalue_get(node, "whereClause"))
         return sql_fail(error, "0A000", "COPY FROM with WHERE is not supported");
 
+    bool is_from = tree_flag(node, "is_from");
     struct sql_target target = {0};
-    if (jvalue_get(node, "relation") && sql_target_find(portal, jvalue_get(node, "attlist"), &target, error))
+    if (jvalue_get(node, "relation") &&
+        sql_target_find(portal, jvalue_get(node, "attlist"), is_from, &target, error))
         return OE_INVALID;
 
     struct sql_copy copy = {.portal = portal};
-    int rc = tree_flag(node, "is_from") ? copy_from(&copy, &target, error) : copy_to(&copy, &target, error);
+    int rc = is_from ? copy_from(&copy, &target, error) : copy_to(&copy, &target, error);
     return rc ? rc : sql_portal_set_count(portal, "COPY", copy.rows, error);
 }
 

@@ -1,5 +1,5 @@
-/* COPY FROM STDIN. The client cuts its data anywhere, so it is read as a stream of bytes. In the text formats a
- * row is first collected as a line, and then split into its fields. */
+/* COPY FROM STDIN. The client cuts its data anywhere, so it is read as a stream of bytes. In the text formats
+ * a row is first collected as a line, and then split into its fields. */
 #include <ctype.h>
 #include <inttypes.h>
 

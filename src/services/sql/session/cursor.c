@@ -1,5 +1,5 @@
-/* DECLARE, FETCH, MOVE and CLOSE. A cursor computes its rows when they are fetched. One WITH HOLD does so also
- * after its transaction, from the snapshot that it was declared with, so that it may be of any size. */
+/* DECLARE, FETCH, MOVE and CLOSE. A cursor computes its rows when they are fetched. One WITH HOLD does so
+ * also after its transaction, from the snapshot that it was declared with, so that it may be of any size. */
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
 

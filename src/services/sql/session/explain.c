@@ -104,4 +104,5 @@ static int run_explain(struct sql_portal *portal, struct sql_error *error) {
     return rc;
 }
 
-const struct sql_statement_kind sql_explain_kind = {"EXPLAIN", analyze_explain, .run = run_explain};
+const struct sql_statement_kind sql_explain_kind = {"EXPLAIN", analyze_explain, .run = run_explain,
+                                                    .can_repeat = true};

@@ -1,5 +1,5 @@
-/* INSERT: the rows of a query, cast to the columns' types, join the transaction. A column with DEFAULT is left
- * out of its row, as is one that the statement does not name. */
+/* INSERT: the rows of a query, cast to the columns' types, join the transaction. A column with DEFAULT is
+ * left out of its row, as is one that the statement does not name. */
 #include "services/sql/session/select.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/target.h"
@@ -70,6 +70,22 @@ static int refuse_clauses(const struct jvalue *node, struct sql_error *error) {
     return 0;
 }
 
+/* A new field has the type that the query gives it when nothing is cast. */
+static int type_new_fields(struct sql_portal *portal, const struct jvalue *select, struct sql_error *error) {
+    struct sql_target *target = &((struct insert *)portal->own)->target;
+    struct sql_parameters parameters = portal->parameters;
+    const struct sql_plan *plan = &portal->select->plan;
+
+    for (int i = 0; i < target->n; i++) {
+        if (target->indexes[i] < target->known_n) continue;
+
+        if (!plan->text && sql_select_compile(portal->select, select, NULL, 0, error)) return OE_INVALID;
+        if (i < plan->columns_n) target->columns[i].type = plan->columns[i].type;
+    }
+    portal->parameters = parameters;
+    return 0;
+}
+
 static int compile_source(struct sql_portal *portal, const struct jvalue *select, struct sql_error *error) {
     struct insert *insert = portal->own;
     const struct jvalue *with = jvalue_get(portal->statement.node, "withClause"),
@@ -85,6 +101,7 @@ static int compile_source(struct sql_portal *portal, const struct jvalue *select
     if (select && with) select = sql_tree_with(select, "withClause", with, &portal->arena);
     if (!select) return sql_fail_memory(error);
 
+    if (type_new_fields(portal, select, error)) return OE_INVALID;
     return sql_select_compile(portal->select, select, insert->target.columns, insert->target.n, error);
 }
 
@@ -94,7 +111,7 @@ static int analyze_insert(struct sql_portal *portal, struct sql_error *error) {
     if (!insert) return sql_fail_memory(error);
     if (refuse_clauses(node, error)) return OE_INVALID;
 
-    if (sql_target_find(portal, names, &insert->target, error)) {
+    if (sql_target_find(portal, names, true, &insert->target, error)) {
         if (!insert->target.relation) error->location = tree_location(jvalue_get(node, "relation"));
         return OE_INVALID;
     }
@@ -104,8 +121,6 @@ static int analyze_insert(struct sql_portal *portal, struct sql_error *error) {
     if (compile_source(portal, select, error)) return OE_INVALID;
 
     int given = portal->select->plan.columns_n;
-    if (given > insert->target.n)
-        return sql_fail(error, "42601", "INSERT has more expressions than target columns");
     if (names && given < insert->target.n)
         return sql_fail_at(error, tree_location(jvalue_get(jvalue_item(names, (size_t)given), "ResTarget")),
                            "42601", "INSERT has more target columns than expressions");
@@ -143,7 +158,7 @@ static int insert_rows(struct sql_portal *portal, int64_t *count, struct sql_err
 }
 
 static int run_insert(struct sql_portal *portal, struct sql_error *error) {
-    const struct sql_target *target = &((const struct insert *)portal->own)->target;
+    struct sql_target *target = &((struct insert *)portal->own)->target;
     struct sql_select *select = portal->select;
     if (sql_target_begin_writing(portal, target, "INSERT", error) || sql_select_start(select, error))
         return OE_INVALID;
@@ -161,4 +176,5 @@ static int run_insert(struct sql_portal *portal, struct sql_error *error) {
     return rc ? rc : sql_portal_set_count(portal, "INSERT 0", count, error);
 }
 
-const struct sql_statement_kind sql_insert_kind = {"INSERT", analyze_insert, .run = run_insert};
+const struct sql_statement_kind sql_insert_kind = {"INSERT", analyze_insert, .run = run_insert,
+                                                   .can_repeat = true};

@@ -251,5 +251,5 @@ static int next_executed(struct sql_portal *portal, const struct sql_value **row
 
 const struct sql_statement_kind sql_prepare_kind = {"PREPARE", .run = run_prepare};
 const struct sql_statement_kind sql_deallocate_kind = {"DEALLOCATE", .run = run_deallocate};
-const struct sql_statement_kind sql_execute_kind = {"EXECUTE", analyze_execute, run_execute,
-                                                    .next = next_executed};
+const struct sql_statement_kind sql_execute_kind = {"EXECUTE", analyze_execute, run_execute, next_executed,
+                                                    .can_repeat = true};

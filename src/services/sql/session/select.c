@@ -95,7 +95,8 @@ static int apply_changes(struct sql_select *select, struct sql_error *error) {
     return rc;
 }
 
-/* A statement keeps the settings of its start, so it would read the old value where PostgreSQL has the new. */
+/* A statement keeps the settings of its start, so it would read the old value where PostgreSQL has the
+ * new. */
 static int check_order_of_calls(const struct sql_plan *plan, struct sql_error *error) {
     bool has_set = false;
     for (int i = 0; i < plan->calls_n; i++) {
@@ -233,5 +234,30 @@ static int next_selected(struct sql_portal *portal, const struct sql_value **row
     return sql_select_next(portal->select, row, error);
 }
 
-const struct sql_statement_kind sql_select_kind = {"SELECT", analyze_select, run_select, next_selected,
-                                                   .counts_rows = true};
+const struct sql_statement_kind sql_select_kind = {"SELECT",      analyze_select,      run_select,
+                                                   next_selected, .counts_rows = true, .can_repeat = true};
+
+/* ---- the same into a Parquet file ---- */
+
+static int analyze_parquet(struct sql_portal *portal, struct sql_error *error) {
+    if (portal->session->has_written_file)
+        return sql_fail(error, "0A000", "a Parquet file holds the rows of one query");
+
+    int rc = analyze_select(portal, error);
+    portal->rows.columns_n = -1;
+    return rc;
+}
+
+static int run_parquet(struct sql_portal *portal, struct sql_error *error) {
+    if (sql_select_start(portal->select, error)) return OE_INVALID;
+
+    int64_t rows;
+    const struct sql_execution *execution = sql_select_enter_engine(portal->select, error);
+    if (!execution || sql_engine_write_parquet(portal->session->engine, execution, &rows, error))
+        return OE_INVALID;
+    portal->session->has_written_file = true;
+    return sql_portal_set_count(portal, "SELECT", rows, error);
+}
+
+const struct sql_statement_kind sql_parquet_kind = {"SELECT", analyze_parquet, run_parquet,
+                                                    .can_repeat = true};

@@ -1,4 +1,5 @@
-/* A query from its tree to its rows: the catalog as one statement sees it, the plan, and the engine's query. */
+/* A query from its tree to its rows: the catalog as one statement sees it, the plan, and the engine's
+ * query. */
 #ifndef OTTLA_SERVICES_SQL_SESSION_SELECT_H
 #define OTTLA_SERVICES_SQL_SESSION_SELECT_H
 
@@ -12,7 +13,7 @@ struct sql_setting_change {
 
 struct sql_select {
     struct sql_portal *portal;
-    struct sql_settings *settings; /* of its start; the context borrows from them */
+    struct sql_setting_values *settings; /* of its start; the context borrows from them */
     struct sql_context context;
     struct sql_environment environment;
     struct sql_function_list functions;

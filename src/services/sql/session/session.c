@@ -1,5 +1,5 @@
-/* Each call that may take time is a stretch of work between begin_work and end_work. Within it a cancel counts,
- * the timeout runs, and the engine may be entered; at its end an error aborts the transaction. */
+/* Each call that may take time is a stretch of work between begin_work and end_work. Within it a cancel
+ * counts, the timeout runs, and the engine may be entered; at its end an error aborts the transaction. */
 #include "services/sql/session/session.h"
 
 #include <inttypes.h>
@@ -12,12 +12,12 @@
 #include "services/sql/session/statements.h"
 #include "services/sql/tables/tables.h"
 
-enum { TAG_SIZE = 64 };
+enum { TAG_SIZE = 64, ATTEMPTS_MAX = 8 };
 
 /* ---- for the other files ---- */
 
 struct sql_context sql_session_context(const struct sql_session *session) {
-    const struct sql_settings *settings = session->settings;
+    const struct sql_setting_values *settings = session->settings;
     return (struct sql_context){.zone = settings->zone,
                                 .transaction_us = session->transaction.began_us,
                                 .statement_us = session->statement_us,
@@ -140,7 +140,7 @@ static int end_work(struct sql_session *session, int rc, struct sql_error *error
 
 int sql_session_open(const struct sql_session_options *options, struct sql_session **out,
                      struct sql_error *error) {
-    struct sql_settings *initial;
+    struct sql_setting_values *initial;
     if (sql_settings_create(options->user, options->settings, options->settings_n, &initial, error))
         return OE_INVALID;
 
@@ -203,27 +203,25 @@ void sql_session_abort(struct sql_session *session) {
 
 /* ---- rows ---- */
 
-/* Of a portal that has been started. rows_max 0: all. */
-static int send_rows(struct sql_portal *portal, int64_t rows_max, int64_t *count, struct sql_error *error) {
+/* Starts the portal. *row: the next one, or NULL. */
+static int read_first_row(struct sql_portal *portal, const struct sql_value **row, struct sql_error *error) {
+    *row = NULL;
+    if (sql_portal_start(portal, error)) return OE_INVALID;
+    return portal->rows.columns_n < 0 ? 0 : sql_portal_next(portal, row, error);
+}
+
+/* Sends that row and those after it. rows_max 0: all. */
+static int send_rows(struct sql_portal *portal, const struct sql_value *row, int64_t rows_max, int64_t *count,
+                     struct sql_error *error) {
     struct sql_session *session = portal->session;
-    struct sql_context context = sql_portal_context(portal);
-    struct sql_settings *settings = NULL;
-    int rc = 0;
 
-    for (*count = 0; !rc && portal->rows.columns_n >= 0 && (!rows_max || *count < rows_max); ++*count) {
-        const struct sql_value *row;
-        rc = sql_portal_next(portal, &row, error);
-        if (rc || !row) break;
-
-        /* The row may have called set_config. */
-        if (settings != session->settings) {
-            sql_settings_assign(&settings, session->settings);
-            context = sql_portal_context(portal);
-        }
-        rc = session->receiver->row(session->receiver, &portal->rows, row, &context, error);
+    for (*count = 0; row;) {
+        struct sql_context context = sql_portal_context(portal); /* each row may have called set_config */
+        if (session->receiver->row(session->receiver, &portal->rows, row, &context, error)) return OE_INVALID;
+        if (++*count == rows_max) break;
+        if (sql_portal_next(portal, &row, error)) return OE_INVALID;
     }
-    sql_settings_assign(&settings, NULL);
-    return rc;
+    return 0;
 }
 
 static void print_tag(const struct sql_portal *portal, int64_t count, char tag[TAG_SIZE]) {
@@ -235,19 +233,41 @@ static void print_tag(const struct sql_portal *portal, int64_t count, char tag[T
 
 /* ---- the simple protocol ---- */
 
+/* A column's type comes from a sample of the records, and widens when a scan meets one that does not fit. The
+ * client has been told nothing yet, so the statement begins again. The caller releases *out. */
+static int start_statement(struct sql_session *session, struct sql_script *script,
+                           const struct sql_statement *statement, struct sql_portal **out,
+                           const struct sql_value **row, struct sql_error *error) {
+    int64_t mark = sql_tables_mark(session->tables);
+    bool had_read_topics = session->transaction.has_read_topics;
+
+    for (int attempt = 1;; attempt++) {
+        struct sql_portal *portal = *out = sql_portal_create(session, script, statement);
+        if (portal->kind == &sql_select_kind && session->options.limits.output_path)
+            portal->kind = &sql_parquet_kind;
+        if (!sql_portal_analyze(portal, error) && !read_first_row(portal, row, error)) return 0;
+        if (strcmp(error->state, SQL_STATE_WIDENED) || !portal->kind->can_repeat || attempt == ATTEMPTS_MAX)
+            return OE_INVALID;
+
+        sql_portal_release(portal);
+        sql_tables_roll_back(session->tables, mark);
+        session->transaction.has_read_topics = had_read_topics;
+    }
+}
+
 static int run_statement(struct sql_session *session, struct sql_script *script, int index,
                          char tag[TAG_SIZE], struct sql_error *error) {
     const struct sql_statement *statement = &script->statements[index];
     if (sql_session_check_cancel(session, error) || begin_statement(session, script, statement, error))
         return OE_INVALID;
 
-    struct sql_portal *portal = sql_portal_create(session, script, statement);
+    struct sql_portal *portal;
+    const struct sql_value *row = NULL;
     int64_t count = 0;
-    int rc = sql_portal_analyze(portal, error);
-    if (!rc) rc = sql_portal_start(portal, error);
+    int rc = start_statement(session, script, statement, &portal, &row, error);
     if (!rc && portal->rows.columns_n >= 0)
         rc = session->receiver->describe(session->receiver, &portal->rows, error);
-    if (!rc) rc = send_rows(portal, 0, &count, error);
+    if (!rc) rc = send_rows(portal, row, 0, &count, error);
     if (!rc) print_tag(portal, count, tag);
 
     sql_portal_release(portal);
@@ -425,9 +445,10 @@ int sql_session_describe_portal(struct sql_session *session, const char *name, s
 static int execute_portal(struct sql_portal *portal, int64_t rows_max, bool *is_suspended,
                           struct sql_error *error) {
     struct sql_session *session = portal->session;
+    const struct sql_value *row;
     int64_t count;
     if (begin_statement(session, portal->script, &portal->statement, error) ||
-        sql_portal_start(portal, error) || send_rows(portal, rows_max, &count, error))
+        read_first_row(portal, &row, error) || send_rows(portal, row, rows_max, &count, error))
         return OE_INVALID;
 
     *is_suspended = rows_max && count == rows_max;

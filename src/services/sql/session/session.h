@@ -32,8 +32,8 @@ struct sql_receiver {
     /* A setting that clients follow has a new value; also each of them when the session opens. */
     void (*setting)(struct sql_receiver *r, const char *name, const char *value);
 
-    /* COPY. After copy_begin come copy_write for each row and copy_end, or else copy_read until it gives null.
-     * What copy_read gives lives until its next call. */
+    /* COPY. After copy_begin come copy_write for each row and copy_end, or else copy_read until it gives
+     * null. What copy_read gives lives until its next call. */
     int (*copy_begin)(struct sql_receiver *r, bool to_client, enum sql_format format, int columns_n,
                       struct sql_error *error);
     int (*copy_write)(struct sql_receiver *r, struct kstr data, struct sql_error *error);
@@ -71,7 +71,8 @@ char sql_session_status(const struct sql_session *session);
 /* For an error of the front itself. */
 void sql_session_abort(struct sql_session *session);
 
-/* The simple protocol: any number of statements. */
+/* The simple protocol: any number of statements. If the limits have an output_path, one of them may be a
+ * query, whose rows go into that Parquet file. */
 int sql_session_run(struct sql_session *session, const char *text, struct sql_error *error);
 
 /* ---- the extended protocol; "" names the unnamed statement or portal ---- */

@@ -1,22 +1,10 @@
 /* SET, RESET, SHOW and DISCARD. */
-#include <ctype.h>
-
+#include "services/sql/functions/text/text.h"
 #include "services/sql/session/prepared.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
 
 /* ---- the value of a SET ---- */
-
-static void add_name(const char *name, struct strbuf *out) {
-    if (*name && !isdigit((uint8_t)*name) && !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")]) {
-        strbuf_adds(out, name);
-        return;
-    }
-
-    strbuf_adds(out, "\"");
-    for (const char *c = name; *c; c++) strbuf_add(out, *c == '"' ? "\"\"" : c, *c == '"' ? 2 : 1);
-    strbuf_adds(out, "\"");
-}
 
 /* That of SET TIME ZONE INTERVAL '+02:00' HOUR TO MINUTE. */
 static int add_interval(struct sql_portal *portal, const struct jvalue *cast, struct strbuf *out,
@@ -49,7 +37,7 @@ static int add_argument(struct sql_portal *portal, const struct jvalue *node, bo
     else if (jvalue_get(constant, "fval"))
         strbuf_adds(out, tree_text(jvalue_get(constant, "fval"), "fval"));
     else if (is_name)
-        add_name(text ? text : "", out);
+        sql_add_identifier(out, kstr_of(text ? text : ""));
     else if (text)
         strbuf_adds(out, text);
     return 0;

@@ -8,22 +8,22 @@
 #include "base/vec.h"
 #include "services/sql/values/zone.h"
 
-const struct sql_setting *sql_settings_find(const struct sql_settings *settings, const char *name) {
+const struct sql_setting *sql_settings_find(const struct sql_setting_values *settings, const char *name) {
     for (int i = 0; i < settings->n; i++)
         if (!strcasecmp(settings->rows[i].name, name)) return &settings->rows[i];
     return NULL;
 }
 
-const char *sql_settings_get(const struct sql_settings *settings, const char *name) {
+const char *sql_settings_get(const struct sql_setting_values *settings, const char *name) {
     const struct sql_setting *row = sql_settings_find(settings, name);
     return row ? row->value : "";
 }
 
-bool sql_settings_is(const struct sql_settings *settings, const char *name, const char *value) {
+bool sql_settings_is(const struct sql_setting_values *settings, const char *name, const char *value) {
     return !strcmp(sql_settings_get(settings, name), value);
 }
 
-static char **split_search_path(const struct sql_settings *settings) {
+static char **split_search_path(const struct sql_setting_values *settings) {
     const char *list = sql_settings_get(settings, "search_path");
     const char *user = sql_settings_get(settings, "session_authorization");
 
@@ -36,18 +36,20 @@ static char **split_search_path(const struct sql_settings *settings) {
 }
 
 static const char *append_text(char **end, const char *text) {
-    const char *copy = *end;
-    *end = stpcpy(*end, text) + 1;
+    size_t size = strlen(text) + 1;
+    const char *copy = memcpy(*end, text, size);
+    *end += size;
     return copy;
 }
 
 /* The struct, its rows and their texts are one block. Nothing refers to it yet. */
-static struct sql_settings *copy_rows(const struct sql_setting *rows, int n) {
+static struct sql_setting_values *copy_rows(const struct sql_setting *rows, int n) {
     size_t bytes = 0;
     for (int i = 0; i < n; i++) bytes += strlen(rows[i].name) + strlen(rows[i].value) + 2;
 
-    struct sql_settings *settings = xcalloc(1, sizeof *settings + (size_t)n * sizeof *rows + bytes);
-    *settings = (struct sql_settings){.rows = (struct sql_setting *)(settings + 1), .n = n, .bytes = bytes};
+    struct sql_setting_values *settings = xcalloc(1, sizeof *settings + (size_t)n * sizeof *rows + bytes);
+    *settings =
+        (struct sql_setting_values){.rows = (struct sql_setting *)(settings + 1), .n = n, .bytes = bytes};
     char *end = (char *)(settings->rows + n);
     for (int i = 0; i < n; i++) {
         settings->rows[i].name = append_text(&end, rows[i].name);
@@ -61,8 +63,8 @@ static struct sql_settings *copy_rows(const struct sql_setting *rows, int n) {
     return settings;
 }
 
-void sql_settings_assign(struct sql_settings **holder, struct sql_settings *settings) {
-    struct sql_settings *old = *holder;
+void sql_settings_assign(struct sql_setting_values **holder, struct sql_setting_values *settings) {
+    struct sql_setting_values *old = *holder;
     if (settings) settings->references++;
     *holder = settings;
     if (!old || --old->references) return;
@@ -72,8 +74,8 @@ void sql_settings_assign(struct sql_settings **holder, struct sql_settings *sett
     free(old);
 }
 
-void sql_settings_put(struct sql_settings **holder, const char *name, const char *value) {
-    const struct sql_settings *old = *holder;
+void sql_settings_put(struct sql_setting_values **holder, const char *name, const char *value) {
+    const struct sql_setting_values *old = *holder;
     const struct sql_setting *row = sql_settings_find(old, name);
     if (row && !strcmp(row->value, value)) return;
 
@@ -83,7 +85,7 @@ void sql_settings_put(struct sql_settings **holder, const char *name, const char
         rows[row - old->rows].value = value;
     else
         rows[old->n] = (struct sql_setting){name, value, ""};
-    struct sql_settings *settings = copy_rows(rows, old->n + !row);
+    struct sql_setting_values *settings = copy_rows(rows, old->n + !row);
     free(rows);
 
     /* The name is that of a zone which sql_setting_read has loaded. */
@@ -93,7 +95,7 @@ void sql_settings_put(struct sql_settings **holder, const char *name, const char
     sql_settings_assign(holder, settings);
 }
 
-int sql_settings_change(struct sql_settings **holder, const char *name, const char *value,
+int sql_settings_change(struct sql_setting_values **holder, const char *name, const char *value,
                         struct sql_error *error) {
     const struct sql_setting *row = sql_settings_find(*holder, name);
     size_t freed = row ? strlen(name) + strlen(row->value) : 0;
@@ -106,7 +108,7 @@ int sql_settings_change(struct sql_settings **holder, const char *name, const ch
 
 /* ---- the start-up message ---- */
 
-static int apply_setting(struct sql_settings **settings, const char *name, const char *text,
+static int apply_setting(struct sql_setting_values **settings, const char *name, const char *text,
                          struct sql_error *error) {
     struct strbuf value;
     strbuf_init(&value, SQL_SETTINGS_MAX);
@@ -134,7 +136,8 @@ static char *next_word(char **line) {
     return word;
 }
 
-static int apply_option(struct sql_settings **settings, char *word, char **rest, struct sql_error *error) {
+static int apply_option(struct sql_setting_values **settings, char *word, char **rest,
+                        struct sql_error *error) {
     bool is_setting = !strncmp(word, "-c", 2) || !strncmp(word, "--", 2);
     char *name = NULL;
     if (is_setting) name = strcmp(word, "-c") ? word + 2 : next_word(rest);
@@ -147,7 +150,7 @@ static int apply_option(struct sql_settings **settings, char *word, char **rest,
     return apply_setting(settings, name, equals + 1, error);
 }
 
-static int apply_options(struct sql_settings **settings, const char *options, struct sql_error *error) {
+static int apply_options(struct sql_setting_values **settings, const char *options, struct sql_error *error) {
     char *line = xstrdup(options), *rest = line;
     int rc = 0;
     for (char *word; !rc && (word = next_word(&rest));) rc = apply_option(settings, word, &rest, error);
@@ -160,7 +163,7 @@ static bool is_about_connection(const char *name) {
 }
 
 int sql_settings_create(const char *user, const struct sql_setting *wanted, int wanted_n,
-                        struct sql_settings **out, struct sql_error *error) {
+                        struct sql_setting_values **out, struct sql_error *error) {
     int n;
     const struct sql_setting_rule *rules = sql_setting_rules(&n);
     struct sql_setting *rows = xcalloc((size_t)n, sizeof *rows);

@@ -6,7 +6,7 @@
 #include "services/sql/session/setting_list.h"
 #include "services/sql/values/context.h"
 
-struct sql_settings {
+struct sql_setting_values {
     int references;
     struct sql_setting *rows; /* one for each rule, then the user's own */
     int n;
@@ -22,19 +22,19 @@ struct sql_settings {
 /* The initial values, changed by those of a start-up message. One of them may be "options", a command line
  * such as "-c a=b --c=d". */
 int sql_settings_create(const char *user, const struct sql_setting *wanted, int wanted_n,
-                        struct sql_settings **out, struct sql_error *error);
+                        struct sql_setting_values **out, struct sql_error *error);
 /* Makes *holder refer to `settings` instead. Both may be NULL. */
-void sql_settings_assign(struct sql_settings **holder, struct sql_settings *settings);
+void sql_settings_assign(struct sql_setting_values **holder, struct sql_setting_values *settings);
 /* Makes *holder refer to settings with this value, which sql_setting_read has given. */
-void sql_settings_put(struct sql_settings **holder, const char *name, const char *value);
+void sql_settings_put(struct sql_setting_values **holder, const char *name, const char *value);
 /* The same, within SQL_SETTINGS_MAX. */
-int sql_settings_change(struct sql_settings **holder, const char *name, const char *value,
+int sql_settings_change(struct sql_setting_values **holder, const char *name, const char *value,
                         struct sql_error *error);
 
 /* In any case of letters. NULL: there is none. */
-const struct sql_setting *sql_settings_find(const struct sql_settings *settings, const char *name);
+const struct sql_setting *sql_settings_find(const struct sql_setting_values *settings, const char *name);
 /* "" if there is none. */
-const char *sql_settings_get(const struct sql_settings *settings, const char *name);
-bool sql_settings_is(const struct sql_settings *settings, const char *name, const char *value);
+const char *sql_settings_get(const struct sql_setting_values *settings, const char *name);
+bool sql_settings_is(const struct sql_setting_values *settings, const char *name, const char *value);
 
 #endif

@@ -17,10 +17,11 @@ struct sql_session {
     struct sql_receiver *receiver;
     struct sql_tables *tables;
     struct sql_engine *engine; /* NULL until a statement needs it */
+    bool has_written_file;     /* the limits' output_path */
 
-    struct sql_settings *settings;
-    struct sql_settings *initial;  /* what RESET goes back to */
-    struct sql_settings *reported; /* what the client has been told */
+    struct sql_setting_values *settings;
+    struct sql_setting_values *initial;  /* what RESET goes back to */
+    struct sql_setting_values *reported; /* what the client has been told */
     struct sql_transaction transaction;
 
     struct hashmap prepared; /* struct sql_prepared by name */

@@ -16,12 +16,14 @@ struct sql_statement_kind {
     int (*next)(struct sql_portal *portal, const struct sql_value **row, struct sql_error *error);
     bool counts_rows;  /* its tag is followed by the number of rows that were sent */
     bool ends_failure; /* it may run in a transaction that has failed */
+    bool can_repeat;   /* until its first row it tells the client nothing, and changes nothing but rows */
 };
 
 /* Never NULL: what we do not have gets a kind that refuses it. */
 const struct sql_statement_kind *sql_statement_kind_of(const struct sql_statement *statement);
 
-extern const struct sql_statement_kind sql_select_kind, sql_insert_kind, sql_copy_kind, sql_explain_kind;
+extern const struct sql_statement_kind sql_select_kind, sql_parquet_kind, sql_insert_kind, sql_copy_kind,
+    sql_explain_kind;
 extern const struct sql_statement_kind sql_begin_kind, sql_start_kind, sql_commit_kind, sql_rollback_kind,
     sql_savepoint_kind, sql_release_kind, sql_rollback_to_kind;
 extern const struct sql_statement_kind sql_set_kind, sql_show_kind, sql_discard_kind;

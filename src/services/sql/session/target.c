@@ -2,8 +2,15 @@
 
 #include "services/sql/session/select.h"
 #include "services/sql/session/tree.h"
+#include "services/sql/tables/tables.h"
 
-static int add_named_column(struct sql_target *target, const struct jvalue *node, struct sql_error *error) {
+enum { NAMES_MAX = 1600 }; /* the columns of a table in PostgreSQL */
+
+static bool is_topic(const struct sql_relation *relation) { return !strcmp(relation->schema, "public"); }
+
+/* *new_index: the one that the next new field gets; NULL: there may be none. */
+static int add_named_column(struct sql_target *target, const struct jvalue *node, int *new_index,
+                            struct sql_error *error) {
     const struct sql_relation *relation = target->relation;
     const struct jvalue *members = jvalue_get(node, "ResTarget");
     const char *name = members ? tree_text(members, "name") : sql_tree_string(node);
@@ -11,47 +18,67 @@ static int add_named_column(struct sql_target *target, const struct jvalue *node
 
     int index = 0;
     while (index < relation->columns_n && strcmp(relation->columns[index].name, name)) index++;
-    if (index == relation->columns_n) {
-        sql_fail_at(error, location, "42703", "column \"%s\" of relation \"%s\" does not exist", name,
-                    relation->name);
-        return sql_add_hint(error, "A record with new fields is inserted as a whole, as JSON in _value.");
-    }
+    bool is_new = index == relation->columns_n;
+    if (is_new && !new_index)
+        return sql_fail_at(error, location, "42703", "column \"%s\" of relation \"%s\" does not exist", name,
+                           relation->name);
     if (jvalue_get(members, "indirection"))
         return sql_fail_at(error, location, "0A000", "inserting into a part of a column is not supported");
-
     for (int i = 0; i < target->n; i++)
-        if (target->indexes[i] == index)
+        if (!strcmp(target->columns[i].name, name))
             return sql_fail_at(error, location, "42701", "column \"%s\" specified more than once", name);
-    target->indexes[target->n++] = index;
+
+    target->columns[target->n] =
+        is_new ? (struct sql_column){name, sql_type_of(SQL_TEXT)} : relation->columns[index];
+    target->indexes[target->n++] = is_new ? (*new_index)++ : index;
     return 0;
 }
 
-int sql_target_find(struct sql_portal *portal, const struct jvalue *names, struct sql_target *target,
-                    struct sql_error *error) {
+int sql_target_find(struct sql_portal *portal, const struct jvalue *names, bool is_written,
+                    struct sql_target *target, struct sql_error *error) {
     const struct jvalue *table = jvalue_get(portal->statement.node, "relation");
     *target = (struct sql_target){0};
+    if (jvalue_count(names) > NAMES_MAX)
+        return sql_fail(error, "54011", "a list has at most %d columns", NAMES_MAX);
     if (sql_select_open(portal, error) ||
         sql_select_find_relation(portal->select, table, &target->relation, error))
         return OE_INVALID;
 
     const struct sql_relation *relation = target->relation;
-    target->indexes = arena_calloc(&portal->arena, (size_t)relation->columns_n, sizeof *target->indexes);
-    target->columns = arena_calloc(&portal->arena, (size_t)relation->columns_n, sizeof *target->columns);
+    size_t n = names ? jvalue_count(names) : (size_t)relation->columns_n;
+    target->known_n = relation->columns_n;
+    target->indexes = arena_calloc(&portal->arena, n + 1, sizeof *target->indexes);
+    target->columns = arena_calloc(&portal->arena, n + 1, sizeof *target->columns);
     if (!target->indexes || !target->columns) return sql_fail_memory(error);
 
+    bool takes_new = is_written && is_topic(relation) && sql_relation_takes_new_fields(relation);
+    int new_index = relation->columns_n;
     for (uint32_t i = 0; i < jvalue_count(names); i++)
-        if (add_named_column(target, jvalue_item(names, i), error)) return OE_INVALID;
-    for (; !names && target->n < relation->columns_n; target->n++) target->indexes[target->n] = target->n;
+        if (add_named_column(target, jvalue_item(names, i), takes_new ? &new_index : NULL, error))
+            return OE_INVALID;
 
-    for (int i = 0; i < target->n; i++) target->columns[i] = relation->columns[target->indexes[i]];
+    for (; !names && target->n < relation->columns_n; target->n++) {
+        target->indexes[target->n] = target->n;
+        target->columns[target->n] = relation->columns[target->n];
+    }
     return 0;
 }
 
-int sql_target_begin_writing(struct sql_portal *portal, const struct sql_target *target, const char *command,
+static int add_new_fields(struct sql_target *target, struct arena *arena, struct sql_error *error) {
+    struct sql_column *fields = arena_calloc(arena, (size_t)target->n + 1, sizeof *fields);
+    if (!fields) return sql_fail_memory(error);
+
+    int n = 0;
+    for (int i = 0; i < target->n; i++)
+        if (target->indexes[i] >= target->known_n) fields[n++] = target->columns[i];
+    return n ? sql_relation_add_fields(target->relation, fields, n, &target->relation, error) : 0;
+}
+
+int sql_target_begin_writing(struct sql_portal *portal, struct sql_target *target, const char *command,
                              struct sql_error *error) {
     const struct sql_relation *relation = target->relation;
     if (sql_transaction_note_write(portal->session, command, error)) return OE_INVALID;
-    if (!strcmp(relation->schema, "public")) return 0;
+    if (is_topic(relation)) return add_new_fields(target, &portal->arena, error);
 
     if (strcmp(relation->schema, "latest"))
         return sql_fail(error, "42501", "permission denied for table %s", relation->name);

@@ -10,14 +10,16 @@ struct sql_target {
     int *indexes; /* of the relation's columns */
     struct sql_column *columns;
     int n;
+    int known_n; /* the relation's columns; an index from here on is that of a new field */
 };
 
 /* Opens the portal's select, and finds the statement's relation. names: ResTarget or String nodes; NULL: all
- * columns. */
-int sql_target_find(struct sql_portal *portal, const struct jvalue *names, struct sql_target *target,
-                    struct sql_error *error);
+ * columns. is_written: a topic without a schema takes names that it does not have yet. Their type is text
+ * unless the caller changes it before it begins writing. */
+int sql_target_find(struct sql_portal *portal, const struct jvalue *names, bool is_written,
+                    struct sql_target *target, struct sql_error *error);
 /* Before the first row is written. command: for messages. */
-int sql_target_begin_writing(struct sql_portal *portal, const struct sql_target *target, const char *command,
+int sql_target_begin_writing(struct sql_portal *portal, struct sql_target *target, const char *command,
                              struct sql_error *error);
 
 #endif

@@ -1,6 +1,7 @@
 /* Each statement reads up to the ends that the partitions have when it starts, which is READ COMMITTED. Tools
  * ask for higher levels as a matter of course, so BEGIN takes them. What is refused is the first statement at
- * which the difference could show: a second one that reads topics, or in SERIALIZABLE a write beside a read. */
+ * which the difference could show: a second one that reads topics, or in SERIALIZABLE a write beside a
+ * read. */
 #include "services/sql/session/transaction.h"
 
 #include <stdio.h>
@@ -50,7 +51,7 @@ static void return_to_savepoint(struct sql_session *session, int index) {
 /* ---- beginning and end ---- */
 
 /* chained: the settings whose modes it takes; NULL: it takes the defaults. */
-static void begin(struct sql_session *session, const struct sql_settings *chained) {
+static void begin(struct sql_session *session, const struct sql_setting_values *chained) {
     struct sql_transaction *transaction = &session->transaction;
     transaction->state = chained ? SQL_IN_BLOCK : SQL_IMPLICIT;
     transaction->began_us = session->statement_us;
@@ -179,7 +180,7 @@ static int set_value(struct sql_session *session, const char *name, const char *
     if (sql_settings_change(&session->settings, name, value, error)) return OE_INVALID;
 
     /* As in PostgreSQL, a setting of the user's own outlives SET LOCAL, as an empty one. */
-    struct sql_settings **lasting = &session->transaction.lasting;
+    struct sql_setting_values **lasting = &session->transaction.lasting;
     if (is_local && sql_settings_find(*lasting, name)) return 0;
     return sql_settings_change(lasting, name, is_local ? "" : value, error);
 }
@@ -236,7 +237,7 @@ static int run_end(struct sql_portal *portal, bool commits, struct sql_error *er
         sql_session_warn(session, "25P01", "there is no transaction in progress");
     }
 
-    struct sql_settings *modes = NULL;
+    struct sql_setting_values *modes = NULL;
     sql_settings_assign(&modes, session->settings);
     int rc = 0;
     if (commits && session->transaction.state != SQL_FAILED) {
@@ -293,7 +294,7 @@ static int run_release(struct sql_portal *portal, struct sql_error *error) {
     if (!index) return OE_INVALID;
 
     /* READ ONLY ends with the savepoint after which it was set. */
-    const struct sql_settings *before = session->transaction.savepoints.at[index].settings;
+    const struct sql_setting_values *before = session->transaction.savepoints.at[index].settings;
     sql_settings_put(&session->settings, "transaction_read_only",
                      sql_settings_get(before, "transaction_read_only"));
     keep_savepoints(&session->transaction, index);

@@ -17,14 +17,14 @@ enum sql_transaction_state { SQL_IDLE, SQL_IMPLICIT, SQL_IN_BLOCK, SQL_FAILED };
 struct sql_savepoint {
     char name[SQL_NAME_SIZE];
     int64_t rows_mark, portals_made;
-    struct sql_settings *settings, *lasting;
+    struct sql_setting_values *settings, *lasting;
 };
 
 struct sql_transaction {
     enum sql_transaction_state state;
     int64_t began_us;
     VEC(struct sql_savepoint) savepoints; /* the first one is the beginning, and has no name */
-    struct sql_settings *lasting;         /* the settings without those of SET LOCAL */
+    struct sql_setting_values *lasting;   /* the settings without those of SET LOCAL */
     bool is_of_script; /* a simple query of several statements runs, which counts as a block */
     bool has_queried, has_read_topics, has_written;
 };
