@@ -11,6 +11,7 @@ const struct cli_command *const cli_tables[] = {
     &cli_produce_command,
     &cli_consume_command,
     &cli_find_command,
+    &cli_sql_command,
     &cli_schema_command,
     &cli_group_command,
     &cli_txn_command,

@@ -16,7 +16,7 @@
 
 /* What these commands print on stdout is data. */
 static const char *const data_commands[] = {
-    "consume", "find", "log", "schema", "console-consumer", "console-share-consumer", "dump-log"};
+    "consume", "find", "sql", "log", "schema", "console-consumer", "console-share-consumer", "dump-log"};
 
 struct filter {
     int fd;

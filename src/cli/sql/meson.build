@@ -1,0 +1,1 @@
+sources += files('editor.c', 'interrupt.c', 'results.c', 'runner.c', 'shell.c', 'splitter.c', 'sql.c')

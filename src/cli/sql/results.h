@@ -1,0 +1,28 @@
+/* Prints the rows of statements to stdout. */
+#ifndef OTTLA_CLI_SQL_RESULTS_H
+#define OTTLA_CLI_SQL_RESULTS_H
+
+#include "cli/output.h"
+#include "services/sql/session/session.h"
+
+enum results_format { RESULTS_TABLE, RESULTS_CSV, RESULTS_JSON, RESULTS_PARQUET /* the engine writes it */ };
+
+struct results {
+    enum results_format format;
+    struct strbuf line, cell;
+    VEC(char *) headings;
+    struct table page; /* rows that wait until the widths of their columns are known */
+};
+
+void results_init(struct results *results, enum results_format format);
+void results_free(struct results *results);
+
+void results_begin(struct results *results, const struct sql_description *rows);
+/* false: the row is too large. */
+bool results_add(struct results *results, const struct sql_description *rows, const struct sql_value *values,
+                 const struct sql_context *context);
+/* is_whole false: the statement has failed, and rows that still wait are dropped. Also without a
+ * beginning. */
+void results_end(struct results *results, bool is_whole);
+
+#endif

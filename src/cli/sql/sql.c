@@ -1,0 +1,144 @@
+/* ottla sql: statements over topics. The session and its engine run in this process, as a client of the
+ * cluster, so they need no SQL listener, and work with Apache Kafka too. */
+#include <errno.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "base/io/machine.h"
+#include "cli/admin.h"
+#include "cli/client_config.h"
+#include "cli/sql/shell.h"
+
+#define GIB (INT64_C(1) << 30)
+
+enum { RESPONSE_MAX = 256 << 20 };
+
+static int choose_format(const struct cli *c, enum results_format *format) {
+    static const struct {
+        const char *name;
+        enum results_format format;
+    } names[] = {{"csv", RESULTS_CSV},
+                 {"json", RESULTS_JSON},
+                 {"jsonl", RESULTS_JSON},
+                 {"ndjson", RESULTS_JSON},
+                 {"parquet", RESULTS_PARQUET}};
+
+    const char *name = cli_get(c, "format"), *path = cli_get(c, "output");
+    if (c->json && name && strcmp(name, "json"))
+        return cli_wrong_usage("--json cannot be used with --format %s", name);
+    if (c->json) name = "json";
+    if (!name && path && strrchr(path, '.')) name = strrchr(path, '.') + 1;
+
+    *format = RESULTS_TABLE;
+    for (size_t i = 0; name && i < sizeof names / sizeof *names; i++)
+        if (!strcasecmp(name, names[i].name)) *format = names[i].format;
+    if (*format == RESULTS_PARQUET && !path) return cli_wrong_usage("--format parquet needs --output FILE");
+    return 0;
+}
+
+static int choose_input(const struct cli *c, struct runner *runner) {
+    const char *path = cli_get(c, "file");
+    if (path && c->args_n)
+        return cli_wrong_usage("give either a statement or --file; see `ottla sql --help`");
+
+    runner->input = stdin;
+    if (path && strcmp(path, "-")) {
+        runner->input = fopen(path, "re");
+        runner->input_name = path;
+        return runner->input ? 0 : cli_fail("%s cannot be read: %s", path, strerror(errno));
+    }
+
+    if (c->args_n) return 0;
+    runner->is_shell = !path && !runner->output_path && isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
+    if (!runner->is_shell) runner->input_name = "stdin";
+    return 0;
+}
+
+static struct sql_session_options session_options(struct cli *c, const struct admin *admin) {
+    static const struct sql_setting application = {"application_name", "ottla sql", NULL};
+    const char *user = client_config_get(c->client_config, "sasl.username");
+    int64_t memory = machine_memory() ? machine_memory() / 2 : GIB;
+
+    return (struct sql_session_options){
+        .cluster = {.bootstrap = admin_bootstrap(c),
+                    .client_id = "ottla-cli",
+                    .timeout_ms = admin->timeout_ms,
+                    .max_response = RESPONSE_MAX,
+                    .security = admin->security},
+        .user = user ? user : "ottla",
+        .database = "ottla",
+        .process_id = getpid(),
+        .settings = &application,
+        .settings_n = 1,
+        .limits = {.memory_bytes = cli_size(c, "memory", 16 << 20, GIB << 20, memory),
+                   .spill_bytes = cli_size(c, "spill", 0, GIB << 20, 16 * GIB),
+                   .threads = machine_cores()},
+    };
+}
+
+static int run_session(struct cli *c, const struct admin *admin, struct runner *runner,
+                       enum results_format format) {
+    struct sql_session_options options = session_options(c, admin);
+    if (c->failed) return c->failed;
+
+    int status = runner_open(runner, format, options);
+    if (status) return runner_close(runner, status);
+
+    if (c->args_n)
+        status = shell_run_argument(runner, c->args[0]);
+    else
+        status = runner->is_shell ? shell_converse(runner) : shell_run_input(runner);
+    return runner_close(runner, status);
+}
+
+static int sql(struct cli *c) {
+    struct runner runner = {.output_path = cli_get(c, "output")};
+    enum results_format format = RESULTS_TABLE;
+    int status = choose_format(c, &format);
+    if (!status) status = choose_input(c, &runner);
+    if (status) return status;
+
+    struct admin admin;
+    status = admin_begin(c, &admin);
+    if (!status) status = run_session(c, &admin, &runner, format);
+
+    admin_end(&admin);
+    if (runner.input != stdin) fclose(runner.input);
+    return status;
+}
+
+static const struct cli_option options[] = {
+    {'f', "file", "FILE", "run the statements of this file; - is standard input", NULL, HINT_FILE},
+    {0, "format", "FORMAT", "how rows are written (table, or by the ending of --output)",
+     "table csv json parquet"},
+    {'o', "output", "FILE", "write the rows to this file", NULL, HINT_FILE},
+    {0, "memory", "BYTES", "the engine's memory, such as 2g (half of the machine's)"},
+    {0, "spill", "BYTES", "the engine's temporary files, for what does not fit in memory (16g)"},
+    {0},
+};
+static const struct cli_example examples[] = {
+    {"ottla sql", "a shell; \\d lists the tables"},
+    {"ottla sql \"SELECT country, sum(amount) FROM orders GROUP BY 1\"", "by the fields of the records"},
+    {"ottla sql \"SELECT * FROM latest.customers\" --json",
+     "the newest record of each key, a line of JSON each"},
+    {"ottla sql \"SELECT * FROM orders\" --output orders.parquet", "a topic as a file"},
+    {"ottla sql \"COPY orders (_key, amount) FROM STDIN (FORMAT csv)\" < orders.csv",
+     "produce all rows or none"},
+    {"ottla sql -f report.sql --format csv", "the statements of a file"},
+    {0},
+};
+static const char details[] =
+    "Every topic is a table, and the language is PostgreSQL's. Statements run in this process, so the "
+    "cluster needs\n"
+    "no SQL listener, and may be Apache Kafka.\n"
+    "Without a statement or a file, they come from standard input, or from a shell if that is a terminal.\n"
+    "A file or a pipe is run statement by statement, up to the first error; then the exit status is 1.\n"
+    "Several statements in the argument are one transaction.\n"
+    "In CSV, a text that a spreadsheet would take for a formula gets an apostrophe in front. For the exact "
+    "texts,\n"
+    "use COPY (SELECT ...) TO STDOUT (FORMAT csv).";
+const struct cli_command cli_sql_command = {
+    "sql",    "[STATEMENT]", "query topics as tables, in PostgreSQL's SQL",
+    sql,      NULL,          options,
+    examples, details,       .flags = CLI_CLIENT | CLI_JSON,
+    .most = 1};
