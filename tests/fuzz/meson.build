@@ -18,6 +18,7 @@ fuzz_targets = {
   'cel': files(),
   'lenient': files('../../src/services/http/lenient.c'),
   'sql_wire': files(),
+  'sql_values': files(),
   'validation': files(),
   'produce_input': files(),
   'sql_time': files(),

@@ -1,6 +1,6 @@
 /* The general aggregates, and the window functions. The engine counts and adds; where PostgreSQL's result has
- * another type or an error, code of our own finishes it. Sums of integers are the engine's 128-bit ones, whose
- * text is that of a numeric. */
+ * another type or an error, code of our own finishes it. Sums of integers are the engine's 128-bit ones,
+ * whose text is that of a numeric. */
 #include <math.h>
 
 #include "services/sql/functions/numbers.h"

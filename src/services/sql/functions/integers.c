@@ -1,5 +1,5 @@
-/* The operators and functions of int2, int4 and int8. There are none for mixed widths: the compiler widens the
- * narrower argument, which gives the same type and value. */
+/* The operators and functions of int2, int4 and int8. There are none for mixed widths: the compiler widens
+ * the narrower argument, which gives the same type and value. */
 #include "services/sql/functions/numbers.h"
 
 int sql_give_integer(struct sql_call *call, sql_int128 integer, struct sql_value *result) {

@@ -5,7 +5,7 @@
 #include "services/sql/functions/lists.h"
 #include "services/sql/values/numeric.h"
 
-enum { SQL_FLOAT8_ARRAY = 1022, SQL_NUMERIC_ARRAY = 1231 };
+enum { SQL_FLOAT8_ARRAY = 1022, SQL_INTERVAL_ARRAY = 1187, SQL_NUMERIC_ARRAY = 1231 };
 
 /* The most rows of one generate_series. The engine holds them all at once. */
 #define SQL_SERIES_MAX 10000000

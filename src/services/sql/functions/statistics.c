@@ -93,13 +93,37 @@ static const struct sql_value *drop_nulls(struct sql_call *call, const struct sq
     return items;
 }
 
+/* Calls the code of an operator that takes an interval and the type `right`. */
+static int call_interval_operator(struct sql_call *call, const char *name, struct sql_value a, uint32_t right,
+                                  struct sql_value b, struct sql_value *result) {
+    for (int i = 0; i < sql_interval_functions.n; i++) {
+        const struct sql_function *row = &sql_interval_functions.rows[i];
+        if (strcmp(row->name, name) || row->arguments[0] != SQL_INTERVAL || row->arguments[1] != right)
+            continue;
+
+        struct sql_call part = {row, row->arguments, 2,           sql_type_of(SQL_INTERVAL),
+                                0,   call->context,  call->arena, call->error};
+        return row->code(&part, (struct sql_value[]){a, b}, result);
+    }
+    return sql_fail(call->error, "XX000", "intervals have no operator %s", name);
+}
+
 /* Of the values below and above a place, and that place, counted from 0. */
 static int finish_percentile(struct sql_call *call, const struct sql_value *arguments,
                              struct sql_value *result) {
-    double below = arguments[0].real, above = arguments[1].real;
+    struct sql_value below = arguments[0], above = arguments[1];
     double share = arguments[2].real - floor(arguments[2].real);
-    result->real = share == 0 ? below : below + share * (above - below);
-    return 0;
+    *result = below;
+    if (share == 0) return 0;
+
+    if (call->function->arguments[1] == SQL_FLOAT8) {
+        result->real = below.real + share * (above.real - below.real);
+        return 0;
+    }
+    if (call_interval_operator(call, "-", above, SQL_INTERVAL, below, result) ||
+        call_interval_operator(call, "*", *result, SQL_FLOAT8, (struct sql_value){.real = share}, result))
+        return OE_INVALID;
+    return call_interval_operator(call, "+", *result, SQL_INTERVAL, below, result);
 }
 
 /* Of the sorted values, and an array of fractions. */
@@ -122,7 +146,7 @@ static int finish_percentiles(struct sql_call *call, const struct sql_value *arg
         if (is_continuous) {
             struct sql_value around[] = {
                 sorted[(int32_t)place], sorted[(int32_t)ceil(place)], {.real = place}};
-            finish_percentile(call, around, &items[i]);
+            if (finish_percentile(call, around, &items[i])) return OE_INVALID;
         } else {
             items[i] = sorted[(int32_t)fmax(ceil(fraction * n), 1) - 1];
         }
@@ -180,7 +204,8 @@ static int finish_mode(struct sql_call *call, const struct sql_value *arguments,
 #define EXACT_VARIANCE(name, T, sums)                                                                        \
     {name, {T}, SQL_NUMERIC, finish_exact_variance, sums, SQL_AGGREGATE, {SQL_INT8, SQL_NUMERIC, SQL_NUMERIC}}
 #define REAL_VARIANCE(name, T, variance)                                                                     \
-    {name, {T}, F8, finish_real_variance, variance "{$1}; bool_and{isfinite($1)}", SQL_AGGREGATE, {F8, SQL_BOOL}}
+    {name, {T}, F8, finish_real_variance, variance "{$1}; bool_and{isfinite($1)}", SQL_AGGREGATE,            \
+     {F8, SQL_BOOL}}
 #define VARIANCE(name, variance)                                                                             \
     EXACT_VARIANCE(name, SQL_INT2, SMALL_SUMS),                                                              \
     EXACT_VARIANCE(name, SQL_INT4, SMALL_SUMS),                                                              \
@@ -189,6 +214,11 @@ static int finish_mode(struct sql_call *call, const struct sql_value *arguments,
      {SQL_NUMERIC_ARRAY}},                                                                                   \
     REAL_VARIANCE(name, SQL_FLOAT4, variance),                                                               \
     REAL_VARIANCE(name, F8, variance)
+#define CONTINUOUS(T, ARRAY)                                                                                 \
+    {"percentile_cont", {F8, T}, T, finish_percentile,                                                       \
+     VALUE_AT("floor(" PLACE ") + 1") "; " VALUE_AT("ceil(" PLACE ") + 1") "; " PLACE, ORDERED, {T, T, F8}}, \
+    {"percentile_cont", {SQL_FLOAT8_ARRAY, T}, ARRAY, finish_percentiles, "list{$2}; $1", ORDERED,           \
+     {ARRAY, SQL_FLOAT8_ARRAY}}
 #define REGRESSION(name, engine) {name, {F8, F8}, F8, NULL, engine, SQL_AGGREGATE}
 
 static const struct sql_function rows[] = {
@@ -199,7 +229,7 @@ static const struct sql_function rows[] = {
     VARIANCE("stddev_samp", "var_samp"),
     VARIANCE("stddev_pop", "var_pop"),
 
-    {"regr_count", {F8, F8}, SQL_INT8, NULL, "CAST(coalesce(regr_count{$1, $2}, 0) AS BIGINT)", SQL_AGGREGATE},
+    {"regr_count", {F8, F8}, SQL_INT8, NULL, "CAST(regr_count{$1, $2} AS BIGINT)", SQL_AGGREGATE},
     REGRESSION("regr_avgx", "regr_avgx{$1, $2}"),
     REGRESSION("regr_avgy", "regr_avgy{$1, $2}"),
     REGRESSION("regr_sxx", SXX),
@@ -213,12 +243,10 @@ static const struct sql_function rows[] = {
     REGRESSION("regr_r2", "CASE WHEN " SXX " = 0 THEN NULL WHEN " SYY " = 0 THEN 1"
                           " ELSE " SXY " * " SXY " / (" SXX " * " SYY ") END"),
 
-    {"percentile_cont", {F8, F8}, F8, finish_percentile,
-     VALUE_AT("floor(" PLACE ") + 1") "; " VALUE_AT("ceil(" PLACE ") + 1") "; " PLACE, ORDERED, {F8, F8, F8}},
+    CONTINUOUS(F8, SQL_FLOAT8_ARRAY),
+    CONTINUOUS(SQL_INTERVAL, SQL_INTERVAL_ARRAY),
     {"percentile_disc", {F8, SQL_ANYELEMENT}, SQL_ANYELEMENT, NULL,
      VALUE_AT("ceil(" FRACTION " * count{$2}) + CAST($1 = 0 AS INTEGER)"), ORDERED},
-    {"percentile_cont", {SQL_FLOAT8_ARRAY, F8}, SQL_FLOAT8_ARRAY, finish_percentiles, "list{$2}; $1", ORDERED,
-     {SQL_FLOAT8_ARRAY, SQL_FLOAT8_ARRAY}},
     {"percentile_disc", {SQL_FLOAT8_ARRAY, SQL_ANYELEMENT}, SQL_ANYARRAY, finish_percentiles, "list{$2}; $1",
      ORDERED, {SQL_ANYARRAY, SQL_FLOAT8_ARRAY}},
     {"mode", {SQL_ANYELEMENT}, SQL_ANYELEMENT, finish_mode, "list{$1}", ORDERED, {SQL_ANYARRAY}},

@@ -1,8 +1,8 @@
 /* Trigonometric and hyperbolic functions.
  *
- * Those in degrees are exact where school has taught the result: sind(30) is 0.5, and tand(45) is 1. For that,
- * an angle is folded into the first quadrant, and the result is scaled by the library's own at 30, 45 or 60
- * degrees. */
+ * Those in degrees are exact where school has taught the result: sind(30) is 0.5, and tand(45) is 1. For
+ * that, an angle is folded into the first quadrant, and the result is scaled by the library's own at 30, 45
+ * or 60 degrees. */
 #include <math.h>
 
 #include "services/sql/functions/numbers.h"

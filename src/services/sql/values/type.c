@@ -106,7 +106,7 @@ const char *sql_type_label(uint32_t oid) {
     return info ? info->label : "???";
 }
 
-/* An interval's modifier has a bit for each of its fields in the upper half, and its precision in the lower. */
+/* An interval's modifier has a bit for each field in its upper half, and the precision in the lower. */
 static void print_interval(int32_t modifier, struct strbuf *out) {
     static const struct {
         int bit;

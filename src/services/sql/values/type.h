@@ -105,8 +105,8 @@ const char *sql_type_label(uint32_t oid);
 
 static inline struct sql_type sql_type_of(uint32_t oid) { return (struct sql_type){oid, -1}; }
 
-/* The modifier of varchar(n) and char(n) is n plus this. That of numeric(p, s) is p << 16 | s plus this, where
- * s has 11 bits with a sign. */
+/* The modifier of varchar(n) and char(n) is n plus this. That of numeric(p, s) is p << 16 | s plus this,
+ * where s has 11 bits with a sign. */
 enum { SQL_MODIFIER_BASE = 4 };
 
 static inline int sql_modifier_precision(int32_t modifier) { return (modifier - SQL_MODIFIER_BASE) >> 16; }

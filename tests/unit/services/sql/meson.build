@@ -1,2 +1,2 @@
-unit_tests += files()
 unit_tests += files('test_sql_engine.c')
+unit_tests += files('test_sql_values.c')
