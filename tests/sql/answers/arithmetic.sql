@@ -23,8 +23,8 @@ select lcm(2147483647, 2);
 select id / (quantity - quantity) from orders;
 select id * 9223372036854775807 from orders;
 
--- floats
-select a, b, a + b, a - b, a * b, a / nullif(b, 0), -a, abs(a) from (values ('0'::float8), ('-1.5'), ('NaN'), ('inf')) t(a), (values ('-0'::float8), ('0.1'), ('-inf')) u(b);
+-- floats; a NaN that was calculated is compared as text, since its sign bit depends on the processor
+select a, b, (a + b)::text, (a - b)::text, (a * b)::text, (a / nullif(b, 0))::text, -a, abs(a) from (values ('0'::float8), ('-1.5'), ('NaN'), ('inf')) t(a), (values ('-0'::float8), ('0.1'), ('-inf')) u(b);
 select a + b, a - b, a * b, a / b, -a, @a from (values (0.1::float4, 0.7::float4), (16777216, 1)) t(a, b);
 select x, round(x), trunc(x), ceil(x), ceiling(x), floor(x), sign(x), cbrt(x), exp(x), degrees(x), radians(x) from (values ('0'::float8), ('-0.2'), ('0.5'), ('1.5'), ('2.5'), ('-27'), ('NaN'), ('inf'), ('-inf')) t(x);
 select sqrt(x), |/ x, ||/ x, ln(x), log(x), log10(x) from (values ('1'::float8), ('2'), ('1000'), ('NaN'), ('inf')) t(x);
@@ -113,5 +113,6 @@ select * from generate_series(1.5, 1);
 select * from generate_series(1, 3, 0);
 select * from generate_series(1.0, 3, 0);
 select * from generate_series(1.0, 'inf');
+select a, generate_series(a, 2 + 1), generate_series(a::int8, 0, -2) from (values (1), (4), (null)) t(a);
 select num_nulls(1, null, 'a', null::int), num_nonnulls(1, null, 'a'), num_nulls(null);
 select count(distinct u), bool_and(u::text like '________-____-4___-____-____________') from (select gen_random_uuid() u from generate_series(1, 100)) t;

@@ -65,17 +65,18 @@ static int lcm(struct sql_call *call, const struct sql_value *arguments, struct 
 
 #define QUOTE(number) #number
 #define TEXT_OF(number) QUOTE(number)
+#define SERIES_MAX TEXT_OF(SQL_SERIES_MAX)
 
-/* The engine makes a list of BIGINTs, in a third of the memory that our values would take. */
-#define SERIES(step)                                                                                         \
-    "CASE WHEN " step " = 0 AND ($1 <= $2) IS NOT NULL THEN error('22023: step size cannot equal zero')"     \
-    " WHEN (CAST($2 AS HUGEINT) - $1) // nullif(" step                                                       \
-    ", 0) >= " TEXT_OF(SQL_SERIES_MAX) " THEN error('54000: generate_series cannot make more than " TEXT_OF( \
-        SQL_SERIES_MAX) " rows')"                                                                            \
-                        " ELSE generate_series(CAST($1 AS BIGINT), CAST($2 AS BIGINT), CAST(" step           \
-                        " AS BIGINT)) END"
-
+/* The engine makes a list of BIGINTs, in a third of the memory that our values would take. The checks are
+ * inside its call: it folds a call with constants even in a branch that is never taken. */
 // clang-format off
+#define SERIES(step)                                                                                         \
+    "generate_series(CAST($1 AS BIGINT), CAST(CASE"                                                          \
+    " WHEN " step " = 0 AND ($1 <= $2) IS NOT NULL THEN error('22023: step size cannot equal zero')"         \
+    " WHEN (CAST($2 AS HUGEINT) - $1) // nullif(" step ", 0) >= " SERIES_MAX                                 \
+    " THEN error('54000: generate_series cannot make more than " SERIES_MAX " rows')"                        \
+    " ELSE $2 END AS BIGINT), CAST(" step " AS BIGINT))"
+
 #define INTEGER_ROWS(T)                                                                                      \
     {"+", {T, T}, T, .engine = "($1 + $2)"},                                                                 \
     {"-", {T, T}, T, .engine = "($1 - $2)"},                                                                 \
