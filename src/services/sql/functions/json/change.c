@@ -1,4 +1,4 @@
-/* Makes a changed copy of a value: joined with another, without a part, with a new part, or laid out anew. */
+/* Makes a changed copy of a value: joined with another, without a part, with a new part, or indented. */
 #include "services/sql/functions/json/json.h"
 #include "services/sql/functions/lists.h"
 
@@ -211,7 +211,7 @@ static int insert(struct sql_call *call, const struct sql_value *arguments, stru
 
 /* ---- the whole value ---- */
 
-/* A string of json is spelled anew, as in jsonb. */
+/* A string of json gets the escapes of jsonb. */
 static int add_stripped(struct sql_call *call, struct strbuf *out, struct kstr value, int depth) {
     if (sql_json_kind(value) == J_STRING) return sql_jsonb_add_text(out, value, call->error);
     if (sql_json_is_scalar(value)) {

@@ -1,6 +1,6 @@
 /* What the functions on json and jsonb have in common. They work on slices of the values' texts
- * (values/json/json.h). One that makes a value writes any valid JSON, which sql_json_end makes canonical if it
- * is to be jsonb. Any thread. */
+ * (values/json/json.h). One that makes a value writes any valid JSON, which sql_json_end makes canonical if
+ * it is to be jsonb. Any thread. */
 #ifndef OTTLA_SERVICES_SQL_FUNCTIONS_JSON_JSON_H
 #define OTTLA_SERVICES_SQL_FUNCTIONS_JSON_JSON_H
 

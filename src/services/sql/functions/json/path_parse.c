@@ -5,8 +5,8 @@
  *     predicate   "!" operand | operand [ comparison operand | "starts with" operand | "like_regex" string ]
  *     operand     "exists" "(" or ")" | "(" or ")" [ "is unknown" ] | primary { accessor }
  *
- * The rules do not tell predicates from expressions; each place checks which of them it has got. The functions
- * that return a node return NULL after an error. */
+ * The rules do not tell predicates from expressions; each place checks which of them it has got. The
+ * functions that return a node return NULL after an error. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>

@@ -9,8 +9,8 @@ enum { SQL_STRING_MAX = (1 << 30) - 5 }; /* bytes of a result, as in PostgreSQL 
 
 /* ---- results; they lie in the call's arena ---- */
 
-/* Makes *result a text of that many bytes, which the caller fills in. NULL: the call has failed, with 54000 or
- * 53200. */
+/* Makes *result a text of that many bytes, which the caller fills in. NULL: the call has failed, with 54000
+ * or 53200. */
 char *sql_string_allocate(struct sql_call *call, int64_t length, struct sql_value *result);
 
 /* A buffer for a result of unknown length. sql_string_end frees it, and returns `err`; if that is 0, it makes

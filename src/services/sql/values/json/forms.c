@@ -1,6 +1,6 @@
-/* Reads and writes json and jsonb. base/json checks a text and makes a tree of it; jsonb is that tree, printed
- * by the rules of json.h. This runs for each nested value of each record, so the tree of a small value stays
- * on the stack, and what is canonical already is copied. */
+/* Reads and writes json and jsonb. base/json checks a text and makes a tree of it; jsonb is that tree,
+ * printed by the rules of json.h. This runs for each nested value of each record, so the tree of a small
+ * value stays on the stack. */
 #include "services/sql/values/forms.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * of another:
  *
  *   string   its bytes, then a zero
- *   number   its exponent, its digits without the zeros at the end, then a zero; all inverted if it is negative
+ *   number   its exponent, its digits without the zeros at the end, then a zero; inverted if it is negative
  *   array    how many items it has, then those
  *   object   how many members it has, then the name and the value of each */
 #include "base/bytes.h"

@@ -1,4 +1,4 @@
-/* Finds the parts of a valid JSON text. It only counts brackets and quotes: base/json has checked the rest. */
+/* Finds the parts of a valid JSON text. It only counts brackets and quotes: base/json has checked it. */
 #include "base/json/decimal.h"
 #include "services/sql/values/json/json.h"
 

@@ -1,7 +1,7 @@
 /* A pattern as a tree (parse.c, sets.c), and as an automaton (automaton.c) that match.c runs.
  *
- * Each node of the tree is the part of the automaton between two of its states. No edge of the node leads into
- * its `begin` or out of its `end`, so it can be run alone, forwards or backwards. */
+ * Each node of the tree is the part of the automaton between two of its states. No edge of the node leads
+ * into its `begin` or out of its `end`, so it can be run alone, forwards or backwards. */
 #ifndef OTTLA_SERVICES_SQL_FUNCTIONS_TEXT_REGEX_INTERNAL_H
 #define OTTLA_SERVICES_SQL_FUNCTIONS_TEXT_REGEX_INTERNAL_H
 
