@@ -22,6 +22,7 @@ fuzz_targets = {
   'validation': files(),
   'produce_input': files(),
   'sql_time': files(),
+  'sql_text': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets

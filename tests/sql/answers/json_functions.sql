@@ -1,0 +1,71 @@
+-- Operators and functions on json and jsonb.
+select j -> 'a', j ->> 'a', j -> 0, j ->> -1, j -> 2, j -> -3, j #> '{}', j #>> '{}', j #> '{a,0}', j #>> '{-1,a}', j #> '{0}', j::json ->> 0
+from (values ('{"a": [1.50, 2], "0": "x"}'::jsonb), ('{"a": null}'), ('{"a": "é\n\"", "aa": 1}'), ('["a", {"a": "]},"}]'), ('[]'), ('{}'), ('"s"'), ('null'), ('1'), (null)) v(j);
+select j -> 'a', j ->> 'a', j -> 1, j ->> -1, j #> '{}', j #>> '{a,b}', json_extract_path(j, 'a', 'b'), json_extract_path_text(j, '1')
+from (values (' { "a" : { "b" : 1e1 } , "c":2 } '::json), ('{"a":{"b":1},"a":2}'), ('{"\u0061":"\u00e9"}'), ('[ 1 , [ 2 ] , null ]'), (' "x" ')) v(j);
+select '{"a\"b": 1, "\\": 2, "": 3}'::jsonb -> k from (values ('a"b'), ('\'), (''), ('a\"b')) v(k);
+select '[1, 2]'::jsonb #> array[i] from (values ('+1'), (' 1'), ('1 '), ('01'), ('1.0'), (''), ('-0'), ('99999999999'), (null)) v(i);
+select jsonb_extract_path('{"a": {"b": "c"}}', 'a', 'b'), jsonb_extract_path_text('{"a": {"b": "c"}}', 'a', 'b'), jsonb_extract_path('{"a": 1}', 'a', null);
+select '{"a": "\u0000"}'::json ->> 'a';
+select '{"a": 1}' -> 'a';
+select address ->> 'city', count(*), max(address #>> '{geo,0}'), count(*) filter (where tags ? 'fast'), count(*) filter (where address @> '{"geo": [-1]}'), count(_headers ->> 'source') from orders group by 1;
+select a, string_agg(b::text, ' ' order by b) filter (where a @> b), count(*) filter (where a <@ b)
+from (values ('1'::jsonb), ('"a"'), ('[]'), ('{}'), ('[1.0, "a", null]'), ('[[1, 2], {"a": 1, "b": 2}]'), ('{"a": 1, "b": [1, 2], "cc": {"d": null}}')) x(a),
+  (values ('1'::jsonb), ('"a"'), ('null'), ('[]'), ('{}'), ('[1, 1]'), ('[[2]]'), ('[[]]'), ('[{"b": 2}]'), ('{"a": 1}'), ('{"b": 1}'), ('{"b": [2], "cc": {}}'), ('{"d": null}'), ('{"a": 2}')) y(b) group by a;
+select j, j ? 'a', j ? '1', j ?| array['x', 'b', null], j ?& array['a', 'b', null], j ?| '{}', j ?& '{}', jsonb_exists(j, 'b') from (values ('{"a": null, "c": {"b": 1}}'::jsonb), ('["a", "b", 1]'), ('"a"'), ('1'), ('[["a"]]')) v(j);
+select a, b, a || b from (values ('{"a": 1, "cc": 2}'::jsonb), ('{}'), ('[1]'), ('[]'), ('"x"')) x(a), (values ('{"a": {"z": 1}, "b": 3}'::jsonb), ('{}'), ('[[2], 3]'), ('[]'), ('null')) y(b);
+select j - 'a', j - array['a', 'b', null], j - '{}'::text[] from (values ('{"a": 1, "b": 2, "c": {"a": 1}}'::jsonb), ('["a", 1, "b", "a", ["a"]]'), ('{}')) v(j);
+select i, '[1, 2, 3]'::jsonb - i from generate_series(-4, 3) i;
+select '1'::jsonb - 'a';
+select '{}'::jsonb - 0;
+select '1'::jsonb #- '{a}';
+select p, j #- p, jsonb_set(j, p, '"N"'), jsonb_set(j, p, '"N"', false) from (values ('{"a": [1, {"b": 2}], "c": 3, "e": []}'::jsonb)) x(j),
+  (values ('{}'::text[]), ('{c}'), ('{n}'), ('{n,m}'), ('{c,d}'), ('{a,0}'), ('{a,-1}'), ('{a,2}'), ('{a,-3}'), ('{a,1,b}'), ('{a,1,"x\"y"}'), ('{a,5,b}'), ('{e,0}'), ('{e,-1}'), ('{n,null}')) y(p);
+select i, jsonb_insert('[1, 2]', array[i::text], '0'), jsonb_insert('{"a": [1, 2]}', array['a', i::text], '0', true), jsonb_insert('[]', array[i::text], '0') from generate_series(-3, 2) i;
+select jsonb_insert('{"a": 1}', '{b}', '[]'), jsonb_set('{}', '{a}', '1'), jsonb_set('{}', '{a}', null), '[]'::jsonb #- '{a}';
+select jsonb_insert('{"a": 1}', '{a}', '2');
+select jsonb_set('[1]', '{a}', '2');
+select jsonb_set('{"a": 1}', '{a,null}', '2');
+select jsonb_set('1', '{a}', '2');
+select jsonb_strip_nulls(t::jsonb), json_strip_nulls(t::json), jsonb_pretty(t::jsonb) from (values ('{"a": null, "b": [null, {"c": null}, []], "\u0064": "\u00e9, [\"", "e": 1e1}'), ('null'), ('[]'), ('{}'), ('"a"')) v(t);
+select jsonb_array_length('[1, [2, 3], "a,b"]'), json_array_length(' [ ] ');
+select jsonb_array_length('{}');
+select json_array_length('1');
+select * from jsonb_array_elements('[1, "a", null, {"b": []}]') with ordinality;
+select jsonb_array_elements_text('[1, "a\n", null, {"b":[]}]');
+select e, e.value from json_array_elements('[ 1e1 , { "b":[] } ]') e;
+select * from json_array_elements_text('["\u00e9", null]');
+select tag, count(*) from orders, jsonb_array_elements_text(tags) tag group by tag;
+select jsonb_array_elements('{}');
+select json_array_elements_text('1');
+select * from jsonb_each('{"b": "x", "a\n": null, "cc": [1]}');
+select * from jsonb_each_text('{"b": "x", "a": null, "cc": [1]}');
+select * from json_each('{"b": 1, "b": { }}');
+select * from json_each_text('{"b": "x", "a": null}');
+select id, key, value from orders, jsonb_each_text(address) where id < 2;
+select * from jsonb_each('[]');
+select jsonb_object_keys('{"bb": 1, "c": {"d": 1}}'), json_object_keys('{"bb": 1, "bb": 2}');
+select jsonb_object_keys('1');
+select to_json(1), to_json(1.50), to_json(1e20::float8), to_jsonb(1e20::float8), to_jsonb(-0.0::float8), to_json('NaN'::numeric), to_jsonb('-inf'::float4), to_json(true), to_json(E'a"\\\n\x1f\x7fé'::text), to_json('a'::char(2)), to_json('\x01'::bytea), to_json(1::oid), to_json(null::int);
+select to_json(array[1, null]), to_jsonb(array['a']), to_json(array['{"a": 1}'::jsonb]), to_jsonb('{"b":1, "a":2}'::json), to_json(' 1 '::json), array_to_json(array[1, 2], true), array_to_json('{}'::int[]);
+select to_json(date '2024-03-30'), to_json(timestamp '2024-03-30 12:00:00.5'), to_json(timestamptz '2024-03-30 12:00+02'), to_json(time '01:02'), to_json(interval '1 day 2 s'), to_json(timestamp 'infinity'), to_json(timestamptz '0044-03-15 BC'), to_json(timestamp '0044-03-15 BC'), to_json(date '0044-03-15 BC');
+set timezone = 'Asia/Kolkata';
+select to_json(timestamptz '2024-03-30 12:00+00'), to_jsonb(timestamptz '1800-01-01 12:00+00');
+reset timezone;
+select to_json('a');
+select json_build_object('b', 1, 'a', null, 1.50, array[1, 2], true, '{"x":1}'::json, date '2024-03-30', 'x', 'b', 2), jsonb_build_object('b', 1, 'a', null, 1.50, array[1, 2], 'b', '{"x":1}'::json), json_build_object(), jsonb_build_object();
+select json_build_array(1, 'a', null, array[true], '[1]'::jsonb), jsonb_build_array(1, 'a', null, array[true]), json_build_array(), jsonb_build_array();
+select json_build_object('a');
+select jsonb_build_object(null, 1);
+select json_build_object(array[1], 1);
+select jsonb_build_object('"a"'::jsonb, 1);
+select json_object('{b,1,a,null}'), jsonb_object('{b,1,a,null}'), json_object('{b,a}', '{1,2}'), jsonb_object('{}', '{}'), json_object('{}');
+select json_object('{a}');
+select jsonb_object('{a}', '{1,2}');
+select json_object('{null,1}');
+select json_agg(amount order by id), jsonb_agg(tags order by id desc), json_agg(array[id, 1] order by id), jsonb_agg(distinct paid order by paid), jsonb_agg(id order by id) filter (where paid) from orders where id between 15 and 17;
+select json_object_agg(product, amount order by id), jsonb_object_agg(id % 2, array[id] order by id), jsonb_object_agg(country, address order by id) from orders where id between 15 and 17;
+select json_agg(id), jsonb_agg(id), json_object_agg(id, id), jsonb_object_agg(id, id) from orders where id < 0;
+select jsonb_agg(x), json_agg(x) from (values (null::int)) v(x);
+select id, jsonb_agg(id) over (order by id) from orders where id < 3;
+select jsonb_object_agg(country, 1) from orders;
