@@ -1,8 +1,8 @@
 -- Operators and functions on json and jsonb.
 select j -> 'a', j ->> 'a', j -> 0, j ->> -1, j -> 2, j -> -3, j #> '{}', j #>> '{}', j #> '{a,0}', j #>> '{-1,a}', j #> '{0}', j::json ->> 0
 from (values ('{"a": [1.50, 2], "0": "x"}'::jsonb), ('{"a": null}'), ('{"a": "é\n\"", "aa": 1}'), ('["a", {"a": "]},"}]'), ('[]'), ('{}'), ('"s"'), ('null'), ('1'), (null)) v(j);
-select j -> 'a', j ->> 'a', j -> 1, j ->> -1, j #> '{}', j #>> '{a,b}', json_extract_path(j, 'a', 'b'), json_extract_path_text(j, '1')
-from (values (' { "a" : { "b" : 1e1 } , "c":2 } '::json), ('{"a":{"b":1},"a":2}'), ('{"\u0061":"\u00e9"}'), ('[ 1 , [ 2 ] , null ]'), (' "x" ')) v(j);
+select j -> 'a', j ->> 'a', j -> 1, j ->> -1, j #> '{}', j #>> '{}', j #>> '{a,b}', json_extract_path(j, 'a', 'b'), json_extract_path_text(j, '1')
+from (values (' { "a" : { "b" : 1e1 } , "c":2 } '::json), ('{"a":{"b":1},"a":2}'), ('{"\u0061":"\u00e9"}'), ('[ 1 , [ 2 ] , null ]'), (' "x" '), (' 1 ')) v(j);
 select '{"a\"b": 1, "\\": 2, "": 3}'::jsonb -> k from (values ('a"b'), ('\'), (''), ('a\"b')) v(k);
 select '[1, 2]'::jsonb #> array[i] from (values ('+1'), (' 1'), ('1 '), ('01'), ('1.0'), (''), ('-0'), ('99999999999'), (null)) v(i);
 select jsonb_extract_path('{"a": {"b": "c"}}', 'a', 'b'), jsonb_extract_path_text('{"a": {"b": "c"}}', 'a', 'b'), jsonb_extract_path('{"a": 1}', 'a', null);

@@ -19,7 +19,7 @@ struct expr *call_unnest(struct compiler *c, struct expr *array, int32_t locatio
 static struct expr *apply_column(struct compiler *c, struct resolved resolved, uint32_t type, int column,
                                  int32_t location) {
     bool is_set = resolved.function->flags & SQL_RETURNS_SET;
-    if (is_set) type = type_array(c, type, location);
+    if (is_set) type |= SQL_SET_OF;
 
     struct expr *e = call_apply(c, resolved.function, sql_type_of(type), resolved.arguments);
     e->number = column;

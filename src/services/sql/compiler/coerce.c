@@ -8,6 +8,8 @@ char type_category(uint32_t type) {
 }
 
 uint32_t type_element(uint32_t type) {
+    if (type & SQL_SET_OF) return type & ~SQL_SET_OF;
+
     const struct sql_type_info *info = sql_type_by_oid(type);
     return info && info->storage == SQL_STORE_ARRAY ? info->element : 0;
 }

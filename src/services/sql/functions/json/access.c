@@ -106,7 +106,12 @@ static int get_path(struct sql_call *call, const struct sql_value *arguments, st
 
     struct kstr part = KSTR_NULL;
     int err = follow_path(call, sql_json_trim(arguments[0].text), path, n, 0, &part);
-    return err ? err : make_value(call, part, call->function->result, result);
+    if (!err) err = make_value(call, part, call->function->result, result);
+
+    /* An empty path gives a scalar of json with the blanks before it, unless it takes its quotes away. */
+    if (!err && !n && sql_json_is_scalar(part) && result->text.s == part.s)
+        result->text = sql_slice(arguments[0].text, 0, (int32_t)(part.s - arguments[0].text.s) + part.len);
+    return err;
 }
 
 /* ---- all parts ---- */

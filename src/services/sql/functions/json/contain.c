@@ -2,6 +2,7 @@
  * where the wanted part itself is. */
 #include "services/sql/functions/json/json.h"
 #include "services/sql/functions/lists.h"
+#include "services/sql/values/numeric.h"
 
 /* ---- keys: the names of an object, the strings of an array, or a string itself ---- */
 
@@ -57,7 +58,7 @@ static bool has_item(struct comparison *comparison, struct kstr array, struct ks
 
 static bool contains(struct comparison *comparison, struct kstr whole, struct kstr part, int depth) {
     if (sql_json_kind(whole) != sql_json_kind(part)) return false;
-    if (sql_json_kind(whole) == J_NUMBER) return !sql_jsonb_compare_numbers(whole, part);
+    if (sql_json_kind(whole) == J_NUMBER) return !sql_numeric_compare(whole, part);
     if (sql_json_is_scalar(whole)) return kstr_equal(whole, part);
     if (depth >= SQL_JSON_DEPTH_MAX) comparison->err = sql_json_fail_depth(comparison->call->error);
 

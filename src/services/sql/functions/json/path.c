@@ -6,6 +6,7 @@
 #include "services/sql/functions/json/path.h"
 
 #include "services/sql/functions/lists.h"
+#include "services/sql/values/numeric.h"
 
 enum { MISMATCH = 1 }; /* returned beside 0 and OE_INVALID; the error is filled in, too */
 
@@ -109,7 +110,7 @@ static int follow_filter(struct scope scope, const struct sql_path_node *node, s
 static int follow_size(struct scope scope, const struct sql_path_node *node, struct kstr value) {
     bool is_array = sql_json_kind(value) == J_ARRAY;
     if (!is_array && !scope.is_lax)
-        return mismatch(scope, "2203B", "jsonpath item method .size() can only be applied to an array");
+        return mismatch(scope, "22039", "jsonpath item method .size() can only be applied to an array");
 
     const char *size = arena_printf(scope.call->arena, "%d", is_array ? sql_json_count(value) : 1);
     return size ? pass_on(scope, node, kstr_of(size)) : sql_fail_memory(scope.call->error);
@@ -210,8 +211,7 @@ static enum truth compare_others(const struct sql_path_node *comparison, struct 
     enum jkind first = sql_json_kind(a), second = sql_json_kind(b);
     bool are_booleans = (first == J_TRUE || first == J_FALSE) && (second == J_TRUE || second == J_FALSE);
 
-    if (first == J_NUMBER && second == J_NUMBER)
-        return truth_of_order(comparison, sql_jsonb_compare_numbers(a, b));
+    if (first == J_NUMBER && second == J_NUMBER) return truth_of_order(comparison, sql_numeric_compare(a, b));
     if (are_booleans || (first == J_NULL && second == J_NULL))
         return truth_of_order(comparison, (int)first - (int)second);
     if (first == J_NULL || second == J_NULL)

@@ -7,6 +7,7 @@
 
 #include "base/charset.h"
 #include "services/sql/values/json/json.h"
+#include "services/sql/values/numeric.h"
 
 enum {
     JSONB_VERSION = 1, /* the first byte of the binary form */
@@ -14,10 +15,7 @@ enum {
     TREE_INLINE = 4096,
     TREE_MAX = 1 << 30,
     FEW_MEMBERS = 16,
-    /* numeric's range */
-    WHOLE_DIGITS_MAX = 131072,
-    SCALE_MAX = 16383,
-    EXPONENT_MAX = INT32_MAX / 2,
+    EXPONENT_MAX = INT32_MAX / 2, /* as in numeric */
 };
 
 int sql_json_fail_depth(struct sql_error *error) {
@@ -155,7 +153,8 @@ static int add_number(struct strbuf *out, const struct jvalue *value, struct sql
     int64_t point = number.whole.len + number.exponent;
     int64_t whole = !is_zero && point > first ? point - first : 1;
     int64_t scale = written > point ? written - point : 0;
-    if (whole > WHOLE_DIGITS_MAX || scale > SCALE_MAX || llabs(number.exponent) >= EXPONENT_MAX)
+    if (whole > SQL_NUMERIC_DIGITS_MAX || scale > SQL_NUMERIC_SCALE_MAX ||
+        llabs(number.exponent) >= EXPONENT_MAX)
         return sql_fail(error, "22003", "value overflows numeric format");
 
     char *to = strbuf_reserve(out, (size_t)(whole + scale + 2));

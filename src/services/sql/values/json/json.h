@@ -4,7 +4,7 @@
  * json is the text as it came. jsonb is canonical, as PostgreSQL prints it, and so is each of its parts:
  *   1. The only blanks are one after each comma and one after each colon.
  *   2. An object has each name once; shorter names come first, and those of one length go by their bytes.
- *   3. A number has no exponent, and keeps its scale: 1.50, not 15e-1.
+ *   3. A number is a numeric (numeric.h): it has no exponent, and keeps its scale.
  *   4. A string escapes only quotes, backslashes and C0 controls. Equal strings have equal texts. */
 #ifndef OTTLA_SERVICES_SQL_VALUES_JSON_JSON_H
 #define OTTLA_SERVICES_SQL_VALUES_JSON_JSON_H
@@ -25,12 +25,6 @@ int sql_jsonb_add_text(struct strbuf *out, struct kstr text, struct sql_error *e
 int sql_jsonb_add_tree(struct strbuf *out, const struct jvalue *tree, struct sql_error *error);
 /* Appends a string of valid UTF-8, between quotes. */
 void sql_json_add_string(struct strbuf *out, struct kstr text);
-
-/* The order of rule 2, for names without quotes and escapes. */
-static inline int sql_jsonb_compare_names(struct kstr a, struct kstr b) {
-    if (a.len != b.len) return a.len < b.len ? -1 : 1;
-    return kstr_compare(a, b);
-}
 
 /* ---- looking into values, which are valid and have no blanks around them ---- */
 
@@ -74,7 +68,5 @@ const char *sql_json_skip_string(const char *at, const char *end);
 /* What a string stands for. *out borrows from it, or from the arena. Only those of json can be wrong: 22P05
  * for a NUL, 22P02 for half a surrogate pair. */
 int sql_json_unquote(struct kstr string, struct arena *arena, struct kstr *out, struct sql_error *error);
-/* Orders two numbers of jsonb by their values. */
-int sql_jsonb_compare_numbers(struct kstr a, struct kstr b);
 
 #endif

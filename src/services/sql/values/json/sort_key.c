@@ -2,21 +2,19 @@
  * of another:
  *
  *   string   its bytes, then a zero
- *   number   its exponent, its digits without the zeros at the end, then a zero; inverted if it is negative
+ *   number   its key as a numeric
  *   array    how many items it has, then those
  *   object   how many members it has, then the name and the value of each */
 #include "base/bytes.h"
-#include "base/json/decimal.h"
 #include "services/sql/values/forms.h"
 #include "services/sql/values/json/json.h"
+#include "services/sql/values/numeric.h"
 
 enum rank {
     RANK_EMPTY_ARRAY, /* only as the whole value: PostgreSQL puts that before all others */
     RANK_NULL,
     RANK_STRING,
-    RANK_NEGATIVE,
-    RANK_ZERO,
-    RANK_POSITIVE,
+    RANK_NUMBER,
     RANK_FALSE,
     RANK_TRUE,
     RANK_ARRAY,
@@ -37,22 +35,6 @@ static void add_u32(struct strbuf *out, uint32_t n) {
     strbuf_add(out, bytes, sizeof bytes);
 }
 
-static void add_number(struct strbuf *out, struct kstr text) {
-    struct decimal number = decimal_of(&(struct jvalue){J_NUMBER, (uint32_t)text.len, .text = text.s});
-    add_byte(out, (unsigned)(RANK_ZERO + number.sign));
-    if (!number.sign) return;
-
-    uint32_t inverted = number.sign < 0 ? UINT32_MAX : 0;
-    add_u32(out, (uint32_t)(number.exponent + INT32_MAX) ^ inverted);
-
-    const char *digit = number.digits;
-    for (int32_t i = 0; i < number.count; i++) {
-        if (*digit == '.') digit++;
-        add_byte(out, (uint8_t)*digit++ ^ inverted);
-    }
-    add_byte(out, inverted);
-}
-
 static int add_string(const struct key_writer *writer, struct kstr string) {
     struct kstr text;
     int err = sql_json_unquote(string, writer->arena, &text, writer->error);
@@ -69,7 +51,10 @@ static int add_value(const struct key_writer *writer, struct kstr value, int dep
     case J_NULL: add_byte(writer->out, RANK_NULL); return 0;
     case J_FALSE: add_byte(writer->out, RANK_FALSE); return 0;
     case J_TRUE: add_byte(writer->out, RANK_TRUE); return 0;
-    case J_NUMBER: add_number(writer->out, value); return 0;
+    case J_NUMBER:
+        add_byte(writer->out, RANK_NUMBER);
+        sql_numeric_sort_key(value, writer->out);
+        return 0;
     case J_STRING: return add_string(writer, value);
     default: break;
     }

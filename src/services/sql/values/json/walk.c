@@ -1,5 +1,4 @@
 /* Finds the parts of a valid JSON text. It only counts brackets and quotes: base/json has checked it. */
-#include "base/json/decimal.h"
 #include "services/sql/values/json/json.h"
 
 static bool is_blank(char c) { return (uint8_t)c <= ' '; }
@@ -79,10 +78,4 @@ int32_t sql_json_count(struct kstr value) {
     struct sql_json_walk walk = sql_json_walk(value);
     while (sql_json_next(&walk)) continue;
     return walk.index;
-}
-
-int sql_jsonb_compare_numbers(struct kstr a, struct kstr b) {
-    struct decimal x = decimal_of(&(struct jvalue){J_NUMBER, (uint32_t)a.len, .text = a.s});
-    struct decimal y = decimal_of(&(struct jvalue){J_NUMBER, (uint32_t)b.len, .text = b.s});
-    return decimal_compare(&x, &y);
 }
