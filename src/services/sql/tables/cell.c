@@ -255,7 +255,7 @@ static bool read_counted_time(const struct sql_token *token, const struct sql_ce
     if (form->scale == 9) *out = (int64_t)roundl((long double)*out / 1000);
     if (form->scale == 3 && __builtin_mul_overflow(*out, 1000, out)) return false;
     if (form->type == SQL_TIME) return *out >= 0 && *out <= SQL_DAY_US;
-    return *out >= SQL_FIRST_DAY * SQL_DAY_US && *out < SQL_TIMESTAMP_INFINITY;
+    return sql_timestamp_in_range(*out);
 }
 
 static int read_time(const struct sql_token *token, const struct sql_cell_form *form, struct arena *arena,

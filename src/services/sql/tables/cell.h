@@ -6,10 +6,7 @@
 #include "data/formats/outline.h"
 #include "services/sql/tables/members.h"
 #include "services/sql/values/value.h"
-
-/* 4714-11-24 BC, PostgreSQL's first day */
-#define SQL_FIRST_DAY INT64_C(-2440588)
-#define SQL_DAY_US INT64_C(86400000000)
+#include "services/sql/values/time/calendar.h"
 
 struct sql_cell_form {
     uint32_t type;             /* the column's */
@@ -25,7 +22,7 @@ int sql_cell_read(const struct sql_token *token, const struct sql_cell_form *for
 
 /* A record's time in microseconds. One beyond PostgreSQL's range is infinite. */
 static inline int64_t sql_time_of_record(int64_t ms) {
-    if (ms > SQL_TIMESTAMP_INFINITY / 1000) return SQL_TIMESTAMP_INFINITY;
+    if (ms >= (SQL_LAST_TIMESTAMP_DAY + 1) * (SQL_DAY_US / 1000)) return SQL_TIMESTAMP_INFINITY;
     return ms < SQL_FIRST_DAY * SQL_DAY_US / 1000 ? -SQL_TIMESTAMP_INFINITY : ms * 1000;
 }
 

@@ -255,19 +255,21 @@ static enum sql_input_fault read_clock(struct reading *r, const char *text) {
     return sql_time_of(r->clock, &us) ? give(r, CLOCK) : SQL_INPUT_FIELD;
 }
 
-static enum sql_input_fault read_token(struct reading *r, const struct sql_tokens *tokens, int i) {
-    const struct sql_token *token = &tokens->at[i];
+static enum sql_input_fault read_token(struct reading *r, const struct sql_time_tokens *tokens, int i) {
+    const struct sql_time_token *token = &tokens->at[i];
     enum sql_word_kind announced = r->announced;
     r->announced = SQL_WORD_UNKNOWN;
 
-    bool is_date_before_time =
-        i == 0 && tokens->n >= 2 &&
-        (tokens->at[1].kind == SQL_TOKEN_CLOCK || tokens->at[tokens->n - 1].kind == SQL_TOKEN_JOINED);
+    bool is_date_before_time = i == 0 && tokens->n >= 2 &&
+                               (tokens->at[1].kind == SQL_TIME_TOKEN_CLOCK ||
+                                tokens->at[tokens->n - 1].kind == SQL_TIME_TOKEN_JOINED);
     switch (token->kind) {
-    case SQL_TOKEN_NUMBER: return read_number(r, token->text, announced);
-    case SQL_TOKEN_JOINED: return read_joined(r, token->text, !r->is_time || is_date_before_time, announced);
-    case SQL_TOKEN_CLOCK: return announced == SQL_WORD_JULIAN ? SQL_INPUT_SYNTAX : read_clock(r, token->text);
-    case SQL_TOKEN_SIGNED: return announced ? SQL_INPUT_SYNTAX : give_offset(r, token->text);
+    case SQL_TIME_TOKEN_NUMBER: return read_number(r, token->text, announced);
+    case SQL_TIME_TOKEN_JOINED:
+        return read_joined(r, token->text, !r->is_time || is_date_before_time, announced);
+    case SQL_TIME_TOKEN_CLOCK:
+        return announced == SQL_WORD_JULIAN ? SQL_INPUT_SYNTAX : read_clock(r, token->text);
+    case SQL_TIME_TOKEN_SIGNED: return announced ? SQL_INPUT_SYNTAX : give_offset(r, token->text);
     default: return announced ? SQL_INPUT_SYNTAX : read_word(r, token->text);
     }
 }
@@ -328,7 +330,7 @@ static enum sql_input_fault finish_date_or_timestamp(const struct reading *r, ui
 enum sql_input_fault sql_parse_datetime(uint32_t type, struct kstr text, const struct sql_context *context,
                                         int64_t *out) {
     struct reading r = {.context = context, .is_time = type == SQL_TIME};
-    struct sql_tokens tokens;
+    struct sql_time_tokens tokens;
     if (!sql_split_tokens(text, &tokens)) return SQL_INPUT_SYNTAX;
 
     for (int i = 0; i < tokens.n; i++) {

@@ -147,7 +147,6 @@ static char *print_date_or_timestamp(char *at, uint32_t type, int64_t value,
     if (type == SQL_DATE ? !sql_date_is_finite(value) : !sql_timestamp_is_finite(value))
         return print_text(at, value > 0 ? "infinity" : "-infinity");
 
-    /* A record may hold any number, so the offset is added where it cannot overflow. */
     int32_t offset =
         type == SQL_TIMESTAMPTZ ? sql_zone_offset(sql_session_zone(context).zone, value)->seconds : 0;
     int64_t time = sql_floor_mod(value, SQL_DAY_US) + offset * SQL_SECOND_US;

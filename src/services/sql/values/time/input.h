@@ -27,27 +27,27 @@ int sql_fail_input(struct sql_error *error, enum sql_input_fault fault, uint32_t
 
 /* ---- tokens ---- */
 
-enum sql_token_kind {
-    SQL_TOKEN_NUMBER, /* 20240330, 1.5 */
-    SQL_TOKEN_CLOCK,  /* 12:30:00.5 */
-    SQL_TOKEN_JOINED, /* 2024-03-30, 30-mar-2024, europe/oslo, utc+3 */
-    SQL_TOKEN_SIGNED, /* +02, -1:30, -1.5 */
-    SQL_TOKEN_WORD,   /* march, -infinity */
+enum sql_time_token_kind {
+    SQL_TIME_TOKEN_NUMBER, /* 20240330, 1.5 */
+    SQL_TIME_TOKEN_CLOCK,  /* 12:30:00.5 */
+    SQL_TIME_TOKEN_JOINED, /* 2024-03-30, 30-mar-2024, europe/oslo, utc+3 */
+    SQL_TIME_TOKEN_SIGNED, /* +02, -1:30, -1.5 */
+    SQL_TIME_TOKEN_WORD,   /* march, -infinity */
 };
 
-enum { SQL_TOKENS_MAX = 25 };
+enum { SQL_TIME_TOKENS_MAX = 25 };
 
-struct sql_tokens {
-    struct sql_token {
-        enum sql_token_kind kind;
+struct sql_time_tokens {
+    struct sql_time_token {
+        enum sql_time_token_kind kind;
         char *text; /* in lower case, in `letters` */
-    } at[SQL_TOKENS_MAX];
+    } at[SQL_TIME_TOKENS_MAX];
     int n;
     char letters[256];
 };
 
 /* false: the text has a character that no token has, or is too long. */
-bool sql_split_tokens(struct kstr text, struct sql_tokens *tokens);
+bool sql_split_tokens(struct kstr text, struct sql_time_tokens *tokens);
 /* Reads digits, perhaps none, and moves *at past them. false: they are more than `most`. */
 bool sql_parse_digits(const char **at, int64_t most, int64_t *number);
 /* The whole text is a point and perhaps digits. */

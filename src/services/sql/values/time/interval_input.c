@@ -154,21 +154,21 @@ static enum sql_input_fault read_number(struct reading *r, const char *text) {
 
 static enum sql_input_fault parse_tokens(struct kstr text, int fields, struct sum *sum) {
     struct reading r = {.unit = smallest_unit(fields)};
-    struct sql_tokens tokens;
+    struct sql_time_tokens tokens;
     bool is_ago = false;
     if (!sql_split_tokens(text, &tokens)) return SQL_INPUT_SYNTAX;
 
     for (int i = tokens.n - 1; i >= 0; i--) {
-        const struct sql_token *token = &tokens.at[i];
+        const struct sql_time_token *token = &tokens.at[i];
         enum sql_input_fault fault = SQL_INPUT_OK;
 
-        if (token->kind == SQL_TOKEN_WORD) {
+        if (token->kind == SQL_TIME_TOKEN_WORD) {
             r.unit = sql_unit_find(kstr_of(token->text));
             if (!strcmp(token->text, "ago"))
                 is_ago = true;
             else if (r.unit == SQL_UNIT_NONE || r.unit >= SQL_UNIT_DOW)
                 fault = SQL_INPUT_SYNTAX;
-        } else if (token->kind != SQL_TOKEN_JOINED && strchr(token->text, ':')) {
+        } else if (token->kind != SQL_TIME_TOKEN_JOINED && strchr(token->text, ':')) {
             fault = read_clock(&r, token->text, fields);
         } else {
             fault = read_number(&r, token->text);

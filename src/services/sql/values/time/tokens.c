@@ -35,29 +35,29 @@ static void copy_letters_and_digits(struct splitter *s, const char *others) {
     while (isalnum(peek(s)) || is_one_of(peek(s), others)) copy_one(s);
 }
 
-static enum sql_token_kind copy_from_digit(struct splitter *s) {
+static enum sql_time_token_kind copy_from_digit(struct splitter *s) {
     copy_digits(s, "");
     if (peek(s) == ':') {
         copy_digits(s, ":.");
-        return SQL_TOKEN_CLOCK;
+        return SQL_TIME_TOKEN_CLOCK;
     }
-    if (!is_one_of(peek(s), "-/.")) return SQL_TOKEN_NUMBER;
+    if (!is_one_of(peek(s), "-/.")) return SQL_TIME_TOKEN_NUMBER;
 
     const char separator[2] = {(char)peek(s)};
     copy_one(s);
     if (!isdigit(peek(s))) {
         copy_letters_and_digits(s, separator);
-        return SQL_TOKEN_JOINED;
+        return SQL_TIME_TOKEN_JOINED;
     }
 
     copy_digits(s, "");
-    if (separator[0] == '.' && peek(s) != '.') return SQL_TOKEN_NUMBER;
+    if (separator[0] == '.' && peek(s) != '.') return SQL_TIME_TOKEN_NUMBER;
     copy_digits(s, separator);
-    return SQL_TOKEN_JOINED;
+    return SQL_TIME_TOKEN_JOINED;
 }
 
 /* A digit or a plus sign ends a word that is known ("t12", "1h30m"), and continues any other ("utc+3"). */
-static enum sql_token_kind copy_from_letter(struct splitter *s) {
+static enum sql_time_token_kind copy_from_letter(struct splitter *s) {
     const char *begin = s->at, *copy = s->out;
     copy_letters(s);
 
@@ -68,13 +68,13 @@ static enum sql_token_kind copy_from_letter(struct splitter *s) {
         *s->out = 0;
         is_joined = !is_label && sql_word_find(copy).kind == SQL_WORD_UNKNOWN;
     }
-    if (!is_joined) return SQL_TOKEN_WORD;
+    if (!is_joined) return SQL_TIME_TOKEN_WORD;
 
     copy_letters_and_digits(s, "+-/_.:");
-    return SQL_TOKEN_JOINED;
+    return SQL_TIME_TOKEN_JOINED;
 }
 
-static bool copy_token(struct splitter *s, enum sql_token_kind *kind) {
+static bool copy_token(struct splitter *s, enum sql_time_token_kind *kind) {
     if (isdigit(peek(s))) {
         *kind = copy_from_digit(s);
         return true;
@@ -86,7 +86,7 @@ static bool copy_token(struct splitter *s, enum sql_token_kind *kind) {
     if (peek(s) == '.') {
         copy_one(s);
         copy_digits(s, "");
-        *kind = SQL_TOKEN_NUMBER;
+        *kind = SQL_TIME_TOKEN_NUMBER;
         return true;
     }
     if (!is_one_of(peek(s), "+-")) return false;
@@ -95,15 +95,15 @@ static bool copy_token(struct splitter *s, enum sql_token_kind *kind) {
     while (isspace(peek(s))) s->at++;
     if (!isalnum(peek(s))) return false;
 
-    *kind = isdigit(peek(s)) ? SQL_TOKEN_SIGNED : SQL_TOKEN_WORD;
-    if (*kind == SQL_TOKEN_SIGNED)
+    *kind = isdigit(peek(s)) ? SQL_TIME_TOKEN_SIGNED : SQL_TIME_TOKEN_WORD;
+    if (*kind == SQL_TIME_TOKEN_SIGNED)
         copy_digits(s, ":.-");
     else
         copy_letters(s);
     return true;
 }
 
-bool sql_split_tokens(struct kstr text, struct sql_tokens *tokens) {
+bool sql_split_tokens(struct kstr text, struct sql_time_tokens *tokens) {
     if (text.len <= 0) return false;
     struct splitter s = {text.s, text.s + text.len, tokens->letters,
                          tokens->letters + sizeof tokens->letters - 1};
@@ -114,9 +114,9 @@ bool sql_split_tokens(struct kstr text, struct sql_tokens *tokens) {
             s.at++;
             continue;
         }
-        if (tokens->n == SQL_TOKENS_MAX) return false;
+        if (tokens->n == SQL_TIME_TOKENS_MAX) return false;
 
-        struct sql_token *token = &tokens->at[tokens->n++];
+        struct sql_time_token *token = &tokens->at[tokens->n++];
         token->text = s.out;
         if (!copy_token(&s, &token->kind) || s.out == s.out_end) return false;
         *s.out++ = 0;
