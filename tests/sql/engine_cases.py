@@ -5,7 +5,11 @@ DUCKDB_HEADER names duckdb_v2.h of the pinned version, which is in the sources o
 import os
 import pathlib
 import re
+import tempfile
+from unittest import mock
 
+from lib import sql
+from lib.broker import ottla_binary
 from lib.case import ROOT, Skip, case, check, equal, main
 
 ENGINE = pathlib.Path(ROOT) / "src/services/sql/engine"
@@ -81,6 +85,18 @@ def declarations_are_those_of_the_header():
         ("opaque", "void *ptr; duckdb_v2_opaque_destroy_fn destroy; duckdb_v2_opaque_equals_fn equals; }"),
     ):
         check(f"struct duckdb_v2_{name} {{ {members}" in header, f"struct duck_{name} has other members there")
+
+
+@case(needs=())
+def another_library_is_refused():
+    parser = pathlib.Path(os.environ.get("OTTLA_SQL_LIBRARIES") or pathlib.Path(ottla_binary()).parent / "sql") / "libpg_query.so"
+    with tempfile.TemporaryDirectory() as folder, mock.patch.dict(os.environ, OTTLA_SQL_LIBRARIES=folder):
+        for name in ("libpg_query.so", "libduckdb.so"):
+            os.symlink(parser.resolve(), os.path.join(folder, name))
+
+        with sql.alone() as service, service.connect() as connection:
+            message = sql.fails(connection, "select count(*) from generate_series(1, 3)", "58P01")["M"]
+            check("needs DuckDB v2.0.0" in message and "make sql" in message, f"the error says what to do: {message}")
 
 
 if __name__ == "__main__":

@@ -34,6 +34,8 @@ def add_topics(broker):
 def check_rights(target, password):
     wait_for(lambda: psql(target, TABLES, password=password) == "hers\n", "the catalog to show only her topic")
     equal(psql(target, "select current_user, count(*) from hers", password=password), "alice|0\n", "her topic")
+    privileges = "select has_table_privilege('hers', 'select'), has_table_privilege('hers', 'insert')"
+    equal(psql(target, privileges, password=password), "t|f\n", "her privileges")
     check("other" in psql(target, "select * from other", password=password, status=1), "the error about the other topic")
     said = psql(target, "insert into hers (_key) values ('k')", password=password, status=1)
     check("ERROR" in said, f"she has written without the right: {said}")

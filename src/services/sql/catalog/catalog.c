@@ -61,7 +61,8 @@ static int ask_for_tables(struct sql_catalog *catalog, struct sql_error *error) 
     for (int i = 0; i < n; i++) {
         enum catalog_schema schema = catalog_schema_by_name(names[i].schema);
         ASSERT(schema < CATALOG_SCHEMAS);
-        catalog->listed[i] = (struct catalog_table){names[i].oid, schema, names[i].name};
+        catalog->listed[i] = (struct catalog_table){
+            names[i].oid, schema, names[i].name, NULL, names[i].lacks_read, names[i].lacks_write};
         catalog->by_name[i] = &catalog->listed[i];
     }
     qsort(catalog->listed, count, sizeof *catalog->listed, compare_oids);

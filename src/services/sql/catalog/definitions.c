@@ -4,8 +4,8 @@
  * relation's fill function gives its values. With "=" it has this value in every row, where $user and
  * $database are the session's. Otherwise it is null.
  *
- * A domain of information_schema has its base type, as on PostgreSQL's wire. The few columns whose type we
- * lack (inet, anyarray) are texts. */
+ * A domain of information_schema has its base type, as on PostgreSQL's wire; yes_or_no is varchar(3). The few
+ * columns whose type we lack (inet, anyarray) are texts. */
 #include "services/sql/catalog/internal.h"
 
 #define PG CATALOG_PG_CATALOG
@@ -225,34 +225,34 @@ const struct catalog_definition catalog_definitions[] = {
      "form_of_use=UTF8 default_collate_catalog=$database default_collate_schema default_collate_name"},
     {INFO, "columns", 13295, 'v', EACH_TABLE(catalog_fill_columns),
      "table_catalog:name=$database table_schema* table_name* column_name* ordinal_position:int4* "
-     "column_default:varchar is_nullable=YES data_type* character_maximum_length:int4* "
+     "column_default:varchar is_nullable:yes_or_no=YES data_type:varchar* character_maximum_length:int4* "
      "character_octet_length* numeric_precision* numeric_precision_radix* numeric_scale* "
      "datetime_precision* interval_type:varchar interval_precision:int4 character_set_catalog:name "
      "character_set_schema character_set_name collation_catalog collation_schema collation_name "
      "domain_catalog domain_schema domain_name udt_catalog=$database udt_schema=pg_catalog udt_name* "
      "scope_catalog scope_schema scope_name maximum_cardinality:int4 dtd_identifier:name* "
-     "is_self_referencing:varchar=NO is_identity=NO identity_generation identity_start identity_increment "
-     "identity_maximum identity_minimum identity_cycle=NO is_generated=NEVER generation_expression "
-     "is_updatable*"},
+     "is_self_referencing:yes_or_no=NO is_identity=NO identity_generation:varchar identity_start "
+     "identity_increment identity_maximum identity_minimum identity_cycle:yes_or_no=NO "
+     "is_generated:varchar=NEVER generation_expression is_updatable:yes_or_no*"},
     {INFO, "information_schema_catalog_name", 13227, 'v', ONCE(catalog_fill_one),
      "catalog_name:name=$database"},
     {INFO, "role_table_grants", 13421, 'v', EACH_TABLE(catalog_fill_privileges),
      "grantor:name=$user grantee=$user table_catalog=$database table_schema* table_name* "
-     "privilege_type:varchar* is_grantable=NO with_hierarchy*"},
+     "privilege_type:varchar* is_grantable:yes_or_no=NO with_hierarchy*"},
     {INFO, "schemata", 13382, 'v', ONCE(catalog_fill_schemata),
      "catalog_name:name=$database schema_name* schema_owner=$user default_character_set_catalog "
      "default_character_set_schema default_character_set_name sql_path:varchar"},
     {INFO, "table_privileges", 13416, 'v', EACH_TABLE(catalog_fill_privileges),
      "grantor:name=$user grantee=$user table_catalog=$database table_schema* table_name* "
-     "privilege_type:varchar* is_grantable=NO with_hierarchy*"},
+     "privilege_type:varchar* is_grantable:yes_or_no=NO with_hierarchy*"},
     {INFO, "tables", 13425, 'v', EACH_TABLE(catalog_fill_tables),
      "table_catalog:name=$database table_schema* table_name* table_type:varchar* "
      "self_referencing_column_name:name reference_generation:varchar user_defined_type_catalog:name "
-     "user_defined_type_schema user_defined_type_name is_insertable_into:varchar* is_typed=NO "
-     "commit_action"},
+     "user_defined_type_schema user_defined_type_name is_insertable_into:yes_or_no* is_typed=NO "
+     "commit_action:varchar"},
     {INFO, "views", 13483, 'v', EACH_TABLE(catalog_fill_views),
      "table_catalog:name=$database table_schema* table_name* view_definition:varchar check_option=NONE "
-     "is_updatable=NO is_insertable_into=NO is_trigger_updatable=NO is_trigger_deletable=NO "
+     "is_updatable:yes_or_no=NO is_insertable_into=NO is_trigger_updatable=NO is_trigger_deletable=NO "
      "is_trigger_insertable_into=NO"},
 
     /* ---- information_schema: empty ---- */
@@ -273,7 +273,7 @@ const struct catalog_definition catalog_definitions[] = {
      "column_name ordinal_position:int4 position_in_unique_constraint"},
     {INFO, "parameters", 13334, 'v', EMPTY,
      "specific_catalog:name specific_schema specific_name ordinal_position:int4 parameter_mode:varchar "
-     "is_result as_locator parameter_name:name data_type:varchar character_maximum_length:int4 "
+     "is_result:yes_or_no as_locator parameter_name:name data_type:varchar character_maximum_length:int4 "
      "character_octet_length character_set_catalog:name character_set_schema character_set_name "
      "collation_catalog collation_schema collation_name numeric_precision:int4 numeric_precision_radix "
      "numeric_scale datetime_precision interval_type:varchar interval_precision:int4 udt_catalog:name "
@@ -291,25 +291,26 @@ const struct catalog_definition catalog_definitions[] = {
      "interval_type:varchar interval_precision:int4 type_udt_catalog:name type_udt_schema type_udt_name "
      "scope_catalog scope_schema scope_name maximum_cardinality:int4 dtd_identifier:name "
      "routine_body:varchar routine_definition external_name external_language parameter_style "
-     "is_deterministic sql_data_access is_null_call sql_path schema_level_routine "
-     "max_dynamic_result_sets:int4 is_user_defined_cast:varchar is_implicitly_invocable security_type "
-     "to_sql_specific_catalog:name to_sql_specific_schema to_sql_specific_name as_locator:varchar "
-     "created:timestamptz last_altered new_savepoint_level:varchar is_udt_dependent "
-     "result_cast_from_data_type result_cast_as_locator result_cast_char_max_length:int4 "
-     "result_cast_char_octet_length result_cast_char_set_catalog:name result_cast_char_set_schema "
-     "result_cast_char_set_name result_cast_collation_catalog result_cast_collation_schema "
-     "result_cast_collation_name result_cast_numeric_precision:int4 result_cast_numeric_precision_radix "
-     "result_cast_numeric_scale result_cast_datetime_precision result_cast_interval_type:varchar "
-     "result_cast_interval_precision:int4 result_cast_type_udt_catalog:name result_cast_type_udt_schema "
-     "result_cast_type_udt_name result_cast_scope_catalog result_cast_scope_schema result_cast_scope_name "
+     "is_deterministic:yes_or_no sql_data_access:varchar is_null_call:yes_or_no sql_path:varchar "
+     "schema_level_routine:yes_or_no max_dynamic_result_sets:int4 is_user_defined_cast:yes_or_no "
+     "is_implicitly_invocable security_type:varchar to_sql_specific_catalog:name to_sql_specific_schema "
+     "to_sql_specific_name as_locator:yes_or_no created:timestamptz last_altered "
+     "new_savepoint_level:yes_or_no is_udt_dependent result_cast_from_data_type:varchar "
+     "result_cast_as_locator:yes_or_no result_cast_char_max_length:int4 result_cast_char_octet_length "
+     "result_cast_char_set_catalog:name result_cast_char_set_schema result_cast_char_set_name "
+     "result_cast_collation_catalog result_cast_collation_schema result_cast_collation_name "
+     "result_cast_numeric_precision:int4 result_cast_numeric_precision_radix result_cast_numeric_scale "
+     "result_cast_datetime_precision result_cast_interval_type:varchar result_cast_interval_precision:int4 "
+     "result_cast_type_udt_catalog:name result_cast_type_udt_schema result_cast_type_udt_name "
+     "result_cast_scope_catalog result_cast_scope_schema result_cast_scope_name "
      "result_cast_maximum_cardinality:int4 result_cast_dtd_identifier:name"},
     {INFO, "sequences", 13386, 'v', EMPTY,
      "sequence_catalog:name sequence_schema sequence_name data_type:varchar numeric_precision:int4 "
      "numeric_precision_radix numeric_scale start_value:varchar minimum_value maximum_value increment "
-     "cycle_option"},
+     "cycle_option:yes_or_no"},
     {INFO, "table_constraints", 13411, 'v', EMPTY,
      "constraint_catalog:name constraint_schema constraint_name table_catalog table_schema table_name "
-     "constraint_type:varchar is_deferrable initially_deferred enforced nulls_distinct"},
+     "constraint_type:varchar is_deferrable:yes_or_no initially_deferred enforced nulls_distinct"},
     {INFO, "triggers", 13440, 'v', EMPTY,
      "trigger_catalog:name trigger_schema trigger_name event_manipulation:varchar "
      "event_object_catalog:name event_object_schema event_object_table action_order:int4 "

@@ -85,8 +85,9 @@ int catalog_fill_views(struct catalog_scan *scan, struct sql_catalog *catalog, s
 int catalog_fill_privileges(struct catalog_scan *scan, struct sql_catalog *catalog,
                             struct catalog_table *table, struct sql_error *error) {
     struct sql_value name = text_value(table->name);
-    CATALOG_ADD_ROW(scan, schema_of(table), name, text_value("SELECT"), yes_or_no(true));
-    if (catalog_table_takes_rows(table))
+    if (!table->lacks_read)
+        CATALOG_ADD_ROW(scan, schema_of(table), name, text_value("SELECT"), yes_or_no(true));
+    if (catalog_may_insert(table))
         CATALOG_ADD_ROW(scan, schema_of(table), name, text_value("INSERT"), yes_or_no(false));
     return 0;
 }

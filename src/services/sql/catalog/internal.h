@@ -37,6 +37,7 @@ struct catalog_table {
     enum catalog_schema schema;
     const char *name;
     const struct catalog_definition *definition; /* NULL: it is the cluster's */
+    bool lacks_read, lacks_write;
 
     /* Under the catalog's lock; NULL until they are needed. */
     const struct sql_relation *relation;
@@ -82,6 +83,10 @@ int catalog_table_open(struct sql_catalog *catalog, struct catalog_table *table,
 
 static inline bool catalog_table_takes_rows(const struct catalog_table *table) {
     return table->schema == CATALOG_PUBLIC;
+}
+
+static inline bool catalog_may_insert(const struct catalog_table *table) {
+    return catalog_table_takes_rows(table) && !table->lacks_write;
 }
 
 /* ---- the catalog's own relations (definitions.c, source.c) ---- */

@@ -1,7 +1,7 @@
 /* has_table_privilege and its siblings, which tools call to choose what they show.
  *
- * A table that the user sees has SELECT, and one in `public` also INSERT. Kafka's ACLs are not asked for
- * that: the cluster checks them when the statement runs. Nothing has any other privilege.
+ * A table has SELECT if Kafka's ACLs let the user read its topic, and one in `public` has INSERT if they let
+ * the user write. No table has any other privilege.
  *
  * The arguments are [user,] object, [column,] privileges. A missing object is an error if it is given by its
  * name, and null if by its OID. */
@@ -11,10 +11,12 @@
 
 #define GRANT_OPTION " WITH GRANT OPTION"
 
+enum { FIRST = 1, SECOND = 2 };
+
 /* Lists of privileges end with NULL. */
 struct rights {
     const char *const *known;
-    int held; /* how many of the first */
+    unsigned held; /* a bit for each */
 };
 
 static struct kstr trim_blanks(struct kstr text) {
@@ -36,14 +38,14 @@ static int check_privilege(struct sql_call *call, struct kstr privilege, struct 
 
     for (int i = 0; rights.known[i]; i++) {
         if (!is_word(name, rights.known[i])) continue;
-        if (i < rights.held && !asks_to_grant) *is_held = true;
+        if ((rights.held >> i & 1) && !asks_to_grant) *is_held = true;
         return 0;
     }
     return sql_fail(call->error, "22023", "unrecognized privilege type: \"%.*s\"", privilege.len,
                     privilege.s);
 }
 
-/* Is any of the last argument's privileges held? *result stays null if it is. */
+/* Is any of the last argument's privileges held? A result that is null stays so. */
 static int check_privileges(struct sql_call *call, const struct sql_value *arguments, struct rights rights,
                             struct sql_value *result) {
     struct kstr list = arguments[call->arguments_n - 1].text;
@@ -91,6 +93,12 @@ static const char *const of_tables[] = {"SELECT",   "INSERT",  "UPDATE", "REFERE
                                         "TRUNCATE", "TRIGGER", "RULE",   NULL};
 static const char *const of_columns[] = {"SELECT", "INSERT", "UPDATE", "REFERENCES", NULL};
 
+/* Of either list. table may be NULL. */
+static unsigned held_on(const struct catalog_table *table) {
+    if (!table) return 0;
+    return (table->lacks_read ? 0 : FIRST) | (catalog_may_insert(table) ? SECOND : 0);
+}
+
 static int find_table(struct sql_call *call, const struct sql_value *arguments, int object,
                       struct catalog_table **table) {
     uint32_t oid = 0;
@@ -109,8 +117,7 @@ static int answer_for_table(struct sql_call *call, const struct sql_value *argum
     if (find_table(call, arguments, object, &table)) return OE_INVALID;
 
     result->is_null = !table;
-    return answer(call, arguments, object,
-                  (struct rights){known, 1 + (table && catalog_table_takes_rows(table))}, result);
+    return answer(call, arguments, object, (struct rights){known, held_on(table)}, result);
 }
 
 static int has_table(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
@@ -140,8 +147,7 @@ static int has_column(struct sql_call *call, const struct sql_value *arguments, 
     if (relation && by_name && result->is_null)
         return sql_fail(call->error, "42703", "column \"%.*s\" of relation \"%s\" does not exist",
                         column.text.len, column.text.s, relation->name);
-    return answer(call, arguments, object,
-                  (struct rights){of_columns, 1 + (table && catalog_table_takes_rows(table))}, result);
+    return answer(call, arguments, object, (struct rights){of_columns, held_on(table)}, result);
 }
 
 /* ---- other objects ---- */
@@ -160,7 +166,7 @@ static int has_schema(struct sql_call *call, const struct sql_value *arguments, 
     if (by_name && result->is_null)
         return sql_fail(call->error, "3F000", "schema \"%.*s\" does not exist", schema.text.len,
                         schema.text.s);
-    return answer(call, arguments, object, (struct rights){known, 1}, result);
+    return answer(call, arguments, object, (struct rights){known, FIRST}, result);
 }
 
 static int has_database(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
@@ -173,14 +179,14 @@ static int has_database(struct sql_call *call, const struct sql_value *arguments
     else if (!kstr_is(database.text, call->context->database))
         return sql_fail(call->error, "3D000", "database \"%.*s\" does not exist", database.text.len,
                         database.text.s);
-    return answer(call, arguments, object, (struct rights){known, 1}, result);
+    return answer(call, arguments, object, (struct rights){known, FIRST}, result);
 }
 
 static int has_function(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
     static const char *const known[] = {"EXECUTE", NULL};
     int object = call->arguments_n - 2;
     result->is_null = !catalog_procedure_by_oid(call->context->catalog, arguments[object].integer);
-    return answer(call, arguments, object, (struct rights){known, 1}, result);
+    return answer(call, arguments, object, (struct rights){known, FIRST}, result);
 }
 
 static int has_role(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
@@ -188,7 +194,7 @@ static int has_role(struct sql_call *call, const struct sql_value *arguments, st
     int object = call->arguments_n - 2;
     bool is_user;
     if (check_role(call, arguments, object, &is_user)) return OE_INVALID;
-    return answer(call, arguments, object, (struct rights){known, is_user ? 2 : 0}, result);
+    return answer(call, arguments, object, (struct rights){known, is_user ? ~0U : 0}, result);
 }
 
 /* clang-format off */

@@ -151,6 +151,14 @@ static struct kstr take_until(const char **at, const char *characters) {
     return text;
 }
 
+static struct sql_type read_type(struct kstr name) {
+    if (kstr_is(name, "yes_or_no")) return (struct sql_type){SQL_VARCHAR, SQL_MODIFIER_BASE + 3};
+
+    const struct sql_type_info *info = sql_type_by_name(name);
+    ASSERT(info);
+    return sql_type_of(info->oid);
+}
+
 static bool read_constant(struct sql_catalog *catalog, struct sql_type type, struct kstr text,
                           struct sql_value *out) {
     struct sql_error ignored;
@@ -170,9 +178,7 @@ static bool read_columns(struct system_relation *system, struct sql_column *colu
         struct kstr name = take_until(&at, ":*= ");
         if (*at == ':') {
             at++;
-            const struct sql_type_info *info = sql_type_by_name(take_until(&at, "*= "));
-            ASSERT(info);
-            type = sql_type_of(info->oid);
+            type = read_type(take_until(&at, "*= "));
         }
         columns[i] =
             (struct sql_column){arena_strndup(&system->catalog->arena, name.s, (size_t)name.len), type};

@@ -25,12 +25,11 @@ bool sql_settings_is(const struct sql_setting_values *settings, const char *name
 
 static char **split_search_path(const struct sql_setting_values *settings) {
     const char *list = sql_settings_get(settings, "search_path");
-    const char *user = sql_settings_get(settings, "session_authorization");
 
+    /* "$user" stays as it is and finds nothing: no schema is a user's own, not even ottla's. */
     VEC(char *) schemas = {0};
     char name[SQL_NAME_SIZE];
-    while (sql_setting_next_name(&list, name) > 0)
-        vec_push(&schemas, xstrdup(strcmp(name, "$user") ? name : user));
+    while (sql_setting_next_name(&list, name) > 0) vec_push(&schemas, xstrdup(name));
     vec_push(&schemas, NULL);
     return schemas.at;
 }

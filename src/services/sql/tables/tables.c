@@ -8,6 +8,7 @@
 #include "client/schemas/schema_store.h"
 #include "kafka/record/murmur2.h"
 #include "kafka/record/own_topics.h"
+#include "kafka/wire/acl.h"
 #include "services/sql/tables/reader.h"
 #include "services/sql/tables/state.h"
 #include "services/sql/tables/system.h"
@@ -116,7 +117,12 @@ static int keep_names(struct sql_snapshot *snapshot, const struct metadata_respo
 
         const char *name = arena_strndup(&snapshot->arena, topic.s, (size_t)topic.len);
         if (!name) return sql_fail_memory(error);
-        names[n++] = (struct sql_table_name){oid_by_name(name), "public", name};
+
+        /* INT32_MIN: the broker is too old to tell. */
+        int32_t rights = metadata->topics[i].topic_authorized_operations,
+                lacking = rights == INT32_MIN ? 0 : ~rights;
+        names[n++] = (struct sql_table_name){oid_by_name(name), "public", name, lacking & 1 << ACL_READ,
+                                             lacking & 1 << ACL_WRITE};
     }
 
     /* Of two names with one hash, the later gets the next OID. */
@@ -126,7 +132,8 @@ static int keep_names(struct sql_snapshot *snapshot, const struct metadata_respo
     qsort(names, (size_t)n, sizeof *names, compare_names);
 
     for (int i = 0; i < n; i++)
-        names[n + i] = (struct sql_table_name){names[i].oid + 1, "latest", names[i].name};
+        names[n + i] =
+            (struct sql_table_name){names[i].oid + 1, "latest", names[i].name, names[i].lacks_read};
     for (int i = 0; i < SQL_SYSTEM_TABLES; i++) {
         const struct sql_relation *relation = &snapshot->system[i].relation;
         names[2 * n + i] = (struct sql_table_name){relation->oid, relation->schema, relation->name};
@@ -141,9 +148,10 @@ static int list_topics(struct sql_snapshot *snapshot, struct sql_error *error) {
     if (snapshot->names) return 0;
 
     struct sql_link *link = sql_link_take(&snapshot->tables->cluster);
+    struct metadata_request all = {.topics_n = -1, .include_topic_authorized_operations = true};
     struct metadata_response metadata;
-    int err = admin_metadata(&link->admin, NULL, 0, &metadata) ? sql_link_fail(link, error)
-                                                               : keep_names(snapshot, &metadata, error);
+    int err = admin_ask(&link->admin, API_METADATA, &all, &metadata) ? sql_link_fail(link, error)
+                                                                     : keep_names(snapshot, &metadata, error);
     sql_link_return(&snapshot->tables->cluster, link);
     return err;
 }

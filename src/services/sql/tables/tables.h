@@ -24,6 +24,7 @@ void sql_snapshot_release(struct sql_snapshot *snapshot); /* NULL is allowed */
 struct sql_table_name {
     uint32_t oid; /* the same in every session; at least 16384 */
     const char *schema, *name;
+    bool lacks_read, lacks_write; /* by Kafka's ACLs */
 };
 
 /* The tables that the user may see. It reads no records. They live as long as the snapshot. */
