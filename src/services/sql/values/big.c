@@ -3,8 +3,8 @@
 #include <math.h>
 
 enum { LIMB_DIGITS = 9, LIMB = 1000000000 };
-/* The largest exact product or quotient takes a quarter of these steps, which are about a second. */
-enum { MEMORY_MAX = 64 << 20, STEPS_MAX = 400000000 };
+/* The largest exact product or quotient takes half of these steps, which are a second or two. */
+enum { MEMORY_MAX = 64 << 20, STEPS_MAX = 150000000 };
 
 static const uint32_t tens[LIMB_DIGITS] = {1, 10, 100, 1000, 10000, 100000, 1000000, 10000000, 100000000};
 
