@@ -23,6 +23,7 @@ fuzz_targets = {
   'produce_input': files(),
   'sql_time': files(),
   'sql_text': files(),
+  'sql_compiler': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets
@@ -30,7 +31,8 @@ foreach name, more : fuzz_targets
   replay = executable('replay_' + name, source, more, 'replay.c', generated, include_directories: fuzz_inc,
     link_with: libottla, dependencies: deps)
   corpus = meson.current_source_dir() / 'corpus' / name
-  test('replay ' + name, replay, args: [corpus], suite: 'fuzz', timeout: 120)
+  test('replay ' + name, replay, args: [corpus], suite: 'fuzz', timeout: 120,
+    env: {'OTTLA_SQL_LIBRARIES': meson.project_build_root() / 'sql'})
   if get_option('fuzz')
     executable('fuzz_' + name, source, more, generated, include_directories: fuzz_inc, link_with: libottla,
       dependencies: deps, link_args: ['-fsanitize=fuzzer'])

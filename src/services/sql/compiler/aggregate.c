@@ -1,6 +1,6 @@
 /* Aggregates and window functions. A row's template may have several calls of the engine's, written as
- * name{arguments}. Each becomes a node of its own, with the call's DISTINCT, ORDER BY, FILTER and OVER, and what
- * is around them is an ordinary expression over those nodes. */
+ * name{arguments}. Each becomes a node of its own, with the call's DISTINCT, ORDER BY, FILTER and OVER,
+ * and what is around them is an ordinary expression over those nodes. */
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -84,7 +84,8 @@ static struct sort_keys analyze_input_order(struct compiler *c, const struct jva
     }
     if (!keeps_order(a->name) || a->over) return keys;
 
-    /* PostgreSQL finds distinct rows by sorting, and otherwise takes them as they come. People rely on both. */
+    /* PostgreSQL finds distinct rows by sorting, and otherwise takes them as they come. People rely on
+     * both. */
     const struct range *from = c->scope->from;
     for (int i = 0; is_distinct && i < a->direct.n; i++) PUSH(c, keys, (struct sort_key){a->direct.at[i]});
     for (int i = 0; !is_distinct && from && i < from->order.n; i++) PUSH(c, keys, from->order.at[i]);
@@ -251,8 +252,28 @@ static struct expr *analyze_count(struct compiler *c, const struct jvalue *call,
     return apply_template(c, &a, site.arguments.n ? "count{$1}" : "count{*}", SQL_INT8);
 }
 
+/* The engine's string_agg takes only a constant. So each text follows its separator, and the first is cut
+ * off. */
+static struct expr *analyze_varying_separator(struct compiler *c, const struct jvalue *call,
+                                              struct call_site site) {
+    struct resolved resolved = resolve_call(c, site);
+    if (resolved.result != SQL_TEXT)
+        compile_refuse(c, site.location, "a separator of bytes that is no constant");
+
+    struct aggregate a = begin_aggregate(c, call, resolved.arguments, SQL_AGGREGATE);
+    return apply_template(c, &a,
+                          "substr(string_agg{coalesce($2, '') || $1, ''}, "
+                          "any_value{CASE WHEN $1 IS NOT NULL THEN length(coalesce($2, '')) END} + 1)",
+                          SQL_TEXT);
+}
+
 struct expr *analyze_own_aggregate(struct compiler *c, const struct jvalue *call, struct call_site site) {
     if (same_name(site.name, "count") && site.arguments.n <= 1) return analyze_count(c, call, site);
+    if (node_flag(call, "agg_within_group") &&
+        name_is_among(site.name, " rank dense_rank percent_rank cume_dist "))
+        compile_refuse(c, site.location, "a hypothetical-set aggregate");
+    if (same_name(site.name, "string_agg") && site.arguments.n == 2 && expr_level(site.arguments.at[1]) >= 0)
+        return analyze_varying_separator(c, call, site);
     if (site.arguments.n != 1) return NULL;
     struct expr *e = site.arguments.at[0];
 

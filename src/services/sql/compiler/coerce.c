@@ -1,5 +1,6 @@
 /* Casts, and the common type of several expressions, by the rules of chapter 10 of PostgreSQL's manual. A
- * literal of unknown type is read here, and a parameter of unknown type gets the first type that it is cast to. */
+ * literal of unknown type is read here, and a parameter of unknown type gets the first type that it is
+ * cast to. */
 #include "services/sql/compiler/tree.h"
 
 char type_category(uint32_t type) {
@@ -106,7 +107,10 @@ struct expr *coerce_try(struct compiler *c, struct expr *e, struct sql_type to, 
     const struct sql_function *cast = sql_cast_function(e->type, to, kind == SQL_CAST_EXPLICIT);
     struct expr *folded = e->kind == EXPR_CONSTANT ? fold_cast(c, e, cast, to) : NULL;
     if (folded) return folded;
-    return cast ? call_apply(c, cast, to, EXPRS(c, e)) : expr_make(c, EXPR_TEMPLATE, to, "$1", EXPRS(c, e));
+
+    e = cast ? call_apply(c, cast, to, EXPRS(c, e)) : expr_make(c, EXPR_TEMPLATE, to, "$1", EXPRS(c, e));
+    e->is_cast = true;
+    return e;
 }
 
 struct expr *coerce_implicitly(struct compiler *c, struct expr *e, uint32_t to) {

@@ -1,7 +1,7 @@
 /* Comparisons, and the forms that are made of them: IN, BETWEEN, ANY, ALL, IS DISTINCT FROM and NULLIF.
  *
- * The engine reads less if it sees a plain column against a constant. So integers are compared as they are, and
- * a comparison with an array of constants becomes a list. */
+ * The engine reads less if it sees a plain column against a constant. So integers are compared as they
+ * are, and a comparison with an array of constants becomes a list. */
 #include <stdlib.h>
 
 #include "services/sql/compiler/tree.h"
@@ -34,6 +34,15 @@ static uint32_t find_compared_type(uint32_t a, uint32_t b) {
 
 static struct expr *cast_for_comparison(struct compiler *c, struct expr *e, uint32_t type) {
     return type_is_integer(e->type.oid) && type_is_integer(type) ? e : coerce_implicitly(c, e, type);
+}
+
+/* An integer constant gets the type of what it is compared with, if it fits: the engine would widen the
+ * column. */
+static struct expr *narrow_constant(struct compiler *c, struct expr *e, uint32_t type) {
+    if (e->kind != EXPR_CONSTANT || e->type.oid != SQL_INT8 || type != SQL_INT4) return e;
+
+    bool fits = e->value.is_null || (e->value.integer >= INT32_MIN && e->value.integer <= INT32_MAX);
+    return fits ? expr_constant(c, type, e->value) : e;
 }
 
 void compare_prepare(struct compiler *c, const char *name, struct expr **left, struct expr **right,
@@ -183,13 +192,14 @@ static struct expr *test_in_list(struct compiler *c, struct expr *value, struct 
     struct text list = {0};
     for (int i = 0; i < items.n; i++) {
         struct expr *item = expr_key(c, cast_for_comparison(c, items.at[i], first->type.oid));
-        compile_list(c, &list, expr_argument(c, &arguments, item));
+        compile_list(c, &list, expr_argument(c, &arguments, narrow_constant(c, item, value->type.oid)));
     }
     return expr_make(c, EXPR_TEMPLATE, sql_type_of(SQL_BOOL), compile_format(c, "$1 IN (%s)", list.s),
                      arguments);
 }
 
-/* As in PostgreSQL, the items that have no columns get a common type, if there are several and they have one. */
+/* As in PostgreSQL, the items that have no columns get a common type, if there are several and they have
+ * one. */
 static struct expr *test_in(struct compiler *c, const char *name, struct expr *value, struct exprs items,
                             int32_t location) {
     struct exprs fixed = EXPRS(c, value), others = {0}, tests = {0};

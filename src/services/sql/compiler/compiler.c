@@ -103,3 +103,16 @@ int sql_compile(const struct sql_compilation *compilation, const struct jvalue *
     arena_free(&c.scratch);
     return result;
 }
+
+struct sql_top sql_plan_top(const struct sql_plan_scan *scan, const struct sql_value *parameters) {
+    struct sql_top top = scan->top;
+    for (int i = 0; i < 2; i++) {
+        if (!scan->top_parameters[i]) continue;
+
+        const struct sql_value *count = parameters ? &parameters[scan->top_parameters[i] - 1] : NULL;
+        if (!count || count->is_null || count->integer < 0 || count->integer > INT32_MAX)
+            return (struct sql_top){0};
+        top.rows += count->integer;
+    }
+    return top;
+}

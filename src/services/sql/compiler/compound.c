@@ -89,8 +89,8 @@ static const char *print_branch(struct compiler *c, const struct set_operation *
                           query_sorted_text(c, is_right ? &s->right : &s->left));
 }
 
-/* The engine's own operations do not know sort keys. So the rows of both sides are numbered among their equals,
- * and the number of the right side's says which of the left side's remain. */
+/* The engine's own operations do not know sort keys. So the rows of both sides are numbered among their
+ * equals, and the number of the right side's says which of the left side's remain. */
 static const char *print_by_keys(struct compiler *c, const struct set_operation *s, struct exprs keys) {
     const char *key_list = print_exprs(c, keys), *columns = print_exprs(c, s->columns);
     if (same_name(s->name, "UNION"))

@@ -123,6 +123,27 @@ static struct expr *refuse_sets(struct compiler *c, struct expr *e, const char *
                  construct);
 }
 
+/* The engine joins a subquery to all rows before it looks at a CASE. Within another subquery that has the
+ * branch's condition, it sees only the rows of that branch. taken: the number of the condition; n: ELSE. */
+static struct expr *guard_branch(struct compiler *c, struct expr *result, struct exprs conditions,
+                                 int taken) {
+    if (!(result->flags & HAS_SUBQUERY) || expr_level(result) < 0) return result;
+
+    struct exprs guards = {0};
+    for (int i = 0; i <= taken && i < conditions.n; i++) {
+        if (conditions.at[i]->flags & (HAS_VOLATILE | HAS_SUBQUERY)) return result;
+        PUSH(c, guards, conditions.at[i]);
+    }
+
+    struct text text = {0};
+    for (int i = 0; i < guards.n; i++)
+        compile_append(c, &text, " WHEN $%d THEN %s", i + 1, i == taken ? "true" : "false");
+    const char *guarded = compile_format(c, "SELECT $%d WHERE CASE%s ELSE %s END", guards.n + 1,
+                                         text_string(text), taken == conditions.n ? "true" : "false");
+    PUSH(c, guards, result);
+    return expr_make(c, EXPR_TEMPLATE, result->type, guarded, guards);
+}
+
 static struct expr *analyze_case(struct compiler *c, const struct jvalue *fields) {
     struct expr *value =
         jvalue_get(fields, "arg") ? coerce_unknown(c, analyze_field(c, fields, "arg")) : NULL;
@@ -139,6 +160,8 @@ static struct expr *analyze_case(struct compiler *c, const struct jvalue *fields
     }
     if (jvalue_get(fields, "defresult")) results.at[0] = analyze_field(c, fields, "defresult");
     struct sql_type type = coerce_to_common(c, results, "CASE");
+    for (int i = 0; i < results.n; i++)
+        results.at[i] = guard_branch(c, results.at[i], conditions, i ? i - 1 : conditions.n);
 
     struct text text = {0};
     for (int i = 0; i < conditions.n; i++)
@@ -151,7 +174,9 @@ static struct expr *analyze_case(struct compiler *c, const struct jvalue *fields
 static struct expr *analyze_coalesce(struct compiler *c, const struct jvalue *fields) {
     struct exprs arguments = analyze_exprs(c, jvalue_get(fields, "args"));
     struct sql_type type = coerce_to_common(c, arguments, "COALESCE");
-    return refuse_sets(c, expr_join(c, type, "coalesce(", ", ", ")", arguments), "COALESCE");
+    struct expr *e = expr_join(c, type, "coalesce(", ", ", ")", arguments);
+    e->is_lazy = true;
+    return refuse_sets(c, e, "COALESCE");
 }
 
 static struct expr *analyze_extreme(struct compiler *c, const struct jvalue *fields) {

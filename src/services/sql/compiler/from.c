@@ -52,6 +52,7 @@ struct range *range_of_query(struct compiler *c, struct query query, const char 
     for (int i = 0; i < query.order.n; i++) {
         PUSH(c, range->order, query.order.at[i]);
         range->order.at[i].expr = adopt_column(c, query.order.at[i].expr, name, "");
+        range->order.at[i].expr->variable->is_order = true;
     }
     return range;
 }

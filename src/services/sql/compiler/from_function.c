@@ -111,7 +111,8 @@ static bool add_function(struct compiler *c, const struct jvalue *node, const st
 
 /* ---- the query ---- */
 
-/* The engine's own series needs no memory, however long it is. false: this is no series of constant integers. */
+/* The engine's own series needs no memory, however long it is. false: this is no series of constant
+ * integers. */
 static bool select_series(struct compiler *c, struct field column, struct query *query) {
     const struct expr *call = column.expr->kind == EXPR_SET ? column.expr->arguments.at[0] : NULL;
     if (!call || !call->function || !same_name(call->function->name, "generate_series")) return false;

@@ -142,7 +142,11 @@ static struct expr *rewrite(struct compiler *c, struct grouping *g, struct expr 
 
     if (e->kind == EXPR_AGGREGATE) return expr_from(c, add_aggregate(c, g, e), e->location);
     if (e->kind == EXPR_GROUPING) return add_grouping(c, g, e);
-    if (e->kind == EXPR_COLUMN && e->variable->level == c->scope->level) fail_ungrouped(c, e, false);
+    if (e->kind == EXPR_COLUMN && e->variable->level == c->scope->level) {
+        if (e->variable->is_order)
+            return expr_boolean(c, true); /* groups have no order for a window to follow */
+        fail_ungrouped(c, e, false);
+    }
 
     struct exprs arguments = {0};
     for (int i = 0; i < e->arguments.n; i++) {

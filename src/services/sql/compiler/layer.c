@@ -1,5 +1,6 @@
-/* The layers of a SELECT. Each is a subquery that keeps the columns below it and adds some, so the engine only
- * ever groups, expands and sorts by plain columns, and never has to see that two expressions are the same. */
+/* The layers of a SELECT. Each is a subquery that keeps the columns below it and adds some, so the engine
+ * only ever groups, expands and sorts by plain columns, and never has to see that two expressions are the
+ * same. */
 #include "services/sql/compiler/tree.h"
 
 struct expr *layer_add(struct compiler *c, struct layer *layer, struct expr *e) {

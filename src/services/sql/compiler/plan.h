@@ -15,6 +15,7 @@
 struct sql_plan_scan {
     const struct sql_relation *relation;
     struct sql_top top;
+    int top_parameters[2]; /* the numbers of those that add to its rows; 0: none */
 };
 
 struct sql_constant {
@@ -42,5 +43,8 @@ struct sql_plan {
     const struct sql_call *calls;
     int calls_n;
 };
+
+/* A scan's top for one execution. parameters: NULL if they are not known. */
+struct sql_top sql_plan_top(const struct sql_plan_scan *scan, const struct sql_value *parameters);
 
 #endif

@@ -1,13 +1,13 @@
-/* Prints expressions and the items of FROM for the engine. Every composite is in brackets, every name is ours,
- * and of constants only booleans and integers are printed: the others go into the plan. */
+/* Prints expressions and the items of FROM for the engine. Every composite is in brackets, every name is
+ * ours, and of constants only booleans and integers are printed: the others go into the plan. */
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
 #include "services/sql/compiler/tree.h"
 
-/* Bytes. An argument that is needed twice is printed twice up to this length. A longer one is bound to a name,
- * or else the text would double with each level. */
+/* Bytes. An argument that is needed twice is printed twice up to this length. A longer one is bound to a
+ * name, or else the text would double with each level. */
 enum { REPEATED_MAX = 400 };
 
 const char *print_type(struct compiler *c, uint32_t type) {
@@ -87,9 +87,27 @@ static const char *fill_template(struct compiler *c, const char *template, struc
     }
 }
 
+/* NULL: it has none. */
+static const struct expr *find_column(const struct expr *e) {
+    const struct expr *column = e->kind == EXPR_COLUMN ? e : NULL;
+    for (int i = 0; i < e->arguments.n && !column; i++) column = find_column(e->arguments.at[i]);
+    return column;
+}
+
+/* The engine computes what occurs twice in a select list ahead of the rest, unless it is within a CASE. So
+ * this puts it into one, with a condition that always holds and that the engine does not fold. */
+static const char *print_lazily(struct compiler *c, const struct expr *e) {
+    const struct expr *column = e->arguments.n ? find_column(e) : NULL;
+    if (!column) return print_expr(c, e);
+    return compile_format(c, "(CASE WHEN (x%d IS NULL) IS NOT NULL THEN %s END)", column->variable->id,
+                          print_expr(c, e));
+}
+
 static struct names print_arguments(struct compiler *c, const struct expr *e) {
     struct names printed = {0};
-    for (int i = 0; i < e->arguments.n; i++) PUSH(c, printed, print_expr(c, e->arguments.at[i]));
+    for (int i = 0; i < e->arguments.n; i++)
+        PUSH(c, printed,
+             e->is_lazy && i ? print_lazily(c, e->arguments.at[i]) : print_expr(c, e->arguments.at[i]));
     return printed;
 }
 

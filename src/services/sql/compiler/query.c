@@ -80,23 +80,50 @@ static bool has_ties(const struct select *select) {
     return node_text_is(select->fields, "limitOption", "LIMIT_OPTION_WITH_TIES");
 }
 
-/* Lets a scan read only its end. */
+/* e: a column of the present level, whose FROM is one table. */
+static bool is_named(struct compiler *c, const struct expr *e, const char *name) {
+    return same_name(c->scope->from->relation->columns[e->variable->number - 1].name, name);
+}
+
+static bool reads_only_partition(struct compiler *c, const struct expr *e) {
+    if (e->kind == EXPR_COLUMN) return e->variable->level == c->scope->level && is_named(c, e, "_partition");
+
+    for (int i = 0; i < e->arguments.n; i++)
+        if (!reads_only_partition(c, e->arguments.at[i])) return false;
+    return !(e->flags & (HAS_VOLATILE | HAS_SUBQUERY));
+}
+
+/* Adds a LIMIT or OFFSET to the rows, or names its parameter. false: it is computed. */
+static bool add_count(const struct expr *count, int64_t *rows, int *parameter) {
+    if (!count) return true;
+    if (expr_is_value(count)) {
+        *rows += count->value.integer;
+        return true;
+    }
+
+    const struct expr *e = count->arguments.at[0]; /* within its check */
+    if (e->is_cast) e = e->arguments.at[0];
+    *parameter = e->number;
+    return e->kind == EXPR_PARAMETER && type_is_integer(e->type.oid);
+}
+
+/* Lets a scan read only its end. A topic gives the first rows of each partition, and there no two have one
+ * offset. So WHERE may choose partitions, and further keys may follow the offset. */
 static void find_top(struct compiler *c, const struct select *select, unsigned flags) {
     const struct range *from = c->scope->from;
-    if (!from->relation || from->condition || select->where || select->distinct.n || select->order.n != 1)
-        return;
-    if ((flags & (HAS_WINDOW | HAS_SET)) || !select->limit || !expr_is_value(select->limit) ||
-        has_ties(select))
-        return;
-    if (select->offset && !expr_is_value(select->offset)) return;
+    if (!from->relation || from->condition || select->distinct.n || (flags & (HAS_WINDOW | HAS_SET))) return;
+    if (!select->order.n || !select->limit || has_ties(select)) return;
+    if (select->where && !reads_only_partition(c, select->where)) return;
 
     struct sort_key key = select->order.at[0];
     if (key.expr->kind != EXPR_COLUMN || key.expr->variable->level != c->scope->level) return;
+    if (key.nulls_first != key.is_descending || (select->order.n > 1 && !is_named(c, key.expr, "_offset")))
+        return;
 
-    int64_t rows = select->limit->value.integer + (select->offset ? select->offset->value.integer : 0);
-    if (key.nulls_first == key.is_descending)
-        c->scans.at[from->scan].top =
-            (struct sql_top){rows, key.expr->variable->number - 1, key.is_descending};
+    struct sql_plan_scan scan = {from->relation, {0, key.expr->variable->number - 1, key.is_descending}};
+    if (add_count(select->limit, &scan.top.rows, &scan.top_parameters[0]) &&
+        add_count(select->offset, &scan.top.rows, &scan.top_parameters[1]))
+        c->scans.at[from->scan] = scan;
 }
 
 /* keys: those that the user has named. */

@@ -1,5 +1,5 @@
-/* Rows: ROW(...), the whole row of a table, and the result of a function with columns. A row exists only in the
- * compiler, as its fields. It can be compared, taken apart, counted and written as JSON. */
+/* Rows: ROW(...), the whole row of a table, and the result of a function with columns. A row exists only
+ * in the compiler, as its fields. It can be compared, taken apart, counted and written as JSON. */
 #include "services/sql/compiler/tree.h"
 
 struct expr *analyze_row(struct compiler *c, const struct jvalue *fields) {

@@ -57,6 +57,28 @@ struct expr *analyze_row_subquery(struct compiler *c, const struct jvalue *link)
     return expr_row(c, fields);
 }
 
+/* The engine has no IN for several columns of a correlated subquery. */
+static struct expr *test_row_in(struct compiler *c, const struct subquery *s, struct exprs keys,
+                                struct exprs columns) {
+    struct text list = {0}, equal = {0};
+    for (int i = 0; i < keys.n; i++) {
+        if (keys.at[i]->flags & HAS_VOLATILE)
+            compile_refuse(c, keys.at[i]->location, "a volatile function in this place");
+
+        int id = query_add_output(c, &list, columns.at[i])->variable->id;
+        compile_append(c, &equal, "%s$%d = x%d", i ? " AND " : "", i + 1, id);
+    }
+
+    const char *rows = expr_argument(c, &keys, select_from(c, s, list.s, sql_type_of(SQL_BOOL)));
+    const char *has_equal = compile_format(c, "EXISTS (SELECT true FROM %s WHERE %s)", rows, equal.s);
+    const char *text = compile_format(
+        c, "CASE WHEN %s THEN true WHEN NOT EXISTS (SELECT true FROM %s WHERE (%s) IS NULL) THEN false END",
+        has_equal, rows, equal.s);
+    struct expr *e = expr_make(c, EXPR_TEMPLATE, sql_type_of(SQL_BOOL), text, keys);
+    e->filter_text = has_equal;
+    return e;
+}
+
 /* IN, ANY and ALL. */
 static struct expr *compare_with_rows(struct compiler *c, const struct subquery *s, bool is_all) {
     const char *name =
@@ -79,6 +101,11 @@ static struct expr *compare_with_rows(struct compiler *c, const struct subquery 
         compare_prepare(c, name, &value, &column, location);
         PUSH(c, keys, expr_key(c, value));
         PUSH(c, columns, expr_key(c, column));
+    }
+
+    if (keys.n > 1 && s->references.n) {
+        struct expr *is_in = test_row_in(c, s, keys, columns);
+        return is_all ? TEMPLATE(c, SQL_BOOL, "NOT $1", is_in) : is_in;
     }
 
     const char *after = compile_format(c, ") %s %s $%d", name, is_all ? "ALL" : "ANY", keys.n + 1);

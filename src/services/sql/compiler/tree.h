@@ -65,6 +65,7 @@ enum {
 struct variable {
     int id;
     int level;                /* of the scope whose FROM has it */
+    bool is_order;            /* it only carries the order of a query */
     bool is_used;             /* a scan gives only those */
     const char *table, *name; /* for messages */
     uint32_t relation;        /* as in struct sql_result_column */
@@ -85,6 +86,8 @@ struct expr {
 
     const char *text;
     const char *filter_text; /* a template that will do where null is as good as false; may be NULL */
+    bool is_cast;
+    bool is_lazy; /* it evaluates its later arguments only if it needs them */
     struct sql_value value;
     int number; /* of a parameter; of a call: its `column` */
     struct variable *variable;

@@ -77,6 +77,13 @@ static int read_modifier(const struct sql_type_info *info, const struct jvalue *
     return encode_modifier(info, given, modifier, error);
 }
 
+/* The domains of information_schema are taken as their base types. */
+static const struct sql_type_info *find_domain(const char *name) {
+    if (same_name(name, "cardinal_number")) return sql_type_by_oid(SQL_INT4);
+    if (same_name(name, "sql_identifier")) return sql_type_by_oid(SQL_NAME);
+    return same_name(name, "character_data") ? sql_type_by_oid(SQL_VARCHAR) : NULL;
+}
+
 int sql_resolve_type(const struct jvalue *type_name, struct sql_type *type, struct sql_error *error) {
     const struct jvalue *names = jvalue_get(type_name, "names");
     const char *name = node_last_name(names), *schema = node_name_at(names, node_count(names) - 2);
@@ -84,6 +91,7 @@ int sql_resolve_type(const struct jvalue *type_name, struct sql_type *type, stru
 
     bool is_built_in = !*schema || same_name(schema, "pg_catalog");
     const struct sql_type_info *info = is_built_in ? sql_type_by_name(kstr_of(name)) : NULL;
+    if (same_name(schema, "information_schema")) info = find_domain(name);
     if (!info && !(is_built_in && name_is_among(name, other_types)))
         return sql_fail_at(error, location, "42704", "type \"%s\" does not exist", name);
 

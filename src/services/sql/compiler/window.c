@@ -155,8 +155,7 @@ const char *analyze_window(struct compiler *c, const struct jvalue *over, const 
     const char *frame = analyze_frame(c, over, order, arguments);
 
     /* These take the rows as they come, whatever their peers are. */
-    bool follows_input =
-        name_is_among(function, " row_number lag lead ntile ") && scope->from && !scope->is_grouped;
+    bool follows_input = name_is_among(function, " row_number lag lead ntile ") && scope->from;
     if (follows_input && !window.order && (window.partition || scope->from->is_unsorted))
         order = scope->from->order;
     return compile_format(c, "OVER (%s%s%s)", text_string(partition), order_template(c, order, arguments),

@@ -1,5 +1,5 @@
-/* WITH. Under RECURSIVE a query may name a later one, so each is analyzed when it is first needed, and printed
- * after those that it needs. */
+/* WITH. Under RECURSIVE a query may name a later one, so each is analyzed when it is first needed, and
+ * printed after those that it needs. */
 #include "services/sql/compiler/tree.h"
 
 static bool names_table(struct compiler *c, const struct jvalue *tree, const char *name) {

@@ -102,7 +102,7 @@ struct sql_scan_request scan_site_request(const struct scan_site *site) {
         .columns_n = site->columns_n,
         .bounds = site->bounds,
         .bounds_n = site->bounds_n,
-        .top = execution->plan->scans[site->number].top,
+        .top = sql_plan_top(&execution->plan->scans[site->number], execution->parameters),
         .context = execution->context,
     };
 }
