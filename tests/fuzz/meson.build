@@ -24,6 +24,7 @@ fuzz_targets = {
   'sql_time': files(),
   'sql_text': files(),
   'sql_compiler': files(),
+  'sql_members': files(),
 }
 fuzz_inc = [inc, include_directories('../..')]
 foreach name, more : fuzz_targets

@@ -320,8 +320,6 @@ HOT int find_slot(const struct sql_picker *picker, struct kstr name) {
     return place->name ? place->slot : -1;
 }
 
-int sql_picker_find(const struct sql_picker *picker, struct kstr name) { return find_slot(picker, name); }
-
 struct picking {
     const struct sql_picker *picker;
     struct sql_token *slots;

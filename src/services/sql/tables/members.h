@@ -66,8 +66,6 @@ struct sql_picker {
 bool sql_picker_init(struct sql_picker *picker, int n, struct arena *arena);
 /* The name is borrowed. One that is there already keeps its slot. Returns the name's slot. */
 int sql_picker_add(struct sql_picker *picker, struct kstr name, int slot);
-/* -1: it has no such name. */
-int sql_picker_find(const struct sql_picker *picker, struct kstr name);
 /* Sets slots[i] for each name that the object has; of two members with one name, the last counts. false: the
  * text is no object, and the slots mean nothing. */
 bool sql_members_pick(const char *text, size_t len, const struct sql_picker *picker, struct sql_token *slots);

@@ -8,7 +8,7 @@
  *   by offset, descending   it reads ever larger windows from the end, until they have N
  *   by time, descending     the same. An earlier record may still have a later time, so it then reads on from
  *                           where the time index puts the N-th newest time
- *   by time, ascending      it reads all, but decodes none that is later than all of the first N */
+ *   by time, ascending      it reads all. After the first N it decodes only those older than one of them */
 #include "base/mem.h"
 #include "services/sql/tables/cell.h"
 #include "services/sql/tables/decoder.h"
@@ -195,7 +195,8 @@ static bool wants_record(void *context, const struct record *record) {
 
     if (part->times && part->matches < times_max(scan)) part->times[part->matches] = time;
     part->matches++;
-    if (scan->order == FIRST_TIMES && part->matches == rows) part->latest_us = rank_time(part, rows, rows);
+    if (scan->order == FIRST_TIMES && part->matches == rows)
+        part->latest_us = rank_time(part, rows, rows) - 1;
     return true;
 }
 
@@ -247,7 +248,10 @@ static int stop_going_back(struct part *part, struct sql_error *error) {
     if (!part->ranges.n) return 0;
 
     int64_t noted = part->matches < times_max(scan) ? part->matches : times_max(scan);
-    part->earliest_us = rank_time(part, noted, noted - scan->request->top.rows + 1);
+    int64_t time = rank_time(part, noted, noted - scan->request->top.rows + 1);
+
+    /* Records that tie with the last one are not needed. A bulk load may have given all the same time. */
+    part->earliest_us = time + (time < SQL_TIMESTAMP_INFINITY);
     struct sql_retry retry = {scan->table->cluster, scan->table->topic, part->reader.is_cancelled};
     return sql_ranges_cut_at_time(&part->ranges, part->partition, 1, part->earliest_us, &retry, error);
 }

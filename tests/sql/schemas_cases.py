@@ -1,0 +1,203 @@
+"""Topics with a schema as tables. The records are spelled out byte by byte, so that reading and writing are each checked against the
+format, and not against each other."""
+
+import json
+import struct
+import uuid
+
+from lib import sql
+from lib.case import case, check, equal, main
+from lib.records import plain_varint, sized, varint
+from lib.subjects import Registry
+from lib.validation import framed
+
+from topics import expect, fields, stored, write
+
+ID = uuid.UUID("123e4567-e89b-12d3-a456-426614174000")
+DAY, NOON_MS = 19782, 1709208000250  # 2024-02-29, and 12:00:00.250 on that day
+
+
+def register(service, subject, schema, kind="AVRO"):
+    text = schema if isinstance(schema, str) else json.dumps(schema)
+    number = Registry(service.address).register(subject, text, schemaType=kind)
+    check(number < 100, f"{subject} is refused with {number}")
+    return number
+
+
+def record(*members, name="R"):
+    """members: a name, a type, and perhaps further attributes."""
+    return {"type": "record", "name": name, "fields": [{"name": n, "type": t, **(more[0] if more else {})} for n, t, *more in members]}
+
+
+def logical(kind, name, **more):
+    return {"type": kind, "logicalType": name, **more}
+
+
+def reads_and_writes(service, c, value, columns, row):
+    """The topic t has no records yet. columns: as `fields` gives them; row: the texts of that value's fields."""
+    write(service, "t", [value])
+    equal(fields(c, "t"), columns, "the columns")
+    names = [column.split()[0] for column in columns.split(", ")]
+    equal(c.rows(f"select {', '.join(names)} from t"), [row], "the row")
+    for name, text in zip(names, row):
+        equal(c.rows(f"select {name} from t"), [[text]], f"{name} alone")
+
+    c.rows("insert into t values (" + ", ".join("null" if text is None else f"'{text}'" for text in row) + ")")
+    c.rows("insert into t select * from t where _offset = 0")
+    equal([v for _, v, _ in stored(service.bootstrap, "t")], [value] * 3, "what INSERT has written")
+
+
+@case(needs=())
+def avro():
+    members = [
+        ("flag", "boolean", b"\1", "bool", "t"),
+        ("small", "int", varint(-5), "int4", "-5"),
+        ("large", "long", varint(2**63 - 1), "int8", "9223372036854775807"),
+        ("single", "float", struct.pack("<f", 0.1), "float4", "0.1"),
+        ("wide", "double", struct.pack("<d", float("-inf")), "float8", "-Infinity"),
+        ("word", ["null", "string"], varint(1) + sized("é".encode()), "text", "é"),
+        ("nothing", ["null", "long"], varint(0), "int8", None),
+        ("raw", "bytes", sized(b"\0\xff\""), "bytea", "\\x00ff22"),
+        ("color", {"type": "enum", "name": "C", "symbols": ["RED", "BLUE"]}, varint(1), "text", "BLUE"),
+        ("price", logical("bytes", "decimal", precision=9, scale=2), sized(b"\xfb\x1e"), "numeric", "-12.50"),
+        ("id", logical("string", "uuid"), sized(str(ID).encode()), "uuid", str(ID)),
+        ("born", logical("int", "date"), varint(DAY), "date", "2024-02-29"),
+        ("far", logical("int", "date"), varint(2932897), "date", "10000-01-01"),
+        ("clock", logical("long", "time-micros"), varint(3600_000_001), "time", "01:00:00.000001"),
+        ("seen", logical("long", "timestamp-millis"), varint(NOON_MS), "timestamptz", "2024-02-29 12:00:00.25+00"),
+        ("wall", logical("long", "local-timestamp-nanos"), varint(-1000), "timestamp", "1969-12-31 23:59:59.999999"),
+        ("inner_", record(("x", "int"), name="Inner"), varint(1), "jsonb", '{"x": 1}'),
+        ("list", {"type": "array", "items": "string"}, varint(1) + sized(b"a") + b"\0", "jsonb", '["a"]'),
+        ("either", ["int", "string"], varint(1) + sized(b"s"), "jsonb", '"s"'),
+    ]
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        number = register(service, "t-value", record(*(member[:2] for member in members)))
+        columns = ", ".join(f"{name} {kind}" for name, _, _, kind, _ in members)
+        reads_and_writes(service, c, framed(number, b"".join(m[2] for m in members)), columns, [m[4] for m in members])
+        expect(c, "select format_type(atttypid, atttypmod) from pg_attribute where attrelid = 't'::regclass and attname = 'price'", "numeric(9,2)")
+
+        sql.fails(c, "insert into t (small) values (1)", "23502")
+        sql.fails(c, "insert into t (_value) select replace(_value, 'BLUE', 'GREEN') from t", "23514")
+
+
+@case(needs=())
+def older_and_foreign_records():
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        old = register(service, "t-value", record(("n", "int"), ("dropped", "string"), ("was", "float"), ("at", "long")))
+        write(service, "t", [framed(old, varint(1) + sized(b"x") + struct.pack("<f", 0.1) + varint(NOON_MS))])
+        equal(fields(c, "t"), "n int4, dropped text, was float4, at int8", "the first columns")
+
+        new = register(service, "t-value", record(
+            ("cost", logical("bytes", "decimal", precision=4, scale=1), {"default": "\u007f"}), ("n", "long"),
+            ("now", "double", {"aliases": ["was"], "default": 0}), ("at", logical("long", "timestamp-millis")),
+            ("note", ["null", "string"], {"default": None})))  # fmt: skip
+        equal(fields(c, "t"), "cost numeric, n int8, now float8, at timestamptz, note text", "the newest version's columns")
+        c.rows("insert into t (n, at) values (2, '2024-02-29 12:00:00.2504Z')")
+        data = sized(b"\x7f") + varint(2) + bytes(8) + varint(NOON_MS) + varint(0)
+        equal(stored(service.bootstrap, "t")[1][1], framed(new, data), "a row with defaults")
+
+        guid = uuid.UUID(Registry(service.address).get("/subjects/t-value/versions/latest")["guid"])
+        write(service, "t", [(None, data, [("__value_schema_id", b"\1" + guid.bytes)]), {"n": 3}, None, framed(99, b"?"), framed(new, b"\2")])
+        noon = "2024-02-29 12:00:00.25+00"
+        expect(c, "select cost, n, now, at, note from t", f"12.7|1|0.10000000149011612|{noon}|∅", *[f"12.7|2|0|{noon}|∅"] * 2,
+               "∅|3|∅|∅|∅", *["∅|∅|∅|∅|∅"] * 3)  # fmt: skip
+        expect(c, "select _value from t where _offset in (0, 5)", f'{{"n":1,"dropped":"x","was":0.1,"at":{NOON_MS}}}', "\\x00000000633f")
+
+        write(service, "t", [{"n": "three"}])
+        check("offset 7" in sql.fails(c, "select n from t", "22000")["D"], "the error names the record")
+
+
+@case(needs=())
+def keys_and_other_subjects():
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        key, value = register(service, "t-key", '"string"'), register(service, "shop.Order", record(("n", "int")))
+        write(service, "t", [(framed(key, sized(b"a")), framed(value, varint(1)))])
+        c.rows("insert into t (_key, n) values ('a', 2)")
+        equal(stored(service.bootstrap, "t")[1], (framed(key, sized(b"a")), framed(value, varint(2)), []), "the inserted record")
+        expect(c, "select _key, n from latest.t where _key = 'a'", "a|2")
+
+
+def tagged(number, value):
+    """One field of Protobuf: an integer, or bytes."""
+    if isinstance(value, int):
+        return plain_varint(number << 3) + plain_varint(value % 2**64)
+    return plain_varint(number << 3 | 2) + plain_varint(len(value)) + value
+
+
+PROTO = """syntax = "proto3";
+import "google/protobuf/timestamp.proto"; import "google/protobuf/duration.proto"; import "google/protobuf/wrappers.proto";
+import "google/type/date.proto"; import "confluent/type/decimal.proto";
+message Inner { int32 x = 1; }
+message Row {
+  enum Color { RED = 0; BLUE = 1; }
+  int32 small = 1; uint32 unsigned = 2; uint64 huge = 3; bytes raw = 4; Color color = 5; google.protobuf.Timestamp seen = 6;
+  google.protobuf.Duration took = 7; google.protobuf.Int64Value wrapped = 8; google.type.Date born = 9;
+  confluent.type.Decimal price = 10; Inner inner_ = 11; repeated string list = 12; optional bool flag = 13; string empty = 14; MORE
+}"""
+
+
+@case(needs=())
+def protobuf():
+    """The records are of the file's second message."""
+    second = varint(1) + varint(1)
+    members = [
+        (-5, "small int4", "-5"),
+        (2**32 - 1, "unsigned int8", "4294967295"),
+        (2**64 - 1, "huge numeric", "18446744073709551615"),
+        (b"\0\xff", "raw bytea", "\\x00ff"),
+        (1, "color text", "BLUE"),
+        (tagged(1, NOON_MS // 1000) + tagged(2, 250_000_000), "seen timestamptz", "2024-02-29 12:00:00.25+00"),
+        (tagged(1, -90000) + tagged(2, -500_000_000), "took interval", "-25:00:00.5"),
+        (tagged(1, 7), "wrapped int8", "7"),
+        (tagged(1, 2024) + tagged(2, 2) + tagged(3, 29), "born date", "2024-02-29"),
+        (tagged(1, b"\xfb\x1e") + tagged(2, 4) + tagged(3, 2), "price numeric", "-12.50"),
+        (tagged(1, 1), "inner_ jsonb", '{"x": 1}'),
+        (b"a", "list jsonb", '["a"]'),
+        (None, "flag bool", None),
+        (None, "empty text", ""),
+    ]
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        number = register(service, "t-value", PROTO.replace("MORE", ""), "PROTOBUF")
+        data = b"".join(tagged(i, value) for i, (value, _, _) in enumerate(members, 1) if value is not None)
+        reads_and_writes(service, c, framed(number, second + data), ", ".join(m[1] for m in members), [m[2] for m in members])
+        sql.fails(c, "insert into t (took) values ('1 month')", "22003")
+        sql.fails(c, "insert into t (unsigned) values (-1)", "23514")
+
+        register(service, "t-value", PROTO.replace("MORE", "int32 added = 15;").replace("small", "renamed"), "PROTOBUF")
+        write(service, "t", [framed(number, b"\0" + tagged(1, 9))])
+        expect(c, "select renamed, added from t where _offset >= 2", "-5|0", "∅|∅")
+
+
+@case(needs=())
+def json_schema():
+    members = [
+        ("n", {"type": "integer"}, "int8", 5, "5"),
+        ("small", {"type": "integer", "connect.type": "int16"}, "int2", 7, "7"),
+        ("price", {"type": "number"}, "float8", 2.0, "2"),
+        ("word", {"type": ["string", "null"]}, "text", None, None),
+        ("seen", {"oneOf": [{"type": "null"}, {"$ref": "#/definitions/time"}]}, "timestamptz", "2024-02-29T12:00:00.25Z", "2024-02-29 12:00:00.25+00"),
+        ("born", {"type": "string", "format": "date"}, "date", "2024-02-29", "2024-02-29"),
+        ("id", {"type": "string", "format": "uuid"}, "uuid", str(ID), str(ID)),
+        ("anything", {}, "jsonb", [1], "[1]"),
+    ]
+    schema = {"type": "object", "properties": {m[0]: m[1] for m in members}, "required": ["n"],
+              "definitions": {"time": {"type": "string", "format": "date-time"}}}  # fmt: skip
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        number = register(service, "t-value", schema, "JSON")
+        value = framed(number, json.dumps({m[0]: m[3] for m in members}, separators=(",", ":")).encode())
+        reads_and_writes(service, c, value, ", ".join(f"{m[0]} {m[2]}" for m in members), [m[4] for m in members])
+        sql.fails(c, "insert into t (price) values (1)", "23514")
+
+        write(service, "t", [framed(number, b'{"n": 1e3}'), framed(number, b'{"n": 1, "born": "today", "small": 40000}')])
+        expect(c, "select n from t where _offset >= 3", "1000", "1")
+        sql.fails(c, "select born from t", "22000")
+        sql.fails(c, "select small from t", "22000")
+
+
+if __name__ == "__main__":
+    main()
