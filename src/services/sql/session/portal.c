@@ -52,6 +52,18 @@ int sql_portal_analyze(struct sql_portal *portal, struct sql_error *error) {
     return portal->kind->analyze ? portal->kind->analyze(portal, error) : 0;
 }
 
+/* The portal may outlive the one whose parameters it gets: a cursor does. */
+static int analyze_with(struct sql_portal *portal, const struct sql_parameters *parameters,
+                        struct sql_error *error) {
+    portal->parameters = *parameters;
+    if (parameters->n) {
+        portal->parameters.types =
+            arena_memdup(&portal->arena, parameters->types, (size_t)parameters->n * sizeof(uint32_t));
+        if (!portal->parameters.types) return sql_fail_memory(error);
+    }
+    return sql_portal_analyze(portal, error);
+}
+
 int sql_portal_analyze_inner(struct sql_portal *portal, const struct jvalue *node, struct sql_error *error) {
     const struct jmember *member = jvalue_member_at(node, 0);
     if (!member) return sql_fail_memory(error);
@@ -60,18 +72,21 @@ int sql_portal_analyze_inner(struct sql_portal *portal, const struct jvalue *nod
     statement.kind = member->name.text;
     statement.node = &member->value;
     struct sql_portal *inner = portal->inner = sql_portal_create(portal->session, portal->script, &statement);
-
-    /* A cursor outlives the portal that has declared it. */
-    inner->parameters = portal->parameters;
-    if (inner->parameters.n) {
-        size_t size = (size_t)inner->parameters.n * sizeof(uint32_t);
-        inner->parameters.types = arena_memdup(&inner->arena, portal->parameters.types, size);
-        if (!inner->parameters.types) return sql_fail_memory(error);
-    }
-    if (sql_portal_analyze(inner, error)) return OE_INVALID;
+    if (analyze_with(inner, &portal->parameters, error)) return OE_INVALID;
 
     portal->parameters = inner->parameters;
     return 0;
+}
+
+bool sql_portal_has_columns(const struct sql_portal *portal, const struct sql_description *rows) {
+    if (portal->rows.columns_n != rows->columns_n) return false;
+
+    for (int i = 0; i < portal->rows.columns_n; i++) {
+        const struct sql_result_column *one = &portal->rows.columns[i], *other = &rows->columns[i];
+        if (one->type.oid != other->type.oid || one->type.modifier != other->type.modifier) return false;
+        if (strcmp(one->name, other->name)) return false;
+    }
+    return true;
 }
 
 /* Makes the value borrow from the arena alone. false: that is full. */
@@ -259,6 +274,29 @@ int sql_portals_add(struct sql_portal *portal, const char *name, struct sql_erro
     portal->references++;
     vec_push(&session->portals, portal);
     return 0;
+}
+
+struct sql_portal *sql_portals_renew(struct sql_portal *old) {
+    struct sql_session *session = old->session;
+    struct sql_portal *portal = sql_portal_create(session, old->script, &old->statement);
+    struct sql_error unused;
+
+    bool is_alike = !analyze_with(portal, &old->parameters, &unused) &&
+                    sql_portal_has_columns(portal, &old->rows) &&
+                    !sql_portal_set_values(portal, old->parameters.values, &unused);
+    if (is_alike && old->rows.columns_n > 0) {
+        size_t size = (size_t)old->rows.columns_n * sizeof *old->rows.formats;
+        portal->rows.formats = arena_memdup(&portal->arena, old->rows.formats, size);
+        is_alike = portal->rows.formats;
+    }
+
+    if (is_alike) {
+        portal->serial = old->serial;
+        sql_portals_close(session, old->name);
+        if (!sql_portals_add(portal, old->name, &unused)) return portal;
+    }
+    sql_portal_release(portal);
+    return NULL;
 }
 
 void sql_portals_close(struct sql_session *session, const char *name) {

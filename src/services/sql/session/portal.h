@@ -51,6 +51,8 @@ void sql_portal_release(struct sql_portal *portal); /* NULL is allowed */
 int sql_portal_analyze(struct sql_portal *portal, struct sql_error *error);
 /* Creates and analyzes the inner portal for a statement's node. The two have the same parameters. */
 int sql_portal_analyze_inner(struct sql_portal *portal, const struct jvalue *node, struct sql_error *error);
+/* By their names and types. */
+bool sql_portal_has_columns(const struct sql_portal *portal, const struct sql_description *rows);
 /* Copies values of the parameters' types. */
 int sql_portal_set_values(struct sql_portal *portal, const struct sql_value *values, struct sql_error *error);
 /* Runs the statement unless it has been run. */
@@ -76,6 +78,9 @@ int sql_portal_set_count(struct sql_portal *portal, const char *tag, int64_t cou
 int sql_portals_add(struct sql_portal *portal, const char *name, struct sql_error *error);
 /* NULL: there is none. */
 struct sql_portal *sql_portals_find(const struct sql_session *session, const char *name);
+/* Compiles a bound portal again, of which the caller holds a reference. The new one takes its name, and has a
+ * reference for the caller. NULL: that has failed, or its columns are others. */
+struct sql_portal *sql_portals_renew(struct sql_portal *old);
 void sql_portals_close(struct sql_session *session, const char *name);
 /* Those that were created after the session had made so many. */
 void sql_portals_close_since(struct sql_session *session, int64_t portals_made);

@@ -121,17 +121,6 @@ void sql_prepared_drop_all(struct sql_session *session) {
     }
 }
 
-static bool are_same_columns(const struct sql_description *a, const struct sql_description *b) {
-    if (a->columns_n != b->columns_n) return false;
-
-    for (int i = 0; i < a->columns_n; i++) {
-        const struct sql_result_column *one = &a->columns[i], *other = &b->columns[i];
-        if (one->type.oid != other->type.oid || one->type.modifier != other->type.modifier) return false;
-        if (strcmp(one->name, other->name)) return false;
-    }
-    return true;
-}
-
 int sql_prepared_open(struct sql_session *session, const struct sql_prepared *prepared,
                       struct sql_portal **out, struct sql_error *error) {
     struct sql_portal *portal = *out = sql_portal_create(session, prepared->script, &prepared->statement);
@@ -143,7 +132,7 @@ int sql_prepared_open(struct sql_session *session, const struct sql_prepared *pr
         return OE_INVALID;
     }
     if (portal->kind == &sql_select_kind && prepared->keeps_rows &&
-        !are_same_columns(&portal->rows, &prepared->rows)) {
+        !sql_portal_has_columns(portal, &prepared->rows)) {
         sql_fail(error, "0A000", "cached plan must not change result type");
         return sql_add_hint(error, "The table's columns have changed: prepare the statement again.");
     }

@@ -231,27 +231,47 @@ static void print_tag(const struct sql_portal *portal, int64_t count, char tag[T
         snprintf(tag, TAG_SIZE, "%s", portal->tag);
 }
 
+/* ---- attempts ---- */
+
+/* A column's type comes from a sample of the records, and widens when a scan meets one that does not fit. A
+ * statement that has not sent a row yet then begins again. */
+struct attempts {
+    int made;
+    int64_t rows_mark;
+    bool had_read_topics;
+};
+
+static struct attempts begin_attempts(const struct sql_session *session) {
+    return (struct attempts){0, sql_tables_mark(session->tables), session->transaction.has_read_topics};
+}
+
+/* false: the error stands. */
+static bool undo_for_next_attempt(struct attempts *attempts, const struct sql_portal *failed,
+                                  const struct sql_error *error) {
+    if (strcmp(error->state, SQL_STATE_WIDENED) || !failed->kind->can_repeat ||
+        ++attempts->made == ATTEMPTS_MAX)
+        return false;
+
+    sql_tables_roll_back(failed->session->tables, attempts->rows_mark);
+    failed->session->transaction.has_read_topics = attempts->had_read_topics;
+    return true;
+}
+
 /* ---- the simple protocol ---- */
 
-/* A column's type comes from a sample of the records, and widens when a scan meets one that does not fit. The
- * client has been told nothing yet, so the statement begins again. The caller releases *out. */
+/* The caller releases *out. */
 static int start_statement(struct sql_session *session, struct sql_script *script,
                            const struct sql_statement *statement, struct sql_portal **out,
                            const struct sql_value **row, struct sql_error *error) {
-    int64_t mark = sql_tables_mark(session->tables);
-    bool had_read_topics = session->transaction.has_read_topics;
+    struct attempts attempts = begin_attempts(session);
 
-    for (int attempt = 1;; attempt++) {
+    for (;;) {
         struct sql_portal *portal = *out = sql_portal_create(session, script, statement);
         if (portal->kind == &sql_select_kind && session->options.limits.output_path)
             portal->kind = &sql_parquet_kind;
         if (!sql_portal_analyze(portal, error) && !read_first_row(portal, row, error)) return 0;
-        if (strcmp(error->state, SQL_STATE_WIDENED) || !portal->kind->can_repeat || attempt == ATTEMPTS_MAX)
-            return OE_INVALID;
-
+        if (!undo_for_next_attempt(&attempts, portal, error)) return OE_INVALID;
         sql_portal_release(portal);
-        sql_tables_roll_back(session->tables, mark);
-        session->transaction.has_read_topics = had_read_topics;
     }
 }
 
@@ -442,14 +462,28 @@ int sql_session_describe_portal(struct sql_session *session, const char *name, s
     return 0;
 }
 
-static int execute_portal(struct sql_portal *portal, int64_t rows_max, bool *is_suspended,
-                          struct sql_error *error) {
+/* *portal: a reference, which may be replaced by another. */
+static int start_bound_portal(struct sql_portal **portal, const struct sql_value **row,
+                              struct sql_error *error) {
+    struct attempts attempts = begin_attempts((*portal)->session);
+    bool was_started = (*portal)->is_started;
+
+    while (read_first_row(*portal, row, error)) {
+        if (was_started || !undo_for_next_attempt(&attempts, *portal, error)) return OE_INVALID;
+
+        struct sql_portal *renewed = sql_portals_renew(*portal);
+        if (!renewed) return OE_INVALID;
+        sql_portal_release(*portal);
+        *portal = renewed;
+    }
+    return 0;
+}
+
+static int send_result(struct sql_portal *portal, const struct sql_value *row, int64_t rows_max,
+                       bool *is_suspended, struct sql_error *error) {
     struct sql_session *session = portal->session;
-    const struct sql_value *row;
     int64_t count;
-    if (begin_statement(session, portal->script, &portal->statement, error) ||
-        read_first_row(portal, &row, error) || send_rows(portal, row, rows_max, &count, error))
-        return OE_INVALID;
+    if (send_rows(portal, row, rows_max, &count, error)) return OE_INVALID;
 
     *is_suspended = rows_max && count == rows_max;
     if (*is_suspended) return 0;
@@ -468,7 +502,10 @@ int sql_session_execute(struct sql_session *session, const char *name, int64_t r
     if (!portal) return end_work(session, OE_INVALID, error);
 
     portal->references++; /* COMMIT, for one, closes its own portal */
-    int rc = execute_portal(portal, rows_max > 0 ? rows_max : 0, is_suspended, error);
+    const struct sql_value *row = NULL;
+    int rc = begin_statement(session, portal->script, &portal->statement, error);
+    if (!rc) rc = start_bound_portal(&portal, &row, error);
+    if (!rc) rc = send_result(portal, row, rows_max > 0 ? rows_max : 0, is_suspended, error);
     sql_portal_release(portal);
     return end_work(session, rc, error);
 }

@@ -8,6 +8,8 @@
 #include "base/vec.h"
 #include "services/sql/values/zone.h"
 
+enum { OWN_SETTINGS_MAX = 200 };
+
 const struct sql_setting *sql_settings_find(const struct sql_setting_values *settings, const char *name) {
     for (int i = 0; i < settings->n; i++)
         if (!strcasecmp(settings->rows[i].name, name)) return &settings->rows[i];
@@ -97,6 +99,11 @@ void sql_settings_put(struct sql_setting_values **holder, const char *name, cons
 int sql_settings_change(struct sql_setting_values **holder, const char *name, const char *value,
                         struct sql_error *error) {
     const struct sql_setting *row = sql_settings_find(*holder, name);
+    int built_in;
+    sql_setting_rules(&built_in);
+    if (!row && (*holder)->n - built_in >= OWN_SETTINGS_MAX)
+        return sql_fail(error, "54000", "a session has at most %d settings of its own", OWN_SETTINGS_MAX);
+
     size_t freed = row ? strlen(name) + strlen(row->value) : 0;
     if ((*holder)->bytes - freed + strlen(name) + strlen(value) > SQL_SETTINGS_MAX)
         return sql_fail(error, "54000", "the settings of a session have at most %d bytes", SQL_SETTINGS_MAX);

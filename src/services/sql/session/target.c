@@ -19,9 +19,15 @@ static int add_named_column(struct sql_target *target, const struct jvalue *node
     int index = 0;
     while (index < relation->columns_n && strcmp(relation->columns[index].name, name)) index++;
     bool is_new = index == relation->columns_n;
-    if (is_new && !new_index)
-        return sql_fail_at(error, location, "42703", "column \"%s\" of relation \"%s\" does not exist", name,
-                           relation->name);
+    if (is_new && !new_index) {
+        sql_fail_at(error, location, "42703", "column \"%s\" of relation \"%s\" does not exist", name,
+                    relation->name);
+        if (members)
+            sql_add_hint(
+                error,
+                "In a topic without a schema, a record with new fields is inserted as JSON in _value.");
+        return OE_INVALID;
+    }
     if (jvalue_get(members, "indirection"))
         return sql_fail_at(error, location, "0A000", "inserting into a part of a column is not supported");
     for (int i = 0; i < target->n; i++)

@@ -14,8 +14,8 @@ struct sql_target {
 };
 
 /* Opens the portal's select, and finds the statement's relation. names: ResTarget or String nodes; NULL: all
- * columns. is_written: a topic without a schema takes names that it does not have yet. Their type is text
- * unless the caller changes it before it begins writing. */
+ * columns. is_written: a topic that has no fields yet takes any names. Their type is text unless the
+ * caller changes it before it begins writing. */
 int sql_target_find(struct sql_portal *portal, const struct jvalue *names, bool is_written,
                     struct sql_target *target, struct sql_error *error);
 /* Before the first row is written. command: for messages. */

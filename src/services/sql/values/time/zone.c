@@ -196,7 +196,7 @@ int sql_zone_find(struct kstr name, const struct sql_zone **out, struct sql_erro
     bool is_offset = parse_setting_offset(text, &seconds);
     if (is_offset && fabs(seconds) < 7 * SQL_DAY_SECONDS)
         print_rule_of_offset((int)seconds, text);
-    else if (is_offset)
+    else if (is_offset || !strncasecmp(text, "interval", 8))
         text[0] = 0;
 
     const struct sql_zone *zone = NULL;
