@@ -1,0 +1,105 @@
+-- DECLARE, FETCH, MOVE and CLOSE.
+declare c cursor for select 1;
+fetch c;
+close c;
+declare c scroll no scroll cursor with hold for select 1;
+declare c cursor with hold for select nothing;
+declare c cursor for select 1; fetch c;
+fetch c;
+
+begin;
+declare c no scroll cursor for select id, product from orders where id < 12 order by id;
+move 0 c;
+fetch 0 c;
+fetch first c;
+fetch 2 c;
+move 0 c;
+move 2 c;
+fetch relative 2 c;
+fetch absolute 9 c;
+fetch all c;
+fetch c;
+move 0 c;
+move all c;
+savepoint s;
+fetch prior c;
+rollback to s;
+declare c cursor for select 1;
+rollback;
+
+begin;
+declare s scroll cursor for select x, 'row ' || x as name, array[x::text, null] as list from generate_series(1, 6) x;
+fetch prior s;
+fetch 3 s;
+fetch 0 s;
+fetch backward 1 s;
+fetch backward all s;
+fetch next s;
+fetch last s;
+fetch s;
+fetch s;
+fetch prior s;
+fetch -2 s;
+fetch backward -1 s;
+fetch absolute -6 s;
+fetch absolute -7 s;
+fetch relative 2 s;
+fetch relative -5 s;
+fetch relative 0 s;
+fetch absolute 100 s;
+fetch relative -2 s;
+move backward 2 s;
+move absolute 0 s;
+move last s;
+move backward all s;
+move forward all s;
+fetch backward 100 s;
+close s;
+fetch s;
+rollback;
+
+-- A cursor keeps its snapshot and its position, also through ROLLBACK TO.
+begin;
+insert into customers (id) values (1000), (1001);
+declare early cursor for select id from customers where id >= 1000 order by id;
+insert into customers (id) values (1002);
+savepoint s;
+declare late cursor for select 1;
+fetch early;
+rollback to s;
+fetch all early;
+fetch late;
+rollback;
+
+-- Errors come with the rows, and end the cursor.
+begin;
+declare c cursor for select 1 / (id - id) from orders;
+savepoint s;
+fetch c;
+fetch c;
+rollback to s;
+fetch c;
+rollback;
+
+-- WITH HOLD.
+begin;
+insert into customers (id) values (2000), (2001), (2002);
+declare held cursor with hold for select id from customers where id >= 2000 order by id;
+declare unheld cursor for select 1;
+fetch held;
+commit;
+insert into customers (id) values (2003);
+fetch unheld;
+begin;
+fetch held;
+declare undone cursor with hold for select 1;
+rollback;
+fetch undone;
+fetch all held;
+declare times cursor with hold for select timestamptz '2024-01-01 00:00+00';
+set timezone = 'Asia/Tokyo';
+fetch times;
+declare bytes binary cursor with hold for select 1094861636, 'text';
+fetch bytes;
+close all;
+fetch held;
