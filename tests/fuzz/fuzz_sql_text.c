@@ -1,5 +1,5 @@
-/* SQL's functions on texts and JSON, with their patterns, formats and paths. Input: three arguments, separated
- * by NULs. Each function gets those of them that are values of its types. A text that it gives must be UTF-8,
+/* SQL's functions on texts and JSON, with their patterns, formats and paths. Input: three arguments,
+ * separated by NULs. Each function whose types they have is called. A text that it gives must be UTF-8,
  * and jsonb must be canonical. */
 #include "base/assert.h"
 #include "base/charset.h"
