@@ -199,7 +199,7 @@ static int finish_whole_power(struct calculation *c, struct big base, int64_t ex
                               struct kstr *out, struct sql_error *error) {
     int scale = inexact_scale(0, base.scale, 0);
     double size = base.n ? big_log10(base) * (double)exponent : 0;
-    if (size > SQL_NUMERIC_DIGITS_MAX) return abandon_overflow(c, error);
+    if (size >= SQL_NUMERIC_DIGITS_MAX) return abandon_overflow(c, error);
     if (size < -scale - 2) return finish_rounded(c, (struct big){0}, scale, arena, out, error);
 
     /* The error grows with the exponent, which has up to 10 digits. */
