@@ -194,7 +194,8 @@ def a_nodes_own_listeners():
             url = f"postgresql://127.0.0.1:{port}/ottla"
             check(f"psql '{url}'" in log, log)
             said = psql(f"{url}?user=anybody", "select 6 * 7", "select 'é', nothing", status=1)
-            equal(said.splitlines(), ["42", 'ERROR:  column "nothing" does not exist', "LINE 1: select 'é', nothing", " " * 20 + "^"], "psql")
+            wanted = ["42", 'ERROR:  column "nothing" does not exist', "LINE 1: select 'é', nothing", " " * 20 + "^"]
+            equal(said.splitlines(), wanted, "what psql has said")
 
             with pgwire.Connection(port) as connection:
                 limits = pathlib.Path(f"/proc/{backend_of(connection)}/limits").read_text(encoding="ascii")

@@ -306,6 +306,59 @@ static void test_a_client_knows_a_server_that_does_not_know_the_password(void **
     jaas_free(c.jaas);
 }
 
+/* Begins an exchange with a first message that the server takes. *challenge gets its answer. */
+static struct sasl_server *begin_exchange(struct cluster *c, const char *named_user, const char *first,
+                                          struct strbuf *challenge) {
+    struct sasl_users users = {.scram = look_up, .ctx = c};
+    struct sasl_server *server = sasl_server_create(&sasl_scram_256, random_server);
+    server->named_user = named_user;
+    strbuf_init(challenge, 4096);
+    assert_int_equal(sasl_server_step(server, &users, (const uint8_t *)first, strlen(first), challenge),
+                     OE_AGAIN);
+    return server;
+}
+
+static void test_a_strangers_salt_depends_on_a_key_of_the_other_hash_too(void **state) {
+    struct strbuf challenges[2];
+    for (int i = 0; i < 2; i++) {
+        struct cluster c;
+        cluster_init(&c, &sasl_scram_512, "alice", i ? "one" : "another");
+        c.mechanism = SCRAM_SHA_256;
+        sasl_server_free(begin_exchange(&c, NULL, "n,,n=stranger,r=nonce", &challenges[i]));
+        jaas_free(c.jaas);
+    }
+
+    assert_string_not_equal(challenges[0].s, challenges[1].s);
+    strbuf_free(&challenges[0]);
+    strbuf_free(&challenges[1]);
+}
+
+static void test_the_keys_that_a_proof_shows_log_in_again(void **state) {
+    struct cluster c;
+    cluster_init(&c, &sasl_scram_256, "alice", "p");
+
+    struct sasl_credentials nameless = {.user = "", .password = "p"};
+    struct exchange front = {.client = sasl_client_create(&sasl_scram_256, &nameless, random_client)};
+    struct strbuf *first = say(&front), *challenge = say(&front), *proof = say(&front), *keys = say(&front);
+    assert_int_equal(sasl_client_step(front.client, NULL, 0, first), OE_AGAIN);
+    front.server = begin_exchange(&c, "alice", first->s, challenge);
+    assert_int_equal(sasl_client_step(front.client, (uint8_t *)challenge->s, challenge->len, proof),
+                     OE_AGAIN);
+    assert_int_equal(sasl_server_step(front.server, NULL, (uint8_t *)proof->s, proof->len, say(&front)), 0);
+    sasl_scram_keys(front.server, keys);
+
+    for (int has_keys = 0; has_keys < 2; has_keys++) {
+        struct sasl_credentials who = {.user = "alice", .password = keys->s, .has_keys = has_keys};
+        struct exchange x;
+        log_in(&x, &c, &sasl_scram_256, &who);
+        assert_int_equal(x.server_err, has_keys ? 0 : OE_INVALID);
+        if (has_keys) assert_int_equal(x.client_err, 0);
+        exchange_free(&x);
+    }
+    exchange_free(&front);
+    jaas_free(c.jaas);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_right_password_lets_in_and_a_wrong_one_does_not),
@@ -316,6 +369,8 @@ int main(void) {
         cmocka_unit_test(test_scram_messages_that_are_none_are_refused),
         cmocka_unit_test(test_a_client_keeps_its_proof_from_a_server_that_cheats),
         cmocka_unit_test(test_a_client_knows_a_server_that_does_not_know_the_password),
+        cmocka_unit_test(test_a_strangers_salt_depends_on_a_key_of_the_other_hash_too),
+        cmocka_unit_test(test_the_keys_that_a_proof_shows_log_in_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
