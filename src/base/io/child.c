@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -18,14 +17,6 @@
 #include "base/io/thread.h"
 #include "base/mem.h"
 #include "base/vec.h"
-
-#if defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
-#define SANITIZER_MAPS_MEMORY 1
-#elif defined __has_feature
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-#define SANITIZER_MAPS_MEMORY 1
-#endif
-#endif
 
 /* ---- starting it ---- */
 
@@ -136,13 +127,3 @@ void child_begin(const char *name) {
 }
 
 void child_end_control(void) { shutdown(CHILD_CONTROL_FD, SHUT_RD); }
-
-void child_limit_memory(int64_t bytes) {
-#ifndef SANITIZER_MAPS_MEMORY
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_DATA, &limit)) return;
-    if ((rlim_t)bytes < limit.rlim_max) limit.rlim_max = (rlim_t)bytes;
-    limit.rlim_cur = limit.rlim_max;
-    setrlimit(RLIMIT_DATA, &limit);
-#endif
-}

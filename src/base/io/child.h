@@ -30,7 +30,5 @@ void child_begin(const char *name);
 /* Lets the thread that reads CHILD_CONTROL_FD see an end. The parent sees none until the process has
  * ended. */
 void child_end_control(void);
-/* Allocations beyond this fail, for good. Does nothing under a sanitizer, which maps terabytes. */
-void child_limit_memory(int64_t bytes);
 
 #endif

@@ -13,6 +13,14 @@
 
 #include "base/io/sim/sim.h"
 
+#if defined __SANITIZE_ADDRESS__ || defined __SANITIZE_THREAD__
+#define SANITIZER_MAPS_MEMORY 1
+#elif defined __has_feature
+#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
+#define SANITIZER_MAPS_MEMORY 1
+#endif
+#endif
+
 /* Reads a small file of /proc; "" if there is none. */
 static void read_text(const char *path, char *text, size_t size) {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -62,6 +70,15 @@ int64_t process_cpu_ms(void) {
 void process_give_memory_back(void) {
 #ifdef __GLIBC__
     if (!simulated()) malloc_trim(0);
+#endif
+}
+
+void process_limit_memory(int64_t bytes) {
+#ifndef SANITIZER_MAPS_MEMORY
+    struct rlimit limit;
+    if (simulated() || getrlimit(RLIMIT_DATA, &limit)) return;
+    limit.rlim_cur = (rlim_t)bytes < limit.rlim_max ? (rlim_t)bytes : limit.rlim_max;
+    setrlimit(RLIMIT_DATA, &limit);
 #endif
 }
 

@@ -18,6 +18,9 @@ int64_t process_cpu_ms(void);
 /* Returns freed memory, which the allocator would keep, to the machine. Allocations on other threads may wait
  * for this, tens of ms if it is much. */
 void process_give_memory_back(void);
+/* Allocations beyond this fail. A child process inherits the limit, and may set a higher one. Does nothing
+ * under a sanitizer, which maps terabytes. */
+void process_limit_memory(int64_t bytes);
 /* From now on, a core dump of the process has none of its memory. True if this call made it so. */
 bool process_dump_no_memory(void);
 /* For errors after which the process cannot continue: ends it at once, in a simulation only the current

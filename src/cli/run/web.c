@@ -4,10 +4,10 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/io/descriptors.h"
+#include "base/io/process.h"
 #include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -29,14 +29,9 @@ static void *wait_for_end(void *arg) {
     return NULL;
 }
 
-/* A stranger's search or schema may cost this process its life, but not the node its memory. The hard limit
- * stays, because the processes of SQL set limits of their own. */
+/* A stranger's search or schema may cost this process its life, but not the node its memory. */
 static void live_with_server(void) {
-    struct rlimit limit;
-    if (!getrlimit(RLIMIT_DATA, &limit) && limit.rlim_cur > KEPT_MEMORY) {
-        limit.rlim_cur = KEPT_MEMORY;
-        setrlimit(RLIMIT_DATA, &limit);
-    }
+    process_limit_memory(KEPT_MEMORY);
     thread_start_detached("server", 0, wait_for_end, NULL);
 }
 

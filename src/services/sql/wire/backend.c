@@ -6,6 +6,7 @@
 
 #include "base/io/child.h"
 #include "base/io/machine.h"
+#include "base/io/process.h"
 #include "client/security.h"
 #include "services/sql/wire/reply.h"
 #include "services/sql/wire/results.h"
@@ -188,7 +189,7 @@ static int open_session(struct backend *backend, const struct sql_setup *setup,
     struct sql_settings settings;
     if (sql_startup_parse(setup->startup, &backend->memory, &startup, error)) return OE_INVALID;
     if (read_settings(backend, setup, outside, &settings, error)) return OE_INVALID;
-    child_limit_memory(process_limit(&settings));
+    process_limit_memory(process_limit(&settings));
 
     backend->options = (struct sql_session_options){.cluster = {.bootstrap = setup->bootstrap,
                                                                 .client_id = "ottla-sql",
