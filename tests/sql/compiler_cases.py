@@ -39,6 +39,11 @@ def infers_the_types_of_parameters():
         equal(len(connection.extended(text, [b"{1,2,3}", b"0", None, None]).rows), 3, "the rows without a limit")
         equal(connection.extended(text, [b"{1}", b"0", b"-1", None]).state, "2201W", "a negative limit")
 
+        text = "select _offset from orders where _partition = $1 order by _offset desc limit $2 offset $3"
+        equal(connection.extended(text, [b"2", b"2", b"7"], [INT4, INT4]).rows, [["29"], ["28"]], "the newest rows")
+        explained = connection.extended("explain " + text, [b"2", b"2", b"7"], [INT4, INT4]).rows
+        equal(explained, connection.rows("explain " + text.replace("$1", "2").replace("$2", "2").replace("$3", "7")), "the plan")
+
 
 @case(needs=())
 def bounds_what_it_compiles():
@@ -55,6 +60,7 @@ def bounds_what_it_compiles():
         "select " + "(select " * 1_000 + "1" + ")" * 1_000,
         "select " + "not " * 1_000 + "true",
         "select " + doubling,
+        "select " + "(" * 150 + "'{}'::jsonb" + (")" + "['a']" * 100) * 150,
         "select 1 group by " + ", ".join(["cube (1, 1, 1, 1)"] * 4),
     ]
     nested = "x"
@@ -66,6 +72,7 @@ def bounds_what_it_compiles():
         "select count(*) from (select 1" + " union all select 1" * 149 + ") s": "150",
         "select length('" + "(+" * 100_000 + "')": "200000",
         "select * from generate_series(1, 100000000000) limit 1": "1",
+        "select max(t) from (values " + ", ".join(f"({i}.5, 'row {i}')" for i in range(5000)) + ") v (n, t) where n < 9": "row 8",
     }
 
     with sql.alone() as service, service.connect() as connection:

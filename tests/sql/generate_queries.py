@@ -142,11 +142,13 @@ class Generator:
 
     def query(self, kinds, depth):
         if depth > 0 and self.chance(0.15):
-            operation = self.pick(["union", "intersect", "except"]) + self.pick(["", " all"])
+            operation = self.pick(["union", "union", "intersect", "except"]) + self.pick(["", " all"])
             return f"({self.query(kinds, depth - 1)}) {operation} ({self.query(kinds, depth - 1)})"
 
         source, scope = self.source(depth)
         where = f" where {self.condition(scope, depth)}" if self.chance(0.6) else ""
+        if where and self.chance(0.7):  # most conditions hold for no row
+            where += f" or {self.pick(scope)[1]} is not null and {self.expression('bool', scope, 1)} is not false"
         if self.chance(0.35):
             targets, group = self.grouped(kinds, scope)
             return f"select {', '.join(targets)} from {source}{where}{group}"
@@ -159,7 +161,7 @@ class Generator:
         self.aliases = 0
         kinds = [self.pick(TYPES) for _ in range(3)]
         order = ", ".join(f"{i + 1}{self.pick(['', ' desc', ' nulls first', ' desc nulls last'])}" for i in range(len(kinds)))
-        return f"{self.query(kinds, 2)} order by {order} limit 3 offset {self.pick([0, 0, 1, 5])};"
+        return f"{self.query(kinds, 2)} order by {order} limit 3 offset {self.pick([0, 0, 0, 1])};"
 
 
 def main():

@@ -103,3 +103,5 @@ select count(*) from orders o join customers c on o.quantity <> 0 and c.id = 10 
 select count(*) from (select * from orders where quantity <> 0) o join customers c on c.id = 10 / o.quantity;
 select count(*) from (select id, quantity from orders where quantity <> 0 group by 1, 2) o where 10 / quantity > 1;
 select quantity, 10 / quantity from orders group by 1 having quantity > 0 and count(*) > 1;
+select count(*) from generate_series(1, 300) where floor(random() * 2) in (0, 1) and floor(random() * 2) = any ('{0,1}');
+select array_agg(n), max(t), count(t) from (values (9, 'a'), (8, null), (7.5, 'c'), (6, 'd'), (5, 'e'), (4, 'f'), (3, 'g'), (2, 'h'), (1, 'i'), (0, 'j'), (null, 'k'), (11, 'l'), (12, 'm'), (13, 'n'), (14, 'o'), (15, 'p'), (16, 'q')) v (n, t);

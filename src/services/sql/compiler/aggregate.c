@@ -241,6 +241,8 @@ static struct expr *analyze_count(struct compiler *c, const struct jvalue *call,
             order_check_equality(c, e);
             counted = expr_key(c, e);
         } else if (e->kind == EXPR_ROW) {
+            if (e->flags & (HAS_SET | HAS_AGGREGATE | HAS_WINDOW))
+                compile_refuse(c, e->location, "counting this row");
             counted = expr_boolean(c, true);
         }
         if (e->presence)

@@ -185,6 +185,10 @@ static struct expr *test_between(struct compiler *c, const char *kind, struct ex
 /* items: at least one, and all of one type. */
 static struct expr *test_in_list(struct compiler *c, struct expr *value, struct exprs items,
                                  int32_t location) {
+    /* The engine makes a short list into comparisons, each with the value. */
+    if (value->flags & HAS_VOLATILE)
+        return expr_let(c, value, test_in_list(c, expr_subject(c, value), items, location));
+
     struct expr *first = items.at[0];
     compare_prepare(c, "=", &value, &first, location);
 

@@ -3,6 +3,10 @@
 
 /* ---- VALUES ---- */
 
+struct value_columns LIST_OF(struct exprs);
+
+enum { LISTED_ROWS_MAX = 16 };
+
 /* For INSERT, each value is cast to its target by itself, and DEFAULT is null. */
 static struct exprs analyze_values_row(struct compiler *c, const struct jvalue *items, bool is_inserted) {
     const struct sql_compilation *compilation = c->compilation;
@@ -25,8 +29,41 @@ static struct exprs analyze_values_row(struct compiler *c, const struct jvalue *
     return row;
 }
 
+static bool fits_arrays(struct value_columns columns) {
+    for (int i = 0; i < columns.n; i++) {
+        const struct sql_type_info *type = sql_type_by_oid(columns.at[i].at[0]->type.oid);
+        if (!type || !type->array || type->element) return false;
+
+        for (int r = 0; r < columns.at[i].n; r++)
+            if (columns.at[i].at[r]->kind != EXPR_CONSTANT) return false;
+    }
+    return true;
+}
+
+/* Each row begins with its number. The engine is slow with thousands of constants, so many rows of them become
+ * one array for each column. */
+static const char *print_rows(struct compiler *c, struct value_columns columns, int n) {
+    struct text text = {0};
+    if (n > LISTED_ROWS_MAX && fits_arrays(columns)) {
+        compile_append(c, &text, "SELECT unnest(range(%d))", n);
+        for (int i = 0; i < columns.n; i++) {
+            const struct expr *array = array_make(c, columns.at[i].at[0]->type, columns.at[i]);
+            compile_append(c, &text, ", unnest(%s)", print_expr(c, array));
+        }
+        return text.s;
+    }
+
+    for (int r = 0; r < n; r++) {
+        compile_append(c, &text, "%s(%d", r ? ", " : "VALUES ", r);
+        for (int i = 0; i < columns.n; i++)
+            compile_append(c, &text, ", %s", print_expr(c, columns.at[i].at[r]));
+        compile_append(c, &text, ")");
+    }
+    return text.s;
+}
+
 struct query analyze_values(struct compiler *c, const struct jvalue *lists, enum unknowns unknowns) {
-    struct LIST_OF(struct exprs) columns = {0};
+    struct value_columns columns = {0};
     c->scope->clause = (struct clause){"VALUES", 0};
     for (int r = 0; r < node_count(lists); r++) {
         struct exprs row =
@@ -53,15 +90,9 @@ struct query analyze_values(struct compiler *c, const struct jvalue *lists, enum
         PUSH(c, query.columns, (struct field){compile_format(c, "column%d", i + 1), column});
     }
 
-    struct text rows = {0};
-    for (int r = 0; r < node_count(lists); r++) {
-        compile_append(c, &rows, "%s(%d", r ? ", " : "", r);
-        for (int i = 0; i < columns.n; i++)
-            compile_append(c, &rows, ", %s", print_expr(c, columns.at[i].at[r]));
-        compile_append(c, &rows, ")");
-    }
-    query.text = compile_format(c, "SELECT * FROM (VALUES %s) AS t%d(%s)", text_string(rows), ++c->last_id,
-                                print_exprs(c, names));
+    const char *rows = print_rows(c, columns, node_count(lists));
+    query.text =
+        compile_format(c, "SELECT * FROM (%s) AS t%d(%s)", rows, ++c->last_id, print_exprs(c, names));
     return query;
 }
 

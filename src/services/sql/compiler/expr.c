@@ -2,7 +2,7 @@
 #include "services/sql/compiler/tree.h"
 
 /* A shared part is walked once for each use, so a small statement can have a huge tree. */
-enum { EXPR_SIZE_MAX = 1000 * 1000 };
+enum { EXPR_SIZE_MAX = 1000 * 1000, EXPR_HEIGHT_MAX = 400 };
 
 static unsigned own_flags(const struct expr *e) {
     switch (e->kind) {
@@ -23,13 +23,18 @@ struct expr *expr_with_arguments(struct compiler *c, const struct expr *e, struc
     struct expr *made = expr_copy(c, e);
     made->arguments = arguments;
     made->flags = own_flags(made);
-    made->size = 1;
+    made->size = made->height = 1;
+    made->level = -1;
 
     for (int i = 0; i < arguments.n; i++) {
         const struct expr *argument = arguments.at[i];
         made->flags |= argument->flags;
         made->size += argument->size;
-        if (made->size > EXPR_SIZE_MAX) compile_fail(c, -1, "54001", "statement is too complex");
+        if (argument->height >= made->height) made->height = argument->height + 1;
+        if (made->size > EXPR_SIZE_MAX || made->height > EXPR_HEIGHT_MAX)
+            compile_fail(c, -1, "54001", "statement is too complex");
+
+        if (expr_level(argument) > made->level) made->level = expr_level(argument);
         if (argument->location >= 0 && (made->location < 0 || argument->location < made->location))
             made->location = argument->location;
     }
@@ -214,11 +219,4 @@ int32_t expr_locate(const struct expr *e, unsigned flag) {
     return e->location;
 }
 
-int expr_level(const struct expr *e) {
-    int level = e->kind == EXPR_COLUMN ? e->variable->level : -1;
-    for (int i = 0; i < e->arguments.n; i++) {
-        int inner = expr_level(e->arguments.at[i]);
-        if (inner > level) level = inner;
-    }
-    return level;
-}
+int expr_level(const struct expr *e) { return e->kind == EXPR_COLUMN ? e->variable->level : e->level; }

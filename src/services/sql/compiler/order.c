@@ -5,6 +5,11 @@
 #define ROWS_MAX (INT64_C(1) << 61)
 
 void order_check_equality(struct compiler *c, const struct expr *e) {
+    if (e->kind == EXPR_ROW && !e->arguments.n)
+        compile_refuse(c, e->location, "comparing rows without fields");
+    for (int i = 0; e->kind == EXPR_ROW && i < e->arguments.n; i++)
+        order_check_equality(c, e->arguments.at[i]);
+
     if (!type_has_order(e->type.oid))
         compile_fail(c, e->location, "42883", "could not identify an equality operator for type %s",
                      sql_type_label(e->type.oid));
@@ -14,6 +19,8 @@ struct sort_key order_key(struct compiler *c, const struct jvalue *by, struct ex
     if (!type_has_order(e->type.oid))
         compile_fail(c, e->location, "42883", "could not identify an ordering operator for type %s",
                      sql_type_label(e->type.oid));
+
+    if (e->kind == EXPR_ROW) order_check_equality(c, e);
 
     const char *using = node_last_name(jvalue_get(by, "useOp"));
     if (*using && !name_is_among(using, " < > "))

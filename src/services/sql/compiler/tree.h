@@ -81,7 +81,9 @@ struct expr {
     struct sql_type type;
     int32_t location; /* of its leftmost token; -1: none */
     unsigned flags;
-    int size; /* in nodes, with each use of a shared one counted */
+    int size;   /* in nodes, with each use of a shared one counted */
+    int height; /* in nodes */
+    int level;  /* see expr_level */
     struct exprs arguments;
 
     const char *text;
