@@ -40,8 +40,8 @@ static bool fits_arrays(struct value_columns columns) {
     return true;
 }
 
-/* Each row begins with its number. The engine is slow with thousands of constants, so many rows of them become
- * one array for each column. */
+/* Each row begins with its number. The engine is slow with thousands of constants, so many rows of them
+ * become one array for each column. */
 static const char *print_rows(struct compiler *c, struct value_columns columns, int n) {
     struct text text = {0};
     if (n > LISTED_ROWS_MAX && fits_arrays(columns)) {
