@@ -62,7 +62,7 @@ def same_rows():
         # Only the sorted column is compared, because rows that tie may be any.
         for column in ("_offset", "_timestamp"):
             for rest in ("desc limit 1", "desc limit 70", "desc limit 5 offset 200", "limit 3", "limit 100 offset 7", "desc limit 9999"):
-                for where in ("", "where _partition = 0", "where _key = 'k1'", "where n % 2 = 0", "where _offset < 300"):
+                for where in ("", "where _partition > 0", "where _key = 'k1'", "where n % 2 = 0", "where _offset < 300"):
                     got = lines(c, f"select {column} from t {where} order by {column} {rest}")
                     equal(got, lines(c, f"select {column} from t {where} order by {HIDDEN[column]} {rest}"), f"{where} {column} {rest}")
         equal(c.extended("select n from t where _offset = $1 and _partition = $2", [b"0", b"1"]).rows, [["100"]], "with parameters")
@@ -107,6 +107,7 @@ def reads_little():
             (f"select count(*) from t where _timestamp >= {literal(598)}", "400"),
             ("select min(_offset) from (select * from t order by _offset desc limit 100) newest", "59951"),
             ("select count(*) from (select * from t order by _timestamp desc limit 100) newest", "100"),
+            ("select _offset from t where _partition > 0 order by _offset desc limit 1", "60000"),
             ("select _key from t order by _offset limit 2", "first", "first"),
             ("select _offset from latest.t where _key = 'k99'", "60000"),
         ):

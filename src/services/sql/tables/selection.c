@@ -126,8 +126,8 @@ static bool apply_bound(struct sql_selection *selection, const struct sql_table 
                         const struct sql_bound *bound) {
     int own = bound->column - table->layout->fields_n;
 
-    /* "At least" may stand for "greater than". */
-    if (bound->comparison != SQL_EQUAL) selection->is_exact = false;
+    /* "At least" may stand for "greater than". A partition too many takes no row from the others. */
+    if (bound->comparison != SQL_EQUAL && own != SQL_OWN_PARTITION) selection->is_exact = false;
 
     /* With a schema, many strings of bytes are shown as the same key. */
     if (own == SQL_OWN_KEY && bound->comparison == SQL_EQUAL && !table->layout->key.schema) {

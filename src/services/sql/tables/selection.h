@@ -35,7 +35,7 @@ struct sql_selection {
     struct sql_wanted_integers partitions, offsets, times; /* times in µs */
     struct kstr *keys;                                     /* as bytes, sorted, each once; NULL: any */
     int keys_n;
-    bool is_exact; /* a record that passes the test is one that the bounds ask for */
+    bool is_exact; /* within a partition, the test passes only records that the bounds ask for */
     bool tests_records;
 
     struct sql_ranges *ranges; /* by partition */
