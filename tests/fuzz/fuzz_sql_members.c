@@ -1,5 +1,5 @@
-/* The one-pass reader of JSON with which SQL scans topics. It takes the same texts as base/json/value.h, finds
- * the same members, and what it makes of a token is valid text. */
+/* The one-pass reader of JSON with which SQL scans topics. It takes the same texts as base/json/value.h,
+ * finds the same members, and what it makes of a token is valid text. */
 #include "base/assert.h"
 #include "base/charset.h"
 #include "base/err.h"

@@ -57,7 +57,8 @@ def first_rows_of_a_topic():
         equal(fields(c, "t"), "", "the columns after the rollback")
 
         c.rows("insert into t (id, name, price, list, at) values (1, 'a', 1.50, array[1, null], timestamptz '2024-02-29 12:00+01')")
-        equal(json.loads(stored(service.bootstrap, "t")[0][1]), {"id": 1, "name": "a", "price": 1.5, "list": [1, None], "at": "2024-02-29T11:00:00Z"}, "the value")
+        wanted = {"id": 1, "name": "a", "price": 1.5, "list": [1, None], "at": "2024-02-29T11:00:00Z"}
+        equal(json.loads(stored(service.bootstrap, "t")[0][1]), wanted, "the value")
         equal(fields(c, "t"), "id int8, name text, price float8, list jsonb, at text", "the columns")
 
 

@@ -179,13 +179,13 @@ def json_schema():
         ("small", {"type": "integer", "connect.type": "int16"}, "int2", 7, "7"),
         ("price", {"type": "number"}, "float8", 2.0, "2"),
         ("word", {"type": ["string", "null"]}, "text", None, None),
-        ("seen", {"oneOf": [{"type": "null"}, {"$ref": "#/definitions/time"}]}, "timestamptz", "2024-02-29T12:00:00.25Z", "2024-02-29 12:00:00.25+00"),
+        ("seen", {"oneOf": [{"type": "null"}, {"$ref": "#/$defs/time"}]}, "timestamptz", "2024-02-29T12:00:00.25Z", "2024-02-29 12:00:00.25+00"),
         ("born", {"type": "string", "format": "date"}, "date", "2024-02-29", "2024-02-29"),
         ("id", {"type": "string", "format": "uuid"}, "uuid", str(ID), str(ID)),
         ("anything", {}, "jsonb", [1], "[1]"),
     ]
     schema = {"type": "object", "properties": {m[0]: m[1] for m in members}, "required": ["n"],
-              "definitions": {"time": {"type": "string", "format": "date-time"}}}  # fmt: skip
+              "$defs": {"time": {"type": "string", "format": "date-time"}}}  # fmt: skip
     with sql.alone() as service, service.connect() as c:
         service.create("t")
         number = register(service, "t-value", schema, "JSON")

@@ -68,7 +68,8 @@ def odd_names_and_bytes():
         expect(c, f"select a from {long_topic}", "1")
 
         headers = [("a", b"1"), ("null", None), ("raw", b"\xff"), ("a", b"2")]
-        write(service, "bytes", [(b"\0\1", b'{"s": "a\\u0000\xff\\ud800", "j": ["\\u0000\xfe"]}', headers), (b"\\x0001", b"\0"), (b"\\x41", b""), (b"", None)])
+        broken = b'{"s": "a\\u0000\xff\\ud800", "j": ["\\u0000\xfe"]}'
+        write(service, "bytes", [(b"\0\1", broken, headers), (b"\\x0001", b"\0"), (b"\\x41", b""), (b"", None)])
         expect(c, "select s, j, _headers from bytes limit 1", 'a���|["��"]|{"a": "2", "raw": "\\\\xff", "null": null}')
         expect(c, "select _key, left(_value, 6) from bytes", "\\x0001|\\x7b22", "\\x5c7830303031|\\x00", "\\x41|", "|∅")
         for offset, key in enumerate(("\\x0001", "\\x5c7830303031", "\\x41", "")):
