@@ -44,6 +44,7 @@ static void open_instances(struct web_process *web, const struct web_cluster *cl
 }
 
 static int open_services(struct web_process *web, const struct web_process_options *o, struct strbuf *error) {
+    web->services.sql = web->sql;
     web->services.registry = web_registry_create(&o->cluster, &o->settings);
 
     int err = watch_open(&o->cluster, &o->settings, web_users_log_in(web->host.users), o->supervised,
@@ -89,8 +90,8 @@ int web_process_open(const struct web_process_options *o, struct web_process **o
     struct web_process *web = xcalloc(1, sizeof *web);
 
     int err = service_host_open(&web->host, &o->cluster, &o->settings, error);
+    if (!err) err = open_sql(web, o, error);
     if (!err && o->http.listeners) err = open_http(web, o, error);
-    if (!err && o->sql.listeners) err = open_sql(web, o, error);
 
     *out = err ? NULL : web;
     if (err) web_process_close(web);
@@ -107,10 +108,10 @@ const char *web_process_sql_address(const struct web_process *web, int i) {
 
 void web_process_close(struct web_process *web) {
     /* All requests end first, because they use the services. */
-    sql_server_close(web->sql);
     web_server_drain(web->http);
     service_host_stop(&web->host);
     web_server_free(web->http);
+    sql_server_close(web->sql);
 
     instances_free(web->services.instances);
     web_peers_free(web->peers);

@@ -16,7 +16,7 @@ struct web_process_options {
     struct web_cluster cluster;
     struct config_layer settings;   /* all that cluster.get knows */
     struct web_server_options http; /* listeners NULL: only SQL is served */
-    struct sql_server_options sql;  /* listeners NULL: no SQL */
+    struct sql_server_options sql;  /* listeners NULL: only the console runs SQL */
     bool supervised;                /* a server has started it, and would only start it again if it failed */
 };
 

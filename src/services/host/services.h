@@ -8,6 +8,7 @@ struct services {
     struct web_registry *registry;
     struct watch *alerts;
     struct instances *instances; /* the consumers of REST v2 */
+    struct sql_server *sql;      /* NULL: one of its settings is wrong */
 };
 
 #endif

@@ -28,6 +28,7 @@ enum {
 struct sql_connection {
     struct sql_connections *all;
     struct sql_cancel_key key;
+    char *user; /* "": nobody logs in */
     struct sql_tunnel tunnel;
     struct timer tick;
 
@@ -35,6 +36,7 @@ struct sql_connection {
     struct loop_fd notes; /* their end is that of the backend; then fd is -1 */
 
     struct sql_ticket ticket;
+    struct sql_activity activity; /* of the last statement */
     int64_t queue_end_ms;
     int64_t timeout_at_ms, cancelled_at_ms;
     int64_t gone_at_ms;
@@ -89,6 +91,11 @@ static void queue_statement(struct sql_connection *c, const struct sql_note *not
     if (c->cancelled_at_ms || c->ended_at_ms) {
         send_note(c, SQL_NOTE_CANCELLED);
         return;
+    }
+
+    if (note->kind == SQL_NOTE_ADMIT) {
+        c->activity = (struct sql_activity){.process_id = c->key.process_id, .began_ms = now_of(c)};
+        memcpy(c->activity.text, note->text, sizeof note->text - 1);
     }
 
     bool has_limit = note->timeout_ms > 0 && note->timeout_ms <= UINT32_MAX;
@@ -208,6 +215,7 @@ static void close_connection(struct sql_connection *c) {
     int place = 0;
     while (all->open.at[place] != c) place++;
     vec_swap_remove(&all->open, place);
+    free(c->user);
     free(c);
     all->on_closed(all);
 }
@@ -289,6 +297,7 @@ int sql_connections_add(struct sql_connections *all, const struct sql_channel *c
         return OE_INVALID;
     }
     c->key = setup->key = (struct sql_cancel_key){(uint32_t)c->pid, (uint32_t)clock_entropy()};
+    c->user = xstrdup(login->user ? login->user : "");
     vec_push(&all->open, c);
 
     struct kstr unread = sql_channel_unread(client);
@@ -306,6 +315,31 @@ void sql_connections_cancel(struct sql_connections *all, struct sql_cancel_key k
         if (c->key.process_id == key.process_id && c->key.secret == key.secret && has_backend(c))
             cancel_statement(c);
     }
+}
+
+static bool runs_statement_of(const struct sql_connection *c, const char *user) {
+    return c->ticket.state != SQL_TICKET_UNUSED && !strcmp(c->user, user ? user : "");
+}
+
+int sql_connections_list(struct sql_connections *all, const char *user, struct sql_activity **out) {
+    VEC(struct sql_activity) found = {0};
+    vec_each (each, &all->open) {
+        if (!runs_statement_of(*each, user)) continue;
+        vec_push(&found, (*each)->activity);
+        found.at[found.n - 1].is_queued = (*each)->ticket.state == SQL_TICKET_QUEUED;
+    }
+
+    *out = found.at;
+    return found.n;
+}
+
+bool sql_connections_cancel_own(struct sql_connections *all, const char *user, uint32_t process_id) {
+    vec_each (each, &all->open) {
+        if ((*each)->key.process_id != process_id || !runs_statement_of(*each, user)) continue;
+        cancel_statement(*each);
+        return true;
+    }
+    return false;
 }
 
 void sql_connections_shut_down(struct sql_connections *all) {

@@ -28,6 +28,20 @@ int sql_connections_add(struct sql_connections *all, const struct sql_channel *c
                         struct sql_setup *setup, const struct sql_login *login, struct sql_error *error);
 /* Does nothing if no connection has this key. */
 void sql_connections_cancel(struct sql_connections *all, struct sql_cancel_key key);
+
+/* A statement that runs, or waits for its turn. */
+struct sql_activity {
+    uint32_t process_id;
+    bool is_queued;
+    int64_t began_ms; /* monotonic */
+    char text[SQL_SHOWN_TEXT];
+};
+
+/* These two see only the connections of this user, which is as in struct sql_login. The first returns how
+ * many there are; the caller frees *out. The second is false if that process has no such statement. */
+int sql_connections_list(struct sql_connections *all, const char *user, struct sql_activity **out);
+bool sql_connections_cancel_own(struct sql_connections *all, const char *user, uint32_t process_id);
+
 /* They end within a second or so. None does during the call. */
 void sql_connections_shut_down(struct sql_connections *all);
 

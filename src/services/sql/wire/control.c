@@ -1,6 +1,7 @@
 #include "services/sql/wire/control.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/io/child.h"
 #include "base/io/clock.h"
@@ -33,8 +34,12 @@ struct sql_control {
 };
 
 /* With the lock. A socket of one machine takes so few bytes as a whole, or not at all. */
-static void send_note(enum sql_note_kind kind, int64_t timeout_ms) {
+static void send_note(enum sql_note_kind kind, int64_t timeout_ms, const char *text) {
     struct sql_note note = {kind, timeout_ms};
+    size_t len = strnlen(text, sizeof note.text - 1);
+    while (len && (text[len] & 0xc0) == 0x80) len--; /* cut between characters */
+    memcpy(note.text, text, len);
+
     while (socket_send(CHILD_CONTROL_FD, &note, sizeof note, false) == OE_AGAIN)
         connect_wait(CHILD_CONTROL_FD, true, WAIT_MS);
 }
@@ -58,7 +63,7 @@ static void cancel_work(struct sql_control *control) {
     if (control->activity == WORKING)
         control->owes_stopped = true;
     else
-        send_note(SQL_NOTE_STOPPED, 0);
+        send_note(SQL_NOTE_STOPPED, 0, "");
 }
 
 static void *read_notes(void *arg) {
@@ -114,7 +119,7 @@ static void set_activity(struct sql_control *control, enum activity activity) {
     if (activity == IDLE) control->is_cancelled = false;
     if (activity != WORKING && control->owes_stopped) {
         control->owes_stopped = false;
-        send_note(SQL_NOTE_STOPPED, 0);
+        send_note(SQL_NOTE_STOPPED, 0, "");
     }
     mutex_unlock(&control->lock);
 }
@@ -131,7 +136,8 @@ int sql_control_check(const struct sql_control *control, struct sql_error *error
     return atomic_load_explicit(&control->is_cancelled, memory_order_relaxed) ? fail_cancelled(error) : 0;
 }
 
-static int ask_for_place(struct sql_control *control, enum sql_note_kind question, struct sql_error *error) {
+static int ask_for_place(struct sql_control *control, enum sql_note_kind question, const char *text,
+                         struct sql_error *error) {
     /* The session forgets a cancel that comes just before it begins to work. */
     if (sql_control_check(control, error)) return OE_INVALID;
 
@@ -140,7 +146,7 @@ static int ask_for_place(struct sql_control *control, enum sql_note_kind questio
 
     mutex_lock(&control->lock);
     control->answer = SQL_NOTE_ADMIT;
-    send_note(question, left_ms);
+    send_note(question, left_ms, text);
     while (control->answer == SQL_NOTE_ADMIT && !control->has_ended)
         cond_wait(&control->answered, &control->lock);
     enum sql_note_kind answer = control->answer;
@@ -158,13 +164,14 @@ static int ask_for_place(struct sql_control *control, enum sql_note_kind questio
 
 static void give_up_place(struct sql_control *control) {
     mutex_lock(&control->lock);
-    send_note(SQL_NOTE_LEAVE, 0);
+    send_note(SQL_NOTE_LEAVE, 0, "");
     mutex_unlock(&control->lock);
 }
 
-int sql_control_admit(struct sql_control *control, int64_t timeout_ms, struct sql_error *error) {
+int sql_control_admit(struct sql_control *control, const char *text, int64_t timeout_ms,
+                      struct sql_error *error) {
     control->deadline_ms = timeout_ms ? clock_mono_ms() + timeout_ms : 0;
-    int err = ask_for_place(control, SQL_NOTE_ADMIT, error);
+    int err = ask_for_place(control, SQL_NOTE_ADMIT, text ? text : "", error);
     control->is_admitted = !err;
     return err;
 }
@@ -181,6 +188,6 @@ void sql_control_pause(struct sql_control *control) {
 
 int sql_control_resume(struct sql_control *control, struct sql_error *error) {
     set_activity(control, WORKING);
-    if (control->is_admitted) return ask_for_place(control, SQL_NOTE_RESUME, error);
+    if (control->is_admitted) return ask_for_place(control, SQL_NOTE_RESUME, "", error);
     return sql_control_check(control, error);
 }

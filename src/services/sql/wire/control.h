@@ -18,7 +18,8 @@ void sql_control_end_work(struct sql_control *control);
 int sql_control_check(const struct sql_control *control, struct sql_error *error);
 
 /* As `admit` and `leave` of struct sql_receiver. */
-int sql_control_admit(struct sql_control *control, int64_t timeout_ms, struct sql_error *error);
+int sql_control_admit(struct sql_control *control, const char *text, int64_t timeout_ms,
+                      struct sql_error *error);
 void sql_control_leave(struct sql_control *control);
 
 /* Around a wait for the client in the middle of the work. Meanwhile the statement has no place, and the web

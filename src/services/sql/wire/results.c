@@ -138,7 +138,7 @@ static int read_copy(struct sql_receiver *receiver, struct kstr *data, struct sq
 
 static int admit_statement(struct sql_receiver *receiver, const char *text, int64_t timeout_ms,
                            struct sql_error *error) {
-    return sql_control_admit(results_of(receiver)->control, timeout_ms, error);
+    return sql_control_admit(results_of(receiver)->control, text, timeout_ms, error);
 }
 
 static void leave_statement(struct sql_receiver *receiver) {

@@ -62,6 +62,10 @@ struct sql_server {
     bool is_running;
     struct mail stop;
 
+    /* Without a listener, the first sql_server_connect starts the loop. */
+    struct mutex lock; /* of that start, and of each call's `is_done` */
+    struct cond answered;
+
     /* The loop's. */
     VEC(struct greeting *) greetings; /* the oldest first */
     struct sql_connections connections;
@@ -303,7 +307,7 @@ const char *sql_server_address(const struct sql_server *server, int i) {
 /* ---- opening and closing ---- */
 
 static int start_loop(struct sql_server *server, struct strbuf *error) {
-    server->loop = loop_create();
+    if (!server->loop) server->loop = loop_create();
     server->stop.deliver = on_stop;
     server->connections =
         (struct sql_connections){.loop = server->loop,
@@ -314,7 +318,7 @@ static int start_loop(struct sql_server *server, struct strbuf *error) {
 
     server->is_running = !thread_start(&server->thread, "sql", 0, run_loop, server);
     if (server->is_running) return 0;
-    strbuf_adds(error, "cannot start a thread for SQL");
+    if (error) strbuf_adds(error, "cannot start a thread for SQL");
     return OE_LIMIT;
 }
 
@@ -322,16 +326,18 @@ int sql_server_open(const struct sql_server_options *options, struct service_hos
                     struct sql_server **out, struct strbuf *error) {
     struct sql_server *server = xcalloc(1, sizeof *server);
     server->options = *options;
+    mutex_init(&server->lock);
+    cond_init(&server->answered);
     server->authority.users = host->users;
     if (options->keys_fd >= 0) server->authority.keys = stored_keys_create(options->keys_fd);
 
     int err =
         sql_settings_read(&server->settings, &options->settings, machine_memory(), machine_cores(), error);
-    if (!err) err = open_listeners(server, error);
-    if (!err) err = start_loop(server, error);
+    if (!err && options->listeners) err = open_listeners(server, error);
+    if (!err && options->listeners) err = start_loop(server, error);
 
     struct sql_error missing;
-    if (!err && sql_libraries_check(&missing)) LOG_WARN("sql", "%s", missing.message);
+    if (!err && options->listeners && sql_libraries_check(&missing)) LOG_WARN("sql", "%s", missing.message);
 
     *out = err ? NULL : server;
     if (err) sql_server_close(server);
@@ -351,5 +357,92 @@ void sql_server_close(struct sql_server *server) {
     stored_keys_free(server->authority.keys);
     vec_free(&server->greetings);
     vec_free(&server->connections.open);
+    cond_destroy(&server->answered);
+    mutex_destroy(&server->lock);
     free(server);
+}
+
+/* ---- calls from other threads ---- */
+
+/* It lives on the stack of its caller, who waits for the result. */
+struct call {
+    struct sql_server *server;
+    int (*run)(const struct call *call);
+    struct mail mail;
+    int result;
+    bool is_done;
+
+    /* Each `run` has some of these. */
+    const struct sql_login *login;
+    struct kstr startup;
+    struct sql_error *error;
+    const char *user;
+    struct sql_activity **found;
+    uint32_t process_id;
+};
+
+static void on_call(struct mail *mail) {
+    struct call *call = container_of(mail, struct call, mail);
+    struct sql_server *server = call->server;
+    call->result = call->run(call);
+
+    mutex_lock(&server->lock);
+    call->is_done = true;
+    cond_broadcast(&server->answered);
+    mutex_unlock(&server->lock);
+}
+
+/* Returns the result of `run`, or 0 if there is no loop, and so no connection. */
+static int call_loop(struct call call) {
+    struct sql_server *server = call.server;
+    call.mail.deliver = on_call;
+
+    mutex_lock(&server->lock);
+    if (server->is_running) loop_post(server->loop, &call.mail);
+    while (server->is_running && !call.is_done) cond_wait(&server->answered, &server->lock);
+    mutex_unlock(&server->lock);
+    return call.result;
+}
+
+static int run_connect(const struct call *call) {
+    struct sql_server *server = call->server;
+    int ends[2];
+    if (socket_pair(ends)) return sql_fail(call->error, "53000", "too many open files");
+
+    struct sql_channel client = {.stream = {ends[1]}};
+    struct sql_setup setup = {.bootstrap = server->options.bootstrap,
+                              .settings = server->options.settings,
+                              .startup = call->startup};
+    if (!sql_connections_add(&server->connections, &client, &setup, call->login, call->error)) return ends[0];
+
+    socket_close(ends[0]);
+    socket_close(ends[1]);
+    return OE_INVALID;
+}
+
+int sql_server_connect(struct sql_server *server, const struct sql_login *login, struct kstr startup,
+                       struct sql_error *error) {
+    mutex_lock(&server->lock);
+    int err = server->is_running ? 0 : start_loop(server, NULL);
+    mutex_unlock(&server->lock);
+
+    if (err) return sql_fail(error, "53000", "could not start a thread");
+    return call_loop((struct call){server, run_connect, .login = login, .startup = startup, .error = error});
+}
+
+static int run_list(const struct call *call) {
+    return sql_connections_list(&call->server->connections, call->user, call->found);
+}
+
+int sql_server_list(struct sql_server *server, const char *user, struct sql_activity **out) {
+    *out = NULL;
+    return call_loop((struct call){server, run_list, .user = user, .found = out});
+}
+
+static int run_cancel(const struct call *call) {
+    return sql_connections_cancel_own(&call->server->connections, call->user, call->process_id);
+}
+
+bool sql_server_cancel(struct sql_server *server, const char *user, uint32_t process_id) {
+    return call_loop((struct call){server, run_cancel, .user = user, .process_id = process_id});
 }

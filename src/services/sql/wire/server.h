@@ -11,11 +11,14 @@
 
 #include "services/host/host.h"
 
+struct sql_activity;
+struct sql_error;
+struct sql_login;
 struct sql_server;
 
 /* What these point to outlives the server. */
 struct sql_server_options {
-    const char *listeners; /* "PLAINTEXT://host:port,SSL://…"; port 0: any free one */
+    const char *listeners; /* "PLAINTEXT://host:port,SSL://…"; port 0: any free one. NULL: none */
     char *const *command;  /* the arguments with which this program runs sql_backend_run */
     const char *bootstrap;
     struct config_layer settings;
@@ -35,5 +38,15 @@ void sql_server_close(struct sql_server *server);
 
 /* "postgresql://127.0.0.1:5432/ottla" of the i-th listener that is bound; NULL: there are fewer. */
 const char *sql_server_address(const struct sql_server *server, int i);
+
+/* ---- for the console: any thread, until sql_server_close; they wait for one turn of the loop ---- */
+
+/* A connection for a user who has logged in elsewhere, with the limits of any other. startup: the body of a
+ * start-up message. Returns the client's socket, which does not block and is the caller's, or OE_INVALID. */
+int sql_server_connect(struct sql_server *server, const struct sql_login *login, struct kstr startup,
+                       struct sql_error *error);
+/* As sql_connections_list and sql_connections_cancel_own. */
+int sql_server_list(struct sql_server *server, const char *user, struct sql_activity **out);
+bool sql_server_cancel(struct sql_server *server, const char *user, uint32_t process_id);
 
 #endif

@@ -3,6 +3,7 @@
 #include "services/sql/wire/setup.h"
 
 #include "base/bytes.h"
+#include "client/bearer.h"
 #include "client/security.h"
 #include "kafka/config/sql.h"
 #include "services/sql/wire/reply.h"
@@ -31,7 +32,9 @@ void sql_setup_write(const struct sql_setup *setup, const struct sql_login *logi
         if (is_for_backend(pair->name, login)) add_pair(out, pair->name, pair->value);
     }
     if (login->mechanism) add_pair(out, "sasl.mechanism", login->mechanism);
-    if (login->user) {
+    if (login->is_bearer) {
+        add_pair(out, BEARER_GIVEN, login->secret);
+    } else if (login->user) {
         add_pair(out, "sasl.username", login->user);
         add_pair(out, "sasl.password", login->secret);
     }

@@ -17,6 +17,7 @@ struct sql_login {
     const char *mechanism; /* NULL: the cluster asks for no login */
     char *secret;          /* the password, or the keys of sasl_scram_keys */
     bool has_keys;
+    bool is_bearer; /* the secret is a bearer token, and `user` only tells its bearer from others */
 };
 
 struct sql_setup {
@@ -48,10 +49,13 @@ enum sql_note_kind {
     SQL_NOTE_CANCELLED,
 };
 
+enum { SQL_SHOWN_TEXT = 1000 }; /* bytes, with the NUL */
+
 /* Sent as it is in memory: both ends are the same program. */
 struct sql_note {
-    int64_t kind;       /* enum sql_note_kind */
-    int64_t timeout_ms; /* of these two: the time that the statement has left; 0: no limit */
+    int64_t kind;              /* enum sql_note_kind */
+    int64_t timeout_ms;        /* of these two: the time that the statement has left; 0: no limit */
+    char text[SQL_SHOWN_TEXT]; /* of SQL_NOTE_ADMIT: the statement's beginning */
 };
 
 #endif
