@@ -171,6 +171,8 @@ static const struct details {
     {api_unsilence, "204"},
     {api_why_clients, "200", NULL, "name"},
     {api_messages, "200", NULL, "from live partition key key_base64 value find header where newest limit"},
+    {api_sql, "200", "{'sql':'select count(*) from orders','limit':1000,'time_zone':'Europe/Paris'}"},
+    {api_cancel_sql, "204"},
     {api_history, "200", NULL, HISTORY_QUERY},
     {api_node_history, "200", NULL, HISTORY_QUERY},
     {api_topic_history, "200", NULL, HISTORY_QUERY},

@@ -118,8 +118,8 @@ class Web:
 class NodeWeb(Web):
     """One that a node has started; waits until it answers."""
 
-    def __init__(self, address):  # pylint: disable=super-init-not-called
-        self.address, self.login, self.id = address, None, None
+    def __init__(self, address, login=None):  # pylint: disable=super-init-not-called
+        self.address, self.login, self.id = address, login, None
 
         def answers():
             try:

@@ -55,6 +55,10 @@
     ROUTE(GET, "/api/why/clients", api_why_clients, 0, "what clients were refused or throttled for") \
     ROUTE(GET, "/api/why/addresses", api_why_addresses, 0, \
           "clients that never arrived at an advertised address") \
+    /* ---- SQL ---- */ \
+    ROUTE(POST, "/api/sql", api_sql, 0, "run a statement of SQL") \
+    ROUTE(GET, "/api/sql/statements", api_sql_statements, 0, "the user's statements that run now") \
+    ROUTE(DELETE, "/api/sql/statements/{process}", api_cancel_sql, 0, "cancel one of them") \
     /* ---- alerts ---- */ \
     ROUTE(GET, "/api/alerts", api_alerts, 0, "the alerts, the silences, and the receivers") \
     ROUTE(GET, "/api/alerts/rules", api_alert_rules, 0, "the rules and their settings") \

@@ -12,6 +12,7 @@ import { groups, group } from "./groups.js";
 import { subjects } from "./schemas.js";
 import { subject } from "./subject.js";
 import { security } from "./security.js";
+import { sql } from "./sql.js";
 
 const screens = [
   ["Overview", "", overview],
@@ -22,6 +23,7 @@ const screens = [
   ["Security", "security", (path, query, left) => security(path[0], query, left)],
   ["Alerts", "alerts", (path, _, left) => alerts(path[0], left)],
   ["Schemas", "schemas", (path, query, left) => (path.length ? subject(path, query, left) : subjects(query, left))],
+  ["SQL", "sql", (path, query, left) => sql(path[0], query, left)],
 ];
 const main = document.getElementById("main");
 const nav = document.getElementById("nav");

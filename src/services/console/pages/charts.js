@@ -34,7 +34,8 @@ export const units = {
 // ---- times ----
 
 const two = (n) => String(n).padStart(2, "0");
-const day = (d) => d.toLocaleDateString(undefined, { month: "short", day: "numeric" });
+const isFar = (d) => Math.abs(d - Date.now()) > 366 * DAY;
+const day = (d) => d.toLocaleDateString(undefined, { month: "short", day: "numeric", year: isFar(d) ? "numeric" : undefined });
 const clock = (d, seconds) => `${two(d.getHours())}:${two(d.getMinutes())}${seconds ? `:${two(d.getSeconds())}` : ""}`;
 
 /** In the reader's zone, as exact as a step of that length deserves. */
@@ -83,14 +84,18 @@ function summary({ name, values }, unit) {
 /**
  * Charts over the same time. zoom(from, to) is called when the reader has chosen a part of it. add(title, unit, nothing) gives {box, show(lines)};
  * a line is {name, values}, with null for a gap, and `nothing` is what a chart without values says. Call during(start, step, points) before show.
+ * Points at uneven distances also need their ascending times, as a fourth argument. Without `zoom`, no part can be chosen.
  */
 export function deck(zoom) {
   const charts = [];
-  let start = 0, step = 1, points = 1;
+  let start = 0, step = 1, points = 1, uneven;
   let cursor = null, anchor = null; // times: where the reader points, and where a drag has begun
-  const indexOf = (ms) => Math.max(0, Math.min(points - 1, Math.floor((ms - start) / step)));
+  const timeOf = (i) => uneven?.[i] ?? start + i * step;
+  const indexOf = (ms) => Math.max(0, Math.min(points - 1, uneven?.findLastIndex((t) => t <= ms) ?? Math.floor((ms - start) / step)));
+  const nearest = (ms) => indexOf(ms) + Number(2 * ms >= timeOf(indexOf(ms)) + timeOf(indexOf(ms) + 1));
+  const span = () => timeOf(points - 1) - start || step;
   const point = (index) => {
-    cursor = index === null ? null : start + Math.max(0, Math.min(points - 1, index)) * step;
+    cursor = index === null ? null : timeOf(Math.max(0, Math.min(points - 1, index)));
     charts.forEach((c) => c.mark());
   };
 
@@ -98,36 +103,40 @@ export function deck(zoom) {
     const legend = h("ul", { class: "legend" }), when = h("time", { class: "quiet" });
     const lines = s("g", {}), marks = s("g", {}), svg = s("svg", { height: HEIGHT, width: "100%", "aria-hidden": "true" }, lines, marks);
     const plot = h("div", { class: "plot", role: "slider", tabindex: "0", "aria-label": title, "aria-valuemin": 0, "aria-valuenow": 0 }, svg);
-    let shown = [], width = 0, top = 1;
-    const x = (i) => Math.round((LEFT + ((width - LEFT - RIGHT) * i) / Math.max(points - 1, 1)) * 10) / 10;
-    const y = (v) => Math.round((HEIGHT - BOTTOM - ((HEIGHT - BOTTOM - TOP) * v) / top) * 10) / 10;
-    const under = (event) => Math.round(((event.clientX - svg.getBoundingClientRect().left - LEFT) / (width - LEFT - RIGHT)) * (points - 1));
+    let shown = [], width = 0, top = 1, bottom = 0;
+    const xAt = (ms) => Math.round((LEFT + ((width - LEFT - RIGHT) * (ms - start)) / span()) * 10) / 10;
+    const x = (i) => xAt(timeOf(i));
+    const y = (v) => Math.round((HEIGHT - BOTTOM - ((HEIGHT - BOTTOM - TOP) * (v - bottom)) / (top - bottom)) * 10) / 10;
+    const under = (event) => nearest(start + ((event.clientX - svg.getBoundingClientRect().left - LEFT) / (width - LEFT - RIGHT)) * span());
 
     function mark() {
       const at = cursor === null ? points - 1 : indexOf(cursor);
       const valueOf = ({ values }) => values[at] ?? (cursor === null ? values[at - 1] : null) ?? null; // the last step may not be there yet
       const text = (line, none) => (valueOf(line) === null ? none : unit.text(valueOf(line)));
       redraw(legend, shown.map((line, n) => h("li", { class: `c${n}` }, h("i"), h("span", { class: "quiet" }, line.name), " ", h("b", {}, text(line, "–")))));
-      when.textContent = cursor === null ? "" : moment(start + at * step, step);
-      when.title = when.dateTime = new Date(start + at * step).toISOString();
+      when.textContent = cursor === null ? "" : moment(timeOf(at), step);
+      when.title = when.dateTime = new Date(timeOf(at)).toISOString();
       plot.ariaValueNow = at;
-      plot.ariaValueText = `${moment(start + at * step, step)}: ${shown.map((line) => `${line.name} ${text(line, "no figure")}`).join(", ")}`;
+      plot.ariaValueText = `${moment(timeOf(at), step)}: ${shown.map((line) => `${line.name} ${text(line, "no figure")}`).join(", ")}`;
       marks.replaceChildren();
       if (cursor === null || !width) return;
       const from = anchor === null ? at : indexOf(anchor);
-      marks.append(s("rect", { class: "chosen", x: x(Math.min(from, at)), width: Math.abs(x(at) - x(from)), y: TOP, height: y(0) - TOP }),
-        s("path", { class: "cursor", d: `M${x(at)} ${TOP}V${y(0)}` }),
+      marks.append(s("rect", { class: "chosen", x: x(Math.min(from, at)), width: Math.abs(x(at) - x(from)), y: TOP, height: y(bottom) - TOP }),
+        s("path", { class: "cursor", d: `M${x(at)} ${TOP}V${y(bottom)}` }),
         ...shown.flatMap((line, n) => (valueOf(line) === null ? [] : [s("circle", { class: `c${n}`, cx: x(at), cy: y(valueOf(line)), r: 3 })])));
     }
 
     function draw() {
       const known = shown.flatMap((line) => line.values.filter((v) => v !== null));
-      top = unit.top(Math.max(unit.least, ...known));
-      const levels = known.length ? [0, top / 2, top].map((v) => [v, v ? unit.text(v) : "0"]) : [[0, ""]];
+      const highest = Math.max(unit.least, ...known), lowest = Math.min(0, ...known);
+      const edge = unit.top(Math.max(highest, -lowest)); // with both signs, zero is in the middle
+      top = highest && edge;
+      bottom = lowest && -edge;
+      const levels = known.length ? [bottom, (bottom + top) / 2, top].map((v) => [v, v ? unit.text(v) : "0"]) : [[0, ""]];
       plot.ariaValueMax = points - 1;
-      plot.ariaDescription = `${shown.map((line) => summary(line, unit)).join(" ")} Arrow keys move through time, and Enter zooms in.`;
+      plot.ariaDescription = `${shown.map((line) => summary(line, unit)).join(" ")} Arrow keys move through time${zoom ? ", and Enter zooms in" : ""}.`;
       const path = (run) => `M${run.map(([i, v]) => `${x(i)} ${y(v)}`).join("L")}`;
-      const times = ticks(start, start + (points - 1) * step, Math.max(2, Math.floor((width - LEFT) / 70))).map(([ms, label]) => [x((ms - start) / step), label]);
+      const times = ticks(start, timeOf(points - 1), Math.max(2, Math.floor((width - LEFT) / (isFar(start) || isFar(timeOf(points - 1)) ? 100 : 70)))).map(([ms, label]) => [xAt(ms), label]);
       if (width) {
         lines.replaceChildren(
           ...levels.flatMap(([v, label]) => [s("path", { class: "level", d: `M${LEFT} ${Math.round(y(v)) + 0.5}H${width - RIGHT}` }), s("text", { x: LEFT - 8, y: y(v) + 4, "text-anchor": "end" }, label)]),
@@ -145,7 +154,7 @@ export function deck(zoom) {
     plot.onpointerleave = () => document.activeElement === plot || point(null);
     plot.onpointerdown = (event) => {
       point(under(event));
-      if (event.pointerType === "touch" || event.button) return; // a finger reads values
+      if (event.pointerType === "touch" || event.button || !zoom) return; // a finger reads values
       anchor = cursor;
       plot.setPointerCapture(event.pointerId);
     };
@@ -160,7 +169,7 @@ export function deck(zoom) {
     plot.onkeydown = (event) => {
       const at = cursor === null ? points - 1 : indexOf(cursor), far = Math.ceil(points / 10), near = (points * step) / 8;
       const to = { ArrowLeft: at - 1, ArrowDown: at - 1, ArrowRight: at + 1, ArrowUp: at + 1, PageDown: at - far, PageUp: at + far, Home: 0, End: points - 1 }[event.key];
-      if (event.altKey || event.ctrlKey || event.metaKey || (to === undefined && event.key !== "Enter")) return;
+      if (event.altKey || event.ctrlKey || event.metaKey || (to === undefined && !(zoom && event.key === "Enter"))) return;
       event.preventDefault();
       if (to === undefined) zoom(start + at * step - near, Math.min(start + at * step + near, start + points * step));
       else point(to);
@@ -177,5 +186,5 @@ export function deck(zoom) {
     return { box: h("figure", { class: "card chart" }, h("figcaption", {}, h("b", {}, title), when), legend, plot), show };
   }
 
-  return { add, during: (...time) => ([start, step, points] = time) };
+  return { add, during: (...time) => ([start, step, points, uneven] = time) };
 }

@@ -8,7 +8,10 @@ const KNOWN = ["key", "value", "headers", "partition", "time", "encoding", "offs
 
 const cell = (v) => (v === null ? "" : `"${String(v).replace(/^'*[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`);
 
-export const csvText = (rows) => rows.map((row) => row.map(cell).join(",")).join("\r\n");
+/** areNumbers: for each column, whether it is one of numbers. A negative one is no formula, and must stay a number. */
+export function csvText(rows, areNumbers = []) {
+  return rows.map((row) => row.map((v, i) => (areNumbers[i] && /^-?[\d.]+(e[+-]\d+)?$/.test(v) ? v : cell(v))).join(",")).join("\r\n");
+}
 
 /** What a sticky pattern matches at that place. */
 function matchAt(pattern, text, at) {

@@ -6,6 +6,7 @@ import { messages } from "./messages.js";
 import { moveOne } from "./moves.js";
 import { produce, sendAgain } from "./produce.js";
 import { acls } from "./security.js";
+import { linkToTopic } from "./sql.js";
 import { INTERNAL, create, remove } from "./topics.js";
 import { ask, attempt, bytes, count, dialog, field, h, number, redraw, refusal, table, tabs, url, v3 } from "./ui.js";
 import { why } from "./why.js";
@@ -73,6 +74,7 @@ export async function topic([name, part], query, left) {
     redraw(about, `${count(like.partitions, "partition")}, ${count(like.replicas, "replica")}`);
   }, 30000);
   return h("section", {}, h("div", { class: "bar" }, h("h1", {}, name, " ", about),
+    h("a", { class: "button", href: linkToTopic(name) }, "Query"),
     h("button", { onclick: () => attempt(() => create(like)) }, "Clone"),
     h("button", { class: "danger", onclick: () => remove([name], () => (location.hash = "#/topics"), internal) }, "Delete")),
     internal && h("p", { class: "note" }, INTERNAL),

@@ -44,13 +44,17 @@ function csvRow(r) {
   return [utc(r.timestamp), r.partition, r.offset, whole(r.key), whole(r.value), r.headers.length ? headersJson(r.headers) : null, encoding.filter(Boolean).join(" ") || null];
 }
 
-/** Gives the reader a file; kind: "csv" or "json". */
-export function exportAs(topic, records, kind) {
-  const [name, type, parts] = kind === "json" ? [`${topic}.jsonl`, "application/x-ndjson", records.map((r) => jsonLine(topic, r))]
-    : [`${topic}.csv`, "text/csv", [csvText([COLUMNS, ...records.map(csvRow)])]];
+/** Gives the reader a file of these texts. */
+export function download(name, type, parts) {
   const a = h("a", { download: name, href: URL.createObjectURL(new Blob(parts, { type })) });
   a.click();
   setTimeout(() => URL.revokeObjectURL(a.href), 1000);
+}
+
+/** kind: "csv" or "json". */
+export function exportAs(topic, records, kind) {
+  if (kind === "json") download(`${topic}.jsonl`, "application/x-ndjson", records.map((r) => jsonLine(topic, r)));
+  else download(`${topic}.csv`, "text/csv", [csvText([COLUMNS, ...records.map(csvRow)])]);
 }
 
 // ---- import ----

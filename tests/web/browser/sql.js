@@ -1,0 +1,89 @@
+// A person who asks a topic questions (reader.js).
+"use strict";
+const fs = require("node:fs");
+const { HOSTILE, check, go, judge, meanwhile, tell } = require("./reader.js");
+
+tell({
+  async sql(page) {
+    const editor = page.getByRole("textbox", { name: "SQL" }), { keyboard } = page;
+    const sees = (text) => page.getByText(text).filter({ visible: true }).first().waitFor();
+    const press = (name) => page.getByRole("button", { name, exact: true }).press("Enter");
+    const run = async (text) => {
+      await editor.fill(text);
+      await keyboard.press("Control+Enter");
+    };
+    const complete = async (typed, offer) => {
+      await keyboard.type(typed);
+      await page.getByRole("option", { name: offer, selected: true }).waitFor();
+      await keyboard.press("Tab");
+    };
+
+    // A link runs nothing.
+    const insert = 'insert into "Orders" (total) values (1)';
+    await go(page, `#/sql?${new URLSearchParams({ sql: insert })}`, "SQL");
+    check((await editor.inputValue()) === insert, "the link's text is not in the editor");
+
+    // From a topic to its rows, and from a row to its record.
+    await go(page, "#/topics/Orders/partitions", "Orders");
+    await page.getByRole("link", { name: "Query" }).press("Enter");
+    await press("Run");
+    await sees(/^100 rows, .*times in Asia\/Tokyo/);
+    await sees(HOSTILE);
+    await page.getByRole("link", { name: "1198", exact: true }).waitFor();
+    await judge(page, "sql table");
+    await page.getByRole("link", { name: "1198", exact: true }).press("Enter");
+    await page.locator("summary").filter({ hasText: "1,198" }).waitFor();
+    await page.goBack();
+
+    await editor.fill("");
+    await complete("SEL", "SELECT keyword");
+    await complete(" 1 from or", '"Orders" table');
+    await complete(" o where o.us", '"user" text');
+    check((await editor.inputValue()) === 'SELECT 1 from "Orders" o where o."user"', `completion has made ${await editor.inputValue()}`);
+
+    // Only the statement at the caret runs, and its error is shown where it is.
+    await run("select ';' /* ; /* ; */ ; */;\nselect '\u{1f600}', totl from \"Orders\";");
+    await sees('Line 2, column 13: column "totl" does not exist');
+    check((await page.locator(".editor mark").textContent()) === "totl", "another word is underlined");
+    await judge(page, "sql error");
+
+    await run('select total, "user", null as nothing from "Orders" order by _offset');
+    await sees("only the first 1,000");
+    const [file] = await Promise.all([page.waitForEvent("download"), press("Export as CSV")]);
+    const csv = fs.readFileSync(await file.path(), "utf8").split("\r\n");
+    check(csv.length === 1001 && csv[0] === '"total","user","nothing"' && csv[1] === `-10,"'=1+1",`, `the export begins with ${csv.slice(0, 2)}`);
+
+    await run('select country, sum(total) from "Orders" group by 1 order by 1');
+    await sees(/^3 rows/);
+    await press("Chart");
+    await page.getByRole("figure").filter({ hasText: HOSTILE }).waitFor();
+    await judge(page, "sql bars");
+
+    await run("select date '2001-01-01' + (total + 10)::int * (total + 10)::int as day, country, sum(total)\nfrom \"Orders\"\ngroup by 1, 2");
+    await page.getByRole("slider", { name: "sum" }).press("Home");
+    const said = await page.getByRole("slider").getAttribute("aria-valuetext");
+    check(said.startsWith("Jan 1, 2001, 00:00") && said.includes("de -100"), `the chart says ${said}`);
+    await editor.press("Control+End");
+    await keyboard.type(", to");
+    await page.getByRole("option", { name: "total int8" }).waitFor();
+    await judge(page, "sql lines");
+    check(page.url().includes("view=chart") && page.url().includes("sql=select+date"), "a link does not have the query");
+
+    await run("select pg_sleep(3000)");
+    await meanwhile("runs");
+    await press("Cancel");
+    await sees("Cancelled.");
+    await meanwhile("ended");
+
+    await meanwhile("elsewhere");
+    await meanwhile("runs");
+    await page.getByRole("link", { name: "Running" }).press("Enter");
+    await page.getByRole("row").filter({ hasText: "pg_sleep" }).waitFor();
+    await page.waitForFunction(() => !document.querySelector(".busy"));
+    await page.setViewportSize({ width: 390, height: 800 });
+    await page.emulateMedia({ colorScheme: "dark" });
+    await judge(page, "sql running");
+    await page.getByRole("row").filter({ hasText: "pg_sleep" }).getByRole("button").press("Enter");
+    await sees("The statement is being cancelled");
+  },
+});
