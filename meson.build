@@ -23,6 +23,11 @@ if get_option('buildtype') == 'debugoptimized' and get_option('b_sanitize') == '
   add_project_arguments('-g1', language: ['c', 'cpp'])
 endif
 
+# ASan looks for C++'s `throw` at the start, and aborts at DuckDB's first exception if libstdc++ has come only with DuckDB.
+if get_option('b_sanitize').contains('address')
+  add_project_link_arguments('-Wl,--push-state,--no-as-needed,-lstdc++,--pop-state', language: ['c', 'cpp'])
+endif
+
 if get_option('fuzz')
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c') # coverage for tests/fuzz; clang only
 endif
