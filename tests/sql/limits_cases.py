@@ -1,7 +1,9 @@
 """What one connection may take from the others, and how a statement is stopped. After each error, the next statement works."""
 
 import contextlib
+import glob
 import os
+import pathlib
 import signal
 import struct
 import tempfile
@@ -83,6 +85,23 @@ def cancels_and_turns():
 
 
 @case(needs=())
+def compiling_and_copy_take_turns_too():
+    with limited(statements_max=1, queue_timeout_ms=200) as service, service.connect() as holder, service.connect() as other:
+        service.create("t")
+        copy = "copy t (_value) from stdin"
+
+        # A COPY that waits for its client has no place.
+        equal(holder.query(copy).kinds, "G", "the answer to COPY")
+        wait_for_place(other)
+        equal(holder.ask(pgwire.message("d", b"row\n"), pgwire.message("c")).tags, ["COPY 1"], "its end")
+
+        occupy(holder, other)
+        equal(other.ask(pgwire.parse("select * from t"), pgwire.SYNC).state, "53400", "the answer to Parse")
+        sql.fails(other, copy, "53400")
+        other.rows("begin; set application_name = 'needs no place'; commit")
+
+
+@case(needs=())
 def the_queue():
     with limited(statements_max=1, queue_timeout_ms=600000) as service, contextlib.ExitStack() as stack:
         holder, *waiting = (stack.enter_context(service.connect()) for _ in range(4))
@@ -138,6 +157,49 @@ def processes_that_crash_or_hang():
             occupy(connection, other)
             stop(backend_of(connection))
         wait_for(lambda: not running(backend_of(connection)), "the process of a client that has left to be killed")
+
+
+def waits_for_answer(pid):
+    """Has the process sent something over TCP that its peer has not read?"""
+    own = {os.readlink(path) for path in glob.glob(f"/proc/{pid}/fd/*")}
+    sockets = [line.split() for name in glob.glob("/proc/net/tcp*") for line in pathlib.Path(name).read_text("ascii").splitlines()[1:]]
+    ports = {fields[1][-4:] for fields in sockets if f"socket:[{fields[9]}]" in own}
+    return any(fields[2][-4:] in ports and int(fields[4].split(":")[1], 16) for fields in sockets)
+
+
+@case(needs=())
+def a_commit_is_not_killed_like_a_query():
+    with Broker("ottla") as broker, sql.Sql(broker.start().bootstrap, "-X", "ottla.sql.kill.delay.ms=100") as service:
+        service.create("t")
+        with service.connect() as cancelled, service.connect() as crashing, service.connect() as later:
+            for connection in (cancelled, crashing):
+                connection.rows("begin; insert into t (_value) values ('v')")
+
+            stop(broker.process.pid)
+            try:
+                for connection in (cancelled, crashing):
+                    send_query(connection, "commit")
+                    wait_for(lambda c=connection: waits_for_answer(backend_of(c)), "the commit to begin")
+
+                os.kill(backend_of(crashing), signal.SIGKILL)
+                ends_with(crashing.ask(), "08007", "the answer after a crash in a commit")
+
+                # When a later cancel has led to a kill, the delay of the first has passed too.
+                cancel(service.port, cancelled.cancel_key)
+                stop(backend_of(later))
+                cancel(service.port, later.cancel_key)
+                ends_with(later.ask(), "57014", "the answer to the later cancel")
+            finally:
+                os.kill(broker.process.pid, signal.SIGCONT)
+
+            answer = cancelled.ask()
+            equal((answer.state, answer.error.get("S"), answer.status), ("57014", "ERROR", "I"), "the answer to the cancelled commit")
+            equal(cancelled.rows("select count(*) from t"), [["0"]], "what is stored")
+
+        # The client learns of a commit before the next statement of its text, which might be killed.
+        with service.connect() as connection:
+            send_query(connection, f"begin; insert into t (_value) values ('v'); commit; {FOREVER}")
+            equal([connection.receive()[1] for _ in range(3)], [b"BEGIN\0", b"INSERT 0 1\0", b"COMMIT\0"], "the tags")
 
 
 @case(needs=())
@@ -201,6 +263,43 @@ def memory():
             check(os.getpriority(os.PRIO_PROCESS, pid) >= 10, "the process has no low priority")
             with open(f"/proc/{pid}/oom_score_adj", encoding="ascii") as file:
                 equal(file.read(), "1000\n", "how soon the system kills it for memory")
+
+
+@case(needs=())
+def memory_of_all_connections():
+    """Rows that wait for their commit have no place, and are not the engine's."""
+    megabytes = 400 if os.environ.get("SLOWER") else 150
+    with limited(memory_total_bytes=megabytes << 20) as service, service.connect() as small, contextlib.ExitStack() as stack:
+        service.create("t")
+        works(small)
+
+        row = pgwire.message("d", b"x" * (500 << 10) + b"\n")
+        large = [stack.enter_context(service.connect()) for _ in range(megabytes // 75)]
+        for connection in large:
+            connection.rows("begin")
+            connection.query("copy t (_value) from stdin")
+            with contextlib.suppress(ConnectionError):  # it has been killed already
+                connection.socket.sendall(row * 180)
+
+        wait_for(lambda: any(map(has_answer, large)), "one of the large connections to end")
+        equal(pgwire.fields_of(next(filter(has_answer, large)).receive()[1])["C"], "53200", "its last message")
+        works(small)
+
+
+@case(needs=())
+def space_for_spilling():
+    sort = "select g, g + 1, g + 2, g + 3, g + 4 from generate_series(1::int8, 2000000) g order by g % 1000"
+    with tempfile.TemporaryDirectory() as folder:
+        small = {"memory_bytes": 64 << 20, "spill_dir": folder, "threads": 1}
+        with limited(spill_reserve_bytes=1 << 50, **small) as service, service.connect() as connection:
+            sql.fails(connection, sort, "53100")
+            equal(connection.rows("select count(pg_sleep(0.1))"), [["1"]], "a statement that does not spill")
+
+        with limited(spill_reserve_bytes=1, **small) as service, service.connect() as connection:
+            connection.rows(f"begin; declare c cursor for {sort}; fetch 1 from c")
+            check(any(map(os.path.getsize, glob.glob(f"{folder}/*/*/*"))), "the cursor has not spilled")
+            os.kill(backend_of(connection), signal.SIGKILL)
+            wait_for(lambda: not glob.glob(f"{folder}/*/*"), "the files of a killed process to be removed")
 
 
 @case(needs=())

@@ -163,6 +163,43 @@ def passwords_without_a_node():
 
 
 @case(needs=())
+def guesses_at_the_same_moment():
+    with sasl.Guarded() as broker, sql.Sql(broker.start().guarded, *SCRAM) as service, contextlib.ExitStack() as stack:
+
+        def answers(user, passwords):
+            connections = [stack.enter_context(service.connect(user=user)) for _ in passwords]
+            for connection, password in zip(connections, passwords):
+                connection.socket.sendall(pgwire.message("p", pgwire.text(password)))
+            return [connection.ask().state for connection in connections]
+
+        states = answers("bob", [f"guess {i}" for i in range(60)])
+        equal(set(states), {"28P01", "28000"}, "the answers")
+        check(states.count("28P01") < 10 + 8, f"{states.count('28P01')} guesses were tried")
+        equal(answers("alice", ["secret"] * 20), [None] * 20, "the answers to a pool")
+
+
+@case(needs=())
+def a_session_ends_with_its_login():
+    port, listener = own_listener()
+    with sasl.Guarded(**QUICK_REFUSALS, **listener, **{"ottla.sql.login.check.ms": 0}) as broker:
+        wait_for_listener(broker.start())
+        ottla(broker, "topic", "create", "hers")
+
+        with pgwire.Connection(port, start=False) as reader, pgwire.Connection(port, start=False) as writer:
+            for connection in (reader, writer):
+                begin(connection, "alice")
+                prove(connection, "secret")
+                equal(connection.ask().status, "I", "the status after the login")
+            wait_for(lambda: reader.query("select count(*) from hers").rows == [["0"]], "her topic")
+            writer.rows("begin; insert into hers (_value) values ('v')")
+
+            ottla(broker, "user", "delete", "alice")
+            wait_for(lambda: not has_login(broker, "SCRAM-SHA-256", "alice", "secret"), "the user to be gone")
+            ends_with(reader.query("select count(*) from hers"), "28P01", "the answer to a query")
+            ends_with(writer.query("commit"), "28P01", "the answer to a commit")
+
+
+@case(needs=())
 def no_clear_password_from_other_addresses():
     """The listener is on loopback, but the client's end has another address of this machine."""
     addresses = [word for word in run(["hostname", "-I"]).split() if "." in word]

@@ -5,6 +5,7 @@ With POSTGRES=1, the cases that use `server` run against a real PostgreSQL, whic
 import contextlib
 import os
 import pathlib
+import shutil
 import socket
 import struct
 import subprocess
@@ -173,6 +174,10 @@ def tls():
             said = psql(f"{target} sslmode=verify-full", "select current_user", "select repeat('x', 1000000)")
             check(said == f"anybody\n{'x' * 1000000}\n", said[:200])
 
+            # More than the web process passes on in one turn.
+            said = psql(f"{target} sslmode=verify-full", stdin=f"select length('{'x' * 3000000}');")
+            equal(said, "3000000\n", "the answer to a long statement")
+
             with service.connect() as connection:
                 ends_with(connection.greeting, "28000", "the answer without TLS")
             with service.connect(start=False) as connection:
@@ -199,12 +204,29 @@ def a_nodes_own_listeners():
 
             with pgwire.Connection(port) as connection:
                 limits = pathlib.Path(f"/proc/{backend_of(connection)}/limits").read_text(encoding="ascii")
-                data_limit = next(line.split()[3] for line in limits.splitlines() if line.startswith("Max data size"))
+                data_limit, hard_limit = next(line.split()[3:5] for line in limits.splitlines() if line.startswith("Max data size"))
                 check(os.environ.get("SLOWER") or int(data_limit) > 2 << 30, f"the backend has the web process's limit: {data_limit}")
+                equal(hard_limit, data_limit, "how far the backend may raise its limit")
 
                 check(broker.stop(), "the node has not stopped by itself")
                 ends_with(connection.ask(), "57P01", "the last message")
                 check(not running(backend_of(connection)), "the backend has outlived the node")
+
+
+@case(needs=())
+def after_an_upgrade():
+    """The file of the program that runs is gone."""
+    libraries = os.environ.pop("OTTLA_SQL_LIBRARIES", None) or os.path.join(os.path.dirname(ottla_binary()), "sql")
+    with tempfile.TemporaryDirectory() as folder, Broker("ottla") as broker:
+        broker.start()
+        os.symlink(os.path.abspath(libraries), os.path.join(folder, "sql"))
+        os.environ["OTTLA"] = shutil.copy(ottla_binary(), folder)
+
+        with sql.Sql(broker.bootstrap) as service:
+            os.unlink(ottla_binary())
+            with service.connect() as connection:
+                equal(connection.greeting.error, {}, "the error of the greeting")
+                equal(connection.rows("select 1"), [["1"]], "the answer")
 
 
 @case(needs=())

@@ -95,6 +95,22 @@ int child_start(char *const *arguments, const char *folder, int *pid, int *data,
     return 0;
 }
 
+int64_t child_memory(int pid) {
+    char path[32], text[256];
+    snprintf(path, sizeof path, "/proc/%d/statm", pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return 0;
+    ssize_t n = read(fd, text, sizeof text - 1);
+    close(fd);
+    text[n > 0 ? n : 0] = 0;
+
+    /* In pages: the size, what is resident, and how much of that belongs to files. */
+    char *at = strchr(text, ' ');
+    if (!at) return 0;
+    int64_t resident = strtoll(at, &at, 10);
+    return (resident - strtoll(at, NULL, 10)) * sysconf(_SC_PAGESIZE);
+}
+
 /* ---- its end ---- */
 
 void child_kill(int pid) { kill(pid, SIGKILL); }

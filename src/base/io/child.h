@@ -14,6 +14,8 @@
 int child_start(char *const *arguments, const char *folder, int *pid, int *data, int *control,
                 const char **why);
 void child_kill(int pid);
+/* The bytes of memory that it has to itself, so without its code. 0: unknown. */
+int64_t child_memory(int pid);
 
 enum { CHILD_ENDING = 64 };
 /* Call it once, usually when the sockets have ended. Kills the child if it still runs. False if it has not

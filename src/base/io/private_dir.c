@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <inttypes.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -16,9 +15,11 @@
 
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/space.h"
 #include "base/number.h"
 
 #define NUMBER_MAX (INT64_MAX / 2)
+#define FREE_BYTES_MAX (INT64_C(16) << 30)
 
 enum { DESCRIPTORS = 8, NUMBER_DIGITS = 24 };
 
@@ -85,16 +86,41 @@ static bool reserve_in(struct private_dir *dir, const char *base, const char *na
     return true;
 }
 
-int private_dir_reserve(struct private_dir *dir, const char *name) {
+static int reserve(struct private_dir *dir, const char *chosen, const char *name) {
     dir->path[0] = 0;
-    const char *chosen = getenv("TMPDIR");
+    if (!chosen) chosen = getenv("TMPDIR");
     if (chosen && *chosen) return reserve_in(dir, chosen, name) ? 0 : OE_IO;
     return reserve_in(dir, "/var/tmp", name) || reserve_in(dir, "/tmp", name) ? 0 : OE_IO;
 }
+
+int private_dir_reserve(struct private_dir *dir, const char *name) { return reserve(dir, NULL, name); }
 
 void private_dir_release(struct private_dir *dir) {
     if (!dir->path[0]) return;
     remove_tree(dir->path);
     close(dir->parent_fd);
     dir->path[0] = 0;
+}
+
+void private_dir_sweep(const char *base, const char *name) {
+    struct private_dir dir;
+    if (!reserve(&dir, base, name)) private_dir_release(&dir);
+}
+
+bool private_dir_is_crowding(const struct private_dir *dir, int64_t free_bytes) {
+    int64_t total, usable;
+    if (!dir->path[0] || disk_space(dir->path, &total, &usable)) return false;
+    if (!free_bytes) free_bytes = total / 10 < FREE_BYTES_MAX ? total / 10 : FREE_BYTES_MAX;
+
+    DIR *entries = usable < free_bytes ? opendir(dir->path) : NULL;
+    if (!entries) return false;
+
+    bool has_data = false;
+    for (const struct dirent *entry; !has_data && (entry = readdir(entries));) {
+        struct stat status;
+        has_data =
+            !fstatat(dirfd(entries), entry->d_name, &status, 0) && S_ISREG(status.st_mode) && status.st_size;
+    }
+    closedir(entries);
+    return has_data;
 }

@@ -6,6 +6,9 @@
 #ifndef OTTLA_BASE_IO_PRIVATE_DIR_H
 #define OTTLA_BASE_IO_PRIVATE_DIR_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 enum { PRIVATE_DIR_PATH = 1024 };
 
 struct private_dir {
@@ -17,5 +20,10 @@ struct private_dir {
 int private_dir_reserve(struct private_dir *dir, const char *name);
 /* Removes the folder with all that is in it. An empty path is allowed. */
 void private_dir_release(struct private_dir *dir);
+/* Does it have a file that is not empty, while its file system has less than so many bytes free? 0 stands for
+ * a tenth of that file system, and at most 16 GiB. An empty path is allowed. */
+bool private_dir_is_crowding(const struct private_dir *dir, int64_t free_bytes);
+/* Removes the folders of processes that have died. base: their $TMPDIR; NULL: ours. */
+void private_dir_sweep(const char *base, const char *name);
 
 #endif

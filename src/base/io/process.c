@@ -61,6 +61,13 @@ void process_exit(int status) {
     exit(status);
 }
 
+bool process_program_folder(char *folder, size_t size) {
+    ssize_t n = readlink("/proc/self/exe", folder, size);
+    char *slash = n > 0 && (size_t)n < size ? memrchr(folder, '/', (size_t)n) : NULL;
+    if (slash) *slash = 0;
+    return slash != NULL;
+}
+
 int64_t process_cpu_ms(void) {
     struct timespec t = {0};
     if (!simulated()) clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &t);
@@ -73,14 +80,19 @@ void process_give_memory_back(void) {
 #endif
 }
 
-void process_limit_memory(int64_t bytes) {
+static void limit_memory(int64_t bytes, bool is_final) {
 #ifndef SANITIZER_MAPS_MEMORY
     struct rlimit limit;
     if (simulated() || getrlimit(RLIMIT_DATA, &limit)) return;
     limit.rlim_cur = (rlim_t)bytes < limit.rlim_max ? (rlim_t)bytes : limit.rlim_max;
+    if (is_final) limit.rlim_max = limit.rlim_cur;
     setrlimit(RLIMIT_DATA, &limit);
 #endif
 }
+
+void process_limit_memory(int64_t bytes) { limit_memory(bytes, true); }
+
+void process_limit_own_memory(int64_t bytes) { limit_memory(bytes, false); }
 
 bool process_dump_no_memory(void) {
     static const char filter[] = "/proc/self/coredump_filter";

@@ -3,6 +3,7 @@
 #define OTTLA_BASE_IO_PROCESS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct process_usage {
@@ -13,14 +14,17 @@ struct process_usage {
 void process_usage(struct process_usage *u);
 /* Bytes; 0 in a simulation. Unlike process_usage, it takes no longer with many descriptors. */
 int64_t process_resident_bytes(void);
+/* The folder that the program was started from, also after an upgrade has replaced its file. */
+bool process_program_folder(char *folder, size_t size);
 /* Processor time of all its threads, ms; 0 in a simulation. */
 int64_t process_cpu_ms(void);
 /* Returns freed memory, which the allocator would keep, to the machine. Allocations on other threads may wait
  * for this, tens of ms if it is much. */
 void process_give_memory_back(void);
-/* Allocations beyond this fail. A child process inherits the limit, and may set a higher one. Does nothing
- * under a sanitizer, which maps terabytes. */
+/* Allocations beyond this fail, for good. Does nothing under a sanitizer, which maps terabytes. */
 void process_limit_memory(int64_t bytes);
+/* The same, but a child process, which inherits the limit, may set a higher one. */
+void process_limit_own_memory(int64_t bytes);
 /* From now on, a core dump of the process has none of its memory. True if this call made it so. */
 bool process_dump_no_memory(void);
 /* For errors after which the process cannot continue: ends it at once, in a simulation only the current

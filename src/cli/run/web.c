@@ -29,9 +29,10 @@ static void *wait_for_end(void *arg) {
     return NULL;
 }
 
-/* A stranger's search or schema may cost this process its life, but not the node its memory. */
+/* A stranger's search or schema may cost this process its life, but not the node its memory. The processes
+ * of SQL need a higher limit, and the console starts them also where SQL has no listener. */
 static void live_with_server(void) {
-    process_limit_memory(KEPT_MEMORY);
+    process_limit_own_memory(KEPT_MEMORY);
     thread_start_detached("server", 0, wait_for_end, NULL);
 }
 

@@ -19,12 +19,15 @@ static void *watch(void *argument) {
     struct sql_engine *engine = argument;
     mutex_lock(&engine->lock);
     while (!engine->is_closing) {
-        const struct sql_query *query = engine->running;
+        struct sql_query *query = engine->running;
         engine->is_watcher_idle = !query;
+        if (query && private_dir_is_crowding(&engine->spill, engine->spill_reserve_bytes))
+            query->lacks_space = true;
+
         if (!query) {
             cond_wait(&engine->changed, &engine->lock);
             if (engine->is_closing) break;
-        } else if (query_is_cancelled(query) ||
+        } else if (query->lacks_space || query_is_cancelled(query) ||
                    (query->deadline_ms && clock_mono_ms() > query->deadline_ms)) {
             duck.connection_interrupt(query->connection, NULL);
         }
@@ -172,7 +175,8 @@ int sql_engine_open(const struct sql_engine_limits *limits, struct sql_engine **
     if (limits->output_path) engine->output_path = xstrdup(limits->output_path);
 
     /* Without the folder, only statements that outgrow the memory fail. */
-    if (limits->spill_bytes > 0) private_dir_reserve(&engine->spill, "ottla-sql");
+    if (limits->spill_bytes > 0) private_dir_reserve(&engine->spill, SQL_SPILL_NAME);
+    engine->spill_reserve_bytes = limits->spill_reserve_bytes;
 
     if (start_engine(engine, limits, error)) {
         sql_engine_close(engine);

@@ -11,11 +11,16 @@
 struct sql_engine;
 struct sql_query;
 
+#define SQL_SPILL_NAME "ottla-sql" /* for base/io/private_dir.h */
+
 struct sql_engine_limits {
     int64_t memory_bytes, spill_bytes;
     int threads;
     /* The one file that sql_engine_write_parquet may write. NULL for all but a user's own process. */
     const char *output_path;
+    /* A query that has spilled fails with 53100 when less is free on that file system, which may also hold a
+     * node's data. 0: as in private_dir_is_crowding. */
+    int64_t spill_reserve_bytes;
 };
 
 /* Loads the library, and locks the engine away from files, the network and its own settings. If the library

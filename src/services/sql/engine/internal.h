@@ -20,6 +20,7 @@ struct sql_engine {
     struct duck_instance *instance;
     struct vector_types types;
     struct private_dir spill;
+    int64_t spill_reserve_bytes;
     char *output_path; /* or NULL */
 
     struct thread watcher;
@@ -60,6 +61,7 @@ struct sql_query {
     struct call_site *calls;
     bool is_explained;   /* its scans give no rows, and it calls no volatile function */
     int64_t deadline_ms; /* in clock_mono_ms; 0: none */
+    bool lacks_space;    /* the watcher sets it, while this is the engine's `running` */
 
     struct mutex lock;
     struct scan_site *sites; /* under the lock; the newest first */

@@ -76,6 +76,11 @@ static void drop_chunk(struct sql_query *query) {
     query->chunk_rows = query->next_row = 0;
 }
 
+static int fail_space(struct sql_error *error) {
+    sql_fail(error, "53100", "could not write to temporary file: too little space is left on the device");
+    return sql_add_detail(error, "The rest is kept free for others.");
+}
+
 int query_start(struct sql_query *query, const char *text, struct sql_error *error) {
     drop_chunk(query);
     duck.result_destroy(&query->result);
@@ -95,6 +100,7 @@ int query_start(struct sql_query *query, const char *text, struct sql_error *err
 
     duck.sql_statement_destroy(&statement);
     duck.statement_iterator_destroy(&statements);
+    if (query->lacks_space) return fail_space(error);
     return err && query_is_cancelled(query) ? failure_cancelled(error) : err;
 }
 
@@ -121,7 +127,9 @@ int query_step(struct sql_query *query, bool *has_ended, struct sql_error *error
     int code = duck.result_step(query->result, &query->chunk, &status, &failure) ||
                (status == DUCK_RESULT_STEP_STATUS_WAITING && duck.result_wait(query->result, &failure));
     engine_leave(query);
-    if (code) return failure_report(&failure, error);
+    int err = code ? failure_report(&failure, error) : 0;
+    if (query->lacks_space) return fail_space(error);
+    if (err) return err;
     if (status == DUCK_RESULT_STEP_STATUS_CANCELLED) return failure_cancelled(error);
 
     *has_ended = !query->chunk && status != DUCK_RESULT_STEP_STATUS_WAITING;

@@ -5,7 +5,8 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
+
+#include "base/io/process.h"
 
 static const char *const file_names[] = {
     [SQL_LIBRARY_ENGINE] = "libduckdb.so",
@@ -29,8 +30,7 @@ static int find_library(enum sql_library library, char path[PATH_MAX], struct sq
     }
 
     char folder[PATH_MAX];
-    if (realpath("/proc/self/exe", folder)) {
-        *strrchr(folder, '/') = 0;
+    if (process_program_folder(folder, sizeof folder)) {
         if (is_in(folder, "sql/", name, path) || is_in(folder, "../lib/ottla/", name, path)) return 0;
     }
     return sql_fail(error, "58P01", "SQL needs %s, which is not installed: %s", name, advice);

@@ -114,6 +114,8 @@ static int check_order_of_calls(const struct sql_plan *plan, struct sql_error *e
 
 int sql_select_open(struct sql_portal *portal, struct sql_error *error) {
     struct sql_session *session = portal->session;
+    if (sql_session_admit(session, error)) return OE_INVALID;
+
     struct sql_select *select = portal->select = xcalloc(1, sizeof *select);
     select->portal = portal;
     sql_settings_assign(&select->settings, session->settings);

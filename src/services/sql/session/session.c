@@ -36,7 +36,7 @@ int sql_session_check_cancel(const struct sql_session *session, struct sql_error
     return sql_fail(error, "57014", "canceling statement due to user request");
 }
 
-int sql_session_enter_engine(struct sql_session *session, struct sql_error *error) {
+int sql_session_admit(struct sql_session *session, struct sql_error *error) {
     struct sql_receiver *receiver = session->receiver;
 
     if (!session->is_admitted && receiver->admit) {
@@ -45,6 +45,11 @@ int sql_session_enter_engine(struct sql_session *session, struct sql_error *erro
         if (receiver->admit(receiver, session->text, left_ms, error)) return OE_INVALID;
     }
     session->is_admitted = true;
+    return 0;
+}
+
+int sql_session_enter_engine(struct sql_session *session, struct sql_error *error) {
+    if (sql_session_admit(session, error)) return OE_INVALID;
     return session->engine ? 0 : sql_engine_open(&session->options.limits, &session->engine, error);
 }
 
@@ -519,5 +524,6 @@ void sql_session_close_portal(struct sql_session *session, const char *name) {
 }
 
 int sql_session_sync(struct sql_session *session, struct sql_error *error) {
+    begin_work(session);
     return end_work(session, sql_transaction_finish(session, error), error);
 }

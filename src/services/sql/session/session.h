@@ -40,7 +40,10 @@ struct sql_receiver {
     void (*copy_end)(struct sql_receiver *r);
     int (*copy_read)(struct sql_receiver *r, struct kstr *data, struct sql_error *error);
 
-    /* Around each stretch of work of the engine. `admit` may wait, or refuse: too many run already.
+    /* Before a transaction's rows are stored. It may refuse, and be NULL. */
+    int (*begin_commit)(struct sql_receiver *r, struct sql_error *error);
+
+    /* Around each stretch of work on a query. `admit` may wait, or refuse: too many run already.
      * timeout_ms: when the session will cancel it; 0: never. Both may be NULL. */
     int (*admit)(struct sql_receiver *r, const char *text, int64_t timeout_ms, struct sql_error *error);
     void (*leave)(struct sql_receiver *r);

@@ -46,7 +46,9 @@ struct sql_session {
 struct sql_context sql_session_context(const struct sql_session *session);
 /* 57014 if the statement has been cancelled, or its time is over. */
 int sql_session_check_cancel(const struct sql_session *session, struct sql_error *error);
-/* Before work of the engine: waits until the receiver admits the statement, and starts the engine. */
+/* Before work that may be much: waits until the receiver admits the statement, unless it has done so. */
+int sql_session_admit(struct sql_session *session, struct sql_error *error);
+/* Before work of the engine: does the same, and starts the engine. */
 int sql_session_enter_engine(struct sql_session *session, struct sql_error *error);
 void sql_session_warn(struct sql_session *session, const char *state, const char *message);
 /* 22021 unless it is UTF-8 without a NUL. */

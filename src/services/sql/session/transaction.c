@@ -87,9 +87,15 @@ void sql_transaction_roll_back(struct sql_session *session) {
     end(session);
 }
 
+static int store_rows(struct sql_session *session, struct sql_error *error) {
+    struct sql_receiver *receiver = session->receiver;
+    if (receiver->begin_commit && receiver->begin_commit(receiver, error)) return OE_INVALID;
+    return sql_tables_commit(session->tables, error);
+}
+
 static int commit(struct sql_session *session, struct sql_error *error) {
     sql_portals_close_unheld(session);
-    if (session->transaction.has_written && sql_tables_commit(session->tables, error)) {
+    if (session->transaction.has_written && store_rows(session, error)) {
         sql_transaction_roll_back(session);
         return OE_INVALID;
     }

@@ -236,7 +236,8 @@ static int store_in_transaction(struct commit *commit, struct producer **produce
         code = write_topic(commit, *producer, &commit->writes[i]);
     if (!code && progress) code = add_positions(commit, *producer, progress);
 
-    if (code) {
+    bool is_cancelled = !code && sql_check_cancelled(commit->committer->cluster->is_cancelled, commit->error);
+    if (code || is_cancelled) {
         producer_abort(*producer);
     } else {
         code = producer_commit(*producer);
@@ -244,8 +245,9 @@ static int store_in_transaction(struct commit *commit, struct producer **produce
         if (client_retriable(code)) fail_unknown_outcome(commit->error);
     }
 
-    if (code) drop_producer(producer);
-    return code ? OE_INVALID : 0;
+    if (!code && !is_cancelled) return 0;
+    drop_producer(producer);
+    return OE_INVALID;
 }
 
 static int store_in_own_transaction(struct commit *commit) {
@@ -282,10 +284,11 @@ static void wait_until_stable(struct commit *commit, const struct topic_write *w
     }
 
     struct sql_topic known = {write->topic, topic->topic_id};
-    struct sql_retry retry = {commit->committer->cluster, &known};
+    struct sql_retry retry = {commit->committer->cluster, &known, commit->committer->cluster->is_cancelled};
     struct sql_error ignored;
     int64_t began = clock_mono_ms();
-    for (int pause = 0; n; pause += pause < LOOK_MS_MAX) {
+    for (int pause = 0; n && !sql_check_cancelled(retry.is_cancelled, &ignored);
+         pause += pause < LOOK_MS_MAX) {
         if (pause) clock_sleep_ms(pause);
         if (sql_topic_ask_offsets(&retry, ends, n, &ignored)) break;
 
@@ -319,6 +322,7 @@ int sql_committer_store(struct sql_committer *committer, const struct sql_pendin
     struct commit commit = {committer, sql_link_take(committer->cluster), .error = error};
     arena_init(&commit.arena, MEMORY_MAX);
     int err = group_rows(&commit, newest) ? describe_topics(&commit) : sql_fail_memory(error);
+    if (!err) err = sql_check_cancelled(committer->cluster->is_cancelled, error);
     if (!err) err = store_writes(&commit, progress);
     if (err && progress) drop_producer(&committer->claimed);
 

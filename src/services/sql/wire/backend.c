@@ -5,6 +5,7 @@
 #include "services/sql/wire/backend.h"
 
 #include "base/io/child.h"
+#include "base/io/clock.h"
 #include "base/io/machine.h"
 #include "base/io/process.h"
 #include "client/security.h"
@@ -136,6 +137,7 @@ static void answer_message(struct backend *backend, char kind, struct kstr body)
         kind == SQL_MESSAGE_QUERY || kind == SQL_MESSAGE_SYNC || kind == SQL_MESSAGE_FUNCTION_CALL;
     backend->is_skipping = err && !ends_turn;
     if (ends_turn && !results->has_lost_client) report_ready(backend);
+    sql_results_tell_outcome(results);
     if (err || ends_turn || kind == SQL_MESSAGE_FLUSH || backend->channel.out.len >= SQL_FLUSH_BYTES)
         sql_channel_flush(&backend->channel);
 }
@@ -203,9 +205,14 @@ static int open_session(struct backend *backend, const struct sql_setup *setup,
                                                     .settings_n = startup.settings_n,
                                                     .limits = {.memory_bytes = settings.memory_bytes,
                                                                .spill_bytes = settings.spill_bytes,
+                                                               .spill_reserve_bytes = settings.reserve_bytes,
                                                                .threads = (int)settings.threads},
                                                     .timeout_max_ms = settings.statement_ms,
                                                     .receiver = &backend->results.receiver};
+
+    if (sql_setup_get(setup, "sasl.username"))
+        backend->results.login =
+            (struct sql_login_check){&backend->options.cluster, settings.check_ms, clock_mono_ms()};
 
     sql_reply_authentication(&backend->channel.out, SQL_AUTHENTICATION_OK, KSTR(""));
     if (sql_session_open(&backend->options, &backend->session, error)) return OE_INVALID;

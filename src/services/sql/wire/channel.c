@@ -121,6 +121,19 @@ int sql_channel_receive(struct sql_channel *channel, size_t most, char *kind, st
     return err ? err : OE_LIMIT;
 }
 
+bool sql_channel_await(struct sql_channel *channel, size_t most, int ms) {
+    int64_t kept_ms = channel->deadline_ms;
+    channel->deadline_ms = clock_mono_ms() + ms;
+
+    bool is_there = !fill(channel, 1 + LENGTH_BYTES);
+    if (is_there) {
+        size_t length = get_u32(sql_channel_unread(channel).s + 1);
+        is_there = length <= most && !fill(channel, 1 + length);
+    }
+    channel->deadline_ms = kept_ms;
+    return is_there;
+}
+
 int sql_channel_receive_startup(struct sql_channel *channel, size_t most, struct kstr *body) {
     size_t n;
     int err = take_length(channel, &n);

@@ -27,6 +27,8 @@ void sql_channel_free(struct sql_channel *channel);
 int sql_channel_receive(struct sql_channel *channel, size_t most, char *kind, struct kstr *body);
 /* The same for a message without a letter. One that is too long is OE_MALFORMED. */
 int sql_channel_receive_startup(struct sql_channel *channel, size_t most, struct kstr *body);
+/* Waits for at most so many ms. true: the next message is there as a whole, and has at most `most` bytes. */
+bool sql_channel_await(struct sql_channel *channel, size_t most, int ms);
 /* What has been read beyond the last message. */
 struct kstr sql_channel_unread(const struct sql_channel *channel);
 

@@ -5,6 +5,11 @@
  *   2. A backend is killed if it goes on for `kill_ms` after its time limit, a cancel, or the order to end.
  *   3. A client that does not read for `send_ms` counts as gone.
  *   4. The backend of a client that has gone is told to end, after a moment for what that has sent last.
+ *   5. If all backends together have more memory than `total_bytes`, the largest is killed. They are
+ *      measured: most need a small part of their own limit, and one that has no place keeps what it has.
+ *
+ * Killing a backend in a commit would leave the outcome unknown, and might leave a Kafka transaction open. So
+ * rule 2 waits until the cluster would have aborted that anyway, and rule 5 passes it over.
  *
  * A backend that waits for its client gives up its place, and with it the time limit (control.h). */
 #include "services/sql/wire/connection.h"
@@ -12,15 +17,23 @@
 #include "base/container_of.h"
 #include "base/io/child.h"
 #include "base/io/clock.h"
+#include "base/io/private_dir.h"
+#include "base/io/thread.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "kafka/config/sql.h"
+#include "services/sql/engine/engine.h"
 #include "services/sql/wire/tunnel.h"
 
 enum {
     TICK_MS = 50,
     LINGER_MS = 500,    /* of rule 4 */
     SHUTDOWN_MS = 1000, /* a node gives its web process three seconds to end */
+    COMMIT_SHUTDOWN_MS = 2500,
+    COMMIT_MS = 90000,
+    MEASURE_MS = 50, /* of rule 5; and one more for every few connections, so that it stays cheap */
+    MEASURED_PER_MS = 4,
+    SWEEPER_STACK = 256 << 10,
     NOTES_AT_ONCE = 16,
 };
 
@@ -41,7 +54,7 @@ struct sql_connection {
     int64_t timeout_at_ms, cancelled_at_ms;
     int64_t gone_at_ms;
     int64_t ended_at_ms; /* when we have told the backend to end */
-    bool is_shut_down;
+    bool is_shut_down, is_committing, is_killed;
 
     bool has_farewell;
     struct sql_error farewell; /* the client's last message */
@@ -104,6 +117,19 @@ static void queue_statement(struct sql_connection *c, const struct sql_note *not
     sql_admission_request(&c->all->admission, &c->ticket);
 }
 
+static void begin_commit(struct sql_connection *c) {
+    c->is_committing = !c->cancelled_at_ms && !c->ended_at_ms && !c->is_killed;
+    send_note(c, c->is_committing ? SQL_NOTE_ADMITTED : SQL_NOTE_CANCELLED);
+}
+
+/* The backend's time to stop begins only now. */
+static void end_commit(struct sql_connection *c) {
+    if (!c->is_committing) return;
+    c->is_committing = false;
+    if (c->cancelled_at_ms) c->cancelled_at_ms = now_of(c);
+    if (c->ended_at_ms && !c->is_shut_down) c->ended_at_ms = now_of(c);
+}
+
 static void cancel_statement(struct sql_connection *c) {
     if (c->cancelled_at_ms) return;
     c->cancelled_at_ms = now_of(c);
@@ -127,7 +153,37 @@ static void kill_backend(struct sql_connection *c, const char *why) {
                     c->key.process_id, why);
     set_farewell(c, "57014", "terminating connection because its statement did not stop",
                  "It had been cancelled, or had passed its time limit.");
+    c->is_killed = true;
     child_kill(c->pid);
+}
+
+static void *sweep_spill(void *folder) {
+    private_dir_sweep(folder, SQL_SPILL_NAME);
+    free(folder);
+    return NULL;
+}
+
+/* Removing gigabytes takes too long for the loop. Without a thread, the next engine that starts does it. */
+static void start_sweeping(const struct sql_settings *settings) {
+    char *folder = settings->spill_dir ? xstrdup(settings->spill_dir) : NULL;
+    if (thread_start_detached("sql-sweeper", SWEEPER_STACK, sweep_spill, folder)) free(folder);
+}
+
+/* Any other farewell would let a client believe that nothing was stored, and try again. */
+static void report_unknown_outcome(struct sql_connection *c) {
+    struct sql_error cause = c->farewell;
+    sql_fail(&c->farewell, "08007", "it is not known whether the rows were stored");
+    sql_add_detail(&c->farewell, "The commit was interrupted: %s", cause.message);
+}
+
+static void report_crash(struct sql_connection *c, const char *how) {
+    if (!c->gone_at_ms)
+        LOG_LIMITED(LOG_WARN, "sql", "the process %u of a connection has ended with %s", c->key.process_id,
+                    how);
+
+    set_farewell(c, "57P02", "terminating connection because its process has crashed", "");
+    sql_add_detail(&c->farewell, "It has ended with %s. Other connections go on.", how);
+    sql_add_hint(&c->farewell, "If the statement needs much memory, see " CONFIG_SQL "memory.bytes.");
 }
 
 static void reap_backend(struct sql_connection *c) {
@@ -138,14 +194,11 @@ static void reap_backend(struct sql_connection *c) {
     end_statement(c);
 
     char how[CHILD_ENDING];
-    if (child_reap(c->pid, how) || c->has_farewell) return;
-    if (!c->gone_at_ms)
-        LOG_LIMITED(LOG_WARN, "sql", "the process %u of a connection has ended with %s", c->key.process_id,
-                    how);
+    if (child_reap(c->pid, how)) return;
 
-    set_farewell(c, "57P02", "terminating connection because its process has crashed", "");
-    sql_add_detail(&c->farewell, "It has ended with %s. Other connections go on.", how);
-    sql_add_hint(&c->farewell, "If the statement needs much memory, see " CONFIG_SQL "memory.bytes.");
+    if (!c->has_farewell) report_crash(c, how);
+    if (c->is_committing) report_unknown_outcome(c);
+    start_sweeping(c->all->settings);
 }
 
 /* The backend runs strangers' statements, so its notes may come in any order without harm to others. */
@@ -162,6 +215,8 @@ static void read_notes(struct sql_connection *c) {
         if (note.kind == SQL_NOTE_ADMIT || note.kind == SQL_NOTE_RESUME) queue_statement(c, &note);
         if (note.kind == SQL_NOTE_LEAVE) end_statement(c);
         if (note.kind == SQL_NOTE_STOPPED) c->cancelled_at_ms = 0;
+        if (note.kind == SQL_NOTE_COMMIT) begin_commit(c);
+        if (note.kind == SQL_NOTE_TOLD) end_commit(c);
     }
 }
 
@@ -197,14 +252,52 @@ static void check_client(struct sql_connection *c) {
 
 static void check_backend(struct sql_connection *c) {
     int64_t kill_ms = c->all->settings->kill_ms;
+    int64_t shutdown_ms = c->is_committing ? COMMIT_SHUTDOWN_MS : SHUTDOWN_MS;
+    if (c->is_committing && kill_ms < COMMIT_MS) kill_ms = COMMIT_MS;
     if (!has_backend(c)) return;
 
-    if (has_passed(c, c->ended_at_ms, c->is_shut_down ? SHUTDOWN_MS : kill_ms))
+    if (has_passed(c, c->ended_at_ms, c->is_shut_down ? shutdown_ms : kill_ms))
         kill_backend(c, "the connection's end");
     else if (has_passed(c, c->cancelled_at_ms, kill_ms))
         kill_backend(c, "a cancel");
     else if (has_passed(c, c->timeout_at_ms, kill_ms))
         kill_backend(c, "its time limit");
+}
+
+static void kill_for_memory(struct sql_connection *c, int64_t bytes, int64_t total) {
+    LOG_LIMITED(LOG_WARN, "sql",
+                "killing the process %u of a connection: it has %lld of all %lld MiB; see " CONFIG_SQL
+                "memory.total.bytes",
+                c->key.process_id, (long long)(bytes >> 20), (long long)(total >> 20));
+    set_farewell(c, "53200", "terminating connection because the server is out of memory",
+                 "All connections together have more than " CONFIG_SQL
+                 "memory.total.bytes, and this one had the most.");
+    c->is_killed = true;
+    child_kill(c->pid);
+}
+
+static void check_memory(struct timer *timer) {
+    struct sql_connections *all = container_of(timer, struct sql_connections, measuring);
+    struct sql_connection *largest = NULL;
+    int64_t most = 0, total = 0;
+
+    vec_each (each, &all->open) {
+        struct sql_connection *c = *each;
+        int64_t bytes = has_backend(c) && !c->is_killed && !c->is_committing ? child_memory(c->pid) : 0;
+        total += bytes;
+        if (bytes <= most) continue;
+        largest = c;
+        most = bytes;
+    }
+    if (largest && total > all->settings->total_bytes) kill_for_memory(largest, most, total);
+}
+
+/* Backends grow only while something happens, so idle ones cost no timer. */
+static void start_measuring(struct sql_connections *all) {
+    if (heap_has(&all->measuring.node)) return;
+    all->measuring.on_due = check_memory;
+    loop_timer_set(all->loop, &all->measuring,
+                   loop_now(all->loop) + MEASURE_MS + all->open.n / MEASURED_PER_MS);
 }
 
 static void close_connection(struct sql_connection *c) {
@@ -215,6 +308,7 @@ static void close_connection(struct sql_connection *c) {
     int place = 0;
     while (all->open.at[place] != c) place++;
     vec_swap_remove(&all->open, place);
+    if (!all->open.n) loop_timer_cancel(all->loop, &all->measuring);
     free(c->user);
     free(c);
     all->on_closed(all);
@@ -223,6 +317,7 @@ static void close_connection(struct sql_connection *c) {
 /* After every event. It may free the connection. */
 static void follow_tunnel(struct sql_connection *c) {
     struct sql_tunnel *tunnel = &c->tunnel;
+    start_measuring(c->all);
 
     bool is_over = !has_backend(c) && (tunnel->backend.has_ended || tunnel->client.is_deaf);
     if (is_over && c->has_farewell) {

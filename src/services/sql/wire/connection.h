@@ -21,6 +21,7 @@ struct sql_connections {
     void (*on_closed)(struct sql_connections *all); /* one of them has ended */
 
     VEC(struct sql_connection *) open;
+    struct timer measuring; /* of their memory */
 };
 
 /* Takes over the channel's stream, and what it has read ahead, unless it fails. Fills in the setup's key. */

@@ -136,8 +136,8 @@ int sql_control_check(const struct sql_control *control, struct sql_error *error
     return atomic_load_explicit(&control->is_cancelled, memory_order_relaxed) ? fail_cancelled(error) : 0;
 }
 
-static int ask_for_place(struct sql_control *control, enum sql_note_kind question, const char *text,
-                         struct sql_error *error) {
+static int ask_web_process(struct sql_control *control, enum sql_note_kind question, const char *text,
+                           struct sql_error *error) {
     /* The session forgets a cancel that comes just before it begins to work. */
     if (sql_control_check(control, error)) return OE_INVALID;
 
@@ -162,32 +162,38 @@ static int ask_for_place(struct sql_control *control, enum sql_note_kind questio
     }
 }
 
-static void give_up_place(struct sql_control *control) {
+static void tell_web_process(struct sql_control *control, enum sql_note_kind kind) {
     mutex_lock(&control->lock);
-    send_note(SQL_NOTE_LEAVE, 0, "");
+    send_note(kind, 0, "");
     mutex_unlock(&control->lock);
 }
 
 int sql_control_admit(struct sql_control *control, const char *text, int64_t timeout_ms,
                       struct sql_error *error) {
     control->deadline_ms = timeout_ms ? clock_mono_ms() + timeout_ms : 0;
-    int err = ask_for_place(control, SQL_NOTE_ADMIT, text ? text : "", error);
+    int err = ask_web_process(control, SQL_NOTE_ADMIT, text ? text : "", error);
     control->is_admitted = !err;
     return err;
 }
 
 void sql_control_leave(struct sql_control *control) {
     control->is_admitted = false;
-    give_up_place(control);
+    tell_web_process(control, SQL_NOTE_LEAVE);
 }
 
+int sql_control_begin_commit(struct sql_control *control, struct sql_error *error) {
+    return ask_web_process(control, SQL_NOTE_COMMIT, "", error);
+}
+
+void sql_control_end_commit(struct sql_control *control) { tell_web_process(control, SQL_NOTE_TOLD); }
+
 void sql_control_pause(struct sql_control *control) {
-    if (control->is_admitted) give_up_place(control);
+    if (control->is_admitted) tell_web_process(control, SQL_NOTE_LEAVE);
     set_activity(control, PAUSED);
 }
 
 int sql_control_resume(struct sql_control *control, struct sql_error *error) {
     set_activity(control, WORKING);
-    if (control->is_admitted) return ask_for_place(control, SQL_NOTE_RESUME, "", error);
+    if (control->is_admitted) return ask_web_process(control, SQL_NOTE_RESUME, "", error);
     return sql_control_check(control, error);
 }

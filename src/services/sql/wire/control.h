@@ -22,6 +22,11 @@ int sql_control_admit(struct sql_control *control, const char *text, int64_t tim
                       struct sql_error *error);
 void sql_control_leave(struct sql_control *control);
 
+/* From before a transaction's rows are stored until the client has been sent the outcome. Meanwhile the web
+ * process is patient with this one. It fails with 57014 after a cancel. */
+int sql_control_begin_commit(struct sql_control *control, struct sql_error *error);
+void sql_control_end_commit(struct sql_control *control);
+
 /* Around a wait for the client in the middle of the work. Meanwhile the statement has no place, and the web
  * process does not expect it to stop. sql_control_resume waits for the statement's turn, or fails with
  * 57014. */

@@ -1,14 +1,24 @@
 #include "services/sql/wire/login.h"
 
+#include "base/assert.h"
 #include "base/io/clock.h"
 #include "base/io/connect.h"
+#include "base/io/socket.h"
 #include "base/log.h"
+#include "client/client.h"
 #include "client/security.h"
 #include "services/host/stored_keys.h"
 #include "services/host/users.h"
 #include "services/sql/wire/reply.h"
 
-enum { SENTENCE_MAX = 8 << 10 };
+enum {
+    SENTENCE_MAX = 8 << 10,
+    /* The lockout learns of a wrong password only when the cluster has refused it. So many more guesses than
+     * it allows can be under way by then. */
+    CHECKS_MAX = 8,
+    NAP_MS = 10,
+    CHECK_MS = 3000, /* for the cluster's answer to sql_login_check */
+};
 
 /* Sends a step of the login, and reads the answer. */
 static int ask(struct sql_channel *channel, enum sql_authentication step, struct kstr data,
@@ -63,7 +73,18 @@ static int refuse_clear_password(struct sql_error *error) {
     return sql_add_hint(error, "Connect to an SSL:// listener.");
 }
 
-static int log_in_by_password(struct web_users *users, const struct sql_applicant *applicant,
+/* After 0, the caller lowers the count again. */
+static int wait_for_check(atomic_int *checks, const struct sql_channel *channel) {
+    while (atomic_fetch_add(checks, 1) >= CHECKS_MAX) {
+        atomic_fetch_sub(checks, 1);
+        if (socket_peer_ended(channel->stream.fd)) return OE_CLOSED;
+        if (clock_mono_ms() >= channel->deadline_ms) return OE_TIMEOUT;
+        clock_sleep_ms(NAP_MS);
+    }
+    return 0;
+}
+
+static int log_in_by_password(const struct sql_authority *authority, const struct sql_applicant *applicant,
                               struct sql_login *out, struct sql_error *error) {
     if (!applicant->channel->stream.tls && !connect_is_loopback(applicant->address))
         return refuse_clear_password(error);
@@ -71,18 +92,20 @@ static int log_in_by_password(struct web_users *users, const struct sql_applican
     struct kstr answer, password;
     int err = ask(applicant->channel, SQL_AUTHENTICATION_PASSWORD, KSTR(""), &answer, error);
     if (!err) err = sql_password_parse(answer, &password, error);
+    if (!err) err = wait_for_check(authority->checks, applicant->channel);
     if (err) return err;
 
     struct web_caller caller = {applicant->address, WEB_PROOF_FRESH};
     struct web_user *user;
     struct strbuf why;
     strbuf_init(&why, SENTENCE_MAX);
-    err = web_users_by_password(users, kstr_of(applicant->user), password, &caller, &user, &why);
+    err = web_users_by_password(authority->users, kstr_of(applicant->user), password, &caller, &user, &why);
+    atomic_fetch_sub(authority->checks, 1);
     if (err) {
         err = refuse(applicant, err, &why, error);
     } else {
         out->mechanism = mechanism_of(user);
-        web_user_release(users, user);
+        web_user_release(authority->users, user);
         err = keep_secret(applicant, password, out, error);
     }
     strbuf_free(&why);
@@ -200,8 +223,32 @@ int sql_log_in(const struct sql_authority *authority, const struct sql_applicant
     if (authority->keys && stored_keys_ask(authority->keys, applicant->user, &key))
         return sql_fail(error, "57P03", "the node does not answer, so the login cannot be checked");
 
-    int err = key.needs_password ? log_in_by_password(authority->users, applicant, out, error)
+    int err = key.needs_password ? log_in_by_password(authority, applicant, out, error)
                                  : log_in_by_scram(authority->users, &key, applicant, out, error);
     explicit_bzero(&key, sizeof key);
     return err;
+}
+
+/* ---- checking a login again ---- */
+
+int sql_login_check(struct sql_login_check *check, struct sql_error *error) {
+    if (!check->cluster || clock_mono_ms() - check->last_ms < check->every_ms) return 0;
+
+    struct client_options options = *check->cluster;
+    options.timeout_ms = CHECK_MS;
+    struct client *client;
+    int err = client_create(&options, &client);
+    ASSERT(!err); /* the service has checked the addresses */
+
+    const int32_t *ids;
+    int n;
+    bool is_refused = client_nodes(client, &ids, &n) == OE_INVALID;
+    if (is_refused) {
+        sql_fail(error, "28P01", "terminating connection because its login is no longer valid");
+        sql_add_detail(error, "%s", client_why(client));
+    } else {
+        check->last_ms = clock_mono_ms();
+    }
+    client_destroy(client);
+    return is_refused ? OE_INVALID : 0;
 }

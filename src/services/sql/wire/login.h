@@ -10,9 +10,12 @@
 #ifndef OTTLA_SERVICES_SQL_WIRE_LOGIN_H
 #define OTTLA_SERVICES_SQL_WIRE_LOGIN_H
 
+#include <stdatomic.h>
+
 #include "services/sql/wire/channel.h"
 #include "services/sql/wire/setup.h"
 
+struct client_options;
 struct stored_keys;
 struct web_users;
 
@@ -20,6 +23,7 @@ struct web_users;
 struct sql_authority {
     struct web_users *users;
     struct stored_keys *keys; /* NULL: no node gives them */
+    atomic_int *checks;       /* how many passwords the cluster is being asked about */
 };
 
 struct sql_applicant {
@@ -33,5 +37,16 @@ struct sql_applicant {
  * error of the channel. */
 int sql_log_in(const struct sql_authority *authority, const struct sql_applicant *applicant,
                struct sql_login *out, struct sql_error *error);
+
+/* Kafka does not end a connection when its user is deleted or gets another password. So a backend logs in
+ * again now and then, on a new connection. One thread. */
+struct sql_login_check {
+    const struct client_options *cluster; /* NULL: nobody has logged in */
+    int64_t every_ms;
+    int64_t last_ms; /* monotonic */
+};
+
+/* Does so if it is due. 28P01 if the cluster refuses; one that does not answer is no refusal. */
+int sql_login_check(struct sql_login_check *check, struct sql_error *error);
 
 #endif

@@ -3,7 +3,11 @@
 #include "base/container_of.h"
 #include "services/sql/wire/reply.h"
 
-enum { PATIENCE_MS = 200 }; /* with a client that does not read; then its statement gives up its place */
+/* How long a statement keeps its place while it waits for its client. */
+enum {
+    PATIENCE_MS = 200,     /* to read */
+    COPY_PATIENCE_MS = 20, /* to send the next message */
+};
 
 static struct sql_results *results_of(struct sql_receiver *receiver) {
     return container_of(receiver, struct sql_results, receiver);
@@ -112,10 +116,12 @@ static int read_copy(struct sql_receiver *receiver, struct kstr *data, struct sq
 
     for (;;) {
         char kind = 0;
-        sql_control_pause(results->control);
+        bool pauses = !sql_channel_await(results->channel, SQL_MESSAGE_MAX, COPY_PATIENCE_MS);
+        if (pauses) sql_control_pause(results->control);
         int err = sql_channel_receive(results->channel, SQL_MESSAGE_MAX, &kind, data);
         if (err && err != OE_LIMIT) return fail_connection(results, error);
-        if (sql_control_resume(results->control, error)) return OE_INVALID;
+        if (pauses && sql_control_resume(results->control, error)) return OE_INVALID;
+        if (sql_control_check(results->control, error)) return OE_INVALID;
         if (err) return sql_message_fail_length(error);
 
         switch (kind) {
@@ -136,8 +142,34 @@ static int read_copy(struct sql_receiver *receiver, struct kstr *data, struct sq
 
 /* ---- taking turns ---- */
 
+void sql_results_tell_outcome(struct sql_results *results) {
+    if (!results->owes_outcome) return;
+    results->owes_outcome = false;
+    sql_channel_flush_within(results->channel, PATIENCE_MS); /* the next flush reports a failure */
+    sql_control_end_commit(results->control);
+}
+
+/* Before all that reads or writes the cluster. */
+static int prepare_access(struct sql_results *results, struct sql_error *error) {
+    sql_results_tell_outcome(results);
+    if (!sql_login_check(&results->login, error)) return 0;
+
+    results->has_lost_client = true;
+    return OE_INVALID;
+}
+
+static int begin_commit(struct sql_receiver *receiver, struct sql_error *error) {
+    struct sql_results *results = results_of(receiver);
+    if (prepare_access(results, error) || sql_control_begin_commit(results->control, error))
+        return OE_INVALID;
+
+    results->owes_outcome = true;
+    return 0;
+}
+
 static int admit_statement(struct sql_receiver *receiver, const char *text, int64_t timeout_ms,
                            struct sql_error *error) {
+    if (prepare_access(results_of(receiver), error)) return OE_INVALID;
     return sql_control_admit(results_of(receiver)->control, text, timeout_ms, error);
 }
 
@@ -155,6 +187,7 @@ void sql_results_init(struct sql_results *results, struct sql_channel *channel) 
                                                  .copy_write = write_copy,
                                                  .copy_end = end_copy,
                                                  .copy_read = read_copy,
+                                                 .begin_commit = begin_commit,
                                                  .admit = admit_statement,
                                                  .leave = leave_statement},
                                     .channel = channel};

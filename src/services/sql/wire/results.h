@@ -5,17 +5,22 @@
 
 #include "services/sql/wire/channel.h"
 #include "services/sql/wire/control.h"
+#include "services/sql/wire/login.h"
 
 enum { SQL_FLUSH_BYTES = 64 << 10 }; /* so much output leaves without waiting for more */
 
 struct sql_results {
     struct sql_receiver receiver;
     struct sql_channel *channel;
-    struct sql_control *control; /* the owner sets it before the first statement */
-    const char *text;            /* what the locations of errors are about now; NULL: nothing */
-    bool has_lost_client;        /* during COPY; the connection cannot go on */
+    struct sql_control *control;  /* the owner sets it before the first statement */
+    const char *text;             /* what the locations of errors are about now; NULL: nothing */
+    bool has_lost_client;         /* or its login; the connection cannot go on */
+    bool owes_outcome;            /* of a commit */
+    struct sql_login_check login; /* the owner sets it if a user has logged in */
 };
 
 void sql_results_init(struct sql_results *results, struct sql_channel *channel);
+/* When the output has the outcome of all commits so far: sends it, if one is owed. */
+void sql_results_tell_outcome(struct sql_results *results);
 
 #endif

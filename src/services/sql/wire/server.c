@@ -53,6 +53,7 @@ struct sql_server {
     struct sql_server_options options;
     struct sql_settings settings;
     struct sql_authority authority;
+    atomic_int checks;                   /* the authority's */
     struct web_certificate *certificate; /* NULL: no listener needs one */
     struct listener_socket listeners[LISTENERS_MAX];
     int listeners_n;
@@ -328,7 +329,7 @@ int sql_server_open(const struct sql_server_options *options, struct service_hos
     server->options = *options;
     mutex_init(&server->lock);
     cond_init(&server->answered);
-    server->authority.users = host->users;
+    server->authority = (struct sql_authority){.users = host->users, .checks = &server->checks};
     if (options->keys_fd >= 0) server->authority.keys = stored_keys_create(options->keys_fd);
 
     int err =

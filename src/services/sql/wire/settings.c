@@ -18,10 +18,13 @@ static const struct number {
     {"statements.max", offsetof(struct sql_settings, statements_max), 1, 2000},
     {"queue.timeout.ms", offsetof(struct sql_settings, queue_ms), 0, HOUR_MS},
     {"memory.bytes", offsetof(struct sql_settings, memory_bytes), 16 * MIB, GIB << 20},
+    {"memory.total.bytes", offsetof(struct sql_settings, total_bytes), 16 * MIB, GIB << 20},
+    {"spill.reserve.bytes", offsetof(struct sql_settings, reserve_bytes), 1, GIB << 20},
     {"spill.bytes", offsetof(struct sql_settings, spill_bytes), 0, GIB << 20},
     {"threads", offsetof(struct sql_settings, threads), 1, 256},
     {"statement.timeout.ms", offsetof(struct sql_settings, statement_ms), 0, MONTH_MS},
     {"login.timeout.ms", offsetof(struct sql_settings, login_ms), 100, HOUR_MS},
+    {"login.check.ms", offsetof(struct sql_settings, check_ms), 0, MONTH_MS},
     {"send.timeout.ms", offsetof(struct sql_settings, send_ms), 100, MONTH_MS},
     {"kill.delay.ms", offsetof(struct sql_settings, kill_ms), 100, HOUR_MS},
 };
@@ -41,6 +44,7 @@ static struct sql_settings default_settings(int64_t memory_bytes, int cores) {
                                  .threads = clamp(cores, 1, 32),
                                  .statement_ms = HOUR_MS,
                                  .login_ms = 60000,
+                                 .check_ms = 30000,
                                  .send_ms = HOUR_MS,
                                  .kill_ms = 5000};
 }
@@ -73,5 +77,9 @@ int sql_settings_read(struct sql_settings *settings, const struct config_layer *
         const char *name = config_sql_name(all->pairs[i].name);
         if (name && read_one(settings, name, all->pairs[i].value, error)) return OE_INVALID;
     }
+
+    /* One connection alone must reach its own limit, where it spills, before it reaches this one. */
+    if (!settings->total_bytes)
+        settings->total_bytes = clamp(memory_bytes / 2, settings->memory_bytes * 3 / 2, INT64_MAX);
     return 0;
 }

@@ -40,9 +40,11 @@ enum sql_note_kind {
     SQL_NOTE_RESUME,  /* may it go on? It waits as long as it takes */
     SQL_NOTE_LEAVE,   /* it has stopped running */
     SQL_NOTE_STOPPED, /* the answer to SQL_NOTE_CANCEL */
+    SQL_NOTE_COMMIT,  /* may it store a transaction's rows? */
+    SQL_NOTE_TOLD,    /* it has sent the client the outcome of that */
     /* to the backend */
     SQL_NOTE_CANCEL,
-    /* the answers to SQL_NOTE_ADMIT and SQL_NOTE_RESUME */
+    /* the answers to its questions */
     SQL_NOTE_ADMITTED,
     SQL_NOTE_BUSY,
     SQL_NOTE_TIMED_OUT,

@@ -57,7 +57,12 @@ static bool may_read(const struct sql_tunnel_side *from, const struct sql_tunnel
 
 static void move_bytes(struct sql_tunnel *tunnel, struct sql_tunnel_side *from, struct sql_tunnel_side *to) {
     for (int pieces = 0; send_pending(tunnel, to) && may_read(from, to); pieces++) {
-        if (pieces >= PIECES_AT_ONCE && !stream_has_more(&from->stream)) return;
+        if (pieces == PIECES_AT_ONCE) {
+            /* A timer for now would fire before the loop has looked at any other socket. */
+            if (stream_has_more(&from->stream))
+                loop_timer_set(tunnel->loop, &tunnel->next_turn, loop_now(tunnel->loop) + 1);
+            return;
+        }
 
         char *room = strbuf_reserve(&to->pending, PIECE);
         ssize_t got = room ? stream_recv(&from->stream, room, PIECE) : OE_NOMEM;
@@ -115,6 +120,12 @@ static void on_backend(struct loop_fd *event, uint32_t events) {
     tunnel->on_change(tunnel);
 }
 
+static void on_next_turn(struct timer *timer) {
+    struct sql_tunnel *tunnel = container_of(timer, struct sql_tunnel, next_turn);
+    sql_tunnel_move(tunnel);
+    tunnel->on_change(tunnel);
+}
+
 /* ---- beginning and end ---- */
 
 void sql_tunnel_init(struct sql_tunnel *tunnel, struct loop *loop, struct stream client, int backend,
@@ -122,7 +133,8 @@ void sql_tunnel_init(struct sql_tunnel *tunnel, struct loop *loop, struct stream
     *tunnel = (struct sql_tunnel){.loop = loop,
                                   .on_change = on_change,
                                   .client = {.event = {on_client, client.fd}, .stream = client},
-                                  .backend = {.event = {on_backend, backend}, .stream = {backend}}};
+                                  .backend = {.event = {on_backend, backend}, .stream = {backend}},
+                                  .next_turn.on_due = on_next_turn};
     strbuf_init(&tunnel->client.pending, PENDING_MAX);
     strbuf_init(&tunnel->backend.pending, PENDING_MAX);
 }
@@ -149,6 +161,7 @@ static void close_side(struct sql_tunnel *tunnel, struct sql_tunnel_side *side) 
 }
 
 void sql_tunnel_close(struct sql_tunnel *tunnel) {
+    loop_timer_cancel(tunnel->loop, &tunnel->next_turn);
     close_side(tunnel, &tunnel->client);
     close_side(tunnel, &tunnel->backend);
 }
