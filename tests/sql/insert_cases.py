@@ -3,9 +3,9 @@
 import json
 
 from lib import records, sql
-from lib.case import case, check, equal, main
+from lib.case import case, check, equal, main, wait_for
 
-from topics import TRANSACTIONAL, expect, fields, log_of, stored, write
+from topics import TRANSACTIONAL, Transaction, expect, fields, log_of, stored, write
 
 FEW_PARTITIONS = {"transaction.state.log.num.partitions": 1}
 
@@ -37,6 +37,7 @@ def records_of_rows():
             ("price", "'NaN'", "22003"), ("_offset", "5", "428C9"), ("_partition", "1", "22003"), ("_partition", "-1", "22003"),
             ("_headers", "'[]'", "22023"), ("_headers", """'{"a": 1}'""", "22023"), ("_timestamp", "'infinity'", "22008"),
             ("_timestamp", "'1969-01-01'", "22008"), ("id, _value", """1, '{"id": 2}'""", "22000"), ("unknown", "1", "42703"),
+            ("id, name, _value", """1, null, '{"id": 1, "name": "a"}'""", "22000"), ("name, _value", """null, '{"name": "a"}'""", "22000"),
             ("_value", "repeat('x', 2000000)", "54000"),
         ):  # fmt: skip
             sql.fails(c, f"insert into t ({columns}) values ({values})", state)
@@ -45,6 +46,9 @@ def records_of_rows():
         everything = stored(service.bootstrap, "t")
         equal(everything[7:], everything[:7], "a copy of all columns")
         expect(c, "select count(*) from t a join t b on b._offset = a._offset + 7 and b._timestamp = a._timestamp", "7")
+
+        c.rows("insert into t (_key, id) values ('k', default)")
+        equal(stored(service.bootstrap, "t")[-1], (b"k", b"{}", []), "a row with DEFAULT")
 
 
 @case(needs=())
@@ -101,6 +105,27 @@ def a_transaction_sees_its_rows():
 
         c.rows("begin; insert into t (n) values (8); rollback")
         equal(len(stored(service.bootstrap, "t")), 8, "the records after a rollback")
+
+        c.rows("""begin; insert into t (_value) values ('{"kept": 1}'); savepoint s;
+                  insert into t (_value) values ('{"n": "x", "undone": 1}'); rollback to s""")  # fmt: skip
+        equal(fields(c, "t"), "n int8, kept int8", "the columns after a rollback to a savepoint")
+        c.rows("commit")
+        equal(fields(c, "t"), "n int8, kept int8", "the columns after the commit")
+
+
+@case(needs=())
+def rows_behind_an_open_transaction():
+    with sql.alone(**FEW_PARTITIONS) as service, service.connect() as c:
+        service.create("t")
+        write(service, "t", [{"n": 1}])
+        other = Transaction(service.bootstrap, "a", "t", [{"n": 2}])
+        answer = c.query("insert into t (n) values (3)")
+        equal((answer.error, [notice["C"] for notice in answer.notices]), ({}, ["01000"]), "the error and the notices")
+        check('partition 0 of topic "t"' in answer.notices[0]["M"], answer.notices)
+
+        other.end(True)
+        wait_for(lambda: c.rows("select count(*) from t") == [["3"]], "the rows")
+        equal(c.query("insert into t (n) values (4)").notices, [], "the notices of the next commit")
 
 
 @case(needs=())

@@ -62,10 +62,16 @@ def same_rows():
         # Only the sorted column is compared, because rows that tie may be any.
         for column in ("_offset", "_timestamp"):
             for rest in ("desc limit 1", "desc limit 70", "desc limit 5 offset 200", "limit 3", "limit 100 offset 7", "desc limit 9999"):
-                for where in ("", "where _partition > 0", "where _key = 'k1'", "where n % 2 = 0", "where _offset < 300"):
+                for where in ("", "where _partition > 0", "where _key = 'k1'", "where n % 2 = 0", "where _offset < 300",
+                              "where _offset > 20 and _offset < 300 and _partition < 2", "where _offset < 300 or _offset > 800",
+                              f"where _timestamp < {literal(60)}", f"where _timestamp > {literal(3)} and _timestamp < {literal(60)}",
+                              f"where _timestamp between {literal(3)} and {literal(60)} and _offset >= 9"):  # fmt: skip
                     got = lines(c, f"select {column} from t {where} order by {column} {rest}")
                     equal(got, lines(c, f"select {column} from t {where} order by {HIDDEN[column]} {rest}"), f"{where} {column} {rest}")
         equal(c.extended("select n from t where _offset = $1 and _partition = $2", [b"0", b"1"]).rows, [["100"]], "with parameters")
+        page = "select _offset from t where _offset > $1 and _offset < $2 and _partition = 0 order by _offset desc limit 2"
+        equal(c.extended(page, [b"5", b"100"]).rows, [["99"], ["98"]], "a page with parameters")
+        equal(c.extended(page, [b"5", None]).rows, [], "a page that ends at NULL")
 
 
 @contextlib.contextmanager
@@ -109,6 +115,8 @@ def reads_little():
             ("select count(*) from (select * from t order by _timestamp desc limit 100) newest", "100"),
             ("select _offset from t where _partition > 0 order by _offset desc limit 1", "60000"),
             ("select _key from t order by _offset limit 2", "first", "first"),
+            ("select _offset from t where _offset < 50000 order by _offset desc limit 3", "49999", "49999", "49998"),
+            (f"select _offset from t where _timestamp < {literal(599)} and _offset between 5 and 70000 order by _offset desc limit 1", "59900"),
             ("select _offset from latest.t where _key = 'k99'", "60000"),
         ):
             check((got := cost(statement, *wanted)) < whole / 50, f"{statement} has read {got} of {whole} bytes")

@@ -11,7 +11,7 @@ from lib.records import plain_varint, sized, varint
 from lib.subjects import Registry
 from lib.validation import framed
 
-from topics import expect, fields, stored, write
+from topics import expect, fields, lines, stored, write
 
 ID = uuid.UUID("123e4567-e89b-12d3-a456-426614174000")
 DAY, NOON_MS = 19782, 1709208000250  # 2024-02-29, and 12:00:00.250 on that day
@@ -101,12 +101,22 @@ def older_and_foreign_records():
         guid = uuid.UUID(Registry(service.address).get("/subjects/t-value/versions/latest")["guid"])
         write(service, "t", [(None, data, [("__value_schema_id", b"\1" + guid.bytes)]), {"n": 3}, None, framed(99, b"?"), framed(new, b"\2")])
         noon = "2024-02-29 12:00:00.25+00"
-        expect(c, "select cost, n, now, at, note from t", f"12.7|1|0.10000000149011612|{noon}|∅", *[f"12.7|2|0|{noon}|∅"] * 2,
-               "∅|3|∅|∅|∅", *["∅|∅|∅|∅|∅"] * 3)  # fmt: skip
+        check("id 99 at offset 5" in sql.fails(c, "select sum(n) from t", "22000")["D"], "the error names the record")
+        expect(c, "select cost, n, now, at, note from t where _offset in (0, 1, 2, 3, 4, 6)", f"12.7|1|0.10000000149011612|{noon}|∅",
+               *[f"12.7|2|0|{noon}|∅"] * 2, "∅|3|∅|∅|∅", *["∅|∅|∅|∅|∅"] * 2)  # fmt: skip
         expect(c, "select _value from t where _offset in (0, 5)", f'{{"n":1,"dropped":"x","was":0.1,"at":{NOON_MS}}}', "\\x00000000633f")
 
         write(service, "t", [{"n": "three"}])
-        check("offset 7" in sql.fails(c, "select n from t", "22000")["D"], "the error names the record")
+        check("offset 7" in sql.fails(c, "select n from t where _offset > 5", "22000")["D"], "the error names the record")
+
+
+@case(needs=())
+def default_is_the_schemas():
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        number = register(service, "t-value", record(("n", "int", {"default": 7})))
+        c.rows("insert into t (_key, n) values ('k', default); insert into t default values")
+        equal([value for _, value, _ in stored(service.bootstrap, "t")], [framed(number, varint(7))] * 2, "the values")
 
 
 @case(needs=())
@@ -118,6 +128,26 @@ def keys_and_other_subjects():
         c.rows("insert into t (_key, n) values ('a', 2)")
         equal(stored(service.bootstrap, "t")[1], (framed(key, sized(b"a")), framed(value, varint(2)), []), "the inserted record")
         expect(c, "select _key, n from latest.t where _key = 'a'", "a|2")
+
+        # A key is the same under each version of its schema.
+        newer = register(service, "t-key", {"type": "string", "avro.java.string": "String"})
+        check(newer != key, "the new version has the old id")
+        write(service, "t", [(framed(key, sized(b"b")), framed(value, varint(3))), (b"a", framed(value, varint(4)))])
+        c.rows("begin; insert into t (_key, n) values ('a', 5); insert into t (_key) values ('b')")
+        expect(c, "select _key, n from latest.t", "a|5")
+        c.rows("commit")
+        expect(c, "select _key, n from latest.t", "a|5")
+        expect(c, "select n from latest.t where _key in ('a', 'b')", "5")
+        expect(c, "select n from t where _key = 'a'", "1", "2", "4", "5")
+
+        def uses_index():
+            return any("key index" in line for line in lines(c, "explain select n from t where _key = 'a'"))
+
+        check(uses_index(), "the key index is not used")
+        number = register(service, "other-key", '"int"')
+        write(service, "t", [(framed(number, varint(8)), framed(value, varint(6)))])
+        check(not uses_index(), "the key index is used although a key is no string")
+        expect(c, "select n from t where _key = '8'", "6")
 
 
 def tagged(number, value):
@@ -170,6 +200,17 @@ def protobuf():
         register(service, "t-value", PROTO.replace("MORE", "int32 added = 15;").replace("small", "renamed"), "PROTOBUF")
         write(service, "t", [framed(number, b"\0" + tagged(1, 9))])
         expect(c, "select renamed, added from t where _offset >= 2", "-5|0", "∅|∅")
+
+
+@case(needs=())
+def protobuf_fields_go_by_number():
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        old = register(service, "t-value", 'syntax = "proto3"; message R { int64 price = 1; int64 count = 3; }', "PROTOBUF")
+        write(service, "t", [framed(old, b"\0" + tagged(1, 500) + tagged(3, 7))])
+        register(service, "t-value", 'syntax = "proto3"; message R { reserved 3; int64 was = 1; int64 price = 2; int64 count = 4; }', "PROTOBUF")
+        expect(c, "select was, price, count from t", "500|0|0")
+        expect(c, "select price, _value is null from t", "0|f")
 
 
 @case(needs=())

@@ -3,13 +3,13 @@
 import os
 import subprocess
 
-from lib import pgwire, sasl, sql, wire
+from lib import pgwire, sasl, sql, subjects, wire
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, wait_for
 from lib.nodes import Nodes
 from lib.web import AUTHORIZER, SCRAM
 
-from topics import Transaction, expect, fields, lines, ottla, write
+from topics import Transaction, expect, fields, lines, ottla, write, write_many
 
 FEW_PARTITIONS = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
 
@@ -80,17 +80,46 @@ def odd_names_and_bytes():
 def a_large_topic_is_sampled():
     with sql.alone() as service, service.connect() as c:
         service.create("t")
-        write(service, "t", [{"n": 1.5 if i == 6000 else 1} for i in range(12000)])
+        write(service, "t", [{"n": 1.5 if i == 6000 else 1} for i in range(10000)])
+        write_many(service, "t", {"n": 1}, 60000)
         equal(fields(c, "t"), "n int8", "the sample's type")
 
         c.rows("begin; declare rows cursor for select n from t")
         error = sql.fails(c, "fetch all from rows", "2200G")
         check("1.5 at offset 6000" in error["D"] and "double precision" in error["H"], error)
         c.rows("rollback")
-        expect(c, "select sum(n) from t", "12000.5")
+        expect(c, "select sum(n) from t", "70000.5")
 
         write(service, "t", [{"n": 1, "new": "x"}])
         wait_for(lambda: fields(c, "t") == "n float8, new text", "the new field to be a column", pause=0.5)
+
+
+@case(needs=(), seconds=120)
+def rare_fields_are_found():
+    with sql.alone() as service, service.connect() as c:
+        service.create("t")
+        write_many(service, "t", {"n": 1, "a": None, "b": None, "c": None}, 10000)
+        write(service, "t", [{"old": 1, "a": 9, "c": 2}, {"a": 10, "b": "x"}])
+        write_many(service, "t", {"n": 1}, 400_000)
+        write(service, "t", [{"recent": 1}])
+        write_many(service, "t", {"n": 1}, 40000)
+        equal(fields(c, "t"), "n int8, a text, b text, c text, recent int8", "the columns of a new session")
+
+        # A column that has only been null takes the type of its first value.
+        expect(c, "select max(a), max(b) from t where _offset between 10000 and 10001", "10|x")
+
+        # A statement that cannot be compiled makes the session search.
+        for ask in (
+            lambda other: equal(other.extended("select old from t where _offset = $1", [b"10000"]).rows, [["1"]], "the field"),
+            lambda other: expect(other, "select sum(c) from t where _offset = 10000", "2"),
+            lambda other: other.rows("begin; insert into t (old) values (2); rollback"),
+            lambda other: sql.fails(other, "select never from t", "42703"),
+        ):
+            with service.connect() as other:
+                ask(other)
+
+        write(service, "t", [{"newest": 1}])
+        expect(c, "select newest from t order by _offset desc limit 1", "1")
 
 
 @case(needs=())
@@ -187,10 +216,38 @@ def rights():
             for statement in ("table secret", "table seen", "select count(*) from latest.seen", "insert into seen (_key) values ('k')"):
                 sql.fails(c, statement, "42501")
 
+            sql.fails(c, "insert into hers (n) values (1)", "42501")  # it may have a schema
             c.rows("""insert into hers (_value) values ('{"n": 1}'), ('{"n": 2}')""")
             both = "insert into hers (n, _partition) values (3, 0), (4, 1)"
             check("ottla-sql-" in sql.fails(c, both, "42501")["H"], "the hint names the right that she lacks")
             expect(c, "select sum(n) from hers", "3")
+
+
+@case(needs=())
+def schemas_that_the_user_may_not_read():
+    with sasl.Guarded(**AUTHORIZER, **FEW_PARTITIONS) as broker:
+        admin = broker.start().bootstrap
+        ottla(admin, "topic", "create", "avro", "unread")
+        schema = '{"type": "record", "name": "R", "fields": [{"name": "n", "type": "int"}]}'
+        subjects.create_topic(admin)
+        subjects.write_topic(admin, [subjects.version_record("avro-value", 1, 1, schema), subjects.version_record("avro-key", 1, 2, '"string"')])
+        ottla(admin, "acl", "add", "alice", "write", "topic", "unread")
+        ottla(admin, "acl", "add", "alice", "read,write", "topic", "avro")
+
+        with sql.Sql(broker.guarded, *SCRAM) as service, service.connect(user="alice") as c:
+            c.ask(pgwire.message("p", b"secret\0"))
+            raw = "insert into avro (_key, _value) values ('\\x0000000002026b', '\\x000000000102')"
+            wait_for(lambda: not c.query("select _key from avro").error and not c.query(raw).error, "her rights")
+            expect(c, "select _offset, _value from avro", "0|\\x000000000102")
+
+            for statement in ("table avro", "select n from avro", "select to_jsonb(a) from avro a", "copy avro to stdout",
+                              "select * from avro a join avro b using (_offset)", "insert into avro (n) values (1)",
+                              """insert into avro (_value) values ('{"n": 1}')""", "insert into avro (_key) values ('k')",
+                              "insert into unread (n) values (1)"):  # fmt: skip
+                check("_schemas" in sql.fails(c, statement, "42501")["H"], f"the hint for {statement}")
+
+            ottla(admin, "acl", "add", "alice", "read", "topic", "_schemas")
+            wait_for(lambda: c.query("select _key, n from avro").rows == [["k", "1"]], "the fields")
 
 
 @case(needs=())

@@ -29,6 +29,14 @@ def write(service, topic, values, partition=0, now=None):
     service.append(topic, partition, [(encoded(key), encoded(value), rest[0] if rest else ()) for key, value, *rest in parts], now)
 
 
+def write_many(service, topic, value, count):
+    """So many equal records, by ten thousands, to partition 0."""
+    batch = records.batch([encoded(value)] * 10000)
+    with wire.Connection(service.bootstrap) as broker:
+        for _ in range(count // 10000):
+            wait_for(lambda: outcome(broker.call("Produce", 9, **request(topic, batch)))["errorCode"] == 0, "the produce")
+
+
 def fields(connection, table):
     """The columns before our own, as "name type, name type"."""
     answer = connection.query(f"select * from {table} limit 0")

@@ -34,6 +34,7 @@ struct producer_record {
     int64_t offset;      /* -1: not known */
     int16_t error;       /* 0: the record is stored. After a retriable error it may be stored nevertheless */
     struct kstr message; /* about the error; may be null */
+    bool is_in_doubt; /* an attempt has failed in a way that may have stored it, whatever the last one says */
 };
 
 struct producer_write {

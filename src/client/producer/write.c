@@ -290,6 +290,11 @@ static void acknowledge_batch(struct batch *batch) {
     }
 }
 
+static void doubt_batch(struct batch *batch) {
+    batch->needs_fence = true;
+    for (int i = 0; i < batch->records_n; i++) batch->records[i]->is_in_doubt = true;
+}
+
 struct leaders {
     VEC_OF(struct leader);
 };
@@ -351,7 +356,7 @@ static void exchange_batches(struct job *job) {
             read_outcome(leader, queue->partition, batch);
             if (!batch->error) acknowledge_batch(batch);
             if (client_retriable(batch->error) && !producer_error_is_invalid_record(batch->error))
-                batch->needs_fence = true;
+                doubt_batch(batch);
             if (is_unanswered(leader, batch)) batch->doubt = batch->error;
         }
     }
@@ -620,6 +625,7 @@ int16_t producer_write(struct producer *p, const struct producer_write *write) {
         write->records[i].error = PENDING;
         write->records[i].offset = -1;
         write->records[i].message = KSTR_NULL;
+        write->records[i].is_in_doubt = false;
     }
 
     int16_t error = run_job(&job), first_error = 0;

@@ -271,6 +271,10 @@ struct sql_catalog *sql_catalog_open(struct sql_tables *tables, struct sql_conte
     return catalog;
 }
 
+struct sql_snapshot *sql_catalog_snapshot(const struct sql_catalog *catalog) {
+    return catalog->snapshot;
+}
+
 void sql_catalog_close(struct sql_catalog *catalog) {
     if (!catalog) return;
 

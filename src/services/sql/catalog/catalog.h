@@ -12,6 +12,7 @@ struct sql_catalog;
  * Asks the cluster nothing yet. The context is borrowed. */
 struct sql_catalog *sql_catalog_open(struct sql_tables *tables, struct sql_context *context,
                                      struct sql_environment *environment);
+struct sql_snapshot *sql_catalog_snapshot(const struct sql_catalog *catalog);
 /* Ends the life of its relations. NULL is allowed. */
 void sql_catalog_close(struct sql_catalog *catalog);
 

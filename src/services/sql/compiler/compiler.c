@@ -104,6 +104,12 @@ int sql_compile(const struct sql_compilation *compilation, const struct jvalue *
     return result;
 }
 
+/* false: an end overflows. */
+static bool move_range(struct sql_top_range *range, int64_t by) {
+    return (range->least == INT64_MIN || !__builtin_add_overflow(range->least, by, &range->least)) &&
+           (range->most == INT64_MAX || !__builtin_add_overflow(range->most, by, &range->most));
+}
+
 struct sql_top sql_plan_top(const struct sql_plan_scan *scan, const struct sql_value *parameters) {
     struct sql_top top = scan->top;
     for (int i = 0; i < 2; i++) {
@@ -113,6 +119,13 @@ struct sql_top sql_plan_top(const struct sql_plan_scan *scan, const struct sql_v
         if (!count || count->is_null || count->integer < 0 || count->integer > INT32_MAX)
             return (struct sql_top){0};
         top.rows += count->integer;
+    }
+
+    for (int i = 0; i < top.ranges_n; i++) {
+        if (!scan->range_parameters[i]) continue;
+
+        const struct sql_value *end = parameters ? &parameters[scan->range_parameters[i] - 1] : NULL;
+        if (!end || end->is_null || !move_range(&top.ranges[i], end->integer)) return (struct sql_top){0};
     }
     return top;
 }

@@ -15,7 +15,8 @@
 struct sql_plan_scan {
     const struct sql_relation *relation;
     struct sql_top top;
-    int top_parameters[2]; /* the numbers of those that add to its rows; 0: none */
+    int top_parameters[2];                    /* the numbers of those that add to its rows; 0: none */
+    int range_parameters[SQL_TOP_RANGES_MAX]; /* likewise, by range: it adds to each end that is not open */
 };
 
 struct sql_constant {

@@ -93,6 +93,51 @@ static bool reads_only_partition(struct compiler *c, const struct expr *e) {
     return !(e->flags & (HAS_VOLATILE | HAS_SUBQUERY));
 }
 
+/* Adds a comparison of _offset or _timestamp with a constant or a parameter. false: it is none. */
+static bool add_range(struct compiler *c, const struct expr *e, struct sql_plan_scan *scan) {
+    static const struct {
+        const char *text;
+        int64_t least, most; /* from the value */
+    } comparisons[] = {{"$1 < $2", INT64_MIN, -1},
+                       {"$1 <= $2", INT64_MIN, 0},
+                       {"$1 > $2", 1, INT64_MAX},
+                       {"$1 >= $2", 0, INT64_MAX}};
+    if (e->arguments.n != 2 || scan->top.ranges_n == SQL_TOP_RANGES_MAX) return false;
+
+    const struct expr *column = e->arguments.at[0], *end = e->arguments.at[1];
+    if (column->kind != EXPR_COLUMN || column->variable->level != c->scope->level) return false;
+    bool is_offset = is_named(c, column, "_offset") && type_is_integer(end->type.oid);
+    bool is_time = is_named(c, column, "_timestamp") && end->type.oid == SQL_TIMESTAMPTZ;
+    if (!(is_offset || is_time) || !(expr_is_value(end) || end->kind == EXPR_PARAMETER)) return false;
+
+    int64_t value = end->kind == EXPR_PARAMETER ? 0 : end->value.integer;
+    if (value == INT64_MIN || value == INT64_MAX) return false;
+
+    for (size_t i = 0; i < sizeof comparisons / sizeof *comparisons; i++) {
+        if (!same_name(e->text, comparisons[i].text)) continue;
+
+        struct sql_top_range range = {column->variable->number - 1, comparisons[i].least,
+                                      comparisons[i].most};
+        if (range.least != INT64_MIN) range.least += value;
+        if (range.most != INT64_MAX) range.most += value;
+        if (end->kind == EXPR_PARAMETER) scan->range_parameters[scan->top.ranges_n] = end->number;
+        scan->top.ranges[scan->top.ranges_n++] = range;
+        return true;
+    }
+    return false;
+}
+
+/* false: the scan cannot tell exactly which rows of a partition pass. */
+static bool add_condition(struct compiler *c, const struct expr *e, struct sql_plan_scan *scan) {
+    if (reads_only_partition(c, e)) return true;
+    if (e->kind != EXPR_TEMPLATE || !e->arguments.n) return false;
+    if (!same_name(e->text, compare_connect(c, "AND", e->arguments)->text)) return add_range(c, e, scan);
+
+    for (int i = 0; i < e->arguments.n; i++)
+        if (!add_condition(c, e->arguments.at[i], scan)) return false;
+    return true;
+}
+
 /* Adds a LIMIT or OFFSET to the rows, or names its parameter. false: it is computed. */
 static bool add_count(const struct expr *count, int64_t *rows, int *parameter) {
     if (!count) return true;
@@ -108,12 +153,11 @@ static bool add_count(const struct expr *count, int64_t *rows, int *parameter) {
 }
 
 /* Lets a scan read only its end. A topic gives the first rows of each partition, and there no two have one
- * offset. So WHERE may choose partitions, and further keys may follow the offset. */
+ * offset. So WHERE may choose partitions, offsets and times, and further keys may follow the offset. */
 static void find_top(struct compiler *c, const struct select *select, unsigned flags) {
     const struct range *from = c->scope->from;
     if (!from->relation || from->condition || select->distinct.n || (flags & (HAS_WINDOW | HAS_SET))) return;
     if (!select->order.n || !select->limit || has_ties(select)) return;
-    if (select->where && !reads_only_partition(c, select->where)) return;
 
     struct sort_key key = select->order.at[0];
     if (key.expr->kind != EXPR_COLUMN || key.expr->variable->level != c->scope->level) return;
@@ -121,6 +165,7 @@ static void find_top(struct compiler *c, const struct select *select, unsigned f
         return;
 
     struct sql_plan_scan scan = {from->relation, {0, key.expr->variable->number - 1, key.is_descending}};
+    if (select->where && !add_condition(c, select->where, &scan)) return;
     if (add_count(select->limit, &scan.top.rows, &scan.top_parameters[0]) &&
         add_count(select->offset, &scan.top.rows, &scan.top_parameters[1]))
         c->scans.at[from->scan] = scan;

@@ -122,7 +122,18 @@ static const struct range *find_qualifier(struct compiler *c, const struct jvalu
     return range;
 }
 
+/* For what stands for all columns of a range. */
+static void check_columns_known(struct compiler *c, const struct range *range) {
+    if (range->left) check_columns_known(c, range->left);
+    if (range->right) check_columns_known(c, range->right);
+    if (!range->relation || !range->relation->columns_error) return;
+
+    *c->error = *range->relation->columns_error;
+    compile_abort(c);
+}
+
 static struct expr *use_whole_row(struct compiler *c, const struct range *range, int32_t location) {
+    check_columns_known(c, range);
     if (range->is_scalar) return scope_use(c, range->columns.at[0].expr, location);
 
     struct expr *row = expr_row(c, range->columns);
@@ -180,6 +191,7 @@ struct expr *analyze_column(struct compiler *c, const struct jvalue *fields) {
 
 static void expand_range(struct compiler *c, const struct range *range, int32_t location,
                          struct fields *out) {
+    check_columns_known(c, range);
     for (int i = 0; i < range->columns.n; i++)
         PUSH(c, *out,
              (struct field){range->columns.at[i].name, scope_use(c, range->columns.at[i].expr, location)});

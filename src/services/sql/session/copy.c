@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "services/sql/session/select.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
 
@@ -272,9 +273,10 @@ static int run_copy(struct sql_portal *portal, struct sql_error *error) {
 
     bool is_from = tree_flag(node, "is_from");
     struct sql_target target = {0};
-    if (jvalue_get(node, "relation") &&
-        sql_target_find(portal, jvalue_get(node, "attlist"), is_from, &target, error))
-        return OE_INVALID;
+    int searches = 0;
+    while (jvalue_get(node, "relation") &&
+           sql_target_find(portal, jvalue_get(node, "attlist"), is_from, &target, error))
+        if (!sql_select_search_fields(portal, &searches, error)) return OE_INVALID;
 
     struct sql_copy copy = {.portal = portal};
     int rc = is_from ? copy_from(&copy, &target, error) : copy_to(&copy, &target, error);

@@ -1,5 +1,5 @@
-/* INSERT: the rows of a query, cast to the columns' types, join the transaction. A column with DEFAULT is
- * left out of its row, as is one that the statement does not name. */
+/* INSERT: the rows of a query, cast to the columns' types, join the transaction. A column with DEFAULT has
+ * no value in its row, but still counts as named: such a row is no tombstone. */
 #include "services/sql/session/select.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/session/target.h"
@@ -134,8 +134,7 @@ static int insert_rows(struct sql_portal *portal, int64_t *count, struct sql_err
     struct sql_select *select = portal->select;
     int given = select->plan.columns_n;
     int *indexes = arena_calloc(&portal->arena, (size_t)given + 1, sizeof *indexes);
-    struct sql_value *values = arena_calloc(&portal->arena, (size_t)given + 1, sizeof *values);
-    if (!indexes || !values) return sql_fail_memory(error);
+    if (!indexes) return sql_fail_memory(error);
 
     for (;; ++*count) {
         const struct sql_value *row;
@@ -145,13 +144,11 @@ static int insert_rows(struct sql_portal *portal, int64_t *count, struct sql_err
 
         /* The rows of a VALUES come in the order in which they are written. */
         const struct jvalue *list = jvalue_item(insert->lists, (size_t)*count);
-        int n = 0;
         for (int i = 0; i < given; i++) {
-            if (list && row[i].is_null && is_default(list, (uint32_t)i)) continue;
-            indexes[n] = insert->target.indexes[i];
-            values[n++] = row[i];
+            indexes[i] = insert->target.indexes[i];
+            if (list && row[i].is_null && is_default(list, (uint32_t)i)) indexes[i] = ~indexes[i];
         }
-        if (sql_tables_insert(portal->session->tables, insert->target.relation, indexes, values, n,
+        if (sql_tables_insert(portal->session->tables, insert->target.relation, indexes, row, given,
                               &select->context, error))
             return OE_INVALID;
     }
@@ -169,8 +166,10 @@ static int run_insert(struct sql_portal *portal, struct sql_error *error) {
         rc = insert_rows(portal, &count, error);
         sql_select_stop(select);
     } else {
-        rc = sql_tables_insert(portal->session->tables, target->relation, NULL, NULL, 0, &select->context,
-                               error);
+        /* DEFAULT VALUES is the same as DEFAULT for the first column. */
+        const int column = ~0;
+        rc = sql_tables_insert(portal->session->tables, target->relation, &column, &SQL_NULL, 1,
+                               &select->context, error);
         count = 1;
     }
     return rc ? rc : sql_portal_set_count(portal, "INSERT 0", count, error);

@@ -49,7 +49,15 @@ void sql_portal_release(struct sql_portal *portal) {
 /* ---- before the rows ---- */
 
 int sql_portal_analyze(struct sql_portal *portal, struct sql_error *error) {
-    return portal->kind->analyze ? portal->kind->analyze(portal, error) : 0;
+    struct sql_parameters parameters = portal->parameters;
+    int searches = 0;
+
+    while (portal->kind->analyze && portal->kind->analyze(portal, error)) {
+        if (!portal->kind->can_repeat || !sql_select_search_fields(portal, &searches, error))
+            return OE_INVALID;
+        portal->parameters = parameters;
+    }
+    return 0;
 }
 
 /* The portal may outlive the one whose parameters it gets: a cursor does. */

@@ -6,7 +6,10 @@
 #include "services/sql/session/statements.h"
 #include "services/sql/session/tree.h"
 
-enum { CHANGES_MAX = 4096 }; /* calls of set_config that wait for the session's thread */
+enum {
+    CHANGES_MAX = 4096, /* calls of set_config that wait for the session's thread */
+    SEARCHES_MAX = 8,   /* for the fields of one statement */
+};
 
 /* ---- the functions that act on the session; the engine's threads call them ---- */
 
@@ -134,6 +137,24 @@ void sql_select_close(struct sql_select *select) {
     sql_catalog_close(select->context.catalog);
     sql_settings_assign(&select->settings, NULL);
     free(select);
+}
+
+bool sql_select_search_fields(struct sql_portal *portal, int *searches, struct sql_error *error) {
+    if (!portal->select || !portal->select->context.catalog) return false;
+
+    if (++*searches > SEARCHES_MAX) {
+        if (!*error->hint && !strcmp(error->state, "42703"))
+            sql_add_hint(error,
+                         "Older records may have such a field. Run the statement again to search further, "
+                         "or use _value::jsonb ->> 'name'.");
+        return false;
+    }
+    if (!sql_snapshot_search_fields(sql_catalog_snapshot(portal->select->context.catalog), error))
+        return false;
+
+    sql_select_close(portal->select);
+    portal->select = NULL;
+    return true;
 }
 
 int sql_select_find_relation(struct sql_select *select, const struct jvalue *members,

@@ -29,6 +29,9 @@ struct sql_select {
 /* Gives the portal its select, and takes the snapshot. */
 int sql_select_open(struct sql_portal *portal, struct sql_error *error);
 void sql_select_close(struct sql_select *select); /* NULL is allowed */
+/* After the portal's analysis has failed: see sql_snapshot_search_fields. true: its select is closed, and it
+ * is to be analyzed again. *searches: 0 at first. */
+bool sql_select_search_fields(struct sql_portal *portal, int *searches, struct sql_error *error);
 
 /* members: of a RangeVar. An error has no location. */
 int sql_select_find_relation(struct sql_select *select, const struct jvalue *members,

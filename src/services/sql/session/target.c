@@ -51,6 +51,11 @@ int sql_target_find(struct sql_portal *portal, const struct jvalue *names, bool 
         return OE_INVALID;
 
     const struct sql_relation *relation = target->relation;
+    if (!names && relation->columns_error) {
+        *error = *relation->columns_error;
+        return OE_INVALID;
+    }
+
     size_t n = names ? jvalue_count(names) : (size_t)relation->columns_n;
     target->known_n = relation->columns_n;
     target->indexes = arena_calloc(&portal->arena, n + 1, sizeof *target->indexes);

@@ -100,6 +100,8 @@ static int commit(struct sql_session *session, struct sql_error *error) {
         return OE_INVALID;
     }
 
+    const char *warning = sql_tables_commit_warning(session->tables);
+    if (session->transaction.has_written && warning) sql_session_warn(session, "01000", warning);
     end(session);
     return 0;
 }

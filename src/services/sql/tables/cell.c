@@ -303,7 +303,9 @@ int sql_cell_read(const struct sql_token *token, const struct sql_cell_form *for
 
     bool fits;
     switch (form->type) {
-    case SQL_TEXT: return read_text_cell(token, form->written, arena, &out->text, error);
+    case SQL_TEXT:
+        if (form->is_untyped && token->kind != SQL_TOKEN_STRING) return MISFIT;
+        return read_text_cell(token, form->written, arena, &out->text, error);
     case SQL_INT8: fits = read_integer(token, &out->integer); break;
     case SQL_INT4: fits = read_integer(token, &out->integer) && out->integer == (int32_t)out->integer; break;
     case SQL_INT2: fits = read_integer(token, &out->integer) && out->integer == (int16_t)out->integer; break;

@@ -13,6 +13,7 @@ struct sql_cell_form {
     enum outline_kind written; /* what the writer's schema says; OUTLINE_NESTED without one */
     bool counts_time;          /* as Avro: a number stands for days, or for 10^-scale seconds */
     int scale;
+    bool is_untyped; /* the column is text only for want of a value, so only strings fit */
 };
 
 /* *out borrows from the token and the arena. OE_MALFORMED: the value does not fit, and the error is not

@@ -206,8 +206,10 @@ static int store_one_batch(struct commit *commit) {
 
     drop_producer(&committer->idempotent);
     if (code == KERR_MESSAGE_TOO_LARGE && commit->writes->records_n > 1) return OE_LIMIT;
-    if (client_retriable(code) && !producer_error_is_invalid_record(code))
-        return fail_unknown_outcome(commit->error);
+
+    /* Records that a leader rejects for what they are, it has rejected in each earlier attempt, too. */
+    bool is_rejected = code == KERR_MESSAGE_TOO_LARGE || producer_error_is_invalid_record(code);
+    if (commit->writes->records->is_in_doubt && !is_rejected) return fail_unknown_outcome(commit->error);
     return OE_INVALID;
 }
 
@@ -263,6 +265,13 @@ static int store_in_own_transaction(struct commit *commit) {
 
 /* ---- waiting until the rows can be read ---- */
 
+static void warn_not_visible(struct commit *commit, const char *topic, int32_t partition, const char *cause) {
+    snprintf(
+        commit->committer->warning, sizeof commit->committer->warning,
+        "the rows are stored, but those in partition %d of topic \"%.249s\" may not be visible yet: %.150s",
+        partition, topic, cause);
+}
+
 /* A transaction is committed before its markers are written, and only they move the last stable offset. The
  * rows are stored whatever happens here, so it cannot fail. */
 static void wait_until_stable(struct commit *commit, const struct topic_write *write) {
@@ -285,18 +294,28 @@ static void wait_until_stable(struct commit *commit, const struct topic_write *w
 
     struct sql_topic known = {write->topic, topic->topic_id};
     struct sql_retry retry = {commit->committer->cluster, &known, commit->committer->cluster->is_cancelled};
-    struct sql_error ignored;
+    struct sql_error failure;
     int64_t began = clock_mono_ms();
-    for (int pause = 0; n && !sql_check_cancelled(retry.is_cancelled, &ignored);
-         pause += pause < LOOK_MS_MAX) {
+    for (int pause = 0; n; pause += pause < LOOK_MS_MAX) {
         if (pause) clock_sleep_ms(pause);
-        if (sql_topic_ask_offsets(&retry, ends, n, &ignored)) break;
+        if (sql_check_cancelled(retry.is_cancelled, &failure) ||
+            sql_topic_ask_offsets(&retry, ends, n, &failure)) {
+            warn_not_visible(commit, write->topic, ends->partition, failure.message);
+            break;
+        }
 
         int left = 0;
         for (int i = 0; i < n; i++) {
             const struct sql_range *ours = &stored[ends[i].partition];
-            int patience_ms = ends[i].offset < ours->from ? HELD_BACK_MS : VISIBLE_MS;
-            if (ends[i].offset < ours->to && clock_mono_ms() - began < patience_ms) ends[left++] = ends[i];
+            if (ends[i].offset >= ours->to) continue;
+
+            bool is_held_back = ends[i].offset < ours->from;
+            if (clock_mono_ms() - began < (is_held_back ? HELD_BACK_MS : VISIBLE_MS))
+                ends[left++] = ends[i];
+            else
+                warn_not_visible(commit, write->topic, ends[i].partition,
+                                 is_held_back ? "another producer has an open transaction there"
+                                              : "a transaction there has not ended");
         }
         n = left;
     }

@@ -16,6 +16,7 @@ struct sql_committer {
     struct client *client;
     struct producer *idempotent, *transactional, *claimed;
     char *claimed_id;
+    char warning[512]; /* see sql_tables_commit_warning; "": none */
 };
 
 void sql_committer_free(struct sql_committer *committer);

@@ -55,7 +55,8 @@ struct sql_decoder {
 static struct sql_cell_form form_of(const struct sql_layout *layout, int field) {
     const struct schema *schema = layout->value.schema;
     return (struct sql_cell_form){layout->columns[field].type.oid, layout->fields[field].kind,
-                                  schema && schema->type == SCHEMA_AVRO, layout->fields[field].scale};
+                                  schema && schema->type == SCHEMA_AVRO, layout->fields[field].scale,
+                                  layout->is_untyped[field]};
 }
 
 static bool begin_resolution(const struct sql_decoder *decoder, struct resolution *resolution) {
@@ -83,15 +84,21 @@ static const struct schema_field *find_named(const struct schema_field *fields, 
     return NULL;
 }
 
-/* A field that has been renamed: one of the writer's that the table has under no name. */
-static const struct schema_field *find_renamed(const struct sql_layout *layout,
+/* The writer's field in another version of the table's record. Protobuf knows only numbers. In Avro a name
+ * counts first, and then an alias that the table does not have as a name. */
+static const struct schema_field *find_written(const struct sql_layout *layout,
                                                const struct schema_field *field,
                                                const struct schema_outline *writer) {
+    const struct schema_field *named = find_named(writer->fields, writer->fields_n, field->name);
+    if (named && !field->number) return named;
+
     for (int i = 0; i < writer->fields_n; i++) {
         const struct schema_field *written = &writer->fields[i];
-        bool is_it = field->number && written->number == field->number;
-        for (uint32_t k = 0; k < field->aliases_n; k++) is_it |= kstr_is(written->name, field->aliases[k]);
-        if (is_it && !find_named(layout->fields, layout->fields_n, written->name)) return written;
+        if (field->number && written->number == field->number) return written;
+        for (uint32_t k = 0; k < field->aliases_n; k++)
+            if (kstr_is(written->name, field->aliases[k]) &&
+                !find_named(layout->fields, layout->fields_n, written->name))
+                return written;
     }
     return NULL;
 }
@@ -115,12 +122,14 @@ static bool resolve_fields(const struct sql_decoder *decoder, struct resolution 
 
     for (int slot = 0; slot < decoder->slots_n; slot++) {
         const struct schema_field *field = &layout->fields[decoder->fields[slot]];
-        const struct schema_field *written = find_named(writer.fields, writer.fields_n, field->name);
-        if (!written && is_same) written = find_renamed(layout, field, &writer);
+        const struct schema_field *written = is_same
+                                                 ? find_written(layout, field, &writer)
+                                                 : find_named(writer.fields, writer.fields_n, field->name);
         if (!written && is_same && field->absent && !set_default(resolution, slot, field->absent))
             return false;
+        if (!written && is_same && field->number) continue;
 
-        /* The outline does not look into a union of records, so the name is tried in any case. */
+        /* The outline does not look into a union of records, so the name is tried all the same. */
         struct kstr name = written ? written->name : field->name;
         field_set_add(&resolution->wanted, name.s, (size_t)name.len);
         sql_picker_add(&resolution->picker, name, slot);
@@ -239,20 +248,12 @@ unsigned sql_decoder_needs(const struct sql_decoder *decoder) { return decoder->
 struct value {
     struct kstr text; /* padded; null: a tombstone */
     const struct resolution *resolution;
+    bool is_schema_known; /* although it may not decode the value */
 };
-
-static bool names_schema_in_header(const struct record *record) {
-    struct record_header header;
-    const uint8_t *at = record->headers;
-    for (int32_t left = record->header_count;
-         left && record_next_header(&at, record->headers + record->headers_len, &left, &header);)
-        if (kstr_is((struct kstr){header.key, header.key_len}, "__value_schema_id")) return true;
-    return false;
-}
 
 static int keep_json(struct kstr json, const struct resolution *resolution, struct arena *arena,
                      struct value *out, struct sql_error *error) {
-    *out = (struct value){{sql_copy_padded(arena, json.s, (size_t)json.len), json.len}, resolution};
+    *out = (struct value){{sql_copy_padded(arena, json.s, (size_t)json.len), json.len}, resolution, true};
     return out->text.s && resolution ? 0 : sql_fail_memory(error);
 }
 
@@ -262,10 +263,11 @@ static int decode_framed(struct sql_decoder *decoder, const struct record *recor
     const char *topic = decoder->table->topic->name;
     size_t len = (size_t)record->value_len;
     int32_t id;
-    if (!framing_id(record->value, len, &id) || names_schema_in_header(record)) return OE_NOTFOUND;
+    if (!framing_id(record->value, len, &id) || sql_has_schema_header(record)) return OE_NOTFOUND;
 
     const struct schema *schema = schema_codec_find(&decoder->codec, &(struct record_part){topic}, id);
     if (!schema) return OE_NOTFOUND;
+    out->is_schema_known = true;
     if (schema->type == SCHEMA_JSON) {
         out->text = (struct kstr){out->text.s + FRAMING_ID_BYTES, out->text.len - FRAMING_ID_BYTES};
         return 0;
@@ -296,6 +298,7 @@ static int decode_value(struct sql_decoder *decoder, const struct record *record
     struct decoded decoded;
     schema_codec_decode_record(&decoder->codec, kstr_of(decoder->table->topic->name), record, false,
                                &decoded);
+    out->is_schema_known = decoded.schema.parsed != NULL;
     if (decoded.json.len < 0) return 0;
 
     const struct schema *schema = decoded.schema.parsed;
@@ -330,6 +333,14 @@ static bool show_key(struct sql_decoder *decoder, const struct record *record, s
         }
     }
     return sql_text_of_bytes((struct kstr){(const char *)record->key, record->key_len}, arena, &out->text);
+}
+
+bool sql_decoder_show_key(struct sql_decoder *decoder, const struct record *record, struct arena *arena,
+                          struct kstr *out) {
+    struct sql_value key = {0};
+    bool ok = show_key(decoder, record, arena, &key);
+    *out = key.text;
+    return ok;
 }
 
 /* Of two headers with one name, jsonb keeps the last, as Kafka's lastHeader does. */
@@ -382,20 +393,53 @@ static int fail_misfit(const struct sql_decoder *decoder, int slot, const struct
                    shown < token->len ? "..." : "", (long long)record->offset);
     if (!is_sampled) return sql_add_hint(error, "The column _value has the whole record.");
 
+    /* The record's other fields may not fit either, and a statement is repeated only a few times. */
     mutex_lock(table->sample_lock);
+    if (record->offset >= 0)
+        sql_fields_learn(&table->sample->fields, (const char *)record->value, (size_t)record->value_len);
     uint32_t type = sql_fields_widen(&table->sample->fields, name, token) ?: column->type.oid;
     mutex_unlock(table->sample_lock);
     return sql_add_hint(error, "In this session the column is now %s. Run the statement again.",
                         sql_type_label(type));
 }
 
-static void pick_fields(struct sql_decoder *decoder, const struct value *value) {
+/* For a value that is no JSON object. If it names a schema that is not at hand, it may well have fields. */
+static int check_schema_known(const struct sql_decoder *decoder, const struct value *value,
+                              const struct record *record, int32_t partition, struct sql_error *error) {
+    const struct sql_layout *layout = decoder->layout;
+    if (value->is_schema_known || !record->value || !(layout->value.schema || layout->hides_value_schema))
+        return 0;
+
+    int32_t id = 0;
+    bool is_in_header = sql_has_schema_header(record);
+    if (!is_in_header && (!framing_id(record->value, (size_t)record->value_len, &id) || id <= 0)) return 0;
+    if (layout->registry_error) {
+        *error = *layout->registry_error;
+        return OE_INVALID;
+    }
+
+    sql_fail(error, "22000",
+             "a record of topic \"%s\" has a schema that the registry lacks, or that cannot be used",
+             decoder->table->topic->name);
+    if (is_in_header)
+        sql_add_detail(error, "Partition %d names it in a header at offset %lld.", partition,
+                       (long long)record->offset);
+    else
+        sql_add_detail(error, "Partition %d has the schema id %d at offset %lld.", partition, id,
+                       (long long)record->offset);
+    return sql_add_hint(error, "The column _value has the whole record.");
+}
+
+/* false: the value is no JSON object, and all fields are null. */
+static bool pick_fields(struct sql_decoder *decoder, const struct value *value) {
     for (int slot = 0; slot < decoder->slots_n; slot++)
         decoder->tokens[slot] = value->resolution->defaults[slot];
 
-    if (!value->text.s || !sql_members_pick(value->text.s, (size_t)value->text.len,
-                                            &value->resolution->picker, decoder->tokens))
-        memset(decoder->tokens, 0, (size_t)decoder->slots_n * sizeof *decoder->tokens);
+    if (value->text.s &&
+        sql_members_pick(value->text.s, (size_t)value->text.len, &value->resolution->picker, decoder->tokens))
+        return true;
+    memset(decoder->tokens, 0, (size_t)decoder->slots_n * sizeof *decoder->tokens);
+    return false;
 }
 
 int sql_decoder_add_row(struct sql_decoder *decoder, const struct record *record, int32_t partition,
@@ -405,7 +449,9 @@ int sql_decoder_add_row(struct sql_decoder *decoder, const struct record *record
     if (layout->value.schema && record->value && decoder->needs & SQL_KEEP_VALUE &&
         decode_value(decoder, record, rows->arena, &value, error))
         return OE_INVALID;
-    if (decoder->slots_n) pick_fields(decoder, &value);
+    if (decoder->slots_n && !pick_fields(decoder, &value) &&
+        check_schema_known(decoder, &value, record, partition, error))
+        return OE_INVALID;
 
     for (int i = 0; i < decoder->columns_n; i++) {
         struct sql_value *cell = &rows->columns[i][rows->n];

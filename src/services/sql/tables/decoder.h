@@ -1,9 +1,9 @@
 /* Makes rows of a topic's records, and decodes only the columns that are asked for.
  *
- * A value that is no JSON object, and that no known schema decodes, is a row whose fields are NULL. A record
- * with an older schema is resolved by the names of its fields, then by Avro's aliases or Protobuf's numbers;
- * a field that its schema lacks has the newest schema's default. Keys and values with a schema are shown as
- * JSON, all others as bytes.h says.
+ * A value that is no JSON object, or that breaks its schema, is a row whose fields are NULL. In a table with
+ * a schema, a value whose own schema is not known is an error. A record with an older schema is resolved by
+ * Protobuf's numbers, or by names and then Avro's aliases; a field that its schema lacks has the newest
+ * schema's default. Keys and values with a schema are shown as JSON, all others as bytes.h says.
  *
  * One thread at a time; it does not block. */
 #ifndef OTTLA_SERVICES_SQL_TABLES_DECODER_H
@@ -23,5 +23,8 @@ unsigned sql_decoder_needs(const struct sql_decoder *decoder);
  * column widens it in the session's sample, and fails with SQL_STATE_WIDENED. */
 int sql_decoder_add_row(struct sql_decoder *decoder, const struct record *record, int32_t partition,
                         struct sql_rows *rows, struct sql_error *error);
+/* A key that is not null, as _key has it. *out borrows from the record and the arena. false: that is full. */
+bool sql_decoder_show_key(struct sql_decoder *decoder, const struct record *record, struct arena *arena,
+                          struct kstr *out);
 
 #endif

@@ -18,7 +18,8 @@ struct encoding {
     const struct sql_table *table;
     const struct sql_layout *layout;
     const struct sql_inserted_row *row;
-    const struct sql_value **given; /* by column; NULL: the row does not name it */
+    const struct sql_value **given; /* by column; NULL: the row does not name it, or has DEFAULT */
+    int given_n;
     struct arena *arena;
     struct json json;
     struct strbuf text, bytes; /* for the moment */
@@ -41,6 +42,12 @@ static bool has_format(const struct encoding *e, enum schema_type type) {
 
 static int fail_too_large(const struct encoding *e) {
     return sql_fail(e->error, "54000", "a row for topic \"%s\" is too large", e->table->topic->name);
+}
+
+/* A record without the schema that its topic has would stop every consumer. */
+static int fail_unknown_schema(const struct encoding *e) {
+    *e->error = *e->layout->registry_error;
+    return OE_INVALID;
 }
 
 /* Valid until the next call. */
@@ -249,6 +256,10 @@ static void begin_json(struct encoding *e) {
 }
 
 static int encode_fields(struct encoding *e, struct kstr *out) {
+    const struct sql_layout *layout = e->layout;
+    if (layout->registry_error && !layout->value.schema && !layout->has_plain_values)
+        return fail_unknown_schema(e);
+
     begin_json(e);
     json_open(&e->json, '{');
     for (int i = 0; i < e->table->relation.columns_n; i++)
@@ -262,6 +273,9 @@ static int encode_text(struct encoding *e, const struct sql_subject *subject, st
                        struct kstr *out) {
     struct kstr bytes;
     if (!sql_bytes_of_text(text, e->arena, &bytes)) return fail_too_large(e);
+
+    bool is_hidden = subject == &e->layout->key ? e->layout->hides_key_schema : e->layout->hides_value_schema;
+    if (is_hidden && bytes.len == text.len) return fail_unknown_schema(e);
 
     begin_json(e);
     bool is_raw = !subject->schema || bytes.len != text.len;
@@ -302,15 +316,18 @@ static int check_agreement(struct encoding *e, const struct record *record, cons
 }
 
 static int encode_value(struct encoding *e, struct sql_encoded_row *out) {
-    int *filled = arena_calloc(e->arena, (size_t)e->row->n, sizeof *filled);
-    if (!filled) return fail_too_large(e);
-    int named_n = 0, filled_n = 0;
+    int *fields = arena_calloc(e->arena, (size_t)e->row->n, sizeof *fields); /* those that are given */
+    if (!fields) return fail_too_large(e);
+    int named_n = 0, fields_n = 0, filled_n = 0;
     for (int i = 0; i < e->row->n; i++) {
         int column = e->row->columns[i];
-        if (!is_field(e, column)) continue;
+        if (!is_field(e, column < 0 ? ~column : column)) continue;
         named_n++;
+        if (column < 0) continue;
+
         out->is_free_form |= column >= e->layout->fields_n;
-        if (!e->row->values[i].is_null) filled[filled_n++] = column;
+        fields[fields_n++] = column;
+        filled_n += !e->row->values[i].is_null;
     }
 
     const struct sql_value *whole = own_value(e, SQL_OWN_VALUE);
@@ -329,7 +346,10 @@ static int encode_value(struct encoding *e, struct sql_encoded_row *out) {
     out->record.value = (const uint8_t *)value.s;
     out->record.value_len = value.len;
     out->is_free_form |= whole != NULL;
-    return err || !whole || !filled_n ? err : check_agreement(e, &out->record, filled, filled_n);
+
+    /* Without a list of columns, NULL is how COPY leaves the fields out. */
+    bool has_only_whole = !fields_n || (!filled_n && e->given_n == e->table->relation.columns_n);
+    return err || !whole || has_only_whole ? err : check_agreement(e, &out->record, fields, fields_n);
 }
 
 /* ---- the rest of the record ---- */
@@ -394,7 +414,7 @@ static int choose_partition(const struct encoding *e, struct sql_encoded_row *ou
 }
 
 static int encode_record(struct encoding *e, struct sql_encoded_row *out) {
-    if (own_value(e, SQL_OWN_OFFSET) && e->row->n < e->table->relation.columns_n) {
+    if (own_value(e, SQL_OWN_OFFSET) && e->given_n < e->table->relation.columns_n) {
         sql_fail(e->error, "428C9", "cannot insert a non-DEFAULT value into column \"_offset\"");
         return sql_add_detail(e->error, "The broker gives each record its offset.");
     }
@@ -415,7 +435,11 @@ int sql_encode_row(const struct sql_table *table, const struct sql_inserted_row 
     struct encoding e = {table, table->layout, row, .arena = arena, .error = error};
     e.given = arena_calloc(arena, (size_t)table->relation.columns_n, sizeof(struct sql_value *));
     if (!e.given) return sql_fail_memory(error);
-    for (int i = 0; i < row->n; i++) e.given[row->columns[i]] = &row->values[i];
+    for (int i = 0; i < row->n; i++) {
+        if (row->columns[i] < 0) continue;
+        e.given[row->columns[i]] = &row->values[i];
+        e.given_n++;
+    }
 
     strbuf_init(&e.json.out, RECORD_MAX);
     strbuf_init(&e.text, RECORD_MAX);

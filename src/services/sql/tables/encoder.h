@@ -1,6 +1,7 @@
 /* Makes a record of an inserted row. The value is
  *
- *   - `_value`, if that is not NULL. Fields that are given too must agree with it;
+ *   - `_value`, if that is not NULL. Fields that are given too must agree with it, unless the row has all
+ *     columns and each field is NULL;
  *   - a tombstone, if no field is named, or if `_value` is named and all fields are NULL;
  *   - otherwise the fields, as JSON or by the topic's newest schema.
  *
@@ -12,7 +13,7 @@
 #include "services/sql/tables/table.h"
 
 struct sql_inserted_row {
-    const int *columns; /* indexes of the table's */
+    const int *columns; /* indexes of the table's; inverted for DEFAULT */
     const struct sql_value *values;
     int n;
 };

@@ -4,10 +4,12 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "services/sql/tables/decoder.h"
 #include "services/sql/tables/reader.h"
 
 enum {
     KEYS_MEMORY_MAX = 1 << 30, /* bytes, for all partitions */
+    SHOWN_KEY_MAX = 512 << 20, /* bytes */
     FIRST_WINDOW = 1000,       /* offsets */
     PENDING = INT32_MAX,       /* as a partition */
 };
@@ -81,21 +83,37 @@ static bool make_room(struct keys *keys, size_t more) {
     return true;
 }
 
-/* NULL: there is no memory. A new key has the offset -1. */
-static struct newest *find_or_add(struct keys *keys, uint64_t seed, const struct record *record,
-                                  struct arena *arena) {
+static struct newest *find_or_add_bytes(struct keys *keys, uint64_t seed, struct kstr key,
+                                        struct arena *arena) {
     if (!make_room(keys, 1)) return NULL;
 
-    uint64_t hash = hash_bytes(record->key, (size_t)record->key_len, seed);
-    struct place *place = find_place(keys, hash, record->key, record->key_len);
+    uint64_t hash = hash_bytes(key.s, (size_t)key.len, seed);
+    struct place *place = find_place(keys, hash, (const uint8_t *)key.s, key.len);
     if (place->newest) return place->newest;
 
-    struct newest *newest = arena_alloc(arena, sizeof *newest + (size_t)record->key_len);
+    struct newest *newest = arena_alloc(arena, sizeof *newest + (size_t)key.len);
     if (!newest) return NULL;
-    *newest = (struct newest){.offset = -1, .key_len = record->key_len};
-    memcpy(newest->key, record->key, (size_t)record->key_len);
+    *newest = (struct newest){.offset = -1, .key_len = key.len};
+    memcpy(newest->key, key.s, (size_t)key.len);
     *place = (struct place){newest, hash};
     keys->count++;
+    return newest;
+}
+
+/* The bytes of a key with a schema have the id of its version, so such keys are told apart as they are shown.
+ * decoder: NULL without a schema. Returns NULL if there is no memory. A new key has the offset -1. */
+static struct newest *find_or_add(struct keys *keys, uint64_t seed, struct sql_decoder *decoder,
+                                  const struct record *record, struct arena *arena) {
+    struct kstr key = {(const char *)record->key, record->key_len};
+    if (!decoder) return find_or_add_bytes(keys, seed, key, arena);
+
+    uint64_t memory[128];
+    struct arena scratch;
+    arena_init_with(&scratch, memory, sizeof memory, SHOWN_KEY_MAX);
+    struct newest *newest = NULL;
+    if (sql_decoder_show_key(decoder, record, &scratch, &key))
+        newest = find_or_add_bytes(keys, seed, key.len > 0 ? key : KSTR(""), arena);
+    arena_free(&scratch);
     return newest;
 }
 
@@ -161,25 +179,40 @@ static int fail_too_many_keys(const struct sql_latest *latest, struct sql_error 
     return sql_add_detail(error, "The keys of topic \"%s\" do not fit.", latest->table->topic->name);
 }
 
+/* *out is NULL if keys have no schema. */
+static int create_key_decoder(const struct sql_latest *latest, struct sql_decoder **out,
+                              struct sql_error *error) {
+    *out = NULL;
+    if (!latest->table->layout->key.schema) return 0;
+
+    *out = sql_decoder_create(latest->table, NULL, 0);
+    return *out ? 0 : sql_fail_memory(error);
+}
+
 int sql_latest_filter_pending(struct sql_latest *latest, const struct sql_pending_row **rows, int *n,
                               struct sql_error *error) {
     struct arena *arena = &latest->partitions[latest->table->topic->partitions_n].arena;
-    int first_kept = *n;
+    struct sql_decoder *decoder;
+    int first_kept = *n, err = create_key_decoder(latest, &decoder, error);
 
-    for (int i = *n; i--;) {
+    for (int i = *n; !err && i--;) {
         const struct sql_pending_row *row = rows[i];
         if (!row->record.key) continue;
-        struct newest *newest = find_or_add(&latest->keys, latest->seed, &row->record, arena);
-        if (!newest) return fail_too_many_keys(latest, error);
+        struct newest *newest = find_or_add(&latest->keys, latest->seed, decoder, &row->record, arena);
+        if (!newest) {
+            err = fail_too_many_keys(latest, error);
+            break;
+        }
 
         if (newest->offset < 0 && row->record.value) rows[--first_kept] = row;
         newest->offset = INT64_MAX;
         newest->partition = PENDING;
     }
+    sql_decoder_destroy(decoder);
 
     *n -= first_kept;
     memmove(rows, rows + first_kept, (size_t)*n * sizeof(struct sql_pending_row *));
-    return 0;
+    return err;
 }
 
 /* ---- searching ---- */
@@ -188,6 +221,7 @@ struct search {
     struct sql_latest *latest;
     int32_t partition;
     struct keys keys;
+    struct sql_decoder *decoder; /* of the keys, or NULL */
     bool lacks_memory;
 };
 
@@ -198,8 +232,8 @@ static bool note_record(void *context, const struct record *record) {
     if (!record->key || search->lacks_memory) return false;
     if (latest->selection->keys && !sql_selection_has(latest->selection, record)) return false;
 
-    struct newest *newest =
-        find_or_add(&search->keys, latest->seed, record, &latest->partitions[search->partition].arena);
+    struct newest *newest = find_or_add(&search->keys, latest->seed, search->decoder, record,
+                                        &latest->partitions[search->partition].arena);
     search->lacks_memory = !newest;
     if (newest && record->offset > newest->offset) {
         newest->offset = record->offset;
@@ -217,7 +251,7 @@ static int search_partition(struct search *search, struct sql_error *error) {
     struct sql_reader reader = {latest->table->cluster, latest->table->topic, search->partition,
                                 latest->is_cancelled,   .wants = note_record, .context = search};
     int64_t span = selection->keys ? FIRST_WINDOW : INT64_MAX;
-    int err = 0;
+    int err = create_key_decoder(latest, &search->decoder, error);
 
     while (!err && !latest->has_failed) {
         if (reader.next >= reader.to) {
@@ -235,6 +269,7 @@ static int search_partition(struct search *search, struct sql_error *error) {
             err = fail_too_many_keys(latest, error);
     }
     sql_reader_free(&reader);
+    sql_decoder_destroy(search->decoder);
     return err;
 }
 

@@ -59,7 +59,9 @@ static bool begin_columns(struct building *building, int fields_n) {
     layout->columns =
         arena_calloc(building->arena, (size_t)fields_n + SQL_OWN_COLUMNS, sizeof *layout->columns);
     layout->fields = arena_calloc(building->arena, (size_t)fields_n, sizeof *layout->fields);
-    return layout->columns && layout->fields && sql_picker_init(&building->taken, fields_n, building->arena);
+    layout->is_untyped = arena_calloc(building->arena, (size_t)fields_n, sizeof *layout->is_untyped);
+    return layout->columns && layout->fields && layout->is_untyped &&
+           sql_picker_init(&building->taken, fields_n, building->arena);
 }
 
 /* false: the arena is full. */
@@ -98,6 +100,7 @@ static bool add_sampled_columns(struct building *building, const struct sql_samp
     for (int i = 0; i < fields->n && ok; i++) {
         const struct sql_field *field = fields->at[i];
         const char *name = arena_strndup(building->arena, field->name, strlen(field->name));
+        building->layout->is_untyped[building->layout->fields_n] = !field->type;
         ok = name && add_column(building, &(struct schema_field){kstr_of(name)},
                                 sql_type_of(field->type ?: SQL_TEXT));
     }
@@ -160,6 +163,46 @@ static void choose_message(const struct registry *registry, const struct registr
     schema_release(writer);
 }
 
+/* Adds the id if its schema is Avro's "string", and not, say, a union with one. */
+static bool add_key_id(struct sql_layout *layout, const struct registry *registry,
+                       const struct registry_version *version, struct arena *arena) {
+    for (int i = 0; i < layout->key_ids_n; i++)
+        if (layout->key_ids[i] == version->id) return true;
+
+    struct schema *schema;
+    struct schema_problem why;
+    if (layout->key_ids_n == SQL_KEY_IDS_MAX || registry_parse(registry, version, &schema, &why))
+        return false;
+    layout->key_ids[layout->key_ids_n++] = version->id;
+
+    struct schema_outline outline;
+    struct schema_data probe = {&layout->key.message, (const uint8_t *)"\"k\"", 3, .plain = true};
+    struct strbuf bytes;
+    strbuf_init(&bytes, RECORD_NAME_MAX);
+    bool is_string = schema->type == SCHEMA_AVRO && !schema_outline(schema, NULL, 0, arena, &outline) &&
+                     outline.is_string && !schema_encode(schema, &probe, &bytes, &why) &&
+                     !strcmp(strbuf_str(&bytes), "\2k");
+    strbuf_free(&bytes);
+    schema_release(schema);
+    return is_string;
+}
+
+/* Those of the subject, and any others that the sample has seen. */
+static void find_key_ids(struct sql_layout *layout, const struct sql_sample *sample, struct arena *arena) {
+    char name[SUBJECT_MAX];
+    snprintf(name, sizeof name, "%s-key", sample->topic);
+    const struct registry_version *const *versions;
+    size_t n = registry_versions(layout->registry, name, &versions);
+
+    bool ok = sample->key_ids_n < SQL_SAMPLED_KEY_IDS;
+    for (size_t i = 0; i < n && ok; i++) ok = add_key_id(layout, layout->registry, versions[i], arena);
+    for (int i = 0; i < sample->key_ids_n && ok; i++) {
+        const struct registry_version *version = registry_by_id(layout->registry, sample->key_ids[i], name);
+        ok = !version || add_key_id(layout, layout->registry, version, arena);
+    }
+    if (!ok) layout->key_ids_n = 0;
+}
+
 static void find_schemas(struct sql_layout *layout, const struct sql_sample *sample,
                          const struct registry *registry) {
     char name[SUBJECT_MAX];
@@ -178,15 +221,24 @@ static void find_schemas(struct sql_layout *layout, const struct sql_sample *sam
 }
 
 int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample, struct registry *registry,
-                     struct arena *arena, struct sql_error *error) {
+                     const struct sql_error *registry_error, struct arena *arena, struct sql_error *error) {
     *layout = (struct sql_layout){0};
     if (registry) find_schemas(layout, sample, registry);
     if (layout->key.schema || layout->value.schema) layout->registry = registry_hold(registry);
+
+    if (registry_error) {
+        layout->registry_error = arena_memdup(arena, registry_error, sizeof *registry_error);
+        if (!layout->registry_error) return sql_fail_memory(error);
+        layout->hides_key_schema = !layout->key.schema && sample->key_ids_n;
+        layout->hides_value_schema = !layout->value.schema && sql_sample_names_schema(sample);
+        layout->has_plain_values = sample->has_value && !sql_sample_names_schema(sample);
+    }
 
     struct schema_outline key = {0};
     if (layout->key.schema && schema_outline(layout->key.schema, NULL, 0, arena, &key))
         return sql_fail_memory(error);
     layout->key.is_string = key.is_string;
+    if (key.is_string) find_key_ids(layout, sample, arena);
 
     struct building building = {layout, arena};
     bool ok = layout->value.schema ? add_declared_columns(&building) : add_sampled_columns(&building, sample);

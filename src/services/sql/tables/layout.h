@@ -10,7 +10,7 @@
 #include "services/sql/tables/sample.h"
 #include "services/sql/values/relation.h"
 
-enum { SQL_NAME_BYTES = 63 };
+enum { SQL_NAME_BYTES = 63, SQL_KEY_IDS_MAX = 16 };
 
 /* The index of such a column is this plus the layout's fields_n. */
 enum sql_own_column {
@@ -34,16 +34,27 @@ struct sql_subject {
 struct sql_layout {
     struct sql_column *columns;  /* fields_n + SQL_OWN_COLUMNS */
     struct schema_field *fields; /* without a schema they have only names */
+    bool *is_untyped;            /* by field: it is text only because it has always been null */
     int fields_n;
     struct sql_subject key, value;
     struct registry *registry; /* held; NULL if neither has a schema */
+
+    /* The ids that keys are written with, if each stands for Avro's "string". Otherwise there are none. */
+    int32_t key_ids[SQL_KEY_IDS_MAX];
+    int key_ids_n;
+
+    /* Why the registry may have schemas for the topic that are not known here; NULL: it has none. The flags
+     * then say what the sampled records look like. */
+    const struct sql_error *registry_error;
+    bool hides_key_schema, hides_value_schema, has_plain_values;
 };
 
 /* By the subjects TOPIC-key and TOPIC-value. If the latter is missing and the sample has no fields, the first
  * record with a schema's id names the subject. Otherwise the sample gives the columns. The registry may be
- * NULL. Call sql_layout_free also after an error. */
+ * NULL. registry_error: why it is missing or incomplete, or NULL; copied. Call sql_layout_free also after an
+ * error. */
 int sql_layout_build(struct sql_layout *layout, const struct sql_sample *sample, struct registry *registry,
-                     struct arena *arena, struct sql_error *error);
+                     const struct sql_error *registry_error, struct arena *arena, struct sql_error *error);
 void sql_layout_free(struct sql_layout *layout);
 
 /* Do both schemas describe the same record or message? */

@@ -1,4 +1,4 @@
 sources += files(
   'bytes.c', 'cell.c', 'cluster.c', 'commit.c', 'decoder.c', 'encoder.c', 'latest.c', 'layout.c', 'members.c',
-  'reader.c', 'sample.c', 'scan.c', 'selection.c', 'system.c', 'tables.c', 'transaction.c',
+  'ranges.c', 'reader.c', 'sample.c', 'scan.c', 'selection.c', 'system.c', 'tables.c', 'transaction.c',
 )

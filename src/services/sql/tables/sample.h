@@ -1,6 +1,7 @@
-/* The fields of a topic of plain JSON, learnt from the first and the last records of each partition. Every
- * session reads the same records in the same order, and what a session has learnt only grows: a new field
- * comes last, and a type only moves to the right.
+/* The fields of a topic of plain JSON, learnt from the first and the last records of each partition, and
+ * then from those that are added. What it had to pass over is searched when a statement names a column that
+ * is not known. What a session has learnt only grows: a new field comes last, and a type only moves to the
+ * right.
  *
  *   int8 -> float8 -> numeric -> text or jsonb          bool -> text or jsonb
  *
@@ -14,8 +15,10 @@
 
 #include "base/hashmap.h"
 #include "base/vec.h"
+#include "kafka/record/record.h"
 #include "services/sql/tables/cluster.h"
 #include "services/sql/tables/members.h"
+#include "services/sql/tables/ranges.h"
 
 enum { SQL_FIELDS_MAX = 1000 }; /* of a table; later ones are no columns */
 
@@ -38,6 +41,13 @@ uint32_t sql_fields_widen(struct sql_fields *fields, struct kstr name, const str
 void sql_fields_merge(struct sql_fields *fields, const struct sql_fields *other);
 void sql_fields_clear(struct sql_fields *fields);
 
+struct sql_sampled_partition {
+    int64_t to;               /* the offset where sampling goes on; -1: it has not begun */
+    struct sql_ranges unread; /* below that */
+};
+
+enum { SQL_SAMPLED_KEY_IDS = 8 };
+
 /* What a session knows of a topic's records. */
 struct sql_sample {
     struct uuid topic_id;
@@ -46,10 +56,14 @@ struct sql_sample {
     /* How the first value that has a schema's id begins; framed_len 0: none has been seen. */
     uint8_t framed[64];
     size_t framed_len;
-    bool has_schema; /* when its columns were last made */
+    bool has_value, has_schema_header;    /* has a record had one? */
+    int32_t key_ids[SQL_SAMPLED_KEY_IDS]; /* the first different ones that keys have begun with */
+    int key_ids_n;
+    bool has_schema, has_value_schema; /* when its columns were last made */
 
-    VEC(int64_t) sampled_to; /* by partition; -1: not yet */
-    int64_t sampled_ms;      /* monotonic; 0: it is due */
+    VEC(struct sql_sampled_partition) partitions;
+    int64_t offsets_read, bytes_read; /* so far */
+    int64_t sampled_ms;               /* monotonic; 0: it is due */
     char topic[];
 };
 
@@ -57,8 +71,19 @@ struct sql_sample *sql_sample_create(const char *topic);
 void sql_sample_destroy(struct sql_sample *sample);
 /* Is it time to look again? Of a small topic it always is. */
 bool sql_sample_is_due(const struct sql_sample *sample, const struct sql_topic *topic);
-/* Looks at what has been written since the last time. Blocks. */
+/* Looks at what has been written since the last time, or at the newest of it if that is much. is_brief: at
+ * much less. Blocks. */
 int sql_sample_update(struct sql_sample *sample, struct sql_cluster *cluster, const struct sql_topic *topic,
+                      bool is_brief, struct sql_error *error);
+/* The same, and at a bounded share of what has been passed over, the newest first. */
+int sql_sample_search(struct sql_sample *sample, struct sql_cluster *cluster, const struct sql_topic *topic,
                       struct sql_error *error);
+/* Has a value named a schema, by an id or in a header? */
+static inline bool sql_sample_names_schema(const struct sql_sample *sample) {
+    return sample->framed_len || sample->has_schema_header;
+}
+
+/* Does one of the record's headers name the schema of its value? */
+bool sql_has_schema_header(const struct record *record);
 
 #endif

@@ -2,57 +2,14 @@
 
 #include "base/mem.h"
 #include "client/scan/locate.h"
+#include "data/formats/framing.h"
 #include "services/sql/tables/bytes.h"
 #include "services/sql/tables/cell.h"
 
 enum {
-    NEAR_OFFSETS = 1000,
     INDEXED_KEYS_MAX = 100, /* each costs a request to each leader */
     MEMORY_MAX = 256 << 20,
 };
-
-/* ---- ranges ---- */
-
-void sql_ranges_add(struct sql_ranges *ranges, struct sql_range range, int64_t gap) {
-    if (range.from >= range.to) return;
-
-    struct sql_range *last = ranges->n ? &ranges->at[ranges->n - 1] : NULL;
-    if (!last || range.from - last->to > gap)
-        vec_push(ranges, range);
-    else if (range.to > last->to)
-        last->to = range.to;
-}
-
-void sql_ranges_add_offsets(struct sql_ranges *ranges, const int64_t *offsets, int64_t n,
-                            struct sql_range within) {
-    for (int64_t i = 0; i < n; i++)
-        if (offsets[i] >= within.from && offsets[i] < within.to)
-            sql_ranges_add(ranges, (struct sql_range){offsets[i], offsets[i] + 1}, NEAR_OFFSETS);
-}
-
-void sql_ranges_cut(struct sql_ranges *ranges, int64_t from) {
-    int kept = 0;
-    vec_each (range, ranges) {
-        if (range->from < from) range->from = from;
-        if (range->from < range->to) ranges->at[kept++] = *range;
-    }
-    ranges->n = kept;
-}
-
-struct sql_range sql_ranges_take_last(struct sql_ranges *ranges, int64_t span) {
-    struct sql_range *last = &ranges->at[ranges->n - 1], taken = *last;
-    if (taken.to - taken.from > span)
-        taken.from = last->to = taken.to - span;
-    else
-        ranges->n--;
-    return taken;
-}
-
-int64_t sql_ranges_count(const struct sql_ranges *ranges) {
-    int64_t count = 0;
-    for (int i = 0; i < ranges->n; i++) count += ranges->at[i].to - ranges->at[i].from;
-    return count;
-}
 
 /* ---- bounds ---- */
 
@@ -104,14 +61,56 @@ static bool narrow_integers(struct sql_wanted_integers *wanted, const struct sql
     return true;
 }
 
-static bool narrow_keys(struct sql_selection *selection, const struct sql_bound *bound) {
-    struct kstr *keys = arena_calloc(&selection->arena, (size_t)bound->values_n, sizeof *keys);
-    if (!keys) return false;
-    int n = 0;
+/* Without a schema a key has one form. Avro's string has one for each id, one without an id for records that
+ * name the schema in a header, and the plain text. */
+static int count_key_forms(const struct sql_layout *layout) {
+    return layout->key.schema ? layout->key_ids_n + 2 : 1;
+}
+
+static bool write_key_forms(const struct sql_layout *layout, struct kstr text, struct arena *arena,
+                            struct kstr *forms) {
+    if (!sql_bytes_of_text(text, arena, &forms[0])) return false;
+    if (!forms[0].s) forms[0].s = "";
+
+    for (int i = 0; i < layout->key_ids_n; i++) {
+        uint8_t *bytes = arena_calloc(arena, 1, FRAMING_ID_BYTES + VARLONG_MAX + (size_t)text.len);
+        if (!bytes) return false;
+        put_i32(bytes + 1, layout->key_ids[i]);
+        int32_t len = FRAMING_ID_BYTES + (int32_t)put_varlong(bytes + FRAMING_ID_BYTES, text.len);
+        if (text.len) memcpy(bytes + len, text.s, (size_t)text.len);
+
+        forms[i + 2] = (struct kstr){(const char *)bytes, len + text.len};
+        forms[1] = (struct kstr){forms[i + 2].s + FRAMING_ID_BYTES, forms[i + 2].len - FRAMING_ID_BYTES};
+    }
+    return true;
+}
+
+/* Under most schemas, many strings of bytes are shown as the same key. So are those that a string shows as
+ * U+FFFD, and those that no schema decodes are shown as \x. */
+static bool has_known_forms(const struct sql_layout *layout, const struct sql_bound *bound) {
+    if (!layout->key.schema) return true;
+
     for (int i = 0; i < bound->values_n; i++) {
-        if (!sql_bytes_of_text(bound->values[i].text, &selection->arena, &keys[n])) return false;
-        if (!keys[n].s) keys[n].s = "";
-        if (has_key(selection, keys[n])) n++;
+        struct kstr text = bound->values[i].text;
+        if (text.len >= 2 && !memcmp(text.s, "\\x", 2)) return false;
+        for (int32_t k = 0; k + 3 <= text.len; k++)
+            if (!memcmp(text.s + k, "\xEF\xBF\xBD", 3)) return false;
+    }
+    return layout->key_ids_n > 0;
+}
+
+static bool narrow_keys(struct sql_selection *selection, const struct sql_layout *layout,
+                        const struct sql_bound *bound) {
+    int forms_n = count_key_forms(layout), n = 0;
+    struct kstr *keys =
+        arena_calloc(&selection->arena, (size_t)bound->values_n * (size_t)forms_n, sizeof *keys);
+    if (!keys) return false;
+
+    for (int i = 0; i < bound->values_n; i++) {
+        struct kstr *forms = &keys[n];
+        if (!write_key_forms(layout, bound->values[i].text, &selection->arena, forms)) return false;
+        for (int k = 0; k < forms_n; k++)
+            if (has_key(selection, forms[k])) keys[n++] = forms[k];
     }
     qsort(keys, (size_t)n, sizeof *keys, compare_keys);
 
@@ -126,13 +125,10 @@ static bool apply_bound(struct sql_selection *selection, const struct sql_table 
                         const struct sql_bound *bound) {
     int own = bound->column - table->layout->fields_n;
 
-    /* "At least" may stand for "greater than". A partition too many takes no row from the others. */
-    if (bound->comparison != SQL_EQUAL && own != SQL_OWN_PARTITION) selection->is_exact = false;
-
-    /* With a schema, many strings of bytes are shown as the same key. */
-    if (own == SQL_OWN_KEY && bound->comparison == SQL_EQUAL && !table->layout->key.schema) {
+    if (own == SQL_OWN_KEY && bound->comparison == SQL_EQUAL && has_known_forms(table->layout, bound)) {
         selection->tests_records = true;
-        return narrow_keys(selection, bound);
+        selection->is_exact = false;
+        return narrow_keys(selection, table->layout, bound);
     }
     if (table->is_latest || own < SQL_OWN_PARTITION || own > SQL_OWN_TIMESTAMP) {
         selection->is_exact = false;
@@ -143,6 +139,21 @@ static bool apply_bound(struct sql_selection *selection, const struct sql_table 
     selection->tests_records = true;
     return narrow_integers(own == SQL_OWN_OFFSET ? &selection->offsets : &selection->times, bound,
                            &selection->arena);
+}
+
+/* A bound's "at least" may stand for "greater than". These have the same conditions exactly. */
+static void apply_top_range(struct sql_selection *selection, const struct sql_table *table,
+                            const struct sql_top_range *range) {
+    int own = range->column - table->layout->fields_n;
+    if (table->is_latest || (own != SQL_OWN_OFFSET && own != SQL_OWN_TIMESTAMP)) {
+        selection->is_exact = false;
+        return;
+    }
+
+    struct sql_wanted_integers *wanted = own == SQL_OWN_OFFSET ? &selection->offsets : &selection->times;
+    if (range->least > wanted->least) wanted->least = range->least;
+    if (range->most < wanted->most) wanted->most = range->most;
+    selection->tests_records = true;
 }
 
 /* ---- where to read ---- */
@@ -259,6 +270,8 @@ int sql_selection_init(struct sql_selection *selection, const struct sql_table *
 
     for (int i = 0; i < request->bounds_n; i++)
         if (!apply_bound(selection, table, &request->bounds[i])) return sql_fail_memory(error);
+    for (int i = 0; i < request->top.ranges_n; i++)
+        apply_top_range(selection, table, &request->top.ranges[i]);
     if (selection->times.least > selection->times.most || (selection->keys && !selection->keys_n)) return 0;
 
     for (int32_t i = 0; i < n; i++)

@@ -7,23 +7,6 @@
 
 #include "services/sql/tables/table.h"
 
-/* Ascending, apart from each other, and not empty. {0}: none. */
-struct sql_ranges {
-    VEC_OF(struct sql_range);
-};
-
-/* Adds a range that begins at or after all others, and joins it to the last if at most `gap` offsets lie
- * between them. */
-void sql_ranges_add(struct sql_ranges *ranges, struct sql_range range, int64_t gap);
-/* Adds ascending offsets. Those that lie near each other share a range, since a fetch brings many records. */
-void sql_ranges_add_offsets(struct sql_ranges *ranges, const int64_t *offsets, int64_t n,
-                            struct sql_range within);
-/* Removes the offsets below `from`. */
-void sql_ranges_cut(struct sql_ranges *ranges, int64_t from);
-/* Removes at most `span` offsets from the end of the last range, and returns them. There must be one. */
-struct sql_range sql_ranges_take_last(struct sql_ranges *ranges, int64_t span);
-int64_t sql_ranges_count(const struct sql_ranges *ranges);
-
 /* The values that an integer column may have. */
 struct sql_wanted_integers {
     int64_t least, most;
@@ -35,7 +18,7 @@ struct sql_selection {
     struct sql_wanted_integers partitions, offsets, times; /* times in µs */
     struct kstr *keys;                                     /* as bytes, sorted, each once; NULL: any */
     int keys_n;
-    bool is_exact; /* within a partition, the test passes only records that the bounds ask for */
+    bool is_exact; /* within a partition, the test passes just the records that count for the top */
     bool tests_records;
 
     struct sql_ranges *ranges; /* by partition */

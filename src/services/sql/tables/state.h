@@ -18,7 +18,8 @@ struct sql_tables {
     struct mutex lock;      /* of this paragraph, of the samples, and of what snapshots have found */
     struct hashmap samples; /* by topic; they live as long as the tables */
     struct schema_store *store;
-    struct registry *registry; /* as it was last read; NULL: not yet, or the user may not read it */
+    struct registry *registry;       /* as it was last read; NULL: not yet, or it cannot be read */
+    struct sql_error registry_error; /* why that is missing or incomplete; without a state: it is whole */
 
     struct sql_row_memory *row_memory; /* NULL: the transaction has never had a row */
     const struct sql_pending_row *newest;

@@ -5,11 +5,6 @@
 #include "kafka/record/record.h"
 #include "services/sql/tables/layout.h"
 
-/* The offsets from `from` up to, but not including, `to`. */
-struct sql_range {
-    int64_t from, to;
-};
-
 /* A row of the session's transaction. Rows never change, so a snapshot only needs to know the newest. */
 struct sql_pending_row {
     const struct sql_pending_row *earlier;
@@ -17,6 +12,7 @@ struct sql_pending_row {
     struct record record;      /* its offset is -1, and its value is padded */
     int32_t partition;
     int32_t number; /* in the transaction, from 1 */
+    bool is_learnt; /* its fields are among the sample's uncommitted ones */
 };
 
 struct sql_table {

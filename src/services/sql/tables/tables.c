@@ -15,6 +15,7 @@
 
 enum {
     SNAPSHOT_MEMORY_MAX = 512 << 20,
+    FULL_SAMPLES_MAX = 8, /* a statement about more topics is one about the catalog */
     /* Below 2^31, because some drivers keep an OID in a signed integer. */
     FIRST_TOPIC_OID = 20000,
     TOPIC_OIDS = 1000000000, /* pairs of them: public.TOPIC and latest.TOPIC */
@@ -195,7 +196,29 @@ static int complete_name(struct sql_snapshot *snapshot, const char **name, struc
 
 /* ---- finding ---- */
 
-/* A user who may not read `_schemas` has no registry, and sees values with a schema as bytes. */
+/* The store does not tell a lack of rights from other failures. */
+static void note_registry_failure(struct sql_snapshot *snapshot, const char *why) {
+    struct sql_error *noted = &snapshot->tables->registry_error;
+    if (*noted->state && !strcmp(noted->detail, why)) return;
+
+    struct sql_topic *topic;
+    bool is_denied =
+        sql_topic_find(&snapshot->tables->cluster, SCHEMAS_TOPIC, &snapshot->arena, &topic, noted)
+            ? !strcmp(noted->state, "42501")
+            : topic && !topic->may_read;
+    if (is_denied) {
+        sql_fail(noted, "42501", "permission denied to read schemas");
+        sql_add_hint(
+            noted,
+            "The fields of a topic that may have a schema need the right Read on the topic " SCHEMAS_TOPIC
+            ". The column _value does not.");
+    } else {
+        sql_fail(noted, "58000", "could not read schemas");
+    }
+    sql_add_detail(noted, "%s", why);
+}
+
+/* A lasting failure does not stop a statement here, since topics of plain JSON need no registry. */
 static int read_registry(struct sql_snapshot *snapshot, struct sql_error *error) {
     struct sql_tables *tables = snapshot->tables;
     const struct client_options *options = &tables->cluster.options;
@@ -215,6 +238,11 @@ static int read_registry(struct sql_snapshot *snapshot, struct sql_error *error)
         registry_release(tables->registry);
         tables->registry = NULL;
     }
+
+    if (!err && (answer.code || !schema_store_check_whole(tables->store, &answer)))
+        note_registry_failure(snapshot, answer.message);
+    else
+        *tables->registry_error.state = 0;
     registry_answer_free(&answer);
     snapshot->has_read_registry = !err;
     return err;
@@ -233,7 +261,8 @@ static int find_layout(struct sql_snapshot *snapshot, const struct sql_topic *to
                        struct sql_sample *sample, struct sql_layout *layout, struct sql_error *error) {
     struct sql_tables *tables = snapshot->tables;
     bool is_due = sql_sample_is_due(sample, topic);
-    if (is_due && topic->may_read && sql_sample_update(sample, &tables->cluster, topic, error))
+    if (is_due && topic->may_read &&
+        sql_sample_update(sample, &tables->cluster, topic, snapshot->found.count >= FULL_SAMPLES_MAX, error))
         return OE_INVALID;
 
     /* A topic of plain JSON needs the registry only to notice that it has got a schema. A statement that
@@ -245,8 +274,10 @@ static int find_layout(struct sql_snapshot *snapshot, const struct sql_topic *to
         return OE_INVALID;
     }
 
-    int err = sql_layout_build(layout, sample, tables->registry, &snapshot->arena, error);
+    const struct sql_error *registry_error = *tables->registry_error.state ? &tables->registry_error : NULL;
+    int err = sql_layout_build(layout, sample, tables->registry, registry_error, &snapshot->arena, error);
     sample->has_schema = layout->registry != NULL;
+    sample->has_value_schema = layout->value.schema != NULL;
     return err;
 }
 
@@ -258,6 +289,7 @@ static void make_tables(struct sql_snapshot *snapshot, const struct sql_topic *t
                                     found->layout.columns,
                                     found->layout.fields_n + SQL_OWN_COLUMNS,
                                     .source = &sql_topic_source};
+    if (found->layout.hides_value_schema) relation.columns_error = found->layout.registry_error;
     for (int i = 0; i < topic->partitions_n; i++)
         relation.estimated_rows += topic->partitions[i].end - topic->partitions[i].start;
 
@@ -322,13 +354,51 @@ int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const c
 
 /* ---- new fields ---- */
 
+static bool has_untyped_field(const struct sql_layout *layout) {
+    for (int i = 0; i < layout->fields_n; i++)
+        if (layout->is_untyped[i]) return true;
+    return false;
+}
+
+/* With the lock. */
+static bool search_fields(struct sql_snapshot *snapshot, struct sql_error *error) {
+    bool is_missing = !strcmp(error->state, "42703"), has_read = false;
+    if (!is_missing && strcmp(error->state, "42883") != 0 && strcmp(error->state, "42804") != 0) return false;
+
+    const struct sql_error *hidden = NULL;
+    hashmap_each (struct found_topic, found, &snapshot->found) {
+        const struct sql_table *table = &found->whole;
+        if (is_missing && table->relation.columns_error) hidden = table->relation.columns_error;
+        if (table->layout->value.schema || table->relation.columns_error || !table->topic->may_read) continue;
+        if (!is_missing && !has_untyped_field(table->layout)) continue;
+
+        struct sql_error failure;
+        int64_t before = table->sample->offsets_read;
+        if (sql_sample_search(table->sample, table->cluster, table->topic, &failure)) {
+            *error = failure;
+            return false;
+        }
+        has_read |= table->sample->offsets_read > before;
+    }
+
+    if (hidden) *error = *hidden;
+    return has_read && !hidden;
+}
+
+bool sql_snapshot_search_fields(struct sql_snapshot *snapshot, struct sql_error *error) {
+    mutex_lock(&snapshot->tables->lock);
+    bool has_read = search_fields(snapshot, error);
+    mutex_unlock(&snapshot->tables->lock);
+    return has_read;
+}
+
 bool sql_relation_takes_new_fields(const struct sql_relation *relation) {
     if (relation->source != &sql_topic_source) return false;
 
     /* Records that name a schema which the user cannot see must not get JSON among them. */
     const struct sql_table *table = (const struct sql_table *)relation;
     mutex_lock(table->sample_lock);
-    bool is_framed = table->sample->framed_len > 0;
+    bool is_framed = sql_sample_names_schema(table->sample);
     mutex_unlock(table->sample_lock);
     return !table->is_latest && !table->layout->fields_n && !table->layout->value.schema && !is_framed;
 }

@@ -38,6 +38,11 @@ int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const c
  * column is wider in the next snapshot, so a statement that has sent nothing yet may be run again. */
 #define SQL_STATE_WIDENED "2200G"
 
+/* After a statement could not be compiled with this snapshot: if the error may come from a field or a type
+ * that the samples have missed, looks at a bounded number of further records. true: it has read some, so the
+ * next snapshot may do. Otherwise it may replace the error by its cause. */
+bool sql_snapshot_search_fields(struct sql_snapshot *snapshot, struct sql_error *error);
+
 /* ---- writing ---- */
 
 /* Is it a topic with neither a schema nor fields yet, so that an INSERT may name any? */
@@ -48,7 +53,8 @@ int sql_relation_add_fields(const struct sql_relation *relation, const struct sq
                             const struct sql_relation **out, struct sql_error *error);
 
 /* Adds a row to the session's transaction, which its own later snapshots see. columns: indexes of the
- * relation's; the values have their types, and are copied. */
+ * relation's; the values have their types, and are copied. For DEFAULT, the index is inverted with ~, and the
+ * value is not read. */
 int sql_tables_insert(struct sql_tables *tables, const struct sql_relation *relation, const int *columns,
                       const struct sql_value *values, int n, const struct sql_context *context,
                       struct sql_error *error);
@@ -59,6 +65,8 @@ void sql_tables_roll_back(struct sql_tables *tables, int64_t mark);
 /* Stores all rows of the transaction or none, and returns when the next snapshot will see them. 08007: it is
  * not known which. In any case the transaction is over. */
 int sql_tables_commit(struct sql_tables *tables, struct sql_error *error);
+/* After a commit that has succeeded: why the next snapshot may yet lack its rows; NULL: it will have them. */
+const char *sql_tables_commit_warning(const struct sql_tables *tables);
 
 /* ---- for queries that go on ---- */
 

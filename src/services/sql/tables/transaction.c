@@ -64,6 +64,12 @@ static void note_topic(struct sql_tables *tables, struct sql_sample *sample) {
     vec_push(&tables->written, sample);
 }
 
+/* With the lock. */
+static void learn_row(const struct sql_pending_row *row) {
+    sql_fields_learn(&row->sample->uncommitted, (const char *)row->record.value,
+                     (size_t)row->record.value_len);
+}
+
 static int add_row(struct sql_tables *tables, const struct sql_table *table,
                    const struct sql_encoded_row *encoded, struct sql_error *error) {
     if (!tables->row_memory) begin_rows(tables);
@@ -82,14 +88,15 @@ static int add_row(struct sql_tables *tables, const struct sql_table *table,
         tables->keyless_bytes += (uint64_t)(record->value_len + 1);
     }
 
-    if (encoded->is_free_form && record->value && !table->layout->value.schema) {
+    row->sample = table->sample;
+    row->is_learnt = encoded->is_free_form && record->value && !table->layout->value.schema;
+    if (row->is_learnt) {
         mutex_lock(&tables->lock);
-        sql_fields_learn(&table->sample->uncommitted, (const char *)record->value, (size_t)record->value_len);
+        learn_row(row);
         mutex_unlock(&tables->lock);
     }
 
     note_topic(tables, table->sample);
-    row->sample = table->sample;
     row->earlier = tables->newest;
     row->number = (int32_t)sql_tables_mark(tables) + 1;
     tables->newest = row;
@@ -134,16 +141,38 @@ int64_t sql_tables_mark(const struct sql_tables *tables) {
     return tables->newest ? tables->newest->number : 0;
 }
 
+/* Forgets the fields and types of rows that are undone. The others are learnt again in their order. */
+static void learn_rows_again(struct sql_tables *tables) {
+    VEC(const struct sql_pending_row *) rows = {0};
+    for (const struct sql_pending_row *row = tables->newest; row; row = row->earlier)
+        if (row->is_learnt) vec_push(&rows, row);
+
+    mutex_lock(&tables->lock);
+    vec_each (written, &tables->written) sql_fields_clear(&(*written)->uncommitted);
+    for (int i = rows.n; i--;) learn_row(rows.at[i]);
+    mutex_unlock(&tables->lock);
+    vec_free(&rows);
+}
+
 /* An open cursor may still read the rows, so their memory stays until the transaction ends. */
 void sql_tables_roll_back(struct sql_tables *tables, int64_t mark) {
     if (!mark) end_transaction(tables, false);
-    while (tables->newest && tables->newest->number > mark) tables->newest = tables->newest->earlier;
+
+    bool was_learnt = false;
+    for (; tables->newest && tables->newest->number > mark; tables->newest = tables->newest->earlier)
+        was_learnt |= tables->newest->is_learnt;
+    if (was_learnt) learn_rows_again(tables);
 }
 
 int sql_tables_commit(struct sql_tables *tables, struct sql_error *error) {
+    *tables->committer.warning = 0;
     int err = tables->newest ? sql_committer_store(&tables->committer, tables->newest, NULL, error) : 0;
     end_transaction(tables, !err);
     return err;
+}
+
+const char *sql_tables_commit_warning(const struct sql_tables *tables) {
+    return *tables->committer.warning ? tables->committer.warning : NULL;
 }
 
 int sql_tables_claim(struct sql_tables *tables, const char *transactional_id, struct sql_error *error) {

@@ -20,11 +20,22 @@ struct sql_bound {
     int values_n;
 };
 
+/* The values of an integer or timestamptz column from `least` to `most`. */
+struct sql_top_range {
+    int column;
+    int64_t least, most;
+};
+
+enum { SQL_TOP_RANGES_MAX = 4 };
+
 /* The query reads nothing else, and wants only its first rows in the order of one column. */
 struct sql_top {
     int64_t rows; /* LIMIT plus OFFSET; 0: it is no such query */
     int column;
     bool is_descending;
+    /* Unlike bounds, these are exact: only rows that are in all of them count. */
+    struct sql_top_range ranges[SQL_TOP_RANGES_MAX];
+    int ranges_n;
 };
 
 /* Borrowed until the scan is closed. */
@@ -74,6 +85,7 @@ struct sql_relation {
     int columns_n;
     int64_t estimated_rows;
     const struct sql_source *source;
+    const struct sql_error *columns_error; /* why some of its columns are not known; NULL: all are */
 };
 
 #endif
