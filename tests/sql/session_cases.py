@@ -220,7 +220,7 @@ def a_column_that_widens():
     with sql.alone() as service:
         service.create("t")
         service.create("copies")
-        service.append("t", 0, [b'{"n": 1.5}' if i == 6000 else b'{"n": 1}' for i in range(12000)])
+        service.append("t", 0, [b'{"n": 1.5}' if i == 6000 else b'{"n": 1}' for i in range(60000)])
 
         with service.connect() as c:
             answer = c.query("select max(n) from t")
@@ -232,7 +232,7 @@ def a_column_that_widens():
             equal([c.extended("select max(n) from t").state for _ in range(2)], ["2200G", None], "one whose columns do not")
         with service.connect() as c:
             c.rows("insert into copies (n) select n from t")
-            equal(c.rows("select count(*) from copies"), [["12000"]], "an INSERT drops the rows of its first attempt")
+            equal(c.rows("select count(*) from copies"), [["60000"]], "an INSERT drops the rows of its first attempt")
 
 
 @case(needs=())

@@ -56,7 +56,7 @@ def answers_without_a_listener():
     with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         equal(statements(web), [], "the statements before the first")
         web.create("t")
-        produce(broker.bootstrap, "t", [{"n": 1.5 if i == 6000 else 1} for i in range(12000)])
+        produce(broker.bootstrap, "t", [{"n": 1.5 if i == 6000 else 1} for i in range(60000)])
 
         ((oid,),) = rows(web, "select oid from pg_class where relname = 't' and relnamespace = 2200")
         columns = [{"name": "_offset", "type": "int8", "table": int(oid)}, {"name": "é", "type": "text", "table": 0}]
@@ -67,9 +67,9 @@ def answers_without_a_listener():
         equal(rows(web, f"select length('{'x' * 900000}'), repeat('y', 900000)"), [["900000", "y" * 900000]], "long messages")
 
         # The sample says int8, and a later record does not fit.
-        found = lines(web, "select n from t", limit=20000)
+        found = lines(web, "select n from t", limit=70000)
         last = max(i for i, line in enumerate(found) if "columns" in line)
-        equal((last > 0, found[last]["columns"][0]["type"], len(found) - last - 2), (True, "float8", 12000), "the second attempt")
+        equal((last > 0, found[last]["columns"][0]["type"], len(found) - last - 2), (True, "float8", 60000), "the second attempt")
 
         error = lines(web, "select 'é', nothing from t")[-1]["error"]
         equal((error["state"], error["position"]), ("42703", 13), "an error")
@@ -82,7 +82,7 @@ def answers_without_a_listener():
         equal(web.ask("/api/sql", "POST", {"sql": "select 1"}, {"Origin": "http://other.example"})[0], 403, "another site's page")
 
         equal(lines(web, "insert into t (n) values (7)"), [{"end": "INSERT 0 1", "more": False}], "an INSERT")
-        equal(rows(web, "select n from t where _offset = 12000"), [["7"]], "its record")
+        equal(rows(web, "select n from t where _offset = 60000"), [["7"]], "its record")
 
 
 @case(needs=())
