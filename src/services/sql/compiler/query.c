@@ -187,6 +187,48 @@ static const char *print_limit(struct compiler *c, const struct select *select, 
     return skip;
 }
 
+/* ---- WHERE ---- */
+
+enum { GUARD_MAX = 50 }; /* nodes */
+
+static bool has_call_on_columns(const struct expr *e) {
+    if (expr_level(e) < 0) return false;
+
+    bool has_call = e->kind == EXPR_CALL;
+    for (int i = 0; i < e->arguments.n && !has_call; i++) has_call = has_call_on_columns(e->arguments.at[i]);
+    return has_call;
+}
+
+/* A condition on a computed value, which may be evaluated twice. */
+static bool is_guard(const struct expr *e) {
+    if (e->kind != EXPR_TEMPLATE || e->size > GUARD_MAX || (e->flags & (HAS_VOLATILE | HAS_SUBQUERY)))
+        return false;
+
+    for (int i = 0; i < e->arguments.n; i++)
+        if (e->arguments.at[i]->arguments.n && expr_level(e->arguments.at[i]) >= 0) return true;
+    return false;
+}
+
+/* In `_headers ->> 'type' = 'order' AND _value::jsonb ? 'id'`, the first condition keeps from the second the
+ * rows at which that would fail. But the engine moves comparisons of computed values behind all other
+ * conditions. So they are repeated in a form that stays in its place; the plain one still bounds the scan. */
+static const char *print_where(struct compiler *c, const struct expr *where) {
+    bool is_and = where->filter_text && !strncmp(where->filter_text, "$1 AND $2", strlen("$1 AND $2"));
+    if (!is_and || !c->scope->from->relation) return print_filter(c, where);
+
+    int last_call = where->arguments.n - 1;
+    while (last_call > 0 && !has_call_on_columns(where->arguments.at[last_call])) last_call--;
+
+    struct text text = {0};
+    for (int i = 0; i < where->arguments.n; i++) {
+        const char *condition = print_filter(c, where->arguments.at[i]);
+        compile_append(c, &text, "%s%s", i ? " AND " : "", condition);
+        if (i < last_call && is_guard(where->arguments.at[i]))
+            compile_append(c, &text, " AND coalesce(%s, false)", condition);
+    }
+    return text.s;
+}
+
 /* ---- the layers ---- */
 
 /* Adds the layers up to the sets. Returns the order that the rows have by then, if they have one. */
@@ -230,7 +272,7 @@ struct query query_of_select(struct compiler *c, struct select *select) {
 
     struct layer layer = {print_range(c, from), c->scope->level};
     if (select->where)
-        layer.from = compile_format(c, "%s WHERE %s", layer.from, print_filter(c, select->where));
+        layer.from = compile_format(c, "%s WHERE %s", layer.from, print_where(c, select->where));
     struct sort_keys inherited = compute_rows(c, select, &layer, is_grouped);
     if (select->order.n || select->distinct.n) compute_keys(c, select, &layer);
 
