@@ -121,5 +121,26 @@ def tells_a_scan_what_is_wanted():
                 equal(plan(text), plan(plain), text)
 
 
+@case(needs=())
+def hints_for_newcomers():
+    hints = {
+        "select key from orders": 'the column "_key".',
+        "select contry from orders": 'the column "country".',
+        "select o.amuont from orders o": 'the column "amount".',
+        "select o.name from orders o, customers c": None,
+        "select xyz from orders": None,
+        'select user_id from (select 1 as "userId") t': 'the column "userId", with the quotes.',
+        "select address.city from orders": "address ->> 'name'",
+        "select _value ->> 'id' from orders": "_value::jsonb",
+        "select round(amount, 2) from orders": "::numeric",
+        "show tables": "pg_tables",
+    }
+    with sql.alone() as service, service.connect() as connection:
+        sample.produce(service)
+        for text, wanted in hints.items():
+            error = connection.query(text).error
+            check(wanted in error.get("H", "") if wanted else error and "H" not in error, f"{text}: {error}")
+
+
 if __name__ == "__main__":
     main()

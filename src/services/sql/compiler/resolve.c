@@ -241,6 +241,16 @@ struct resolved resolve_call(struct compiler *c, struct call_site site) {
     return resolved;
 }
 
+/* The fields of plain JSON have few types, so the same casts are forgotten again and again. */
+static const char *suggest_cast(struct call_site site) {
+    uint32_t first = site.arguments.n == 2 ? site.arguments.at[0]->type.oid : 0;
+    if (first == SQL_TEXT && name_is_among(site.name, " -> ->> #> #>> @> ? "))
+        return "Cast the text to jsonb, as in _value::jsonb ->> 'name'.";
+    if (first == SQL_FLOAT8 && name_is_among(site.name, " round trunc "))
+        return "Cast the number to numeric, as in round(x::numeric, 2).";
+    return "You might need to add explicit type casts.";
+}
+
 void resolve_fail(struct compiler *c, struct call_site site, bool is_ambiguous) {
     const char *state = is_ambiguous ? "42725" : "42883",
                *problem = is_ambiguous ? "is not unique" : "does not exist";
@@ -257,6 +267,6 @@ void resolve_fail(struct compiler *c, struct call_site site, bool is_ambiguous) 
     else
         sql_fail_at(c->error, site.location, state, "function %s(%s) %s", site.name, text_string(types),
                     problem);
-    sql_add_hint(c->error, "You might need to add explicit type casts.");
+    sql_add_hint(c->error, "%s", suggest_cast(site));
     compile_abort(c);
 }

@@ -91,6 +91,20 @@ static const struct range *find_range(struct compiler *c, const char *schema, co
     return NULL;
 }
 
+/* table: NULL for any. NULL: no column's name is like that. */
+static const struct field *find_like(const struct scope *scope, const char *table, const char *name,
+                                     bool (*is_like)(const char *, const char *)) {
+    for (int i = 0; i < scope->visible.n; i++) {
+        const struct range *range = scope->visible.at[i].range;
+        if (table && !same_name(range->name, table)) continue;
+
+        for (int k = 0; k < range->columns.n; k++)
+            if (range->columns.at[k].name && is_like(name, range->columns.at[k].name))
+                return &range->columns.at[k];
+    }
+    return NULL;
+}
+
 static _Noreturn void fail_missing_range(struct compiler *c, const char *name, int32_t location) {
     for (const struct scope *scope = c->scope; scope; scope = scope->parent) {
         for (int i = 0; i < scope->ranges.n; i++) {
@@ -106,7 +120,12 @@ static _Noreturn void fail_missing_range(struct compiler *c, const char *name, i
             compile_abort(c);
         }
     }
-    compile_fail(c, location, "42P01", "missing FROM-clause entry for table \"%s\"", name);
+
+    sql_fail_at(c->error, location, "42P01", "missing FROM-clause entry for table \"%s\"", name);
+    const struct field *column = find_like(c->scope, NULL, name, same_name);
+    if (column && column->expr->type.oid == SQL_JSONB)
+        sql_add_hint(c->error, "The column is jsonb: write %s ->> 'name' for one of its members.", name);
+    compile_abort(c);
 }
 
 /* The range that a ColumnRef of several names has before its last one. */
@@ -141,12 +160,26 @@ static struct expr *use_whole_row(struct compiler *c, const struct range *range,
     return scope_use(c, row, location);
 }
 
-static bool differs_in_case(const char *a, const char *b) {
-    while (*a && *b && (*a | 0x20) == (*b | 0x20)) a++, b++;
-    return !*a && !*b;
+/* The fields of records often have capitals, which SQL keeps only in quotes. */
+static bool differs_in_case_or_underscores(const char *a, const char *b) {
+    for (;; a++, b++) {
+        a += strspn(a, "_");
+        b += strspn(b, "_");
+        if (!*a || !*b || (*a | 0x20) != (*b | 0x20)) return !*a && !*b;
+    }
 }
 
-/* The fields of records often have capitals, which SQL keeps only in quotes. */
+/* Is one letter wrong, missing or too many, or swapped with the next? */
+static bool is_mistyped(const char *typed, const char *name) {
+    while (*typed && *typed == *name) typed++, name++;
+    if (*typed && same_name(typed + 1, name)) return true;
+    if (*name && same_name(typed, name + 1)) return true;
+    if (!*typed || !*name) return false;
+
+    bool is_swapped = typed[0] == name[1] && typed[1] == name[0] && same_name(typed + 2, name + 2);
+    return is_swapped || same_name(typed + 1, name + 1);
+}
+
 static _Noreturn void fail_missing_column(struct compiler *c, const char *table, const char *name,
                                           int32_t location) {
     if (table)
@@ -154,13 +187,11 @@ static _Noreturn void fail_missing_column(struct compiler *c, const char *table,
     else
         sql_fail_at(c->error, location, "42703", "column \"%s\" does not exist", name);
 
-    for (int i = 0; i < c->scope->visible.n; i++) {
-        struct fields columns = c->scope->visible.at[i].range->columns;
-        for (int k = 0; k < columns.n; k++)
-            if (!same_name(columns.at[k].name, name) && differs_in_case(columns.at[k].name, name))
-                sql_add_hint(c->error, "Perhaps you meant the column \"%s\", with the quotes.",
-                             columns.at[k].name);
-    }
+    const struct field *meant = find_like(c->scope, table, name, differs_in_case_or_underscores);
+    if (!meant && strlen(name) > 2) meant = find_like(c->scope, table, name, is_mistyped);
+    if (meant && !same_name(meant->name, name))
+        sql_add_hint(c->error, "Perhaps you meant the column \"%s\"%s.", meant->name,
+                     strpbrk(meant->name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") ? ", with the quotes" : "");
     compile_abort(c);
 }
 

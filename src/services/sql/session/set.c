@@ -124,8 +124,13 @@ static bool shows_all(const struct sql_portal *portal) {
 static const struct sql_setting *find_shown(const struct sql_portal *portal, struct sql_error *error) {
     const char *name = tree_text(portal->statement.node, "name");
     const struct sql_setting *setting = sql_settings_find(portal->session->settings, name);
-    if (!setting) sql_fail(error, "42704", "unrecognized configuration parameter \"%s\"", name);
-    return setting;
+    if (setting) return setting;
+
+    sql_fail(error, "42704", "unrecognized configuration parameter \"%s\"", name);
+    if (!strcmp(name, "tables") || !strcmp(name, "topics"))
+        sql_add_hint(error, "For the topics, use \\d in a shell, or "
+                            "SELECT tablename FROM pg_tables WHERE schemaname = 'public'.");
+    return NULL;
 }
 
 static int analyze_show(struct sql_portal *portal, struct sql_error *error) {
