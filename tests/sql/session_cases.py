@@ -3,6 +3,7 @@
 With JUDGE=1, the cases that use `judged` run against a real PostgreSQL, which shows that they expect its behaviour."""
 
 import contextlib
+import json
 import os
 import select
 import socket
@@ -210,6 +211,8 @@ def columns_that_change():
 
         plan = [line for (line,) in c.rows("explain analyze select n from t where _offset > 0")]
         check("t" in plan[0] and plan[-2] == "Rows: 2" and plan[-1].startswith("Execution Time: "), f"EXPLAIN ANALYZE: {plan}")
+        ((document,),) = c.rows("explain (format json) select n from t where _offset > 0")
+        equal(json.loads(document)[0]["Plan"]["Details"], plan[:-2], "the same lines as JSON")
         equal(c.rows("explain insert into t (n) values (5)")[0], ["Insert on t"], "EXPLAIN INSERT")
         equal(c.rows("insert into t default values; select count(*), count(n) from t"), [["4", "3"]], "it has inserted nothing")
 
@@ -233,6 +236,22 @@ def a_column_that_widens():
         with service.connect() as c:
             c.rows("insert into copies (n) select n from t")
             equal(c.rows("select count(*) from copies"), [["60000"]], "an INSERT drops the rows of its first attempt")
+
+
+@case(needs=())
+def idle_timeouts():
+    with sql.alone() as service:
+        service.create("t")
+        for statements, state in (("set idle_session_timeout = 1", "57P05"),
+                                  ("begin; insert into t (_key) values ('k'); set idle_in_transaction_session_timeout = 1", "25P03")):  # fmt: skip
+            with service.connect() as c:
+                c.rows(f"{statements}; select pg_sleep(0.05)")
+                answer = c.ask()
+                equal((answer.state, answer.error["S"], answer.status), (state, "FATAL", ""), f"the end after {statements}")
+
+        with service.connect(idle_in_transaction_session_timeout="1") as c:
+            equal(select.select([c.socket], [], [], 0.1)[0], [], "what comes outside a transaction")
+            equal(c.rows("select count(*) from t"), [["0"]], "the rows of the transaction that was ended")
 
 
 @case(needs=())

@@ -202,3 +202,8 @@ with privileges as (
         union select schemaname, matviewname from pg_catalog.pg_matviews) t
   where t.schemaname in ('public', 'latest') and pg_catalog.has_schema_privilege(current_user, t.schemaname, 'usage'))
 select t.* from privileges t;
+
+-- The privileges of columns
+select table_schema, column_name, privilege_type from information_schema.column_privileges
+where table_name = 'customers' and column_name = 'name' and (privilege_type = 'SELECT' or (table_schema, privilege_type) = ('public', 'INSERT'));
+select * from information_schema.column_privileges where table_name = 'none';

@@ -101,8 +101,9 @@ set client_encoding = latin1;
 set bytea_output = escape;
 -- refused
 set standard_conforming_strings = off;
--- refused
-set idle_in_transaction_session_timeout = '1min';
+
+set idle_in_transaction_session_timeout = '1h';
+show idle_in_transaction_session_timeout;
 
 -- The search path.
 set search_path = latest, public;

@@ -223,6 +223,9 @@ const struct catalog_definition catalog_definitions[] = {
     {INFO, "character_sets", 13250, 'v', ONCE(catalog_fill_one),
      "character_set_catalog:name character_set_schema character_set_name=UTF8 character_repertoire=UCS "
      "form_of_use=UTF8 default_collate_catalog=$database default_collate_schema default_collate_name"},
+    {INFO, "column_privileges", 13285, 'v', EACH_TABLE(catalog_fill_column_privileges),
+     "grantor:name=$user grantee=$user table_catalog=$database table_schema* table_name* column_name* "
+     "privilege_type:varchar* is_grantable:yes_or_no=NO"},
     {INFO, "columns", 13295, 'v', EACH_TABLE(catalog_fill_columns),
      "table_catalog:name=$database table_schema* table_name* column_name* ordinal_position:int4* "
      "column_default:varchar is_nullable:yes_or_no=YES data_type:varchar* character_maximum_length:int4* "

@@ -92,14 +92,37 @@ int catalog_fill_privileges(struct catalog_scan *scan, struct sql_catalog *catal
     return 0;
 }
 
+/* *out NULL: the query excludes the table, or its columns cannot be seen. */
+static int open_if_admitted(struct catalog_scan *scan, struct sql_catalog *catalog,
+                            struct catalog_table *table, const struct sql_relation **out,
+                            struct sql_error *error) {
+    *out = NULL;
+    if (!catalog_scan_admits(scan, "table_schema", schema_of(table)) ||
+        !catalog_scan_admits(scan, "table_name", text_value(table->name)))
+        return 0;
+    return catalog_table_open(catalog, table, out, error);
+}
+
+int catalog_fill_column_privileges(struct catalog_scan *scan, struct sql_catalog *catalog,
+                                   struct catalog_table *table, struct sql_error *error) {
+    const struct sql_relation *relation;
+    struct sql_value name = text_value(table->name);
+    if (open_if_admitted(scan, catalog, table, &relation, error)) return OE_INVALID;
+
+    for (int i = 0; relation && i < relation->columns_n; i++) {
+        struct sql_value column = text_value(relation->columns[i].name);
+        if (!table->lacks_read) CATALOG_ADD_ROW(scan, schema_of(table), name, column, text_value("SELECT"));
+        if (catalog_may_insert(table))
+            CATALOG_ADD_ROW(scan, schema_of(table), name, column, text_value("INSERT"));
+    }
+    return 0;
+}
+
 int catalog_fill_columns(struct catalog_scan *scan, struct sql_catalog *catalog, struct catalog_table *table,
                          struct sql_error *error) {
     const struct sql_relation *relation;
     struct sql_value name = text_value(table->name);
-    if (!catalog_scan_admits(scan, "table_schema", schema_of(table)) ||
-        !catalog_scan_admits(scan, "table_name", name))
-        return 0;
-    if (catalog_table_open(catalog, table, &relation, error)) return OE_INVALID;
+    if (open_if_admitted(scan, catalog, table, &relation, error)) return OE_INVALID;
 
     for (int i = 0; relation && i < relation->columns_n; i++) {
         struct sql_type type = relation->columns[i].type;

@@ -140,7 +140,8 @@ catalog_table_fill catalog_fill_class, catalog_fill_attributes, catalog_fill_pg_
 catalog_fill catalog_fill_time_zones;
 /* information_schema.c */
 catalog_fill catalog_fill_schemata;
-catalog_table_fill catalog_fill_tables, catalog_fill_views, catalog_fill_columns, catalog_fill_privileges;
+catalog_table_fill catalog_fill_tables, catalog_fill_views, catalog_fill_columns, catalog_fill_privileges,
+    catalog_fill_column_privileges;
 
 static inline struct sql_value integer_value(int64_t integer) {
     return (struct sql_value){.integer = integer};

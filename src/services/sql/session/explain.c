@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "base/io/clock.h"
+#include "base/json/json.h"
 #include "services/sql/session/prepared.h"
 #include "services/sql/session/select.h"
 #include "services/sql/session/statements.h"
@@ -10,7 +11,7 @@
 enum { EXPLANATION_MAX = 16 << 20 }; /* bytes */
 
 struct explain {
-    bool analyzes, is_verbose;
+    bool analyzes, is_verbose, is_json;
 };
 
 static int read_option(struct explain *explain, const struct jvalue *option, struct sql_error *error) {
@@ -20,8 +21,11 @@ static int read_option(struct explain *explain, const struct jvalue *option, str
     if (!strcmp(name, "analyze")) return sql_tree_option_flag(option, &explain->analyzes, error);
     if (!strcmp(name, "verbose")) return sql_tree_option_flag(option, &explain->is_verbose, error);
     if (!strcmp(name, "format")) {
-        if (kstr_is(kstr_of(sql_tree_option_text(option)), "text")) return 0;
-        return sql_fail_at(error, tree_location(option), "0A000", "EXPLAIN supports only the format TEXT");
+        struct kstr format = kstr_of(sql_tree_option_text(option));
+        explain->is_json = kstr_is(format, "json");
+        if (explain->is_json || kstr_is(format, "text")) return 0;
+        return sql_fail_at(error, tree_location(option), "0A000",
+                           "EXPLAIN supports only the formats TEXT and JSON");
     }
 
     bool unused;
@@ -31,7 +35,7 @@ static int read_option(struct explain *explain, const struct jvalue *option, str
 }
 
 static int analyze_explain(struct sql_portal *portal, struct sql_error *error) {
-    static const char *const column = "QUERY PLAN";
+    static const struct sql_result_column json_column = {.name = "QUERY PLAN", .type = {SQL_JSON, -1}};
     const struct jvalue *node = portal->statement.node, *options = jvalue_get(node, "options");
     if (jvalue_get(jvalue_get(node, "query"), "DeclareCursorStmt"))
         return sql_fail(error, "0A000", "EXPLAIN DECLARE is not supported: explain the cursor's query");
@@ -41,7 +45,10 @@ static int analyze_explain(struct sql_portal *portal, struct sql_error *error) {
     if (!explain) return sql_fail_memory(error);
     for (uint32_t i = 0; i < jvalue_count(options); i++)
         if (read_option(explain, jvalue_get(jvalue_item(options, i), "DefElem"), error)) return OE_INVALID;
-    return sql_portal_set_text_columns(portal, &column, 1, error);
+    if (!explain->is_json) return sql_portal_set_text_columns(portal, &json_column.name, 1, error);
+
+    portal->rows = (struct sql_description){&json_column, NULL, 1};
+    return 0;
 }
 
 static int describe_plan(struct sql_portal *explained, bool is_verbose, struct strbuf *out,
@@ -86,6 +93,24 @@ static int add_lines(struct sql_portal *portal, const struct strbuf *text, struc
     return 0;
 }
 
+/* The same lines, as the one node of a plan in PostgreSQL's form. */
+static int add_json(struct sql_portal *portal, const struct strbuf *text, struct sql_error *error) {
+    struct strbuf json;
+    strbuf_init(&json, EXPLANATION_MAX);
+    strbuf_adds(&json, "[{\"Plan\": {\"Node Type\": \"Custom Scan\", \"Details\": [");
+    for (const char *line = strbuf_str(text); *line;) {
+        size_t len = strcspn(line, "\n");
+        json_quote(&json, line, len, ESCAPES_DEFAULT);
+        line += len + (line[len] != 0);
+        if (*line) strbuf_adds(&json, ", ");
+    }
+    strbuf_adds(&json, "]}}]");
+
+    int rc = strbuf_ok(text) ? add_lines(portal, &json, error) : sql_fail_memory(error);
+    strbuf_free(&json);
+    return rc;
+}
+
 static int run_explain(struct sql_portal *portal, struct sql_error *error) {
     const struct explain *explain = portal->own;
     struct sql_portal *explained = portal->inner;
@@ -99,7 +124,7 @@ static int run_explain(struct sql_portal *portal, struct sql_error *error) {
     strbuf_init(&text, EXPLANATION_MAX);
     int rc = describe_plan(explained, explain->is_verbose, &text, error);
     if (!rc && explain->analyzes) rc = measure_run(explained, &text, error);
-    if (!rc) rc = add_lines(portal, &text, error);
+    if (!rc) rc = explain->is_json ? add_json(portal, &text, error) : add_lines(portal, &text, error);
     strbuf_free(&text);
     return rc;
 }

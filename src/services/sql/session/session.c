@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "services/sql/session/prepared.h"
+#include "services/sql/session/setting_list.h"
 #include "services/sql/session/statements.h"
 #include "services/sql/tables/tables.h"
 
@@ -199,6 +200,12 @@ double sql_session_progress(struct sql_session *session) {
 char sql_session_status(const struct sql_session *session) {
     if (session->transaction.state == SQL_FAILED) return 'E';
     return session->transaction.state == SQL_IN_BLOCK ? 'T' : 'I';
+}
+
+int64_t sql_session_idle_timeout_ms(const struct sql_session *session) {
+    bool is_outside = sql_session_status(session) == 'I';
+    return sql_setting_ms(sql_settings_get(
+        session->settings, is_outside ? "idle_session_timeout" : "idle_in_transaction_session_timeout"));
 }
 
 void sql_session_abort(struct sql_session *session) {

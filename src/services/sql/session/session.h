@@ -71,6 +71,8 @@ void sql_session_cancel(struct sql_session *session);
 double sql_session_progress(struct sql_session *session);
 /* 'I': idle; 'T': in a transaction; 'E': in one that has failed. */
 char sql_session_status(const struct sql_session *session);
+/* How long the client may now take for its next query, by its own settings; 0: as long as it likes. */
+int64_t sql_session_idle_timeout_ms(const struct sql_session *session);
 /* For an error of the front itself. */
 void sql_session_abort(struct sql_session *session);
 

@@ -30,6 +30,7 @@ struct backend {
     struct sql_session_options options;
     struct sql_session *session;
     bool is_skipping;
+    bool is_idle; /* no message has come since ReadyForQuery */
 };
 
 /* ---- messages ---- */
@@ -100,6 +101,7 @@ static int call_session(struct backend *backend, char kind, const struct sql_mes
 static void report_ready(struct backend *backend) {
     char status = sql_session_status(backend->session);
     sql_reply_bytes(&backend->channel.out, SQL_REPLY_READY, (struct kstr){&status, 1});
+    backend->is_idle = true;
 }
 
 /* body: null if it was too long. */
@@ -147,13 +149,31 @@ static bool is_rest_of_copy(char kind) {
     return kind == SQL_MESSAGE_COPY_DATA || kind == SQL_MESSAGE_COPY_DONE || kind == SQL_MESSAGE_COPY_FAIL;
 }
 
+/* OE_TIMEOUT: the client was idle for longer than it has allowed itself. */
+static int receive_message(struct backend *backend, char *kind, struct kstr *body) {
+    int64_t timeout_ms = backend->is_idle ? sql_session_idle_timeout_ms(backend->session) : 0;
+    backend->is_idle = false;
+
+    if (timeout_ms) backend->channel.deadline_ms = clock_mono_ms() + timeout_ms;
+    int err = sql_channel_receive(&backend->channel, SQL_MESSAGE_MAX, kind, body);
+    backend->channel.deadline_ms = 0;
+    return err;
+}
+
+static int fail_idle(const struct backend *backend, struct sql_error *error) {
+    if (sql_session_status(backend->session) == 'I')
+        return sql_fail(error, "57P05", "terminating connection due to idle-session timeout");
+    return sql_fail(error, "25P03", "terminating connection due to idle-in-transaction timeout");
+}
+
 /* 0 when the client has left. An error ends the connection. */
 static int serve_messages(struct backend *backend, struct sql_error *error) {
     while (!backend->channel.is_broken && !backend->results.has_lost_client) {
         char kind = 0;
         struct kstr body = KSTR_NULL;
-        int err = sql_channel_receive(&backend->channel, SQL_MESSAGE_MAX, &kind, &body);
+        int err = receive_message(backend, &kind, &body);
         if (err == OE_CLOSED || kind == SQL_MESSAGE_TERMINATE) return 0;
+        if (err == OE_TIMEOUT) return fail_idle(backend, error);
         if (!sql_message_is_known(kind))
             return sql_fail(error, "08P01", "invalid frontend message type %d", (unsigned char)kind);
         if (err == OE_NOMEM) return sql_fail_memory(error);
