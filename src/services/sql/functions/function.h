@@ -61,8 +61,8 @@ struct sql_function {
     const char *engine;
     unsigned flags;
     /* Of an aggregate: its `engine` gives one value for each of these types, separated by ";", and `code`
-     * makes the result of them. 0 after the last; none: `engine` gives the result. SQL_ANY in place i is a list
-     * of the values of argument i, which may be arrays themselves: its type is theirs with SQL_SET_OF. */
+     * makes the result of them. 0 after the last; none: `engine` gives the result. SQL_ANY in place i is a
+     * list of the values of argument i, which may be arrays: its type is theirs with SQL_SET_OF. */
     uint32_t finish[3];
     const struct sql_function_column *columns; /* ends with a NULL name; NULL: it returns no rows */
 };
@@ -78,7 +78,7 @@ struct sql_function_list {
 
 /* The lists of this folder; ends with NULL. */
 extern const struct sql_function_list *const sql_builtin_functions[];
-/* Casts with code of their own, from arguments[0] to `result`. One from a type to itself applies a modifier. */
+/* Casts with code of their own, from arguments[0] to `result`. One to the same type applies a modifier. */
 extern const struct sql_function_list sql_time_casts, sql_json_casts;
 
 /* ---- casts ---- */
