@@ -11,11 +11,13 @@
 #include "services/rest/v2/instance.h"
 #include "services/rest/v2/peers.h"
 #include "services/routes.h"
+#include "services/sql/continuous/run/supervisor.h"
 
 struct web_process {
     struct service_host host;
     struct web_server *http;
     struct sql_server *sql;
+    struct sql_supervisor *queries;
 
     struct services services;
     struct web_peers *peers;
@@ -79,8 +81,13 @@ static int open_http(struct web_process *web, const struct web_process_options *
 /* Under a node, a wrong setting of SQL does not take the console down. */
 static int open_sql(struct web_process *web, const struct web_process_options *o, struct strbuf *error) {
     int err = sql_server_open(&o->sql, &web->host, &web->sql, error);
+    if (!err && o->sql.listeners)
+        err = sql_supervisor_open(&o->sql, &o->cluster, web_users_log_in(web->host.users),
+                                  sql_server_address(web->sql, 0), &web->queries, error);
     if (!err || !o->supervised) return err;
 
+    sql_server_close(web->sql);
+    web->sql = NULL;
     LOG_ERROR("sql", "%s; going on without SQL", strbuf_str(error));
     strbuf_reset(error);
     return 0;
@@ -108,10 +115,12 @@ const char *web_process_sql_address(const struct web_process *web, int i) {
 
 void web_process_close(struct web_process *web) {
     /* All requests end first, because they use the services. */
+    sql_supervisor_stop(web->queries);
     web_server_drain(web->http);
     service_host_stop(&web->host);
     web_server_free(web->http);
     sql_server_close(web->sql);
+    sql_supervisor_close(web->queries);
 
     instances_free(web->services.instances);
     web_peers_free(web->peers);

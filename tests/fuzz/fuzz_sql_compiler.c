@@ -7,22 +7,25 @@
 #include "base/assert.h"
 #include "base/utf8.h"
 #include "fuzz.h"
-#include "services/sql/compiler/compiler.h"
+#include "services/sql/continuous/grammar.h"
 
 enum { MEMORY = 32 << 20, SKIPPED = 77 };
 
 static const struct sql_column columns[] = {
-    {"id", {SQL_INT8, -1}},       {"amount", {SQL_FLOAT8, -1}},
-    {"price", {SQL_NUMERIC, -1}}, {"product", {SQL_TEXT, -1}},
-    {"paid", {SQL_BOOL, -1}},     {"tags", {SQL_JSONB, -1}},
-    {"_offset", {SQL_INT8, -1}},  {"_timestamp", {SQL_TIMESTAMPTZ, -1}},
+    {"id", {SQL_INT8, -1}},         {"amount", {SQL_FLOAT8, -1}},
+    {"price", {SQL_NUMERIC, -1}},   {"product", {SQL_TEXT, -1}},
+    {"paid", {SQL_BOOL, -1}},       {"tags", {SQL_JSONB, -1}},
+    {"_offset", {SQL_INT8, -1}},    {"_timestamp", {SQL_TIMESTAMPTZ, -1}},
+    {"_partition", {SQL_INT4, -1}},
 };
 static const struct sql_relation orders = {16384, "public", "orders", columns,
+                                           sizeof columns / sizeof *columns};
+static const struct sql_relation latest = {16385, "latest", "orders", columns,
                                            sizeof columns / sizeof *columns};
 
 static int find_relation(const struct sql_context *context, const char *schema, const char *name,
                          const struct sql_relation **out, struct sql_error *error) {
-    *out = &orders;
+    *out = schema && !strcmp(schema, latest.schema) ? &latest : &orders;
     return strcmp(name, orders.name) != 0 ? sql_fail(error, "42P01", "no such table") : 0;
 }
 
@@ -78,7 +81,7 @@ static void compile_all(const char *text, struct arena *arena) {
     struct sql_statement *statements;
     struct sql_error error;
     int n = 0;
-    if (sql_parse(text, arena, &statements, &n, &error)) {
+    if (sql_parse_extended(text, arena, &statements, &n, &error)) {
         check_error(&error, text);
         if (strcmp(error.state, "58P01") != 0) return;
         fprintf(stderr, "%s\n", error.message);
@@ -87,9 +90,15 @@ static void compile_all(const char *text, struct arena *arena) {
 
     for (int i = 0; i < n; i++) {
         struct sql_plan plan;
-        if (strcmp(statements[i].kind, "SelectStmt") != 0) continue;
+        static const struct sql_streaming step = {0, 1};
+        const struct jvalue *select = statements[i].node;
+        compilation.streaming = strcmp(statements[i].kind, "SubscribeStmt") ? NULL : &step;
+        if (compilation.streaming)
+            select = jvalue_get(jvalue_get(select, "query"), "SelectStmt");
+        else if (strcmp(statements[i].kind, "SelectStmt") != 0)
+            continue;
 
-        if (sql_compile(&compilation, statements[i].node, &plan, &error))
+        if (sql_compile(&compilation, select, &plan, &error))
             check_error(&error, text);
         else
             check_plan(&plan);

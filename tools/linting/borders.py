@@ -32,7 +32,7 @@ LAYERS = {
     "services": [["services/host"], ["services/http"], ["services/alerts", "services/registry"], ["services/rest"],
                  ["services/sql/values"], ["services/sql/libraries", "services/sql/functions"],
                  ["services/sql/compiler", "services/sql/tables"], ["services/sql/engine", "services/sql/catalog"],
-                 ["services/sql/session"], ["services/sql/wire"],
+                 ["services/sql/continuous"], ["services/sql/session"], ["services/sql/wire"], ["services/sql/continuous/run"],
                  ["services/console"], ["services"]],
     "node": [
         ["node/storage", "node/quota", "node/cluster/image", "node/cluster/raft"],

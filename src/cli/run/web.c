@@ -16,6 +16,7 @@
 #include "cli/outside.h"
 #include "cli/run/web_supervisor.h"
 #include "kafka/config/sql.h"
+#include "services/sql/continuous/run/worker.h"
 #include "services/sql/wire/backend.h"
 #include "services/web_process.h"
 
@@ -94,11 +95,13 @@ static int take_keys_fd(const struct client_config *f) {
 static struct sql_server_options sql_options(const struct cli *c, const struct client_config *f,
                                              const struct web_process_options *web) {
     static char *const command[] = {"ottla", "web", "--sql-backend", NULL};
+    static char *const worker_command[] = {"ottla", "web", "--sql-worker", NULL};
     const char *listeners = cli_get(c, "sql");
     if (!listeners) listeners = client_config_get(f, CONFIG_SQL_LISTENERS);
 
     return (struct sql_server_options){.listeners = listeners && *listeners ? listeners : NULL,
                                        .command = command,
+                                       .worker_command = worker_command,
                                        .bootstrap = web->cluster.bootstrap,
                                        .settings = web->settings,
                                        .certificate = certificate,
@@ -112,8 +115,13 @@ static int run_backend(void) {
                                           : CLI_DONE;
 }
 
+static int run_worker(void) {
+    return sql_worker_run(cli_outside()) ? cli_fail("--sql-worker is only for `ottla web` itself") : CLI_DONE;
+}
+
 static int run(struct cli *c) {
     if (cli_has(c, "sql-backend")) return run_backend();
+    if (cli_has(c, "sql-worker")) return run_worker();
 
     struct client_config *f;
     const char *listen = cli_get(c, "listen");
@@ -154,6 +162,7 @@ static const struct cli_option options[] = {
     {0, "name", "NAMES", "additional host names that browsers use for this server, separated by commas"},
     {0, "kept", NULL, "for `ottla server`: exit when standard input ends"},
     {0, "sql-backend", NULL, "for `ottla web` itself: serve one connection of SQL"},
+    {0, "sql-worker", NULL, "for `ottla web` itself: run a share of one continuous query"},
     {0, "open-to-all", NULL, "serve other machines even though visitors do not log in"},
     {0}};
 static const struct cli_example examples[] = {

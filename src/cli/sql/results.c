@@ -62,6 +62,43 @@ static void add_table_row(struct results *results, const struct sql_description 
     }
 }
 
+static int count_characters(const char *text) {
+    int n = 0;
+    for (; *text; text++) n += ((uint8_t)*text & 0xC0) != 0x80;
+    return n;
+}
+
+/* Row -1 has the headings. */
+static const char *cell_at(const struct table *page, int row, int column) {
+    if (row >= 0) return page->cells.at[row * page->columns + column];
+    return page->headings[column] + (page->headings[column][0] == '-');
+}
+
+/* Goes on below the earlier rows, without new headings. A column only gets wider. */
+static void continue_table(struct results *results) {
+    struct table *page = &results->page;
+    int first = results->widths.n ? 0 : -1, rows = page->cells.n / page->columns;
+    while (results->widths.n < page->columns) vec_push(&results->widths, 0);
+
+    for (int row = first; row < rows; row++) {
+        for (int i = 0; i < page->columns; i++) {
+            int width = count_characters(cell_at(page, row, i));
+            if (width > results->widths.at[i]) results->widths.at[i] = width;
+        }
+    }
+
+    for (int row = first; row < rows; row++) {
+        for (int i = 0; i < page->columns; i++) {
+            const char *cell = cell_at(page, row, i);
+            bool is_number = page->headings[i][0] == '-', is_last = i == page->columns - 1;
+            int pad = results->widths.at[i] - count_characters(cell);
+            printf("%*s%s%*s%s", is_number ? pad : 0, "", cell, is_number || is_last ? 0 : pad, "",
+                   is_last ? "\n" : "  ");
+        }
+    }
+    table_free(page);
+}
+
 /* ---- CSV ---- */
 
 /* text: ends with a NUL. is_free_text: it is no number or time, whose minus must stay as it is. */
@@ -170,9 +207,15 @@ bool results_add(struct results *results, const struct sql_description *rows, co
     return print_line(&results->line);
 }
 
+void results_flush(struct results *results) {
+    if (results->page.cells.n) continue_table(results);
+    fflush(stdout);
+}
+
 void results_end(struct results *results, bool is_whole) {
     if (is_whole && results->headings.n) table_print(&results->page);
     table_free(&results->page);
+    vec_free(&results->widths);
 
     vec_each (heading, &results->headings) free(*heading);
     vec_free(&results->headings);

@@ -12,6 +12,7 @@ struct results {
     struct strbuf line, cell;
     VEC(char *) headings;
     struct table page; /* rows that wait until the widths of their columns are known */
+    VEC(int) widths;   /* of what results_flush has printed */
 };
 
 void results_init(struct results *results, enum results_format format);
@@ -21,6 +22,8 @@ void results_begin(struct results *results, const struct sql_description *rows);
 /* false: the row is too large. */
 bool results_add(struct results *results, const struct sql_description *rows, const struct sql_value *values,
                  const struct sql_context *context);
+/* For a statement that goes on: prints the rows that wait, and flushes stdout. */
+void results_flush(struct results *results);
 /* is_whole false: the statement has failed, and rows that still wait are dropped. Also without a
  * beginning. */
 void results_end(struct results *results, bool is_whole);

@@ -137,6 +137,15 @@ static void on_complete(struct sql_receiver *receiver, const char *tag) {
     restart_progress(runner, true);
 }
 
+static int on_flush(struct sql_receiver *receiver, struct sql_error *error) {
+    struct runner *runner = runner_of(receiver);
+
+    mutex_lock(&runner->lock);
+    if (runner->shares_terminal && runner->results.page.cells.n) progress_end(&runner->progress);
+    results_flush(&runner->results);
+    return end_row(runner, error);
+}
+
 static void on_notice(struct sql_receiver *receiver, const char *severity, const struct sql_error *notice) {
     restart_progress(runner_of(receiver), true);
     cli_fail("%s: %s", strcmp(severity, "WARNING") ? "notice" : "warning", notice->message);
@@ -245,7 +254,8 @@ int runner_open(struct runner *runner, enum results_format format, struct sql_se
                                              .copy_begin = on_copy_begin,
                                              .copy_write = on_copy_write,
                                              .copy_end = on_copy_end,
-                                             .copy_read = on_copy_read};
+                                             .copy_read = on_copy_read,
+                                             .flush = on_flush};
     results_init(&runner->results, format);
     mutex_init(&runner->lock);
     cond_init(&runner->closing);

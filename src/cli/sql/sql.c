@@ -73,6 +73,7 @@ static struct sql_session_options session_options(struct cli *c, const struct ad
         .limits = {.memory_bytes = cli_size(c, "memory", 16 << 20, GIB << 20, memory),
                    .spill_bytes = cli_size(c, "spill", 0, GIB << 20, 16 * GIB),
                    .threads = machine_cores()},
+        .continuous_user = client_config_get(c->client_config, "ottla.sql.continuous.username"),
     };
 }
 

@@ -1,5 +1,6 @@
 subdir('catalog')
 subdir('compiler')
+subdir('continuous')
 subdir('engine')
 subdir('functions')
 subdir('libraries')

@@ -69,6 +69,7 @@ static void make_plan(struct compiler *c, const struct jvalue *select, struct sq
     struct query query =
         analyze_query(c, select, c->compilation->targets ? UNKNOWNS_ARE_INSERTED : UNKNOWNS_ARE_TEXT);
     plan_query(c, &query, plan);
+    stream_finish_plan(c, &query, plan);
 
     for (int i = 0; i < c->parameters_n; i++)
         if (!c->parameters[i])

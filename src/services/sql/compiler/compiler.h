@@ -16,6 +16,12 @@ struct sql_statement {
 int sql_parse(const char *text, struct arena *arena, struct sql_statement **statements, int *n,
               struct sql_error *error);
 
+/* The tokens of a text, without comments. They borrow from it. There are none if it has a lexical error. */
+int sql_tokenize(const char *text, struct arena *arena, struct kstr **tokens, int *n,
+                 struct sql_error *error);
+/* keyword: letters in lower case. */
+bool sql_token_is_word(struct kstr token, const char *keyword);
+
 /* What names mean. */
 struct sql_environment {
     const struct sql_context *context;
@@ -23,6 +29,12 @@ struct sql_environment {
     int (*find_relation)(const struct sql_context *context, const char *schema, const char *name,
                          const struct sql_relation **out, struct sql_error *error);
     const struct sql_function_list *functions; /* beside the built-in ones */
+};
+
+/* The plan is one step of a query that goes on. If it has windows, it gives those that begin in this range of
+ * µs since 1970. */
+struct sql_streaming {
+    int64_t from_us, to_us;
 };
 
 struct sql_compilation {
@@ -34,7 +46,8 @@ struct sql_compilation {
     /* For INSERT: the query's columns are cast to these as in an assignment. There may be fewer. */
     const struct sql_column *targets;
     int targets_n;
-    struct arena *arena; /* gets the plan */
+    struct arena *arena;                   /* gets the plan */
+    const struct sql_streaming *streaming; /* NULL: the query runs once */
 };
 
 /* select: the members of a SelectStmt, which is also what VALUES and TABLE are. */

@@ -204,6 +204,7 @@ struct query analyze_set_operation(struct compiler *c, const struct jvalue *fiel
         with_begin_recursive_term(c, cte, declared);
     }
     s.right = analyze_query(c, jvalue_get(fields, "rarg"), UNKNOWNS_STAY);
+    if (s.left.has_stream || s.right.has_stream) stream_refuse(c, -1, s.name);
 
     if (s.left.columns.n != s.right.columns.n)
         compile_fail(c, s.right.columns.n ? s.right.columns.at[0].expr->location : -1, "42601",

@@ -44,6 +44,7 @@ struct range *range_of_query(struct compiler *c, struct query query, const char 
     range->is_single = query.is_single;
     range->is_ordered = query.is_single || query.order.n;
     range->is_unsorted = query.is_unsorted;
+    range->has_stream = query.has_stream;
 
     for (int i = 0; i < query.columns.n; i++) {
         struct field column = query.columns.at[i];
@@ -116,6 +117,7 @@ static struct range *analyze_table(struct compiler *c, const struct jvalue *fiel
             compile_abort(c);
         }
         range = scan_relation(c, relation);
+        stream_note_scan(c, range, location);
     }
 
     range_apply_alias(c, range, jvalue_get(fields, "alias"));
@@ -179,7 +181,7 @@ static struct range *join_ranges(struct compiler *c, const struct range *left, c
                                  const char *kind) {
     struct range *join = new_range(c, NULL);
     *join = (struct range){.left = left, .right = right, .join = kind, .is_unsorted = true};
-    if (!name_is_among(kind, " INNER LEFT ")) return join;
+    if (stream_note_join(c, join) || !name_is_among(kind, " INNER LEFT ")) return join;
 
     join->is_single = left->is_single && right->is_single;
     join->is_ordered = left->is_ordered && right->is_ordered;

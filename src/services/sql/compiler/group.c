@@ -201,6 +201,8 @@ void group_rows(struct compiler *c, const struct select *select, struct layer *l
     for (int i = 0; i < g.values.n; i++)
         g.values.at[i] = layer_add(c, layer, coerce_unknown(c, g.values.at[i]));
     layer_close(c, layer);
+    if (select->window)
+        stream_filter_windows(c, layer, g.values.at[expr_index(c, select->group, select->window)]);
     for (int i = 0; i < g.values.n; i++) PUSH(c, g.keys, layer_add(c, layer, expr_key(c, g.values.at[i])));
     layer_close(c, layer);
 

@@ -15,6 +15,7 @@ struct expr *layer_add(struct compiler *c, struct layer *layer, struct expr *e) 
 
     struct expr *column = expr_new_column(c, e->type, layer->level);
     compile_append(c, &layer->list, ", %s AS x%d", print_expr(c, e), column->variable->id);
+    stream_note_column(c, column, e);
     PUSH(c, layer->sources, e);
     PUSH(c, layer->columns, column);
     return column;
@@ -65,6 +66,11 @@ void layer_expand_sets(struct compiler *c, struct layer *layer, struct exprs exp
     for (;;) {
         for (int i = 0; i < exprs.n; i++) exprs.at[i] = layer_lift(c, layer, exprs.at[i], EXPR_SET);
         if (!layer->sources.n) return;
+
+        /* The shorter of two sets is filled up with nulls, which belong to no window. */
+        for (int i = 0; layer->columns.n > 1 && i < layer->columns.n; i++)
+            if (layer->columns.at[i]->variable->window)
+                stream_refuse(c, layer->sources.at[i]->location, "hop beside another set-returning function");
 
         if (order) PUSH(c, *order, (struct sort_key){number_rows(c, layer)});
         layer_close(c, layer);

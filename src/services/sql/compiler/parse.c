@@ -99,7 +99,7 @@ static struct kstr next_token(struct bytes_left *bytes, const char *text) {
     return KSTR_NULL;
 }
 
-static bool is_keyword(struct kstr token, const char *keyword) {
+bool sql_token_is_word(struct kstr token, const char *keyword) {
     if ((size_t)token.len != strlen(keyword)) return false;
 
     for (int32_t i = 0; i < token.len; i++)
@@ -137,8 +137,8 @@ static bool tokens_are_shallow(struct bytes_left bytes, const char *text) {
         } else if (first == ',') {
             int set_operations = open[n].set_operations;
             open[n] = (struct bracket){0, 0, depth_of(&open[n]) - set_operations, set_operations};
-        } else if (is_keyword(token, "union") || is_keyword(token, "intersect") ||
-                   is_keyword(token, "except")) {
+        } else if (sql_token_is_word(token, "union") || sql_token_is_word(token, "intersect") ||
+                   sql_token_is_word(token, "except")) {
             open[n].set_operations++;
         } else {
             open[n].chain++;
@@ -155,6 +155,35 @@ static bool text_is_shallow(const struct parser *parser, const char *text) {
                       tokens_are_shallow((struct bytes_left){scanned.data, scanned.data + scanned.len}, text);
     parser->free_scanned(scanned);
     return is_shallow;
+}
+
+/* ---- tokens ---- */
+
+/* Returns how many there are. out may be NULL. */
+static int list_tokens(struct bytes_left bytes, const char *text, struct kstr *out) {
+    int n = 0;
+    for (struct kstr token = next_token(&bytes, text); token.len >= 0; token = next_token(&bytes, text)) {
+        if (!strncmp(token.s, "--", 2) || !strncmp(token.s, "/*", 2)) continue;
+        if (out) out[n] = token;
+        n++;
+    }
+    return n;
+}
+
+int sql_tokenize(const char *text, struct arena *arena, struct kstr **tokens, int *n,
+                 struct sql_error *error) {
+    if (strlen(text) > TEXT_MAX)
+        return sql_fail(error, "54000", "statement is longer than %d bytes", TEXT_MAX);
+    struct parser parser;
+    if (load_parser(&parser, error)) return OE_INVALID;
+
+    struct pg_scan_result scanned = parser.scan(text);
+    struct bytes_left bytes = {0};
+    if (!scanned.error && scanned.len) bytes = (struct bytes_left){scanned.data, scanned.data + scanned.len};
+    *tokens = arena_calloc(arena, (size_t)list_tokens(bytes, text, NULL) + 1, sizeof **tokens);
+    if (*tokens) *n = list_tokens(bytes, text, *tokens);
+    parser.free_scanned(scanned);
+    return *tokens ? 0 : sql_fail_memory(error);
 }
 
 /* ---- integers ---- */

@@ -17,6 +17,7 @@ struct sql_plan_scan {
     struct sql_top top;
     int top_parameters[2];                    /* the numbers of those that add to its rows; 0: none */
     int range_parameters[SQL_TOP_RANGES_MAX]; /* likewise, by range: it adds to each end that is not open */
+    const bool *is_used;                      /* by column; only for a query that goes on */
 };
 
 struct sql_constant {
@@ -31,6 +32,13 @@ struct sql_result_column {
     int16_t number;    /* of the column there, from 1 */
 };
 
+/* The call of date_trunc, date_bin or hop by which a query that goes on groups its records. */
+struct sql_window {
+    const struct sql_function *function; /* NULL: it has no windows */
+    struct sql_value arguments[3];       /* constants, except for the record's time */
+    int arguments_n, time_at;
+};
+
 struct sql_plan {
     const char *text;
     const struct sql_result_column *columns;
@@ -43,6 +51,10 @@ struct sql_plan {
     int scans_n;
     const struct sql_call *calls;
     int calls_n;
+
+    /* Only for a query that goes on. Its other scans are of tables in `latest`. */
+    int stream_scan;
+    struct sql_window window;
 };
 
 /* A scan's top for one execution. parameters: NULL if they are not known. */

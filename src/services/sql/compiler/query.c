@@ -21,6 +21,7 @@ struct expr *query_add_output(struct compiler *c, struct text *list, const struc
         column->variable->relation = e->variable->relation;
         column->variable->number = e->variable->number;
     }
+    stream_note_column(c, column, e);
     compile_list(c, list, compile_format(c, "%s AS x%d", print_expr(c, e), column->variable->id));
     return column;
 }
@@ -268,6 +269,7 @@ struct query query_of_select(struct compiler *c, struct select *select) {
     unsigned flags = select->where ? select->where->flags : 0;
     struct exprs all = gather_exprs(c, select);
     for (int i = 0; i < all.n; i++) flags |= all.at[i]->flags;
+    stream_check_select(c, select, flags);
     if (!is_grouped) find_top(c, select, flags);
 
     struct layer layer = {print_range(c, from), c->scope->level};
@@ -282,7 +284,7 @@ struct query query_of_select(struct compiler *c, struct select *select) {
     const char *limit = print_limit(c, select, &layer, named);
 
     /* Joins, subqueries and windows lose the order of their input. It is restored only where it matters. */
-    struct query query = {0};
+    struct query query = {.has_stream = from->has_stream};
     bool has_lost_order = from->is_unsorted || (flags & (HAS_SUBQUERY | HAS_WINDOW));
     bool sorts = named.n || (has_lost_order && *limit);
     query.is_unsorted = has_lost_order && !sorts;

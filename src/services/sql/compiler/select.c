@@ -106,6 +106,7 @@ static struct query analyze_level(struct compiler *c, const struct jvalue *field
                                     query.text);
         query.is_union_all = false;
     }
+    if (!query.has_stream) stream_forget_columns(query.columns);
     scope_close(c);
     return query;
 }

@@ -14,6 +14,7 @@ static struct subquery analyze_link(struct compiler *c, const struct jvalue *lin
     struct subquery s = {link,
                          analyze_query(c, node_fields(jvalue_get(link, "subselect")), UNKNOWNS_ARE_TEXT)};
     c->subqueries_open--;
+    if (s.query.has_stream) stream_refuse(c, node_location(link), "a subquery over a stream");
 
     for (int i = first; i < c->references.n; i++)
         if (c->references.at[i]->variable->level <= c->scope->level)

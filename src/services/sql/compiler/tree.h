@@ -70,6 +70,10 @@ struct variable {
     const char *table, *name; /* for messages */
     uint32_t relation;        /* as in struct sql_result_column */
     int16_t number;
+
+    /* In a query that goes on: it is a record's time, or the start of a window that has this time. */
+    bool is_record_time;
+    const struct sql_window *window;
 };
 
 struct names LIST_OF(const char *);
@@ -121,6 +125,7 @@ struct query {
     bool is_single;         /* it has one row at most */
     bool is_unsorted;       /* the text does not keep to `order` by itself */
     bool is_union_all;      /* the text is a chain of UNION ALL that may be continued */
+    bool has_stream;        /* it reads the topic that a query which goes on follows */
 };
 
 /* An item of FROM: a table, or a join. */
@@ -131,7 +136,7 @@ struct range {
     struct expr *presence;
     bool is_scalar; /* a function with one value, for which its name stands */
     struct sort_keys order;
-    bool is_ordered, is_single, is_unsorted;
+    bool is_ordered, is_single, is_unsorted, has_stream;
 
     const char *text;
     const struct sql_relation *relation; /* instead of a text, with `scan` */
@@ -155,7 +160,7 @@ struct cte {
     struct scope *scope;
     int id;
     enum { CTE_WAITING, CTE_FIRST_TERM, CTE_RECURSIVE_TERM, CTE_DONE } state;
-    bool is_recursive, is_referenced;      /* by itself */
+    bool is_recursive, is_referenced;      /* by itself; one with the stream: by anything */
     int subqueries_open, outer_joins_open; /* the compiler's, when its recursive term began */
     struct query query;
 };
@@ -217,6 +222,11 @@ struct compiler {
     struct LIST_OF(struct sql_constant) constants;
     struct LIST_OF(struct sql_plan_scan) scans;
     struct LIST_OF(struct sql_call) calls;
+
+    /* Of a query that goes on. */
+    struct LIST_OF(const struct range *) scanned;
+    const struct range *stream; /* the one that it follows */
+    const struct sql_window *window;
 };
 
 /* ---- support.c ---- */
@@ -453,6 +463,7 @@ struct select {
     struct expr *where, *having, *limit, *offset;
     struct exprs group;
     struct LIST_OF(uint64_t) sets; /* bits for `group`; none: there is one set, with all */
+    const struct expr *window;     /* the one of `group` that is the stream's window; may be NULL */
 };
 
 struct query analyze_query(struct compiler *c, const struct jvalue *select, enum unknowns unknowns);
@@ -489,5 +500,22 @@ void analyze_with(struct compiler *c, const struct jvalue *with);
 void with_begin_recursive_term(struct compiler *c, struct cte *cte, struct query first);
 /* false: no CTE has this name. */
 bool with_find(struct compiler *c, const char *name, int32_t location, struct query *out);
+
+/* ---- stream.c; in a query that runs once, these do nothing ---- */
+
+/* 0A000, for what would need more state than offsets. */
+_Noreturn void stream_refuse(struct compiler *c, int32_t location, const char *what);
+void stream_note_scan(struct compiler *c, struct range *range, int32_t location);
+/* Returns whether a side has the stream. It has given the join its order then. */
+bool stream_note_join(struct compiler *c, struct range *join);
+/* `column` has the value of `e`. */
+void stream_note_column(struct compiler *c, const struct expr *column, const struct expr *e);
+/* These columns may also have other values than those that they were made of. */
+void stream_forget_columns(struct fields columns);
+/* Before a SELECT is printed. flags: of all its expressions. */
+void stream_check_select(struct compiler *c, struct select *select, unsigned flags);
+/* Keeps only the rows of the step's windows. */
+void stream_filter_windows(struct compiler *c, struct layer *layer, struct expr *column);
+void stream_finish_plan(struct compiler *c, const struct query *query, struct sql_plan *plan);
 
 #endif

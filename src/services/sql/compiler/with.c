@@ -104,7 +104,8 @@ static void check_recursive_reference(struct compiler *c, struct cte *cte, int32
 
 /* Each reference has its own names for the columns. */
 static struct query select_from_cte(struct compiler *c, const struct cte *cte) {
-    struct query query = {.is_single = cte->query.is_single, .is_unsorted = true};
+    struct query query = {
+        .is_single = cte->query.is_single, .is_unsorted = true, .has_stream = cte->query.has_stream};
     struct text list = {0};
     for (int i = 0; i < cte->query.columns.n; i++) {
         struct field column = cte->query.columns.at[i];
@@ -129,6 +130,9 @@ bool with_find(struct compiler *c, const char *name, int32_t location, struct qu
 
             if (cte->state == CTE_WAITING) analyze_cte(c, cte);
             if (cte->state != CTE_DONE) check_recursive_reference(c, cte, location);
+            if (cte->query.has_stream && cte->is_referenced)
+                stream_refuse(c, location, "reading a stream twice");
+            cte->is_referenced |= cte->query.has_stream;
             *out = select_from_cte(c, cte);
             return true;
         }

@@ -115,6 +115,11 @@ static int next_fetched(struct sql_portal *portal, const struct sql_value **row,
         return OE_INVALID;
     fetch->position += fetch->step;
     fetch->left = *row ? fetch->left - 1 : 0;
+
+    /* From a subscription, FETCH waits only for its first row. */
+    const struct sql_portal *cursor = portal->inner;
+    if (cursor->kind->is_endless && fetch->position > cursor->produced && !cursor->kind->has_row(cursor))
+        fetch->left = 0;
     return 0;
 }
 

@@ -45,6 +45,8 @@ static int analyze_explain(struct sql_portal *portal, struct sql_error *error) {
     if (!explain) return sql_fail_memory(error);
     for (uint32_t i = 0; i < jvalue_count(options); i++)
         if (read_option(explain, jvalue_get(jvalue_item(options, i), "DefElem"), error)) return OE_INVALID;
+    if (explain->analyzes && portal->inner->kind->explain)
+        return sql_fail(error, "0A000", "EXPLAIN ANALYZE of a query that goes on is not supported");
     if (!explain->is_json) return sql_portal_set_text_columns(portal, &json_column.name, 1, error);
 
     portal->rows = (struct sql_description){&json_column, NULL, 1};
@@ -54,6 +56,7 @@ static int analyze_explain(struct sql_portal *portal, struct sql_error *error) {
 static int describe_plan(struct sql_portal *explained, bool is_verbose, struct strbuf *out,
                          struct sql_error *error) {
     struct sql_select *select = explained->select;
+    if (explained->kind->explain) return explained->kind->explain(explained, out, error);
     if (explained->kind == &sql_insert_kind)
         strbuf_addf(out, "Insert on %s\n",
                     tree_text(jvalue_get(explained->statement.node, "relation"), "relname"));

@@ -35,6 +35,7 @@ void sql_portal_release(struct sql_portal *portal) {
     while (portal && !--portal->references) {
         struct sql_portal *inner = portal->inner;
 
+        if (portal->own && portal->kind->release) portal->kind->release(portal);
         sql_select_close(portal->select);
         sql_script_release(portal->script);
         portal->session->stored_bytes -= portal->store.used;
@@ -97,8 +98,7 @@ bool sql_portal_has_columns(const struct sql_portal *portal, const struct sql_de
     return true;
 }
 
-/* Makes the value borrow from the arena alone. false: that is full. */
-static bool detach_value(uint32_t type, struct sql_value *value, struct arena *arena) {
+bool sql_value_detach(uint32_t type, struct sql_value *value, struct arena *arena) {
     const struct sql_type_info *info = sql_type_by_oid(type);
     if (value->is_null) return true;
 
@@ -112,7 +112,7 @@ static bool detach_value(uint32_t type, struct sql_value *value, struct arena *a
     if (!items) return false;
     value->array.items = items;
     for (int32_t i = 0; i < value->array.n; i++)
-        if (!detach_value(info->element, &items[i], arena)) return false;
+        if (!sql_value_detach(info->element, &items[i], arena)) return false;
     return true;
 }
 
@@ -124,7 +124,8 @@ int sql_portal_set_values(struct sql_portal *portal, const struct sql_value *val
     struct sql_value *copies = arena_memdup(&portal->arena, values, (size_t)parameters->n * sizeof *copies);
     if (!copies) return sql_fail_memory(error);
     for (int i = 0; i < parameters->n; i++)
-        if (!detach_value(parameters->types[i], &copies[i], &portal->arena)) return sql_fail_memory(error);
+        if (!sql_value_detach(parameters->types[i], &copies[i], &portal->arena))
+            return sql_fail_memory(error);
     parameters->values = copies;
     return 0;
 }
@@ -174,7 +175,7 @@ int sql_portal_add_row(struct sql_portal *portal, const struct sql_value *row, s
     bool fits = copy;
     for (int i = 0; i < n && fits; i++) {
         copy[i] = row[i];
-        fits = detach_value(portal->rows.columns[i].type.oid, &copy[i], &portal->store);
+        fits = sql_value_detach(portal->rows.columns[i].type.oid, &copy[i], &portal->store);
     }
 
     portal->session->stored_bytes += portal->store.used - before;

@@ -53,6 +53,8 @@ int sql_portal_analyze(struct sql_portal *portal, struct sql_error *error);
 int sql_portal_analyze_inner(struct sql_portal *portal, const struct jvalue *node, struct sql_error *error);
 /* By their names and types. */
 bool sql_portal_has_columns(const struct sql_portal *portal, const struct sql_description *rows);
+/* Makes the value borrow from the arena alone. false: that is full. */
+bool sql_value_detach(uint32_t type, struct sql_value *value, struct arena *arena);
 /* Copies values of the parameters' types. */
 int sql_portal_set_values(struct sql_portal *portal, const struct sql_value *values, struct sql_error *error);
 /* Runs the statement unless it has been run. */

@@ -54,12 +54,32 @@ int sql_session_enter_engine(struct sql_session *session, struct sql_error *erro
     return session->engine ? 0 : sql_engine_open(&session->options.limits, &session->engine, error);
 }
 
-void sql_session_warn(struct sql_session *session, const char *state, const char *message) {
-    if (sql_settings_is(session->settings, "client_min_messages", "error")) return;
+void sql_session_leave_engine(struct sql_session *session) {
+    if (session->is_admitted && session->receiver->leave) session->receiver->leave(session->receiver);
+    session->is_admitted = false;
+}
 
+int sql_session_set_deadline(struct sql_session *session, struct sql_error *error) {
+    int64_t own_ms = session->settings->timeout_ms, max_ms = session->options.timeout_max_ms;
+    int64_t now = clock_mono_ms();
+    session->deadline_ms = own_ms ? session->began_ms + own_ms : 0;
+    if (max_ms && (!own_ms || session->deadline_ms > now + max_ms)) session->deadline_ms = now + max_ms;
+
+    if (session->deadline_ms && sql_alarm_set(&session->alarm, session->deadline_ms - now))
+        return sql_fail(error, "53000", "cannot start a thread for statement_timeout");
+    return 0;
+}
+
+void sql_session_notify(struct sql_session *session, const char *severity, const struct sql_error *notice) {
+    const char *least = sql_settings_get(session->settings, "client_min_messages");
+    if (!strcmp(least, "error") || (!strcmp(least, "warning") && strcmp(severity, "WARNING"))) return;
+    session->receiver->notice(session->receiver, severity, notice);
+}
+
+void sql_session_warn(struct sql_session *session, const char *state, const char *message) {
     struct sql_error warning;
     sql_fail(&warning, state, "%s", message);
-    session->receiver->notice(session->receiver, "WARNING", &warning);
+    sql_session_notify(session, "WARNING", &warning);
 }
 
 int sql_session_check_text(struct kstr text, struct sql_error *error) {
@@ -108,18 +128,12 @@ static int begin_statement(struct sql_session *session, const struct sql_script 
         return OE_INVALID;
     sql_transaction_ensure(session);
     session->text = script->text;
-
-    int64_t timeout_ms = session->settings->timeout_ms, max_ms = session->options.timeout_max_ms;
-    if (max_ms && (!timeout_ms || timeout_ms > max_ms)) timeout_ms = max_ms;
-    session->deadline_ms = timeout_ms ? clock_mono_ms() + timeout_ms : 0;
-    if (timeout_ms && sql_alarm_set(&session->alarm, timeout_ms))
-        return sql_fail(error, "53000", "cannot start a thread for statement_timeout");
-    return 0;
+    session->began_ms = clock_mono_ms();
+    return sql_session_set_deadline(session, error);
 }
 
 static int end_statement(struct sql_session *session, int rc, struct sql_error *error) {
-    if (session->is_admitted && session->receiver->leave) session->receiver->leave(session->receiver);
-    session->is_admitted = false;
+    sql_session_leave_engine(session);
     if (!sql_alarm_clear(&session->alarm)) return rc;
 
     /* A statement that has come to its end in spite of the alarm must not take the next one with it. */
@@ -155,6 +169,7 @@ int sql_session_open(const struct sql_session_options *options, struct sql_sessi
     session->receiver = options->receiver;
     session->tables = sql_tables_create(&session->options.cluster);
     sql_tables_cancel_by(session->tables, &session->is_cancelled);
+    sql_listing_offer(&session->queries, session->tables);
     session->initial = initial;
     sql_settings_assign(&session->settings, initial);
     hashmap_init(&session->prepared, clock_entropy());
@@ -215,17 +230,18 @@ void sql_session_abort(struct sql_session *session) {
 
 /* ---- rows ---- */
 
-/* Starts the portal. *row: the next one, or NULL. */
+/* Starts the portal. *row: the next one; NULL: there is none, or it may be long in coming. */
 static int read_first_row(struct sql_portal *portal, const struct sql_value **row, struct sql_error *error) {
     *row = NULL;
     if (sql_portal_start(portal, error)) return OE_INVALID;
-    return portal->rows.columns_n < 0 ? 0 : sql_portal_next(portal, row, error);
+    return portal->rows.columns_n < 0 || portal->kind->is_endless ? 0 : sql_portal_next(portal, row, error);
 }
 
 /* Sends that row and those after it. rows_max 0: all. */
 static int send_rows(struct sql_portal *portal, const struct sql_value *row, int64_t rows_max, int64_t *count,
                      struct sql_error *error) {
     struct sql_session *session = portal->session;
+    if (portal->kind->is_endless && sql_portal_next(portal, &row, error)) return OE_INVALID;
 
     for (*count = 0; row;) {
         struct sql_context context = sql_portal_context(portal); /* each row may have called set_config */

@@ -47,6 +47,8 @@ struct sql_receiver {
      * timeout_ms: when the session will cancel it; 0: never. Both may be NULL. */
     int (*admit)(struct sql_receiver *r, const char *text, int64_t timeout_ms, struct sql_error *error);
     void (*leave)(struct sql_receiver *r);
+    /* Before a subscription waits for records: the client is to get all that it has been given. */
+    int (*flush)(struct sql_receiver *r, struct sql_error *error);
 };
 
 /* All borrowed for the session's life. */
@@ -59,6 +61,7 @@ struct sql_session_options {
     struct sql_engine_limits limits;
     int64_t timeout_max_ms; /* statement_timeout is never longer; 0: no bound */
     struct sql_receiver *receiver;
+    const char *continuous_user; /* the Kafka user that keeps continuous queries running; may be NULL */
 };
 
 /* Neither connects nor starts the engine. */

@@ -8,6 +8,7 @@
 #define OTTLA_SERVICES_SQL_SESSION_STATE_H
 
 #include "base/hashmap.h"
+#include "services/sql/continuous/listing.h"
 #include "services/sql/session/alarm.h"
 #include "services/sql/session/session.h"
 #include "services/sql/session/transaction.h"
@@ -16,6 +17,7 @@ struct sql_session {
     struct sql_session_options options;
     struct sql_receiver *receiver;
     struct sql_tables *tables;
+    struct sql_listing queries;
     struct sql_engine *engine; /* NULL until a statement needs it */
     bool has_written_file;     /* the limits' output_path */
 
@@ -33,7 +35,7 @@ struct sql_session {
     /* The statement that runs. */
     const char *text;
     int64_t statement_us;
-    int64_t deadline_ms; /* in clock_mono_ms; 0: none */
+    int64_t began_ms, deadline_ms; /* in clock_mono_ms; deadline_ms 0: none */
     bool is_admitted;
     atomic_bool is_working, is_cancelled;
     struct sql_alarm alarm;
@@ -50,6 +52,12 @@ int sql_session_check_cancel(const struct sql_session *session, struct sql_error
 int sql_session_admit(struct sql_session *session, struct sql_error *error);
 /* Before work of the engine: does the same, and starts the engine. */
 int sql_session_enter_engine(struct sql_session *session, struct sql_error *error);
+/* Gives up the statement's place among those that run, until it enters the engine again. */
+void sql_session_leave_engine(struct sql_session *session);
+/* The server's time limit counts from now. statement_timeout still counts from the statement's start. */
+int sql_session_set_deadline(struct sql_session *session, struct sql_error *error);
+/* severity: "NOTICE" or "WARNING". */
+void sql_session_notify(struct sql_session *session, const char *severity, const struct sql_error *notice);
 void sql_session_warn(struct sql_session *session, const char *state, const char *message);
 /* 22021 unless it is UTF-8 without a NUL. */
 int sql_session_check_text(struct kstr text, struct sql_error *error);

@@ -23,7 +23,7 @@ static const struct refusal {
     {"GrantStmt", "GRANT or REVOKE", "The rights are Kafka's: see `ottla acl`."},
     {"IndexStmt", "CREATE INDEX",
      "Conditions on _partition, _offset, _timestamp and _key read less without one."},
-    {"ListenStmt", "LISTEN", "Run `ottla consume TOPIC` to follow a topic."},
+    {"ListenStmt", "LISTEN", "SUBSCRIBE SELECT ... follows a topic."},
     {"LockStmt", "LOCK",
      "Topics have no locks: a statement reads up to the ends that they have at its start."},
     {"MergeStmt", "MERGE", NEWER_RECORD},
@@ -79,6 +79,10 @@ static const struct {
     {"DeclareCursorStmt", &sql_declare_kind, NULL},
     {"FetchStmt", &sql_fetch_kind, NULL},
     {"ClosePortalStmt", &sql_close_kind, NULL},
+    {"SubscribeStmt", &sql_subscribe_kind, NULL},
+    {"CreateQueryStmt", &sql_create_query_kind, NULL},
+    {"AlterQueryStmt", &sql_alter_query_kind, NULL},
+    {"DropQueryStmt", &sql_drop_query_kind, NULL},
 };
 
 const struct sql_statement_kind *sql_statement_kind_of(const struct sql_statement *statement) {

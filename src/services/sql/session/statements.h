@@ -17,6 +17,12 @@ struct sql_statement_kind {
     bool counts_rows;  /* its tag is followed by the number of rows that were sent */
     bool ends_failure; /* it may run in a transaction that has failed */
     bool can_repeat;   /* until its first row it tells the client nothing, and changes nothing but rows */
+    bool is_endless;   /* its rows come as records arrive */
+    /* Of such a kind: is the next row there already? */
+    bool (*has_row)(const struct sql_portal *portal);
+    /* Of a query that goes on: appends the lines of EXPLAIN. */
+    int (*explain)(struct sql_portal *portal, struct strbuf *out, struct sql_error *error);
+    void (*release)(struct sql_portal *portal); /* frees what `own` holds */
 };
 
 /* Never NULL: what we do not have gets a kind that refuses it. */
@@ -29,5 +35,12 @@ extern const struct sql_statement_kind sql_begin_kind, sql_start_kind, sql_commi
 extern const struct sql_statement_kind sql_set_kind, sql_show_kind, sql_discard_kind;
 extern const struct sql_statement_kind sql_prepare_kind, sql_execute_kind, sql_deallocate_kind;
 extern const struct sql_statement_kind sql_declare_kind, sql_fetch_kind, sql_close_kind;
+extern const struct sql_statement_kind sql_subscribe_kind, sql_create_query_kind, sql_alter_query_kind,
+    sql_drop_query_kind;
+
+/* Opens the portal's select, and gives all but the `select` of a query that goes on. */
+struct sql_stream_query;
+int sql_portal_begin_stream(struct sql_portal *portal, struct sql_stream_query *query,
+                            struct sql_error *error);
 
 #endif

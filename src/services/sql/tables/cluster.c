@@ -84,6 +84,9 @@ const char *sql_state_of_code(int16_t code) {
     case KERR_RECORD_LIST_TOO_LARGE: return "54000";
     case KERR_INVALID_RECORD:
     case KERR_INVALID_TIMESTAMP: return "23514";
+    case KERR_ILLEGAL_GENERATION:
+    case KERR_UNKNOWN_MEMBER_ID:
+    case KERR_REBALANCE_IN_PROGRESS:
     case KERR_PRODUCER_FENCED:
     case KERR_INVALID_PRODUCER_EPOCH: return "55000";
     default: return client_retriable(code) ? "58030" : "58000";

@@ -223,7 +223,9 @@ static int16_t add_positions(struct commit *commit, struct producer *producer,
     }
 
     int16_t code = producer_commit_offsets(
-        producer, &(struct producer_offsets){progress->group, "", -1, offsets, progress->positions_n});
+        producer, &(struct producer_offsets){progress->group, progress->member ?: "",
+                                             progress->member ? progress->generation : -1, offsets,
+                                             progress->positions_n});
     free(offsets);
     if (code) fail_transaction(commit->committer, code, commit->error);
     return code;

@@ -90,6 +90,10 @@ uint32_t sql_fields_widen(struct sql_fields *fields, struct kstr name, const str
     return widen_field(fields, name, type_of_value(value), is_wide_integer);
 }
 
+void sql_fields_assume(struct sql_fields *fields, struct kstr name, uint32_t type) {
+    widen_field(fields, name, type, false);
+}
+
 static void learn_member(void *fields, struct kstr name, const struct sql_token *value) {
     sql_fields_widen(fields, name, value);
 }

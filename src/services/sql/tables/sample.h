@@ -38,6 +38,8 @@ struct sql_fields {
 void sql_fields_learn(struct sql_fields *fields, const char *text, size_t len);
 /* Learns from one value. Returns the field's type afterwards; 0: it has none. */
 uint32_t sql_fields_widen(struct sql_fields *fields, struct kstr name, const struct sql_token *value);
+/* The same from a type that another process has found. */
+void sql_fields_assume(struct sql_fields *fields, struct kstr name, uint32_t type);
 void sql_fields_merge(struct sql_fields *fields, const struct sql_fields *other);
 void sql_fields_clear(struct sql_fields *fields);
 

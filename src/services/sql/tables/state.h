@@ -14,6 +14,7 @@ struct sql_row_memory {
 
 struct sql_tables {
     struct sql_cluster cluster;
+    const struct sql_relation *offered; /* may be NULL */
 
     struct mutex lock;      /* of this paragraph, of the samples, and of what snapshots have found */
     struct hashmap samples; /* by topic; they live as long as the tables */

@@ -11,7 +11,7 @@
 #include "kafka/wire/kerr.h"
 #include "services/sql/tables/bytes.h"
 
-enum { FIRST_OID = 19000, MEMORY_MAX = 512 << 20, CONFIGS_AT_ONCE = 100 };
+enum { MEMORY_MAX = 512 << 20, CONFIGS_AT_ONCE = 100 };
 
 struct row {
     struct row *next;
@@ -324,8 +324,11 @@ static void close_scan(struct sql_scan *base) {
 static const struct sql_source system_source = {open_scan, read_rows, close_scan};
 
 struct sql_system_table sql_system_table_make(struct sql_cluster *cluster, int number) {
-    struct sql_relation relation = {FIRST_OID + (uint32_t)number,  SQL_SYSTEM_SCHEMA,
-                                    definitions[number].name,      definitions[number].columns,
-                                    definitions[number].columns_n, .source = &system_source};
+    struct sql_relation relation = {SQL_SYSTEM_FIRST_OID + (uint32_t)number,
+                                    SQL_SYSTEM_SCHEMA,
+                                    definitions[number].name,
+                                    definitions[number].columns,
+                                    definitions[number].columns_n,
+                                    .source = &system_source};
     return (struct sql_system_table){relation, cluster, number};
 }

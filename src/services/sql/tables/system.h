@@ -8,7 +8,7 @@
 
 #define SQL_SYSTEM_SCHEMA "ottla"
 
-enum { SQL_SYSTEM_TABLES = 4 };
+enum { SQL_SYSTEM_TABLES = 4, SQL_SYSTEM_FIRST_OID = 19000 };
 
 struct sql_system_table {
     struct sql_relation relation; /* first */

@@ -67,6 +67,14 @@ void sql_tables_cancel_by(struct sql_tables *tables, const atomic_bool *is_cance
     tables->cluster.is_cancelled = is_cancelled;
 }
 
+struct sql_cluster *sql_tables_cluster(struct sql_tables *tables) {
+    return &tables->cluster;
+}
+
+void sql_tables_offer(struct sql_tables *tables, const struct sql_relation *relation) {
+    tables->offered = relation;
+}
+
 struct sql_snapshot *sql_snapshot_take(struct sql_tables *tables) {
     struct sql_snapshot *snapshot = xmalloc(sizeof *snapshot);
     *snapshot = (struct sql_snapshot){tables, tables->row_memory, tables->newest};
@@ -91,6 +99,12 @@ void sql_snapshot_release(struct sql_snapshot *snapshot) {
 
 /* ---- listing ---- */
 
+/* NULL after the last. */
+static const struct sql_relation *system_table_at(const struct sql_snapshot *snapshot, int i) {
+    if (i < SQL_SYSTEM_TABLES) return &snapshot->system[i].relation;
+    return i == SQL_SYSTEM_TABLES ? snapshot->tables->offered : NULL;
+}
+
 static uint32_t oid_by_name(const char *topic) {
     return FIRST_TOPIC_OID + 2 * (murmur2(topic, strlen(topic)) % TOPIC_OIDS);
 }
@@ -108,7 +122,7 @@ static int compare_oids(const void *a, const void *b) {
 static int keep_names(struct sql_snapshot *snapshot, const struct metadata_response *metadata,
                       struct sql_error *error) {
     struct sql_table_name *names =
-        arena_calloc(&snapshot->arena, 2 * (size_t)metadata->topics_n + SQL_SYSTEM_TABLES, sizeof *names);
+        arena_calloc(&snapshot->arena, 2 * (size_t)metadata->topics_n + SQL_SYSTEM_TABLES + 1, sizeof *names);
     if (!names) return sql_fail_memory(error);
 
     int n = 0;
@@ -135,13 +149,13 @@ static int keep_names(struct sql_snapshot *snapshot, const struct metadata_respo
     for (int i = 0; i < n; i++)
         names[n + i] =
             (struct sql_table_name){names[i].oid + 1, "latest", names[i].name, names[i].lacks_read};
-    for (int i = 0; i < SQL_SYSTEM_TABLES; i++) {
-        const struct sql_relation *relation = &snapshot->system[i].relation;
-        names[2 * n + i] = (struct sql_table_name){relation->oid, relation->schema, relation->name};
-    }
     snapshot->names = names;
     snapshot->topics_n = n;
-    snapshot->names_n = 2 * n + SQL_SYSTEM_TABLES;
+    snapshot->names_n = 2 * n;
+
+    const struct sql_relation *relation;
+    for (int i = 0; (relation = system_table_at(snapshot, i)); i++)
+        names[snapshot->names_n++] = (struct sql_table_name){relation->oid, relation->schema, relation->name};
     return 0;
 }
 
@@ -336,8 +350,9 @@ static int find_topic(struct sql_snapshot *snapshot, const char *name, struct fo
 int sql_snapshot_find(struct sql_snapshot *snapshot, const char *schema, const char *name,
                       const struct sql_relation **out, struct sql_error *error) {
     *out = NULL;
-    for (int i = 0; i < SQL_SYSTEM_TABLES && !strcmp(schema, SQL_SYSTEM_SCHEMA); i++)
-        if (!strcmp(name, snapshot->system[i].relation.name)) *out = &snapshot->system[i].relation;
+    const struct sql_relation *relation;
+    for (int i = 0; !strcmp(schema, SQL_SYSTEM_SCHEMA) && (relation = system_table_at(snapshot, i)); i++)
+        if (!strcmp(name, relation->name)) *out = relation;
 
     bool is_latest = !strcmp(schema, "latest");
     if (!is_latest && strcmp(schema, "public") != 0) return 0;
@@ -436,6 +451,25 @@ int sql_relation_add_fields(const struct sql_relation *relation, const struct sq
     return 0;
 }
 
+int sql_relation_drop_fields(const struct sql_relation *relation, const struct sql_relation **out,
+                             struct sql_error *error) {
+    const struct sql_table *table = (const struct sql_table *)relation;
+    mutex_lock(table->sample_lock);
+    bool has_schema = table->layout->value.schema || sql_sample_names_schema(table->sample);
+    struct sql_table *copy = arena_memdup(&table->snapshot->arena, table, sizeof *table);
+    struct sql_layout *layout = arena_memdup(&table->snapshot->arena, table->layout, sizeof *layout);
+    mutex_unlock(table->sample_lock);
+    if (!copy || !layout) return sql_fail_memory(error);
+
+    layout->columns += layout->fields_n;
+    layout->fields_n = 0;
+    copy->layout = layout;
+    copy->relation.columns = layout->columns;
+    copy->relation.columns_n = SQL_OWN_COLUMNS;
+    *out = has_schema ? NULL : &copy->relation;
+    return 0;
+}
+
 /* ---- offsets ---- */
 
 /* Finds public.TOPIC, and returns cleared memory with `size` bytes for each partition. NULL: it has
@@ -489,8 +523,10 @@ int sql_snapshot_pin(struct sql_snapshot *snapshot, const char *topic, const str
     struct sql_range *pinned = allocate_by_partition(snapshot, topic, sizeof *pinned, &table, error);
     if (!pinned) return OE_INVALID;
 
+    table->relation.estimated_rows = 0;
     for (int i = 0; i < n; i++) {
         if (check_range(table->topic, &ranges[i], error)) return OE_INVALID;
+        table->relation.estimated_rows += ranges[i].to - ranges[i].from;
         pinned[ranges[i].partition] = (struct sql_range){ranges[i].from, ranges[i].to};
     }
     table->pinned = pinned;

@@ -7,6 +7,7 @@
 #include "client/client.h"
 #include "services/sql/values/relation.h"
 
+struct sql_cluster;
 struct sql_tables;
 struct sql_snapshot;
 
@@ -70,6 +71,15 @@ const char *sql_tables_commit_warning(const struct sql_tables *tables);
 
 /* ---- for queries that go on ---- */
 
+/* For requests of the caller's own (cluster.h). */
+struct sql_cluster *sql_tables_cluster(struct sql_tables *tables);
+/* Gives the schema `ottla` its last table, which a later folder implements. Borrowed. */
+void sql_tables_offer(struct sql_tables *tables, const struct sql_relation *relation);
+/* For writing fields with the types that they have, whatever a sample has found: *out is the topic without
+ * fields, and lives as long as the relation. NULL: its records have a schema. */
+int sql_relation_drop_fields(const struct sql_relation *relation, const struct sql_relation **out,
+                             struct sql_error *error);
+
 struct sql_offset_range {
     int32_t partition;
     int64_t from, to; /* `to` is not read any more */
@@ -96,6 +106,8 @@ struct sql_progress {
     const char *transactional_id, *group;
     const struct sql_position *positions; /* those of a topic follow each other */
     int positions_n;
+    const char *member; /* the group refuses one that has missed a rebalance; NULL: none */
+    int32_t generation;
 };
 
 /* Fences whoever has used the id before, and aborts what they left open. Call it before reading the group's
@@ -103,7 +115,7 @@ struct sql_progress {
 int sql_tables_claim(struct sql_tables *tables, const char *transactional_id, struct sql_error *error);
 /* Like sql_tables_commit, and the group's offsets are part of the transaction; there may be no rows. It does
  * not wait until the rows can be read. After any error the claim is lost. 55000: the id is not claimed, or
- * another has claimed it since. */
+ * another has claimed it since, or the member has been replaced. */
 int sql_tables_commit_progress(struct sql_tables *tables, const struct sql_progress *progress,
                                struct sql_error *error);
 

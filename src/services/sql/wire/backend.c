@@ -18,8 +18,6 @@ enum {
     SENTENCE_MAX = 8 << 10,
     CALL_MS = 15000, /* for an answer of the cluster */
     RESPONSE_MAX = 256 << 20,
-    BASE_BYTES = 512 << 20,  /* of the process, besides what the engine counts */
-    THREAD_BYTES = 32 << 20, /* likewise: a stack, and the records of a scan */
 };
 
 struct backend {
@@ -187,12 +185,6 @@ static int serve_messages(struct backend *backend, struct sql_error *error) {
 
 /* ---- the process ---- */
 
-/* The engine keeps its own limit, but does not count all that it allocates, and its allocator holds more
- * address space than memory. */
-static int64_t process_limit(const struct sql_settings *settings) {
-    return 2 * settings->memory_bytes + BASE_BYTES + settings->threads * THREAD_BYTES;
-}
-
 static int read_settings(struct backend *backend, const struct sql_setup *setup,
                          const struct config_outside *outside, struct sql_settings *settings,
                          struct sql_error *error) {
@@ -211,7 +203,7 @@ static int open_session(struct backend *backend, const struct sql_setup *setup,
     struct sql_settings settings;
     if (sql_startup_parse(setup->startup, &backend->memory, &startup, error)) return OE_INVALID;
     if (read_settings(backend, setup, outside, &settings, error)) return OE_INVALID;
-    process_limit_memory(process_limit(&settings));
+    process_limit_memory(sql_settings_process_limit(&settings));
 
     backend->options = (struct sql_session_options){.cluster = {.bootstrap = setup->bootstrap,
                                                                 .client_id = "ottla-sql",
@@ -228,7 +220,8 @@ static int open_session(struct backend *backend, const struct sql_setup *setup,
                                                                .spill_reserve_bytes = settings.reserve_bytes,
                                                                .threads = (int)settings.threads},
                                                     .timeout_max_ms = settings.statement_ms,
-                                                    .receiver = &backend->results.receiver};
+                                                    .receiver = &backend->results.receiver,
+                                                    .continuous_user = settings.continuous_user};
 
     if (sql_setup_get(setup, "sasl.username"))
         backend->results.login =

@@ -177,6 +177,10 @@ static void leave_statement(struct sql_receiver *receiver) {
     sql_control_leave(results_of(receiver)->control);
 }
 
+static int flush_rows(struct sql_receiver *receiver, struct sql_error *error) {
+    return flush_results(results_of(receiver), error);
+}
+
 void sql_results_init(struct sql_results *results, struct sql_channel *channel) {
     *results = (struct sql_results){.receiver = {.describe = describe_rows,
                                                  .row = send_row,
@@ -189,6 +193,7 @@ void sql_results_init(struct sql_results *results, struct sql_channel *channel) 
                                                  .copy_read = read_copy,
                                                  .begin_commit = begin_commit,
                                                  .admit = admit_statement,
-                                                 .leave = leave_statement},
+                                                 .leave = leave_statement,
+                                                 .flush = flush_rows},
                                     .channel = channel};
 }

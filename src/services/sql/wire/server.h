@@ -18,8 +18,9 @@ struct sql_server;
 
 /* What these point to outlives the server. */
 struct sql_server_options {
-    const char *listeners; /* "PLAINTEXT://host:port,SSL://…"; port 0: any free one. NULL: none */
-    char *const *command;  /* the arguments with which this program runs sql_backend_run */
+    const char *listeners;       /* "PLAINTEXT://host:port,SSL://…"; port 0: any free one. NULL: none */
+    char *const *command;        /* the arguments with which this program runs sql_backend_run */
+    char *const *worker_command; /* the same for sql_worker_run */
     const char *bootstrap;
     struct config_layer settings;
     /* The settings of the certificate for SSL://, ssl.keystore.… */

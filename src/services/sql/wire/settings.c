@@ -9,6 +9,11 @@
 #define HOUR_MS (INT64_C(60) * 60 * 1000)
 #define MONTH_MS (HOUR_MS * 24 * 31)
 
+enum {
+    BASE_BYTES = 512 << 20,  /* of the process, besides what the engine counts */
+    THREAD_BYTES = 32 << 20, /* likewise: a stack, and the records of a scan */
+};
+
 static const struct number {
     const char *name;
     size_t at; /* in struct sql_settings */
@@ -27,6 +32,8 @@ static const struct number {
     {"login.check.ms", offsetof(struct sql_settings, check_ms), 0, MONTH_MS},
     {"send.timeout.ms", offsetof(struct sql_settings, send_ms), 100, MONTH_MS},
     {"kill.delay.ms", offsetof(struct sql_settings, kill_ms), 100, HOUR_MS},
+    {"continuous.max", offsetof(struct sql_settings, continuous_max), 0, 1000},
+    {"continuous.session.timeout.ms", offsetof(struct sql_settings, session_ms), 100, HOUR_MS},
 };
 enum { NUMBERS = sizeof numbers / sizeof *numbers };
 
@@ -46,14 +53,20 @@ static struct sql_settings default_settings(int64_t memory_bytes, int cores) {
                                  .login_ms = 60000,
                                  .check_ms = 30000,
                                  .send_ms = HOUR_MS,
-                                 .kill_ms = 5000};
+                                 .kill_ms = 5000,
+                                 .continuous_max = 32,
+                                 .session_ms = 6000};
 }
 
 static int read_one(struct sql_settings *settings, const char *name, const char *value,
                     struct strbuf *error) {
     if (!strcmp(name, "listeners")) return 0; /* a command line may replace them, so they are passed apart */
-    if (!strcmp(name, "spill.dir")) {
-        settings->spill_dir = *value ? value : NULL;
+    const char **text = NULL;
+    if (!strcmp(name, "spill.dir")) text = &settings->spill_dir;
+    if (!strcmp(name, "continuous.username")) text = &settings->continuous_user;
+    if (!strcmp(name, "continuous.password")) text = &settings->continuous_password;
+    if (text) {
+        *text = *value ? value : NULL;
         return 0;
     }
 
@@ -82,4 +95,10 @@ int sql_settings_read(struct sql_settings *settings, const struct config_layer *
     if (!settings->total_bytes)
         settings->total_bytes = clamp(memory_bytes / 2, settings->memory_bytes * 3 / 2, INT64_MAX);
     return 0;
+}
+
+/* The engine keeps its own limit, but does not count all that it allocates, and its allocator holds more
+ * address space than memory. */
+int64_t sql_settings_process_limit(const struct sql_settings *settings) {
+    return 2 * settings->memory_bytes + BASE_BYTES + settings->threads * THREAD_BYTES;
 }

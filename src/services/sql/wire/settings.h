@@ -20,11 +20,18 @@ struct sql_settings {
     int64_t check_ms;      /* after this long, the cluster is asked again whether the login is valid */
     int64_t send_ms;       /* how long a client may leave a result unread */
     int64_t kill_ms;       /* how long a statement may take to stop, before its process is killed */
+
+    /* of continuous queries */
+    int64_t continuous_max;                            /* in this web process */
+    int64_t session_ms;                                /* until the share of a silent process moves on */
+    const char *continuous_user, *continuous_password; /* borrowed; may be NULL */
 };
 
 /* Some defaults follow from the machine's bytes of memory (0: unknown) and its cores. 0, or OE_INVALID with
  * one line in *error. */
 int sql_settings_read(struct sql_settings *settings, const struct config_layer *all, int64_t memory_bytes,
                       int cores, struct strbuf *error);
+/* The bytes that a process which runs statements may allocate. */
+int64_t sql_settings_process_limit(const struct sql_settings *settings);
 
 #endif

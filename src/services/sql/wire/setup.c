@@ -18,6 +18,7 @@ static void add_pair(struct strbuf *out, const char *name, const char *value) {
 /* A backend runs strangers' statements. It gets neither the node's own logins nor the certificate's key. */
 static bool is_for_backend(const char *name, const struct sql_login *login) {
     if (!strncmp(name, "sasl.", 5)) return !login->user;
+    if (!strcmp(name, CONFIG_SQL "continuous.password")) return false;
     return config_sql_name(name) || !strncmp(name, "ssl.", 4) || !strcmp(name, "security.protocol");
 }
 
@@ -34,6 +35,13 @@ void sql_setup_write(const struct sql_setup *setup, const struct sql_login *logi
     if (login->mechanism) add_pair(out, "sasl.mechanism", login->mechanism);
     if (login->is_bearer) {
         add_pair(out, BEARER_GIVEN, login->secret);
+    } else if (login->is_token) {
+        sql_reply_add_text(out, "sasl.jaas.config");
+        strbuf_addf(out,
+                    "org.apache.kafka.common.security.scram.ScramLoginModule required tokenauth=\"true\" "
+                    "username=\"%s\" password=\"%s\"",
+                    login->user, login->secret);
+        sql_reply_add_text(out, ";");
     } else if (login->user) {
         add_pair(out, "sasl.username", login->user);
         add_pair(out, "sasl.password", login->secret);

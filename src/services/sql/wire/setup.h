@@ -18,6 +18,7 @@ struct sql_login {
     char *secret;          /* the password, or the keys of sasl_scram_keys */
     bool has_keys;
     bool is_bearer; /* the secret is a bearer token, and `user` only tells its bearer from others */
+    bool is_token;  /* user and secret are a delegation token's id and HMAC, in base64 */
 };
 
 struct sql_setup {

@@ -1,5 +1,5 @@
-/* date_trunc and date_bin. Queries call them for each row that they group, so the usual units need no
- * calendar, and divide by constants. */
+/* date_trunc, date_bin and hop. Queries call them for each row that they group, so the usual units need
+ * no calendar, and divide by constants. */
 #include "services/sql/functions/time/shared.h"
 
 static bool is_truncatable(enum sql_unit unit) {
@@ -107,7 +107,48 @@ static int date_bin(struct sql_call *call, const struct sql_value *arguments, st
     return 0;
 }
 
+static int measure_span(struct sql_call *call, struct sql_interval span, int64_t *us) {
+    if (span.months)
+        return sql_fail(call->error, "0A000", "the size and slide of hop cannot have months or years");
+    if (__builtin_mul_overflow(span.days, SQL_DAY_US, us) || __builtin_add_overflow(*us, span.us, us))
+        return sql_fail_time_range(call->error, "interval");
+    return 0;
+}
+
+/* Our own: the starts of all windows of one size that have a time. One begins at each multiple of the slide
+ * since 1970. */
+static int hop(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
+    enum { WINDOWS_MAX = 1500 }; /* a day by the minute fits */
+    int64_t us = arguments[0].integer, size = 0, slide = 0;
+    if (measure_span(call, arguments[1].interval, &size) || measure_span(call, arguments[2].interval, &slide))
+        return OE_INVALID;
+    if (slide <= 0 || slide > size)
+        return sql_fail(call->error, "22023",
+                        "the slide of hop must be greater than zero, and at most its size");
+    if ((size - 1) / slide >= WINDOWS_MAX)
+        return sql_fail(call->error, "54000", "the size of hop can be at most %d times its slide",
+                        WINDOWS_MAX);
+
+    int64_t first = us, n = 1;
+    if (sql_timestamp_is_finite(us)) {
+        int64_t since_last = sql_floor_mod(us, slide);
+        n = (size - since_last - 1) / slide + 1;
+        if (__builtin_sub_overflow(us, since_last + (n - 1) * slide, &first) ||
+            !sql_timestamp_in_range(first))
+            return sql_fail_time_range(call->error, "timestamp");
+    }
+
+    struct sql_value *starts = arena_calloc(call->arena, (size_t)n, sizeof *starts);
+    if (!starts) return sql_fail_memory(call->error);
+    for (int64_t i = 0; i < n; i++) starts[i].integer = first + i * slide;
+    result->array.items = starts;
+    result->array.n = (int32_t)n;
+    return 0;
+}
+
 static const struct sql_function rows[] = {
+    {"hop", {SQL_TIMESTAMP, SQL_INTERVAL, SQL_INTERVAL}, SQL_TIMESTAMP, hop, .flags = SQL_RETURNS_SET},
+    {"hop", {SQL_TIMESTAMPTZ, SQL_INTERVAL, SQL_INTERVAL}, SQL_TIMESTAMPTZ, hop, .flags = SQL_RETURNS_SET},
     {"date_trunc", {SQL_TEXT, SQL_TIMESTAMP}, SQL_TIMESTAMP, truncate_timestamp},
     {"date_trunc", {SQL_TEXT, SQL_TIMESTAMPTZ}, SQL_TIMESTAMPTZ, truncate_timestamp},
     {"date_trunc", {SQL_TEXT, SQL_TIMESTAMPTZ, SQL_TEXT}, SQL_TIMESTAMPTZ, truncate_timestamp},

@@ -1,0 +1,361 @@
+#include "services/sql/continuous/manage.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/io/clock.h"
+#include "client/admin/groups.h"
+#include "client/security.h"
+#include "kafka/config/sql.h"
+#include "services/sql/compiler/node.h"
+#include "services/sql/continuous/positions.h"
+#include "services/sql/continuous/rights.h"
+#include "services/sql/values/zone.h"
+
+enum { WAIT_MS = 10000, PAUSE_MS = 50, MEMORY_MAX = 64 << 20 };
+
+struct change {
+    const struct sql_command *command;
+    const char *name;
+    struct sql_cluster *cluster;
+    struct sql_definitions definitions;
+    const struct sql_definition *old; /* with this name, until the definitions are read again; may be NULL */
+    bool has_authorizer;
+    struct arena arena;
+    struct sql_error *error;
+};
+
+/* Call end_change also after an error. */
+static int begin_change(struct change *change, const struct sql_command *command, struct sql_error *error) {
+    struct sql_cluster *cluster = sql_tables_cluster(command->tables);
+    *change = (struct change){command, node_text(command->node, "name"), cluster, {cluster}, .error = error};
+    arena_init(&change->arena, MEMORY_MAX);
+    if (sql_cluster_has_authorizer(cluster, &change->has_authorizer, error) ||
+        sql_definitions_read(&change->definitions, error))
+        return OE_INVALID;
+
+    change->old = sql_definitions_by_name(&change->definitions, change->name);
+    return 0;
+}
+
+static int end_change(struct change *change, int err) {
+    sql_definitions_free(&change->definitions);
+    arena_free(&change->arena);
+    return err;
+}
+
+/* This keeps users from mistakes. What holds against intent is the right to write to the topic. */
+static int check_owner(const struct change *change) {
+    const struct client_security *security = change->cluster->options.security;
+    const char *user = security && security->who.user ? security->who.user : change->command->context->user;
+    if (!change->has_authorizer || !strcmp(user, change->old->body.owner)) return 0;
+
+    bool may_alter;
+    if (sql_cluster_may_alter(change->cluster, &may_alter, change->error)) return OE_INVALID;
+    return may_alter ? 0
+                     : sql_fail(change->error, "42501", "must be owner of continuous query %s", change->name);
+}
+
+static void revoke_old_token(const struct change *change) {
+    struct sql_delegation token;
+    struct sql_error ignored;
+    if (!sql_delegation_find(change->cluster, change->old, &token, &ignored))
+        sql_delegation_revoke(change->cluster, &token);
+    sql_delegation_wipe(&token);
+}
+
+static void delete_group(const struct change *change, const char *group) {
+    struct sql_link *link = sql_link_take(change->cluster);
+    int16_t code;
+    group_try_delete(&link->admin, group, &code); /* otherwise its offsets expire */
+    sql_link_return(change->cluster, link);
+}
+
+/* ---- CREATE: the body ---- */
+
+/* Later samples may lack a rare field, or the value that made a column wider. */
+static void write_fields(const struct sql_stream *stream, struct json *json) {
+    json_open(json, '{');
+    for (int i = 0; i < stream->first.plan.scans_n; i++) {
+        const struct sql_table *table = sql_step_table(&stream->first, i);
+        if (table->layout->value.schema) continue;
+
+        json_open_member(json, table->topic->name, '{');
+        mutex_lock(table->sample_lock);
+        vec_each (field, &table->sample->fields) json_int(json, (*field)->name, (*field)->type);
+        mutex_unlock(table->sample_lock);
+        json_close(json, '}');
+    }
+    json_close(json, '}');
+}
+
+static int describe_query(struct change *change, const struct sql_stream *stream, const struct sql_sink *sink,
+                          struct sql_body *body) {
+    const struct sql_context *context = change->command->context;
+    struct json json;
+    json_init(&json);
+    json_open(&json, '[');
+    json_open(&json, '[');
+    for (const char *const *schema = context->search_path; *schema; schema++) json_text(&json, NULL, *schema);
+    json_close(&json, ']');
+    write_fields(stream, &json);
+    json_close(&json, ']');
+    const struct jvalue *lists =
+        jvalue_load(strbuf_str(&json.out), json.out.len, (struct jvalue_rules){0}, &change->arena, NULL);
+
+    strbuf_reset(&json.out);
+    if (stream->has_windows) sql_windows_describe(&stream->windows, &json.out);
+    *body = (struct sql_body){.id = arena_printf(&change->arena, "%016" PRIx64, clock_entropy()),
+                              .name = change->name,
+                              .owner = context->user,
+                              .text = node_text(change->command->node, "text"),
+                              .zone = sql_zone_name(context->zone),
+                              .search_path = jvalue_item(lists, 0),
+                              .grace_us = stream->query.grace_us,
+                              .source = stream->topic->name,
+                              .target = sink->relation->name,
+                              .windows = arena_strndup(&change->arena, strbuf_str(&json.out), json.out.len),
+                              .fields = jvalue_item(lists, 1),
+                              .token = ""};
+    strbuf_free(&json.out);
+    return lists && body->id && body->windows ? 0 : sql_fail_memory(change->error);
+}
+
+static int keep_old_place(const struct change *change, struct sql_body *body) {
+    const struct sql_body *old = &change->old->body;
+    if (check_owner(change)) return OE_INVALID;
+    if (strcmp(old->source, body->source) != 0 || strcmp(old->windows, body->windows) != 0) {
+        sql_fail(change->error, "42P16", "cannot change the topic or the windows of continuous query \"%s\"",
+                 change->name);
+        return sql_add_hint(change->error, "DROP it, and CREATE it again with a start.");
+    }
+
+    body->id = old->id;
+    body->partitions_n = old->partitions_n;
+    return 0;
+}
+
+/* Its places are fixed now, so no record that is written after CREATE is missed. This also tries the rights
+ * on its group and its transactional ids. */
+static int store_first_places(const struct change *change, struct sql_stream *stream, struct sql_body *body) {
+    char group[SQL_GROUP_SIZE], id[SQL_GROUP_SIZE + 2];
+    sql_body_group(body, group);
+    snprintf(id, sizeof id, "%s-0", group);
+    if (sql_stream_seek(stream, node_text(change->command->node, "start"), change->error)) return OE_INVALID;
+    body->partitions_n = stream->places.n;
+
+    if (!sql_tables_claim(stream->query.tables, id, change->error) &&
+        !sql_stream_commit(stream, (struct sql_progress){id, group}, change->error))
+        return 0;
+    if (strcmp(change->error->state, "42501") != 0) return OE_INVALID;
+    return sql_add_hint(change->error, "A continuous query needs Read on the groups, and Write on the "
+                                       "transactional ids, with the prefix ottla-sql-.");
+}
+
+static int check_target(const struct change *change, const struct sql_sink *sink) {
+    const struct sql_table_name *names;
+    int n;
+    if (sql_snapshot_list(((const struct sql_table *)sink->relation)->snapshot, &names, &n, change->error))
+        return OE_INVALID;
+
+    for (int i = 0; i < n; i++)
+        if (names[i].lacks_write && !strcmp(names[i].name, sink->relation->name))
+            return sql_fail(change->error, "42501", "permission denied for table %s", names[i].name);
+    return 0;
+}
+
+/* ---- CREATE: storing it ---- */
+
+static int get_token(const struct change *change, struct sql_body *body, struct sql_delegation *token) {
+    if (!change->command->renewer) {
+        sql_fail(change->error, "55000",
+                 "continuous queries are not set up for a cluster with an authorizer");
+        sql_add_detail(change->error, "They run with a delegation token of their creator, which a user of "
+                                      "the web processes must renew.");
+        return sql_add_hint(change->error,
+                            "Set " CONFIG_SQL "continuous.username and " CONFIG_SQL "continuous.password.");
+    }
+    if (sql_delegation_create(change->cluster, change->command->renewer, token, change->error))
+        return OE_INVALID;
+
+    body->owner = token->owner;
+    body->token = token->id;
+    body->expires_ms = token->ends_ms;
+    return 0;
+}
+
+static int write_definition(struct change *change, const struct sql_body *body,
+                            const struct sql_delegation *token) {
+    struct strbuf text, signature;
+    strbuf_init(&text, SQL_BODY_MAX);
+    strbuf_init(&signature, SQL_TOKEN_TEXT);
+    sql_body_write(body, &text);
+    if (token->hmac_len) sql_delegation_sign(token, strbuf_str(&text), &signature);
+
+    struct sql_definition definition = {*body, strbuf_str(&text), strbuf_str(&signature),
+                                        change->old && change->old->is_paused};
+    int err = strbuf_ok(&text) && strbuf_ok(&signature)
+                  ? sql_definitions_put(&change->definitions, &definition, change->error)
+                  : sql_fail(change->error, "54000", "the definition of a continuous query has at most %d KB",
+                             SQL_BODY_MAX >> 10);
+    strbuf_free(&text);
+    strbuf_free(&signature);
+    return err;
+}
+
+static int fail_duplicate(const struct change *change) {
+    if (!node_flag(change->command->node, "if_not_exists"))
+        return sql_fail(change->error, "42710", "continuous query \"%s\" already exists", change->name);
+    sql_fail(change->command->notice, "42710", "continuous query \"%s\" already exists, skipping",
+             change->name);
+    return 0;
+}
+
+/* Of two that are created with one name at the same time, the first in the topic stays. */
+static int check_first(struct change *change, const char *id, bool *is_first) {
+    int64_t until_ms = clock_mono_ms() + WAIT_MS;
+    for (;; clock_sleep_ms(PAUSE_MS)) {
+        if (sql_definitions_read(&change->definitions, change->error)) return OE_INVALID;
+        if (sql_definitions_by_id(&change->definitions, id) || clock_mono_ms() >= until_ms) break;
+    }
+
+    const struct sql_definition *first = sql_definitions_by_name(&change->definitions, change->name);
+    *is_first = !first || !strcmp(first->body.id, id);
+    if (*is_first) return 0;
+    return sql_definitions_remove(&change->definitions, id, change->error) ?: fail_duplicate(change);
+}
+
+static void tell_expiry(const struct change *change, const struct sql_body *body) {
+    struct strbuf time;
+    strbuf_init(&time, SQL_TOKEN_TEXT);
+    int64_t us = body->expires_ms < INT64_MAX / 1024 ? body->expires_ms * 1000 : SQL_TIMESTAMP_INFINITY;
+    sql_value_write(SQL_TIMESTAMPTZ, SQL_FORMAT_TEXT, &(struct sql_value){.integer = us},
+                    change->command->context, &time);
+    sql_fail(change->command->notice, "00000",
+             "the query runs as \"%s\" until %s, when its delegation token ends", body->owner,
+             strbuf_str(&time));
+    sql_add_hint(change->command->notice, "CREATE OR REPLACE gives it a new one. The brokers' "
+                                          "delegation.token.max.lifetime.ms sets the length.");
+    strbuf_free(&time);
+}
+
+static int store_query(struct change *change, struct sql_stream *stream, struct sql_body *body,
+                       struct sql_delegation *token) {
+    bool is_new = !change->old, is_stored = false, may_be_stored = false;
+    int err = change->has_authorizer ? get_token(change, body, token) : 0;
+    if (!err && is_new) err = store_first_places(change, stream, body);
+    if (!err) {
+        err = write_definition(change, body, token);
+        may_be_stored = err && !strcmp(change->error->state, "58030");
+        is_stored = !err;
+    }
+    if (is_stored && !is_new) revoke_old_token(change);
+    if (is_stored && is_new) err = check_first(change, body->id, &is_stored);
+
+    if (is_stored && token->hmac_len) tell_expiry(change, body);
+    if (is_stored || may_be_stored) return err;
+
+    char group[SQL_GROUP_SIZE];
+    sql_body_group(body, group);
+    if (is_new && body->partitions_n) delete_group(change, group);
+    if (token->hmac_len) sql_delegation_revoke(change->cluster, token);
+    return err;
+}
+
+static int create_query(struct change *change, struct sql_stream *stream, const struct sql_sink *sink) {
+    if (change->old && !node_flag(change->command->node, "replace")) return fail_duplicate(change);
+    if (!change->old && change->definitions.all.n >= SQL_QUERIES_MAX)
+        return sql_fail(change->error, "54000", "a cluster has at most %d continuous queries",
+                        SQL_QUERIES_MAX);
+
+    struct sql_body body;
+    if (check_target(change, sink) || describe_query(change, stream, sink, &body) ||
+        (change->old && keep_old_place(change, &body)))
+        return OE_INVALID;
+
+    struct sql_delegation token = {0};
+    int err = store_query(change, stream, &body, &token);
+    sql_delegation_wipe(&token);
+    return err;
+}
+
+int sql_continuous_create(const struct sql_command *command, struct sql_stream *stream,
+                          const struct sql_sink *sink, struct sql_error *error) {
+    struct change change;
+    int err = begin_change(&change, command, error);
+    return end_change(&change, err ?: create_query(&change, stream, sink));
+}
+
+/* ---- ALTER and DROP ---- */
+
+static int fail_missing(const struct change *change) {
+    if (!node_flag(change->command->node, "missing_ok"))
+        return sql_fail(change->error, "42704", "continuous query \"%s\" does not exist", change->name);
+    sql_fail(change->command->notice, "00000", "continuous query \"%s\" does not exist, skipping",
+             change->name);
+    return 0;
+}
+
+/* A process leaves the group after its last transaction. */
+static void wait_until_stopped(const struct change *change, const char *group) {
+    struct sql_link *link = sql_link_take(change->cluster);
+    int64_t until_ms = clock_mono_ms() + WAIT_MS;
+    bool has_stopped = false;
+
+    for (struct sql_error ignored; !has_stopped && clock_mono_ms() < until_ms;) {
+        struct group_view view;
+        bool is_missing;
+        arena_reset(&link->admin.arena);
+        if (sql_check_cancelled(change->cluster->is_cancelled, &ignored) ||
+            group_ask(&link->admin, group, &view, &is_missing))
+            break;
+        has_stopped = is_missing || !view.members_n;
+        if (!has_stopped) clock_sleep_ms(PAUSE_MS);
+    }
+    sql_link_return(change->cluster, link);
+    if (!has_stopped)
+        sql_fail(change->command->notice, "00000", "continuous query \"%s\" may go on for a moment",
+                 change->name);
+}
+
+/* The body stays as it was signed, so RESUME lends nobody's rights to a text that they have not written. */
+static int alter_query(struct change *change) {
+    if (!change->old) return fail_missing(change);
+    if (check_owner(change)) return OE_INVALID;
+
+    const struct sql_definition *old = change->old;
+    struct sql_definition altered = {old->body, old->body_text, old->signature,
+                                     node_flag(change->command->node, "pause")};
+    if (sql_definitions_put(&change->definitions, &altered, change->error)) return OE_INVALID;
+
+    char group[SQL_GROUP_SIZE];
+    sql_body_group(&old->body, group);
+    if (altered.is_paused) wait_until_stopped(change, group);
+    return 0;
+}
+
+static int drop_query(struct change *change) {
+    if (!change->old) return fail_missing(change);
+    if (check_owner(change) ||
+        sql_definitions_remove(&change->definitions, change->old->body.id, change->error))
+        return OE_INVALID;
+
+    char group[SQL_GROUP_SIZE];
+    sql_body_group(&change->old->body, group);
+    wait_until_stopped(change, group);
+    delete_group(change, group);
+    revoke_old_token(change);
+    return 0;
+}
+
+int sql_continuous_alter(const struct sql_command *command, struct sql_error *error) {
+    struct change change;
+    int err = begin_change(&change, command, error);
+    return end_change(&change, err ?: alter_query(&change));
+}
+
+int sql_continuous_drop(const struct sql_command *command, struct sql_error *error) {
+    struct change change;
+    int err = begin_change(&change, command, error);
+    return end_change(&change, err ?: drop_query(&change));
+}

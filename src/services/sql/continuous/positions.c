@@ -1,0 +1,224 @@
+#include "services/sql/continuous/positions.h"
+
+#include <inttypes.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "base/number.h"
+#include "client/consumer/positions.h"
+#include "kafka/wire/kerr.h"
+#include "services/sql/functions/time/shared.h"
+
+#define DEFAULT_GRACE "5 seconds"
+
+enum { GRACE_DAYS_MAX = 3650, MEMORY_MAX = 256 << 20 };
+
+/* ---- where it begins ---- */
+
+/* Neither a timestamp nor an interval borrows anything. */
+static int read_time(uint32_t type, const char *text, const struct sql_context *context,
+                     struct sql_value *out, struct sql_error *error) {
+    struct arena scratch;
+    arena_init(&scratch, MEMORY_MAX);
+    int err =
+        sql_value_read(sql_type_of(type), SQL_FORMAT_TEXT, kstr_of(text), context, &scratch, out, error);
+    arena_free(&scratch);
+    return err;
+}
+
+int sql_read_grace(const char *text, const struct sql_context *context, int64_t *us,
+                   struct sql_error *error) {
+    struct sql_value value;
+    if (read_time(SQL_INTERVAL, text ? text : DEFAULT_GRACE, context, &value, error)) return OE_INVALID;
+
+    struct sql_interval grace = value.interval;
+    if (grace.months || grace.days < 0 || grace.us < 0 || grace.days + grace.us / SQL_DAY_US > GRACE_DAYS_MAX)
+        return sql_fail(error, "22023", "grace must be an interval from 0 to %d days, without months",
+                        GRACE_DAYS_MAX);
+    *us = grace.days * SQL_DAY_US + grace.us;
+    return 0;
+}
+
+static int read_start(const char *text, const struct sql_context *context, int64_t *us,
+                      struct sql_error *error) {
+    size_t len = strlen(text);
+    bool is_relative = len > 3 && !strcasecmp(text + len - 3, "ago");
+    struct sql_value value;
+    if (read_time(is_relative ? SQL_INTERVAL : SQL_TIMESTAMPTZ, text, context, &value, error))
+        return sql_add_hint(
+            error, "start is 'latest', 'earliest', a timestamp, or an interval such as '1 hour ago'.");
+
+    *us = is_relative ? context->statement_us : value.integer;
+    if (is_relative && sql_timestamp_add(us, value.interval, sql_session_zone(context), error))
+        return OE_INVALID;
+    return *us <= context->statement_us ? 0 : sql_fail(error, "22023", "start must not lie in the future");
+}
+
+/* Sets each place's `needed` to the first record of at least this time. */
+static int find_offsets(struct sql_stream *stream, const struct sql_table *table, int64_t us,
+                        struct sql_error *error) {
+    const struct sql_topic *topic = table->topic;
+    int n = topic->partitions_n;
+    for (int32_t i = 0; i < n; i++) sql_stream_place(stream, i)->needed = topic->partitions[i].start;
+    if (us <= 0) return 0;
+
+    struct offset_at *queries = xcalloc((size_t)n + 1, sizeof *queries);
+    for (int32_t i = 0; i < n; i++)
+        queries[i] =
+            (struct offset_at){kstr_of(topic->name), i, topic->partitions[i].leader, (us - 1) / 1000 + 1};
+    struct sql_retry retry = {table->cluster, topic, table->cluster->is_cancelled};
+    int err = sql_topic_ask_offsets(&retry, queries, n, error);
+
+    for (int32_t i = 0; i < n; i++) {
+        int64_t offset = queries[i].offset, end = topic->partitions[i].end;
+        stream->places.at[i].needed = offset < 0 || offset > end ? end : offset;
+    }
+    free(queries);
+    return err;
+}
+
+/* The first windows are whole: it goes back to where they begin. */
+static int seek_in_step(struct sql_stream *stream, struct sql_step *step, const char *start,
+                        struct sql_error *error) {
+    bool is_latest = !start || !strcasecmp(start, "latest");
+    int64_t us = is_latest ? step->context.statement_us - stream->query.grace_us : -SQL_TIMESTAMP_INFINITY;
+    if (!is_latest && strcasecmp(start, "earliest") && read_start(start, &step->context, &us, error))
+        return OE_INVALID;
+    if (stream->has_windows)
+        us = stream->origin_us = stream->open_us = sql_windows_at(&stream->windows, us).first_us;
+
+    bool takes_ends = is_latest && !stream->has_windows;
+    const struct sql_table *table = sql_step_find_topic(step, stream->topic->name, error);
+    if (!table || find_offsets(stream, table, takes_ends ? 0 : us, error)) return OE_INVALID;
+
+    for (int32_t i = 0; i < table->topic->partitions_n; i++) {
+        struct sql_place *place = &stream->places.at[i];
+        int64_t end = table->topic->partitions[i].end;
+        if (takes_ends) place->needed = end;
+        place->next = place->needed;
+        place->seen = is_latest ? end : place->needed;
+        place->has_changed = true;
+    }
+    return 0;
+}
+
+int sql_stream_seek(struct sql_stream *stream, const char *start, struct sql_error *error) {
+    sql_stream_reset(stream);
+    stream->owns_new_partitions = true;
+
+    struct sql_step step;
+    sql_step_open(&step, &stream->query);
+    int err = seek_in_step(stream, &step, start, error);
+    sql_step_close(&step);
+    return err;
+}
+
+/* ---- in a group ---- */
+
+/* NULL: the arena is full. */
+static const char *print_mark(const struct sql_stream *stream, const struct sql_place *place,
+                              struct arena *arena) {
+    const char *counts = arena_printf(arena, "seen=%" PRId64 " in=%" PRId64 " out=%" PRId64, place->seen,
+                                      place->counts.in, place->counts.out);
+    if (!counts || !stream->has_windows) return counts;
+    return arena_printf(arena, "%s late=%" PRId64 " origin=%" PRId64 " open=%" PRId64, counts,
+                        place->counts.late, stream->origin_us, stream->open_us);
+}
+
+/* Whoever may use the group can write these, so counts are bounded far below an overflow. */
+void sql_mark_read(struct kstr metadata, struct sql_mark *mark) {
+    const struct {
+        const char *name;
+        int64_t *value;
+        bool is_time;
+    } fields[] = {
+        {"seen=", &mark->seen},        {"in=", &mark->counts.in},           {"out=", &mark->counts.out},
+        {"late=", &mark->counts.late}, {"origin=", &mark->origin_us, true}, {"open=", &mark->open_us, true},
+    };
+
+    for (int32_t from = 0, to = 0; from < metadata.len; from = ++to) {
+        while (to < metadata.len && metadata.s[to] != ' ') to++;
+
+        for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+            int32_t len = (int32_t)strlen(fields[i].name);
+            int64_t value, least = fields[i].is_time ? -INT64_MAX : 0,
+                           most = fields[i].is_time ? INT64_MAX : INT64_MAX / 2;
+            if (to - from <= len || memcmp(metadata.s + from, fields[i].name, (size_t)len) != 0) continue;
+            if (!number_parse((struct kstr){metadata.s + from + len, to - from - len}, least, most, &value))
+                *fields[i].value = value;
+        }
+    }
+}
+
+int sql_stream_commit(struct sql_stream *stream, struct sql_progress progress, struct sql_error *error) {
+    struct arena arena;
+    arena_init(&arena, MEMORY_MAX);
+    VEC(struct sql_position) positions = {0};
+    bool fits = true;
+
+    for (int32_t i = 0; i < stream->places.n; i++) {
+        struct sql_place *place = &stream->places.at[i];
+        if (!place->has_changed) continue;
+
+        const char *mark = print_mark(stream, place, &arena);
+        fits &= mark != NULL;
+        vec_push(&positions, (struct sql_position){stream->topic->name, i, place->needed, mark});
+        place->has_changed = false;
+    }
+
+    progress.positions = positions.at;
+    progress.positions_n = positions.n;
+    int err = fits ? 0 : sql_fail_memory(error);
+    if (!err && positions.n) err = sql_tables_commit_progress(stream->query.tables, &progress, error);
+    vec_free(&positions);
+    arena_free(&arena);
+    return err;
+}
+
+/* A commit has only the places that have changed, so the newest says which windows are open. */
+static void restore_place(struct sql_stream *stream, const struct position *position) {
+    struct sql_mark mark = {.origin_us = stream->origin_us, .open_us = stream->open_us};
+    sql_mark_read(position->metadata, &mark);
+
+    struct sql_place *place = &stream->places.at[position->partition];
+    place->needed = place->next = position->committed < 0 ? 0 : position->committed;
+    place->seen = stream->has_windows && mark.seen > place->next ? mark.seen : place->next;
+    place->counts = mark.counts;
+    stream->origin_us = mark.origin_us;
+    if (mark.open_us > stream->open_us) stream->open_us = mark.open_us;
+}
+
+static int fail_lost(const struct sql_stream *stream, const char *group, int32_t partition,
+                     struct sql_error *error) {
+    sql_fail(error, "72000", "the query has lost its place in partition %d of topic \"%s\"", partition,
+             stream->topic->name);
+    return sql_add_detail(
+        error, "The group \"%s\" has no offset there. It has expired, or the topic or the group was deleted.",
+        group);
+}
+
+int sql_stream_restore(struct sql_stream *stream, const char *group, int partitions_n,
+                       struct sql_error *error) {
+    VEC(struct position) positions = {0};
+    for (int32_t i = 0; i < stream->places.n; i++)
+        if (stream->places.at[i].is_owned)
+            vec_push(&positions, (struct position){kstr_of(stream->topic->name), i});
+
+    struct sql_cluster *cluster = sql_tables_cluster(stream->query.tables);
+    struct sql_link *link = sql_link_take(cluster);
+    int16_t code = positions_ask_committed(&link->admin, group, positions.at, positions.n);
+    int err = 0;
+    if (code)
+        err = sql_fail(error, code == KERR_UNSTABLE_OFFSET_COMMIT ? "55000" : sql_state_of_code(code),
+                       "could not read the offsets of the group \"%s\": %s", group, kerr_name(code));
+
+    for (int i = 0; i < positions.n && !err; i++) {
+        const struct position *position = &positions.at[i];
+        if (position->committed < 0 && position->partition < partitions_n)
+            err = fail_lost(stream, group, position->partition, error);
+        restore_place(stream, position);
+    }
+    sql_link_return(cluster, link);
+    vec_free(&positions);
+    return err;
+}

@@ -1,0 +1,34 @@
+/* Where a stream begins, and how its places are kept as the offsets of a group. The offset is the place's
+ * `needed`, and its metadata has the rest:
+ *
+ *   seen=120 in=118 out=40 late=2 origin=1700000000000000 open=1700000060000000
+ *
+ * One thread; blocks. */
+#ifndef OTTLA_SERVICES_SQL_CONTINUOUS_POSITIONS_H
+#define OTTLA_SERVICES_SQL_CONTINUOUS_POSITIONS_H
+
+#include "services/sql/continuous/stream.h"
+
+/* The options of SUBSCRIBE and CREATE CONTINUOUS QUERY. A text that is NULL gives the default. */
+int sql_read_grace(const char *text, const struct sql_context *context, int64_t *us, struct sql_error *error);
+/* Gives the stream all partitions, from "latest", "earliest", a timestamp, or an interval with "ago". */
+int sql_stream_seek(struct sql_stream *stream, const char *start, struct sql_error *error);
+
+/* Stores the places that have changed together with the rows of the tables' transaction. progress: all but
+ * its positions. */
+int sql_stream_commit(struct sql_stream *stream, struct sql_progress progress, struct sql_error *error);
+/* Reads the places that the stream owns. partitions_n: so many have had an offset from the beginning. 55000:
+ * try again, since a transaction is still open. */
+int sql_stream_restore(struct sql_stream *stream, const char *group, int partitions_n,
+                       struct sql_error *error);
+
+/* What it lacks, as after somebody has reset the offset, is left as it is. */
+struct sql_mark {
+    int64_t seen;
+    struct sql_counts counts;
+    int64_t origin_us, open_us;
+};
+
+void sql_mark_read(struct kstr metadata, struct sql_mark *mark);
+
+#endif

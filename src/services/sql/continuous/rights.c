@@ -1,0 +1,189 @@
+#include "services/sql/continuous/rights.h"
+
+#include <openssl/crypto.h>
+#include <openssl/hmac.h>
+#include <stdio.h>
+
+#include "api/create_delegation_token.h"
+#include "api/describe_acls.h"
+#include "api/describe_cluster.h"
+#include "api/describe_delegation_token.h"
+#include "api/expire_delegation_token.h"
+#include "api/renew_delegation_token.h"
+#include "base/base64.h"
+#include "base/io/clock.h"
+#include "kafka/wire/acl.h"
+#include "kafka/wire/kerr.h"
+
+#define USER_TYPE "User"
+
+/* ---- the cluster ---- */
+
+/* Any other answer counts as an authorizer, so that a doubt gives no rights. */
+int sql_cluster_has_authorizer(struct sql_cluster *cluster, bool *has, struct sql_error *error) {
+    struct describe_acls_request request = {
+        ACL_TOPIC, KSTR(SQL_QUERIES_TOPIC), ACL_ANY, KSTR_NULL, KSTR_NULL, ACL_ANY, ACL_ANY};
+    struct describe_acls_response response;
+    struct sql_link *link = sql_link_take(cluster);
+
+    int err =
+        admin_ask(&link->admin, API_DESCRIBE_ACLS, &request, &response) ? sql_link_fail(link, error) : 0;
+    *has = err || response.error_code != KERR_SECURITY_DISABLED;
+    sql_link_return(cluster, link);
+    return err;
+}
+
+int sql_cluster_may_alter(struct sql_cluster *cluster, bool *may, struct sql_error *error) {
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+    describe_cluster_request_init(&request);
+    request.include_cluster_authorized_operations = true;
+    struct sql_link *link = sql_link_take(cluster);
+
+    int err =
+        admin_ask(&link->admin, API_DESCRIBE_CLUSTER, &request, &response) ? sql_link_fail(link, error) : 0;
+    *may = !err && (response.cluster_authorized_operations & 1 << ACL_ALTER);
+    sql_link_return(cluster, link);
+    return err;
+}
+
+/* ---- tokens ---- */
+
+static int fail_expired(struct sql_error *error) {
+    sql_fail(error, "55000", "the delegation token that the query runs with has expired");
+    return sql_add_detail(error,
+                          "CREATE OR REPLACE CONTINUOUS QUERY gives it a new one, and keeps its place.");
+}
+
+static int fail_token(int16_t code, const char *verb, struct sql_error *error) {
+    if (code == KERR_DELEGATION_TOKEN_EXPIRED) return fail_expired(error);
+
+    bool is_refused =
+        code == KERR_DELEGATION_TOKEN_AUTH_DISABLED || code == KERR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
+    sql_fail(error, is_refused ? "55000" : sql_state_of_code(code),
+             "could not %s the delegation token that the query runs with: %s", verb, kerr_name(code));
+    if (!is_refused) return OE_INVALID;
+    return sql_add_hint(
+        error, "On a cluster with an authorizer, continuous queries need a login by SASL, and brokers with "
+               "delegation.token.secret.key.");
+}
+
+static int keep_token(struct kstr id, struct kstr owner, struct kbytes hmac, int64_t ends_ms,
+                      struct sql_delegation *out, struct sql_error *error) {
+    if (id.len <= 0 || id.len >= SQL_TOKEN_TEXT || owner.len <= 0 || owner.len >= SQL_TOKEN_TEXT ||
+        hmac.len <= 0 || hmac.len > SQL_HMAC_MAX)
+        return sql_fail(error, "58000", "the cluster has given a delegation token of an unknown form");
+
+    *out = (struct sql_delegation){.hmac_len = hmac.len, .ends_ms = ends_ms};
+    memcpy(out->id, id.s, (size_t)id.len);
+    memcpy(out->owner, owner.s, (size_t)owner.len);
+    memcpy(out->hmac, hmac.p, (size_t)hmac.len);
+    return 0;
+}
+
+int sql_delegation_create(struct sql_cluster *cluster, const char *renewer, struct sql_delegation *out,
+                          struct sql_error *error) {
+    struct create_delegation_token_request_creatable_renewers who = {KSTR(USER_TYPE), kstr_of(renewer)};
+    struct create_delegation_token_request request = {KSTR_NULL, KSTR_NULL, &who, 1, -1};
+    struct create_delegation_token_response response;
+    struct sql_link *link = sql_link_take(cluster);
+
+    int err;
+    if (admin_ask(&link->admin, API_CREATE_DELEGATION_TOKEN, &request, &response))
+        err = sql_link_fail(link, error);
+    else if (response.error_code)
+        err = fail_token(response.error_code, "create", error);
+    else
+        err = keep_token(response.token_id, response.principal_name, response.hmac, response.max_timestamp_ms,
+                         out, error);
+    sql_link_return(cluster, link);
+    return err;
+}
+
+void sql_delegation_sign(const struct sql_delegation *token, const char *text, struct strbuf *out) {
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    unsigned len = 0;
+    if (HMAC(EVP_sha256(), token->hmac, token->hmac_len, (const uint8_t *)text, strlen(text), digest, &len))
+        base64_add(out, digest, len);
+    else
+        out->failed = true;
+}
+
+static int fail_unsigned(const struct sql_definition *definition, struct sql_error *error) {
+    sql_fail(error, "28000", "the definition is not signed by \"%s\"", definition->body.owner);
+    return sql_add_detail(
+        error, "It was made before the cluster had an authorizer, or was written to " SQL_QUERIES_TOPIC
+               " directly.");
+}
+
+static int check_signature(const struct sql_definition *definition, const struct sql_delegation *token,
+                           struct sql_error *error) {
+    struct strbuf wanted;
+    strbuf_init(&wanted, SQL_TOKEN_TEXT);
+    sql_delegation_sign(token, definition->body_text, &wanted);
+    bool is_signed = strbuf_ok(&wanted) && strlen(definition->signature) == wanted.len &&
+                     !CRYPTO_memcmp(definition->signature, strbuf_str(&wanted), wanted.len);
+    strbuf_free(&wanted);
+    return is_signed && !strcmp(token->owner, definition->body.owner) ? 0 : fail_unsigned(definition, error);
+}
+
+static int pick_token(const struct describe_delegation_token_response *response,
+                      const struct sql_definition *definition, struct sql_delegation *out,
+                      struct sql_error *error) {
+    if (response->error_code) return fail_token(response->error_code, "find", error);
+
+    for (int32_t i = 0; i < response->tokens_n; i++) {
+        const struct describe_delegation_token_response_described_delegation_token *token =
+            &response->tokens[i];
+        if (!kstr_is(token->token_id, definition->body.token) || token->expiry_timestamp < clock_wall_ms())
+            continue;
+        if (keep_token(token->token_id, token->principal_name, token->hmac, token->max_timestamp, out, error))
+            return OE_INVALID;
+        return check_signature(definition, out, error);
+    }
+    return fail_expired(error);
+}
+
+int sql_delegation_find(struct sql_cluster *cluster, const struct sql_definition *definition,
+                        struct sql_delegation *out, struct sql_error *error) {
+    if (!*definition->body.token) return fail_unsigned(definition, error);
+
+    struct describe_delegation_token_request_describe_delegation_token_owner owner = {
+        KSTR(USER_TYPE), kstr_of(definition->body.owner)};
+    struct describe_delegation_token_request request = {&owner, 1};
+    struct describe_delegation_token_response response;
+    struct sql_link *link = sql_link_take(cluster);
+
+    int err = admin_ask(&link->admin, API_DESCRIBE_DELEGATION_TOKEN, &request, &response)
+                  ? sql_link_fail(link, error)
+                  : pick_token(&response, definition, out, error);
+    sql_link_return(cluster, link);
+    return err;
+}
+
+int sql_delegation_renew(struct sql_cluster *cluster, const struct sql_delegation *token, int64_t *expires_ms,
+                         struct sql_error *error) {
+    struct renew_delegation_token_request request = {{token->hmac, token->hmac_len}, -1};
+    struct renew_delegation_token_response response;
+    struct sql_link *link = sql_link_take(cluster);
+
+    int err = 0;
+    if (admin_ask(&link->admin, API_RENEW_DELEGATION_TOKEN, &request, &response))
+        err = sql_link_fail(link, error);
+    else if (response.error_code)
+        err = fail_token(response.error_code, "renew", error);
+    else
+        *expires_ms = response.expiry_timestamp_ms;
+    sql_link_return(cluster, link);
+    return err;
+}
+
+void sql_delegation_revoke(struct sql_cluster *cluster, const struct sql_delegation *token) {
+    struct expire_delegation_token_request request = {{token->hmac, token->hmac_len}, -1};
+    struct expire_delegation_token_response response;
+    struct sql_link *link = sql_link_take(cluster);
+    admin_ask(&link->admin, API_EXPIRE_DELEGATION_TOKEN, &request, &response);
+    sql_link_return(cluster, link);
+}
+
+void sql_delegation_wipe(struct sql_delegation *token) { explicit_bzero(token, sizeof *token); }

@@ -1,0 +1,47 @@
+/* Whose rights a continuous query has.
+ *
+ * Without an authorizer everybody may do everything, and it runs with the login of the web process. With one
+ * it runs as its creator, by a delegation token (KIP-48), so the brokers decide each request:
+ *
+ * 1. The creator's session asks for a token that one other user may renew: the web processes' own.
+ * 2. It signs the definition with the token's HMAC, and stores only the token's id.
+ * 3. A web process gets the HMAC from the cluster, as a renewer may, and checks the signature.
+ *
+ * So a writer to the definitions' topic can stop a query, but cannot make one run as somebody else.
+ * One thread; blocks. */
+#ifndef OTTLA_SERVICES_SQL_CONTINUOUS_RIGHTS_H
+#define OTTLA_SERVICES_SQL_CONTINUOUS_RIGHTS_H
+
+#include "services/sql/continuous/definitions.h"
+
+enum { SQL_TOKEN_TEXT = 256, SQL_HMAC_MAX = 128 };
+
+/* A secret: sql_delegation_wipe it. */
+struct sql_delegation {
+    char id[SQL_TOKEN_TEXT], owner[SQL_TOKEN_TEXT];
+    uint8_t hmac[SQL_HMAC_MAX];
+    int32_t hmac_len;
+    int64_t ends_ms; /* no renewal goes beyond this */
+};
+
+int sql_cluster_has_authorizer(struct sql_cluster *cluster, bool *has, struct sql_error *error);
+/* Such a user can give any right to anybody. */
+int sql_cluster_may_alter(struct sql_cluster *cluster, bool *may, struct sql_error *error);
+
+/* For the cluster's present user, with the longest life that the brokers allow. */
+int sql_delegation_create(struct sql_cluster *cluster, const char *renewer, struct sql_delegation *out,
+                          struct sql_error *error);
+/* Appends the signature of a body's text. */
+void sql_delegation_sign(const struct sql_delegation *token, const char *text, struct strbuf *out);
+/* The token of a definition. 28000: it has none, or its owner has not signed this. 55000: it has expired, or
+ * this user may not see it. */
+int sql_delegation_find(struct sql_cluster *cluster, const struct sql_definition *definition,
+                        struct sql_delegation *out, struct sql_error *error);
+/* *expires_ms: until when it is valid now. 55000: it has expired. */
+int sql_delegation_renew(struct sql_cluster *cluster, const struct sql_delegation *token, int64_t *expires_ms,
+                         struct sql_error *error);
+/* As far as the cluster lets this user. A token that nobody renews expires by itself. */
+void sql_delegation_revoke(struct sql_cluster *cluster, const struct sql_delegation *token);
+void sql_delegation_wipe(struct sql_delegation *token);
+
+#endif

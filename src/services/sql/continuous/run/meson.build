@@ -1,0 +1,1 @@
+sources += files('supervisor.c', 'worker.c')

@@ -1,0 +1,475 @@
+/* Each round reads the workers' reports, then the definitions, and brings the two in line:
+ *
+ * 1. A worker stops when its query is dropped, paused, changed, or has failed for good on any node.
+ * 2. One that fails, crashes or hangs is started again after a pause that grows.
+ * 3. A failure that will come again, such as a division by zero, is final until the query is changed.
+ * 4. Before each start, and once a minute, the query's rights are checked, and its token is renewed.
+ *
+ * While the definitions cannot be read, the workers go on. */
+#include "services/sql/continuous/run/supervisor.h"
+
+#include <stdio.h>
+
+#include "base/base64.h"
+#include "base/io/child.h"
+#include "base/io/clock.h"
+#include "base/io/machine.h"
+#include "base/io/socket.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "client/security.h"
+#include "kafka/config/sql.h"
+#include "services/sql/continuous/rights.h"
+#include "services/sql/continuous/run/worker.h"
+#include "services/sql/wire/channel.h"
+#include "services/sql/wire/settings.h"
+#include "services/sql/wire/setup.h"
+
+enum {
+    ROUND_MS = 250,
+    IDLE_ROUND_MS = 1000, /* while the cluster has never had a query */
+    CALL_MS = 2000,       /* short, since the web process waits for a round when it ends */
+    SHUTDOWN_MS = 1000,
+    REAP_MS = 10,
+    PAUSE_MS_LEAST = 250,
+    PAUSE_MS_MOST = 30000,
+    CHECK_MS = 60000,
+    SILENCE_MS = 5000, /* between the reports of a worker that is well, at most */
+    REPORTS_AT_ONCE = 64,
+};
+
+/* One revision of a query. Times are monotonic. */
+struct run {
+    char id[SQL_ID_SIZE];
+    int64_t revision;
+    int64_t start_at_ms, pause_ms, check_at_ms, renew_at_ms;
+    struct sql_failure failure; /* the newest */
+    bool owes_report;
+
+    /* Its worker. */
+    int pid, control;                         /* pid 0: there is none */
+    int64_t started_ms, heard_ms, kill_at_ms; /* kill_at_ms: it has been told to stop */
+    bool is_healthy, has_failed;
+};
+
+struct sql_supervisor {
+    struct sql_server_options options;
+    struct sql_settings settings;
+    char node[SQL_NODE_SIZE];
+    struct sql_login login;
+    struct arena memory; /* of the login */
+    struct client_security *security;
+
+    struct thread thread;
+    atomic_bool is_stopping;
+    struct mutex lock; /* only for sleeping */
+    struct cond woken;
+
+    /* The thread's. */
+    struct sql_cluster cluster;
+    struct sql_definitions definitions;
+    VEC(struct run) runs;
+};
+
+/* ---- failures ---- */
+
+/* A missing right or topic may come, and a cluster recovers. */
+static bool is_final(const char *state) {
+    if (!strcmp(state, "42501") || !strcmp(state, "42P01")) return false;
+    return state[0] == '2' || state[0] == '4' || !strncmp(state, "0A", 2) || !strncmp(state, "54", 2) ||
+           !strncmp(state, "72", 2);
+}
+
+static void note_failure(const struct sql_supervisor *supervisor, struct run *run,
+                         const struct sql_error *error) {
+    run->failure = (struct sql_failure){clock_wall_ms(), is_final(error->state), *error};
+    memcpy(run->failure.node, supervisor->node, sizeof run->failure.node);
+    run->owes_report = true;
+    run->is_healthy = false;
+
+    run->pause_ms = run->pause_ms ? 2 * run->pause_ms : PAUSE_MS_LEAST;
+    if (run->pause_ms > PAUSE_MS_MOST) run->pause_ms = PAUSE_MS_MOST;
+    run->start_at_ms = clock_mono_ms() + run->pause_ms;
+}
+
+/* A reader of the definitions may have no right to the records that a message quotes. */
+static void hide_records(struct sql_error *error) {
+    static const char *const harmless[] = {"28000", "42501", "42P01", "42703", "53000", "53200",
+                                           "53400", "54000", "55000", "57014", "57P02", "58000",
+                                           "58030", "58P01", "72000", "08007", "F0000"};
+    for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
+        if (!strcmp(error->state, harmless[i])) return;
+
+    struct sql_error shown;
+    sql_fail(&shown, error->state, "the message is not shown, since it may quote a record");
+    sql_add_detail(&shown, "Run the query's SELECT to see it.");
+    *error = shown;
+}
+
+static void write_report(struct sql_supervisor *supervisor, struct run *run,
+                         const struct sql_definition *definition) {
+    const struct sql_failure *known = &definition->failure;
+    struct sql_error error;
+    if (known->is_final) run->owes_report = false;
+
+    if (run->owes_report) {
+        struct sql_failure failure = run->failure;
+        if (*definition->body.token) hide_records(&failure.error);
+        LOG_LIMITED(LOG_WARN, "sql", "the continuous query %s has failed: %s (%s)", definition->body.name,
+                    failure.error.message, failure.error.state);
+        run->owes_report =
+            sql_definitions_report(&supervisor->definitions, definition, &failure, &error) != 0;
+    } else if (run->is_healthy && known->time_ms && !known->is_final &&
+               !strcmp(known->node, supervisor->node)) {
+        sql_definitions_report(&supervisor->definitions, definition, NULL, &error);
+    }
+}
+
+/* ---- workers ---- */
+
+static void stop_worker(struct run *run, int64_t patience_ms) {
+    int64_t kill_at_ms = clock_mono_ms() + patience_ms;
+    if (!run->pid || (run->kill_at_ms && run->kill_at_ms <= kill_at_ms)) return;
+
+    socket_send(run->control, "", 1, false);
+    run->kill_at_ms = kill_at_ms;
+}
+
+static void reap_worker(const struct sql_supervisor *supervisor, struct run *run) {
+    char how[CHILD_ENDING];
+    child_reap(run->pid, how);
+    socket_close(run->control);
+
+    struct sql_error error;
+    sql_fail(&error, "57P02", "the process of the query has ended with %s", how);
+    if (!run->has_failed && !run->kill_at_ms) note_failure(supervisor, run, &error);
+    run->pid = 0;
+    run->is_healthy = false;
+}
+
+/* The worker runs a stranger's SQL, so nothing in its report is trusted. */
+static void take_report(const struct sql_supervisor *supervisor, struct run *run, struct sql_report *report) {
+    run->heard_ms = clock_mono_ms();
+    run->is_healthy = report->kind == SQL_REPORT_HEALTHY;
+    if (run->is_healthy && run->heard_ms - run->started_ms > PAUSE_MS_MOST) run->pause_ms = 0;
+    if (report->kind != SQL_REPORT_FAILED || run->kill_at_ms) return;
+
+    struct sql_error *error = &report->error;
+    error->state[sizeof error->state - 1] = error->message[sizeof error->message - 1] = 0;
+    error->detail[sizeof error->detail - 1] = error->hint[0] = 0;
+    note_failure(supervisor, run, error);
+    run->has_failed = true;
+    stop_worker(run, supervisor->settings.kill_ms);
+}
+
+static void watch_worker(const struct sql_supervisor *supervisor, struct run *run) {
+    for (int i = 0; i < REPORTS_AT_ONCE; i++) {
+        struct sql_report report;
+        ssize_t got = socket_recv(run->control, &report, sizeof report);
+        if (got == OE_AGAIN) break;
+        if (got != sizeof report) {
+            reap_worker(supervisor, run);
+            return;
+        }
+        take_report(supervisor, run, &report);
+    }
+
+    int64_t now = clock_mono_ms(), limit_ms = supervisor->settings.statement_ms;
+    if (run->kill_at_ms && now >= run->kill_at_ms) reap_worker(supervisor, run);
+    if (run->kill_at_ms || !limit_ms || now - run->heard_ms <= limit_ms + SILENCE_MS) return;
+
+    struct sql_error error;
+    sql_fail(&error, "57014", "a step has taken longer than " CONFIG_SQL "statement.timeout.ms");
+    note_failure(supervisor, run, &error);
+    stop_worker(run, supervisor->settings.kill_ms);
+}
+
+static bool send_setup(const struct sql_supervisor *supervisor, int fd, const char *body,
+                       const struct sql_login *login) {
+    char *startup = xasprintf("%s\n%s", supervisor->node, body);
+    struct sql_setup setup = {.bootstrap = supervisor->options.bootstrap,
+                              .settings = supervisor->options.settings,
+                              .startup = kstr_of(startup)};
+    startup[strlen(supervisor->node)] = 0;
+
+    struct sql_channel channel;
+    sql_channel_init(&channel, fd);
+    channel.deadline_ms = clock_mono_ms() + CALL_MS;
+    sql_setup_write(&setup, login, &channel.out);
+    bool is_sent = strbuf_ok(&channel.out) && !sql_channel_flush(&channel);
+    if (channel.out.s) explicit_bzero(channel.out.s, channel.out.cap);
+    sql_channel_free(&channel);
+    free(startup);
+    return is_sent;
+}
+
+static int start_worker(struct sql_supervisor *supervisor, struct run *run, const char *body,
+                        const struct sql_login *login, struct sql_error *error) {
+    int running = 0, pid, data;
+    vec_each (other, &supervisor->runs) running += other->pid && !other->kill_at_ms;
+    if (running >= supervisor->settings.continuous_max)
+        return sql_fail(error, "53400",
+                        "this node already runs as many queries as " CONFIG_SQL "continuous.max allows");
+
+    const char *why;
+    if (child_start(supervisor->options.worker_command, supervisor->settings.spill_dir, &pid, &data,
+                    &run->control, &why))
+        return sql_fail(error, "53000", "could not start a process for the query: %s", why);
+    run->pid = pid;
+    run->started_ms = run->heard_ms = clock_mono_ms();
+    run->kill_at_ms = 0;
+    run->has_failed = false;
+
+    if (!send_setup(supervisor, data, body, login)) child_kill(pid);
+    socket_close(data);
+    return 0;
+}
+
+/* ---- rights ---- */
+
+/* A worker never gets the login with which the tokens of all queries can be had. */
+static int start_with_token(struct sql_supervisor *supervisor, struct run *run, const char *body,
+                            const struct sql_delegation *token, struct sql_error *error) {
+    struct strbuf password;
+    strbuf_init(&password, 2 * SQL_HMAC_MAX);
+    base64_add(&password, token->hmac, (size_t)token->hmac_len);
+
+    const char *mechanism = supervisor->login.mechanism;
+    struct sql_login login = {token->id, strncmp(mechanism, "SCRAM-", 6) ? "SCRAM-SHA-256" : mechanism,
+                              password.s, .is_token = true};
+    int err =
+        strbuf_ok(&password) ? start_worker(supervisor, run, body, &login, error) : sql_fail_memory(error);
+    if (password.s) explicit_bzero(password.s, password.cap);
+    strbuf_free(&password);
+    return err;
+}
+
+/* Halfway to its expiry. It fails only if that has passed: until then, another try or another node may do. */
+static int renew_token(struct sql_supervisor *supervisor, struct run *run, const struct sql_delegation *token,
+                       struct sql_error *error) {
+    int err = 0;
+    if (clock_mono_ms() >= run->renew_at_ms) {
+        int64_t expires_ms = 0;
+        err = sql_delegation_renew(&supervisor->cluster, token, &expires_ms, error);
+        if (err) LOG_LIMITED(LOG_WARN, "sql", "%s", error->message);
+
+        int64_t wait_ms = err ? PAUSE_MS_MOST : (expires_ms - clock_wall_ms()) / 2;
+        run->renew_at_ms = clock_mono_ms() + (wait_ms > ROUND_MS ? wait_ms : ROUND_MS);
+    }
+
+    if (run->renew_at_ms < run->check_at_ms) run->check_at_ms = run->renew_at_ms;
+    return err && !strcmp(error->state, "55000") ? err : 0;
+}
+
+/* Also starts the worker if `starts`. Without a login for tokens, this process leaves the query to others. */
+static int check_rights(struct sql_supervisor *supervisor, struct run *run,
+                        const struct sql_definition *definition, bool starts, struct sql_error *error) {
+    bool has_authorizer;
+    run->check_at_ms = clock_mono_ms() + CHECK_MS;
+    if (sql_cluster_has_authorizer(&supervisor->cluster, &has_authorizer, error)) return OE_INVALID;
+    if (!has_authorizer)
+        return starts ? start_worker(supervisor, run, definition->body_text, &supervisor->login, error) : 0;
+
+    if (!supervisor->login.user || !supervisor->security || !supervisor->security->mechanism) {
+        LOG_LIMITED(LOG_WARN, "sql",
+                    "this process runs no continuous queries: the cluster has an authorizer, so it needs "
+                    "SASL and " CONFIG_SQL "continuous.username");
+        stop_worker(run, supervisor->settings.kill_ms);
+        run->start_at_ms = run->check_at_ms;
+        return 0;
+    }
+
+    struct sql_delegation token;
+    int err = sql_delegation_find(&supervisor->cluster, definition, &token, error);
+    if (!err) err = renew_token(supervisor, run, &token, error);
+    if (!err && starts) err = start_with_token(supervisor, run, definition->body_text, &token, error);
+    sql_delegation_wipe(&token);
+    return err;
+}
+
+/* ---- rounds ---- */
+
+static struct run *find_run(struct sql_supervisor *supervisor, const struct sql_definition *definition) {
+    vec_each (run, &supervisor->runs) {
+        if (run->revision == definition->revision && !strcmp(run->id, definition->body.id)) return run;
+    }
+
+    struct run run = {.revision = definition->revision};
+    memcpy(run.id, definition->body.id, sizeof run.id);
+    vec_push(&supervisor->runs, run);
+    return &supervisor->runs.at[supervisor->runs.n - 1];
+}
+
+static void follow_definition(struct sql_supervisor *supervisor, const struct sql_definition *definition) {
+    struct run *run = find_run(supervisor, definition);
+    bool is_wanted = !definition->is_paused && !definition->failure.is_final && !run->failure.is_final;
+    if (!is_wanted) stop_worker(run, supervisor->settings.kill_ms);
+
+    /* A worker that runs goes on through a check that the cluster does not answer. */
+    struct sql_error error;
+    bool starts = is_wanted && !run->pid && clock_mono_ms() >= run->start_at_ms;
+    if ((starts || clock_mono_ms() >= run->check_at_ms) &&
+        check_rights(supervisor, run, definition, starts, &error)) {
+        bool is_refused = !strcmp(error.state, "28000") || !strcmp(error.state, "55000");
+        if (is_refused) stop_worker(run, supervisor->settings.kill_ms);
+        if (is_wanted && (starts || is_refused)) note_failure(supervisor, run, &error);
+    }
+    write_report(supervisor, run, definition);
+}
+
+static void retire_runs(struct sql_supervisor *supervisor) {
+    for (int i = supervisor->runs.n; i--;) {
+        struct run *run = &supervisor->runs.at[i];
+        const struct sql_definition *definition = sql_definitions_by_id(&supervisor->definitions, run->id);
+        if (definition && definition->revision == run->revision) continue;
+
+        stop_worker(run, supervisor->settings.kill_ms);
+        if (!run->pid) vec_swap_remove(&supervisor->runs, i);
+    }
+}
+
+/* Returns how many there are. */
+static int watch_workers(struct sql_supervisor *supervisor) {
+    int n = 0;
+    vec_each (run, &supervisor->runs) {
+        if (run->pid) watch_worker(supervisor, run);
+        n += run->pid != 0;
+    }
+    return n;
+}
+
+static void run_round(struct sql_supervisor *supervisor) {
+    watch_workers(supervisor);
+
+    struct sql_error error;
+    if (sql_definitions_read(&supervisor->definitions, &error)) {
+        bool is_of_interest =
+            !supervisor->is_stopping && (supervisor->definitions.has_topic || supervisor->login.user);
+        if (is_of_interest)
+            LOG_LIMITED(LOG_WARN, "sql", "cannot read the continuous queries: %s", error.message);
+        return;
+    }
+
+    retire_runs(supervisor);
+    for (int i = 0; i < supervisor->definitions.all.n && !supervisor->is_stopping; i++)
+        follow_definition(supervisor, supervisor->definitions.all.at[i]);
+}
+
+static void *supervise(void *arg) {
+    struct sql_supervisor *supervisor = arg;
+
+    while (!supervisor->is_stopping) {
+        run_round(supervisor);
+        int64_t ms = supervisor->definitions.has_topic ? ROUND_MS : IDLE_ROUND_MS;
+        mutex_lock(&supervisor->lock);
+        if (!supervisor->is_stopping)
+            cond_wait_until(&supervisor->woken, &supervisor->lock, clock_mono_ns() + ms * 1000000);
+        mutex_unlock(&supervisor->lock);
+    }
+
+    /* They leave their groups, so that other nodes take over at once. */
+    vec_each (run, &supervisor->runs) stop_worker(run, SHUTDOWN_MS);
+    while (watch_workers(supervisor)) clock_sleep_ms(REAP_MS);
+    return NULL;
+}
+
+/* ---- opening and closing ---- */
+
+/* By way of a setup, so that it logs in just as a worker with this login would. */
+static int read_login(struct sql_supervisor *supervisor, const struct web_cluster *cluster,
+                      struct strbuf *error) {
+    const struct sql_settings *settings = &supervisor->settings;
+    const char *mechanism = cluster->get(cluster->from, "sasl.mechanism");
+    supervisor->login.mechanism = mechanism ? mechanism : "SCRAM-SHA-512";
+    if (settings->continuous_user) {
+        supervisor->login.user = settings->continuous_user;
+        supervisor->login.secret =
+            (char *)(settings->continuous_password ? settings->continuous_password : "");
+    }
+
+    struct strbuf message;
+    struct sql_setup setup = {
+        .bootstrap = cluster->bootstrap, .settings = supervisor->options.settings, .startup = KSTR("")};
+    strbuf_init(&message, SQL_SETUP_MAX);
+    sql_setup_write(&setup, &supervisor->login, &message);
+    int err = !strbuf_ok(&message) || sql_setup_parse((struct kstr){message.s + SQL_HEADER_BYTES,
+                                                                    (int32_t)message.len - SQL_HEADER_BYTES},
+                                                      &supervisor->memory, &setup);
+    strbuf_free(&message);
+    if (!err)
+        return client_security_read(&supervisor->security, sql_setup_get, &setup, cluster->outside, error);
+
+    strbuf_adds(error, "the settings of SQL are too long");
+    return OE_LIMIT;
+}
+
+static void name_node(struct sql_supervisor *supervisor, const char *address) {
+    char host[MACHINE_NAME];
+    machine_name(host);
+    const char *port = address ? strrchr(address, ':') : "";
+    snprintf(supervisor->node, sizeof supervisor->node, "%s%.*s", host, (int)strcspn(port, "/"), port);
+}
+
+static void free_supervisor(struct sql_supervisor *supervisor) {
+    client_security_free(supervisor->security);
+    arena_free(&supervisor->memory);
+    cond_destroy(&supervisor->woken);
+    mutex_destroy(&supervisor->lock);
+    free(supervisor);
+}
+
+static int start_thread(struct sql_supervisor *supervisor, struct strbuf *error) {
+    sql_cluster_init(&supervisor->cluster,
+                     &(struct client_options){.bootstrap = supervisor->options.bootstrap,
+                                              .client_id = "ottla-sql-queries",
+                                              .timeout_ms = CALL_MS,
+                                              .security = supervisor->security});
+    supervisor->cluster.is_cancelled = &supervisor->is_stopping;
+    supervisor->definitions.cluster = &supervisor->cluster;
+    if (!thread_start(&supervisor->thread, "sql-queries", 0, supervise, supervisor)) return 0;
+
+    sql_cluster_free(&supervisor->cluster);
+    strbuf_adds(error, "cannot start a thread for continuous queries");
+    return OE_LIMIT;
+}
+
+int sql_supervisor_open(const struct sql_server_options *options, const struct web_cluster *cluster,
+                        bool users_log_in, const char *address, struct sql_supervisor **out,
+                        struct strbuf *error) {
+    struct sql_supervisor *supervisor = xcalloc(1, sizeof *supervisor);
+    supervisor->options = *options;
+    arena_init(&supervisor->memory, SIZE_MAX); /* a setup is bounded */
+    mutex_init(&supervisor->lock);
+    cond_init(&supervisor->woken);
+    name_node(supervisor, address);
+
+    int err = sql_settings_read(&supervisor->settings, &options->settings, machine_memory(), machine_cores(),
+                                error);
+    bool takes_part = !err && supervisor->settings.continuous_max &&
+                      (!users_log_in || supervisor->settings.continuous_user);
+    if (takes_part) err = read_login(supervisor, cluster, error) ?: start_thread(supervisor, error);
+
+    *out = takes_part && !err ? supervisor : NULL;
+    if (!*out) free_supervisor(supervisor);
+    return err;
+}
+
+void sql_supervisor_stop(struct sql_supervisor *supervisor) {
+    if (!supervisor) return;
+
+    mutex_lock(&supervisor->lock);
+    supervisor->is_stopping = true;
+    cond_signal(&supervisor->woken);
+    mutex_unlock(&supervisor->lock);
+}
+
+void sql_supervisor_close(struct sql_supervisor *supervisor) {
+    if (!supervisor) return;
+
+    sql_supervisor_stop(supervisor);
+    thread_join(&supervisor->thread);
+    vec_free(&supervisor->runs);
+    sql_definitions_free(&supervisor->definitions);
+    sql_cluster_free(&supervisor->cluster);
+    free_supervisor(supervisor);
+}

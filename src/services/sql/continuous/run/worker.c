@@ -1,0 +1,374 @@
+/* Each web process has a worker for each query, and these are the members of the query's group. Three things
+ * keep a worker that has been replaced from storing anything:
+ *
+ * 1. Its offsets name its generation, so the group refuses them after a rebalance, and with them its rows.
+ * 2. A new owner reads the offsets only when no transaction has any open (KIP-447).
+ * 3. There is a transactional id for each partition, and a worker writes with that of its first. A new owner
+ *    claims those of all its partitions, which aborts at once what a dead one has left open. */
+#include "services/sql/continuous/run/worker.h"
+
+#include <stdio.h>
+
+#include "base/hashmap.h"
+#include "base/io/child.h"
+#include "base/io/clock.h"
+#include "base/io/connect.h"
+#include "base/io/machine.h"
+#include "base/io/process.h"
+#include "base/io/socket.h"
+#include "client/consumer/consumer.h"
+#include "client/security.h"
+#include "kafka/wire/kerr.h"
+#include "services/sql/continuous/definitions.h"
+#include "services/sql/continuous/positions.h"
+#include "services/sql/continuous/sink.h"
+#include "services/sql/values/zone.h"
+#include "services/sql/wire/channel.h"
+#include "services/sql/wire/settings.h"
+#include "services/sql/wire/setup.h"
+
+enum {
+    SENTENCE_MAX = 8 << 10,
+    MEMORY_MAX = 512 << 20,
+    CALL_MS = 15000,
+    JOIN_MS = 30000, /* beyond the session of a dead member, for which a rebalance waits */
+    REPORT_MS = 1000,
+    REFRESH_MS = 5000,    /* the group looks for new partitions */
+    PAUSE_MS_LEAST = 100, /* between two transactions, unless the query is behind */
+    STACK_BYTES = 256 << 10,
+};
+
+struct worker {
+    struct arena memory; /* of the setup and the query's tree */
+    struct sql_body body;
+    const char *node;
+    struct sql_settings settings;
+    struct sql_engine_limits limits;
+    struct client_security *security;
+    struct sql_tables *tables;
+    struct sql_sink sink;
+    struct sql_stream stream;
+
+    char group[SQL_GROUP_SIZE], transactional_id[SQL_GROUP_SIZE + 16];
+    struct workers *jobs;
+    struct waiting *waiting;
+    struct consumer consumer;
+    uint64_t taken_serial; /* of the assignment that the stream has; 0: none */
+    int64_t stable_ms;     /* when it last had a valid one */
+    bool has_partitions;
+
+    atomic_bool is_stopping;
+    int64_t reported_ms;
+    enum sql_report_kind reported;
+};
+
+/* ---- the web process ---- */
+
+static void *wait_for_stop(void *arg) {
+    struct worker *worker = arg;
+    while (connect_wait(CHILD_CONTROL_FD, false, INT32_MAX) == OE_TIMEOUT) continue;
+    worker->is_stopping = true;
+    return NULL;
+}
+
+/* The web process reads several times a second, so the socket has room. error may be NULL. */
+static void report(struct worker *worker, enum sql_report_kind kind, const struct sql_error *error) {
+    if (kind == worker->reported && clock_mono_ms() - worker->reported_ms < REPORT_MS) return;
+    worker->reported = kind;
+    worker->reported_ms = clock_mono_ms();
+
+    struct sql_report message;
+    memset(&message, 0, sizeof message);
+    message.kind = kind;
+    if (error) message.error = *error;
+    socket_send(CHILD_CONTROL_FD, &message, sizeof message, false);
+}
+
+/* ---- the query ---- */
+
+static int assume_fields(struct worker *worker, struct sql_error *error) {
+    struct sql_snapshot *snapshot = sql_snapshot_take(worker->tables);
+    const struct jmember *topic, *field;
+    int err = 0;
+
+    for (size_t t = 0; !err && (topic = jvalue_member_at(worker->body.fields, t)); t++) {
+        const struct sql_relation *relation;
+        err = sql_snapshot_find(snapshot, "public", topic->name.text, &relation, error);
+        if (err || !relation) continue;
+
+        /* They come first, as the creator had them. No other thread has the tables yet. */
+        struct sql_sample *sample = ((const struct sql_table *)relation)->sample;
+        struct sql_fields fields = {0};
+        for (size_t i = 0; (field = jvalue_member_at(&topic->value, i)); i++) {
+            int64_t type = 0;
+            jvalue_integer(&field->value, 0, UINT32_MAX, &type);
+            bool is_sampled_type = type == SQL_BOOL || type == SQL_INT8 || type == SQL_FLOAT8 ||
+                                   type == SQL_NUMERIC || type == SQL_TEXT || type == SQL_JSONB;
+            sql_fields_assume(&fields, jvalue_kstr(&field->name), is_sampled_type ? (uint32_t)type : 0);
+        }
+        sql_fields_merge(&fields, &sample->fields);
+        sql_fields_clear(&sample->fields);
+        sample->fields = fields;
+    }
+    sql_snapshot_release(snapshot);
+    return err;
+}
+
+static int make_context(struct worker *worker, struct sql_context *context, struct sql_error *error) {
+    const struct sql_body *body = &worker->body;
+    uint32_t n = jvalue_count(body->search_path);
+    const char **path = (const char **)arena_calloc(&worker->memory, n + 1, sizeof(const char *));
+    if (!path) return sql_fail_memory(error);
+    for (uint32_t i = 0; i < n; i++) path[i] = jvalue_text(jvalue_item(body->search_path, i));
+
+    *context = (struct sql_context){.extra_float_digits = 1,
+                                    .user = body->owner,
+                                    .database = "ottla",
+                                    .search_path = path,
+                                    .is_cancelled = &worker->is_stopping};
+    return sql_zone_find(kstr_of(body->zone), &context->zone, error);
+}
+
+static int open_query(struct worker *worker, struct sql_error *error) {
+    struct sql_statement *statements;
+    int n;
+    if (sql_parse(worker->body.text, &worker->memory, &statements, &n, error)) return OE_INVALID;
+    if (n != 1 || strcmp(statements->kind, "InsertStmt") != 0)
+        return sql_fail(error, "42601", "a continuous query must be an INSERT INTO ... SELECT");
+
+    struct sql_stream_query query = {worker->tables, .grace_us = worker->body.grace_us,
+                                     .lookup_bytes = worker->settings.memory_bytes / 2};
+    if (make_context(worker, &query.context, error) || assume_fields(worker, error) ||
+        sql_sink_init(&worker->sink, statements->node, &query, &worker->memory, error))
+        return OE_INVALID;
+    worker->sink.limits = &worker->limits;
+    return sql_stream_open(&worker->stream, &query, error);
+}
+
+/* ---- the group ---- */
+
+/* The worker outlives its member, so nothing is counted. */
+static void ignore_hold(void *users, void *user) {}
+
+static struct client_security *security_of(void *user) { return ((struct worker *)user)->security; }
+
+/* The member has one step at a time, so one link is enough. `users` is that. */
+static struct client *borrow_client(void *users, void *user) {
+    return ((struct sql_link *)users)->admin.client;
+}
+
+static void return_client(void *users, void *user, struct client *client) {}
+
+static const struct login_ops login_ops = {ignore_hold, ignore_hold, security_of, borrow_client,
+                                           return_client};
+
+/* Partitions are dealt out in the order of the client ids. The hash gives each query another order, so that
+ * those with windows do not all run on one node. */
+static int join_group(struct worker *worker, struct sql_link *link, struct sql_error *error) {
+    char client_id[SQL_NODE_SIZE + 32];
+    uint64_t seed = hash_bytes(worker->body.id, strlen(worker->body.id), 0);
+    snprintf(client_id, sizeof client_id, "ottla-sql-%04x@%s",
+             (unsigned)hash_bytes(worker->node, strlen(worker->node), seed) & 0xffff, worker->node);
+
+    struct kstr topic = kstr_of(worker->stream.topic->name);
+    worker->jobs = workers_create(1);
+    worker->waiting = waiting_create();
+    if (!worker->waiting) return sql_fail(error, "53000", "could not start a thread");
+
+    worker->consumer.member =
+        member_begin(&(struct member_options){.workers = worker->jobs,
+                                              .waiting = worker->waiting,
+                                              .login = {&login_ops, link, worker},
+                                              .group = worker->group,
+                                              .client_id = client_id,
+                                              .protocol_type = "consumer",
+                                              .log_area = "sql",
+                                              .topics = &topic,
+                                              .topics_n = 1,
+                                              .session_ms = (int32_t)worker->settings.session_ms,
+                                              .refresh_ms = REFRESH_MS});
+    return worker->consumer.member ? 0 : sql_fail_memory(error);
+}
+
+static void leave_group(struct worker *worker) {
+    struct sql_cluster *cluster = sql_tables_cluster(worker->tables);
+    struct sql_link *link = sql_link_take(cluster);
+    consumer_leave(&worker->consumer, &link->admin);
+    sql_link_return(cluster, link);
+
+    waiting_close(worker->waiting);
+    if (worker->jobs) workers_destroy(worker->jobs);
+    waiting_free(worker->waiting);
+}
+
+static int claim_partition(struct worker *worker, int32_t partition, struct sql_error *error) {
+    snprintf(worker->transactional_id, sizeof worker->transactional_id, "%s-%d", worker->group, partition);
+    worker->has_partitions = true;
+    return sql_tables_claim(worker->tables, worker->transactional_id, error);
+}
+
+/* A window has records of all partitions, so whoever has partition 0 takes them all. */
+static int take_partitions(struct worker *worker, struct sql_error *error) {
+    struct sql_stream *stream = &worker->stream;
+    const struct positions *assigned = &worker->consumer.positions;
+    sql_stream_reset(stream);
+    worker->has_partitions = false;
+
+    struct sql_step step;
+    sql_step_open(&step, &stream->query);
+    const struct sql_table *table = sql_step_find_topic(&step, stream->topic->name, error);
+    int32_t partitions_n = table ? table->topic->partitions_n : -1;
+    sql_step_close(&step);
+    if (partitions_n < 0) return OE_INVALID;
+
+    for (int32_t i = assigned->n; i--;) {
+        int32_t partition = assigned->v[i].partition;
+        if (partition < 0 || partition >= partitions_n)
+            return sql_fail(error, "55000", "partition %d is not known yet", partition);
+        if (stream->has_windows && partition) continue;
+
+        stream->owns_new_partitions = stream->has_windows;
+        sql_stream_place(stream, stream->has_windows ? partitions_n - 1 : partition)->is_owned = true;
+        if (claim_partition(worker, partition, error)) return OE_INVALID;
+    }
+    if (worker->has_partitions &&
+        sql_stream_restore(stream, worker->group, (int)worker->body.partitions_n, error))
+        return OE_INVALID;
+    worker->taken_serial = worker->consumer.serial;
+    return 0;
+}
+
+/* ---- steps ---- */
+
+static int take_step(struct worker *worker, struct sql_error *error) {
+    const struct consumer *consumer = &worker->consumer;
+    if (worker->taken_serial != consumer->serial && take_partitions(worker, error)) return OE_INVALID;
+    if (!worker->has_partitions) return 0;
+
+    struct sql_progress progress = {worker->transactional_id, worker->group, .member = consumer->member_id,
+                                    .generation = consumer->generation};
+    if (sql_stream_step(&worker->stream, &worker->sink.output, error)) return OE_INVALID;
+    return sql_stream_commit(&worker->stream, progress, error);
+}
+
+static int follow_group(struct worker *worker, struct sql_error *error) {
+    struct arena scratch;
+    arena_init(&scratch, MEMORY_MAX);
+    consumer_follow_member(&worker->consumer, &scratch);
+    arena_free(&scratch);
+
+    /* The member would try forever, also with a login that is no longer valid. */
+    int16_t code = worker->consumer.error;
+    if (worker->consumer.may_read || !worker->stable_ms) worker->stable_ms = clock_mono_ms();
+    if (!code && clock_mono_ms() - worker->stable_ms > worker->settings.session_ms + JOIN_MS)
+        code = KERR_COORDINATOR_NOT_AVAILABLE;
+    if (!code) return 0;
+    return sql_fail(error, sql_state_of_code(code), "could not join the group \"%s\": %s", worker->group,
+                    kerr_name(code));
+}
+
+static int keep_stepping(struct worker *worker, struct sql_error *error) {
+    while (!worker->is_stopping) {
+        if (follow_group(worker, error)) return OE_INVALID;
+        bool has_stepped = worker->consumer.may_read && !take_step(worker, error);
+
+        /* It has been fenced, or must wait for the one that it replaces. The offsets say where to go on. */
+        if (worker->consumer.may_read && !has_stepped) {
+            if (strcmp(error->state, "55000") != 0) return OE_INVALID;
+            worker->taken_serial = 0;
+        }
+        report(worker, has_stepped ? SQL_REPORT_HEALTHY : SQL_REPORT_ALIVE, NULL);
+
+        int pause_ms = has_stepped && worker->has_partitions ? worker->stream.pause_ms : PAUSE_MS_LEAST;
+        if (pause_ms)
+            connect_wait(CHILD_CONTROL_FD, false, pause_ms > PAUSE_MS_LEAST ? pause_ms : PAUSE_MS_LEAST);
+    }
+    return 0;
+}
+
+/* ---- the process ---- */
+
+static int read_setup(struct worker *worker, const struct sql_setup *setup,
+                      const struct config_outside *outside, struct sql_error *error) {
+    struct strbuf why;
+    strbuf_init(&why, SENTENCE_MAX);
+    int err = sql_settings_read(&worker->settings, &setup->settings, machine_memory(), machine_cores(), &why);
+    if (!err) err = client_security_read(&worker->security, sql_setup_get, setup, outside, &why);
+    if (err) sql_fail(error, "F0000", "%s", strbuf_str(&why));
+    strbuf_free(&why);
+    if (err) return err;
+
+    const struct sql_settings *settings = &worker->settings;
+    process_limit_memory(sql_settings_process_limit(settings));
+    worker->limits = (struct sql_engine_limits){.memory_bytes = settings->memory_bytes,
+                                                .spill_bytes = settings->spill_bytes,
+                                                .spill_reserve_bytes = settings->reserve_bytes,
+                                                .threads = (int)settings->threads};
+
+    worker->node = setup->startup.s;
+    int32_t skipped = (int32_t)strlen(worker->node) + 1;
+    if (skipped >= setup->startup.len ||
+        !sql_body_read((struct kstr){worker->node + skipped, setup->startup.len - skipped}, &worker->memory,
+                       &worker->body))
+        return sql_fail(error, "XX000", "the definition of the query is malformed");
+    sql_body_group(&worker->body, worker->group);
+    return 0;
+}
+
+static int run_query(struct worker *worker, const char *bootstrap, struct sql_error *error) {
+    worker->tables = sql_tables_create(&(struct client_options){.bootstrap = bootstrap,
+                                                                .client_id = "ottla-sql",
+                                                                .timeout_ms = CALL_MS,
+                                                                .security = worker->security});
+    sql_tables_cancel_by(worker->tables, &worker->is_stopping);
+    consumer_init(&worker->consumer, worker->group, MEMORY_MAX, NULL);
+    struct sql_link *link = sql_link_take(sql_tables_cluster(worker->tables));
+
+    int err = open_query(worker, error);
+    if (!err) err = join_group(worker, link, error);
+    if (!err) err = keep_stepping(worker, error);
+
+    leave_group(worker);
+    consumer_close(&worker->consumer);
+    sql_link_return(sql_tables_cluster(worker->tables), link);
+    sql_stream_close(&worker->stream);
+    sql_sink_free(&worker->sink);
+    sql_tables_destroy(worker->tables);
+    return err;
+}
+
+static int receive_setup(struct worker *worker, struct sql_setup *setup) {
+    struct sql_channel channel;
+    char kind;
+    struct kstr body;
+    sql_channel_init(&channel, CHILD_DATA_FD);
+    int err = sql_channel_receive(&channel, SQL_SETUP_MAX, &kind, &body);
+    if (!err) err = sql_setup_parse(body, &worker->memory, setup);
+    sql_channel_free(&channel);
+    return err;
+}
+
+int sql_worker_run(const struct config_outside *outside) {
+    child_begin("ottla-query");
+    struct worker worker = {0};
+    arena_init(&worker.memory, MEMORY_MAX);
+
+    struct sql_setup setup;
+    struct thread watcher;
+    if (receive_setup(&worker, &setup) ||
+        thread_start(&watcher, "sql-control", STACK_BYTES, wait_for_stop, &worker)) {
+        arena_free(&worker.memory);
+        return OE_INVALID;
+    }
+
+    struct sql_error error = {0};
+    if ((read_setup(&worker, &setup, outside, &error) || run_query(&worker, setup.bootstrap, &error)) &&
+        !worker.is_stopping)
+        report(&worker, SQL_REPORT_FAILED, &error);
+
+    child_end_control();
+    thread_join(&watcher);
+    client_security_free(worker.security);
+    arena_free(&worker.memory);
+    return 0;
+}

@@ -1,0 +1,72 @@
+/* A query that goes on, step by step. It knows how far it has come, and gives each step's rows to an output.
+ * Whoever owns it decides what becomes of both. README.md has the rules. One thread; blocks. */
+#ifndef OTTLA_SERVICES_SQL_CONTINUOUS_STREAM_H
+#define OTTLA_SERVICES_SQL_CONTINUOUS_STREAM_H
+
+#include "client/admin/offsets.h"
+#include "services/sql/continuous/step.h"
+#include "services/sql/continuous/windows.h"
+#include "services/sql/engine/engine.h"
+
+struct sql_lookup;
+
+/* What its own struct begins with. A step that fails is undone by `discard`, and may be tried again. */
+struct sql_output {
+    /* The step has been compiled without targets, and may be compiled again. Gives the engine. */
+    int (*begin)(struct sql_output *output, struct sql_step *step, struct sql_engine **engine,
+                 struct sql_error *error);
+    int (*add_row)(struct sql_output *output, const struct sql_step *step, const struct sql_value *row,
+                   struct sql_error *error);
+    void (*discard)(struct sql_output *output);
+};
+
+struct sql_counts {
+    int64_t in, out, late; /* records */
+};
+
+/* How far a stream has come in one partition: needed <= next. */
+struct sql_place {
+    bool is_owned;
+    bool has_changed; /* the owner clears it */
+    int64_t needed;   /* the first offset that a later step will read */
+    int64_t next;     /* the first offset that the panes do not know */
+    int64_t seen;     /* the first offset that has not been counted; beyond `next` only after a restart */
+    struct sql_counts counts;
+    struct sql_panes panes;
+};
+
+/* It must not move. */
+struct sql_stream {
+    struct sql_stream_query query;
+    struct sql_step first; /* from its opening: has its columns and tables */
+    const struct sql_topic *topic;
+    bool has_windows;
+    struct sql_windows windows;
+
+    VEC(struct sql_place) places; /* by partition */
+    bool owns_new_partitions;
+    int64_t origin_us, open_us; /* the first window that it has ever had, and the first that is still open */
+    int pause_ms;               /* how long to wait before the next step */
+
+    /* private */
+    int64_t share; /* offsets of each partition in one step */
+    int64_t stepped_ms, checked_ms;
+    VEC(struct offset_at) ends;
+    VEC(struct sql_lookup *) lookups; /* by scan */
+};
+
+/* Compiles the query, and checks that it can go on. It owns no partition yet. Call sql_stream_close also
+ * after an error. */
+int sql_stream_open(struct sql_stream *stream, const struct sql_stream_query *query, struct sql_error *error);
+void sql_stream_close(struct sql_stream *stream);
+/* Gives up all partitions, and forgets how far it has come. */
+void sql_stream_reset(struct sql_stream *stream);
+/* The place of a partition, which is added if it is new. */
+struct sql_place *sql_stream_place(struct sql_stream *stream, int32_t partition);
+
+/* Does nothing if there is nothing to do. After an error, the output has been discarded. */
+int sql_stream_step(struct sql_stream *stream, struct sql_output *output, struct sql_error *error);
+/* Appends the lines of EXPLAIN. */
+void sql_stream_explain(const struct sql_stream *stream, struct strbuf *out);
+
+#endif

@@ -1,0 +1,138 @@
+#include "services/sql/continuous/windows.h"
+
+#include "base/io/clock.h"
+#include "services/sql/values/time/calendar.h"
+#include "services/sql/values/zone.h"
+
+enum { SCRATCH_MAX = 1 << 20 };
+
+static bool is_named(const struct sql_windows *windows, const char *name) {
+    return !strcmp(windows->window.function->name, name);
+}
+
+/* The function has checked it. */
+static int64_t length_of(struct sql_value span) { return span.interval.days * SQL_DAY_US + span.interval.us; }
+
+/* The query's own function decides, so that the two never disagree. */
+static int call_function(struct sql_windows *windows, int64_t us, struct sql_value *result,
+                         struct sql_error *error) {
+    struct arena scratch;
+    arena_init(&scratch, SCRATCH_MAX);
+    windows->call.arena = &scratch;
+    windows->call.error = error;
+    windows->window.arguments[windows->window.time_at] = (struct sql_value){.integer = us};
+
+    int err = windows->window.function->code(&windows->call, windows->window.arguments, result);
+    arena_free(&scratch);
+    windows->call.arena = NULL;
+    windows->call.error = NULL;
+    return err;
+}
+
+int sql_windows_init(struct sql_windows *windows, const struct sql_window *window,
+                     const struct sql_context *context, struct sql_error *error) {
+    const struct sql_function *function = window->function;
+    *windows = (struct sql_windows){*window,
+                                    {function, function->arguments, window->arguments_n,
+                                     sql_type_of(function->result), .context = context}};
+
+    struct sql_value present = {0};
+    if (call_function(windows, clock_wall_ms() * 1000, &present, error)) return OE_INVALID;
+
+    if (is_named(windows, "hop")) {
+        windows->size_us = length_of(window->arguments[1]);
+        windows->slide_us = length_of(window->arguments[2]);
+    } else if (is_named(windows, "date_bin")) {
+        windows->size_us = length_of(window->arguments[0]);
+    } else {
+        windows->size_us = present.integer - sql_windows_at(windows, present.integer - 1).first_us;
+    }
+    return 0;
+}
+
+void sql_windows_free(struct sql_windows *windows) {
+    if (windows->call.kept) windows->call.free_kept(windows->call.kept);
+    windows->call.kept = NULL;
+}
+
+/* A time for which the function fails is a window of its own. The engine meets the error when that closes. */
+struct sql_span sql_windows_at(struct sql_windows *windows, int64_t us) {
+    struct sql_span span = {us, us};
+    if (!sql_timestamp_is_finite(us)) return span;
+
+    if (windows->slide_us) {
+        int64_t slide = windows->slide_us, since_last = sql_floor_mod(us, slide);
+        int64_t since_first = since_last + (windows->size_us - since_last - 1) / slide * slide;
+        if (__builtin_sub_overflow(us, since_first, &span.first_us)) return (struct sql_span){us, us};
+        span.last_us = us - since_last;
+        return span;
+    }
+
+    struct sql_value start = {0};
+    struct sql_error ignored;
+    return call_function(windows, us, &start, &ignored) ? span
+                                                        : (struct sql_span){start.integer, start.integer};
+}
+
+void sql_windows_describe(const struct sql_windows *windows, struct strbuf *out) {
+    const struct sql_window *window = &windows->window;
+    strbuf_addf(out, "%s(", window->function->name);
+    for (int i = 0; i < window->arguments_n; i++) {
+        if (i) strbuf_adds(out, ", ");
+        if (i == window->time_at) {
+            strbuf_adds(out, "_timestamp");
+            continue;
+        }
+        strbuf_adds(out, "'");
+        sql_value_write(window->function->arguments[i], SQL_FORMAT_TEXT, &window->arguments[i],
+                        &(struct sql_context){0}, out);
+        strbuf_adds(out, "'");
+    }
+    strbuf_adds(out, ")");
+    if (window->arguments_n == 2) strbuf_addf(out, " in %s", sql_zone_name(windows->call.context->zone));
+}
+
+/* ---- panes ---- */
+
+/* The first one whose last window is at least this. */
+static int find_pane(const struct sql_panes *panes, int64_t us) {
+    int low = 0, high = panes->n;
+    while (low < high) {
+        int middle = low + (high - low) / 2;
+        if (panes->at[middle].span.last_us < us)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+void sql_panes_add(struct sql_panes *panes, struct sql_span span, int64_t offset, int most) {
+    int i = find_pane(panes, span.last_us);
+    bool is_known = i < panes->n && panes->at[i].span.last_us == span.last_us;
+    if (!is_known && panes->n < most) vec_insert(panes, i, (struct sql_pane){span, {offset}});
+
+    struct sql_pane *pane = &panes->at[i < panes->n ? i : panes->n - 1];
+    if (span.first_us < pane->span.first_us) pane->span.first_us = span.first_us;
+    if (span.last_us > pane->span.last_us) pane->span.last_us = span.last_us;
+    pane->offsets.to = offset + 1;
+}
+
+struct sql_range sql_panes_before(const struct sql_panes *panes, int64_t us) {
+    struct sql_range all = {0};
+    for (int i = 0; i < panes->n; i++) {
+        const struct sql_pane *pane = &panes->at[i];
+        if (pane->span.first_us >= us && us != SQL_TIMESTAMP_INFINITY) continue;
+        if (!all.to || pane->offsets.from < all.from) all.from = pane->offsets.from;
+        if (pane->offsets.to > all.to) all.to = pane->offsets.to;
+    }
+    return all;
+}
+
+void sql_panes_close(struct sql_panes *panes, int64_t us) {
+    int closed = find_pane(panes, us);
+    if (!closed) return;
+
+    panes->n -= closed;
+    memmove(panes->at, panes->at + closed, (size_t)panes->n * sizeof *panes->at);
+}

@@ -1,0 +1,48 @@
+/* Which windows a record belongs to, and where the records of the open windows lie. A window is named by its
+ * start, in µs since 1970. One thread. */
+#ifndef OTTLA_SERVICES_SQL_CONTINUOUS_WINDOWS_H
+#define OTTLA_SERVICES_SQL_CONTINUOUS_WINDOWS_H
+
+#include "base/vec.h"
+#include "services/sql/compiler/plan.h"
+#include "services/sql/tables/table.h"
+
+struct sql_windows {
+    struct sql_window window;
+    struct sql_call call;
+    int64_t size_us;  /* of date_trunc: that of the window before the present one */
+    int64_t slide_us; /* 0: they tumble */
+};
+
+/* The first and the last window that have some time. */
+struct sql_span {
+    int64_t first_us, last_us;
+};
+
+/* Borrows the context. Fails if the function does not take its arguments. */
+int sql_windows_init(struct sql_windows *windows, const struct sql_window *window,
+                     const struct sql_context *context, struct sql_error *error);
+void sql_windows_free(struct sql_windows *windows);
+struct sql_span sql_windows_at(struct sql_windows *windows, int64_t us);
+/* Appends a text that is the same just for the same windows. */
+void sql_windows_describe(const struct sql_windows *windows, struct strbuf *out);
+
+/* The records of one partition that have the same last window. Others may lie between them. */
+struct sql_pane {
+    struct sql_span span;
+    struct sql_range offsets;
+};
+
+/* By their last windows. {0} has none. */
+struct sql_panes {
+    VEC_OF(struct sql_pane);
+};
+
+/* Offsets come in ascending order. Beyond `most` panes, a record widens a neighbour. */
+void sql_panes_add(struct sql_panes *panes, struct sql_span span, int64_t offset, int most);
+/* The offsets that cover all records with a window before this one; empty if there are none. */
+struct sql_range sql_panes_before(const struct sql_panes *panes, int64_t us);
+/* Forgets the records that have only windows before this one. */
+void sql_panes_close(struct sql_panes *panes, int64_t us);
+
+#endif

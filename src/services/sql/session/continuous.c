@@ -1,0 +1,72 @@
+/* CREATE, ALTER and DROP CONTINUOUS QUERY. Nothing can undo them, so they stand outside of transactions, as
+ * PostgreSQL's CREATE DATABASE does. */
+#include "services/sql/continuous/manage.h"
+#include "services/sql/session/select.h"
+#include "services/sql/session/statements.h"
+#include "services/sql/session/tree.h"
+
+struct creation {
+    struct sql_sink sink;
+    struct sql_stream stream;
+};
+
+static int analyze_create(struct sql_portal *portal, struct sql_error *error) {
+    struct sql_stream_query query;
+    if (sql_portal_begin_stream(portal, &query, error)) return OE_INVALID;
+    struct creation *creation = portal->own = arena_calloc(&portal->arena, 1, sizeof *creation);
+    if (!creation) return sql_fail_memory(error);
+
+    const struct jvalue *insert = jvalue_get(jvalue_get(portal->statement.node, "query"), "InsertStmt");
+    if (sql_sink_init(&creation->sink, insert, &query, &portal->arena, error) ||
+        sql_stream_open(&creation->stream, &query, error))
+        return OE_INVALID;
+    return sql_sink_prepare(&creation->sink, &creation->stream.first, error);
+}
+
+static int explain_create(struct sql_portal *portal, struct strbuf *out, struct sql_error *error) {
+    const struct creation *creation = portal->own;
+    strbuf_addf(out, "Insert on %s\n  A transaction for each step, %s\n", creation->sink.relation->name,
+                creation->stream.has_windows ? "on one node" : "with the partitions shared among the nodes");
+    sql_stream_explain(&creation->stream, out);
+    return 0;
+}
+
+static void release_creation(struct sql_portal *portal) {
+    sql_stream_close(&((struct creation *)portal->own)->stream);
+}
+
+static int check_alone(const struct sql_portal *portal, struct sql_error *error) {
+    const struct sql_session *session = portal->session;
+    if (sql_transaction_is_block(session) || session->transaction.has_written)
+        return sql_fail(error, "25001", "%s cannot run inside a transaction block", portal->tag);
+    if (sql_settings_is(session->settings, "transaction_read_only", "on"))
+        return sql_fail(error, "25006", "cannot execute %s in a read-only transaction", portal->tag);
+    return 0;
+}
+
+static int run_command(struct sql_portal *portal, struct sql_error *error) {
+    struct sql_session *session = portal->session;
+    if (check_alone(portal, error) || sql_session_admit(session, error)) return OE_INVALID;
+
+    struct sql_context context = sql_session_context(session);
+    struct sql_error notice = {0};
+    struct sql_command command = {portal->statement.node, session->tables, &context,
+                                  session->options.continuous_user, &notice};
+    struct creation *creation = portal->own;
+
+    int err;
+    if (creation)
+        err = sql_continuous_create(&command, &creation->stream, &creation->sink, error);
+    else if (portal->kind == &sql_alter_query_kind)
+        err = sql_continuous_alter(&command, error);
+    else
+        err = sql_continuous_drop(&command, error);
+    if (!err && *notice.message) sql_session_notify(session, "NOTICE", &notice);
+    return err;
+}
+
+const struct sql_statement_kind sql_create_query_kind = {"CREATE CONTINUOUS QUERY", analyze_create,
+                                                         run_command, .explain = explain_create,
+                                                         .release = release_creation};
+const struct sql_statement_kind sql_alter_query_kind = {"ALTER CONTINUOUS QUERY", .run = run_command};
+const struct sql_statement_kind sql_drop_query_kind = {"DROP CONTINUOUS QUERY", .run = run_command};
