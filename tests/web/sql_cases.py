@@ -161,6 +161,7 @@ def screen():
     os.environ["READER_ZONE"] = "Asia/Tokyo"
     with Broker("ottla") as broker, Web(broker.start().bootstrap) as web:
         web.create("Orders")
+        web.create("copies")
         orders = [{"total": i % 40 - 10, "country": ("de", "fr", HOSTILE)[i % 3], "user": "=1+1"} for i in range(1200)]
         produce(broker.bootstrap, "Orders", orders)
 

@@ -69,17 +69,26 @@ tell({
     await judge(page, "sql lines");
     check(page.url().includes("view=chart") && page.url().includes("sql=select+date"), "a link does not have the query");
 
+    await press("Table");
     await run("select pg_sleep(3000)");
     await meanwhile("runs");
     await press("Cancel");
     await sees("Cancelled.");
     await meanwhile("ended");
 
+    // Rows are shown while a statement goes on.
+    await run("subscribe with (start = 'earliest') select country from \"Orders\" where _offset < 2");
+    await sees("Running: 2 rows");
+    await page.getByRole("cell", { name: "fr" }).waitFor();
+    await run('create continuous query copy_all as insert into copies select total from "Orders"');
+    await sees(/^CREATE/);
+
     await meanwhile("elsewhere");
     await meanwhile("runs");
     await page.getByRole("link", { name: "Running" }).press("Enter");
     await page.getByRole("row").filter({ hasText: "pg_sleep" }).waitFor();
-    await page.waitForFunction(() => !document.querySelector(".busy"));
+    await page.getByRole("row").filter({ hasText: "copy_all" }).filter({ hasText: "into copies" }).getByText("waiting").waitFor();
+    await judge(page, "sql running wide");
     await page.setViewportSize({ width: 390, height: 800 });
     await page.emulateMedia({ colorScheme: "dark" });
     await judge(page, "sql running");

@@ -137,7 +137,7 @@ function editing(asked, left, typed) {
   function remarks(statement, trouble) {
     const { error, notices, more, end, rows } = result;
     return [...notices.map((notice) => report("", notice)), error && report("error", error, placeOf(error, statement)),
-      trouble?.name === "AbortError" ? report("warning", { message: "Cancelled. If the statement was just ending, it may have been committed." })
+      trouble?.name === "AbortError" ? report("warning", { message: `Cancelled.${rows.length ? "" : " If it writes and was just ending, it may have been committed."}` })
         : trouble && report("error", { message: trouble instanceof TypeError ? "The connection to the server was lost." : trouble.message }),
       more && report("warning", { message: `There are more rows. The table, the chart and the export have only the first ${number(rows.length)}.` }),
       FORGOTTEN.test(end) && report("warning", { message: "This does not last: here each statement has a session of its own, and is committed at once." })].filter(Boolean);
@@ -206,7 +206,7 @@ function runningNow(left) {
     { name: "Name", class: "name", sort: (q) => q.name, cell: (q) => q.name },
     { name: "Owner", sort: (q) => q.owner, cell: (q) => q.owner ?? "–" },
     textColumn("Query", (q) => q.text),
-    { name: "State", sort: (q) => q.state, cell: (q) => [h("span", { class: q.error ? "tag bad" : "tag" }, q.state), q.error && h("div", { class: "bad" }, q.error)] },
+    { name: "State", sort: (q) => q.state, cell: (q) => [h("span", { class: { failed: "tag bad", retrying: "tag warn", waiting: "tag warn" }[q.state] ?? "tag" }, q.state), q.error && h("div", { class: "bad" }, q.error)] },
     { name: "Node", cell: (q) => q.node ?? "–" },
     figure("Lag", "lag"), figure("Records in", "records_in"), figure("Records out", "records_out"), figure("Late", "late_records"),
   ], [], "There is no continuous query.");

@@ -7,7 +7,7 @@ const OFFERED = 12; // completions at most
 /** The common ones first. The last line completes PostgreSQL's reserved words, which are names only between quotes. */
 const KEYWORDS = `select from where group by order limit having join left right inner outer full cross on using as and or not null is in like ilike between
   distinct case when then else end with union all except intersect asc desc nulls first last offset over partition filter exists true false interval
-  insert into values explain create drop cast lateral window any array current_date current_timestamp
+  insert into values explain subscribe create drop continuous query cast lateral window any array current_date current_timestamp
   analyse analyze asymmetric authorization binary both check collate collation column concurrently constraint current_catalog current_role current_schema
   current_time current_user default deferrable do fetch for foreign freeze grant initially isnull leading localtime localtimestamp natural notnull only
   overlaps placing primary references returning session_user similar some symmetric table tablesample to trailing unique user variadic verbose`.split(/\s+/);
