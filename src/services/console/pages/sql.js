@@ -11,9 +11,8 @@ const KEPT = 256 << 20; // characters that a page holds
 const CELL = 200; // characters that a cell shows
 const FRESH_MS = 60000; // then completion asks again
 
-/** The address of the editor with this text. */
-const linkTo = (text) => `#/sql?${new URLSearchParams({ sql: text })}`;
-export const linkToTopic = (name) => linkTo(`SELECT *\nFROM ${quoted(name)}\nORDER BY _offset DESC\nLIMIT 100`);
+/** The address of the editor, with a query of this topic. */
+export const linkToTopic = (name) => `#/sql?${new URLSearchParams({ sql: `SELECT *\nFROM ${quoted(name)}\nORDER BY _offset DESC\nLIMIT 100` })}`;
 
 // ---- running a statement ----
 
@@ -189,7 +188,8 @@ function editing(asked, left, typed) {
 }
 
 function runningNow(left) {
-  const textColumn = (name, pick) => ({ name, class: "name mono", cell: (row) => h("a", { href: linkTo(pick(row) ?? "") }, pick(row)?.slice(0, CELL)) });
+  // No link to the editor: a long statement is cut here, and a continuous query's INSERT would write its results twice.
+  const textColumn = (name, pick) => ({ name, class: "name mono", cell: (row) => cell(name, pick(row)) });
   const cancel = (s) => attempt(async () => {
     await ask(`/api/sql/statements/${s.process}`, "DELETE");
     changed("The statement is being cancelled");
