@@ -103,7 +103,7 @@ def users_have_their_own_rights():
         wait_for(lambda: alice.v3("topics/hers")[0] == 200, "her ACL")
 
         equal(rows(alice, "select current_user, n from hers"), [["alice", "1"]], "her topic")
-        equal(rows(her_token, "select n from hers"), [["1"]], "her topic, with a token")
+        equal(rows(her_token, "select current_user, n from hers"), [["alice", "1"]], "her topic, with a token")
         equal(state(lines(alice, "insert into hers (n) values (2)")), "42501", "her INSERT")
         for other in (bob, his_token):
             check(state(lines(other, "select n from hers")) in ("42501", "42P01"), "he has read her topic")

@@ -124,20 +124,26 @@ struct client_security *web_user_security(const struct web_user *user) {
     return user->security;
 }
 
-/* Appends whose token it claims to be. One without a subject stands only for itself. */
-static void add_bearer(const char *token, struct strbuf *out) {
+/* Initializes the arena, which has the result. NULL: it is no JSON Web Token. */
+static const struct jvalue *read_claims(const char *token, struct arena *arena) {
     const char *payload = token + strcspn(token, ".");
     payload += *payload == '.';
 
     struct strbuf text;
-    struct arena arena;
     const struct jvalue *claims = NULL;
     strbuf_init(&text, BEARER_MAX);
-    arena_init(&arena, SIZE_MAX); /* the text is bounded */
+    arena_init(arena, SIZE_MAX); /* the text is bounded */
     if (!base64_decode_url(payload, strcspn(payload, "."), &text))
         claims = jvalue_load(text.s, text.len, (struct jvalue_rules){.no_nul = true, .int64_only = true},
-                             &arena, NULL);
+                             arena, NULL);
+    strbuf_free(&text);
+    return claims;
+}
 
+/* Appends whose token it claims to be. One without a subject stands only for itself. */
+static void add_bearer(const char *token, struct strbuf *out) {
+    struct arena arena;
+    const struct jvalue *claims = read_claims(token, &arena);
     const char *subject = jvalue_text(jvalue_get(claims, "sub"));
     const char *issuer = jvalue_text(jvalue_get(claims, "iss"));
     if (subject)
@@ -146,7 +152,15 @@ static void add_bearer(const char *token, struct strbuf *out) {
         strbuf_adds(out, token);
 
     arena_free(&arena);
-    strbuf_free(&text);
+}
+
+const char *web_user_subject(const struct web_user *user, char text[WEB_NAME_MAX]) {
+    struct arena arena;
+    const char *subject = jvalue_text(jvalue_get(read_claims(user->password, &arena), "sub"));
+    bool fits = subject && *subject && strlen(subject) < WEB_NAME_MAX;
+    snprintf(text, WEB_NAME_MAX, "%s", fits ? subject : "token");
+    arena_free(&arena);
+    return text;
 }
 
 const char *web_user_owner(const struct web_users *u, const struct web_user *user, char text[WEB_OWNER]) {

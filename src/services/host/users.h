@@ -77,6 +77,9 @@ void web_user_digest(const struct web_users *u, const struct web_user *user, str
  * particular. Returns text. */
 enum { WEB_OWNER = WEB_NAME_MAX + 8 };
 const char *web_user_owner(const struct web_users *u, const struct web_user *user, char text[WEB_OWNER]);
+/* A name to show for the bearer of a token: its subject, or "token" without one that fits. It is no key,
+ * since two issuers may have the same subject. Returns text. */
+const char *web_user_subject(const struct web_user *user, char text[WEB_NAME_MAX]);
 /* Of two logins of the same owner. */
 bool web_user_same_password(const struct web_user *a, const struct web_user *b);
 /* For connections of its own; lives as long as the user is held. NULL: in the clear. */

@@ -80,10 +80,14 @@ static int connect_backend(struct web_request *q, const char *zone, struct sql_e
     login.is_bearer = login.user && !web_user_name(q->user);
     if (security && security->mechanism) login.mechanism = sasl_mechanism_name(security->mechanism);
 
+    /* What current_user gives. The cluster has accepted the token, so its subject is true. */
+    char subject[WEB_NAME_MAX];
+    const char *shown = login.is_bearer ? web_user_subject(q->user, subject) : login.user;
+
     struct strbuf startup;
     strbuf_init(&startup, SQL_STARTUP_MAX);
     sql_reply_add_u32(&startup, VERSION_3_0);
-    add_parameter(&startup, "user", login.user ? login.user : "console");
+    add_parameter(&startup, "user", shown ? shown : "console");
     add_parameter(&startup, "database", "ottla");
     add_parameter(&startup, "application_name", "ottla console");
     add_parameter(&startup, "TimeZone", zone);
