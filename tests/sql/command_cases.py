@@ -1,4 +1,4 @@
-"""ottla sql."""
+"""ottla sql, and SQL under `make run`."""
 
 import contextlib
 import json
@@ -7,11 +7,13 @@ import pathlib
 import pty
 import select
 import signal
+import socket
 import subprocess
+import sys
 import tempfile
 
 from lib.broker import NO_RETENTION, Broker, ottla_binary
-from lib.case import case, check, equal, main, run, wait_for
+from lib.case import ROOT, Skip, case, check, equal, main, run, wait_for
 
 ENDLESS = "with recursive n (i) as (select 1 union all select i % 9 from n) select count(*) from n;"
 RECORDS = b'{"id": 1, "name": "=1+1", "tags": ["a"]}\n{"id": -20, "name": "red \\u001b[31m, \\"x\\""}\n'
@@ -58,6 +60,27 @@ def formats():
                               (1, [query, "-o", f"{folder}/none/x"])):  # fmt: skip
             got = outcome([*sql, *words])
             equal((got[0], got[1], got[2].count("\n")), (status, "", 1), f"{words}: {got}")
+        check("none/x.parquet" in outcome([*sql, query, "-o", f"{folder}/none/x.parquet"])[2], "the error names the file")
+
+
+@case(needs=())
+def a_rare_value_of_another_type():
+    """It lies between the two ends that are sampled, so each new command begins with the wrong type."""
+    values = ["x" if i == 9000 else str(i) for i in range(60000)]
+    with command() as sql, tempfile.TemporaryDirectory() as folder:
+        run([ottla_binary(), "topic", "create", "t", "-p", "1", *sql[2:]])
+        run([ottla_binary(), "produce", "t", *sql[2:]], stdin="".join(f'{{"n": {v}}}\n' for v in values).replace("x", '"x"').encode())
+        equal(run([*sql, "select n from t where _offset <= 9000"]).split(), ["n", *values[:9001]], "a table")
+
+        path = pathlib.Path(folder, "rows.csv")
+        run([*sql, "-o", path], stdin=b"select 1 as first; select n from t")
+        equal(path.read_text().split(), ["first", "1", "n", *values], "a file")
+
+        # The engine may meet it before the first row is printed. If not, a pipe cannot begin again.
+        status, out, err = outcome([*sql, "select n from t", "--format", "csv"])
+        printed = out.split()[1:]
+        equal(printed, values[: len(printed)], "the rows in a pipe")
+        equal((status, "--output" in err), (0, False) if printed == values else (1, True), f"its end: {err}")
 
 
 SCRIPT = """\
@@ -88,10 +111,12 @@ def scripts_and_errors():
         equal(run([*sql, 'copy (select id from "My.Topic" where id > 1 order by id) to stdout']), "5\n6\n7\n", "what is stored")
         check("My.Topic" in run([*sql, "\\d"]), "\\d lists the topic")
 
-        with subprocess.Popen([*sql, "--json", "select generate_series(1, 200000)"], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as p:
-            p.stdout.readline()
-            p.stdout.close()
-            equal((p.wait(60), p.stderr.read()), (0, b""), "a reader that has had enough")
+        many, insert = "select generate_series(1, 200000);", 'insert into "My.Topic" (id) values (1);'
+        for text, status in ((many, 0), (insert + many, 141), (many + insert, 141)):
+            with subprocess.Popen([*sql, "--json", text], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as p:
+                p.stdout.readline()
+                p.stdout.close()
+                equal((p.wait(60), p.stderr.read()), (status, b""), f"a reader that has had enough of {text}")
 
 
 class Terminal:
@@ -151,12 +176,35 @@ def shell():
                 t.type("\\timing\n", "Timing is on.", "ottla=> ")
                 t.type("select 6 * 7;\n", "42", "Time: ", "ottla=> ")
                 t.type("\\?\n", "list the tables", "ottla=> ")
-                t.type("\\q\n")
+                t.type("help\n", "list the tables", "ottla=> ")
+                t.type("exit;\n")
                 equal(process.wait(60), 0, "the exit status")
             finally:
                 process.kill()
                 os.close(ours)
                 os.close(theirs)
+
+
+@case(needs=())
+def make_run_avoids_taken_ports():
+    """The ports are fixed, so the case begins again in a network of its own."""
+    if not os.environ.get("OTTLA_OWN_NETWORK"):
+        unshare = ["unshare", "--map-root-user", "--net"]
+        if outcome(["sh", "-c", " ".join([*unshare, "ip", "link"])])[0]:
+            raise Skip("unshare cannot make a network here")
+        os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "OTTLA_OWN_NETWORK": "1"})
+
+    run(["ip", "link", "set", "lo", "up"])
+    with socket.create_server(("127.0.0.1", 5432)), socket.create_server(("127.0.0.1", 8080)), tempfile.TemporaryDirectory() as folder:
+        words = [os.path.join(ROOT, "tools/run"), os.path.abspath(ottla_binary())]
+        with subprocess.Popen(words, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as node:
+            try:
+                psql = next(line for line in node.stdout if "psql" in line)
+                check("-p 5433" in psql and ":8081/" in next(line for line in node.stdout if "console" in line), f"the ports: {psql}")
+                wait_for(lambda: not outcome([ottla_binary(), "topic", "create", "hello", "-b", "127.0.0.1:9092"])[0], "the node")
+                wait_for(lambda: "_offset" in outcome(["sh", "-c", psql])[1], f"an answer to {psql}")
+            finally:
+                node.terminate()
 
 
 if __name__ == "__main__":

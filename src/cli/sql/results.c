@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "cli/text.h"
 
-enum { PAGE_ROWS = 10000 }; /* of a table; then its headings come again */
+enum { PAGE_ROWS = 10000, PAGE_BYTES = 64 << 20 }; /* of a table; then its headings come again */
 
 void results_init(struct results *results, enum results_format format) {
     *results = (struct results){.format = format};
@@ -51,14 +51,19 @@ static void add_heading(struct results *results, const struct sql_result_column 
 
 static void add_table_row(struct results *results, const struct sql_description *rows,
                           const struct sql_value *values, const struct sql_context *context) {
-    if (rows->columns_n && results->page.cells.n / rows->columns_n == PAGE_ROWS) {
+    if (!rows->columns_n) return;
+
+    if (results->page.cells.n / rows->columns_n == PAGE_ROWS || results->page_bytes > PAGE_BYTES) {
         table_print(&results->page);
         putchar('\n');
+        results->page_bytes = 0;
+        results->has_printed = true;
     }
 
     for (int i = 0; i < rows->columns_n; i++) {
         struct kstr text = text_of(results, rows->columns[i].type.oid, &values[i], context);
         table_adds(&results->page, text.len < 0 ? KSTR("NULL") : text);
+        if (text.len > 0) results->page_bytes += (size_t)text.len;
     }
 }
 
@@ -97,6 +102,8 @@ static void continue_table(struct results *results) {
         }
     }
     table_free(page);
+    results->page_bytes = 0;
+    results->has_printed = true;
 }
 
 /* ---- CSV ---- */
@@ -180,6 +187,7 @@ static bool print_line(struct strbuf *line) {
 }
 
 void results_begin(struct results *results, const struct sql_description *rows) {
+    results->has_printed = results->format != RESULTS_TABLE;
     if (results->format == RESULTS_TABLE) {
         for (int i = 0; i < rows->columns_n; i++) add_heading(results, &rows->columns[i]);
         table_init(&results->page, (const char *const *)results->headings.at, rows->columns_n);
@@ -213,8 +221,12 @@ void results_flush(struct results *results) {
 }
 
 void results_end(struct results *results, bool is_whole) {
-    if (is_whole && results->headings.n) table_print(&results->page);
+    if (is_whole && results->widths.n)
+        continue_table(results);
+    else if (is_whole && results->headings.n)
+        table_print(&results->page);
     table_free(&results->page);
+    results->page_bytes = 0;
     vec_free(&results->widths);
 
     vec_each (heading, &results->headings) free(*heading);

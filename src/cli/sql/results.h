@@ -12,7 +12,9 @@ struct results {
     struct strbuf line, cell;
     VEC(char *) headings;
     struct table page; /* rows that wait until the widths of their columns are known */
-    VEC(int) widths;   /* of what results_flush has printed */
+    size_t page_bytes;
+    VEC(int) widths;  /* of what results_flush has printed */
+    bool has_printed; /* something of this result */
 };
 
 void results_init(struct results *results, enum results_format format);

@@ -10,10 +10,12 @@
 #include "cli/terminal.h"
 #include "cli/text.h"
 #include "services/sql/libraries/libraries.h"
+#include "services/sql/tables/tables.h"
 
 enum {
     PROGRESS_AFTER_MS = 500,
     PROGRESS_EVERY_MS = 100,
+    ATTEMPTS_MAX = 8,
     EXCERPT = 50, /* bytes of a statement on each side of an error */
 };
 
@@ -133,12 +135,13 @@ static void on_complete(struct sql_receiver *receiver, const char *tag) {
     fflush(stdout);
     note_write_error(runner);
 
-    runner->has_output = runner->has_rows = false;
+    runner->has_output = runner->has_rows = runner->may_repeat = false;
     restart_progress(runner, true);
 }
 
 static int on_flush(struct sql_receiver *receiver, struct sql_error *error) {
     struct runner *runner = runner_of(receiver);
+    runner->may_repeat = false;
 
     mutex_lock(&runner->lock);
     if (runner->shares_terminal && runner->results.page.cells.n) progress_end(&runner->progress);
@@ -158,6 +161,7 @@ static int on_copy_begin(struct sql_receiver *receiver, bool to_client, enum sql
     struct runner *runner = runner_of(receiver);
     if (to_client) return begin_output(runner, error);
 
+    runner->may_repeat = false; /* its input cannot be read again */
     runner->copies_binary = format == SQL_FORMAT_BINARY;
     clearerr(runner->input);
     if (!isatty(fileno(runner->input))) return 0;
@@ -289,7 +293,6 @@ int runner_close(struct runner *runner, int status) {
     cond_destroy(&runner->closing);
     mutex_destroy(&runner->lock);
 
-    if (runner->write_error == EPIPE) status = CLI_DONE; /* the reader, such as head, has had enough */
     if (!runner->screen) return status;
     if (fclose(stdout) && !status)
         status = cli_fail("%s cannot be written: %s", runner->output_path, strerror(errno));
@@ -297,22 +300,53 @@ int runner_close(struct runner *runner, int status) {
     return status;
 }
 
+/* Undoes the output of a statement that has failed. start: where it began in the output file. false: a reader
+ * may have seen some of it. */
+static bool take_back_output(struct runner *runner, off_t start) {
+    if (runner->screen)
+        return !fflush(stdout) && !ftruncate(fileno(stdout), start) && !fseeko(stdout, start, SEEK_SET);
+    return runner->has_rows ? !runner->results.has_printed : !runner->rows;
+}
+
+/* Only this session knows now that a column is wider than its sample, so a new command would fail again. */
+static bool prepare_repeat(struct runner *runner, off_t start, struct sql_error *error) {
+    if (strcmp(error->state, SQL_STATE_WIDENED) || interrupt_is_pending()) return false;
+    if (runner->may_repeat && sql_session_status(runner->session) == 'I' && take_back_output(runner, start))
+        return true;
+
+    if (!runner->is_shell)
+        sql_add_hint(error, "Run the query alone and with --output FILE, so that it can begin again.");
+    return false;
+}
+
+static int run_attempts(struct runner *runner, const char *text, struct sql_error *error) {
+    off_t start = runner->screen ? ftello(stdout) : 0;
+
+    for (int attempts = 1;; attempts++) {
+        runner->may_repeat = attempts < ATTEMPTS_MAX;
+        restart_progress(runner, true);
+        interrupt_aim(runner->session);
+        int rc = sql_session_run(runner->session, text, error);
+        interrupt_aim(NULL);
+
+        bool repeats = rc && prepare_repeat(runner, start, error);
+        restart_progress(runner, false);
+        results_end(&runner->results, false);
+        runner->has_output = runner->has_rows = false;
+        if (!repeats) return rc;
+    }
+}
+
 int runner_run(struct runner *runner, const char *text, int64_t first_line) {
     struct sql_error error;
     int64_t began_ns = clock_mono_ns();
 
-    restart_progress(runner, true);
-    interrupt_aim(runner->session);
-    int rc = sql_session_run(runner->session, text, &error);
-    interrupt_aim(NULL);
-    restart_progress(runner, false);
-
-    results_end(&runner->results, false);
-    runner->has_output = runner->has_rows = false;
+    int rc = run_attempts(runner, text, &error);
     if (!rc) rc = check_output(runner, &error);
     if (rc && runner->write_error != EPIPE) print_error(runner, text, first_line, &error);
     if (runner->is_timed) fprintf(stderr, "Time: %.3f ms\n", (double)(clock_mono_ns() - began_ns) / 1e6);
 
     if (!rc) return CLI_DONE;
+    if (runner->write_error == EPIPE) return RUNNER_UNREAD;
     return interrupt_is_pending() ? RUNNER_STOPPED : CLI_FAILED;
 }

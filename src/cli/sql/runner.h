@@ -20,6 +20,7 @@ struct runner {
     struct results results;
     FILE *screen; /* what stdout was before it became the output file; NULL: it still is */
     bool is_timed, has_output, has_rows, copies_binary;
+    bool may_repeat; /* the text that runs has completed no statement, and follows no topic */
     int write_error; /* errno of the first write that has failed */
     int64_t lines_read;
     char *line;
@@ -35,7 +36,9 @@ struct runner {
     bool has_thread, is_closing, shares_terminal;
 };
 
-enum { RUNNER_STOPPED = 130 }; /* the exit status after Ctrl-C */
+/* Exit statuses, as a shell gives them for SIGINT and SIGPIPE: after Ctrl-C, and when the reader of the
+ * output, such as head, has had enough. */
+enum { RUNNER_STOPPED = 130, RUNNER_UNREAD = 141 };
 
 /* Where a statement comes from. */
 enum { RUNNER_TYPED = 0, RUNNER_OWN = -1 /* the user has not seen its text */ };

@@ -75,7 +75,7 @@ static int run_command(struct shell *shell, const char *line) {
                 rest = text_strip(kstr_of(line + word.len));
     if (rest.len && rest.s[rest.len - 1] == ';') rest.len--;
 
-    if (kstr_is(word, "\\d") || kstr_is(word, "\\dt"))
+    if (kstr_is(word, "\\d") || kstr_is(word, "\\d+") || kstr_is(word, "\\dt") || kstr_is(word, "\\dt+"))
         return rest.len ? list_columns(runner, rest) : list_tables(runner);
     if (kstr_is(word, "\\q")) {
         shell->has_quit = true;
@@ -139,9 +139,19 @@ static struct shell shell_of(struct runner *runner) {
     return shell;
 }
 
+static bool is_one_statement(const char *text) {
+    struct splitter first = {0}, rest = {0};
+    splitter_find_end(&first, text);
+    splitter_find_end(&rest, text + first.at);
+    return splitter_is_blank(&rest);
+}
+
 int shell_run_argument(struct runner *runner, const char *text) {
     struct shell shell = shell_of(runner);
-    return *text == '\\' ? run_command(&shell, text) : runner_run(runner, text, RUNNER_TYPED);
+    int status = *text == '\\' ? run_command(&shell, text) : runner_run(runner, text, RUNNER_TYPED);
+
+    /* Other statements would have been rolled back or left out, which is no success. */
+    return status == RUNNER_UNREAD && is_one_statement(text) ? CLI_DONE : status;
 }
 
 int shell_run_input(struct runner *runner) {
@@ -186,6 +196,16 @@ static void print_prompt(const struct shell *shell, char prompt[16]) {
     snprintf(prompt, 16, "ottla%c%s> ", open, transaction);
 }
 
+/* Newcomers try these words, with which no statement begins. Gives the command that one means, or the line. */
+static const char *translate_word(const struct shell *shell, const char *line) {
+    struct kstr word = text_strip(kstr_of(line));
+    if (word.len && word.s[word.len - 1] == ';') word.len--;
+
+    if (!splitter_is_blank(&shell->splitter)) return line;
+    if (kstr_is(word, "exit") || kstr_is(word, "quit")) return "\\q";
+    return kstr_is(word, "help") ? "\\?" : line;
+}
+
 int shell_converse(struct runner *runner) {
     struct shell shell = shell_of(runner);
     struct editor *editor = editor_open();
@@ -203,7 +223,7 @@ int shell_converse(struct runner *runner) {
         shell.has_quit = !line && !drops;
         if (line && !drops) {
             strbuf_addf(&typed, "%s%s", typed.len ? "\n" : "", line);
-            drops = take_line(&shell, line) || interrupt_is_pending();
+            drops = take_line(&shell, translate_word(&shell, line)) || interrupt_is_pending();
         }
         free(line);
 

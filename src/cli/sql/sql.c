@@ -1,13 +1,16 @@
 /* ottla sql: statements over topics. The session and its engine run in this process, as a client of the
  * cluster, so they need no SQL listener, and work with Apache Kafka too. */
 #include <errno.h>
+#include <libgen.h>
 #include <strings.h>
 #include <unistd.h>
 
 #include "base/io/machine.h"
+#include "base/mem.h"
 #include "cli/admin.h"
 #include "cli/client_config.h"
 #include "cli/sql/shell.h"
+#include "client/security.h"
 
 #define GIB (INT64_C(1) << 30)
 
@@ -36,6 +39,16 @@ static int choose_format(const struct cli *c, enum results_format *format) {
     return 0;
 }
 
+/* The engine writes a Parquet file itself, and does not say why it cannot. */
+static int check_folder(const char *path) {
+    char *copy = xstrdup(path);
+    int status = 0;
+    if (access(dirname(copy), W_OK | X_OK))
+        status = cli_fail("%s cannot be written: %s", path, strerror(errno));
+    free(copy);
+    return status;
+}
+
 static int choose_input(const struct cli *c, struct runner *runner) {
     const char *path = cli_get(c, "file");
     if (path && c->args_n)
@@ -56,7 +69,7 @@ static int choose_input(const struct cli *c, struct runner *runner) {
 
 static struct sql_session_options session_options(struct cli *c, const struct admin *admin) {
     static const struct sql_setting application = {"application_name", "ottla sql", NULL};
-    const char *user = client_config_get(c->client_config, "sasl.username");
+    const char *user = admin->security ? admin->security->who.user : NULL;
     int64_t memory = machine_memory() ? machine_memory() / 2 : GIB;
 
     return (struct sql_session_options){
@@ -96,6 +109,7 @@ static int sql(struct cli *c) {
     struct runner runner = {.output_path = cli_get(c, "output")};
     enum results_format format = RESULTS_TABLE;
     int status = choose_format(c, &format);
+    if (!status && format == RESULTS_PARQUET) status = check_folder(runner.output_path);
     if (!status) status = choose_input(c, &runner);
     if (status) return status;
 
