@@ -8,8 +8,14 @@ where relname in ('pg_am', 'pg_attrdef', 'pg_auth_members', 'pg_class', 'pg_coll
   'pg_foreign_table', 'pg_index', 'pg_indexes', 'pg_inherits', 'pg_language', 'pg_locks', 'pg_matviews', 'pg_namespace', 'pg_opclass',
   'pg_operator', 'pg_policy', 'pg_proc', 'pg_publication', 'pg_publication_namespace', 'pg_publication_rel', 'pg_range', 'pg_rewrite',
   'pg_roles', 'pg_sequence', 'pg_settings', 'pg_shdescription', 'pg_stat_user_tables', 'pg_statistic_ext', 'pg_tables', 'pg_tablespace',
-  'pg_trigger', 'pg_type', 'pg_user', 'pg_views')
+  'pg_trigger', 'pg_type', 'pg_user', 'pg_views', 'pg_amproc', 'pg_cast', 'pg_largeobject_metadata', 'pg_parameter_acl',
+  'pg_stat_database', 'pg_ts_config', 'pg_ts_dict', 'pg_ts_parser', 'pg_ts_template')
 group by 1, 2, 3, 4;
+select n.nspname, n.tableoid, a.tableoid from pg_namespace n left join pg_am a on a.amname = 'heap' and n.oid = 11 where n.oid in (11, 2200);
+select o.tableoid::regclass::text from orders o limit 1;
+select * from pg_partition_tree('orders');
+set mine.size = 1;
+select name from pg_settings where name in ('mine.size', 'work_mem');
 select * from information_schema.columns where table_schema = 'public' and table_name in ('orders', 'Odd-Names');
 select * from information_schema.tables where table_schema = 'public';
 select table_name, table_type from information_schema.tables where table_schema = 'latest';

@@ -158,6 +158,13 @@ select e.oid, e.* from pg_catalog.pg_enum e;
 select e.oid, e.* from pg_catalog.pg_event_trigger e;
 select s.oid, s.* from pg_catalog.pg_foreign_server s order by s.srvname;
 select a.oid, a.*, d.description from pg_catalog.pg_roles a left join pg_catalog.pg_shdescription d on a.oid = d.objoid where rolname = 'none';
+select * from information_schema.routine_privileges where grantee = 'none';
+select datname, xact_commit + xact_rollback from pg_stat_database where datname = 'none';
+select distinct relname, relacl, (aclexplode(relacl)).grantee from pg_class where relacl is not null and relnamespace = 2200::int8;
+select relkind, relname from pg_class where relnamespace = 2200::int8 and relname = 'orders'::varchar union all select 'c', typname from pg_type where typname = 'none';
+select e.extname, used.names from pg_extension e left join (
+  select array_agg(c.relname), x.owner from (select unnest(extconfig) as oid, oid as owner from pg_extension) x join pg_class c on c.oid = x.oid group by x.owner
+) used (names, owner) on used.owner = e.oid where e.extnamespace = 2200::int8;
 
 -- Grafana: the version, tables and columns
 select current_setting('server_version_num')::int / 10000 as version;
@@ -202,6 +209,17 @@ with privileges as (
         union select schemaname, matviewname from pg_catalog.pg_matviews) t
   where t.schemaname in ('public', 'latest') and pg_catalog.has_schema_privilege(current_user, t.schemaname, 'usage'))
 select t.* from privileges t;
+
+-- Metabase: the session of a question, a sample of a table, and a field within JSON
+set session characteristics as transaction isolation level read uncommitted;
+set session timezone to 'Europe/Oslo';
+set role none;
+begin read only;
+select true as "_" from "public"."orders" where 1 <> 1 limit 0;
+select substring("public"."customers"."name", 1, 1234) from "public"."customers" order by 1 limit 3;
+select count((_headers #>> array['n'::varchar]::text[])::bigint) from orders where length(cast(_headers as text)) < 50000;
+commit;
+discard all;
 
 -- The privileges of columns
 select table_schema, column_name, privilege_type from information_schema.column_privileges

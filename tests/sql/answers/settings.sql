@@ -4,7 +4,6 @@ show time zone;
 show "DateStyle";
 show transaction isolation level;
 show standard_conforming_strings;
-show search_path;
 show extra_float_digits;
 show server_encoding;
 show max_identifier_length;

@@ -70,6 +70,12 @@ const struct catalog_definition catalog_definitions[] = {
      "n_tup_upd n_tup_del n_tup_hot_upd n_live_tup n_dead_tup n_mod_since_analyze n_ins_since_vacuum "
      "last_vacuum:timestamptz last_autovacuum last_analyze last_autoanalyze vacuum_count:int8 "
      "autovacuum_count analyze_count autoanalyze_count"},
+    {PG, "pg_stat_database", 12266, 'v', ONCE(catalog_fill_one),
+     "datid:oid=16384 datname:name=$database numbackends:int4 xact_commit:int8 xact_rollback blks_read "
+     "blks_hit tup_returned tup_fetched tup_inserted tup_updated tup_deleted conflicts temp_files "
+     "temp_bytes deadlocks checksum_failures checksum_last_failure:timestamptz blk_read_time:float8 "
+     "blk_write_time session_time active_time idle_in_transaction_time sessions:int8 sessions_abandoned "
+     "sessions_fatal sessions_killed stats_reset:timestamptz"},
     {PG, "pg_stat_user_tables", 12161, 'v', EACH_TABLE(catalog_fill_user_statistics),
      "relid:oid* schemaname:name* relname* seq_scan:int8 seq_tup_read idx_scan idx_tup_fetch n_tup_ins "
      "n_tup_upd n_tup_del n_tup_hot_upd n_live_tup n_dead_tup n_mod_since_analyze n_ins_since_vacuum "
@@ -104,12 +110,16 @@ const struct catalog_definition catalog_definitions[] = {
      "aggserialfn aggdeserialfn aggmtransfn aggminvtransfn aggmfinalfn aggfinalextra:bool aggmfinalextra "
      "aggfinalmodify:char aggmfinalmodify aggsortop:oid aggtranstype aggtransspace:int4 aggmtranstype:oid "
      "aggmtransspace:int4 agginitval:text aggminitval"},
+    {PG, "pg_amproc", 2603, 'r', EMPTY,
+     "oid:oid amprocfamily amproclefttype amprocrighttype amprocnum:int2 amproc:regproc"},
     {PG, "pg_attrdef", 2604, 'r', EMPTY,
      "oid:oid adrelid adnum:int2 adbin:pg_node_tree"},
     {PG, "pg_auth_members", 1261, 'r', EMPTY,
      "roleid:oid member grantor admin_option:bool"},
     {PG, "pg_available_extensions", 12081, 'v', EMPTY,
      "name:name default_version:text installed_version comment"},
+    {PG, "pg_cast", 2605, 'r', EMPTY,
+     "oid:oid castsource casttarget castfunc castcontext:char castmethod"},
     {PG, "pg_constraint", 2606, 'r', EMPTY,
      "oid:oid conname:name connamespace:oid contype:char condeferrable:bool condeferred convalidated "
      "conrelid:oid contypid conindid conparentid confrelid confupdtype:char confdeltype confmatchtype "
@@ -148,6 +158,8 @@ const struct catalog_definition catalog_definitions[] = {
      "schemaname:name tablename indexname tablespace indexdef:text"},
     {PG, "pg_inherits", 2611, 'r', EMPTY,
      "inhrelid:oid inhparent inhseqno:int4 inhdetachpending:bool"},
+    {PG, "pg_largeobject_metadata", 2995, 'r', EMPTY,
+     "oid:oid lomowner lomacl:_aclitem"},
     {PG, "pg_locks", 12073, 'v', EMPTY,
      "locktype:text database:oid relation page:int4 tuple:int2 virtualxid:text transactionid:xid "
      "classid:oid objid objsubid:int2 virtualtransaction:text pid:int4 mode:text granted:bool fastpath "
@@ -162,6 +174,8 @@ const struct catalog_definition catalog_definitions[] = {
      "oprright oprresult oprcom oprnegate oprcode:regproc oprrest oprjoin"},
     {PG, "pg_opfamily", 2753, 'r', EMPTY,
      "oid:oid opfmethod opfname:name opfnamespace:oid opfowner"},
+    {PG, "pg_parameter_acl", 6243, 'r', EMPTY,
+     "oid:oid parname:text paracl:_aclitem"},
     {PG, "pg_partitioned_table", 3350, 'r', EMPTY,
      "partrelid:oid partstrat:char partnatts:int2 partdefid:oid partattrs:int2vector partclass:oidvector "
      "partcollation partexprs:pg_node_tree"},
@@ -214,6 +228,14 @@ const struct catalog_definition catalog_definitions[] = {
      "oid:oid tgrelid tgparentid tgname:name tgfoid:oid tgtype:int2 tgenabled:char tgisinternal:bool "
      "tgconstrrelid:oid tgconstrindid tgconstraint tgdeferrable:bool tginitdeferred tgnargs:int2 "
      "tgattr:int2vector tgargs:bytea tgqual:pg_node_tree tgoldtable:name tgnewtable"},
+    {PG, "pg_ts_config", 3602, 'r', EMPTY,
+     "oid:oid cfgname:name cfgnamespace:oid cfgowner cfgparser"},
+    {PG, "pg_ts_dict", 3600, 'r', EMPTY,
+     "oid:oid dictname:name dictnamespace:oid dictowner dicttemplate dictinitoption:text"},
+    {PG, "pg_ts_parser", 3601, 'r', EMPTY,
+     "oid:oid prsname:name prsnamespace:oid prsstart:regproc prstoken prsend prsheadline prslextype"},
+    {PG, "pg_ts_template", 3764, 'r', EMPTY,
+     "oid:oid tmplname:name tmplnamespace:oid tmplinit:regproc tmpllexize"},
     {PG, "pg_user_mapping", 1418, 'r', EMPTY,
      "oid:oid umuser umserver umoptions:_text"},
     {PG, "pg_user_mappings", 12327, 'v', EMPTY,
@@ -285,6 +307,9 @@ const struct catalog_definition catalog_definitions[] = {
     {INFO, "referential_constraints", 13339, 'v', EMPTY,
      "constraint_catalog:name constraint_schema constraint_name unique_constraint_catalog "
      "unique_constraint_schema unique_constraint_name match_option:varchar update_rule delete_rule"},
+    {INFO, "routine_privileges", 13353, 'v', EMPTY,
+     "grantor:name grantee specific_catalog specific_schema specific_name routine_catalog routine_schema "
+     "routine_name privilege_type:varchar is_grantable:yes_or_no"},
     {INFO, "routines", 13377, 'v', EMPTY,
      "specific_catalog:name specific_schema specific_name routine_catalog routine_schema routine_name "
      "routine_type:varchar module_catalog:name module_schema module_name udt_catalog udt_schema udt_name "

@@ -15,7 +15,7 @@ static int give_null(struct sql_call *call, const struct sql_value *arguments, s
     return 0;
 }
 
-/* Also false. */
+/* Also false, and a set without rows. */
 static int give_zero(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
     *result = (struct sql_value){0};
     return 0;
@@ -152,6 +152,9 @@ static const struct sql_function_column privilege_columns[] = {{"grantor", SQL_O
 static const struct sql_function_column option_columns[] = {
     {"option_name", SQL_TEXT}, {"option_value", SQL_TEXT}, {0}};
 
+static const struct sql_function_column partition_columns[] = {
+    {"relid", SQL_REGCLASS}, {"parentrelid", SQL_REGCLASS}, {"isleaf", SQL_BOOL}, {"level", SQL_INT4}, {0}};
+
 static const struct sql_function rows[] = {
     {"format_type", {SQL_OID, SQL_INT4}, SQL_TEXT, format_type, .flags = SQL_TAKES_NULL},
     {"pg_typeof", {SQL_ANY}, SQL_REGTYPE, give_type, .flags = SQL_TAKES_NULL},
@@ -174,6 +177,12 @@ static const struct sql_function rows[] = {
      refuse_items,
      .flags = SQL_RETURNS_SET,
      .columns = option_columns},
+    {"pg_partition_tree",
+     {SQL_REGCLASS},
+     SQL_RECORD,
+     give_zero,
+     .flags = SQL_RETURNS_SET,
+     .columns = partition_columns},
 
     {"pg_table_is_visible", {SQL_OID}, SQL_BOOL, is_table_visible},
     {"pg_type_is_visible", {SQL_OID}, SQL_BOOL, is_type_visible},
@@ -183,6 +192,10 @@ static const struct sql_function rows[] = {
     {"pg_operator_is_visible", {SQL_OID}, SQL_BOOL, give_null},
     {"pg_opfamily_is_visible", {SQL_OID}, SQL_BOOL, give_null},
     {"pg_statistics_obj_is_visible", {SQL_OID}, SQL_BOOL, give_null},
+    {"pg_ts_config_is_visible", {SQL_OID}, SQL_BOOL, give_null},
+    {"pg_ts_dict_is_visible", {SQL_OID}, SQL_BOOL, give_null},
+    {"pg_ts_parser_is_visible", {SQL_OID}, SQL_BOOL, give_null},
+    {"pg_ts_template_is_visible", {SQL_OID}, SQL_BOOL, give_null},
 
     {"col_description", {SQL_OID, SQL_INT4}, SQL_TEXT, give_null},
     {"obj_description", {SQL_OID}, SQL_TEXT, give_null},

@@ -182,7 +182,7 @@ int catalog_fill_settings(struct catalog_scan *scan, struct sql_catalog *catalog
     for (int i = 0; i < context->settings_n; i++) {
         /* As in PostgreSQL, those that an application has made up are not shown. */
         const struct sql_setting *setting = &context->settings[i];
-        if (strchr(setting->name, '.') && !setting->description) continue;
+        if (!setting->description) continue;
 
         int64_t figure = 0;
         const char *unit = read_figure(setting, &figure);

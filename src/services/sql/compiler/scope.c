@@ -205,6 +205,9 @@ struct expr *analyze_column(struct compiler *c, const struct jvalue *fields) {
         if (node_ends_with_star(names)) return use_whole_row(c, range, location);
 
         const struct expr *column = find_in_range(c, range, name, NULL, location);
+        if (!column && same_name(name, "tableoid") && range->relation && range->presence) /* psql asks so */
+            return TEMPLATE(c, SQL_OID, "CASE WHEN $1 THEN $2 END", scope_use(c, range->presence, location),
+                            expr_integer(c, SQL_OID, range->relation->oid));
         if (!column) fail_missing_column(c, range->name, name, location);
         return scope_use(c, column, location);
     }

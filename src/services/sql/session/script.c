@@ -1,5 +1,8 @@
 #include "services/sql/session/script.h"
 
+#include <ctype.h>
+#include <strings.h>
+
 #include "base/mem.h"
 #include "services/sql/continuous/grammar.h"
 #include "services/sql/session/state.h"
@@ -28,4 +31,38 @@ void sql_script_release(struct sql_script *script) {
 
     arena_free(&script->arena);
     free(script);
+}
+
+/* ---- names of topics, which often have dashes or dots ---- */
+
+#define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+
+/* Is there a word before `at` after which a table is named? */
+static bool expects_table(const char *text, const char *at) {
+    static const char *const words[] = {"from", "join", "into", "table", "copy"};
+    while (at > text && isspace((uint8_t)at[-1])) at--;
+    const char *word = at;
+    while (word > text && strchr(TOPIC_CHARACTERS, word[-1])) word--;
+
+    size_t len = (size_t)(at - word);
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (strlen(words[i]) == len && !strncasecmp(word, words[i], len)) return true;
+    return false;
+}
+
+void sql_script_suggest_quotes(const char *text, struct sql_error *error) {
+    if (*error->hint || error->location < 0 || (size_t)error->location >= strlen(text)) return;
+    if (strcmp(error->state, "42601") && !strstr(error->message, "another database")) return;
+
+    const char *name = text + error->location;
+    if (!strchr(TOPIC_CHARACTERS, *name)) return;
+    while (name > text && strchr(TOPIC_CHARACTERS, name[-1])) name--;
+    if (!expects_table(text, name)) return;
+
+    int schema = !strncmp(name, "latest.", 7) || !strncmp(name, "public.", 7) ? 7 : 0;
+    const char *topic = name + schema;
+    size_t len = strspn(topic, TOPIC_CHARACTERS);
+    if (strcspn(topic, ".-") < len)
+        sql_add_hint(error, "A topic with dashes or dots in its name needs quotes: %.*s\"%.*s\".", schema,
+                     name, (int)len, topic);
 }

@@ -15,5 +15,7 @@ struct sql_script {
 /* The text is copied. *out has one reference. */
 int sql_script_parse(const char *text, struct sql_script **out, struct sql_error *error);
 void sql_script_release(struct sql_script *script);
+/* If the error is about a topic's name that lacks its quotes, adds a hint. text: that of its location. */
+void sql_script_suggest_quotes(const char *text, struct sql_error *error);
 
 #endif

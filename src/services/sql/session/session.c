@@ -156,6 +156,12 @@ static int end_work(struct sql_session *session, int rc, struct sql_error *error
     return rc;
 }
 
+/* The same after work on a text that the client has just sent. */
+static int end_work_on(struct sql_session *session, const char *text, int rc, struct sql_error *error) {
+    if (rc) sql_script_suggest_quotes(text, error);
+    return end_work(session, rc, error);
+}
+
 /* ---- the session ---- */
 
 int sql_session_open(const struct sql_session_options *options, struct sql_session **out,
@@ -345,13 +351,13 @@ int sql_session_run(struct sql_session *session, const char *text, struct sql_er
     sql_portals_close(session, "");
 
     struct sql_script *script;
-    if (sql_script_parse(text, &script, error)) return end_work(session, OE_INVALID, error);
+    if (sql_script_parse(text, &script, error)) return end_work_on(session, text, OE_INVALID, error);
 
     session->transaction.is_of_script = script->n > 1;
     int rc = run_script(session, script, error);
     session->transaction.is_of_script = false;
     sql_script_release(script);
-    return end_work(session, rc, error);
+    return end_work_on(session, text, rc, error);
 }
 
 /* ---- the extended protocol ---- */
@@ -380,11 +386,11 @@ int sql_session_prepare(struct sql_session *session, const char *name, const cha
     if (!*name) sql_prepared_drop(session, name);
 
     struct sql_script *script;
-    if (sql_script_parse(text, &script, error)) return end_work(session, OE_INVALID, error);
+    if (sql_script_parse(text, &script, error)) return end_work_on(session, text, OE_INVALID, error);
 
     int rc = prepare_script(session, name, script, types, types_n, error);
     sql_script_release(script);
-    return end_work(session, rc, error);
+    return end_work_on(session, text, rc, error);
 }
 
 static enum sql_format format_at(const enum sql_format *formats, int n, int index) {

@@ -85,7 +85,7 @@ void sql_settings_put(struct sql_setting_values **holder, const char *name, cons
     if (row)
         rows[row - old->rows].value = value;
     else
-        rows[old->n] = (struct sql_setting){name, value, ""};
+        rows[old->n] = (struct sql_setting){name, value, NULL};
     struct sql_setting_values *settings = copy_rows(rows, old->n + !row);
     free(rows);
 
@@ -180,6 +180,9 @@ int sql_settings_create(const char *user, const struct sql_setting *wanted, int 
     sql_settings_assign(out, copy_rows(rows, n));
     sql_settings_put(out, "session_authorization", user);
     free(rows);
+
+    /* Tools such as Grafana put the user's name for "$user", and would leave out that schema's name. */
+    if (!strcmp(user, "ottla") || !strcmp(user, "latest")) sql_settings_put(out, "search_path", "public");
 
     /* The options come first, so that the message's other settings win. */
     int rc = 0;

@@ -6,8 +6,7 @@
 
 #define NEWER_RECORD                                                                                         \
     "Records never change. INSERT a newer one with the same _key, or a tombstone (only a _key), and read "   \
-    "the "                                                                                                   \
-    "table of the same name in the schema latest."
+    "the table of the same name in the schema latest."
 
 static const struct refusal {
     const char *node, *name, *hint;
