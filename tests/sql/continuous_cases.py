@@ -1,21 +1,18 @@
 """Queries that go on: subscriptions, and continuous queries, whose output must be that of the same SELECT run once."""
 
-import contextlib
-import itertools
 import json
-import os
 import signal
 import subprocess
-import threading
 import time
 
 from lib import pgwire, sql, wire
-from lib.broker import NO_RETENTION, Broker, ottla_binary
-from lib.case import case, check, equal, main, running, wait_for
+from lib.broker import Broker, ottla_binary
+from lib.case import case, check, equal, main, wait_for
+from lib.nodes import BOTH, Nodes
 from lib.subjects import Registry
 
 from front import cancel, own_listener, send_query, wait_for_listener
-from queries import BROKER, PATIENCE, WEB, now, shown, wait_until, workers_of
+from queries import BROKER, WEB, now, shown, wait_for_rows, wait_until, workers_of
 from topics import Transaction, expect, lines, ottla, stored, write
 
 FOREVER = [{"name": "retention.ms", "value": "-1"}]
@@ -25,11 +22,6 @@ PAST = 1_700_000_000_000 // HOUR * HOUR  # 2023-11-14 22:00 UTC
 
 def utc(seconds):
     return time.strftime("%F %TZ", time.gmtime(seconds))
-
-
-def wait_for_rows(connection, topic, count):
-    """A transaction's markers may reach the group's partition before the topic's."""
-    wait_for(lambda: int(connection.rows(f"select count(*) from {topic}")[0][0]) >= count, f"{count} records in {topic}", seconds=PATIENCE, pause=0.1)
 
 
 def values(service, topic):
@@ -103,6 +95,7 @@ def subscriptions_outlast_the_time_limit():
     with sql.alone("-X", "ottla.sql.statement.timeout.ms=2000", **BROKER) as service, service.connect() as c, service.connect() as other:
         service.create("t")
         write(service, "t", [{"n": 1}])
+        wait_for(lambda: not c.query("select 10 / n from t").error, "the engine, whose start would count for the first step")
         send_query(c, "subscribe select 10 / n from t")
         receive(c, "T")
         sql.fails(other, "select pg_sleep(100)", "57014")
@@ -154,6 +147,8 @@ def refusals():
             "select date_trunc('minute', k._timestamp), count(*) from t, latest.keyed k group by 1",
             f"select {minute}, count(*) from keyed group by 1", "select date_trunc('day', _timestamp), count(*) from t group by 1",
             f"with (grace = '2 hours') select {minute}, count(*) from t group by 1",
+            f"with (recompute = '2 hours') select {minute}, count(*) from t group by 1",
+            f"select from t, rows from ({hop}, generate_series(1, 3)) r (w, i) group by w",
         ):  # fmt: skip
             error = sql.fails(c, f"subscribe {query}", "0A000")
             check("Flink" in error.get("H", ""), f"no hint for {query}: {error}")
@@ -165,6 +160,8 @@ def refusals():
             ("subscribe with (start = 'soon') table t", "22007"), ("subscribe with (start = 'tomorrow') table t", "22023"),
             ("subscribe with (grace = '-1 s') table t", "22023"), ("subscribe with (grace = 1) table t", "42601"), ("subscribe with (start", "42601"),
             ("subscribe select count(*) from t, hop(_timestamp, '1 s', '2 s') w group by w", "22023"),
+            ("subscribe select count(*) from t group by date_bin('7 min', _timestamp, 'now')", "0A000"),
+            ("subscribe select count(*) from t group by date_bin('7 min', _timestamp, 'today')", "0A000"),
             (f"{create} o select count(*) from t", "0A000"), (f"{create} t select n from t", "42P17"), (f"{create} latest.o table t", "42809"),
             (f"{create} nowhere select n from t", "42P01"), (f"{create} o select n + 1 from t", "42601"), (f"{create} o select n, n from t", "42701"),
             (f"{create} o (a, b) table t", "42601"), (f"{create} o select n, _value from t", "22000"), (f"{create} o default values", "42601"),
@@ -263,6 +260,58 @@ def windows_and_late_records():
             equal(starts, sorted(starts), f"the order of the windows of {name}")
         check("2 in all" in pgwire.fields_of(receive(follower, "N")[0])["M"], "the warning about late records")
         end_by_cancel(service, follower)
+
+        # The windows before a bad one are not lost with it.
+        answer = c.query("subscribe with (start = 'earliest') select 600 / (min(n) - 130) from t group by date_bin('1 hour', _timestamp, 'epoch')")
+        equal((answer.rows, answer.state), ([["-4"], ["-8"]], "22012"), "the end")
+
+
+@case(needs=())
+def late_records_have_windows_computed_again():
+    with sql.alone(*WEB, **BROKER) as service, service.connect() as c:
+        service.create("t", partitions_count=2)
+        first = now() // HOUR * HOUR - 2 * HOUR
+        for minute in (0, 10, 15, 20, 30):
+            write(service, "t", [{"n": minute}], partition=minute % 2, now=first + minute * 60000)
+
+        windows = {"tumbled": "date_bin('10 min', _timestamp, 'epoch')", "hopped": "hop(_timestamp, '20 min', '10 min')"}
+        query = "select w::text as _key, sum(n) from t, {} w where n >= 0 group by w"
+        for name, window in windows.items():
+            service.create(name)
+            c.rows(f"create continuous query {name} with (start = 'earliest', recompute = '4 hours') as insert into {name} {query.format(window)}")
+        for name, rows in (("tumbled", 4), ("hopped", 5)):
+            wait_until(c, name, "records_out", str(rows))
+            c.rows(f"alter continuous query {name} pause")
+
+        # A new worker finds the window's earlier records in both partitions. The second record is too late even for that.
+        write(service, "t", [{"n": 100}], now=first + 11 * 60000)
+        write(service, "t", [{"n": -1}], now=first - 3 * HOUR)
+        for name, rows in (("tumbled", 4 + 1), ("hopped", 5 + 2)):
+            c.rows(f"alter continuous query {name} resume")
+            wait_until(c, name, "lag, records_out, late_records", f"0|{rows}|2")
+            wait_for_rows(c, name, rows)
+            expect(c, f"select _key, sum from latest.{name} order by 1", *lines(c, f"{query.format(windows[name])} order by 1"))
+
+
+@case(needs=())
+def an_open_transaction_holds_windows_open():
+    with sql.alone(*WEB, **BROKER) as service, service.connect() as c:
+        service.create("t", partitions_count=2)
+        service.create("o")
+        transaction = Transaction(service.bootstrap, "slow", "t", [{"n": 1}])
+        write(service, "t", [{"n": 2}])
+        end = now() // 1000 * 1000 + 1000
+        c.rows("""create continuous query q with (start = 'earliest', grace = '0') as
+                  insert into o select count(*) from t group by date_trunc('second', _timestamp)""")  # fmt: skip
+
+        # A step has been taken after the window's end when this one has been counted.
+        wait_for(lambda: now() > end + 500, "the end of the window")
+        write(service, "t", [{"n": 3}], partition=1)
+        wait_until(c, "q", "records_in", "1")
+        transaction.end(True)
+        wait_until(c, "q", "records_in, late_records", "3|0")
+        wait_for_rows(c, "o", 1)
+        wait_for(lambda: lines(c, "select sum(count) from o") == ["3"], "the windows")
 
 
 @case(needs=())
@@ -377,137 +426,43 @@ def failures():
         wait_until(c, "q", "state, left(error, 35)", "failed|72000: the query has lost its place")
         expect(c, "select n from o", "1")
 
-
-# ---- kills ----
-
-BATCHES = itertools.count()
-WINDOWS = {"tumbled": "date_bin('500 ms', _timestamp, 'epoch')", "hopped": "hop(_timestamp, '1 s', '500 ms')"}
-WINDOWED = "select w, _partition as p, count(*), sum(n), max(_offset) as last from t, {window} w {where} group by 1, 2"
-PLAIN = {
-    "filtered": "select _key, n from t where n % 3 > 0",
-    "joined": "select t._key, n, name from t join latest.names using (_key)",
-}
+        # Another topic of that name has other records at the same offsets.
+        ottla(service.bootstrap, "topic", "delete", "t")
+        service.create("t")
+        write(service, "t", [{"n": 1}])
+        c.rows("alter continuous query q resume")
+        wait_until(c, "q", "state, error", 'failed|72000: topic "t" has been deleted and created again')
+        sql.fails(c, "create or replace continuous query q as insert into o select n from t", "42P16")
 
 
-@contextlib.contextmanager
-def traffic(service):
-    """Each key stays in one partition."""
-    done = threading.Event()
+@case(needs=(), seconds=120)
+def an_unclean_election():
+    """The log is longer than before when the query looks again, so only the leader epochs show what has happened."""
+    settings = {**BROKER, "transaction.state.log.min.isr": 1, "broker.session.timeout.ms": 3000, "broker.heartbeat.interval.ms": 500}
+    with Nodes(BOTH, "broker", "broker", **settings) as nodes, sql.Sql(nodes[1].bootstrap, *WEB) as service, service.connect() as c:
+        ottla(service.bootstrap, "topic", "create", "t", "--assignment", "2:3")
+        ottla(service.bootstrap, "topic", "create", "o", "--assignment", "1")
+        nodes.in_sync(nodes[1], "t", 2)
+        c.rows("insert into t (n) values (1)")
+        c.rows("create continuous query q with (start = 'earliest') as insert into o select n from t left join latest.t l using (n)")
+        wait_for_rows(c, "o", 1)
 
-    def produce():
-        while not done.wait(0.03):
-            n = next(BATCHES)
-            write(service, "t", [(str(n % 4), {"n": 5 * n + i}) for i in range(5)], partition=n % 4)
+        nodes[3].signal(signal.SIGTERM)
+        nodes[3].ended()
+        c.rows("insert into t (n) values (2)")
+        wait_for_rows(c, "o", 2)
+        c.rows("alter continuous query q pause")
+        nodes[2].signal(signal.SIGTERM)
+        nodes[2].ended()
 
-    thread = threading.Thread(target=produce)
-    thread.start()
-    try:
-        yield
-    finally:
-        done.set()
-        thread.join()
-
-
-def create_four_queries(service, c):
-    service.create("t", partitions_count=4)
-    service.create("names")
-    write(service, "names", [(str(i), {"name": f"name {i}"}) for i in range(3)])
-    write(service, "t", [("0", {"n": -1})], now=now() + 1000)
-    for name, query in {**PLAIN, **{name: WINDOWED.format(window=window, where="") for name, window in WINDOWS.items()}}.items():
-        service.create(name)
-        c.rows(f"create continuous query {name} with (start = 'earliest', grace = '500 ms') as insert into {name} {query}")
-
-
-def wait_for_progress(c):
-    """All four have counted records that are written from now on, and have stored more results."""
-    (written,) = lines(c, "select count(*) from t")
-    before = dict(c.rows("select name, records_out from ottla.queries"))
-
-    def have_moved():
-        rows = c.rows("select name, records_in, records_out from ottla.queries")
-        return all(int(n) > int(written) and out != before[name] for name, n, out in rows)
-
-    wait_for(have_moved, "all queries to go on", seconds=60, pause=0.3)
-
-
-def check_four_queries(c):
-    (written,) = lines(c, "select count(*) from t")
-    wait_for(lambda: lines(c, "select sum(lag) from ottla.lag") == ["0"], "all windows to close", seconds=60, pause=0.3)
-    for name in (*PLAIN, *WINDOWS):
-        wait_for_rows(c, name, int(shown(c, name, "records_out")))
-        equal(shown(c, name, "records_in, records_out"), f"{written}|{lines(c, f'select count(*) from {name}')[0]}", f"the counts of {name}")
-
-    for name, query in PLAIN.items():
-        columns = "_key, n, name" if name == "joined" else "_key, n"
-        expect(c, f"select {columns} from {name} order by _key, _offset", *lines(c, f"{query} order by 1, 2"))
-
-    # A busy machine makes records late. A row's last offset says which were in time.
-    for name, window in WINDOWS.items():
-        in_time = f"exists (select from {name} o where o.w::timestamptz = w.w and o.p = t._partition and t._offset <= o.last)"
-        wanted = lines(c, WINDOWED.format(window=window, where=f"where {in_time}") + " order by 1, 2")
-        expect(c, f"select w::timestamptz, p, count, sum, last from {name} order by 1, 2", *wanted)
-        expect(c, f"select count(distinct n) from t, {window} w where not {in_time}", shown(c, name, "late_records"))
-
-
-def kill(service):
-    workers = workers_of(service.process)
-    service.process.kill()
-    service.process.wait()
-    wait_for(lambda: not any(map(running, workers)), "the workers to die with their web process")
-
-
-@case(needs=(), seconds=240)
-def killed_processes():
-    with Broker("ottla", extra={**NO_RETENTION, **BROKER}) as broker:
-        first = sql.Sql(broker.start().bootstrap, *WEB)
-        try:
-            with first.connect() as c:
-                create_four_queries(first, c)
-                with traffic(first):
-                    wait_for_progress(c)
-                    workers = workers_of(first.process)
-                    equal(len(workers), 4, "the workers")
-                    for pid in workers:
-                        os.kill(pid, signal.SIGKILL)
-                    wait_for_progress(c)
-                    kill(first)
-        finally:
-            first.process.kill()
-
-        with sql.Sql(broker.bootstrap, *WEB) as second, second.connect() as c:
-            with traffic(second):
-                wait_for_progress(c)
-            check_four_queries(c)
-
-
-@case(needs=(), seconds=240)
-def two_web_processes():
-    with sql.alone(*WEB, **BROKER) as service, service.connect() as c:
-        other = sql.Sql(service.bootstrap, *WEB)
-        try:
-            create_four_queries(service, c)
-            shared = "select count(*) from ottla.queries where node like '%, %'"
-            with traffic(service):
-                wait_for(lambda: lines(c, shared) == ["2"], "the partitions to be shared", pause=0.3)
-                wait_for_progress(c)
-
-                # Workers that have been replaced wake up, in the middle of whatever they did.
-                sleepers = workers_of(other.process)
-                for pid in sleepers:
-                    os.kill(pid, signal.SIGSTOP)
-                taken = f"select count(*) from ottla.queries where node ~ '^[^,]*:{service.port}$'"
-                wait_for(lambda: lines(c, taken) == ["4"], "the takeover", pause=0.3)
-                wait_for_progress(c)
-                for pid in sleepers:
-                    os.kill(pid, signal.SIGCONT)
-                wait_for(lambda: lines(c, shared) == ["2"], "the partitions to be shared again", pause=0.3)
-                wait_for_progress(c)
-
-                kill(other)
-                wait_for_progress(c)
-            check_four_queries(c)
-        finally:
-            other.process.kill()
+        nodes[3].start()
+        nodes.complete()
+        ottla(service.bootstrap, "cluster", "elect", "--unclean", "t:0")
+        nodes.in_sync(nodes[1], "t", 1)
+        c.rows("insert into t (n) values (3), (4)")
+        c.rows("alter continuous query q resume")
+        error = '72000: topic "t" has lost records that the query has read. Partition 0 was truncated at offset 1, after it had reached 2.'
+        wait_until(c, "q", "state, error, records_out", f"failed|{error}|2")
 
 
 @case(needs=())

@@ -3,52 +3,57 @@
 import json
 import pathlib
 
-from lib import pgwire, sasl, sql
+from lib import sasl, sql
 from lib.broker import ottla_binary
 from lib.case import case, check, equal, main, run, wait_for
 from lib.web import AUTHORIZER, SCRAM
 
-from front import own_listener, psql, wait_for_listener
-from queries import BROKER, PATIENCE, WEB, now, wait_until, workers_of
+from queries import BROKER, TOKENS, WEB, allow, log_in, now, shown, wait_for_rows, wait_until, workers_of
 from topics import expect, lines, ottla, stored, write
 
-
-def log_in(service, user, password):
-    connection = service.connect(user=user)
-    equal(connection.ask(pgwire.message("p", pgwire.text(password))).status, "I", f"the status after the login of {user}")
-    return connection
+RUNNER = ("-X", "ottla.sql.continuous.username=runner", "-X", "ottla.sql.continuous.password=of the runner")
 
 
-def allow(broker, user, *rules):
-    for rule in rules:
-        ottla(broker.bootstrap, "acl", "add", user, *rule.split())
+def add_runner(broker):
+    run([ottla_binary(), "user", "add", "runner", "-b", broker.bootstrap], stdin=b"of the runner\n")
+    allow(broker, "runner", "read,write topic __ottla_queries")
+
+
+def first_definition(broker):
+    key, value = [(k, v) for k, v, _ in stored(broker.bootstrap, "__ottla_queries") if k.startswith(b"query/")][0]
+    return key, json.loads(value)
+
+
+def age_token(broker, admin):
+    """The first query's token seems to be near its end."""
+    record = first_definition(broker)[1]
+    body = json.loads(record["body"])
+    grant = {"follows": body["token"], "token": body["token"], "signature": record["signature"], "issued_ms": 0, "expires_ms": body["expires_ms"]}
+    write(admin, "__ottla_queries", [(f"token/{body['id']}", grant)])
 
 
 def forge(broker, admin, change):
     """Writes the first definition again, as anybody can who may write to the topic."""
-    key, value = [(k, v) for k, v, _ in stored(broker.bootstrap, "__ottla_queries") if k.startswith(b"query/")][0]
-    record = json.loads(value)
+    key, record = first_definition(broker)
     body = {**json.loads(record["body"]), **change}
     write(admin, "__ottla_queries", [(key, {**record, "body": json.dumps(body), "revision": now()})])
 
 
 @case(needs=(), seconds=120)
 def rights():
-    runner = ("-X", "ottla.sql.continuous.username=runner", "-X", "ottla.sql.continuous.password=of the runner")
-    tokens = {"delegation.token.secret.key": "for tests"}
-    with sasl.Guarded(**AUTHORIZER, **BROKER, **tokens) as broker, sql.Sql(broker.start().bootstrap, *WEB) as admin, admin.connect() as root:
+    with sasl.Guarded(**AUTHORIZER, **BROKER, **TOKENS) as broker, sql.Sql(broker.start().bootstrap, *WEB) as admin, admin.connect() as root:
         for topic in ("hers", "secret", "o"):
             admin.create(topic)
         write(admin, "hers", [{"n": "1"}])
         write(admin, "secret", [{"n": "secret"}])
-        run([ottla_binary(), "user", "add", "runner", "-b", broker.bootstrap], stdin=b"of the runner\n")
-        allow(broker, "runner", "read,write topic __ottla_queries", "read topic secret")
+        add_runner(broker)
+        allow(broker, "runner", "read topic secret")
         allow(broker, "alice", "read topic hers", "write topic o", "create,read,write topic __ottla_queries")
         allow(broker, "alice", "read topic _schemas", "read group ottla-sql-*", "write transactional-id ottla-sql-*")
         create = "create or replace continuous query q with (start = 'earliest') as insert into {} select n::int from {}"
         check("continuous.username" in sql.fails(root, create.format("o", "hers"), "55000")["H"], "the hint where nothing is set up")
 
-        service = sql.Sql(broker.guarded, *SCRAM, *WEB, *runner)
+        service = sql.Sql(broker.guarded, *SCRAM, *WEB, *RUNNER)
         with service, log_in(service, "alice", "secret") as alice, log_in(service, "bob", "b") as bob:
             sql.fails(alice, create.format("o", "secret"), "42501")
             allow(broker, "alice", "describe topic secret")
@@ -66,6 +71,14 @@ def rights():
             allow(broker, "bob", "read,write topic __ottla_queries")
             wait_for(lambda: lines(bob, "select name, lag from ottla.queries") == ["q|∅"], "his view of the query")
             sql.fails(bob, "drop continuous query q", "42501")
+
+            # The coming end of its token shows, until the web process may get the next. RESUME spares the wait for its next try.
+            first_end = shown(alice, "q", "expires")
+            age_token(broker, admin)
+            wait_until(alice, "q", "state, error ~ '^01000.* CreateTokens on User:alice'", "expiring|t")
+            allow(broker, "runner", "create-tokens user User:alice")
+            alice.rows("alter continuous query q resume")
+            wait_until(alice, "q", f"state, error, expires > '{first_end}'", "running|∅|t")
 
             # The brokers judge each request, so a right that she loses is lost to the query.
             allow(broker, "alice", "write topic o --deny")
@@ -88,19 +101,26 @@ def rights():
 
 
 @case(needs=(), seconds=120)
-def a_token_ends():
-    port, listener = own_listener()
-    settings = {"delegation.token.secret.key": "for tests", "delegation.token.max.lifetime.ms": 3000,
-                "ottla.sql.continuous.username": "bob", "ottla.sql.continuous.password": "b"}  # fmt: skip
-    users = {**AUTHORIZER, "super.users": "User:ANONYMOUS;User:alice;User:bob"}
-    with sasl.Guarded(**users, **BROKER, **listener, **settings) as broker:
-        wait_for_listener(broker.start())
-        ottla(broker.bootstrap, "topic", "create", "t", "o", "-p", "1")
-        target = f"host=127.0.0.1 port={port} user=alice"
-        psql(target, "create continuous query q as insert into o select _key from t", password="secret")
+def tokens_end():
+    """The web process may get tokens for alice, but not for bob."""
+    settings = {**AUTHORIZER, **BROKER, **TOKENS, "delegation.token.max.lifetime.ms": 10000, "super.users": "User:ANONYMOUS;User:alice;User:bob"}
+    with sasl.Guarded(**settings) as broker:
+        add_runner(broker.start())
+        allow(broker, "runner", "create-tokens user User:alice")
+        ottla(broker.bootstrap, "topic", "create", "t", "hers", "his", "-p", "1")
 
-        wanted = "retrying|55000: the delegation token that the query runs with has expired"
-        wait_for(lambda: psql(target, "select state, error from ottla.queries", password="secret").startswith(wanted), wanted, PATIENCE, pause=1)
+        service = sql.Sql(broker.guarded, *SCRAM, *WEB, *RUNNER)
+        with service, log_in(service, "alice", "secret") as alice, log_in(service, "bob", "b") as bob:
+            alice.rows("create continuous query hers as insert into hers select _key from t")
+            create = "create or replace continuous query his as insert into his select _key from t"
+            bob.rows(create)
+            wait_until(bob, "his", "state, left(error, 35), expires < now()", "retrying|55000: the delegation token that th|t")
+
+            alice.rows("insert into t (_key) values ('a')")
+            wait_for_rows(alice, "hers", 1)
+            expect(bob, "select count(*) from his", "0")
+            bob.rows(create)
+            wait_for_rows(bob, "his", 1)
 
 
 if __name__ == "__main__":

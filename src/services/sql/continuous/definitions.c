@@ -14,11 +14,13 @@
 
 #define QUERY_KEY "query/"
 #define FAILURE_KEY "failure/"
+#define TOKEN_KEY "token/"
 
 enum {
     KEY_SIZE = 32,
     MEMORY_MAX = 16 << 20, /* of one definition */
     REPLICAS = 3,
+    SUCCESSORS_MAX = 4 * SQL_QUERIES_MAX, /* one that is written during a DROP stays */
     STALE_MS = 60 * 60 * 1000, /* a reader that has paused for longer may have missed a tombstone */
 };
 
@@ -39,13 +41,17 @@ static const struct {
 
 void sql_body_write(const struct sql_body *body, struct strbuf *out) {
     struct json json = {*out};
+    char source_id[UUID_TEXT];
     json_open(&json, '{');
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         json_text(&json, texts[i].name, *(const char *const *)((const char *)body + texts[i].at));
     json_value(&json, "search_path", body->search_path);
     json_int(&json, "grace_us", body->grace_us);
+    json_int(&json, "recompute_us", body->recompute_us);
+    json_text(&json, "source_id", uuid_format(&body->source_id, source_id));
     json_int(&json, "partitions", body->partitions_n);
     json_value(&json, "fields", body->fields);
+    json_int(&json, "issued_ms", body->issued_ms);
     json_int(&json, "expires_ms", body->expires_ms);
     json_close(&json, '}');
     *out = json.out;
@@ -63,8 +69,12 @@ bool sql_body_read(struct kstr text, struct arena *arena, struct sql_body *out) 
         if (!value) return false;
         *(const char **)((char *)out + texts[i].at) = value;
     }
+
+    const char *source_id = node_text(tree, "source_id");
     return strlen(out->id) == SQL_ID_SIZE - 1 && strspn(out->id, "0123456789abcdef") == SQL_ID_SIZE - 1 &&
-           strlen(out->name) <= SQL_NAME_BYTES &&
+           strlen(out->name) <= SQL_NAME_BYTES && source_id && !uuid_parse(source_id, &out->source_id) &&
+           jvalue_integer(jvalue_get(tree, "recompute_us"), 0, INT64_MAX / 1000, &out->recompute_us) &&
+           jvalue_integer(jvalue_get(tree, "issued_ms"), 0, INT64_MAX, &out->issued_ms) &&
            jvalue_integer(jvalue_get(tree, "grace_us"), 0, INT64_MAX / 1000, &out->grace_us) &&
            jvalue_integer(jvalue_get(tree, "partitions"), 0, INT32_MAX, &out->partitions_n) &&
            jvalue_integer(jvalue_get(tree, "expires_ms"), 0, INT64_MAX, &out->expires_ms);
@@ -84,6 +94,7 @@ static void free_definition(struct sql_definition *definition) {
 void sql_definitions_free(struct sql_definitions *definitions) {
     vec_each (definition, &definitions->all) free_definition(*definition);
     vec_free(&definitions->all);
+    vec_free(&definitions->successors);
     definitions->next = 0;
 }
 
@@ -105,6 +116,25 @@ const struct sql_definition *sql_definitions_by_name(const struct sql_definition
     for (int i = 0; i < definitions->all.n; i++)
         if (!strcmp(definitions->all.at[i]->body.name, name)) return definitions->all.at[i];
     return NULL;
+}
+
+struct sql_grant sql_definition_first_grant(const struct sql_definition *definition) {
+    struct sql_grant grant = {.issued_ms = definition->body.issued_ms,
+                              .expires_ms = definition->body.expires_ms};
+    snprintf(grant.token, sizeof grant.token, "%s", definition->body.token);
+    snprintf(grant.signature, sizeof grant.signature, "%s", definition->signature);
+    return grant;
+}
+
+struct sql_grant sql_definitions_grant(const struct sql_definitions *definitions,
+                                       const struct sql_definition *definition) {
+    const struct sql_body *body = &definition->body;
+    for (int i = 0; i < definitions->successors.n; i++) {
+        const struct sql_successor *successor = &definitions->successors.at[i];
+        if (!strcmp(successor->id, body->id) && !strcmp(successor->follows, body->token))
+            return successor->grant;
+    }
+    return sql_definition_first_grant(definition);
 }
 
 /* NULL: it is a tombstone, or malformed. */
@@ -164,6 +194,33 @@ static void apply_failure(struct sql_definitions *definitions, struct kstr id, c
     arena_free(&arena);
 }
 
+static bool copy_token_text(const struct jvalue *value, const char *name, char out[SQL_TOKEN_TEXT]) {
+    const char *text = node_text(value, name);
+    return text && snprintf(out, SQL_TOKEN_TEXT, "%s", text) < SQL_TOKEN_TEXT;
+}
+
+static void apply_successor(struct sql_definitions *definitions, struct kstr id,
+                            const struct record *record) {
+    for (int i = definitions->successors.n; i--;)
+        if (kstr_is(id, definitions->successors.at[i].id)) vec_swap_remove(&definitions->successors, i);
+    if (id.len != SQL_ID_SIZE - 1 || definitions->successors.n == SUCCESSORS_MAX) return;
+
+    struct arena arena;
+    arena_init(&arena, MEMORY_MAX);
+    const struct jvalue *value = load_value(record, &arena);
+    struct sql_successor successor = {0};
+    struct sql_grant *grant = &successor.grant;
+    memcpy(successor.id, id.s, SQL_ID_SIZE - 1);
+
+    if (copy_token_text(value, "follows", successor.follows) &&
+        copy_token_text(value, "token", grant->token) &&
+        copy_token_text(value, "signature", grant->signature) &&
+        jvalue_integer(jvalue_get(value, "issued_ms"), 0, INT64_MAX, &grant->issued_ms) &&
+        jvalue_integer(jvalue_get(value, "expires_ms"), 0, INT64_MAX, &grant->expires_ms))
+        vec_push(&definitions->successors, successor);
+    arena_free(&arena);
+}
+
 /* *id: what follows the prefix. */
 static bool has_prefix(const struct record *record, const char *prefix, struct kstr *id) {
     int32_t len = (int32_t)strlen(prefix);
@@ -199,6 +256,8 @@ static int read_topic(struct sql_definitions *definitions, const struct sql_topi
                 apply_definition(definitions, id, &reader.records[i]);
             if (has_prefix(&reader.records[i], FAILURE_KEY, &id))
                 apply_failure(definitions, id, &reader.records[i]);
+            if (has_prefix(&reader.records[i], TOKEN_KEY, &id))
+                apply_successor(definitions, id, &reader.records[i]);
         }
         definitions->next = reader.next;
     }
@@ -304,9 +363,23 @@ int sql_definitions_put(struct sql_definitions *definitions, const struct sql_de
 int sql_definitions_remove(struct sql_definitions *definitions, const char *id, struct sql_error *error) {
     if (write_record(definitions, QUERY_KEY, id, NULL, error)) return OE_INVALID;
 
-    struct sql_error ignored; /* a failure without its query counts for nothing */
+    struct sql_error ignored; /* without their query, these count for nothing */
     write_record(definitions, FAILURE_KEY, id, NULL, &ignored);
+    write_record(definitions, TOKEN_KEY, id, NULL, &ignored);
     return 0;
+}
+
+int sql_definitions_put_grant(struct sql_definitions *definitions, const struct sql_definition *definition,
+                              const struct sql_grant *grant, struct sql_error *error) {
+    struct json value;
+    json_init(&value);
+    json_open(&value, '{');
+    json_text(&value, "follows", definition->body.token);
+    json_text(&value, "token", grant->token);
+    json_text(&value, "signature", grant->signature);
+    json_int(&value, "issued_ms", grant->issued_ms);
+    json_int(&value, "expires_ms", grant->expires_ms);
+    return write_record(definitions, TOKEN_KEY, definition->body.id, &value, error);
 }
 
 int sql_definitions_report(struct sql_definitions *definitions, const struct sql_definition *definition,

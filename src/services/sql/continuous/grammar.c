@@ -106,9 +106,10 @@ static int read_option(struct reading *r, struct extension *e, const struct jval
     if (!value) value = node_last_name(jvalue_get(jvalue_get(argument, "TypeName"), "names"));
 
     int32_t location = location_of(r, r->at);
-    if (node_text(option, "defnamespace") || (strcmp(name, "start") && strcmp(name, "grace"))) {
+    bool is_known = !strcmp(name, "start") || !strcmp(name, "grace") || !strcmp(name, "recompute");
+    if (node_text(option, "defnamespace") || !is_known) {
         sql_fail_at(r->error, location, "42601", "option \"%s\" not recognized", name);
-        return sql_add_hint(r->error, "The options are start and grace.");
+        return sql_add_hint(r->error, "The options are start, grace and recompute.");
     }
     if (jvalue_get(e->fields, name))
         return sql_fail_at(r->error, location, "42601", "conflicting or redundant options");

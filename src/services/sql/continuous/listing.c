@@ -4,8 +4,8 @@
 #include "base/io/clock.h"
 #include "base/mem.h"
 #include "client/admin/groups.h"
-#include "services/sql/continuous/definitions.h"
 #include "services/sql/continuous/positions.h"
+#include "services/sql/continuous/rights.h"
 #include "services/sql/tables/bytes.h"
 #include "services/sql/tables/cell.h"
 #include "services/sql/tables/system.h"
@@ -49,6 +49,7 @@ struct listing_scan {
 
 struct row {
     const struct sql_definition *definition;
+    struct sql_grant grant;
     struct sql_value values[COLUMNS];
     struct arena *arena;
     bool lacks_memory;
@@ -135,6 +136,19 @@ static int ask_group(struct row *row, struct sql_cluster *cluster, const char *n
     return err;
 }
 
+static void warn_of_expiry(struct row *row) {
+    if (!sql_grant_is_expiring(&row->grant)) return;
+
+    if (row->values[STATE].is_null || kstr_is(row->values[STATE].text, "running"))
+        set_text(row, STATE, "expiring");
+    set_text(
+        row, ERROR,
+        arena_printf(row->arena,
+                     "01000: the query will stop when its delegation token ends. Give the user of the web "
+                     "processes CreateTokens on User:%s, or repeat CREATE OR REPLACE.",
+                     row->definition->body.owner));
+}
+
 static void set_failure(struct row *row) {
     const struct sql_failure *failure = &row->definition->failure;
     const struct sql_error *error = &failure->error;
@@ -159,10 +173,11 @@ static int fill_row(struct row *row, struct sql_cluster *cluster, struct sql_err
     set_text(row, TARGET, body->target);
     set_text(row, GROUP, group);
     set_text(row, TEXT, body->text);
-    if (body->expires_ms)
-        row->values[EXPIRES] = (struct sql_value){.integer = sql_time_of_record(body->expires_ms)};
+    if (row->grant.expires_ms)
+        row->values[EXPIRES] = (struct sql_value){.integer = sql_time_of_record(row->grant.expires_ms)};
 
     if (ask_group(row, cluster, group, error)) return OE_INVALID;
+    warn_of_expiry(row);
     set_failure(row);
     if (row->definition->is_paused) set_text(row, STATE, "paused");
     return row->lacks_memory ? sql_fail_memory(error) : 0;
@@ -187,7 +202,9 @@ static int read_row(struct sql_scan *base, int part, struct sql_rows *rows, stru
     scan->has_read = true;
     if (scan->next == scan->definitions.all.n) return 0;
 
-    struct row row = {scan->definitions.all.at[scan->next++], .arena = rows->arena};
+    const struct sql_definition *definition = scan->definitions.all.at[scan->next++];
+    struct row row = {definition, sql_definitions_grant(&scan->definitions, definition),
+                      .arena = rows->arena};
     if (fill_row(&row, scan->definitions.cluster, error)) return OE_INVALID;
     for (int i = 0; i < scan->request->columns_n; i++)
         rows->columns[i][0] = row.values[scan->request->columns[i]];

@@ -2,8 +2,8 @@
 
 #include "base/io/clock.h"
 #include "base/mem.h"
+#include "services/sql/continuous/truncation.h"
 #include "services/sql/tables/decoder.h"
-#include "services/sql/tables/reader.h"
 
 enum {
     /* Compaction removes a tombstone after delete.retention.ms, a day by default. None may go unseen. */
@@ -21,6 +21,12 @@ struct entry {
     struct sql_value values[];
 };
 
+/* What has been read of a partition. */
+struct progress {
+    int64_t from, to;
+    struct sql_batch_end last_batch;
+};
+
 struct sql_lookup {
     struct sql_relation relation; /* first */
     struct hashmap entries;       /* by key */
@@ -29,8 +35,8 @@ struct sql_lookup {
     /* What the entries were made for. */
     struct uuid topic_id;
     struct strbuf shape;
-    VEC(int) columns;           /* the table's, for each value */
-    VEC(struct sql_range) read; /* by partition: its first offset, and the next to read */
+    VEC(int) columns;          /* the table's, for each value */
+    VEC(struct progress) read; /* by partition */
 };
 
 /* ---- as a source ---- */
@@ -130,8 +136,8 @@ static void follow_columns(struct sql_lookup *lookup, const struct sql_table *ta
 static void follow_starts(struct sql_lookup *lookup, const struct sql_topic *topic) {
     bool has_moved = false;
     for (int i = 0; i < topic->partitions_n; i++) {
-        if (i == lookup->read.n) vec_push(&lookup->read, (struct sql_range){0});
-        struct sql_range *read = &lookup->read.at[i];
+        if (i == lookup->read.n) vec_push(&lookup->read, (struct progress){0});
+        struct progress *read = &lookup->read.at[i];
         has_moved |= read->from < topic->partitions[i].start;
         read->from = topic->partitions[i].start;
         if (read->to < read->from) read->to = read->from;
@@ -220,13 +226,13 @@ static int keep_record(struct update *update, const struct record *record, int32
 
 static int read_partition(struct update *update, int32_t partition, struct sql_error *error) {
     const struct sql_table *table = update->table;
-    int64_t *next = &update->lookup->read.at[partition].to;
+    struct progress *read = &update->lookup->read.at[partition];
     struct sql_reader reader = {table->cluster,
                                 table->topic,
                                 partition,
                                 table->cluster->is_cancelled,
                                 SQL_KEEP_ALL,
-                                .next = *next,
+                                .next = read->to,
                                 .to = table->topic->partitions[partition].end};
     int err = 0;
 
@@ -234,11 +240,12 @@ static int read_partition(struct update *update, int32_t partition, struct sql_e
         err = sql_reader_fetch(&reader, error);
         for (int i = 0; i < reader.records_n && !err; i++)
             if (reader.records[i].key) err = keep_record(update, &reader.records[i], partition, error);
-        if (!err) *next = reader.next;
+        if (!err) read->to = reader.next;
     }
+    if (!err) err = sql_check_truncation(&reader, &read->last_batch, error);
     sql_reader_free(&reader);
 
-    /* Retention has overtaken the reading, which does a table no harm: the next update begins later. */
+    /* Records that are gone do a table no lasting harm: a query that starts over loads it again. */
     if (err && !strcmp(error->state, "72000")) memcpy(error->state, "58030", sizeof error->state);
     return err;
 }

@@ -56,12 +56,17 @@ static int check_owner(const struct change *change) {
                      : sql_fail(change->error, "42501", "must be owner of continuous query %s", change->name);
 }
 
-static void revoke_old_token(const struct change *change) {
-    struct sql_delegation token;
-    struct sql_error ignored;
-    if (!sql_delegation_find(change->cluster, change->old, &token, &ignored))
-        sql_delegation_revoke(change->cluster, &token);
-    sql_delegation_wipe(&token);
+static void revoke_old_tokens(const struct change *change) {
+    const struct sql_grant grants[] = {sql_definition_first_grant(change->old),
+                                       sql_definitions_grant(&change->definitions, change->old)};
+
+    for (size_t i = 0; i < sizeof grants / sizeof *grants; i++) {
+        struct sql_delegation token;
+        struct sql_error ignored;
+        if (!sql_delegation_find(change->cluster, change->old, &grants[i], &token, &ignored))
+            sql_delegation_revoke(change->cluster, &token);
+        sql_delegation_wipe(&token);
+    }
 }
 
 static void delete_group(const struct change *change, const char *group) {
@@ -112,7 +117,9 @@ static int describe_query(struct change *change, const struct sql_stream *stream
                               .zone = sql_zone_name(context->zone),
                               .search_path = jvalue_item(lists, 0),
                               .grace_us = stream->query.grace_us,
+                              .recompute_us = stream->query.recompute_us,
                               .source = stream->topic->name,
+                              .source_id = stream->topic->id,
                               .target = sink->relation->name,
                               .windows = arena_strndup(&change->arena, strbuf_str(&json.out), json.out.len),
                               .fields = jvalue_item(lists, 1),
@@ -124,7 +131,8 @@ static int describe_query(struct change *change, const struct sql_stream *stream
 static int keep_old_place(const struct change *change, struct sql_body *body) {
     const struct sql_body *old = &change->old->body;
     if (check_owner(change)) return OE_INVALID;
-    if (strcmp(old->source, body->source) != 0 || strcmp(old->windows, body->windows) != 0) {
+    if (strcmp(old->source, body->source) != 0 || !uuid_equal(&old->source_id, &body->source_id) ||
+        strcmp(old->windows, body->windows) != 0) {
         sql_fail(change->error, "42P16", "cannot change the topic or the windows of continuous query \"%s\"",
                  change->name);
         return sql_add_hint(change->error, "DROP it, and CREATE it again with a start.");
@@ -175,11 +183,12 @@ static int get_token(const struct change *change, struct sql_body *body, struct 
         return sql_add_hint(change->error,
                             "Set " CONFIG_SQL "continuous.username and " CONFIG_SQL "continuous.password.");
     }
-    if (sql_delegation_create(change->cluster, change->command->renewer, token, change->error))
+    if (sql_delegation_create(change->cluster, NULL, change->command->renewer, token, change->error))
         return OE_INVALID;
 
     body->owner = token->owner;
     body->token = token->id;
+    body->issued_ms = token->issued_ms;
     body->expires_ms = token->ends_ms;
     return 0;
 }
@@ -216,11 +225,12 @@ static int check_first(struct change *change, const char *id, bool *is_first) {
     int64_t until_ms = clock_mono_ms() + WAIT_MS;
     for (;; clock_sleep_ms(PAUSE_MS)) {
         if (sql_definitions_read(&change->definitions, change->error)) return OE_INVALID;
-        if (sql_definitions_by_id(&change->definitions, id) || clock_mono_ms() >= until_ms) break;
+        if (sql_definitions_by_id(&change->definitions, id)) break;
+        if (clock_mono_ms() >= until_ms)
+            return sql_fail(change->error, "08007", "it is not known whether the query has been created");
     }
 
-    const struct sql_definition *first = sql_definitions_by_name(&change->definitions, change->name);
-    *is_first = !first || !strcmp(first->body.id, id);
+    *is_first = !strcmp(sql_definitions_by_name(&change->definitions, change->name)->body.id, id);
     if (*is_first) return 0;
     return sql_definitions_remove(&change->definitions, id, change->error) ?: fail_duplicate(change);
 }
@@ -232,10 +242,12 @@ static void tell_expiry(const struct change *change, const struct sql_body *body
     sql_value_write(SQL_TIMESTAMPTZ, SQL_FORMAT_TEXT, &(struct sql_value){.integer = us},
                     change->command->context, &time);
     sql_fail(change->command->notice, "00000",
-             "the query runs as \"%s\" until %s, when its delegation token ends", body->owner,
+             "the query runs as \"%s\", with a delegation token that ends at %s", body->owner,
              strbuf_str(&time));
-    sql_add_hint(change->command->notice, "CREATE OR REPLACE gives it a new one. The brokers' "
-                                          "delegation.token.max.lifetime.ms sets the length.");
+    sql_add_hint(change->command->notice,
+                 "It gets the next in time if \"%s\" has CreateTokens on User:%s. Otherwise repeat CREATE OR "
+                 "REPLACE before then.",
+                 change->command->renewer, body->owner);
     strbuf_free(&time);
 }
 
@@ -249,7 +261,7 @@ static int store_query(struct change *change, struct sql_stream *stream, struct 
         may_be_stored = err && !strcmp(change->error->state, "58030");
         is_stored = !err;
     }
-    if (is_stored && !is_new) revoke_old_token(change);
+    if (is_stored && !is_new) revoke_old_tokens(change);
     if (is_stored && is_new) err = check_first(change, body->id, &is_stored);
 
     if (is_stored && token->hmac_len) tell_expiry(change, body);
@@ -344,7 +356,7 @@ static int drop_query(struct change *change) {
     sql_body_group(&change->old->body, group);
     wait_until_stopped(change, group);
     delete_group(change, group);
-    revoke_old_token(change);
+    revoke_old_tokens(change);
     return 0;
 }
 

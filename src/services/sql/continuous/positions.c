@@ -7,11 +7,10 @@
 #include "base/number.h"
 #include "client/consumer/positions.h"
 #include "kafka/wire/kerr.h"
+#include "services/sql/compiler/node.h"
 #include "services/sql/functions/time/shared.h"
 
-#define DEFAULT_GRACE "5 seconds"
-
-enum { GRACE_DAYS_MAX = 3650, MEMORY_MAX = 256 << 20 };
+enum { DEFAULT_GRACE_US = 5000000, DURATION_DAYS_MAX = 3650, MEMORY_MAX = 256 << 20 };
 
 /* ---- where it begins ---- */
 
@@ -26,17 +25,28 @@ static int read_time(uint32_t type, const char *text, const struct sql_context *
     return err;
 }
 
-int sql_read_grace(const char *text, const struct sql_context *context, int64_t *us,
-                   struct sql_error *error) {
+/* Leaves *us if the statement does not have the option. */
+static int read_duration(const struct jvalue *statement, const char *name, const struct sql_context *context,
+                         int64_t *us, struct sql_error *error) {
+    const char *text = node_text(statement, name);
     struct sql_value value;
-    if (read_time(SQL_INTERVAL, text ? text : DEFAULT_GRACE, context, &value, error)) return OE_INVALID;
+    if (!text) return 0;
+    if (read_time(SQL_INTERVAL, text, context, &value, error)) return OE_INVALID;
 
-    struct sql_interval grace = value.interval;
-    if (grace.months || grace.days < 0 || grace.us < 0 || grace.days + grace.us / SQL_DAY_US > GRACE_DAYS_MAX)
-        return sql_fail(error, "22023", "grace must be an interval from 0 to %d days, without months",
-                        GRACE_DAYS_MAX);
-    *us = grace.days * SQL_DAY_US + grace.us;
+    struct sql_interval span = value.interval;
+    if (span.months || span.days < 0 || span.us < 0 || span.days + span.us / SQL_DAY_US > DURATION_DAYS_MAX)
+        return sql_fail(error, "22023", "%s must be an interval from 0 to %d days, without months", name,
+                        DURATION_DAYS_MAX);
+    *us = span.days * SQL_DAY_US + span.us;
     return 0;
+}
+
+int sql_read_durations(const struct jvalue *statement, struct sql_stream_query *query,
+                       struct sql_error *error) {
+    query->grace_us = DEFAULT_GRACE_US;
+    query->recompute_us = 0;
+    return read_duration(statement, "grace", &query->context, &query->grace_us, error)
+               ?: read_duration(statement, "recompute", &query->context, &query->recompute_us, error);
 }
 
 static int read_start(const char *text, const struct sql_context *context, int64_t *us,
@@ -85,7 +95,8 @@ static int seek_in_step(struct sql_stream *stream, struct sql_step *step, const 
     if (!is_latest && strcasecmp(start, "earliest") && read_start(start, &step->context, &us, error))
         return OE_INVALID;
     if (stream->has_windows)
-        us = stream->origin_us = stream->open_us = sql_windows_at(&stream->windows, us).first_us;
+        us = stream->origin_us = stream->kept_us = stream->open_us =
+            sql_windows_at(&stream->windows, us).first_us;
 
     bool takes_ends = is_latest && !stream->has_windows;
     const struct sql_table *table = sql_step_find_topic(step, stream->topic->name, error);
@@ -118,11 +129,12 @@ int sql_stream_seek(struct sql_stream *stream, const char *start, struct sql_err
 /* NULL: the arena is full. */
 static const char *print_mark(const struct sql_stream *stream, const struct sql_place *place,
                               struct arena *arena) {
-    const char *counts = arena_printf(arena, "seen=%" PRId64 " in=%" PRId64 " out=%" PRId64, place->seen,
-                                      place->counts.in, place->counts.out);
+    const char *counts = arena_printf(
+        arena, "seen=%" PRId64 " epoch=%" PRId64 " batch=%" PRId64 " in=%" PRId64 " out=%" PRId64,
+        place->seen, place->last_batch.epoch, place->last_batch.offset, place->counts.in, place->counts.out);
     if (!counts || !stream->has_windows) return counts;
-    return arena_printf(arena, "%s late=%" PRId64 " origin=%" PRId64 " open=%" PRId64, counts,
-                        place->counts.late, stream->origin_us, stream->open_us);
+    return arena_printf(arena, "%s late=%" PRId64 " origin=%" PRId64 " kept=%" PRId64 " open=%" PRId64,
+                        counts, place->counts.late, stream->origin_us, stream->kept_us, stream->open_us);
 }
 
 /* Whoever may use the group can write these, so counts are bounded far below an overflow. */
@@ -132,8 +144,15 @@ void sql_mark_read(struct kstr metadata, struct sql_mark *mark) {
         int64_t *value;
         bool is_time;
     } fields[] = {
-        {"seen=", &mark->seen},        {"in=", &mark->counts.in},           {"out=", &mark->counts.out},
-        {"late=", &mark->counts.late}, {"origin=", &mark->origin_us, true}, {"open=", &mark->open_us, true},
+        {"seen=", &mark->seen},
+        {"epoch=", &mark->last_batch.epoch},
+        {"batch=", &mark->last_batch.offset},
+        {"in=", &mark->counts.in},
+        {"out=", &mark->counts.out},
+        {"late=", &mark->counts.late},
+        {"origin=", &mark->origin_us, true},
+        {"kept=", &mark->kept_us, true},
+        {"open=", &mark->open_us, true},
     };
 
     for (int32_t from = 0, to = 0; from < metadata.len; from = ++to) {
@@ -177,14 +196,18 @@ int sql_stream_commit(struct sql_stream *stream, struct sql_progress progress, s
 
 /* A commit has only the places that have changed, so the newest says which windows are open. */
 static void restore_place(struct sql_stream *stream, const struct position *position) {
-    struct sql_mark mark = {.origin_us = stream->origin_us, .open_us = stream->open_us};
+    struct sql_mark mark = {
+        .origin_us = stream->origin_us, .kept_us = stream->kept_us, .open_us = stream->open_us};
     sql_mark_read(position->metadata, &mark);
 
     struct sql_place *place = &stream->places.at[position->partition];
     place->needed = place->next = position->committed < 0 ? 0 : position->committed;
     place->seen = stream->has_windows && mark.seen > place->next ? mark.seen : place->next;
+    place->last_batch = mark.last_batch;
     place->counts = mark.counts;
+
     stream->origin_us = mark.origin_us;
+    if (mark.kept_us > stream->kept_us) stream->kept_us = mark.kept_us;
     if (mark.open_us > stream->open_us) stream->open_us = mark.open_us;
 }
 

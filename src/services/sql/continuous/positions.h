@@ -1,7 +1,7 @@
 /* Where a stream begins, and how its places are kept as the offsets of a group. The offset is the place's
  * `needed`, and its metadata has the rest:
  *
- *   seen=120 in=118 out=40 late=2 origin=1700000000000000 open=1700000060000000
+ *   seen=120 epoch=3 batch=120 in=118 out=40 late=2 origin=1700000000000000 kept=… open=…
  *
  * One thread; blocks. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_POSITIONS_H
@@ -9,8 +9,9 @@
 
 #include "services/sql/continuous/stream.h"
 
-/* The options of SUBSCRIBE and CREATE CONTINUOUS QUERY. A text that is NULL gives the default. */
-int sql_read_grace(const char *text, const struct sql_context *context, int64_t *us, struct sql_error *error);
+/* Sets the query's durations from the options of a statement (grammar.h). */
+int sql_read_durations(const struct jvalue *statement, struct sql_stream_query *query,
+                       struct sql_error *error);
 /* Gives the stream all partitions, from "latest", "earliest", a timestamp, or an interval with "ago". */
 int sql_stream_seek(struct sql_stream *stream, const char *start, struct sql_error *error);
 
@@ -25,8 +26,9 @@ int sql_stream_restore(struct sql_stream *stream, const char *group, int partiti
 /* What it lacks, as after somebody has reset the offset, is left as it is. */
 struct sql_mark {
     int64_t seen;
+    struct sql_batch_end last_batch;
     struct sql_counts counts;
-    int64_t origin_us, open_us;
+    int64_t origin_us, kept_us, open_us;
 };
 
 void sql_mark_read(struct kstr metadata, struct sql_mark *mark);

@@ -68,23 +68,24 @@ static int fail_token(int16_t code, const char *verb, struct sql_error *error) {
                "delegation.token.secret.key.");
 }
 
-static int keep_token(struct kstr id, struct kstr owner, struct kbytes hmac, int64_t ends_ms,
-                      struct sql_delegation *out, struct sql_error *error) {
+static int keep_token(struct kstr id, struct kstr owner, struct kbytes hmac, int64_t issued_ms,
+                      int64_t ends_ms, struct sql_delegation *out, struct sql_error *error) {
     if (id.len <= 0 || id.len >= SQL_TOKEN_TEXT || owner.len <= 0 || owner.len >= SQL_TOKEN_TEXT ||
         hmac.len <= 0 || hmac.len > SQL_HMAC_MAX)
         return sql_fail(error, "58000", "the cluster has given a delegation token of an unknown form");
 
-    *out = (struct sql_delegation){.hmac_len = hmac.len, .ends_ms = ends_ms};
+    *out = (struct sql_delegation){.hmac_len = hmac.len, .issued_ms = issued_ms, .ends_ms = ends_ms};
     memcpy(out->id, id.s, (size_t)id.len);
     memcpy(out->owner, owner.s, (size_t)owner.len);
     memcpy(out->hmac, hmac.p, (size_t)hmac.len);
     return 0;
 }
 
-int sql_delegation_create(struct sql_cluster *cluster, const char *renewer, struct sql_delegation *out,
-                          struct sql_error *error) {
+int sql_delegation_create(struct sql_cluster *cluster, const char *owner, const char *renewer,
+                          struct sql_delegation *out, struct sql_error *error) {
     struct create_delegation_token_request_creatable_renewers who = {KSTR(USER_TYPE), kstr_of(renewer)};
-    struct create_delegation_token_request request = {KSTR_NULL, KSTR_NULL, &who, 1, -1};
+    struct create_delegation_token_request request = {owner ? KSTR(USER_TYPE) : KSTR_NULL, kstr_of(owner),
+                                                      &who, 1, -1};
     struct create_delegation_token_response response;
     struct sql_link *link = sql_link_take(cluster);
 
@@ -94,8 +95,8 @@ int sql_delegation_create(struct sql_cluster *cluster, const char *renewer, stru
     else if (response.error_code)
         err = fail_token(response.error_code, "create", error);
     else
-        err = keep_token(response.token_id, response.principal_name, response.hmac, response.max_timestamp_ms,
-                         out, error);
+        err = keep_token(response.token_id, response.principal_name, response.hmac,
+                         response.issue_timestamp_ms, response.max_timestamp_ms, out, error);
     sql_link_return(cluster, link);
     return err;
 }
@@ -116,37 +117,37 @@ static int fail_unsigned(const struct sql_definition *definition, struct sql_err
                " directly.");
 }
 
-static int check_signature(const struct sql_definition *definition, const struct sql_delegation *token,
-                           struct sql_error *error) {
+static int check_signature(const struct sql_definition *definition, const struct sql_grant *grant,
+                           const struct sql_delegation *token, struct sql_error *error) {
     struct strbuf wanted;
     strbuf_init(&wanted, SQL_TOKEN_TEXT);
     sql_delegation_sign(token, definition->body_text, &wanted);
-    bool is_signed = strbuf_ok(&wanted) && strlen(definition->signature) == wanted.len &&
-                     !CRYPTO_memcmp(definition->signature, strbuf_str(&wanted), wanted.len);
+    bool is_signed = strbuf_ok(&wanted) && strlen(grant->signature) == wanted.len &&
+                     !CRYPTO_memcmp(grant->signature, strbuf_str(&wanted), wanted.len);
     strbuf_free(&wanted);
     return is_signed && !strcmp(token->owner, definition->body.owner) ? 0 : fail_unsigned(definition, error);
 }
 
 static int pick_token(const struct describe_delegation_token_response *response,
-                      const struct sql_definition *definition, struct sql_delegation *out,
-                      struct sql_error *error) {
+                      const struct sql_definition *definition, const struct sql_grant *grant,
+                      struct sql_delegation *out, struct sql_error *error) {
     if (response->error_code) return fail_token(response->error_code, "find", error);
 
     for (int32_t i = 0; i < response->tokens_n; i++) {
         const struct describe_delegation_token_response_described_delegation_token *token =
             &response->tokens[i];
-        if (!kstr_is(token->token_id, definition->body.token) || token->expiry_timestamp < clock_wall_ms())
-            continue;
-        if (keep_token(token->token_id, token->principal_name, token->hmac, token->max_timestamp, out, error))
+        if (!kstr_is(token->token_id, grant->token) || token->expiry_timestamp < clock_wall_ms()) continue;
+        if (keep_token(token->token_id, token->principal_name, token->hmac, token->issue_timestamp,
+                       token->max_timestamp, out, error))
             return OE_INVALID;
-        return check_signature(definition, out, error);
+        return check_signature(definition, grant, out, error);
     }
     return fail_expired(error);
 }
 
 int sql_delegation_find(struct sql_cluster *cluster, const struct sql_definition *definition,
-                        struct sql_delegation *out, struct sql_error *error) {
-    if (!*definition->body.token) return fail_unsigned(definition, error);
+                        const struct sql_grant *grant, struct sql_delegation *out, struct sql_error *error) {
+    if (!*grant->token) return fail_unsigned(definition, error);
 
     struct describe_delegation_token_request_describe_delegation_token_owner owner = {
         KSTR(USER_TYPE), kstr_of(definition->body.owner)};
@@ -156,7 +157,7 @@ int sql_delegation_find(struct sql_cluster *cluster, const struct sql_definition
 
     int err = admin_ask(&link->admin, API_DESCRIBE_DELEGATION_TOKEN, &request, &response)
                   ? sql_link_fail(link, error)
-                  : pick_token(&response, definition, out, error);
+                  : pick_token(&response, definition, grant, out, error);
     sql_link_return(cluster, link);
     return err;
 }
@@ -187,3 +188,46 @@ void sql_delegation_revoke(struct sql_cluster *cluster, const struct sql_delegat
 }
 
 void sql_delegation_wipe(struct sql_delegation *token) { explicit_bzero(token, sizeof *token); }
+
+/* ---- from one token to the next ---- */
+
+static int store_grant(struct sql_definitions *definitions, const struct sql_definition *definition,
+                       const struct sql_delegation *token, struct sql_error *error) {
+    /* A broker from before KIP-373 is not told of the owner. */
+    if (strcmp(token->owner, definition->body.owner) != 0)
+        return sql_fail(error, "58000", "the cluster makes no delegation tokens for other users");
+
+    struct sql_grant grant = {.issued_ms = token->issued_ms, .expires_ms = token->ends_ms};
+    struct strbuf signature;
+    strbuf_init(&signature, SQL_TOKEN_TEXT);
+    sql_delegation_sign(token, definition->body_text, &signature);
+    memcpy(grant.token, token->id, sizeof grant.token);
+    snprintf(grant.signature, sizeof grant.signature, "%s", strbuf_str(&signature));
+
+    int err = strbuf_ok(&signature) ? sql_definitions_put_grant(definitions, definition, &grant, error)
+                                    : sql_fail_memory(error);
+    strbuf_free(&signature);
+    return err;
+}
+
+int sql_delegation_replace(struct sql_definitions *definitions, const struct sql_definition *definition,
+                           const char *renewer, struct sql_error *error) {
+    struct sql_delegation token = {0};
+    if (sql_delegation_create(definitions->cluster, definition->body.owner, renewer, &token, error))
+        return OE_INVALID;
+
+    /* After 58030 the record may be there, and the query then depends on the token. */
+    int err = store_grant(definitions, definition, &token, error);
+    if (err && strcmp(error->state, "58030") != 0) sql_delegation_revoke(definitions->cluster, &token);
+    sql_delegation_wipe(&token);
+    return err;
+}
+
+static bool has_lived(const struct sql_grant *grant, int thirds) {
+    return *grant->token &&
+           clock_wall_ms() - grant->issued_ms >= (grant->expires_ms - grant->issued_ms) / 3 * thirds;
+}
+
+bool sql_grant_is_due(const struct sql_grant *grant) { return has_lived(grant, 1); }
+
+bool sql_grant_is_expiring(const struct sql_grant *grant) { return has_lived(grant, 2); }

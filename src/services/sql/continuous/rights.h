@@ -6,37 +6,46 @@
  * 1. The creator's session asks for a token that one other user may renew: the web processes' own.
  * 2. It signs the definition with the token's HMAC, and stores only the token's id.
  * 3. A web process gets the HMAC from the cluster, as a renewer may, and checks the signature.
+ * 4. No renewal goes beyond a token's life. So after a third of it, a web process asks for another token of
+ *    the same owner (KIP-373), and signs the same body with that. Nobody renews the old one, so it expires.
  *
- * So a writer to the definitions' topic can stop a query, but cannot make one run as somebody else.
+ * Each signature is made by the owner, or after a check of the one before. So a writer to the definitions'
+ * topic can stop a query, but cannot make one run as somebody else.
  * One thread; blocks. */
 #ifndef OTTLA_SERVICES_SQL_CONTINUOUS_RIGHTS_H
 #define OTTLA_SERVICES_SQL_CONTINUOUS_RIGHTS_H
 
 #include "services/sql/continuous/definitions.h"
 
-enum { SQL_TOKEN_TEXT = 256, SQL_HMAC_MAX = 128 };
+enum { SQL_HMAC_MAX = 128 };
 
 /* A secret: sql_delegation_wipe it. */
 struct sql_delegation {
     char id[SQL_TOKEN_TEXT], owner[SQL_TOKEN_TEXT];
     uint8_t hmac[SQL_HMAC_MAX];
     int32_t hmac_len;
-    int64_t ends_ms; /* no renewal goes beyond this */
+    int64_t issued_ms, ends_ms; /* no renewal goes beyond its end */
 };
 
 int sql_cluster_has_authorizer(struct sql_cluster *cluster, bool *has, struct sql_error *error);
 /* Such a user can give any right to anybody. */
 int sql_cluster_may_alter(struct sql_cluster *cluster, bool *may, struct sql_error *error);
 
-/* For the cluster's present user, with the longest life that the brokers allow. */
-int sql_delegation_create(struct sql_cluster *cluster, const char *renewer, struct sql_delegation *out,
-                          struct sql_error *error);
+/* With the longest life that the brokers allow. owner NULL: the cluster's present user. */
+int sql_delegation_create(struct sql_cluster *cluster, const char *owner, const char *renewer,
+                          struct sql_delegation *out, struct sql_error *error);
 /* Appends the signature of a body's text. */
 void sql_delegation_sign(const struct sql_delegation *token, const char *text, struct strbuf *out);
-/* The token of a definition. 28000: it has none, or its owner has not signed this. 55000: it has expired, or
- * this user may not see it. */
+/* The token of one of a definition's grants. 28000: it has none, or its owner has not signed this. 55000: it
+ * has expired, or this user may not see it. */
 int sql_delegation_find(struct sql_cluster *cluster, const struct sql_definition *definition,
-                        struct sql_delegation *out, struct sql_error *error);
+                        const struct sql_grant *grant, struct sql_delegation *out, struct sql_error *error);
+/* Gives a definition a new grant. Only for one whose present grant sql_delegation_find has just accepted. */
+int sql_delegation_replace(struct sql_definitions *definitions, const struct sql_definition *definition,
+                           const char *renewer, struct sql_error *error);
+/* By the wall clock: it is time to replace it, or that is overdue. */
+bool sql_grant_is_due(const struct sql_grant *grant);
+bool sql_grant_is_expiring(const struct sql_grant *grant);
 /* *expires_ms: until when it is valid now. 55000: it has expired. */
 int sql_delegation_renew(struct sql_cluster *cluster, const struct sql_delegation *token, int64_t *expires_ms,
                          struct sql_error *error);

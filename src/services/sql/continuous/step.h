@@ -17,6 +17,7 @@ struct sql_stream_query {
     bool takes_parameters;
     const struct sql_value *parameters;
     int64_t grace_us;     /* how long a window stays open after its end */
+    int64_t recompute_us; /* how long after that a late record has it computed again */
     int64_t lookup_bytes; /* for all the tables that it keeps */
 };
 

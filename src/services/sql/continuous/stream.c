@@ -9,14 +9,11 @@
 #include "kafka/wire/kerr.h"
 #include "services/sql/catalog/catalog.h"
 #include "services/sql/continuous/lookup.h"
+#include "services/sql/continuous/truncation.h"
 #include "services/sql/tables/cell.h"
-#include "services/sql/tables/reader.h"
 
 enum {
-    /* Of all partitions together. */
-    STEP_OFFSETS = 200000,
-    STEP_BYTES = 32 << 20,
-    PANES_MAX = 100000,
+    PANES_MAX = 100000, /* of all partitions together */
 
     PAUSE_MS_LEAST = 10,
     PAUSE_MS_MOST = 200,
@@ -35,7 +32,8 @@ static int check_setting(const struct sql_stream *stream, struct kstr name, stru
         sql_fail(error, "0A000", "windows over the compacted topic \"%s\" are not supported",
                  stream->topic->name);
     else if (kstr_is(name, "retention.ms") && !number_parse(value, 0, INT64_MAX, &ms) &&
-             stream->windows.size_us / 1000 + stream->query.grace_us / 1000 >= ms)
+             stream->windows.size_us / 1000 + (stream->query.grace_us + stream->query.recompute_us) / 1000 >=
+                 ms)
         sql_fail(error, "0A000",
                  "windows that last longer than the retention of topic \"%s\" are not supported",
                  stream->topic->name);
@@ -72,6 +70,21 @@ static int check_configuration(struct sql_stream *stream, struct sql_error *erro
     return err;
 }
 
+/* Each step reads a literal such as 'now' again, so its windows would not be those of the step before. */
+static int check_windows_stay(struct sql_stream *stream, struct sql_error *error) {
+    struct sql_step step;
+    sql_step_open(&step, &stream->query);
+    step.context.transaction_us = step.context.statement_us -= 2 * SQL_DAY_US;
+
+    int err = sql_step_compile(&step, NULL, 0, error);
+    if (!err && !sql_windows_match(&stream->windows, &step.plan.window)) {
+        sql_fail(error, "0A000", "windows that depend on the present time are not supported");
+        err = sql_add_hint(error, "Give date_bin a fixed origin, such as '2000-01-01'.");
+    }
+    sql_step_close(&step);
+    return err;
+}
+
 /* As for a statement that runs once, a column that is not known makes the samples look further. */
 static int compile_first_step(struct sql_stream *stream, struct sql_error *error) {
     for (int searches = 0;; searches++) {
@@ -103,7 +116,7 @@ int sql_stream_open(struct sql_stream *stream, const struct sql_stream_query *qu
     stream->has_windows = plan->window.function != NULL;
     if (!stream->has_windows) return 0;
     if (sql_windows_init(&stream->windows, &plan->window, &stream->query.context, error)) return OE_INVALID;
-    return check_configuration(stream, error);
+    return check_windows_stay(stream, error) ?: check_configuration(stream, error);
 }
 
 void sql_stream_reset(struct sql_stream *stream) {
@@ -111,9 +124,10 @@ void sql_stream_reset(struct sql_stream *stream) {
     vec_free(&stream->places);
     vec_free(&stream->ends);
     stream->owns_new_partitions = false;
-    stream->origin_us = stream->open_us = -SQL_TIMESTAMP_INFINITY;
+    stream->origin_us = stream->kept_us = stream->open_us = stream->watermark_us = -SQL_TIMESTAMP_INFINITY;
+    stream->stale = (struct sql_streaming){0};
     stream->pause_ms = 0;
-    stream->share = STEP_OFFSETS;
+    stream->share = SQL_STEP_OFFSETS;
 }
 
 void sql_stream_close(struct sql_stream *stream) {
@@ -138,10 +152,10 @@ struct attempt {
     struct sql_output *output;
     struct sql_step step;
     const struct sql_table *table;
-    int owned;            /* partitions */
-    int64_t watermark_us; /* all records before this time count as arrived */
-    int64_t largest;      /* the most that a partition has had of its share */
-    bool has_more;
+    int owned;       /* partitions */
+    int64_t largest; /* the most that a partition has had of its share */
+    bool is_replay;  /* it reads only records that have been counted before */
+    bool has_more, is_held_back;
     struct sql_offset_range *ranges; /* for the engine, by partition */
 };
 
@@ -152,15 +166,28 @@ struct pass {
     int64_t earliest_us; /* of the records that are in time; INT64_MAX: there are none */
 };
 
+static bool is_empty(struct sql_streaming windows) { return windows.from_us >= windows.to_us; }
+
+static void note_stale_windows(struct sql_stream *stream, struct sql_span span) {
+    struct sql_streaming own = {span.first_us > stream->kept_us ? span.first_us : stream->kept_us,
+                                span.last_us < stream->open_us ? span.last_us + 1 : stream->open_us};
+    if (is_empty(own)) return;
+
+    if (is_empty(stream->stale)) stream->stale = own;
+    if (own.from_us < stream->stale.from_us) stream->stale.from_us = own.from_us;
+    if (own.to_us > stream->stale.to_us) stream->stale.to_us = own.to_us;
+}
+
 /* A record is late if one of its windows has closed without it. */
 static bool note_window(struct pass *pass, const struct record *record) {
     struct sql_stream *stream = pass->attempt->stream;
     int64_t us = sql_time_of_record(record->timestamp);
     struct sql_span span = sql_windows_at(&stream->windows, us);
-    if (span.last_us < stream->open_us) return true;
+    if (span.last_us < stream->kept_us) return true;
 
     sql_panes_add(&pass->place->panes, span, record->offset, PANES_MAX / pass->attempt->owned + 1);
-    if (us < pass->earliest_us) pass->earliest_us = us;
+    if (span.last_us >= stream->open_us && us < pass->earliest_us) pass->earliest_us = us;
+    if (!pass->attempt->is_replay) note_stale_windows(stream, span);
     return span.first_us < stream->open_us && stream->origin_us < stream->open_us;
 }
 
@@ -181,36 +208,36 @@ static bool note_record(void *context, const struct record *record) {
     return false;
 }
 
-static int check_extent(const struct sql_topic *topic, int32_t partition, const struct sql_place *place,
-                        struct sql_error *error) {
-    const struct sql_partition *extent = &topic->partitions[partition];
+/* The reader has not fetched yet. */
+static int check_extent(const struct sql_reader *reader, struct sql_place *place, struct sql_error *error) {
+    const struct sql_topic *topic = reader->topic;
+    const struct sql_partition *extent = &topic->partitions[reader->partition];
     if (place->needed < extent->start)
-        return sql_fail_overtaken(error, topic->name, partition, place->needed);
+        return sql_fail_overtaken(error, topic->name, reader->partition, place->needed);
     if (place->seen <= extent->end) return 0;
 
+    if (sql_check_truncation(reader, &place->last_batch, error)) return OE_INVALID;
     return sql_fail(error, "58030",
                     "partition %d of topic \"%s\" ends at offset %lld, but the query has come to %lld",
-                    partition, topic->name, (long long)extent->end, (long long)place->seen);
+                    reader->partition, topic->name, (long long)extent->end, (long long)place->seen);
 }
 
-/* A partition that has been read to its end vouches for the present. One that has not vouches only for the
- * earliest record that it has just had, so that a single clock that is ahead closes nothing. */
-static int read_ahead(struct attempt *attempt, int32_t partition, struct sql_error *error) {
+/* Reads up to `share` offsets. *earliest_us: as in struct pass. */
+static int read_ahead(struct attempt *attempt, int32_t partition, int64_t share, int64_t *earliest_us,
+                      struct sql_error *error) {
     const struct sql_table *table = attempt->table;
     struct sql_place *place = &attempt->stream->places.at[partition];
-    if (check_extent(table->topic, partition, place, error)) return OE_INVALID;
-
     int64_t from = place->next, end = table->topic->partitions[partition].end;
-    int64_t share = STEP_OFFSETS / attempt->owned + 1;
-    if (share > attempt->stream->share) share = attempt->stream->share;
+    int64_t to = attempt->is_replay ? place->seen : end;
+
     struct pass pass = {attempt, place, .earliest_us = INT64_MAX};
     struct sql_reader reader = {
         table->cluster,       table->topic,     partition,    table->cluster->is_cancelled,
-        .wants = note_record, .context = &pass, .next = from, .to = end - from > share ? from + share : end};
-
-    int err = 0;
-    while (!err && reader.next < reader.to && pass.bytes <= STEP_BYTES / attempt->owned)
+        .wants = note_record, .context = &pass, .next = from, .to = to - from > share ? from + share : to};
+    int err = check_extent(&reader, place, error);
+    while (!err && reader.next < reader.to && pass.bytes <= SQL_STEP_BYTES / attempt->owned)
         err = sql_reader_fetch(&reader, error);
+    if (!err) err = sql_check_truncation(&reader, &place->last_batch, error);
     sql_reader_free(&reader);
     if (err) return err;
 
@@ -218,61 +245,135 @@ static int read_ahead(struct attempt *attempt, int32_t partition, struct sql_err
     if (place->seen < place->next) place->seen = place->next;
     place->has_changed |= place->next > from;
     if (place->next - from > attempt->largest) attempt->largest = place->next - from;
-    if (place->next == end) return 0;
-
-    /* After a restart, no window closes until the records that were counted as in time are known again. */
-    attempt->has_more = true;
-    if (place->next < place->seen || pass.earliest_us == INT64_MAX)
-        pass.earliest_us = -SQL_TIMESTAMP_INFINITY;
-    if (pass.earliest_us < attempt->watermark_us) attempt->watermark_us = pass.earliest_us;
+    attempt->has_more |= place->next < end;
+    *earliest_us = pass.earliest_us;
     return 0;
 }
 
-/* ---- choosing what the engine reads ---- */
+static int read_without_windows(struct attempt *attempt, struct sql_error *error) {
+    int64_t share = SQL_STEP_OFFSETS / attempt->owned + 1, ignored;
+    if (share > attempt->stream->share) share = attempt->stream->share;
 
-static int64_t first_open_window(struct sql_stream *stream, int64_t watermark_us) {
-    if (!sql_timestamp_is_finite(watermark_us)) return stream->open_us;
-
-    int64_t us = sql_windows_at(&stream->windows, watermark_us - stream->query.grace_us).first_us;
-    return us > stream->open_us ? us : stream->open_us;
+    vec_each (end, &attempt->stream->ends) {
+        if (read_ahead(attempt, end->partition, share, &ignored, error)) return OE_INVALID;
+    }
+    return 0;
 }
 
-/* The share also bounds the panes that one step closes. */
+/* ---- closing windows ---- */
+
+/* The time that a partition vouches for, from the present and its high watermark. One that is behind vouches
+ * only for the earliest record that it has just had, so that a single clock that is ahead closes nothing. */
+static int64_t vouch(struct attempt *attempt, const struct offset_at *high, int64_t earliest_us) {
+    struct sql_place *place = &attempt->stream->places.at[high->partition];
+    int64_t now_us = attempt->step.context.statement_us; /* from before any offset was asked for */
+
+    /* Records in or behind an open transaction have been written, but cannot be read yet. */
+    if (place->next >= place->awaited_offset) {
+        place->complete_us = place->awaited_us;
+        place->awaited_offset = high->offset;
+        place->awaited_us = now_us;
+    } else {
+        attempt->is_held_back = true;
+    }
+    if (place->next >= high->offset) place->complete_us = now_us;
+
+    if (place->next < attempt->table->topic->partitions[high->partition].end)
+        return earliest_us == INT64_MAX ? -SQL_TIMESTAMP_INFINITY : earliest_us;
+    return place->complete_us ? place->complete_us : -SQL_TIMESTAMP_INFINITY;
+}
+
+/* first_us: the result is never before this. */
+static int64_t first_open_window(struct sql_stream *stream, int64_t watermark_us, int64_t wait_us,
+                                 int64_t first_us) {
+    if (!sql_timestamp_is_finite(watermark_us)) return first_us;
+
+    int64_t us = sql_windows_at(&stream->windows, watermark_us - stream->query.grace_us - wait_us).first_us;
+    return us > first_us ? us : first_us;
+}
+
+static bool closes_windows(struct sql_stream *stream, int64_t watermark_us) {
+    return first_open_window(stream, watermark_us, 0, stream->open_us) > stream->open_us;
+}
+
+/* Reads nothing while windows are left to close, so that the share can be small without harm to the
+ * watermark. No window closes in a replay: the records that were counted as in time must be known again. */
+static int read_with_windows(struct attempt *attempt, struct sql_error *error) {
+    struct sql_stream *stream = attempt->stream;
+    const struct sql_table *table = attempt->table;
+    struct sql_retry retry = {table->cluster, table->topic, table->cluster->is_cancelled,
+                              .counts_uncommitted = true};
+    if (sql_topic_ask_offsets(&retry, stream->ends.at, stream->ends.n, error)) return OE_INVALID;
+
+    bool is_busy = closes_windows(stream, stream->watermark_us);
+    vec_each (place, &stream->places) attempt->is_replay |= place->next < place->seen;
+    attempt->has_more = is_busy || attempt->is_replay;
+
+    int64_t share = is_busy ? 0 : SQL_STEP_OFFSETS / attempt->owned + 1;
+    int64_t watermark_us = attempt->step.context.statement_us;
+    vec_each (high, &stream->ends) {
+        int64_t earliest_us = INT64_MAX;
+        if (read_ahead(attempt, high->partition, share, &earliest_us, error)) return OE_INVALID;
+
+        int64_t us = vouch(attempt, high, earliest_us);
+        if (us < watermark_us) watermark_us = us;
+    }
+    if (!is_busy && !attempt->is_replay) stream->watermark_us = watermark_us;
+    return 0;
+}
+
+/* The windows of late records are computed in the step that counts those records, and no others are then. */
 static void choose_windows(struct attempt *attempt) {
     struct sql_stream *stream = attempt->stream;
-    int64_t until_us = first_open_window(stream, attempt->watermark_us);
-
     attempt->largest = 0;
+    if (!is_empty(stream->stale)) {
+        attempt->step.windows = stream->stale;
+        attempt->has_more = true;
+        return;
+    }
+
+    int64_t until_us = first_open_window(stream, stream->watermark_us, 0, stream->open_us);
     vec_each (place, &stream->places) {
-        if (place->panes.n > attempt->largest) attempt->largest = place->panes.n;
-        if (place->panes.n <= stream->share || place->panes.at[stream->share].span.last_us >= until_us)
+        int first = sql_panes_find(&place->panes, stream->open_us), open = place->panes.n - first;
+        if (open > attempt->largest) attempt->largest = open;
+        if (open <= stream->share || place->panes.at[first + stream->share].span.last_us >= until_us)
             continue;
-        until_us = place->panes.at[stream->share].span.last_us;
+
+        until_us = place->panes.at[first + stream->share].span.last_us;
         attempt->has_more = true;
     }
     if (attempt->largest > stream->share) attempt->largest = stream->share;
     attempt->step.windows = (struct sql_streaming){stream->open_us, until_us};
 }
 
+static void close_windows(struct sql_stream *stream, int64_t until_us) {
+    if (until_us > stream->open_us) stream->open_us = until_us;
+    stream->stale = (struct sql_streaming){0};
+
+    int64_t kept_us =
+        first_open_window(stream, stream->watermark_us, stream->query.recompute_us, stream->kept_us);
+    stream->kept_us = kept_us < stream->open_us ? kept_us : stream->open_us;
+}
+
+/* ---- the second pass ---- */
+
 /* Returns whether there is anything to read. */
 static bool choose_ranges(struct attempt *attempt) {
     const struct sql_stream *stream = attempt->stream;
-    const struct sql_streaming *windows = &attempt->step.windows;
+    struct sql_streaming windows = attempt->step.windows;
     bool has_any = false;
 
     for (int32_t i = 0; i < attempt->table->topic->partitions_n; i++) {
         const struct sql_place *place = &stream->places.at[i];
         struct sql_range range = {0};
         if (place->is_owned && !stream->has_windows) range = (struct sql_range){place->needed, place->next};
-        if (windows->from_us < windows->to_us) range = sql_panes_before(&place->panes, windows->to_us);
+        if (!is_empty(windows)) range = sql_panes_between(&place->panes, windows.from_us, windows.to_us);
 
         attempt->ranges[i] = (struct sql_offset_range){i, range.from, range.to};
         has_any |= range.from < range.to;
     }
     return has_any;
 }
-
-/* ---- the second pass ---- */
 
 static int use_lookups(struct attempt *attempt, struct sql_error *error) {
     struct sql_stream *stream = attempt->stream;
@@ -303,8 +404,10 @@ static int run_engine(struct attempt *attempt, int64_t *rows, struct sql_error *
         return OE_INVALID;
 
     /* A name may have come to mean something else, such as a new field in the place of a lookup's. */
-    if (sql_step_table(step, step->plan.stream_scan) != table ||
-        !step->plan.window.function == attempt->stream->has_windows)
+    const struct sql_stream *stream = attempt->stream;
+    bool has_same_windows = stream->has_windows ? sql_windows_match(&stream->windows, &step->plan.window)
+                                                : !step->plan.window.function;
+    if (sql_step_table(step, step->plan.stream_scan) != table || !has_same_windows)
         return sql_fail(error, "0A000", "the meaning of the query has changed while it was going on");
 
     struct sql_query *query;
@@ -322,15 +425,19 @@ static int run_engine(struct attempt *attempt, int64_t *rows, struct sql_error *
 
 /* ---- a step ---- */
 
+int sql_stream_check_topic(const struct sql_stream *stream, const struct uuid *id, struct sql_error *error) {
+    if (uuid_equal(id, &stream->topic->id)) return 0;
+    return sql_fail(error, "72000", "topic \"%s\" has been deleted and created again", stream->topic->name);
+}
+
 static int find_topic(struct attempt *attempt, struct sql_error *error) {
     struct sql_stream *stream = attempt->stream;
     attempt->table = sql_step_find_topic(&attempt->step, stream->topic->name, error);
-    if (!attempt->table) return OE_INVALID;
+    if (!attempt->table || sql_stream_check_topic(stream, &attempt->table->topic->id, error))
+        return OE_INVALID;
 
     /* A broker whose metadata lags may know fewer partitions. */
     const struct sql_topic *topic = attempt->table->topic;
-    if (!uuid_equal(&topic->id, &stream->topic->id))
-        return sql_fail(error, "72000", "topic \"%s\" has been deleted and created again", topic->name);
     if (!topic->partitions_n || topic->partitions_n < stream->places.n)
         return sql_fail(error, "58030", "the cluster does not name all partitions of topic \"%s\"",
                         topic->name);
@@ -350,13 +457,13 @@ static int find_topic(struct attempt *attempt, struct sql_error *error) {
 
 static void advance(struct attempt *attempt, int64_t rows) {
     struct sql_stream *stream = attempt->stream;
-    if (stream->has_windows) stream->open_us = attempt->step.windows.to_us;
+    if (stream->has_windows) close_windows(stream, attempt->step.windows.to_us);
 
     vec_each (place, &stream->places) {
         if (!place->is_owned) continue;
-        sql_panes_close(&place->panes, stream->open_us);
-        struct sql_range open = sql_panes_before(&place->panes, SQL_TIMESTAMP_INFINITY);
-        int64_t needed = open.to ? open.from : place->next;
+        sql_panes_forget(&place->panes, stream->kept_us);
+        struct sql_range kept = sql_panes_between(&place->panes, stream->kept_us, SQL_TIMESTAMP_INFINITY);
+        int64_t needed = kept.to ? kept.from : place->next;
 
         place->has_changed |= rows || needed != place->needed;
         place->needed = needed;
@@ -367,21 +474,19 @@ static void advance(struct attempt *attempt, int64_t rows) {
 
 static int try_step(struct attempt *attempt, struct sql_error *error) {
     struct sql_stream *stream = attempt->stream;
-    attempt->watermark_us = attempt->step.context.statement_us; /* from before the ends are asked for */
     if (find_topic(attempt, error)) return OE_INVALID;
 
     /* Without windows there are no panes, so a copy of the places can undo the first pass. */
     size_t size = (size_t)stream->places.n * sizeof *stream->places.at;
     const void *before = arena_memdup(&attempt->step.arena, stream->places.at, size);
-    int err = before ? 0 : sql_fail_memory(error);
-    for (int32_t i = 0; i < stream->places.n && !err; i++)
-        if (stream->places.at[i].is_owned) err = read_ahead(attempt, i, error);
+    if (!before) return sql_fail_memory(error);
+    int err = stream->has_windows ? read_with_windows(attempt, error) : read_without_windows(attempt, error);
 
     int64_t rows = 0;
     if (!err && stream->has_windows) choose_windows(attempt);
     if (!err && choose_ranges(attempt)) err = run_engine(attempt, &rows, error);
     if (!err) advance(attempt, rows);
-    if (err && before && !stream->has_windows) memcpy(stream->places.at, before, size);
+    if (err && !stream->has_windows) memcpy(stream->places.at, before, size);
     return err;
 }
 
@@ -399,8 +504,9 @@ static int take_step(struct sql_stream *stream, struct sql_output *output, struc
 
         if (!err) {
             stream->stepped_ms = clock_mono_ms();
-            stream->pause_ms = attempt.has_more ? 0 : PAUSE_MS_LEAST;
-            if (stream->share < STEP_OFFSETS) stream->share *= 2;
+            stream->pause_ms = attempt.is_held_back ? PAUSE_MS_MOST : PAUSE_MS_LEAST;
+            if (attempt.has_more) stream->pause_ms = 0;
+            if (stream->share < SQL_STEP_OFFSETS) stream->share *= 2;
             return 0;
         }
 
@@ -414,7 +520,7 @@ static int take_step(struct sql_stream *stream, struct sql_output *output, struc
 /* While nothing happens, this is all that a stream asks the cluster. */
 static int check_due(struct sql_stream *stream, bool *is_due, struct sql_error *error) {
     *is_due = !stream->pause_ms || clock_mono_ms() - stream->stepped_ms >= REFRESH_MS ||
-              (stream->has_windows && first_open_window(stream, clock_wall_ms() * 1000) > stream->open_us);
+              (stream->has_windows && closes_windows(stream, clock_wall_ms() * 1000));
     if (*is_due) return 0;
 
     struct sql_cluster *cluster = sql_tables_cluster(stream->query.tables);
@@ -436,52 +542,4 @@ int sql_stream_step(struct sql_stream *stream, struct sql_output *output, struct
         check_configuration(stream, error))
         return OE_INVALID;
     return take_step(stream, output, error);
-}
-
-/* ---- EXPLAIN ---- */
-
-static void explain_windows(const struct sql_stream *stream, struct strbuf *out) {
-    const struct sql_windows *windows = &stream->windows;
-    strbuf_adds(out, windows->slide_us ? "  Hopping windows: " : "  Tumbling windows: ");
-    sql_windows_describe(windows, out);
-
-    strbuf_adds(out, "\n  Grace period: ");
-    sql_value_write(SQL_INTERVAL, SQL_FORMAT_TEXT, &(struct sql_value){.interval.us = stream->query.grace_us},
-                    &stream->query.context, out);
-    strbuf_adds(out,
-                "\n  A step notes the times of the new records, and reads those of the windows that close\n");
-
-    int64_t times = windows->slide_us ? (windows->size_us - 1) / windows->slide_us + 1 : 1;
-    if (times > 1) strbuf_addf(out, "  Each record is decoded up to %lld times\n", (long long)times);
-}
-
-static int count_used(const struct sql_plan_scan *scan, int columns_n) {
-    int n = 0;
-    for (int i = 0; i < columns_n; i++) n += scan->is_used[i];
-    return n;
-}
-
-void sql_stream_explain(const struct sql_stream *stream, struct strbuf *out) {
-    const struct sql_plan *plan = &stream->first.plan;
-    int fields_n = sql_step_table(&stream->first, plan->stream_scan)->layout->fields_n;
-    strbuf_addf(out, "Stream on public.%s\n  Partitions: %d\n", stream->topic->name,
-                stream->topic->partitions_n);
-    if (stream->has_windows)
-        explain_windows(stream, out);
-    else
-        strbuf_addf(out, "  A step reads the new records, up to about %d offsets or %d MB\n", STEP_OFFSETS,
-                    STEP_BYTES >> 20);
-    strbuf_addf(out, "  Fields decoded: %d of %d\n", count_used(&plan->scans[plan->stream_scan], fields_n),
-                fields_n);
-
-    for (int i = 0; i < plan->scans_n; i++) {
-        const struct sql_relation *relation = plan->scans[i].relation;
-        if (i == plan->stream_scan) continue;
-
-        strbuf_addf(out, "Lookup in latest.%s\n", relation->name);
-        strbuf_addf(out, "  Loaded once from %lld offsets; a step reads only its new records\n",
-                    (long long)relation->estimated_rows);
-        strbuf_addf(out, "  Columns in memory: %d of %d\n", count_used(&plan->scans[i], relation->columns_n),
-                    relation->columns_n);
-    }
 }

@@ -7,6 +7,10 @@
 #include "services/sql/continuous/step.h"
 #include "services/sql/continuous/windows.h"
 #include "services/sql/engine/engine.h"
+#include "services/sql/tables/reader.h"
+
+/* The most that a step reads, of all partitions together. */
+enum { SQL_STEP_OFFSETS = 200000, SQL_STEP_BYTES = 32 << 20 };
 
 struct sql_lookup;
 
@@ -30,9 +34,14 @@ struct sql_place {
     bool has_changed; /* the owner clears it */
     int64_t needed;   /* the first offset that a later step will read */
     int64_t next;     /* the first offset that the panes do not know */
-    int64_t seen;     /* the first offset that has not been counted; beyond `next` only after a restart */
+    int64_t seen;     /* the first offset that has not been counted; beyond `next` during a replay */
+    struct sql_batch_end last_batch;
     struct sql_counts counts;
+
+    /* With windows. */
     struct sql_panes panes;
+    int64_t complete_us; /* all that was written before this time has been read; 0: not known */
+    int64_t awaited_offset, awaited_us; /* that will hold for this time when `next` has come to this offset */
 };
 
 /* It must not move. */
@@ -45,11 +54,14 @@ struct sql_stream {
 
     VEC(struct sql_place) places; /* by partition */
     bool owns_new_partitions;
-    int64_t origin_us, open_us; /* the first window that it has ever had, and the first that is still open */
-    int pause_ms;               /* how long to wait before the next step */
+    /* The first window that it has ever had, that it could compute again, and that is open; in this order. */
+    int64_t origin_us, kept_us, open_us;
+    int pause_ms; /* how long to wait before the next step */
 
     /* private */
-    int64_t share; /* offsets of each partition in one step */
+    int64_t share;              /* of each partition in one step: offsets, or panes that close */
+    int64_t watermark_us;       /* all records before this time count as arrived */
+    struct sql_streaming stale; /* covers the closed windows that are to be computed again */
     int64_t stepped_ms, checked_ms;
     VEC(struct offset_at) ends;
     VEC(struct sql_lookup *) lookups; /* by scan */
@@ -63,6 +75,8 @@ void sql_stream_close(struct sql_stream *stream);
 void sql_stream_reset(struct sql_stream *stream);
 /* The place of a partition, which is added if it is new. */
 struct sql_place *sql_stream_place(struct sql_stream *stream, int32_t partition);
+/* 72000: the topic that it has opened does not have this id. */
+int sql_stream_check_topic(const struct sql_stream *stream, const struct uuid *id, struct sql_error *error);
 
 /* Does nothing if there is nothing to do. After an error, the output has been discarded. */
 int sql_stream_step(struct sql_stream *stream, struct sql_output *output, struct sql_error *error);

@@ -92,10 +92,24 @@ void sql_windows_describe(const struct sql_windows *windows, struct strbuf *out)
     if (window->arguments_n == 2) strbuf_addf(out, " in %s", sql_zone_name(windows->call.context->zone));
 }
 
+bool sql_windows_match(const struct sql_windows *windows, const struct sql_window *window) {
+    if (!window->function) return false;
+
+    struct strbuf own, other;
+    strbuf_init(&own, SCRATCH_MAX);
+    strbuf_init(&other, SCRATCH_MAX);
+    sql_windows_describe(windows, &own);
+    sql_windows_describe(&(struct sql_windows){*window, windows->call}, &other);
+
+    bool is_same = !strcmp(strbuf_str(&own), strbuf_str(&other));
+    strbuf_free(&own);
+    strbuf_free(&other);
+    return is_same;
+}
+
 /* ---- panes ---- */
 
-/* The first one whose last window is at least this. */
-static int find_pane(const struct sql_panes *panes, int64_t us) {
+int sql_panes_find(const struct sql_panes *panes, int64_t us) {
     int low = 0, high = panes->n;
     while (low < high) {
         int middle = low + (high - low) / 2;
@@ -108,7 +122,7 @@ static int find_pane(const struct sql_panes *panes, int64_t us) {
 }
 
 void sql_panes_add(struct sql_panes *panes, struct sql_span span, int64_t offset, int most) {
-    int i = find_pane(panes, span.last_us);
+    int i = sql_panes_find(panes, span.last_us);
     bool is_known = i < panes->n && panes->at[i].span.last_us == span.last_us;
     if (!is_known && panes->n < most) vec_insert(panes, i, (struct sql_pane){span, {offset}});
 
@@ -118,21 +132,21 @@ void sql_panes_add(struct sql_panes *panes, struct sql_span span, int64_t offset
     pane->offsets.to = offset + 1;
 }
 
-struct sql_range sql_panes_before(const struct sql_panes *panes, int64_t us) {
+struct sql_range sql_panes_between(const struct sql_panes *panes, int64_t from_us, int64_t to_us) {
     struct sql_range all = {0};
-    for (int i = 0; i < panes->n; i++) {
+    for (int i = sql_panes_find(panes, from_us); i < panes->n; i++) {
         const struct sql_pane *pane = &panes->at[i];
-        if (pane->span.first_us >= us && us != SQL_TIMESTAMP_INFINITY) continue;
+        if (pane->span.first_us >= to_us && to_us != SQL_TIMESTAMP_INFINITY) continue;
         if (!all.to || pane->offsets.from < all.from) all.from = pane->offsets.from;
         if (pane->offsets.to > all.to) all.to = pane->offsets.to;
     }
     return all;
 }
 
-void sql_panes_close(struct sql_panes *panes, int64_t us) {
-    int closed = find_pane(panes, us);
-    if (!closed) return;
+void sql_panes_forget(struct sql_panes *panes, int64_t us) {
+    int gone = sql_panes_find(panes, us);
+    if (!gone) return;
 
-    panes->n -= closed;
-    memmove(panes->at, panes->at + closed, (size_t)panes->n * sizeof *panes->at);
+    panes->n -= gone;
+    memmove(panes->at, panes->at + gone, (size_t)panes->n * sizeof *panes->at);
 }

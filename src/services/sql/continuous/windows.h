@@ -26,6 +26,8 @@ void sql_windows_free(struct sql_windows *windows);
 struct sql_span sql_windows_at(struct sql_windows *windows, int64_t us);
 /* Appends a text that is the same just for the same windows. */
 void sql_windows_describe(const struct sql_windows *windows, struct strbuf *out);
+/* Does another plan have these windows? */
+bool sql_windows_match(const struct sql_windows *windows, const struct sql_window *window);
 
 /* The records of one partition that have the same last window. Others may lie between them. */
 struct sql_pane {
@@ -40,9 +42,11 @@ struct sql_panes {
 
 /* Offsets come in ascending order. Beyond `most` panes, a record widens a neighbour. */
 void sql_panes_add(struct sql_panes *panes, struct sql_span span, int64_t offset, int most);
-/* The offsets that cover all records with a window before this one; empty if there are none. */
-struct sql_range sql_panes_before(const struct sql_panes *panes, int64_t us);
+/* The index of the first one whose last window is at least this; `n` if there is none. */
+int sql_panes_find(const struct sql_panes *panes, int64_t us);
+/* The offsets that cover all records with a window that begins in this range; empty if there are none. */
+struct sql_range sql_panes_between(const struct sql_panes *panes, int64_t from_us, int64_t to_us);
 /* Forgets the records that have only windows before this one. */
-void sql_panes_close(struct sql_panes *panes, int64_t us);
+void sql_panes_forget(struct sql_panes *panes, int64_t us);
 
 #endif

@@ -32,8 +32,7 @@ int sql_portal_begin_stream(struct sql_portal *portal, struct sql_stream_query *
     const struct sql_session *session = portal->session;
     *query = (struct sql_stream_query){session->tables, portal->select->context,
                                        .lookup_bytes = session->options.limits.memory_bytes / 2};
-    return sql_read_grace(tree_text(portal->statement.node, "grace"), &query->context, &query->grace_us,
-                          error);
+    return sql_read_durations(portal->statement.node, query, error);
 }
 
 /* ---- as the stream's output ---- */

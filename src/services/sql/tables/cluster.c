@@ -166,7 +166,8 @@ int sql_topic_ask_offsets(struct sql_retry *retry, struct offset_at *queries, in
     int err = 0;
 
     while (!err) {
-        int16_t code = offsets_ask(&link->admin, queries, n, true) ? KERR_NETWORK_EXCEPTION : 0;
+        int16_t code =
+            offsets_ask(&link->admin, queries, n, !retry->counts_uncommitted) ? KERR_NETWORK_EXCEPTION : 0;
         for (int i = 0; i < n && !code; i++) code = queries[i].error;
         if (!code) break;
         err = sql_retry_prepare(retry, link, code, queries, n, error);

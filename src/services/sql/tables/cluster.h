@@ -65,7 +65,8 @@ struct sql_retry {
     struct sql_cluster *cluster;
     const struct sql_topic *topic;
     const atomic_bool *is_cancelled;
-    int64_t until_ms; /* 0: no attempt has failed yet */
+    int64_t until_ms;        /* 0: no attempt has failed yet */
+    bool counts_uncommitted; /* the latest offset is the high watermark */
 };
 
 /* After an attempt has failed with Kafka's `code`: waits a moment, and looks up the leaders of the n

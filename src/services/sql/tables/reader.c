@@ -101,6 +101,12 @@ static void keep_record(void *context, const struct record *record) {
         attempt->fetch.to = record->offset + 1;
 }
 
+static void note_batch(void *context, const uint8_t *batch) {
+    struct sql_reader *reader = ((struct attempt *)context)->reader;
+    if (batch_magic(batch) >= 2 && batch_leader_epoch(batch) >= 0)
+        reader->last_batch = (struct sql_batch_end){batch_leader_epoch(batch), batch_last_offset(batch) + 1};
+}
+
 /* ---- fetching ---- */
 
 /* Takes over a broker's answer. 0; or a retriable code of Kafka's, if it has brought nothing.
@@ -154,6 +160,7 @@ static int fetch_with(struct sql_reader *reader, struct sql_link *link, struct s
                                              .wait_ms = reader->wait_ms,
                                              .each = keep_record,
                                              .ctx = &attempt,
+                                             .each_batch = note_batch,
                                              .topic_id = topic->id,
                                              .leader_epoch = NO_LEADER_EPOCH};
         const struct admin_fetch *fetch = &attempt.fetch;

@@ -12,6 +12,11 @@
 /* What a reader keeps of a record. The length of a key or value is there in any case. */
 enum { SQL_KEEP_KEY = 1, SQL_KEEP_VALUE = 2, SQL_KEEP_HEADERS = 4, SQL_KEEP_ALL = 7 };
 
+/* A batch's leader epoch, and the offset after it. {0}: there is none. */
+struct sql_batch_end {
+    int64_t epoch, offset;
+};
+
 struct sql_reader {
     /* set by the owner, who zeroes the rest */
     struct sql_cluster *cluster;
@@ -28,6 +33,7 @@ struct sql_reader {
     /* What the last fetch has kept, until the next. Each value is padded for members.h. */
     struct record *records;
     int records_n;
+    struct sql_batch_end last_batch; /* of all fetches */
 
     /* private */
     int records_cap;

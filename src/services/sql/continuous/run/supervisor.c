@@ -3,7 +3,8 @@
  * 1. A worker stops when its query is dropped, paused, changed, or has failed for good on any node.
  * 2. One that fails, crashes or hangs is started again after a pause that grows.
  * 3. A failure that will come again, such as a division by zero, is final until the query is changed.
- * 4. Before each start, and once a minute, the query's rights are checked, and its token is renewed.
+ * 4. Before each start, and once a minute, the query's rights are checked, and its token is renewed or
+ *    replaced. A worker is started again with the new token.
  *
  * While the definitions cannot be read, the workers go on. */
 #include "services/sql/continuous/run/supervisor.h"
@@ -34,6 +35,7 @@ enum {
     PAUSE_MS_LEAST = 250,
     PAUSE_MS_MOST = 30000,
     CHECK_MS = 60000,
+    SPREAD_MS = 10000, /* until all brokers know a new token, at most */
     SILENCE_MS = 5000, /* between the reports of a worker that is well, at most */
     REPORTS_AT_ONCE = 64,
 };
@@ -45,6 +47,8 @@ struct run {
     int64_t start_at_ms, pause_ms, check_at_ms, renew_at_ms;
     struct sql_failure failure; /* the newest */
     bool owes_report;
+    struct sql_grant grant;
+    bool is_renewed; /* this process has renewed that token, so it was made for continuous queries */
 
     /* Its worker. */
     int pid, control;                         /* pid 0: there is none */
@@ -252,6 +256,7 @@ static int renew_token(struct sql_supervisor *supervisor, struct run *run, const
         int64_t expires_ms = 0;
         err = sql_delegation_renew(&supervisor->cluster, token, &expires_ms, error);
         if (err) LOG_LIMITED(LOG_WARN, "sql", "%s", error->message);
+        run->is_renewed |= !err;
 
         int64_t wait_ms = err ? PAUSE_MS_MOST : (expires_ms - clock_wall_ms()) / 2;
         run->renew_at_ms = clock_mono_ms() + (wait_ms > ROUND_MS ? wait_ms : ROUND_MS);
@@ -259,6 +264,19 @@ static int renew_token(struct sql_supervisor *supervisor, struct run *run, const
 
     if (run->renew_at_ms < run->check_at_ms) run->check_at_ms = run->renew_at_ms;
     return err && !strcmp(error->state, "55000") ? err : 0;
+}
+
+/* The query goes on with its present token if this fails. */
+static void replace_token(struct sql_supervisor *supervisor, const struct run *run,
+                          const struct sql_definition *definition) {
+    struct sql_error error;
+    if (run->is_renewed && sql_grant_is_due(&run->grant) &&
+        sql_delegation_replace(&supervisor->definitions, definition, supervisor->login.user, &error))
+        LOG_LIMITED(
+            LOG_WARN, "sql",
+            "the continuous query %s will stop unless %s gets it a new token, which takes CreateTokens "
+            "on User:%s: %s",
+            definition->body.name, supervisor->login.user, definition->body.owner, error.message);
 }
 
 /* Also starts the worker if `starts`. Without a login for tokens, this process leaves the query to others. */
@@ -280,8 +298,14 @@ static int check_rights(struct sql_supervisor *supervisor, struct run *run,
     }
 
     struct sql_delegation token;
-    int err = sql_delegation_find(&supervisor->cluster, definition, &token, error);
+    int err = sql_delegation_find(&supervisor->cluster, definition, &run->grant, &token, error);
+    if (err && !strcmp(error->state, "55000") && llabs(clock_wall_ms() - run->grant.issued_ms) < SPREAD_MS) {
+        run->start_at_ms = run->check_at_ms = clock_mono_ms() + ROUND_MS;
+        return 0;
+    }
+
     if (!err) err = renew_token(supervisor, run, &token, error);
+    if (!err) replace_token(supervisor, run, definition);
     if (!err && starts) err = start_with_token(supervisor, run, definition->body_text, &token, error);
     sql_delegation_wipe(&token);
     return err;
@@ -300,8 +324,22 @@ static struct run *find_run(struct sql_supervisor *supervisor, const struct sql_
     return &supervisor->runs.at[supervisor->runs.n - 1];
 }
 
+static void follow_grant(const struct sql_supervisor *supervisor, struct run *run,
+                         const struct sql_definition *definition) {
+    struct sql_grant grant = sql_definitions_grant(&supervisor->definitions, definition);
+    bool is_same = !strcmp(grant.token, run->grant.token);
+    run->grant = grant;
+    if (is_same) return;
+
+    stop_worker(run, supervisor->settings.kill_ms);
+    run->is_renewed = false;
+    run->check_at_ms = run->renew_at_ms = 0;
+}
+
 static void follow_definition(struct sql_supervisor *supervisor, const struct sql_definition *definition) {
     struct run *run = find_run(supervisor, definition);
+    follow_grant(supervisor, run, definition);
+
     bool is_wanted = !definition->is_paused && !definition->failure.is_final && !run->failure.is_final;
     if (!is_wanted) stop_worker(run, supervisor->settings.kill_ms);
 

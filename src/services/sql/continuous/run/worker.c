@@ -137,12 +137,16 @@ static int open_query(struct worker *worker, struct sql_error *error) {
         return sql_fail(error, "42601", "a continuous query must be an INSERT INTO ... SELECT");
 
     struct sql_stream_query query = {worker->tables, .grace_us = worker->body.grace_us,
+                                     .recompute_us = worker->body.recompute_us,
                                      .lookup_bytes = worker->settings.memory_bytes / 2};
     if (make_context(worker, &query.context, error) || assume_fields(worker, error) ||
         sql_sink_init(&worker->sink, statements->node, &query, &worker->memory, error))
         return OE_INVALID;
     worker->sink.limits = &worker->limits;
-    return sql_stream_open(&worker->stream, &query, error);
+    if (sql_stream_open(&worker->stream, &query, error)) return OE_INVALID;
+
+    /* Offsets name their topic only by its name. */
+    return sql_stream_check_topic(&worker->stream, &worker->body.source_id, error);
 }
 
 /* ---- the group ---- */
