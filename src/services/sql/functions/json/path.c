@@ -5,7 +5,12 @@
  * predicate unknown, and that the argument "silent" suppresses. */
 #include "services/sql/functions/json/path.h"
 
+#include <float.h>
+#include <math.h>
+
+#include "base/number.h"
 #include "services/sql/functions/lists.h"
+#include "services/sql/values/scalar.h"
 #include "services/sql/values/numeric.h"
 
 enum { MISMATCH = 1 }; /* returned beside 0 and OE_INVALID; the error is filled in, too */
@@ -18,6 +23,8 @@ struct scope {
     struct kstr root, variables, current;
     bool is_lax;
     bool skips_missing; /* also in a strict path, after "**" */
+    bool is_silent;     /* the call is, or this is within a predicate */
+    int32_t last;       /* the last index of the array whose subscript this is */
     int depth;
     struct sql_items *found;
     bool wants_one;
@@ -26,6 +33,11 @@ struct scope {
 static int follow(struct scope scope, const struct sql_path_node *node, struct kstr value, bool unwraps);
 static int decide(struct scope scope, const struct sql_path_node *predicate, enum truth *truth);
 
+static int collect(struct scope scope, const struct sql_path_node *path, bool wants_one,
+                   struct sql_items *found);
+static int collect_operand(struct scope scope, const struct sql_path_node *path, bool unwraps,
+                           struct sql_items *values);
+
 static bool is_done(struct scope scope) { return scope.wants_one && scope.found->n; }
 
 static int pass_on(struct scope scope, const struct sql_path_node *node, struct kstr value) {
@@ -33,11 +45,25 @@ static int pass_on(struct scope scope, const struct sql_path_node *node, struct 
     return sql_items_add(scope.call, scope.found, (struct sql_value){.text = value});
 }
 
-static int mismatch(struct scope scope, const char *state, const char *message) {
-    if (scope.skips_missing) return 0;
+static int pass_on_integer(struct scope scope, const struct sql_path_node *node, int32_t integer) {
+    struct kstr number;
+    int err = sql_numeric_from_int128(integer, 0, scope.call->arena, &number, scope.call->error);
+    return err ? err : pass_on(scope, node, number);
+}
 
+/* Of a value, so that it is one in a lax path too. */
+static int misfit(struct scope scope, const char *state, const char *message) {
     sql_fail(scope.call->error, state, "%s", message);
     return MISMATCH;
+}
+
+/* Of the structure. */
+static int mismatch(struct scope scope, const char *state, const char *message) {
+    return scope.skips_missing ? 0 : misfit(scope, state, message);
+}
+
+static bool is_one_number(struct sql_items values) {
+    return values.n == 1 && sql_json_kind(values.at[0].text) == J_NUMBER;
 }
 
 /* ---- accessors ---- */
@@ -67,6 +93,22 @@ static int follow_member(struct scope scope, const struct sql_path_node *node, s
     return MISMATCH;
 }
 
+static int find_index(struct scope scope, const struct sql_path_node *subscript, int64_t *index) {
+    struct sql_items found = {0};
+    int err = collect(scope, subscript, false, &found);
+    if (err) return err;
+    if (!is_one_number(found))
+        return misfit(scope, "22033", "jsonpath array subscript is not a single numeric value");
+
+    struct kstr whole;
+    if (sql_numeric_round(found.at[0].text, 0, SQL_ROUND_TO_ZERO, scope.call->arena, &whole,
+                          scope.call->error))
+        return OE_INVALID;
+    if (number_parse(whole, INT32_MIN, INT32_MAX, index))
+        return misfit(scope, "22033", "jsonpath array subscript is out of integer range");
+    return 0;
+}
+
 static int follow_items(struct scope scope, const struct sql_path_node *node, struct kstr value) {
     bool is_array = sql_json_kind(value) == J_ARRAY;
     if (!is_array && !scope.is_lax)
@@ -74,14 +116,16 @@ static int follow_items(struct scope scope, const struct sql_path_node *node, st
     if (node->kind == PATH_ALL_ITEMS)
         return is_array ? pass_on_parts(scope, node, value, 0, INT32_MAX) : pass_on(scope, node, value);
 
-    int64_t last = is_array ? sql_json_count(value) - 1 : 0;
+    scope.last = is_array ? sql_json_count(value) - 1 : 0;
     int err = 0;
     for (const struct sql_path_node *range = node->left; range && !err && !is_done(scope);
          range = range->next) {
-        int64_t from = range->from.offset + (range->from.is_from_last ? last : 0);
-        int64_t to = range->to.offset + (range->to.is_from_last ? last : 0);
+        int64_t from = 0;
+        err = find_index(scope, range->left, &from);
+        int64_t to = from;
+        if (!err && range->right) err = find_index(scope, range->right, &to);
 
-        if (from < 0 || from > to || to > last)
+        if (!err && (from < 0 || from > to || to > scope.last))
             err = mismatch(scope, "22033", "jsonpath array subscript is out of bounds");
         if (!err && is_array) err = pass_on_parts(scope, node, value, from, to);
         if (!err && !is_array && from <= 0 && to >= 0) err = pass_on(scope, node, value);
@@ -89,12 +133,21 @@ static int follow_items(struct scope scope, const struct sql_path_node *node, st
     return err;
 }
 
-static int follow_descendants(struct scope scope, const struct sql_path_node *node, struct kstr value) {
+static int follow_descendants(struct scope scope, const struct sql_path_node *node, struct kstr value,
+                              int32_t level) {
+    if (++scope.depth > SQL_JSON_DEPTH_MAX) return sql_json_fail_depth(scope.call->error);
+
+    bool wants_scalars = node->first_level == PATH_LAST_LEVEL && node->last_level == PATH_LAST_LEVEL;
+    bool is_wanted = level >= node->first_level || (wants_scalars && level > 0 && sql_json_is_scalar(value));
     scope.skips_missing = true;
-    int err = pass_on(scope, node, value);
+    int err = is_wanted ? pass_on(scope, node, value) : sql_call_check_cancel(scope.call);
+
+    /* PostgreSQL forgets a silent mismatch of the container at which it begins. */
+    if (err == MISMATCH && scope.is_silent && !level && !sql_json_is_scalar(value)) err = 0;
+    if (level == node->last_level) return err;
 
     for (struct sql_json_walk walk = sql_json_walk(value); !err && !is_done(scope) && sql_json_next(&walk);)
-        err = follow(scope, node, walk.value, false);
+        err = follow_descendants(scope, node, walk.value, level + 1);
     return err;
 }
 
@@ -112,8 +165,7 @@ static int follow_size(struct scope scope, const struct sql_path_node *node, str
     if (!is_array && !scope.is_lax)
         return mismatch(scope, "22039", "jsonpath item method .size() can only be applied to an array");
 
-    const char *size = arena_printf(scope.call->arena, "%d", is_array ? sql_json_count(value) : 1);
-    return size ? pass_on(scope, node, kstr_of(size)) : sql_fail_memory(scope.call->error);
+    return pass_on_integer(scope, node, is_array ? sql_json_count(value) : 1);
 }
 
 static int follow_type(struct scope scope, const struct sql_path_node *node, struct kstr value) {
@@ -131,6 +183,83 @@ static int follow_variable(struct scope scope, const struct sql_path_node *node)
                     node->text.s);
 }
 
+/* ---- numbers ---- */
+
+static int follow_sign(struct scope scope, const struct sql_path_node *node) {
+    struct sql_items operands = {0};
+    int err = collect_operand(scope, node->left, scope.is_lax, &operands);
+
+    for (int32_t i = 0; i < operands.n && !err && !is_done(scope); i++) {
+        struct kstr number = operands.at[i].text;
+        if (sql_json_kind(number) != J_NUMBER) {
+            if (scope.wants_one && !node->next) continue;
+            return misfit(scope, "2203B", "operand of unary jsonpath operator is not a numeric value");
+        }
+
+        if (node->sign == '-')
+            err = sql_numeric_negate(number, scope.call->arena, &number, scope.call->error);
+        if (!err) err = pass_on(scope, node, number);
+    }
+    return err;
+}
+
+static sql_numeric_binary *operation_of(char sign) {
+    switch (sign) {
+    case '+': return sql_numeric_add;
+    case '-': return sql_numeric_subtract;
+    case '*': return sql_numeric_multiply;
+    case '/': return sql_numeric_divide;
+    default: return sql_numeric_remainder;
+    }
+}
+
+static int follow_arithmetic(struct scope scope, const struct sql_path_node *node) {
+    struct sql_items left = {0}, right = {0};
+    int err = collect_operand(scope, node->left, scope.is_lax, &left);
+    if (!err) err = collect_operand(scope, node->right, scope.is_lax, &right);
+    if (err) return err;
+    if (!is_one_number(left) || !is_one_number(right))
+        return misfit(scope, "22038", "operand of jsonpath operator is not a single numeric value");
+
+    /* A division by zero and an overflow are mismatches; a limit of ours is not. */
+    struct kstr number;
+    struct sql_error *error = scope.call->error;
+    if (operation_of(node->sign)(left.at[0].text, right.at[0].text, scope.call->arena, &number, error))
+        return strncmp(error->state, "22", 2) ? OE_INVALID : MISMATCH;
+    return pass_on(scope, node, number);
+}
+
+/* abs(), ceiling() and floor() */
+static int follow_rounding(struct scope scope, const struct sql_path_node *node, struct kstr value) {
+    if (sql_json_kind(value) != J_NUMBER)
+        return misfit(scope, "22036", "jsonpath item method can only be applied to a numeric value");
+    if (node->kind == PATH_ABS)
+        return pass_on(scope, node, sql_slice(value, sql_numeric_is_negative(value), value.len));
+
+    enum sql_rounding rounding = node->kind == PATH_FLOOR ? SQL_ROUND_FLOOR : SQL_ROUND_CEILING;
+    int err = sql_numeric_round(value, 0, rounding, scope.call->arena, &value, scope.call->error);
+    return err ? err : pass_on(scope, node, value);
+}
+
+/* A number is only checked, and keeps all its digits. */
+static int follow_double(struct scope scope, const struct sql_path_node *node, struct kstr value) {
+    struct sql_call *call = scope.call;
+    bool is_string = sql_json_kind(value) == J_STRING;
+    if (is_string && sql_json_unquote(value, call->arena, &value, call->error)) return OE_INVALID;
+
+    double real = 0;
+    int err = sql_real_read(SQL_FLOAT8, value, call->arena, &real, call->error);
+    if (err && strncmp(call->error->state, "22", 2) != 0) return err;
+    if (err || !isfinite(real))
+        return misfit(scope, "22036",
+                      "argument of jsonpath item method .double() is not a valid double precision number");
+
+    if (is_string) err = sql_numeric_from_real(real, DBL_DIG, call->arena, &value, call->error);
+    return err ? err : pass_on(scope, node, value);
+}
+
+/* ---- any node ---- */
+
 /* As the whole path, a predicate gives true, false or null. */
 static int follow_predicate(struct scope scope, const struct sql_path_node *node) {
     static const char *const names[] = {[IS_FALSE] = "false", [IS_UNKNOWN] = "null", [IS_TRUE] = "true"};
@@ -139,7 +268,7 @@ static int follow_predicate(struct scope scope, const struct sql_path_node *node
     return err ? err : pass_on(scope, node, kstr_of(names[truth]));
 }
 
-/* unwraps: where the node wants an object, an array stands for its items. */
+/* unwraps: where the node wants an object or a number, an array stands for its items. */
 static int follow(struct scope scope, const struct sql_path_node *node, struct kstr value, bool unwraps) {
     int err = ++scope.depth > SQL_JSON_DEPTH_MAX ? sql_json_fail_depth(scope.call->error)
                                                  : sql_call_check_cancel(scope.call);
@@ -147,7 +276,8 @@ static int follow(struct scope scope, const struct sql_path_node *node, struct k
 
     bool wants_object =
         node->kind == PATH_MEMBER || node->kind == PATH_ALL_MEMBERS || node->kind == PATH_FILTER;
-    if (wants_object && unwraps && sql_json_kind(value) == J_ARRAY) {
+    bool wants_number = node->kind >= PATH_ABS && node->kind <= PATH_DOUBLE;
+    if ((wants_object || wants_number) && unwraps && sql_json_kind(value) == J_ARRAY) {
         for (struct sql_json_walk walk = sql_json_walk(value);
              !err && !is_done(scope) && sql_json_next(&walk);)
             err = follow(scope, node, walk.value, false);
@@ -159,16 +289,23 @@ static int follow(struct scope scope, const struct sql_path_node *node, struct k
     case PATH_CURRENT: return pass_on(scope, node, scope.current);
     case PATH_VARIABLE: return follow_variable(scope, node);
     case PATH_LITERAL: return pass_on(scope, node, node->text);
+    case PATH_LAST: return pass_on_integer(scope, node, scope.last);
+    case PATH_SIGN: return follow_sign(scope, node);
+    case PATH_ARITHMETIC: return follow_arithmetic(scope, node);
     case PATH_MEMBER: return follow_member(scope, node, value);
     case PATH_ALL_MEMBERS:
         if (sql_json_kind(value) == J_OBJECT) return pass_on_parts(scope, node, value, 0, INT32_MAX);
         return mismatch(scope, "2203C", "jsonpath wildcard member accessor can only be applied to an object");
-    case PATH_DESCENDANTS: return follow_descendants(scope, node, value);
+    case PATH_DESCENDANTS: return follow_descendants(scope, node, value, 0);
     case PATH_ALL_ITEMS:
     case PATH_ITEMS: return follow_items(scope, node, value);
     case PATH_FILTER: return follow_filter(scope, node, value);
     case PATH_SIZE: return follow_size(scope, node, value);
     case PATH_TYPE: return follow_type(scope, node, value);
+    case PATH_ABS:
+    case PATH_CEILING:
+    case PATH_FLOOR: return follow_rounding(scope, node, value);
+    case PATH_DOUBLE: return follow_double(scope, node, value);
     default: return follow_predicate(scope, node);
     }
 }
@@ -278,6 +415,7 @@ static int decide_both(struct scope scope, const struct sql_path_node *predicate
 static int decide(struct scope scope, const struct sql_path_node *predicate, enum truth *truth) {
     struct sql_items found = {0};
     int err;
+    scope.is_silent = true;
 
     switch (predicate->kind) {
     case PATH_AND:
@@ -327,10 +465,15 @@ static int evaluate(struct sql_call *call, const struct sql_value *arguments, bo
     if (sql_json_kind(variables) != J_OBJECT)
         return sql_fail(call->error, "22023", "\"vars\" argument is not an object");
 
-    struct scope scope = {
-        call, root, variables, root, .is_lax = !path->is_strict, .skips_missing = !path->is_strict};
+    struct scope scope = {call,
+                          root,
+                          variables,
+                          root,
+                          .is_lax = !path->is_strict,
+                          .skips_missing = !path->is_strict,
+                          .is_silent = is_silent(call, arguments)};
     int err = collect(scope, path->root, wants_one, found);
-    return err == MISMATCH && !is_silent(call, arguments) ? OE_INVALID : err;
+    return err == MISMATCH && !scope.is_silent ? OE_INVALID : err;
 }
 
 static int path_exists(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
@@ -381,20 +524,23 @@ static int path_match(struct sql_call *call, const struct sql_value *arguments, 
     return sql_fail(call->error, "22038", "single boolean result is expected");
 }
 
-/* The rows with and without the variables and "silent". */
+/* The rows with and without the variables and "silent". Those that end in _tz differ only in datetime(). */
+// clang-format off
 #define WITH_DEFAULTS(name, ...)                                                                             \
-    {name, {SQL_JSONB, SQL_TEXT}, __VA_ARGS__}, {name, {SQL_JSONB, SQL_TEXT, SQL_JSONB}, __VA_ARGS__}, {     \
-        name, {SQL_JSONB, SQL_TEXT, SQL_JSONB, SQL_BOOL}, __VA_ARGS__                                        \
-    }
+    {name, {SQL_JSONB, SQL_TEXT}, __VA_ARGS__},                                                              \
+    {name, {SQL_JSONB, SQL_TEXT, SQL_JSONB}, __VA_ARGS__},                                                   \
+    {name, {SQL_JSONB, SQL_TEXT, SQL_JSONB, SQL_BOOL}, __VA_ARGS__}
+#define PATH_ROWS(name, ...) WITH_DEFAULTS(name, __VA_ARGS__), WITH_DEFAULTS(name "_tz", __VA_ARGS__)
+// clang-format on
 
 static const struct sql_function rows[] = {
     {"@?", {SQL_JSONB, SQL_TEXT}, SQL_BOOL, path_exists},
     {"@@", {SQL_JSONB, SQL_TEXT}, SQL_BOOL, path_match},
-    WITH_DEFAULTS("jsonb_path_exists", SQL_BOOL, path_exists),
-    WITH_DEFAULTS("jsonb_path_match", SQL_BOOL, path_match),
-    WITH_DEFAULTS("jsonb_path_query", SQL_JSONB, path_query, .flags = SQL_RETURNS_SET),
-    WITH_DEFAULTS("jsonb_path_query_first", SQL_JSONB, path_query_first),
-    WITH_DEFAULTS("jsonb_path_query_array", SQL_JSONB, path_query_array),
+    PATH_ROWS("jsonb_path_exists", SQL_BOOL, path_exists),
+    PATH_ROWS("jsonb_path_match", SQL_BOOL, path_match),
+    PATH_ROWS("jsonb_path_query", SQL_JSONB, path_query, .flags = SQL_RETURNS_SET),
+    PATH_ROWS("jsonb_path_query_first", SQL_JSONB, path_query_first),
+    PATH_ROWS("jsonb_path_query_array", SQL_JSONB, path_query_array),
 };
 
 const struct sql_function_list sql_json_path_functions = SQL_FUNCTION_LIST(rows);

@@ -2,7 +2,10 @@
  *
  *     or          and { "||" and }
  *     and         predicate { "&&" predicate }
- *     predicate   "!" operand | operand [ comparison operand | "starts with" operand | "like_regex" string ]
+ *     predicate   "!" operand | sum [ comparison sum | "starts with" sum | "like_regex" string ]
+ *     sum         product { ( "+" | "-" ) product }
+ *     product     signed { ( "*" | "/" | "%" ) signed }
+ *     signed      ( "+" | "-" ) signed | operand
  *     operand     "exists" "(" or ")" | "(" or ")" [ "is unknown" ] | primary { accessor }
  *
  * The rules do not tell predicates from expressions; each place checks which of them it has got. The
@@ -19,14 +22,14 @@ enum { MEMORY_MAX = 16 << 20 };
 struct parser {
     struct sql_path *path;
     const char *at, *end;
-    int depth, filters;
+    int depth, filters, subscripts; /* how many of each it is in */
     struct sql_error *error;
 };
 
 static struct sql_path_node *refuse(const struct parser *parser) {
     sql_fail(parser->error, "0A000", "the JSON path is invalid or not supported at \"%.*s\"",
              (int)(parser->end - parser->at), parser->at);
-    sql_add_hint(parser->error, "Paths have no arithmetic, and only the methods size() and type().");
+    sql_add_hint(parser->error, "Paths have all methods but datetime() and keyvalue().");
     return NULL;
 }
 
@@ -73,12 +76,24 @@ static bool take_keyword(struct parser *parser, const char *keyword) {
     return true;
 }
 
+/* Takes one of these signs, and returns it. 0: none is next. */
+static char take_sign(struct parser *parser, const char *signs) {
+    return peek(parser) && strchr(signs, *parser->at) ? *parser->at++ : 0;
+}
+
+/* Letters right after it count as a part of it, which makes it invalid. */
+static int32_t measure_number(const char *begin) {
+    const char *at = begin + strspn(begin, "0123456789.");
+    if ((*at == 'e' || *at == 'E') && (at[1] == '+' || at[1] == '-')) at += 2;
+    return (int32_t)(at - begin) + word_at(at).len;
+}
+
 /* A scalar as JSON writes it, and *text as jsonb does. */
 static bool take_literal(struct parser *parser, struct kstr *text) {
     char first = peek(parser);
     struct kstr token = word_at(parser->at);
     if (first == '"') token.len = (int32_t)(sql_json_skip_string(parser->at, parser->end) - parser->at);
-    if (first == '-' || isdigit((uint8_t)first)) token.len = (int32_t)strspn(parser->at, "0123456789.eE+-");
+    if (isdigit((uint8_t)first)) token.len = measure_number(parser->at);
 
     struct strbuf out;
     strbuf_init(&out, MEMORY_MAX);
@@ -104,23 +119,24 @@ static bool take_name(struct parser *parser, struct kstr *name) {
     return name->len > 0;
 }
 
-/* A whole number, "last", or "last" with a number added or subtracted. */
-static bool take_index(struct parser *parser, struct sql_path_index *index) {
-    *index = (struct sql_path_index){.is_from_last = take_keyword(parser, "last")};
-    bool is_negative = take(parser, "-");
-    if (!is_negative && !take(parser, "+") && index->is_from_last) return true;
+static bool take_level(struct parser *parser, int32_t *level) {
+    *level = PATH_LAST_LEVEL;
+    if (take_keyword(parser, "last")) return true;
 
-    struct kstr digits = peek(parser) ? word_at(parser->at) : KSTR("");
-    if (number_parse(digits, 0, INT32_MAX / 2, &index->offset) || (digits.len > 1 && digits.s[0] == '0'))
+    struct kstr digits = word_at(parser->at);
+    int64_t number;
+    if (number_parse(digits, 0, PATH_LAST_LEVEL - 1, &number) || (digits.len > 1 && digits.s[0] == '0'))
         return false;
-    if (is_negative) index->offset = -index->offset;
+
     parser->at += digits.len;
+    *level = (int32_t)number;
     return true;
 }
 
 /* ---- expressions ---- */
 
 static struct sql_path_node *parse_or(struct parser *parser);
+static struct sql_path_node *parse_sum(struct parser *parser);
 
 /* Passes the node on if it is of the wanted sort. */
 static struct sql_path_node *expect(const struct parser *parser, struct sql_path_node *node,
@@ -137,24 +153,55 @@ static struct sql_path_node *parse_in_brackets(struct parser *parser) {
     return !inside || take(parser, ")") ? inside : refuse(parser);
 }
 
+static struct sql_path_node *parse_index(struct parser *parser) {
+    parser->subscripts++;
+    struct sql_path_node *index = expect(parser, parse_sum(parser), false);
+    parser->subscripts--;
+    return index;
+}
+
 static struct sql_path_node *parse_subscripts(struct parser *parser) {
     if (take(parser, "*")) return take(parser, "]") ? new_node(parser, PATH_ALL_ITEMS, NULL) : refuse(parser);
 
     struct sql_path_node *first = NULL, **last = &first;
     do {
         struct sql_path_node *range = *last = new_node(parser, PATH_RANGE, NULL);
-        if (!range) return NULL;
-        if (!take_index(parser, &range->from)) return refuse(parser);
-
-        range->to = range->from;
-        if (take_keyword(parser, "to") && !take_index(parser, &range->to)) return refuse(parser);
+        if (!range || !(range->left = parse_index(parser))) return NULL;
+        if (take_keyword(parser, "to") && !(range->right = parse_index(parser))) return NULL;
         last = &range->next;
     } while (take(parser, ","));
+
     return take(parser, "]") ? new_node(parser, PATH_ITEMS, first) : refuse(parser);
 }
 
+/* After "**" may come {level} or {level to level}. */
+static struct sql_path_node *parse_levels(struct parser *parser) {
+    struct sql_path_node *node = new_node(parser, PATH_DESCENDANTS, NULL);
+    if (!node) return NULL;
+
+    node->last_level = PATH_LAST_LEVEL;
+    if (!take(parser, "{")) return node;
+
+    if (!take_level(parser, &node->first_level)) return refuse(parser);
+    node->last_level = node->first_level;
+    if (take_keyword(parser, "to") && !take_level(parser, &node->last_level)) return refuse(parser);
+    return take(parser, "}") ? node : refuse(parser);
+}
+
+/* PATH_MEMBER: it is no method that we have. */
+static enum sql_path_kind find_method(struct kstr name) {
+    static const char *const names[] = {
+        [PATH_SIZE] = "size",       [PATH_TYPE] = "type",   [PATH_ABS] = "abs",
+        [PATH_CEILING] = "ceiling", [PATH_FLOOR] = "floor", [PATH_DOUBLE] = "double",
+    };
+
+    for (enum sql_path_kind kind = PATH_SIZE; kind <= PATH_DOUBLE; kind++)
+        if (is_keyword(name, names[kind])) return kind;
+    return PATH_MEMBER;
+}
+
 static struct sql_path_node *parse_after_dot(struct parser *parser) {
-    if (take(parser, "**")) return new_node(parser, PATH_DESCENDANTS, NULL);
+    if (take(parser, "**")) return parse_levels(parser);
     if (take(parser, "*")) return new_node(parser, PATH_ALL_MEMBERS, NULL);
 
     struct kstr name;
@@ -162,9 +209,8 @@ static struct sql_path_node *parse_after_dot(struct parser *parser) {
     if (isdigit((uint8_t)first) || !take_name(parser, &name)) return refuse(parser);
 
     enum sql_path_kind kind = PATH_MEMBER;
-    if (first != '"' && is_keyword(name, "size") && take(parser, "(")) kind = PATH_SIZE;
-    if (first != '"' && is_keyword(name, "type") && take(parser, "(")) kind = PATH_TYPE;
-    if (kind != PATH_MEMBER && !take(parser, ")")) return refuse(parser);
+    if (first != '"' && peek(parser) == '(') kind = find_method(name);
+    if (kind != PATH_MEMBER && !(take(parser, "(") && take(parser, ")"))) return refuse(parser);
 
     struct sql_path_node *node = new_node(parser, kind, NULL);
     if (node) node->text = name;
@@ -203,12 +249,12 @@ static struct sql_path_node *parse_primary(struct parser *parser) {
         node->kind = take_name(parser, &node->text) ? PATH_VARIABLE : PATH_ROOT;
     else if (parser->filters && take(parser, "@"))
         node->kind = PATH_CURRENT;
+    else if (parser->subscripts && take_keyword(parser, "last"))
+        node->kind = PATH_LAST;
     else if (!take_literal(parser, &node->text))
         return refuse(parser);
 
-    /* The sign of a number would apply after its accessors. */
-    bool is_number = node->kind == PATH_LITERAL && sql_json_kind(node->text) == J_NUMBER;
-    return is_number ? node : parse_accessors(parser, node);
+    return parse_accessors(parser, node);
 }
 
 static struct sql_path_node *parse_operand(struct parser *parser) {
@@ -222,6 +268,42 @@ static struct sql_path_node *parse_operand(struct parser *parser) {
     if (!inside || !sql_path_is_predicate(inside)) return parse_accessors(parser, inside);
     if (!take_keyword(parser, "is")) return inside;
     return take_keyword(parser, "unknown") ? new_node(parser, PATH_IS_UNKNOWN, inside) : refuse(parser);
+}
+
+/* ---- arithmetic ---- */
+
+static struct sql_path_node *parse_signed(struct parser *parser) {
+    char sign = take_sign(parser, "+-");
+    if (!sign) return parse_operand(parser);
+
+    struct sql_path_node *node = new_node(parser, PATH_SIGN, NULL);
+    if (!node) return NULL;
+    node->sign = sign;
+    node->left = expect(parser, parse_signed(parser), false);
+    return node->left ? node : NULL;
+}
+
+/* Parts with one of the signs between each two. */
+static struct sql_path_node *parse_chain(struct parser *parser, const char *signs,
+                                         struct sql_path_node *(*parse_part)(struct parser *parser)) {
+    struct sql_path_node *left = parse_part(parser);
+
+    for (char sign; left && (sign = take_sign(parser, signs));) {
+        struct sql_path_node *node =
+            expect(parser, left, false) ? new_node(parser, PATH_ARITHMETIC, left) : NULL;
+        if (!node) return NULL;
+        node->sign = sign;
+        node->right = expect(parser, parse_part(parser), false);
+        left = node->right ? node : NULL;
+    }
+    return left;
+}
+
+static struct sql_path_node *parse_product(struct parser *parser) {
+    return parse_chain(parser, "*/%", parse_signed);
+}
+static struct sql_path_node *parse_sum(struct parser *parser) {
+    return parse_chain(parser, "+-", parse_product);
 }
 
 /* ---- predicates ---- */
@@ -265,7 +347,7 @@ static struct sql_path_node *parse_predicate(struct parser *parser) {
         return expect(parser, negated, true) ? new_node(parser, PATH_NOT, negated) : NULL;
     }
 
-    struct sql_path_node *left = parse_operand(parser);
+    struct sql_path_node *left = parse_sum(parser);
     if (!left || sql_path_is_predicate(left)) return left;
     if (take_keyword(parser, "like_regex")) return parse_like_regex(parser, left);
 
@@ -273,7 +355,7 @@ static struct sql_path_node *parse_predicate(struct parser *parser) {
     if (!orders && !take_keyword(parser, "starts")) return left;
     if (!orders && !take_keyword(parser, "with")) return refuse(parser);
 
-    struct sql_path_node *right = expect(parser, parse_operand(parser), false);
+    struct sql_path_node *right = expect(parser, parse_sum(parser), false);
     struct sql_path_node *node =
         right ? new_node(parser, orders ? PATH_COMPARISON : PATH_STARTS_WITH, left) : NULL;
     if (!node) return NULL;
