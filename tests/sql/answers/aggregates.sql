@@ -27,8 +27,7 @@ select string_agg(product, ', ' order by id), string_agg(country, null order by 
 select array_agg(country order by id), array_agg(amount::numeric order by amount::numeric desc), array_agg(distinct paid order by paid), array_agg(id) filter (where false), array_agg(tags order by id) from orders where id between 11 and 17;
 -- refused
 select array_agg(array[id]) from orders;
--- refused
-select string_agg(product, country) from orders;
+select string_agg(product, country order by id) from orders where id < 15;
 
 -- statistics
 select variance(x), var_samp(x), var_pop(x), stddev(x), stddev_samp(x), stddev_pop(x) from (select amount::int2 from orders) t(x);
