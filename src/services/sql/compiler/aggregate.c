@@ -279,6 +279,10 @@ struct expr *analyze_own_aggregate(struct compiler *c, const struct jvalue *call
     if (site.arguments.n != 1) return NULL;
     struct expr *e = site.arguments.at[0];
 
+    /* PostgreSQL takes the number from a partition's first row, and the engine from each row. */
+    if (same_name(site.name, "ntile") && expr_level(e) == c->scope->level)
+        compile_refuse(c, site.location, "a column as the argument of ntile");
+
     bool is_min = same_name(site.name, "min"), is_max = same_name(site.name, "max");
     if ((is_min || is_max) && e->kind != EXPR_ROW && sql_type_needs_sort_key(e->type.oid)) {
         if (e->type.oid == SQL_JSONB) resolve_fail(c, site, false);

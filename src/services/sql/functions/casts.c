@@ -348,6 +348,10 @@ static const struct sql_function *find_code(struct sql_type from, struct sql_typ
         return &rows.small_integer;
 
     if (casts_items(from.oid, to.oid)) return is_explicit ? &rows.cut_items : &rows.assign_items;
+
+    /* Only in a literal do an interval's fields say what a bare number is. In a text, '1' is a second. */
+    bool is_to_interval = to.oid == SQL_INTERVAL || to.oid == SQL_INTERVAL_ARRAY;
+    if (is_string(from.oid) && is_to_interval && to.modifier >= 0) return &rows.in_two_steps;
     return is_explicit && is_string(to.oid) ? &rows.to_cut_string : &rows.by_text;
 }
 

@@ -41,6 +41,13 @@ struct sql_call {
     void (*free_kept)(void *kept);
 };
 
+/* For loops that can take long: 57014 if the statement is cancelled. */
+static inline int sql_call_check_cancel(const struct sql_call *call) {
+    const atomic_bool *is_cancelled = call->context ? call->context->is_cancelled : NULL;
+    if (!is_cancelled || !atomic_load_explicit(is_cancelled, memory_order_relaxed)) return 0;
+    return sql_fail(call->error, "57014", "canceling statement due to user request");
+}
+
 /* *result is not null at first, and may borrow from the arguments. */
 typedef int sql_code(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result);
 

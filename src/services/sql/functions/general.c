@@ -6,10 +6,6 @@
 
 /* ---- order ---- */
 
-static sql_int128 length_us(struct sql_interval interval) {
-    return ((sql_int128)interval.months * 30 + interval.days) * INT64_C(86400000000) + interval.us;
-}
-
 static int compare_integers(sql_int128 a, sql_int128 b) { return (a > b) - (a < b); }
 
 static int compare_reals(double a, double b) {
@@ -46,7 +42,9 @@ int sql_compare_values(struct sql_call *call, uint32_t type, const struct sql_va
     case SQL_STORE_FLOAT8: *order = compare_reals(a->real, b->real); break;
     case SQL_STORE_TEXT:
     case SQL_STORE_BYTES: *order = kstr_compare(a->text, b->text); break;
-    case SQL_STORE_INTERVAL: *order = compare_integers(length_us(a->interval), length_us(b->interval)); break;
+    case SQL_STORE_INTERVAL:
+        *order = compare_integers(sql_interval_length_us(a->interval), sql_interval_length_us(b->interval));
+        break;
     case SQL_STORE_UUID: *order = memcmp(a->uuid, b->uuid, sizeof a->uuid); break;
     case SQL_STORE_ARRAY:
         return sql_fail(call->error, "0A000", "%s is not supported for arrays", call->function->name);
@@ -107,13 +105,15 @@ static int numeric_bucket(struct sql_call *call, const struct sql_value *argumen
     if (find_outer_bucket(call, arguments, &bucket)) return OE_INVALID;
     if (bucket >= 0) return sql_give_integer(call, bucket, result);
 
+    /* As in PostgreSQL 15 the division rounds, so a value just below a bound may count as at it. */
     struct arena *arena = call->arena;
     struct kstr count, place, width;
     if (sql_numeric_from_int128(arguments[3].integer, 0, arena, &count, call->error) ||
         sql_numeric_subtract(arguments[0].text, arguments[1].text, arena, &place, call->error) ||
         sql_numeric_subtract(arguments[2].text, arguments[1].text, arena, &width, call->error) ||
         sql_numeric_multiply(place, count, arena, &place, call->error) ||
-        sql_numeric_quotient(place, width, arena, &place, call->error))
+        sql_numeric_divide(place, width, arena, &place, call->error) ||
+        sql_numeric_round(place, 0, SQL_ROUND_FLOOR, arena, &place, call->error))
         return OE_INVALID;
 
     sql_int128 before;

@@ -4,6 +4,7 @@
 
 #include "services/sql/functions/lists.h"
 #include "services/sql/values/numeric.h"
+#include "services/sql/values/time/calendar.h"
 
 enum { SQL_FLOAT8_ARRAY = 1022, SQL_INTERVAL_ARRAY = 1187, SQL_NUMERIC_ARRAY = 1231 };
 
@@ -23,9 +24,9 @@ static inline int sql_fail_overflow(struct sql_call *call) {
     return sql_fail(call->error, "22003", "value out of range: overflow");
 }
 
-static inline int sql_check_cancelled(struct sql_call *call) {
-    if (!call->context || !call->context->is_cancelled || !*call->context->is_cancelled) return 0;
-    return sql_fail(call->error, "57014", "canceling statement due to user request");
+/* What intervals are compared by: a month equals 30 days, and a day 24 hours. */
+static inline sql_int128 sql_interval_length_us(struct sql_interval interval) {
+    return ((sql_int128)interval.months * SQL_MONTH_DAYS + interval.days) * SQL_DAY_US + interval.us;
 }
 
 /* Sets a result of the call's type, int2, int4 or int8, or fails if it does not fit. */

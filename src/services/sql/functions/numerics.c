@@ -5,14 +5,14 @@
 #define UNARY(name)                                                                                          \
     static int call_##name(struct sql_call *call, const struct sql_value *arguments,                         \
                            struct sql_value *result) {                                                       \
-        if (sql_check_cancelled(call)) return OE_INVALID;                                                    \
+        if (sql_call_check_cancel(call)) return OE_INVALID;                                                  \
         return sql_numeric_##name(arguments[0].text, call->arena, &result->text, call->error);               \
     }
 
 #define BINARY(name)                                                                                         \
     static int call_##name(struct sql_call *call, const struct sql_value *arguments,                         \
                            struct sql_value *result) {                                                       \
-        if (sql_check_cancelled(call)) return OE_INVALID;                                                    \
+        if (sql_call_check_cancel(call)) return OE_INVALID;                                                  \
         return sql_numeric_##name(arguments[0].text, arguments[1].text, call->arena, &result->text,          \
                                   call->error);                                                              \
     }
@@ -91,7 +91,7 @@ static int call_factorial(struct sql_call *call, const struct sql_value *argumen
 
     if (n < 0) return sql_fail(call->error, "22003", "factorial of a negative number is undefined");
     if (n > LARGEST) return sql_fail(call->error, "22003", "value overflows numeric format");
-    if (sql_check_cancelled(call)) return OE_INVALID;
+    if (sql_call_check_cancel(call)) return OE_INVALID;
     return multiply_range(call, 1, n, &result->text);
 }
 

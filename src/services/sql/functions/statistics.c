@@ -43,7 +43,7 @@ static int add_with_square(struct sql_call *call, struct kstr number, struct sql
     arena_init_with(&scratch, memory, sizeof memory, 1 << 20);
 
     struct kstr square;
-    int err = sql_check_cancelled(call);
+    int err = sql_call_check_cancel(call);
     if (!err) err = sql_numeric_sum_add(&sums[0], number, call->error);
     if (!err) err = sql_numeric_multiply(number, number, &scratch, &square, call->error);
     if (!err) err = sql_numeric_sum_add(&sums[1], square, call->error);
@@ -187,9 +187,11 @@ static int finish_mode(struct sql_call *call, const struct sql_value *arguments,
 #define SMALL_SUMS SUMS("CAST(sum{CAST($1 AS BIGINT) * $1} AS VARCHAR)")
 #define LARGE_SUMS SUMS("ottla_numeric_sum{CAST(CAST($1 AS HUGEINT) * $1 AS VARCHAR)}")
 
-/* The second term makes these NaN for a single row that is not finite. */
-#define SXX "(regr_sxx{$1, $2} + 0 * regr_avgx{$1, $2})"
-#define SYY "(regr_syy{$1, $2} + 0 * regr_avgy{$1, $2})"
+/* The second term makes these NaN if a row is not finite. So they are infinite only after an overflow. */
+#define NO_OVERFLOW(sum)                                                                                     \
+    "(CASE WHEN isinf(" sum ") THEN error('22003: value out of range: overflow') ELSE " sum " END)"
+#define SXX NO_OVERFLOW("regr_sxx{$1, $2} + 0 * regr_avgx{$1, $2}")
+#define SYY NO_OVERFLOW("regr_syy{$1, $2} + 0 * regr_avgy{$1, $2}")
 #define SXY "regr_sxy{$1, $2}"
 
 /* A single percentile stays in the engine, which holds many more values than our code can. */

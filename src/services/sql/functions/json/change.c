@@ -203,6 +203,32 @@ static int set(struct sql_call *call, const struct sql_value *arguments, struct 
                           (struct change){creates ? REPLACE_OR_ADD : REPLACE, arguments[2].text}, result);
 }
 
+/* As jsonb_set, but a fifth argument says what a new value means that is null. */
+static int set_lax(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
+    result->is_null =
+        arguments[0].is_null || arguments[1].is_null || (call->arguments_n > 3 && arguments[3].is_null);
+    if (result->is_null) return 0;
+
+    struct kstr treatment = KSTR("use_json_null");
+    if (call->arguments_n == 5) treatment = arguments[4].is_null ? KSTR_NULL : arguments[4].text;
+    if (treatment.len >= 0 && !arguments[2].is_null) return set(call, arguments, result);
+
+    if (kstr_is(treatment, "use_json_null")) {
+        struct sql_value creates = {.boolean = call->arguments_n == 3 || arguments[3].boolean};
+        return set(call, (struct sql_value[]){arguments[0], arguments[1], {.text = KSTR("null")}, creates},
+                   result);
+    }
+    if (kstr_is(treatment, "delete_key")) return delete_path(call, arguments, result);
+    if (kstr_is(treatment, "raise_exception"))
+        return sql_fail(call->error, "22004", "JSON value must not be null");
+
+    result->text = arguments[0].text;
+    if (kstr_is(treatment, "return_target")) return 0;
+    return sql_fail(call->error, "22023",
+                    "null_value_treatment must be \"delete_key\", \"return_target\", \"use_json_null\", or "
+                    "\"raise_exception\"");
+}
+
 static int insert(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
     bool is_after = call->arguments_n == 4 && arguments[3].boolean;
     return change_at_path(
@@ -265,6 +291,8 @@ static int pretty(struct sql_call *call, const struct sql_value *arguments, stru
     return sql_string_end(call, &out, 0, result);
 }
 
+#define TO_SET SQL_JSONB, SQL_TEXT_ARRAY, SQL_JSONB
+
 static const struct sql_function rows[] = {
     {"||", {SQL_JSONB, SQL_JSONB}, SQL_JSONB, concatenate},
     {"jsonb_concat", {SQL_JSONB, SQL_JSONB}, SQL_JSONB, concatenate},
@@ -272,10 +300,13 @@ static const struct sql_function rows[] = {
     {"-", {SQL_JSONB, SQL_TEXT_ARRAY}, SQL_JSONB, delete_keys},
     {"-", {SQL_JSONB, SQL_INT4}, SQL_JSONB, delete_item},
     {"#-", {SQL_JSONB, SQL_TEXT_ARRAY}, SQL_JSONB, delete_path},
-    {"jsonb_set", {SQL_JSONB, SQL_TEXT_ARRAY, SQL_JSONB}, SQL_JSONB, set},
-    {"jsonb_set", {SQL_JSONB, SQL_TEXT_ARRAY, SQL_JSONB, SQL_BOOL}, SQL_JSONB, set},
-    {"jsonb_insert", {SQL_JSONB, SQL_TEXT_ARRAY, SQL_JSONB}, SQL_JSONB, insert},
-    {"jsonb_insert", {SQL_JSONB, SQL_TEXT_ARRAY, SQL_JSONB, SQL_BOOL}, SQL_JSONB, insert},
+    {"jsonb_set", {TO_SET}, SQL_JSONB, set},
+    {"jsonb_set", {TO_SET, SQL_BOOL}, SQL_JSONB, set},
+    {"jsonb_set_lax", {TO_SET}, SQL_JSONB, set_lax, .flags = SQL_TAKES_NULL},
+    {"jsonb_set_lax", {TO_SET, SQL_BOOL}, SQL_JSONB, set_lax, .flags = SQL_TAKES_NULL},
+    {"jsonb_set_lax", {TO_SET, SQL_BOOL, SQL_TEXT}, SQL_JSONB, set_lax, .flags = SQL_TAKES_NULL},
+    {"jsonb_insert", {TO_SET}, SQL_JSONB, insert},
+    {"jsonb_insert", {TO_SET, SQL_BOOL}, SQL_JSONB, insert},
     {"jsonb_strip_nulls", {SQL_JSONB}, SQL_JSONB, strip_nulls},
     {"json_strip_nulls", {SQL_JSON}, SQL_JSON, strip_nulls},
     {"jsonb_pretty", {SQL_JSONB}, SQL_TEXT, pretty},

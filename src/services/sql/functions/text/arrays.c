@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "services/sql/functions/lists.h"
+#include "services/sql/functions/numbers.h"
 #include "services/sql/functions/text/text.h"
 #include "services/sql/values/numeric.h"
 
@@ -20,7 +21,7 @@ static int64_t lower_bound(const struct sql_call *call) {
 
 static struct sql_value *allocate_items(struct sql_call *call, int64_t n, struct sql_value *result) {
     enum { ITEMS_MAX = (1 << 27) - 1 };
-    if (n > ITEMS_MAX) {
+    if (n < 0 || n > ITEMS_MAX) {
         sql_fail(call->error, "54000", "array size exceeds the maximum allowed (%d)", ITEMS_MAX);
         return NULL;
     }
@@ -115,6 +116,29 @@ static int trim_array(struct sql_call *call, const struct sql_value *arguments, 
     return 0;
 }
 
+/* Of an item, the length of each dimension, and perhaps the first index of each. */
+static int array_fill(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
+    for (int i = 1; i < call->arguments_n; i++) {
+        if (arguments[i].is_null)
+            return sql_fail(call->error, "22004", "dimension array or low bound array cannot be null");
+        if (arguments[i].array.n > 1)
+            return sql_fail(call->error, "0A000", "arrays of more than one dimension are not supported");
+        if (arguments[i].array.n && arguments[i].array.items[0].is_null)
+            return sql_fail(call->error, "22004", "dimension values cannot be null");
+        if (arguments[i].array.n != arguments[1].array.n)
+            return sql_fail(call->error, "2202E", "wrong number of array subscripts");
+    }
+
+    int64_t n = arguments[1].array.n ? arguments[1].array.items[0].integer : 0;
+    if (n > 0 && call->arguments_n == 3 && arguments[2].array.items[0].integer != 1)
+        return sql_fail(call->error, "0A000", "arrays with bounds of their own are not supported");
+
+    struct sql_value *items = allocate_items(call, n, result);
+    if (!items) return OE_INVALID;
+    for (int64_t i = 0; i < n; i++) items[i] = arguments[0];
+    return 0;
+}
+
 static int array_to_string(struct sql_call *call, const struct sql_value *arguments,
                            struct sql_value *result) {
     result->is_null = arguments[0].is_null || arguments[1].is_null;
@@ -148,11 +172,8 @@ static int make_real_key(struct sql_call *call, double real, struct kstr *key) {
     return key->s ? 0 : sql_fail_memory(call->error);
 }
 
-/* A month equals 30 days, and a day 24 hours. */
 static int make_interval_key(struct sql_call *call, struct sql_interval interval, struct kstr *key) {
-    const int64_t day_us = INT64_C(86400000000);
-    sql_int128 us = ((sql_int128)interval.months * 30 + interval.days) * day_us + interval.us;
-
+    sql_int128 us = sql_interval_length_us(interval);
     *key = (struct kstr){arena_memdup(call->arena, &us, sizeof us), sizeof us};
     return key->s ? 0 : sql_fail_memory(call->error);
 }
@@ -330,6 +351,8 @@ static const struct sql_function rows[] = {
     {"array_cat", {ARRAY, ARRAY}, ARRAY, array_cat, .flags = SQL_TAKES_NULL},
     {"array_append", {ARRAY, ITEM}, ARRAY, array_append, .flags = SQL_TAKES_NULL},
     {"array_prepend", {ITEM, ARRAY}, ARRAY, array_prepend, .flags = SQL_TAKES_NULL},
+    {"array_fill", {ITEM, SQL_INT4_ARRAY}, ARRAY, array_fill, .flags = SQL_TAKES_NULL},
+    {"array_fill", {ITEM, SQL_INT4_ARRAY, SQL_INT4_ARRAY}, ARRAY, array_fill, .flags = SQL_TAKES_NULL},
     {"trim_array", {ARRAY, SQL_INT4}, ARRAY, trim_array},
     {"array_to_string", {ARRAY, SQL_TEXT}, SQL_TEXT, array_to_string},
     {"array_to_string", {ARRAY, SQL_TEXT, SQL_TEXT}, SQL_TEXT, array_to_string, .flags = SQL_TAKES_NULL},

@@ -4,6 +4,7 @@
 
 #include "services/sql/functions/lists.h"
 #include "services/sql/functions/text/text.h"
+#include "services/sql/values/scalar.h"
 
 static void add_argument(const struct sql_call *call, const struct sql_value *arguments, int i,
                          struct strbuf *out) {
@@ -16,9 +17,7 @@ static void add_cast_argument(const struct sql_call *call, const struct sql_valu
     if (call->types[i] == SQL_BOOL) {
         strbuf_adds(out, arguments[i].boolean ? "true" : "false");
     } else if (call->types[i] == SQL_BPCHAR) {
-        struct kstr text = arguments[i].text;
-        while (text.len && text.s[text.len - 1] == ' ') text.len--;
-        sql_string_add(out, text);
+        sql_string_add(out, sql_bpchar_trim(arguments[i].text));
     } else {
         add_argument(call, arguments, i, out);
     }

@@ -1,5 +1,7 @@
 /* Measures, cuts, searches and joins texts. Where bytea has a function of the same name, one piece of code
  * serves both: it counts in units, which are the characters of a text and the bytes of a bytea. */
+#include <stdlib.h>
+
 #include "base/utf8.h"
 #include "services/sql/functions/lists.h"
 #include "services/sql/functions/text/text.h"
@@ -293,6 +295,63 @@ static int chr(struct sql_call *call, const struct sql_value *arguments, struct 
     return 0;
 }
 
+/* Reads \XXXX, \uXXXX, \+XXXXXX or \UXXXXXXXX, and moves *at past it. false: there is none. */
+static bool take_unicode_escape(struct kstr text, int32_t *at, uint32_t *c) {
+    if (text.len - *at < 2 || text.s[*at] != '\\') return false;
+
+    char prefix = text.s[*at + 1], digits[9] = "";
+    int32_t begin = *at + (strchr("u+U", prefix) ? 2 : 1), n = 4;
+    if (prefix == '+') n = 6;
+    if (prefix == 'U') n = 8;
+    if (text.len - begin < n) return false;
+
+    memcpy(digits, text.s + begin, (size_t)n);
+    *c = (uint32_t)strtoul(digits, NULL, 16);
+    *at = begin + n;
+    return strspn(digits, "0123456789abcdefABCDEF") == (size_t)n;
+}
+
+static int add_unicode_escape(struct sql_call *call, struct kstr text, int32_t *at, struct strbuf *out) {
+    enum { HIGH_SURROGATES = 0xd800, LOW_SURROGATES = 0xdc00, SURROGATE_BITS = 0x3ff };
+    uint32_t c, low;
+    if (!take_unicode_escape(text, at, &c)) return sql_fail(call->error, "42601", "invalid Unicode escape");
+    if (!c || c > 0x10ffff) return sql_fail(call->error, "22023", "invalid Unicode code point: %04X", c);
+
+    if (c - HIGH_SURROGATES <= SURROGATE_BITS && take_unicode_escape(text, at, &low) &&
+        low - LOW_SURROGATES <= SURROGATE_BITS)
+        c = 0x10000 + ((c & SURROGATE_BITS) << 10 | (low & SURROGATE_BITS));
+    if (c >= HIGH_SURROGATES && c <= LOW_SURROGATES + SURROGATE_BITS)
+        return sql_fail(call->error, "42601", "invalid Unicode surrogate pair");
+
+    char bytes[4];
+    strbuf_add(out, bytes, utf8_put(c, bytes));
+    return 0;
+}
+
+static int unistr(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {
+    struct kstr text = arguments[0].text;
+    struct strbuf out = sql_string_begin(call);
+    int err = 0;
+
+    for (int32_t at = 0; at < text.len && !err;) {
+        bool is_doubled = text.s[at] == '\\' && at + 1 < text.len && text.s[at + 1] == '\\';
+        if (text.s[at] == '\\' && !is_doubled) {
+            err = add_unicode_escape(call, text, &at, &out);
+        } else {
+            strbuf_add(&out, &text.s[at], 1);
+            at += 1 + is_doubled;
+        }
+    }
+    return sql_string_end(call, &out, err, result);
+}
+
+/* The engine has Unicode's tables for this one normal form. */
+#define IF_NFC(expression)                                                                                   \
+    "CASE WHEN $2 = 'NFC' THEN " expression                                                                  \
+    " WHEN $2 <> 'NFC' THEN error('0A000: only the normal form NFC is supported') END"
+#define NORMALIZED "nfc_normalize($1)"
+#define IS_NORMALIZED "($1 = " NORMALIZED ")"
+
 #define CHARACTERS "CAST(length($1) AS INTEGER)"
 #define TEXT_BYTES "CAST(strlen($1) AS INTEGER)"
 #define BYTEA_BYTES "CAST(octet_length($1) AS INTEGER)"
@@ -371,6 +430,11 @@ static const struct sql_function rows[] = {
 
     {"ascii", {SQL_TEXT}, SQL_INT4, ascii},
     {"chr", {SQL_INT4}, SQL_TEXT, chr},
+    {"unistr", {SQL_TEXT}, SQL_TEXT, unistr},
+    {"normalize", {SQL_TEXT}, SQL_TEXT, .engine = NORMALIZED},
+    {"normalize", {SQL_TEXT, SQL_TEXT}, SQL_TEXT, .engine = IF_NFC(NORMALIZED)},
+    {"is_normalized", {SQL_TEXT}, SQL_BOOL, .engine = IS_NORMALIZED},
+    {"is_normalized", {SQL_TEXT, SQL_TEXT}, SQL_BOOL, .engine = IF_NFC(IS_NORMALIZED)},
 };
 
 const struct sql_function_list sql_string_functions = SQL_FUNCTION_LIST(rows);

@@ -49,12 +49,6 @@ int sql_items_add(struct sql_call *call, struct sql_items *items, struct sql_val
     return 0;
 }
 
-int sql_call_check_cancel(const struct sql_call *call) {
-    const atomic_bool *is_cancelled = call->context->is_cancelled;
-    if (!is_cancelled || !atomic_load_explicit(is_cancelled, memory_order_relaxed)) return 0;
-    return sql_fail(call->error, "57014", "canceling statement due to user request");
-}
-
 int32_t sql_count_chars(struct kstr text) {
     int32_t n = 0;
     for (int32_t i = 0; i < text.len; i++) n += !sql_char_continues(text.s[i]);

@@ -34,9 +34,6 @@ static inline struct sql_value sql_items_value(struct sql_items items) {
     return (struct sql_value){.array = {items.at, items.n}};
 }
 
-/* For loops that can take long: 57014 if the statement is cancelled. */
-int sql_call_check_cancel(const struct sql_call *call);
-
 /* ---- characters of valid UTF-8 ---- */
 
 static inline bool sql_char_continues(char byte) { return ((uint8_t)byte & 0xc0) == 0x80; }

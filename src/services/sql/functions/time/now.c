@@ -44,12 +44,10 @@ static int time_of_day(struct sql_call *call, const struct sql_value *arguments,
 }
 
 static int sleep_for(struct sql_call *call, double seconds, struct sql_value *result) {
-    const atomic_bool *is_cancelled = call->context->is_cancelled;
     int64_t begin_ns = clock_mono_ns();
 
     for (double left_ms = seconds * 1e3; left_ms > 0;) {
-        if (is_cancelled && atomic_load(is_cancelled))
-            return sql_fail(call->error, "57014", "canceling statement due to user request");
+        if (sql_call_check_cancel(call)) return OE_INVALID;
         clock_sleep_ms(left_ms < NAP_MS ? (int)ceil(left_ms) : NAP_MS);
         left_ms = seconds * 1e3 - (double)(clock_mono_ns() - begin_ns) / 1e6;
     }

@@ -26,9 +26,7 @@ static char peek(const struct reading *r, int ahead) {
 
 static bool is_sign(char c) { return c == '+' || c == '-'; }
 
-static void skip_character(struct reading *r) {
-    r->at += sql_first_character_size((struct kstr){r->text.s + r->at, r->text.len - r->at});
-}
+static void skip_character(struct reading *r) { r->at += sql_char_size(peek(r, 0)); }
 
 static void skip_if_no_number(struct reading *r) {
     if (peek(r, 0) && !strchr("0123456789.,+-", peek(r, 0))) skip_character(r);

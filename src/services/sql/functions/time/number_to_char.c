@@ -265,8 +265,10 @@ static int print_as_roman(struct sql_call *call, const struct sql_value *value, 
         if (fabs(value->real) < 4000) number = (int)rint(value->real);
     } else if (numeric_of(call, value, &text)) {
         return OE_INVALID;
-    } else if (!sql_numeric_to_int128(text, 0, &number)) {
-        number = 0;
+    } else if (!sql_numeric_is_finite(text)) {
+        return sql_fail(call->error, "0A000", "cannot convert %.*s to integer", text.len, text.s);
+    } else if (!sql_numeric_to_int128(text, 0, &number) || number != (int32_t)number) {
+        return sql_fail(call->error, "22003", "integer out of range");
     }
 
     char numeral[SQL_ROMAN_SIZE] = "###############";

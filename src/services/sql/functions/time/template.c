@@ -8,12 +8,6 @@ int sql_template_check_length(struct sql_call *call, struct kstr template) {
     return sql_fail(call->error, "54000", "a format can have at most %d bytes", SQL_TEMPLATE_MAX);
 }
 
-int sql_first_character_size(struct kstr text) {
-    int size = 1;
-    while (size < text.len && (text.s[size] & 0xc0) == 0x80) size++;
-    return size;
-}
-
 static struct kstr take(struct kstr *rest, int n) {
     struct kstr taken = {rest->s, n};
     *rest = (struct kstr){rest->s + n, rest->len - n};
@@ -29,7 +23,7 @@ struct kstr sql_template_next_literal(struct kstr *rest, bool *is_quoted) {
 
     /* Outside of quotes, a backslash escapes only a quotation mark. */
     if (rest->s[0] == '\\' && rest->len > 1 && (*is_quoted || rest->s[1] == '"')) take(rest, 1);
-    return take(rest, sql_first_character_size(*rest));
+    return take(rest, sql_char_size(rest->s[0]));
 }
 
 const char *sql_ordinal_suffix(struct kstr digits, bool is_upper) {

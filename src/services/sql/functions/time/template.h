@@ -4,6 +4,7 @@
 #ifndef OTTLA_SERVICES_SQL_FUNCTIONS_TIME_TEMPLATE_H
 #define OTTLA_SERVICES_SQL_FUNCTIONS_TIME_TEMPLATE_H
 
+#include "services/sql/functions/text/text.h"
 #include "services/sql/functions/time/shared.h"
 
 enum { SQL_TEMPLATE_MAX = 10000 }; /* bytes */
@@ -14,8 +15,6 @@ int sql_template_check_length(struct sql_call *call, struct kstr template);
 /* Takes the next character of a template as one that stands for itself. A quotation mark gives an empty
  * text, and changes *is_quoted. */
 struct kstr sql_template_next_literal(struct kstr *rest, bool *is_quoted);
-/* The bytes of the first character of a text that is not empty. */
-int sql_first_character_size(struct kstr text);
 /* "st", "nd", "rd" or "th", for the digits that end the text. */
 const char *sql_ordinal_suffix(struct kstr digits, bool is_upper);
 
