@@ -3,11 +3,20 @@ computation in memory."""
 
 import collections
 import json
+import os
 
 from lib.broker import ottla_binary
 from lib.case import bootstrap, check, equal, run
 
 KEYS, PARTITIONS = 10, 2
+OPENED = ("java.lang", "java.util", "java.time")  # packages that Flink's serializers look into
+
+
+def flink(folder, *args):
+    """The command of a Flink job that tests/clients/setup has made in this folder."""
+    opened = [f"--add-opens=java.base/{name}=ALL-UNNAMED" for name in OPENED]
+    path = os.pathsep.join([os.path.join(folder, "libs", "*"), os.path.join(folder, "classes")])
+    return ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", *opened, "-cp", path, "Application", *args]
 
 
 def ottla(*args, stdin=None):
