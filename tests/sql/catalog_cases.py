@@ -15,6 +15,13 @@ TOPICS = ["Odd-Names", "customers", "orders"]
 # There is none of what these list.
 EMPTY = r"\dv \di \ds \dm \dE \df \df+ \da \dT \dT+ \dD \do \dO \dc \dx \dy \ddp \des \dew \det \deu \dRp \dX \dP \drds".split()
 EMPTY += r"\dAc \dAf \dAp \dC \dc+ \dd \dD+ \des+ \dew+ \dF \dFd \dFp \dFt \dl \dL \dP+ \dRs".split()
+UNQUOTED = [
+    ("select * from Order-Lines x", "42601", ': "Order-Lines".'),
+    ("table latest.a-1.b", "42601", 'latest."a-1.b"'),
+    ("table db.shop.orders", "0A000", '"db.shop.orders"'),
+    ("insert into a.2024 values (1)", "42601", '"a.2024"'),
+    ("select 1 a-b", "42601", ""),
+]
 
 
 def psql(service, *commands):
@@ -75,9 +82,7 @@ def privileges_and_wrong_names():
 
         hint = sql.fails(connection, "select * from Shop.Orders", "42P01").get("H", "")
         check('"Shop.Orders"' in hint, f"the hint names the topic in quotes: {hint}")
-        for statement, state, quoted in (("select * from Order-Lines x", "42601", ': "Order-Lines".'), ("table latest.a-1.b", "42601", 'latest."a-1.b"'),
-                                         ("table db.shop.orders", "0A000", '"db.shop.orders"'),
-                                         ("insert into a.2024 values (1)", "42601", '"a.2024"'), ("select 1 a-b", "42601", "")):  # fmt: skip
+        for statement, state, quoted in UNQUOTED:
             hint = sql.fails(connection, statement, state).get("H", "")
             check(quoted in hint if quoted else not hint, f"the hint for {statement}: {hint}")
 
@@ -106,7 +111,8 @@ def hides_what_rights_hide():
             answers = [c.query(f"table {name}") for (name,) in relations]
             equal([answer.error for answer in answers if answer.error and answer.state != "42501"], [], "the errors")
             shown = str([answer.rows for answer in answers]).lower()
-            equal([word for word in ("hers", "seen", "open", "her-group", "secret") if f"'{word}" in shown], ["hers", "seen", "open", "her-group"], "names")
+            allowed = ["hers", "seen", "open", "her-group"]
+            equal([word for word in [*allowed, "secret"] if f"'{word}" in shown], allowed, "the names that are shown")
 
             equal(c.rows("""select to_regclass('"Secret"'), has_table_privilege('seen', 'select')"""), [[None, "f"]], "functions")
             equal(*(sql.fails(c, f'table "{name}"', "42501")["M"].replace(name, "") for name in ("Secret", "None")), "whether it exists")

@@ -158,6 +158,7 @@ def shell():
         env = {**os.environ, "HOME": home, "TERM": "xterm", "LC_ALL": "C.UTF-8"}
         with subprocess.Popen(sql, stdin=theirs, stdout=theirs, stderr=theirs, env=env, start_new_session=True) as process:
             try:
+                check("is a terminal" in outcome([*sql, 'table "My.Topic"', "-o", os.ttyname(theirs)])[2], "a way round the escapes")
                 t = Terminal(process, ours)
                 t.expect("ottla=> ")
                 t.type("select upper('é\n", "ottla'> ")

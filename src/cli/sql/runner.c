@@ -91,6 +91,11 @@ static int begin_output(struct runner *runner, struct sql_error *error) {
     FILE *file = fopen(runner->output_path, "we");
     if (!file)
         return sql_fail(error, "58030", "%s cannot be written: %s", runner->output_path, strerror(errno));
+    if (isatty(fileno(file))) { /* only stdout has the filter of cli/terminal.h */
+        fclose(file);
+        return sql_fail(error, "58030", "%s is a terminal: leave out --output", runner->output_path);
+    }
+
     runner->screen = stdout;
     stdout = file;
     return 0;
