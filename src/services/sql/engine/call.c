@@ -19,7 +19,7 @@ struct caller {
 };
 
 static uint32_t result_type(const struct sql_call *call) {
-    return call->result.oid | (call->function->flags & SQL_RETURNS_SET ? VECTOR_SET_OF : 0);
+    return call->result.oid | (call->function->flags & SQL_RETURNS_SET ? SQL_SET_OF : 0);
 }
 
 /* ---- planning ---- */

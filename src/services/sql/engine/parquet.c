@@ -2,7 +2,8 @@
  *
  * No value is changed on its way. A numeric becomes the narrowest DECIMAL that holds its whole column. To
  * learn that, the result is first kept in a temporary table. Where no DECIMAL does (NaN, more than 38
- * digits), the column is text. So is an interval, since Parquet's has neither a sign nor microseconds. */
+ * digits), the column is text. So is an interval, since Parquet's has neither a sign nor microseconds.
+ * DuckDB adds a number to a name that an earlier column has, also in another case. */
 #include <stdlib.h>
 
 #include "services/sql/engine/internal.h"
@@ -17,8 +18,7 @@ static uint32_t item_type(uint32_t type) {
 
 static bool goes_as_text(uint32_t type) {
     uint32_t item = item_type(type);
-    return item == SQL_INTERVAL || item == SQL_REGCLASS || item == SQL_REGTYPE || item == SQL_REGPROC ||
-           item == SQL_REGNAMESPACE || item == SQL_REGROLE;
+    return item == SQL_INTERVAL || sql_type_names_object(item);
 }
 
 static int print_value(struct sql_call *call, const struct sql_value *arguments, struct sql_value *result) {

@@ -25,7 +25,7 @@ static const int type_ids[] = {
 };
 
 static enum sql_storage storage_of(uint32_t type) {
-    if (type & VECTOR_SET_OF) return SQL_STORE_ARRAY;
+    if (type & SQL_SET_OF) return SQL_STORE_ARRAY;
 
     const struct sql_type_info *info = sql_type_by_oid(type);
     ASSERT(info);
@@ -33,7 +33,7 @@ static enum sql_storage storage_of(uint32_t type) {
 }
 
 static uint32_t item_type_of(uint32_t type) {
-    return type & VECTOR_SET_OF ? type & ~VECTOR_SET_OF : sql_type_by_oid(type)->element;
+    return type & SQL_SET_OF ? type & ~SQL_SET_OF : sql_type_by_oid(type)->element;
 }
 
 /* ---- types ---- */
@@ -111,7 +111,7 @@ static int open_source(struct vector_source *source, struct duck_vector *vector,
 
     if (fits_storage(source->type_id, storage_of(type))) return 0;
     return sql_fail(error, "XX000", "the engine gives its type %d for a value of type %s", source->type_id,
-                    sql_type_label(type & ~VECTOR_SET_OF));
+                    sql_type_label(type & ~SQL_SET_OF));
 }
 
 int vector_reader_open(struct vector_reader *reader, struct duck_vector *vector, uint32_t type,

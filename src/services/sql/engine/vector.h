@@ -1,13 +1,10 @@
 /* Between our values and DuckDB's vectors, which hold a column of up to SQL_ROWS_MAX rows. A reader or writer
- * belongs to one thread, and lasts as long as its vector. */
+ * belongs to one thread, and lasts as long as its vector. Each type here may have SQL_SET_OF. */
 #ifndef OTTLA_SERVICES_SQL_ENGINE_VECTOR_H
 #define OTTLA_SERVICES_SQL_ENGINE_VECTOR_H
 
 #include "services/sql/engine/duckdb.h"
-#include "services/sql/values/value.h"
-
-/* Added to a type's OID wherever one is taken here: a list of such values, as a function returns its rows. */
-#define VECTOR_SET_OF UINT32_C(0x80000000)
+#include "services/sql/functions/function.h"
 
 /* The deepest is a set of arrays of int2vector. */
 enum { VECTOR_LISTS_MAX = 3 };
