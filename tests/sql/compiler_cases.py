@@ -133,6 +133,7 @@ def hints_for_newcomers():
         "select address.city from orders": "address ->> 'name'",
         "select _value ->> 'id' from orders": "_value::jsonb",
         "select round(amount, 2) from orders": "::numeric",
+        "select (id, product) from orders": "cast it to text",
         "show tables": "pg_tables",
     }
     with sql.alone() as service, service.connect() as connection:

@@ -74,13 +74,11 @@ select count(*) from pg_index i, pg_attribute a where a.attnum = any (i.indkey) 
 select 1::information_schema.cardinal_number;
 select to_jsonb(s) from (select row(1, 2) as r, c from (select 1 as x) c) s;
 select array_to_json(array_agg(row_to_json(t))) from (select id from orders where id < 2 order by id) t;
--- refused
 select array_to_json(array_agg(t)) from (select id from orders where id < 2 order by id) t;
 select (select json_agg(t) from (select c.id from customers c where c.id < o.id order by c.id desc) t) from orders o where id = 2;
 select (select row_to_json(t) from (select o.id, o.product) t) from orders o where id = 2;
 -- refused
 select distinct t from (select 1) t where false;
--- refused
 select (1, 'a')::text;
 select count(*) from orders o group by o;
 select id from orders where id = 1 and (paid, country) is not null;

@@ -89,4 +89,4 @@ select sum(id) over (rows id preceding) from orders;
 select sum(id) over (rows unbounded following) from orders;
 select count(distinct id) over () from orders;
 -- refused
-select sum(id) over (order by id::numeric range 1 preceding) from orders;
+select sum(id) over (order by id * 1e20 range 1 preceding) from orders;

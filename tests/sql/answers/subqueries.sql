@@ -85,7 +85,6 @@ select null union select null union select 1;
 select '{}'::json union select '{}';
 select 1 as a union select 2 order by a + 1;
 select 1 as a union select 2 order by b;
--- refused
 select (select count(o.id)) from orders o;
 -- refused
 with recursive t (n) as (select 1 union all select n from t) cycle n set seen using path select 1;

@@ -11,6 +11,7 @@ struct aggregate {
     int32_t location;
     const struct jvalue *over;
     struct exprs direct;    /* the function's arguments */
+    struct exprs compared;  /* the same for DISTINCT, which sees rows and not their JSON */
     struct exprs arguments; /* of each node: first the function's, then those of `suffix` */
     bool is_distinct;       /* by the engine's own DISTINCT */
     const char *order, *suffix;
@@ -59,7 +60,7 @@ static void check_arguments(struct compiler *c, const struct aggregate *a) {
     }
 
     if (!a->over && level >= 0 && level < c->scope->level)
-        compile_refuse(c, a->location, "an aggregate of only an outer query's columns");
+        compile_refuse(c, a->location, "this aggregate of only an outer query's columns");
     analyze_check_allowed(c, a->over ? HAS_WINDOW : HAS_AGGREGATE, a->location);
     if (!a->over && c->scope->reads_itself)
         compile_fail(c, a->location, "42P19",
@@ -77,7 +78,7 @@ static struct sort_keys analyze_input_order(struct compiler *c, const struct jva
         struct expr *e = node_flag(call, "agg_within_group")
                              ? a->direct.at[a->direct.n - node_count(list) + i]
                              : coerce_unknown(c, analyze_expr(c, jvalue_get(by, "node")));
-        if (is_distinct && expr_index(c, a->direct, e) < 0)
+        if (is_distinct && expr_index(c, a->compared, e) < 0)
             compile_fail(c, e->location, "42P10",
                          "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list");
         PUSH(c, keys, order_key(c, by, e));
@@ -87,9 +88,15 @@ static struct sort_keys analyze_input_order(struct compiler *c, const struct jva
     /* PostgreSQL finds distinct rows by sorting, and otherwise takes them as they come. People rely on
      * both. */
     const struct range *from = c->scope->from;
-    for (int i = 0; is_distinct && i < a->direct.n; i++) PUSH(c, keys, (struct sort_key){a->direct.at[i]});
+    for (int i = 0; is_distinct && i < a->direct.n; i++) PUSH(c, keys, (struct sort_key){a->compared.at[i]});
     for (int i = 0; !is_distinct && from && i < from->order.n; i++) PUSH(c, keys, from->order.at[i]);
     return keys;
+}
+
+/* The engine computes the arguments of all rows, and filters afterwards. */
+static struct expr *guard_argument(struct compiler *c, struct expr *e, struct expr *filter) {
+    if (!filter || !e->arguments.n || (filter->flags & HAS_VOLATILE) || expr_level(e) < 0) return e;
+    return expr_make(c, EXPR_TEMPLATE, e->type, "CASE WHEN $2 THEN $1 END", EXPRS(c, e, filter));
 }
 
 /* The engine's DISTINCT sees neither sort keys nor the function's own arguments, if a template computes with
@@ -99,9 +106,10 @@ static struct expr *analyze_distinct_input(struct compiler *c, struct aggregate 
     struct exprs keys = {0};
     bool has_sort_key = false;
     for (int i = 0; i < a->direct.n; i++) {
-        order_check_equality(c, a->direct.at[i]);
-        PUSH(c, keys, expr_key(c, a->arguments.at[i]));
-        has_sort_key |= keys.at[i] != a->arguments.at[i];
+        order_check_equality(c, a->compared.at[i]);
+        struct expr *key = expr_key(c, a->compared.at[i]);
+        has_sort_key |= key != a->compared.at[i];
+        PUSH(c, keys, guard_argument(c, key, filter));
     }
 
     bool is_plain = name_is_among(a->name, " count sum avg min max ") && !(flags & SQL_NO_DISTINCT);
@@ -112,12 +120,6 @@ static struct expr *analyze_distinct_input(struct compiler *c, struct aggregate 
         compile_refuse(c, a->location, "this DISTINCT aggregate with grouping sets");
     if (filter) PUSH(c, keys, filter);
     return expr_make(c, EXPR_FIRST_ROW, sql_type_of(SQL_BOOL), NULL, keys);
-}
-
-/* The engine computes the arguments of all rows, and filters afterwards. */
-static struct expr *guard_argument(struct compiler *c, struct expr *e, struct expr *filter) {
-    if (!filter || !e->arguments.n || (filter->flags & HAS_VOLATILE) || expr_level(e) < 0) return e;
-    return expr_make(c, EXPR_TEMPLATE, e->type, "CASE WHEN $2 THEN $1 END", EXPRS(c, e, filter));
 }
 
 static struct aggregate begin_aggregate(struct compiler *c, const struct jvalue *call, struct exprs direct,
@@ -131,10 +133,14 @@ static struct aggregate begin_aggregate(struct compiler *c, const struct jvalue 
         filter = analyze_in_clause(c, jvalue_get(call, "agg_filter"), (struct clause){"FILTER", 0});
         filter = coerce_argument(c, filter, SQL_BOOL, "FILTER");
     }
-    for (int i = 0; i < direct.n; i++) PUSH(c, a.arguments, guard_argument(c, direct.at[i], filter));
+    for (int i = 0; i < direct.n; i++) {
+        PUSH(c, a.arguments, guard_argument(c, direct.at[i], filter));
+        PUSH(c, a.compared, direct.at[i]->row ? direct.at[i]->row : direct.at[i]);
+    }
 
     struct sort_keys order = analyze_input_order(c, call, &a);
-    for (int i = 0; i < order.n; i++) order.at[i].expr = guard_argument(c, order.at[i].expr, filter);
+    for (int i = 0; i < order.n; i++)
+        order.at[i].expr = guard_argument(c, expr_key(c, order.at[i].expr), filter);
     struct expr *first =
         node_flag(call, "agg_distinct") ? analyze_distinct_input(c, &a, flags, filter) : NULL;
     a.order = order_template(c, order, &a.arguments);
@@ -274,7 +280,7 @@ struct expr *analyze_own_aggregate(struct compiler *c, const struct jvalue *call
     if (node_flag(call, "agg_within_group") &&
         name_is_among(site.name, " rank dense_rank percent_rank cume_dist "))
         compile_refuse(c, site.location, "a hypothetical-set aggregate");
-    if (same_name(site.name, "string_agg") && site.arguments.n == 2 && expr_level(site.arguments.at[1]) >= 0)
+    if (same_name(site.name, "string_agg") && site.arguments.n == 2 && expr_varies(site.arguments.at[1]))
         return analyze_varying_separator(c, call, site);
     if (site.arguments.n != 1) return NULL;
     struct expr *e = site.arguments.at[0];
@@ -292,8 +298,7 @@ struct expr *analyze_own_aggregate(struct compiler *c, const struct jvalue *call
 
     /* Between rows, unlike between other values, PostgreSQL breaks the line. */
     if (same_name(site.name, "json_agg") && e->kind == EXPR_ROW) {
-        struct expr *json = TEMPLATE(c, SQL_TEXT, "$1", row_as_json(c, e));
-        struct aggregate a = begin_aggregate(c, call, EXPRS(c, json), SQL_AGGREGATE);
+        struct aggregate a = begin_aggregate(c, call, EXPRS(c, row_as_json(c, e)), SQL_AGGREGATE);
         return apply_template(
             c, &a,
             "'[' || ltrim(string_agg{coalesce(', ' || chr(10) || ' ' || $1, ', null'), ''}, "
@@ -301,6 +306,27 @@ struct expr *analyze_own_aggregate(struct compiler *c, const struct jvalue *call
             SQL_JSON);
     }
     return NULL;
+}
+
+struct expr *analyze_outer_aggregate(struct compiler *c, const struct jvalue *call, struct call_site site,
+                                     int references_n) {
+    const struct expr *all = expr_make(c, EXPR_ROW, sql_type_of(SQL_RECORD), NULL, site.arguments);
+    int level = expr_level(all);
+    if (level < 0 || level == c->scope->level || (all->flags & HAS_SUBQUERY)) return NULL;
+    if (jvalue_get(call, "over") || jvalue_get(call, "agg_filter") || jvalue_get(call, "agg_order"))
+        return NULL;
+    if (!resolve_is_aggregate(site.name)) return NULL;
+
+    /* It is analyzed again where it belongs. The subquery then reads its value, and not its arguments. */
+    struct scope *inner = c->scope;
+    c->references.n = references_n;
+    while (c->scope->level > level) c->scope = c->scope->parent;
+    struct expr *aggregate = analyze_call(c, call);
+    c->scope = inner;
+
+    struct expr *column = expr_new_column(c, aggregate->type, level);
+    column->variable->aggregate = aggregate;
+    return scope_use(c, column, site.location);
 }
 
 struct expr *analyze_grouping(struct compiler *c, const struct jvalue *fields) {

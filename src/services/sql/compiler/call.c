@@ -6,6 +6,7 @@ struct expr *call_apply(struct compiler *c, const struct sql_function *function,
     bool is_engine = function->engine && !function->finish[0];
     struct expr e = {is_engine ? EXPR_FUNCTION : EXPR_CALL, result, -1, .function = function};
     if (is_engine) e.text = function->engine;
+    if (function->flags & SQL_VOLATILE) c->volatile_calls++;
     return expr_with_arguments(c, &e, arguments);
 }
 
@@ -122,6 +123,7 @@ static struct exprs analyze_arguments(struct compiler *c, const struct jvalue *c
     for (int i = 0; i < node_count(list); i++) {
         const struct jvalue *node = node_at(list, i), *named = jvalue_get(node, "NamedArgExpr");
         has_names |= named != NULL;
+        if (strstr(site.name, "json")) c->json_argument = node_fields(node);
         if (!node_flag(call, "func_variadic") || i < node_count(list) - 1) {
             PUSH(c, site.arguments, analyze_expr(c, named ? jvalue_get(named, "arg") : node));
             continue;
@@ -203,17 +205,21 @@ static void check_schema(struct compiler *c, const struct jvalue *names, struct 
 struct expr *analyze_call(struct compiler *c, const struct jvalue *call) {
     const struct jvalue *names = jvalue_get(call, "funcname");
     struct call_site site = {node_last_name(names), .location = node_location(call)};
+    int references_n = c->references.n;
+    bool takes_json =
+        strstr(site.name, "json") || (call == c->json_argument && same_name(site.name, "array_agg"));
     site.arguments = analyze_arguments(c, call, site);
     check_schema(c, names, site);
     check_collation(c, site);
 
-    struct expr *e = analyze_own_aggregate(c, call, site);
+    struct expr *e = analyze_outer_aggregate(c, call, site, references_n);
+    if (!e) e = analyze_own_aggregate(c, call, site);
     if (e) return e;
 
     e = analyze_own_function(c, site);
     if (!e) {
         for (int i = 0; i < site.arguments.n; i++)
-            if (site.arguments.at[i]->type.oid == SQL_RECORD && strstr(site.name, "json"))
+            if (site.arguments.at[i]->type.oid == SQL_RECORD && takes_json)
                 site.arguments.at[i] = row_as_json(c, site.arguments.at[i]);
 
         struct resolved resolved;

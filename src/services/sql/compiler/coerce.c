@@ -95,6 +95,7 @@ struct expr *coerce_try(struct compiler *c, struct expr *e, struct sql_type to, 
     if (e->type.oid == to.oid && (to.modifier < 0 || to.modifier == e->type.modifier)) return e;
     if (e->type.oid == SQL_RECORD || to.oid == SQL_RECORD) {
         if (kind == SQL_CAST_IMPLICIT && e->type.oid != SQL_UNKNOWN) return NULL;
+        if (type_category(to.oid) == 'S') return coerce_try(c, row_as_text(c, e), to, kind);
         compile_refuse(c, e->location, "a cast from or to a row");
     }
 

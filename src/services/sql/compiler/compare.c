@@ -91,11 +91,45 @@ static void check_same_length(struct compiler *c, const struct expr *left, const
     if (left->arguments.n != right->arguments.n)
         compile_fail(c, location, "42601", "unequal number of entries in row expressions");
     if (!left->arguments.n) compile_refuse(c, location, "comparing rows without fields");
-    if (left->presence || right->presence) compile_refuse(c, location, "comparing whole rows of tables");
+}
+
+static struct expr *test_distinct(struct compiler *c, struct expr *left, struct expr *right, bool is_negated,
+                                  int32_t location);
+
+static struct expr *presence_of(struct compiler *c, const struct expr *row) {
+    return row->presence ? row->presence : expr_boolean(c, true);
+}
+
+/* A row from FROM is compared as a value: null fields are equal, and no field is cast. */
+static struct expr *test_records_equal(struct compiler *c, const struct expr *left, const struct expr *right,
+                                       int32_t location) {
+    struct exprs a = left->arguments, b = right->arguments, pairs = {0};
+    if (a.n != b.n)
+        compile_fail(c, -1, "42804", "cannot compare record types with different numbers of columns");
+
+    for (int i = 0; i < a.n; i++) {
+        if (a.at[i]->type.oid != b.at[i]->type.oid)
+            compile_fail(c, -1, "42804",
+                         "cannot compare dissimilar column types %s and %s at record column %d",
+                         sql_type_label(a.at[i]->type.oid), sql_type_label(b.at[i]->type.oid), i + 1);
+        PUSH(c, pairs, test_distinct(c, a.at[i], b.at[i], true, location));
+    }
+
+    struct expr *equal = compare_connect(c, "AND", pairs);
+    struct expr *e = TEMPLATE(c, SQL_BOOL, "CASE WHEN $1 AND $2 THEN $3 END", presence_of(c, left),
+                              presence_of(c, right), equal);
+    e->filter_text = "$1 AND $2 AND ($3)"; /* on which the engine can join by a hash */
+    return e;
 }
 
 static struct expr *compare_rows(struct compiler *c, const char *name, const struct expr *left,
                                  const struct expr *right, int32_t location) {
+    if (left->presence || right->presence) {
+        if (!name_is_among(name, " = <> ")) compile_refuse(c, location, "ordering whole rows of tables");
+        struct expr *equal = test_records_equal(c, left, right, location);
+        return name[0] == '=' ? equal : negate(c, equal);
+    }
+
     check_same_length(c, left, right, location);
     struct exprs a = left->arguments, b = right->arguments, pairs = {0};
     if (name[0] == '=' || same_name(name, "<>")) {
@@ -135,6 +169,13 @@ static bool is_null_literal(const struct expr *e) {
 
 static struct expr *test_distinct(struct compiler *c, struct expr *left, struct expr *right, bool is_negated,
                                   int32_t location) {
+    if (left->kind == EXPR_ROW && right->kind == EXPR_ROW && (left->presence || right->presence)) {
+        struct expr *same = TEMPLATE(c, SQL_BOOL, "coalesce($1, $2 IS NULL AND $3 IS NULL)",
+                                     test_records_equal(c, left, right, location), presence_of(c, left),
+                                     presence_of(c, right));
+        return is_negated ? same : negate(c, same);
+    }
+
     if (left->kind == EXPR_ROW && right->kind == EXPR_ROW) {
         check_same_length(c, left, right, location);
         struct exprs pairs = {0};
@@ -149,8 +190,10 @@ static struct expr *test_distinct(struct compiler *c, struct expr *left, struct 
         return TEMPLATE(c, SQL_BOOL, is_negated ? "$1 IS NOT DISTINCT FROM $2" : "$1 IS DISTINCT FROM $2",
                         expr_key(c, left), expr_key(c, right));
     }
-    return TEMPLATE(c, SQL_BOOL, is_negated ? "$1 IS NULL" : "$1 IS NOT NULL",
-                    is_null_literal(left) ? right : left);
+
+    struct expr *other = is_null_literal(left) ? right : left;
+    if (other->kind == EXPR_ROW) other = presence_of(c, other);
+    return TEMPLATE(c, SQL_BOOL, is_negated ? "$1 IS NULL" : "$1 IS NOT NULL", other);
 }
 
 static struct expr *make_nullif(struct compiler *c, struct expr *left, struct expr *right, int32_t location) {

@@ -140,7 +140,20 @@ static const char *print_by_keys(struct compiler *c, const struct set_operation 
         columns, key_list, key_list, left, right, test);
 }
 
-static const char *print_set_operation(struct compiler *c, const struct set_operation *s, bool is_recursive) {
+/* The same for a recursive UNION. Each round keeps the rows whose keys no earlier round has had. */
+static const char *print_recursion_by_keys(struct compiler *c, const struct set_operation *s,
+                                           struct exprs keys, const struct cte *cte) {
+    const char *key = compile_format(c, "row(%s)", print_exprs(c, keys));
+    return compile_format(
+        c,
+        "(SELECT DISTINCT ON (%s) * FROM %s) UNION ALL (SELECT DISTINCT ON (%s) * FROM %s ANTI "
+        "JOIN (SELECT %s AS seen FROM recurring.w%d) ON seen IS NOT DISTINCT FROM %s)",
+        key, print_branch(c, s, false, ""), key, print_branch(c, s, true, ""), key, cte->id, key);
+}
+
+/* cte: NULL unless it is recursive. */
+static const char *print_set_operation(struct compiler *c, const struct set_operation *s,
+                                       const struct cte *cte) {
     struct exprs keys = {0};
     bool has_sort_key = false, compares = !(s->is_all && same_name(s->name, "UNION"));
     for (int i = 0; compares && i < s->columns.n; i++) {
@@ -149,12 +162,11 @@ static const char *print_set_operation(struct compiler *c, const struct set_oper
         has_sort_key |= keys.at[i] != s->columns.at[i];
     }
 
-    if (has_sort_key && is_recursive)
-        compile_refuse(c, -1, "a recursive UNION of numeric or jsonb without ALL");
+    if (has_sort_key && cte && cte->is_referenced) return print_recursion_by_keys(c, s, keys, cte);
     if (has_sort_key) return print_by_keys(c, s, keys);
 
     /* A long chain stays flat, if no column of its left side is cast. */
-    bool continues = !compares && s->left.is_union_all && !is_recursive;
+    bool continues = !compares && s->left.is_union_all && !cte;
     for (int i = 0; i < s->columns.n; i++)
         continues &= s->columns.at[i]->variable == s->left.columns.at[i].expr->variable;
     const char *left = continues ? s->left.text : print_branch(c, s, false, "");
@@ -214,7 +226,7 @@ struct query analyze_set_operation(struct compiler *c, const struct jvalue *fiel
         PUSH(c, query.columns, (struct field){s.left.columns.at[i].name, s.columns.at[i]});
     }
 
-    query.text = print_set_operation(c, &s, cte != NULL);
+    query.text = print_set_operation(c, &s, cte);
     query.is_union_all = s.is_all && same_name(s.name, "UNION");
     return query;
 }

@@ -139,7 +139,7 @@ struct expr *expr_key(struct compiler *c, struct expr *e) {
     if (e->kind == EXPR_ROW) {
         struct exprs keys = {0};
         for (int i = 0; i < e->arguments.n; i++) PUSH(c, keys, expr_key(c, e->arguments.at[i]));
-        PUSH(c, keys, expr_boolean(c, true)); /* the engine has no row without fields */
+        PUSH(c, keys, e->presence ? e->presence : expr_boolean(c, true)); /* also since a row needs a field */
         return expr_join(c, sql_type_of(SQL_BYTEA), "row(", ", ", ")", keys);
     }
 

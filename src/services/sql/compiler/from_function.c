@@ -20,15 +20,32 @@ static struct expr *check_object(struct compiler *c, struct expr *json) {
                     json, kind);
 }
 
+/* The items of a JSON array, as text[]. */
+static struct expr *read_items(struct compiler *c, struct expr *json) {
+    const char *prefix = json->type.oid == SQL_JSON ? "json" : "jsonb";
+    struct expr *items = call_function(c, compile_format(c, "%s_array_elements", prefix), EXPRS(c, json), -1);
+    struct expr *texts =
+        call_function(c, compile_format(c, "%s_array_elements_text", prefix), EXPRS(c, json), -1);
+
+    return expr_make(c, EXPR_FUNCTION, sql_type_of(SQL_TEXT_ARRAY),
+                     "CASE WHEN len(list_filter($1, lambda item: item LIKE '[%')) > 0 THEN "
+                     "error('0A000: arrays of more than one dimension are not supported') ELSE $2 END",
+                     EXPRS(c, items->arguments.at[0], texts->arguments.at[0]));
+}
+
+static bool is_json(uint32_t type) { return type == SQL_JSON || type == SQL_JSONB; }
+
 static struct expr *read_member(struct compiler *c, struct expr *object, const char *name,
                                 struct sql_type type) {
-    if (type_element(type.oid)) compile_refuse(c, -1, "an array as a column of a JSON record");
+    if (is_json(type_element(type.oid))) compile_refuse(c, -1, "an array of JSON as a column of a record");
 
     struct exprs arguments = EXPRS(c, object, expr_string(c, SQL_TEXT, name));
     struct expr *member = call_operator(c, "->>", arguments, -1);
-    if (type.oid == SQL_JSON || type.oid == SQL_JSONB)
+    if (is_json(type.oid) || type_element(type.oid))
         member = TEMPLATE(c, object->type.oid, "CASE WHEN $1 IS NOT NULL THEN $2 END", member,
                           call_operator(c, "->", arguments, -1));
+    if (type_element(type.oid)) member = read_items(c, member);
+
     member = coerce_explicitly(c, member, sql_type_of(type.oid), -1);
     return coerce_try(c, member, type, SQL_CAST_ASSIGNMENT);
 }

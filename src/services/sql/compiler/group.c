@@ -22,7 +22,11 @@ static uint64_t add_keys(struct compiler *c, struct select *select, const struct
     if (e->flags & HAS_WINDOW) analyze_check_allowed(c, HAS_WINDOW, expr_locate(e, HAS_WINDOW));
     order_check_equality(c, e);
 
-    struct exprs keys = e->kind == EXPR_ROW ? e->arguments : EXPRS(c, e);
+    struct exprs keys = {0};
+    if (e->kind != EXPR_ROW) PUSH(c, keys, e);
+    for (int i = 0; e->kind == EXPR_ROW && i < e->arguments.n; i++) PUSH(c, keys, e->arguments.at[i]);
+    if (e->presence) PUSH(c, keys, e->presence);
+
     for (int i = 0; i < keys.n; i++) {
         int index = expr_index(c, select->group, keys.at[i]);
         if (index < 0) {
@@ -93,7 +97,8 @@ struct grouping {
     const struct select *select;
     struct exprs values, keys; /* the columns for each of GROUP BY, and for its sort key */
     struct layer *input;
-    struct layer output; /* the aggregates */
+    struct layer output;    /* the aggregates */
+    struct exprs requested; /* the columns by which subqueries read aggregates */
 };
 
 static _Noreturn void fail_ungrouped(struct compiler *c, const struct expr *column, bool is_in_subquery) {
@@ -115,7 +120,10 @@ static struct expr *add_grouping(struct compiler *c, struct grouping *g, const s
                          "arguments to GROUPING must be grouping expressions of the associated query level");
         PUSH(c, keys, g->keys.at[index]);
     }
-    return layer_add(c, &g->output, expr_join(c, e->type, "CAST(GROUPING(", ", ", ") AS INTEGER)", keys));
+
+    /* In a correlated subquery without rows, the engine makes the total's row of nulls. */
+    const char *otherwise = compile_format(c, "), %u) AS INTEGER)", (1U << keys.n) - 1);
+    return layer_add(c, &g->output, expr_join(c, e->type, "CAST(coalesce(GROUPING(", ", ", otherwise, keys));
 }
 
 static struct expr *add_aggregate(struct compiler *c, struct grouping *g, const struct expr *e) {
@@ -135,6 +143,13 @@ static struct expr *add_aggregate(struct compiler *c, struct grouping *g, const 
     return layer_add(c, &g->output, expr_with_arguments(c, e, arguments));
 }
 
+/* A subquery is printed already, so what it reads of this level must be there under the same names. */
+static void check_reference(struct compiler *c, struct grouping *g, struct expr *column) {
+    if (column->variable->level != c->scope->level || expr_index(c, g->select->group, column) >= 0) return;
+    if (!column->variable->aggregate) fail_ungrouped(c, column, true);
+    if (expr_index(c, g->requested, column) < 0) PUSH(c, g->requested, column);
+}
+
 static struct expr *rewrite(struct compiler *c, struct grouping *g, struct expr *e) {
     if (e->kind == EXPR_CONSTANT && !g->select->sets.n) return e;
     int index = expr_index(c, g->select->group, e);
@@ -148,19 +163,15 @@ static struct expr *rewrite(struct compiler *c, struct grouping *g, struct expr 
         fail_ungrouped(c, e, false);
     }
 
-    struct exprs arguments = {0};
-    for (int i = 0; i < e->arguments.n; i++) {
-        struct expr *argument = e->arguments.at[i];
-        if (e->kind != EXPR_SUBQUERY)
-            argument = rewrite(c, g, argument);
-        else if (argument->variable->level == c->scope->level &&
-                 expr_index(c, g->select->group, argument) < 0)
-            fail_ungrouped(c, argument, true);
-        PUSH(c, arguments, argument);
+    if (e->kind == EXPR_SUBQUERY) {
+        for (int i = 0; i < e->arguments.n; i++) check_reference(c, g, e->arguments.at[i]);
+        return e;
     }
 
+    struct exprs arguments = {0};
+    for (int i = 0; i < e->arguments.n; i++) PUSH(c, arguments, rewrite(c, g, e->arguments.at[i]));
     struct expr *rewritten = expr_with_arguments(c, e, arguments);
-    rewritten->presence = NULL;
+    if (e->presence) rewritten->presence = rewrite(c, g, e->presence);
     return rewritten;
 }
 
@@ -207,10 +218,19 @@ void group_rows(struct compiler *c, const struct select *select, struct layer *l
     layer_close(c, layer);
 
     for (int i = 0; i < exprs.n; i++) exprs.at[i] = rewrite(c, &g, exprs.at[i]);
+    struct text requested = {0};
+    for (int i = 0; i < g.requested.n; i++) {
+        const struct variable *variable = g.requested.at[i]->variable;
+        const char *value = print_expr(c, rewrite(c, &g, variable->aggregate));
+        compile_append(c, &requested, ", %s AS x%d", value, variable->id);
+    }
     layer_close(c, layer);
 
     /* The count makes it a grouped query even without keys and aggregates. */
+    const char *first = g.keys.n ? "true" : "count(*)";
     layer->from =
-        compile_format(c, "(SELECT count(*) AS x%d%s%s FROM %s%s)", ++c->last_id, print_values(c, &g),
+        compile_format(c, "(SELECT %s AS x%d%s%s FROM %s%s)", first, ++c->last_id, print_values(c, &g),
                        text_string(g.output.list), layer->from, print_sets(c, &g));
+    layer->list = requested;
+    layer_close(c, layer);
 }

@@ -43,6 +43,18 @@ struct expr *layer_lift(struct compiler *c, struct layer *layer, struct expr *e,
     return expr_with_arguments(c, e, arguments);
 }
 
+struct expr *layer_lift_window_inputs(struct compiler *c, struct layer *layer, struct expr *e) {
+    if (!(e->flags & HAS_WINDOW)) return e;
+
+    struct exprs arguments = {0};
+    for (int i = 0; i < e->arguments.n; i++) {
+        struct expr *argument = layer_lift_window_inputs(c, layer, e->arguments.at[i]);
+        if (e->kind == EXPR_WINDOW && expr_varies(argument)) argument = layer_add(c, layer, argument);
+        PUSH(c, arguments, argument);
+    }
+    return expr_with_arguments(c, e, arguments);
+}
+
 /* Turns the layer's sets into two layers: their arrays, and then the items side by side with their number. */
 static struct expr *number_rows(struct compiler *c, struct layer *layer) {
     struct layer arrays = {layer->from, layer->level};

@@ -170,8 +170,6 @@ static struct expr *analyze_count(struct compiler *c, const struct jvalue *node,
         coerce_argument(c, analyze_in_clause(c, node, (struct clause){clause, 0}), SQL_INT8, clause);
     if (expr_level(e) == c->scope->level)
         compile_fail(c, e->location, "42P10", "argument of %s must not contain variables", clause);
-    if (expr_level(e) >= 0)
-        compile_refuse(c, e->location, compile_format(c, "%s by a column of an outer query", clause));
 
     if (e->kind == EXPR_CONSTANT && e->value.is_null) return NULL;
     if (e->kind == EXPR_CONSTANT && e->value.integer >= 0)

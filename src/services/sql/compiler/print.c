@@ -191,7 +191,10 @@ const char *print_expr(struct compiler *c, const struct expr *e) {
     case EXPR_TEMPLATE:
     case EXPR_AGGREGATE:
     case EXPR_WINDOW: return compile_format(c, "(%s)", fill_template(c, e->text, print_arguments(c, e)));
-    case EXPR_ROW: compile_refuse(c, e->location, "a row as a value");
+    case EXPR_ROW:
+        sql_fail_at(c->error, e->location, "0A000", "a row as a value is not supported");
+        sql_add_hint(c->error, "Name its fields, cast it to text, or use to_jsonb.");
+        compile_abort(c);
     default: compile_refuse(c, e->location, "this expression");
     }
 }

@@ -11,7 +11,7 @@ struct expr *query_add_output(struct compiler *c, struct text *list, const struc
             PUSH(c, fields, query_add_output(c, list, coerce_unknown(c, e->arguments.at[i])));
 
         struct expr *row = expr_with_arguments(c, e, fields);
-        if (e->presence) row->presence = query_add_output(c, list, e->presence);
+        row->presence = query_add_output(c, list, e->presence ? e->presence : expr_boolean(c, true));
         return row;
     }
 
@@ -172,32 +172,51 @@ static void find_top(struct compiler *c, const struct select *select, unsigned f
         c->scans.at[from->scan] = scan;
 }
 
+static bool is_computed(const struct expr *count) { return count && !expr_is_value(count); }
+static bool is_volatile(const struct expr *count) { return count && (count->flags & HAS_VOLATILE); }
+
+/* The engine's own LIMIT knows no ties, and takes only constants where it may depend on an outer row. Row
+ * numbers do not do for a volatile count, which would differ from row to row. */
+static bool needs_row_numbers(struct compiler *c, const struct select *select) {
+    bool varies = is_volatile(select->limit) || is_volatile(select->offset);
+    if (varies && has_ties(select)) compile_refuse(c, -1, "WITH TIES after a volatile count");
+    if (has_ties(select)) return true;
+    if (varies || (!is_computed(select->limit) && !is_computed(select->offset))) return false;
+
+    for (const struct scope *outer = c->scope->parent; outer; outer = outer->parent)
+        if (outer->visible.n) return true;
+    return false;
+}
+
 /* keys: those that the user has named. */
 static const char *print_limit(struct compiler *c, const struct select *select, struct layer *layer,
                                struct sort_keys keys) {
+    const char *limit = select->limit ? print_expr(c, select->limit) : NULL;
     const char *offset = select->offset ? print_expr(c, select->offset) : NULL;
-    const char *skip = offset ? compile_format(c, " OFFSET %s", offset) : "";
-    if (!select->limit) return skip;
+    if (!needs_row_numbers(c, select))
+        return compile_format(c, "%s%s", limit ? compile_format(c, " LIMIT %s", limit) : "",
+                              offset ? compile_format(c, " OFFSET %s", offset) : "");
 
-    const char *limit = print_expr(c, select->limit);
-    if (!has_ties(select)) return compile_format(c, " LIMIT %s%s", limit, skip);
-
-    layer->from =
-        compile_format(c, "(SELECT * FROM %s QUALIFY %s > 0 AND rank() OVER (%s) <= %s + coalesce(%s, 0))",
-                       layer->from, limit, print_order(c, keys), limit, offset ? offset : "0");
-    return skip;
+    const char *skipped = compile_format(c, "coalesce(%s, 0)", offset ? offset : "0");
+    const char *number = compile_format(c, "row_number() OVER (%s)", print_order(c, select->order));
+    const char *place =
+        has_ties(select) ? compile_format(c, "rank() OVER (%s)", print_order(c, keys)) : number;
+    layer->from = compile_format(
+        c, "(SELECT * FROM %s QUALIFY %s > %s AND coalesce(%s > 0 AND %s <= %s + %s, true))", layer->from,
+        number, skipped, limit ? limit : "NULL", place, limit ? limit : "NULL", skipped);
+    return "";
 }
 
-/* ---- WHERE ---- */
+/* ---- WHERE and HAVING ---- */
 
 enum { GUARD_MAX = 50 }; /* nodes */
 
-static bool has_call_on_columns(const struct expr *e) {
+static bool may_fail_at_a_row(const struct expr *e) {
     if (expr_level(e) < 0) return false;
 
-    bool has_call = e->kind == EXPR_CALL;
-    for (int i = 0; i < e->arguments.n && !has_call; i++) has_call = has_call_on_columns(e->arguments.at[i]);
-    return has_call;
+    bool fails = e->kind == EXPR_CALL || (e->function && same_name(e->function->name, "/"));
+    for (int i = 0; i < e->arguments.n && !fails; i++) fails = may_fail_at_a_row(e->arguments.at[i]);
+    return fails;
 }
 
 /* A condition on a computed value, which may be evaluated twice. */
@@ -215,16 +234,16 @@ static bool is_guard(const struct expr *e) {
  * conditions. So they are repeated in a form that stays in its place; the plain one still bounds the scan. */
 static const char *print_where(struct compiler *c, const struct expr *where) {
     bool is_and = where->filter_text && !strncmp(where->filter_text, "$1 AND $2", strlen("$1 AND $2"));
-    if (!is_and || !c->scope->from->relation) return print_filter(c, where);
+    if (!is_and) return print_filter(c, where);
 
-    int last_call = where->arguments.n - 1;
-    while (last_call > 0 && !has_call_on_columns(where->arguments.at[last_call])) last_call--;
+    int last_risky = where->arguments.n - 1;
+    while (last_risky > 0 && !may_fail_at_a_row(where->arguments.at[last_risky])) last_risky--;
 
     struct text text = {0};
     for (int i = 0; i < where->arguments.n; i++) {
         const char *condition = print_filter(c, where->arguments.at[i]);
         compile_append(c, &text, "%s%s", i ? " AND " : "", condition);
-        if (i < last_call && is_guard(where->arguments.at[i]))
+        if (i < last_risky && is_guard(where->arguments.at[i]))
             compile_append(c, &text, " AND coalesce(%s, false)", condition);
     }
     return text.s;
@@ -239,9 +258,11 @@ static struct sort_keys compute_rows(struct compiler *c, struct select *select, 
     struct exprs all = gather_exprs(c, select);
     if (is_grouped) group_rows(c, select, layer, all);
     if (select->having)
-        layer->from = compile_format(c, "%s WHERE %s", layer->from, print_filter(c, all.at[--all.n]));
+        layer->from = compile_format(c, "%s WHERE %s", layer->from, print_where(c, all.at[--all.n]));
     select->having = NULL;
 
+    for (int i = 0; i < all.n; i++) all.at[i] = layer_lift_window_inputs(c, layer, all.at[i]);
+    layer_close(c, layer);
     for (int i = 0; i < all.n; i++) all.at[i] = layer_lift(c, layer, all.at[i], EXPR_WINDOW);
     layer_close(c, layer);
 

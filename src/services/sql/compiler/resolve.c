@@ -235,6 +235,14 @@ bool resolve_try(struct compiler *c, struct call_site site, struct resolved *out
     return true;
 }
 
+bool resolve_is_aggregate(const char *name) {
+    for (const struct sql_function_list *const *list = sql_builtin_functions; *list; list++)
+        for (int i = 0; i < (*list)->n; i++)
+            if (((*list)->rows[i].flags & SQL_AGGREGATE) && same_name((*list)->rows[i].name, name))
+                return true;
+    return false;
+}
+
 struct resolved resolve_call(struct compiler *c, struct call_site site) {
     struct resolved resolved;
     if (!resolve_try(c, site, &resolved)) resolve_fail(c, site, false);

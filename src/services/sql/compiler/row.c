@@ -1,5 +1,5 @@
 /* Rows: ROW(...), the whole row of a table, and the result of a function with columns. A row exists only
- * in the compiler, as its fields. It can be compared, taken apart, counted and written as JSON. */
+ * in the compiler, as its fields. It can be compared, taken apart, counted and written as JSON or text. */
 #include "services/sql/compiler/tree.h"
 
 struct expr *analyze_row(struct compiler *c, const struct jvalue *fields) {
@@ -53,6 +53,13 @@ static struct expr *quote_member_name(struct compiler *c, const char *name, bool
     return expr_string(c, SQL_TEXT, text.s);
 }
 
+/* pieces: texts that are not null. */
+static struct expr *join_pieces(struct compiler *c, struct expr *row, uint32_t type, struct exprs pieces) {
+    struct expr *e = expr_join(c, sql_type_of(type), "concat(", ", ", ")", pieces);
+    if (row->presence) e = TEMPLATE(c, type, "CASE WHEN $1 THEN $2 END", row->presence, e);
+    return expr_from(c, e, row->location);
+}
+
 struct expr *row_as_json(struct compiler *c, struct expr *row) {
     if (row->kind != EXPR_ROW) compile_refuse(c, row->location, "a computed row");
 
@@ -65,7 +72,33 @@ struct expr *row_as_json(struct compiler *c, struct expr *row) {
         PUSH(c, pieces, TEMPLATE(c, SQL_TEXT, "coalesce($1, 'null')", json));
     }
 
-    struct expr *object =
-        expr_from(c, expr_join(c, sql_type_of(SQL_JSON), "concat(", ", ", ", '}')", pieces), row->location);
-    return row->presence ? TEMPLATE(c, SQL_JSON, "CASE WHEN $1 THEN $2 END", row->presence, object) : object;
+    PUSH(c, pieces, expr_string(c, SQL_TEXT, "}"));
+
+    struct expr *object = join_pieces(c, row, SQL_JSON, pieces);
+    object->row = row;
+    return object;
+}
+
+/* As its type prints it, which a cast to text does not always do. Null stays null. */
+static struct expr *print_field(struct compiler *c, struct expr *field) {
+    if (field->type.oid == SQL_RECORD) return row_as_text(c, field);
+
+    struct expr *subject = expr_subject(c, field), *text = call_function(c, "concat", EXPRS(c, subject), -1);
+    return expr_let(c, field, TEMPLATE(c, SQL_TEXT, "CASE WHEN $1 IS NOT NULL THEN $2 END", subject, text));
+}
+
+struct expr *row_as_text(struct compiler *c, struct expr *row) {
+    static const char quoted[] = "CASE WHEN regexp_matches($1, '^$|[\"\\\\(),[:space:]]') "
+                                 "THEN '\"' || regexp_replace($1, '[\"\\\\]', '\\0\\0', 'g') || '\"' "
+                                 "ELSE coalesce($1, '') END";
+    if (row->kind != EXPR_ROW) compile_refuse(c, row->location, "a computed row");
+
+    struct exprs pieces = EXPRS(c, expr_string(c, SQL_TEXT, "("));
+    for (int i = 0; i < row->arguments.n; i++) {
+        struct expr *text = print_field(c, coerce_unknown(c, row->arguments.at[i]));
+        if (i) PUSH(c, pieces, expr_string(c, SQL_TEXT, ","));
+        PUSH(c, pieces, expr_make(c, EXPR_FUNCTION, sql_type_of(SQL_TEXT), quoted, EXPRS(c, text)));
+    }
+    PUSH(c, pieces, expr_string(c, SQL_TEXT, ")"));
+    return join_pieces(c, row, SQL_TEXT, pieces);
 }

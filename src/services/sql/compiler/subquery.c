@@ -39,8 +39,10 @@ static struct expr *only_column(struct compiler *c, const struct subquery *s) {
     compile_fail(c, node_location(s->link), "42601", "subquery must return only one column");
 }
 
-static struct expr *select_array(struct compiler *c, const struct subquery *s) {
+static struct expr *select_array(struct compiler *c, const struct subquery *s, bool takes_json) {
     struct expr *column = only_column(c, s);
+    if (takes_json && column->kind == EXPR_ROW) column = row_as_json(c, column);
+
     struct sql_type type = {type_array(c, column->type.oid, node_location(s->link)), column->type.modifier};
     const char *list = compile_format(c, "list(%s%s)", print_expr(c, column), print_order(c, s->query.order));
     return expr_make(c, EXPR_FUNCTION, type, "coalesce($1, [])", EXPRS(c, select_from(c, s, list, type)));
@@ -94,7 +96,7 @@ static struct expr *compare_with_rows(struct compiler *c, const struct subquery 
     if (values.n > 1 && !same_name(name, is_all ? "<>" : "="))
         compile_refuse(c, location, "this comparison with the rows of a subquery");
     if (!compare_is_operator(name))
-        return compare_with_array(c, name, values.at[0], select_array(c, s), is_all, location);
+        return compare_with_array(c, name, values.at[0], select_array(c, s, false), is_all, location);
 
     struct exprs keys = {0}, columns = {0};
     for (int i = 0; i < values.n; i++) {
@@ -116,12 +118,13 @@ static struct expr *compare_with_rows(struct compiler *c, const struct subquery 
 }
 
 struct expr *analyze_subquery(struct compiler *c, const struct jvalue *link) {
+    bool takes_json = link == c->json_argument;
     struct subquery s = analyze_link(c, link);
     const char *kind = node_text(link, "subLinkType");
 
     if (same_name(kind, "EXISTS_SUBLINK"))
         return TEMPLATE(c, SQL_BOOL, "EXISTS $1", select_from(c, &s, "true", sql_type_of(SQL_BOOL)));
-    if (same_name(kind, "ARRAY_SUBLINK")) return select_array(c, &s);
+    if (same_name(kind, "ARRAY_SUBLINK")) return select_array(c, &s, takes_json);
     if (!same_name(kind, "EXPR_SUBLINK")) return compare_with_rows(c, &s, same_name(kind, "ALL_SUBLINK"));
 
     struct expr *column = only_column(c, &s);

@@ -70,6 +70,7 @@ struct variable {
     const char *table, *name; /* for messages */
     uint32_t relation;        /* as in struct sql_result_column */
     int16_t number;
+    struct expr *aggregate; /* of its level, which a subquery calls and reads as this column; mostly NULL */
 
     /* In a query that goes on: it is a record's time, or the start of a window that has this time. */
     bool is_record_time;
@@ -100,7 +101,8 @@ struct expr {
     const struct sql_function *function;
     const struct jvalue *source; /* of a subquery */
     struct names names;          /* of a row's fields; of a set: its name in FROM, if it has one */
-    struct expr *presence;       /* null where an outer join has made a row null; may be NULL */
+    struct expr *presence;       /* of a row from FROM: true, or null where an outer join has made it null */
+    struct expr *row;            /* of a row's JSON: the row, by which DISTINCT compares */
 };
 
 /* ---- queries ---- */
@@ -214,7 +216,10 @@ struct compiler {
     struct scope *scope;
     struct exprs references; /* to columns of outer levels */
     int subqueries_open, outer_joins_open;
+    int volatile_calls;
     struct LIST_OF(struct subquery_name) subquery_names;
+    /* The latest argument of a JSON function. If that makes an array of rows, one of their JSON will do. */
+    const struct jvalue *json_argument;
     const char *subject; /* what EXPR_SUBJECT is printed as */
 
     uint32_t *parameters;
@@ -294,6 +299,11 @@ int expr_level(const struct expr *e);
 /* Of the first aggregate, window or set in it. flag: one HAS_ flag that it has. */
 int32_t expr_locate(const struct expr *e, unsigned flag);
 
+/* Is it unknown until the query runs, even with the parameters? */
+static inline bool expr_varies(const struct expr *e) {
+    return expr_level(e) >= 0 || (e->flags & (HAS_VOLATILE | HAS_SUBQUERY));
+}
+
 static inline bool expr_is_value(const struct expr *e) {
     return e->kind == EXPR_CONSTANT && !e->value.is_null;
 }
@@ -316,6 +326,8 @@ struct expr *layer_add(struct compiler *c, struct layer *layer, struct expr *e);
 void layer_close(struct compiler *c, struct layer *layer);
 /* Adds each part of `e` that is of this kind, and returns `e` with their columns in their places. */
 struct expr *layer_lift(struct compiler *c, struct layer *layer, struct expr *e, enum expr_kind kind);
+/* The same for what its windows compute of each row: the engine takes nothing volatile in OVER. */
+struct expr *layer_lift_window_inputs(struct compiler *c, struct layer *layer, struct expr *e);
 /* The same for all sets, in as many layers as they need, which it closes. Appends their rows' numbers to
  * `order`, unless that is NULL. */
 void layer_expand_sets(struct compiler *c, struct layer *layer, struct exprs exprs, struct sort_keys *order);
@@ -363,6 +375,7 @@ struct call_site {
 
 /* false: no row fits. */
 bool resolve_try(struct compiler *c, struct call_site site, struct resolved *out);
+bool resolve_is_aggregate(const char *name);
 struct resolved resolve_call(struct compiler *c, struct call_site site);
 _Noreturn void resolve_fail(struct compiler *c, struct call_site site, bool is_ambiguous);
 uint32_t resolve_polymorphic(struct compiler *c, uint32_t declared, uint32_t element);
@@ -385,6 +398,10 @@ struct expr *call_unnest(struct compiler *c, struct expr *array, int32_t locatio
 /* NULL: the compiler has no aggregate of its own for these. */
 struct expr *analyze_own_aggregate(struct compiler *c, const struct jvalue *call, struct call_site site);
 struct expr *analyze_aggregate(struct compiler *c, const struct jvalue *call, struct resolved resolved);
+/* An aggregate of only an outer query's columns belongs to that query. NULL: the call is none.
+ * references_n: how many the compiler had before the arguments. */
+struct expr *analyze_outer_aggregate(struct compiler *c, const struct jvalue *call, struct call_site site,
+                                     int references_n);
 struct expr *analyze_grouping(struct compiler *c, const struct jvalue *fields);
 /* Returns the template of OVER, and adds its arguments. */
 const char *analyze_window(struct compiler *c, const struct jvalue *over, const char *function,
@@ -420,6 +437,7 @@ struct expr *array_make(struct compiler *c, struct sql_type element, struct expr
 struct expr *analyze_row(struct compiler *c, const struct jvalue *fields);
 struct expr *row_field(struct compiler *c, struct expr *row, const char *name);
 struct expr *row_as_json(struct compiler *c, struct expr *row);
+struct expr *row_as_text(struct compiler *c, struct expr *row);
 struct expr *row_test_null(struct compiler *c, struct expr *e, bool is_negated);
 
 struct expr *analyze_subquery(struct compiler *c, const struct jvalue *link);

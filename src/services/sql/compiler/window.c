@@ -58,28 +58,54 @@ static struct expr *analyze_window_key(struct compiler *c, const struct jvalue *
 
 /* ---- frames ---- */
 
-/* Casts the key to what the engine can add the offset to. */
-static struct expr *coerce_range_offset(struct compiler *c, struct expr *offset, struct sort_key *key) {
-    uint32_t type = key->expr->type.oid, wanted = SQL_INTERVAL;
-    if (type_is_integer(type)) wanted = SQL_INT8;
-    if (type == SQL_FLOAT4 || type == SQL_FLOAT8) wanted = SQL_FLOAT8;
+/* The type of RANGE's offsets for a key of this type. 0: there is none. */
+static uint32_t find_offset_type(uint32_t key) {
+    if (type_is_integer(key)) return SQL_INT8;
+    if (key == SQL_FLOAT4 || key == SQL_FLOAT8) return SQL_FLOAT8;
+    if (key == SQL_NUMERIC) return SQL_NUMERIC;
+    return type_category(key) == 'D' && key != SQL_TIME ? SQL_INTERVAL : 0;
+}
 
-    bool is_time = type == SQL_DATE || type == SQL_TIMESTAMP || type == SQL_TIMESTAMPTZ;
-    if ((wanted == SQL_INTERVAL && !is_time) || !type_coerces(offset->type.oid, wanted))
+static struct expr *coerce_range_offset(struct compiler *c, struct expr *offset, uint32_t key) {
+    uint32_t wanted = find_offset_type(key);
+    if (!wanted || !type_coerces(offset->type.oid, wanted))
         compile_refuse(c, offset->location,
                        compile_format(c, "RANGE with an offset of type %s for a column of type %s",
-                                      sql_type_label(offset->type.oid), sql_type_label(type)));
+                                      sql_type_label(offset->type.oid), sql_type_label(key)));
+    return coerce_implicitly(c, offset, wanted);
+}
 
-    offset = coerce_implicitly(c, offset, wanted);
-    if (!is_time || type == SQL_DATE)
-        key->expr = coerce_implicitly(c, key->expr, is_time ? SQL_TIMESTAMP : wanted);
+/* A key or an offset of RANGE, in a form in which the engine adds them exactly. A numeric becomes one of its
+ * decimals, which it compares by itself, as it does floats. */
+static struct expr *make_addable(struct compiler *c, struct expr *e) {
+    if (e->type.oid == SQL_DATE) return coerce_implicitly(c, e, SQL_TIMESTAMP);
+    if (type_is_integer(e->type.oid)) return coerce_implicitly(c, e, SQL_INT8);
+    if (e->type.oid == SQL_FLOAT4) return coerce_implicitly(c, e, SQL_FLOAT8);
+    if (e->type.oid != SQL_NUMERIC) return e;
 
-    /* The engine's days all have 24 hours. */
-    bool has_days = !expr_is_value(offset) || offset->value.interval.days || offset->value.interval.months;
-    bool is_utc = name_is_among(sql_zone_name(c->context->zone), " UTC Etc/UTC GMT ");
-    if (type == SQL_TIMESTAMPTZ && has_days && !is_utc)
-        compile_refuse(c, offset->location, "RANGE with days or months in a time zone other than UTC");
-    return offset;
+    struct expr *subject = expr_subject(c, e);
+    const char *text = "CASE WHEN NOT regexp_full_match($1, '-?[0-9]{1,17}([.][0-9]{1,20}0*)?') "
+                       "THEN error('0A000: RANGE is not supported for a numeric with more than 17 digits "
+                       "before its point or 20 after it') ELSE CAST($1 AS DECIMAL(38, 20)) END";
+    return expr_let(c, e, TEMPLATE(c, SQL_FLOAT8, text, subject));
+}
+
+/* The engine's days all have 24 hours. So where the zone's may not, each row gets an offset of its own. */
+static struct expr *measure_in_zone(struct compiler *c, struct expr *key, struct expr *offset,
+                                    bool is_added) {
+    if (name_is_among(sql_zone_name(c->context->zone), " UTC Etc/UTC GMT ")) return offset;
+    if (key->flags & HAS_VOLATILE) compile_refuse(c, key->location, "a volatile function in this place");
+
+    struct expr *end = call_operator(c, is_added ? "+" : "-", EXPRS(c, key, offset), -1);
+    return call_operator(c, "-", is_added ? EXPRS(c, end, key) : EXPRS(c, key, end), -1);
+}
+
+static struct expr *check_offset(struct compiler *c, struct expr *offset) {
+    struct expr *zero = coerce_implicitly(c, expr_string(c, SQL_UNKNOWN, "0"), offset->type.oid);
+    return TEMPLATE(c, offset->type.oid,
+                    "CASE WHEN $1 IS NULL THEN error('22004: frame offset must not be null') "
+                    "WHEN $2 THEN error('22013: frame offset must not be negative') ELSE $1 END",
+                    offset, compare_exprs(c, "<", offset, zero, -1));
 }
 
 static const char *analyze_bound(struct compiler *c, const struct jvalue *definition, bool is_end,
@@ -95,18 +121,18 @@ static const char *analyze_bound(struct compiler *c, const struct jvalue *defini
     struct expr *offset = analyze_in_clause(c, jvalue_get(definition, is_end ? "endOffset" : "startOffset"),
                                             (struct clause){"window frames", 0});
     if (options & FRAME_RANGE)
-        offset = coerce_range_offset(c, offset, &order.at[0]);
+        offset = coerce_range_offset(c, offset, order.at[0].expr->type.oid);
     else
         offset = coerce_argument(c, offset, SQL_INT8, "ROWS");
     if (expr_level(offset) == c->scope->level)
         compile_fail(c, offset->location, "42P10", "a frame's offset must not contain variables");
 
-    const char *check = "CASE WHEN $1 IS NULL THEN error('22004: frame offset must not be null') "
-                        "WHEN $1 < $2 THEN error('22013: frame offset must not be negative') ELSE $1 END";
-    struct expr *zero = expr_constant(c, offset->type.oid, (struct sql_value){.interval = {0}});
-    offset = TEMPLATE(c, offset->type.oid, check, offset, zero);
+    bool precedes = bound & FRAME_OFFSET_PRECEDING;
+    offset = make_addable(c, check_offset(c, offset));
+    if ((options & FRAME_RANGE) && order.at[0].expr->type.oid == SQL_TIMESTAMPTZ)
+        offset = measure_in_zone(c, order.at[0].expr, offset, precedes == order.at[0].is_descending);
     return compile_format(c, "%s %s", expr_argument(c, arguments, offset),
-                          bound & FRAME_OFFSET_PRECEDING ? "PRECEDING" : "FOLLOWING");
+                          precedes ? "PRECEDING" : "FOLLOWING");
 }
 
 static const char *analyze_frame(struct compiler *c, const struct jvalue *definition, struct sort_keys order,
@@ -125,6 +151,9 @@ static const char *analyze_frame(struct compiler *c, const struct jvalue *defini
 
     const char *start = analyze_bound(c, definition, false, order, arguments);
     const char *end = analyze_bound(c, definition, true, order, arguments);
+    if ((options & FRAME_RANGE) &&
+        (jvalue_get(definition, "startOffset") || jvalue_get(definition, "endOffset")))
+        order.at[0].expr = make_addable(c, order.at[0].expr);
     return compile_format(c, " %s BETWEEN %s AND %s%s", unit, start, end, exclusion);
 }
 

@@ -39,6 +39,7 @@ static void analyze_cte(struct compiler *c, struct cte *cte) {
         compile_refuse(c, location, "SEARCH or CYCLE");
 
     struct scope *asking = c->scope;
+    int volatile_calls = c->volatile_calls;
     c->scope = cte->scope;
     cte->state = CTE_FIRST_TERM;
     cte->is_recursive = cte->scope->is_recursive && node_text_is(select, "op", "SETOP_UNION") &&
@@ -49,11 +50,12 @@ static void analyze_cte(struct compiler *c, struct cte *cte) {
     cte->state = CTE_DONE;
     c->scope = asking;
 
-    bool is_inlined =
-        node_text_is(cte->fields, "ctematerialized", "CTEMaterializeNever") && !cte->is_recursive;
-    compile_list(
-        c, &cte->scope->with,
-        compile_format(c, "w%d AS %s(%s)", cte->id, is_inlined ? "NOT MATERIALIZED " : "", cte->query.text));
+    /* A query with a volatile function is computed once, whatever is asked for. */
+    const char *asked = node_text(cte->fields, "ctematerialized"), *how = "";
+    if (same_name(asked, "CTEMaterializeNever")) how = "NOT MATERIALIZED ";
+    if (same_name(asked, "CTEMaterializeAlways") || c->volatile_calls > volatile_calls) how = "MATERIALIZED ";
+    compile_list(c, &cte->scope->with,
+                 compile_format(c, "w%d AS %s(%s)", cte->id, cte->is_recursive ? "" : how, cte->query.text));
 }
 
 void analyze_with(struct compiler *c, const struct jvalue *with) {

@@ -88,8 +88,9 @@ static int create_instance(struct sql_engine *engine, const struct sql_engine_li
         {"allow_persistent_secrets", "false"},
         /* The instance holds no data, so an internal error need not end more than its statement. */
         {"disable_database_invalidation", "true"},
-        /* It would take two scans with different bounds for the same, since it does not see those. */
-        {"disabled_optimizers", "common_subplan"},
+        /* The first would take two scans with different bounds for the same, since it does not see those. The
+         * second mixes up the columns of a ROLLUP in a correlated subquery. */
+        {"disabled_optimizers", "common_subplan,grouping_sets"},
         /* As in PostgreSQL. */
         {"integer_division", "true"},
         {"default_null_order", "nulls_last_on_asc_first_on_desc"},

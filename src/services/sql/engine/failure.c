@@ -58,6 +58,8 @@ static const struct translation {
     {DUCK_ERROR_TYPE_CONVERSION, NULL, NULL, "22000", "a value cannot be converted"},
     {DUCK_ERROR_INPUT_INVALID, NULL, NULL, "22023", "an argument has a value that is not allowed"},
 
+    {0, "Non-constant", "correlated", "0A000",
+     "this LIMIT or OFFSET is not supported in a correlated subquery"},
     {DUCK_ERROR_QUERY_BINDER, NULL, NULL, "0A000", "this form of query is not supported"},
     {DUCK_ERROR_QUERY_NOT_IMPLEMENTED, NULL, NULL, "0A000", "this form of query is not supported"},
     {DUCK_ERROR_CONFIGURATION_PERMISSION, NULL, NULL, "42501", "permission denied"},
