@@ -12,9 +12,9 @@
 #   make check               what a compiler does not see: borders, lengths, banned functions, clang-tidy, cppcheck, ruff, mypy and others;
 #                            clang's analyzer sees ANALYZED=60 files, 0 for all
 #   make build               build/ottla, and the programs of tests and benchmarks
-#   make sql                 the libraries that SQL needs, DuckDB and libpg_query: build/sql/; `make run` and the tests do this
+#   make sql                 the libraries that SQL needs, DuckDB and libpg_query: build/sql/, or INTO=; `make run` and the tests do this
 #   make release             one file that runs on any Linux with glibc 2.28 or newer, its checksum, and the list of what is in it:
-#                            build/release/; MACHINE=aarch64: for arm64, with Debian's cross compiler
+#                            build/release/; a second file for SQL; MACHINE=aarch64: for arm64, with Debian's cross compiler
 #   make image               the same in a container image, for `docker load` and `podman load`: build/ottla-image.tar
 #   make deb                 Debian packages, with a systemd unit: build/deb/; make rpm: for Fedora, RHEL and SUSE: build/rpm/
 #   make packages            what tests in Java, Node and Go install (docs/testing.md): build/packages/
@@ -48,6 +48,7 @@ TESTS ?=
 TARGETS ?=
 WORLD ?= all
 MACHINE ?=
+INTO =
 SEED ?= 1
 NODES_SEEDS := $(or $(SEEDS),10000)
 SEEDS ?= 1000
@@ -90,15 +91,15 @@ build: program
 	@ninja -C $(B)
 
 sql: deps-sql
-	@tools/sql-libraries $(B)/sql
+	@tools/sql-libraries "$(or $(INTO),$(B)/sql)"
 
-release: $(if $(MACHINE),deps-build,program)
+release: $(if $(MACHINE),deps-build,program) deps-sql
 	@tools/release --build $(B) $(if $(MACHINE),--machine $(MACHINE))
 
-deb rpm: release deps-sql
+deb rpm: release
 	@packaging/$@/build $(B)/release/ottla-$$(uname -m) $(B)/$@
 
-image: release deps-sql
+image: release
 	@packaging/image/build $(B)/release/ottla-$$(uname -m) $(B)
 
 packages: release
@@ -158,7 +159,7 @@ soak: build
 fuzz: deps-build deps-check
 	@tests/fuzz/run $(SECONDS) $(TARGETS)
 
-install: build deps-sql
+install: build sql-if-possible
 	@packaging/install $(B)/ottla "$(PREFIX)" "$(DESTDIR)"
 
 format: deps-check

@@ -3,12 +3,11 @@ Name: ottla
 Version: %{version}
 Release: %{release}
 Summary: Apache Kafka in one native binary
-License: Apache-2.0
+License: Apache-2.0 AND MIT AND BSD-3-Clause AND PostgreSQL
 Requires(pre): /usr/sbin/useradd
 Requires(post): /usr/bin/setpriv
-Recommends: libstdc++, tzdata
-# Only SQL loads these libraries, so a node must be installable where they do not run.
-%global __requires_exclude_from ^/usr/lib/ottla/
+Requires: (tzdata or timezone)
+# The libraries of SQL are not for other programs.
 %global __provides_exclude_from ^/usr/lib/ottla/
 %global debug_package %{nil}
 %global __strip /bin/true

@@ -17,7 +17,7 @@ from collections.abc import Iterator
 import system_calls
 from lib import bound
 from lib.case import Skip, case, check, equal, main, run
-from shared import PACKAGING, job, own_network, release, why_no_network
+from shared import PACKAGING, check_licences, job, own_network, release, sql_job, why_no_network
 
 CONFIG, DATA = "/etc/ottla/server.properties", "/var/lib/ottla"
 
@@ -48,7 +48,7 @@ def needed(*names: str) -> set[str]:
 
 def system(root: str) -> str:
     """A minimal Debian or Ubuntu: the essential packages of this machine and apt, copied. debootstrap would take minutes."""
-    names = needed("apt", "adduser")
+    names = needed("apt", "adduser", "tzdata")
     for name in ("bin", "sbin", "lib", "lib32", "lib64", "libx32"):
         if os.path.islink(f"/{name}"):
             os.makedirs(f"{root}/usr/{name}", exist_ok=True)
@@ -94,6 +94,10 @@ class System:
 
     def path(self, path: str) -> str:
         return self.root + path
+
+    def switch_sql_on(self) -> None:
+        """As the settings suggest it."""
+        run(["sed", "-i", "s/^#ottla.sql.listeners/ottla.sql.listeners/", self.path(CONFIG)])
 
     def user(self, name: str) -> int:
         with open(self.path("/etc/passwd"), encoding="utf-8") as f:
@@ -150,8 +154,11 @@ def life() -> None:
         one = build(folder, VERSION="1.0")
         two = build(folder, VERSION="1.1")
         machine.install(*one)
+        check_licences(machine.path("/usr/lib/ottla"))
+        machine.switch_sql_on()
         with machine.node():
             job(9092)
+            sql_job(5432)
             check("orders" in run(["chroot", machine.root, "kafka-topics.sh", "--bootstrap-server", "127.0.0.1:9092", "--list"]), "Kafka's names")
         with open(machine.path(CONFIG), "a", encoding="utf-8") as f:
             f.write("num.partitions=7\n")
@@ -167,6 +174,7 @@ def life() -> None:
             equal(topics(), ["orders"], "topics after the upgrade")
         machine.do("apt-get", "-y", "remove", "ottla")
         check(not os.path.exists(machine.path("/usr/bin/ottla")) and not glob.glob(machine.path("/usr/bin/kafka-*")), "programs stay")
+        check(not os.path.exists(machine.path("/usr/lib/ottla")), "libraries stay")
         check(os.path.exists(machine.path(CONFIG)) and os.listdir(machine.path(DATA)), "a removal deletes data")
         machine.install(two[0])
         with machine.node():
@@ -175,16 +183,16 @@ def life() -> None:
         check(not os.path.exists(machine.path("/etc/ottla")) and not os.path.exists(machine.path(DATA)), "a purge leaves something")
 
 
-@case(seconds=200, needs=())
+@case(seconds=500, needs=())
 def same_bytes() -> None:
-    """One commit, the same packages; and lintian finds no error."""
+    """One commit, the same packages; and lintian has no error or warning."""
     with tempfile.TemporaryDirectory() as folder:
         both = [build(f"{folder}/{n}") for n in (1, 2)]
         for first, second in zip(*both, strict=True):
             run(["cmp", first, second])
         if not shutil.which("lintian"):
             raise Skip("lintian is not installed")
-        run(["lintian", "--allow-root", "--fail-on", "error", *both[0]], seconds=150)
+        run(["lintian", "--allow-root", "--fail-on", "error,warning", *both[0]], seconds=400)
 
 
 @case(seconds=200, needs=())
@@ -218,6 +226,7 @@ def make_install() -> None:
         with open(f"{folder}/own/lib/systemd/system/ottla.service", encoding="utf-8") as f:
             check(f"ExecStart={folder}/own/bin/ottla server {folder}/own/etc/ottla/server.properties\n" in f.read(), "the unit's command")
         run([f"{folder}/own/bin/ottla", "--version"])
+        check_licences(f"{folder}/own/lib/ottla")
         pages = glob.glob(f"{folder}/own/share/man/man1/*")
         check(len(pages) > 20, f"pages: {pages}")
         if shutil.which("man"):

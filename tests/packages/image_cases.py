@@ -17,7 +17,7 @@ from collections.abc import Iterator
 
 from lib import bound, sasl
 from lib.case import case, check, equal, main, run, wait_for
-from shared import PACKAGING, alone, job, older, own_network, release, why_no_network
+from shared import PACKAGING, alone, check_licences, job, older, own_network, release, sql_command, sql_job, why_no_network
 
 USER = 1000
 HOST = "c0ffee"  # the container's name
@@ -233,7 +233,19 @@ def without_settings() -> None:
         assert one.process
         equal(one.process.wait(20), 0, "status")
         check("server: stopped" in one.text(), one.text)
-        check(os.path.getsize(image()) < 22e6, "the image is larger than 22 MB")
+        check(os.path.getsize(image()) < 105e6, "the image is larger than 105 MB")
+
+
+@case(needs=())
+def sql() -> None:
+    """At a listener that a variable opens, and by the command inside."""
+    with container() as one:
+        check_licences(f"{one.root}/usr/lib/ottla")
+        one.start(None, KAFKA_OTTLA_SQL_LISTENERS="PLAINTEXT://127.0.0.1:5432", KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS="0")
+        one.says(RUNNING)
+        job(9092)
+        sql_job(5432)
+        sql_command(one.command(["ottla"], {}), "localhost:9092")
 
 
 @case(needs=())

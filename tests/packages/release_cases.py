@@ -1,8 +1,11 @@
-"""The release, which is one file, in roots that have a C library and nothing else, or an older or newer system."""
+"""The release, which is one file, in roots that have a C library and nothing else, or an older or newer system; and its second file,
+for SQL."""
 
 import contextlib
+import glob
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -18,7 +21,7 @@ from lib.certificates import Authority
 from lib.http_mock import HttpMock, response, server_context
 from lib.realm import REALM, Realm
 from lib.sasl import Guarded
-from shared import release
+from shared import check_licences, job, release, sql_command
 
 GLIBC = {"libc.so.6", "libm.so.6", "libpthread.so.0", "libdl.so.2"}
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -89,6 +92,11 @@ def works(before: list[str], path: str = "/ottla") -> None:
     fetches_over_https(node.command)
 
 
+def answers_sql(node: Node) -> None:
+    job(int(node.about["bootstrap"].rpartition(":")[2]))
+    sql_command(node.command, node.about["bootstrap"])
+
+
 def bare(root: str) -> str:
     """Puts the release there, with the C library of this machine."""
     program = release()
@@ -110,13 +118,13 @@ def nothing_but_a_c_library() -> None:
 
 @case(seconds=300, needs=())
 def the_oldest_glibc() -> None:
-    """2.28, which no distribution that is served here still has: conda-forge keeps it for compilers."""
+    """2.28, which no distribution that is served here still has: conda-forge keeps it for compilers, and has a C++ library for it."""
     if not shutil.which("micromamba"):
         raise Skip("micromamba is not installed, which would get glibc 2.28")
     machine = os.uname().machine
     package = f"sysroot_linux-{'64' if machine == 'x86_64' else machine}=2.28"
     with tempfile.TemporaryDirectory() as folder:
-        command = ["micromamba", "create", "-qy", "-p", f"{folder}/all", "-c", "conda-forge", "--no-deps", package]
+        command = ["micromamba", "create", "-qy", "-p", f"{folder}/all", "-c", "conda-forge", "--no-deps", package, "libstdcxx", "libgcc"]
         if subprocess.run(command, capture_output=True, check=False).returncode:
             raise Skip("glibc 2.28 cannot be had")
         root = f"{folder}/all/{machine}-conda-linux-gnu/sysroot"
@@ -124,6 +132,49 @@ def the_oldest_glibc() -> None:
         shutil.copy(release(), f"{root}/ottla")
         os.makedirs(f"{root}/tmp", exist_ok=True)
         works(enter(root))
+
+        for name in ("libstdc++.so.6", "libgcc_s.so.1"):
+            shutil.copy(f"{folder}/all/lib/{name}", f"{root}/lib64")
+        pathlib.Path(f"{root}/usr/share/zoneinfo").unlink(missing_ok=True)  # a link into another package
+        for path in ("/usr/share/zoneinfo/Europe", "/usr/lib/locale/C.utf8"):
+            shutil.copytree(path, root + path, dirs_exist_ok=True)
+        run(["tar", "-xzf", f"{release()}-sql.tar.gz", f"--one-top-level={root}/sql"])
+        with Node(["env", "OTTLA_SQL_LIBRARIES=/sql", *enter(root)]) as node:  # this root has no /proc
+            answers_sql(node)
+
+
+@case(seconds=300, needs=())
+def the_error_names_the_command_that_brings_sql() -> None:
+    """For the release, among its files; for the program of a build, in the sources."""
+    for program, place, libraries, cwd, tool in ((release(), "bin", "lib/ottla", os.path.dirname(release()), "tar"),
+                                                 (os.environ["OTTLA"], "my own", "my own/sql", ROOT, "make sql")):  # fmt: skip
+        with tempfile.TemporaryDirectory() as folder:
+            os.mkdir(f"{folder}/{place}")
+            with Node(["env", "-u", "OTTLA_SQL_LIBRARIES"], shutil.copy(program, f"{folder}/{place}/ottla")) as node:
+                query = [*node.command, "sql", "-b", node.about["bootstrap"], "SELECT 1"]
+                said = subprocess.run(query, capture_output=True, text=True, check=False).stderr
+                commands = re.findall(r"`(.*?)`", said)
+                check(len(commands) == 1 and tool in commands[0], f"no command with {tool} in: {said}")
+
+                run(["sh", "-c", commands[0]], cwd=cwd, env={"DEPS": "0"}, seconds=200)
+                check_licences(f"{folder}/{libraries}")
+                answers_sql(node)
+
+
+@case(needs=())
+def make_goes_on_without_sql() -> None:
+    """What `make run` does first, where DuckDB cannot be fetched, and where the compiler finds no libpg_query."""
+    for program, script, reason in (("npm", "exit 1", "npm pack"), ("cc", "echo libpg_query.so", "libpg-query-dev")):
+        with tempfile.TemporaryDirectory() as folder:
+            with open(f"{folder}/{program}", "w", encoding="ascii") as f:
+                f.write(f"#!/bin/sh\n{script}\n")
+            os.chmod(f.name, 0o755)
+
+            environment = {**os.environ, "PATH": f"{folder}:{os.environ['PATH']}", "XDG_CACHE_HOME": folder}
+            got = subprocess.run(["make", "-C", ROOT, "sql-if-possible", "DEPS=0", f"INTO={folder}/sql"], env=environment,
+                                 capture_output=True, text=True, check=False)  # fmt: skip
+            check(got.returncode == 0 and reason in got.stderr and "going on without SQL" in got.stderr, got.stderr)
+            equal(glob.glob(f"{folder}/sql/*"), [], "what it has left")
 
 
 @case(seconds=300, needs=())
@@ -177,6 +228,8 @@ def contents(program: str) -> dict[str, dict[str, str]]:
         check(any(name in p.get("sourceInfo", "") for p in packages.values()), f"nothing of {name} is listed")
     for name, package in packages.items():
         check(package["licenseDeclared"] != "NOASSERTION", f"{name} has no licence")
+    optional = [r["spdxElementId"] for r in document["relationships"] if r["relationshipType"] == "OPTIONAL_DEPENDENCY_OF"]
+    equal(optional, [packages.pop(name)["SPDXID"] for name in ("duckdb", "libpg-query-dev")], "what the second file has")
     linked = [r["relatedSpdxElement"] for r in document["relationships"] if r["relationshipType"] == "STATIC_LINK"]
     equal(sorted(linked), sorted(p["SPDXID"] for p in packages.values() if p["name"] != "ottla"), "what is linked")
     with open(f"{program}.sha256", encoding="ascii") as f:
@@ -199,7 +252,7 @@ def another_architecture() -> None:
 @case(seconds=300, needs=())
 def the_list_of_what_is_in_it() -> None:
     program = release()
-    run(["sha256sum", "-c", f"{program}.sha256"], cwd=os.path.dirname(program))
+    run(["sha256sum", "-c", f"{program}.sha256", f"{program}-sql.tar.gz.sha256"], cwd=os.path.dirname(program))
     for name, package in contents(program).items():
         equal(package["versionInfo"], run(["dpkg-query", "-W", "-f", "${Version}", name]), f"the version of {name}")
 
@@ -234,7 +287,6 @@ def kerberos_is_the_systems() -> None:
             check("there is no topic 'nothing'" in inside.stderr, f"a client with a ticket is not let in: {inside.stderr}")
             without = subprocess.run([*enter(bare(f"{root}/bare")), "/ottla", *client], capture_output=True, text=True, check=False)
             check("GSSAPI needs Cyrus SASL" in without.stderr, f"it does not say what is missing: {without.stderr}")
-
 
 
 if __name__ == "__main__":

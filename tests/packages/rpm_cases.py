@@ -1,28 +1,35 @@
 """The RPM packages: installed, used, changed, upgraded and removed in a small root, whose distribution is not theirs."""
 import glob
 import os
+import re
 import sys
 import tempfile
 
 from deb_cases import CONFIG, DATA, debian, why_not
 from lib.case import case, check, equal, main, run
-from shared import PACKAGING, job, own_network, release, why_no_network
+from shared import PACKAGING, check_licences, job, own_network, release, sql_job, why_no_network
 
 
 def build(folder: str, number: int) -> list[str]:
     return run([os.path.join(PACKAGING, "rpm", "build"), release(), folder], env={"RELEASE": str(number)}).split()
 
 
-@case(seconds=200, needs=())
+@case(seconds=400, needs=())
 def life() -> None:
     with tempfile.TemporaryDirectory() as folder, debian() as machine:
         one, again, two = build(f"{folder}/1", 1), build(f"{folder}/again", 1), build(f"{folder}/2", 2)
         for first, second in zip(one, again, strict=True):
             run(["cmp", first, second])
+        requires = run(["rpm", "-qp", "--requires", *one])
+        check("libstdc++.so.6" in requires and "tzdata" in requires, f"what SQL needs is not required: {requires}")
+        check(max(int(minor) for minor in re.findall(r"GLIBC_2\.(\d+)", requires)) <= 28, f"it needs a newer glibc than 2.28: {requires}")
         rpm = ["rpm", "--root", machine.root, "--dbpath", "/var/lib/rpm", "--nodeps"]
         run([*rpm, "-i", *one])
+        check_licences(machine.path("/usr/lib/ottla"))
+        machine.switch_sql_on()
         with machine.node():
             job(9092)
+            sql_job(5432)
         with open(machine.path(CONFIG), "a", encoding="utf-8") as f:
             f.write("num.partitions=7\n")
         run([*rpm, "-U", *two])

@@ -4,14 +4,20 @@ import fcntl
 import glob
 import json
 import os
+import socket
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
 
-from lib.case import ROOT, SKIPPED, equal, run
+from lib import pgwire
+from lib.case import ROOT, SKIPPED, check, equal, run, wait_for
 
 PACKAGING = os.path.join(ROOT, "packaging")
 INSIDE = "OTTLA_PACKAGES_NETWORK"
+# Over the records of job(). It needs the parser, the engine, the system's time zones and its locale C.UTF-8.
+QUERY = """SELECT count(*), upper('é'), timestamptz '2026-07-01 12:00Z' AT TIME ZONE 'Europe/Oslo'
+           FROM orders WHERE _value LIKE 't%'"""
+ANSWER = ["2", "É", "2026-07-01 14:00:00"]
 
 
 def older(path: str, *sources: str) -> bool:
@@ -31,7 +37,8 @@ def release(machine: str = os.uname().machine) -> str:
     program = os.path.join(os.environ["BUILD"], "release", f"ottla-{machine}")
     tool = os.path.join(ROOT, "tools", "release")
     with alone(f"release-{machine}"):
-        if older(program, os.environ["OTTLA"], tool, *glob.glob(os.path.join(ROOT, "tools", "releasing", "*.*"))):
+        if older(program, os.environ["OTTLA"], tool, os.path.join(ROOT, "tools", "sql-libraries"),
+                 *glob.glob(os.path.join(ROOT, "tools", "releasing", "*.*"))):
             gently = ["nice"] if machine != os.uname().machine else []  # it compiles everything, beside other tests
             run([*gently, tool, "--build", os.environ["BUILD"], "--machine", machine], seconds=900)
     return program
@@ -47,6 +54,31 @@ def job(port: int) -> None:
     ottla("produce", "orders", stdin=b"one\ntwo\nthree\n")
     equal(sorted(ottla("consume", "orders", "-g", "readers", "-e").split()), ["one", "three", "two"], "records")
     equal(json.loads(ottla("group", "describe", "readers", "--json"))[0]["group"], "readers", "group")
+
+
+def sql_job(port: int) -> None:
+    """After job(), at a SQL listener."""
+
+    def listens() -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", port)) == 0
+
+    wait_for(listens, "the SQL listener")
+    with pgwire.Connection(port) as connection:
+        equal(connection.greeting.error, {}, "the error of the greeting")
+        equal(connection.rows(QUERY), [ANSWER], "the answer")
+
+
+def sql_command(ottla: list[str], bootstrap: str) -> None:
+    """The same by `ottla sql`. ottla: the words that run the program."""
+    equal(run([*ottla, "sql", "-b", bootstrap, "--format", "csv", QUERY]).splitlines()[1:], [",".join(ANSWER)], "the answer of `ottla sql`")
+
+
+def check_licences(folder: str) -> None:
+    """Of the libraries of SQL in this folder."""
+    for name, holder in (("libduckdb", "DuckDB Foundation"), ("libpg_query", "PostgreSQL Global Development Group")):
+        with open(os.path.join(folder, f"{name}.license"), encoding="utf-8") as f:
+            check(holder in f.read(), f"the licence of {name} does not name {holder}")
 
 
 def why_no_network(*more: list[str]) -> str | None:

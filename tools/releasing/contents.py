@@ -1,5 +1,6 @@
 """The list of what is in the release, in SPDX 2.3: of every file that the linker took something from, the package, its version and
-its licence, as the distribution's package manager has them. The licences' texts are with them, as most of them demand."""
+its licence, as the distribution's package manager has them. The licences' texts are with them, as most of them demand. The libraries
+of SQL, in the second file, are listed as optional."""
 import json
 import os
 import platform
@@ -13,6 +14,7 @@ INLINED = ["/usr/include/xxhash.h"]  # libraries that are headers only
 LICENCES = {
     "bsd-2-clause": "BSD-2-Clause",
     "bsd-3-clause": "BSD-3-Clause",
+    "3-bsd": "BSD-3-Clause",
     "bsd-3-google": "BSD-3-Clause",
     "bsd-3-clause-cambridge with binary library-like packages exception": "BSD-3-Clause",
     "apache-2.0": "Apache-2.0",
@@ -77,9 +79,24 @@ def package(name: str, root: str) -> dict[str, object]:
     }
 
 
-def write(path: str, version: str, checksum: str, files: list[str], root: str) -> dict[str, str]:
+def duckdb(version: str) -> dict[str, object]:
+    return {
+        "SPDXID": "SPDXRef-duckdb",
+        "name": "duckdb",
+        "versionInfo": version,
+        "supplier": "Organization: Stichting DuckDB Foundation",
+        "downloadLocation": "NOASSERTION",
+        "filesAnalyzed": False,
+        "licenseConcluded": "NOASSERTION",  # it contains libraries of others
+        "licenseDeclared": "MIT",
+        "copyrightText": "NOASSERTION",
+    }
+
+
+def write(path: str, version: str, checksum: str, files: list[str], root: str, sql: tuple[str, str] | None) -> dict[str, str]:
     """files: what the linker took something from. root: of the system that some of them are from, if it is not this one.
-    Returns the versions of the packages, by name."""
+    sql: DuckDB's version, and the file that the parser is from. Returns the versions of the linked packages, by name."""
+    optional = [duckdb(sql[0]), package(*owner(sql[1], root))] if sql else []
     packages = [package(*which) for which in sorted({owner(f, root) for f in [*files, *(root + f for f in INLINED)]})]
     ottla = {
         "SPDXID": "SPDXRef-ottla",
@@ -94,6 +111,8 @@ def write(path: str, version: str, checksum: str, files: list[str], root: str) -
         "copyrightText": "NOASSERTION",
     }
     contains = [{"spdxElementId": "SPDXRef-ottla", "relationshipType": "STATIC_LINK", "relatedSpdxElement": p["SPDXID"]} for p in packages]
+    contains += [{"spdxElementId": p["SPDXID"], "relationshipType": "OPTIONAL_DEPENDENCY_OF", "relatedSpdxElement": "SPDXRef-ottla"}
+                 for p in optional]
     created = int(os.environ.get("SOURCE_DATE_EPOCH", time.time()))
     document = {
         "spdxVersion": "SPDX-2.3",
@@ -102,7 +121,7 @@ def write(path: str, version: str, checksum: str, files: list[str], root: str) -
         "name": f"ottla-{version}",
         "documentNamespace": uuid.uuid5(uuid.NAMESPACE_OID, checksum).urn,
         "creationInfo": {"created": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(created)), "creators": ["Tool: ottla-tools-release"]},
-        "packages": [ottla, *packages],
+        "packages": [ottla, *packages, *optional],
         "relationships": [
             {"spdxElementId": "SPDXRef-DOCUMENT", "relationshipType": "DESCRIBES", "relatedSpdxElement": "SPDXRef-ottla"}, *contains],
     }

@@ -11,9 +11,10 @@ NAMES = {"aarch64": ("arm64", "aarch64-linux-gnu"), "x86_64": ("amd64", "x86_64-
 
 
 def wanted() -> list[str]:
-    """The libraries of [build] in packages.txt. The compiler brings its own."""
+    """The libraries of [build] and [sql] in packages.txt. The compiler brings its own."""
     with open("packages.txt", encoding="utf-8") as f:
-        lines = f.read().split("\n[build]\n")[1].split("\n[")[0].splitlines()
+        text = f.read()
+    lines = [line for group in ("build", "sql") for line in text.split(f"\n[{group}]\n")[1].split("\n[")[0].splitlines()]
     names = [line.split("#")[0].strip() for line in lines]
     return [name for name in names if name.startswith(("lib", "zlib")) and name not in ("libc6-dev", "libcmocka-dev")]
 

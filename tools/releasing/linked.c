@@ -6,6 +6,9 @@
 #include <openssl/provider.h>
 #include <string.h>
 
+/* For src/services/sql/libraries/libraries.c. tools/release gives the name. */
+__attribute__((visibility("hidden"))) const char sql_release_archive[] = SQL_ARCHIVE;
+
 const struct librdkafka *rdk(void) {
 #define MEMBER(name) .name = rd_kafka_##name,
     static const struct librdkafka library = {LIBRDKAFKA_FUNCTIONS(MEMBER)};

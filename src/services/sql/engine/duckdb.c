@@ -24,10 +24,7 @@ static int check_version(void *library, struct sql_error *error) {
 
     const char *version = address ? get_version() : "another library";
     if (!strcmp(version, DUCK_VERSION)) return 0;
-    return sql_fail(error, "58P01",
-                    "SQL needs DuckDB %s, but found %.40s: run `make sql` in ottla's sources, or install the "
-                    "package ottla-sql of this version",
-                    DUCK_VERSION, version);
+    return sql_libraries_fail(error, "SQL needs DuckDB %s, but found %.40s", DUCK_VERSION, version);
 }
 
 int duck_load(struct sql_error *error) {

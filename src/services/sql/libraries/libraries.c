@@ -2,9 +2,11 @@
 
 #include <dlfcn.h>
 #include <limits.h>
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/io/process.h"
 
@@ -13,27 +15,54 @@ static const char *const file_names[] = {
     [SQL_LIBRARY_PARSER] = "libpg_query.so",
 };
 
-static const char advice[] = "run `make sql` in ottla's sources, or install the package ottla-sql";
+/* The name of the release's second file, which has the libraries. Only the release defines it
+ * (tools/releasing/linked.c): who has that program may have no sources. */
+extern const char sql_release_archive[] __attribute__((weak, visibility("hidden")));
 
-static bool is_in(const char *folder, const char *below, const char *name, char path[PATH_MAX]) {
-    char wanted[PATH_MAX];
-    int len = snprintf(wanted, sizeof wanted, "%s/%s%s", folder, below, name);
-    return len < (int)sizeof wanted && realpath(wanted, path);
+/* False: the program does not know where it is. */
+static bool find_folder(char folder[PATH_MAX]) {
+    static const char beside[] = "/sql", installed[] = "/lib/ottla";
+
+    const char *chosen = getenv("OTTLA_SQL_LIBRARIES");
+    if (chosen && *chosen) {
+        snprintf(folder, PATH_MAX, "%s", chosen);
+        return true;
+    }
+
+    if (!process_program_folder(folder, PATH_MAX - sizeof installed)) return false;
+    char *last = strrchr(folder, '/');
+    if (last && !strcmp(last, "/bin"))
+        memcpy(last, installed, sizeof installed);
+    else
+        memcpy(folder + strlen(folder), beside, sizeof beside);
+    return true;
+}
+
+int sql_libraries_fail(struct sql_error *error, const char *format, ...) {
+    char what[sizeof error->message];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(what, sizeof what, format, arguments);
+    va_end(arguments);
+
+    char folder[PATH_MAX];
+    if (!find_folder(folder))
+        return sql_fail(error, "58P01", "%s: mount /proc, or name the folder in OTTLA_SQL_LIBRARIES", what);
+    if (sql_release_archive)
+        return sql_fail(error, "58P01",
+                        "%s: with the release's second file, run `mkdir -p '%s' && tar -xzf %s -C '%s'`",
+                        what, folder, sql_release_archive, folder);
+    return sql_fail(error, "58P01", "%s: in ottla's sources, run `make sql INTO='%s'`", what, folder);
 }
 
 static int find_library(enum sql_library library, char path[PATH_MAX], struct sql_error *error) {
-    const char *name = file_names[library], *chosen = getenv("OTTLA_SQL_LIBRARIES");
-    if (chosen && *chosen) {
-        if (is_in(chosen, "", name, path)) return 0;
-        return sql_fail(error, "58P01", "SQL needs %s, which is not in OTTLA_SQL_LIBRARIES (%s): %s", name,
-                        chosen, advice);
-    }
+    const char *name = file_names[library];
+    char folder[PATH_MAX], wanted[PATH_MAX];
 
-    char folder[PATH_MAX];
-    if (process_program_folder(folder, sizeof folder)) {
-        if (is_in(folder, "sql/", name, path) || is_in(folder, "../lib/ottla/", name, path)) return 0;
-    }
-    return sql_fail(error, "58P01", "SQL needs %s, which is not installed: %s", name, advice);
+    if (find_folder(folder) && snprintf(wanted, sizeof wanted, "%s/%s", folder, name) < (int)sizeof wanted &&
+        realpath(wanted, path))
+        return 0;
+    return sql_libraries_fail(error, "SQL needs %s, which is not installed", name);
 }
 
 int sql_library_load(enum sql_library library, void **handle, struct sql_error *error) {
@@ -41,7 +70,12 @@ int sql_library_load(enum sql_library library, void **handle, struct sql_error *
     if (find_library(library, path, error)) return OE_INVALID;
 
     *handle = dlopen(path, RTLD_NOW | RTLD_LOCAL);
-    return *handle ? 0 : sql_fail(error, "58P01", "SQL cannot load %s: %s", dlerror(), advice);
+    if (*handle) return 0;
+
+    const char *why = dlerror();
+    if (strstr(why, "libstdc++") || strstr(why, "libgcc_s"))
+        return sql_fail(error, "58P01", "SQL needs the system's package libstdc++6 or libstdc++ (%s)", why);
+    return sql_libraries_fail(error, "SQL cannot load a library (%s)", why);
 }
 
 int sql_libraries_check(struct sql_error *error) {

@@ -1,8 +1,8 @@
 /* The two libraries that SQL needs and a node does not. Only a process that runs statements loads them. Any
  * thread.
  *
- * They are looked for in $OTTLA_SQL_LIBRARIES if that is set. Otherwise in sql/ beside the program, where
- * `make sql` puts them, and then in ../lib/ottla/, where packages do. */
+ * Their folder is $OTTLA_SQL_LIBRARIES if that is set. Otherwise it is PREFIX/lib/ottla for a program in
+ * PREFIX/bin, and sql/ beside any other. */
 #ifndef OTTLA_SERVICES_SQL_LIBRARIES_LIBRARIES_H
 #define OTTLA_SERVICES_SQL_LIBRARIES_LIBRARIES_H
 
@@ -15,5 +15,8 @@ enum sql_library { SQL_LIBRARY_ENGINE /* DuckDB */, SQL_LIBRARY_PARSER /* libpg_
 int sql_library_load(enum sql_library library, void **handle, struct sql_error *error);
 /* The same error if one of them is missing. Loads neither. */
 int sql_libraries_check(struct sql_error *error);
+/* Fails with 58P01: this text, and then the command that puts the right libraries into their folder. */
+int sql_libraries_fail(struct sql_error *error, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 #endif
