@@ -280,6 +280,8 @@ def the_first_group_finds_its_coordinator():
             for kind in (0, 1):
                 answer = c.call("FindCoordinator", 4, keyType=kind, coordinatorKeys=["x"])
                 equal(answer["coordinators"][0]["errorCode"], 0, f"coordinator of kind {kind}")
+                listed = c.call("ListTransactions", 0) if kind else c.call("ListGroups", 0)
+                equal(listed["errorCode"], 0, f"coordinator of kind {kind}, right after it was named")
 
 
 if __name__ == "__main__":

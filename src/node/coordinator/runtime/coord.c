@@ -62,6 +62,8 @@ int32_t coord_partition_of(const struct coord *c, struct kstr key) {
                              atomic_load_explicit(&c->partitions_wanted, memory_order_relaxed));
 }
 
+int32_t coord_count_active(const struct coord *c) { return c->active; }
+
 void coord_set_partitions(struct coord *c, int32_t partitions) {
     ASSERT(partitions > 0);
     atomic_store_explicit(&c->partitions_wanted, partitions, memory_order_relaxed);

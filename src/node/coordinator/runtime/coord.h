@@ -115,6 +115,8 @@ bool coord_stop(struct coord *c);
 
 /* [any] The partition that a key belongs to. */
 int32_t coord_partition_of(const struct coord *c, struct kstr key);
+/* [any] How many of its partitions are loaded, and serve requests. */
+int32_t coord_count_active(const struct coord *c);
 /* [any] The topic was created with another number of partitions than expected. Call before the first
  * election. */
 void coord_set_partitions(struct coord *c, int32_t partitions);

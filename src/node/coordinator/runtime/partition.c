@@ -25,6 +25,7 @@ static void reserve(struct coord *c, int32_t index) {
 
 void coord_partition_set_state(struct coord_partition *p, enum coord_state state) {
     coord_measure_state(p->coord->config->measures, (int)p->state, (int)state);
+    p->coord->active += (state == COORD_ACTIVE) - (p->state == COORD_ACTIVE);
     p->state = state;
 }
 

@@ -60,6 +60,7 @@ struct coord {
     const struct coord_config *config;
     struct coord_log_ops ops;
     _Atomic int32_t partitions_wanted;
+    _Atomic int32_t active; /* partitions in COORD_ACTIVE */
     uint64_t seed;
     struct coord_partition **partitions; /* by index; NULL: not led */
     int32_t cap, loading, writing;       /* loading: number of running loads and jobs */

@@ -1,7 +1,7 @@
 /* FindCoordinator: the broker that leads the partition of the internal topic to which the key belongs. The
  * first request creates the topic. Apache Kafka then answers COORDINATOR_NOT_AVAILABLE, and librdkafka asks
- * again after a second; here the answer waits for the topic, which takes some milliseconds.
- * KafkaApis.handleFindCoordinatorRequest. */
+ * again after a second; here the answer waits for the topic and its coordinators, which takes some
+ * milliseconds. KafkaApis.handleFindCoordinatorRequest. */
 #include "node/server/handlers/handlers.h"
 
 #include <string.h>
@@ -181,13 +181,29 @@ static bool answer(struct request *r, const struct find_coordinator_request *in,
     return true;
 }
 
+/* The new topic is there, but this node does not serve all its partitions yet. librdkafka would pause for
+ * three seconds after a JoinGroup that came too early. */
+static bool is_loading(struct request *r, enum coordinator_kind kind) {
+    struct kstr name = coordinators_topic(r->node->coordinators, kind);
+    const struct topic *topic = image_topic_by_name(request_image(r), name.s, (size_t)name.len);
+
+    int32_t led = 0;
+    for (int32_t i = 0; topic && i < topic->partitions_n; i++)
+        led += topic->partitions[i] && topic->partitions[i]->leader == r->node->id;
+    return coord_count_active(coordinators_get(r->node->coordinators, kind)) < led;
+}
+
 static void on_retry_timer(struct timer *t) {
     struct waiting *w = container_of(t, struct waiting, timer);
     struct request *r = w->request;
     int64_t now = loop_now(r->net->loop);
     request_image_again(r);
     r->cancel = NULL;
-    if (answer(r, w->in, now < w->until)) return;
+
+    bool may_wait = now < w->until;
+    bool is_early = may_wait && is_loading(r, (enum coordinator_kind)w->in->key_type);
+    if (!is_early && answer(r, w->in, may_wait)) return;
+
     r->cancel = stop_waiting;
     loop_timer_set(r->net->loop, t, now + LOOK_MS);
 }
