@@ -57,8 +57,10 @@ static void plan_query(struct compiler *c, const struct query *query, struct sql
         PUSH(c, columns, describe_column(c, query->columns.at[i].name, e));
     }
 
-    const char *text =
-        compile_format(c, "SELECT %s FROM (%s)", list.len ? list.s : "true", query_sorted_text(c, query));
+    /* The casts would double the engine's time to plan a lookup, and a table's columns need none. */
+    const char *text = query_sorted_text(c, query);
+    if (!query->is_verbatim || compilation->targets)
+        text = compile_format(c, "SELECT %s FROM (%s)", list.len ? list.s : "true", text);
     plan->text = compile_keep(c, text, strlen(text) + 1);
     plan->columns = compile_keep(c, columns.at, (size_t)columns.n * sizeof *columns.at);
     plan->columns_n = columns.n;

@@ -313,8 +313,11 @@ struct query query_of_select(struct compiler *c, struct select *select) {
         !(flags & HAS_SET) && (is_grouped ? !select->group.n && !select->sets.n : from->is_single);
 
     struct text list = {0};
+    query.is_verbatim = from->relation && !is_grouped && select->targets.n;
     for (int i = 0; i < select->targets.n; i++) {
         struct field target = select->targets.at[i];
+        query.is_verbatim &= target.expr->kind == EXPR_COLUMN && target.expr->variable->relation &&
+                             target.expr->variable->level == c->scope->level;
         if (target.expr->type.oid != SQL_UNKNOWN) target.expr = query_add_output(c, &list, target.expr);
         PUSH(c, query.columns, target);
     }

@@ -126,6 +126,7 @@ struct query {
     struct sort_keys order; /* columns of the text that give PostgreSQL's order of the rows */
     bool is_single;         /* it has one row at most */
     bool is_unsorted;       /* the text does not keep to `order` by itself */
+    bool is_verbatim;       /* the text begins with its columns, which are a table's own */
     bool is_union_all;      /* the text is a chain of UNION ALL that may be continued */
     bool has_stream;        /* it reads the topic that a query which goes on follows */
 };
