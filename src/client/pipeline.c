@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/err.h"
 #include "base/io/clock.h"
+#include "base/io/socket.h"
 #include "client/node_access.h"
 
 static void pipeline_fail(struct pipeline *p, int err, const char *why) {
@@ -37,13 +38,19 @@ static int receive_oldest(void *ctx) {
     return err;
 }
 
+/* A request into a connection that has ended meanwhile would count as one that may have arrived. */
+static void connect_node(struct pipeline *p) {
+    struct client_connection *kept = client_node_connection(p->client, p->node);
+    if (kept && socket_peer_ended(kept->stream.fd)) client_connection_close(kept);
+
+    int err = client_connect_node(p->client, p->node, clock_mono_ms() + p->timeout_ms);
+    if (err) pipeline_fail(p, err, client_why(p->client));
+}
+
 void pipeline_send(struct pipeline *p, int16_t key, int16_t at_most, const void *request, void *response) {
     ASSERT(p->sent < PIPELINE_DEPTH);
     p->responses[p->sent++] = response;
-    if (p->sent == 1) {
-        int err = client_connect_node(p->client, p->node, clock_mono_ms() + p->timeout_ms);
-        if (err) pipeline_fail(p, err, client_why(p->client));
-    }
+    if (p->sent == 1) connect_node(p);
 
     struct client_connection *connection = p->err ? NULL : find_connection(p);
     if (!connection) return;

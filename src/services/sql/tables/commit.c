@@ -166,6 +166,9 @@ static int16_t write_topic(struct commit *commit, struct producer *producer,
 
     if (code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         fail_transaction(committer, code, commit->error);
+    else if (code == KERR_NETWORK_EXCEPTION && write->records->message.len > 0)
+        sql_fail(commit->error, sql_state_of_code(code), "could not reach topic \"%s\": %.*s", write->topic,
+                 write->records->message.len, write->records->message.s);
     else
         sql_fail_topic(commit->error, code, write->topic, committer->client);
 
