@@ -62,6 +62,7 @@ def our_parameters(ours, parameters):
 
 @case(needs=())
 def declarations_are_those_of_the_header():
+    """For a new version of DuckDB. Its package has no header; the crate libduckdb-sys has the one that matches."""
     if not os.environ.get("DUCKDB_HEADER"):
         raise Skip("DUCKDB_HEADER does not name DuckDB's duckdb_v2.h")
     header, ours = read_code(os.environ["DUCKDB_HEADER"]), read_code(ENGINE / "duckdb.h")

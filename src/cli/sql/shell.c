@@ -196,7 +196,7 @@ static void print_prompt(const struct shell *shell, char prompt[16]) {
     snprintf(prompt, 16, "ottla%c%s> ", open, transaction);
 }
 
-/* Newcomers try these words, with which no statement begins. Gives the command that is meant, or the line. */
+/* Newcomers try these words, which begin no statement. Gives the command that is meant, or the line. */
 static const char *translate_word(const struct shell *shell, const char *line) {
     struct kstr word = text_strip(kstr_of(line));
     if (word.len && word.s[word.len - 1] == ';') word.len--;
