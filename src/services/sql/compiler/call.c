@@ -108,6 +108,7 @@ static struct exprs place_named_arguments(struct compiler *c, struct call_site s
 
         int place = named ? find_argument(c, site, node_text(named, "name")) : i;
         if (place < 0 || place >= n || n > SQL_SIGNATURE_MAX || placed[place]) resolve_fail(c, site, false);
+        /* cppcheck-suppress negativeIndex ; resolve_fail does not return */
         placed[place] = site.arguments.at[i];
     }
 

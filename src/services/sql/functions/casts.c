@@ -116,8 +116,9 @@ static int integer_to_float(struct sql_call *call, const struct sql_value *argum
 static int float_to_integer(struct sql_call *call, const struct sql_value *arguments,
                             struct sql_value *result) {
     double whole = rint(arguments[0].real);
-    return whole >= -0x1p63 && whole < 0x1p63 ? sql_give_integer(call, (int64_t)whole, result)
-                                              : sql_fail_range(call);
+    return whole >= (double)INT64_MIN && whole < -(double)INT64_MIN
+               ? sql_give_integer(call, (int64_t)whole, result)
+               : sql_fail_range(call);
 }
 
 static int float_to_float(struct sql_call *call, const struct sql_value *arguments,

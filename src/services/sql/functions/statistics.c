@@ -42,7 +42,7 @@ static int add_with_square(struct sql_call *call, struct kstr number, struct sql
     struct arena scratch;
     arena_init_with(&scratch, memory, sizeof memory, 1 << 20);
 
-    struct kstr square;
+    struct kstr square = {0};
     int err = sql_call_check_cancel(call);
     if (!err) err = sql_numeric_sum_add(&sums[0], number, call->error);
     if (!err) err = sql_numeric_multiply(number, number, &scratch, &square, call->error);

@@ -98,7 +98,7 @@ static bool add_decimal_message(struct encoding *e, struct kstr text) {
     }
 
     unsigned carry = 1;
-    for (int k = BYTES_MAX; is_negative && k--; carry >>= 8)
+    for (int k = BYTES_MAX - 1; is_negative && k >= 0; k--, carry >>= 8)
         integer[k] = (uint8_t)(carry += (uint8_t)~integer[k]);
     size_t first = 0;
     while (first + 1 < BYTES_MAX && integer[first] == (integer[first + 1] & 0x80 ? 0xFF : 0)) first++;

@@ -253,8 +253,10 @@ HOT bool walk_members(const char *text, size_t len, sql_member_visit *visit, voi
 
         struct kstr name = {p + 1, (int32_t)(end - p) - 2};
         bool is_short = name.len <= SQL_MEMBER_NAME_MAX;
-        if (is_irregular && is_short)
-            name = (struct kstr){unescaped, (int32_t)copy_characters(p + 1, end - 1, false, unescaped)};
+        if (is_irregular && is_short) {
+            name.len = (int32_t)copy_characters(p + 1, end - 1, false, unescaped);
+            name.s = unescaped;
+        }
 
         struct sql_token value;
         if (!(p = skip_colon(end)) || !(p = skip_value(p, &value))) return false;

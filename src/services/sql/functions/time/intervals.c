@@ -52,7 +52,7 @@ static int spread_fractions(struct sql_call *call, double months, double days, d
     double days_of_seconds = trunc(seconds / SQL_DAY_SECONDS);
 
     us = rint(us + (seconds - days_of_seconds * SQL_DAY_SECONDS) * 1e6);
-    if (!(us >= -0x1p63 && us < 0x1p63)) return fail_range(call);
+    if (!(us >= (double)INT64_MIN && us < -(double)INT64_MIN)) return fail_range(call);
     return make_result(call, (int64_t)months,
                        (int64_t)days + (int64_t)days_of_months + (int64_t)days_of_seconds, (int64_t)us,
                        result);

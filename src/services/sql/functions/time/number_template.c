@@ -43,7 +43,7 @@ static const struct keyword *find_keyword(struct kstr text) {
         const char *word = keywords[k].text;
         int i = 0;
 
-        while (word[i] && i < text.len && text.s[i] == (is_lower ? tolower((unsigned char)word[i]) : word[i]))
+        while (i < text.len && word[i] && text.s[i] == (is_lower ? tolower((unsigned char)word[i]) : word[i]))
             i++;
         if (!word[i]) return &keywords[k];
     }

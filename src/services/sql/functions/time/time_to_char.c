@@ -32,7 +32,7 @@ static char *print_number(char *at, int64_t number, int width) {
 static char *print_name(char *at, const char *name, const struct sql_template_item *item) {
     int n = 0;
 
-    for (; name[n] && (n < item->width || !item->width); n++) {
+    for (; (n < item->width || !item->width) && name[n]; n++) {
         int letter = (unsigned char)name[n];
         if (item->letter_case == SQL_CASE_UPPER) letter = toupper(letter);
         if (item->letter_case == SQL_CASE_LOWER) letter = tolower(letter);
