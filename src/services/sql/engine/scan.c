@@ -228,13 +228,15 @@ static void open_reader(struct duck_info *info, struct duck_context *context, st
     size_t n = (size_t)reader->run->request.columns_n;
     reader->columns = (struct sql_value **)calloc(n + 1, sizeof(struct sql_value *));
     reader->values = malloc((n * SQL_ROWS_MAX + 1) * sizeof *reader->values);
-    struct duck_opaque state = {reader, close_reader, NULL};
-    duck.table_function_init_local_set_local_state(info, &state, NULL);
     if (!reader->columns || !reader->values) {
+        close_reader(reader);
         raise_memory(failure);
         return;
     }
+
     for (size_t i = 0; i < n; i++) reader->columns[i] = reader->values + i * SQL_ROWS_MAX;
+    struct duck_opaque state = {reader, close_reader, NULL};
+    duck.table_function_init_local_set_local_state(info, &state, NULL);
 }
 
 /* Gives no rows when no part is left. */
