@@ -48,6 +48,17 @@ void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset) {
     check(e);
 }
 
+void epochs_move_back(struct epochs *e, int32_t epoch, int64_t offset) {
+    int i = 0;
+    while (i < e->n && e->at[i].epoch != epoch) i++;
+    if (i == e->n || e->at[i].offset <= offset) return;
+
+    e->at[i].offset = offset;
+    for (; i > 0 && e->at[i - 1].offset >= offset; i--) vec_remove(e, i - 1);
+    e->taken = true;
+    touch(e, offset);
+}
+
 void epochs_truncate_end(struct epochs *e, int64_t end) {
     ASSERT(end >= 0);
     while (e->n && e->at[e->n - 1].offset >= end) {

@@ -65,6 +65,8 @@ static inline bool epochs_are_noted(const struct epochs *e, int64_t end) {
 static inline int32_t epochs_latest(const struct epochs *e) { return e->n ? e->at[e->n - 1].epoch : -1; }
 /* Entries that contradict it are dropped. */
 void epochs_assign(struct epochs *e, int32_t epoch, int64_t offset);
+/* The epoch, which is in the list, has begun earlier than that says. Entries in between are dropped. */
+void epochs_move_back(struct epochs *e, int32_t epoch, int64_t offset);
 void epochs_truncate_end(struct epochs *e, int64_t end);
 void epochs_truncate_start(struct epochs *e, int64_t start);
 void epochs_clear(struct epochs *e);

@@ -2,7 +2,8 @@
  *
  * Whose batch is a copy? Two batches with the same offset and leader epoch are the same (R-201), and the log
  * still has the epochs of its damaged records. Where it has lost those, too, it takes only what both replicas
- * know to be committed.
+ * know to be committed. If a crash has taken the entry of an epoch that began within the damage, recovery has
+ * let it begin at the first readable batch. Another replica's batch of that epoch corrects the entry.
  *
  * How the batches get into the segment:
  *
@@ -47,7 +48,9 @@ struct repair {
     struct segment_view view;
     int64_t start, high_watermark; /* of the log */
     bool compacted;
-    uint8_t *own; /* the range's bytes as they are read now; NULL: there are none, or too many */
+    int32_t epoch_after; /* of the offset after the range */
+    int64_t epoch_start; /* where a copy has shown that epoch to begin; -1: where the log says */
+    uint8_t *own;        /* the range's bytes as they are read now; NULL: there are none, or too many */
 
     struct strbuf batches;
     int64_t first, next;   /* offsets: of the first of them; after what is dealt with */
@@ -120,7 +123,26 @@ static enum repair_verdict take_batches(struct repair *r, const struct repair_co
     return r->next > before ? REPAIR_USEFUL : verdict;
 }
 
+/* Does the copy begin with a committed batch of the epoch that the log has only after the range? One leader
+ * has then written both, so the batch is the log's own. No checksum covers an epoch, so its successor must
+ * not contradict it. */
+static bool begins_later_epoch(const struct repair *r, const struct repair_copy *copy) {
+    const uint8_t *b = copy->bytes;
+    size_t size = whole_batch(b, copy->len);
+    if (!size || batch_magic(b) < 2 || batch_base_offset(b) != r->next) return false;
+    if (batch_leader_epoch(b) != r->epoch_after || batch_last_offset(b) >= copy->high_watermark) return false;
+    if (whole_batch(b + size, copy->len - size) && batch_leader_epoch(b + size) < r->epoch_after)
+        return false;
+
+    int32_t own = epochs_for_offset(&r->view.epochs, r->next);
+    return own >= 0 && own < r->epoch_after && own == epochs_for_offset(&r->view.epochs, r->range.to - 1);
+}
+
 enum repair_verdict repair_offer(struct repair *r, const struct repair_copy *copy) {
+    if (begins_later_epoch(r, copy)) {
+        r->epoch_start = r->next;
+        epochs_assign(&r->view.epochs, r->epoch_after, r->next);
+    }
     return take_batches(r, copy, r->compacted);
 }
 
@@ -266,10 +288,12 @@ struct repair *repair_begin(struct log *l, int n) {
     struct repair *r = xcalloc(1, sizeof *r);
     r->log = l;
     r->max_timestamp = NO_TIMESTAMP;
+    r->epoch_start = -1;
     strbuf_init(&r->batches, INT32_MAX);
 
     log_lock(l);
     int err = look_at_range(r, n);
+    if (!err) r->epoch_after = epochs_for_offset(&l->open->epochs, r->range.to);
     log_unlock(l);
     if (err) {
         repair_end(r);
@@ -477,11 +501,23 @@ static bool fits_in_place(const struct repair *r) {
     return r->batches.len + bytes_left(r) == r->range.size && r->next - 1 - r->range.segment <= INT32_MAX;
 }
 
+/* Before the batches are written, which would contradict the old list. */
+static int correct_epoch_start(const struct repair *r) {
+    struct log *l = r->log;
+    if (l->open->epochs.writing) return OE_AGAIN;
+
+    char dir[LOG_PATH];
+    log_path(l, dir);
+    epochs_move_back(&l->open->epochs, r->epoch_after, r->epoch_start);
+    return epochs_write(&l->open->epochs, log_fs(l), dir);
+}
+
 static int write_piece(struct repair *r, int64_t now_ms) {
     struct log *l = r->log;
     int index = find_range(r);
     if (index < 0) return OE_AGAIN;
     int err = logdir_begin_changes(l->dir);
+    if (!err && r->epoch_start >= 0) err = correct_epoch_start(r);
 
     /* A producer may still wait for records that are given up, and must not be told that they are there. */
     if (!err && repair_loses_uncommitted(r)) err = damage_make_incomplete(l, r->range.segment);

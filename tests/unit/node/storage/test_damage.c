@@ -704,6 +704,28 @@ static void records_of_another_leader_are_no_copy(void **state) {
     copy_destroy(other);
 }
 
+static void an_epoch_that_began_within_the_damage_is_corrected(void **state) {
+    struct copy *c = filled(), *whole = filled();
+    copy_stop(c, STOP_KILL);
+    sim_disk_flip(c->disk, "/d/t-0/leader-epoch-checkpoint", 0, 3); /* so that it is rebuilt */
+    for (int offset = 24; offset < 28; offset++) flip(c, offset, 100, 0);
+    copy_start(c);
+    copy_read(c);
+    assert_int_equal(log_epoch_for_offset(c->l, 27), 3);
+
+    copy_repair(c, whole);
+    assert_string_equal(copy_losses(c), "");
+    assert_same_segment(c, whole, 20);
+
+    copy_stop(c, STOP_POWER_CUT);
+    copy_start(c);
+    assert_string_equal(copy_read(c), ALL);
+    assert_int_equal(log_epoch_for_offset(c->l, 24), 3);
+    assert_int_equal(log_epoch_for_offset(c->l, 25), 4);
+    copy_destroy(c);
+    copy_destroy(whole);
+}
+
 /* ---- failed writes ---- */
 
 /* Linux forgets the error when the closed file leaves its cache. */
@@ -791,6 +813,7 @@ int main(void) {
         cmocka_unit_test(a_lost_record_does_not_end_its_transaction),
         cmocka_unit_test(copies_that_are_damaged_at_different_places_repair_each_other),
         cmocka_unit_test(records_of_another_leader_are_no_copy),
+        cmocka_unit_test(an_epoch_that_began_within_the_damage_is_corrected),
         cmocka_unit_test(a_write_that_failed_in_the_background_is_not_forgotten),
         cmocka_unit_test(after_a_kill_failed_writes_are_not_trusted),
         cmocka_unit_test(what_a_truncation_cuts_is_kept_for_two_weeks),
