@@ -1,0 +1,30 @@
+/* Which files and hosts connectors may reach: ottla.connect.allowed.paths and .hosts. A connector asks when
+ * it is validated, and again each time that it opens a file or connects. Any thread; these may block. */
+#ifndef OTTLA_SERVICES_CONNECT_CONFIG_GUARDS_H
+#define OTTLA_SERVICES_CONNECT_CONFIG_GUARDS_H
+
+#include <stdbool.h>
+
+#include "services/connect/data/error.h"
+
+struct connect_guards;
+
+/* For validation: would this path, which need not exist yet, be allowed? 0 or OE_INVALID. */
+int connect_guard_path(const struct connect_guards *guards, const char *path, struct connect_error *error);
+/* Judges the file or folder that has been opened, so links and ".." do not lead out. To create a file, open
+ * and judge its folder first. 0 or OE_INVALID. */
+int connect_guard_file(const struct connect_guards *guards, int fd, struct connect_error *error);
+
+enum { CONNECT_ADDRESSES_MAX = 8, CONNECT_ADDRESS_TEXT = 46 };
+
+struct connect_addresses {
+    char at[CONNECT_ADDRESSES_MAX][CONNECT_ADDRESS_TEXT]; /* numeric */
+    int n;
+};
+
+/* Resolves a host, and gives those of its addresses that are allowed. Connect to these, and do not resolve
+ * the name again. OE_INVALID: none is allowed; OE_AGAIN: the name cannot be resolved now. */
+int connect_guard_host(const struct connect_guards *guards, const char *host, int port,
+                       struct connect_addresses *out, struct connect_error *error);
+
+#endif

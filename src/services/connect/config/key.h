@@ -1,0 +1,68 @@
+/* The keys of a plug-in's configuration, as Kafka Connect's API describes them, and their values. Pure. */
+#ifndef OTTLA_SERVICES_CONNECT_CONFIG_KEY_H
+#define OTTLA_SERVICES_CONNECT_CONFIG_KEY_H
+
+#include "base/arena.h"
+#include "base/kstr.h"
+
+enum connect_key_type {
+    CONNECT_KEY_STRING,
+    CONNECT_KEY_PASSWORD, /* never shown */
+    CONNECT_KEY_BOOLEAN,
+    CONNECT_KEY_INT,
+    CONNECT_KEY_LONG,
+    CONNECT_KEY_LIST, /* with commas */
+    CONNECT_KEY_CLASS,
+};
+
+enum connect_key_flag {
+    CONNECT_REQUIRED = 1,
+    CONNECT_IMPORTANT = 2, /* a form shows it at once, as it does the required ones */
+    CONNECT_IGNORED = 4,   /* it only tunes the original: accepted, and not used */
+    /* The original has it, and ottla lacks what it does. Any value but the default is an error. */
+    CONNECT_UNSUPPORTED = 8,
+    CONNECT_PREFIX = 16, /* it stands for all keys that begin with its name */
+    CONNECT_TARGET = 32, /* it says where secrets are sent: if it changes, they must be given again */
+};
+
+struct connect_key {
+    const char *name;
+    enum connect_key_type type;
+    unsigned flags;
+    const char *default_value; /* NULL: none */
+    const char *documentation; /* a sentence or two */
+    const char *choices;       /* "a,b,c": the value, or each item of a list, is one of them, in any case */
+    int64_t least, most;       /* of a number; both 0: any */
+};
+
+struct connect_setting {
+    const char *name, *value;
+};
+
+/* What one plug-in sees of a connector's configuration: its own keys, without a prefix such as
+ * "transforms.a.", and with the providers' variables replaced. Each value has passed its key's checks. It
+ * outlives the plug-in's instance. */
+struct connect_config {
+    const struct connect_key *keys; /* end with a NULL name */
+    const struct connect_setting *settings;
+    int settings_n;
+};
+
+/* These give the key's default if it is not set. The key must be among config->keys. */
+const char *connect_config_text(const struct connect_config *config, const char *name); /* NULL: neither */
+int64_t connect_config_number(const struct connect_config *config, const char *name);   /* 0: neither */
+bool connect_config_bool(const struct connect_config *config, const char *name);
+/* Its index among the key's choices; -1: neither. */
+int connect_config_choice(const struct connect_config *config, const char *name);
+/* The items without the blanks around them, in the arena; their number, or -1 if that is full. */
+int connect_config_list(const struct connect_config *config, const char *name, struct arena *arena,
+                        const char ***items);
+
+/* What is wrong with a configuration, by key. */
+struct connect_problems;
+
+/* name: as the plug-in knows the key. The text says what would be right. */
+void connect_problem_add(struct connect_problems *problems, const char *name, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+#endif

@@ -1,0 +1,54 @@
+/* A record between its connector and its converter. It borrows all that it points to, usually from the arena
+ * of its batch, and nobody changes a value in place. Pure. */
+#ifndef OTTLA_SERVICES_CONNECT_DATA_RECORD_H
+#define OTTLA_SERVICES_CONNECT_DATA_RECORD_H
+
+#include "services/connect/data/schema.h"
+
+/* Zeroed, it is null. */
+struct connect_value {
+    enum connect_type type;
+    union {
+        bool boolean;
+        int64_t integer;
+        double real;
+        struct kstr text; /* of a string, bytes, a number or JSON. A string may be invalid UTF-8 */
+        /* An array has n items. A struct has one for each field of its schema, which it never lacks. A map
+         * has 2 * n: a key, then its value. JSON's objects without a schema are maps, in their order. */
+        struct {
+            const struct connect_value *items;
+            int32_t n;
+        };
+    };
+};
+
+struct connect_data {
+    const struct connect_schema *schema; /* from the task's pool; NULL: none */
+    struct connect_value value;
+};
+
+struct connect_header {
+    struct kstr name;
+    struct connect_data data;
+};
+
+struct connect_record {
+    const char *topic;
+    int32_t partition; /* -1: the producer chooses */
+    int64_t timestamp; /* ms since 1970; -1: none */
+    struct connect_data key, value;
+    const struct connect_header *headers;
+    int headers_n;
+
+    /* Where a sink's record was read, whatever the transformations have done. */
+    struct connect_origin {
+        const char *topic;
+        int32_t partition;
+        int64_t offset;
+    } origin;
+};
+
+/* A struct's field, or the value of a map's string key. false: there is none, or it is neither of these. */
+bool connect_data_member(const struct connect_data *data, struct kstr name, struct connect_data *out);
+
+#endif

@@ -1,0 +1,86 @@
+/* Kafka Connect's schemas, which describe a record between its connector and its converter. Pure.
+ *
+ * A task keeps its schemas in a pool. Equal schemas of one pool are one object, which lives as long as the
+ * pool. So whatever is derived from a schema can be remembered by its address. One thread for each pool. */
+#ifndef OTTLA_SERVICES_CONNECT_DATA_SCHEMA_H
+#define OTTLA_SERVICES_CONNECT_DATA_SCHEMA_H
+
+#include "base/kstr.h"
+
+struct connect_schema;
+struct connect_value;
+
+enum connect_type {
+    CONNECT_NULL, /* of values only */
+    CONNECT_INT8,
+    CONNECT_INT16,
+    CONNECT_INT32,
+    CONNECT_INT64,
+    CONNECT_FLOAT32,
+    CONNECT_FLOAT64,
+    CONNECT_BOOLEAN,
+    CONNECT_STRING,
+    CONNECT_BYTES,
+    CONNECT_ARRAY,
+    CONNECT_MAP,
+    CONNECT_STRUCT,
+    /* Only values without a schema have these. */
+    CONNECT_NUMBER, /* JSON's digits, where int64 or float64 would change them */
+    CONNECT_JSON,   /* a whole key or value as checked JSON text, for a sink that takes it (plugin/sink.h) */
+};
+
+/* Names of logical types. A value has the plain type: a decimal is the bytes of its unscaled number. */
+#define CONNECT_DECIMAL "org.apache.kafka.connect.data.Decimal"
+#define CONNECT_DATE "org.apache.kafka.connect.data.Date"
+#define CONNECT_TIME "org.apache.kafka.connect.data.Time"
+#define CONNECT_TIMESTAMP "org.apache.kafka.connect.data.Timestamp"
+
+enum { CONNECT_DEPTH_MAX = 100 }; /* of schemas and of values; a converter refuses what is deeper */
+
+struct connect_field {
+    const char *name;
+    const struct connect_schema *schema;
+};
+
+struct connect_parameter {
+    const char *name, *value;
+};
+
+struct connect_schema {
+    enum connect_type type;
+    bool is_optional;
+    const char *name, *doc;                     /* or NULL */
+    int32_t version;                            /* 0: none */
+    const struct connect_value *default_value;  /* or NULL */
+    const struct connect_parameter *parameters; /* in their order */
+    int parameters_n;
+
+    const struct connect_field *fields; /* of a struct */
+    int fields_n;
+    const struct connect_schema *keys;  /* of a map */
+    const struct connect_schema *items; /* of an array, or a map's values */
+};
+
+struct connect_schemas;
+
+struct connect_schemas *connect_schemas_create(void);
+void connect_schemas_destroy(struct connect_schemas *pool);
+/* Has it grown so much that its task should start again, with an empty one? */
+bool connect_schemas_is_crowded(const struct connect_schemas *pool);
+
+/* The pool's schema that equals the draft. The draft and what it points to may be temporary, or from the
+ * pool. NULL: the pool is full. */
+const struct connect_schema *connect_schema_keep(struct connect_schemas *pool,
+                                                 const struct connect_schema *draft);
+/* One without a name, for a type from int8 to bytes. It belongs to every pool. */
+const struct connect_schema *connect_schema_plain(enum connect_type type, bool is_optional);
+
+/* These take NULL for the schema. */
+bool connect_schema_is(const struct connect_schema *schema, const char *name);
+const char *connect_schema_parameter(const struct connect_schema *schema, const char *name); /* or NULL */
+int connect_schema_find_field(const struct connect_schema *schema, struct kstr name);        /* or -1 */
+
+/* As in Java's messages: "INT32". */
+const char *connect_type_name(enum connect_type type);
+
+#endif

@@ -1,0 +1,46 @@
+/* A connector that takes records out. Its tasks are members of the group connect-NAME, and read committed
+ * records. The runtime commits a record's offset after `put` has returned, unless the sink does that. */
+#ifndef OTTLA_SERVICES_CONNECT_PLUGIN_SINK_H
+#define OTTLA_SERVICES_CONNECT_PLUGIN_SINK_H
+
+#include "services/connect/plugin/task.h"
+
+struct sink_position {
+    const char *topic;
+    int32_t partition;
+    int64_t offset;       /* of the next record; -1: none is committed */
+    struct kstr metadata; /* committed with it */
+};
+
+struct sink_task {
+    struct connect_task task;
+    /* The target does not take this record of the current put, and never will. 0: errors.tolerance lets the
+     * task go on without it, and its dead letter is stored. Otherwise return the result from put. *error has
+     * the cause when it is called. */
+    int (*refuse)(struct sink_task *task, const struct connect_record *record, struct connect_error *error);
+    /* Only for a sink that commits by itself. It fails if the partition has gone to another task: return the
+     * result from put. */
+    int (*commit)(struct sink_task *task, const struct sink_position *position, struct connect_error *error);
+};
+
+struct connect_sink {
+    struct connect_plugin plugin;
+    const char *task_class;                                 /* as in source.h */
+    bool (*is_pinned)(const struct connect_config *config); /* as in source.h */
+    bool takes_json; /* it understands CONNECT_JSON, which spares the parsing */
+    bool commits_itself;
+
+    /* After OE_AGAIN from any of these, the runtime stops the instance, shows the cause, waits, and starts
+     * another at the committed offsets. One that would repeat work then calls task.wait instead. */
+    int (*start)(struct sink_task *task, const struct connect_config *config, void **instance,
+                 struct connect_error *error);
+    /* Only for a sink that commits by itself: it has these partitions now, and they are read again from these
+     * positions. It forgets what it holds of earlier ones. */
+    int (*assign)(void *instance, const struct sink_position *positions, int n, struct connect_error *error);
+    /* The records of a partition are in their order, and live until it returns. They are then safe in the
+     * target, unless the sink commits by itself. Such a sink also gets a call each second with n = 0. */
+    int (*put)(void *instance, const struct connect_record *records, int n, struct connect_error *error);
+    void (*stop)(void *instance);
+};
+
+#endif

@@ -1,0 +1,49 @@
+/* A connector that brings records in. It has one task.
+ *
+ * The runtime writes each batch and its offsets in one transaction. If that fails, it stops the instance and
+ * starts another, which finds the offsets that were committed. So an instance only ever goes forward. */
+#ifndef OTTLA_SERVICES_CONNECT_PLUGIN_SOURCE_H
+#define OTTLA_SERVICES_CONNECT_PLUGIN_SOURCE_H
+
+#include "base/vec.h"
+#include "services/connect/plugin/task.h"
+
+/* Where a source has got to: two JSON objects without blanks, written as the original connector writes them.
+ * Partitions are told apart by their bytes. */
+struct source_offset {
+    struct kstr partition, offset;
+};
+
+/* A poll ends when it has this many records, or when its arena has used this many bytes. */
+enum { SOURCE_RECORDS_ENOUGH = 20000, SOURCE_BYTES_ENOUGH = 8 << 20 };
+
+struct source_batch {
+    struct arena *arena; /* emptied after each batch */
+    VEC(struct connect_record) records;
+    VEC(struct source_offset) offsets; /* after these records; there may be offsets without records */
+};
+
+struct connect_source {
+    struct connect_plugin plugin;
+    const char *task_class; /* the original's, for the records that Kafka Connect reads */
+    /* Does it use files of the host, so that it must stay there? NULL: never. */
+    bool (*is_pinned)(const struct connect_config *config);
+    /* What its users should know when they delete it, such as that a slot is left; may be NULL. */
+    const char *(*parting_note)(const struct connect_config *config, struct arena *arena);
+    /* May a user store this offset? Any thread; may be NULL. */
+    int (*check_offset)(const struct connect_config *config, const struct source_offset *offset,
+                        struct connect_error *error);
+
+    /* The offsets are those committed for the connector, and live until it returns. After OE_AGAIN from start
+     * or poll, the runtime stops the instance, shows the cause, waits, and starts another. */
+    int (*start)(struct connect_task *task, const struct connect_config *config,
+                 const struct source_offset *offsets, int offsets_n, void **instance,
+                 struct connect_error *error);
+    /* Fills the empty batch with what is there. Waits up to wait_ms only if that is nothing. */
+    int (*poll)(void *instance, struct source_batch *batch, int wait_ms, struct connect_error *error);
+    /* The last poll's batch is committed. May be NULL. */
+    void (*committed)(void *instance);
+    void (*stop)(void *instance);
+};
+
+#endif

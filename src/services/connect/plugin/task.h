@@ -1,0 +1,36 @@
+/* What the runtime offers to the plug-ins of a running task. Each task has a thread, which makes all calls to
+ * its plug-ins, and on which they make these. */
+#ifndef OTTLA_SERVICES_CONNECT_PLUGIN_TASK_H
+#define OTTLA_SERVICES_CONNECT_PLUGIN_TASK_H
+
+#include <stdatomic.h>
+
+#include "services/connect/plugin/plugin.h"
+
+struct config_outside;
+struct schema_store;
+
+/* The runtime fills it in. It outlives the plug-ins' instances. */
+struct connect_task {
+    const char *connector; /* its name */
+    int number;            /* from 0 */
+    const struct connect_guards *guards;
+    const struct config_outside *outside; /* for whom to trust over TLS */
+    struct connect_schemas *schemas;
+    /* Set by another thread. Whatever blocks looks at it at least twice a second, and returns OE_CLOSED. */
+    atomic_bool is_stopping;
+
+    /* Something is away. Shows the cause in the task's status, and pauses: longer with each call, and for at
+     * least least_ms. false: the task is to stop, so return OE_CLOSED. */
+    bool (*wait)(struct connect_task *task, const struct connect_error *cause, int least_ms);
+    /* It is back. This is cheap, and may be called after each success. */
+    void (*resume)(struct connect_task *task);
+    /* The cluster's registry, opened at the first call, with the rights of the task. */
+    struct schema_store *(*registry)(struct connect_task *task);
+
+    /* A source sets these for the status and the alerts; any thread reads them. -1: not known. */
+    _Atomic int64_t behind_bytes, behind_ms;
+    _Atomic int64_t slot_bytes; /* that a database must keep for it */
+};
+
+#endif
