@@ -11,6 +11,7 @@
 #include "cli/login.h"
 #include "kafka/config/alerts.h"
 #include "kafka/config/properties.h"
+#include "kafka/config/connect.h"
 #include "kafka/config/rest.h"
 #include "kafka/config/sql.h"
 
@@ -118,7 +119,7 @@ static int read_file(struct client_config *f, const char *path) {
 /* The commands of administration have no use for another setting, so it is a mistake. */
 static bool is_known(const struct cli *c, const char *name) {
     bool is_for_web = !strncmp(name, CONFIG_ALERTS, strlen(CONFIG_ALERTS)) || config_rest_name(name) ||
-                      config_sql_name(name) ||
+                      config_sql_name(name) || config_connect_name(name) ||
                       !strncmp(name, CONFIG_SCHEMAS_CLIENT, strlen(CONFIG_SCHEMAS_CLIENT));
     if (is_for_web && !strcmp(c->command->name, "web")) return true;
     return c->command->flags & CLI_LIBRDKAFKA || !strcmp(name, "security.protocol") ||

@@ -1,4 +1,5 @@
 subdir('alerts')
+subdir('connect')
 subdir('console')
 subdir('host')
 subdir('http')

@@ -33,6 +33,9 @@ LAYERS = {
                  ["services/sql/values"], ["services/sql/libraries", "services/sql/functions"],
                  ["services/sql/compiler", "services/sql/tables"], ["services/sql/engine", "services/sql/catalog"],
                  ["services/sql/continuous"], ["services/sql/session"], ["services/sql/wire"], ["services/sql/continuous/run"],
+                 ["services/collect", "services/connect/data"], ["services/connect/config"], ["services/connect/plugin"],
+                 ["services/connect/converters", "services/connect/store"], ["services/connect/transforms"],
+                 ["services/connect/connectors"], ["services/connect/plugins"], ["services/connect/runtime"], ["services/connect/api"],
                  ["services/console"], ["services"]],
     "node": [
         ["node/storage", "node/quota", "node/cluster/image", "node/cluster/raft"],

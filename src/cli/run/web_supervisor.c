@@ -23,6 +23,7 @@
 #include "cli/run/web_keys.h"
 #include "kafka/config/alerts.h"
 #include "kafka/config/config.h"
+#include "kafka/config/connect.h"
 #include "kafka/config/rest.h"
 #include "kafka/config/sql.h"
 #include "kafka/security/jaas_source.h"
@@ -184,7 +185,8 @@ static char *settings_of(const struct config *c, const struct listener *l, bool 
     add_node_login(&b, CONFIG_SCHEMAS_CLIENT, c);
     struct config_layer fixed = config_layer(c, SOURCE_STATIC);
     for (const struct config_pair *p = fixed.pairs; p < fixed.pairs + fixed.n; p++)
-        if (config_rest_name(p->name) || config_sql_name(p->name)) add_setting(&b, p->name, p->value);
+        if (config_rest_name(p->name) || config_sql_name(p->name) || config_connect_name(p->name))
+            add_setting(&b, p->name, p->value);
     return strbuf_detach(&b);
 }
 

@@ -19,6 +19,7 @@
 #include "kafka/config/internal.h"
 #include "kafka/config/properties.h"
 #include "kafka/config/providers.h"
+#include "kafka/config/connect.h"
 #include "kafka/config/rest.h"
 #include "kafka/config/sql.h"
 #include "kafka/config/text.h"
@@ -216,7 +217,7 @@ static void warn_unknown(const struct config *c) {
         if (is_own(name)) continue;
         if (!strcmp(name, http_listeners) || !strcmp(name, web_listeners) || is_authorizers(c, name) ||
             prefixed >= 0 || starts_with(name, "config.providers.") || starts_with(name, CONFIG_ALERTS) ||
-            config_rest_name(name) || config_sql_name(name) ||
+            config_rest_name(name) || config_sql_name(name) || config_connect_name(name) ||
             starts_with(name, config_string(c, CFG_REMOTE_LOG_STORAGE_MANAGER_IMPL_PREFIX)) ||
             starts_with(name, config_string(c, CFG_REMOTE_LOG_METADATA_MANAGER_IMPL_PREFIX)))
             continue;

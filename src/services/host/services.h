@@ -8,7 +8,8 @@ struct services {
     struct web_registry *registry;
     struct watch *alerts;
     struct instances *instances; /* the consumers of REST v2 */
-    struct sql_server *sql;      /* NULL: one of its settings is wrong */
+    struct connect_service *connect;
+    struct sql_server *sql; /* NULL: one of its settings is wrong */
 };
 
 #endif
