@@ -1,0 +1,1 @@
+sources += files('connection.c', 'libpq.c', 'login.c')
