@@ -51,4 +51,21 @@ struct connect_record {
 /* A struct's field, or the value of a map's string key. false: there is none, or it is neither of these. */
 bool connect_data_member(const struct connect_data *data, struct kstr name, struct connect_data *out);
 
+/* The i-th of the items of an array, a map or a struct, with its schema. */
+static inline struct connect_data connect_data_item(const struct connect_data *data, int32_t i) {
+    const struct connect_schema *schema = data->schema;
+    struct connect_data item = {.value = data->value.items[i]};
+
+    if (!schema) return item;
+    if (schema->type == CONNECT_STRUCT)
+        item.schema = schema->fields[i].schema;
+    else
+        item.schema = schema->type == CONNECT_MAP && i % 2 == 0 ? schema->keys : schema->items;
+    return item;
+}
+
+static inline struct connect_value connect_string(struct kstr text) {
+    return (struct connect_value){CONNECT_STRING, .text = text};
+}
+
 #endif

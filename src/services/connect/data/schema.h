@@ -35,11 +35,25 @@ enum connect_type {
 #define CONNECT_TIME "org.apache.kafka.connect.data.Time"
 #define CONNECT_TIMESTAMP "org.apache.kafka.connect.data.Timestamp"
 
+/* What a value means, by its schema's name. The first four are Kafka's own. */
+enum connect_logical {
+    CONNECT_AS_IT_IS,
+    CONNECT_AS_DECIMAL,
+    CONNECT_AS_DATE,               /* days since 1970 */
+    CONNECT_AS_TIME,               /* ms since midnight */
+    CONNECT_AS_TIMESTAMP,          /* ms since 1970 in UTC */
+    CONNECT_AS_DEBEZIUM_DECIMAL,   /* a struct of the scale and the unscaled bytes */
+    CONNECT_AS_DEBEZIUM_DATE,      /* days since 1970 */
+    CONNECT_AS_DEBEZIUM_TIME,      /* 10^-scale seconds since midnight */
+    CONNECT_AS_DEBEZIUM_TIMESTAMP, /* 10^-scale seconds since 1970, in no time zone */
+};
+
 enum { CONNECT_DEPTH_MAX = 100 }; /* of schemas and of values; a converter refuses what is deeper */
 
 struct connect_field {
     const char *name;
     const struct connect_schema *schema;
+    struct kstr label; /* set by the pool: a comma, the name as a JSON string, and a colon */
 };
 
 struct connect_parameter {
@@ -59,6 +73,11 @@ struct connect_schema {
     int fields_n;
     const struct connect_schema *keys;  /* of a map */
     const struct connect_schema *items; /* of an array, or a map's values */
+
+    /* Set by the pool, which ignores them in a draft. */
+    enum connect_logical logical;
+    int32_t scale;                     /* digits after the point, of a decimal or of a time's seconds */
+    const struct connect_schema *self; /* tells it from a copy */
 };
 
 struct connect_schemas;
@@ -69,7 +88,7 @@ void connect_schemas_destroy(struct connect_schemas *pool);
 bool connect_schemas_is_crowded(const struct connect_schemas *pool);
 
 /* The pool's schema that equals the draft. The draft and what it points to may be temporary, or from the
- * pool. NULL: the pool is full. */
+ * pool. NULL: the pool is full, or the schema is too deep or too large. */
 const struct connect_schema *connect_schema_keep(struct connect_schemas *pool,
                                                  const struct connect_schema *draft);
 /* One without a name, for a type from int8 to bytes. It belongs to every pool. */
@@ -82,5 +101,15 @@ int connect_schema_find_field(const struct connect_schema *schema, struct kstr n
 
 /* As in Java's messages: "INT32". */
 const char *connect_type_name(enum connect_type type);
+
+static inline bool connect_type_is_integer(enum connect_type type) {
+    return type >= CONNECT_INT8 && type <= CONNECT_INT64;
+}
+static inline bool connect_type_is_real(enum connect_type type) {
+    return type == CONNECT_FLOAT32 || type == CONNECT_FLOAT64;
+}
+static inline bool connect_type_has_items(enum connect_type type) {
+    return type == CONNECT_ARRAY || type == CONNECT_MAP || type == CONNECT_STRUCT;
+}
 
 #endif

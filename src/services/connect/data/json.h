@@ -1,0 +1,41 @@
+/* Values as plain JSON, without a schema in the text. Pure. */
+#ifndef OTTLA_SERVICES_CONNECT_DATA_JSON_H
+#define OTTLA_SERVICES_CONNECT_DATA_JSON_H
+
+#include "base/arena.h"
+#include "base/strbuf.h"
+#include "services/connect/data/error.h"
+#include "services/connect/data/record.h"
+
+struct jvalue;
+
+/* Bytes are always base64, NaN and the infinities are strings, and a map whose keys are not strings is an
+ * array of pairs. */
+enum connect_json_style {
+    CONNECT_JSON_AS_CONVERTER = 0, /* as JsonConverter: a decimal is its bytes, and a time its number */
+    /* Decimals are numbers, and dates and times are ISO 8601 text. That includes Debezium's types. */
+    CONNECT_JSON_READABLE = 1,
+    CONNECT_JSON_NUMERIC_DECIMALS = 2, /* JsonConverter's decimal.format=NUMERIC */
+    CONNECT_JSON_DEFAULTS = 4,         /* null becomes the schema's default, if there is one */
+    CONNECT_JSON_STRICT = 8,           /* null is an error unless the schema is optional */
+};
+
+/* Appends it in one line, also if it is CONNECT_JSON. style: any of the above together. After OE_MALFORMED a
+ * part of it may have been appended. */
+int connect_json_write(const struct connect_data *data, unsigned style, struct strbuf *out,
+                       struct connect_error *error);
+/* Appends the fewest digits that give the number again, as Java prints them: 1.0, 1.5E10. NaN, Infinity and
+ * -Infinity are in quotes. */
+void connect_json_write_real(double real, bool is_float32, struct strbuf *out);
+
+/* Objects become maps, and numbers INT64, FLOAT64 or CONNECT_NUMBER. The value is in the arena, and borrows
+ * from the text. OE_MALFORMED. */
+int connect_json_read(struct kstr text, struct arena *arena, struct connect_value *out,
+                      struct connect_error *error);
+/* The same of JSON that is parsed already. */
+int connect_json_read_tree(const struct jvalue *json, struct arena *arena, struct connect_value *out,
+                           struct connect_error *error);
+/* The nearest double to a number's text, which has no NUL after it. */
+double connect_json_read_real(struct kstr number);
+
+#endif
