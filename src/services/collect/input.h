@@ -14,14 +14,18 @@
 /* Borrowed for one call. The agent adds the header `host`, and cuts a value that is too large into parts. */
 struct collect_record {
     struct kstr value;
-    struct kstr log;   /* records with the same one stay in order, in one partition */
-    struct kstr path;  /* for the header; null: none */
-    int64_t timestamp; /* ms since 1970; -1: now */
+    struct kstr log;    /* records with the same one stay in order, in one partition */
+    struct kstr path;   /* for the header; null: none */
+    int64_t timestamp;  /* ms since 1970; -1: now */
+    const char *stream; /* for a header: "stdout" or "stderr", a static text; NULL: none */
+    int32_t part;       /* 0: the value is whole; otherwise it is this part of a longer one, from 1 */
+    bool is_last_part;
 };
 
 struct collect_batch {
     void (*add)(struct collect_batch *batch, const struct collect_record *record);
-    bool is_full; /* the input stops soon, and goes on at the next read */
+    bool is_full;      /* the input stops soon, and goes on at the next read */
+    int32_t value_max; /* bytes; an input that cannot hold a longer value gives it in parts. 0: 1,000,000 */
 };
 
 /* One thing that an input follows, for the terminal and the metrics. */
@@ -37,6 +41,7 @@ struct collect_input {
     const char *name; /* of its state */
     int wake_fd;      /* readable when there may be news; -1: none */
     int64_t due_ms;   /* monotonic: it is read again by then, also without that */
+    bool is_busy;     /* after a read that left room: records are held back for a moment, so --once waits */
 
     /* Never blocks. 0, or an error that ends the agent, with one line in *error. */
     int (*read)(struct collect_input *input, struct collect_batch *batch, struct strbuf *error);
@@ -44,6 +49,8 @@ struct collect_input {
      * This and `committed` are NULL in an input without a state. */
     bool (*save)(struct collect_input *input, struct strbuf *state);
     void (*committed)(struct collect_input *input);
+    /* Looks at what there is to read, and reads nothing: while the cluster is unreachable. May be NULL. */
+    void (*refresh)(struct collect_input *input);
     void (*report)(struct collect_input *input, void (*each)(void *context, const struct collect_progress *),
                    void *context);
     void (*close)(struct collect_input *input);
