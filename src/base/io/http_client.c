@@ -30,6 +30,7 @@ enum {
     HEADERS_MAX = 256 << 10, /* bytes of a response's headers, with those of interim responses */
     REDIRECTS_MAX = 5,
     IDLE_SESSIONS_MAX = 8,
+    CANCEL_CHECK_MS = 250,
     SOCKETS_MAX = 8,          /* of one call: a name lookup, and an attempt for each address family */
     CONNECTION_SECONDS = 300, /* an older one is not used again, so that certificates are rechecked */
 };
@@ -44,6 +45,7 @@ struct session {
 struct http_client {
     http_proxy_rule *proxy_rule;
     struct http_tls *tls;
+    struct http_guard *guard;
 
     struct mutex lock; /* of what follows */
     struct session *idle;
@@ -54,14 +56,17 @@ struct http_call {
     struct http_client *client;
     struct http_response *response;
     char *url, *host; /* the URL without a login */
-    int connect_ms;
+    int port, connect_ms;
     int64_t deadline_ms; /* monotonic */
     const char *refusal; /* why it has not begun, or NULL */
+
+    const char *addresses[HTTP_ADDRESSES];
+    int addresses_n; /* what the guard has returned */
 
     struct session *session;
     CURL *easy;
     CURLU *parsed_url;
-    struct curl_slist *headers;
+    struct curl_slist *headers, *resolved;
     char curl_error[CURL_ERROR_SIZE];
     int wait_fds[SOCKETS_MAX];
 
@@ -79,6 +84,17 @@ char *url_without_login(const char *url) {
     const char *host = slashes ? slashes + 3 : url;
     const char *at = memrchr(host, '@', strcspn(host, "/?#"));
     return xasprintf("%.*s%s", (int)(host - url), url, at ? at + 1 : host);
+}
+
+void url_add_encoded(struct strbuf *out, const char *text, size_t len, const char *kept) {
+    for (size_t i = 0; i < len; i++) {
+        char c = text[i];
+        bool is_plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+        if (is_plain || (c && (strchr("-._~", c) || strchr(kept, c))))
+            strbuf_add(out, &c, 1);
+        else
+            strbuf_addf(out, "%%%02X", (unsigned char)c);
+    }
 }
 
 char *http_no_proxy(const char *host, bool is_https) { return xstrdup(""); }
@@ -103,6 +119,12 @@ static void *wipe_and_realloc(void *p, size_t n) {
     memcpy(moved, p, had < n ? had : n);
     wipe_and_free(p);
     return moved;
+}
+
+/* Only the first call does anything. */
+static void start_curl(void) {
+    if (curl_global_init_mem(CURL_GLOBAL_DEFAULT, malloc, wipe_and_free, wipe_and_realloc, strdup, calloc))
+        abort();
 }
 
 /* ---- sessions ---- */
@@ -138,10 +160,7 @@ static struct session *borrow_session(struct http_client *client) {
     mutex_unlock(&client->lock);
     if (s) return s;
 
-    /* Only the first of these calls does anything. */
-    if (curl_global_init_mem(CURL_GLOBAL_DEFAULT, malloc, wipe_and_free, wipe_and_realloc, strdup, calloc))
-        abort();
-
+    start_curl();
     s = xcalloc(1, sizeof *s);
     s->multi = curl_multi_init();
     if (!s->multi) abort();
@@ -201,6 +220,11 @@ struct http_client *http_client_create(http_proxy_rule *proxy_rule) {
 
 void http_client_set_tls(struct http_client *client, struct http_tls *tls) { client->tls = tls; }
 
+void http_client_set_guard(struct http_client *client, struct http_guard *guard) {
+    client->guard = guard;
+    client->proxy_rule = http_no_proxy;
+}
+
 void http_client_free(struct http_client *client) {
     if (!client) return;
 
@@ -212,8 +236,22 @@ void http_client_free(struct http_client *client) {
 
 /* ---- libcurl's callbacks during a call ---- */
 
+static bool is_guards_address(const struct http_call *call, const struct sockaddr *address) {
+    struct socket_peer peer;
+    uint8_t tried[16], allowed[16];
+    socket_peer_unpack(address, &peer);
+    size_t len = socket_address_bytes(peer.host, tried);
+
+    for (int i = 0; len && i < call->addresses_n; i++)
+        if (socket_address_bytes(call->addresses[i], allowed) == len && !memcmp(tried, allowed, len))
+            return true;
+    return false;
+}
+
 static curl_socket_t open_socket(void *arg, curlsocktype purpose, struct curl_sockaddr *address) {
     const struct http_call *call = arg;
+    if (call->client->guard && !is_guards_address(call, &address->addr)) return CURL_SOCKET_BAD;
+
     int fd = socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
     if (fd < 0) return CURL_SOCKET_BAD;
 
@@ -252,12 +290,12 @@ static size_t on_body(char *bytes, size_t one, size_t n, void *arg) {
 
 /* ---- beginning a call ---- */
 
-/* Sets the call's parsed_url and host. */
+/* Sets the call's parsed_url, host and port. */
 static bool parse_url(struct http_call *call, const char *url) {
     if (!url_is_https(url) && strncasecmp(url, "http://", 7) != 0) return false;
 
     /* "." and ".." stay in the path, where they may be names. */
-    char *host;
+    char *host, *port;
     call->parsed_url = curl_url();
     if (curl_url_set(call->parsed_url, CURLUPART_URL, url, CURLU_PATH_AS_IS) ||
         curl_url_get(call->parsed_url, CURLUPART_HOST, &host, 0))
@@ -266,7 +304,45 @@ static bool parse_url(struct http_call *call, const char *url) {
     bool is_ipv6 = *host == '[';
     call->host = is_ipv6 ? xstrndup(host + 1, strlen(host) - 2) : xstrdup(host);
     curl_free(host);
+
+    if (curl_url_get(call->parsed_url, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT)) return false;
+    call->port = (int)strtol(port, NULL, 10);
+    curl_free(port);
     return true;
+}
+
+char *url_host(const char *url, int *port) {
+    struct http_call call = {0};
+    start_curl();
+    bool is_valid = parse_url(&call, url);
+    curl_url_cleanup(call.parsed_url);
+    *port = call.port;
+    if (is_valid) return call.host;
+
+    free(call.host);
+    return NULL;
+}
+
+/* Gives libcurl the guard's addresses, so that it does not look the name up again. NULL, or why not. */
+static const char *ask_guard(struct http_call *call, struct http_guard *guard) {
+    const char *why = "is not allowed";
+    call->addresses_n = guard->resolve(guard, call->host, call->port, call->addresses, &why);
+    if (call->addresses_n <= 0) return why;
+    if (connect_is_numeric(call->host)) return NULL;
+
+    struct strbuf entry;
+    strbuf_init(&entry, SIZE_MAX);
+    strbuf_addf(&entry, "%s:%d:", call->host, call->port);
+    for (int i = 0; i < call->addresses_n; i++) {
+        if (i) strbuf_adds(&entry, ",");
+        strbuf_addf(&entry, strchr(call->addresses[i], ':') ? "[%s]" : "%s", call->addresses[i]);
+    }
+
+    call->resolved = strbuf_ok(&entry) ? curl_slist_append(NULL, entry.s) : NULL;
+    if (!call->resolved) abort();
+    curl_easy_setopt(call->easy, CURLOPT_RESOLVE, call->resolved);
+    strbuf_free(&entry);
+    return NULL;
 }
 
 /* A name without a value keeps libcurl from sending its own header of that name. */
@@ -350,6 +426,9 @@ static const char *start_transfer(struct http_call *call, const struct http_requ
     if (!call->easy) abort();
 
     if (!parse_url(call, request->url)) return "is not a valid URL";
+    const char *refusal = call->client->guard ? ask_guard(call, call->client->guard) : NULL;
+    if (refusal) return refusal;
+
     if (url_is_https(call->url) && !set_tls(call, request->trusts_anybody))
         return "cannot be contacted: TLS is not available";
     set_message(call, request);
@@ -462,13 +541,19 @@ static int finish(const struct http_call *call, CURLcode code, struct strbuf *er
 static int run_call(struct http_call *call, int64_t until_ms, bool waits_to_read, struct strbuf *error) {
     struct session *s = call->session;
     if (call->refusal) {
-        strbuf_addf(error, "%s %s", call->url, call->refusal);
-        return OE_CLOSED;
+        bool is_guards = call->addresses_n < 0;
+        strbuf_addf(error, "%s%s%s", call->url, is_guards ? ": " : " ", call->refusal);
+        return is_guards ? call->addresses_n : OE_CLOSED;
     }
 
+    const struct http_guard *guard = call->client->guard;
     for (;;) {
+        if (guard && atomic_load(guard->is_cancelled)) return finish(call, CURLE_ABORTED_BY_CALLBACK, error);
+
         bool blocks = waits_to_read || session_waits_to_write(s);
-        bool was_ready = session_run(s, blocks ? session_timeout_ms(s, until_ms) : 0);
+        int timeout_ms = blocks ? session_timeout_ms(s, until_ms) : 0;
+        if (guard && timeout_ms > CANCEL_CHECK_MS) timeout_ms = CANCEL_CHECK_MS;
+        bool was_ready = session_run(s, timeout_ms);
 
         int queued;
         const CURLMsg *done = curl_multi_info_read(s->multi, &queued);
@@ -519,6 +604,7 @@ void http_call_end(struct http_call *call) {
         return_session(call->client, call->session);
     }
     curl_slist_free_all(call->headers);
+    curl_slist_free_all(call->resolved);
     curl_url_cleanup(call->parsed_url);
     free(call->host);
     free(call->url);

@@ -4,6 +4,7 @@
 #ifndef OTTLA_BASE_IO_HTTP_CLIENT_H
 #define OTTLA_BASE_IO_HTTP_CLIENT_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 
 #include "base/strbuf.h"
@@ -13,7 +14,7 @@ struct http_client;
 struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 struct wait;
 
-enum { HTTP_HEADERS = 8, HTTP_RETRY_AFTER_MAX_MS = 60000 };
+enum { HTTP_HEADERS = 24, HTTP_ADDRESSES = 8, HTTP_RETRY_AFTER_MAX_MS = 60000 };
 
 /* Chooses the way to a host, as a text that the caller frees: a proxy's URL, or "" for none. NULL leaves it
  * to the environment (http_proxy, https_proxy, all_proxy, no_proxy), which never applies to loopback. */
@@ -25,6 +26,15 @@ struct http_tls {
     /* Sets up the context of one new connection, with the check of the host's name. Any thread. */
     bool (*configure)(const struct http_tls *tls, struct ssl_ctx_st *context, const char *host);
     void (*free)(struct http_tls *tls);
+};
+
+/* Embedded in what limits a client whose URLs come from users. */
+struct http_guard {
+    /* Before each request: the numeric addresses at which the URL's host may be reached. Returns how many
+     * there are, or the request's error with a line in *why. All texts stay valid until the next call. */
+    int (*resolve)(struct http_guard *guard, const char *host, int port,
+                   const char *addresses[HTTP_ADDRESSES], const char **why);
+    const atomic_bool *is_cancelled; /* once it is set, requests end with OE_CLOSED within 250 ms */
 };
 
 struct http_request {
@@ -60,17 +70,24 @@ void http_response_free(struct http_response *response);
 struct http_client *http_client_create(http_proxy_rule *proxy_rule);
 /* Takes over tls. At most once, and before the first request to https://, which fails without it. */
 void http_client_set_tls(struct http_client *client, struct http_tls *tls);
+/* Before the first request. The client then connects only to the guard's addresses, and never by a proxy. It
+ * is for one thread, and borrows the guard. */
+void http_client_set_guard(struct http_client *client, struct http_guard *guard);
 /* After all of its requests have ended. NULL is allowed. */
 void http_client_free(struct http_client *client);
 
 bool url_is_https(const char *url);
 bool url_is_file(const char *url);
+/* Where a request to it goes. The caller frees the host. NULL: it is no valid http:// or https:// URL. */
+char *url_host(const char *url, int *port);
+/* Appends the text with %XX for all but letters, digits, "-._~" and the characters of `kept`. */
+void url_add_encoded(struct strbuf *out, const char *text, size_t len, const char *kept);
 /* For messages: without "name:password@" before the host. The caller frees it. */
 char *url_without_login(const char *url);
 
 /* Follows no redirect. Returns 0 for a complete response of any status. Otherwise there is one line in *error
- * that begins with the URL: OE_NOTFOUND if nothing listens there, else OE_CLOSED. The caller frees *response
- * in either case. */
+ * that begins with the URL: OE_NOTFOUND if nothing listens there, the guard's error, or else OE_CLOSED. The
+ * caller frees *response in either case. */
 int http_send(struct http_client *client, const struct http_request *request, struct http_response *response,
               struct strbuf *error);
 /* The same for a document, so any status but 200 is an error. It also reads a file: URL. It follows up to
