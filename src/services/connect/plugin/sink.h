@@ -21,6 +21,9 @@ struct sink_task {
     /* Only for a sink that commits by itself. It fails if the partition has gone to another task: return the
      * result from put. */
     int (*commit)(struct sink_task *task, const struct sink_position *position, struct connect_error *error);
+    /* Only for such a sink, in a put with n = 0: the offset that is read next. All before it has been put, or
+     * has been left out for good. -1: not known yet. */
+    int64_t (*next_offset)(struct sink_task *task, const char *topic, int32_t partition);
 };
 
 struct connect_sink {
