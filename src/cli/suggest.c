@@ -4,7 +4,9 @@
 #include <stddef.h>
 #include <string.h>
 
-enum { WORD_MAX = 40, SAME = 0, ALMOST = 1, FAR = WORD_MAX };
+#include "base/typo.h"
+
+enum { SAME = 0, ALMOST = 1, FAR = TYPO_LONGEST };
 
 /* Other names for verbs, commands and options, from Kafka's tools and elsewhere, with the name used here. */
 static const char *const habits[][2] = {
@@ -47,24 +49,6 @@ static const char *const habits[][2] = {
 
 static int smaller(int a, int b) { return a < b ? a : b; }
 
-/* How many letters of a must be changed, added, removed or swapped with the next one to get b (optimal string
- * alignment). */
-static int distance(const char *a, const char *b) {
-    int rows[3][WORD_MAX + 1], n = (int)strlen(a), m = (int)strlen(b);
-    if (n > WORD_MAX || m > WORD_MAX) return FAR;
-    for (int j = 0; j <= m; j++) rows[0][j] = j;
-    for (int i = 1; i <= n; i++) {
-        int *row = rows[i % 3], *above = rows[(i + 2) % 3], *before = rows[(i + 1) % 3];
-        row[0] = i;
-        for (int j = 1; j <= m; j++) {
-            row[j] = smaller(smaller(above[j], row[j - 1]) + 1, above[j - 1] + (a[i - 1] != b[j - 1]));
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-                row[j] = smaller(row[j], before[j - 2] + 1);
-        }
-    }
-    return rows[n % 3][m];
-}
-
 static bool is_habit(const char *word, const char *candidate) {
     for (size_t i = 0; i < sizeof habits / sizeof *habits; i++)
         if (!strcmp(word, habits[i][0]) && !strcmp(candidate, habits[i][1])) return true;
@@ -84,7 +68,7 @@ struct suggestion suggest_for(const char *word) {
 }
 
 void suggest_try(struct suggestion *s, const char *candidate) {
-    int n = (int)strlen(s->word), d = distance(s->word, candidate);
+    int n = (int)strlen(s->word), d = typo_distance(s->word, candidate);
     if (is_habit(s->word, candidate))
         d = SAME;
     else if (is_part(s->word, candidate))

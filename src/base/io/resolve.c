@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "base/io/clock.h"
 #include "base/io/connect.h"
 #include "base/io/machine.h"
@@ -90,6 +91,18 @@ int resolve_in_time(const char *host, int port, int timeout_ms, struct addrinfo 
     q->found = NULL;
     free_question(q);
     return error;
+}
+
+int resolve_addresses(const char *host, int timeout_ms, struct resolved *out) {
+    struct addrinfo *found;
+    *out = (struct resolved){0};
+    if (resolve_in_time(host, 0, timeout_ms, &found)) return OE_NOTFOUND;
+
+    for (const struct addrinfo *a = found; a && out->n < RESOLVED_MAX; a = a->ai_next)
+        if (!getnameinfo(a->ai_addr, a->ai_addrlen, out->at[out->n], RESOLVED_TEXT, NULL, 0, NI_NUMERICHOST))
+            out->n++;
+    freeaddrinfo(found);
+    return out->n ? 0 : OE_NOTFOUND;
 }
 
 /* ---- the name of this machine ---- */

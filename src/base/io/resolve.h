@@ -9,6 +9,16 @@ struct addrinfo; /* of <netdb.h> */
  * that is EAI_AGAIN, and the look-up continues on a thread that cleans up after itself. Any thread. */
 int resolve_in_time(const char *host, int port, int timeout_ms, struct addrinfo **found);
 
+enum { RESOLVED_MAX = 16, RESOLVED_TEXT = 48 };
+
+struct resolved {
+    char at[RESOLVED_MAX][RESOLVED_TEXT]; /* numeric, in the system's order */
+    int n;
+};
+
+/* The same as texts. 0 with at least one address, or OE_NOTFOUND. */
+int resolve_addresses(const char *host, int timeout_ms, struct resolved *out);
+
 /* This machine's full name, which other machines can look up, as Java's getCanonicalHostName returns it: a
  * pod's "name.namespace.svc…", not its "name". If its address has no name, the address. Without an answer in
  * timeout_ms, the machine's own host name. */

@@ -39,6 +39,15 @@ struct connect_setting {
     const char *name, *value;
 };
 
+/* The value of the last setting with this name, or NULL. */
+const char *connect_settings_get(const struct connect_setting *settings, int n, const char *name);
+/* What follows the prefix; NULL: the name does not begin with it. */
+const char *connect_name_after(const char *name, const char *prefix);
+/* The key of this name, or else the one with the longest prefix of it; NULL: neither. */
+const struct connect_key *connect_key_find(const struct connect_key *keys, const char *name);
+/* The index of a value among its choices, or -1. */
+int connect_key_choice(const struct connect_key *key, const char *value);
+
 /* What one plug-in sees of a connector's configuration: its own keys, without a prefix such as
  * "transforms.a.", and with the providers' variables replaced. Each value has passed its key's checks. It
  * outlives the plug-in's instance. */

@@ -1,0 +1,34 @@
+/* What the server's own file allows connectors, and which converters it gives them. These keys begin with
+ * ottla.connect., and no request can change them:
+ *
+ *   allowed.paths, allowed.hosts                       guards.h
+ *   config.providers[.…]                               providers.h
+ *   key.converter, value.converter, header.converter   each with its own keys after it
+ *
+ * It does not change once it is open, and any thread may use it. */
+#ifndef OTTLA_SERVICES_CONNECT_CONFIG_POLICY_H
+#define OTTLA_SERVICES_CONNECT_CONFIG_POLICY_H
+
+#include "base/strbuf.h"
+#include "kafka/config/config.h"
+#include "services/connect/config/guards.h"
+#include "services/connect/config/key.h"
+
+struct connect_policy {
+    const struct connect_guards *guards;
+    const struct connect_providers *providers;
+    const struct connect_setting *settings; /* the keys above, without ottla.connect. */
+    int settings_n;
+    struct arena arena; /* has all of that */
+};
+
+/* Is this key, without ottla.connect., one of those above? */
+bool connect_policy_has_key(const char *name);
+
+/* settings: all of the web process's, of which it copies its own. It reads no file. 0, or OE_INVALID with
+ * one line in *error. */
+int connect_policy_open(const struct config_layer *settings, const struct config_outside *outside,
+                        struct connect_policy **out, struct strbuf *error);
+void connect_policy_close(struct connect_policy *policy); /* NULL is allowed */
+
+#endif

@@ -1,0 +1,28 @@
+/* What is wrong with a connector's configuration, and the checks that a key's definition implies. One owner.
+ */
+#ifndef OTTLA_SERVICES_CONNECT_CONFIG_PROBLEMS_H
+#define OTTLA_SERVICES_CONNECT_CONFIG_PROBLEMS_H
+
+#include "base/vec.h"
+#include "services/connect/config/key.h"
+
+enum { CONNECT_PROBLEMS_MAX = 200 }; /* further ones are left out */
+
+struct connect_problem {
+    const char *name; /* with its prefix */
+    const char *text;
+};
+
+struct connect_problems {
+    struct arena *arena; /* for names and texts; it has no limit */
+    const char *prefix;  /* of the plug-in that is being checked, such as "transforms.a."; NULL: none */
+    VEC(struct connect_problem) all;
+};
+
+/* Checks one value of a key. shown: what a message quotes in its place. */
+void connect_key_check(const struct connect_key *key, const struct connect_setting *setting,
+                       const char *shown, struct connect_problems *problems);
+/* As the API says it: "STRING". */
+const char *connect_key_type_name(enum connect_key_type type);
+
+#endif

@@ -1,0 +1,167 @@
+/* The names, types and defaults are those of Kafka Connect's ConnectorConfig and its subclasses.
+ *
+ * The overrides of clients are a short list. It has no address, login or file: with those, whoever may create
+ * a connector could read the server's files, or send its password elsewhere (CVE-2023-25194, CVE-2025-27817).
+ */
+#include "services/connect/plugins/common.h"
+
+#include <stdint.h>
+
+/* clang-format off */
+#define VERSION_KEY(name) \
+    {name, CONNECT_KEY_STRING, CONNECT_IGNORED, NULL, "Each plug-in has one version, so this is not used."}
+#define TUNING_KEY(name, type) \
+    {name, type, CONNECT_IGNORED, NULL, "It tunes Kafka's Java client, and is not used."}
+#define REFUSED_OVERRIDES(prefix) \
+    {prefix, CONNECT_KEY_STRING, CONNECT_PREFIX | CONNECT_UNSUPPORTED, NULL, \
+     "A connector may not change its clients' addresses, logins or files."}
+
+#define CONNECTOR_KEYS \
+    {"name", CONNECT_KEY_STRING, CONNECT_REQUIRED, NULL, "The connector's name, unique in the cluster."}, \
+    {"connector.class", CONNECT_KEY_STRING, CONNECT_REQUIRED | CONNECT_TARGET, NULL, \
+     "The connector's class. Its package, and the word Connector, may be left out."}, \
+    VERSION_KEY("connector.plugin.version"), \
+    {"tasks.max", CONNECT_KEY_INT, CONNECT_IMPORTANT, "1", \
+     "The most tasks that it has. A source always has one.", NULL, 1, INT32_MAX}, \
+    {"tasks.max.enforce", CONNECT_KEY_BOOLEAN, CONNECT_IGNORED, "true", \
+     "No connector has more tasks than tasks.max, so this is not used."}, \
+    {"key.converter", CONNECT_KEY_CLASS, 0, NULL, \
+     "The format of keys in topics. The default is the server's ottla.connect.key.converter."}, \
+    VERSION_KEY("key.converter.plugin.version"), \
+    {"value.converter", CONNECT_KEY_CLASS, 0, NULL, \
+     "The format of values in topics. The default is the server's ottla.connect.value.converter."}, \
+    VERSION_KEY("value.converter.plugin.version"), \
+    {"header.converter", CONNECT_KEY_CLASS, 0, NULL, \
+     "The format of headers in topics. The default is the server's ottla.connect.header.converter."}, \
+    VERSION_KEY("header.converter.plugin.version"), \
+    {"transforms", CONNECT_KEY_LIST, 0, "", \
+     "Aliases of transformations, in the order in which they apply. Each has transforms.ALIAS.type."}, \
+    {"predicates", CONNECT_KEY_LIST, 0, "", \
+     "Aliases of predicates that transformations use. Each has predicates.ALIAS.type."}, \
+    {"config.action.reload", CONNECT_KEY_STRING, CONNECT_IGNORED, "restart", \
+     "A task reads the providers' variables whenever it starts, so this is not used.", "none,restart"}, \
+    {"errors.retry.timeout", CONNECT_KEY_LONG, CONNECT_IGNORED, "0", \
+     "A task waits for whatever is away, for any length of time, so this is not used."}, \
+    {"errors.retry.delay.max.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, "60000", \
+     "The pauses between attempts are fixed, so this is not used."}, \
+    {"errors.tolerance", CONNECT_KEY_STRING, 0, "none", \
+     "none: a bad record fails the task. all: it is left out, and counted.", "none,all"}, \
+    {"errors.log.enable", CONNECT_KEY_BOOLEAN, 0, "false", "Log each bad record's cause."}, \
+    {"errors.log.include.messages", CONNECT_KEY_BOOLEAN, 0, "false", "Also log which record it is."}, \
+    {"producer.override.compression.type", CONNECT_KEY_STRING, CONNECT_IGNORED, "none", \
+     "It is not used. Set the topic's compression.type instead.", "none,gzip,snappy,lz4,zstd"}, \
+    {"producer.override.acks", CONNECT_KEY_STRING, CONNECT_IGNORED, "all", \
+     "All replicas in sync acknowledge each record.", "all,-1"}, \
+    {"producer.override.enable.idempotence", CONNECT_KEY_BOOLEAN, CONNECT_UNSUPPORTED, "true", \
+     "No record is stored twice."}, \
+    TUNING_KEY("producer.override.batch.size", CONNECT_KEY_INT), \
+    TUNING_KEY("producer.override.buffer.memory", CONNECT_KEY_LONG), \
+    TUNING_KEY("producer.override.linger.ms", CONNECT_KEY_LONG), \
+    TUNING_KEY("producer.override.max.request.size", CONNECT_KEY_INT), \
+    TUNING_KEY("producer.override.metadata.max.age.ms", CONNECT_KEY_LONG), \
+    TUNING_KEY("producer.override.request.timeout.ms", CONNECT_KEY_INT), \
+    TUNING_KEY("producer.override.retries", CONNECT_KEY_INT), \
+    REFUSED_OVERRIDES("producer.override."), \
+    REFUSED_OVERRIDES("admin.override.")
+
+const struct connect_key connect_source_keys[] = {
+    CONNECTOR_KEYS,
+    {"topic.creation.groups", CONNECT_KEY_LIST, 0, "",
+     "Groups of topics that are created with other settings than those of topic.creation.default."},
+    {"exactly.once.support", CONNECT_KEY_STRING, CONNECT_IGNORED, "requested",
+     "A source is always exactly once.", "required,requested"},
+    {"transaction.boundary", CONNECT_KEY_STRING, CONNECT_UNSUPPORTED, "poll",
+     "Each batch of records is one transaction."},
+    {"transaction.boundary.interval.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, NULL,
+     "Each batch of records is one transaction, so this is not used.", NULL, 0, INT64_MAX},
+    {"offsets.storage.topic", CONNECT_KEY_STRING, CONNECT_UNSUPPORTED, NULL,
+     "All sources share one topic of offsets."},
+    REFUSED_OVERRIDES("consumer.override."),
+    {0},
+};
+
+const struct connect_key connect_sink_keys[] = {
+    CONNECTOR_KEYS,
+    {"topics", CONNECT_KEY_LIST, CONNECT_IMPORTANT, "", "The topics to read. Give this or topics.regex."},
+    {"topics.regex", CONNECT_KEY_STRING, CONNECT_IMPORTANT, "",
+     "Read the topics whose whole names match this pattern, in Java's syntax."},
+    {"errors.deadletterqueue.topic.name", CONNECT_KEY_STRING, 0, "",
+     "The topic that gets the records which errors.tolerance=all leaves out."},
+    {"errors.deadletterqueue.topic.replication.factor", CONNECT_KEY_INT, 0, "-1",
+     "Of that topic, if it must be created. -1 is the cluster's default.", NULL, -1, INT16_MAX},
+    {"errors.deadletterqueue.context.headers.enable", CONNECT_KEY_BOOLEAN, 0, "false",
+     "Give each dead letter headers that say where it came from, and why."},
+    {"consumer.override.isolation.level", CONNECT_KEY_STRING, 0, "read_committed",
+     "Whether records of open and aborted transactions are read.", "read_committed,read_uncommitted"},
+    {"consumer.override.auto.offset.reset", CONNECT_KEY_STRING, 0, "earliest",
+     "Where a partition is first read.", "earliest,latest"},
+    {"consumer.override.max.poll.records", CONNECT_KEY_INT, 0, NULL,
+     "The most records that the sink is given at once.", NULL, 1, INT32_MAX},
+    {"consumer.override.metadata.max.age.ms", CONNECT_KEY_LONG, 0, NULL,
+     "How often new topics and partitions are looked for, in milliseconds.", NULL, 0, INT64_MAX},
+    TUNING_KEY("consumer.override.fetch.max.bytes", CONNECT_KEY_INT),
+    TUNING_KEY("consumer.override.fetch.max.wait.ms", CONNECT_KEY_INT),
+    TUNING_KEY("consumer.override.fetch.min.bytes", CONNECT_KEY_INT),
+    TUNING_KEY("consumer.override.heartbeat.interval.ms", CONNECT_KEY_INT),
+    TUNING_KEY("consumer.override.max.partition.fetch.bytes", CONNECT_KEY_INT),
+    TUNING_KEY("consumer.override.max.poll.interval.ms", CONNECT_KEY_INT),
+    TUNING_KEY("consumer.override.request.timeout.ms", CONNECT_KEY_INT),
+    TUNING_KEY("consumer.override.session.timeout.ms", CONNECT_KEY_INT),
+    REFUSED_OVERRIDES("consumer.override."),
+    {0},
+};
+
+const struct connect_key connect_stage_keys[] = {
+    {"type", CONNECT_KEY_CLASS, CONNECT_REQUIRED, NULL, "The transformation's class."},
+    VERSION_KEY("plugin.version"),
+    {"predicate", CONNECT_KEY_STRING, 0, NULL, "Apply it only to records that this predicate matches."},
+    {"negate", CONNECT_KEY_BOOLEAN, 0, "false", "Apply it to the other records instead."},
+    {0},
+};
+
+const struct connect_key connect_predicate_keys[] = {
+    {"type", CONNECT_KEY_CLASS, CONNECT_REQUIRED, NULL, "The predicate's class."},
+    VERSION_KEY("plugin.version"),
+    {0},
+};
+
+const struct connect_key connect_topic_group_keys[] = {
+    {"partitions", CONNECT_KEY_INT, 0, NULL,
+     "Of a new topic. -1 is the cluster's default.", NULL, -1, INT32_MAX},
+    {"replication.factor", CONNECT_KEY_INT, 0, NULL,
+     "Of a new topic. -1 is the cluster's default.", NULL, -1, INT16_MAX},
+    {"include", CONNECT_KEY_LIST, 0, "", "Patterns of the group's topics. The default group has all others."},
+    {"exclude", CONNECT_KEY_LIST, 0, "", "Patterns of topics that are not in the group, even if included."},
+    {"", CONNECT_KEY_STRING, CONNECT_PREFIX, NULL, "A configuration of new topics, such as cleanup.policy."},
+    {0},
+};
+
+/* Many configurations keep these after their converter has been changed to one that lacks them. */
+const struct connect_key connect_conversion_keys[] = {
+    {"converter.type", CONNECT_KEY_STRING, CONNECT_IGNORED, NULL, "The prefix says it."},
+    {"schemas.enable", CONNECT_KEY_BOOLEAN, CONNECT_IGNORED, NULL, "Only JsonConverter uses it."},
+    {"schema.registry.url", CONNECT_KEY_STRING, CONNECT_IGNORED, NULL, "This converter has no schemas."},
+    {0},
+};
+/* clang-format on */
+
+const char *connect_common_group(const char *name) {
+    static const struct {
+        const char *prefix, *group;
+    } groups[] = {
+        {"transforms", "Transforms"},
+        {"predicates", "Predicates"},
+        {"errors.", "Error Handling"},
+        {"topic.creation.", "Topic Creation"},
+        {"exactly.once.", "Exactly Once Support"},
+        {"transaction.", "Exactly Once Support"},
+        {"offsets.", "offsets.topic"},
+        {"producer.", "Clients"},
+        {"consumer.", "Clients"},
+        {"admin.", "Clients"},
+    };
+
+    for (size_t i = 0; i < sizeof groups / sizeof *groups; i++)
+        if (connect_name_after(name, groups[i].prefix)) return groups[i].group;
+    return "Common";
+}

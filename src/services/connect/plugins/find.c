@@ -1,0 +1,66 @@
+#include "services/connect/plugins/find.h"
+
+#include "base/typo.h"
+#include "services/connect/plugins/lists.h"
+
+#define PLUGIN_ENTRY(type, name) &name.plugin,
+const struct connect_plugin *const connect_plugins[] = {CONNECT_PLUGINS(PLUGIN_ENTRY) NULL};
+
+static const struct {
+    const char *name;
+    const char *suffix; /* of classes, which an alias may leave out (PluginUtils.prunedName) */
+} kinds_table[] = {
+    [CONNECT_SOURCE] = {"source", "Connector"},
+    [CONNECT_SINK] = {"sink", "Connector"},
+    [CONNECT_CONVERTER] = {"converter", "Converter"},
+    [CONNECT_TRANSFORM] = {"transformation", "Transformation"},
+    [CONNECT_PREDICATE] = {"predicate", "Predicate"},
+};
+
+const char *connect_kind_name(enum connect_kind kind) { return kinds_table[kind].name; }
+
+static const char *without_package(const char *class_name) {
+    const char *dot = strrchr(class_name, '.');
+    return dot ? dot + 1 : class_name;
+}
+
+const char *connect_plugin_short_name(const struct connect_plugin *plugin) {
+    return without_package(plugin->class_name);
+}
+
+static bool is_called(const struct connect_plugin *plugin, const char *name) {
+    const char *own = connect_plugin_short_name(plugin);
+    size_t len = strlen(name);
+
+    if (!strcmp(name, plugin->class_name) || !strcmp(name, own)) return true;
+    return len && !strncmp(own, name, len) && !strcmp(own + len, kinds_table[plugin->kind].suffix);
+}
+
+const struct connect_plugin *connect_plugin_find(const char *name, unsigned kinds) {
+    for (const struct connect_plugin *const *plugin = connect_plugins; name && *plugin; plugin++)
+        if (kinds & 1u << (*plugin)->kind && is_called(*plugin, name)) return *plugin;
+    return NULL;
+}
+
+const struct connect_plugin *connect_plugin_guess(const char *name, unsigned kinds) {
+    enum { MISTAKES_MAX = 3 };
+    const struct connect_plugin *best = NULL;
+    int least = MISTAKES_MAX + 1;
+
+    for (const struct connect_plugin *const *plugin = connect_plugins; *plugin; plugin++) {
+        if (!(kinds & 1u << (*plugin)->kind)) continue;
+
+        const char *own = strchr(name, '.') ? (*plugin)->class_name : connect_plugin_short_name(*plugin);
+        size_t len = strlen(name);
+        bool lacks_part = !strncmp(own, name, len) && !strcmp(own + len, "$Value");
+        int distance = lacks_part ? 0 : typo_distance(name, own);
+        if (distance >= least) continue;
+        least = distance;
+        best = *plugin;
+    }
+    return best;
+}
+
+const struct connect_plugin *connect_plugin_of(const struct connect_setting *settings, int n) {
+    return connect_plugin_find(connect_settings_get(settings, n, "connector.class"), CONNECT_CONNECTORS);
+}

@@ -1,0 +1,1 @@
+sources += files('common.c', 'find.c')
