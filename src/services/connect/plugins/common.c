@@ -18,7 +18,7 @@
 
 #define CONNECTOR_KEYS \
     {"name", CONNECT_KEY_STRING, CONNECT_REQUIRED, NULL, "The connector's name, unique in the cluster."}, \
-    {"connector.class", CONNECT_KEY_STRING, CONNECT_REQUIRED | CONNECT_TARGET, NULL, \
+    {"connector.class", CONNECT_KEY_STRING, CONNECT_REQUIRED, NULL, \
      "The connector's class. Its package, and the word Connector, may be left out."}, \
     VERSION_KEY("connector.plugin.version"), \
     {"tasks.max", CONNECT_KEY_INT, CONNECT_IMPORTANT, "1", \
@@ -68,6 +68,8 @@ const struct connect_key connect_source_keys[] = {
     CONNECTOR_KEYS,
     {"topic.creation.groups", CONNECT_KEY_LIST, 0, "",
      "Groups of topics that are created with other settings than those of topic.creation.default."},
+    {"topic.creation.enable", CONNECT_KEY_BOOLEAN, CONNECT_UNSUPPORTED, "true",
+     "A source creates the topics that it lacks."},
     {"exactly.once.support", CONNECT_KEY_STRING, CONNECT_IGNORED, "requested",
      "A source is always exactly once.", "required,requested"},
     {"transaction.boundary", CONNECT_KEY_STRING, CONNECT_UNSUPPORTED, "poll",

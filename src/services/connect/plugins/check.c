@@ -1,0 +1,340 @@
+/* The order of the checks:
+ *
+ *   1. The server's converters are added where the connector names none.
+ *   2. Each setting goes to the sections that know it (layout.h), with its variables replaced, and is checked
+ *      against their keys. A setting that none knows is a problem.
+ *   3. Required keys, and the rules across the common keys (rules.c).
+ *   4. Each plug-in whose keys are right checks the rest.
+ *
+ * A configuration is small, so the arena has no limit: the numbers of settings, aliases and variables have. */
+#include "services/connect/plugins/check.h"
+
+#include "kafka/config/text.h"
+#include "services/connect/config/providers.h"
+#include "services/connect/plugins/find.h"
+#include "services/connect/plugins/masks.h"
+#include "services/connect/plugins/rules.h"
+
+enum {
+    VARIABLES_MAX = 64,
+    MESSAGE_MAX = 8 << 10,
+    /* What is shorter than these stands in messages by chance, and its mask would tell what it is. Plug-ins
+     * keep passwords out of their messages anyway. */
+    SHORTEST_VARIABLE = 4,
+    SHORTEST_PASSWORD = 12,
+    SHORTEST_PART = 32, /* of a secret whose end a message has cut off */
+};
+
+/* ---- secrets in messages ---- */
+
+static size_t common_bytes(const char *a, const char *b) {
+    size_t n = 0;
+    while (a[n] && a[n] == b[n]) n++;
+    return n;
+}
+
+void connect_check_redact(const struct connect_check *check, const char *message, struct strbuf *out) {
+    while (*message) {
+        const struct connect_secret *found = NULL;
+        size_t longest = 0;
+
+        for (int i = 0; i < check->secrets.n; i++) {
+            const struct connect_secret *secret = &check->secrets.at[i];
+            size_t len = common_bytes(secret->value, message);
+            if (len <= longest || (secret->value[len] && len < SHORTEST_PART)) continue;
+            found = secret;
+            longest = len;
+        }
+
+        if (found)
+            strbuf_adds(out, found->shown);
+        else
+            strbuf_add(out, message, 1);
+        message += found ? longest : 1;
+    }
+}
+
+static void keep_secret(struct connect_check *check, const char *value, const char *shown, size_t shortest) {
+    const char *trimmed = text_trim(&check->arena, value);
+    if (strlen(trimmed) >= shortest) vec_push(&check->secrets, (struct connect_secret){trimmed, shown});
+}
+
+/* ---- messages ---- */
+
+void connect_problem_print(const struct connect_problem *problem, struct strbuf *out) {
+    if (!strstr(problem->text, problem->name)) strbuf_addf(out, "%.200s: ", problem->name);
+    strbuf_adds(out, problem->text);
+}
+
+void connect_explain_class(const char *name, unsigned kinds, struct strbuf *out) {
+    const struct connect_plugin *guess = connect_plugin_guess(name, kinds);
+
+    strbuf_addf(out, "ottla has no such class built in.");
+    if (guess) {
+        strbuf_addf(out, " Did you mean %s?", guess->class_name);
+        return;
+    }
+    strbuf_adds(out, " GET /connector-plugins?connectorsOnly=false lists those that it has. For others, run "
+                     "a Kafka Connect cluster, with ottla as its broker.");
+}
+
+/* "transforms.a.x" where `transforms` lacks a. Returns the list's key, or NULL. */
+static const char *list_that_lacks(const struct connect_check *check, const char *name) {
+    static const char *const lists[][2] = {{"transforms.", "transforms"},
+                                           {"predicates.", "predicates"},
+                                           {"topic.creation.", "topic.creation.groups"}};
+
+    for (int i = 0; i < check->layout.sections.n; i++) {
+        const struct connect_section *section = &check->layout.sections.at[i];
+        if (*section->prefix && connect_name_after(name, section->prefix)) return NULL;
+    }
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+        bool has_list = connect_key_find(check->layout.sections.at[0].keys, lists[i][1]);
+        if (has_list && connect_name_after(name, lists[i][0])) return lists[i][1];
+    }
+    return NULL;
+}
+
+static void refuse_unknown(struct connect_check *check, const char *name) {
+    const char *guess = connect_layout_guess(&check->layout, name), *list = list_that_lacks(check, name);
+    const char *advice = "";
+
+    if (guess)
+        advice = text_format(&check->arena, " Did you mean %s?", guess);
+    else if (list)
+        advice = text_format(&check->arena, " Its alias must be listed in %s.", list);
+    connect_problem_add(&check->problems, name, "Unknown configuration %.200s.%s", name, advice);
+}
+
+/* ---- 1. the server's converters ---- */
+
+static void add_setting(struct connect_check *check, const char *name, const char *value) {
+    vec_push(&check->settings, (struct connect_setting){text_copy(&check->arena, name),
+                                                        value ? text_trim(&check->arena, value) : NULL});
+}
+
+static bool is_converters_key(const char *name, const char *converter) {
+    const char *rest = connect_name_after(name, converter);
+    return rest && *rest == '.' && strcmp(rest, ".plugin.version") != 0;
+}
+
+static void add_default_converter(struct connect_check *check, enum converter_part part) {
+    const struct connect_policy *policy = check->policy;
+    const char *name = connect_converter_names[part];
+    if (connect_settings_get(check->settings.at, check->settings.n, name)) return;
+
+    /* Kafka Connect ignores such a key. To obey it would change the format of a connector that is taken over.
+     */
+    vec_each (setting, &check->settings) {
+        if (!is_converters_key(setting->name, name)) continue;
+        connect_problem_add(&check->problems, setting->name,
+                            "%.200s has no effect unless the connector also sets %s.", setting->name, name);
+    }
+
+    const char *class_name = connect_settings_get(policy->settings, policy->settings_n, name);
+    if (!class_name)
+        class_name = part == CONVERTS_HEADERS ? "org.apache.kafka.connect.storage.SimpleHeaderConverter"
+                                              : "org.apache.kafka.connect.json.JsonConverter";
+    add_setting(check, name, class_name);
+    for (const struct connect_setting *own = policy->settings; own < policy->settings + policy->settings_n;
+         own++)
+        if (is_converters_key(own->name, name)) add_setting(check, own->name, own->value);
+}
+
+/* ---- 2. each setting ---- */
+
+/* The others end up in names of topics, in offsets, or in records, where a secret could be read. */
+static bool may_have_variables(const struct connect_check *check, const char *name) {
+    for (struct connect_owner owner = {0}; connect_layout_next_owner(&check->layout, name, &owner);) {
+        enum section_role role = owner.section->role;
+        if (role != SECTION_CONNECTOR && role != SECTION_CONVERTER && role != SECTION_LEFTOVERS) return false;
+    }
+    return !strstr(name, "topic") && strcmp(name, "file") != 0;
+}
+
+/* NULL: a problem has been added. *left: how many more variables the configuration may have. */
+static const char *replace_variables(struct connect_check *check, const struct connect_setting *setting,
+                                     int *left) {
+    const char *done = "", *rest = setting->value;
+    struct connect_error error;
+
+    for (struct kstr variable; (variable = connect_variable_find(rest)).len > 0;
+         rest = variable.s + variable.len) {
+        const char *value = "";
+        int err;
+        if (!may_have_variables(check, setting->name))
+            err = connect_fail(&error, OE_INVALID,
+                               "A provider's variable cannot stand here, because its value would be shown");
+        else if (--*left < 0)
+            err = connect_fail(&error, OE_INVALID, "A connector has at most %d variables", VARIABLES_MAX);
+        else
+            err = connect_variable_resolve(check->policy->providers, variable, &check->arena, &value, &error);
+        if (err) {
+            connect_problem_add(&check->problems, setting->name, "%s", error.message);
+            return NULL;
+        }
+
+        keep_secret(check, value, text_copy_n(&check->arena, variable.s, (size_t)variable.len),
+                    SHORTEST_VARIABLE);
+        done = text_format(&check->arena, "%s%.*s%s", done, (int)(variable.s - rest), rest, value);
+    }
+    if (rest == setting->value) return rest;
+    return text_trim(&check->arena, text_format(&check->arena, "%s%s", done, rest));
+}
+
+/* What the plug-ins get. NULL: a problem has been added. */
+static const char *value_to_use(struct connect_check *check, const struct connect_setting *setting,
+                                int *variables_left) {
+    if (!setting->value) {
+        connect_problem_add(&check->problems, setting->name,
+                            "Null value can not be supplied as the configuration value.");
+        return NULL;
+    }
+    if (!strcmp(setting->value, CONNECT_MASK)) {
+        connect_problem_add(&check->problems, setting->name,
+                            "Give the secret itself. " CONNECT_MASK " stands for the stored one only while "
+                            "the keys that say where it is sent stay the same.");
+        return NULL;
+    }
+    return replace_variables(check, setting, variables_left);
+}
+
+static void place_setting(struct connect_check *check, const struct connect_setting *setting,
+                          int *variables_left) {
+    struct connect_owner owner = {0};
+    if (!connect_layout_next_owner(&check->layout, setting->name, &owner)) {
+        refuse_unknown(check, setting->name);
+        return;
+    }
+
+    const char *value = value_to_use(check, setting, variables_left);
+    if (!value) return;
+    const char *shown = connect_shown_value(&check->layout, setting);
+    if (shown != setting->value) keep_secret(check, value, CONNECT_MASK, SHORTEST_PASSWORD);
+
+    /* A section gets only what is right. A name has at most one problem, however many sections know it. */
+    int problems_n = check->problems.all.n;
+    do {
+        struct connect_setting own = {setting->name + strlen(owner.section->prefix), value};
+        check->problems.prefix = owner.section->prefix;
+        connect_key_check(owner.key, &own, shown, &check->problems);
+        check->problems.prefix = NULL;
+
+        if (check->problems.all.n > problems_n) return;
+        vec_push(&owner.section->settings, own);
+    } while (connect_layout_next_owner(&check->layout, setting->name, &owner));
+}
+
+/* ---- 3. required keys ---- */
+
+static bool was_given(const struct connect_check *check, const char *name) {
+    for (int i = 0; i < check->settings.n; i++) {
+        const struct connect_setting *setting = &check->settings.at[i];
+        if (!strcmp(setting->name, name)) return true;
+    }
+    return false;
+}
+
+static void require_keys(struct connect_check *check, const struct connect_section *section) {
+    for (const struct connect_key *key = section->keys; key->name; key++) {
+        if (!(key->flags & CONNECT_REQUIRED) || key->default_value) continue;
+
+        const char *name = text_format(&check->arena, "%s%s", section->prefix, key->name);
+        if (was_given(check, name)) continue;
+        connect_problem_add(&check->problems, name,
+                            "Missing required configuration \"%s\" which has no default value.", name);
+    }
+}
+
+/* ---- 4. the plug-ins' own checks ---- */
+
+static bool has_problem(const struct connect_check *check, const struct connect_section *section) {
+    if (check->problems.all.n >= CONNECT_PROBLEMS_MAX) return true;
+
+    for (int i = 0; i < check->problems.all.n; i++) {
+        const struct connect_problem *problem = &check->problems.all.at[i];
+        const char *rest = connect_name_after(problem->name, section->prefix);
+        if (rest && connect_key_find(section->keys, rest)) return true;
+    }
+    return false;
+}
+
+static void ask_plugin(struct connect_check *check, const struct connect_section *section) {
+    if (!section->plugin || !section->plugin->validate || has_problem(check, section)) return;
+
+    struct connect_config config = connect_section_config(section);
+    int first = check->problems.all.n;
+    check->problems.prefix = section->prefix;
+    section->plugin->validate(&config, check->policy->guards, &check->problems);
+    check->problems.prefix = NULL;
+
+    struct strbuf text;
+    strbuf_init(&text, MESSAGE_MAX);
+    for (int i = first; i < check->problems.all.n; i++) {
+        strbuf_reset(&text);
+        connect_check_redact(check, check->problems.all.at[i].text, &text);
+        check->problems.all.at[i].text = text_copy(&check->arena, strbuf_str(&text));
+    }
+    strbuf_free(&text);
+}
+
+void connect_check_target(struct connect_check *check) {
+    const struct connect_section *own = connect_layout_section(&check->layout, SECTION_CONNECTOR, NULL);
+    if (own) ask_plugin(check, own);
+}
+
+/* ---- the whole ---- */
+
+static void refuse_connector(struct connect_check *check, const char *class_name) {
+    struct strbuf why;
+
+    strbuf_init(&why, MESSAGE_MAX);
+    if (class_name) {
+        strbuf_addf(
+            &why,
+            "Failed to find any class that implements Connector and which name matches %.200s: ", class_name);
+        connect_explain_class(class_name, CONNECT_CONNECTORS, &why);
+    } else {
+        strbuf_adds(&why, "Connector config contains no connector type: set connector.class");
+    }
+    connect_problem_add(&check->problems, "connector.class", "%s", strbuf_str(&why));
+    strbuf_free(&why);
+}
+
+void connect_check_init(struct connect_check *check, const struct connect_policy *policy,
+                        const struct connect_setting *settings, int n) {
+    *check = (struct connect_check){.policy = policy, .problems.arena = &check->arena};
+    arena_init(&check->arena, SIZE_MAX);
+
+    if (n > CONNECT_SETTINGS_MAX || !connect_plugin_of(settings, n)) {
+        connect_layout_init(&check->layout, NULL, 0);
+        if (n > CONNECT_SETTINGS_MAX)
+            connect_problem_add(&check->problems, "connector.class", "A connector has at most %d settings",
+                                CONNECT_SETTINGS_MAX);
+        else
+            refuse_connector(check, connect_settings_get(settings, n, "connector.class"));
+        return;
+    }
+
+    for (int i = 0; i < n; i++) add_setting(check, settings[i].name, settings[i].value);
+    for (int part = 0; part < CONNECT_CONVERTER_PARTS; part++)
+        add_default_converter(check, (enum converter_part)part);
+    connect_layout_init(&check->layout, check->settings.at, check->settings.n);
+
+    int variables_left = VARIABLES_MAX;
+    vec_each (setting, &check->settings) place_setting(check, setting, &variables_left);
+    vec_each (section, &check->layout.sections) require_keys(check, section);
+    connect_check_rules(check);
+
+    vec_each (section, &check->layout.sections) {
+        if (section->role != SECTION_CONNECTOR) ask_plugin(check, section);
+    }
+}
+
+void connect_check_free(struct connect_check *check) {
+    connect_layout_free(&check->layout);
+    vec_free(&check->settings);
+    vec_free(&check->problems.all);
+    vec_free(&check->secrets);
+    arena_free(&check->arena);
+}

@@ -1,0 +1,223 @@
+/* Where Kafka Connect has the same rule, the message has its words (SinkConnectorConfig, ConnectorConfig). */
+#include "services/connect/plugins/rules.h"
+
+#include "base/java/regex.h"
+#include "base/utf8.h"
+#include "kafka/config/text.h"
+#include "services/connect/plugins/find.h"
+
+enum { TOPIC_NAME_BYTES = 249, MESSAGE_MAX = 2 << 10 };
+
+#define DEAD_LETTERS "errors.deadletterqueue.topic.name"
+
+/* NULL: it is not set, or has a problem already. */
+static const char *value_in(const struct connect_section *section, const char *name) {
+    return connect_settings_get(section->settings.at, section->settings.n, name);
+}
+
+static void refuse_value(struct connect_check *check, const struct connect_section *section, const char *name,
+                         const char *why) {
+    const char *whole = text_format(&check->arena, "%s%s", section->prefix, name);
+    connect_problem_add(&check->problems, whole, "Invalid value %.200s for configuration %.200s: %s",
+                        value_in(section, name), whole, why);
+}
+
+/* ---- names, classes and aliases ---- */
+
+static bool has_control(const char *text) {
+    const unsigned char *at = (const unsigned char *)text;
+
+    for (size_t left = strlen(text); left;) {
+        size_t len = *at < 0x80 ? 1 : utf8_sequence(at, left);
+        if (!len || utf8_is_control(utf8_get(at, len))) return true;
+        at += len;
+        left -= len;
+    }
+    return false;
+}
+
+static void check_name(struct connect_check *check, const struct connect_section *common) {
+    const char *name = value_in(common, "name");
+    if (!name) return;
+
+    if (has_control(name))
+        connect_problem_add(&check->problems, "name", "The name may not contain control characters");
+    else if (strlen(name) > CONNECT_NAME_BYTES)
+        connect_problem_add(&check->problems, "name", "The name has more than %d bytes", CONNECT_NAME_BYTES);
+}
+
+/* `holder` has the key that names the class of `section`. */
+static void check_class(struct connect_check *check, const struct connect_section *holder, const char *name,
+                        const struct connect_section *section, enum connect_kind kind) {
+    const char *class_name = value_in(holder, name);
+    if (section->plugin || !class_name) return;
+
+    struct strbuf why;
+    strbuf_init(&why, MESSAGE_MAX);
+    connect_explain_class(class_name, 1u << kind, &why);
+    refuse_value(check, holder, name, strbuf_str(&why));
+    strbuf_free(&why);
+}
+
+static void check_converter(struct connect_check *check, const struct connect_section *common,
+                            const struct connect_section *section) {
+    const struct connect_converter *converter = (const struct connect_converter *)section->plugin;
+    bool is_for_headers = section->alias == connect_converter_names[CONVERTS_HEADERS];
+
+    check_class(check, common, section->alias, section, CONNECT_CONVERTER);
+    if (converter && is_for_headers && !converter->converts_headers)
+        refuse_value(check, common, section->alias, "It cannot convert headers");
+}
+
+static void check_aliases(struct connect_check *check, const struct connect_section *common,
+                          const char *name) {
+    const char *text = value_in(common, name);
+    struct config_list aliases = text_list(&check->arena, text ? text : "");
+
+    if (aliases.n > CONNECT_ALIASES_MAX) {
+        refuse_value(check, common, name,
+                     text_format(&check->arena, "At most %d aliases", CONNECT_ALIASES_MAX));
+        return;
+    }
+    for (int32_t i = 1; i < aliases.n; i++) {
+        if (!text_list_has((struct config_list){aliases.items, i}, aliases.items[i])) continue;
+        refuse_value(check, common, name, "Duplicate alias provided.");
+        return;
+    }
+}
+
+static void check_stage(struct connect_check *check, const struct connect_section *stage) {
+    const char *predicate = value_in(stage, "predicate");
+    const struct connect_section *own =
+        connect_layout_section(&check->layout, SECTION_TRANSFORM, stage->alias);
+
+    check_class(check, stage, "type", own, CONNECT_TRANSFORM);
+    if (predicate && *predicate && !connect_layout_section(&check->layout, SECTION_PREDICATE, predicate))
+        refuse_value(check, stage, "predicate", "It must be listed in predicates");
+    if (value_in(stage, "negate") && !predicate)
+        refuse_value(check, stage, "negate", "There is no predicate to be negated");
+}
+
+/* ---- topics ---- */
+
+static bool is_topic_name(const char *name) {
+    size_t len = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    return len && len <= TOPIC_NAME_BYTES && !name[len] && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
+}
+
+static void check_topic_names(struct connect_check *check, const struct connect_section *section,
+                              const char *name, struct config_list topics) {
+    for (int32_t i = 0; i < topics.n; i++) {
+        if (!*topics.items[i] || is_topic_name(topics.items[i])) continue;
+        refuse_value(check, section, name, "A topic's name has 1 to 249 of the characters a-z A-Z 0-9 . _ -");
+        return;
+    }
+}
+
+/* NULL: a problem has been added. */
+static struct regex *compile(struct connect_check *check, const struct connect_section *section,
+                             const char *name, const char *pattern) {
+    struct regex *regex;
+    char why[REGEX_WHY] = "it is too long";
+    if (!regex_compile(REGEX_JAVA, pattern, strlen(pattern), &regex, why)) return regex;
+
+    refuse_value(check, section, name, text_format(&check->arena, "Invalid regex: %s", why));
+    return NULL;
+}
+
+static void check_sink_topics(struct connect_check *check, const struct connect_section *section) {
+    struct connect_config common = connect_section_config(section);
+    const char *list = connect_config_text(&common, "topics");
+    const char *pattern = connect_config_text(&common, "topics.regex");
+    const char *dead_letters = connect_config_text(&common, DEAD_LETTERS);
+    struct config_list topics = text_list(&check->arena, list);
+
+    bool has_topics = list[strspn(list, ", \t")], has_pattern = *pattern;
+    if (has_topics == has_pattern) {
+        const char *text = has_topics
+                               ? "topics and topics.regex are mutually exclusive options, but both are set."
+                               : "Must configure one of topics or topics.regex";
+        connect_problem_add(&check->problems, "topics", "%s", text);
+        connect_problem_add(&check->problems, "topics.regex", "%s", text);
+    }
+
+    check_topic_names(check, section, "topics", topics);
+    check_topic_names(check, section, DEAD_LETTERS, (struct config_list){&dead_letters, 1});
+    if (*dead_letters && text_list_has(topics, dead_letters))
+        connect_problem_add(
+            &check->problems, "topics",
+            "The DLQ topic '%.300s' may not be included in the list of topics consumed by the "
+            "connector",
+            dead_letters);
+
+    struct regex *regex = has_pattern ? compile(check, section, "topics.regex", pattern) : NULL;
+    if (regex && *dead_letters && regex_matches(regex, dead_letters, strlen(dead_letters)))
+        connect_problem_add(
+            &check->problems, "topics.regex",
+            "The DLQ topic '%.300s' may not be matched by the regex for the topics consumed by "
+            "the connector",
+            dead_letters);
+    regex_free(regex);
+}
+
+static void check_not_zero(struct connect_check *check, const struct connect_section *section,
+                           const char *name) {
+    struct connect_config config = connect_section_config(section);
+    if (value_in(section, name) && !connect_config_number(&config, name))
+        refuse_value(check, section, name, "It must be positive, or -1 to use the broker's default");
+}
+
+static void check_patterns(struct connect_check *check, const struct connect_section *group,
+                           const char *name) {
+    const char *text = value_in(group, name);
+    struct config_list patterns = text_list(&check->arena, text ? text : "");
+
+    for (int32_t i = 0; i < patterns.n; i++) {
+        struct regex *regex = compile(check, group, name, patterns.items[i]);
+        if (!regex) return;
+        regex_free(regex);
+    }
+}
+
+static void check_topic_group(struct connect_check *check, const struct connect_section *group) {
+    check_not_zero(check, group, "partitions");
+    check_not_zero(check, group, "replication.factor");
+    check_patterns(check, group, "include");
+    check_patterns(check, group, "exclude");
+
+    for (int i = 0; i < group->settings.n; i++) {
+        const struct connect_setting *setting = &group->settings.at[i];
+        bool is_config = connect_key_find(group->keys, setting->name)->flags & CONNECT_PREFIX;
+        if (!is_config || topic_config_find(setting->name) >= 0) continue;
+
+        const char *name = text_format(&check->arena, "%s%s", group->prefix, setting->name);
+        const char *guess = connect_layout_guess(&check->layout, name);
+        connect_problem_add(&check->problems, name, "Unknown configuration %.200s. %s", name,
+                            guess ? text_format(&check->arena, "Did you mean %s?", guess)
+                                  : "Topics have no such key.");
+    }
+}
+
+void connect_check_rules(struct connect_check *check) {
+    const struct connect_layout *layout = &check->layout;
+    const struct connect_section *common = connect_layout_section(layout, SECTION_COMMON, NULL);
+
+    check_name(check, common);
+    check_aliases(check, common, "transforms");
+    check_aliases(check, common, "predicates");
+    check_aliases(check, common, "topic.creation.groups");
+    if (layout->plugin->kind == CONNECT_SINK) {
+        check_sink_topics(check, common);
+        check_not_zero(check, common, "errors.deadletterqueue.topic.replication.factor");
+    }
+
+    for (int i = 0; i < layout->sections.n; i++) {
+        const struct connect_section *section = &layout->sections.at[i];
+        if (section->role == SECTION_CONVERTER) check_converter(check, common, section);
+        if (section->role == SECTION_STAGE) check_stage(check, section);
+        if (section->role == SECTION_TOPIC_GROUP) check_topic_group(check, section);
+        if (section->role == SECTION_CONDITION)
+            check_class(check, section, "type",
+                        connect_layout_section(layout, SECTION_PREDICATE, section->alias), CONNECT_PREDICATE);
+    }
+}
