@@ -5,3 +5,4 @@ sources += files(
 )
 sources += files('private_dir.c')
 subdir('sim')
+sources += files('line_file.c')

@@ -10,6 +10,8 @@
 /* clang-format off */
 #define CONNECT_PLUGINS(PLUGIN) \
     /* files */ \
+    PLUGIN(connect_source, file_stream_source) \
+    PLUGIN(connect_sink, file_stream_sink) \
     /* PostgreSQL in */ \
     /* PostgreSQL out */ \
     /* HTTP and objects */ \

@@ -1,0 +1,1 @@
+sources += files('path.c', 'sink.c', 'source.c')
