@@ -12,10 +12,18 @@ static bool is_at(const struct target *t, const char *path) {
     return t->parts_n == 2 && kstr_is(t->parts[0], "ui") && kstr_is(t->parts[1], name);
 }
 
+/* Java's HttpURLConnection asks for HTML too, unless told otherwise. No browser has its bare "*". */
+static bool is_browser(const struct web_request *q) {
+    const char *html = q->accept ? strstr(q->accept, "text/html") : NULL;
+    if (!html || strstr(q->accept, " *;")) return false;
+
+    const char *json = strstr(q->accept, "application/json");
+    return !json || html < json;
+}
+
 /* "/" is the console for a browser, and says for programs what this is. */
 static const struct file_in_program *find(const struct web_request *q) {
-    bool is_browser = q->accept && strstr(q->accept, "text/html");
-    if (q->method != WEB_GET || (!q->target.parts_n && !is_browser)) return NULL;
+    if (q->method != WEB_GET || (!q->target.parts_n && !is_browser(q))) return NULL;
     for (size_t i = 0; i < sizeof files / sizeof *files; i++)
         if (is_at(&q->target, files[i].path)) return &files[i];
     return NULL;

@@ -20,7 +20,7 @@
 
 struct config_layer;
 struct connect_service;
-struct connect_site;
+struct connect_policy;
 struct service_host;
 struct web_cluster;
 
@@ -43,9 +43,9 @@ void connect_service_stop(struct connect_service *service);
 /* After service_host_stop. */
 void connect_service_free(struct connect_service *service);
 
-/* The guards, providers and default converters of this process, which connect/plugins/ reads from the
+/* The guards, providers and default converters of this process, which connect_policy_open reads from the
  * settings. Does not block. */
-const struct connect_site *connect_service_site(const struct connect_service *service);
+const struct connect_policy *connect_service_policy(const struct connect_service *service);
 
 /* ---- reading ---- */
 

@@ -1,0 +1,193 @@
+/* DescribeCluster and Metadata tell which operations are allowed, on a topic whether it exists or not
+ * (KIP-430).
+ *
+ * Often only the beginning of a connector's topics is known: a pattern's, or what a router keeps of a name.
+ * Then the user must have the right on all topics with that beginning. To find that out, we ask about one
+ * such topic with a random name, which only a prefixed or wildcard ACL can cover. */
+#include "services/connect/api/rights.h"
+
+#include <inttypes.h>
+
+#include "api/describe_cluster.h"
+#include "base/io/clock.h"
+#include "kafka/config/text.h"
+#include "kafka/wire/acl.h"
+
+#define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
+
+enum { PREFIX_BYTES = 230, TOPIC_NAME_BYTES = 249 };
+
+struct need {
+    enum acl_operation operation;
+    const char *topic;
+    const char *prefix; /* if `topic` stands for all with this beginning; or NULL */
+};
+
+struct needs {
+    VEC_OF(struct need);
+    struct arena arena;
+};
+
+static bool allows(int32_t operations, enum acl_operation operation) {
+    return operations >= 0 && operations & 1 << operation;
+}
+
+/* ---- the cluster ---- */
+
+static bool may_use_cluster(struct web_request *q, enum acl_operation operation, const char *refusal) {
+    struct describe_cluster_request request;
+    struct describe_cluster_response response;
+
+    describe_cluster_request_init(&request);
+    request.include_cluster_authorized_operations = true;
+    if (!web_call_any(q, API_DESCRIBE_CLUSTER, &request, &response)) return false;
+    if (!response.error_code && allows(response.cluster_authorized_operations, operation)) return true;
+
+    web_refuse(q, 403, 0, "%s", refusal);
+    return false;
+}
+
+bool kc_may_read(struct web_request *q) {
+    return may_use_cluster(q, ACL_DESCRIBE, "To see connectors, you need the right DESCRIBE on the cluster");
+}
+
+bool kc_may_change(struct web_request *q) {
+    return may_use_cluster(q, ACL_ALTER,
+                           "To change or validate a connector, you need the right ALTER on the cluster");
+}
+
+/* ---- which topics a connector uses ---- */
+
+/* The configuration's check refuses what cannot be a topic's name. */
+static void need_topic(struct needs *needs, enum acl_operation operation, const char *topic) {
+    size_t len = strspn(topic, TOPIC_CHARACTERS ".");
+    if (len && len <= TOPIC_NAME_BYTES && !topic[len]) vec_push(needs, (struct need){operation, topic});
+}
+
+/* Takes the text up to its first character that is not a topic's, such as the $ of "out-$1". */
+static void need_prefix(struct needs *needs, enum acl_operation operation, const char *text) {
+    size_t len = strspn(text, TOPIC_CHARACTERS ".");
+    const char *prefix = text_copy_n(&needs->arena, text, len < PREFIX_BYTES ? len : PREFIX_BYTES);
+    const char *topic = text_format(&needs->arena, "%s%016" PRIx64, prefix, clock_entropy());
+    vec_push(needs, (struct need){operation, topic, prefix});
+}
+
+/* What each match of a pattern begins with, or less. */
+static const char *literal_beginning(const char *pattern, struct arena *arena) {
+    char *literal = text_alloc(arena, strlen(pattern) + 1);
+    size_t len = 0;
+
+    const char *at = strchr(pattern, '|') ? "" : pattern + (*pattern == '^');
+    while (*at && (strchr(TOPIC_CHARACTERS, *at) || !strncmp(at, "\\.", 2))) {
+        at += *at == '\\';
+        literal[len++] = *at++;
+    }
+    if (len && *at && strchr("?*{", *at)) len--; /* the last one may be missing */
+    literal[len] = 0;
+    return literal;
+}
+
+/* "": the section has no such key, or no value for it. */
+static const char *text_in(const struct connect_section *section, const char *name) {
+    struct connect_config config = connect_section_config(section);
+    const char *value = connect_key_find(section->keys, name) ? connect_config_text(&config, name) : NULL;
+    return value ? value : "";
+}
+
+static void find_sink_needs(struct needs *needs, const struct connect_layout *layout) {
+    const struct connect_section *common = connect_layout_section(layout, SECTION_COMMON, NULL);
+    struct config_list topics = text_list(&needs->arena, text_in(common, "topics"));
+    const char *pattern = text_in(common, "topics.regex");
+
+    for (int32_t i = 0; i < topics.n; i++) need_topic(needs, ACL_READ, topics.items[i]);
+    if (*pattern) need_prefix(needs, ACL_READ, literal_beginning(pattern, &needs->arena));
+    need_topic(needs, ACL_WRITE, text_in(common, "errors.deadletterqueue.topic.name"));
+}
+
+/* Records that a router does not match keep their topic, so each name on the way counts. */
+static void find_source_needs(struct needs *needs, const struct connect_layout *layout) {
+    static const char *const new_names[] = {"replacement", "topic.format", "route.topic.replacement"};
+    const struct connect_section *own = connect_layout_section(layout, SECTION_CONNECTOR, NULL);
+    const char *prefix = text_in(own, "topic.prefix");
+
+    need_topic(needs, ACL_WRITE, text_in(own, "topic"));
+    if (*prefix) need_prefix(needs, ACL_WRITE, text_format(&needs->arena, "%s.", prefix));
+
+    for (int i = 0; i < layout->sections.n; i++) {
+        const struct connect_section *section = &layout->sections.at[i];
+        if (section->role != SECTION_TRANSFORM || !section->plugin) continue;
+        if (!strstr(section->plugin->class_name, "Router")) continue;
+
+        for (size_t k = 0; k < sizeof new_names / sizeof *new_names; k++) {
+            const char *name = text_in(section, new_names[k]);
+            bool is_fixed = !name[strspn(name, TOPIC_CHARACTERS ".")];
+            if (is_fixed)
+                need_topic(needs, ACL_WRITE, name);
+            else
+                need_prefix(needs, ACL_WRITE, name);
+        }
+    }
+}
+
+/* ---- asking ---- */
+
+static void refuse_need(struct web_request *q, const struct need *need) {
+    const char *right = need->operation == ACL_READ ? "READ" : "WRITE";
+
+    if (!need->prefix)
+        web_refuse(q, 403, 0, "For this connector, you need the right %s on the topic %s", right,
+                   need->topic);
+    else if (*need->prefix)
+        web_refuse(q, 403, 0, "For this connector, you need the right %s on all topics that begin with %s",
+                   right, need->prefix);
+    else
+        web_refuse(q, 403, 0, "For this connector, you need the right %s on all topics", right);
+}
+
+static bool is_granted(const struct need *need, const struct metadata_response *response) {
+    for (int32_t i = 0; i < response->topics_n; i++)
+        if (kstr_is(response->topics[i].name, need->topic))
+            return allows(response->topics[i].topic_authorized_operations, need->operation);
+    return false;
+}
+
+static bool ask_about_topics(struct web_request *q, struct needs *needs) {
+    enum { AT_ONCE = 500 };
+    struct metadata_request_metadata_request_topic *topics =
+        text_alloc(&needs->arena, AT_ONCE * sizeof *topics);
+
+    for (int first = 0; first < needs->n; first += AT_ONCE) {
+        const struct need *some = needs->at + first;
+        int n = needs->n - first < AT_ONCE ? needs->n - first : AT_ONCE;
+        struct metadata_request request = {
+            .topics = topics, .topics_n = n, .include_topic_authorized_operations = true};
+        struct metadata_response response;
+
+        for (int i = 0; i < n; i++)
+            topics[i] = (struct metadata_request_metadata_request_topic){.name = kstr_of(some[i].topic)};
+        if (!web_call_any(q, API_METADATA, &request, &response)) return false;
+
+        for (int i = 0; i < n; i++) {
+            if (is_granted(&some[i], &response)) continue;
+            refuse_need(q, &some[i]);
+            return false;
+        }
+    }
+    return true;
+}
+
+bool kc_may_use_topics(struct web_request *q, const struct connect_check *check) {
+    struct needs needs = {0};
+    if (!check->layout.plugin) return true;
+
+    arena_init(&needs.arena, SIZE_MAX);
+    if (check->layout.plugin->kind == CONNECT_SINK)
+        find_sink_needs(&needs, &check->layout);
+    else
+        find_source_needs(&needs, &check->layout);
+
+    bool may = ask_about_topics(q, &needs);
+    vec_free(&needs);
+    arena_free(&needs.arena);
+    return may;
+}

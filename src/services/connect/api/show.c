@@ -1,0 +1,118 @@
+#include "services/connect/api/show.h"
+
+#include "services/connect/plugins/find.h"
+
+static const char *type_of(const struct connect_stored *connector) {
+    return connector->plugin ? connect_kind_name(connector->plugin->kind) : "unknown";
+}
+
+/* ---- configurations ---- */
+
+static void add_settings(struct json *j, struct kc_settings settings) {
+    json_open(j, '{');
+    for (int i = 0; i < settings.n; i++) json_text(j, settings.at[i].name, settings.at[i].value);
+    json_close(j, '}');
+}
+
+static void add_task_id(struct json *j, const struct connect_stored *connector, int task) {
+    json_open(j, '{');
+    json_text(j, "connector", connector->name);
+    json_int(j, "task", task);
+    json_close(j, '}');
+}
+
+bool kc_show_config(struct web_request *q, const struct connect_stored *connector) {
+    struct kc_settings settings;
+    if (!kc_masked_settings(q, connector, 0, &settings)) return false;
+
+    add_settings(&q->json, settings);
+    return true;
+}
+
+bool kc_show_info(struct web_request *q, const struct connect_stored *connector) {
+    struct json *j = &q->json;
+
+    json_open(j, '{');
+    json_text(j, "name", connector->name);
+    json_key(j, "config");
+    if (!kc_show_config(q, connector)) return false;
+
+    json_open_member(j, "tasks", '[');
+    for (int task = 0; task < connector->tasks_n; task++) add_task_id(j, connector, task);
+    json_close(j, ']');
+    json_text(j, "type", type_of(connector));
+    json_close(j, '}');
+    return true;
+}
+
+bool kc_show_tasks(struct web_request *q, const struct connect_stored *connector) {
+    struct json *j = &q->json;
+    struct kc_settings settings;
+    if (!kc_masked_settings(q, connector, 1, &settings)) return false;
+    settings.at[settings.n++] = (struct connect_setting){"task.class", connector->task_class};
+
+    json_open(j, '[');
+    for (int task = 0; task < connector->tasks_n; task++) {
+        json_open(j, '{');
+        json_key(j, "id");
+        add_task_id(j, connector, task);
+        json_key(j, "config");
+        add_settings(j, settings);
+        json_close(j, '}');
+    }
+    json_close(j, ']');
+    return true;
+}
+
+/* ---- statuses ---- */
+
+static void add_state(struct json *j, const struct connect_status *status) {
+    json_text(j, "state", connect_state_name(status->state));
+    json_text(j, "worker_id", status->worker_id);
+    if (status->trace && *status->trace) json_text(j, "trace", status->trace);
+    if (status->version) json_text(j, "version", status->version);
+}
+
+static void add_if_known(struct json *j, const char *key, int64_t number) {
+    if (number >= 0) json_int(j, key, number);
+}
+
+static void add_progress(struct json *j, const struct connect_progress *progress) {
+    json_open_member(j, "progress", '{');
+    add_if_known(j, "records", progress->records);
+    add_if_known(j, "skipped", progress->skipped);
+    add_if_known(j, "records_per_second", progress->records_per_s);
+    add_if_known(j, "lag", progress->lag);
+    add_if_known(j, "behind_bytes", progress->behind_bytes);
+    add_if_known(j, "behind_ms", progress->behind_ms);
+    add_if_known(j, "slot_bytes", progress->slot_bytes);
+    json_close(j, '}');
+}
+
+void kc_show_task_status(struct web_request *q, const struct connect_stored *connector, int task) {
+    struct json *j = &q->json;
+
+    json_open(j, '{');
+    json_int(j, "id", task);
+    add_state(j, &connector->task_statuses[task]);
+    if (kc_expands(q, "progress")) add_progress(j, &connector->task_statuses[task].progress);
+    json_close(j, '}');
+}
+
+void kc_show_status(struct web_request *q, const struct connect_stored *connector) {
+    struct json *j = &q->json;
+
+    json_open(j, '{');
+    json_text(j, "name", connector->name);
+    json_open_member(j, "connector", '{');
+    add_state(j, &connector->status);
+    if (connector->pinned_host && kc_expands(q, "progress"))
+        json_text(j, "pinned_host", connector->pinned_host);
+    json_close(j, '}');
+
+    json_open_member(j, "tasks", '[');
+    for (int task = 0; task < connector->task_statuses_n; task++) kc_show_task_status(q, connector, task);
+    json_close(j, ']');
+    json_text(j, "type", type_of(connector));
+    json_close(j, '}');
+}
