@@ -1,7 +1,8 @@
-"""A real PostgreSQL 15 on loopback, in a temporary folder. Only recordings and benchmarks need it."""
+"""A real PostgreSQL 15 on loopback, in a temporary folder."""
 
 import contextlib
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -9,7 +10,7 @@ import tempfile
 
 from lib import pgwire
 from lib.broker import free_port
-from lib.case import Skip, run, wait_for
+from lib.case import Skip, freeze, run, running, wait_for
 
 PROGRAMS = "/usr/lib/postgresql/15/bin"
 AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--"] if os.getuid() == 0 else []  # it refuses root
@@ -20,26 +21,62 @@ def is_ready(port):
         return connection.greeting.status == "I"
 
 
+class Postgres:
+    """A server that a case may kill and start again. The user and the database are called ottla. Text sorts by bytes, and has
+    Unicode's cases."""
+
+    def __init__(self, **settings):
+        if not os.path.exists(f"{PROGRAMS}/postgres"):
+            raise Skip("PostgreSQL 15 is missing: install the package postgresql-15")
+
+        self.port = free_port()
+        self.settings = {"port": self.port, "listen_addresses": "127.0.0.1", "unix_socket_directories": "", "timezone": "UTC", **settings}
+        self.folder = tempfile.mkdtemp(prefix="postgres-")
+        self.process = None
+
+    def start(self):
+        options = [f"--{name}={value}" for name, value in self.settings.items()]
+        command = [*AS_NOBODY, f"{PROGRAMS}/postgres", "-D", self.folder, *options]
+        self.process = subprocess.Popen(command, stderr=subprocess.DEVNULL, cwd=self.folder)
+        wait_for(lambda: is_ready(self.port), "PostgreSQL", seconds=60)
+
+    def kill(self):
+        """kill -9 of all its processes."""
+        freeze(self.process)  # so that it neither starts nor reaps a child meanwhile
+        pid = self.process.pid
+        children = [int(child) for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text(encoding="ascii").split()]
+        for child in children:
+            os.kill(child, signal.SIGKILL)
+        self.process.kill()
+        self.process.wait()
+        wait_for(lambda: not any(map(running, children)), "PostgreSQL's processes to end", seconds=60)
+
+    def rows(self, sql, database="ottla"):
+        """As texts, by a connection of its own."""
+        with pgwire.Connection(self.port, database=database) as connection:
+            return connection.rows(sql)
+
+    def __enter__(self):
+        with contextlib.ExitStack() as on_failure:
+            on_failure.push(self)
+            if AS_NOBODY:
+                shutil.chown(self.folder, 65534, 65534)
+            options = ["--no-sync", "--auth=trust", "--username=ottla", "--encoding=UTF8", "--locale=C", "--lc-ctype=C.UTF-8"]
+            run([*AS_NOBODY, f"{PROGRAMS}/initdb", *options, self.folder], cwd=self.folder)
+            self.start()
+            self.rows("create database ottla", "postgres")
+            on_failure.pop_all()
+        return self
+
+    def __exit__(self, *_):
+        if self.process:
+            self.process.send_signal(signal.SIGQUIT)
+            self.process.wait()
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+
 @contextlib.contextmanager
 def postgres(**settings):
-    """Gives its port. The user and the database are called ottla. Text sorts by bytes, and has Unicode's cases."""
-    if not os.path.exists(f"{PROGRAMS}/postgres"):
-        raise Skip("PostgreSQL 15 is missing: install the package postgresql-15")
-
-    with tempfile.TemporaryDirectory(prefix="postgres-") as folder:
-        if AS_NOBODY:
-            shutil.chown(folder, 65534, 65534)
-        locale = ["--encoding=UTF8", "--locale=C", "--lc-ctype=C.UTF-8"]
-        run([*AS_NOBODY, f"{PROGRAMS}/initdb", "--no-sync", "--auth=trust", "--username=ottla", *locale, folder], cwd=folder)
-
-        port = free_port()
-        settings = {"port": port, "listen_addresses": "127.0.0.1", "unix_socket_directories": "", "timezone": "UTC", **settings}
-        command = [*AS_NOBODY, f"{PROGRAMS}/postgres", "-D", folder, *(f"--{name}={value}" for name, value in settings.items())]
-        with subprocess.Popen(command, stderr=subprocess.DEVNULL, cwd=folder) as process:
-            try:
-                wait_for(lambda: is_ready(port), "PostgreSQL", seconds=60)
-                with pgwire.Connection(port, database="postgres") as connection:
-                    connection.rows("create database ottla")
-                yield port
-            finally:
-                process.send_signal(signal.SIGQUIT)
+    """Gives the port of such a server."""
+    with Postgres(**settings) as server:
+        yield server.port

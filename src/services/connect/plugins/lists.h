@@ -14,6 +14,7 @@
     PLUGIN(connect_sink, file_stream_sink) \
     /* PostgreSQL in */ \
     /* PostgreSQL out */ \
+    PLUGIN(connect_sink, postgres_sink) \
     /* HTTP and objects */ \
     /* converters */ \
     /* transformations */ \

@@ -1,1 +1,3 @@
+subdir('sink')
+
 sources += files('connection.c', 'libpq.c', 'login.c')

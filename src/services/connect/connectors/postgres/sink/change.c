@@ -1,0 +1,343 @@
+/* A record is one of these:
+ *
+ *   a tombstone      no value; it deletes the row with its key
+ *   an envelope      Debezium's change event: `op` says what happened, and `after` is the row
+ *   a flat record    any other struct or JSON object; it is the row
+ *
+ * A name that PostgreSQL would cut is refused, because two such names could become one. */
+#include "services/connect/connectors/postgres/sink/change.h"
+
+#include "base/log.h"
+
+/* What is being read. */
+struct reading {
+    struct pgsink_change *change;
+    const struct pgsink_settings *settings;
+    const struct connect_record *record;
+    struct connect_error *error;
+};
+
+void pgsink_change_init(struct pgsink_change *change) {
+    *change = (struct pgsink_change){0};
+    strbuf_init(&change->table, 1024);
+}
+
+void pgsink_change_free(struct pgsink_change *change) {
+    strbuf_free(&change->table);
+    vec_free(&change->fields);
+}
+
+static bool has_fields(const struct connect_data *data) {
+    return data->value.type == CONNECT_STRUCT || data->value.type == CONNECT_MAP;
+}
+
+/* ---- names ---- */
+
+/* Appends a part. Without quote.identifiers it gets small letters, as a name without quotes does in SQL. */
+static int extend_name(const struct reading *reading, struct pgsink_name *name, struct kstr part) {
+    if (part.len > PGSINK_NAME_MAX - name->len)
+        return connect_fail(reading->error, OE_MALFORMED,
+                            "The name %.*s%.*s is longer than the %d bytes that PostgreSQL allows.",
+                            name->len, name->text, part.len < 200 ? part.len : 200, part.s, PGSINK_NAME_MAX);
+
+    for (int32_t i = 0; i < part.len; i++) {
+        char c = part.s[i];
+        if (!c) return connect_fail(reading->error, OE_MALFORMED, "A name holds a NUL character.");
+        if (c >= 'A' && c <= 'Z' && !reading->settings->keeps_case) c = (char)(c - 'A' + 'a');
+        name->text[name->len++] = c;
+    }
+    name->text[name->len] = 0;
+    return 0;
+}
+
+static int extend_name_by_variable(const struct reading *reading, struct pgsink_name *name,
+                                   struct kstr variable) {
+    if (kstr_is(variable, "topic")) {
+        int32_t begin = name->len;
+        int rc = extend_name(reading, name, kstr_of(reading->record->topic));
+        for (int32_t i = begin; i < name->len; i++)
+            if (name->text[i] == '.') name->text[i] = '_';
+        return rc;
+    }
+
+    int32_t prefix = KSTR("source.").len;
+    struct kstr field = {variable.s + prefix, variable.len - prefix};
+    struct connect_data source, part;
+    if (!reading->change->is_envelope ||
+        !connect_data_member(&reading->record->value, KSTR("source"), &source) ||
+        !connect_data_member(&source, field, &part) || part.value.type != CONNECT_STRING)
+        return connect_fail(reading->error, OE_MALFORMED,
+                            "collection.name.format needs a change event with the text %.*s.", variable.len,
+                            variable.s);
+    return extend_name(reading, name, part.value.text);
+}
+
+/* The format has been checked: each ${ has its }. */
+static int add_table_name(const struct reading *reading, struct kstr format) {
+    struct pgsink_name name = {0};
+    for (const char *at = format.s, *end = at + format.len; at < end;) {
+        int rc;
+        if (at[0] == '$' && at[1] == '{') {
+            struct kstr variable = {at + 2, (int32_t)strcspn(at + 2, "}")};
+            rc = extend_name_by_variable(reading, &name, variable);
+            at = variable.s + variable.len + 1;
+        } else {
+            rc = extend_name(reading, &name, (struct kstr){at++, 1});
+        }
+        if (rc) return rc;
+    }
+
+    if (!name.len) return connect_fail(reading->error, OE_MALFORMED, "The name of the table is empty.");
+    postgres_add_name(&reading->change->table, pgsink_name_text(&name));
+    return 0;
+}
+
+static int read_table_name(const struct reading *reading) {
+    strbuf_reset(&reading->change->table);
+    if (reading->settings->schema_format.len) {
+        int rc = add_table_name(reading, reading->settings->schema_format);
+        if (rc) return rc;
+        strbuf_adds(&reading->change->table, ".");
+    }
+
+    int rc = add_table_name(reading, reading->settings->table_format);
+    if (!rc && !strbuf_ok(&reading->change->table)) return connect_fail_size(reading->error);
+    return rc;
+}
+
+/* ---- fields ---- */
+
+static int add_field(const struct reading *reading, struct kstr name, struct connect_data data, bool is_key) {
+    struct pgsink_change *change = reading->change;
+    if (change->fields.n == 2 * PGSINK_COLUMNS_MAX)
+        return connect_fail(reading->error, OE_MALFORMED,
+                            "The record has more fields than a table can have.");
+
+    /* Debezium adds this where it has had to change a name, if it is told to propagate columns' types. */
+    const char *source_name = connect_schema_parameter(data.schema, "__debezium.source.column.name");
+    if (source_name) name = kstr_of(source_name);
+    if (name.len <= 0) return connect_fail(reading->error, OE_MALFORMED, "A field has no name.");
+
+    vec_reserve(&change->fields, 1);
+    struct pgsink_field *field = &change->fields.at[change->fields.n++];
+    field->column.len = 0;
+    field->data = data;
+    field->is_key = is_key;
+    return extend_name(reading, &field->column, name);
+}
+
+static bool is_field_wanted(const struct reading *reading, struct kstr name) {
+    const struct pgsink_settings *settings = reading->settings;
+    if (!settings->listed_fields.n) return true;
+
+    for (int i = 0; i < settings->listed_fields.n; i++) {
+        const char *entry = settings->listed_fields.at[i], *colon = strchr(entry, ':');
+        if (colon && !kstr_is((struct kstr){entry, (int32_t)(colon - entry)}, reading->record->topic))
+            continue;
+        if (kstr_is(name, colon ? colon + 1 : entry)) return !settings->excludes_listed_fields;
+    }
+    return settings->excludes_listed_fields;
+}
+
+static bool is_among(const struct pgsink_names *names, struct kstr name) {
+    for (int i = 0; i < names->n; i++)
+        if (kstr_is(name, names->at[i])) return true;
+    return false;
+}
+
+/* Adds the fields of a struct or a map, in their order. */
+static int add_fields(const struct reading *reading, const struct connect_data *row, bool is_key) {
+    const struct pgsink_names *key_fields = &reading->settings->key_fields;
+
+    for (int32_t i = 0; i < row->value.n; i += row->value.type == CONNECT_MAP ? 2 : 1) {
+        struct kstr name = KSTR_NULL;
+        struct connect_data data;
+        if (row->value.type == CONNECT_STRUCT) {
+            name = kstr_of(row->schema->fields[i].name);
+            data = (struct connect_data){row->schema->fields[i].schema, row->value.items[i]};
+        } else {
+            const struct connect_value *pair = row->value.items + i;
+            if (pair[0].type == CONNECT_STRING) name = pair[0].text;
+            data = (struct connect_data){row->schema ? row->schema->items : NULL, pair[1]};
+        }
+
+        bool is_wanted =
+            is_key && key_fields->n ? is_among(key_fields, name) : is_field_wanted(reading, name);
+        int rc = is_wanted ? add_field(reading, name, data, is_key) : 0;
+        if (rc) return rc;
+    }
+    return 0;
+}
+
+/* ---- the key ---- */
+
+/* A part of a key would name other rows too, so each of primary.key.fields must be there. */
+static int add_key_fields(const struct reading *reading, const struct connect_data *holder,
+                          const char *part) {
+    const struct pgsink_names *names = &reading->settings->key_fields;
+    for (int i = 0; i < names->n; i++) {
+        struct connect_data member;
+        if (!connect_data_member(holder, kstr_of(names->at[i]), &member))
+            return connect_fail(reading->error, OE_MALFORMED,
+                                "The record's %s lacks the field %s of primary.key.fields.", part,
+                                names->at[i]);
+    }
+    return add_fields(reading, holder, true);
+}
+
+static int add_record_key(const struct reading *reading) {
+    const struct connect_data *key = &reading->record->key;
+    if (key->value.type == CONNECT_NULL)
+        return connect_fail(reading->error, OE_MALFORMED,
+                            "The record has no key, which primary.key.mode=record_key needs.");
+    if (has_fields(key)) return add_key_fields(reading, key, "key");
+
+    if (reading->settings->key_fields.n != 1)
+        return connect_fail(
+            reading->error, OE_MALFORMED,
+            "The record's key has no fields, so primary.key.fields must name one column for it.");
+    return add_field(reading, kstr_of(reading->settings->key_fields.at[0]), *key, true);
+}
+
+static int add_origin(const struct reading *reading) {
+    const struct connect_origin *origin = &reading->record->origin;
+    const struct {
+        const char *name;
+        struct connect_value value;
+    } parts[] = {
+        {"__connect_topic", {CONNECT_STRING, .text = kstr_of(origin->topic)}},
+        {"__connect_partition", {CONNECT_INT32, .integer = origin->partition}},
+        {"__connect_offset", {CONNECT_INT64, .integer = origin->offset}},
+    };
+
+    int rc = 0;
+    for (size_t i = 0; !rc && i < sizeof parts / sizeof *parts; i++) {
+        struct connect_data data = {connect_schema_plain(parts[i].value.type, false), parts[i].value};
+        rc = add_field(reading, kstr_of(parts[i].name), data, true);
+    }
+    return rc;
+}
+
+static int add_headers(const struct reading *reading) {
+    const struct pgsink_names *names = &reading->settings->key_fields;
+    for (int i = 0; i < reading->record->headers_n; i++) {
+        const struct connect_header *header = &reading->record->headers[i];
+        int rc = !names->n || is_among(names, header->name)
+                     ? add_field(reading, header->name, header->data, true)
+                     : 0;
+        if (rc) return rc;
+    }
+
+    if (reading->change->fields.n < names->n)
+        return connect_fail(reading->error, OE_MALFORMED, "The record lacks a header of primary.key.fields.");
+    return 0;
+}
+
+static int add_key(const struct reading *reading, const struct connect_data *row) {
+    int rc = 0;
+    switch (reading->settings->key_mode) {
+    case PGSINK_KEY_NONE: return 0;
+    case PGSINK_KEY_KAFKA: rc = add_origin(reading); break;
+    case PGSINK_KEY_RECORD_KEY: rc = add_record_key(reading); break;
+    case PGSINK_KEY_RECORD_VALUE: rc = add_key_fields(reading, row, "value"); break;
+    case PGSINK_KEY_RECORD_HEADER: rc = add_headers(reading); break;
+    }
+
+    if (!rc && !reading->change->fields.n)
+        return connect_fail(reading->error, OE_MALFORMED,
+                            "The record has nothing where primary.key.mode looks for its key.");
+    return rc;
+}
+
+/* ---- the action ---- */
+
+static bool has_member(const struct connect_data *data, const char *name) {
+    struct connect_data member;
+    return connect_data_member(data, kstr_of(name), &member);
+}
+
+/* An application's own record may well have a field `op`, so that alone does not tell. */
+static bool is_envelope(const struct connect_data *value, struct kstr op) {
+    const char *name = value->schema ? value->schema->name : NULL;
+    const char *last_dot = name ? strrchr(name, '.') : NULL;
+    if (last_dot && !strcmp(last_dot, ".Envelope")) return true;
+    if (name || op.len != 1) return false;
+
+    return has_member(value, "after") || has_member(value, "before") ||
+           (op.s[0] == 't' && has_member(value, "source"));
+}
+
+/* Sets the action, and for a write the row. */
+static int read_action(const struct reading *reading, struct connect_data *row) {
+    struct pgsink_change *change = reading->change;
+    const struct connect_data *value = &reading->record->value;
+    if (value->value.type == CONNECT_NULL) {
+        change->action = PGSINK_DELETE;
+        return 0;
+    }
+    if (!has_fields(value))
+        return connect_fail(
+            reading->error, OE_MALFORMED,
+            "The record's value is neither a struct nor a JSON object. Is value.converter right?");
+
+    struct connect_data member;
+    bool has_op = connect_data_member(value, KSTR("op"), &member) && member.value.type == CONNECT_STRING;
+    struct kstr op = has_op ? member.value.text : KSTR_NULL;
+    change->is_envelope = is_envelope(value, op);
+    change->action = PGSINK_WRITE;
+
+    if (!change->is_envelope)
+        *row = *value;
+    else if (kstr_is(op, "d"))
+        change->action = PGSINK_DELETE;
+    else if (kstr_is(op, "t"))
+        change->action = PGSINK_TRUNCATE;
+    else if (!connect_data_member(value, KSTR("after"), row) || !has_fields(row))
+        return connect_fail(reading->error, OE_MALFORMED, "The change event has no row in its field after.");
+    return 0;
+}
+
+static bool format_needs_source(struct kstr format) {
+    return format.len && memmem(format.s, (size_t)format.len, "${source.", strlen("${source."));
+}
+
+static bool is_action_wanted(const struct reading *reading) {
+    const struct pgsink_settings *settings = reading->settings;
+    const struct pgsink_change *change = reading->change;
+    if (change->action == PGSINK_TRUNCATE) return settings->applies_truncates;
+    if (change->action != PGSINK_DELETE) return true;
+
+    /* A tombstone has no source to name its table. It follows a delete event, which has. */
+    if (!change->is_envelope &&
+        (format_needs_source(settings->schema_format) || format_needs_source(settings->table_format)))
+        return false;
+    return settings->applies_deletes;
+}
+
+int pgsink_change_read(struct pgsink_change *change, const struct pgsink_settings *settings,
+                       const struct connect_record *record, struct connect_error *error) {
+    const struct reading reading = {change, settings, record, error};
+    change->action = PGSINK_NOTHING;
+    change->is_envelope = false;
+    change->fields.n = 0;
+
+    const struct connect_schema *schema = record->value.schema;
+    if (schema && schema->name && strstr(schema->name, ".SchemaChangeValue")) {
+        LOG_LIMITED(LOG_WARN, "connect", "the topic %s holds schema changes, which are no rows: skipped",
+                    record->origin.topic);
+        return 0;
+    }
+
+    struct connect_data row = {0};
+    int rc = read_action(&reading, &row);
+    if (rc) return rc;
+    if (!is_action_wanted(&reading)) {
+        change->action = PGSINK_NOTHING;
+        return 0;
+    }
+
+    rc = read_table_name(&reading);
+    if (!rc && change->action != PGSINK_TRUNCATE) rc = add_key(&reading, &row);
+    if (!rc && change->action == PGSINK_WRITE) rc = add_fields(&reading, &row, false);
+    return rc;
+}

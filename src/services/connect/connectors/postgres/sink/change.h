@@ -1,0 +1,44 @@
+/* What a record asks for, before any table is looked at. Pure. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SINK_CHANGE_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SINK_CHANGE_H
+
+#include "base/vec.h"
+#include "services/connect/connectors/postgres/sink/settings.h"
+#include "services/connect/data/record.h"
+
+/* PostgreSQL's limits. */
+enum { PGSINK_NAME_MAX = 63, PGSINK_COLUMNS_MAX = 1600 };
+
+enum pgsink_action { PGSINK_NOTHING, PGSINK_WRITE, PGSINK_DELETE, PGSINK_TRUNCATE };
+
+struct pgsink_name {
+    char text[PGSINK_NAME_MAX + 1]; /* ends with a NUL */
+    int32_t len;
+};
+
+struct pgsink_field {
+    struct pgsink_name column;
+    struct connect_data data;
+    bool is_key;
+};
+
+/* It borrows from its record, and is used again for the next one. */
+struct pgsink_change {
+    enum pgsink_action action;
+    bool is_envelope;    /* the record is Debezium's change event */
+    struct strbuf table; /* quoted for SQL, perhaps with a schema */
+    /* Those of the key come first, and may come again as fields of the value. A delete has only the key. */
+    VEC(struct pgsink_field) fields;
+};
+
+void pgsink_change_init(struct pgsink_change *change);
+void pgsink_change_free(struct pgsink_change *change);
+/* 0 or OE_MALFORMED. */
+int pgsink_change_read(struct pgsink_change *change, const struct pgsink_settings *settings,
+                       const struct connect_record *record, struct connect_error *error);
+
+static inline struct kstr pgsink_name_text(const struct pgsink_name *name) {
+    return (struct kstr){name->text, name->len};
+}
+
+#endif

@@ -1,0 +1,274 @@
+/* The records of a put usually go in one transaction. On their way they become a change (change.c), a row of
+ * texts (batch.c, text.c), and a part of a statement (statement.c). If the transaction fails:
+ *
+ *   the database is away, or     wait, connect again, and repeat it. What is committed is not repeated.
+ *   we lost in a deadlock
+ *   it refuses data              try the first half, and so on, until one record fails by itself
+ *   one record fails, or the     read the tables again and try once more, because they may have been altered.
+ *   error is not about data      Then refuse the record, or fail the task.
+ *
+ * So records take effect in their order, and a record is only refused when all before it are committed. */
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "services/connect/connectors/postgres/sink/batch.h"
+#include "services/connect/connectors/postgres/sink/evolution.h"
+#include "services/connect/plugins/lists.h"
+
+enum {
+    TABLES_KEPT_MAX = 4096,
+    EVOLUTIONS_MAX = 3, /* for one record: another task may create the table first, with other columns */
+};
+
+struct sink {
+    struct sink_task *task;
+    struct pgsink_settings settings;
+    struct postgres db;
+    struct pgsink_tables tables;
+    struct pgsink_change change;
+    struct pgsink_batch batch;
+};
+
+/* How far a put has come. */
+struct progress {
+    int done;          /* records that are committed or refused */
+    int window;        /* how many the next transaction may take */
+    int suspects_end;  /* if above done: the records before this one have failed together */
+    bool is_rechecked; /* the tables were read again for the record at `done` */
+};
+
+/* ---- the connection ---- */
+
+static int open_connection(struct sink *sink, struct connect_error *error) {
+    /* A wait for a lock becomes an error, so that the status shows it. Offsets are committed after the rows, so
+     * those must be on disk by then. */
+    static const char setup[] = "SET lock_timeout = '10s'; SET jit = off; "
+                                "SELECT set_config('synchronous_commit', 'local', false) "
+                                "WHERE current_setting('synchronous_commit') = 'off'";
+
+    struct connect_task *task = &sink->task->task;
+    int rc = postgres_connect(&sink->db, &sink->settings.target, task->guards, &task->is_stopping, error);
+    if (!rc) rc = postgres_run(&sink->db, setup, error);
+    if (rc) postgres_close(&sink->db);
+    return rc;
+}
+
+/* ---- one transaction ---- */
+
+/* The first field that the table has no column for, or NULL. */
+static const struct pgsink_field *find_new_field(const struct sink *sink, const struct pgsink_table *table) {
+    for (int i = 0; i < sink->change.fields.n; i++) {
+        const struct pgsink_field *field = &sink->change.fields.at[i];
+        bool is_needed = !sink->settings.evolves_tables || pgsink_field_needs_column(field);
+        if (is_needed && !pgsink_table_column(table, pgsink_name_text(&field->column))) return field;
+    }
+    return NULL;
+}
+
+/* Finds the table of sink->change. OE_NOTFOUND: it has to be created or extended first. With 0, *table is NULL
+ * if there is nothing to do. */
+static int find_table(struct sink *sink, struct pgsink_table **table, struct connect_error *error) {
+    const char *name = strbuf_str(&sink->change.table);
+    int rc = pgsink_tables_find(&sink->tables, &sink->db, name, table, error);
+    if (rc) return rc;
+
+    bool evolves = sink->settings.evolves_tables, is_write = sink->change.action == PGSINK_WRITE;
+    if (!*table && !evolves)
+        return connect_fail(error, OE_INVALID,
+                            "The table %s does not exist. Create it, or set schema.evolution=basic.", name);
+    if (!*table) return is_write ? OE_NOTFOUND : 0;
+
+    const struct pgsink_field *field = find_new_field(sink, *table);
+    if (!field) return 0;
+    if (evolves && is_write) return OE_NOTFOUND;
+    return connect_fail(
+        error, OE_MALFORMED, "The table %s has no column %s.%s", (*table)->name, field->column.text,
+        evolves ? "" : " Add it, list it in field.exclude.list, or set schema.evolution=basic.");
+}
+
+/* Only while the batch is empty. */
+static int evolve_table(struct sink *sink, struct pgsink_table **table, struct connect_error *error) {
+    for (int i = 0; i < EVOLUTIONS_MAX; i++) {
+        int rc = pgsink_evolve(&sink->db, &sink->settings, *table, &sink->change, error);
+        pgsink_tables_forget(&sink->tables);
+        if (!rc) rc = find_table(sink, table, error);
+        if (rc != OE_NOTFOUND) return rc;
+    }
+    return connect_fail(error, OE_INVALID,
+                        "The table %s cannot be created or extended. Has a type or an index its name?",
+                        strbuf_str(&sink->change.table));
+}
+
+/* After an error, *is_intact says whether the records before this one can still be committed. */
+static int add_record(struct sink *sink, const struct connect_record *record, bool is_first, bool *is_intact,
+                      struct connect_error *error) {
+    *is_intact = true;
+    int rc = pgsink_change_read(&sink->change, &sink->settings, record, error);
+    if (rc || sink->change.action == PGSINK_NOTHING) return rc;
+
+    struct pgsink_table *table;
+    rc = find_table(sink, &table, error);
+    if (rc == OE_NOTFOUND && is_first) rc = evolve_table(sink, &table, error);
+    if (rc || !table) {
+        /* Any other error may come from a query, which then has ended the transaction. */
+        *is_intact = rc == OE_NOTFOUND;
+        return rc;
+    }
+
+    if (sink->change.action != PGSINK_TRUNCATE)
+        return pgsink_batch_add(&sink->batch, table, &sink->change, is_intact, error);
+    *is_intact = false;
+    return pgsink_batch_truncate(&sink->batch, table, error);
+}
+
+/* Commits the first *taken of the records: all, or those before one that is bad or needs its table changed.
+ * After an error, the cause is among the first *taken. *taken is 0 if the tables were not as described. */
+static int write_records(struct sink *sink, const struct connect_record *records, int n, int *taken,
+                         struct connect_error *error) {
+    int rc = 0;
+    for (*taken = 0; !rc && *taken < n; ++*taken) {
+        bool is_intact;
+        rc = add_record(sink, &records[*taken], *taken == 0, &is_intact, error);
+        if (rc && is_intact && *taken > 0) {
+            rc = 0;
+            break;
+        }
+    }
+
+    bool is_stale = false;
+    if (!rc) rc = pgsink_batch_commit(&sink->batch, &is_stale, error);
+    if (rc == OE_AGAIN || rc == OE_CLOSED) postgres_close(&sink->db);
+    pgsink_batch_end(&sink->batch);
+
+    if (is_stale) *taken = 0;
+    if (is_stale || sink->tables.by_name.count > TABLES_KEPT_MAX) pgsink_tables_forget(&sink->tables);
+    return rc;
+}
+
+/* ---- a put ---- */
+
+static int half_of(int n) { return (n + 1) / 2; }
+
+/* The window grows again from small, so that many bad records in a row cost little each. */
+static void advance(struct progress *progress, int records, int n) {
+    progress->done += records;
+    progress->is_rechecked = false;
+    if (progress->suspects_end > progress->done)
+        progress->window = half_of(progress->suspects_end - progress->done);
+    else if (progress->window < n)
+        progress->window *= 2;
+}
+
+/* The transaction of `taken` records from `first` on has failed with rc. 0: try again. */
+static int recover(struct sink *sink, struct progress *progress, const struct connect_record *first,
+                   int taken, int rc, struct connect_error *error) {
+    struct connect_task *task = &sink->task->task;
+    if (rc == OE_CLOSED) return rc;
+
+    if (rc == OE_AGAIN) {
+        /* Fewer rows take fewer locks, and less time. */
+        if (taken > 0) progress->window = half_of(taken);
+        pgsink_tables_forget(&sink->tables);
+        return task->wait(task, error, 0) ? 0 : OE_CLOSED;
+    }
+    if (rc == OE_MALFORMED && taken > 1) {
+        progress->suspects_end = progress->done + taken;
+        progress->window = half_of(taken);
+        return 0;
+    }
+    if (!progress->is_rechecked) {
+        progress->is_rechecked = true;
+        pgsink_tables_forget(&sink->tables);
+        return 0;
+    }
+    if (rc != OE_MALFORMED) return rc;
+
+    task->resume(task);
+    *progress = (struct progress){.done = progress->done + 1, .window = 1};
+    return sink->task->refuse(sink->task, first, error);
+}
+
+static int sink_put(void *instance, const struct connect_record *records, int n,
+                    struct connect_error *error) {
+    struct sink *sink = instance;
+    struct progress progress = {.window = n};
+
+    while (progress.done < n) {
+        const struct connect_record *first = &records[progress.done];
+        int left = n - progress.done, taken = 0;
+        if (atomic_load(&sink->task->task.is_stopping)) return OE_CLOSED;
+
+        int rc = sink->db.conn ? 0 : open_connection(sink, error);
+        if (!rc)
+            rc = write_records(sink, first, left < progress.window ? left : progress.window, &taken, error);
+        if (!rc) {
+            sink->task->task.resume(&sink->task->task);
+            advance(&progress, taken, n);
+            continue;
+        }
+
+        rc = recover(sink, &progress, first, taken, rc, error);
+        if (rc) return rc;
+    }
+    return 0;
+}
+
+/* ---- the plug-in ---- */
+
+static void sink_stop(void *instance) {
+    struct sink *sink = instance;
+    postgres_close(&sink->db);
+    pgsink_batch_free(&sink->batch);
+    pgsink_change_free(&sink->change);
+    pgsink_tables_forget(&sink->tables);
+    pgsink_settings_free(&sink->settings);
+    free(sink);
+}
+
+static int sink_start(struct sink_task *task, const struct connect_config *config, void **instance,
+                      struct connect_error *error) {
+    struct sink *sink = xcalloc(1, sizeof *sink);
+    uint64_t seed = clock_entropy();
+    sink->task = task;
+    pgsink_tables_init(&sink->tables, seed);
+    pgsink_change_init(&sink->change);
+    pgsink_batch_init(&sink->batch, &sink->db, &sink->settings, seed);
+
+    const char *key;
+    int rc = pgsink_settings_read(&sink->settings, config, &key, error);
+    if (!rc) rc = open_connection(sink, error);
+    if (rc)
+        sink_stop(sink);
+    else
+        *instance = sink;
+    return rc;
+}
+
+/* It logs in, to tell of a wrong password at once. A database that is away is no error: tasks wait for it. */
+static void sink_validate(const struct connect_config *config, const struct connect_guards *guards,
+                          struct connect_problems *problems) {
+    struct pgsink_settings settings;
+    struct connect_error error;
+    const char *key;
+
+    int rc = pgsink_settings_read(&settings, config, &key, &error);
+    if (!rc) {
+        struct postgres db = {0};
+        rc = postgres_connect(&db, &settings.target, guards, NULL, &error);
+        key = strcmp(db.state, "28P01") ? "connection.url" : "connection.password";
+        postgres_close(&db);
+    }
+    if (rc == OE_INVALID) connect_problem_add(problems, key, "%s", error.message);
+    pgsink_settings_free(&settings);
+}
+
+const struct connect_sink postgres_sink = {
+    .plugin = {.kind = CONNECT_SINK,
+               .class_name = "io.debezium.connector.jdbc.JdbcSinkConnector",
+               .summary = "Writes records to tables of PostgreSQL",
+               .keys = pgsink_keys,
+               .validate = sink_validate},
+    .task_class = "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
+    .start = sink_start,
+    .put = sink_put,
+    .stop = sink_stop,
+};

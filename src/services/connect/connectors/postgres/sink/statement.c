@@ -1,0 +1,243 @@
+/* Each column travels as one parameter, an array of texts in the binary format, so no value is ever quoted or
+ * becomes a part of the statement. The server zips the arrays into the relation r, and casts its columns:
+ *
+ *     WITH r AS (SELECT unnest($1) c0, unnest($2) c1)
+ *     INSERT INTO public.t ("id", "name") OVERRIDING SYSTEM VALUE SELECT r.c0::integer, r.c1::text FROM r
+ *     ON CONFLICT ("id") DO UPDATE SET "name" = excluded."name"
+ *
+ * ON CONFLICT checks the new row's constraints before it looks for an old one. A row that lacks a NOT NULL
+ * column, or has a placeholder in it, could be refused although the old one has a value. So such rows update
+ * first, and only those that do not exist are inserted. */
+#include "services/connect/connectors/postgres/sink/statement.h"
+
+#include "base/bytes.h"
+
+enum { TEXT_OID = 25, TEXT_ARRAY_OID = 1009, BINARY_FORMAT = 1, STATEMENT_BYTES_MAX = 16 << 20 };
+
+/* ---- the statement ---- */
+
+static void add_column_name(struct strbuf *sql, const struct pgsink_shape *shape, int i) {
+    postgres_add_name(sql, kstr_of(shape->table->columns[i].name));
+}
+
+static void add_value(struct strbuf *sql, const struct pgsink_shape *shape, int i) {
+    strbuf_addf(sql, "r.c%d::%s", i, shape->table->columns[i].cast);
+}
+
+static void add_relation(struct strbuf *sql, const struct pgsink_shape *shape, int rows_n) {
+    strbuf_adds(sql, "WITH r AS (SELECT ");
+    int parameters = 0;
+    for (int i = 0; i < shape->table->columns_n; i++) {
+        if (shape->cells[i] == PGSINK_CELL_ABSENT) continue;
+        if (parameters++) strbuf_adds(sql, ", ");
+        strbuf_addf(sql, "unnest($%d) c%d", parameters, i);
+    }
+
+    /* Rows that have nothing but defaults. */
+    if (!parameters) strbuf_addf(sql, "generate_series(1, %d)", rows_n);
+    strbuf_adds(sql, ")");
+}
+
+static void add_key_condition(struct strbuf *sql, const struct pgsink_shape *shape) {
+    int keys = 0;
+    for (int i = 0; i < shape->table->columns_n; i++) {
+        if (shape->cells[i] != PGSINK_CELL_KEY) continue;
+        strbuf_adds(sql, keys++ ? " AND t." : " WHERE t.");
+        add_column_name(sql, shape, i);
+        strbuf_adds(sql, " = ");
+        add_value(sql, shape, i);
+    }
+}
+
+static bool is_assigned(const struct pgsink_shape *shape, int i) {
+    return shape->cells[i] == PGSINK_CELL_VALUE && !shape->table->columns[i].is_always_identity;
+}
+
+static bool has_assignments(const struct pgsink_shape *shape) {
+    for (int i = 0; i < shape->table->columns_n; i++)
+        if (is_assigned(shape, i)) return true;
+    return false;
+}
+
+static void add_assignments(struct strbuf *sql, const struct pgsink_shape *shape, bool is_on_conflict) {
+    int assignments = 0;
+    for (int i = 0; i < shape->table->columns_n; i++) {
+        if (!is_assigned(shape, i)) continue;
+        strbuf_adds(sql, assignments++ ? ", " : " SET ");
+        add_column_name(sql, shape, i);
+        strbuf_adds(sql, is_on_conflict ? " = excluded." : " = ");
+        if (is_on_conflict)
+            add_column_name(sql, shape, i);
+        else
+            add_value(sql, shape, i);
+    }
+}
+
+static void add_update(struct strbuf *sql, const struct pgsink_shape *shape) {
+    strbuf_addf(sql, " UPDATE %s t", shape->table->name);
+    add_assignments(sql, shape, false);
+    strbuf_adds(sql, " FROM r");
+    add_key_condition(sql, shape);
+}
+
+static void add_insert(struct strbuf *sql, const struct pgsink_shape *shape) {
+    strbuf_addf(sql, " INSERT INTO %s AS target", shape->table->name);
+    int columns = 0;
+    for (int i = 0; i < shape->table->columns_n; i++) {
+        if (shape->cells[i] == PGSINK_CELL_ABSENT) continue;
+        strbuf_adds(sql, columns++ ? ", " : " (");
+        add_column_name(sql, shape, i);
+    }
+
+    strbuf_adds(sql, columns ? ") OVERRIDING SYSTEM VALUE SELECT " : " SELECT ");
+    columns = 0;
+    for (int i = 0; i < shape->table->columns_n; i++) {
+        if (shape->cells[i] == PGSINK_CELL_ABSENT) continue;
+        if (columns++) strbuf_adds(sql, ", ");
+        add_value(sql, shape, i);
+    }
+    strbuf_adds(sql, " FROM r");
+}
+
+static void add_on_conflict(struct strbuf *sql, const struct pgsink_shape *shape, bool updates) {
+    int keys = 0;
+    for (int i = 0; i < shape->table->columns_n; i++) {
+        if (shape->cells[i] != PGSINK_CELL_KEY) continue;
+        strbuf_adds(sql, keys++ ? ", " : " ON CONFLICT (");
+        add_column_name(sql, shape, i);
+    }
+
+    strbuf_adds(sql, updates ? ") DO UPDATE" : ") DO NOTHING");
+    if (updates) add_assignments(sql, shape, true);
+}
+
+static bool is_incomplete(const struct pgsink_shape *shape) {
+    for (int i = 0; i < shape->table->columns_n; i++) {
+        const struct pgsink_column *column = &shape->table->columns[i];
+        if (shape->cells[i] == PGSINK_CELL_PLACEHOLDER) return true;
+        if (shape->cells[i] == PGSINK_CELL_ABSENT && column->needs_value && !column->is_generated)
+            return true;
+    }
+    return false;
+}
+
+static void add_upsert(struct strbuf *sql, const struct pgsink_shape *shape) {
+    bool updates = has_assignments(shape), updates_first = is_incomplete(shape);
+    if (updates && updates_first) {
+        strbuf_adds(sql, ", updated AS (");
+        add_update(sql, shape);
+        strbuf_adds(sql, ")");
+    }
+
+    add_insert(sql, shape);
+    if (updates_first) {
+        strbuf_addf(sql, " WHERE NOT EXISTS (SELECT FROM %s t", shape->table->name);
+        add_key_condition(sql, shape);
+        strbuf_adds(sql, ")");
+    }
+    add_on_conflict(sql, shape, updates);
+}
+
+static bool has_primary_key(const struct pgsink_shape *shape) {
+    for (int i = 0; i < shape->table->columns_n; i++)
+        if ((shape->cells[i] == PGSINK_CELL_KEY) != shape->table->columns[i].is_in_primary_key) return false;
+    return true;
+}
+
+static void add_statement(struct strbuf *sql, const struct pgsink_settings *settings,
+                          const struct pgsink_shape *shape, int rows_n) {
+    add_relation(sql, shape, rows_n);
+
+    if (shape->action == PGSINK_DELETE) {
+        strbuf_addf(sql, " DELETE FROM %s t USING r", shape->table->name);
+        add_key_condition(sql, shape);
+    } else if (settings->mode == PGSINK_UPDATE) {
+        add_update(sql, shape);
+    } else if (settings->mode == PGSINK_UPSERT) {
+        add_upsert(sql, shape);
+    } else {
+        /* A row with the same topic, partition and offset is this record, written before a crash. */
+        add_insert(sql, shape);
+        if (settings->key_mode == PGSINK_KEY_KAFKA && has_primary_key(shape))
+            add_on_conflict(sql, shape, false);
+    }
+}
+
+/* ---- its parameters ---- */
+
+static uint8_t *put_number(uint8_t *to, int32_t number) {
+    put_i32(to, number);
+    return to + 4;
+}
+
+/* Null: there is no room. */
+static struct kstr encode_column(const struct pgsink_row *rows, int rows_n, int column, struct arena *arena) {
+    /* The dimensions, flags, the items' type, and the size and first index of the one dimension. */
+    const int32_t header[] = {1, 0, TEXT_OID, rows_n, 1};
+    size_t size = sizeof header;
+    for (const struct pgsink_row *row = rows; row; row = row->next)
+        size += 4 + (row->texts[column].len > 0 ? (size_t)row->texts[column].len : 0);
+
+    uint8_t *array = size <= INT32_MAX ? arena_alloc(arena, size) : NULL, *to = array;
+    if (!array) return KSTR_NULL;
+
+    for (size_t i = 0; i < sizeof header / sizeof *header; i++) to = put_number(to, header[i]);
+    for (const struct pgsink_row *row = rows; row; row = row->next) {
+        struct kstr text = row->texts[column];
+        to = put_number(to, text.len);
+        if (text.len <= 0) continue;
+        memcpy(to, text.s, (size_t)text.len);
+        to += text.len;
+    }
+    return (struct kstr){(const char *)array, (int32_t)size};
+}
+
+static int send_statement(struct postgres *db, const char *sql, const struct pgsink_row *rows, int rows_n,
+                          struct arena *arena, struct connect_error *error) {
+    const struct pgsink_shape *shape = rows->shape;
+    size_t most = (size_t)shape->table->columns_n;
+    uint32_t *types = arena_calloc(arena, most, sizeof *types);
+    const char **values = arena_calloc(arena, most, sizeof *values);
+    int *lengths = arena_calloc(arena, most, sizeof *lengths);
+    int *formats = arena_calloc(arena, most, sizeof *formats);
+    if (!types || !values || !lengths || !formats) return connect_fail_size(error);
+
+    int n = 0;
+    for (int i = 0; i < shape->table->columns_n; i++) {
+        if (shape->cells[i] == PGSINK_CELL_ABSENT) continue;
+        struct kstr array = encode_column(rows, rows_n, i, arena);
+        if (!array.s) return connect_fail_size(error);
+
+        types[n] = TEXT_ARRAY_OID;
+        values[n] = array.s;
+        lengths[n] = array.len;
+        formats[n++] = BINARY_FORMAT;
+    }
+
+    if (!db->pq.sendQueryParams(db->conn, sql, n, types, values, lengths, formats, 0))
+        return postgres_fail(db, NULL, error);
+    return postgres_finish(db, NULL, error);
+}
+
+/* The readers of tsvector, ltree, hstore and json do not report bad text as an error of data. */
+static bool is_bad_text(const char *state) {
+    return !strcmp(state, "42601") || !strcmp(state, "42622") || !strcmp(state, "XX000") ||
+           !strcmp(state, "54001");
+}
+
+int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings,
+                     const struct pgsink_row *rows, int n, struct arena *arena, struct connect_error *error) {
+    const struct pgsink_shape *shape = rows->shape;
+    if (shape->action == PGSINK_WRITE && settings->mode == PGSINK_UPDATE && !has_assignments(shape)) return 0;
+
+    struct strbuf sql;
+    struct connect_error cause;
+    strbuf_init(&sql, STATEMENT_BYTES_MAX);
+    add_statement(&sql, settings, shape, n);
+    int rc = strbuf_ok(&sql) ? send_statement(db, sql.s, rows, n, arena, &cause) : connect_fail_size(&cause);
+    strbuf_free(&sql);
+    if (!rc || rc == OE_CLOSED) return rc;
+
+    if (rc == OE_INVALID && is_bad_text(db->state)) rc = OE_MALFORMED;
+    return connect_fail(error, rc, "Writing to %s failed. %s", shape->table->name, cause.message);
+}

@@ -1,0 +1,12 @@
+/* Writes any number of rows of one shape with one statement. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SINK_STATEMENT_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SINK_STATEMENT_H
+
+#include "services/connect/connectors/postgres/sink/row.h"
+
+/* rows: a list of n, in which no key comes twice. The arena holds the parameters. Errors are those of
+ * connection.h. */
+int pgsink_send_rows(struct postgres *db, const struct pgsink_settings *settings,
+                     const struct pgsink_row *rows, int n, struct arena *arena, struct connect_error *error);
+
+#endif

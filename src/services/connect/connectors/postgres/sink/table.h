@@ -1,0 +1,61 @@
+/* What the sink knows of the tables that it writes to, from PostgreSQL's catalog. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SINK_TABLE_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SINK_TABLE_H
+
+#include "base/arena.h"
+#include "base/hashmap.h"
+#include "services/connect/connectors/postgres/connection.h"
+#include "services/connect/connectors/postgres/sink/types.h"
+
+struct pgsink_row;
+
+struct pgsink_column {
+    const char *name;
+    struct pgsink_type type;
+    /* The type for a cast from text. It has no modifier and is no domain, because a cast cuts a string that
+     * is too long for those, where an assignment refuses it. */
+    const char *cast;
+    bool is_generated;       /* PostgreSQL computes it */
+    bool is_always_identity; /* it can be inserted, but not updated */
+    bool has_default;        /* or may have one */
+    bool needs_value;        /* an INSERT without it may be refused */
+    bool is_in_primary_key;
+};
+
+struct pgsink_table {
+    struct arena arena;
+    const char *asked_name, *name; /* quoted for SQL; the second has the schema */
+    const char *version;           /* changes when the table is replaced, or a column is altered */
+    bool has_cascading_deletes;    /* deleting a row may change other rows */
+
+    struct pgsink_column *columns;
+    int columns_n;
+    struct hashmap columns_by_name;
+
+    /* For batch.c */
+    bool is_in_transaction;
+    const struct pgsink_row *pending_row; /* one that is not sent yet, or NULL */
+};
+
+struct pgsink_tables {
+    struct hashmap by_name;
+};
+
+void pgsink_tables_init(struct pgsink_tables *tables, uint64_t seed);
+/* Frees them all. They are read again when they are needed. */
+void pgsink_tables_forget(struct pgsink_tables *tables);
+/* name: quoted for SQL. *table is NULL if there is none. Errors are those of connection.h. */
+int pgsink_tables_find(struct pgsink_tables *tables, struct postgres *db, const char *name,
+                       struct pgsink_table **table, struct connect_error *error);
+
+/* Asks the catalog whether the table is still as we know it. */
+int pgsink_table_is_current(const struct pgsink_table *table, struct postgres *db, bool *is_current,
+                            struct connect_error *error);
+
+/* NULL: there is none. */
+static inline const struct pgsink_column *pgsink_table_column(const struct pgsink_table *table,
+                                                              struct kstr name) {
+    return hashmap_get(&table->columns_by_name, name.s, (size_t)name.len);
+}
+
+#endif

@@ -1,0 +1,561 @@
+/* A logical type of the schema says what a value means. Where there is none, the column's type says it, and
+ * the value is read as Debezium encodes that type: a number for a date counts days, and a string for bytea is
+ * base64. Any other string is taken to be PostgreSQL's own text.
+ *
+ * Nothing is guessed: "1234" for a numeric column can be digits or base64, and is refused unless the settings
+ * or the record tell which. */
+#include "services/connect/connectors/postgres/sink/text.h"
+
+#include <ctype.h>
+#include <math.h>
+#include <strings.h>
+
+#include "base/base64.h"
+#include "base/json/value.h"
+#include "base/number.h"
+#include "services/connect/data/calendar.h"
+#include "services/connect/data/decimal.h"
+#include "services/connect/data/json.h"
+
+/* From here on a timestamp is infinite. Java's driver and Debezium have their own numbers near the ends. */
+#define TIMESTAMP_INFINITY INT64_C(9223372036825200000)
+/* Debezium's item of an array of UUIDs that has not changed: the UUID of version 3 for its placeholder. */
+#define PLACEHOLDER_UUID "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
+
+enum {
+    DAY_SECONDS = 86400,
+    DATE_INFINITY = 2146000000, /* days; PostgreSQL's last date is 2145042905 */
+    MONEY_SCALE = 2,
+    BYTES_MAX = 1 << 30,
+};
+
+static int refuse(const struct pgsink_printer *printer, const char *why) {
+    return connect_fail(printer->error, OE_MALFORMED, "%s", why);
+}
+
+static void add_text(struct strbuf *out, struct kstr text) {
+    if (text.len > 0) strbuf_add(out, text.s, (size_t)text.len);
+}
+
+static bool consists_of(struct kstr text, const char *characters) {
+    for (int32_t i = 0; i < text.len; i++)
+        if (!text.s[i] || !strchr(characters, text.s[i])) return false;
+    return true;
+}
+
+static bool is_integer(const struct connect_value *value) {
+    return value->type >= CONNECT_INT8 && value->type <= CONNECT_INT64;
+}
+
+/* Puts what was appended since `begin` into double quotes, as arrays and hstore want their parts. */
+static void quote_since(struct strbuf *out, size_t begin) {
+    size_t extra = 2;
+    for (size_t i = begin; i < out->len; i++) extra += out->s[i] == '"' || out->s[i] == '\\';
+    if (!strbuf_reserve(out, extra)) return;
+
+    size_t from = out->len, to = out->len + extra;
+    out->len = to;
+    out->s[to] = 0;
+    out->s[--to] = '"';
+    while (from > begin) {
+        char c = out->s[--from];
+        out->s[--to] = c;
+        if (c == '"' || c == '\\') out->s[--to] = '\\';
+    }
+    out->s[begin] = '"';
+}
+
+/* ---- dates and times ---- */
+
+/* With zeros in front, up to the width. */
+static void add_digits(struct strbuf *out, uint64_t number, int width) {
+    char digits[24];
+    size_t at = sizeof digits;
+    for (; number || width > 0; number /= 10, width--) digits[--at] = (char)('0' + number % 10);
+    strbuf_add(out, digits + at, sizeof digits - at);
+}
+
+static int64_t units_per_second(int decimals) {
+    int64_t units = 1;
+    while (decimals-- > 0) units *= 10;
+    return units;
+}
+
+/* A time of day or a duration, as hours, minutes and seconds. */
+static void add_clock(struct strbuf *out, int64_t count, int decimals) {
+    uint64_t units = (uint64_t)units_per_second(decimals);
+    uint64_t size = count < 0 ? 0 - (uint64_t)count : (uint64_t)count, seconds = size / units;
+
+    if (count < 0) strbuf_adds(out, "-");
+    add_digits(out, seconds / 3600, 2);
+    strbuf_adds(out, ":");
+    add_digits(out, seconds / 60 % 60, 2);
+    strbuf_adds(out, ":");
+    add_digits(out, seconds % 60, 2);
+    strbuf_adds(out, ".");
+    add_digits(out, size % units, decimals);
+}
+
+/* Returns the era, which belongs at the end of the whole text. */
+static const char *add_year(struct strbuf *out, int64_t year) {
+    add_digits(out, (uint64_t)(year > 0 ? year : 1 - year), 4);
+    return year > 0 ? "" : " BC";
+}
+
+static const char *add_day(struct strbuf *out, int64_t days) {
+    struct connect_date date = connect_date_of(days);
+    const char *era = add_year(out, date.year);
+    strbuf_adds(out, "-");
+    add_digits(out, (uint64_t)date.month, 2);
+    strbuf_adds(out, "-");
+    add_digits(out, (uint64_t)date.day, 2);
+    return era;
+}
+
+static int print_date(const struct pgsink_printer *printer, int64_t days) {
+    if (days < INT32_MIN || days > INT32_MAX) return refuse(printer, "a number for a date must count days");
+
+    if (days >= DATE_INFINITY || days <= -DATE_INFINITY)
+        strbuf_adds(printer->out, days > 0 ? "infinity" : "-infinity");
+    else
+        strbuf_adds(printer->out, add_day(printer->out, days));
+    return 0;
+}
+
+static void add_timestamp(struct strbuf *out, int64_t count, int decimals) {
+    if (count >= TIMESTAMP_INFINITY || count <= -TIMESTAMP_INFINITY) {
+        strbuf_adds(out, count > 0 ? "infinity" : "-infinity");
+        return;
+    }
+
+    int64_t day = DAY_SECONDS * units_per_second(decimals);
+    const char *era = add_day(out, connect_floor_divide(count, day));
+    strbuf_adds(out, " ");
+    add_clock(out, connect_floor_rest(count, day), decimals);
+    strbuf_adds(out, era);
+}
+
+/* ISO 8601 has a sign before years outside 0 to 9999, and a year 0. PostgreSQL reads neither. */
+static void add_iso_time(struct strbuf *out, struct kstr text) {
+    const char *dash = text.len > 1 ? memchr(text.s + 1, '-', (size_t)text.len - 1) : NULL;
+    int plus = dash && text.s[0] == '+';
+    int64_t year;
+    if (!dash || dash - text.s < 4 ||
+        number_parse((struct kstr){text.s + plus, (int32_t)(dash - text.s) - plus}, INT32_MIN, INT32_MAX,
+                     &year)) {
+        add_text(out, text);
+        return;
+    }
+
+    const char *era = add_year(out, year);
+    strbuf_add(out, dash, (size_t)(text.s + text.len - dash));
+    strbuf_adds(out, era);
+}
+
+/* What does a number without a logical type count? Debezium chooses by the column's precision. It sends no
+ * numbers for timestamptz, so those are Kafka's milliseconds. */
+static int plain_decimals(const struct pgsink_printer *printer) {
+    const struct pgsink_type *type = &printer->type;
+    if (type->kind == PGSINK_INTERVAL) return 6;
+
+    bool is_coarse = type->modifier >= 0 && type->modifier <= 3;
+    return is_coarse || type->kind == PGSINK_TIMESTAMPTZ || printer->encoding->has_times_in_ms ? 3 : 6;
+}
+
+static int print_integer(const struct pgsink_printer *printer, const struct pgsink_logical *logical,
+                         int64_t number) {
+    if (printer->type.kind == PGSINK_INTEGER) logical = NULL;
+    enum pgsink_kind kind = logical ? logical->kind : printer->type.kind;
+    int decimals = logical ? logical->decimals : plain_decimals(printer);
+
+    if (kind == PGSINK_DATE) return print_date(printer, number);
+    if (kind == PGSINK_TIME || kind == PGSINK_INTERVAL)
+        add_clock(printer->out, number, decimals);
+    else if (kind == PGSINK_TIMESTAMP || kind == PGSINK_TIMESTAMPTZ)
+        add_timestamp(printer->out, number, decimals);
+    else
+        strbuf_add_int(printer->out, number);
+    return 0;
+}
+
+/* ---- bytes and bits ---- */
+
+static void add_bytea(struct strbuf *out, struct kstr bytes) {
+    strbuf_adds(out, "\\x");
+    char *to = strbuf_reserve(out, 2 * (size_t)bytes.len);
+    if (!to) return;
+
+    for (int32_t i = 0; i < bytes.len; i++) {
+        *to++ = "0123456789abcdef"[(uint8_t)bytes.s[i] >> 4];
+        *to++ = "0123456789abcdef"[bytes.s[i] & 15];
+    }
+    *to = 0;
+    out->len += 2 * (size_t)bytes.len;
+}
+
+/* Takes both alphabets. The bytes are in the scratch arena. */
+static int decode_base64(const struct pgsink_printer *printer, struct kstr text, struct kstr *bytes) {
+    struct strbuf decoded;
+    strbuf_init(&decoded, BYTES_MAX);
+    int rc = base64_decode(text.s, (size_t)text.len, &decoded);
+    if (rc) {
+        strbuf_reset(&decoded);
+        rc = base64_decode_url(text.s, (size_t)text.len, &decoded);
+    }
+
+    *bytes = (struct kstr){arena_strndup(printer->scratch, strbuf_str(&decoded), decoded.len),
+                           (int32_t)decoded.len};
+    bool has_room = bytes->s && strbuf_ok(&decoded);
+    strbuf_free(&decoded);
+    if (!has_room) return connect_fail_size(printer->error);
+    return rc ? refuse(printer, "the string is not base64") : 0;
+}
+
+static int print_bytea_string(const struct pgsink_printer *printer, struct kstr text) {
+    bool has_prefix = text.len >= 2 && !memcmp(text.s, "\\x", 2);
+    if (has_prefix || printer->encoding->has_hex_bytes) {
+        if (!has_prefix) strbuf_adds(printer->out, "\\x");
+        add_text(printer->out, text);
+        return 0;
+    }
+
+    struct kstr bytes;
+    int rc = decode_base64(printer, text, &bytes);
+    if (!rc) add_bytea(printer->out, bytes);
+    return rc;
+}
+
+/* The lowest byte comes first, and zeros at the top are left out. So a varying length cannot be told: such a
+ * string begins with its highest 1. */
+static void add_bits(const struct pgsink_printer *printer, struct kstr bytes) {
+    int64_t size = (int64_t)bytes.len * 8, width = size;
+    while (width > 0 && !((uint8_t)bytes.s[(width - 1) / 8] >> (width - 1) % 8 & 1)) width--;
+    if (printer->type.kind == PGSINK_BIT && printer->type.modifier > width) width = printer->type.modifier;
+
+    for (int64_t i = width - 1; i >= 0 && strbuf_ok(printer->out); i--)
+        strbuf_adds(printer->out, i < size && (uint8_t)bytes.s[i / 8] >> i % 8 & 1 ? "1" : "0");
+}
+
+static int print_bits_string(const struct pgsink_printer *printer, struct kstr text) {
+    bool may_be_digits =
+        printer->type.kind == PGSINK_BIT ? text.len == printer->type.modifier : !printer->is_envelope;
+    if (may_be_digits && consists_of(text, "01")) {
+        add_text(printer->out, text);
+        return 0;
+    }
+
+    struct kstr bytes;
+    int rc = decode_base64(printer, text, &bytes);
+    if (!rc) add_bits(printer, bytes);
+    return rc;
+}
+
+/* ---- numbers ---- */
+
+static void add_real(const struct pgsink_printer *printer, const struct connect_value *value) {
+    double real = value->real;
+    if (isnan(real))
+        strbuf_adds(printer->out, "NaN");
+    else if (isinf(real))
+        strbuf_adds(printer->out, real > 0 ? "Infinity" : "-Infinity");
+    else if (printer->type.kind == PGSINK_INTEGER && fabs(real) <= 0x1p53 && real == (double)(int64_t)real)
+        strbuf_add_int(printer->out, (int64_t)real);
+    else
+        connect_json_write_real(real, value->type == CONNECT_FLOAT32, printer->out);
+}
+
+static int print_decimal(const struct pgsink_printer *printer, struct kstr unscaled, int32_t scale) {
+    if (connect_decimal_print(unscaled, scale, printer->out))
+        return refuse(printer, "the decimal is too long");
+    return 0;
+}
+
+static int print_base64_decimal(const struct pgsink_printer *printer, struct kstr text, int32_t scale) {
+    struct kstr unscaled;
+    int rc = decode_base64(printer, text, &unscaled);
+    return rc ? rc : print_decimal(printer, unscaled, scale);
+}
+
+/* Debezium's {scale, value}. */
+static int print_variable_decimal(const struct pgsink_printer *printer, const struct connect_data *data) {
+    struct connect_data scale, unscaled;
+    if (!connect_data_member(data, KSTR("scale"), &scale) || !is_integer(&scale.value) ||
+        scale.value.integer != (int32_t)scale.value.integer ||
+        !connect_data_member(data, KSTR("value"), &unscaled) ||
+        (unscaled.value.type != CONNECT_BYTES && unscaled.value.type != CONNECT_STRING))
+        return refuse(printer, "an object for a number must have the fields scale and value");
+
+    if (unscaled.value.type == CONNECT_STRING)
+        return print_base64_decimal(printer, unscaled.value.text, (int32_t)scale.value.integer);
+    return print_decimal(printer, unscaled.value.text, (int32_t)scale.value.integer);
+}
+
+/* PostgreSQL's word for a string that names no finite number, or NULL. */
+static const char *special_number(struct kstr text) {
+    static const char *const words[][2] = {
+        {"NaN", "NaN"},
+        {"Infinity", "Infinity"},
+        {"-Infinity", "-Infinity"},
+        {"POSITIVE_INFINITY", "Infinity"},
+        {"NEGATIVE_INFINITY", "-Infinity"},
+    };
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if ((size_t)text.len == strlen(words[i][0]) && !strncasecmp(text.s, words[i][0], (size_t)text.len))
+            return words[i][1];
+    return NULL;
+}
+
+/* Has it the length and the characters of base64 with padding? */
+static bool may_be_base64(struct kstr text) {
+    for (int32_t i = 0; i < text.len; i++)
+        if (!isalnum((unsigned char)text.s[i]) && !consists_of((struct kstr){text.s + i, 1}, "+/="))
+            return false;
+    return text.len > 0 && text.len % 4 == 0;
+}
+
+static int print_numeric_string(const struct pgsink_printer *printer, const struct connect_data *data) {
+    const struct pgsink_type *type = &printer->type;
+    struct kstr text = data->value.text;
+    const char *special = special_number(text);
+
+    /* A schema would have called base64 a decimal. And without a scale, base64 means nothing. */
+    enum pgsink_decimals decimals = data->schema ? PGSINK_DECIMALS_TEXT : printer->encoding->decimals;
+    bool has_scale = type->kind == PGSINK_MONEY || type->modifier >= 0;
+    if (special || decimals == PGSINK_DECIMALS_TEXT || !has_scale || !may_be_base64(text)) {
+        add_text(printer->out, special ? kstr_of(special) : text);
+        return 0;
+    }
+
+    /* The modifier, less 4, has the scale in its low 11 bits, with a sign. */
+    int32_t scale =
+        type->kind == PGSINK_MONEY ? MONEY_SCALE : (((type->modifier - 4) & 0x7ff) ^ 0x400) - 0x400;
+
+    /* Debezium's digits have a point if there is a scale. A flat record may be anybody's, and a word in it
+     * must not turn into a number. */
+    if (decimals == PGSINK_DECIMALS_UNKNOWN) {
+        bool may_be_digits = scale <= 0 && consists_of(text, "0123456789");
+        bool is_sure = printer->is_envelope ? !may_be_digits : text.s[text.len - 1] == '=';
+        if (!is_sure)
+            return refuse(printer, "the string may be base64 or not: set decimal.handling.mode to precise if "
+                                   "it is, or else to string");
+    }
+    return print_base64_decimal(printer, text, scale);
+}
+
+/* ---- objects ---- */
+
+static int print_json(const struct pgsink_printer *printer, const struct connect_data *data) {
+    return connect_json_write(data, CONNECT_JSON_READABLE, printer->out, printer->error);
+}
+
+/* Debezium sends JSON as a string. In a flat record without a schema, a string may also be just that. */
+static int print_json_string(const struct pgsink_printer *printer, const struct connect_data *data) {
+    struct kstr text = data->value.text;
+    struct jvalue parsed;
+    if (!data->schema && !printer->is_envelope &&
+        jvalue_parse(text.s, (size_t)text.len, printer->scratch, &parsed, NULL) == OE_MALFORMED)
+        return print_json(printer, data);
+
+    add_text(printer->out, text);
+    return 0;
+}
+
+static int print_item(const struct pgsink_printer *printer, const struct connect_data *data);
+
+/* An item of an array, or a key or a value of hstore. */
+static int print_quoted(const struct pgsink_printer *printer, const struct connect_data *data) {
+    if (data->value.type == CONNECT_NULL) {
+        strbuf_adds(printer->out, "NULL");
+        return 0;
+    }
+
+    size_t begin = printer->out->len;
+    int rc = print_item(printer, data);
+    quote_since(printer->out, begin);
+    return rc;
+}
+
+static int print_hstore(const struct pgsink_printer *printer, const struct connect_data *map) {
+    struct pgsink_printer parts = *printer;
+    parts.type.kind = PGSINK_OTHER;
+
+    int rc = 0;
+    for (int32_t i = 0; !rc && i < map->value.n; i += 2) {
+        const struct connect_value *pair = map->value.items + i;
+        if (i) strbuf_adds(printer->out, ",");
+        rc = print_quoted(&parts, &(struct connect_data){map->schema ? map->schema->keys : NULL, pair[0]});
+        strbuf_adds(printer->out, "=>");
+        if (!rc)
+            rc = print_quoted(&parts,
+                              &(struct connect_data){map->schema ? map->schema->items : NULL, pair[1]});
+    }
+    return rc;
+}
+
+static int print_hstore_string(const struct pgsink_printer *printer, struct kstr text) {
+    if (!text.len || text.s[0] != '{') {
+        add_text(printer->out, text);
+        return 0;
+    }
+
+    struct connect_data map = {0};
+    int rc = connect_json_read(text, printer->scratch, &map.value, printer->error);
+    return rc ? rc : print_hstore(printer, &map);
+}
+
+static int print_point(const struct pgsink_printer *printer, const struct connect_data *data) {
+    struct connect_data x, y;
+    if (!connect_data_member(data, KSTR("x"), &x) || !connect_data_member(data, KSTR("y"), &y))
+        return refuse(printer, "an object for a point must have the fields x and y");
+
+    strbuf_adds(printer->out, "(");
+    int rc = print_item(printer, &x);
+    strbuf_adds(printer->out, ",");
+    if (!rc) rc = print_item(printer, &y);
+    strbuf_adds(printer->out, ")");
+    return rc;
+}
+
+/* ---- any value ---- */
+
+static int print_string(const struct pgsink_printer *printer, const struct connect_data *data) {
+    struct kstr text = data->value.text;
+    switch (printer->type.kind) {
+    case PGSINK_NUMERIC:
+    case PGSINK_MONEY: return print_numeric_string(printer, data);
+    case PGSINK_BYTEA: return print_bytea_string(printer, text);
+    case PGSINK_BIT:
+    case PGSINK_VARBIT: return print_bits_string(printer, text);
+    case PGSINK_JSON: return print_json_string(printer, data);
+    case PGSINK_HSTORE: return print_hstore_string(printer, text);
+    case PGSINK_DATE:
+    case PGSINK_TIMESTAMP:
+    case PGSINK_TIMESTAMPTZ: add_iso_time(printer->out, text); return 0;
+    default: add_text(printer->out, text); return 0;
+    }
+}
+
+static int print_bytes(const struct pgsink_printer *printer, const struct connect_data *data) {
+    const struct pgsink_logical *logical = pgsink_logical_of(data->schema);
+    if (logical && logical->kind == PGSINK_NUMERIC)
+        return print_decimal(printer, data->value.text,
+                             pgsink_number_parameter(data->schema, "scale", INT32_MIN, 0));
+
+    if (printer->type.kind == PGSINK_BIT || printer->type.kind == PGSINK_VARBIT)
+        add_bits(printer, data->value.text);
+    else
+        add_bytea(printer->out, data->value.text);
+    return 0;
+}
+
+static int print_object(const struct pgsink_printer *printer, const struct connect_data *data) {
+    const struct pgsink_logical *logical = pgsink_logical_of(data->schema);
+    enum pgsink_kind kind = logical ? logical->kind : printer->type.kind;
+
+    if (kind == PGSINK_NUMERIC) return print_variable_decimal(printer, data);
+    if (kind == PGSINK_POINT) return print_point(printer, data);
+    if (kind == PGSINK_HSTORE && data->value.type == CONNECT_MAP) return print_hstore(printer, data);
+    return print_json(printer, data);
+}
+
+static int print_item(const struct pgsink_printer *printer, const struct connect_data *data) {
+    const struct connect_value *value = &data->value;
+    enum pgsink_kind kind = printer->type.kind;
+    if (value->type == CONNECT_STRING) return print_string(printer, data);
+    if (kind == PGSINK_JSON) return print_json(printer, data);
+    if (is_integer(value)) return print_integer(printer, pgsink_logical_of(data->schema), value->integer);
+
+    switch (value->type) {
+    case CONNECT_FLOAT32:
+    case CONNECT_FLOAT64: add_real(printer, value); return 0;
+    case CONNECT_NUMBER: add_text(printer->out, value->text); return 0;
+    case CONNECT_BYTES: return print_bytes(printer, data);
+    case CONNECT_MAP:
+    case CONNECT_STRUCT: return print_object(printer, data);
+    case CONNECT_BOOLEAN:
+        if (kind != PGSINK_BIT && kind != PGSINK_VARBIT) break;
+        strbuf_adds(printer->out, value->boolean ? "1" : "0");
+        return 0;
+    default: break;
+    }
+    return print_json(printer, data);
+}
+
+/* An array within it is a further dimension, unless the items are JSON. */
+static int print_array(const struct pgsink_printer *printer, const struct connect_data *array) {
+    int rc = 0;
+    strbuf_adds(printer->out, "{");
+    for (int32_t i = 0; !rc && i < array->value.n; i++) {
+        struct connect_data item = {array->schema ? array->schema->items : NULL, array->value.items[i]};
+        if (i) strbuf_add(printer->out, &printer->type.delimiter, 1);
+        if (item.value.type == CONNECT_ARRAY && printer->type.kind != PGSINK_JSON)
+            rc = print_array(printer, &item);
+        else
+            rc = print_quoted(printer, &item);
+    }
+    strbuf_adds(printer->out, "}");
+    return rc;
+}
+
+int pgsink_print(const struct pgsink_printer *printer, const struct connect_data *data) {
+    struct strbuf *out = printer->out;
+    size_t begin = out->len;
+
+    int rc = 0;
+    if (printer->type.is_array && data->value.type == CONNECT_ARRAY)
+        rc = print_array(printer, data);
+    else if (printer->type.is_array && data->value.type == CONNECT_STRING)
+        add_text(out, data->value.text);
+    else
+        rc = print_item(printer, data);
+    if (rc) return rc;
+
+    if (!strbuf_ok(out)) return connect_fail_size(printer->error);
+    if (memchr(strbuf_str(out) + begin, 0, out->len - begin))
+        return refuse(printer, "PostgreSQL cannot store a NUL character in a text");
+    return 0;
+}
+
+/* ---- values that have not changed ---- */
+
+static bool is_placeholder_text(const struct pgsink_encoding *encoding, const struct connect_value *value) {
+    if (value->type != CONNECT_STRING && value->type != CONNECT_BYTES) return false;
+    if (kstr_equal(value->text, encoding->placeholder)) return true;
+
+    return value->type == CONNECT_STRING && (kstr_equal(value->text, encoding->placeholder_base64) ||
+                                             kstr_equal(value->text, encoding->placeholder_hex) ||
+                                             kstr_equal(value->text, encoding->placeholder_hstore));
+}
+
+static bool is_number(const struct connect_value *value, int number) {
+    if (value->type == CONNECT_FLOAT32 || value->type == CONNECT_FLOAT64) return value->real == number;
+    return is_integer(value) && value->integer == number;
+}
+
+bool pgsink_is_placeholder(const struct pgsink_encoding *encoding, const struct connect_value *value) {
+    if (value->type != CONNECT_ARRAY && value->type != CONNECT_MAP)
+        return is_placeholder_text(encoding, value);
+
+    const struct connect_value *items = value->items;
+    if (value->type == CONNECT_MAP) return value->n == 2 && is_placeholder_text(encoding, &items[0]);
+    if (value->n == 1 && items[0].type == CONNECT_STRING && kstr_is(items[0].text, PLACEHOLDER_UUID))
+        return true;
+    if (value->n == 1 && pgsink_is_placeholder(encoding, &items[0])) return true;
+
+    /* An array of numbers has the placeholder's bytes. */
+    if (value->n != encoding->placeholder.len) return false;
+    for (int32_t i = 0; i < value->n; i++)
+        if (!is_number(&items[i], (int8_t)encoding->placeholder.s[i])) return false;
+    return true;
+}
+
+void pgsink_print_placeholder(const struct pgsink_printer *printer, const struct connect_value *value) {
+    /* As plain JSON in a flat record, it gets the quotes that a column of JSON needs. */
+    struct pgsink_printer plain = *printer;
+    plain.is_envelope = false;
+
+    size_t begin = printer->out->len;
+    if (!pgsink_print(&plain, &(struct connect_data){NULL, *value})) return;
+    printer->out->len = begin;
+    add_text(printer->out, printer->encoding->placeholder);
+}

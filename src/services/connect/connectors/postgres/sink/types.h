@@ -1,0 +1,55 @@
+/* The types of Kafka Connect and Debezium, and the column that is made for each. Pure. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SINK_TYPES_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SINK_TYPES_H
+
+#include "base/strbuf.h"
+#include "services/connect/data/record.h"
+
+/* PostgreSQL's types, as far as values are written differently for them. */
+enum pgsink_kind {
+    PGSINK_OTHER,
+    PGSINK_INTEGER,
+    PGSINK_NUMERIC,
+    PGSINK_MONEY,
+    PGSINK_DATE,
+    PGSINK_TIME,
+    PGSINK_TIMESTAMP,
+    PGSINK_TIMESTAMPTZ,
+    PGSINK_INTERVAL,
+    PGSINK_BYTEA,
+    PGSINK_BIT,
+    PGSINK_VARBIT,
+    PGSINK_JSON,
+    PGSINK_HSTORE,
+    PGSINK_POINT,
+};
+
+/* A column's type. A domain counts as its base. */
+struct pgsink_type {
+    enum pgsink_kind kind; /* of an array, that of its items */
+    int32_t modifier;      /* as in pg_attribute.atttypmod; -1: none */
+    bool is_array;
+    char delimiter; /* between an array's items */
+};
+
+/* What a named schema says about its values. */
+struct pgsink_logical {
+    const char *name;
+    enum connect_type type;
+    enum pgsink_kind kind;
+    const char *column_type; /* without a modifier */
+    int decimals;            /* of the seconds that a time counts: 3 for milliseconds */
+};
+
+/* name: as in pg_type. */
+enum pgsink_kind pgsink_kind_of(const char *name);
+/* NULL: the schema, which may be NULL, is not that of a logical type. */
+const struct pgsink_logical *pgsink_logical_of(const struct connect_schema *schema);
+/* A parameter that is a number in [least, INT32_MAX], or else the fallback. */
+int32_t pgsink_number_parameter(const struct connect_schema *schema, const char *name, int32_t least,
+                                int32_t fallback);
+
+/* Appends the type of a new column for such data. No text of a schema becomes a part of it. */
+void pgsink_add_column_type(struct strbuf *sql, const struct connect_data *data, bool is_key);
+
+#endif
