@@ -1,5 +1,5 @@
-/* A decimal as Kafka Connect has it: an integer in two's complement, big-endian and in the fewest bytes, and a
- * scale. 123.45 is the bytes 30 39 with the scale 2. Pure. */
+/* A decimal as Kafka Connect has it: an integer in two's complement, big-endian and in the fewest bytes, and
+ * a scale. 123.45 is the bytes 30 39 with the scale 2. Pure. */
 #ifndef OTTLA_SERVICES_CONNECT_DATA_DECIMAL_H
 #define OTTLA_SERVICES_CONNECT_DATA_DECIMAL_H
 

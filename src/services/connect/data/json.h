@@ -18,6 +18,8 @@ enum connect_json_style {
     CONNECT_JSON_NUMERIC_DECIMALS = 2, /* JsonConverter's decimal.format=NUMERIC */
     CONNECT_JSON_DEFAULTS = 4,         /* null becomes the schema's default, if there is one */
     CONNECT_JSON_STRICT = 8,           /* null is an error unless the schema is optional */
+    /* As JsonSchemaConverter: a map whose keys are not required strings is [{"key":…,"value":…}]. */
+    CONNECT_JSON_ENTRIES = 16,
 };
 
 /* Appends it in one line, also if it is CONNECT_JSON. style: any of the above together. After OE_MALFORMED a

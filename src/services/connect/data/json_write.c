@@ -1,5 +1,5 @@
-/* Writes values as JSON. This is most of the work of a source connector, so field names come rendered from the
- * pool, and the small appends go straight into the buffer's spare room. */
+/* Writes values as JSON. This is most of the work of a source connector, so field names come rendered from
+ * the pool, and the small appends go straight into the buffer's spare room. */
 #include "services/connect/data/json.h"
 
 #include <math.h>
@@ -53,8 +53,8 @@ static void put_integer(struct strbuf *out, int64_t integer) {
     }
 }
 
-/* Most reals were typed with a few decimals. A division of two exact numbers is rounded as a parser rounds, so
- * it shows whether those decimals give the real again. */
+/* Most reals were typed with a few decimals. A division of two exact numbers is rounded as a parser rounds,
+ * so it shows whether those decimals give the real again. */
 static bool write_short_real(double real, bool is_float32, struct strbuf *out) {
     double size = fabs(real), most = is_float32 ? 1e7 : 1e15;
     if (!(size >= 1e-3 && size < 1e7)) return false;
@@ -182,7 +182,9 @@ static int write_struct(const struct json_writer *writer, const struct connect_s
     return 0;
 }
 
-static bool has_string_keys(const struct connect_schema *schema, const struct connect_value *map) {
+static bool is_object(const struct json_writer *writer, const struct connect_schema *schema,
+                      const struct connect_value *map) {
+    if (schema && schema->keys->is_optional && writer->style & CONNECT_JSON_ENTRIES) return false;
     if (schema) return schema->keys->type == CONNECT_STRING;
 
     for (int32_t i = 0; i < map->n; i += 2)
@@ -190,28 +192,41 @@ static bool has_string_keys(const struct connect_schema *schema, const struct co
     return true;
 }
 
-static int write_map(const struct json_writer *writer, const struct connect_schema *schema,
-                     const struct connect_value *map) {
-    struct strbuf *out = writer->out;
-    bool is_object = has_string_keys(schema, map);
+static int write_object(const struct json_writer *writer, const struct connect_schema *schema,
+                        const struct connect_value *map) {
     int err = 0;
 
-    put(out, is_object ? "{" : "[", 1);
+    put(writer->out, "{", 1);
     for (int32_t i = 0; i + 1 < map->n && !err; i += 2) {
         const struct connect_value *key = &map->items[i];
 
-        if (i) put(out, ",", 1);
-        if (is_object) {
-            put_string(writer, key->type == CONNECT_STRING ? key->text : KSTR("null"));
-        } else {
-            put(out, "[", 1);
-            err = write_value(writer, schema ? schema->keys : NULL, key);
-        }
-        put(out, is_object ? ":" : ",", 1);
-        if (!err) err = write_value(writer, schema ? schema->items : NULL, key + 1);
-        if (!is_object) put(out, "]", 1);
+        if (i) put(writer->out, ",", 1);
+        put_string(writer, key->type == CONNECT_STRING ? key->text : KSTR("null"));
+        put(writer->out, ":", 1);
+        err = write_value(writer, schema ? schema->items : NULL, key + 1);
     }
-    put(out, is_object ? "}" : "]", 1);
+    put(writer->out, "}", 1);
+    return err;
+}
+
+static int write_map(const struct json_writer *writer, const struct connect_schema *schema,
+                     const struct connect_value *map) {
+    if (is_object(writer, schema, map)) return write_object(writer, schema, map);
+
+    struct strbuf *out = writer->out;
+    bool as_entries = writer->style & CONNECT_JSON_ENTRIES;
+    int err = 0;
+
+    put(out, "[", 1);
+    for (int32_t i = 0; i + 1 < map->n && !err; i += 2) {
+        if (i) put(out, ",", 1);
+        strbuf_adds(out, as_entries ? "{\"key\":" : "[");
+        err = write_value(writer, schema ? schema->keys : NULL, &map->items[i]);
+        strbuf_adds(out, as_entries ? ",\"value\":" : ",");
+        if (!err) err = write_value(writer, schema ? schema->items : NULL, &map->items[i + 1]);
+        put(out, as_entries ? "}" : "]", 1);
+    }
+    put(out, "]", 1);
     return err;
 }
 

@@ -1,0 +1,28 @@
+/* The patterns of Java's SimpleDateFormat, in UTC and in American English. Three things differ, where Java
+ * gives a wrong time without a word:
+ *
+ *   - A part beyond its range, such as the 30th of February, is an error. It does not count on.
+ *   - After a point or a comma, S is a fraction: .5 is 500 ms, and .123456 is 123 ms.
+ *   - The calendar is Gregorian before 1582, too, as in ISO 8601. */
+#ifndef OTTLA_SERVICES_CONNECT_TRANSFORMS_DATE_FORMAT_H
+#define OTTLA_SERVICES_CONNECT_TRANSFORMS_DATE_FORMAT_H
+
+#include "base/arena.h"
+#include "base/kstr.h"
+#include "base/strbuf.h"
+
+struct date_format {
+    const struct date_part *parts;
+    int parts_n;
+    bool can_parse;        /* it has none of Y, w, W and F, which count weeks */
+    int64_t earliest_year; /* of the hundred that a year of two digits can stand for */
+};
+
+/* *out is in the arena. Returns NULL, or a sentence that says what is wrong. */
+const char *date_format_compile(const char *pattern, struct arena *arena, struct date_format *out);
+/* ms: since 1970. */
+void date_format_print(const struct date_format *format, int64_t ms, struct strbuf *out);
+/* As in Java, text after the pattern's end is ignored. false: it does not fit. */
+bool date_format_parse(const struct date_format *format, struct kstr text, int64_t *ms);
+
+#endif
