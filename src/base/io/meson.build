@@ -4,5 +4,6 @@ sources += files(
   'resolve.c', 'shmem.c', 'socket.c', 'space.c', 'stream.c', 'supervisor.c', 'thread.c', 'tls.c', 'waiting.c', 'worker.c',
 )
 sources += files('private_dir.c')
+subdir('objects')
 subdir('sim')
 sources += files('line_file.c')

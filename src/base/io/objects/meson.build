@@ -1,0 +1,1 @@
+sources += files('folder.c', 's3.c', 'signature.c', 'store.c')
