@@ -16,6 +16,7 @@
 #include "cli/outside.h"
 #include "cli/run/web_supervisor.h"
 #include "kafka/config/sql.h"
+#include "services/connect/connectors/objects/parquet_process.h"
 #include "services/sql/continuous/run/worker.h"
 #include "services/sql/wire/backend.h"
 #include "services/web_process.h"
@@ -119,9 +120,16 @@ static int run_worker(void) {
     return sql_worker_run(cli_outside()) ? cli_fail("--sql-worker is only for `ottla web` itself") : CLI_DONE;
 }
 
+static int run_parquet_writer(void) {
+    return parquet_process_run()
+               ? cli_fail("no Parquet file was written; this option is for `ottla web` itself")
+               : CLI_DONE;
+}
+
 static int run(struct cli *c) {
     if (cli_has(c, "sql-backend")) return run_backend();
     if (cli_has(c, "sql-worker")) return run_worker();
+    if (cli_has(c, PARQUET_PROCESS_OPTION)) return run_parquet_writer();
 
     struct client_config *f;
     const char *listen = cli_get(c, "listen");
@@ -163,6 +171,7 @@ static const struct cli_option options[] = {
     {0, "kept", NULL, "for `ottla server`: exit when standard input ends"},
     {0, "sql-backend", NULL, "for `ottla web` itself: serve one connection of SQL"},
     {0, "sql-worker", NULL, "for `ottla web` itself: run a share of one continuous query"},
+    {0, PARQUET_PROCESS_OPTION, NULL, "for `ottla web` itself: write one Parquet file for a connector"},
     {0, "open-to-all", NULL, "serve other machines even though visitors do not log in"},
     {0}};
 static const struct cli_example examples[] = {

@@ -1,4 +1,4 @@
-foreach folder : ['file', 'http', 'objects', 'postgres']
+foreach folder : ['file', 'http', 'objects', 'output', 'postgres']
   if import('fs').exists(folder / 'meson.build')
     subdir(folder)
   endif

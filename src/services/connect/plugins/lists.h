@@ -16,6 +16,8 @@
     /* PostgreSQL out */ \
     PLUGIN(connect_sink, postgres_sink) \
     /* HTTP and objects */ \
+    PLUGIN(connect_sink, connect_http_sink) \
+    PLUGIN(connect_sink, connect_object_sink) \
     /* converters */ \
     PLUGIN(connect_converter, json_converter) \
     PLUGIN(connect_converter, string_converter) \

@@ -114,16 +114,23 @@ static int set_option(struct duck_config *config, const char *name, const char *
     return duck.config_set_option_text(config, &name_text, &value_text, DUCK_SETTING_SCOPE_GLOBAL, failure);
 }
 
-/* DuckDB reads the setting as a list in its own text form. */
-static int allow_output(struct duck_config *config, const char *path, struct duck_error **failure) {
-    struct strbuf list;
-    strbuf_init(&list, 2 * strlen(path) + NUMBER_MAX);
-    strbuf_adds(&list, "['");
+static void add_path(struct strbuf *list, const char *path) {
+    strbuf_adds(list, list->len ? ", '" : "['");
     for (const char *c = path; *c; c++) {
-        if (*c == '\'' || *c == '\\') strbuf_adds(&list, "\\");
-        strbuf_add(&list, c, 1);
+        if (*c == '\'' || *c == '\\') strbuf_adds(list, "\\");
+        strbuf_add(list, c, 1);
     }
-    strbuf_adds(&list, "']");
+    strbuf_adds(list, "'");
+}
+
+/* DuckDB reads the setting as a list in its own text form. */
+static int allow_files(struct duck_config *config, const struct sql_engine_limits *limits,
+                       struct duck_error **failure) {
+    struct strbuf list;
+    strbuf_init(&list, SIZE_MAX);
+    add_path(&list, limits->output_path);
+    if (limits->input_path) add_path(&list, limits->input_path);
+    strbuf_adds(&list, "]");
 
     int code = set_option(config, "allowed_paths", strbuf_str(&list), failure) ||
                set_option(config, "TimeZone", "UTC", failure);
@@ -140,7 +147,7 @@ static int lock_instance(struct sql_engine *engine, const struct sql_engine_limi
     struct duck_config *config;
     return duck.instance_get_config(engine->instance, &config, failure) ||
            set_option(config, "max_temp_directory_size", spill, failure) ||
-           (engine->output_path && allow_output(config, engine->output_path, failure)) ||
+           (engine->output_path && allow_files(config, limits, failure)) ||
            set_option(config, "enable_external_access", "false", failure) ||
            set_option(config, "lock_configuration", "true", failure);
 }

@@ -21,6 +21,7 @@ struct sql_engine_limits {
     /* A query that has spilled fails with 53100 when less is free on that file system, which may also hold a
      * node's data. 0: as in private_dir_is_crowding. */
     int64_t spill_reserve_bytes;
+    const char *input_path; /* with an output_path: one file that sql_engine_copy_to_parquet may read */
 };
 
 /* Loads the library, and locks the engine away from files, the network and its own settings. If the library
@@ -55,5 +56,7 @@ int sql_engine_explain(struct sql_engine *engine, const struct sql_execution *ex
  * or incomplete. */
 int sql_engine_write_parquet(struct sql_engine *engine, const struct sql_execution *execution, int64_t *rows,
                              struct sql_error *error);
+/* The same for a query in DuckDB's own dialect, which may read the limits' input_path. */
+int sql_engine_copy_to_parquet(struct sql_engine *engine, const char *select, struct sql_error *error);
 
 #endif

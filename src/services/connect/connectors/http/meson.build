@@ -1,0 +1,1 @@
+sources += files('bulk.c', 'settings.c', 'sink.c')

@@ -1,0 +1,294 @@
+/* HttpSink. A task has one request at a time, with consecutive records of one partition, so they arrive in
+ * their order. Delivery is at least once, and Idempotency-Key names the records of each request.
+ *
+ *   2xx                              They are delivered.
+ *   408, 425, 429, 5xx, no answer    The same request is sent again, for as long as it takes.
+ *   3xx, 401, 403, 405, 407          The task fails. These say nothing about the records, and under
+ *   404, if the URL is fixed         errors.tolerance=all a wrong password would throw a whole topic away.
+ *   other 4xx                        A batch is halved until the bad record is found.
+ *
+ * Messages have neither the URL, which may be a secret, nor anything of an answer but its status. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/vec.h"
+#include "services/connect/connectors/http/bulk.h"
+#include "services/connect/connectors/http/settings.h"
+#include "services/connect/connectors/output/outbound.h"
+#include "services/connect/plugin/sink.h"
+
+enum { URL_MAX = 64 << 10, IDEMPOTENCY_KEY_MAX = 320 };
+
+struct item {
+    const struct connect_record *record;
+    size_t at, len; /* in the sink's `texts` */
+};
+
+struct http_sink {
+    struct sink_task *task;
+    struct http_sink_settings settings;
+    struct outbound outbound;
+
+    /* The batch that is being gathered. It is empty between two puts. */
+    VEC(struct item) items;
+    struct strbuf url, texts;
+
+    struct strbuf record_url, record_text; /* of the record that is about to join it */
+    struct strbuf body;
+};
+
+/* ---- one request ---- */
+
+enum verdict { DELIVERED, REPEAT, BAD_RECORD, BAD_SETTINGS };
+
+static enum verdict judge_status(const struct http_sink *sink, int status) {
+    if (status < 300) return DELIVERED;
+    if (status == 408 || status == 425 || status == 429 || status >= 500) return REPEAT;
+    if (status < 400 || status == 401 || status == 403 || status == 405 || status == 407) return BAD_SETTINGS;
+    return status == 404 && !sink->settings.has_url_variables ? BAD_SETTINGS : BAD_RECORD;
+}
+
+static int fail_settings(int status, struct connect_error *error) {
+    const char *advice = "Check http.api.url and request.method.";
+    if (status < 400) advice = "Redirects are not followed: put the final address into http.api.url.";
+    if (status == 401 || status == 403 || status == 407) advice = "Check the login and the headers.";
+    return connect_fail(error, OE_INVALID, "The server answers %d. %s", status, advice);
+}
+
+static int refuse_item(struct http_sink *sink, const struct item *item, int status,
+                       struct connect_error *error) {
+    connect_fail(error, OE_MALFORMED, "The server refuses the record with the status %d.", status);
+    return sink->task->refuse(sink->task, item->record, error);
+}
+
+static int write_body(struct http_sink *sink, const struct item *items, int n, struct connect_error *error) {
+    enum http_framing framing = sink->settings.framing;
+    struct strbuf *body = &sink->body;
+    strbuf_reset(body);
+
+    for (int i = 0; i < n; i++) {
+        if (framing == HTTP_ARRAY) strbuf_adds(body, i ? "," : "[");
+        strbuf_add(body, sink->texts.s + items[i].at, items[i].len);
+        if (framing == HTTP_LINES) strbuf_adds(body, "\n");
+    }
+    if (framing == HTTP_ARRAY) strbuf_adds(body, "]");
+    return strbuf_ok(body) ? 0 : connect_fail(error, OE_AGAIN, "There is no memory for a request.");
+}
+
+/* 0: *response has a status. The caller frees it in any case. */
+static int send_request(struct http_sink *sink, const struct item *items, int n,
+                        struct http_response *response, struct connect_error *error) {
+    const struct http_sink_settings *settings = &sink->settings;
+    bool is_bulk = settings->body == HTTP_BODY_BULK;
+    *response = (struct http_response){0};
+    if (write_body(sink, items, n, error)) return OE_AGAIN;
+
+    struct http_request request = {.url = strbuf_str(&sink->url),
+                                   .method = settings->method,
+                                   .body = strbuf_str(&sink->body),
+                                   .body_len = sink->body.len,
+                                   .timeout_ms = settings->timeout_ms,
+                                   .connect_ms = settings->connect_ms,
+                                   .response_max = is_bulk ? BULK_ANSWER_MAX : 0};
+    memcpy(request.headers, settings->headers, sizeof settings->headers);
+
+    /* A second _bulk may lack documents from the middle, and each has its own id. */
+    char key[IDEMPOTENCY_KEY_MAX];
+    const struct connect_origin *first = &items[0].record->origin;
+    snprintf(key, sizeof key, "%s+%d+%" PRId64 "-%" PRId64, first->topic, first->partition, first->offset,
+             items[n - 1].record->origin.offset);
+    if (!is_bulk) request.headers[settings->headers_n] = (struct http_header){"Idempotency-Key", key};
+
+    struct strbuf why;
+    strbuf_init(&why, 2 * (size_t)URL_MAX);
+    int err = http_send(sink->outbound.client, &request, response, &why);
+
+    /* The status decides, also if the body after it is too long or is cut off. */
+    if (response->status && !is_bulk) err = 0;
+    if (err)
+        err = connect_fail(error, err == OE_INVALID ? OE_INVALID : OE_AGAIN, "The server%s",
+                           why.len > sink->url.len ? why.s + sink->url.len : " cannot be reached");
+    strbuf_free(&why);
+    return err;
+}
+
+/* ---- a batch ---- */
+
+/* Keeps in `items` those that must be sent again. */
+static int settle_bulk(struct http_sink *sink, const struct strbuf *answer, struct item *items, int *n,
+                       struct connect_error *error) {
+    int *statuses = xcalloc((size_t)*n, sizeof *statuses);
+    int err = bulk_read_answer(answer, statuses, *n, error), kept = 0, passing_status = 0;
+
+    for (int i = 0; !err && i < *n; i++) {
+        switch (judge_status(sink, statuses[i])) {
+        case DELIVERED: break;
+        case BAD_SETTINGS: err = fail_settings(statuses[i], error); break;
+        case BAD_RECORD: err = refuse_item(sink, &items[i], statuses[i], error); break;
+        case REPEAT: passing_status = statuses[i]; items[kept++] = items[i];
+        }
+    }
+    free(statuses);
+
+    *n = kept;
+    if (!err && kept)
+        connect_fail(error, OE_AGAIN, "The server answers %d for some documents.", passing_status);
+    return err;
+}
+
+static int deliver(struct http_sink *sink, struct item *items, int n, struct connect_error *error);
+
+static int find_bad_items(struct http_sink *sink, struct item *items, int n, int status,
+                          struct connect_error *error) {
+    if (n == 1) return refuse_item(sink, items, status, error);
+
+    int err = deliver(sink, items, n / 2, error);
+    return err ? err : deliver(sink, items + n / 2, n - n / 2, error);
+}
+
+/* Leaves in `items` those that must be sent again, and then the cause in *error. */
+static int settle(struct http_sink *sink, const struct http_response *response, struct item *items, int *n,
+                  struct connect_error *error) {
+    int sent = *n;
+    switch (judge_status(sink, response->status)) {
+    case REPEAT: connect_fail(error, OE_AGAIN, "The server answers %d.", response->status); return 0;
+    case BAD_SETTINGS: return fail_settings(response->status, error);
+    case BAD_RECORD: *n = 0; return find_bad_items(sink, items, sent, response->status, error);
+    case DELIVERED: break;
+    }
+
+    if (sink->settings.body == HTTP_BODY_BULK) return settle_bulk(sink, &response->body, items, n, error);
+    *n = 0;
+    return 0;
+}
+
+/* When it returns 0, each item is delivered or refused. */
+static int deliver(struct http_sink *sink, struct item *items, int n, struct connect_error *error) {
+    for (;;) {
+        struct http_response response;
+        int err = send_request(sink, items, n, &response, error);
+        bool is_away = err == OE_AGAIN;
+        if (!err) err = settle(sink, &response, items, &n, error);
+        int least_ms = response.retry_after_ms;
+        http_response_free(&response);
+
+        if (err && !is_away) return err;
+        if (!n) break;
+        if (!outbound_wait(&sink->outbound, error, least_ms)) return OE_CLOSED;
+    }
+
+    sink->task->task.resume(&sink->task->task);
+    return 0;
+}
+
+static int send_batch(struct http_sink *sink, struct connect_error *error) {
+    int err = sink->items.n ? deliver(sink, sink->items.at, sink->items.n, error) : 0;
+    sink->items.n = 0;
+    strbuf_reset(&sink->texts);
+    return err;
+}
+
+/* ---- records ---- */
+
+/* Fills record_url and record_text. */
+static int write_record(struct http_sink *sink, const struct connect_record *record,
+                        struct connect_error *error) {
+    const struct http_sink_settings *settings = &sink->settings;
+    struct strbuf *text = &sink->record_text;
+    strbuf_reset(&sink->record_url);
+    strbuf_reset(text);
+
+    int err = http_sink_write_url(settings->url, record, &sink->record_url, error);
+    if (err) return err;
+
+    if (settings->body == HTTP_BODY_STRING) return output_write_text(&record->value, text, error);
+    if (settings->body == HTTP_BODY_BULK) bulk_write_action(record, text);
+    return output_write_json(&settings->format, record, text, error);
+}
+
+static bool fits_batch(const struct http_sink *sink, const struct connect_record *record) {
+    const struct connect_origin *first = &sink->items.at[0].record->origin;
+    return sink->items.n < sink->settings.batch_records &&
+           sink->texts.len + sink->record_text.len <= sink->settings.batch_bytes &&
+           record->origin.partition == first->partition && !strcmp(record->origin.topic, first->topic) &&
+           !strcmp(sink->record_url.s, sink->url.s);
+}
+
+static int add_record(struct http_sink *sink, const struct connect_record *record,
+                      struct connect_error *error) {
+    bool is_wanted;
+    int err = output_admit(&sink->settings.format, record, &is_wanted, error);
+    if (!err && is_wanted) err = write_record(sink, record, error);
+    if (err) return sink->task->refuse(sink->task, record, error);
+    if (!is_wanted) return 0;
+
+    if (sink->items.n && !fits_batch(sink, record) && (err = send_batch(sink, error))) return err;
+    if (!sink->items.n) {
+        strbuf_reset(&sink->url);
+        strbuf_add(&sink->url, sink->record_url.s, sink->record_url.len);
+    }
+
+    vec_push(&sink->items, (struct item){record, sink->texts.len, sink->record_text.len});
+    strbuf_add(&sink->texts, sink->record_text.s, sink->record_text.len);
+    if (strbuf_ok(&sink->texts) && strbuf_ok(&sink->url)) return 0;
+    return connect_fail(error, OE_AGAIN, "There is no memory for a request.");
+}
+
+/* ---- the plug-in ---- */
+
+static int http_sink_put(void *instance, const struct connect_record *records, int n,
+                         struct connect_error *error) {
+    struct http_sink *sink = instance;
+    for (int i = 0; i < n; i++) {
+        int err = add_record(sink, &records[i], error);
+        if (err) return err;
+    }
+    return send_batch(sink, error);
+}
+
+static void http_sink_stop(void *instance) {
+    struct http_sink *sink = instance;
+    outbound_close(&sink->outbound);
+    http_sink_settings_free(&sink->settings);
+
+    vec_free(&sink->items);
+    strbuf_free(&sink->url);
+    strbuf_free(&sink->texts);
+    strbuf_free(&sink->record_url);
+    strbuf_free(&sink->record_text);
+    strbuf_free(&sink->body);
+    free(sink);
+}
+
+static int http_sink_start(struct sink_task *task, const struct connect_config *config, void **instance,
+                           struct connect_error *error) {
+    struct http_sink *sink = xcalloc(1, sizeof *sink);
+    sink->task = task;
+    strbuf_init(&sink->url, URL_MAX);
+    strbuf_init(&sink->record_url, URL_MAX);
+    strbuf_init(&sink->record_text, OUTPUT_RECORD_MAX);
+    strbuf_init(&sink->texts, SIZE_MAX); /* batch.max.bytes bounds these two */
+    strbuf_init(&sink->body, SIZE_MAX);
+
+    const char *key;
+    int err = http_sink_settings_read(&sink->settings, config, &key, error);
+    if (err) connect_fail(error, err, "%s: %s", key, error->message);
+    if (!err) err = outbound_open(&sink->outbound, &task->task, config, sink->settings.url, error);
+    if (err) {
+        http_sink_stop(sink);
+        return err;
+    }
+    *instance = sink;
+    return 0;
+}
+
+const struct connect_sink connect_http_sink = {
+    .plugin = {CONNECT_SINK, "ottla.connect.HttpSink", "Sends records to an HTTP server", http_sink_keys,
+               http_sink_validate},
+    .task_class = "ottla.connect.HttpSinkTask",
+    .takes_json = true,
+    .start = http_sink_start,
+    .put = http_sink_put,
+    .stop = http_sink_stop,
+};

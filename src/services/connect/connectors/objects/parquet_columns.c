@@ -1,0 +1,240 @@
+/* DuckDB reads a JSON string into a BLOB as it is. So bytes are read as text with \xHH escapes, and are then
+ * cast. That is why each column has two types. */
+#include "services/connect/connectors/objects/parquet_columns.h"
+
+#include <strings.h>
+
+#include "base/number.h"
+#include "base/utf8.h"
+
+enum {
+    MICROSECOND_DIGITS = 6,
+    DEPTH_MAX = 32,
+    FIELDS_MAX = 2000,          /* of a schema, with those inside it */
+    READER_LINE_MAX = 16 << 20, /* DuckDB's default */
+};
+
+static bool fits_decimal(const struct connect_schema *schema) {
+    int64_t precision = 0;
+    number_parse(kstr_of(connect_schema_parameter(schema, "connect.decimal.precision") ?: ""), 0, INT32_MAX,
+                 &precision);
+    return precision <= PARQUET_DECIMAL_DIGITS && schema->scale >= 0 &&
+           schema->scale <= PARQUET_DECIMAL_DIGITS;
+}
+
+enum parquet_kind parquet_kind_of(const struct connect_schema *schema) {
+    if (!schema || schema->logical == CONNECT_AS_DEBEZIUM_DECIMAL) return PARQUET_TEXT;
+    if (schema->logical == CONNECT_AS_DECIMAL) return fits_decimal(schema) ? PARQUET_DECIMAL : PARQUET_TEXT;
+    if (schema->logical && schema->scale <= MICROSECOND_DIGITS)
+        return PARQUET_TIME; /* nanoseconds stay numbers */
+
+    switch (schema->type) {
+    case CONNECT_BYTES: return PARQUET_BYTES;
+    case CONNECT_ARRAY: return PARQUET_LIST;
+    case CONNECT_MAP: return schema->keys->type == CONNECT_STRING ? PARQUET_MAP : PARQUET_PAIRS;
+    case CONNECT_STRUCT: return schema->fields_n ? PARQUET_STRUCT : PARQUET_TEXT;
+    default: return PARQUET_PLAIN;
+    }
+}
+
+bool parquet_spreads_value(const struct output_format *format, const struct connect_schema *value) {
+    return !format->has_envelope && parquet_kind_of(value) == PARQUET_STRUCT;
+}
+
+/* ---- shapes ---- */
+
+static bool join_part(struct parquet_part *part, const struct connect_data *data) {
+    if (!data->schema && data->value.type == CONNECT_NULL) return true;
+    if (part->is_known) return part->schema == data->schema;
+
+    *part = (struct parquet_part){true, data->schema};
+    return true;
+}
+
+bool parquet_shape_join(struct parquet_shape *shape, const struct output_format *format,
+                        const struct connect_record *record) {
+    struct parquet_shape joined = *shape;
+    if (format->has[OUTPUT_KEY] && !join_part(&joined.key, &record->key)) return false;
+    if (format->has[OUTPUT_VALUE] && !join_part(&joined.value, &record->value)) return false;
+    *shape = joined;
+    return true;
+}
+
+bool parquet_is_utf8(struct kstr text) {
+    const unsigned char *bytes = (const unsigned char *)text.s;
+    for (size_t at = 0, n; (int32_t)at < text.len; at += n) {
+        n = bytes[at] < 0x80 ? 1 : utf8_sequence(bytes + at, (size_t)text.len - at);
+        if (!n) return false;
+    }
+    return true;
+}
+
+static int check_field_name(const struct connect_schema *schema, int index, struct connect_error *error) {
+    const char *name = schema->fields[index].name;
+    if (!*name || !parquet_is_utf8(kstr_of(name)))
+        return connect_fail(error, OE_MALFORMED, "Parquet needs a name in UTF-8 for each field.");
+
+    for (int i = 0; i < index; i++)
+        if (!strcasecmp(name, schema->fields[i].name))
+            return connect_fail(error, OE_MALFORMED,
+                                "For Parquet, the fields '%s' and '%s' must differ in more than their case. "
+                                "Rename one with ReplaceField.",
+                                schema->fields[i].name, name);
+    return 0;
+}
+
+static int check_schema(const struct connect_schema *schema, int depth, int *fields,
+                        struct connect_error *error) {
+    if (!schema) return 0;
+    if (depth > DEPTH_MAX || ++*fields > FIELDS_MAX)
+        return connect_fail(error, OE_MALFORMED, "For Parquet, a schema may have %d fields and %d levels.",
+                            FIELDS_MAX, DEPTH_MAX);
+
+    int err = check_schema(schema->keys, depth + 1, fields, error);
+    if (!err) err = check_schema(schema->items, depth + 1, fields, error);
+    for (int i = 0; !err && i < schema->fields_n; i++) {
+        err = check_field_name(schema, i, error);
+        if (!err) err = check_schema(schema->fields[i].schema, depth + 1, fields, error);
+    }
+    return err;
+}
+
+static int check_part(struct parquet_part *checked, const struct connect_schema *schema,
+                      struct connect_error *error) {
+    if (!schema || checked->schema == schema) return 0;
+
+    int fields = 0, err = check_schema(schema, 0, &fields, error);
+    if (!err) checked->schema = schema;
+    return err;
+}
+
+int parquet_shape_check(struct parquet_shape *checked, const struct output_format *format,
+                        const struct connect_record *record, struct connect_error *error) {
+    if (format->has[OUTPUT_KEY] && check_part(&checked->key, record->key.schema, error)) return OE_MALFORMED;
+    return format->has[OUTPUT_VALUE] ? check_part(&checked->value, record->value.schema, error) : 0;
+}
+
+/* ---- the query ---- */
+
+static void write_quoted(const char *text, char quote, struct strbuf *out) {
+    strbuf_add(out, &quote, 1);
+    for (const char *c = text; *c; c++) {
+        if (*c == quote) strbuf_add(out, c, 1);
+        strbuf_add(out, c, 1);
+    }
+    strbuf_add(out, &quote, 1);
+}
+
+static const char *time_type_name(enum connect_logical logical) {
+    if (logical == CONNECT_AS_DATE || logical == CONNECT_AS_DEBEZIUM_DATE) return "DATE";
+    if (logical == CONNECT_AS_TIME || logical == CONNECT_AS_DEBEZIUM_TIME) return "TIME";
+    return logical == CONNECT_AS_TIMESTAMP ? "TIMESTAMPTZ" : "TIMESTAMP";
+}
+
+/* bytes_type: the type that stands for bytes. */
+static void write_type(const struct connect_schema *schema, const char *bytes_type, struct strbuf *out) {
+    static const char *const plain_names[] = {
+        [CONNECT_INT8] = "TINYINT",    [CONNECT_INT16] = "SMALLINT", [CONNECT_INT32] = "INTEGER",
+        [CONNECT_INT64] = "BIGINT",    [CONNECT_FLOAT32] = "FLOAT",  [CONNECT_FLOAT64] = "DOUBLE",
+        [CONNECT_BOOLEAN] = "BOOLEAN", [CONNECT_STRING] = "VARCHAR"};
+
+    switch (parquet_kind_of(schema)) {
+    case PARQUET_PLAIN: strbuf_adds(out, plain_names[schema->type]); break;
+    case PARQUET_TEXT: strbuf_adds(out, "VARCHAR"); break;
+    case PARQUET_BYTES: strbuf_adds(out, bytes_type); break;
+    case PARQUET_DECIMAL: strbuf_addf(out, "DECIMAL(%d, %d)", PARQUET_DECIMAL_DIGITS, schema->scale); break;
+    case PARQUET_TIME: strbuf_adds(out, time_type_name(schema->logical)); break;
+    case PARQUET_LIST:
+        write_type(schema->items, bytes_type, out);
+        strbuf_adds(out, "[]");
+        break;
+    case PARQUET_MAP:
+        strbuf_adds(out, "MAP(VARCHAR, ");
+        write_type(schema->items, bytes_type, out);
+        strbuf_adds(out, ")");
+        break;
+    case PARQUET_PAIRS:
+        strbuf_adds(out, "STRUCT(\"key\" ");
+        write_type(schema->keys, bytes_type, out);
+        strbuf_adds(out, ", \"value\" ");
+        write_type(schema->items, bytes_type, out);
+        strbuf_adds(out, ")[]");
+        break;
+    case PARQUET_STRUCT:
+        for (int i = 0; i < schema->fields_n; i++) {
+            strbuf_adds(out, i ? ", " : "STRUCT(");
+            write_quoted(schema->fields[i].name, '"', out);
+            strbuf_adds(out, " ");
+            write_type(schema->fields[i].schema, bytes_type, out);
+        }
+        strbuf_adds(out, ")");
+    }
+}
+
+struct column_lists {
+    struct strbuf *selected; /* CAST("a" AS BLOB) AS "a", … */
+    struct strbuf read;      /* 'a': 'VARCHAR', … */
+};
+
+/* fixed_type NULL: the schema decides. */
+static void add_column(struct column_lists *lists, const char *name, const char *fixed_type,
+                       const struct connect_schema *schema) {
+    bool is_first = !lists->read.len;
+    strbuf_adds(lists->selected, is_first ? "CAST(" : ", CAST(");
+    write_quoted(name, '"', lists->selected);
+    strbuf_adds(lists->selected, " AS ");
+    if (fixed_type)
+        strbuf_adds(lists->selected, fixed_type);
+    else
+        write_type(schema, "BLOB", lists->selected);
+    strbuf_adds(lists->selected, ") AS ");
+    write_quoted(name, '"', lists->selected);
+
+    struct strbuf type;
+    strbuf_init(&type, lists->read.limit);
+    if (!fixed_type) write_type(schema, "VARCHAR", &type);
+    if (!is_first) strbuf_adds(&lists->read, ", ");
+    write_quoted(name, '\'', &lists->read);
+    strbuf_adds(&lists->read, ": ");
+    write_quoted(fixed_type ?: strbuf_str(&type), '\'', &lists->read);
+    lists->read.failed |= type.failed;
+    strbuf_free(&type);
+}
+
+static void add_columns(struct column_lists *lists, const struct output_format *format,
+                        const struct parquet_shape *shape) {
+    static const char *const fixed_types[OUTPUT_FIELDS] = {
+        [OUTPUT_TOPIC] = "VARCHAR",
+        [OUTPUT_PARTITION] = "INTEGER",
+        [OUTPUT_OFFSET] = "BIGINT",
+        [OUTPUT_TIMESTAMP] = "TIMESTAMPTZ",
+        [OUTPUT_HEADERS] = "STRUCT(\"key\" VARCHAR, \"value\" VARCHAR)[]"};
+    const struct connect_schema *value = shape->value.schema;
+
+    if (parquet_spreads_value(format, value)) {
+        for (int i = 0; i < value->fields_n; i++)
+            add_column(lists, value->fields[i].name, NULL, value->fields[i].schema);
+        return;
+    }
+    for (enum output_field field = 0; field < OUTPUT_FIELDS; field++)
+        if (format->has[field])
+            add_column(lists, output_field_name(field), fixed_types[field],
+                       field == OUTPUT_KEY ? shape->key.schema : value);
+}
+
+void parquet_write_query(const struct output_format *format, const struct parquet_shape *shape,
+                         const char *path, size_t longest_line, struct strbuf *out) {
+    struct column_lists lists = {out};
+    strbuf_init(&lists.read, out->limit);
+    strbuf_adds(out, "SELECT ");
+    add_columns(&lists, format, shape);
+
+    strbuf_adds(out, " FROM read_json(");
+    write_quoted(path, '\'', out);
+    strbuf_addf(out,
+                ", format = 'newline_delimited', records = true, auto_detect = false, "
+                "hive_partitioning = false, maximum_object_size = %zu, columns = {%s})",
+                longest_line + READER_LINE_MAX, strbuf_str(&lists.read));
+    out->failed |= lists.read.failed;
+    strbuf_free(&lists.read);
+}

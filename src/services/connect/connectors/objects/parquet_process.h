@@ -1,0 +1,23 @@
+/* Makes Parquet of rows (parquet_rows.h), in a process of its own for each object. So DuckDB's memory has a
+ * hard limit and is given back, a fault in it ends no other task, and a task that stops need not wait. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_OBJECTS_PARQUET_PROCESS_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_OBJECTS_PARQUET_PROCESS_H
+
+#include <stdatomic.h>
+
+#include "services/connect/connectors/objects/range.h"
+
+/* With this option, `ottla web` calls parquet_process_run. */
+#define PARQUET_PROCESS_OPTION "parquet-writer"
+
+/* Is DuckDB installed? It is not loaded. 0 or OE_INVALID. Any thread. */
+int parquet_process_check(struct connect_error *error);
+
+/* Replaces the object's rows with the file. Blocks. */
+int parquet_process_convert(struct range_object *object, const struct output_format *format,
+                            const atomic_bool *is_stopping, struct connect_error *error);
+
+/* The whole life of that process. 0, or an error that it has sent to its parent. */
+int parquet_process_run(void);
+
+#endif

@@ -1,0 +1,164 @@
+#include "services/connect/connectors/objects/settings.h"
+
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "services/connect/connectors/objects/parquet_process.h"
+#include "services/connect/connectors/output/outbound.h"
+
+enum { PREFIX_MAX = 400 }; /* leaves room in a name for the topic, twice */
+enum { TYPE_JSONL, TYPE_TEXT, TYPE_PARQUET };
+enum { COMPRESSED_NOT, COMPRESSED_BY_GZIP };
+
+/* clang-format off */
+const struct connect_key object_sink_keys[] = {
+    {"directory", CONNECT_KEY_STRING, CONNECT_IMPORTANT, NULL,
+     "The folder for the objects, beneath ottla.connect.allowed.paths. Give this or s3.bucket.name."},
+    {"s3.bucket.name", CONNECT_KEY_STRING, CONNECT_IMPORTANT | CONNECT_TARGET, NULL, "The bucket for the objects."},
+    {"s3.region", CONNECT_KEY_STRING, CONNECT_IMPORTANT | CONNECT_TARGET, "us-east-1", "The bucket's region."},
+    {"store.url", CONNECT_KEY_STRING, CONNECT_IMPORTANT | CONNECT_TARGET, NULL,
+     "The address of a server other than Amazon's, such as http://127.0.0.1:8333."},
+    {"aws.access.key.id", CONNECT_KEY_STRING, CONNECT_IMPORTANT, NULL, "The access key for S3."},
+    {"aws.secret.access.key", CONNECT_KEY_PASSWORD, CONNECT_IMPORTANT, NULL, "Its secret."},
+    {"aws.session.token", CONNECT_KEY_PASSWORD, 0, NULL, "The token, if the key is a temporary one."},
+    OUTBOUND_KEYS,
+    {"s3.request.timeout.ms", CONNECT_KEY_INT, 0, "30000",
+     "How long an upload may take before it is sent again. It gets 10 seconds more for each megabyte.",
+     NULL, 1, 3600000},
+
+    {"topics.dir", CONNECT_KEY_STRING, 0, "", "The folder or prefix beneath which the topics' folders are."},
+    {"path.period", CONNECT_KEY_STRING, 0, "day",
+     "A topic has a folder for each day or hour of its records' timestamps, in UTC.", "none,day,hour"},
+    {"format.output.type", CONNECT_KEY_STRING, CONNECT_IMPORTANT, "jsonl",
+     "jsonl: a line of JSON for each record. text: strings and bytes as they are. parquet: typed columns.",
+     "jsonl,text,parquet"},
+    {"file.compression.type", CONNECT_KEY_STRING, 0, NULL,
+     "Of jsonl and text; the default is gzip. Parquet has Snappy inside.", "none,gzip"},
+    OUTPUT_FORMAT_KEYS,
+
+    {"rotate.schedule.interval.ms", CONNECT_KEY_LONG, CONNECT_IMPORTANT, "60000",
+     "An object is closed this long after its first record was read, even if no other follows.",
+     NULL, 1, INT32_MAX},
+    {"flush.size", CONNECT_KEY_LONG, 0, NULL, "An object is closed at this many records.", NULL, 1, INT64_MAX},
+    {"file.max.bytes", CONNECT_KEY_INT, 0, "67108864",
+     "An object is closed at this many bytes, before compression.", NULL, 1, 256 << 20},
+    {"buffer.max.bytes", CONNECT_KEY_LONG, 0, "134217728",
+     "When the open objects of a task hold more bytes together, the largest is closed.", NULL, 1, INT64_C(1) << 36},
+
+    {"s3.part.size", CONNECT_KEY_INT, CONNECT_IGNORED, NULL, "An object is one request, so this is not used."},
+    {"s3.part.retries", CONNECT_KEY_INT, CONNECT_IGNORED, NULL,
+     "A store that is away is waited for without a limit, so this is not used."},
+    {"s3.retry.backoff.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, NULL,
+     "The pauses between attempts grow by themselves, so this is not used."},
+    {"retry.backoff.ms", CONNECT_KEY_LONG, CONNECT_IGNORED, NULL,
+     "The pauses between attempts grow by themselves, so this is not used."},
+    {0},
+};
+/* clang-format on */
+
+/* NULL also if it is empty. */
+static const char *given_text(const struct connect_config *config, const char *name) {
+    const char *text = connect_config_text(config, name);
+    return text && *text ? text : NULL;
+}
+
+bool object_sink_is_pinned(const struct connect_config *config) { return given_text(config, "directory"); }
+
+static enum object_type read_type(const struct connect_config *config) {
+    int type = connect_config_choice(config, "format.output.type");
+    bool is_plain = connect_config_choice(config, "file.compression.type") == COMPRESSED_NOT;
+
+    if (type == TYPE_PARQUET) return OBJECT_PARQUET;
+    if (type == TYPE_TEXT) return is_plain ? OBJECT_TEXT : OBJECT_TEXT_GZIP;
+    return is_plain ? OBJECT_JSONL : OBJECT_JSONL_GZIP;
+}
+
+void object_sink_settings_read(struct object_sink_settings *settings, const struct connect_config *config) {
+    *settings = (struct object_sink_settings){
+        .directory = given_text(config, "directory"),
+        .s3 = {.endpoint = given_text(config, "store.url"),
+               .region = connect_config_text(config, "s3.region"),
+               .bucket = given_text(config, "s3.bucket.name"),
+               .key_id = given_text(config, "aws.access.key.id"),
+               .secret_key = given_text(config, "aws.secret.access.key"),
+               .session_token = given_text(config, "aws.session.token"),
+               .timeout_ms = (int)connect_config_number(config, "s3.request.timeout.ms")},
+        .prefix = kstr_of(connect_config_text(config, "topics.dir")),
+        .layout = {read_type(config), (enum object_period)connect_config_choice(config, "path.period")},
+        .records_max = connect_config_number(config, "flush.size") ?: INT64_MAX,
+        .age_ms = connect_config_number(config, "rotate.schedule.interval.ms"),
+        .bytes_max = (size_t)connect_config_number(config, "file.max.bytes"),
+        .buffer_bytes = (size_t)connect_config_number(config, "buffer.max.bytes")};
+
+    if (settings->prefix.len && settings->prefix.s[settings->prefix.len - 1] == '/') settings->prefix.len--;
+    output_format_read(&settings->format, config);
+}
+
+/* ---- validation ---- */
+
+/* These go into headers. */
+static void validate_credential(const char *text, const char *key, struct connect_problems *problems) {
+    for (const char *c = text; c && *c; c++) {
+        if (*c > ' ' && *c < '\x7f') continue;
+        connect_problem_add(problems, key, "It may have only printable ASCII, without blanks.");
+        return;
+    }
+}
+
+static void validate_s3(const struct s3_settings *s3, const struct connect_config *config,
+                        const struct connect_guards *guards, struct connect_problems *problems) {
+    if (!s3->key_id || !s3->secret_key)
+        connect_problem_add(problems, s3->key_id ? "aws.secret.access.key" : "aws.access.key.id",
+                            "S3 needs aws.access.key.id and aws.secret.access.key, here or by a config "
+                            "provider. The server's own credentials are never used.");
+    validate_credential(s3->key_id, "aws.access.key.id", problems);
+    validate_credential(s3->session_token, "aws.session.token", problems);
+
+    if (!s3_is_valid_name(s3->bucket)) {
+        connect_problem_add(problems, "s3.bucket.name",
+                            "Give only the bucket's name. A prefix is topics.dir.");
+    } else if (!s3_is_valid_name(s3->region)) {
+        connect_problem_add(problems, "s3.region", "Give a region such as eu-central-1.");
+    } else if (s3->endpoint && !s3_is_valid_endpoint(s3->endpoint)) {
+        connect_problem_add(problems, "store.url",
+                            "Give http:// or https://, a host and a port, and no path.");
+    } else {
+        char *url = s3_bucket_url(s3);
+        outbound_validate(config, guards, url, s3->endpoint ? "store.url" : "s3.bucket.name", problems);
+        free(url);
+    }
+}
+
+static void validate_prefix(struct kstr prefix, struct connect_problems *problems) {
+    char *text = xstrndup(prefix.s, (size_t)prefix.len);
+    if (prefix.len && (prefix.len > PREFIX_MAX || !object_name_is_valid(text)))
+        connect_problem_add(
+            problems, "topics.dir",
+            "Give a relative path of at most %d bytes, none of whose parts begins with a dot.", PREFIX_MAX);
+    free(text);
+}
+
+void object_sink_validate(const struct connect_config *config, const struct connect_guards *guards,
+                          struct connect_problems *problems) {
+    struct object_sink_settings settings;
+    struct connect_error error;
+    object_sink_settings_read(&settings, config);
+
+    if (!settings.directory == !settings.s3.bucket)
+        connect_problem_add(problems, "directory", "Give either directory or s3.bucket.name.");
+    else if (!settings.directory)
+        validate_s3(&settings.s3, config, guards, problems);
+    else if (connect_guard_path(guards, settings.directory, &error))
+        connect_problem_add(problems, "directory", "%s", error.message);
+    validate_prefix(settings.prefix, problems);
+
+    int type = connect_config_choice(config, "format.output.type");
+    output_format_validate(config, type == TYPE_TEXT ? "format.output.type" : NULL, problems);
+    if (type != TYPE_PARQUET) return;
+
+    if (connect_config_choice(config, "file.compression.type") == COMPRESSED_BY_GZIP)
+        connect_problem_add(problems, "file.compression.type",
+                            "Parquet is compressed inside: leave this out.");
+    if (parquet_process_check(&error))
+        connect_problem_add(problems, "format.output.type", "%s", error.message);
+}

@@ -1,0 +1,1 @@
+sources += files('format.c', 'outbound.c')
