@@ -13,6 +13,7 @@
     PLUGIN(connect_source, file_stream_source) \
     PLUGIN(connect_sink, file_stream_sink) \
     /* PostgreSQL in */ \
+    PLUGIN(connect_source, postgres_source) \
     /* PostgreSQL out */ \
     PLUGIN(connect_sink, postgres_sink) \
     /* HTTP and objects */ \

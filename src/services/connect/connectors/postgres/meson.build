@@ -1,3 +1,4 @@
 subdir('sink')
+subdir('source')
 
 sources += files('connection.c', 'libpq.c', 'login.c')

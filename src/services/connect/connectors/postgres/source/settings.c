@@ -1,0 +1,248 @@
+#include "services/connect/connectors/postgres/source/settings.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+#include "base/java/regex.h"
+
+/* PostgreSQL's names have 63 bytes, which may triple in UTF-8. */
+enum { NAME_MAX_BYTES = 63, QUALIFIED_MAX = 1024 };
+
+#define LOWER_CASE_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789_"
+
+/* ---- patterns ---- */
+
+static struct kstr trim(struct kstr text) {
+    for (; text.len && isspace((unsigned char)text.s[0]); text.len--) text.s++;
+    while (text.len && isspace((unsigned char)text.s[text.len - 1])) text.len--;
+    return text;
+}
+
+/* Takes the next item off a list. A backslash keeps a separator in the item. */
+static struct kstr take_item(struct kstr *list, char separator) {
+    int32_t len = 0;
+    while (len < list->len && list->s[len] != separator)
+        len += list->s[len] == '\\' && len + 1 < list->len ? 2 : 1;
+
+    struct kstr item = {list->s, len};
+    int32_t taken = len < list->len ? len + 1 : len;
+    *list = (struct kstr){list->s + taken, list->len - taken};
+    return trim(item);
+}
+
+/* As in Debezium, "\," is a comma, so that a pattern can have {1\,3}. `table` may be null. */
+static int add_pattern(struct cdc_patterns *patterns, struct kstr table, struct kstr pattern,
+                       struct connect_error *error) {
+    struct strbuf text;
+    strbuf_init(&text, REGEX_LONGEST);
+    strbuf_adds(&text, "(?i)");
+    if (table.len >= 0) strbuf_addf(&text, "(?:%.*s)\\.", table.len, table.s);
+    for (int32_t i = 0; i < pattern.len; i++) {
+        bool escapes_comma = pattern.s[i] == '\\' && i + 1 < pattern.len && pattern.s[i + 1] == ',';
+        if (!escapes_comma) strbuf_add(&text, &pattern.s[i], 1);
+    }
+
+    struct regex *regex = NULL;
+    char why[REGEX_WHY] = "it is too long";
+    int rc = strbuf_ok(&text) ? regex_compile(REGEX_JAVA, text.s, text.len, &regex, why) : OE_LIMIT;
+    strbuf_free(&text);
+    if (rc)
+        return connect_fail(error, OE_INVALID, "'%.*s' is not a regular expression: %s", pattern.len,
+                            pattern.s, why);
+
+    vec_push(patterns, regex);
+    return 0;
+}
+
+static int add_patterns(struct cdc_patterns *patterns, struct kstr table, struct kstr list,
+                        struct connect_error *error) {
+    while (list.len > 0) {
+        struct kstr pattern = take_item(&list, ',');
+        int rc = pattern.len ? add_pattern(patterns, table, pattern, error) : 0;
+        if (rc) return rc;
+    }
+    return 0;
+}
+
+static int read_patterns(const struct connect_config *config, const char *key, struct cdc_patterns *patterns,
+                         struct cdc_problem *problem) {
+    problem->key = key;
+    return add_patterns(patterns, KSTR_NULL, kstr_of(connect_config_text(config, key)), &problem->error);
+}
+
+static int read_filter(const struct connect_config *config, const char *include, const char *exclude,
+                       struct cdc_filter *filter, struct cdc_problem *problem) {
+    int rc = read_patterns(config, include, &filter->include, problem);
+    if (!rc) rc = read_patterns(config, exclude, &filter->exclude, problem);
+    if (!rc && filter->include.n && filter->exclude.n)
+        return connect_fail(&problem->error, OE_INVALID, "Give either %s or %s, not both", include, exclude);
+    return rc;
+}
+
+static int read_key_columns(const struct connect_config *config, struct cdc_patterns *patterns,
+                            struct cdc_problem *problem) {
+    problem->key = "message.key.columns";
+
+    for (struct kstr list = kstr_of(connect_config_text(config, problem->key)); list.len > 0;) {
+        struct kstr columns = take_item(&list, ';');
+        if (!columns.len) continue;
+
+        struct kstr table = take_item(&columns, ':');
+        if (!table.len || !columns.len)
+            return connect_fail(&problem->error, OE_INVALID,
+                                "Write it as SCHEMA.TABLE:COLUMN,COLUMN with a semicolon between tables");
+        int rc = add_patterns(patterns, table, columns, &problem->error);
+        if (rc) return rc;
+    }
+    return 0;
+}
+
+int cdc_patterns_find(const struct cdc_patterns *patterns, const char *schema, const char *table,
+                      const char *column) {
+    if (!patterns->n) return -1;
+
+    char name[QUALIFIED_MAX];
+    if (column)
+        snprintf(name, sizeof name, "%s.%s.%s", schema, table, column);
+    else if (table)
+        snprintf(name, sizeof name, "%s.%s", schema, table);
+    else
+        snprintf(name, sizeof name, "%s", schema);
+
+    for (int i = 0; i < patterns->n; i++)
+        if (regex_matches(patterns->at[i], name, strlen(name))) return i;
+    return -1;
+}
+
+static bool passes(const struct cdc_filter *filter, const char *schema, const char *table,
+                   const char *column) {
+    if (filter->include.n) return cdc_patterns_find(&filter->include, schema, table, column) >= 0;
+    return cdc_patterns_find(&filter->exclude, schema, table, column) < 0;
+}
+
+bool cdc_settings_has_table(const struct cdc_settings *settings, const char *schema, const char *table) {
+    /* The last one is PostGIS's. */
+    bool is_builtin = !strcmp(schema, "pg_catalog") || !strcmp(schema, "information_schema") ||
+                      !strcmp(table, "spatial_ref_sys");
+    return !is_builtin && passes(&settings->schemas, schema, NULL, NULL) &&
+           passes(&settings->tables, schema, table, NULL);
+}
+
+bool cdc_settings_has_column(const struct cdc_settings *settings, const char *schema, const char *table,
+                             const char *column) {
+    return passes(&settings->columns, schema, table, column);
+}
+
+/* ---- the other keys ---- */
+
+static void read_connection(const struct connect_config *config, struct cdc_settings *settings) {
+    settings->target = (struct postgres_target){
+        .host = connect_config_text(config, "database.hostname"),
+        .port = (int)connect_config_number(config, "database.port"),
+        .database = connect_config_text(config, "database.dbname"),
+        .user = connect_config_text(config, "database.user"),
+        .password = connect_config_text(config, "database.password"),
+        .ssl_mode = connect_config_text(config, "database.sslmode"),
+        .root_cert = connect_config_text(config, "database.sslrootcert"),
+        .cert = connect_config_text(config, "database.sslcert"),
+        .key = connect_config_text(config, "database.sslkey"),
+        .key_password = connect_config_text(config, "database.sslpassword"),
+        .application = "ottla source",
+    };
+    settings->patience_ms = (int)connect_config_number(config, "database.query.timeout.ms");
+}
+
+static void read_modes(const struct connect_config *config, struct cdc_modes *modes) {
+    modes->decimal = connect_config_choice(config, "decimal.handling.mode");
+    modes->time = connect_config_choice(config, "time.precision.mode");
+    modes->binary = connect_config_choice(config, "binary.handling.mode");
+    modes->is_interval_text = connect_config_choice(config, "interval.handling.mode") == 1;
+    modes->is_hstore_map = connect_config_choice(config, "hstore.handling.mode") == 1;
+    modes->is_unknown_binary = connect_config_bool(config, "include.unknown.datatypes");
+    modes->money_digits = (int)connect_config_number(config, "money.fraction.digits");
+    modes->placeholder = kstr_of(connect_config_text(config, "unavailable.value.placeholder"));
+}
+
+static void read_events(const struct connect_config *config, struct cdc_settings *settings) {
+    settings->sends_tombstones = connect_config_bool(config, "tombstones.on.delete");
+    settings->sends_transactions = connect_config_bool(config, "provide.transaction.metadata");
+    settings->sends_context = connect_config_bool(config, "extended.headers.enabled");
+    settings->skips_unchanged = connect_config_bool(config, "skip.messages.without.change");
+    settings->adjusts_schema_names = connect_config_choice(config, "schema.name.adjustment.mode") == 1;
+    settings->adjusts_field_names = connect_config_choice(config, "field.name.adjustment.mode") == 1;
+
+    /* The items have passed the key's choices: four letters, and "none". */
+    size_t n = 0;
+    for (struct kstr list = kstr_of(connect_config_text(config, "skipped.operations")); list.len > 0;) {
+        struct kstr item = take_item(&list, ',');
+        if (item.len != 1) continue;
+
+        char letter = (char)tolower((unsigned char)item.s[0]);
+        if (!cdc_settings_skips(settings, letter) && n + 1 < sizeof settings->skipped)
+            settings->skipped[n++] = letter;
+    }
+}
+
+static bool is_made_of(const char *text, const char *allowed) {
+    return *text && !text[strspn(text, allowed)];
+}
+
+static int check_names(const struct cdc_settings *settings, struct cdc_problem *problem) {
+    struct connect_error *error = &problem->error;
+
+    problem->key = "topic.prefix";
+    if (!is_made_of(settings->prefix, LOWER_CASE_AND_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ.-"))
+        return connect_fail(error, OE_INVALID, "Use only letters, digits, dots, hyphens and underscores");
+
+    problem->key = "slot.name";
+    if (!is_made_of(settings->slot, LOWER_CASE_AND_DIGITS) || strlen(settings->slot) > NAME_MAX_BYTES)
+        return connect_fail(error, OE_INVALID, "Use up to 63 lower-case letters, digits and underscores");
+
+    problem->key = "publication.name";
+    if (!*settings->publication || strlen(settings->publication) > NAME_MAX_BYTES)
+        return connect_fail(error, OE_INVALID, "A publication's name has 1 to 63 bytes");
+
+    problem->key = "unavailable.value.placeholder";
+    if (!settings->modes.placeholder.len || !strncmp(settings->modes.placeholder.s, "hex:", 4))
+        return connect_fail(error, OE_INVALID, "Give a text that is not empty; 'hex:' is not supported");
+    return 0;
+}
+
+int cdc_settings_read(const struct connect_config *config, struct cdc_settings *settings,
+                      struct cdc_problem *problem) {
+    *settings = (struct cdc_settings){
+        .prefix = connect_config_text(config, "topic.prefix"),
+        .slot = connect_config_text(config, "slot.name"),
+        .publication = connect_config_text(config, "publication.name"),
+        .publish = connect_config_choice(config, "publication.autocreate.mode"),
+        .publishes_roots = connect_config_bool(config, "publish.via.partition.root"),
+        .takes_snapshot = connect_config_choice(config, "snapshot.mode") == 0,
+    };
+    read_connection(config, settings);
+    read_modes(config, &settings->modes);
+    read_events(config, settings);
+
+    int rc = check_names(settings, problem);
+    if (!rc)
+        rc = read_filter(config, "schema.include.list", "schema.exclude.list", &settings->schemas, problem);
+    if (!rc) rc = read_filter(config, "table.include.list", "table.exclude.list", &settings->tables, problem);
+    if (!rc)
+        rc = read_filter(config, "column.include.list", "column.exclude.list", &settings->columns, problem);
+    if (!rc)
+        rc = read_patterns(config, "snapshot.include.collection.list", &settings->snapshot_tables, problem);
+    if (!rc) rc = read_key_columns(config, &settings->key_columns, problem);
+    return rc;
+}
+
+void cdc_settings_free(struct cdc_settings *settings) {
+    struct cdc_patterns *all[] = {
+        &settings->schemas.include, &settings->schemas.exclude, &settings->tables.include,
+        &settings->tables.exclude,  &settings->columns.include, &settings->columns.exclude,
+        &settings->snapshot_tables, &settings->key_columns,
+    };
+
+    for (size_t i = 0; i < sizeof all / sizeof(struct cdc_patterns *); i++) {
+        vec_each (regex, all[i]) regex_free(*regex);
+        vec_free(all[i]);
+    }
+}

@@ -1,0 +1,66 @@
+/* The source's keys (keys.c), and what their values say (settings.c). Pure. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_SETTINGS_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_SETTINGS_H
+
+#include "base/vec.h"
+#include "services/connect/config/key.h"
+#include "services/connect/connectors/postgres/connection.h"
+#include "services/connect/connectors/postgres/source/types.h"
+
+struct regex;
+
+/* Why the source cannot start, and the key that validation shows it at. */
+struct cdc_problem {
+    const char *key;
+    struct connect_error error;
+};
+
+/* Java's patterns, which match a whole name in any case. */
+struct cdc_patterns {
+    VEC_OF(struct regex *);
+};
+
+/* At most one of the two has patterns. */
+struct cdc_filter {
+    struct cdc_patterns include, exclude;
+};
+
+/* It borrows from the configuration. */
+struct cdc_settings {
+    struct postgres_target target;
+    int patience_ms; /* 0: for ever */
+
+    const char *prefix, *slot, *publication;
+    enum { CDC_PUBLISH_ALL, CDC_PUBLISH_NEVER, CDC_PUBLISH_FILTERED, CDC_PUBLISH_EMPTY } publish;
+    bool publishes_roots, takes_snapshot;
+
+    struct cdc_filter schemas, tables, columns;
+    struct cdc_patterns snapshot_tables;
+    struct cdc_patterns key_columns; /* of SCHEMA.TABLE.COLUMN, in the order that keys get */
+
+    char skipped[5]; /* letters of operations */
+    bool sends_tombstones, sends_transactions, sends_context, skips_unchanged;
+    bool adjusts_schema_names, adjusts_field_names;
+    struct cdc_modes modes;
+};
+
+extern const struct connect_key cdc_keys[];
+
+/* 0 or OE_INVALID. Free the settings in either case. */
+int cdc_settings_read(const struct connect_config *config, struct cdc_settings *settings,
+                      struct cdc_problem *problem);
+void cdc_settings_free(struct cdc_settings *settings);
+
+/* The index of the first pattern that matches the parts, with dots between them; -1: none. The table and the
+ * column may be NULL. */
+int cdc_patterns_find(const struct cdc_patterns *patterns, const char *schema, const char *table,
+                      const char *column);
+bool cdc_settings_has_table(const struct cdc_settings *settings, const char *schema, const char *table);
+bool cdc_settings_has_column(const struct cdc_settings *settings, const char *schema, const char *table,
+                             const char *column);
+
+static inline bool cdc_settings_skips(const struct cdc_settings *settings, char operation) {
+    return strchr(settings->skipped, operation);
+}
+
+#endif

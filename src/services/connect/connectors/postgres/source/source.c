@@ -1,0 +1,392 @@
+/* Debezium's connector for PostgreSQL: a snapshot of the tables, then their changes from a logical slot.
+ *
+ * What a start does depends on what it finds:
+ *
+ *   offset         slot     it
+ *   none           missing  creates the slot, reads the tables as of the slot's point, and streams from there
+ *   none, or one   exists   reads the tables as they are now, and streams from the slot's older point. Some
+ *   of a snapshot           changes repeat, but a row that was sent and has since been deleted gets its delete
+ *   of the stream  exists   streams from the offset
+ *   any            missing  fails, because the changes since the offset are lost
+ *
+ * The other files of the folder, from the bottom up: pgoutput (parsing), times, types and values (columns),
+ * table and events (records), position (offsets), catalog, publication and server (statements), snapshot,
+ * changes and stream (the two phases). */
+#include "services/connect/plugin/source.h"
+
+#include <stdio.h>
+
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "services/connect/connectors/postgres/source/catalog.h"
+#include "services/connect/connectors/postgres/source/publication.h"
+#include "services/connect/connectors/postgres/source/snapshot.h"
+#include "services/connect/connectors/postgres/source/stream.h"
+#include "services/connect/plugins/lists.h"
+
+#define START_AGAIN "For a new snapshot, stop the connector, delete its offsets and resume it."
+
+enum {
+    WATCH_MS = 2000,       /* between two looks at the slot */
+    SLOT_WAIT_MS = 3000,   /* before the status says why the slot is not made yet */
+    VALIDATION_MS = 10000, /* for each statement */
+};
+
+struct source {
+    struct connect_task *task;
+    struct cdc_settings settings;
+    struct cdc_server server;
+    struct cdc_events events;
+    char *partition;
+
+    struct cdc_position position;  /* where the stream starts */
+    struct cdc_snapshot *snapshot; /* or NULL */
+    bool is_unstored;              /* no offset has that position yet */
+    bool is_streaming;
+    struct cdc_stream stream;
+    int64_t watched_ms;
+};
+
+/* The prefix has no character that JSON would escape. */
+static char *make_partition(const char *prefix) { return xasprintf("{\"server\":\"%s\"}", prefix); }
+
+/* The server refuses no row of ours, whatever the state of its error. */
+static int as_source_error(int rc) { return rc == OE_MALFORMED ? OE_INVALID : rc; }
+
+/* ---- the start ---- */
+
+/* The server makes a slot only once all transactions that write have ended, which may take any time. */
+static int wait_for_slot(struct source *source, struct connect_error *error) {
+    struct postgres *db = &source->server.replication;
+    int64_t began_ms = clock_mono_ms();
+
+    int rc = postgres_flush(db, error);
+    while (!rc && db->pq.isBusy(db->conn)) {
+        if (clock_mono_ms() - began_ms >= SLOT_WAIT_MS) {
+            struct cdc_slot slot; /* only to notice a silent server */
+            rc = cdc_server_read_slot(&source->server, &slot, error);
+            if (rc) return rc;
+
+            connect_fail(error, OE_AGAIN,
+                         "PostgreSQL creates the slot %s when its older transactions have ended. See "
+                         "pg_stat_activity and pg_prepared_xacts.",
+                         source->settings.slot);
+            if (!source->task->wait(source->task, error, 0)) return OE_CLOSED;
+        }
+        rc = postgres_receive(db, SLOT_WAIT_MS, error);
+    }
+
+    source->task->resume(source->task);
+    return rc;
+}
+
+/* With a snapshot, the connection's transaction sees exactly what committed before the slot's point. */
+static int create_slot(struct source *source, struct connect_error *error) {
+    struct postgres *db = &source->server.replication;
+    char sql[160];
+    snprintf(sql, sizeof sql, "CREATE_REPLICATION_SLOT \"%s\" LOGICAL pgoutput %s", source->settings.slot,
+             source->position.is_in_snapshot ? "USE_SNAPSHOT" : "NOEXPORT_SNAPSHOT");
+    if (!db->pq.sendQuery(db->conn, sql)) return postgres_fail(db, NULL, error);
+
+    int rc = wait_for_slot(source, error);
+    return rc ? rc : postgres_finish(db, NULL, error);
+}
+
+/* Can the slot give each change after the stored position? */
+static int check_position(const struct source *source, const struct cdc_slot *slot,
+                          struct connect_error *error) {
+    const struct cdc_position *stored = &source->position;
+    const char *name = source->settings.slot;
+
+    if (!slot->exists)
+        return connect_fail(error, OE_INVALID,
+                            "The replication slot %s is gone, and with it the changes since the connector's "
+                            "offset. " START_AGAIN,
+                            name);
+    if (stored->done_lsn > slot->wal_end_lsn && !slot->is_standby)
+        return connect_fail(error, OE_INVALID,
+                            "The connector's offset (" CDC_LSN ") is beyond the end of the WAL (" CDC_LSN
+                            "): this is another database, or it was restored. " START_AGAIN,
+                            CDC_LSN_PARTS(stored->done_lsn), CDC_LSN_PARTS(slot->wal_end_lsn));
+
+    /* Debezium's driver may confirm keep-alives without storing them. */
+    if (stored->done_lsn && slot->confirmed_lsn > stored->done_lsn && !stored->is_foreign)
+        return connect_fail(error, OE_INVALID,
+                            "The slot %s (" CDC_LSN ") is beyond the connector's offset (" CDC_LSN
+                            "): another program has read it, or it was created again. The changes between "
+                            "them are lost. " START_AGAIN,
+                            name, CDC_LSN_PARTS(slot->confirmed_lsn), CDC_LSN_PARTS(stored->done_lsn));
+    return 0;
+}
+
+static int check_slot(const struct source *source, const struct cdc_slot *slot, bool has_offset,
+                      struct connect_error *error) {
+    if (slot->user_pid)
+        return connect_fail(error, OE_AGAIN,
+                            "The replication slot %s is in use by PostgreSQL's process %d. If that serves "
+                            "another connector, give this one its own slot.name.",
+                            source->settings.slot, slot->user_pid);
+    if (has_offset) return check_position(source, slot, error);
+    return slot->exists ? 0 : cdc_slot_check_room(slot, error);
+}
+
+static int begin_snapshot(struct source *source, struct connect_error *error) {
+    struct postgres *db = &source->server.replication;
+    source->position.time_us = clock_wall_ms() * 1000;
+    struct cdc_moment moment = {.lsn = source->position.done_lsn, .time_us = source->position.time_us};
+    LOG_INFO("connect", "%s: the snapshot begins, at " CDC_LSN, source->task->connector,
+             CDC_LSN_PARTS(moment.lsn));
+
+    /* A lock may take any time. */
+    db->patience_ms = 0;
+    int rc = cdc_snapshot_begin(&source->server, &source->events, &moment, &source->snapshot, error);
+    db->patience_ms = source->settings.patience_ms;
+    return rc;
+}
+
+/* The publication comes before the slot, because the server looks it up as of the time of each change. */
+static int prepare(struct source *source, bool has_offset, struct cdc_problem *problem) {
+    struct cdc_server *server = &source->server;
+    struct cdc_position *position = &source->position;
+    struct connect_error *error = &problem->error;
+
+    position->is_in_snapshot = source->settings.takes_snapshot && (!has_offset || position->is_in_snapshot);
+    source->is_unstored = !has_offset;
+
+    struct cdc_slot slot;
+    int rc = cdc_server_read_slot(server, &slot, error);
+    if (!rc) rc = check_slot(source, &slot, has_offset, error);
+    if (!rc)
+        rc = cdc_publication_prepare(&server->catalog, &source->settings, false, position->is_in_snapshot,
+                                     problem);
+    if (!rc && position->is_in_snapshot)
+        rc = postgres_run(&server->replication, "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ", error);
+    if (!rc && !slot.exists) {
+        rc = create_slot(source, error);
+        if (!rc) rc = cdc_server_read_slot(server, &slot, error);
+    }
+    if (rc) return rc;
+
+    if (!position->is_in_snapshot) {
+        if (position->done_lsn < slot.confirmed_lsn) position->done_lsn = slot.confirmed_lsn;
+        return 0;
+    }
+    *position = (struct cdc_position){.done_lsn = slot.confirmed_lsn, .is_in_snapshot = true};
+    return begin_snapshot(source, error);
+}
+
+static void stop_source(void *instance) {
+    struct source *source = instance;
+
+    cdc_snapshot_destroy(source->snapshot);
+    cdc_stream_free(&source->stream);
+    cdc_server_close(&source->server);
+    cdc_events_free(&source->events);
+    cdc_settings_free(&source->settings);
+    free(source->partition);
+    free(source);
+}
+
+static int open_source(struct source *source, const struct connect_config *config,
+                       const struct source_offset *offsets, int offsets_n, struct cdc_problem *problem) {
+    struct connect_task *task = source->task;
+    struct cdc_settings *settings = &source->settings;
+    int rc = cdc_settings_read(config, settings, problem);
+    if (rc) return rc;
+
+    bool has_offset = false;
+    source->partition = make_partition(settings->prefix);
+    for (int i = 0; i < offsets_n && !has_offset; i++) {
+        has_offset = kstr_is(offsets[i].partition, source->partition);
+        if (has_offset) rc = cdc_position_read(offsets[i].offset, &source->position, &problem->error);
+    }
+
+    if (!rc) rc = cdc_events_init(&source->events, settings, task->schemas, clock_entropy(), &problem->error);
+    if (!rc) rc = cdc_server_open(&source->server, settings, task->guards, &task->is_stopping, problem);
+    return rc ? rc : prepare(source, has_offset, problem);
+}
+
+static int start_source(struct connect_task *task, const struct connect_config *config,
+                        const struct source_offset *offsets, int offsets_n, void **instance,
+                        struct connect_error *error) {
+    struct cdc_problem problem = {0};
+    struct source *source = xcalloc(1, sizeof *source);
+    source->task = task;
+
+    int rc = open_source(source, config, offsets, offsets_n, &problem);
+    if (rc) {
+        *error = problem.error;
+        stop_source(source);
+        return as_source_error(rc);
+    }
+    *instance = source;
+    return 0;
+}
+
+/* ---- polls ---- */
+
+/* Updates the figures of the status, and notices a server that has gone silent. */
+static int watch_slot(struct source *source, struct connect_error *error) {
+    struct connect_task *task = source->task;
+    int64_t now_ms = clock_mono_ms();
+    if (source->watched_ms && now_ms - source->watched_ms < WATCH_MS) return 0;
+    source->watched_ms = now_ms;
+
+    struct cdc_slot slot;
+    int rc = cdc_server_read_slot(&source->server, &slot, error);
+    if (rc) return rc;
+
+    /* Until the stream has the slot, another program can drop or read it. */
+    if (!source->is_streaming) rc = check_position(source, &slot, error);
+    if (rc) return rc;
+
+    const struct cdc_position *position =
+        source->is_streaming ? &source->stream.changes.position : &source->position;
+    task->slot_bytes = slot.wal_end_lsn > slot.restart_lsn ? slot.wal_end_lsn - slot.restart_lsn : 0;
+    task->behind_bytes = slot.wal_end_lsn > position->done_lsn ? slot.wal_end_lsn - position->done_lsn : 0;
+
+    /* While the server decodes a large transaction it may not answer, and would begin anew with each try. */
+    int patience_ms = source->settings.patience_ms;
+    bool is_working = slot.user_pid && !slot.is_user_idle;
+    if (patience_ms && !is_working && cdc_stream_silence_ms(&source->stream) >= patience_ms)
+        return connect_fail(error, OE_AGAIN, "PostgreSQL has not answered for %d s", patience_ms / 1000);
+    return 0;
+}
+
+static int add_offset(const struct source *source, const struct cdc_position *position,
+                      struct source_batch *batch, struct connect_error *error) {
+    const char *offset = cdc_position_write(position, batch->arena);
+    if (!offset) return cdc_fail_size(NULL, error);
+
+    vec_push(&batch->offsets, (struct source_offset){kstr_of(source->partition), kstr_of(offset)});
+    return 0;
+}
+
+static int poll_snapshot(struct source *source, struct source_batch *batch, int wait_ms,
+                         struct connect_error *error) {
+    bool is_done;
+    int rc = cdc_snapshot_poll(source->snapshot, batch, wait_ms, &is_done, error);
+    source->task->behind_ms = clock_wall_ms() - source->position.time_us / 1000;
+    if (rc || (!is_done && !batch->records.n)) return rc;
+
+    if (is_done) {
+        LOG_INFO("connect", "%s: the snapshot has ended", source->task->connector);
+        source->position.is_in_snapshot = false;
+        source->watched_ms = 0;
+    }
+    source->is_unstored = false;
+    return add_offset(source, &source->position, batch, error);
+}
+
+static int poll_stream(struct source *source, struct source_batch *batch, int wait_ms,
+                       struct connect_error *error) {
+    struct cdc_stream *stream = &source->stream;
+    if (!source->is_streaming) {
+        cdc_snapshot_destroy(source->snapshot);
+        source->snapshot = NULL;
+        source->is_streaming = true;
+        int rc = cdc_stream_start(stream, &source->server, &source->events, &source->position, error);
+        if (rc) return rc;
+    }
+
+    bool is_to_store;
+    int rc = cdc_stream_poll(stream, batch, wait_ms, &is_to_store, error);
+    if (rc) return rc;
+
+    /* The two clocks may differ. */
+    const struct cdc_position *position = &stream->changes.position;
+    int64_t age_ms = clock_wall_ms() - position->time_us / 1000;
+    bool is_busy = batch->records.n || position->commit_lsn;
+    source->task->behind_ms = is_busy && age_ms > 0 ? age_ms : 0;
+
+    return is_to_store ? add_offset(source, position, batch, error) : 0;
+}
+
+static int poll_source(void *instance, struct source_batch *batch, int wait_ms, struct connect_error *error) {
+    struct source *source = instance;
+    int rc = watch_slot(source, error);
+    if (rc) return as_source_error(rc);
+
+    if (source->position.is_in_snapshot) return as_source_error(poll_snapshot(source, batch, wait_ms, error));
+    if (!source->is_unstored) return as_source_error(poll_stream(source, batch, wait_ms, error));
+
+    /* Without a snapshot, this first offset is what lets a later start notice that the slot is gone. */
+    source->is_unstored = false;
+    return add_offset(source, &source->position, batch, error);
+}
+
+static void confirm_batch(void *instance) {
+    struct source *source = instance;
+    if (source->is_streaming) cdc_stream_confirm(&source->stream);
+}
+
+/* ---- for the API ---- */
+
+/* A slot that is in use is no problem: the connector may be running. */
+static int try_server(struct cdc_server *server, const struct cdc_settings *settings,
+                      const struct connect_guards *guards, struct cdc_problem *problem) {
+    int rc = cdc_server_open(server, settings, guards, NULL, problem);
+    if (rc) return rc;
+
+    struct cdc_slot slot;
+    problem->key = "slot.name";
+    rc = cdc_server_read_slot(server, &slot, &problem->error);
+    if (!rc && !slot.exists) rc = cdc_slot_check_room(&slot, &problem->error);
+    if (rc) return rc;
+
+    /* A table that is locked for the moment says nothing about the configuration. */
+    bool will_read = settings->takes_snapshot && !slot.exists;
+    rc = cdc_publication_prepare(&server->catalog, settings, true, will_read, problem);
+    return rc == OE_AGAIN && !strcmp(server->catalog.state, "55P03") ? 0 : rc;
+}
+
+static void validate(const struct connect_config *config, const struct connect_guards *guards,
+                     struct connect_problems *problems) {
+    struct cdc_settings settings;
+    struct cdc_server server = {0};
+    struct cdc_problem problem = {0};
+
+    int rc = cdc_settings_read(config, &settings, &problem);
+    settings.patience_ms = VALIDATION_MS;
+    if (!rc) rc = try_server(&server, &settings, guards, &problem);
+    if (rc) connect_problem_add(problems, problem.key, "%s", problem.error.message);
+
+    cdc_server_close(&server);
+    cdc_settings_free(&settings);
+}
+
+static const char *parting_note(const struct connect_config *config, struct arena *arena) {
+    const char *slot = connect_config_text(config, "slot.name");
+    return arena_printf(arena,
+                        "The replication slot %s stays, and PostgreSQL keeps all new WAL for it until its "
+                        "disk is full. Unless a connector will go on from there, run: "
+                        "SELECT pg_drop_replication_slot('%s')",
+                        slot, slot);
+}
+
+static int check_offset(const struct connect_config *config, const struct source_offset *offset,
+                        struct connect_error *error) {
+    /* Null removes an offset, also one of an earlier topic.prefix. */
+    if (offset->offset.len < 0) return 0;
+
+    struct cdc_position position;
+    char *partition = make_partition(connect_config_text(config, "topic.prefix"));
+    int rc = cdc_position_read(offset->offset, &position, error);
+    if (!kstr_is(offset->partition, partition))
+        rc = connect_fail(error, OE_INVALID, "The connector's only partition is %s", partition);
+    free(partition);
+    return rc;
+}
+
+const struct connect_source postgres_source = {
+    .plugin = {CONNECT_SOURCE, "io.debezium.connector.postgresql.PostgresConnector",
+               "Rows and changes of PostgreSQL's tables", cdc_keys, validate},
+    .task_class = "io.debezium.connector.postgresql.PostgresConnectorTask",
+    .parting_note = parting_note,
+    .check_offset = check_offset,
+    .start = start_source,
+    .poll = poll_source,
+    .committed = confirm_batch,
+    .stop = stop_source,
+};

@@ -1,0 +1,94 @@
+/* A table as the source sends it: its topic, columns, key and schemas. Pure. */
+#ifndef OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_TABLE_H
+#define OTTLA_SERVICES_CONNECT_CONNECTORS_POSTGRES_SOURCE_TABLE_H
+
+#include "services/connect/connectors/postgres/source/settings.h"
+
+struct cdc_column {
+    const char *name;
+    struct cdc_type type;
+    bool is_optional;
+    bool is_identity; /* old rows have it */
+    /* Its place from 1 in the primary key, in the index of the replica identity, and in the first unique
+     * index; 0: it is not there. */
+    int in_primary, in_identity, in_unique;
+
+    /* Set by cdc_table_shape. */
+    const char *field;
+    bool is_in_value, is_in_key;
+};
+
+struct cdc_table {
+    struct arena arena; /* has all that the table points to, but for the schemas */
+    uint32_t id;
+    const char *schema, *name;
+    char identity; /* as in pgoutput.h */
+    struct cdc_column *columns;
+    int columns_n;
+    int primary_n, unique_n; /* columns of those indexes; `columns` may lack some of them */
+
+    /* Set by cdc_table_shape. */
+    const char *qualified_name, *topic;
+    const char *schema_stem; /* before ".Key", ".Value" and ".Envelope" */
+    int *key;                /* indexes of columns */
+    int key_n, fields_n;
+
+    /* Set by cdc_table_make_schemas. */
+    const struct connect_schema *key_schema; /* NULL: there is no key */
+    const struct connect_schema *envelope_schema;
+};
+
+/* The schemas that all tables share. */
+struct cdc_schemas {
+    struct connect_schemas *pool;
+    const struct connect_schema *source, *transaction; /* parts of the envelope */
+    const struct connect_schema *boundary_key, *boundary_value;
+};
+
+/* The fields of the envelope, and those of its `source`, which Debezium calls the source info. */
+enum {
+    ENVELOPE_BEFORE,
+    ENVELOPE_AFTER,
+    ENVELOPE_SOURCE,
+    ENVELOPE_TRANSACTION,
+    ENVELOPE_OP,
+    ENVELOPE_TS_MS,
+    ENVELOPE_TS_US,
+    ENVELOPE_TS_NS,
+    ENVELOPE_FIELDS
+};
+enum {
+    INFO_VERSION,
+    INFO_CONNECTOR,
+    INFO_NAME,
+    INFO_TS_MS,
+    INFO_SNAPSHOT,
+    INFO_DB,
+    INFO_SEQUENCE,
+    INFO_TS_US,
+    INFO_TS_NS,
+    INFO_SCHEMA,
+    INFO_TABLE,
+    INFO_XID,
+    INFO_LSN,
+    INFO_XMIN,
+    INFO_ORIGIN,
+    INFO_ORIGIN_LSN,
+    INFO_FIELDS
+};
+
+/* Errors of all these are OE_INVALID. */
+int cdc_schemas_make(struct cdc_schemas *schemas, struct connect_schemas *pool, struct connect_error *error);
+
+/* It has no columns yet. */
+struct cdc_table *cdc_table_create(uint32_t id, const char *schema, const char *name, char identity);
+void cdc_table_destroy(struct cdc_table *table); /* NULL is allowed */
+
+/* Once it has its columns: chooses names, fields and the key. */
+int cdc_table_shape(struct cdc_table *table, const struct cdc_settings *settings,
+                    struct connect_error *error);
+/* After that, and again if a column's type or is_optional has changed. */
+int cdc_table_make_schemas(struct cdc_table *table, const struct cdc_modes *modes,
+                           const struct cdc_schemas *schemas, struct connect_error *error);
+
+#endif
