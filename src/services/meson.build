@@ -1,4 +1,5 @@
 subdir('alerts')
+subdir('collect')
 subdir('connect')
 subdir('console')
 subdir('host')

@@ -5,5 +5,6 @@ sources += files(
 )
 sources += files('private_dir.c')
 subdir('objects')
+sources += files('folder_watch.c', 'foreign_file.c', 'readable.c')
 subdir('sim')
 sources += files('line_file.c')

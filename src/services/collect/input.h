@@ -24,8 +24,10 @@ struct collect_record {
 
 struct collect_batch {
     void (*add)(struct collect_batch *batch, const struct collect_record *record);
-    bool is_full;      /* the input stops soon, and goes on at the next read */
-    int32_t value_max; /* bytes; an input that cannot hold a longer value gives it in parts. 0: 1,000,000 */
+    bool is_full; /* the input stops soon, and goes on at the next read */
+    /* Bytes of a value with its log and path; an input that cannot hold a longer value gives it in parts.
+     * 0: 1,000,000. */
+    int32_t value_max;
 };
 
 /* One thing that an input follows, for the terminal and the metrics. */

@@ -1,0 +1,32 @@
+/* The bytes of a log's file, which may be compressed by gzip. Such a file is read from its beginning again
+ * when a view begins before the previous one. One owner; blocks. */
+#ifndef OTTLA_SERVICES_COLLECT_FILES_CONTENT_H
+#define OTTLA_SERVICES_COLLECT_FILES_CONTENT_H
+
+#include "base/strbuf.h"
+
+/* So many bytes before the end stay in memory after content_size. */
+enum { CONTENT_KEPT = 1024 };
+
+struct content {
+    int fd;                /* borrowed; the owner may exchange it for another unless it is gzip */
+    struct gunzip *gunzip; /* NULL: the bytes are taken as they are */
+    struct strbuf buffer;
+    bool is_damaged; /* the gzip has ended too early, or is wrong: the content ends there */
+};
+
+void content_init(struct content *c, int fd, bool is_gzip);
+void content_free(struct content *c);
+
+/* Points *bytes at up to n bytes from `at` on, until the next call. Returns how many, fewer only at the end;
+ * or OE_IO with the reason in errno. */
+int64_t content_view(struct content *c, int64_t at, size_t n, const char **bytes);
+/* The number of bytes, or OE_IO. It decompresses all of a gzip. */
+int64_t content_size(struct content *c);
+/* What the trailer of a gzip says of that, modulo 4 GiB; or OE_IO. */
+int64_t content_stated_size(const struct content *c);
+/* Is it a gzip whose trailer has this size, and so large that decompressing it to make sure would hold up the
+ * other logs? */
+bool content_is_large_gzip_of(const struct content *c, int64_t size);
+
+#endif

@@ -1,0 +1,458 @@
+/* Finds out what has changed. There are three kinds of look, from cheap to costly:
+ *
+ *   a listing of one folder   matches the files of its dirty families to their generations
+ *   a walk of the patterns    finds new families
+ *   a scan                    walks, lists every folder, and measures every file
+ *
+ * Events of inotify only start the first two earlier. A folder without events is polled. The more files
+ * there are, the rarer are scans, so that an idle follower costs about the same for any number of them. */
+#include <errno.h>
+
+#include "base/container_of.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/folder_watch.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "services/collect/files/match.h"
+#include "services/collect/files/patterns.h"
+
+enum {
+    NS_PER_MS = 1000000,
+    SCAN_LEAST_MS = 2000,
+    SCAN_MS_PER_NAME = 15,
+    SCAN_MOST_MS = 30000,
+    WALK_LEAST_MS = 100,
+    WALK_NAMES_PER_MS = 20,
+    COARSE_TIME_MS = 2000, /* a folder may change again without getting a new time */
+};
+
+static char *join_path(const char *folder, const char *name, size_t len) {
+    return xasprintf("%s/%.*s", strcmp(folder, "/") ? folder : "", (int)len, name);
+}
+
+/* ---- folders and their watches ---- */
+
+static struct folder *find_or_add_folder(struct follower *f, const char *path, size_t len) {
+    struct folder *folder = hashmap_get(&f->folders, path, len);
+    if (folder) return folder;
+
+    folder = xcalloc(1, sizeof *folder);
+    folder->path = xstrndup(path, len);
+    folder->watch = -1;
+    hashmap_init(&folder->families, f->folders.seed);
+    hashmap_put(&f->folders, folder->path, len, folder);
+    return folder;
+}
+
+static void unwatch_folder(struct follower *f, struct folder *folder) {
+    if (folder->watch < 0) return;
+
+    hashmap_del(&f->watched, &folder->watch, sizeof folder->watch);
+    folder_watch_remove(f->input.wake_fd, folder->watch);
+    folder->watch = -1;
+}
+
+static void add_watch(struct follower *f, struct folder *folder) {
+    int watch = OE_LIMIT;
+    folder->watches_writes = folder->families.count > 0;
+    if (f->input.wake_fd >= 0)
+        watch = folder_watch_add(f->input.wake_fd, folder->path, folder->watches_writes);
+
+    if (watch == OE_LIMIT && !f->has_told_of_watches) {
+        LOG_WARN("collect", "%s is polled, because inotify has reached a limit; see fs.inotify in sysctl",
+                 folder->path);
+        f->has_told_of_watches = true;
+    }
+    if (watch >= 0 && watch == folder->watch) return;
+
+    /* A second mount of a folder gets the watch of the first, and is polled. */
+    unwatch_folder(f, folder);
+    if (watch < 0 || hashmap_get(&f->watched, &watch, sizeof watch)) return;
+    folder->watch = watch;
+    hashmap_put(&f->watched, &folder->watch, sizeof folder->watch, folder);
+}
+
+static void list_soon(struct follower *f, struct folder *folder) {
+    if (folder->families.count > 0) folder->needs_listing = f->needs_listing = true;
+}
+
+/* Puts the watch on the folder that has this path now. Returns whether its names may have changed. */
+static bool check_folder(struct follower *f, struct folder *folder) {
+    struct foreign_stat stat = {0};
+    folder->is_missing = foreign_stat(folder->path, &stat) == OE_NOTFOUND;
+    bool is_other = !file_identity_equal(&stat.identity, &folder->stat.identity);
+    bool has_changed = is_other || stat.mtime_ns != folder->stat.mtime_ns;
+    folder->stat = stat;
+
+    if (is_other) {
+        unwatch_folder(f, folder);
+        list_soon(f, folder);
+    }
+    bool lacks_writes = folder->families.count > 0 && !folder->watches_writes;
+    if (!folder->is_missing && (is_other || lacks_writes)) add_watch(f, folder);
+
+    f->has_polled_folders |= folder->watch < 0 && !folder->is_missing;
+    return has_changed || f->wall_ms - stat.mtime_ns / NS_PER_MS < COARSE_TIME_MS;
+}
+
+static void free_folder(struct follower *f, struct folder *folder) {
+    hashmap_each (struct family, family, &folder->families) family_free(f, family);
+    unwatch_folder(f, folder);
+    hashmap_free(&folder->families);
+    free(folder->path);
+    free(folder);
+}
+
+void follower_free_folders(struct follower *f) {
+    hashmap_each (struct folder, folder, &f->folders) free_folder(f, folder);
+}
+
+/* ---- families ---- */
+
+static struct family *find_family(const struct folder *folder, const char *name) {
+    return folder->families.count ? hashmap_get(&folder->families, name, name_parse(name).base_len) : NULL;
+}
+
+static struct family *find_or_add_family(struct follower *f, struct folder *folder, const char *base,
+                                         size_t len) {
+    struct family *family = hashmap_get(&folder->families, base, len);
+    if (family) return family;
+
+    family = xcalloc(1, sizeof *family);
+    family->folder = folder;
+    family->name = join_path(folder->path, base, len);
+    family->base = family->name + strlen(family->name) - len;
+    family->is_new = true;
+    hashmap_put(&folder->families, family->base, len, family);
+    family_make_dirty(f, family);
+    return family;
+}
+
+static struct folder *folder_of_path(struct follower *f, const char *path) {
+    size_t len = (size_t)(strrchr(path, '/') - path);
+    return find_or_add_folder(f, path, len ? len : 1);
+}
+
+struct family *follower_family_of(struct follower *f, const char *path) {
+    const char *base = strrchr(path, '/') + 1;
+    return find_or_add_family(f, folder_of_path(f, path), base, strlen(base));
+}
+
+/* ---- events ---- */
+
+static void on_event(void *context, int watch, enum folder_event event, const char *name) {
+    struct follower *f = context;
+    struct folder *folder = hashmap_get(&f->watched, &watch, sizeof watch);
+    if (event == FOLDER_OVERFLOW) f->scan_due_ms = 0;
+    if (!folder) return;
+
+    if (event != FOLDER_WRITTEN) f->needs_walk = true;
+    if (event == FOLDER_GONE) {
+        unwatch_folder(f, folder);
+        folder->stat = (struct foreign_stat){0};
+        check_folder(f, folder);
+        list_soon(f, folder);
+        return;
+    }
+
+    struct family *family = find_family(folder, name);
+    if (family && event == FOLDER_WRITTEN) family_wake(f, family);
+    if (family && event == FOLDER_CHANGED) family_make_dirty(f, family);
+}
+
+static void wake_families(struct follower *f, struct folder *folder) {
+    hashmap_each (struct family, family, &folder->families) family_wake(f, family);
+}
+
+static void poll_folders(struct follower *f) {
+    f->has_polled_folders = false;
+    f->poll_due_ms = f->now_ms + POLL_MS;
+
+    hashmap_each (struct folder, folder, &f->folders) {
+        if (folder->watch >= 0 || folder->is_missing) continue;
+        if (check_folder(f, folder)) {
+            f->needs_walk = true;
+            list_soon(f, folder);
+        }
+        wake_families(f, folder);
+    }
+}
+
+/* ---- walks ---- */
+
+struct walker {
+    struct pattern_visitor visitor;
+    struct follower *follower;
+    int files, folders; /* that the present pattern has matched */
+    char *problem;
+};
+
+static void enter_folder(struct follower *f, struct folder *folder) {
+    if (folder->walk != f->walks) check_folder(f, folder);
+    folder->walk = f->walks;
+}
+
+static void on_failure(struct pattern_visitor *visitor, const char *path, int reason) {
+    struct walker *walker = container_of(visitor, struct walker, visitor);
+    if (!walker->problem) walker->problem = xasprintf("%s cannot be read: %s", path, strerror(reason));
+}
+
+static void *on_folder(struct pattern_visitor *visitor, const char *path) {
+    struct follower *f = container_of(visitor, struct walker, visitor)->follower;
+    char *real = foreign_resolve(path);
+    if (!real) {
+        if (errno != ENOENT && errno != ENOTDIR) on_failure(visitor, path, errno);
+        return NULL;
+    }
+
+    struct folder *folder = NULL;
+    if (!f->ignored_folder || strcmp(real, f->ignored_folder) != 0) {
+        folder = find_or_add_folder(f, real, strlen(real));
+        enter_folder(f, folder);
+    }
+    free(real);
+    return folder;
+}
+
+static void forget_matches(struct family *family) {
+    vec_each (match, &family->matches) {
+        free(match->name);
+        free(match->path);
+    }
+    family->matches.n = 0;
+    family->matches_hash = 0;
+}
+
+/* path: as the pattern spells it; name: in the folder, which a link may have led to. */
+static void add_match(struct follower *f, struct folder *folder, const char *path, const char *name) {
+    struct rotated_name parsed = name_parse(name);
+    struct family *family = find_or_add_family(f, folder, name, parsed.base_len);
+    if (!folder->watches_writes) check_folder(f, folder);
+
+    if (family->walk != f->walks) forget_matches(family);
+    family->walk = f->walks;
+    family->matches_hash += hash_bytes(name, strlen(name), 0);
+    if (family->is_new && f->walks == 1) family->first_position = f->options.first_position;
+    if (!name_is_base(&parsed)) vec_push(&family->matches, (struct match){xstrdup(name), xstrdup(path)});
+
+    if (family->path && !family->is_dormant && (family->has_base || !name_is_base(&parsed))) return;
+    free(family->path);
+    family->path = xstrdup(path);
+    family->has_base = name_is_base(&parsed);
+    family->is_dormant = false;
+    family_note_change(f, family);
+    family_make_dirty(f, family);
+}
+
+static void on_link(struct walker *walker, const char *path) {
+    struct foreign_stat stat = {0};
+    char *real = foreign_resolve(path);
+    if (!real && errno == EACCES) on_failure(&walker->visitor, path, errno);
+
+    if (real && !foreign_stat(real, &stat) && stat.kind == FOREIGN_REGULAR) {
+        struct folder *folder = folder_of_path(walker->follower, real);
+        enter_folder(walker->follower, folder);
+        add_match(walker->follower, folder, path, strrchr(real, '/') + 1);
+        walker->files++;
+    }
+    walker->folders += stat.kind == FOREIGN_FOLDER;
+    free(real);
+}
+
+static void on_file(struct pattern_visitor *visitor, void *folder, const char *path, const char *name,
+                    enum foreign_kind kind) {
+    struct walker *walker = container_of(visitor, struct walker, visitor);
+    if (kind == FOREIGN_LINK) on_link(walker, path);
+    if (kind == FOREIGN_REGULAR) add_match(walker->follower, folder, path, name);
+
+    walker->files += kind == FOREIGN_REGULAR;
+    walker->folders += kind == FOREIGN_FOLDER;
+}
+
+static void walk_pattern(struct follower *f, struct pattern *pattern) {
+    struct walker walker = {{on_folder, on_file, on_failure}, f};
+    f->walked_names += pattern_walk(pattern->text, f->options.is_literal, &walker.visitor);
+
+    if (walker.problem && (!pattern->problem || strcmp(pattern->problem, walker.problem) != 0))
+        LOG_WARN("collect", "%s", walker.problem);
+    free(pattern->problem);
+    pattern->problem = walker.problem;
+
+    /* Later it is normal that a log is missing for a moment. */
+    if (f->walks > 1 || walker.files > 0 || walker.problem) return;
+    if (walker.folders > 0 && !f->options.is_literal)
+        LOG_WARN("collect", "%s matches only folders; for the files in them, add /*", pattern->text);
+    else
+        LOG_WARN("collect", "%s matches no regular file%s", pattern->text, f->options.is_once ? "" : " yet");
+}
+
+static bool is_obsolete(const struct follower *f, const struct family *family) {
+    if (family->walk == f->walks || family->is_ready || family->is_dirty) return false;
+    return family->generations.n == 0 || (family->is_dormant && !family->signature);
+}
+
+/* Drops the families that have no file left, and makes those dirty whose matches have changed. */
+static void settle_families(struct follower *f, struct folder *folder) {
+    struct family *family;
+    for (size_t at = 0; (family = hashmap_next_value(&folder->families, &at));) {
+        if (family->walk != f->walks) forget_matches(family);
+        if (family->matches_hash != family->previous_matches_hash) family_make_dirty(f, family);
+        family->previous_matches_hash = family->matches_hash;
+        if (!is_obsolete(f, family)) continue;
+
+        hashmap_del(&folder->families, family->base, strlen(family->base));
+        family_free(f, family);
+        f->has_changed = true;
+        at--;
+    }
+}
+
+static void walk_patterns(struct follower *f) {
+    f->walks++;
+    f->walked_names = 0;
+    f->needs_walk = false;
+    vec_each (pattern, &f->patterns) walk_pattern(f, pattern);
+
+    struct folder *folder;
+    for (size_t at = 0; (folder = hashmap_next_value(&f->folders, &at));) {
+        settle_families(f, folder);
+        if (folder->walk == f->walks || folder->families.count > 0) continue;
+
+        hashmap_del(&f->folders, folder->path, strlen(folder->path));
+        free_folder(f, folder);
+        at--;
+    }
+
+    int64_t pause_ms = WALK_LEAST_MS + f->walked_names / WALK_NAMES_PER_MS;
+    f->walk_due_ms = f->now_ms + (pause_ms < POLL_MS ? pause_ms : POLL_MS);
+}
+
+/* ---- listings ---- */
+
+struct lister {
+    struct folder *folder;
+    struct listed_files *files; /* NULL: only the signatures are wanted */
+};
+
+static void on_listed(void *context, const char *name, uint64_t inode, enum foreign_kind kind) {
+    struct lister *lister = context;
+    if (kind != FOREIGN_REGULAR) return;
+
+    struct family *family = find_family(lister->folder, name);
+    if (family) family->listed_signature += hash_bytes(name, strlen(name), inode) | 1;
+    if (lister->files) vec_push(lister->files, (struct listed_file){xstrdup(name), inode, family});
+}
+
+/* Sets the families' listed_signature. 0, or an errno. */
+static int list_files(struct folder *folder, struct listed_files *files) {
+    struct lister lister = {folder, files};
+    hashmap_each (struct family, family, &folder->families) family->listed_signature = 0;
+
+    if (foreign_list(folder->path, on_listed, &lister) != OE_IO) return 0;
+    if (errno != EACCES) return errno;
+
+    /* A folder that may not be listed may still be entered. */
+    hashmap_each (struct family, family, &folder->families) {
+        struct foreign_stat stat = {0};
+        if (foreign_stat(family->name, &stat) == OE_IO) return errno;
+        on_listed(&lister, family->base, stat.identity.inode, stat.kind);
+    }
+    return 0;
+}
+
+/* Returns how many plans it has made. */
+static int make_plans(struct follower *f, struct folder *folder, struct listed_files *files) {
+    int plans = 0;
+    hashmap_each (struct family, family, &folder->families) {
+        if (family->listed_signature != family->signature) family->is_dirty = true;
+        family->signature = family->listed_signature;
+        if (family->is_dormant) family->is_dirty = false;
+        if (!family->is_dirty) continue;
+
+        family->plan = plan_make(f, family, files);
+        plans++;
+    }
+    return plans;
+}
+
+static void apply_plans(struct follower *f, struct folder *folder) {
+    bool is_listed = list_files(folder, NULL) == 0;
+
+    hashmap_each (struct family, family, &folder->families) {
+        struct plan *plan = family->plan;
+        if (!plan) continue;
+
+        family->plan = NULL;
+        if (is_listed && !plan->is_stale && family->listed_signature == family->signature)
+            family_apply(f, family, plan);
+        else
+            family_make_dirty(f, family);
+        plan_free(plan);
+    }
+}
+
+static void list_folder(struct follower *f, struct folder *folder) {
+    struct listed_files files = {0};
+    folder->needs_listing = false;
+
+    int reason = list_files(folder, &files);
+    if (reason) {
+        /* The dirty families stay so until the next scan. */
+        hashmap_each (struct family, family, &folder->families) {
+            if (!family->is_dormant) family_set_problem(family, folder->path, reason);
+        }
+    } else if (make_plans(f, folder, &files) > 0) {
+        apply_plans(f, folder);
+    }
+
+    vec_each (file, &files) free(file->name);
+    vec_free(&files);
+}
+
+/* ---- scans ---- */
+
+static void scan(struct follower *f) {
+    int64_t names = 0;
+    walk_patterns(f);
+
+    hashmap_each (struct folder, folder, &f->folders) {
+        enter_folder(f, folder);
+        if (folder->watch < 0 && !folder->is_missing) add_watch(f, folder);
+        list_soon(f, folder);
+
+        hashmap_each (struct family, family, &folder->families) {
+            if (family->is_unsettled) family_make_dirty(f, family);
+            family_wake(f, family);
+            names += family->generations.n;
+        }
+        names += 2; /* a folder costs more than a file */
+    }
+
+    int64_t pause_ms = SCAN_LEAST_MS + SCAN_MS_PER_NAME * (names > f->walked_names ? names : f->walked_names);
+    f->scan_due_ms = f->now_ms + (pause_ms < SCAN_MOST_MS ? pause_ms : SCAN_MOST_MS);
+}
+
+static int64_t earlier(int64_t a, int64_t b) { return a < b ? a : b; }
+
+int64_t follower_look(struct follower *f) {
+    f->now_ms = clock_mono_ms();
+    f->wall_ms = clock_wall_ms();
+    if (f->input.wake_fd >= 0) folder_watch_drain(f->input.wake_fd, on_event, f);
+
+    if (f->now_ms >= f->scan_due_ms) scan(f);
+    if (f->has_polled_folders && f->now_ms >= f->poll_due_ms) poll_folders(f);
+    if (f->needs_walk && f->now_ms >= f->walk_due_ms) walk_patterns(f);
+
+    if (f->needs_listing) {
+        f->needs_listing = false;
+        hashmap_each (struct folder, folder, &f->folders) {
+            if (folder->needs_listing) list_folder(f, folder);
+        }
+    }
+
+    int64_t due_ms = f->scan_due_ms;
+    if (f->has_polled_folders) due_ms = earlier(due_ms, f->poll_due_ms);
+    if (f->needs_walk) due_ms = earlier(due_ms, f->walk_due_ms);
+    return due_ms;
+}

@@ -1,0 +1,197 @@
+/* What the files of this folder share.
+ *
+ *   follower -> folders -> families -> generations
+ *
+ * A family is one log: all files of a folder whose names have one base (names.h). A generation is the content
+ * that the log had between two rotations. It keeps its position while its file is renamed, copied or
+ * compressed.
+ *
+ *   files.c     the input: when to look, and whose turn it is
+ *   folders.c   finds the families that the patterns match, and notices changes in their folders
+ *   match.c     decides which file has which generation
+ *   family.c    applies that, and holds descriptors
+ *   read.c      reads a family's generations
+ *   state.c     saves and loads them */
+#ifndef OTTLA_SERVICES_COLLECT_FILES_FOLLOWER_H
+#define OTTLA_SERVICES_COLLECT_FILES_FOLLOWER_H
+
+#include "base/hashmap.h"
+#include "base/io/foreign_file.h"
+#include "base/vec.h"
+#include "services/collect/files/fingerprint.h"
+#include "services/collect/files/splitter.h"
+
+enum {
+    POLL_MS = 500,           /* between two looks at what has no events */
+    HOLD_MS = 10 * 60 * 1000 /* a file is kept open for so long after it was written */
+};
+
+/* These are saved, so their values stay. */
+enum generation_flag {
+    IS_LIVE = 1,       /* its file had the base name when it was last seen */
+    WAS_LIVE = 2,      /* ever */
+    IS_SEALED = 4,     /* its file is a copy or compressed, so no writer will finish its last line */
+    IS_CLOSED = 8,     /* nothing more is read; it is kept so that its file does not pass for a new one */
+    IS_COPY = 16,      /* closed, because its file repeats another generation */
+    HAS_COPY = 32,     /* that other one */
+    IS_GONE = 64,      /* none of the family's files has its content */
+    IS_TOLD = 128,     /* the log has said what was lost with it */
+    IS_VERIFIED = 256, /* the file has not changed since the fingerprint was compared with it */
+};
+
+struct generation {
+    struct family *family;
+    unsigned flags;
+    struct fingerprint print;
+    struct stream_mark marks[STREAMS];
+    struct foreign_stat stat; /* of its file, as last seen */
+    int64_t end;              /* bytes that the content is known to have had */
+    int64_t missing_since;    /* ms since 1970; 0: it has a file */
+    char *path;               /* absolute; NULL: it has none, or that is not known yet */
+
+    /* not saved */
+    int fd; /* -1: it is opened for each read */
+    bool is_gzip;
+    bool is_dated;                /* its name has a date */
+    bool is_stray;                /* it was renamed out of its family, to a name that is not followed */
+    int64_t written_ms, moved_ms; /* monotonic: when it last grew; when it last grew or was renamed */
+    int64_t blocking_ms; /* monotonic: since when newer ones wait for its last line; 0: they do not */
+};
+
+/* A file that a pattern matches under another name than the base. */
+struct match {
+    char *name, *path;
+};
+
+struct family {
+    struct folder *folder;
+    char *name;       /* the absolute path of the base, without links */
+    const char *base; /* the end of that */
+    char *path;       /* as a pattern has matched it */
+    bool has_base;    /* a pattern has matched the base itself, so all of the family's files are wanted */
+    bool is_dormant;  /* only the patterns of an earlier run have matched it */
+    VEC(struct generation *) generations; /* oldest first */
+
+    /* not saved */
+    VEC(struct match) matches;
+    uint64_t walk, matches_hash, previous_matches_hash; /* of the last walk that has matched it */
+    bool is_new;                                        /* its files have never been matched to generations */
+    int64_t first_position;                             /* for its base, then */
+    bool is_dirty;     /* they must be matched again before anything is read */
+    bool is_unsettled; /* and at each scan: one of them is unreadable, or another family's */
+    uint64_t signature, listed_signature; /* of its names and inodes: when they were matched, and now */
+    struct plan *plan;                    /* while its folder is being listed */
+    char *problem;
+
+    struct family *next_ready;
+    bool is_ready;
+    bool is_holding; /* back a record, for a few seconds */
+    bool has_told_of_unfinished;
+    int64_t due_ms; /* monotonic: it is read again then; 0: only after an event or a scan */
+
+    int64_t records, lost;
+    int64_t uncommitted; /* bytes read while the follower's count of commits was `commits` */
+    uint64_t commits;
+    char *saved; /* its part of the state; NULL: that has changed */
+};
+
+struct folder {
+    char *path;              /* absolute, without links */
+    struct hashmap families; /* by base */
+    struct foreign_stat stat;
+    int watch; /* negative: it is polled, unless it is missing */
+    bool is_missing, watches_writes, needs_listing;
+    uint64_t walk; /* the last one that came by */
+};
+
+struct pattern {
+    char *text;
+    char *problem;
+};
+
+struct follower {
+    struct collect_input input;
+    struct files_options options; /* without its texts */
+    VEC(struct pattern) patterns;
+    char *ignored_folder;
+    struct splitter splitter;
+
+    struct hashmap folders; /* by path */
+    struct hashmap watched; /* folders by watch */
+    struct hashmap owners;  /* generations by the identity of their file */
+    struct family *first_ready, *last_ready;
+    VEC(struct generation *) held; /* those with a descriptor */
+
+    struct content plain;
+    struct content gzip; /* owns its descriptor. There is only one, because it takes much memory */
+    struct generation *gzip_reader;
+
+    int64_t now_ms, wall_ms; /* of this read: monotonic, and since 1970 */
+    int64_t since_ms;        /* since 1970: the first start with these patterns */
+    uint64_t walks, commits;
+    int64_t walked_names;                               /* in the last walk */
+    int64_t scan_due_ms, walk_due_ms, poll_due_ms;      /* monotonic: none begins earlier */
+    int64_t families_due_ms;                            /* the earliest of the families' */
+    bool needs_walk, needs_listing, has_polled_folders; /* of any folder */
+    bool has_told_of_watches;
+    bool has_changed; /* its state, since it was saved */
+
+    int refusal; /* by the judge */
+    struct strbuf refusal_text;
+};
+
+/* A loop over all families. Its body must not add or remove any. */
+#define follower_each_family(item, follower)                                                                 \
+    hashmap_each (struct folder, item##_folder, &(follower)->folders)                                        \
+        hashmap_each (struct family, item, &item##_folder->families)
+
+/* ---- folders.c ---- */
+
+/* Finds or adds the family of the file with this absolute path. */
+struct family *follower_family_of(struct follower *f, const char *path);
+/* Takes the events, and does the scans, walks and listings that are due. Returns when to call it again. */
+int64_t follower_look(struct follower *f);
+void follower_free_folders(struct follower *f);
+
+/* ---- family.c ---- */
+
+struct generation *generation_create(struct family *family);
+/* Enters it in `owners`. Its identity must not change until generation_unregister. */
+void generation_register(struct follower *f, struct generation *g);
+void generation_close(struct follower *f, struct generation *g);
+/* Opens a file and shows it to the judge. A descriptor, OE_NOTFOUND, or OE_IO with errno. */
+int follower_open(struct follower *f, const char *path, const struct file_identity *identity);
+/* Keeps the descriptor of the generation's file if there is room for it, and closes it otherwise. */
+void generation_hold(struct follower *f, struct generation *g, int fd);
+
+void family_free(struct follower *f, struct family *family);
+/* Gives it a turn at reading. */
+void family_wake(struct follower *f, struct family *family);
+void family_wake_at(struct follower *f, struct family *family, int64_t due_ms);
+void family_make_dirty(struct follower *f, struct family *family);
+void family_note_change(struct follower *f, struct family *family);
+/* The path by which a pattern matches this name, unless it is the base; or NULL. */
+const char *family_match_of(struct family *family, const char *name);
+/* A file cannot be read; reason: an errno. */
+void family_set_problem(struct family *family, const char *path, int reason);
+/* Makes the family's generations what the plan says. */
+void family_apply(struct follower *f, struct family *family, struct plan *plan);
+/* Closes quiet files, says what was lost, and forgets generations that are gone. */
+void family_tidy(struct follower *f, struct family *family);
+
+/* ---- read.c ---- */
+
+/* Looks at the sizes of its files. false: it is dirty. */
+bool family_measure(struct follower *f, struct family *family);
+/* One turn. true: there is more. */
+bool family_read(struct follower *f, struct family *family, struct collect_batch *batch);
+/* Bytes that are not read yet. */
+int64_t generation_unread(const struct generation *g);
+
+/* ---- state.c ---- */
+
+void follower_save(struct follower *f, struct strbuf *state);
+/* 0 or OE_MALFORMED. */
+int follower_load(struct follower *f, struct kstr state);
+
+#endif

@@ -1,0 +1,514 @@
+/* The steps of a plan, in their order:
+ *
+ *   1. A generation stays with the file that has its identity, if the content still matches.
+ *   2. If no member has that identity, the file may be held open, or have a name outside of the family.
+ *   3. Otherwise the generation takes the oldest member with its content: a copy, or a gzip. Those with more
+ *      content choose first, because logs may begin alike.
+ *   4. Otherwise it takes a copy that ends before its position: lines were read that came after the copy.
+ *   5. A truncated file may have grown to the same beginning again. Its copy shows that by going on
+ *      differently.
+ *   6. A member that is left is a copy if it repeats the beginning of the base. All others are new
+ *      generations.
+ *
+ * If two generations have equal content it does not matter which takes which file. */
+#include "services/collect/files/match.h"
+
+#include <errno.h>
+
+#include "base/err.h"
+#include "base/io/real_path.h"
+#include "base/log.h"
+#include "base/mem.h"
+
+enum { NS_PER_MS = 1000000, NS_PER_SECOND = 1000000000 };
+
+static bool is_gzip(const struct member *member) { return member->parsed.compression == NAME_GZIP; }
+
+static bool has_flag(const struct fate *fate, unsigned flag) { return fate->generation->flags & flag; }
+
+static struct member *base_of(struct plan *plan) {
+    struct member *last = plan->members.n ? &plan->members.at[plan->members.n - 1] : NULL;
+    return last && name_is_base(&last->parsed) ? last : NULL;
+}
+
+/* ---- reading ---- */
+
+/* false: the plan is stale, or the member has its reason. Call close_content after true. */
+static bool open_member(struct plan *plan, struct member *member, struct content *content) {
+    if (member->reason) return false;
+
+    int fd = follower_open(plan->follower, member->path, &member->stat.identity);
+    if (fd == OE_NOTFOUND) plan->is_stale = true;
+    if (fd == OE_IO) member->reason = errno;
+    if (fd < 0) return false;
+
+    content_init(content, fd, is_gzip(member));
+    if (is_gzip(member)) member->end = content_stated_size(content);
+    return true;
+}
+
+/* result: of the last read. Returns whether that is positive. */
+static bool close_content(struct member *member, struct content *content, int result) {
+    if (result < 0) member->reason = errno;
+    foreign_close(content->fd);
+    content_free(content);
+    return result > 0;
+}
+
+bool plan_member_matches(struct plan *plan, struct member *member, const struct fingerprint *print) {
+    struct content content;
+    if (!open_member(plan, member, &content)) return false;
+
+    int result = content_is_large_gzip_of(&content, print->position)
+                     ? fingerprint_begins_alike(print, &content)
+                     : fingerprint_matches(print, &content);
+    return close_content(member, &content, result);
+}
+
+static bool take_print(struct plan *plan, struct member *member, int64_t position,
+                       struct fingerprint *print) {
+    struct content content;
+    if (!open_member(plan, member, &content)) return false;
+
+    int err = fingerprint_take(print, &content, position);
+    return close_content(member, &content, err ? err : 1);
+}
+
+static bool descriptor_matches(int fd, const struct fingerprint *print) {
+    struct content content;
+    content_init(&content, fd, false);
+    int result = fingerprint_matches(print, &content);
+    content_free(&content);
+    return result > 0;
+}
+
+static struct fingerprint head_only(const struct fingerprint *print) {
+    struct fingerprint head = *print;
+    head.position = head.start;
+    head.tail = 0;
+    return head;
+}
+
+/* Is all of the member's content the beginning of the file with this descriptor? */
+static bool repeats(struct plan *plan, struct member *member, int fd, int64_t size) {
+    struct content content;
+    struct fingerprint print;
+    if (!open_member(plan, member, &content)) return false;
+
+    int err = fingerprint_take(&print, &content, 0);
+    bool is_same = !err && !fingerprint_is_empty(&print) && descriptor_matches(fd, &print);
+    if (is_same && !content_is_large_gzip_of(&content, size)) {
+        err = fingerprint_take(&print, &content, INT64_MAX);
+        is_same = !err && descriptor_matches(fd, &print);
+    }
+    return close_content(member, &content, err ? err : is_same);
+}
+
+/* The same for a file that is not open. One that has lost its name makes the plan stale. */
+static bool repeats_file(struct plan *plan, struct member *member, const char *path,
+                         const struct foreign_stat *stat) {
+    int fd = follower_open(plan->follower, path, &stat->identity);
+    if (fd == OE_NOTFOUND) plan->is_stale = true;
+    if (fd < 0) return false;
+
+    bool is_same = repeats(plan, member, fd, stat->size);
+    foreign_close(fd);
+    return is_same;
+}
+
+/* ---- the members ---- */
+
+static int compare_members(const void *a, const void *b) {
+    const struct member *x = a, *y = b;
+    int order = name_compare_age(&x->parsed, &y->parsed);
+    return order ? order : strcmp(x->name, y->name);
+}
+
+static void add_member(struct plan *plan, const char *name) {
+    const struct family *family = plan->family;
+    size_t folder_len = (size_t)(family->base - family->name);
+    struct member member = {.path = xasprintf("%.*s%s", (int)folder_len, family->name, name),
+                            .parsed = name_parse(name)};
+    member.name = member.path + folder_len;
+
+    int err = foreign_stat(member.path, &member.stat);
+    if (err == OE_IO) member.reason = errno;
+    if (err == OE_NOTFOUND || (!err && member.stat.kind != FOREIGN_REGULAR)) plan->is_stale = true;
+    vec_push(&plan->members, member);
+}
+
+/* A compressor deletes its source when it is done. A younger file with that name is not its source. */
+static bool is_being_compressed(struct plan *plan, const struct member *gzip) {
+    size_t len = strlen(gzip->name) - strlen(".gz");
+    vec_each (source, &plan->members) {
+        if (strlen(source->name) != len || memcmp(source->name, gzip->name, len) != 0) continue;
+        return source->stat.identity.birth_ns <= gzip->stat.identity.birth_ns;
+    }
+    return false;
+}
+
+static bool has_newer_link(const struct plan *plan, const struct member *member) {
+    if (member->stat.links < 2) return false;
+
+    for (const struct member *other = member + 1; other < plan->members.at + plan->members.n; other++)
+        if (file_identity_equal(&other->stat.identity, &member->stat.identity)) return true;
+    return false;
+}
+
+static bool is_free(const struct member *member) {
+    return member->role == MEMBER_UNDECIDED && !member->reason &&
+           member->parsed.compression != NAME_OTHER_COMPRESSION;
+}
+
+static void pair(struct fate *fate, struct member *member) {
+    if (member->fate) { /* a copy gives way to its original */
+        member->fate->member = NULL;
+        member->fate->is_replaced = true;
+    }
+    member->role = MEMBER_KNOWN;
+    member->fate = fate;
+    fate->member = member;
+    fate->has_moved = !file_identity_equal(&member->stat.identity, &fate->generation->stat.identity);
+}
+
+/* ---- step 1 ---- */
+
+static bool is_unchanged(const struct generation *g, const struct foreign_stat *stat) {
+    return g->flags & IS_VERIFIED && stat->size == g->stat.size && stat->mtime_ns == g->stat.mtime_ns;
+}
+
+static bool still_has_content(struct plan *plan, const struct fate *fate, struct member *member) {
+    const struct generation *g = fate->generation;
+    if (is_unchanged(g, &member->stat)) return true;
+    if (!has_flag(fate, IS_CLOSED)) return plan_member_matches(plan, member, &g->print);
+
+    /* A copy may have been in the making. Any other closed file that changes was written anew. */
+    struct fingerprint head = head_only(&g->print);
+    if (!has_flag(fate, IS_COPY) && member->stat.size != g->stat.size) return false;
+    return plan_member_matches(plan, member, &head);
+}
+
+static void find_by_identity(struct plan *plan, struct fate *fate) {
+    const struct generation *g = fate->generation;
+
+    vec_each (member, &plan->members) {
+        if (member->role != MEMBER_UNDECIDED) continue;
+        if (!file_identity_equal(&member->stat.identity, &g->stat.identity)) continue;
+
+        if (fingerprint_is_empty(&g->print)) {
+            fate->is_replaced = true;
+        } else if (still_has_content(plan, fate, member) || member->reason) {
+            pair(fate, member);
+        } else {
+            fate->is_overwritten = true;
+            fate->was_cut = has_flag(fate, IS_LIVE);
+        }
+        return;
+    }
+}
+
+/* ---- step 2 ---- */
+
+static bool is_lost(const struct fate *fate) {
+    return !fate->member && !fate->is_replaced && !fate->is_held && !fate->stray_path;
+}
+
+static void try_stray_path(struct plan *plan, struct fate *fate, const char *path) {
+    const struct generation *g = fate->generation;
+    int fd = follower_open(plan->follower, path, &g->stat.identity);
+    if (fd < 0) return;
+
+    if (!foreign_stat_open(fd, &fate->stat) && descriptor_matches(fd, &g->print))
+        fate->stray_path = xstrdup(path);
+    foreign_close(fd);
+}
+
+static void find_stray(struct plan *plan, struct fate *fate, struct listed_files *files) {
+    const struct generation *g = fate->generation;
+    const struct family *family = plan->family;
+    if (!is_lost(fate) || fate->is_overwritten || has_flag(fate, IS_CLOSED | IS_GONE)) return;
+
+    if (g->fd >= 0) {
+        fate->is_held = !foreign_stat_open(g->fd, &fate->stat) && descriptor_matches(g->fd, &g->print);
+
+        /* The descriptor knows only the name by which it was opened, and that may be deleted. */
+        char path[REAL_PATH_MAX];
+        if (fate->is_held && fate->stat.links > 0 && !real_path_of_fd(g->fd, path))
+            try_stray_path(plan, fate, path);
+        return;
+    }
+
+    if (g->path) try_stray_path(plan, fate, g->path);
+    vec_each (file, files) {
+        if (fate->stray_path) return;
+        if (file->inode != g->stat.identity.inode || file->family == family) continue;
+
+        char *path = xasprintf("%.*s%s", (int)(family->base - family->name), family->name, file->name);
+        try_stray_path(plan, fate, path);
+        free(path);
+    }
+}
+
+/* Such a file may have been compressed, or copied into the family. */
+static void find_copy_of_stray(struct plan *plan, struct fate *fate) {
+    if (!fate->is_held && !fate->stray_path) return;
+    if (has_flag(fate, HAS_COPY) && !has_flag(fate, IS_LIVE)) return;
+
+    vec_each (member, &plan->members) {
+        if (!is_free(member) || name_is_base(&member->parsed)) continue;
+        if (member->stat.identity.birth_ns < fate->stat.identity.birth_ns) continue;
+
+        bool is_copy = fate->is_held ? repeats(plan, member, fate->generation->fd, fate->stat.size)
+                                     : repeats_file(plan, member, fate->stray_path, &fate->stat);
+        if (!is_copy || !take_print(plan, member, 0, &member->print)) continue;
+        member->role = MEMBER_COPY;
+        fate->has_copy = true;
+        return;
+    }
+}
+
+/* ---- steps 3 and 4 ---- */
+
+typedef bool member_test(struct plan *plan, struct fate *fate, struct member *member);
+
+static bool has_same_content(struct plan *plan, struct fate *fate, struct member *member) {
+    const struct generation *g = fate->generation;
+    if (!has_flag(fate, IS_CLOSED)) return plan_member_matches(plan, member, &g->print);
+
+    /* Only the head is known of most closed ones. Compressors keep the time of a file. */
+    struct fingerprint head = head_only(&g->print);
+    if (member->stat.mtime_ns / NS_PER_SECOND != g->stat.mtime_ns / NS_PER_SECOND) return false;
+    return plan_member_matches(plan, member, &head);
+}
+
+static bool is_shorter_copy(struct plan *plan, struct fate *fate, struct member *member) {
+    const struct generation *g = fate->generation;
+    if (has_flag(fate, IS_CLOSED) || name_is_base(&member->parsed)) return false;
+
+    /* The beginning alone says little, so there must be a sign that a copy was made. */
+    bool was_compressed_earlier = is_gzip(member) && member->stat.mtime_ns <= g->stat.mtime_ns;
+    if (!fate->was_cut && !has_flag(fate, HAS_COPY) && !was_compressed_earlier) return false;
+
+    struct content content;
+    struct fingerprint print = {0};
+    if (!open_member(plan, member, &content)) return false;
+    int result = fingerprint_begins_alike(&g->print, &content);
+    int err = result > 0 ? fingerprint_take(&print, &content, g->print.position) : 0;
+    if (!close_content(member, &content, err ? err : result)) return false;
+
+    if (print.position == g->print.position && print.head_len >= g->print.head_len) return false;
+    fate->print = print;
+    return true;
+}
+
+/* A generation's file is older than those of the generations after it. Returns the first that is not. */
+static struct member *end_of_candidates(struct plan *plan, const struct fate *fate) {
+    struct member *end = plan->members.at + plan->members.n;
+    if (base_of(plan) && !has_flag(fate, IS_LIVE)) end--;
+
+    for (const struct fate *later = fate + 1; later < plan->fates.at + plan->fates.n; later++)
+        if (later->member && later->member < end && !has_flag(later, IS_COPY)) end = later->member;
+    return end;
+}
+
+static void find_by_content(struct plan *plan, struct fate *fate, member_test *test) {
+    if (!is_lost(fate) || has_flag(fate, IS_GONE) || fingerprint_is_empty(&fate->print)) return;
+    int candidates = (int)(end_of_candidates(plan, fate) - plan->members.at);
+
+    /* Of several copies, the newest has the most. */
+    for (int i = candidates - 1; i >= 0 && (fate->was_cut || has_flag(fate, HAS_COPY)); i--) {
+        struct member *member = &plan->members.at[i];
+        if (!member->fate || !has_flag(member->fate, IS_COPY) || !test(plan, fate, member)) continue;
+        pair(fate, member);
+        return;
+    }
+
+    for (int i = 0; i < candidates; i++) {
+        struct member *member = &plan->members.at[i];
+        if (!is_free(member) || !test(plan, fate, member)) continue;
+        pair(fate, member);
+        return;
+    }
+}
+
+/* Those that are read come before closed ones, then the longer, then the older. */
+static int compare_claims(const void *a, const void *b) {
+    const struct fate *x = *(struct fate *const *)a, *y = *(struct fate *const *)b;
+    int64_t x_len = x->print.position - x->print.start, y_len = y->print.position - y->print.start;
+
+    if (has_flag(x, IS_CLOSED) != has_flag(y, IS_CLOSED)) return has_flag(x, IS_CLOSED) ? 1 : -1;
+    if (x_len != y_len) return x_len > y_len ? -1 : 1;
+    return (x > y) - (x < y);
+}
+
+static void find_lost_generations(struct plan *plan) {
+    VEC(struct fate *) lost = {0};
+    vec_each (fate, &plan->fates) {
+        if (is_lost(fate)) vec_push(&lost, fate);
+    }
+    if (lost.n == 0 || plan->members.n == 0) goto out;
+
+    qsort(lost.at, (size_t)lost.n, sizeof(struct fate *), compare_claims);
+    vec_each (fate, &lost) find_by_content(plan, *fate, has_same_content);
+    for (int i = plan->fates.n - 1; i >= 0; i--) find_by_content(plan, &plan->fates.at[i], is_shorter_copy);
+out:
+    vec_free(&lost);
+}
+
+/* ---- step 5 ---- */
+
+static void follow_diverging_copy(struct plan *plan) {
+    struct member *base = base_of(plan);
+    struct fate *fate = base ? base->fate : NULL;
+    if (!fate || base->reason) return;
+
+    for (struct member *member = plan->members.at; member < base; member++) {
+        if (!is_free(member) || !plan_member_matches(plan, member, &fate->print)) continue;
+        if (repeats_file(plan, member, base->path, &base->stat) || member->reason) continue;
+
+        *base = (struct member){base->path, base->name, base->parsed, base->stat};
+        pair(fate, member);
+        return;
+    }
+}
+
+/* ---- step 6 ---- */
+
+static bool is_born_after(const struct member *member, const struct foreign_stat *original) {
+    return member->stat.identity.birth_ns > original->identity.birth_ns || !original->identity.birth_ns;
+}
+
+static bool is_copy_of_base(struct plan *plan, struct member *member) {
+    /* The gzip of the previous generation is younger than the base too, but has that generation's time. */
+    struct member *base = base_of(plan);
+    if (!base || base->reason || !is_born_after(member, &base->stat)) return false;
+    if (is_gzip(member) && member->stat.mtime_ns <= base->stat.identity.birth_ns) return false;
+    if (!repeats_file(plan, member, base->path, &base->stat)) return false;
+    base->has_copy = true;
+    return true;
+}
+
+/* logrotate's `shred` overwrites a file with random bytes before it deletes it. */
+static bool is_noise(struct plan *plan, struct member *member) {
+    struct content content;
+    return open_member(plan, member, &content) &&
+           close_content(member, &content, fingerprint_is_noise(&member->print, &content));
+}
+
+static void classify_base(struct plan *plan, struct member *base) {
+    const struct family *family = plan->family;
+    int64_t position =
+        family->is_new && family->first_position <= base->stat.size ? family->first_position : 0;
+
+    if (family->has_base && take_print(plan, base, position, &base->print)) base->role = MEMBER_NEW;
+}
+
+static void classify_rotated(struct plan *plan, struct member *member) {
+    struct family *family = plan->family;
+    bool is_matched = family_match_of(family, member->name);
+    bool is_history = !is_matched && member->stat.mtime_ns / NS_PER_MS <= plan->follower->since_ms;
+    if (!is_matched && !family->has_base) return;
+
+    if (member->parsed.compression == NAME_OTHER_COMPRESSION) {
+        if (is_matched) LOG_LIMITED(LOG_WARN, "collect", "%s is left out: only gzip is read", member->path);
+        return;
+    }
+    if (!take_print(plan, member, 0, &member->print)) {
+        if (is_history) member->reason = 0; /* nobody has asked for it */
+        return;
+    }
+
+    if (is_copy_of_base(plan, member)) {
+        member->role = MEMBER_COPY;
+    } else if (is_noise(plan, member)) {
+        LOG_LIMITED(LOG_WARN, "collect", "%s is left out: it has random bytes, not lines", member->path);
+        member->role = MEMBER_HIDDEN;
+    } else if (!family->is_new || !is_history) {
+        bool has_position = family->is_new && is_matched && family->first_position <= member->stat.size;
+        if (has_position) take_print(plan, member, family->first_position, &member->print);
+        member->role = MEMBER_NEW;
+    } else if (is_gzip(member)) {
+        member->role = MEMBER_SKIPPED;
+    } else if (take_print(plan, member, INT64_MAX, &member->print)) {
+        member->role = MEMBER_NEW; /* at its end: its writer may not have been told yet */
+    }
+    if (member->reason) member->role = MEMBER_UNDECIDED;
+}
+
+/* An editor, or rsync, replaces the file by one that has all of its content. */
+static void follow_replacement(struct plan *plan, struct member *base) {
+    vec_each (fate, &plan->fates) {
+        if (!fate->is_held || fate->stray_path || !has_flag(fate, IS_LIVE)) continue;
+        if (fate->has_copy || fingerprint_is_empty(&fate->print)) continue;
+
+        struct content content;
+        struct fingerprint whole;
+        content_init(&content, fate->generation->fd, false);
+        int err = fingerprint_take(&whole, &content, INT64_MAX);
+        content_free(&content);
+        if (err || !plan_member_matches(plan, base, &whole)) continue;
+
+        fate->is_held = false;
+        pair(fate, base);
+        return;
+    }
+}
+
+static void classify_free_members(struct plan *plan) {
+    struct member *base = base_of(plan);
+    bool has_compared = false;
+    if (base && is_free(base)) classify_base(plan, base);
+
+    vec_each (member, &plan->members) {
+        if (member == base || member->role != MEMBER_UNDECIDED) continue;
+        classify_rotated(plan, member);
+        has_compared = true;
+    }
+    if (!base || base->reason || base->role == MEMBER_UNDECIDED) return;
+
+    /* If the base was truncated meanwhile, its copy has passed for a new generation. */
+    const struct fingerprint *print = base->fate ? &base->fate->print : &base->print;
+    if (has_compared && !plan_member_matches(plan, base, print) && !base->reason) plan->is_stale = true;
+    if (base->role == MEMBER_NEW) follow_replacement(plan, base);
+}
+
+/* ---- plans ---- */
+
+struct plan *plan_make(struct follower *f, struct family *family, struct listed_files *files) {
+    struct plan *plan = xcalloc(1, sizeof *plan);
+    plan->follower = f;
+    plan->family = family;
+
+    vec_each (file, files) {
+        if (file->family == family) add_member(plan, file->name);
+    }
+    if (plan->members.n > 1)
+        qsort(plan->members.at, (size_t)plan->members.n, sizeof *plan->members.at, compare_members);
+    vec_each (member, &plan->members) {
+        if (has_newer_link(plan, member)) member->role = MEMBER_HIDDEN;
+    }
+    vec_each (g, &family->generations) vec_push(&plan->fates, (struct fate){*g, .print = (*g)->print});
+    if (plan->is_stale) return plan;
+
+    vec_each (fate, &plan->fates) find_by_identity(plan, fate);
+    vec_each (member, &plan->members) {
+        if (is_free(member) && is_gzip(member) && is_being_compressed(plan, member))
+            member->role = MEMBER_HIDDEN;
+    }
+    vec_each (fate, &plan->fates) {
+        find_stray(plan, fate, files);
+        find_copy_of_stray(plan, fate);
+    }
+    find_lost_generations(plan);
+    follow_diverging_copy(plan);
+    classify_free_members(plan);
+    return plan;
+}
+
+void plan_free(struct plan *plan) {
+    vec_each (member, &plan->members) free(member->path);
+    vec_each (fate, &plan->fates) free(fate->stray_path);
+    vec_free(&plan->members);
+    vec_free(&plan->fates);
+    free(plan);
+}

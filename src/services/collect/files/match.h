@@ -1,0 +1,76 @@
+/* Decides which of a family's files has which generation. The files may be rotated meanwhile, so this only
+ * makes a plan and changes nothing. The caller lists the folder again, and applies the plan if no name has
+ * changed. */
+#ifndef OTTLA_SERVICES_COLLECT_FILES_MATCH_H
+#define OTTLA_SERVICES_COLLECT_FILES_MATCH_H
+
+#include "services/collect/files/follower.h"
+#include "services/collect/files/names.h"
+
+/* The regular files of a folder. */
+struct listed_file {
+    char *name;
+    uint64_t inode;
+    struct family *family; /* NULL: none that is followed */
+};
+
+struct listed_files {
+    VEC_OF(struct listed_file);
+};
+
+enum member_role {
+    MEMBER_UNDECIDED, /* at the end: it gets no generation */
+    MEMBER_HIDDEN,    /* it may have a generation's content, but is left alone for now */
+    MEMBER_KNOWN,     /* it has a generation of the family */
+    MEMBER_NEW,       /* a new generation, which is read from `print` on */
+    MEMBER_SKIPPED,   /* a gzip from before the first start */
+    MEMBER_COPY,
+};
+
+/* One of the family's files. */
+struct member {
+    char *path;
+    const char *name; /* the end of that */
+    struct rotated_name parsed;
+    struct foreign_stat stat;
+    int reason; /* an errno: it cannot be read */
+
+    enum member_role role;
+    struct fate *fate;        /* MEMBER_KNOWN */
+    struct fingerprint print; /* the last three roles */
+    int64_t end;              /* of a gzip's content, if it was opened */
+    bool has_copy;
+};
+
+/* What has become of a generation. */
+struct fate {
+    struct generation *generation;
+    struct member *member; /* NULL: none has its content */
+    struct fingerprint print;
+    bool has_moved;      /* to another file */
+    bool is_replaced;    /* by a new generation, or by the one that it was a copy of */
+    bool is_overwritten; /* its file is still there, and has other content */
+    bool was_cut;        /* and that file had the base name */
+    bool has_copy;
+
+    /* without a member */
+    bool is_held;     /* its descriptor still has its content */
+    char *stray_path; /* or that file has */
+    struct foreign_stat stat;
+};
+
+struct plan {
+    struct follower *follower;
+    struct family *family;
+    VEC(struct member) members; /* oldest first */
+    VEC(struct fate) fates;     /* in the order of the generations */
+    bool is_stale;              /* something has changed meanwhile, so it must not be applied */
+};
+
+/* Blocks, while it reads the files that have changed. */
+struct plan *plan_make(struct follower *f, struct family *family, struct listed_files *files);
+void plan_free(struct plan *plan);
+/* Does the member's content match this fingerprint? */
+bool plan_member_matches(struct plan *plan, struct member *member, const struct fingerprint *print);
+
+#endif

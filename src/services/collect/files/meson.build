@@ -1,0 +1,4 @@
+sources += files(
+  'container.c', 'content.c', 'family.c', 'files.c', 'fingerprint.c', 'folders.c', 'match.c', 'names.c', 'patterns.c',
+  'read.c', 'splitter.c', 'state.c',
+)

@@ -1,0 +1,73 @@
+#include "services/collect/files/names.h"
+
+#include <string.h>
+
+enum { NUMBER_DIGITS_MAX = 5, DATE_DIGITS_MIN = 6, SECONDS_DIGITS = 10 };
+
+static bool is_digit(char c) { return c >= '0' && c <= '9'; }
+
+/* Takes the ending of a compressed file off *len. */
+static enum name_compression strip_compression(const char *name, size_t *len) {
+    static const char *const endings[] = {".gz", ".bz2", ".xz", ".zst", ".lz4", ".lzo", ".zip", ".Z"};
+
+    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
+        size_t n = strlen(endings[i]);
+        if (*len <= n || memcmp(name + *len - n, endings[i], n) != 0) continue;
+        *len -= n;
+        return i == 0 ? NAME_GZIP : NAME_OTHER_COMPRESSION;
+    }
+    return NAME_UNCOMPRESSED;
+}
+
+/* A year and more digits, with separators; or the seconds since 1970. */
+static bool is_date(const char *text, size_t len) {
+    size_t digits = 0, leading = 0;
+    for (size_t i = 0; i < len; i++) {
+        if (!is_digit(text[i]) && !strchr("-_.:TZ", text[i])) return false;
+        digits += is_digit(text[i]);
+        if (digits == i + 1) leading = digits;
+    }
+
+    if (leading == SECONDS_DIGITS && text[0] == '1') return true;
+    return leading >= 4 && digits >= DATE_DIGITS_MIN && text[0] == '2' && text[1] == '0';
+}
+
+/* These return where the separator before the stamp is; 0: there is none. */
+
+static size_t find_date(const char *name, size_t len) {
+    for (size_t at = len > NAME_STAMP_MAX ? len - NAME_STAMP_MAX : 1; at + DATE_DIGITS_MIN < len; at++) {
+        bool is_separator = name[at] == '-' || name[at] == '.' || name[at] == '_';
+        if (is_separator && is_date(name + at + 1, len - at - 1)) return at;
+    }
+    return 0;
+}
+
+static size_t find_number(const char *name, size_t len) {
+    size_t digits = 0;
+    while (digits < len && is_digit(name[len - 1 - digits])) digits++;
+
+    if (digits == 0 || digits > NUMBER_DIGITS_MAX || digits == len) return 0;
+    return name[len - 1 - digits] == '.' ? len - 1 - digits : 0;
+}
+
+struct rotated_name name_parse(const char *name) {
+    size_t len = strlen(name);
+    struct rotated_name parsed = {.suffix = NAME_BARE, .compression = strip_compression(name, &len)};
+    parsed.base_len = len;
+    if (len == 0 || (!is_digit(name[len - 1]) && name[len - 1] != 'Z')) return parsed;
+
+    size_t date = find_date(name, len), at = date ? date : find_number(name, len);
+    if (!at) return parsed;
+
+    parsed.suffix = date ? NAME_DATED : NAME_NUMBERED;
+    parsed.base_len = at;
+    memcpy(parsed.stamp, name + at + 1, len - at - 1);
+    return parsed;
+}
+
+int name_compare_age(const struct rotated_name *a, const struct rotated_name *b) {
+    if (a->suffix != b->suffix) return (int)a->suffix - (int)b->suffix;
+
+    int order = a->suffix == NAME_NUMBERED ? strverscmp(b->stamp, a->stamp) : strverscmp(a->stamp, b->stamp);
+    return order ? order : (int)a->compression - (int)b->compression;
+}

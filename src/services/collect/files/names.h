@@ -1,0 +1,34 @@
+/* The names that rotation gives to a log's files. Pure.
+ *
+ *   app.log.2.gz   app.log.1   app.log-20260131.gz   app.log.2026-02-01   app.log-1769990400   app.log
+ *
+ * These all have the base "app.log", and stand oldest first. */
+#ifndef OTTLA_SERVICES_COLLECT_FILES_NAMES_H
+#define OTTLA_SERVICES_COLLECT_FILES_NAMES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+enum name_suffix { NAME_NUMBERED, NAME_DATED, NAME_BARE };
+enum name_compression { NAME_GZIP, NAME_OTHER_COMPRESSION, NAME_UNCOMPRESSED };
+
+enum { NAME_STAMP_MAX = 40 };
+
+struct rotated_name {
+    size_t base_len;
+    enum name_suffix suffix;
+    enum name_compression compression;
+    char stamp[NAME_STAMP_MAX]; /* the number or the date */
+};
+
+/* name: without its folder. */
+struct rotated_name name_parse(const char *name);
+/* Of two names with one base; negative: a is older. */
+int name_compare_age(const struct rotated_name *a, const struct rotated_name *b);
+
+/* Is it the name that the log's writer opens? */
+static inline bool name_is_base(const struct rotated_name *name) {
+    return name->suffix == NAME_BARE && name->compression == NAME_UNCOMPRESSED;
+}
+
+#endif

@@ -1,0 +1,351 @@
+/* A family's turn at reading. Three rules keep its lines unique and in order:
+ *
+ *   1. The bytes before the position are read together with the new ones, and compared with the fingerprint.
+ *      A difference means that the file was truncated, however much it has grown since.
+ *   2. Sizes are measured newest first, and files are read oldest first up to those sizes. So what a writer
+ *      wrote before it turned to a new file is sent before anything from that file.
+ *   3. Newer generations wait while a rotated one ends with an unfinished line, but not for ever. */
+#include <errno.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "services/collect/files/follower.h"
+
+enum {
+    VIEW_BYTES = 256 << 10,
+    VALUE_MAX_DEFAULT = 1000000,
+    VALUE_MAX_LEAST = 64,
+    /* After so many quiet ms, a file's last line is taken to be finished. */
+    DELETED_QUIET_MS = 5000,
+    ROTATED_QUIET_MS = 10000,
+    ONCE_QUIET_MS = 60000,
+};
+
+enum outcome {
+    AT_END,  /* an unfinished record may be left */
+    MORE,    /* the next turn goes on */
+    CHANGED, /* the file is not what it was */
+    FAILED,
+};
+
+/* One generation, in one turn. */
+struct reading {
+    struct follower *follower;
+    struct generation *generation;
+    struct collect_batch *batch;
+    struct content *content;
+    bool is_rotated, is_superseded;
+    int64_t final_ms; /* monotonic: from then on, the file is taken to be complete */
+};
+
+static bool is_readable(const struct generation *g) {
+    return !(g->flags & IS_CLOSED) && !g->missing_since && (g->path || g->fd >= 0);
+}
+
+int64_t generation_unread(const struct generation *g) {
+    if (!is_readable(g) || fingerprint_is_empty(&g->print)) return 0;
+
+    int64_t unread = (g->is_gzip ? g->end : g->stat.size) - g->print.position;
+    if (g->is_gzip && unread <= 0) return 1; /* only reading tells where it ends */
+    return unread > 0 ? unread : 0;
+}
+
+/* ---- measuring ---- */
+
+/* A file that was empty has no fingerprint to compare. Without a name in the family, it can be no other. */
+static bool begin_stray(struct follower *f, struct generation *g) {
+    int fd = g->fd >= 0 ? g->fd : follower_open(f, g->path, &g->stat.identity);
+    if (fd < 0) return false;
+
+    f->plain.fd = fd;
+    int err = fingerprint_take(&g->print, &f->plain, 0);
+    if (fd != g->fd) foreign_close(fd);
+    return !err;
+}
+
+static bool measure_generation(struct follower *f, struct generation *g) {
+    struct foreign_stat stat = {0};
+    int err = g->fd >= 0 ? foreign_stat_open(g->fd, &stat) : foreign_stat(g->path, &stat);
+    if (err == OE_IO && g->family->problem) return true; /* the next scan tries again */
+    if (err || !file_identity_equal(&stat.identity, &g->stat.identity)) return false;
+    if (stat.links == 0 && g->path) return false;
+    if (stat.size == g->stat.size && stat.mtime_ns == g->stat.mtime_ns) return true;
+
+    g->stat = stat;
+    g->flags &= ~(unsigned)IS_VERIFIED;
+    g->written_ms = g->moved_ms = f->now_ms;
+    if (fingerprint_is_empty(&g->print)) return (g->is_stray || !g->path) && begin_stray(f, g);
+    return !g->is_gzip && stat.size >= g->print.position;
+}
+
+bool family_measure(struct follower *f, struct family *family) {
+    for (int i = family->generations.n - 1; i >= 0 && !family->is_dirty; i--) {
+        struct generation *g = family->generations.at[i];
+        if (is_readable(g) && !measure_generation(f, g)) family_make_dirty(f, family);
+    }
+    return !family->is_dirty;
+}
+
+/* ---- one generation ---- */
+
+static const char *shown_path(const struct generation *g) {
+    const char *match = NULL;
+    if (g->path && !(g->flags & WAS_LIVE)) match = family_match_of(g->family, strrchr(g->path, '/') + 1);
+    return match ? match : g->family->path;
+}
+
+static struct split prepare_split(const struct reading *r) {
+    struct generation *g = r->generation;
+    struct split split = {.is_final = r->follower->now_ms >= r->final_ms,
+                          .is_superseded = r->is_superseded,
+                          .written_ms = g->written_ms,
+                          .now_ms = r->follower->now_ms,
+                          .marks = g->marks,
+                          .record = {.log = kstr_of(g->family->name), .path = kstr_of(shown_path(g))},
+                          .batch = r->batch};
+
+    split.value_max = r->batch->value_max ? r->batch->value_max : VALUE_MAX_DEFAULT;
+    split.value_max -= split.record.log.len + split.record.path.len;
+    if (split.value_max < VALUE_MAX_LEAST) split.value_max = VALUE_MAX_LEAST;
+    return split;
+}
+
+/* bytes: the view that was split. */
+static void note_progress(struct reading *r, const struct split *split, const char *bytes) {
+    struct follower *f = r->follower;
+    struct generation *g = r->generation;
+    struct family *family = g->family;
+
+    if (split->due_ms) {
+        family_wake_at(f, family, split->due_ms);
+        family->is_holding = true;
+    }
+    if (split->position == g->print.position && split->records == 0) return;
+
+    if (family->commits != f->commits) family->uncommitted = 0;
+    family->commits = f->commits;
+    family->uncommitted += split->position - g->print.position;
+    family->records += split->records;
+    fingerprint_advance(&g->print, bytes, split->position);
+    family_note_change(f, family);
+}
+
+/* Splits up to `wanted` bytes after the position. */
+static enum outcome read_view(struct reading *r, size_t wanted, struct split *split) {
+    struct generation *g = r->generation;
+    int64_t from = fingerprint_tail_start(&g->print);
+    size_t tail_len = (size_t)(g->print.position - from);
+
+    int64_t left = g->is_gzip ? INT64_MAX : g->stat.size - g->print.position;
+    bool is_last = left <= (int64_t)wanted;
+    size_t asked = tail_len + (is_last ? (size_t)left : wanted);
+
+    const char *bytes;
+    int64_t n = content_view(r->content, from, asked, &bytes);
+    if (n < 0) return FAILED;
+    if (!fingerprint_verify(&g->print, bytes, (size_t)n)) return CHANGED;
+    g->flags |= IS_VERIFIED;
+    if (!g->is_gzip) g->end = g->stat.size;
+
+    split->bytes = bytes + tail_len;
+    split->n = (size_t)n - tail_len;
+    split->position = g->print.position;
+    split->follows_fragment = tail_len > 0 && bytes[tail_len - 1] != '\n';
+    split->is_at_end = is_last || (size_t)n < asked;
+    if (g->is_gzip && !r->content->is_damaged) split->is_final = true;
+
+    splitter_run(&r->follower->splitter, split);
+    note_progress(r, split, bytes);
+    return split->is_at_end && !split->is_stopped ? AT_END : MORE;
+}
+
+/* Reads one view, which grows until it holds a whole record. */
+static enum outcome read_step(struct reading *r) {
+    int64_t before = r->generation->print.position;
+
+    for (size_t wanted = VIEW_BYTES;; wanted *= 2) {
+        struct split split = prepare_split(r);
+        size_t most = split_bytes_max(split.value_max);
+        split.is_largest = wanted >= most;
+
+        enum outcome outcome = read_view(r, split.is_largest ? most : wanted, &split);
+        if (outcome != MORE || split.is_stopped || split.is_largest || split.position > before)
+            return outcome;
+    }
+}
+
+static enum outcome read_plain(struct reading *r) {
+    struct follower *f = r->follower;
+    struct generation *g = r->generation;
+    if (g->stat.size < g->print.position) return CHANGED;
+
+    int fd = g->fd >= 0 ? g->fd : follower_open(f, g->path, &g->stat.identity);
+    if (fd < 0) return fd == OE_NOTFOUND ? CHANGED : FAILED;
+
+    f->plain.fd = fd;
+    r->content = &f->plain;
+    enum outcome outcome = read_step(r);
+
+    int reason = errno;
+    if (fd != g->fd) generation_hold(f, g, fd);
+    errno = reason;
+    return outcome;
+}
+
+static void finish_gzip(struct reading *r) {
+    struct generation *g = r->generation;
+    if (r->content->is_damaged) {
+        LOG_WARN("collect", "%s is damaged: what follows its first %lld bytes is lost", g->path,
+                 (long long)g->print.position);
+        g->family->lost++;
+    }
+
+    g->flags |= IS_CLOSED;
+    family_note_change(r->follower, g->family);
+}
+
+/* Its turn lasts until the batch is full, since the other gzips wait for it. */
+static enum outcome read_gzip(struct reading *r) {
+    struct follower *f = r->follower;
+    struct generation *g = r->generation;
+
+    if (f->gzip_reader != g) {
+        if (f->gzip_reader && f->gzip_reader->family->is_ready) return MORE;
+        if (f->gzip_reader) generation_close(f, f->gzip_reader);
+
+        int fd = follower_open(f, g->path, &g->stat.identity);
+        if (fd < 0) return fd == OE_NOTFOUND ? CHANGED : FAILED;
+        content_init(&f->gzip, fd, true);
+        f->gzip_reader = g;
+    }
+
+    r->content = &f->gzip;
+    enum outcome outcome = content_is_large_gzip_of(r->content, g->print.position) ? AT_END : MORE;
+    while (outcome == MORE && !r->batch->is_full) outcome = read_step(r);
+
+    /* One that ends too early may still be in the making. */
+    if (outcome == AT_END && (!r->content->is_damaged || f->now_ms >= r->final_ms)) finish_gzip(r);
+    int reason = errno;
+    if (outcome != MORE) generation_close(f, g);
+    errno = reason;
+    return outcome;
+}
+
+static int64_t final_ms_of(const struct reading *r) {
+    const struct generation *g = r->generation;
+    if (g->is_gzip) return g->moved_ms + ROTATED_QUIET_MS;
+    if (g->flags & IS_SEALED) return INT64_MIN;
+    if (!g->path && g->stat.links == 0) return g->moved_ms + DELETED_QUIET_MS;
+
+    int64_t final_ms = r->is_rotated ? g->moved_ms + ROTATED_QUIET_MS : INT64_MAX;
+    if (r->follower->options.is_once && g->written_ms + ONCE_QUIET_MS < final_ms)
+        final_ms = g->written_ms + ONCE_QUIET_MS;
+    return final_ms;
+}
+
+/* Sees to what is left at the end of a file. true: rule 3. */
+static bool wait_for_rest(struct reading *r) {
+    struct follower *f = r->follower;
+    struct generation *g = r->generation;
+    struct family *family = g->family;
+
+    if (!r->is_rotated && !g->is_gzip) {
+        if (f->options.is_once && !family->is_holding && !family->has_told_of_unfinished) {
+            LOG_INFO("collect", "%s ends with an unfinished line, which is left for the next run",
+                     family->path);
+            family->has_told_of_unfinished = true;
+        }
+        return false;
+    }
+
+    if (!g->blocking_ms) g->blocking_ms = f->now_ms;
+    int64_t until_ms = g->blocking_ms + ROTATED_QUIET_MS;
+    bool is_blocking = f->now_ms < until_ms;
+
+    if (r->final_ms > f->now_ms) family_wake_at(f, family, r->final_ms);
+    if (is_blocking) family_wake_at(f, family, until_ms);
+    family->is_holding |= is_blocking;
+    return is_blocking;
+}
+
+/* Events name only the files of followed families. Any other is polled while it is open. */
+static void watch_without_events(struct reading *r) {
+    struct follower *f = r->follower;
+    struct generation *g = r->generation;
+    if (g->fd < 0 || (g->path && !g->is_stray && g->stat.links == 1)) return;
+
+    int64_t quiet_ms = g->stat.links == 0 ? DELETED_QUIET_MS : HOLD_MS;
+    if (g->path || generation_unread(g) > 0 || f->now_ms - g->moved_ms < quiet_ms) {
+        family_wake_at(f, g->family, f->now_ms + POLL_MS);
+        return;
+    }
+
+    generation_close(f, g);
+    g->flags |= IS_GONE | IS_TOLD;
+    g->missing_since = f->wall_ms;
+    family_note_change(f, g->family);
+}
+
+/* ---- a family ---- */
+
+static bool has_news(const struct generation *g) {
+    return generation_unread(g) > 0 || (!(g->flags & IS_VERIFIED) && !fingerprint_is_empty(&g->print));
+}
+
+/* newest: the index of the last generation that has content. */
+static struct reading begin_reading(struct follower *f, struct family *family, int index, int newest) {
+    struct generation *g = family->generations.at[index];
+    struct reading r = {.follower = f, .generation = g};
+
+    /* Without a base, "server.1" may be a log of its own. */
+    if (!g->path || g->is_stray)
+        r.is_rotated = true;
+    else if (!(g->flags & IS_LIVE))
+        r.is_rotated = family->has_base || (g->is_dated && index < newest);
+
+    r.is_superseded = r.is_rotated && index < newest;
+    r.final_ms = final_ms_of(&r);
+    return r;
+}
+
+static int find_newest(const struct family *family) {
+    for (int i = family->generations.n - 1; i > 0; i--) {
+        const struct generation *g = family->generations.at[i];
+        if (!(g->flags & IS_COPY) && !fingerprint_is_empty(&g->print)) return i;
+    }
+    return 0;
+}
+
+bool family_read(struct follower *f, struct family *family, struct collect_batch *batch) {
+    if (!family_measure(f, family)) return false;
+    family->is_holding = false;
+    family->due_ms = 0;
+
+    int newest = find_newest(family);
+    for (int i = 0; i < family->generations.n; i++) {
+        struct generation *g = family->generations.at[i];
+        if (!is_readable(g)) continue;
+
+        struct reading r = begin_reading(f, family, i, newest);
+        enum outcome outcome = AT_END;
+        r.batch = batch;
+        if (has_news(g)) outcome = g->is_gzip ? read_gzip(&r) : read_plain(&r);
+
+        if (outcome == MORE) return true;
+        if (outcome == FAILED) family_set_problem(family, g->path ? g->path : family->path, errno);
+        if (outcome == CHANGED) {
+            g->flags &= ~(unsigned)IS_VERIFIED;
+            family_make_dirty(f, family);
+            return false;
+        }
+
+        watch_without_events(&r);
+        if (generation_unread(g) == 0)
+            g->blocking_ms = 0;
+        else if (outcome == AT_END && wait_for_rest(&r))
+            break;
+    }
+
+    family_tidy(f, family);
+    return false;
+}
