@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "services/alerts/watch.h"
+#include "services/connect/runtime/service.h"
 #include "services/console/files.h"
 #include "services/registry/service.h"
 #include "services/rest/v2/instance.h"
@@ -45,6 +46,26 @@ static void open_instances(struct web_process *web, const struct web_cluster *cl
         &(struct instances_options){host->workers, host->waiting, host->users, web->peers, &host->settings});
 }
 
+static int open_connectors(struct web_process *web, const struct web_process_options *o,
+                           struct strbuf *error) {
+    struct web_server_endpoint endpoint = web_server_endpoint(web->http);
+    const struct web_registry *registry = web->services.registry;
+    char *worker_id =
+        xasprintf(strchr(endpoint.host, ':') ? "[%s]:%d" : "%s:%d", endpoint.host, endpoint.port);
+
+    struct connect_service_options options = {.host = &web->host,
+                                              .visitors = o->cluster,
+                                              .registry = web_registry_cluster(registry),
+                                              .registry_has_login =
+                                                  registry->login || !web_users_log_in(web->host.users),
+                                              .settings = &o->settings,
+                                              .worker_id = worker_id,
+                                              .is_supervised = o->supervised};
+    int err = connect_service_open(&options, &web->services.connect, error);
+    free(worker_id);
+    return err;
+}
+
 static int open_services(struct web_process *web, const struct web_process_options *o, struct strbuf *error) {
     web->services.sql = web->sql;
     web->services.registry = web_registry_create(&o->cluster, &o->settings);
@@ -58,7 +79,7 @@ static int open_services(struct web_process *web, const struct web_process_optio
         return OE_LIMIT;
     }
     open_instances(web, &o->cluster);
-    return 0;
+    return open_connectors(web, o, error);
 }
 
 static int serve_http(struct web_process *web, struct strbuf *error) {
@@ -117,11 +138,13 @@ void web_process_close(struct web_process *web) {
     /* All requests end first, because they use the services. */
     sql_supervisor_stop(web->queries);
     web_server_drain(web->http);
+    connect_service_stop(web->services.connect);
     service_host_stop(&web->host);
     web_server_free(web->http);
     sql_server_close(web->sql);
     sql_supervisor_close(web->queries);
 
+    connect_service_free(web->services.connect);
     instances_free(web->services.instances);
     web_peers_free(web->peers);
     watch_close(web->services.alerts);

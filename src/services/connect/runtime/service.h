@@ -17,22 +17,25 @@
 
 #include "base/strbuf.h"
 #include "services/connect/plugin/source.h"
+#include "services/connect/store/state.h"
+#include "services/host/users.h"
 
 struct config_layer;
 struct connect_service;
 struct connect_policy;
 struct service_host;
-struct web_cluster;
 
 /* ---- opening and closing; one thread ---- */
 
-/* What it points to outlives the service. */
+/* What it points to outlives the service, but for worker_id. */
 struct connect_service_options {
     struct service_host *host;           /* it has started */
-    const struct web_cluster *cluster;   /* copied; with the login that the registry has */
-    bool has_login;                      /* false: visitors log in, and the process has no login of its own */
+    struct web_cluster visitors;         /* as the web process is told to reach it */
+    struct web_cluster registry;         /* the same, with the login that the registry has */
+    bool registry_has_login;             /* false: visitors log in, and the process has no login of its own */
     const struct config_layer *settings; /* of the web process */
-    const char *worker_id;               /* copied; "host:port" of its REST API */
+    const char *worker_id;               /* "host:port" of its REST API */
+    bool is_supervised;                  /* a node has started this process */
 };
 
 /* 0, or an error with one line in *error. */
@@ -49,36 +52,6 @@ const struct connect_policy *connect_service_policy(const struct connect_service
 
 /* ---- reading ---- */
 
-enum connect_target { CONNECT_TARGET_STARTED, CONNECT_TARGET_PAUSED, CONNECT_TARGET_STOPPED };
-
-enum connect_state {
-    CONNECT_UNASSIGNED,
-    CONNECT_RUNNING,
-    CONNECT_PAUSED,
-    CONNECT_STOPPED,
-    CONNECT_FAILED,
-    CONNECT_RESTARTING,
-};
-
-const char *connect_state_name(enum connect_state state); /* "RUNNING" */
-
-/* A few seconds old at most. -1: not known. */
-struct connect_progress {
-    int64_t records, skipped; /* since the task began on its worker; skipped: by errors.tolerance */
-    int64_t records_per_s;
-    int64_t lag;                                 /* of a sink, in records */
-    int64_t behind_bytes, behind_ms, slot_bytes; /* of a source (plugin/task.h) */
-};
-
-struct connect_status {
-    enum connect_state state;
-    const char *worker_id; /* never NULL */
-    const char *version;   /* of the plug-in; NULL: not known */
-    /* Why it has failed; or else what it is waiting for, if it is. NULL: neither. */
-    const char *trace;
-    struct connect_progress progress; /* of a task */
-};
-
 struct connect_stored {
     const char *name;
     const struct connect_setting *settings; /* as they were stored: passwords in clear, variables as such */
@@ -87,7 +60,7 @@ struct connect_stored {
     enum connect_target target;
     const char *pinned_host; /* NULL: it runs anywhere */
 
-    /* NULL: it is foreign. Its class is not built in, so it can only be read and deleted. */
+    /* NULL: it is foreign. Its class is not built in, so it can only be read, replaced and deleted. */
     const struct connect_plugin *plugin;
     const char *task_class; /* a task's configuration is the settings and this as task.class */
     int tasks_n;            /* 0 if it is stopped or foreign */

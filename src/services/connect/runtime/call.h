@@ -1,0 +1,38 @@
+/* One call of service.h, for the files that implement it. Errors are those of service.h. One thread. */
+#ifndef OTTLA_SERVICES_CONNECT_RUNTIME_CALL_H
+#define OTTLA_SERVICES_CONNECT_RUNTIME_CALL_H
+
+#include "services/connect/runtime/roster.h"
+
+enum { CONNECT_PATIENCE_MS = 15000 }; /* long enough for a dead leader to be replaced */
+
+struct connect_service {
+    struct connect_worker worker;
+    struct connect_supervisor *supervisor; /* NULL: this process runs no tasks */
+};
+
+struct connect_call {
+    struct connect_worker *worker;
+    struct admin admin; /* client NULL: the call has not begun */
+    struct connect_error *error;
+};
+
+/* It must be ended whatever the result. */
+int connect_call_begin(struct connect_call *call, struct connect_service *service,
+                       struct connect_error *error);
+/* Returns err. */
+int connect_call_end(struct connect_call *call, int err);
+
+int connect_call_lock(struct connect_call *call, struct connect_table *table);
+/* The result is in the arena. */
+int connect_call_find(struct connect_call *call, const char *name, struct arena *arena,
+                      struct connect_definition *out);
+/* The result is in the client's arena. */
+int connect_call_ask_roster(struct connect_call *call, struct connect_roster *out);
+/* OE_UNSUPPORTED if Kafka Connect is running on these topics. */
+int connect_call_check_alone(struct connect_call *call);
+/* OE_UNSUPPORTED if the connector is foreign. */
+int connect_call_check_own(struct connect_call *call, const struct connect_definition *definition);
+int connect_call_fail_memory(struct connect_call *call);
+
+#endif

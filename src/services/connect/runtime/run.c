@@ -1,0 +1,234 @@
+#include "services/connect/runtime/run.h"
+
+#include "base/container_of.h"
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+
+enum { PAUSE_MS_LEAST = 250, PAUSE_MS_MOST = 5000, MEMBER_WAIT_MS = 100, TOLERATES_ALL = 1 };
+
+/* A topic that the task has used. */
+struct used_topic {
+    uint64_t removals; /* of the statuses, when it was last passed to the supervisor */
+    char name[];
+};
+
+/* ---- its state ---- */
+
+/* trace may be NULL. Returns whether anything has changed. */
+static bool set_state(struct connect_run *run, enum connect_state state, const char *trace) {
+    mutex_lock(&run->lock);
+    bool is_new = state != run->state || !kstr_equal(kstr_of(trace), kstr_of(run->trace));
+    free(run->trace);
+    run->trace = trace ? xstrdup(trace) : NULL;
+    run->state = state;
+    mutex_unlock(&run->lock);
+
+    if (is_new) connect_worker_wake(run->worker);
+    return is_new;
+}
+
+void connect_run_show_cause(struct connect_run *run, const struct connect_error *cause) {
+    struct connect_error shown = *cause;
+    connect_connector_redact(run->connector, &shown);
+    run->is_well = false;
+    run->waits++;
+
+    if (set_state(run, CONNECT_RUNNING, shown.message))
+        LOG_LIMITED(LOG_WARN, "connect", "task %d of %s is waiting: %s", run->offered.task.number,
+                    run->offered.task.connector, shown.message);
+}
+
+void connect_run_resume(struct connect_run *run) {
+    if (run->is_well) return;
+
+    run->is_well = true;
+    run->pause_ms = 0;
+    set_state(run, CONNECT_RUNNING, NULL);
+}
+
+void connect_run_fail(struct connect_run *run, struct connect_error *error) {
+    if (run->connector) connect_connector_redact(run->connector, error);
+    LOG_ERROR("connect", "task %d of %s has failed: %s", run->offered.task.number,
+              run->offered.task.connector, error->message);
+    set_state(run, CONNECT_FAILED, error->message);
+}
+
+enum connect_state connect_run_look(struct connect_run *run, char **trace, struct connect_names *topics) {
+    free(*trace);
+
+    mutex_lock(&run->lock);
+    enum connect_state state = run->state;
+    *trace = run->trace ? xstrdup(run->trace) : NULL;
+    vec_each (name, &run->new_topics) vec_push(topics, *name);
+    run->new_topics.n = 0;
+    mutex_unlock(&run->lock);
+    return state;
+}
+
+/* A topic is passed on again after any status has been deleted, since a user may have reset the list. */
+void connect_run_use_topic(struct connect_run *run, const char *topic) {
+    size_t len = strlen(topic);
+    uint64_t removals = run->worker->store.statuses.removals;
+    struct used_topic *used = hashmap_get(&run->topics, topic, len);
+    if (used && used->removals == removals) return;
+
+    if (!used) {
+        used = xmalloc(sizeof *used + len + 1);
+        memcpy(used->name, topic, len + 1);
+        hashmap_put(&run->topics, used->name, len, used);
+    }
+    used->removals = removals;
+
+    mutex_lock(&run->lock);
+    vec_push(&run->new_topics, xstrdup(topic));
+    mutex_unlock(&run->lock);
+    connect_worker_wake(run->worker);
+}
+
+/* ---- waiting ---- */
+
+bool connect_run_sleep(struct connect_run *run, int ms) {
+    int64_t until_ns = clock_mono_ns() + ms * INT64_C(1000000);
+    mutex_lock(&run->lock);
+    while (!connect_run_is_stopping(run) && cond_wait_until(&run->woken, &run->lock, until_ns)) {}
+    mutex_unlock(&run->lock);
+    return !connect_run_is_stopping(run);
+}
+
+void connect_run_stop(struct connect_run *run) {
+    mutex_lock(&run->lock);
+    run->offered.task.is_stopping = true;
+    cond_signal(&run->woken);
+    mutex_unlock(&run->lock);
+}
+
+static bool wait_at_least(struct connect_task *task, const struct connect_error *cause, int least_ms) {
+    struct connect_run *run = container_of(task, struct connect_run, offered.task);
+    if (connect_run_is_stopping(run)) return false;
+
+    connect_run_show_cause(run, cause);
+    if (run->while_waiting) run->while_waiting(run);
+
+    run->pause_ms = run->pause_ms ? 2 * run->pause_ms : PAUSE_MS_LEAST;
+    if (run->pause_ms > PAUSE_MS_MOST) run->pause_ms = PAUSE_MS_MOST;
+    return connect_run_sleep(run, run->pause_ms > least_ms ? run->pause_ms : least_ms);
+}
+
+bool connect_run_wait(struct connect_run *run, const struct connect_error *cause) {
+    return wait_at_least(&run->offered.task, cause, 0);
+}
+
+/* A source's attempt fences whoever else runs the task. So a worker that has been frozen or cut off makes
+ * none until it knows that the task is still its own. */
+static bool wait_for_membership(struct connect_run *run) {
+    while (clock_mono_ms() >= run->worker->member_until_ms && connect_run_sleep(run, MEMBER_WAIT_MS)) {}
+    return !connect_run_is_stopping(run);
+}
+
+int connect_run_attempts(struct connect_run *run,
+                         int (*attempt)(struct connect_run *run, struct connect_error *error),
+                         struct connect_error *error) {
+    struct connect_task *task = &run->offered.task;
+    while (wait_for_membership(run)) {
+        arena_reset(&run->admin.arena);
+        task->schemas = connect_schemas_create();
+        int err = connect_chain_start(&run->chain, task, run->connector, error);
+        if (!err) err = attempt(run, error);
+        connect_chain_stop(&run->chain);
+        connect_schemas_destroy(task->schemas);
+        task->schemas = NULL;
+
+        if (err && err != OE_AGAIN) return err;
+        if (err) connect_run_wait(run, error);
+    }
+    return OE_CLOSED;
+}
+
+/* ---- errors ---- */
+
+int connect_run_fail_cluster(const struct connect_run *run, int16_t code, const char *verb, const char *name,
+                             struct connect_error *error) {
+    connect_cluster_fail(&run->admin, code, error, "Cannot %s %s", verb, name);
+    return connect_cluster_is_refusal(code) ? OE_INVALID : OE_AGAIN;
+}
+
+int connect_run_tolerate(struct connect_run *run, struct connect_fault *fault, const char *where,
+                         struct connect_error *error) {
+    const struct connect_config *common = &run->connector->common;
+    const struct connect_task *task = &run->offered.task;
+    connect_connector_redact(run->connector, &fault->error);
+    if (connect_config_choice(common, "errors.tolerance") != TOLERATES_ALL)
+        return connect_fail(error, OE_INVALID, "%s failed at %s (%s), and errors.tolerance is none: %s",
+                            where, fault->stage, fault->class_name, fault->error.message);
+
+    /* The cause may quote the record, so it is logged only if that is asked for. */
+    run->skipped++;
+    if (!connect_config_bool(common, "errors.log.enable")) {
+        LOG_LIMITED(LOG_WARN, "connect", "task %d of %s leaves out a record that failed at %s", task->number,
+                    task->connector, fault->stage);
+        return 0;
+    }
+
+    bool names_record = connect_config_bool(common, "errors.log.include.messages");
+    LOG_ERROR("connect", "task %d of %s: %s failed at %s (%s), and is left out: %s", task->number,
+              task->connector, names_record ? where : "A record", fault->stage, fault->class_name,
+              fault->error.message);
+    return 0;
+}
+
+/* ---- its life ---- */
+
+static void resume_task(struct connect_task *task) {
+    connect_run_resume(container_of(task, struct connect_run, offered.task));
+}
+
+static struct schema_store *open_registry(struct connect_task *task) {
+    return connect_worker_schemas(container_of(task, struct connect_run, offered.task)->worker);
+}
+
+struct connect_run *connect_run_create(struct connect_worker *worker,
+                                       const struct connect_definition *definition, int number) {
+    struct connect_run *run = xmalloc(sizeof *run);
+    *run =
+        (struct connect_run){.offered.task = {.connector = xstrdup(definition->name),
+                                              .number = number,
+                                              .guards = worker->policy->guards,
+                                              .outside = worker->visitors.outside,
+                                              .wait = wait_at_least,
+                                              .resume = resume_task,
+                                              .registry = open_registry,
+                                              .behind_bytes = -1,
+                                              .behind_ms = -1,
+                                              .slot_bytes = -1},
+                             .worker = worker,
+                             .settings = xcalloc((size_t)definition->settings_n + 1, sizeof *run->settings),
+                             .settings_n = definition->settings_n,
+                             .has_host = definition->pinned_host != NULL,
+                             .lag = -1};
+    for (int i = 0; i < run->settings_n; i++)
+        run->settings[i] = (struct connect_setting){xstrdup(definition->settings[i].name),
+                                                    xstrdup(definition->settings[i].value)};
+
+    hashmap_init(&run->topics, clock_entropy());
+    mutex_init(&run->lock);
+    cond_init(&run->woken);
+    return run;
+}
+
+void connect_run_free(struct connect_run *run) {
+    for (int i = 0; i < run->settings_n; i++) {
+        free((char *)run->settings[i].name);
+        free((char *)run->settings[i].value);
+    }
+    free(run->settings);
+    vec_each (name, &run->new_topics) free(*name);
+    vec_free(&run->new_topics);
+    hashmap_free_with_values(&run->topics);
+
+    cond_destroy(&run->woken);
+    mutex_destroy(&run->lock);
+    free((char *)run->offered.task.connector);
+    free(run->trace);
+    free(run);
+}

@@ -1,0 +1,84 @@
+/* One run of a task: a thread, from its start until it is told to stop or fails. It makes attempts, each with
+ * new instances of the plug-ins, and waits between them for whatever is away. source_task.h and sink_task.h
+ * say what an attempt does. A task that is paused has no run. */
+#ifndef OTTLA_SERVICES_CONNECT_RUNTIME_RUN_H
+#define OTTLA_SERVICES_CONNECT_RUNTIME_RUN_H
+
+#include "services/connect/runtime/chain.h"
+#include "services/connect/runtime/worker.h"
+
+struct connect_names {
+    VEC_OF(char *);
+};
+
+struct connect_run {
+    struct sink_task offered; /* to the plug-ins; those of a source see only its `task` */
+    struct connect_worker *worker;
+    struct connect_setting *settings;
+    int settings_n;
+    bool has_host; /* the connector is pinned */
+
+    /* The thread's. */
+    struct connect_connector *connector;
+    struct admin admin;
+    struct connect_chain chain;
+    void *context;                                  /* of the source's or the sink's task */
+    void (*while_waiting)(struct connect_run *run); /* called before each pause; may be NULL */
+    int pause_ms;
+    uint64_t waits;        /* how often a cause has been shown */
+    bool is_well;          /* it has started, and no cause is shown */
+    struct hashmap topics; /* that it has used */
+
+    /* Any thread reads these. */
+    _Atomic int64_t records, skipped, lag;
+    atomic_bool has_ended;
+
+    struct mutex lock; /* of the rest */
+    struct cond woken;
+    enum connect_state state; /* UNASSIGNED until it has started or has a cause to show; RUNNING; FAILED */
+    char *trace;
+    struct connect_names new_topics; /* which the statuses may lack */
+};
+
+/* ---- for the supervisor ---- */
+
+/* Copies what it needs of the definition. slot.c gives it its thread. */
+struct connect_run *connect_run_create(struct connect_worker *worker,
+                                       const struct connect_definition *definition, int number);
+void connect_run_free(struct connect_run *run);
+/* Tells it to stop, and does not wait. */
+void connect_run_stop(struct connect_run *run);
+/* Returns its state. *trace is replaced by a copy, or NULL, and its new topics are moved to the list. */
+enum connect_state connect_run_look(struct connect_run *run, char **trace, struct connect_names *topics);
+
+/* ---- for its thread ---- */
+
+/* Calls `attempt` with a started chain, again and again, until it returns neither 0 nor OE_AGAIN. */
+int connect_run_attempts(struct connect_run *run,
+                         int (*attempt)(struct connect_run *run, struct connect_error *error),
+                         struct connect_error *error);
+static inline bool connect_run_is_stopping(const struct connect_run *run) {
+    return run->offered.task.is_stopping;
+}
+/* false: it is to stop. */
+bool connect_run_sleep(struct connect_run *run, int ms);
+/* Shows what it is waiting for. */
+void connect_run_show_cause(struct connect_run *run, const struct connect_error *cause);
+/* That, and a pause that grows. false: it is to stop. */
+bool connect_run_wait(struct connect_run *run, const struct connect_error *cause);
+/* Shows it as RUNNING, without a cause. */
+void connect_run_resume(struct connect_run *run);
+/* Shows it as FAILED. */
+void connect_run_fail(struct connect_run *run, struct connect_error *error);
+/* Once for each batch that has records of the topic. */
+void connect_run_use_topic(struct connect_run *run, const char *topic);
+/* For an error of the cluster: OE_INVALID if that is a refusal, otherwise OE_AGAIN. */
+int connect_run_fail_cluster(const struct connect_run *run, int16_t code, const char *verb, const char *name,
+                             struct connect_error *error);
+
+/* Decides about a bad record, by errors.tolerance, and takes the secrets out of the fault. `where` names the
+ * record. 0: it is counted and logged, and the task goes on without it. Otherwise OE_INVALID. */
+int connect_run_tolerate(struct connect_run *run, struct connect_fault *fault, const char *where,
+                         struct connect_error *error);
+
+#endif

@@ -1,0 +1,342 @@
+/* The offsets of service.h (KIP-875). A source's are changed in one transaction with its task's own id, which
+ * fences a task that has not heard of the stop. A sink's are changed by its group's coordinator, which refuses
+ * while the group has members. */
+#include <inttypes.h>
+
+#include "api/offset_delete.h"
+#include "api/offset_fetch.h"
+#include "base/io/clock.h"
+#include "base/number.h"
+#include "client/admin/groups.h"
+#include "client/admin/send.h"
+#include "kafka/wire/kerr.h"
+#include "services/connect/runtime/sink_reader.h"
+#include "services/connect/runtime/source_task.h"
+#include "services/connect/runtime/view.h"
+#include "services/connect/store/offsets.h"
+
+enum { RETRY_MS = 100, OPEN_WAIT_MS = 2000, FETCH_ONE_GROUP = 7 /* the last version of that kind */ };
+
+struct offsets_call {
+    struct connect_call call;
+    struct arena *arena; /* the client's */
+    struct connect_definition definition;
+    bool is_sink;
+    const char *group; /* of a sink */
+    int64_t until_ms;
+};
+
+static int begin_call(struct offsets_call *request, struct connect_service *service, const char *name,
+                      struct connect_error *error) {
+    struct connect_call *call = &request->call;
+    *request = (struct offsets_call){.arena = &call->admin.arena};
+    int err = connect_call_begin(call, service, error);
+    if (!err) err = connect_call_find(call, name, request->arena, &request->definition);
+    if (err) return err;
+
+    /* Only its keys tell of what kind a foreign connector is. */
+    const struct connect_definition *definition = &request->definition;
+    const struct connect_plugin *plugin = connect_definition_plugin(definition);
+    if (plugin)
+        request->is_sink = plugin->kind == CONNECT_SINK;
+    else
+        request->is_sink = connect_definition_get(definition, "topics") ||
+                           connect_definition_get(definition, "topics.regex");
+    request->group = arena_printf(request->arena, CONNECT_SINK_GROUP, name);
+    request->until_ms = clock_mono_ms() + 2 * (int64_t)CONNECT_PATIENCE_MS;
+    return request->group ? 0 : connect_call_fail_memory(call);
+}
+
+/* false: the time is up. */
+static bool pause_before_retry(const struct offsets_call *request) {
+    clock_sleep_ms(RETRY_MS);
+    return clock_mono_ms() < request->until_ms;
+}
+
+/* ---- reading ---- */
+
+static int list_source_offsets(struct offsets_call *request, struct arena *arena,
+                               struct source_offset **offsets, int *n) {
+    struct connect_call *call = &request->call;
+    struct connect_table *table = &call->worker->store.offsets;
+    int err = connect_table_lock(table, &call->admin, OPEN_WAIT_MS, call->error);
+    if (err) return err;
+
+    err = connect_offsets_list(table, request->definition.name, arena, offsets, n, call->error);
+    connect_table_unlock(table);
+    return err;
+}
+
+static int16_t fetch_error(const void *response) {
+    return ((const struct offset_fetch_response *)response)->error_code;
+}
+
+/* A topic's name needs no escapes. false: the arena is full. */
+static bool describe_position(const struct position *position, struct arena *arena,
+                              struct source_offset *out) {
+    out->partition = kstr_of(arena_printf(arena, "{\"kafka_partition\":%" PRId32 ",\"kafka_topic\":\"%.*s\"}",
+                                          position->partition, position->topic.len, position->topic.s));
+    out->offset = kstr_of(arena_printf(arena, "{\"kafka_offset\":%" PRId64 "}", position->offset));
+    return out->partition.s && out->offset.s;
+}
+
+static int list_sink_offsets(struct offsets_call *request, struct arena *arena,
+                             struct source_offset **offsets, int *n) {
+    struct connect_call *call = &request->call;
+    struct offset_fetch_request fetch;
+    struct offset_fetch_response response;
+    offset_fetch_request_init(&fetch);
+    fetch.group_id = kstr_of(request->group);
+    fetch.topics_n = -1;
+    int16_t code = ask_briefly(&call->admin, &(struct client_call){.key = API_OFFSET_FETCH,
+                                                                   .at_most = FETCH_ONE_GROUP,
+                                                                   .target = CLIENT_GROUP,
+                                                                   .name = request->group,
+                                                                   .request = &fetch,
+                                                                   .response = &response,
+                                                                   .timeout_ms = CONNECT_PATIENCE_MS,
+                                                                   .error = fetch_error});
+    if (code)
+        return connect_cluster_fail(&call->admin, code, call->error,
+                                    "Cannot read the offsets of the group %s", request->group);
+
+    VEC(struct position) found = {0};
+    for (int32_t t = 0; t < response.topics_n; t++) {
+        for (int32_t i = 0; i < response.topics[t].partitions_n; i++) {
+            const typeof(*response.topics->partitions) *partition = &response.topics[t].partitions[i];
+            if (partition->error_code || partition->committed_offset < 0) continue;
+            vec_push(&found, (struct position){response.topics[t].name, partition->partition_index,
+                                               .offset = partition->committed_offset});
+        }
+    }
+
+    *n = positions_sort(found.at, found.n);
+    *offsets = arena_calloc(arena, (size_t)*n + 1, sizeof **offsets);
+    bool fits = *offsets;
+    for (int i = 0; i < found.n && i < *n && fits; i++)
+        fits = describe_position(&found.at[i], arena, &(*offsets)[i]);
+    vec_free(&found);
+    return fits ? 0 : connect_call_fail_memory(call);
+}
+
+int connect_service_offsets(struct connect_service *service, const char *name, struct arena *arena,
+                            struct source_offset **offsets, int *n, struct connect_error *error) {
+    struct offsets_call request;
+    int err = begin_call(&request, service, name, error);
+    if (!err && request.is_sink) err = list_sink_offsets(&request, arena, offsets, n);
+    if (!err && !request.is_sink) err = list_source_offsets(&request, arena, offsets, n);
+    return connect_call_end(&request.call, err);
+}
+
+/* ---- changing those of a source ---- */
+
+/* Kafka Connect reads no other. */
+static bool is_flat_object(const struct jvalue *value) {
+    if (!jvalue_is(value, J_OBJECT)) return false;
+    for (uint32_t i = 0; i < value->len; i++)
+        if (value->members[i].value.kind == J_ARRAY || value->members[i].value.kind == J_OBJECT) return false;
+    return true;
+}
+
+static int check_source_offsets(struct offsets_call *request, const struct source_offset *offsets, int n) {
+    struct connect_error *error = request->call.error;
+    for (int i = 0; i < n; i++) {
+        if (!is_flat_object(connect_entry_parse(offsets[i].partition, request->arena)) ||
+            (offsets[i].offset.len >= 0 &&
+             !is_flat_object(connect_entry_parse(offsets[i].offset, request->arena))))
+            return connect_fail(error, OE_INVALID,
+                                "A partition and an offset are objects, without arrays or objects in them");
+    }
+
+    struct connect_connector *connector;
+    int err = connect_connector_open(request->call.worker->policy, request->definition.settings,
+                                     request->definition.settings_n, &connector, error);
+    if (err) return err;
+
+    for (int i = 0; i < n && !err && connector->source->check_offset; i++)
+        if (offsets[i].offset.len >= 0)
+            err = connector->source->check_offset(&connector->config, &offsets[i], error);
+    if (err) connect_connector_redact(connector, error);
+    connect_connector_close(connector);
+    return err ? OE_INVALID : 0;
+}
+
+/* offsets NULL: deletes all. */
+static int try_source_change(struct offsets_call *request, const struct source_offset *offsets, int n) {
+    struct connect_call *call = &request->call;
+    const struct connect_table *table = &call->worker->store.offsets;
+    const char *name = request->definition.name;
+    struct producer *producer;
+    struct source_offset *stored = NULL;
+    int stored_n = 0;
+    int err = connect_source_task_fence(call->worker, &call->admin, name, &producer, call->error);
+    if (!err)
+        err = connect_source_task_read_offsets(call->worker, &call->admin, name, request->arena, &stored,
+                                               &stored_n, call->error);
+    if (err) {
+        producer_destroy(producer);
+        return err;
+    }
+
+    if (!offsets) {
+        for (int i = 0; i < stored_n; i++) stored[i].offset = KSTR_NULL;
+        offsets = stored;
+        n = stored_n;
+    }
+    int16_t code = producer_begin(producer);
+    if (!code) code = connect_offsets_write(table, producer, name, offsets, n, request->arena);
+    if (code)
+        producer_abort(producer);
+    else
+        code = producer_commit(producer);
+    producer_destroy(producer);
+    if (!code) return 0;
+
+    connect_cluster_fail(&call->admin, code, call->error, "Cannot write to the topic %s", table->topic);
+    return client_retriable(code) ? OE_AGAIN : OE_INVALID;
+}
+
+static int change_source_offsets(struct offsets_call *request, const struct source_offset *offsets, int n) {
+    int err;
+    while ((err = try_source_change(request, offsets, n)) == OE_AGAIN && pause_before_retry(request)) {}
+    return err ? OE_AGAIN : 0;
+}
+
+/* ---- changing those of a sink ---- */
+
+/* As in Kafka Connect, it may be in quotes. */
+static bool read_number(const struct jvalue *object, const char *name, int64_t most, int64_t *out) {
+    const struct jvalue *value = jvalue_get(object, name);
+    if (jvalue_is(value, J_STRING)) return !number_parse(jvalue_kstr(value), 0, most, out);
+    return jvalue_integer(value, 0, most, out);
+}
+
+/* An offset to be deleted is -1. */
+static int read_position(struct offsets_call *request, const struct source_offset *given,
+                         struct position *out) {
+    const struct jvalue *partition = connect_entry_parse(given->partition, request->arena);
+    struct kstr topic = jvalue_kstr(jvalue_get(partition, "kafka_topic"));
+    int64_t number, offset = -1;
+    if (topic.len <= 0 || topic.len > INT16_MAX ||
+        !read_number(partition, "kafka_partition", INT32_MAX, &number))
+        return connect_fail(
+            request->call.error, OE_INVALID,
+            "A sink's partition has the keys kafka_topic and kafka_partition, a number from 0");
+
+    if (given->offset.len >= 0 &&
+        !read_number(connect_entry_parse(given->offset, request->arena), "kafka_offset", INT64_MAX, &offset))
+        return connect_fail(request->call.error, OE_INVALID,
+                            "A sink's offset is null, or has the key kafka_offset, a number from 0");
+
+    *out = (struct position){topic, (int32_t)number, .offset = offset};
+    return 0;
+}
+
+static int16_t delete_position(struct offsets_call *request, const struct position *position) {
+    struct offset_delete_request_offset_delete_request_partition partition = {position->partition};
+    struct offset_delete_request_offset_delete_request_topic topic = {position->topic, &partition, 1};
+    struct offset_delete_request deletion = {kstr_of(request->group), &topic, 1};
+    struct offset_delete_response response;
+    if (admin_send_coordinator(&request->call.admin, request->group, API_OFFSET_DELETE, &deletion, &response))
+        return KERR_NETWORK_EXCEPTION;
+
+    if (response.error_code) return response.error_code == KERR_GROUP_ID_NOT_FOUND ? 0 : response.error_code;
+    if (response.topics_n != 1 || response.topics->partitions_n != 1) return KERR_UNKNOWN_SERVER_ERROR;
+    return response.topics->partitions->error_code;
+}
+
+/* list NULL: deletes all. */
+static int16_t try_sink_change(struct offsets_call *request, const struct position *list, int n) {
+    int16_t code = 0;
+    if (!list) {
+        if (group_try_delete(&request->call.admin, request->group, &code)) return KERR_NETWORK_EXCEPTION;
+        return code == KERR_GROUP_ID_NOT_FOUND ? 0 : code;
+    }
+
+    struct committer nobody = {request->group, "", -1};
+    for (int i = 0; i < n && !code; i++) {
+        if (list[i].offset < 0)
+            code = delete_position(request, &list[i]);
+        else
+            code = positions_commit_list(&request->call.admin, &nobody, &list[i], 1);
+    }
+    return code;
+}
+
+static int change_sink_offsets(struct offsets_call *request, const struct position *list, int n) {
+    struct connect_call *call = &request->call;
+    for (int16_t code; (code = try_sink_change(request, list, n));) {
+        if (code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+            return connect_fail(call->error, OE_INVALID, "One of the partitions does not exist");
+
+        /* The member of a task whose worker has died stays for a session. */
+        bool has_members = code == KERR_UNKNOWN_MEMBER_ID || code == KERR_NON_EMPTY_GROUP ||
+                           code == KERR_GROUP_SUBSCRIBED_TO_TOPIC || code == KERR_REBALANCE_IN_PROGRESS;
+        if ((has_members || client_retriable(code)) && pause_before_retry(request)) continue;
+        if (has_members)
+            return connect_fail(call->error, OE_AGAIN, "The group %s still has members", request->group);
+        return connect_cluster_fail(&call->admin, code, call->error,
+                                    "Cannot change the offsets of the group %s", request->group);
+    }
+    return 0;
+}
+
+/* ---- changing ---- */
+
+static int check_stopped(struct offsets_call *request) {
+    const char *name = request->definition.name;
+    int err = connect_call_check_own(&request->call, &request->definition);
+    if (!err) err = connect_call_check_alone(&request->call);
+    if (err || request->definition.target == CONNECT_TARGET_STOPPED) return err;
+
+    return connect_fail(
+        request->call.error, OE_INVALID,
+        "A connector must be in the STOPPED state before its offsets can be changed: send PUT "
+        "/connectors/%s/stop first",
+        name);
+}
+
+static int wait_for_tasks(struct offsets_call *request) {
+    do {
+        struct connect_stored stored;
+        int err = connect_view_build(&request->call, &request->definition, 1, CONNECT_WITH_STATUS,
+                                     request->arena, &stored);
+        if (err || stored.status.state == CONNECT_STOPPED) return err;
+    } while (pause_before_retry(request));
+    return connect_fail(request->call.error, OE_AGAIN, "The tasks of %s have not ended yet",
+                        request->definition.name);
+}
+
+static int alter_offsets(struct offsets_call *request, const struct source_offset *offsets, int n) {
+    if (!request->is_sink) {
+        int err = check_source_offsets(request, offsets, n);
+        if (!err) err = wait_for_tasks(request);
+        return err ? err : change_source_offsets(request, offsets, n);
+    }
+
+    struct position *list = arena_calloc(request->arena, (size_t)n, sizeof *list);
+    int err = list ? 0 : connect_call_fail_memory(&request->call);
+    for (int i = 0; list && i < n && !err; i++) err = read_position(request, &offsets[i], &list[i]);
+    if (!err) err = wait_for_tasks(request);
+    return err ? err : change_sink_offsets(request, list, n);
+}
+
+int connect_service_alter_offsets(struct connect_service *service, const char *name,
+                                  const struct source_offset *offsets, int n, struct connect_error *error) {
+    struct offsets_call request;
+    int err = begin_call(&request, service, name, error);
+    if (!err) err = check_stopped(&request);
+    if (!err && n > 0) err = alter_offsets(&request, offsets, n);
+    return connect_call_end(&request.call, err);
+}
+
+int connect_service_reset_offsets(struct connect_service *service, const char *name,
+                                  struct connect_error *error) {
+    struct offsets_call request;
+    int err = begin_call(&request, service, name, error);
+    if (!err) err = check_stopped(&request);
+    if (!err) err = wait_for_tasks(&request);
+    if (!err && request.is_sink) err = change_sink_offsets(&request, NULL, 0);
+    if (!err && !request.is_sink) err = change_source_offsets(&request, NULL, 0);
+    return connect_call_end(&request.call, err);
+}

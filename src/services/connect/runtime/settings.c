@@ -1,0 +1,85 @@
+#include "services/connect/runtime/settings.h"
+
+#include "base/number.h"
+#include "services/connect/config/policy.h"
+
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+
+enum { NAME_LEN_MAX = 249, SESSION_MS = 6000, SESSION_MS_LEAST = 1000, SESSION_MS_MOST = 30 * 60000 };
+
+static int reject_setting(struct strbuf *error, const char *name, const char *advice) {
+    strbuf_addf(error, CONFIG_CONNECT "%s: %s", name, advice);
+    return OE_INVALID;
+}
+
+/* NULL: the key is of another kind. */
+static const char **place_of_name(struct connect_worker_settings *settings, const char *name) {
+    if (!strcmp(name, "group.id")) return &settings->group;
+    if (!strcmp(name, "config.storage.topic")) return &settings->configs_topic;
+    if (!strcmp(name, "offset.storage.topic")) return &settings->offsets_topic;
+    if (!strcmp(name, "status.storage.topic")) return &settings->statuses_topic;
+    if (!strcmp(name, "host.name")) return &settings->host;
+    return NULL;
+}
+
+static int read_share(struct connect_worker_settings *settings, const char *name, const char *value,
+                      struct strbuf *error) {
+    static const char shares[][9] = {"always", "fallback", "never"};
+    for (settings->share = 0; settings->share <= CONNECT_SHARE_NEVER; settings->share++)
+        if (!strcmp(value, shares[settings->share])) return 0;
+    return reject_setting(error, name, "write always, fallback or never");
+}
+
+static int read_setting(struct connect_worker_settings *settings, const char *name, const char *value,
+                        struct strbuf *error) {
+    const char **place = place_of_name(settings, name);
+    if (place) {
+        size_t len = strlen(value);
+        *place = value;
+        if (len && len <= NAME_LEN_MAX && strspn(value, NAME_CHARACTERS) == len) return 0;
+        return reject_setting(error, name, "write up to 249 letters, digits, dots, dashes and underscores");
+    }
+
+    if (!strcmp(name, "session.timeout.ms")) {
+        int64_t ms;
+        if (number_parse(kstr_of(value), SESSION_MS_LEAST, SESSION_MS_MOST, &ms))
+            return reject_setting(error, name, "write a number from 1000 to 1800000");
+        settings->session_ms = (int)ms;
+        return 0;
+    }
+
+    if (!strcmp(name, "run.tasks")) return read_share(settings, name, value, error);
+    if (!strncmp(name, "client.", strlen("client."))) {
+        settings->has_login = true;
+        return 0;
+    }
+    return connect_policy_has_key(name) ? 0 : reject_setting(error, name, "there is no such setting");
+}
+
+/* Somebody who starts `ottla web` only to look at a cluster must not take tasks from its nodes. */
+static enum connect_share default_share(const struct config_layer *all, bool is_supervised) {
+    for (int32_t i = 0; i < all->n; i++)
+        if (config_connect_name(all->pairs[i].name)) return CONNECT_SHARE_ALWAYS;
+    return is_supervised ? CONNECT_SHARE_ALWAYS : CONNECT_SHARE_FALLBACK;
+}
+
+/* The default names are not Kafka Connect's, so that a Connect cluster is never taken over by accident. */
+int connect_worker_settings_read(struct connect_worker_settings *settings, const struct config_layer *all,
+                                 bool is_supervised, struct strbuf *error) {
+    *settings = (struct connect_worker_settings){.group = "ottla-connect",
+                                                 .configs_topic = "__ottla_connect_configs",
+                                                 .offsets_topic = "__ottla_connect_offsets",
+                                                 .statuses_topic = "__ottla_connect_status",
+                                                 .session_ms = SESSION_MS,
+                                                 .share = default_share(all, is_supervised)};
+    for (int32_t i = 0; i < all->n; i++) {
+        const char *name = config_connect_name(all->pairs[i].name), *value = all->pairs[i].value;
+        if (name && value && read_setting(settings, name, value, error)) return OE_INVALID;
+    }
+
+    if (!strcmp(settings->configs_topic, settings->offsets_topic) ||
+        !strcmp(settings->configs_topic, settings->statuses_topic) ||
+        !strcmp(settings->offsets_topic, settings->statuses_topic))
+        return reject_setting(error, "*.storage.topic", "the three topics need three different names");
+    return 0;
+}

@@ -1,0 +1,50 @@
+/* The consumer of a sink's task: a member of the group connect-NAME, which stays in it from one attempt to the
+ * next. Errors are those of data/error.h. One owner, the task's thread. */
+#ifndef OTTLA_SERVICES_CONNECT_RUNTIME_SINK_READER_H
+#define OTTLA_SERVICES_CONNECT_RUNTIME_SINK_READER_H
+
+#include "client/consumer/consumer.h"
+#include "services/connect/runtime/run.h"
+
+#define CONNECT_SINK_GROUP "connect-%s"
+
+struct connect_sink_reader {
+    struct connect_run *run;
+    char *group, *client_id;
+    struct login login;
+    struct consumer consumer;
+    struct rebalance_hold *hold;
+    int64_t reset; /* OFFSET_EARLIEST or OFFSET_LATEST */
+    bool reads_committed;
+    int64_t lag_due_ms;
+
+    /* The last poll's records. Those before `done` are in the target, or left out. */
+    VEC(struct connect_input) inputs;
+    int done;
+    struct arena memory;
+};
+
+/* Joins the group. It must be closed whatever the result. */
+int connect_sink_reader_open(struct connect_sink_reader *reader, struct connect_run *run,
+                             struct connect_error *error);
+void connect_sink_reader_close(struct connect_sink_reader *reader);
+
+/* Waits a moment for records. There may be some also after an error. A rebalance then waits a few seconds for
+ * connect_sink_reader_settle, so that the next owner of a partition does not repeat them. */
+int connect_sink_reader_poll(struct connect_sink_reader *reader, struct connect_error *error);
+/* The next poll begins with the records that are not done. commits: also commits the positions. Returns 0 or
+ * Kafka's error code of that; the next call makes up for it. */
+int16_t connect_sink_reader_settle(struct connect_sink_reader *reader, bool commits);
+/* Does it have its share of the partitions, and a leader and an offset for each? */
+bool connect_sink_reader_is_ready(const struct connect_sink_reader *reader);
+/* Sets the run's lag, if that is due. */
+void connect_sink_reader_measure_lag(struct connect_sink_reader *reader);
+
+/* For a sink that commits by itself. The first goes back to the committed offsets, and lists them in the
+ * arena of the run's client. */
+int connect_sink_reader_rewind(struct connect_sink_reader *reader, struct sink_position **positions, int *n,
+                               struct connect_error *error);
+int connect_sink_reader_commit(struct connect_sink_reader *reader, const struct sink_position *position,
+                               struct connect_error *error);
+
+#endif

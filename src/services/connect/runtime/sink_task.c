@@ -1,0 +1,270 @@
+#include "services/connect/runtime/sink_task.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/container_of.h"
+#include "base/io/clock.h"
+#include "services/connect/runtime/dead_letters.h"
+#include "services/connect/runtime/sink_reader.h"
+
+enum {
+    /* A poll's records are put in slices, because they take more memory once they are converted. */
+    SLICE_BYTES = 8 << 20,
+    SLICE_BYTES_MAX = 512 << 20,
+    SLICE_RECORDS = 20000,
+    TICK_MS = 1000,
+    TROUBLE_MS = 15000, /* a rebalance or an election may take this long before that is worth showing */
+    WHERE_MAX = 340,
+};
+
+struct sink_state {
+    struct connect_run *run;
+    const struct connect_sink *sink;
+    struct connect_sink_reader reader;
+    struct connect_dead_letters letters;
+    int64_t slice_records_max;
+    int64_t well_ms; /* when it last read and committed without trouble */
+
+    /* Of the attempt. */
+    void *instance;
+    uint64_t assigned_serial; /* what a sink that commits by itself has been told */
+    int64_t tick_ms;
+
+    /* The slice: the inputs from reader.done to `end`, less those that are left out or dropped. */
+    VEC(struct connect_record) records;
+    int end;
+    int refused_n;
+    struct arena memory;
+};
+
+static struct sink_state *state_of(struct sink_task *task) {
+    return container_of(task, struct connect_run, offered)->context;
+}
+
+/* ---- bad records ---- */
+
+static int leave_out(struct sink_state *state, const struct connect_input *input, struct connect_fault *fault,
+                     struct connect_error *error) {
+    char where[WHERE_MAX];
+    snprintf(where, sizeof where, "The record at offset %" PRId64 " of %s, partition %" PRId32 ",",
+             input->record.offset, input->topic, input->partition);
+
+    int err = connect_run_tolerate(state->run, fault, where, error);
+    return err ? err : connect_dead_letters_add(&state->letters, input, fault, error);
+}
+
+static const struct connect_input *find_input(const struct sink_state *state,
+                                              const struct connect_origin *origin) {
+    for (int i = state->reader.done; i < state->end; i++) {
+        const struct connect_input *input = &state->reader.inputs.at[i];
+        if (input->record.offset == origin->offset && input->partition == origin->partition &&
+            !strcmp(input->topic, origin->topic))
+            return input;
+    }
+    return NULL;
+}
+
+static int refuse_record(struct sink_task *task, const struct connect_record *record,
+                         struct connect_error *error) {
+    struct sink_state *state = state_of(task);
+    const struct connect_input *input = find_input(state, &record->origin);
+    ASSERT(input);
+
+    struct connect_fault fault = {"TASK_PUT", state->sink->plugin.class_name, *error};
+    int err = leave_out(state, input, &fault, error);
+    state->refused_n += !err;
+    return err ? err : connect_dead_letters_flush(&state->letters, error);
+}
+
+/* ---- a poll's records ---- */
+
+/* After an error the slice has the records before the one that has failed. */
+static int fill_slice(struct sink_state *state, struct connect_error *error) {
+    const struct connect_sink_reader *reader = &state->reader;
+    const char *topic = NULL;
+    state->records.n = state->refused_n = 0;
+    arena_reset(&state->memory);
+
+    for (state->end = reader->done; state->end < reader->inputs.n; state->end++) {
+        bool is_full =
+            state->records.n >= state->slice_records_max || state->end - reader->done >= SLICE_RECORDS;
+        if (is_full || state->memory.used >= SLICE_BYTES) break;
+
+        const struct connect_input *input = &reader->inputs.at[state->end];
+        if (input->topic != topic) connect_run_use_topic(state->run, input->topic);
+        topic = input->topic;
+
+        struct connect_fault fault;
+        bool is_dropped;
+        vec_reserve(&state->records, 1);
+        int err = connect_chain_decode(&state->run->chain, input, &state->memory,
+                                       &state->records.at[state->records.n], &is_dropped, &fault);
+        if (!err && !is_dropped) state->records.n++;
+
+        if (err == OE_MALFORMED)
+            err = leave_out(state, input, &fault, error);
+        else if (err && err != OE_CLOSED)
+            *error = fault.error;
+        if (err) return err;
+    }
+    return 0;
+}
+
+static int put_slice(struct sink_state *state, struct connect_error *error) {
+    int err = connect_dead_letters_flush(&state->letters, error);
+    if (!err && state->records.n)
+        err = state->sink->put(state->instance, state->records.at, state->records.n, error);
+    if (err) return err;
+
+    state->reader.done = state->end;
+    state->run->records += state->records.n - state->refused_n;
+    return 0;
+}
+
+static int put_inputs(struct sink_state *state, struct connect_error *error) {
+    while (state->reader.done < state->reader.inputs.n) {
+        if (connect_run_is_stopping(state->run)) return OE_CLOSED;
+
+        struct connect_error cause = {""};
+        int stopped_by = fill_slice(state, &cause);
+        int err = put_slice(state, error);
+        if (err) return err;
+
+        /* A converter that waits for its registry needs no new attempt. */
+        if (stopped_by == OE_AGAIN) {
+            connect_run_wait(state->run, &cause);
+        } else if (stopped_by) {
+            *error = cause;
+            return stopped_by;
+        }
+    }
+    return 0;
+}
+
+/* ---- a sink that commits by itself ---- */
+
+static int commit_position(struct sink_task *task, const struct sink_position *position,
+                           struct connect_error *error) {
+    return connect_sink_reader_commit(&state_of(task)->reader, position, error);
+}
+
+static int64_t find_next_offset(struct sink_task *task, const char *topic, int32_t partition) {
+    struct positions *all = &state_of(task)->reader.consumer.positions;
+    const struct position *position = positions_find(all->v, all->n, kstr_of(topic), partition);
+    return position && position->offset >= 0 ? position->offset : -1;
+}
+
+static int follow_assignment(struct sink_state *state, struct connect_error *error) {
+    if (state->assigned_serial == state->reader.consumer.serial) return 0;
+
+    struct sink_position *positions;
+    int n;
+    int err = connect_sink_reader_rewind(&state->reader, &positions, &n, error);
+    if (!err) err = state->sink->assign(state->instance, positions, n, error);
+    state->assigned_serial = state->reader.consumer.serial;
+    return err;
+}
+
+static int tick_sink(struct sink_state *state, struct connect_error *error) {
+    const struct consumer *consumer = &state->reader.consumer;
+    bool is_assigned = consumer->may_read && state->assigned_serial == consumer->serial;
+    if (!is_assigned || clock_mono_ms() < state->tick_ms) return 0;
+
+    state->tick_ms = clock_mono_ms() + TICK_MS;
+    return state->sink->put(state->instance, NULL, 0, error);
+}
+
+/* ---- attempts ---- */
+
+/* The consumer tries again by itself, so trouble with the cluster shows only in how long it lasts. */
+static void show_health(struct sink_state *state, int16_t commit_error, bool has_waited) {
+    struct connect_run *run = state->run;
+    if (!commit_error && connect_sink_reader_is_ready(&state->reader)) {
+        state->well_ms = clock_mono_ms();
+        if (!has_waited) connect_run_resume(run);
+        return;
+    }
+    if (clock_mono_ms() - state->well_ms < TROUBLE_MS) return;
+
+    struct connect_error cause;
+    if (commit_error)
+        connect_run_fail_cluster(run, commit_error, "commit the offsets of the group", state->reader.group,
+                                 &cause);
+    else if (!state->reader.consumer.may_read)
+        connect_fail(&cause, OE_AGAIN, "The group %s is rebalancing, or its coordinator does not answer",
+                     state->reader.group);
+    else
+        connect_fail(&cause, OE_AGAIN, "A partition has no leader that answers");
+    connect_run_show_cause(run, &cause);
+}
+
+static int pass_records(struct sink_state *state, struct connect_error *error) {
+    struct connect_run *run = state->run;
+    bool commits_itself = state->sink->commits_itself;
+    uint64_t waits = run->waits;
+    arena_reset(&run->admin.arena);
+    int err = commits_itself ? follow_assignment(state, error) : 0;
+    if (err) return err;
+
+    struct connect_error cause;
+    int stopped_by = connect_sink_reader_poll(&state->reader, &cause);
+    err = put_inputs(state, error);
+    if (!err && commits_itself) err = tick_sink(state, error);
+
+    int16_t code = connect_sink_reader_settle(&state->reader, !commits_itself);
+    if (err) return err;
+    if (stopped_by) return connect_fail(error, stopped_by, "%s", cause.message);
+    if (connect_cluster_is_refusal(code))
+        return connect_run_fail_cluster(run, code, "commit the offsets of the group", state->reader.group,
+                                        error);
+
+    connect_sink_reader_measure_lag(&state->reader);
+    show_health(state, code, run->waits != waits);
+    return 0;
+}
+
+/* 0: the pool of schemas has grown so much that a new attempt should begin. */
+static int attempt_sink(struct connect_run *run, struct connect_error *error) {
+    struct sink_state *state = run->context;
+    int err = connect_dead_letters_prepare(&state->letters, error);
+    if (!err) err = state->sink->start(&run->offered, &run->connector->config, &state->instance, error);
+    if (err) return err;
+
+    state->assigned_serial = UINT64_MAX;
+    state->well_ms = clock_mono_ms();
+    while (!err && !connect_schemas_is_crowded(run->offered.task.schemas))
+        err = connect_run_is_stopping(run) ? OE_CLOSED : pass_records(state, error);
+
+    state->sink->stop(state->instance);
+    return err;
+}
+
+static void measure_lag(struct connect_run *run) {
+    struct sink_state *state = run->context;
+    connect_sink_reader_measure_lag(&state->reader);
+}
+
+int connect_sink_task_run(struct connect_run *run, struct connect_error *error) {
+    int64_t most = connect_config_number(&run->connector->common, "consumer.override.max.poll.records");
+    struct sink_state state = {
+        .run = run, .sink = run->connector->sink, .slice_records_max = most > 0 ? most : SLICE_RECORDS};
+    arena_init(&state.memory, SLICE_BYTES_MAX);
+    connect_dead_letters_init(&state.letters, run);
+    run->context = &state;
+    run->while_waiting = measure_lag;
+    run->offered.refuse = refuse_record;
+    run->offered.commit = commit_position;
+    run->offered.next_offset = find_next_offset;
+
+    int err = connect_sink_reader_open(&state.reader, run, error);
+    if (!err) err = connect_run_attempts(run, attempt_sink, error);
+
+    run->context = NULL;
+    run->while_waiting = NULL;
+    connect_sink_reader_close(&state.reader);
+    connect_dead_letters_free(&state.letters);
+    vec_free(&state.records);
+    arena_free(&state.memory);
+    return err;
+}

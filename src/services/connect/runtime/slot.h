@@ -1,0 +1,38 @@
+/* A task that this worker has, or is giving up: its run, if it has one, and what there is to report. One
+ * owner, the supervisor's thread. */
+#ifndef OTTLA_SERVICES_CONNECT_RUNTIME_SLOT_H
+#define OTTLA_SERVICES_CONNECT_RUNTIME_SLOT_H
+
+#include "services/connect/runtime/run.h"
+
+struct connect_slot {
+    char *key; /* "CONNECTOR-NUMBER" */
+    char *connector;
+    int number;
+    int64_t revision;
+    bool is_wanted; /* the supervisor's mark */
+
+    struct connect_run *run; /* or NULL */
+    struct thread thread;
+
+    enum connect_state state; /* UNASSIGNED: there is nothing to report yet */
+    char *trace;
+    struct connect_progress progress;
+    int64_t measured_ms;
+    struct connect_names topics; /* that it has used, until they are reported */
+};
+
+/* Takes over the key. */
+struct connect_slot *connect_slot_create(char *key, const char *connector, int number);
+/* Stops its run, and waits for that. */
+void connect_slot_free(struct connect_slot *slot);
+
+/* Takes in what its run has to say, and ends a run that is over. Never waits. */
+void connect_slot_watch(struct connect_slot *slot);
+/* Takes one step towards what the definition says. A task that has failed stays so until its revision
+ * changes. */
+void connect_slot_follow(struct connect_slot *slot, struct connect_worker *worker,
+                         const struct connect_definition *definition);
+void connect_slot_forget_topics(struct connect_slot *slot);
+
+#endif

@@ -1,0 +1,409 @@
+/* Each round compares what should be with what is, so no event can be missed:
+ *
+ *   read the definitions -> follow the group -> start and stop tasks -> write the statuses that differ
+ *
+ * 1. It is in the group only while there is a connector that ottla can run. Without the topics, a round is
+ *    one Metadata request.
+ * 2. Tasks go on through a rebalance, and while the definitions cannot be read. They stop when the group has
+ *    put this worker out.
+ * 3. Tasks start, and statuses are written, only while both the definitions and the roster are current. If a
+ *    worker that was frozen writes a status nevertheless, the task's owner corrects it in its next round. */
+#include "services/connect/runtime/supervisor.h"
+
+#include "base/io/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "client/consumer/member.h"
+#include "services/connect/runtime/roster.h"
+#include "services/connect/runtime/slot.h"
+#include "services/connect/store/statuses.h"
+
+enum {
+    ROUND_MS = 500,
+    JOINING_ROUND_MS = 100,
+    IDLE_ROUND_MS = 1000,
+    NO_LOGIN_ROUND_MS = 10000,
+    LEASE_MS = 2000,
+    RELOAD_MS = 5000,
+    DEFINITIONS_BYTES = 256 << 20,
+    ROSTER_BYTES = 16 << 20,
+};
+
+struct connect_supervisor {
+    struct connect_worker *worker;
+    struct thread thread;
+    atomic_bool is_stopping;
+
+    /* The rest is the thread's. */
+    struct admin admin;
+    int64_t reload_ms;
+
+    struct arena definitions_memory;
+    struct connect_definition *definitions; /* by name */
+    const struct connect_plugin **plugins;  /* of each; NULL: it is foreign */
+    int definitions_n, runnable_n;
+    uint64_t definitions_version;
+
+    struct member *member; /* NULL: it is not in the group */
+    struct arena roster_memory;
+    struct connect_roster roster;
+    const char *member_id; /* its own in the roster */
+    uint64_t roster_serial;
+    int32_t generation;
+
+    struct hashmap slots; /* by their keys */
+};
+
+/* ---- definitions ---- */
+
+static int copy_definitions(struct connect_supervisor *supervisor, const struct connect_table *table,
+                            struct connect_error *error) {
+    struct arena memory;
+    struct connect_definition *all;
+    int n;
+    arena_init(&memory, DEFINITIONS_BYTES);
+    if (connect_configs_list(table, &memory, &all, &n, error)) {
+        arena_free(&memory);
+        return OE_AGAIN;
+    }
+
+    arena_free(&supervisor->definitions_memory);
+    supervisor->definitions_memory = memory;
+    supervisor->definitions = all;
+    supervisor->definitions_n = n;
+    supervisor->definitions_version = table->version;
+
+    free(supervisor->plugins);
+    supervisor->plugins = xcalloc((size_t)n + 1, sizeof(struct connect_plugin *));
+    supervisor->runnable_n = 0;
+    for (int i = 0; i < n; i++) {
+        supervisor->plugins[i] = connect_definition_plugin(&all[i]);
+        supervisor->runnable_n += supervisor->plugins[i] != NULL;
+    }
+    return 0;
+}
+
+/* Returns whether they are current. */
+static bool read_definitions(struct connect_supervisor *supervisor) {
+    struct connect_table *table = &supervisor->worker->store.configs;
+    struct connect_error error;
+    int err = connect_table_lock(table, &supervisor->admin, 0, &error);
+    if (!err) {
+        if (table->version != supervisor->definitions_version)
+            err = copy_definitions(supervisor, table, &error);
+        connect_table_unlock(table);
+    }
+
+    if (err && supervisor->member && !supervisor->is_stopping)
+        LOG_LIMITED(LOG_WARN, "connect", "%s", error.message);
+    return !err;
+}
+
+/* How many tasks the i-th has now. */
+static int count_tasks(const struct connect_supervisor *supervisor, int i) {
+    const struct connect_definition *definition = &supervisor->definitions[i];
+    if (definition->target == CONNECT_TARGET_STOPPED) return 0;
+    return connect_definition_count_tasks(definition, supervisor->plugins[i]);
+}
+
+static int compare_with_name(const void *name, const void *definition) {
+    return strcmp(name, ((const struct connect_definition *)definition)->name);
+}
+
+/* Its index, or -1. */
+static int find_definition(const struct connect_supervisor *supervisor, const char *name) {
+    if (!supervisor->definitions_n) return -1;
+
+    const struct connect_definition *found = bsearch(
+        name, supervisor->definitions, (size_t)supervisor->definitions_n, sizeof *found, compare_with_name);
+    return found ? (int)(found - supervisor->definitions) : -1;
+}
+
+/* ---- the group ---- */
+
+static void forget_roster(struct connect_supervisor *supervisor) {
+    arena_reset(&supervisor->roster_memory);
+    supervisor->roster = (struct connect_roster){0};
+    supervisor->roster_serial = 0;
+}
+
+static void leave_group(struct connect_supervisor *supervisor) {
+    member_leave(supervisor->member, &supervisor->admin);
+    supervisor->member = NULL;
+    supervisor->worker->group_error = 0;
+    forget_roster(supervisor);
+}
+
+/* The coordinator may be a rebalance ahead. Then the member soon has another serial, and it is asked again. */
+static void update_roster(struct connect_supervisor *supervisor, const struct member_view *view) {
+    struct arena memory;
+    struct connect_roster roster;
+    struct connect_error error;
+    arena_init(&memory, ROSTER_BYTES);
+    const char *member_id = view->id ? arena_printf(&memory, "%s", view->id) : NULL;
+    if (connect_roster_ask(supervisor->worker, &supervisor->admin, &memory, &roster, &error))
+        LOG_LIMITED(LOG_WARN, "connect", "%s", error.message);
+    if (!roster.is_stable || !member_id) {
+        arena_free(&memory);
+        return;
+    }
+
+    arena_free(&supervisor->roster_memory);
+    supervisor->roster_memory = memory;
+    supervisor->roster = roster;
+    supervisor->member_id = member_id;
+    supervisor->roster_serial = view->serial;
+    supervisor->generation = view->generation;
+}
+
+/* Returns whether the roster is current. */
+static bool follow_group(struct connect_supervisor *supervisor) {
+    if (!supervisor->member && supervisor->runnable_n)
+        supervisor->member = connect_roster_join(supervisor->worker);
+    if (!supervisor->member) return false;
+
+    struct member_view view;
+    member_look(supervisor->member, supervisor->roster_serial, &supervisor->admin.arena, &view);
+    supervisor->worker->group_error = view.error;
+    if (view.generation < 0) forget_roster(supervisor);
+    if (view.is_stable && view.serial != supervisor->roster_serial) update_roster(supervisor, &view);
+    return view.is_stable && view.serial == supervisor->roster_serial;
+}
+
+static bool owns_task(const struct connect_supervisor *supervisor, const char *connector, int task,
+                      const char *pinned_host) {
+    const struct connect_member *owner =
+        connect_roster_owner(&supervisor->roster, connector, task, pinned_host);
+    return owner && !strcmp(owner->member_id, supervisor->member_id);
+}
+
+/* ---- tasks ---- */
+
+static struct connect_slot *find_slot(struct connect_supervisor *supervisor, const char *connector,
+                                      int number, bool creates) {
+    char *key = xasprintf("%s-%d", connector, number);
+    struct connect_slot *slot = hashmap_get(&supervisor->slots, key, strlen(key));
+    if (slot || !creates) {
+        free(key);
+        return slot;
+    }
+
+    slot = connect_slot_create(key, connector, number);
+    hashmap_put(&supervisor->slots, slot->key, strlen(slot->key), slot);
+    return slot;
+}
+
+static void follow_definition(struct connect_supervisor *supervisor, int i, bool is_current) {
+    const struct connect_definition *definition = &supervisor->definitions[i];
+    for (int task = 0, n = count_tasks(supervisor, i); task < n; task++) {
+        if (!owns_task(supervisor, definition->name, task, definition->pinned_host)) continue;
+
+        struct connect_slot *slot = find_slot(supervisor, definition->name, task, is_current);
+        if (!slot) continue;
+        slot->is_wanted = true;
+        if (is_current || slot->run) connect_slot_follow(slot, supervisor->worker, definition);
+    }
+}
+
+static void release_unwanted_slots(struct connect_supervisor *supervisor) {
+    size_t at = 0;
+    for (struct connect_slot *slot; (slot = hashmap_next_value(&supervisor->slots, &at));) {
+        if (slot->is_wanted) continue;
+        if (slot->run) {
+            connect_run_stop(slot->run);
+            continue;
+        }
+
+        LOG_INFO("connect", "task %d of %s has ended here", slot->number, slot->connector);
+        hashmap_del(&supervisor->slots, slot->key, strlen(slot->key));
+        connect_slot_free(slot);
+        at--;
+    }
+}
+
+static void follow_definitions(struct connect_supervisor *supervisor, bool is_current) {
+    hashmap_each (struct connect_slot, slot, &supervisor->slots) {
+        connect_slot_watch(slot);
+        slot->is_wanted = false;
+    }
+    for (int i = 0; i < supervisor->definitions_n; i++) follow_definition(supervisor, i, is_current);
+    release_unwanted_slots(supervisor);
+}
+
+/* ---- statuses ---- */
+
+static struct connect_report begin_report(const struct connect_supervisor *supervisor,
+                                          enum connect_state state, int64_t revision) {
+    struct connect_status status = {state, supervisor->worker->id, OTTLA_VERSION, NULL, CONNECT_NO_PROGRESS};
+    return (struct connect_report){status, revision, supervisor->generation};
+}
+
+/* A connector has no thread. The owner of its first task speaks for it, and follows that task in stopping. */
+static void report_connector(struct connect_supervisor *supervisor, int i, const struct connect_table *table,
+                             struct connect_records *records) {
+    const struct connect_definition *definition = &supervisor->definitions[i];
+    if (!supervisor->plugins[i] || !owns_task(supervisor, definition->name, 0, definition->pinned_host))
+        return;
+
+    const struct connect_slot *first = find_slot(supervisor, definition->name, 0, false);
+    if (definition->target != CONNECT_TARGET_STARTED && first && first->run) return;
+
+    static const enum connect_state states[] = {CONNECT_RUNNING, CONNECT_PAUSED, CONNECT_STOPPED};
+    enum connect_state state = supervisor->is_stopping ? CONNECT_UNASSIGNED : states[definition->target];
+    struct connect_report report = begin_report(supervisor, state, definition->revision);
+    connect_statuses_add(records, table, definition->name, CONNECT_NO_TASK, &report);
+}
+
+static void report_task(const struct connect_supervisor *supervisor, struct connect_slot *slot,
+                        const struct connect_table *table, struct connect_records *records) {
+    if (!slot->is_wanted) return;
+    vec_each (topic, &slot->topics)
+        connect_statuses_add_topic(records, table, slot->connector, slot->number, *topic);
+
+    struct connect_report report = begin_report(supervisor, CONNECT_UNASSIGNED, slot->revision);
+    if (!supervisor->is_stopping) {
+        if (slot->state == CONNECT_UNASSIGNED) return;
+        report.status.state = slot->state;
+        report.status.trace = slot->trace;
+        report.status.progress = slot->progress;
+    }
+    connect_statuses_add(records, table, slot->connector, slot->number, &report);
+}
+
+/* Is it the status of something that no longer exists, and this worker's to delete? The worker that has
+ * written it does that once the task has ended, so that nobody takes a task for stopped which is not. */
+static bool is_left_over(struct connect_supervisor *supervisor, const struct connect_table *table,
+                         const struct connect_entry *entry) {
+    struct connect_subject subject;
+    if (!connect_statuses_subject(entry, &subject)) return false;
+    struct arena *arena = &supervisor->admin.arena;
+    const char *name = arena_strndup(arena, subject.connector.s, (size_t)subject.connector.len);
+    if (!name) return false;
+
+    int i = find_definition(supervisor, name);
+    if (i >= 0 && (!supervisor->plugins[i] || subject.task < count_tasks(supervisor, i))) return false;
+
+    struct connect_report report;
+    connect_statuses_find(table, name, subject.task, arena, &report);
+    if (!strcmp(report.status.worker_id, supervisor->worker->id))
+        return !find_slot(supervisor, name, subject.task, false);
+    return !connect_roster_has(&supervisor->roster, report.status.worker_id) &&
+           owns_task(supervisor, name, subject.task, NULL);
+}
+
+static int write_statuses(struct connect_supervisor *supervisor, struct connect_error *error) {
+    struct connect_store *store = &supervisor->worker->store;
+    struct connect_table *table = &store->statuses;
+    if (connect_table_lock(table, &supervisor->admin, 0, error)) return OE_AGAIN;
+
+    struct connect_records records = {0};
+    bool exists = table->exists;
+    for (int i = 0; i < supervisor->definitions_n; i++) report_connector(supervisor, i, table, &records);
+    hashmap_each (struct connect_slot, slot, &supervisor->slots)
+        report_task(supervisor, slot, table, &records);
+    hashmap_each (const struct connect_entry, entry, &table->entries) {
+        if (is_left_over(supervisor, table, entry))
+            connect_records_add(&records, xstrdup(entry->key.s), NULL, NULL);
+    }
+    connect_table_unlock(table);
+
+    int err = 0;
+    if (records.list.n && !exists) err = connect_store_prepare(store, &supervisor->admin, error);
+    if (records.list.n && !err) err = connect_table_write(table, &supervisor->admin, &records, error);
+    connect_records_free(&records);
+    if (err) return err;
+
+    hashmap_each (struct connect_slot, slot, &supervisor->slots) connect_slot_forget_topics(slot);
+    return 0;
+}
+
+/* ---- rounds ---- */
+
+/* Returns the pause before the next one, in ms. */
+static int run_round(struct connect_supervisor *supervisor) {
+    struct connect_worker *worker = supervisor->worker;
+    int64_t began_ms = clock_mono_ms();
+    arena_reset(&supervisor->admin.arena);
+    if (began_ms >= supervisor->reload_ms) {
+        supervisor->reload_ms = began_ms + RELOAD_MS;
+        connect_worker_reload(worker);
+    }
+
+    bool has_definitions = read_definitions(supervisor);
+    int64_t looked_ms = clock_mono_ms();
+    bool has_roster = follow_group(supervisor);
+    if (!supervisor->member) return IDLE_ROUND_MS;
+
+    bool is_current = has_definitions && has_roster;
+    follow_definitions(supervisor, is_current);
+    if (is_current) worker->member_until_ms = looked_ms + LEASE_MS;
+
+    struct connect_error error;
+    int err = is_current ? write_statuses(supervisor, &error) : 0;
+    if (err) LOG_LIMITED(LOG_WARN, "connect", "%s", error.message);
+    if (!err && !supervisor->runnable_n && !supervisor->slots.count) leave_group(supervisor);
+    return has_roster || !has_definitions || worker->group_error ? ROUND_MS : JOINING_ROUND_MS;
+}
+
+/* It leaves only after its tasks have ended, so that their successors find their last offsets. */
+static void end_tasks(struct connect_supervisor *supervisor) {
+    hashmap_each (struct connect_slot, slot, &supervisor->slots) {
+        if (slot->run) connect_run_stop(slot->run);
+    }
+    hashmap_each (struct connect_slot, slot, &supervisor->slots) {
+        for (connect_slot_watch(slot); slot->run; connect_slot_watch(slot))
+            connect_worker_sleep(supervisor->worker, ROUND_MS);
+    }
+
+    struct connect_error error;
+    if (clock_mono_ms() < supervisor->worker->member_until_ms) write_statuses(supervisor, &error);
+    hashmap_each (struct connect_slot, slot, &supervisor->slots) connect_slot_free(slot);
+    if (supervisor->member) leave_group(supervisor);
+}
+
+static void *supervise(void *arg) {
+    struct connect_supervisor *supervisor = arg;
+    struct connect_worker *worker = supervisor->worker;
+
+    struct connect_error error;
+    while (connect_worker_log_in(worker, &error)) {
+        LOG_DEBUG("connect", "%s", error.message);
+        connect_worker_sleep(worker, NO_LOGIN_ROUND_MS);
+        if (supervisor->is_stopping) return NULL;
+    }
+
+    connect_cluster_borrow(&worker->cluster, &supervisor->admin);
+    while (!supervisor->is_stopping) connect_worker_sleep(worker, run_round(supervisor));
+    end_tasks(supervisor);
+    connect_cluster_return(&worker->cluster, &supervisor->admin);
+    return NULL;
+}
+
+static void free_supervisor(struct connect_supervisor *supervisor) {
+    hashmap_free(&supervisor->slots);
+    arena_free(&supervisor->roster_memory);
+    arena_free(&supervisor->definitions_memory);
+    free(supervisor->plugins);
+    free(supervisor);
+}
+
+struct connect_supervisor *connect_supervisor_start(struct connect_worker *worker) {
+    struct connect_supervisor *supervisor = xcalloc(1, sizeof *supervisor);
+    supervisor->worker = worker;
+    arena_init(&supervisor->definitions_memory, DEFINITIONS_BYTES);
+    arena_init(&supervisor->roster_memory, ROSTER_BYTES);
+    hashmap_init(&supervisor->slots, clock_entropy());
+    if (!thread_start(&supervisor->thread, "connect", 0, supervise, supervisor)) return supervisor;
+
+    free_supervisor(supervisor);
+    return NULL;
+}
+
+void connect_supervisor_stop(struct connect_supervisor *supervisor) {
+    if (!supervisor) return;
+
+    supervisor->is_stopping = true;
+    connect_worker_wake(supervisor->worker);
+    thread_join(&supervisor->thread);
+    free_supervisor(supervisor);
+}

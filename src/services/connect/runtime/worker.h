@@ -1,0 +1,65 @@
+/* What the parts of the runtime share: this web process as one of the workers that run connectors. Any
+ * thread. */
+#ifndef OTTLA_SERVICES_CONNECT_RUNTIME_WORKER_H
+#define OTTLA_SERVICES_CONNECT_RUNTIME_WORKER_H
+
+#include "base/io/machine.h"
+#include "services/connect/config/policy.h"
+#include "services/connect/runtime/service.h"
+#include "services/connect/runtime/settings.h"
+#include "services/connect/store/configs.h"
+#include "services/connect/store/store.h"
+#include "services/host/host.h"
+
+struct connect_worker {
+    /* These do not change. */
+    struct connect_worker_settings settings;
+    struct connect_policy *policy;
+    struct service_host *host;
+    struct web_cluster visitors, registry; /* as in struct connect_service_options */
+    char *id;                              /* "host:port" */
+    char host_name[MACHINE_NAME];
+    char *problem; /* why it can do nothing at all, or NULL */
+
+    struct connect_cluster cluster;
+    struct connect_store store;
+
+    /* Monotonic. Until then a task that has not been told to stop may take itself for this worker's. */
+    _Atomic int64_t member_until_ms;
+    _Atomic int16_t group_error; /* Kafka's code, if the group refuses this worker */
+
+    struct mutex login_lock; /* of this paragraph */
+    bool is_logged_in;
+    struct schema_store *schemas;
+
+    struct mutex lock; /* of this paragraph, by which the supervisor sleeps */
+    struct cond woken;
+    bool is_woken;
+};
+
+/* 0, or OE_INVALID with one line in *error. Under a node a wrong setting becomes `problem` instead, so that it
+ * does not take the console down. It must be freed in either case. */
+int connect_worker_init(struct connect_worker *worker, const struct connect_service_options *options,
+                        struct strbuf *error);
+void connect_worker_free(struct connect_worker *worker);
+
+/* Sets up the login, the first time. `cluster` may be used once this has succeeded. 0 or OE_AGAIN. */
+int connect_worker_log_in(struct connect_worker *worker, struct connect_error *error);
+/* Takes up certificates that have been replaced. One thread. */
+void connect_worker_reload(struct connect_worker *worker);
+/* The registry, with the worker's login. */
+struct schema_store *connect_worker_schemas(struct connect_worker *worker);
+
+/* Lets the supervisor begin its next round now. */
+void connect_worker_wake(struct connect_worker *worker);
+void connect_worker_sleep(struct connect_worker *worker, int ms);
+
+/* ---- what follows from a definition ---- */
+
+/* NULL: the connector is foreign. */
+const struct connect_plugin *connect_definition_plugin(const struct connect_definition *definition);
+/* How many it has unless it is stopped. plugin may be NULL. */
+int connect_definition_count_tasks(const struct connect_definition *definition,
+                                   const struct connect_plugin *plugin);
+
+#endif

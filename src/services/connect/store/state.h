@@ -1,0 +1,39 @@
+/* What a connector should do, and what it and its tasks are doing. Pure. */
+#ifndef OTTLA_SERVICES_CONNECT_STORE_STATE_H
+#define OTTLA_SERVICES_CONNECT_STORE_STATE_H
+
+#include <stdint.h>
+
+enum connect_target { CONNECT_TARGET_STARTED, CONNECT_TARGET_PAUSED, CONNECT_TARGET_STOPPED };
+
+enum connect_state {
+    CONNECT_UNASSIGNED,
+    CONNECT_RUNNING,
+    CONNECT_PAUSED,
+    CONNECT_STOPPED,
+    CONNECT_FAILED,
+    CONNECT_RESTARTING,
+};
+
+const char *connect_state_name(enum connect_state state); /* "RUNNING" */
+
+/* A few seconds old at most. -1: not known. */
+struct connect_progress {
+    int64_t records, skipped; /* since the task began on its worker; skipped: by errors.tolerance */
+    int64_t records_per_s;
+    int64_t lag;                                 /* of a sink, in records */
+    int64_t behind_bytes, behind_ms, slot_bytes; /* of a source (plugin/task.h) */
+};
+
+#define CONNECT_NO_PROGRESS ((struct connect_progress){-1, -1, -1, -1, -1, -1, -1})
+
+struct connect_status {
+    enum connect_state state;
+    const char *worker_id; /* never NULL */
+    const char *version;   /* of the plug-in; NULL: not known */
+    /* Why it has failed; or else what it is waiting for, if it is. NULL: neither. */
+    const char *trace;
+    struct connect_progress progress; /* of a task */
+};
+
+#endif

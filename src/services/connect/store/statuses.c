@@ -1,0 +1,180 @@
+#include "services/connect/store/statuses.h"
+
+#include "base/io/clock.h"
+#include "base/mem.h"
+#include "base/number.h"
+
+#define CONNECTOR "status-connector-"
+#define TASK "status-task-"
+#define TOPIC "status-topic-"
+#define OF_CONNECTOR ":connector-"
+
+static const char state_names[][12] = {"UNASSIGNED", "RUNNING", "PAUSED", "STOPPED", "FAILED", "RESTARTING"};
+
+static const struct figure {
+    char name[16];
+    size_t place; /* in struct connect_progress */
+} figures[] = {
+    {"records", offsetof(struct connect_progress, records)},
+    {"skipped", offsetof(struct connect_progress, skipped)},
+    {"records_per_s", offsetof(struct connect_progress, records_per_s)},
+    {"lag", offsetof(struct connect_progress, lag)},
+    {"behind_bytes", offsetof(struct connect_progress, behind_bytes)},
+    {"behind_ms", offsetof(struct connect_progress, behind_ms)},
+    {"slot_bytes", offsetof(struct connect_progress, slot_bytes)},
+};
+enum { FIGURES = sizeof figures / sizeof *figures };
+
+const char *connect_state_name(enum connect_state state) { return state_names[state]; }
+
+static int64_t *figure_of(struct connect_progress *progress, const struct figure *figure) {
+    return (int64_t *)((char *)progress + figure->place);
+}
+
+/* ---- connectors and tasks ---- */
+
+static char *key_of(const char *connector, int task) {
+    if (task == CONNECT_NO_TASK) return xasprintf(CONNECTOR "%s", connector);
+    return xasprintf(TASK "%s-%d", connector, task);
+}
+
+bool connect_statuses_subject(const struct connect_entry *entry, struct connect_subject *out) {
+    const char *name = connect_entry_name(entry, CONNECTOR);
+    *out = (struct connect_subject){kstr_of(name), CONNECT_NO_TASK};
+    if (name) return true;
+
+    name = connect_entry_name(entry, TASK);
+    const char *dash = name ? strrchr(name, '-') : NULL;
+    int64_t task;
+    if (!dash || number_parse(kstr_of(dash + 1), 0, INT32_MAX, &task)) return false;
+    *out = (struct connect_subject){{name, (int32_t)(dash - name)}, (int)task};
+    return true;
+}
+
+bool connect_statuses_find(const struct connect_table *table, const char *connector, int task,
+                           struct arena *arena, struct connect_report *out) {
+    char *key = key_of(connector, task);
+    const struct connect_entry *entry = connect_table_get(table, key, "");
+    free(key);
+
+    *out = (struct connect_report){{.worker_id = "", .progress = CONNECT_NO_PROGRESS}, .revision = -1};
+    const struct jvalue *value = entry ? connect_entry_parse(entry->value, arena) : NULL;
+    const char *worker_id = jvalue_text(jvalue_get(value, "worker_id"));
+    if (!entry || !worker_id) return false;
+
+    out->status.worker_id = worker_id;
+    out->status.trace = jvalue_text(jvalue_get(value, "trace"));
+    out->status.version = jvalue_text(jvalue_get(value, "version"));
+    for (enum connect_state state = 0; state <= CONNECT_RESTARTING; state++)
+        if (kstr_is(jvalue_kstr(jvalue_get(value, "state")), state_names[state])) out->status.state = state;
+
+    const struct jvalue *note = connect_entry_parse(entry->note, arena);
+    jvalue_integer(jvalue_get(note, "revision"), 0, INT64_MAX, &out->revision);
+    for (const struct figure *figure = figures; figure < figures + FIGURES; figure++)
+        jvalue_integer(jvalue_get(note, figure->name), 0, INT64_MAX,
+                       figure_of(&out->status.progress, figure));
+    return true;
+}
+
+static void write_value(struct json *value, const struct connect_report *report) {
+    connect_json_init(value);
+    json_open(value, '{');
+    json_text(value, "state", state_names[report->status.state]);
+    json_text(value, "trace", report->status.trace);
+    json_text(value, "worker_id", report->status.worker_id);
+    json_int(value, "generation", report->generation);
+    json_text(value, "version", report->status.version);
+    json_close(value, '}');
+}
+
+static void write_note(struct json *note, const struct connect_report *report) {
+    struct connect_progress progress = report->status.progress;
+    connect_json_init(note);
+    json_open(note, '{');
+    json_int(note, "revision", report->revision);
+    for (const struct figure *figure = figures; figure < figures + FIGURES; figure++)
+        if (*figure_of(&progress, figure) >= 0) json_int(note, figure->name, *figure_of(&progress, figure));
+    json_close(note, '}');
+}
+
+void connect_statuses_add(struct connect_records *records, const struct connect_table *table,
+                          const char *connector, int task, const struct connect_report *report) {
+    struct json value, note;
+    char *key = key_of(connector, task);
+    write_value(&value, report);
+    write_note(&note, report);
+
+    const struct connect_entry *entry = connect_table_get(table, key, "");
+    if (!entry || !kstr_is(entry->value, strbuf_str(&value.out)) ||
+        !kstr_is(entry->note, strbuf_str(&note.out))) {
+        connect_records_add(records, key, &value, &note);
+        return;
+    }
+    strbuf_free(&value.out);
+    strbuf_free(&note.out);
+    free(key);
+}
+
+/* ---- topics ---- */
+
+/* Null: the entry is not about a topic of this connector. A topic's name has no colon. */
+static struct kstr topic_of(const struct connect_entry *entry, const char *connector) {
+    const char *topic = connect_entry_name(entry, TOPIC);
+    const char *colon = topic ? strchr(topic, ':') : NULL;
+    if (!colon || strncmp(colon, OF_CONNECTOR, sizeof OF_CONNECTOR - 1) != 0) return KSTR_NULL;
+    if (strcmp(colon + sizeof OF_CONNECTOR - 1, connector) != 0) return KSTR_NULL;
+    return (struct kstr){topic, (int32_t)(colon - topic)};
+}
+
+static int compare_texts(const void *a, const void *b) {
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+bool connect_statuses_list_topics(const struct connect_table *table, const char *connector,
+                                  struct arena *arena, const char ***topics, int *n) {
+    *n = 0;
+    *topics = arena_calloc(arena, table->entries.count + 1, sizeof **topics);
+    if (!*topics) return false;
+
+    hashmap_each (const struct connect_entry, entry, &table->entries) {
+        struct kstr topic = topic_of(entry, connector);
+        if (topic.len < 0) continue;
+
+        const char *copy = arena_strndup(arena, topic.s, (size_t)topic.len);
+        if (!copy) return false;
+        (*topics)[(*n)++] = copy;
+    }
+    qsort(*topics, (size_t)*n, sizeof **topics, compare_texts);
+    return true;
+}
+
+void connect_statuses_add_topic(struct connect_records *records, const struct connect_table *table,
+                                const char *connector, int task, const char *topic) {
+    char *key = xasprintf(TOPIC "%s" OF_CONNECTOR "%s", topic, connector);
+    if (connect_table_get(table, key, "")) {
+        free(key);
+        return;
+    }
+
+    struct json value;
+    connect_json_init(&value);
+    json_open(&value, '{');
+    json_open_member(&value, "topic", '{');
+    json_text(&value, "name", topic);
+    json_text(&value, "connector", connector);
+    json_int(&value, "task", task);
+    json_int(&value, "discoverTimestamp", clock_wall_ms());
+    json_close(&value, '}');
+    json_close(&value, '}');
+    connect_records_add(records, key, &value, NULL);
+}
+
+void connect_statuses_add_deletion(struct connect_records *records, const struct connect_table *table,
+                                   const char *connector, bool only_topics) {
+    hashmap_each (const struct connect_entry, entry, &table->entries) {
+        struct connect_subject subject;
+        bool is_status = connect_statuses_subject(entry, &subject) && kstr_is(subject.connector, connector);
+        if ((is_status && !only_topics) || topic_of(entry, connector).len >= 0)
+            connect_records_add(records, xstrdup(entry->key.s), NULL, NULL);
+    }
+}

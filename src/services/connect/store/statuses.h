@@ -1,0 +1,49 @@
+/* The records of the topic with the statuses. N is a connector's name, I a task's number, T a topic.
+ *
+ *   status-connector-N, status-task-N-I   {"state":…,"trace":…,"worker_id":…,"generation":…,"version":…}
+ *   status-topic-T:connector-N            {"topic":{"name":…,"connector":…,"task":…,"discoverTimestamp":…}}
+ *
+ * A task's note has the revision that it runs, and its progress. Functions that take the table need its lock.
+ * Any thread. */
+#ifndef OTTLA_SERVICES_CONNECT_STORE_STATUSES_H
+#define OTTLA_SERVICES_CONNECT_STORE_STATUSES_H
+
+#include "services/connect/store/state.h"
+#include "services/connect/store/table.h"
+
+enum { CONNECT_NO_TASK = -1 }; /* in place of a task's number: the connector itself */
+
+/* What a worker has said. */
+struct connect_report {
+    struct connect_status status;
+    int64_t revision;   /* -1: not known */
+    int32_t generation; /* of the workers' group */
+};
+
+/* Whose status it is. */
+struct connect_subject {
+    struct kstr connector;
+    int task;
+};
+
+/* false: the entry is of another kind. *out borrows from it. */
+bool connect_statuses_subject(const struct connect_entry *entry, struct connect_subject *out);
+/* Copies into the arena. false: there is none that can be read, and *out says UNASSIGNED. */
+bool connect_statuses_find(const struct connect_table *table, const char *connector, int task,
+                           struct arena *arena, struct connect_report *out);
+/* Adds a record unless the table says just this. */
+void connect_statuses_add(struct connect_records *records, const struct connect_table *table,
+                          const char *connector, int task, const struct connect_report *report);
+
+/* The topics that a connector has used, sorted, in the arena. false: that is full. */
+bool connect_statuses_list_topics(const struct connect_table *table, const char *connector,
+                                  struct arena *arena, const char ***topics, int *n);
+/* Adds a record unless the table has one. */
+void connect_statuses_add_topic(struct connect_records *records, const struct connect_table *table,
+                                const char *connector, int task, const char *topic);
+
+/* Adds tombstones for a connector's topics, and for its statuses too unless `only_topics`. */
+void connect_statuses_add_deletion(struct connect_records *records, const struct connect_table *table,
+                                   const char *connector, bool only_topics);
+
+#endif
