@@ -7,6 +7,7 @@ const struct route web_routes[] = {
     LOGIN_ROUTES(ROUTE_ENTRY)
     CONSOLE_ROUTES(ROUTE_ENTRY)
     REST_ROUTES(ROUTE_ENTRY)
+    CONNECT_ROUTES(ROUTE_ENTRY)
 };
 /* clang-format on */
 const int web_routes_n = sizeof web_routes / sizeof *web_routes;
