@@ -10,6 +10,7 @@ fuzz_targets = {
   'jwt': files(),
   'jaas': files(),
   'sasl': files(),
+  'syslog': files(),
   'names': files(),
   'avro': files(),
   'registry': files(),

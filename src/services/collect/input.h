@@ -53,6 +53,9 @@ struct collect_input {
     void (*committed)(struct collect_input *input);
     /* Looks at what there is to read, and reads nothing: while the cluster is unreachable. May be NULL. */
     void (*refresh)(struct collect_input *input);
+    /* The agent is about to end. It goes on to read and to commit until this returns true, because the input
+     * holds records that it cannot get again. May be NULL. */
+    bool (*finish)(struct collect_input *input);
     void (*report)(struct collect_input *input, void (*each)(void *context, const struct collect_progress *),
                    void *context);
     void (*close)(struct collect_input *input);

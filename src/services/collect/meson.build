@@ -1,1 +1,4 @@
 subdir('files')
+subdir('journal')
+subdir('syslog')
+sources += files('event.c')

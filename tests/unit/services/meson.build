@@ -1,3 +1,3 @@
 subdir('sql')
 
-unit_tests += files('test_alerts.c')
+unit_tests += files('test_alerts.c', 'test_syslog.c')

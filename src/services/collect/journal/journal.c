@@ -1,0 +1,257 @@
+/* Seeking a cursor always succeeds, and says nothing about where it has led. So the place to go on from is
+ * found by looking at the entries there:
+ *
+ *   the last entry that was sent is there                     after it
+ *   it is gone, and the one before is of the same journal     after that one
+ *   it is gone, and none is before it                         at the oldest: the older ones were deleted
+ *   it is gone, and the one before is of another journal      at the oldest: the journal was replaced, and
+ *                                                             the clock is behind that of the old one
+ *
+ * This waits until the journal has an entry, because its disk may not be mounted yet. After an error it is
+ * done again. Rotation needs nothing: libsystemd keeps its place when files come and go. */
+#include "services/collect/journal/journal.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/container_of.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/json/value.h"
+#include "base/mem.h"
+#include "services/collect/journal/cursor.h"
+#include "services/collect/journal/entry.h"
+
+enum {
+    POLL_MS = 1000, /* a network file system sends no events */
+    SAME_TIME_MAX = 100000,
+    STATE_MAX = 1 << 16,
+};
+
+struct journal_input {
+    struct collect_input input;
+    struct libsystemd sd;
+    struct sd_journal *journal;
+    struct journal_entry entry;
+    char *name;
+
+    char *cursor;      /* of the last entry that was sent; NULL: none */
+    bool is_saved;     /* that cursor */
+    bool is_placed;    /* the journal's next entry is the next to send */
+    bool may_have_gap; /* files may have been deleted since that entry */
+    bool is_at_end;
+
+    int64_t records, lost;
+    char problem[160];
+};
+
+static struct journal_input *journal_of(struct collect_input *input) {
+    return container_of(input, struct journal_input, input);
+}
+
+/* ---- finding the place; these return a negative errno, as libsystemd does ---- */
+
+/* Takes a step, and replaces *cursor with that of the entry. 1, or 0 if there is no entry. */
+static int step(struct journal_input *journal, int (*move)(struct sd_journal *), char **cursor) {
+    char *found;
+
+    int result = move(journal->journal);
+    if (result <= 0) return result;
+    result = journal->sd.get_cursor(journal->journal, &found);
+    if (result < 0) return result;
+
+    free(*cursor);
+    *cursor = found;
+    return 1;
+}
+
+/* 1: the journal stands at the last entry that was sent. Other files may have entries of the same time, which
+ * come first. */
+static int seek_last_sent(struct journal_input *journal, char **seen) {
+    int result = journal->sd.seek_cursor(journal->journal, journal->cursor);
+
+    for (int i = 0; result >= 0 && i < SAME_TIME_MAX; i++) {
+        result = step(journal, journal->sd.next, seen);
+        if (result <= 0 || cursor_is_same_entry(*seen, journal->cursor)) return result;
+        if (!cursor_is_same_time(*seen, journal->cursor)) return 0;
+    }
+    return result < 0 ? result : 0;
+}
+
+/* 1: the journal stands at an entry that was sent before the last one. */
+static int seek_earlier(struct journal_input *journal, char **seen) {
+    int result = journal->sd.seek_cursor(journal->journal, journal->cursor);
+
+    if (result >= 0) result = step(journal, journal->sd.previous, seen);
+    return result > 0 ? cursor_is_same_journal(*seen, journal->cursor) : result;
+}
+
+/* 1, or 0 if the journal has no entries. */
+static int find_place(struct journal_input *journal) {
+    const struct libsystemd *sd = &journal->sd;
+    char *seen = NULL;
+
+    int result = sd->seek_head(journal->journal);
+    if (result >= 0) result = sd->next(journal->journal);
+    if (result <= 0) return result;
+
+    result = journal->cursor ? seek_last_sent(journal, &seen) : 0;
+    if (!result && journal->cursor) {
+        journal->may_have_gap = true;
+        result = seek_earlier(journal, &seen);
+    }
+    if (!result) result = sd->seek_head(journal->journal);
+
+    free(seen);
+    return result < 0 ? result : 1;
+}
+
+/* ---- reading ---- */
+
+/* 1, or 0 at the end. */
+static int send_next_entry(struct journal_input *journal, struct collect_batch *batch) {
+    const struct strbuf *json = &journal->entry.json.out;
+    char *cursor = NULL;
+
+    int result = step(journal, journal->sd.next, &cursor);
+    if (result <= 0) return result;
+    if (journal_entry_read(&journal->entry, &journal->sd, journal->journal)) {
+        free(cursor);
+        return -ENOMEM;
+    }
+
+    batch->add(batch,
+               &(struct collect_record){{json->s, (int32_t)json->len}, KSTR("journal"), KSTR_NULL, -1});
+    journal->records++;
+
+    /* At other times a gap means entries in files that the agent may not read. */
+    if (journal->may_have_gap && journal->cursor)
+        journal->lost += cursor_count_between(journal->cursor, cursor);
+    journal->may_have_gap = false;
+
+    free(journal->cursor);
+    journal->cursor = cursor;
+    journal->is_saved = false;
+    return 1;
+}
+
+/* An error does not end the agent, which has other inputs. */
+static int journal_read(struct collect_input *input, struct collect_batch *batch, struct strbuf *error) {
+    struct journal_input *journal = journal_of(input);
+
+    /* This opens new files, and closes deleted ones. */
+    int result = journal->sd.process(journal->journal);
+    if (result == SD_JOURNAL_INVALIDATE) journal->may_have_gap = true;
+
+    if (result >= 0) result = journal->is_placed ? 1 : find_place(journal);
+    bool is_empty = result == 0;
+    while (result > 0 && !batch->is_full) result = send_next_entry(journal, batch);
+
+    journal->is_placed = result >= 0 && !is_empty;
+    journal->is_at_end = result == 0;
+    input->due_ms = result > 0 ? 0 : clock_mono_ms() + POLL_MS;
+
+    journal->problem[0] = 0;
+    if (result < 0)
+        snprintf(journal->problem, sizeof journal->problem, "cannot be read: %s", strerror(-result));
+    if (is_empty)
+        snprintf(journal->problem, sizeof journal->problem,
+                 "has no entries that this user may read; the group systemd-journal may read all");
+    return 0;
+}
+
+static bool journal_save(struct collect_input *input, struct strbuf *state) {
+    struct journal_input *journal = journal_of(input);
+    const char *cursor = journal->cursor ? journal->cursor : "";
+    bool has_changed = !journal->is_saved;
+
+    json_quote(state, cursor, strlen(cursor), ESCAPES_DEFAULT);
+    journal->is_saved = true;
+    return has_changed;
+}
+
+/* journald deletes its files without asking. */
+static void journal_committed(struct collect_input *input) {}
+
+static void journal_report(struct collect_input *input,
+                           void (*each)(void *context, const struct collect_progress *), void *context) {
+    const struct journal_input *journal = journal_of(input);
+    struct collect_progress progress = {
+        .name = journal->name,
+        .records = journal->records,
+        .behind_bytes = journal->is_at_end ? 0 : -1,
+        .lost = journal->lost,
+        .problem = journal->problem[0] ? journal->problem : NULL,
+    };
+
+    each(context, &progress);
+}
+
+/* ---- opening ---- */
+
+static void journal_close(struct collect_input *input) {
+    struct journal_input *journal = journal_of(input);
+
+    if (journal->journal) journal->sd.close(journal->journal);
+    journal_entry_free(&journal->entry);
+    free(journal->cursor);
+    free(journal->name);
+    free(journal);
+}
+
+static int open_files(struct journal_input *journal, const char *folder, struct strbuf *error) {
+    const struct libsystemd *sd = &journal->sd;
+
+    int result = folder ? sd->open_directory(&journal->journal, folder, 0)
+                        : sd->open(&journal->journal, SD_JOURNAL_LOCAL_ONLY);
+
+    /* With one byte more than is used, a field that libsystemd has cut is seen to be too long. */
+    if (result >= 0) result = sd->set_data_threshold(journal->journal, JOURNAL_FIELD_MAX + 1);
+    if (result >= 0) result = journal->input.wake_fd = sd->get_fd(journal->journal);
+    if (result >= 0) return 0;
+
+    strbuf_addf(error, "cannot open the journal%s%s: %s", folder ? " in " : "", folder ? folder : "",
+                strerror(-result));
+    return OE_IO;
+}
+
+static int restore_cursor(struct journal_input *journal, struct kstr state, struct strbuf *error) {
+    struct arena arena;
+
+    arena_init(&arena, STATE_MAX);
+    const char *cursor =
+        jvalue_text(jvalue_load(state.s, (size_t)state.len, (struct jvalue_rules){0}, &arena, NULL));
+    bool is_valid = cursor && (!*cursor || journal->sd.seek_cursor(journal->journal, cursor) >= 0);
+    if (is_valid && *cursor) journal->cursor = xstrdup(cursor);
+    arena_free(&arena);
+
+    if (is_valid) return 0;
+    strbuf_adds(error, "the saved state of the journal is not a cursor");
+    return OE_MALFORMED;
+}
+
+int journal_open(const char *folder, struct kstr state, struct collect_input **input, struct strbuf *error) {
+    struct journal_input *journal = xcalloc(1, sizeof *journal);
+
+    journal->input = (struct collect_input){
+        .name = JOURNAL_INPUT_NAME,
+        .read = journal_read,
+        .save = journal_save,
+        .committed = journal_committed,
+        .report = journal_report,
+        .close = journal_close,
+    };
+    journal->name = folder ? xasprintf("journal in %s", folder) : xstrdup("journal");
+    journal->is_saved = true;
+    journal_entry_init(&journal->entry);
+
+    int err = libsystemd_load(&journal->sd, error);
+    if (!err) err = open_files(journal, folder, error);
+    if (!err && state.len > 0) err = restore_cursor(journal, state, error);
+
+    if (err)
+        journal_close(&journal->input);
+    else
+        *input = &journal->input;
+    return err;
+}

@@ -1,0 +1,252 @@
+/* While the queue is full the thread reads nothing. TCP then makes the senders wait. UDP cannot: the kernel
+ * drops what does not fit into the socket's buffer, and counts it.
+ *
+ * A connection holds memory only for an unfinished message. Connections beyond the limit are not refused,
+ * which would lose what they have sent: they stay in the listener's backlog. */
+#include "services/collect/syslog/receiver.h"
+
+#include "base/container_of.h"
+#include "base/err.h"
+#include "base/io/clock.h"
+#include "base/io/datagram.h"
+#include "base/io/descriptors.h"
+#include "base/io/loop.h"
+#include "base/mem.h"
+#include "base/vec.h"
+
+enum {
+    CONNECTIONS_MAX = 1024,
+    BACKLOG = 1024,
+    ACCEPT_PAUSE_MS = 200,
+    READ_BYTES = 64 << 10,
+    UDP_BUFFER_BYTES = 8 << 20,
+    /* At the end, these are enough to empty a socket's buffer, and a sender that goes on cannot prolong
+     * it. */
+    LAST_TCP_READS = 256,
+    LAST_UDP_READS = 2048,
+};
+
+struct connection {
+    struct loop_fd socket;
+    struct syslog_receiver *receiver;
+    int index; /* in its connections */
+    struct socket_peer peer;
+    struct syslog_framer framer;
+    char *unfinished; /* or NULL */
+    int32_t unfinished_len;
+};
+
+struct syslog_receiver {
+    struct syslog_queue *queue;
+    struct thread thread;
+    struct loop *loop;
+    struct loop_fd socket;
+    bool is_tcp;
+
+    /* TCP */
+    VEC(struct connection *) connections;
+    int connections_max;
+    char *stream; /* a connection's unfinished message, and one read */
+    struct timer accept_timer;
+    atomic_bool is_crowded;
+
+    /* UDP */
+    struct datagrams *datagrams;
+    int64_t dropped; /* the agent's thread */
+};
+
+/* ---- UDP ---- */
+
+/* Returns whether there may be more. */
+static bool receive_datagrams(struct syslog_receiver *receiver) {
+    const struct datagrams *datagrams = receiver->datagrams;
+    if (!syslog_queue_wait_for_room(receiver->queue)) return false;
+
+    int n = datagram_receive(receiver->socket.fd, receiver->datagrams);
+    struct syslog_arrival arrival = {.at_ms = clock_wall_ms()};
+
+    for (int i = 0; i < n; i++) {
+        arrival.frame.text = syslog_frame_trim((struct kstr){datagrams->bytes[i], datagrams->len[i]});
+        arrival.sender = datagrams->sender[i];
+        if (arrival.frame.text.len) syslog_queue_add(receiver->queue, &arrival);
+    }
+    return n > 0;
+}
+
+static void on_datagrams(struct loop_fd *socket, uint32_t events) {
+    receive_datagrams(container_of(socket, struct syslog_receiver, socket));
+}
+
+/* ---- TCP ---- */
+
+static void queue_messages(struct connection *connection, struct kstr *bytes, bool has_ended) {
+    struct syslog_arrival arrival = {.sender = connection->peer, .at_ms = clock_wall_ms()};
+
+    while (syslog_framer_next(&connection->framer, bytes, has_ended, &arrival.frame))
+        syslog_queue_add(connection->receiver->queue, &arrival);
+}
+
+/* 0, OE_AGAIN or OE_CLOSED. */
+static int connection_read(struct connection *connection) {
+    struct syslog_receiver *receiver = connection->receiver;
+    if (!syslog_queue_wait_for_room(receiver->queue)) return OE_CLOSED;
+
+    int32_t held = connection->unfinished_len;
+    ssize_t n = socket_recv(connection->socket.fd, receiver->stream + held, READ_BYTES);
+    if (n <= 0) return n == OE_AGAIN ? OE_AGAIN : OE_CLOSED;
+
+    struct kstr bytes = {receiver->stream, held + (int32_t)n};
+    if (held) memcpy(receiver->stream, connection->unfinished, (size_t)held);
+    queue_messages(connection, &bytes, false);
+
+    free(connection->unfinished);
+    connection->unfinished = bytes.len ? xstrndup(bytes.s, (size_t)bytes.len) : NULL;
+    connection->unfinished_len = bytes.len;
+    return 0;
+}
+
+/* The close ends its last message. */
+static void connection_close(struct connection *connection) {
+    struct syslog_receiver *receiver = connection->receiver;
+    struct kstr bytes = {connection->unfinished, connection->unfinished_len};
+
+    queue_messages(connection, &bytes, true);
+    loop_remove(receiver->loop, &connection->socket);
+    socket_close(connection->socket.fd);
+
+    receiver->connections.at[receiver->connections.n - 1]->index = connection->index;
+    vec_swap_remove(&receiver->connections, connection->index);
+    free(connection->unfinished);
+    free(connection);
+}
+
+static void on_connection_events(struct loop_fd *socket, uint32_t events) {
+    struct connection *connection = container_of(socket, struct connection, socket);
+    if (connection_read(connection) == OE_CLOSED) connection_close(connection);
+}
+
+/* 0, also if only this connection has failed; OE_AGAIN: none is waiting; otherwise there is no room for
+ * it. */
+static int accept_connection(struct syslog_receiver *receiver) {
+    struct socket_peer peer;
+    if (receiver->connections.n >= receiver->connections_max) return OE_LIMIT;
+
+    int fd = socket_accept(receiver->socket.fd, &peer);
+    if (fd < 0) return fd == OE_CLOSED ? 0 : fd;
+
+    struct connection *connection = xmalloc(sizeof *connection);
+    *connection = (struct connection){{on_connection_events, fd}, receiver, receiver->connections.n, peer};
+    int err = loop_add(receiver->loop, &connection->socket, LOOP_READ);
+    if (err) {
+        receiver->queue->lost++;
+        socket_close(fd);
+        free(connection);
+        return err;
+    }
+    vec_push(&receiver->connections, connection);
+    return 0;
+}
+
+static void on_listener_events(struct loop_fd *socket, uint32_t events) {
+    struct syslog_receiver *receiver = container_of(socket, struct syslog_receiver, socket);
+
+    int err = accept_connection(receiver);
+    receiver->is_crowded = err && err != OE_AGAIN;
+    if (!receiver->is_crowded) return;
+
+    loop_change(receiver->loop, socket, 0);
+    loop_timer_set(receiver->loop, &receiver->accept_timer, loop_now(receiver->loop) + ACCEPT_PAUSE_MS);
+}
+
+static void on_accept_timer(struct timer *timer) {
+    struct syslog_receiver *receiver = container_of(timer, struct syslog_receiver, accept_timer);
+    loop_change(receiver->loop, &receiver->socket, LOOP_READ);
+}
+
+/* The senders take what the kernel has acknowledged for delivered, also on connections in the backlog. */
+static void drain_connections(struct syslog_receiver *receiver) {
+    int accepted = 0;
+
+    do {
+        while (receiver->connections.n) {
+            struct connection *connection = receiver->connections.at[receiver->connections.n - 1];
+            for (int i = 0; i < LAST_TCP_READS && !connection_read(connection);) i++;
+            connection_close(connection);
+        }
+    } while (accepted++ <= BACKLOG && !accept_connection(receiver));
+
+    while (receiver->connections.n) connection_close(receiver->connections.at[0]);
+}
+
+/* ---- the thread ---- */
+
+static void *run_receiver(void *context) {
+    struct syslog_receiver *receiver = context;
+
+    loop_run(receiver->loop);
+    if (receiver->is_tcp)
+        drain_connections(receiver);
+    else
+        for (int i = 0; i < LAST_UDP_READS && receive_datagrams(receiver);) i++;
+
+    syslog_queue_end(receiver->queue);
+    return NULL;
+}
+
+static void free_receiver(struct syslog_receiver *receiver) {
+    loop_destroy(receiver->loop);
+    socket_close(receiver->socket.fd);
+    vec_free(&receiver->connections);
+    free(receiver->stream);
+    free(receiver->datagrams);
+    free(receiver);
+}
+
+struct syslog_receiver *syslog_receiver_start(bool is_tcp, const char *host, int *port,
+                                              struct syslog_queue *queue, const char **why) {
+    int fd =
+        is_tcp ? socket_listen(host, port, BACKLOG, why) : datagram_listen(host, port, UDP_BUFFER_BYTES, why);
+    if (fd < 0) return NULL;
+
+    struct syslog_receiver *receiver = xcalloc(1, sizeof *receiver);
+    receiver->queue = queue;
+    receiver->loop = loop_create();
+    receiver->socket = (struct loop_fd){is_tcp ? on_listener_events : on_datagrams, fd};
+    receiver->is_tcp = is_tcp;
+
+    if (is_tcp) {
+        /* Files may take half of the descriptors. */
+        int share = descriptors_limit() / 4;
+        receiver->connections_max = share < CONNECTIONS_MAX ? share : CONNECTIONS_MAX;
+        receiver->stream = xmalloc(SYSLOG_FRAME_MAX + READ_BYTES);
+        receiver->accept_timer.on_due = on_accept_timer;
+    } else {
+        receiver->datagrams = xmalloc(sizeof *receiver->datagrams);
+    }
+
+    if (loop_add(receiver->loop, &receiver->socket, LOOP_READ) ||
+        thread_start(&receiver->thread, "syslog", 0, run_receiver, receiver)) {
+        *why = "The system has no room for another thread";
+        free_receiver(receiver);
+        return NULL;
+    }
+    return receiver;
+}
+
+void syslog_receiver_finish(struct syslog_receiver *receiver) { loop_stop(receiver->loop); }
+
+void syslog_receiver_destroy(struct syslog_receiver *receiver) {
+    syslog_queue_abandon(receiver->queue);
+    loop_stop(receiver->loop);
+    thread_join(&receiver->thread);
+    free_receiver(receiver);
+}
+
+int64_t syslog_receiver_count_dropped(struct syslog_receiver *receiver) {
+    if (!receiver->is_tcp)
+        receiver->dropped +=
+            (uint32_t)(datagram_count_dropped(receiver->socket.fd) - (uint32_t)receiver->dropped);
+    return receiver->dropped;
+}
+
+bool syslog_receiver_is_crowded(const struct syslog_receiver *receiver) { return receiver->is_crowded; }

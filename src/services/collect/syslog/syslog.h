@@ -1,0 +1,13 @@
+/* Receives syslog at one address, as an input (services/collect/input.h). Each message becomes JSON, and
+ * those of one sender stay in order. It has no state: no sender waits for an acknowledgement, so what is in
+ * memory at a kill is lost. */
+#ifndef OTTLA_SERVICES_COLLECT_SYSLOG_SYSLOG_H
+#define OTTLA_SERVICES_COLLECT_SYSLOG_SYSLOG_H
+
+#include "services/collect/input.h"
+
+/* address: udp://HOST:PORT or tcp://HOST:PORT; without a host it listens at all addresses. It receives from
+ * now on, on a thread of its own. 0; OE_INVALID for the address, or OE_IO, with one line in *error. */
+int syslog_open(const char *address, struct collect_input **input, struct strbuf *error);
+
+#endif
