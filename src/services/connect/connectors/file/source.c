@@ -141,18 +141,31 @@ struct line_batch {
     bool has_overflowed;
 };
 
+/* As the agent writes it: "1", "2", and "3/3" for the last. NULL: the arena is full. */
+static const struct connect_header *make_part_header(const struct collect_record *line, struct arena *arena) {
+    const char *text = line->is_last_part ? arena_printf(arena, "%d/%d", line->part, line->part)
+                                          : arena_printf(arena, "%d", line->part);
+    struct connect_header header = {
+        KSTR("part"), {connect_schema_plain(CONNECT_STRING, false), connect_string(kstr_of(text))}};
+
+    return text ? arena_memdup(arena, &header, sizeof header) : NULL;
+}
+
 static void add_line(struct collect_batch *lines, const struct collect_record *line) {
     struct line_batch *to = container_of(lines, struct line_batch, lines);
     struct source_batch *batch = to->batch;
+    struct connect_record record = to->blank;
+    struct kstr text = {"", line->value.len};
 
-    const char *copy =
-        line->value.len ? arena_memdup(batch->arena, line->value.s, (size_t)line->value.len) : "";
-    if (copy) {
-        vec_push(&batch->records, to->blank);
-        batch->records.at[batch->records.n - 1].value.value =
-            connect_string((struct kstr){copy, line->value.len});
+    if (text.len) text.s = arena_memdup(batch->arena, line->value.s, (size_t)text.len);
+    record.value.value = connect_string(text);
+    if (line->part) {
+        record.headers = make_part_header(line, batch->arena);
+        record.headers_n = 1;
     }
-    to->has_overflowed |= !copy;
+
+    to->has_overflowed |= !text.s || (line->part && !record.headers);
+    if (!to->has_overflowed) vec_push(&batch->records, record);
     lines->is_full = to->has_overflowed || batch->records.n >= SOURCE_RECORDS_ENOUGH ||
                      batch->arena->used >= SOURCE_BYTES_ENOUGH;
 }
@@ -171,7 +184,7 @@ static int read_lines(struct file_source *source, struct source_batch *batch, st
     if (source->input->read(source->input, &to.lines, &source->why))
         return connect_fail(error, OE_INVALID, "%s", strbuf_str(&source->why));
     if (to.has_overflowed)
-        return connect_fail(error, OE_INVALID, "A line of %.500s is too long for a record", source->path);
+        return connect_fail(error, OE_INVALID, "A batch of %.500s does not fit into memory", source->path);
     return 0;
 }
 
