@@ -26,6 +26,7 @@
     "{'records':[{'key':'4711','value':{'price':0.1},'partition':0}],'key_schema':null,'key_schema_id':"     \
     "null,'value_schema':null,'value_schema_id':null,'key_message':null,'value_message':null}"
 #define V2_PARTITIONS "{'partitions':[{'topic':'orders','partition':0}]}"
+#define CONNECTOR "{'connector.class':'FileStreamSource','file':'/var/log/app.log','topic':'lines'}"
 #define VALUE "{'value':'86400000'}"
 #define CHANGES(name) "{'data':[{'name':'" name "','operation':'SET','value':'86400000'}]}"
 
@@ -177,6 +178,23 @@ static const struct details {
     {api_node_history, "200", NULL, HISTORY_QUERY},
     {api_topic_history, "200", NULL, HISTORY_QUERY},
     {api_group_history, "200", NULL, HISTORY_QUERY},
+    {kc_list, "200", NULL, "expand"},
+    {kc_create, "201", "{'name':'lines','config':" CONNECTOR ",'initial_state':'RUNNING'}"},
+    {kc_delete, "204"},
+    {kc_put_config, "200", CONNECTOR},
+    {kc_patch_config, "200", "{'topic':'logs','batch.size':null}"},
+    {kc_status, "200", NULL, "expand"},
+    {kc_pause, "202"},
+    {kc_resume, "202"},
+    {kc_stop, "204"},
+    {kc_restart, "204", NULL, "includeTasks onlyFailed"},
+    {kc_task_status, "200", NULL, "expand"},
+    {kc_restart_task, "204"},
+    {kc_alter_offsets, "200",
+     "{'offsets':[{'partition':{'kafka_topic':'orders','kafka_partition':0},'offset':{'kafka_offset':7}}]}"},
+    {kc_reset_topics, "202"},
+    {kc_plugins, "200", NULL, "connectorsOnly"},
+    {kc_validate, "200", CONNECTOR},
     {v2_produce, "200", V2_RECORDS, "force"},
     {v2_produce_to_partition, "200", V2_RECORDS, "force"},
     {v2_create_consumer, "200",
