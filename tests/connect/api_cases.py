@@ -23,6 +23,8 @@ TOMBSTONE = "org.apache.kafka.connect.transforms.predicates.RecordIsTombstone"
 # What ottla answers instead, by the step's name: the status, and words of the answer.
 DIFFERENT = {
     # Bad input is the client's fault.
+    "no such connector": (400, "run a Kafka Connect cluster"),
+    "no class to validate": (400, "set connector.class"),
     "not JSON": (400, "the body is not JSON"),
     "no config": (400, "The body must look like"),
     "a list as a value": (400, "A list is a string with commas"),

@@ -1,0 +1,318 @@
+"""Who may use connectors, which files and hosts they may reach, and secrets that never come back. Every file, server and address
+here is the test's own."""
+
+import base64
+import json
+import os
+import pathlib
+import select
+import socket
+import tempfile
+
+from lib.broker import Broker, ottla_binary
+from lib.case import case, check, equal, main, run, wait_for
+from lib.connect import PATIENCE, STRINGS, Connect, ConnectNode, ConnectWeb, route
+from lib.http_mock import HttpMock, response
+from lib.sasl import Guarded
+from lib.web import AUTHORIZER, SCRAM, Web, allow
+
+MASK = "[hidden]"
+PROVIDERS = "ottla.connect.config.providers"
+
+
+def file_source(path, **more):
+    return {"connector.class": "FileStreamSource", "file": str(path), "topic": "lines", **STRINGS, **more}
+
+
+def file_sink(path, **more):
+    return {"connector.class": "FileStreamSink", "file": str(path), "topics": "lines", **STRINGS, **more}
+
+
+def http_sink(url, more=None):
+    return {"connector.class": "HttpSink", "http.api.url": url, "topics": "lines", **STRINGS, **(more or {})}
+
+
+def refused(connect, config, key, words, status=400):
+    """Neither validation nor creation lets it pass."""
+    if status == 400:
+        check(words in str(connect.problems(config).get(key)), lambda: f"{config}: {connect.problems(config)}")
+    else:
+        path = f"/connector-plugins/{config['connector.class']}/config/validate"
+        check(words in connect.expect(status, "PUT", path, {"name": "refused", **config})["message"], f"validating {config}")
+    message = connect.expect(status, "POST", "/connectors", {"name": "refused", "config": config})["message"]
+    check(words in message, f"{config}: {message}")
+
+
+@case(seconds=300, needs=())
+def rights():
+    """bob gets one right after another."""
+    with (tempfile.TemporaryDirectory() as files, Guarded(**AUTHORIZER).start() as broker,
+          ConnectWeb(broker.bootstrap, {"ottla.connect.allowed.paths": files}) as admin):  # fmt: skip
+        admin.create("kept", file_sink(f"{files}/kept"), initial_state="STOPPED")
+        own = {"ottla.connect.allowed.paths": files, "ottla.schemas.client.bootstrap.servers": broker.bootstrap,
+               "ottla.schemas.client.security.protocol": "PLAINTEXT"}  # fmt: skip
+        with Web(broker.guarded, *SCRAM, *(word for pair in own.items() for word in ("-X", "=".join(pair)))) as web:
+            web.login = "Basic " + base64.b64encode(b"bob:b").decode()
+            grant_one_by_one(admin, Connect(web, broker.bootstrap), files)
+
+
+def grant_one_by_one(admin, bob, files):
+    def grant(operation, name, until, **more):
+        equal(admin.web.v3("acls", "POST", {**allow("User:bob", operation, name), **more})[0], 201, f"{operation} on {name}")
+        wait_for(until, f"{operation} on {name} to take effect", PATIENCE)
+
+    def validates(config):
+        return bob.ask("PUT", f"/connector-plugins/{config['connector.class']}/config/validate", {"name": "v", **config})[0] == 200
+
+    # The lists come from OpenAPI, so that a new route cannot be forgotten.
+    sink, source = file_sink(f"{files}/out"), file_source(f"{files}/in")
+    routes = [(method.upper(), path.format(connector="kept", task=0, plugin="FileStreamSink"))
+              for path, methods in admin.web.ask("/openapi.json")[1]["paths"].items() if path.startswith("/connector") for method in methods]  # fmt: skip
+    reads = [r for r in routes if r[0] == "GET" and r[1].startswith("/connectors")]
+    changes = [r for r in routes if r[0] != "GET"]
+    equal((len(reads), len(changes)), (8, 13), "routes that read, and that change")
+
+    for method, path in reads + changes:
+        bob.expect(403, method, path, None if method == "GET" else sink)
+    bob.expect(200, "GET", "/connector-plugins")
+
+    grant("DESCRIBE", "kafka-cluster", lambda: bob.ask("GET", "/connectors") == (200, ["kept"]), resource_type="CLUSTER")
+    for method, path in reads:
+        bob.expect(404 if "/tasks/" in path else 200, method, path)
+    for method, path in changes:
+        check("ALTER" in bob.expect(403, method, path, sink)["message"], f"{method} {path}")
+
+    grant("ALTER", "kafka-cluster", lambda: bob.ask("PUT", route("kept", "/stop"))[0] == 204, resource_type="CLUSTER")
+    refused(bob, sink, None, "READ on the topic lines", 403)
+    bob.expect(403, "PATCH", route("kept", "/config"), {"file": f"{files}/mine"})
+
+    grant("READ", "lines", lambda: validates(sink))
+    refused(bob, {**sink, "topics": "lines,other"}, None, "READ on the topic other", 403)
+    refused(bob, {**sink, "errors.deadletterqueue.topic.name": "dead"}, None, "WRITE on the topic dead", 403)
+    refused(bob, source, None, "WRITE on the topic lines", 403)
+
+    def by_pattern(pattern):
+        return {**sink, "topics": "", "topics.regex": pattern}
+
+    refused(bob, by_pattern("lines.*"), None, "all topics that begin with lines", 403)
+    grant("READ", "shop-", lambda: validates(by_pattern("shop-.*")), pattern_type="PREFIXED")
+    for pattern in ("shop-?.*", "shop-.*|lines", "sho.*", ".*"):
+        refused(bob, by_pattern(pattern), None, "READ on all topics", 403)
+
+    grant("WRITE", "lines", lambda: validates(source))
+    routed = {**source, "transforms": "r", "transforms.r.type": "RegexRouter", "transforms.r.regex": "(.*)"}
+    refused(bob, {**routed, "transforms.r.replacement": "other"}, None, "WRITE on the topic other", 403)
+    refused(bob, {**routed, "transforms.r.replacement": "x-$1"}, None, "WRITE on all topics that begin with x-", 403)
+
+    bob.create("bobs", sink, initial_state="STOPPED")
+    equal(admin.ask("GET", "/connectors"), (200, ["bobs", "kept"]), "connectors")
+
+
+@case(seconds=300, needs=())
+def paths():
+    with tempfile.TemporaryDirectory() as folder:
+        top = pathlib.Path(folder).resolve()
+        allowed, outside, logs = top / "allowed", top / "allowed-not", top / "allowed" / "node"
+        for made in (logs, outside):
+            made.mkdir(parents=True)
+        (outside / "private").write_text("private\n")
+        (allowed / "to-file").symlink_to(outside / "private")
+        (allowed / "to-folder").symlink_to(outside)
+        (allowed / "to-nothing").symlink_to(outside / "new")
+        (allowed / "to-logs").symlink_to(logs / "data")
+
+        with Broker("ottla", folder=str(logs)).start() as broker:
+            with ConnectWeb(broker.bootstrap) as connect:
+                refused(connect, file_source(allowed / "a"), "file", "connectors may use no files until ottla.connect.allowed.paths")
+            with ConnectWeb(broker.bootstrap, {"ottla.connect.allowed.paths": allowed}) as connect:
+                configure_paths(connect, allowed, outside)
+                swap_paths(connect, allowed, outside)
+
+
+def configure_paths(connect, allowed, outside):
+    for path in (outside / "private", outside / "new", f"{allowed}/../allowed-not/private", f"{allowed}/none/../../allowed-not/private",
+                 allowed / "to-file", allowed / "to-folder" / "new", allowed / "to-nothing", "allowed/relative"):  # fmt: skip
+        for config in (file_source(path), file_sink(path)):
+            refused(connect, config, "file", "ottla.connect.allowed.paths")
+    for path in ("node/data/meta.properties", "node/data/new", "node/data/new-0/00000000000000000000.log", "to-logs/new"):
+        refused(connect, file_sink(allowed / path), "file", "in a log directory")
+    for path in (allowed / "new", f"{allowed}//./new", f"{outside}/../allowed/new"):
+        equal(connect.problems(file_source(path)), {}, f"problems of {path}")
+    equal(connect.ask("GET", "/connectors"), (200, []), "connectors")
+
+
+def swap_paths(connect, allowed, outside):
+    """The path leads out only after it has been accepted."""
+    connect.produce("lines", ["one"])
+    connect.create("in", file_source(allowed / "in", topic="stolen"), initial_state="STOPPED")
+    connect.create("out", file_sink(allowed / "later" / "new"), initial_state="STOPPED")
+    (allowed / "in").symlink_to(outside / "private")
+    (allowed / "later").symlink_to(outside)
+
+    for name in ("in", "out"):
+        connect.resume(name)
+        connect.wait_trace(name, "ottla.connect.allowed.paths")
+    equal(connect.records("stolen"), [], "records from outside")
+    equal(os.listdir(outside), ["private"], "files outside")
+
+
+@case(seconds=300, needs=())
+def hosts():
+    with Broker("ottla").start() as broker, HttpMock(lambda _: response(200)) as mock, socket.create_server(("127.0.0.2", 0)) as other:
+        other_url = f"http://127.0.0.2:{other.getsockname()[1]}/"
+        with ConnectWeb(broker.bootstrap) as connect:
+            connect.create("other", http_sink(other_url), initial_state="STOPPED")
+
+        with ConnectWeb(broker.bootstrap, {"ottla.connect.allowed.hosts": f"127.0.0.1:{mock.port}"}) as connect, HttpMock() as unlisted:
+            refused(connect, http_sink(other_url), "http.api.url", "ottla.connect.allowed.hosts")
+            refused(connect, http_sink(unlisted.url), "http.api.url", f"port {unlisted.port}, is not allowed")
+            database = {"connector.class": "JdbcSinkConnector", "topics": "lines", "connection.username": "u",
+                        "connection.url": f"jdbc:postgresql://127.0.0.2:{other.getsockname()[1]}/d"}  # fmt: skip
+            refused(connect, database, "connection.url", "ottla.connect.allowed.hosts")
+
+            # The list has become shorter since this one was accepted.
+            connect.produce("lines", ["one"])
+            connect.resume("other")
+            check("ottla.connect.allowed.hosts" in connect.wait_failed("other"), "its trace")
+
+            connect.create("listed", http_sink(mock.url))
+            wait_for(lambda: mock.requests, "a request to the allowed host", PATIENCE)
+            equal((select.select([other], [], [], 0)[0], unlisted.requests), ([], []), "connections to hosts that are not allowed")
+
+
+class Listener(Connect):
+    """Keeps every answer."""
+
+    def __init__(self, node):
+        super().__init__(node.web, node.bootstrap)
+        self.heard = []
+
+    def ask(self, method, path, body=None):
+        answer = super().ask(method, path, body)
+        self.heard.append(json.dumps(answer))
+        return answer
+
+    def read_all(self, name):
+        for rest in ("", "/config", "/status", "/tasks", "/tasks/0/status", "/offsets", "/topics"):
+            self.ask("GET", route(name, rest))
+        self.expect(200, "GET", "/connectors?expand=info&expand=status&expand=progress")
+
+
+@case(seconds=300, needs=())
+def secrets():
+    """Each has "s3cr3t" in it. They reach the target, and nobody else."""
+    with tempfile.TemporaryDirectory() as folder, HttpMock(lambda _: response(200)) as mock, HttpMock(lambda _: response(200)) as second:
+        vault = pathlib.Path(folder, "vault")
+        vault.mkdir()
+        (vault / "all.properties").write_text("token=s3cr3t-of-a-file\nnumber=s3cr3t-no-number\ntable=a.b.c.s3cr3t\n")
+        (vault / "whole").write_text("s3cr3t-of-a-folder\n")
+        pathlib.Path(folder, "private.properties").write_text("token=s3cr3t-outside\n")
+        (vault / "link").symlink_to(f"{folder}/private.properties")
+        os.environ.update(CONNECT_TOKEN="s3cr3t-of-a-variable", PRIVATE_TOKEN="s3cr3t-not-listed")
+        providers = {PROVIDERS: "file,dir,env",
+                     f"{PROVIDERS}.file.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
+                     f"{PROVIDERS}.file.param.allowed.paths": vault,
+                     f"{PROVIDERS}.dir.class": "DirectoryConfigProvider", f"{PROVIDERS}.dir.param.allowed.paths": vault,
+                     f"{PROVIDERS}.env.class": "EnvVarConfigProvider", f"{PROVIDERS}.env.param.allowlist.pattern": "CONNECT_.*"}  # fmt: skip
+
+        with ConnectNode(providers) as node:
+            connect = Listener(node)
+            keep_a_password(connect, mock, second)
+            use_variables(connect, mock, vault)
+            refuse_variables(connect, mock, vault)
+            node.broker.stop()
+            told = [text for text in (*connect.heard, node.broker.log_tail(100000)) if "s3cr3t" in text]
+            equal(told, [], "answers and logs with a secret")
+
+
+def next_login(connect, mock, header="Authorization"):
+    """Sends a record, and returns the header with which it arrives."""
+    word = f"record-{len(mock.requests)}"
+    connect.produce("lines", [word])
+    return wait_for(lambda: [r for r in mock.requests if word.encode() in r.body], "the record to arrive", PATIENCE)[0].headers[header]
+
+
+def keep_a_password(connect, mock, second):
+    config = http_sink(mock.url, {"auth.type": "BEARER", "bearer.token": "s3cr3t-typed"})
+    equal(connect.create("a", config)["config"]["bearer.token"], MASK, "the token in the answer")
+    equal(next_login(connect, mock), "Bearer s3cr3t-typed", "the login")
+    connect.read_all("a")
+
+    # What was read can be sent back.
+    shown = connect.expect(200, "GET", route("a", "/config"))
+    equal(connect.problems(shown), {}, "problems of what was read")
+    connect.stop("a")
+    connect.wait_tasks("a", "STOPPED", 0)
+    connect.expect(200, "PUT", route("a", "/config"), {**shown, "batch.max.size": "2"})
+    connect.change("a", {"batch.max.size": None})
+    connect.resume("a")
+    equal(next_login(connect, mock), "Bearer s3cr3t-typed", "the login after two changes")
+
+    # But it does not follow the connector elsewhere, or go to another one.
+    moved = {**shown, "http.api.url": second.url}
+    for method, path, body in (("PUT", route("a", "/config"), moved), ("PATCH", route("a", "/config"), {"http.api.url": second.url}),
+                               ("PUT", route("b", "/config"), {**shown, "name": "b"})):  # fmt: skip
+        check("bearer.token: Give the secret itself" in connect.expect(400, method, path, body)["message"], f"{method} {path}")
+    equal(list(connect.problems(moved)), ["bearer.token"], "problems of another target")
+    equal(second.requests, [], "requests to the other target")
+
+    # Nor does it come back from a key that is refused.
+    for more in ({"bearer.tokn": "s3cr3t-mistyped"}, {"consumer.override.sasl.jaas.config": 'x required password="s3cr3t";'},
+                 {"http.api.url": mock.url.replace("//", "//user:s3cr3t@")}):  # fmt: skip
+        equal(list(connect.problems({**config, **more})), list(more), "wrong keys")
+        connect.expect(400, "PUT", route("b", "/config"), {**config, **more})
+    connect.delete("a")
+
+
+def use_variables(connect, mock, vault):
+    headers = f"X-All: ${{file:{vault}/all.properties:token}} ${{env:CONNECT_TOKEN}}"
+    config = http_sink(mock.url, {"auth.type": "BEARER", "bearer.token": f"${{dir:{vault}:whole}}", "headers": headers})
+    shown = connect.create("v", config)["config"]
+    equal((shown["bearer.token"], shown["headers"]), (config["bearer.token"], MASK), "a variable alone, and with other text")
+    equal(next_login(connect, mock), "Bearer s3cr3t-of-a-folder", "the login")
+    equal(mock.requests[-1].headers["X-All"], "s3cr3t-of-a-file s3cr3t-of-a-variable", "the header")
+    connect.read_all("v")
+
+    # A task reads them anew.
+    (vault / "whole").unlink()
+    connect.restart("v")
+    check(config["bearer.token"] in connect.wait_failed("v"), "the trace names the variable")
+    connect.read_all("v")
+
+    # A message that would quote the value has the variable instead.
+    number = f"${{file:{vault}/all.properties:number}}"
+    refused(connect, http_sink(mock.url, {"batch.max.size": number}), "batch.max.size", f"Invalid value {number}")
+    url = f"jdbc:postgresql://127.0.0.1:{mock.port}/d?{number}=1"
+    database = {"connector.class": "JdbcSinkConnector", "topics": "lines", "connection.username": "u", "connection.url": url}
+    refused(connect, database, "connection.url", f"parameter {number} is not supported")
+
+
+def refuse_variables(connect, mock, vault):
+    for variable, words in ((f"${{file:{vault}/../private.properties:token}}", "param.allowed.paths"),
+                            (f"${{file:{vault}/link:token}}", "param.allowed.paths"),
+                            (f"${{dir:{vault}:link}}", "param.allowed.paths"),
+                            (f"${{dir:{vault}:../private.properties}}", "param.allowed.paths"),
+                            (f"${{file:{vault}/all.properties:none}}", "lacks that key"),
+                            ("${env:PRIVATE_TOKEN}", "param.allowlist.pattern"),
+                            ("${vault:a:b}", "does not name")):  # fmt: skip
+        refused(connect, http_sink(mock.url, {"auth.type": "BEARER", "bearer.token": variable}), "bearer.token", words)
+
+    insert = {"transforms": "i", "transforms.i.type": "InsertHeader", "transforms.i.header": "h"}
+    for key, more in (("topics", {}), ("errors.deadletterqueue.topic.name", {}), ("transforms.i.value.literal", insert)):
+        refused(connect, http_sink(mock.url, {**more, key: "${env:CONNECT_TOKEN}"}), key, "cannot stand here")
+
+
+@case(needs=())
+def wrong_settings_of_the_server():
+    """`ottla web` does not start with them."""
+    with Broker("ottla").start() as broker:
+        for settings, words in (({"ottla.connect.allowed.paths": "logs"}, "'logs' is not an absolute path"),
+                                ({"ottla.connect.allowed.hosts": "127.0.0.1/33"}, "is not an address"),
+                                ({PROVIDERS: "env", f"{PROVIDERS}.env.class": "EnvVarConfigProvider"}, "allowlist.pattern must be set")):  # fmt: skip
+            options = " ".join(f"-X {key}={value}" for key, value in settings.items())
+            said = run(["sh", "-c", f'"$0" web -b {broker.bootstrap} --listen HTTP://127.0.0.1:0 {options} 2>&1', ottla_binary()], status=1)
+            check(words in said, f"{settings}: {said}")
+
+
+if __name__ == "__main__":
+    main()
