@@ -1,3 +1,4 @@
+subdir('connect')
 subdir('sql')
 
 unit_tests += files('test_alerts.c', 'test_syslog.c')
