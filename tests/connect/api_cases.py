@@ -39,6 +39,8 @@ DIFFERENT = {
     # Guards.
     "another cluster": (200, "may not change its clients' addresses"),
     "a file elsewhere": (200, "ottla.connect.allowed.paths"),
+    # Connect still shows the trace of the failure that is over.
+    "restart the failed task": (202, '"state":"RESTARTING"'),
     # What ottla lacks.
     "transactions by the clock": (200, "ottla supports only the value poll"),
     "loggers": (404, "error_code"),

@@ -152,6 +152,16 @@ def swap_paths(connect, allowed, outside):
     for name in ("in", "out"):
         connect.resume(name)
         connect.wait_trace(name, "ottla.connect.allowed.paths")
+
+    # Or only while its task runs.
+    connect.create("running", file_sink(allowed / "running"))
+    wait_for(lambda: (allowed / "running").exists() and (allowed / "running").read_text() == "one\n", "the first line", PATIENCE)
+    (allowed / "link").symlink_to(outside / "private")
+    (allowed / "link").replace(allowed / "running")
+    connect.produce("lines", ["two"])
+    connect.wait_failed("running")
+
+    equal((outside / "private").read_text(), "private\n", "the file outside")
     equal(connect.records("stolen"), [], "records from outside")
     equal(os.listdir(outside), ["private"], "files outside")
 

@@ -86,9 +86,9 @@ class Connect:
             status = self.status(name)
             failed = [s for s in (status["connector"], *status["tasks"]) if s["state"] == "FAILED"]
             check(state == "FAILED" or not failed, lambda: f"{name} has failed: {failed[0].get('trace')}")
-            return [t["state"] for t in status["tasks"]] == [state] * tasks and status["tasks"]
+            return [t["state"] for t in status["tasks"]] == [state] * tasks and status
 
-        return wait_for(reached, f"{tasks} task(s) of {name} to be {state}", PATIENCE, 0.1)
+        return wait_for(reached, f"{tasks} task(s) of {name} to be {state}", PATIENCE, 0.1)["tasks"]
 
     def wait_running(self, name, tasks=1):
         return self.wait_tasks(name, "RUNNING", tasks)
