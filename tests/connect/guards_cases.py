@@ -1,4 +1,4 @@
-"""Who may use connectors, which files and hosts they may reach, and secrets that never come back. Every file, server and address
+"""The rights on connectors, which files and hosts they may reach, and secrets that never come back. Every file, server and address
 here is the test's own."""
 
 import base64
@@ -64,10 +64,12 @@ def grant_one_by_one(admin, bob, files):
     def validates(config):
         return bob.ask("PUT", f"/connector-plugins/{config['connector.class']}/config/validate", {"name": "v", **config})[0] == 200
 
-    # The lists come from OpenAPI, so that a new route cannot be forgotten.
     sink, source = file_sink(f"{files}/out"), file_source(f"{files}/in")
+
+    # The lists come from OpenAPI, so that a new route cannot be forgotten.
+    documented = admin.web.ask("/openapi.json")[1]["paths"]
     routes = [(method.upper(), path.format(connector="kept", task=0, plugin="FileStreamSink"))
-              for path, methods in admin.web.ask("/openapi.json")[1]["paths"].items() if path.startswith("/connector") for method in methods]  # fmt: skip
+              for path, methods in documented.items() if path.startswith("/connector") for method in methods]  # fmt: skip
     reads = [r for r in routes if r[0] == "GET" and r[1].startswith("/connectors")]
     changes = [r for r in routes if r[0] != "GET"]
     equal((len(reads), len(changes)), (8, 13), "routes that read, and that change")

@@ -189,8 +189,11 @@ static void show_value(struct json *j, struct entries *entries, const struct ent
                        const struct connect_check *check) {
     struct connect_setting given = {entry->name,
                                     connect_settings_get(check->settings.at, check->settings.n, entry->name)};
-    const char *value = entry->key ? entry->key->default_value : NULL;
-    if (given.value) value = connect_shown_value(&check->layout, &given);
+
+    /* An unknown key may be a password's, mistyped. */
+    const char *value = NULL;
+    if (entry->key)
+        value = given.value ? connect_shown_value(&check->layout, &given) : entry->key->default_value;
 
     json_open_member(j, "value", '{');
     json_text(j, "name", entry->name);

@@ -116,7 +116,11 @@ static void find_source_needs(struct needs *needs, const struct connect_layout *
     for (int i = 0; i < layout->sections.n; i++) {
         const struct connect_section *section = &layout->sections.at[i];
         if (section->role != SECTION_TRANSFORM || !section->plugin) continue;
-        if (!strstr(section->plugin->class_name, "Router")) continue;
+        if (!strstr(section->plugin->class_name, "Router")) {
+            /* ExtractNewRecordState can take the topic from a row. */
+            if (*text_in(section, "route.by.field")) need_prefix(needs, ACL_WRITE, "");
+            continue;
+        }
 
         for (size_t k = 0; k < sizeof new_names / sizeof *new_names; k++) {
             const char *name = text_in(section, new_names[k]);

@@ -1,4 +1,4 @@
-/* Who may do what with connectors. Tasks run with the web process's own login, so the user's rights are
+/* Users' rights on connectors. Tasks run with the web process's own login, so the user's rights are
  * checked before a change is stored. The cluster is asked as that user: its authorizer decides, whichever it
  * is. On a worker; false: an error answer is set. */
 #ifndef OTTLA_SERVICES_CONNECT_API_RIGHTS_H

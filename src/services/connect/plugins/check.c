@@ -6,7 +6,7 @@
  *   3. Required keys, and the rules across the common keys (rules.c).
  *   4. Each plug-in whose keys are right checks the rest.
  *
- * A configuration is small, so the arena has no limit: the numbers of settings, aliases and variables have. */
+ * The arena has no limit, because the numbers of settings, aliases and variables have one. */
 #include "services/connect/plugins/check.h"
 
 #include "kafka/config/text.h"
@@ -96,6 +96,8 @@ static const char *list_that_lacks(const struct connect_check *check, const char
 }
 
 static void refuse_unknown(struct connect_check *check, const char *name) {
+    if (check->problems.all.n >= CONNECT_PROBLEMS_MAX) return; /* spares the guessing */
+
     const char *guess = connect_layout_guess(&check->layout, name), *list = list_that_lacks(check, name);
     const char *advice = "";
 

@@ -165,7 +165,8 @@ const char *connect_layout_guess(struct connect_layout *layout, const char *name
         if (section->role == SECTION_LEFTOVERS) continue;
         for (const struct connect_key *key = section->keys; key->name; key++) {
             if (key->flags & CONNECT_PREFIX) continue;
-            snprintf(candidate, sizeof candidate, "%s%s", section->prefix, key->name);
+            int len = snprintf(candidate, sizeof candidate, "%s%s", section->prefix, key->name);
+            if (abs(len - (int)strlen(name)) >= least) continue;
 
             int distance = typo_distance(name, candidate);
             if (distance >= least) continue;
