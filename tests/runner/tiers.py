@@ -26,6 +26,7 @@ PATHS = {
     "formats": ("src/data/", "src/base/json/"),
     "web": ("src/services/", "src/client/", "src/data/"),
     "sql": ("src/services/sql/", "src/client/", "src/data/"),
+    "connect": ("src/services/connect/", "src/services/collect/", "src/client/"),
     "cli": ("src/cli/", "src/client/"),
     "sim": ("src/sim/", *NODE),
     "nodes": ("src/sim/", *NODE),
