@@ -2,6 +2,7 @@ sources += files(
   'admin.c', 'cli.c', 'client_config.c', 'command.c', 'completion.c', 'confirm.c', 'hide.c', 'input.c', 'login.c',
   'manual.c', 'output.c', 'outside.c', 'suggest.c', 'tables.c', 'terminal.c', 'text.c', 'values.c',
 )
+subdir('collect')
 subdir('disk')
 subdir('kafka_tools')
 subdir('manage')

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/collect/collect.h"
 #include "cli/command.h"
 #include "cli/suggest.h"
 
@@ -11,6 +12,7 @@ const struct cli_command *const cli_tables[] = {
     &cli_produce_command,
     &cli_consume_command,
     &cli_find_command,
+    &cli_collect_command,
     &cli_sql_command,
     &cli_schema_command,
     &cli_group_command,

@@ -109,7 +109,7 @@ class Samples:
 
 @case(seconds=240, needs=["java"])
 def names():
-    ours = metrics.families(os.path.join(ROOT, "spec", "metrics"))
+    ours = [f for f in metrics.families(os.path.join(ROOT, "spec", "metrics")) if not f["id"].startswith("COLLECT_")]
     absent = metrics.absent(os.path.join(ROOT, "spec", "metrics-absent"))
     jmx, http = free_port(), free_port()
     with Broker("ottla", extra={"ottla.http.listeners": f"HTTP://127.0.0.1:{http}", **AUTHORIZER}) as broker:

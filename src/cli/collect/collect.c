@@ -1,0 +1,260 @@
+/* `ottla collect`: turns the options into inputs, and runs the agent (services/collect/agent.h). */
+#include "cli/collect/collect.h"
+
+#include <signal.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "base/host_port.h"
+#include "base/io/machine.h"
+#include "base/mem.h"
+#include "base/re2.h"
+#include "cli/admin.h"
+#include "cli/client_config.h"
+#include "cli/collect/settings.h"
+#include "cli/collect/show.h"
+#include "cli/outside.h"
+#include "client/security.h"
+#include "services/collect/agent.h"
+#include "services/collect/files/files.h"
+
+enum {
+    REQUEST_TIMEOUT_MS = 10000, /* also the longest that a stop waits for one answer */
+    GIVE_UP_MS = 30000,
+    RESPONSE_MAX = 64 << 20,
+    SENTENCE_MAX = 16 << 10,
+    TOPIC_MAX = 249,
+};
+
+struct collect {
+    struct cli *cli;
+    struct agent_options agent;
+    char host[MACHINE_NAME];
+    char *state_folder;
+    struct client_security *security;
+
+    VEC(struct agent_opener) openers;
+    struct collect_list patterns;
+    struct files_options files;
+};
+
+/* ---- the inputs ---- */
+
+/* Each kind of input has a function here that checks its options and adds its openers, and a line in
+ * add_inputs. They return 0, or an exit status after one line. */
+
+static int open_files(const void *options, struct kstr state, struct collect_input **input,
+                      struct strbuf *error) {
+    return files_open(options, state, input, error);
+}
+
+static int add_files(struct collect *run) {
+    const char *format = collect_setting(run->cli, "format"),
+               *multiline = collect_setting(run->cli, "multiline");
+    run->patterns = collect_list_of(run->cli, "files");
+    if (run->patterns.n == 0 && (format || multiline))
+        return cli_wrong_usage("--%s is for files, and none are named", format ? "format" : "multiline");
+    if (run->patterns.n == 0) return 0;
+
+    vec_each (pattern, &run->patterns) {
+        if (!**pattern || !strcmp(*pattern, "-"))
+            return cli_wrong_usage("'%s' names no file; `ottla produce` reads standard input", *pattern);
+    }
+
+    const char *why = NULL;
+    struct re2_pattern *compiled = multiline ? re2_compile(multiline, strlen(multiline), &why) : NULL;
+    if (multiline && !compiled)
+        return cli_wrong_usage("--multiline %s: not a regular expression: %s", multiline, why);
+    re2_free(compiled);
+
+    run->files = (struct files_options){.patterns = (const char *const *)run->patterns.at,
+                                        .patterns_n = run->patterns.n,
+                                        .multiline = multiline,
+                                        .ignored_folder = run->state_folder,
+                                        .is_once = run->agent.is_once};
+    if (format && !strcmp(format, "cri")) run->files.format = FILES_CRI;
+    if (format && !strcmp(format, "docker")) run->files.format = FILES_DOCKER;
+    vec_push(&run->openers, (struct agent_opener){"files", &run->files, open_files});
+    return 0;
+}
+
+static int add_inputs(struct collect *run) {
+    int status = add_files(run);
+    if (status) return status;
+
+    if (run->openers.n == 0)
+        return cli_wrong_usage("there is nothing to collect: name files, as in '/var/log/*.log'; see `ottla "
+                               "collect --help`");
+    if (run->openers.n > AGENT_INPUTS_MAX)
+        return cli_wrong_usage("there are more than %d inputs", AGENT_INPUTS_MAX);
+    run->agent.openers = run->openers.at;
+    run->agent.openers_n = run->openers.n;
+    return 0;
+}
+
+/* ---- the other options ---- */
+
+static bool is_name(const char *text, size_t most) {
+    size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+    return len > 0 && len <= most && !text[len] && strcmp(text, ".") != 0 && strcmp(text, "..") != 0;
+}
+
+static int read_topic(struct collect *run) {
+    const char *topic = run->agent.topic = collect_setting(run->cli, "topic");
+    if (!topic)
+        return cli_wrong_usage("--topic is missing (collect.topic in a file); see `ottla collect --help`");
+    if (is_name(topic, TOPIC_MAX)) return 0;
+    return cli_wrong_usage("--topic '%s': a name has 1 to %d letters, digits, '.', '_' and '-'", topic,
+                           TOPIC_MAX);
+}
+
+static int read_state_folder(struct collect *run) {
+    const char *given = collect_setting(run->cli, "state"), *base = getenv("XDG_STATE_HOME"),
+               *home = getenv("HOME");
+    if (given && !*given) return cli_wrong_usage("--state: the folder's name is empty");
+    int status = given ? 0 : read_topic(run);
+    if (status) return status;
+
+    if (given)
+        run->state_folder = xstrdup(given);
+    else if (base && *base == '/')
+        run->state_folder = xasprintf("%s/ottla/collect/%s", base, run->agent.topic);
+    else if (home && *home == '/')
+        run->state_folder = xasprintf("%s/.local/state/ottla/collect/%s", home, run->agent.topic);
+    else
+        return cli_wrong_usage("--state is missing, and there is no $HOME to keep the state in");
+    run->agent.state_folder = run->state_folder;
+    return 0;
+}
+
+static int read_options(struct collect *run) {
+    struct agent_options *o = &run->agent;
+    int status = read_topic(run);
+    if (status) return status;
+    if (run->cli->json) return cli_wrong_usage("--json goes with --status");
+
+    machine_name(run->host);
+    o->host = collect_setting(run->cli, "host");
+    if (o->host && !is_name(o->host, MACHINE_NAME - 1))
+        return cli_wrong_usage("--host '%s': a name has letters, digits, '.', '_' and '-'", o->host);
+    if (!o->host) o->host = run->host;
+
+    struct host_port at;
+    const char *metrics = o->metrics_address = collect_setting(run->cli, "metrics");
+    if (metrics &&
+        (strpbrk(metrics, "/, ") || !host_port_parse(metrics, strlen(metrics), &at) || at.port > 65535))
+        return cli_wrong_usage("--metrics %s: write HOST:PORT, such as 127.0.0.1:9469", metrics);
+
+    o->is_once = collect_flag(run->cli, "once");
+    o->give_up_ms = (int)cli_number(run->cli, "timeout-ms", 1, 3600000, GIVE_UP_MS);
+    o->request_timeout_ms =
+        o->is_once && o->give_up_ms < REQUEST_TIMEOUT_MS ? o->give_up_ms : REQUEST_TIMEOUT_MS;
+    return run->cli->failed;
+}
+
+/* ---- running ---- */
+
+static int create_client(struct collect *run, struct strbuf *error) {
+    if (client_security_read(&run->security, client_config_get, run->cli->client_config, cli_outside(),
+                             error))
+        return cli_wrong_usage("%s", strbuf_str(error));
+
+    struct client_options options = {.bootstrap = admin_bootstrap(run->cli),
+                                     .client_id = "ottla-collect",
+                                     .timeout_ms = run->agent.request_timeout_ms,
+                                     .max_response = RESPONSE_MAX,
+                                     .security = run->security};
+    if (!client_create(&options, &run->agent.client)) return 0;
+    return cli_wrong_usage("--bootstrap-server: %s", client_why(run->agent.client));
+}
+
+/* Returns a descriptor that becomes readable. Threads that start later inherit the mask. */
+static int catch_stop_signals(void) {
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGINT);
+    sigaddset(&signals, SIGTERM);
+
+    int fd = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+    if (fd >= 0) sigprocmask(SIG_BLOCK, &signals, NULL);
+    return fd;
+}
+
+static int run_agent(struct collect *run) {
+    struct strbuf error;
+    strbuf_init(&error, SENTENCE_MAX);
+    int status = read_options(run);
+    if (!status) status = add_inputs(run);
+    if (!status) status = create_client(run, &error);
+
+    if (!status) {
+        struct status_line line;
+        run->agent.stop_fd = catch_stop_signals();
+        run->agent.on_status = status_line_update;
+        run->agent.context = &line;
+
+        status_line_begin(&line);
+        int err = agent_run(&run->agent, &error);
+        status_line_end(&line);
+
+        if (run->agent.stop_fd >= 0) close(run->agent.stop_fd);
+        if (err) status = cli_fail("%s", strbuf_str(&error));
+    }
+    strbuf_free(&error);
+    return status;
+}
+
+static int collect(struct cli *c) {
+    struct collect run = {.cli = c};
+    int status = collect_settings_read(c);
+    if (!status) status = read_state_folder(&run);
+    if (!status) status = cli_has(c, "status") ? show_status(run.state_folder, c->json) : run_agent(&run);
+
+    client_destroy(run.agent.client);
+    client_security_free(run.security);
+    collect_list_free(&run.patterns);
+    vec_free(&run.openers);
+    free(run.state_folder);
+    return status;
+}
+
+static const struct cli_option options[] = {
+    {'t', "topic", "TOPIC", "where the records go", NULL, HINT_TOPIC},
+    {0, "state", "DIR", "where it keeps its positions (~/.local/state/ottla/collect/TOPIC)", NULL, HINT_DIR},
+    {0, "once", NULL, "send what is there, and end; otherwise it follows until it is stopped"},
+    {0, "multiline", "REGEX", "a line that matches begins a record, and others continue it"},
+    {0, "format", "FORMAT", "what the files have (lines)", "lines cri docker"},
+    {0, "host", "NAME", "for the header `host` and the key (this machine's name)"},
+    {0, "metrics", "HOST:PORT", "serve metrics for Prometheus there, at /metrics"},
+    {0, "status", NULL, "show what the agent with this state follows, and how far behind it is"},
+    {0},
+};
+
+static const struct cli_example examples[] = {
+    {"ottla collect --topic logs '/var/log/*.log'", "follows these files, and those that are created later"},
+    {"ottla collect -t logs --once --multiline '^[0-9]{4}-' app.log",
+     "sends what is new; a stack trace stays with its line"},
+    {"ottla collect -t pods --format cri '/var/log/pods/*/*/*.log'",
+     "the output of a Kubernetes node's containers"},
+    {"ottla collect --config-file /etc/ottla/collect.properties --status", "what the service follows"},
+    {0},
+};
+
+const struct cli_command cli_collect_command = {
+    .name = "collect",
+    .arguments = "[GLOB]...",
+    .summary = "send the lines of log files to a topic, each exactly once",
+    .run = collect,
+    .options = options,
+    .examples = examples,
+    .details =
+        "It follows each log through its rotations, also those that happen while it does not run. Quote a\n"
+        "GLOB, so that files are found that do not exist yet; ** stands for any number of folders. Readers\n"
+        "need isolation.level=read_committed. While the cluster is unreachable it waits; with --once, for\n"
+        "at most --timeout-ms.\n"
+        "\n"
+        "--config-file may have the options too: collect.topic=logs, collect.files=GLOB, GLOB and so on.",
+    .flags = CLI_CLIENT | CLI_JSON,
+    .hint = HINT_FILE,
+    .most = -1,
+};

@@ -1,0 +1,1 @@
+sources += files('collect.c', 'settings.c', 'show.c')

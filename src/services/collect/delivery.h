@@ -1,0 +1,40 @@
+/* The agent's side of the cluster: a batch and the tag of its state go into one transaction. The tag is the
+ * offset and its metadata that the agent's own group commits for the topic's first partition. One owner;
+ * blocks.
+ *
+ * Errors come with one line in *why:
+ *
+ *   OE_AGAIN       waiting may mend it
+ *   OE_INVALID     the cluster refuses the login, or it lacks a right
+ *   OE_MALFORMED   the topic refuses a record, and always will */
+#ifndef OTTLA_SERVICES_COLLECT_DELIVERY_H
+#define OTTLA_SERVICES_COLLECT_DELIVERY_H
+
+#include "client/admin/admin.h"
+#include "services/collect/batch.h"
+#include "services/collect/store.h"
+
+struct delivery {
+    struct admin admin;
+    const char *topic, *id;    /* borrowed; id: the transactional id, and the group */
+    struct producer *producer; /* NULL: delivery_connect comes next */
+    int32_t record_max;        /* bytes, as max.message.bytes counts them */
+    bool was_too_large;        /* the last failure was a record within that */
+    bool ignores_times;        /* the topic has refused a timestamp of this batch */
+    bool has_told_of_compaction;
+};
+
+/* The client is borrowed. */
+void delivery_init(struct delivery *d, struct client *client, int timeout_ms, const char *topic,
+                   const char *id);
+void delivery_free(struct delivery *d);
+
+/* Fences earlier producers with the id, which ends their transaction, and then asks for the tag. */
+int delivery_connect(struct delivery *d, struct state_tag *committed, struct strbuf *why);
+/* After an error, only delivery_connect can tell whether the batch is committed. */
+int delivery_commit(struct delivery *d, struct agent_batch *batch, const struct state_tag *tag,
+                    struct strbuf *why);
+/* For the batch's `value_max`. */
+int32_t delivery_value_max(const struct delivery *d, const char *host);
+
+#endif
