@@ -93,7 +93,7 @@ def source_cuts_a_long_line_into_parts():
         node.create("in", source(node.path("a.log"), "lines"))
         first, second, third = node.wait_records("lines", 3)
         equal(first["value"] + second["value"], "x" * 1_500_000, "the parts")
-        equal([r.get("headers") or {} for r in (first, second, third)], [{"part": "1"}, {"part": "2/2"}, {}], "headers")
+        equal([r.get("headers") or {} for r in (first, second, third)], [{"part": "1"}, {"part": "2", "parts": "2"}, {}], "headers")
 
 
 @case(seconds=300, needs=())

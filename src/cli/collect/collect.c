@@ -17,6 +17,8 @@
 #include "client/security.h"
 #include "services/collect/agent.h"
 #include "services/collect/files/files.h"
+#include "services/collect/journal/journal.h"
+#include "services/collect/syslog/syslog.h"
 
 enum {
     REQUEST_TIMEOUT_MS = 10000, /* also the longest that a stop waits for one answer */
@@ -34,7 +36,7 @@ struct collect {
     struct client_security *security;
 
     VEC(struct agent_opener) openers;
-    struct collect_list patterns;
+    struct collect_list patterns, syslog_addresses;
     struct files_options files;
 };
 
@@ -78,8 +80,41 @@ static int add_files(struct collect *run) {
     return 0;
 }
 
+static int open_syslog(const void *address, struct kstr state, struct collect_input **input,
+                       struct strbuf *error) {
+    return syslog_open(address, input, error);
+}
+
+static int add_syslog(struct collect *run) {
+    run->syslog_addresses = collect_list_of(run->cli, "syslog");
+
+    vec_each (address, &run->syslog_addresses) {
+        if (!syslog_is_address(*address))
+            return cli_wrong_usage("--syslog %s: write udp://HOST:PORT or tcp://HOST:PORT", *address);
+        if (run->agent.is_once) return cli_wrong_usage("--once does not go with --syslog, which has no end");
+        vec_push(&run->openers, (struct agent_opener){SYSLOG_INPUT_NAME, *address, open_syslog});
+    }
+    return 0;
+}
+
+static int open_journal(const void *folder, struct kstr state, struct collect_input **input,
+                        struct strbuf *error) {
+    return journal_open(folder, state, input, error);
+}
+
+static int add_journal(struct collect *run) {
+    const char *folder = collect_setting(run->cli, "journal-dir");
+    if (folder && !*folder) return cli_wrong_usage("--journal-dir: the folder's name is empty");
+
+    if (folder || collect_flag(run->cli, "journal"))
+        vec_push(&run->openers, (struct agent_opener){JOURNAL_INPUT_NAME, folder, open_journal});
+    return 0;
+}
+
 static int add_inputs(struct collect *run) {
     int status = add_files(run);
+    if (!status) status = add_syslog(run);
+    if (!status) status = add_journal(run);
     if (status) return status;
 
     if (run->openers.n == 0)
@@ -213,6 +248,7 @@ static int collect(struct cli *c) {
     client_destroy(run.agent.client);
     client_security_free(run.security);
     collect_list_free(&run.patterns);
+    collect_list_free(&run.syslog_addresses);
     vec_free(&run.openers);
     free(run.state_folder);
     return status;
@@ -224,6 +260,9 @@ static const struct cli_option options[] = {
     {0, "once", NULL, "send what is there, and end; otherwise it follows until it is stopped"},
     {0, "multiline", "REGEX", "a line that matches begins a record, and others continue it"},
     {0, "format", "FORMAT", "what the files have (lines)", "lines cri docker"},
+    {0, "syslog", "ADDRESS", "receive syslog at udp://HOST:PORT or tcp://HOST:PORT; may be repeated"},
+    {0, "journal", NULL, "follow this machine's journal"},
+    {0, "journal-dir", "DIR", "follow the journal whose files are there instead", NULL, HINT_DIR},
     {0, "host", "NAME", "for the header `host` and the key (this machine's name)"},
     {0, "metrics", "HOST:PORT", "serve metrics for Prometheus there, at /metrics"},
     {0, "status", NULL, "show what the agent with this state follows, and how far behind it is"},
@@ -236,6 +275,7 @@ static const struct cli_example examples[] = {
      "sends what is new; a stack trace stays with its line"},
     {"ottla collect -t pods --format cri '/var/log/pods/*/*/*.log'",
      "the output of a Kubernetes node's containers"},
+    {"ottla collect -t system --journal --syslog udp://:514", "the journal, and what devices send, as JSON"},
     {"ottla collect --config-file /etc/ottla/collect.properties --status", "what the service follows"},
     {0},
 };

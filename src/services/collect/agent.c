@@ -247,17 +247,29 @@ static void wait_for_news(struct agent *a, int64_t until_ms) {
 static int read_what_cannot_wait(struct agent *a) {
     for (int i = 0; i < a->inputs_n; i++) {
         struct collect_input *input = a->inputs[i];
-        for (int64_t end_ms = clock_mono_ms() + a->options->request_timeout_ms; !input->save;) {
+        while (input->finish && !input->finish(input)) {
+            if (input->due_ms) readable_wait(&input->wake_fd, 1, NAP_MS);
             int err = input->read(input, &a->batch.sink, a->error);
-            bool has_more = a->batch.sink.is_full;
             a->unrepeatable = a->batch.entries.n;
 
-            if (!err && a->batch.entries.n > 0) err = commit(a);
+            if (!err && a->batch.sink.is_full) err = commit(a);
             if (err) return err;
-            if (!has_more || clock_mono_ms() >= end_ms) break;
         }
     }
-    return 0;
+    return a->batch.entries.n > 0 ? commit(a) : 0;
+}
+
+/* After a stop while the cluster is unreachable. */
+static void count_what_cannot_wait(struct agent *a) {
+    for (int i = 0; i < a->inputs_n; i++) {
+        struct collect_input *input = a->inputs[i];
+        while (input->finish && !input->finish(input)) {
+            if (input->due_ms) readable_wait(&input->wake_fd, 1, NAP_MS);
+            agent_batch_clear(&a->batch);
+            if (input->read(input, &a->batch.sink, a->error)) break;
+            a->unrepeatable += a->batch.entries.n;
+        }
+    }
 }
 
 static int run_loop(struct agent *a) {
@@ -343,6 +355,7 @@ static int start(struct agent *a) {
 
 /* err: of the start or the loop. Returns the agent's result. */
 static int conclude(struct agent *a, int err) {
+    if (err == OE_CLOSED) count_what_cannot_wait(a);
     if (err == OE_CLOSED && a->unrepeatable > 0) {
         strbuf_addf(a->error, "%lld records that cannot be read again may be lost: %s",
                     (long long)a->unrepeatable, strbuf_str(&a->why));

@@ -12,12 +12,12 @@
 #include "services/collect/journal/journal.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 #include "base/container_of.h"
 #include "base/err.h"
 #include "base/io/clock.h"
 #include "base/json/value.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "services/collect/journal/cursor.h"
 #include "services/collect/journal/entry.h"
@@ -42,7 +42,7 @@ struct journal_input {
     bool is_at_end;
 
     int64_t records, lost;
-    char problem[160];
+    char *problem; /* or NULL */
 };
 
 static struct journal_input *journal_of(struct collect_input *input) {
@@ -108,6 +108,31 @@ static int find_place(struct journal_input *journal) {
 
 /* ---- reading ---- */
 
+/* Unless files have been deleted, a gap means entries in files that the agent may not read. */
+static void count_gap(struct journal_input *journal, const char *next) {
+    int64_t lost = journal->may_have_gap && journal->cursor ? cursor_count_between(journal->cursor, next) : 0;
+
+    if (lost)
+        LOG_WARN("collect", "%lld entries of %s were deleted before they were read", (long long)lost,
+                 journal->name);
+    journal->lost += lost;
+    journal->may_have_gap = false;
+}
+
+static void note_problem(struct journal_input *journal, int result, bool is_empty) {
+    char *problem = NULL;
+
+    if (result < 0) problem = xasprintf("%s cannot be read: %s", journal->name, strerror(-result));
+    if (is_empty)
+        problem =
+            xasprintf("%s has no entries that this user may read; the group systemd-journal may read all",
+                      journal->name);
+
+    if (problem && !journal->problem) LOG_WARN("collect", "%s", problem);
+    free(journal->problem);
+    journal->problem = problem;
+}
+
 /* 1, or 0 at the end. */
 static int send_next_entry(struct journal_input *journal, struct collect_batch *batch) {
     const struct strbuf *json = &journal->entry.json.out;
@@ -124,10 +149,7 @@ static int send_next_entry(struct journal_input *journal, struct collect_batch *
                &(struct collect_record){{json->s, (int32_t)json->len}, KSTR("journal"), KSTR_NULL, -1});
     journal->records++;
 
-    /* At other times a gap means entries in files that the agent may not read. */
-    if (journal->may_have_gap && journal->cursor)
-        journal->lost += cursor_count_between(journal->cursor, cursor);
-    journal->may_have_gap = false;
+    count_gap(journal, cursor);
 
     free(journal->cursor);
     journal->cursor = cursor;
@@ -151,12 +173,7 @@ static int journal_read(struct collect_input *input, struct collect_batch *batch
     journal->is_at_end = result == 0;
     input->due_ms = result > 0 ? 0 : clock_mono_ms() + POLL_MS;
 
-    journal->problem[0] = 0;
-    if (result < 0)
-        snprintf(journal->problem, sizeof journal->problem, "cannot be read: %s", strerror(-result));
-    if (is_empty)
-        snprintf(journal->problem, sizeof journal->problem,
-                 "has no entries that this user may read; the group systemd-journal may read all");
+    note_problem(journal, result, is_empty);
     return 0;
 }
 
@@ -181,7 +198,7 @@ static void journal_report(struct collect_input *input,
         .records = journal->records,
         .behind_bytes = journal->is_at_end ? 0 : -1,
         .lost = journal->lost,
-        .problem = journal->problem[0] ? journal->problem : NULL,
+        .problem = journal->problem,
     };
 
     each(context, &progress);
@@ -195,6 +212,7 @@ static void journal_close(struct collect_input *input) {
     if (journal->journal) journal->sd.close(journal->journal);
     journal_entry_free(&journal->entry);
     free(journal->cursor);
+    free(journal->problem);
     free(journal->name);
     free(journal);
 }
@@ -210,8 +228,7 @@ static int open_files(struct journal_input *journal, const char *folder, struct 
     if (result >= 0) result = journal->input.wake_fd = sd->get_fd(journal->journal);
     if (result >= 0) return 0;
 
-    strbuf_addf(error, "cannot open the journal%s%s: %s", folder ? " in " : "", folder ? folder : "",
-                strerror(-result));
+    strbuf_addf(error, "%s cannot be opened: %s", journal->name, strerror(-result));
     return OE_IO;
 }
 
@@ -241,7 +258,7 @@ int journal_open(const char *folder, struct kstr state, struct collect_input **i
         .report = journal_report,
         .close = journal_close,
     };
-    journal->name = folder ? xasprintf("journal in %s", folder) : xstrdup("journal");
+    journal->name = folder ? xasprintf("the journal in %s", folder) : xstrdup("the journal");
     journal->is_saved = true;
     journal_entry_init(&journal->entry);
 

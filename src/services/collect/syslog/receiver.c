@@ -11,6 +11,7 @@
 #include "base/io/datagram.h"
 #include "base/io/descriptors.h"
 #include "base/io/loop.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/vec.h"
 
@@ -151,8 +152,13 @@ static void on_listener_events(struct loop_fd *socket, uint32_t events) {
     struct syslog_receiver *receiver = container_of(socket, struct syslog_receiver, socket);
 
     int err = accept_connection(receiver);
-    receiver->is_crowded = err && err != OE_AGAIN;
-    if (!receiver->is_crowded) return;
+    bool is_crowded = err && err != OE_AGAIN,
+         was_crowded = atomic_exchange(&receiver->is_crowded, is_crowded);
+    if (!is_crowded) return;
+
+    if (!was_crowded)
+        LOG_LIMITED(LOG_WARN, "collect", "syslog has %d connections, and new ones wait until others close",
+                    receiver->connections.n);
 
     loop_change(receiver->loop, socket, 0);
     loop_timer_set(receiver->loop, &receiver->accept_timer, loop_now(receiver->loop) + ACCEPT_PAUSE_MS);

@@ -6,8 +6,12 @@
 
 #include "services/collect/input.h"
 
-/* address: udp://HOST:PORT or tcp://HOST:PORT; without a host it listens at all addresses. It receives from
- * now on, on a thread of its own. 0; OE_INVALID for the address, or OE_IO, with one line in *error. */
+#define SYSLOG_INPUT_NAME "syslog"
+
+/* Is it udp://HOST:PORT or tcp://HOST:PORT? Without a host it stands for all of this machine's addresses. */
+bool syslog_is_address(const char *address);
+/* The address has passed that check. It receives from now on, on a thread of its own. 0, or OE_IO with one
+ * line in *error. */
 int syslog_open(const char *address, struct collect_input **input, struct strbuf *error);
 
 #endif

@@ -141,14 +141,16 @@ struct line_batch {
     bool has_overflowed;
 };
 
-/* As the agent writes it: "1", "2", and "3/3" for the last. NULL: the arena is full. */
-static const struct connect_header *make_part_header(const struct collect_record *line, struct arena *arena) {
-    const char *text = line->is_last_part ? arena_printf(arena, "%d/%d", line->part, line->part)
-                                          : arena_printf(arena, "%d", line->part);
-    struct connect_header header = {
-        KSTR("part"), {connect_schema_plain(CONNECT_STRING, false), connect_string(kstr_of(text))}};
+/* As the agent does: `part` counts from 1, and the last part also has `parts`. false: the arena is full. */
+static bool mark_as_part(struct connect_record *record, const struct collect_record *line,
+                         struct arena *arena) {
+    const char *number = arena_printf(arena, "%d", line->part);
+    struct connect_data data = {connect_schema_plain(CONNECT_STRING, false), connect_string(kstr_of(number))};
+    struct connect_header headers[] = {{KSTR("part"), data}, {KSTR("parts"), data}};
 
-    return text ? arena_memdup(arena, &header, sizeof header) : NULL;
+    record->headers = arena_memdup(arena, headers, sizeof headers);
+    record->headers_n = line->is_last_part ? 2 : 1;
+    return number && record->headers;
 }
 
 static void add_line(struct collect_batch *lines, const struct collect_record *line) {
@@ -159,12 +161,8 @@ static void add_line(struct collect_batch *lines, const struct collect_record *l
 
     if (text.len) text.s = arena_memdup(batch->arena, line->value.s, (size_t)text.len);
     record.value.value = connect_string(text);
-    if (line->part) {
-        record.headers = make_part_header(line, batch->arena);
-        record.headers_n = 1;
-    }
 
-    to->has_overflowed |= !text.s || (line->part && !record.headers);
+    if (!text.s || (line->part && !mark_as_part(&record, line, batch->arena))) to->has_overflowed = true;
     if (!to->has_overflowed) vec_push(&batch->records, record);
     lines->is_full = to->has_overflowed || batch->records.n >= SOURCE_RECORDS_ENOUGH ||
                      batch->arena->used >= SOURCE_BYTES_ENOUGH;
@@ -200,7 +198,7 @@ static void add_to_summary(void *context, const struct collect_progress *progres
     if (progress->behind_bytes > 0) summary->behind_bytes += progress->behind_bytes;
     if (!progress->problem) return;
     summary->has_problem = true;
-    connect_fail(&summary->problem, OE_AGAIN, "%.500s: %s", progress->name, progress->problem);
+    connect_fail(&summary->problem, OE_AGAIN, "%s", progress->problem);
 }
 
 /* Tells the status how far behind the task is, and why it gets nothing. */
