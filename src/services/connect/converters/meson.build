@@ -1,1 +1,2 @@
-sources += files('envelope.c', 'json.c', 'simple.c')
+sources += files('avro_read.c', 'avro_write.c', 'envelope.c', 'json.c', 'json_schema.c', 'mapping.c', 'protobuf_read.c',
+  'protobuf_write.c', 'registry_codec.c', 'registry_converters.c', 'simple.c')

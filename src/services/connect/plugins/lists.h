@@ -30,6 +30,9 @@
     PLUGIN(connect_converter, long_converter) \
     PLUGIN(connect_converter, float_converter) \
     PLUGIN(connect_converter, double_converter) \
+    PLUGIN(connect_converter, avro_converter) \
+    PLUGIN(connect_converter, protobuf_converter) \
+    PLUGIN(connect_converter, json_schema_converter) \
     /* transformations */ \
     PLUGIN(connect_transform, cast_key_transform) \
     PLUGIN(connect_transform, cast_value_transform) \

@@ -1,0 +1,279 @@
+/* Connect's data as Avro. What Avro has no place for goes into attributes named connect.*, in the order of
+ * Confluent's AvroData, so that a connector that is taken over finds its schemas registered already. */
+#include <math.h>
+
+#include "base/bytes.h"
+#include "base/number.h"
+#include "base/vec.h"
+#include "services/connect/converters/mapping.h"
+#include "services/connect/data/json.h"
+#include "services/connect/data/typed_json.h"
+
+#define OWN_NAMESPACE "io.confluent.connect.avro."
+
+enum { USUAL_PRECISION = 64, RECORDS_MAX = 5000 };
+
+/* Only the default of a scalar is written. */
+static bool has_default(const struct connect_schema *schema) {
+    const struct connect_value *value = schema->default_value;
+    return value && !connect_type_has_items(schema->type) &&
+           !(connect_type_is_real(value->type) && !isfinite(value->real));
+}
+
+/* A default must be of a union's first type. */
+static int null_branch(const struct connect_schema *schema) { return has_default(schema); }
+
+/* Avro's maps have only strings as keys. Others are arrays of records. */
+static bool is_avro_map(const struct connect_schema *map) {
+    return map->keys->type == CONNECT_STRING && !map->keys->is_optional;
+}
+
+/* ---- schemas ---- */
+
+struct defined_record {
+    const struct connect_schema *schema;
+    const char *name;
+};
+
+struct schema_writer {
+    const struct mapping *mapping;
+    struct json json;
+    VEC(struct defined_record) records; /* a name is defined once, and then only used */
+    int unnamed_structs, unnamed_entries;
+};
+
+static void write_type(struct schema_writer *writer, const struct connect_schema *schema);
+
+/* A name that could not be made fails the whole text. */
+static void write_name(struct schema_writer *writer, const char *key, const char *name) {
+    writer->json.out.failed |= !name;
+    json_text(&writer->json, key, name);
+}
+
+static void write_default(struct schema_writer *writer, const char *key,
+                          const struct connect_schema *schema) {
+    const struct connect_value *value = schema->default_value;
+    struct strbuf *out = json_begin_value(&writer->json, key);
+
+    if (value->type == CONNECT_BYTES)
+        json_quote(out, value->text.s, (size_t)value->text.len, ESCAPES_LATIN1);
+    else if (connect_json_write(&(struct connect_data){.value = *value}, CONNECT_JSON_AS_CONVERTER, out,
+                                writer->mapping->error))
+        out->failed = true;
+}
+
+static bool has_metadata(const struct schema_writer *writer, const struct connect_schema *schema) {
+    return writer->mapping->options.has_metadata &&
+           (schema->doc || schema->version || schema->parameters_n || has_default(schema) || schema->name ||
+            schema->type == CONNECT_INT8 || schema->type == CONNECT_INT16);
+}
+
+static void write_metadata(struct schema_writer *writer, const struct connect_schema *schema) {
+    struct json *json = &writer->json;
+    if (!has_metadata(writer, schema)) return;
+
+    if (schema->doc) json_text(json, "connect.doc", schema->doc);
+    if (schema->version) json_int(json, "connect.version", schema->version);
+    typed_json_write_parameters(json, "connect.parameters", schema);
+    if (has_default(schema)) write_default(writer, "connect.default", schema);
+    if (schema->name) json_text(json, "connect.name", schema->name);
+    if (schema->type == CONNECT_INT8) json_text(json, "connect.type", "int8");
+    if (schema->type == CONNECT_INT16) json_text(json, "connect.type", "int16");
+}
+
+static void write_scalar(struct schema_writer *writer, const struct connect_schema *schema) {
+    static const char types[][8] = {
+        [CONNECT_INT8] = "int",    [CONNECT_INT16] = "int",     [CONNECT_INT32] = "int",
+        [CONNECT_INT64] = "long",  [CONNECT_FLOAT32] = "float", [CONNECT_FLOAT64] = "double",
+        [CONNECT_BYTES] = "bytes", [CONNECT_STRING] = "string", [CONNECT_BOOLEAN] = "boolean"};
+    static const char logical_types[][20] = {[CONNECT_AS_DECIMAL] = "decimal",
+                                             [CONNECT_AS_DATE] = "date",
+                                             [CONNECT_AS_TIME] = "time-millis",
+                                             [CONNECT_AS_TIMESTAMP] = "timestamp-millis"};
+    struct json *json = &writer->json;
+    bool is_logical = schema->logical == CONNECT_AS_DECIMAL || connect_schema_is_time(schema);
+
+    if (!is_logical && !has_metadata(writer, schema)) {
+        json_text(json, NULL, types[schema->type]);
+        return;
+    }
+
+    json_open(json, '{');
+    json_text(json, "type", types[schema->type]);
+    if (schema->logical == CONNECT_AS_DECIMAL) {
+        const char *given = connect_schema_parameter(schema, "connect.decimal.precision");
+        int64_t precision = USUAL_PRECISION;
+        if (given) number_parse(kstr_of(given), 1, INT32_MAX, &precision);
+        json_int(json, "scale", schema->scale);
+        json_int(json, "precision", precision);
+    }
+    write_metadata(writer, schema);
+    if (is_logical) json_text(json, "logicalType", logical_types[schema->logical]);
+    json_close(json, '}');
+}
+
+static void write_field(struct schema_writer *writer, const char *name, const struct connect_schema *schema) {
+    struct json *json = &writer->json;
+
+    json_open(json, '{');
+    write_name(writer, "name", mapping_scrub_name(writer->mapping, name, false));
+    json_key(json, "type");
+    write_type(writer, schema);
+    if (has_default(schema))
+        write_default(writer, "default", schema);
+    else if (schema->is_optional)
+        json_nil(json, "default");
+    json_close(json, '}');
+}
+
+static const char *find_record(struct schema_writer *writer, const struct connect_schema *schema) {
+    vec_each (record, &writer->records)
+        if (kstr_equal(kstr_of(record->schema->name), kstr_of(schema->name)) &&
+            mapping_is_same_shape(record->schema, schema))
+            return record->name;
+    return NULL;
+}
+
+static const char *name_record(struct schema_writer *writer, const struct connect_schema *schema) {
+    if (schema->name) return mapping_scrub_name(writer->mapping, schema->name, true);
+
+    bool is_struct = schema->type == CONNECT_STRUCT;
+    const char *stem = is_struct ? OWN_NAMESPACE "ConnectDefault" : OWN_NAMESPACE "MapEntry";
+    int number = is_struct ? ++writer->unnamed_structs : ++writer->unnamed_entries;
+    return number == 1 ? stem : arena_printf(writer->mapping->arena, "%s%d", stem, number);
+}
+
+/* Of a struct, or of a map's entries. */
+static void write_record(struct schema_writer *writer, const struct connect_schema *schema) {
+    struct json *json = &writer->json;
+    const char *name = find_record(writer, schema);
+    if (name || writer->records.n == RECORDS_MAX) {
+        write_name(writer, NULL, name);
+        return;
+    }
+
+    name = name_record(writer, schema);
+    vec_push(&writer->records, (struct defined_record){schema, name});
+    json_open(json, '{');
+    json_text(json, "type", "record");
+    write_name(writer, "name", name);
+    if (name && !strchr(name, '.') && writer->records.n > 1) json_text(json, "namespace", "");
+
+    json_open_member(json, "fields", '[');
+    for (int i = 0; i < schema->fields_n && strbuf_ok(&json->out); i++)
+        write_field(writer, schema->fields[i].name, schema->fields[i].schema);
+    if (schema->type == CONNECT_MAP) {
+        write_field(writer, "key", schema->keys);
+        write_field(writer, "value", schema->items);
+    }
+    json_close(json, ']');
+
+    if (schema->type == CONNECT_STRUCT)
+        write_metadata(writer, schema);
+    else if (!kstr_is(kstr_of(name), OWN_NAMESPACE "MapEntry"))
+        json_text(json, "connect.internal.type", "MapEntry");
+    json_close(json, '}');
+}
+
+static void write_collection(struct schema_writer *writer, const struct connect_schema *schema) {
+    struct json *json = &writer->json;
+    bool is_map = schema->type == CONNECT_MAP && is_avro_map(schema);
+
+    json_open(json, '{');
+    json_text(json, "type", is_map ? "map" : "array");
+    json_key(json, is_map ? "values" : "items");
+    if (is_map || schema->type == CONNECT_ARRAY)
+        write_type(writer, schema->items);
+    else
+        write_record(writer, schema);
+    write_metadata(writer, schema);
+    json_close(json, '}');
+}
+
+static void write_type(struct schema_writer *writer, const struct connect_schema *schema) {
+    struct json *json = &writer->json;
+
+    if (schema->is_optional) json_open(json, '[');
+    if (schema->is_optional && null_branch(schema) == 0) json_text(json, NULL, "null");
+
+    if (schema->type == CONNECT_STRUCT)
+        write_record(writer, schema);
+    else if (connect_type_has_items(schema->type))
+        write_collection(writer, schema);
+    else
+        write_scalar(writer, schema);
+
+    if (schema->is_optional && null_branch(schema) == 1) json_text(json, NULL, "null");
+    if (schema->is_optional) json_close(json, ']');
+}
+
+static int write_schema(const struct mapping *mapping, const struct connect_schema *schema,
+                        struct strbuf *out) {
+    struct schema_writer writer = {mapping, {*out, .escapes = ESCAPES_JACKSON}};
+
+    write_type(&writer, schema);
+    *out = writer.json.out;
+    vec_free(&writer.records);
+    return 0;
+}
+
+/* ---- values ---- */
+
+static void add_long(struct strbuf *out, int64_t number) {
+    uint8_t bytes[VARLONG_MAX];
+    strbuf_add(out, bytes, (size_t)put_varlong(bytes, number));
+}
+
+static int write_datum(const struct mapping *mapping, struct connect_data data, struct strbuf *out);
+
+/* A map is written as an array of its entries is. */
+static int write_items(const struct mapping *mapping, const struct connect_data *data, struct strbuf *out) {
+    enum connect_type type = data->value.type;
+    int32_t n = data->value.n;
+
+    if (type != CONNECT_STRUCT && n) add_long(out, type == CONNECT_MAP ? n / 2 : n);
+    for (int32_t i = 0; i < n; i++) {
+        int err = write_datum(mapping, connect_data_item(data, i), out);
+        if (err)
+            return type == CONNECT_STRUCT
+                       ? connect_fail_within(mapping->error, err, data->schema->fields[i].name)
+                       : err;
+    }
+    if (type != CONNECT_STRUCT) add_long(out, 0);
+    return 0;
+}
+
+static int write_datum(const struct mapping *mapping, struct connect_data data, struct strbuf *out) {
+    const struct connect_value *value = &data.value;
+    int err = mapping_prepare_value(mapping, &data);
+    if (err) return err;
+
+    if (data.schema->is_optional) add_long(out, null_branch(data.schema) ^ (value->type != CONNECT_NULL));
+    if (connect_type_has_items(value->type)) return write_items(mapping, &data, out);
+
+    switch (value->type) {
+    case CONNECT_NULL: break;
+    case CONNECT_BOOLEAN: strbuf_add(out, &(uint8_t){value->boolean}, 1); break;
+    case CONNECT_FLOAT32: strbuf_add(out, &(float){(float)value->real}, sizeof(float)); break;
+    case CONNECT_FLOAT64: strbuf_add(out, &value->real, sizeof value->real); break;
+    case CONNECT_STRING:
+    case CONNECT_BYTES:
+        add_long(out, value->text.len);
+        strbuf_add(out, value->text.s, (size_t)value->text.len);
+        break;
+    default: add_long(out, value->integer);
+    }
+    return 0;
+}
+
+static int write_value(const struct mapping *mapping, const struct connect_data *data, struct strbuf *out) {
+    bool is_bytes = data->schema->type == CONNECT_BYTES && data->value.type == CONNECT_BYTES;
+    if (!is_bytes || data->schema->is_optional) return write_datum(mapping, *data, out);
+
+    /* Confluent's serializers leave out the length if the whole is bytes. */
+    strbuf_add(out, data->value.text.s, (size_t)data->value.text.len);
+    return 0;
+}
+
+const struct mapping_format avro_mapping = {SCHEMA_AVRO, write_schema, write_value, mapping_read_avro_schema,
+                                            mapping_read_avro};

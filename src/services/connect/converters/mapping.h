@@ -1,0 +1,75 @@
+/* Between Connect's data and each of the registry's formats, as Confluent's converters map them. Pure.
+ *
+ * Only sources write, and their schemas have no unions, enums or fixed types. A sink may read anything. What
+ * Connect's schemas cannot describe, such as a recursive type, is read as JSON without a schema. */
+#ifndef OTTLA_SERVICES_CONNECT_CONVERTERS_MAPPING_H
+#define OTTLA_SERVICES_CONNECT_CONVERTERS_MAPPING_H
+
+#include "data/formats/schema.h"
+#include "services/connect/data/value.h"
+
+/* Each has its key in registry_converters.c. */
+struct mapping_options {
+    bool has_metadata, has_full_names, scrubs_names;
+    bool marks_optional, wraps_optional, unwraps_whole, has_integer_enums, flattens_unions, numbers_unions;
+    bool has_numeric_decimals, allows_additional, validates;
+};
+
+struct mapping {
+    struct mapping_options options;
+    struct connect_schemas *pool;
+
+    /* These belong to the current call. */
+    struct arena *arena;
+    struct connect_error *error;
+};
+
+/* Errors are OE_MALFORMED. Who appends leaves strbuf_ok to the caller. */
+struct mapping_format {
+    enum schema_type type;
+
+    /* Appends the text to be registered. */
+    int (*write_schema)(const struct mapping *mapping, const struct connect_schema *schema,
+                        struct strbuf *out);
+    /* Appends a value that is not null, in the encoding of that schema. */
+    int (*write_value)(const struct mapping *mapping, const struct connect_data *data, struct strbuf *out);
+    /* One from the pool. NULL: Connect's schemas cannot describe it. */
+    const struct connect_schema *(*read_schema)(const struct mapping *mapping, const struct schema *schema,
+                                                const struct message_indexes *message);
+    /* out->schema is what read_schema has given. OE_UNSUPPORTED: that does not describe this value. */
+    int (*read_value)(const struct mapping *mapping, const struct schema *schema,
+                      const struct schema_data *data, struct connect_data *out);
+};
+
+extern const struct mapping_format avro_mapping, protobuf_mapping, json_schema_mapping;
+
+/* ---- the formats' readers ---- */
+
+const struct connect_schema *mapping_read_avro_schema(const struct mapping *mapping,
+                                                      const struct schema *schema,
+                                                      const struct message_indexes *message);
+int mapping_read_avro(const struct mapping *mapping, const struct schema *schema,
+                      const struct schema_data *data, struct connect_data *out);
+const struct connect_schema *mapping_read_protobuf_schema(const struct mapping *mapping,
+                                                          const struct schema *schema,
+                                                          const struct message_indexes *message);
+int mapping_read_protobuf(const struct mapping *mapping, const struct schema *schema,
+                          const struct schema_data *data, struct connect_data *out);
+
+/* ---- what the formats share ---- */
+
+/* Do the bytes fit the schema? */
+int mapping_check_data(const struct mapping *mapping, const struct schema *schema,
+                       const struct schema_data *data);
+/* Prepares a value for writing: checks its type, puts the default in place of a null that is not allowed, and
+ * replaces invalid UTF-8 as Java does. */
+int mapping_prepare_value(const struct mapping *mapping, struct connect_data *data);
+/* With scrub.invalid.names, the name as the format allows it. keeps_dots: it is a full name. NULL: the arena
+ * is full. */
+const char *mapping_scrub_name(const struct mapping *mapping, const char *name, bool keeps_dots);
+/* An enum's symbol as a string. It is copied, since the parsed schema may be released before the record. */
+int mapping_copy_symbol(const struct mapping *mapping, const char *symbol, struct connect_value *out);
+/* Are they structs with the same fields, or maps with the same keys and values? */
+bool mapping_is_same_shape(const struct connect_schema *a, const struct connect_schema *b);
+
+#endif
