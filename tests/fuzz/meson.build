@@ -17,6 +17,8 @@ fuzz_targets = {
   'json_schema': files(),
   'protobuf': files(),
   'cel': files(),
+  'conversions': files('../connect/conversions/pipeline.c'),
+  'mappings': files(),
   'lenient': files('../../src/services/http/lenient.c'),
   'sql_wire': files(),
   'sql_values': files(),

@@ -59,7 +59,7 @@ static bool is_marked_optional(const struct mapping *mapping, const struct conne
 struct file_writer {
     const struct mapping *mapping;
     struct strbuf text; /* of the messages */
-    bool is_imported[IMPORTS];
+    bool is_imported[IMPORTS], has_options;
     int unnamed;
 };
 
@@ -125,12 +125,14 @@ static void write_scalar_type(struct file_writer *writer, const struct connect_s
     strbuf_addf(&writer->text, "%s%s", imports[import].type, import ? "" : scalars[schema->type].wrapper);
 }
 
-static void write_field_options(const struct connect_schema *schema, struct strbuf *out) {
+static void write_field_options(struct file_writer *writer, const struct connect_schema *schema) {
+    struct strbuf *out = &writer->text;
     const char *given = connect_schema_parameter(schema, "connect.decimal.precision");
     bool is_narrow = schema->type == CONNECT_INT8 || schema->type == CONNECT_INT16;
     int64_t precision;
     if (!is_narrow && schema->logical != CONNECT_AS_DECIMAL) return;
 
+    writer->has_options = true;
     strbuf_adds(out, " [(confluent.field_meta) = {params: [");
     if (is_narrow)
         strbuf_addf(out, "{key: \"connect.type\", value: \"int%d\"}", schema->type == CONNECT_INT8 ? 8 : 16);
@@ -164,7 +166,7 @@ static int write_field(struct file_writer *writer, struct nested_types *types,
     else
         write_scalar_type(writer, schema);
     strbuf_addf(out, " %s = %d", name, number);
-    write_field_options(schema, out);
+    write_field_options(writer, schema);
     strbuf_adds(out, ";\n");
     return 0;
 }
@@ -199,6 +201,7 @@ static int write_file(struct file_writer *writer, const struct connect_schema *s
 
     const char *dot = strrchr(full_name, '.');
     if (dot) strbuf_addf(out, "package %.*s;\n", (int)(dot - full_name), full_name);
+    if (writer->has_options) strbuf_adds(out, "import \"confluent/meta.proto\";\n");
     for (int i = 0; i < IMPORTS; i++)
         if (writer->is_imported[i]) strbuf_addf(out, "import \"%s\";\n", imports[i].path);
     strbuf_add(out, writer->text.s, writer->text.len);
