@@ -1,5 +1,9 @@
-foreach folder : ['api', 'config', 'connectors', 'converters', 'data', 'plugins', 'runtime', 'store', 'transforms']
-  if import('fs').exists(folder / 'meson.build')
-    subdir(folder)
-  endif
-endforeach
+subdir('api')
+subdir('config')
+subdir('connectors')
+subdir('converters')
+subdir('data')
+subdir('plugins')
+subdir('runtime')
+subdir('store')
+subdir('transforms')

@@ -1,5 +1,5 @@
-foreach folder : ['file', 'http', 'objects', 'output', 'postgres']
-  if import('fs').exists(folder / 'meson.build')
-    subdir(folder)
-  endif
-endforeach
+subdir('file')
+subdir('http')
+subdir('objects')
+subdir('output')
+subdir('postgres')

@@ -21,7 +21,7 @@ struct connect_task {
     atomic_bool is_stopping;
 
     /* Something is away. Shows the cause in the task's status, and pauses: longer with each call, and for at
-     * least least_ms. false: the task is to stop, so return OE_CLOSED. */
+     * least least_ms. false: the task is to stop, or has lost its partitions, so return OE_CLOSED. */
     bool (*wait)(struct connect_task *task, const struct connect_error *cause, int least_ms);
     /* It is back. This is cheap, and may be called after each success. */
     void (*resume)(struct connect_task *task);

@@ -36,8 +36,8 @@ int connect_chain_start(struct connect_chain *chain, struct connect_task *task,
                         const struct connect_connector *connector, struct connect_error *error);
 void connect_chain_stop(struct connect_chain *chain);
 
-/* For a source. *record is transformed in place. What is new is in the arena. *out is not set if the record is
- * dropped, and has the timestamp -1 if the record has none. */
+/* For a source. *record is transformed in place. What is new is in the arena. *out is not set if the record
+ * is dropped, and has the timestamp -1 if the record has none. */
 int connect_chain_encode(const struct connect_chain *chain, struct connect_record *record,
                          struct arena *arena, struct producer_record *out, bool *is_dropped,
                          struct connect_fault *fault);

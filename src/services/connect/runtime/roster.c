@@ -116,8 +116,8 @@ const struct connect_member *connect_roster_owner(const struct connect_roster *r
     return owner;
 }
 
-bool connect_roster_has(const struct connect_roster *roster, const char *worker_id) {
+bool connect_roster_has(const struct connect_roster *roster, const char *member_id) {
     for (int i = 0; i < roster->n; i++)
-        if (!strcmp(roster->members[i].worker_id, worker_id)) return true;
+        if (!strcmp(roster->members[i].member_id, member_id)) return true;
     return false;
 }

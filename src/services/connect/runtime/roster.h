@@ -30,6 +30,6 @@ int connect_roster_ask(const struct connect_worker *worker, struct admin *admin,
 /* pinned_host may be NULL. NULL: nobody can run it. */
 const struct connect_member *connect_roster_owner(const struct connect_roster *roster, const char *connector,
                                                   int task, const char *pinned_host);
-bool connect_roster_has(const struct connect_roster *roster, const char *worker_id);
+bool connect_roster_has(const struct connect_roster *roster, const char *member_id);
 
 #endif

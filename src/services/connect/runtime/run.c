@@ -5,7 +5,13 @@
 #include "base/log.h"
 #include "base/mem.h"
 
-enum { PAUSE_MS_LEAST = 250, PAUSE_MS_MOST = 5000, MEMBER_WAIT_MS = 100, TOLERATES_ALL = 1 };
+enum {
+    PAUSE_MS_LEAST = 250,
+    PAUSE_MS_MOST = 5000,
+    MEMBER_WAIT_MS = 100,
+    PUT_GRACE_MS = 2000,
+    TOLERATES_ALL = 1
+};
 
 /* A topic that the task has used. */
 struct used_topic {
@@ -98,7 +104,9 @@ bool connect_run_sleep(struct connect_run *run, int ms) {
 
 void connect_run_stop(struct connect_run *run) {
     mutex_lock(&run->lock);
-    run->offered.task.is_stopping = true;
+    if (!run->is_stopping) run->interrupt_ms = clock_mono_ms() + PUT_GRACE_MS;
+    run->is_stopping = true;
+    if (!run->is_putting || clock_mono_ms() >= run->interrupt_ms) run->offered.task.is_stopping = true;
     cond_signal(&run->woken);
     mutex_unlock(&run->lock);
 }
@@ -108,11 +116,10 @@ static bool wait_at_least(struct connect_task *task, const struct connect_error 
     if (connect_run_is_stopping(run)) return false;
 
     connect_run_show_cause(run, cause);
-    if (run->while_waiting) run->while_waiting(run);
-
     run->pause_ms = run->pause_ms ? 2 * run->pause_ms : PAUSE_MS_LEAST;
     if (run->pause_ms > PAUSE_MS_MOST) run->pause_ms = PAUSE_MS_MOST;
-    return connect_run_sleep(run, run->pause_ms > least_ms ? run->pause_ms : least_ms);
+    if (!connect_run_sleep(run, run->pause_ms > least_ms ? run->pause_ms : least_ms)) return false;
+    return !run->after_pause || run->after_pause(run);
 }
 
 bool connect_run_wait(struct connect_run *run, const struct connect_error *cause) {

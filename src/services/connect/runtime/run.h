@@ -22,8 +22,9 @@ struct connect_run {
     struct connect_connector *connector;
     struct admin admin;
     struct connect_chain chain;
-    void *context;                                  /* of the source's or the sink's task */
-    void (*while_waiting)(struct connect_run *run); /* called before each pause; may be NULL */
+    void *context; /* of the source's or the sink's task */
+    /* Called after each pause; may be NULL. false: the work in hand is no longer this task's. */
+    bool (*after_pause)(struct connect_run *run);
     int pause_ms;
     uint64_t waits;        /* how often a cause has been shown */
     bool is_well;          /* it has started, and no cause is shown */
@@ -31,10 +32,12 @@ struct connect_run {
 
     /* Any thread reads these. */
     _Atomic int64_t records, skipped, lag;
-    atomic_bool has_ended;
+    atomic_bool is_stopping; /* the plug-ins may be told later */
+    atomic_bool is_putting, has_ended;
 
     struct mutex lock; /* of the rest */
     struct cond woken;
+    int64_t interrupt_ms;     /* when the plug-ins are told to stop at the latest */
     enum connect_state state; /* UNASSIGNED until it has started or has a cause to show; RUNNING; FAILED */
     char *trace;
     struct connect_names new_topics; /* which the statuses may lack */
@@ -46,7 +49,8 @@ struct connect_run {
 struct connect_run *connect_run_create(struct connect_worker *worker,
                                        const struct connect_definition *definition, int number);
 void connect_run_free(struct connect_run *run);
-/* Tells it to stop, and does not wait. */
+/* Tells it to stop, and does not wait. A sink may first finish its put, so that it need not repeat that: call
+ * this again from time to time, until the run has ended. */
 void connect_run_stop(struct connect_run *run);
 /* Returns its state. *trace is replaced by a copy, or NULL, and its new topics are moved to the list. */
 enum connect_state connect_run_look(struct connect_run *run, char **trace, struct connect_names *topics);
@@ -57,14 +61,12 @@ enum connect_state connect_run_look(struct connect_run *run, char **trace, struc
 int connect_run_attempts(struct connect_run *run,
                          int (*attempt)(struct connect_run *run, struct connect_error *error),
                          struct connect_error *error);
-static inline bool connect_run_is_stopping(const struct connect_run *run) {
-    return run->offered.task.is_stopping;
-}
+static inline bool connect_run_is_stopping(const struct connect_run *run) { return run->is_stopping; }
 /* false: it is to stop. */
 bool connect_run_sleep(struct connect_run *run, int ms);
 /* Shows what it is waiting for. */
 void connect_run_show_cause(struct connect_run *run, const struct connect_error *cause);
-/* That, and a pause that grows. false: it is to stop. */
+/* That, and a pause that grows. false: it is to stop, or to give up the work in hand. */
 bool connect_run_wait(struct connect_run *run, const struct connect_error *cause);
 /* Shows it as RUNNING, without a cause. */
 void connect_run_resume(struct connect_run *run);

@@ -112,8 +112,9 @@ struct connect_restart {
 int connect_service_restart(struct connect_service *service, const char *name, struct connect_restart what,
                             struct arena *arena, struct connect_stored *out, struct connect_error *error);
 
-/* ---- offsets, as in the API: a sink's are {"kafka_partition":0,"kafka_topic":"t"}, {"kafka_offset":7} ---- */
+/* ---- offsets ---- */
 
+/* As in the API: a sink's are {"kafka_partition":0,"kafka_topic":"t"} and {"kafka_offset":7}. */
 int connect_service_offsets(struct connect_service *service, const char *name, struct arena *arena,
                             struct source_offset **offsets, int *n, struct connect_error *error);
 /* These two are OE_INVALID unless the connector's target is STOPPED; they wait until its tasks have ended.

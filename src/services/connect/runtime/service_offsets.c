@@ -1,6 +1,6 @@
 /* The offsets of service.h (KIP-875). A source's are changed in one transaction with its task's own id, which
- * fences a task that has not heard of the stop. A sink's are changed by its group's coordinator, which refuses
- * while the group has members. */
+ * fences a task that has not heard of the stop. A sink's are changed by its group's coordinator, which
+ * refuses while the group has members. */
 #include <inttypes.h>
 
 #include "api/offset_delete.h"

@@ -231,10 +231,6 @@ static bool add_record(struct fetcher_poll *fetching, const struct position *at,
     struct connect_sink_reader *reader = poll->reader;
     if (reader->inputs.n >= POLL_RECORDS || reader->memory.used >= POLL_BYTES) return false;
 
-    /* The member sends no heartbeats while it is held, so that must end well within its session. */
-    if (!reader->inputs.n)
-        reader->hold->until_ms = clock_mono_ms() + reader->run->worker->settings.session_ms / 2;
-
     size_t size = record->headers_len + (size_t)(record->key ? record->key_len : 0) +
                   (size_t)(record->value ? record->value_len : 0);
     uint8_t *place = arena_alloc(&reader->memory, size);
@@ -273,6 +269,17 @@ int connect_sink_reader_poll(struct connect_sink_reader *reader, struct connect_
     if (code == KERR_OFFSET_OUT_OF_RANGE) return reset_lost_positions(reader, error);
     if (!code || code == KERR_REBALANCE_IN_PROGRESS) return 0;
     return connect_run_fail_cluster(run, code, "read the topics in the group", reader->group, error);
+}
+
+/* The member shows that it is not stable before it looks at the hold, and this does it the other way round.
+ * So at least one of the two sees the other. */
+bool connect_sink_reader_hold(struct connect_sink_reader *reader) {
+    /* The member sends no heartbeats while it is held, so that must end well within its session. */
+    reader->hold->until_ms = clock_mono_ms() + reader->run->worker->settings.session_ms / 2;
+
+    struct member_view view;
+    member_look(reader->consumer.member, reader->consumer.serial, &reader->memory, &view);
+    return view.is_stable && view.serial == reader->consumer.serial;
 }
 
 int16_t connect_sink_reader_settle(struct connect_sink_reader *reader, bool commits) {

@@ -1,5 +1,5 @@
-/* The consumer of a sink's task: a member of the group connect-NAME, which stays in it from one attempt to the
- * next. Errors are those of data/error.h. One owner, the task's thread. */
+/* The consumer of a sink's task: a member of the group connect-NAME, which stays in it from one attempt to
+ * the next. Errors are those of data/error.h. One owner, the task's thread. */
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_SINK_READER_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_SINK_READER_H
 
@@ -29,9 +29,12 @@ int connect_sink_reader_open(struct connect_sink_reader *reader, struct connect_
                              struct connect_error *error);
 void connect_sink_reader_close(struct connect_sink_reader *reader);
 
-/* Waits a moment for records. There may be some also after an error. A rebalance then waits a few seconds for
- * connect_sink_reader_settle, so that the next owner of a partition does not repeat them. */
+/* Waits a moment for records. There may be some also after an error. */
 int connect_sink_reader_poll(struct connect_sink_reader *reader, struct connect_error *error);
+/* Call it before each write to the target. true: the records are still this task's, and a rebalance waits
+ * some seconds for connect_sink_reader_settle, so that a partition's next owner does not repeat them. false:
+ * leave them, since they might land on top of what that owner has written. */
+bool connect_sink_reader_hold(struct connect_sink_reader *reader);
 /* The next poll begins with the records that are not done. commits: also commits the positions. Returns 0 or
  * Kafka's error code of that; the next call makes up for it. */
 int16_t connect_sink_reader_settle(struct connect_sink_reader *reader, bool commits);

@@ -12,7 +12,12 @@ enum {
     /* A poll's records are put in slices, because they take more memory once they are converted. */
     SLICE_BYTES = 8 << 20,
     SLICE_BYTES_MAX = 512 << 20,
+    /* A slice is also what a stop or a rebalance waits for, so its size follows the target's speed. */
+    SLICE_MS = 1000,
+    SLICE_RECORDS_LEAST = 10,
+    SLICE_RECORDS_FIRST = 500,
     SLICE_RECORDS = 20000,
+    COMMIT_MS = 5000, /* the rest of a poll that takes longer is fetched again */
     TICK_MS = 1000,
     TROUBLE_MS = 15000, /* a rebalance or an election may take this long before that is worth showing */
     WHERE_MAX = 340,
@@ -23,7 +28,7 @@ struct sink_state {
     const struct connect_sink *sink;
     struct connect_sink_reader reader;
     struct connect_dead_letters letters;
-    int64_t slice_records_max;
+    int slice_records, slice_records_max;
     int64_t well_ms; /* when it last read and committed without trouble */
 
     /* Of the attempt. */
@@ -87,8 +92,7 @@ static int fill_slice(struct sink_state *state, struct connect_error *error) {
     arena_reset(&state->memory);
 
     for (state->end = reader->done; state->end < reader->inputs.n; state->end++) {
-        bool is_full =
-            state->records.n >= state->slice_records_max || state->end - reader->done >= SLICE_RECORDS;
+        bool is_full = state->records.n >= state->slice_records || state->end - reader->done >= SLICE_RECORDS;
         if (is_full || state->memory.used >= SLICE_BYTES) break;
 
         const struct connect_input *input = &reader->inputs.at[state->end];
@@ -111,20 +115,38 @@ static int fill_slice(struct sink_state *state, struct connect_error *error) {
     return 0;
 }
 
+static void resize_slices(struct sink_state *state, int64_t took_ms) {
+    int64_t size = state->slice_records;
+    if (took_ms > SLICE_MS) size = (int64_t)state->records.n * SLICE_MS / 2 / took_ms;
+    if (took_ms < SLICE_MS / 2 && state->records.n == size) size *= 2;
+
+    if (size < SLICE_RECORDS_LEAST) size = SLICE_RECORDS_LEAST;
+    state->slice_records = size < state->slice_records_max ? (int)size : state->slice_records_max;
+}
+
 static int put_slice(struct sink_state *state, struct connect_error *error) {
+    struct connect_run *run = state->run;
     int err = connect_dead_letters_flush(&state->letters, error);
-    if (!err && state->records.n)
-        err = state->sink->put(state->instance, state->records.at, state->records.n, error);
     if (err) return err;
 
+    uint64_t waits = run->waits;
+    int64_t began_ms = clock_mono_ms();
+    if (state->records.n) err = state->sink->put(state->instance, state->records.at, state->records.n, error);
+    if (err) return err;
+
+    if (run->waits == waits) resize_slices(state, clock_mono_ms() - began_ms);
     state->reader.done = state->end;
-    state->run->records += state->records.n - state->refused_n;
+    run->records += state->records.n - state->refused_n;
     return 0;
 }
 
+/* It may leave some for the next poll. */
 static int put_inputs(struct sink_state *state, struct connect_error *error) {
-    while (state->reader.done < state->reader.inputs.n) {
-        if (connect_run_is_stopping(state->run)) return OE_CLOSED;
+    struct connect_sink_reader *reader = &state->reader;
+    int64_t until_ms = clock_mono_ms() + COMMIT_MS;
+
+    while (reader->done < reader->inputs.n && clock_mono_ms() < until_ms) {
+        if (connect_run_is_stopping(state->run) || !connect_sink_reader_hold(reader)) break;
 
         struct connect_error cause = {""};
         int stopped_by = fill_slice(state, &cause);
@@ -138,6 +160,7 @@ static int put_inputs(struct sink_state *state, struct connect_error *error) {
             *error = cause;
             return stopped_by;
         }
+        connect_sink_reader_measure_lag(reader);
     }
     return 0;
 }
@@ -209,10 +232,12 @@ static int pass_records(struct sink_state *state, struct connect_error *error) {
 
     struct connect_error cause;
     int stopped_by = connect_sink_reader_poll(&state->reader, &cause);
+    run->is_putting = true;
     err = put_inputs(state, error);
-    if (!err && commits_itself) err = tick_sink(state, error);
+    run->is_putting = false;
 
     int16_t code = connect_sink_reader_settle(&state->reader, !commits_itself);
+    if (!err && commits_itself) err = tick_sink(state, error);
     if (err) return err;
     if (stopped_by) return connect_fail(error, stopped_by, "%s", cause.message);
     if (connect_cluster_is_refusal(code))
@@ -224,7 +249,8 @@ static int pass_records(struct sink_state *state, struct connect_error *error) {
     return 0;
 }
 
-/* 0: the pool of schemas has grown so much that a new attempt should begin. */
+/* 0: a new attempt should begin at once, because the pool of schemas has grown, or a put has been given
+ * up. */
 static int attempt_sink(struct connect_run *run, struct connect_error *error) {
     struct sink_state *state = run->context;
     int err = connect_dead_letters_prepare(&state->letters, error);
@@ -237,22 +263,26 @@ static int attempt_sink(struct connect_run *run, struct connect_error *error) {
         err = connect_run_is_stopping(run) ? OE_CLOSED : pass_records(state, error);
 
     state->sink->stop(state->instance);
-    return err;
+    return err == OE_CLOSED && !connect_run_is_stopping(run) ? 0 : err;
 }
 
-static void measure_lag(struct connect_run *run) {
+static bool look_after_pause(struct connect_run *run) {
     struct sink_state *state = run->context;
     connect_sink_reader_measure_lag(&state->reader);
+    return !state->reader.inputs.n || connect_sink_reader_hold(&state->reader);
 }
 
 int connect_sink_task_run(struct connect_run *run, struct connect_error *error) {
     int64_t most = connect_config_number(&run->connector->common, "consumer.override.max.poll.records");
-    struct sink_state state = {
-        .run = run, .sink = run->connector->sink, .slice_records_max = most > 0 ? most : SLICE_RECORDS};
+    if (most <= 0 || most > SLICE_RECORDS) most = SLICE_RECORDS;
+    struct sink_state state = {.run = run,
+                               .sink = run->connector->sink,
+                               .slice_records = most < SLICE_RECORDS_FIRST ? (int)most : SLICE_RECORDS_FIRST,
+                               .slice_records_max = (int)most};
     arena_init(&state.memory, SLICE_BYTES_MAX);
     connect_dead_letters_init(&state.letters, run);
     run->context = &state;
-    run->while_waiting = measure_lag;
+    run->after_pause = look_after_pause;
     run->offered.refuse = refuse_record;
     run->offered.commit = commit_position;
     run->offered.next_offset = find_next_offset;
@@ -261,7 +291,7 @@ int connect_sink_task_run(struct connect_run *run, struct connect_error *error) 
     if (!err) err = connect_run_attempts(run, attempt_sink, error);
 
     run->context = NULL;
-    run->while_waiting = NULL;
+    run->after_pause = NULL;
     connect_sink_reader_close(&state.reader);
     connect_dead_letters_free(&state.letters);
     vec_free(&state.records);

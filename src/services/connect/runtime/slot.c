@@ -57,22 +57,13 @@ struct connect_slot *connect_slot_create(char *key, const char *connector, int n
     return slot;
 }
 
-static void end_run(struct connect_slot *slot) {
-    thread_join(&slot->thread);
-    connect_run_free(slot->run);
-    slot->run = NULL;
-}
-
 void connect_slot_forget_topics(struct connect_slot *slot) {
     vec_each (name, &slot->topics) free(*name);
     vec_free(&slot->topics);
 }
 
 void connect_slot_free(struct connect_slot *slot) {
-    if (slot->run) {
-        connect_run_stop(slot->run);
-        end_run(slot);
-    }
+    ASSERT(!slot->run);
     connect_slot_forget_topics(slot);
     free(slot->trace);
     free(slot->connector);
@@ -117,7 +108,9 @@ void connect_slot_watch(struct connect_slot *slot) {
     measure_progress(slot, has_ended);
     if (!has_ended) return;
 
-    end_run(slot);
+    thread_join(&slot->thread);
+    connect_run_free(slot->run);
+    slot->run = NULL;
     if (slot->state != CONNECT_FAILED) set_state(slot, CONNECT_UNASSIGNED, NULL);
 }
 

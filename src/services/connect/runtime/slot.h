@@ -24,7 +24,7 @@ struct connect_slot {
 
 /* Takes over the key. */
 struct connect_slot *connect_slot_create(char *key, const char *connector, int number);
-/* Stops its run, and waits for that. */
+/* It has no run. */
 void connect_slot_free(struct connect_slot *slot);
 
 /* Takes in what its run has to say, and ends a run that is over. Never waits. */

@@ -1,9 +1,9 @@
 /* A batch is converted and sent in slices, because a record may grow a hundredfold when its schema is written
  * beside it. The transaction begins with the first slice that is sent.
  *
- * If a converter or the cluster is away, or a topic rejects a record, the transaction is aborted, and the same
- * batch is written again. That spares the source a restart, which for a snapshot would be a second one. Only a
- * producer that has been fenced ends the attempt. */
+ * If a converter or the cluster is away, or a topic rejects a record, the transaction is aborted, and the
+ * same batch is written again. That spares the source a restart, which for a snapshot would be a second one.
+ * Only a producer that has been fenced ends the attempt. */
 #include "services/connect/runtime/source_writer.h"
 
 #include <stdio.h>

@@ -14,15 +14,16 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/consumer/member.h"
+#include "kafka/wire/kerr.h"
 #include "services/connect/runtime/roster.h"
 #include "services/connect/runtime/slot.h"
 #include "services/connect/store/statuses.h"
 
 enum {
     ROUND_MS = 500,
-    JOINING_ROUND_MS = 100,
+    SHORT_ROUND_MS = 100, /* while it joins, or ends */
     IDLE_ROUND_MS = 1000,
-    NO_LOGIN_ROUND_MS = 10000,
+    IDLE_ROUND_MS_MOST = 8000, /* while the cluster is away, or refuses this process */
     LEASE_MS = 2000,
     RELOAD_MS = 5000,
     DEFINITIONS_BYTES = 256 << 20,
@@ -37,6 +38,7 @@ struct connect_supervisor {
     /* The rest is the thread's. */
     struct admin admin;
     int64_t reload_ms;
+    int idle_ms;
 
     struct arena definitions_memory;
     struct connect_definition *definitions; /* by name */
@@ -50,6 +52,7 @@ struct connect_supervisor {
     const char *member_id; /* its own in the roster */
     uint64_t roster_serial;
     int32_t generation;
+    bool is_kept_out; /* by Kafka Connect */
 
     struct hashmap slots; /* by their keys */
 };
@@ -124,6 +127,7 @@ static int find_definition(const struct connect_supervisor *supervisor, const ch
 static void forget_roster(struct connect_supervisor *supervisor) {
     arena_reset(&supervisor->roster_memory);
     supervisor->roster = (struct connect_roster){0};
+    supervisor->member_id = "";
     supervisor->roster_serial = 0;
 }
 
@@ -134,7 +138,8 @@ static void leave_group(struct connect_supervisor *supervisor) {
     forget_roster(supervisor);
 }
 
-/* The coordinator may be a rebalance ahead. Then the member soon has another serial, and it is asked again. */
+/* The coordinator may be a rebalance ahead. Then the member soon has another serial, and it is asked
+ * again. */
 static void update_roster(struct connect_supervisor *supervisor, const struct member_view *view) {
     struct arena memory;
     struct connect_roster roster;
@@ -156,10 +161,24 @@ static void update_roster(struct connect_supervisor *supervisor, const struct me
     supervisor->generation = view->generation;
 }
 
+static void join_group(struct connect_supervisor *supervisor) {
+    struct connect_worker *worker = supervisor->worker;
+    struct connect_roster roster;
+    struct connect_error error;
+    if (connect_roster_ask(worker, &supervisor->admin, &supervisor->admin.arena, &roster, &error)) return;
+
+    if (roster.is_foreign && !supervisor->is_kept_out)
+        LOG_INFO(
+            "connect",
+            "workers of Kafka Connect are in the group %s; this process takes over when they have stopped",
+            worker->settings.group);
+    supervisor->is_kept_out = roster.is_foreign;
+    if (!roster.is_foreign) supervisor->member = connect_roster_join(worker);
+}
+
 /* Returns whether the roster is current. */
 static bool follow_group(struct connect_supervisor *supervisor) {
-    if (!supervisor->member && supervisor->runnable_n)
-        supervisor->member = connect_roster_join(supervisor->worker);
+    if (!supervisor->member && supervisor->runnable_n) join_group(supervisor);
     if (!supervisor->member) return false;
 
     struct member_view view;
@@ -235,7 +254,7 @@ static void follow_definitions(struct connect_supervisor *supervisor, bool is_cu
 static struct connect_report begin_report(const struct connect_supervisor *supervisor,
                                           enum connect_state state, int64_t revision) {
     struct connect_status status = {state, supervisor->worker->id, OTTLA_VERSION, NULL, CONNECT_NO_PROGRESS};
-    return (struct connect_report){status, revision, supervisor->generation};
+    return (struct connect_report){status, revision, supervisor->generation, supervisor->member_id};
 }
 
 /* A connector has no thread. The owner of its first task speaks for it, and follows that task in stopping. */
@@ -285,9 +304,9 @@ static bool is_left_over(struct connect_supervisor *supervisor, const struct con
 
     struct connect_report report;
     connect_statuses_find(table, name, subject.task, arena, &report);
-    if (!strcmp(report.status.worker_id, supervisor->worker->id))
+    if (!strcmp(report.member_id, supervisor->member_id))
         return !find_slot(supervisor, name, subject.task, false);
-    return !connect_roster_has(&supervisor->roster, report.status.worker_id) &&
+    return !connect_roster_has(&supervisor->roster, report.member_id) &&
            owns_task(supervisor, name, subject.task, NULL);
 }
 
@@ -319,6 +338,14 @@ static int write_statuses(struct connect_supervisor *supervisor, struct connect_
 
 /* ---- rounds ---- */
 
+static int choose_idle_pause(struct connect_supervisor *supervisor, bool has_definitions) {
+    if (has_definitions || !supervisor->idle_ms)
+        supervisor->idle_ms = IDLE_ROUND_MS;
+    else if (supervisor->idle_ms < IDLE_ROUND_MS_MOST)
+        supervisor->idle_ms *= 2;
+    return supervisor->idle_ms;
+}
+
 /* Returns the pause before the next one, in ms. */
 static int run_round(struct connect_supervisor *supervisor) {
     struct connect_worker *worker = supervisor->worker;
@@ -332,7 +359,7 @@ static int run_round(struct connect_supervisor *supervisor) {
     bool has_definitions = read_definitions(supervisor);
     int64_t looked_ms = clock_mono_ms();
     bool has_roster = follow_group(supervisor);
-    if (!supervisor->member) return IDLE_ROUND_MS;
+    if (!supervisor->member) return choose_idle_pause(supervisor, has_definitions);
 
     bool is_current = has_definitions && has_roster;
     follow_definitions(supervisor, is_current);
@@ -341,19 +368,25 @@ static int run_round(struct connect_supervisor *supervisor) {
     struct connect_error error;
     int err = is_current ? write_statuses(supervisor, &error) : 0;
     if (err) LOG_LIMITED(LOG_WARN, "connect", "%s", error.message);
-    if (!err && !supervisor->runnable_n && !supervisor->slots.count) leave_group(supervisor);
-    return has_roster || !has_definitions || worker->group_error ? ROUND_MS : JOINING_ROUND_MS;
+    bool has_no_place = !supervisor->runnable_n || worker->group_error == KERR_INCONSISTENT_GROUP_PROTOCOL;
+    if (!err && has_no_place && !supervisor->slots.count) leave_group(supervisor);
+    return has_roster || !has_definitions || worker->group_error ? ROUND_MS : SHORT_ROUND_MS;
+}
+
+/* Returns whether any is still running. */
+static bool stop_runs(struct connect_supervisor *supervisor) {
+    bool has_runs = false;
+    hashmap_each (struct connect_slot, slot, &supervisor->slots) {
+        connect_slot_watch(slot);
+        if (slot->run) connect_run_stop(slot->run);
+        has_runs |= slot->run != NULL;
+    }
+    return has_runs;
 }
 
 /* It leaves only after its tasks have ended, so that their successors find their last offsets. */
 static void end_tasks(struct connect_supervisor *supervisor) {
-    hashmap_each (struct connect_slot, slot, &supervisor->slots) {
-        if (slot->run) connect_run_stop(slot->run);
-    }
-    hashmap_each (struct connect_slot, slot, &supervisor->slots) {
-        for (connect_slot_watch(slot); slot->run; connect_slot_watch(slot))
-            connect_worker_sleep(supervisor->worker, ROUND_MS);
-    }
+    while (stop_runs(supervisor)) connect_worker_sleep(supervisor->worker, SHORT_ROUND_MS);
 
     struct connect_error error;
     if (clock_mono_ms() < supervisor->worker->member_until_ms) write_statuses(supervisor, &error);
@@ -368,7 +401,7 @@ static void *supervise(void *arg) {
     struct connect_error error;
     while (connect_worker_log_in(worker, &error)) {
         LOG_DEBUG("connect", "%s", error.message);
-        connect_worker_sleep(worker, NO_LOGIN_ROUND_MS);
+        connect_worker_sleep(worker, IDLE_ROUND_MS_MOST);
         if (supervisor->is_stopping) return NULL;
     }
 
@@ -390,6 +423,7 @@ static void free_supervisor(struct connect_supervisor *supervisor) {
 struct connect_supervisor *connect_supervisor_start(struct connect_worker *worker) {
     struct connect_supervisor *supervisor = xcalloc(1, sizeof *supervisor);
     supervisor->worker = worker;
+    supervisor->member_id = "";
     arena_init(&supervisor->definitions_memory, DEFINITIONS_BYTES);
     arena_init(&supervisor->roster_memory, ROSTER_BYTES);
     hashmap_init(&supervisor->slots, clock_entropy());

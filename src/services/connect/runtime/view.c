@@ -53,7 +53,7 @@ static bool read_status(const struct view *view, const struct connect_definition
     struct connect_report report;
     connect_statuses_find(view->statuses, definition->name, task, view->arena, &report);
     int64_t revision = connect_definition_task_revision(definition, task);
-    bool is_alive = connect_roster_has(&view->roster, report.status.worker_id);
+    bool is_alive = connect_roster_has(&view->roster, report.member_id);
     *out = report.status;
     if (is_alive && report.revision == revision) return true;
 

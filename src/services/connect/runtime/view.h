@@ -1,5 +1,6 @@
-/* Connectors as users see them. A status is what a worker has reported, as far as that still holds: the worker
- * must be alive, and must have spoken of the present revision. Errors are those of service.h. One thread. */
+/* Connectors as users see them. A status is what a worker has reported, as far as that still holds: the
+ * worker must be alive, and must have spoken of the present revision. Errors are those of service.h. One
+ * thread. */
 #ifndef OTTLA_SERVICES_CONNECT_RUNTIME_VIEW_H
 #define OTTLA_SERVICES_CONNECT_RUNTIME_VIEW_H
 

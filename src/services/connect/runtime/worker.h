@@ -37,8 +37,8 @@ struct connect_worker {
     bool is_woken;
 };
 
-/* 0, or OE_INVALID with one line in *error. Under a node a wrong setting becomes `problem` instead, so that it
- * does not take the console down. It must be freed in either case. */
+/* 0, or OE_INVALID with one line in *error. Under a node a wrong setting becomes `problem` instead, so that
+ * it does not take the console down. It must be freed in either case. */
 int connect_worker_init(struct connect_worker *worker, const struct connect_service_options *options,
                         struct strbuf *error);
 void connect_worker_free(struct connect_worker *worker);

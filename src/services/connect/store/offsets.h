@@ -2,7 +2,8 @@
  *
  *   ["NAME",{"filename":"/a"}]   {"position":27}
  *
- * Kafka Connect finds an offset by the bytes of its key, so those are spelled as it spells them. Any thread. */
+ * Kafka Connect finds an offset by the bytes of its key, so those are spelled as it spells them. Any
+ * thread. */
 #ifndef OTTLA_SERVICES_CONNECT_STORE_OFFSETS_H
 #define OTTLA_SERVICES_CONNECT_STORE_OFFSETS_H
 

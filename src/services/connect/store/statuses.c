@@ -57,7 +57,8 @@ bool connect_statuses_find(const struct connect_table *table, const char *connec
     const struct connect_entry *entry = connect_table_get(table, key, "");
     free(key);
 
-    *out = (struct connect_report){{.worker_id = "", .progress = CONNECT_NO_PROGRESS}, .revision = -1};
+    *out = (struct connect_report){
+        {.worker_id = "", .progress = CONNECT_NO_PROGRESS}, .revision = -1, .member_id = ""};
     const struct jvalue *value = entry ? connect_entry_parse(entry->value, arena) : NULL;
     const char *worker_id = jvalue_text(jvalue_get(value, "worker_id"));
     if (!entry || !worker_id) return false;
@@ -69,6 +70,7 @@ bool connect_statuses_find(const struct connect_table *table, const char *connec
         if (kstr_is(jvalue_kstr(jvalue_get(value, "state")), state_names[state])) out->status.state = state;
 
     const struct jvalue *note = connect_entry_parse(entry->note, arena);
+    out->member_id = jvalue_text(jvalue_get(note, "member")) ?: "";
     jvalue_integer(jvalue_get(note, "revision"), 0, INT64_MAX, &out->revision);
     for (const struct figure *figure = figures; figure < figures + FIGURES; figure++)
         jvalue_integer(jvalue_get(note, figure->name), 0, INT64_MAX,
@@ -91,6 +93,7 @@ static void write_note(struct json *note, const struct connect_report *report) {
     struct connect_progress progress = report->status.progress;
     connect_json_init(note);
     json_open(note, '{');
+    json_text(note, "member", report->member_id);
     json_int(note, "revision", report->revision);
     for (const struct figure *figure = figures; figure < figures + FIGURES; figure++)
         if (*figure_of(&progress, figure) >= 0) json_int(note, figure->name, *figure_of(&progress, figure));

@@ -3,8 +3,8 @@
  *   status-connector-N, status-task-N-I   {"state":…,"trace":…,"worker_id":…,"generation":…,"version":…}
  *   status-topic-T:connector-N            {"topic":{"name":…,"connector":…,"task":…,"discoverTimestamp":…}}
  *
- * A task's note has the revision that it runs, and its progress. Functions that take the table need its lock.
- * Any thread. */
+ * A note says who has written the status and for which revision, and a task's also its progress. Functions
+ * that take the table need its lock. Any thread. */
 #ifndef OTTLA_SERVICES_CONNECT_STORE_STATUSES_H
 #define OTTLA_SERVICES_CONNECT_STORE_STATUSES_H
 
@@ -16,8 +16,11 @@ enum { CONNECT_NO_TASK = -1 }; /* in place of a task's number: the connector its
 /* What a worker has said. */
 struct connect_report {
     struct connect_status status;
-    int64_t revision;   /* -1: not known */
-    int32_t generation; /* of the workers' group */
+    int64_t revision; /* -1: not known */
+    /* In the workers' group. Unlike the worker's id, the member's differs between hosts and between
+     * starts. */
+    int32_t generation;
+    const char *member_id; /* "": not known */
 };
 
 /* Whose status it is. */
