@@ -33,7 +33,7 @@ PATHS = {
     "": (*NODE, "spec/", "gen/"),
 }
 ALWAYS_QUICK = ("sim/nodes", "sim/nodes-clusters", "nodes/planted/texts")
-ALWAYS_SLOW = ("packages", "cluster/mixtures", "nodes", "sim/more-nodes", "sim/more-clusters")
+ALWAYS_SLOW = ("packages", "connect/faults", "cluster/mixtures", "nodes", "sim/more-nodes", "sim/more-clusters")
 IN_EVERY_SHARE = ("nodes/commit",)
 BY_HAND = ("apps", "cluster/coordinators", "cluster/migration", "cluster/secured", "sql/engine/declarations-are-those-of-the-header")
 

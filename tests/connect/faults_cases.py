@@ -1,0 +1,179 @@
+"""Connectors while their workers are killed and frozen. Sources must store each line once, and sinks lose none."""
+
+import contextlib
+import os
+import pathlib
+import signal
+import tempfile
+import threading
+
+from lib.broker import Broker, free_port
+from lib.case import case, check, equal, frozen, main, wait_for
+from lib.connect import PATIENCE, STRINGS, Connect, ConnectWeb, route
+from lib.nodes import BOTH, Nodes
+from lib.web import NodeWeb
+from lib.wire import Connection
+
+SOURCES = 4
+GROUP = "ottla-connect"
+
+
+class Load(threading.Thread):
+    """Appends numbered lines to some files, for as long as it is a context."""
+
+    def __init__(self, folder):
+        super().__init__(daemon=True)
+        self.paths = [os.path.join(folder, f"in-{i}") for i in range(SOURCES)]
+        self.copy, self.count, self.end = os.path.join(folder, "copy"), 0, threading.Event()
+        self.append()
+
+    def append(self):
+        for i, path in enumerate(self.paths):
+            with open(path, "a", encoding="ascii") as file:
+                file.write("".join(f"{i} {n}\n" for n in range(self.count, self.count + 25)))
+        self.count += 25
+
+    def run(self):
+        while not self.end.wait(0.05):
+            self.append()
+
+    def __enter__(self):
+        self.start()
+        return self
+
+    def __exit__(self, *_):
+        self.end.set()
+        self.join()
+
+    def create_connectors(self, connect, replicas):
+        creation = {"topic.creation.default.partitions": "1", "topic.creation.default.replication.factor": str(replicas)}
+        for i, path in enumerate(self.paths):
+            connect.create(f"in-{i}", {"connector.class": "FileStreamSource", "file": path, "topic": f"t{i}", **STRINGS, **creation})
+        connect.create("out", {"connector.class": "FileStreamSink", "file": self.copy, "topics.regex": r"t\d", "tasks.max": "3", **STRINGS})
+
+    def wait_stored(self, connect):
+        """Until each source has stored what its file has now."""
+        sizes = [os.path.getsize(path) for path in self.paths]
+        for i, size in enumerate(sizes):
+
+            def is_stored(i=i, size=size):
+                status, answer = connect.ask("GET", route(f"in-{i}", "/offsets"))
+                return status == 200 and any(o["offset"]["position"] >= size for o in answer["offsets"])
+
+            wait_for(is_stored, f"in-{i} to store {size} bytes", PATIENCE, 0.2)
+
+    def check_lines(self, connect):
+        self.wait_stored(connect)
+        wanted = [[f"{i} {n}" for n in range(self.count)] for i in range(SOURCES)]
+        for i, lines in enumerate(wanted):
+            equal([r["value"] for r in connect.wait_records(f"t{i}", self.count)], lines, f"the lines of t{i}")
+
+        everything = {line for lines in wanted for line in lines}
+        copy = pathlib.Path(self.copy)
+        wait_for(lambda: everything <= set(copy.read_text(encoding="ascii").splitlines()), "every line in the sink", PATIENCE, 0.5)
+
+
+def workers_of(connect):
+    """The worker of each source; None unless all of them are running without a cause to wait."""
+    status, answer = connect.ask("GET", "/connectors?expand=status")
+    if status != 200:
+        return None
+    tasks = {name: one["status"]["tasks"] for name, one in answer.items()}
+    failed = [t for some in tasks.values() for t in some if t["state"] == "FAILED"]
+    check(not failed, failed)
+    sources = {name: some[0] for name, some in tasks.items() if name != "out"}
+    if any(task["state"] != "RUNNING" or "trace" in task for task in sources.values()):
+        return None
+    return {name: task["worker_id"] for name, task in sources.items()}
+
+
+def wait_workers(connect, without=None):
+    def placed():
+        workers = workers_of(connect)
+        return workers and without not in workers.values() and workers
+
+    return wait_for(placed, f"all sources to run, and none on {without}", PATIENCE, 0.3)
+
+
+def wait_members(connect, count):
+    def have_joined():
+        with Connection(connect.bootstrap) as connection:
+            [found] = connection.call("FindCoordinator", 4, keyType=0, coordinatorKeys=[GROUP])["coordinators"]
+        if found["errorCode"]:
+            return False
+        with Connection(f"{found['host']}:{found['port']}") as connection:
+            [group] = connection.call("DescribeGroups", 5, groups=[GROUP])["groups"]
+        return group["groupState"] == "Stable" and len(group["members"]) == count
+
+    wait_for(have_joined, f"{count} workers in the group", PATIENCE, 0.3)
+
+
+def kill_with_web_process(node):
+    """The web process would otherwise notice its node's end, and stop its tasks in good order."""
+    tasks = pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()
+    node.freeze()
+    [web_process] = [int(child) for task in tasks for child in (task / "children").read_text().split()]
+    os.kill(web_process, signal.SIGKILL)
+    node.kill()
+
+
+@case(seconds=900, needs=())
+def nodes_are_killed_under_load():
+    """Three times the node that runs one of the sources, with its web process."""
+    with tempfile.TemporaryDirectory() as temporary:
+        files, workers = os.path.realpath(temporary), [f"127.0.0.1:{free_port()}" for _ in range(3)]
+        settings = {"ottla_web_listeners": tuple(f"HTTP://{worker}" for worker in workers), "ottla_connect_allowed_paths": files,
+                    "offsets_topic_num_partitions": 3, "transaction_state_log_num_partitions": 3}  # fmt: skip
+        with Nodes(BOTH, BOTH, BOTH, **settings) as nodes:
+            connects = [Connect(NodeWeb(f"http://{worker}"), node.bootstrap) for worker, node in zip(workers, nodes.all)]
+            with Load(files) as load:
+                load.create_connectors(connects[0], 3)
+                for source in range(3):
+                    wait_members(connects[0], 3)
+                    load.wait_stored(connects[0])
+                    victim = workers.index(wait_workers(connects[0])[f"in-{source}"])
+                    node, other = nodes.all[victim], connects[victim - 1]
+
+                    kill_with_web_process(node)
+                    wait_workers(other, without=workers[victim])
+                    load.wait_stored(other)
+
+                    node.start()
+                    nodes.complete()
+                    NodeWeb(f"http://{workers[victim]}")
+                    for topic in ("t0", "__transaction_state", "__consumer_offsets", "__ottla_connect_offsets"):
+                        nodes.in_sync(node, topic, 3)
+            load.check_lines(connects[0])
+
+
+@case(seconds=600, needs=())
+def a_frozen_worker_wakes_up():
+    """It has lost its tasks meanwhile, and what it still has in hand is fenced. If it were frozen just before it fences, it
+    would hit its successor: the case does that for it."""
+    with tempfile.TemporaryDirectory() as temporary, contextlib.ExitStack() as stack:
+        files = os.path.realpath(temporary)
+        broker = stack.enter_context(Broker("ottla", extra={"group.min.session.timeout.ms": 1000}).start())
+        settings = {"ottla.connect.allowed.paths": files, "ottla.connect.session.timeout.ms": 3000}
+        webs = [stack.enter_context(ConnectWeb(broker.bootstrap, settings)) for _ in range(2)]
+
+        with Load(files) as load:
+            load.create_connectors(webs[0], 1)
+            for source in range(3):
+                wait_members(webs[0], 2)
+                load.wait_stored(webs[0])
+                worker = wait_workers(webs[0])[f"in-{source}"]
+                zombie, other = webs if webs[0].web.address.endswith(worker) else webs[::-1]
+                with frozen(zombie.web.process):
+                    wait_workers(other, without=worker)
+                    load.wait_stored(other)
+                    wait_for(lambda source=source: fence(broker, f"{GROUP}-in-{source}-0"), "the successor to be fenced")
+                    load.wait_stored(other)
+        load.check_lines(webs[0])
+
+
+def fence(broker, transactional_id):
+    with Connection(broker.bootstrap) as connection:
+        return not connection.call("InitProducerId", 1, transactionalId=transactional_id, transactionTimeoutMs=1000)["errorCode"]
+
+
+main()
