@@ -2,7 +2,7 @@
  * next attempt finds and removes what a killed writer has left. RANDOM keeps two writers of one name out of
  * each other's file. No object's name begins with a dot, and readers such as Spark skip such names.
  *
- * OBJECT_ONLY_IF_ABSENT looks just before the rename, so of two writers at the same moment both may succeed. */
+ * OBJECT_ONLY_IF_ABSENT looks just before the rename, so two writers at the same moment may both succeed. */
 #include "base/io/objects/folder.h"
 
 #include <inttypes.h>
@@ -85,8 +85,8 @@ static int make_top(struct folder_store *folder, struct strbuf *error) {
     return err;
 }
 
-/* Makes the folders between the store's own and a file. Each is judged before anything is made in it. One that
- * exists is synced too, since its maker may have been killed before it did that. */
+/* Makes the folders between the store's own and a file. Each is judged before anything is made in it. One
+ * that exists is synced too, since its maker may have been killed before it did that. */
 static int make_folders(struct folder_store *folder, const char *file_path, struct strbuf *error) {
     int err = judge_folder(folder, folder->path, error);
 

@@ -12,8 +12,8 @@ struct folder_guard {
     bool (*allows)(struct folder_guard *guard, int fd, struct strbuf *error);
 };
 
-/* Makes the folder, whose path is absolute, if it is missing. guard may be NULL. 0, or with one line in *error
- * OE_AGAIN (the disk is full) or OE_INVALID. */
+/* Makes the folder, whose path is absolute, if it is missing. guard may be NULL. 0, or with one line in
+ * *error OE_AGAIN (the disk is full) or OE_INVALID. */
 int folder_store_open(struct fs *fs, const char *path, struct folder_guard *guard, struct object_retry *retry,
                       struct object_store **out, struct strbuf *error);
 

@@ -130,12 +130,15 @@ static int s3_put(struct object_store *store, const struct object *object, enum 
     url_add_encoded(&url, object->name, strlen(object->name), "/");
     if (!strbuf_ok(&url)) abort();
 
+    /* A server may refuse a request before it has read all of it, and then break the connection. */
     struct http_response response;
     int err = send_put(s3, url.s, object, mode, &response, error);
-    if (!err)
+    if (response.status) {
+        strbuf_reset(error);
         err = judge_answer(&response, url.s, mode, error);
-    else if (err != OE_INVALID)
+    } else if (err != OE_INVALID) {
         err = OE_AGAIN;
+    }
 
     *wait_ms = response.retry_after_ms;
     http_response_free(&response);

@@ -1,1 +1,1 @@
-sources += files('bulk.c', 'settings.c', 'sink.c')
+sources += files('bulk.c', 'progress.c', 'settings.c', 'sink.c')

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/vec.h"
 #include "services/connect/connectors/http/bulk.h"
+#include "services/connect/connectors/http/progress.h"
 #include "services/connect/connectors/http/settings.h"
 #include "services/connect/connectors/output/outbound.h"
 #include "services/connect/plugin/sink.h"
@@ -29,6 +30,7 @@ struct http_sink {
     struct sink_task *task;
     struct http_sink_settings settings;
     struct outbound outbound;
+    struct http_progress progress;
 
     /* The batch that is being gathered. It is empty between two puts. */
     VEC(struct item) items;
@@ -105,7 +107,8 @@ static int send_request(struct http_sink *sink, const struct item *items, int n,
     int err = http_send(sink->outbound.client, &request, response, &why);
 
     /* The status decides, also if the body after it is too long or is cut off. */
-    if (response->status && !is_bulk) err = 0;
+    bool needs_body = is_bulk && response->status < 300;
+    if (response->status && !needs_body) err = 0;
     if (err)
         err = connect_fail(error, err == OE_INVALID ? OE_INVALID : OE_AGAIN, "The server%s",
                            why.len > sink->url.len ? why.s + sink->url.len : " cannot be reached");
@@ -165,6 +168,7 @@ static int settle(struct http_sink *sink, const struct http_response *response, 
 
 /* When it returns 0, each item is delivered or refused. */
 static int deliver(struct http_sink *sink, struct item *items, int n, struct connect_error *error) {
+    const struct connect_record *last = items[n - 1].record;
     for (;;) {
         struct http_response response;
         int err = send_request(sink, items, n, &response, error);
@@ -175,11 +179,14 @@ static int deliver(struct http_sink *sink, struct item *items, int n, struct con
 
         if (err && !is_away) return err;
         if (!n) break;
-        if (!outbound_wait(&sink->outbound, error, least_ms)) return OE_CLOSED;
+
+        struct connect_error cause = *error;
+        if ((err = http_progress_commit(&sink->progress, error))) return err;
+        if (!outbound_wait(&sink->outbound, &cause, least_ms)) return OE_CLOSED;
     }
 
     sink->task->task.resume(&sink->task->task);
-    return 0;
+    return http_progress_note(&sink->progress, &last->origin, error);
 }
 
 static int send_batch(struct http_sink *sink, struct connect_error *error) {
@@ -215,12 +222,24 @@ static bool fits_batch(const struct http_sink *sink, const struct connect_record
            !strcmp(sink->record_url.s, sink->url.s);
 }
 
+/* *error has the cause. Those before the record go first, so that a task that fails stands just at it. */
+static int refuse_record(struct http_sink *sink, const struct connect_record *record,
+                         struct connect_error *error) {
+    struct connect_error cause = *error;
+    int err = send_batch(sink, error);
+    if (err) return err;
+
+    *error = cause;
+    err = sink->task->refuse(sink->task, record, error);
+    return err ? err : http_progress_note(&sink->progress, &record->origin, error);
+}
+
 static int add_record(struct http_sink *sink, const struct connect_record *record,
                       struct connect_error *error) {
     bool is_wanted;
     int err = output_admit(&sink->settings.format, record, &is_wanted, error);
     if (!err && is_wanted) err = write_record(sink, record, error);
-    if (err) return sink->task->refuse(sink->task, record, error);
+    if (err) return refuse_record(sink, record, error);
     if (!is_wanted) return 0;
 
     if (sink->items.n && !fits_batch(sink, record) && (err = send_batch(sink, error))) return err;
@@ -240,16 +259,30 @@ static int add_record(struct http_sink *sink, const struct connect_record *recor
 static int http_sink_put(void *instance, const struct connect_record *records, int n,
                          struct connect_error *error) {
     struct http_sink *sink = instance;
-    for (int i = 0; i < n; i++) {
-        int err = add_record(sink, &records[i], error);
-        if (err) return err;
-    }
-    return send_batch(sink, error);
+    if (!n) return http_progress_pass_gaps(&sink->progress, error);
+
+    int err = 0;
+    for (int i = 0; !err && i < n; i++) err = add_record(sink, &records[i], error);
+    if (!err) err = send_batch(sink, error);
+    if (!err) return http_progress_commit(&sink->progress, error);
+
+    /* What was delivered need not be sent again. The first error is the one that counts. */
+    struct connect_error later;
+    http_progress_commit(&sink->progress, &later);
+    return err;
+}
+
+static int http_sink_assign(void *instance, const struct sink_position *positions, int n,
+                            struct connect_error *error) {
+    struct http_sink *sink = instance;
+    http_progress_assign(&sink->progress, positions, n);
+    return 0;
 }
 
 static void http_sink_stop(void *instance) {
     struct http_sink *sink = instance;
     outbound_close(&sink->outbound);
+    http_progress_assign(&sink->progress, NULL, 0);
     http_sink_settings_free(&sink->settings);
 
     vec_free(&sink->items);
@@ -264,7 +297,7 @@ static void http_sink_stop(void *instance) {
 static int http_sink_start(struct sink_task *task, const struct connect_config *config, void **instance,
                            struct connect_error *error) {
     struct http_sink *sink = xcalloc(1, sizeof *sink);
-    sink->task = task;
+    sink->task = sink->progress.task = task;
     strbuf_init(&sink->url, URL_MAX);
     strbuf_init(&sink->record_url, URL_MAX);
     strbuf_init(&sink->record_text, OUTPUT_RECORD_MAX);
@@ -288,7 +321,9 @@ const struct connect_sink connect_http_sink = {
                http_sink_validate},
     .task_class = "ottla.connect.HttpSinkTask",
     .takes_json = true,
+    .commits_itself = true,
     .start = http_sink_start,
+    .assign = http_sink_assign,
     .put = http_sink_put,
     .stop = http_sink_stop,
 };
