@@ -1,8 +1,8 @@
 /* The records of a put usually go in one transaction. On their way they become a change (change.c), a row of
  * texts (batch.c, text.c), and a part of a statement (statement.c). If the transaction fails:
  *
- *   the database is away, or     wait, connect again, and repeat it. What is committed is not repeated.
- *   we lost in a deadlock
+ *   the database is away         wait, connect again, and repeat it
+ *   we lost in a deadlock        the same, with half the records
  *   it refuses data              try the first half, and so on, until one record fails by itself
  *   one record fails, or the     read the tables again and try once more, because they may have been altered.
  *   error is not about data      Then refuse the record, or fail the task.

@@ -156,7 +156,7 @@ static const char *plain_type(enum connect_type type) {
     case CONNECT_INT16: return "smallint";
     case CONNECT_INT32: return "integer";
     case CONNECT_INT64: return "bigint";
-    case CONNECT_FLOAT32:
+    case CONNECT_FLOAT32: return "real";
     case CONNECT_FLOAT64: return "double precision";
     case CONNECT_NUMBER: return "numeric";
     case CONNECT_BOOLEAN: return "boolean";
