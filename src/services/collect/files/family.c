@@ -135,8 +135,7 @@ static void set_member(struct follower *f, struct generation *g, struct member *
     if (name_is_base(&member->parsed))
         g->flags |= IS_LIVE | WAS_LIVE;
     else
-        g->flags &= ~(unsigned)(IS_LIVE | HAS_COPY);
-    if (member->has_copy) g->flags |= HAS_COPY;
+        g->flags &= ~(unsigned)IS_LIVE;
     if (member->reason) g->flags &= ~(unsigned)IS_VERIFIED;
 
     /* It may be deleted before its turn comes. */
@@ -225,12 +224,13 @@ static void move_to_copy(struct follower *f, const struct fate *fate) {
 
     if (fate->print.position != g->print.position) memset(g->marks, 0, sizeof g->marks);
     g->print = fate->print;
-    g->flags &= ~(unsigned)(HAS_COPY | IS_SEALED);
+    g->flags &= ~(unsigned)(WAS_COPIED | IS_SEALED);
     if (!name_is_base(&fate->member->parsed)) g->flags |= IS_SEALED;
 }
 
 static void apply_fate(struct follower *f, struct plan *plan, const struct fate *fate) {
     struct generation *g = fate->generation;
+    if (fate->was_cut || fate->has_new_copy) g->flags |= WAS_COPIED;
     if (fate->member) {
         if (fate->has_moved) move_to_copy(f, fate);
         set_member(f, g, fate->member);
@@ -239,17 +239,15 @@ static void apply_fate(struct follower *f, struct plan *plan, const struct fate 
 
     g->is_stray = fate->stray_path != NULL;
     if (fate->is_held || fate->stray_path) {
+        g->print = fate->print;
         set_file(f, g, fate->stray_path, &fate->stat);
-        if (g->flags & IS_LIVE && (fate->stray_path || fate->has_copy))
-            g->flags &= ~(unsigned)(IS_LIVE | HAS_COPY);
-        if (fate->has_copy) g->flags |= HAS_COPY;
+        if (fate->stray_path || fate->has_new_copy) g->flags &= ~(unsigned)IS_LIVE;
         return;
     }
 
     generation_close(f, g);
     free(g->path);
     g->path = NULL;
-    if (fate->was_cut) g->flags |= HAS_COPY; /* if so, it is still to be found */
     if (fate->is_overwritten) {
         generation_unregister(f, g);
         g->stat.identity = (struct file_identity){0};
@@ -294,8 +292,10 @@ static struct generation *generation_for_new(struct follower *f, struct plan *pl
     } else {
         g = generation_create(plan->family);
         g->print = member->print;
-        if (member->role == MEMBER_SKIPPED) g->flags = IS_CLOSED;
-        if (member->role == MEMBER_COPY) g->flags = IS_CLOSED | IS_COPY;
+        g->serial = member->serial;
+        g->original = member->original;
+        if (member->role != MEMBER_NEW) g->flags = IS_CLOSED;
+        if (member->was_live) g->flags |= WAS_LIVE;
     }
 
     set_member(f, g, member);
@@ -342,6 +342,7 @@ void family_apply(struct follower *f, struct family *family, struct plan *plan) 
     note_problems(family, plan);
     family->is_new &= family->generations.n == 0 && family->problem;
     family->is_dirty = false;
+    family->is_measured = true;
     family_note_change(f, family);
     family_wake(f, family);
 }

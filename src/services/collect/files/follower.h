@@ -32,15 +32,16 @@ enum generation_flag {
     WAS_LIVE = 2,      /* ever */
     IS_SEALED = 4,     /* its file is a copy or compressed, so no writer will finish its last line */
     IS_CLOSED = 8,     /* nothing more is read; it is kept so that its file does not pass for a new one */
-    IS_COPY = 16,      /* closed, because its file repeats another generation */
-    HAS_COPY = 32,     /* that other one */
-    IS_GONE = 64,      /* none of the family's files has its content */
-    IS_TOLD = 128,     /* the log has said what was lost with it */
-    IS_VERIFIED = 256, /* the file has not changed since the fingerprint was compared with it */
+    WAS_COPIED = 16,   /* or truncated: a file that ends before its position may be its copy */
+    IS_GONE = 32,      /* none of the family's files has its content */
+    IS_TOLD = 64,      /* the log has said what was lost with it */
+    IS_VERIFIED = 128, /* the file has not changed since the fingerprint was compared with it */
 };
 
 struct generation {
     struct family *family;
+    int64_t serial;
+    int64_t original; /* the serial of the one that its file is a copy of, and then it is closed; 0: none */
     unsigned flags;
     struct fingerprint print;
     struct stream_mark marks[STREAMS];
@@ -85,7 +86,8 @@ struct family {
 
     struct family *next_ready;
     bool is_ready;
-    bool is_holding; /* back a record, for a few seconds */
+    bool is_measured; /* by a plan, since its last turn */
+    bool is_holding;  /* back a record, for a few seconds */
     bool has_told_of_unfinished;
     int64_t due_ms; /* monotonic: it is read again then; 0: only after an event or a scan */
 
@@ -128,6 +130,7 @@ struct follower {
 
     int64_t now_ms, wall_ms; /* of this read: monotonic, and since 1970 */
     int64_t since_ms;        /* since 1970: the first start with these patterns */
+    int64_t last_serial;
     uint64_t walks, commits;
     int64_t walked_names;                               /* in the last walk */
     int64_t scan_due_ms, walk_due_ms, poll_due_ms;      /* monotonic: none begins earlier */

@@ -82,13 +82,6 @@ static bool descriptor_matches(int fd, const struct fingerprint *print) {
     return result > 0;
 }
 
-static struct fingerprint head_only(const struct fingerprint *print) {
-    struct fingerprint head = *print;
-    head.position = head.start;
-    head.tail = 0;
-    return head;
-}
-
 /* Is all of the member's content the beginning of the file with this descriptor? */
 static bool repeats(struct plan *plan, struct member *member, int fd, int64_t size) {
     struct content content;
@@ -109,6 +102,7 @@ static bool repeats_file(struct plan *plan, struct member *member, const char *p
                          const struct foreign_stat *stat) {
     int fd = follower_open(plan->follower, path, &stat->identity);
     if (fd == OE_NOTFOUND) plan->is_stale = true;
+    if (fd == OE_IO) member->reason = errno; /* it cannot be judged now */
     if (fd < 0) return false;
 
     bool is_same = repeats(plan, member, fd, stat->size);
@@ -131,10 +125,18 @@ static void add_member(struct plan *plan, const char *name) {
                             .parsed = name_parse(name)};
     member.name = member.path + folder_len;
 
-    int err = foreign_stat(member.path, &member.stat);
-    if (err == OE_IO) member.reason = errno;
-    if (err == OE_NOTFOUND || (!err && member.stat.kind != FOREIGN_REGULAR)) plan->is_stale = true;
     vec_push(&plan->members, member);
+}
+
+/* Sizes are measured newest first, as for any turn at reading. */
+static void measure_members(struct plan *plan) {
+    for (int i = plan->members.n - 1; i >= 0; i--) {
+        struct member *member = &plan->members.at[i];
+        int err = foreign_stat(member->path, &member->stat);
+        if (err == OE_IO) member->reason = errno;
+        if (err == OE_NOTFOUND || (!err && member->stat.kind != FOREIGN_REGULAR)) plan->is_stale = true;
+        member->serial = ++plan->follower->last_serial;
+    }
 }
 
 /* A compressor deletes its source when it is done. A younger file with that name is not its source. */
@@ -160,6 +162,11 @@ static bool is_free(const struct member *member) {
            member->parsed.compression != NAME_OTHER_COMPRESSION;
 }
 
+/* Is the member known to be a copy of this generation? */
+static bool is_copy_of(const struct member *member, const struct fate *fate) {
+    return member->fate && member->fate->generation->original == fate->generation->serial;
+}
+
 static void pair(struct fate *fate, struct member *member) {
     if (member->fate) { /* a copy gives way to its original */
         member->fate->member = NULL;
@@ -180,12 +187,10 @@ static bool is_unchanged(const struct generation *g, const struct foreign_stat *
 static bool still_has_content(struct plan *plan, const struct fate *fate, struct member *member) {
     const struct generation *g = fate->generation;
     if (is_unchanged(g, &member->stat)) return true;
-    if (!has_flag(fate, IS_CLOSED)) return plan_member_matches(plan, member, &g->print);
 
-    /* A copy may have been in the making. Any other closed file that changes was written anew. */
-    struct fingerprint head = head_only(&g->print);
-    if (!has_flag(fate, IS_COPY) && member->stat.size != g->stat.size) return false;
-    return plan_member_matches(plan, member, &head);
+    /* Only the head is known of most closed ones. */
+    if (has_flag(fate, IS_CLOSED) && member->stat.size != g->stat.size) return false;
+    return plan_member_matches(plan, member, &g->print);
 }
 
 static void find_by_identity(struct plan *plan, struct fate *fate) {
@@ -195,8 +200,10 @@ static void find_by_identity(struct plan *plan, struct fate *fate) {
         if (member->role != MEMBER_UNDECIDED) continue;
         if (!file_identity_equal(&member->stat.identity, &g->stat.identity)) continue;
 
-        if (fingerprint_is_empty(&g->print)) {
+        /* A copy that has grown was in the making, and is judged again. */
+        if (fingerprint_is_empty(&g->print) || (g->original && member->stat.size != g->stat.size)) {
             fate->is_replaced = true;
+            member->was_live = has_flag(fate, WAS_LIVE);
         } else if (still_has_content(plan, fate, member) || member->reason) {
             pair(fate, member);
         } else {
@@ -213,13 +220,24 @@ static bool is_lost(const struct fate *fate) {
     return !fate->member && !fate->is_replaced && !fate->is_held && !fate->stray_path;
 }
 
+/* Does the open file still have the generation's content? One that was empty has whatever is there now. */
+static bool examine_stray(struct fate *fate, int fd) {
+    if (foreign_stat_open(fd, &fate->stat)) return false;
+    if (!fingerprint_is_empty(&fate->print)) return descriptor_matches(fd, &fate->print);
+
+    struct content content;
+    content_init(&content, fd, false);
+    int err = fingerprint_take(&fate->print, &content, 0);
+    content_free(&content);
+    return !err;
+}
+
 static void try_stray_path(struct plan *plan, struct fate *fate, const char *path) {
     const struct generation *g = fate->generation;
     int fd = follower_open(plan->follower, path, &g->stat.identity);
     if (fd < 0) return;
 
-    if (!foreign_stat_open(fd, &fate->stat) && descriptor_matches(fd, &g->print))
-        fate->stray_path = xstrdup(path);
+    if (examine_stray(fate, fd)) fate->stray_path = xstrdup(path);
     foreign_close(fd);
 }
 
@@ -228,8 +246,11 @@ static void find_stray(struct plan *plan, struct fate *fate, struct listed_files
     const struct family *family = plan->family;
     if (!is_lost(fate) || fate->is_overwritten || has_flag(fate, IS_CLOSED | IS_GONE)) return;
 
+    /* An empty file that no writer is known to have had may have been the start of a copy. */
+    if (fingerprint_is_empty(&g->print) && !has_flag(fate, WAS_LIVE)) return;
+
     if (g->fd >= 0) {
-        fate->is_held = !foreign_stat_open(g->fd, &fate->stat) && descriptor_matches(g->fd, &g->print);
+        fate->is_held = examine_stray(fate, g->fd);
 
         /* The descriptor knows only the name by which it was opened, and that may be deleted. */
         char path[REAL_PATH_MAX];
@@ -252,7 +273,9 @@ static void find_stray(struct plan *plan, struct fate *fate, struct listed_files
 /* Such a file may have been compressed, or copied into the family. */
 static void find_copy_of_stray(struct plan *plan, struct fate *fate) {
     if (!fate->is_held && !fate->stray_path) return;
-    if (has_flag(fate, HAS_COPY) && !has_flag(fate, IS_LIVE)) return;
+    vec_each (member, &plan->members) {
+        if (is_copy_of(member, fate) && member->fate->generation->end == fate->stat.size) return;
+    }
 
     vec_each (member, &plan->members) {
         if (!is_free(member) || name_is_base(&member->parsed)) continue;
@@ -262,7 +285,8 @@ static void find_copy_of_stray(struct plan *plan, struct fate *fate) {
                                      : repeats_file(plan, member, fate->stray_path, &fate->stat);
         if (!is_copy || !take_print(plan, member, 0, &member->print)) continue;
         member->role = MEMBER_COPY;
-        fate->has_copy = true;
+        member->original = fate->generation->serial;
+        fate->has_new_copy = true;
         return;
     }
 }
@@ -272,13 +296,11 @@ static void find_copy_of_stray(struct plan *plan, struct fate *fate) {
 typedef bool member_test(struct plan *plan, struct fate *fate, struct member *member);
 
 static bool has_same_content(struct plan *plan, struct fate *fate, struct member *member) {
+    /* Only the head is known of most closed ones. Compressors keep a file's time, at least its second. */
     const struct generation *g = fate->generation;
-    if (!has_flag(fate, IS_CLOSED)) return plan_member_matches(plan, member, &g->print);
-
-    /* Only the head is known of most closed ones. Compressors keep the time of a file. */
-    struct fingerprint head = head_only(&g->print);
-    if (member->stat.mtime_ns / NS_PER_SECOND != g->stat.mtime_ns / NS_PER_SECOND) return false;
-    return plan_member_matches(plan, member, &head);
+    int64_t unit_ns = member->stat.mtime_ns % NS_PER_SECOND ? NS_PER_MS : NS_PER_SECOND;
+    bool has_same_time = member->stat.mtime_ns / unit_ns == g->stat.mtime_ns / unit_ns;
+    return (has_same_time || !has_flag(fate, IS_CLOSED)) && plan_member_matches(plan, member, &g->print);
 }
 
 static bool is_shorter_copy(struct plan *plan, struct fate *fate, struct member *member) {
@@ -287,7 +309,7 @@ static bool is_shorter_copy(struct plan *plan, struct fate *fate, struct member 
 
     /* The beginning alone says little, so there must be a sign that a copy was made. */
     bool was_compressed_earlier = is_gzip(member) && member->stat.mtime_ns <= g->stat.mtime_ns;
-    if (!fate->was_cut && !has_flag(fate, HAS_COPY) && !was_compressed_earlier) return false;
+    if (!fate->was_cut && !has_flag(fate, WAS_COPIED) && !was_compressed_earlier) return false;
 
     struct content content;
     struct fingerprint print = {0};
@@ -307,37 +329,52 @@ static struct member *end_of_candidates(struct plan *plan, const struct fate *fa
     if (base_of(plan) && !has_flag(fate, IS_LIVE)) end--;
 
     for (const struct fate *later = fate + 1; later < plan->fates.at + plan->fates.n; later++)
-        if (later->member && later->member < end && !has_flag(later, IS_COPY)) end = later->member;
+        if (later->member && later->member < end && !later->generation->original) end = later->member;
     return end;
+}
+
+/* It is most likely newer than those of the generations before it, but some programs number upwards. */
+static int first_of_candidates(struct plan *plan, const struct fate *fate) {
+    int first = 0;
+    for (const struct fate *earlier = plan->fates.at; earlier < fate; earlier++) {
+        int after = earlier->member ? (int)(earlier->member - plan->members.at) + 1 : 0;
+        if (after > first && !earlier->generation->original) first = after;
+    }
+    return first;
+}
+
+/* The best of the candidates that passes the test; or NULL. */
+static struct member *choose_member(struct plan *plan, struct fate *fate, member_test *test) {
+    int candidates = (int)(end_of_candidates(plan, fate) - plan->members.at);
+
+    /* Of several copies, the newest has the most. */
+    for (int i = candidates - 1; i >= 0; i--) {
+        struct member *member = &plan->members.at[i];
+        if (is_copy_of(member, fate) && test(plan, fate, member)) return member;
+    }
+
+    int first = first_of_candidates(plan, fate);
+    for (int i = 0; i < candidates; i++) {
+        struct member *member = &plan->members.at[(first + i) % candidates];
+        if (is_free(member) && test(plan, fate, member)) return member;
+    }
+    return NULL;
 }
 
 static void find_by_content(struct plan *plan, struct fate *fate, member_test *test) {
     if (!is_lost(fate) || has_flag(fate, IS_GONE) || fingerprint_is_empty(&fate->print)) return;
-    int candidates = (int)(end_of_candidates(plan, fate) - plan->members.at);
 
-    /* Of several copies, the newest has the most. */
-    for (int i = candidates - 1; i >= 0 && (fate->was_cut || has_flag(fate, HAS_COPY)); i--) {
-        struct member *member = &plan->members.at[i];
-        if (!member->fate || !has_flag(member->fate, IS_COPY) || !test(plan, fate, member)) continue;
-        pair(fate, member);
-        return;
-    }
-
-    for (int i = 0; i < candidates; i++) {
-        struct member *member = &plan->members.at[i];
-        if (!is_free(member) || !test(plan, fate, member)) continue;
-        pair(fate, member);
-        return;
-    }
+    struct member *member = choose_member(plan, fate, test);
+    if (member) pair(fate, member);
 }
 
-/* Those that are read come before closed ones, then the longer, then the older. */
+/* The longer comes first, then one that is still read, then the older. */
 static int compare_claims(const void *a, const void *b) {
     const struct fate *x = *(struct fate *const *)a, *y = *(struct fate *const *)b;
     int64_t x_len = x->print.position - x->print.start, y_len = y->print.position - y->print.start;
 
-    if (has_flag(x, IS_CLOSED) != has_flag(y, IS_CLOSED)) return has_flag(x, IS_CLOSED) ? 1 : -1;
     if (x_len != y_len) return x_len > y_len ? -1 : 1;
+    if (has_flag(x, IS_CLOSED) != has_flag(y, IS_CLOSED)) return has_flag(x, IS_CLOSED) ? 1 : -1;
     return (x > y) - (x < y);
 }
 
@@ -357,19 +394,23 @@ out:
 
 /* ---- step 5 ---- */
 
+static bool diverges_from_base(struct plan *plan, struct fate *fate, struct member *member) {
+    const struct member *base = fate->member;
+    if (member->fate && member->fate->generation->end < fate->print.position) return false;
+
+    return plan_member_matches(plan, member, &fate->print) &&
+           !repeats_file(plan, member, base->path, &base->stat) && !member->reason;
+}
+
 static void follow_diverging_copy(struct plan *plan) {
     struct member *base = base_of(plan);
-    struct fate *fate = base ? base->fate : NULL;
-    if (!fate || base->reason) return;
+    struct fate *fate = base && !base->reason ? base->fate : NULL;
+    struct member *copy = fate ? choose_member(plan, fate, diverges_from_base) : NULL;
+    if (!copy) return;
 
-    for (struct member *member = plan->members.at; member < base; member++) {
-        if (!is_free(member) || !plan_member_matches(plan, member, &fate->print)) continue;
-        if (repeats_file(plan, member, base->path, &base->stat) || member->reason) continue;
-
-        *base = (struct member){base->path, base->name, base->parsed, base->stat};
-        pair(fate, member);
-        return;
-    }
+    base->role = MEMBER_UNDECIDED;
+    base->fate = NULL;
+    pair(fate, copy);
 }
 
 /* ---- step 6 ---- */
@@ -384,7 +425,9 @@ static bool is_copy_of_base(struct plan *plan, struct member *member) {
     if (!base || base->reason || !is_born_after(member, &base->stat)) return false;
     if (is_gzip(member) && member->stat.mtime_ns <= base->stat.identity.birth_ns) return false;
     if (!repeats_file(plan, member, base->path, &base->stat)) return false;
-    base->has_copy = true;
+
+    member->original = base->fate ? base->fate->generation->serial : base->serial;
+    if (base->fate) base->fate->has_new_copy = true;
     return true;
 }
 
@@ -439,7 +482,7 @@ static void classify_rotated(struct plan *plan, struct member *member) {
 static void follow_replacement(struct plan *plan, struct member *base) {
     vec_each (fate, &plan->fates) {
         if (!fate->is_held || fate->stray_path || !has_flag(fate, IS_LIVE)) continue;
-        if (fate->has_copy || fingerprint_is_empty(&fate->print)) continue;
+        if (fate->has_new_copy || fingerprint_is_empty(&fate->generation->print)) continue;
 
         struct content content;
         struct fingerprint whole;
@@ -484,6 +527,7 @@ struct plan *plan_make(struct follower *f, struct family *family, struct listed_
     }
     if (plan->members.n > 1)
         qsort(plan->members.at, (size_t)plan->members.n, sizeof *plan->members.at, compare_members);
+    measure_members(plan);
     vec_each (member, &plan->members) {
         if (has_newer_link(plan, member)) member->role = MEMBER_HIDDEN;
     }

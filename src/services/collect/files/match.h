@@ -36,10 +36,11 @@ struct member {
     int reason; /* an errno: it cannot be read */
 
     enum member_role role;
+    bool was_live;            /* while it was empty */
     struct fate *fate;        /* MEMBER_KNOWN */
     struct fingerprint print; /* the last three roles */
     int64_t end;              /* of a gzip's content, if it was opened */
-    bool has_copy;
+    int64_t serial, original; /* of its generation, in the last three roles */
 };
 
 /* What has become of a generation. */
@@ -51,7 +52,7 @@ struct fate {
     bool is_replaced;    /* by a new generation, or by the one that it was a copy of */
     bool is_overwritten; /* its file is still there, and has other content */
     bool was_cut;        /* and that file had the base name */
-    bool has_copy;
+    bool has_new_copy;
 
     /* without a member */
     bool is_held;     /* its descriptor still has its content */

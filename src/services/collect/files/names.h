@@ -1,8 +1,9 @@
 /* The names that rotation gives to a log's files. Pure.
  *
- *   app.log.2.gz   app.log.1   app.log-20260131.gz   app.log.2026-02-01   app.log-1769990400   app.log
+ *   app.log.2.gz   app.log.1   app.log-20260131.gz   app.log-20260201   app.log
  *
- * These all have the base "app.log", and stand oldest first. */
+ * These all have the base "app.log", and stand oldest first. A date may also have separators and a time, or
+ * be the seconds since 1970. */
 #ifndef OTTLA_SERVICES_COLLECT_FILES_NAMES_H
 #define OTTLA_SERVICES_COLLECT_FILES_NAMES_H
 

@@ -15,6 +15,8 @@ enum {
     VIEW_BYTES = 256 << 10,
     VALUE_MAX_DEFAULT = 1000000,
     VALUE_MAX_LEAST = 64,
+    EQUAL_BEGINNING_MAX = 64 << 10, /* bytes */
+    COPYING_MS = 5000,              /* for so long a new copy may still grow */
     /* After so many quiet ms, a file's last line is taken to be finished. */
     DELETED_QUIET_MS = 5000,
     ROTATED_QUIET_MS = 10000,
@@ -52,15 +54,16 @@ int64_t generation_unread(const struct generation *g) {
 
 /* ---- measuring ---- */
 
-/* A file that was empty has no fingerprint to compare. Without a name in the family, it can be no other. */
-static bool begin_stray(struct follower *f, struct generation *g) {
-    int fd = g->fd >= 0 ? g->fd : follower_open(f, g->path, &g->stat.identity);
-    if (fd < 0) return false;
+/* A file that is truncated soon after it was copied may grow to the same beginning again, unnoticed by
+ * rule 1. Only a plan compares it with the copy. */
+static bool may_have_regrown(const struct follower *f, const struct generation *g) {
+    if (!(g->flags & IS_LIVE) || g->print.position - g->print.start > EQUAL_BEGINNING_MAX) return false;
 
-    f->plain.fd = fd;
-    int err = fingerprint_take(&g->print, &f->plain, 0);
-    if (fd != g->fd) foreign_close(fd);
-    return !err;
+    vec_each (other, &g->family->generations) {
+        if ((*other)->original != g->serial) continue;
+        if ((*other)->end >= g->print.position || f->now_ms - (*other)->written_ms < COPYING_MS) return true;
+    }
+    return false;
 }
 
 static bool measure_generation(struct follower *f, struct generation *g) {
@@ -71,11 +74,12 @@ static bool measure_generation(struct follower *f, struct generation *g) {
     if (stat.links == 0 && g->path) return false;
     if (stat.size == g->stat.size && stat.mtime_ns == g->stat.mtime_ns) return true;
 
+    bool has_shrunk = stat.size < g->stat.size;
     g->stat = stat;
     g->flags &= ~(unsigned)IS_VERIFIED;
     g->written_ms = g->moved_ms = f->now_ms;
-    if (fingerprint_is_empty(&g->print)) return (g->is_stray || !g->path) && begin_stray(f, g);
-    return !g->is_gzip && stat.size >= g->print.position;
+    if (fingerprint_is_empty(&g->print)) return false; /* rule 1 has nothing to compare */
+    return !g->is_gzip && !has_shrunk && !may_have_regrown(f, g);
 }
 
 bool family_measure(struct follower *f, struct family *family) {
@@ -311,13 +315,16 @@ static struct reading begin_reading(struct follower *f, struct family *family, i
 static int find_newest(const struct family *family) {
     for (int i = family->generations.n - 1; i > 0; i--) {
         const struct generation *g = family->generations.at[i];
-        if (!(g->flags & IS_COPY) && !fingerprint_is_empty(&g->print)) return i;
+        if (!g->original && !fingerprint_is_empty(&g->print)) return i;
     }
     return 0;
 }
 
 bool family_read(struct follower *f, struct family *family, struct collect_batch *batch) {
-    if (!family_measure(f, family)) return false;
+    /* After a plan it must get to read, even if each new byte calls for another plan. */
+    bool was_measured = family->is_measured;
+    family->is_measured = false;
+    if (family->is_dirty || (!was_measured && !family_measure(f, family))) return false;
     family->is_holding = false;
     family->due_ms = 0;
 
@@ -347,5 +354,5 @@ bool family_read(struct follower *f, struct family *family, struct collect_batch
     }
 
     family_tidy(f, family);
-    return false;
+    return was_measured;
 }

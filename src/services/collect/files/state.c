@@ -29,6 +29,8 @@ static const struct {
     size_t offset;
     int64_t min, max;
 } numbers[] = {
+    NUMBER(serial, 1, OFFSET_MAX),
+    NUMBER(original, 0, OFFSET_MAX),
     NUMBER(print.start, 0, OFFSET_MAX),
     NUMBER(print.position, 0, OFFSET_MAX),
     NUMBER(print.head_len, 0, FINGERPRINT_BYTES),
@@ -164,6 +166,8 @@ static bool load_generation(struct follower *f, struct family *family, const str
     g->path = load_path(jvalue_item(items, ITEM_PATH));
     g->is_stray = g->path != NULL;
     if (g->path && g->path[0] != '/') return false;
+    if (g->serial > f->last_serial) f->last_serial = g->serial;
+    if (g->original > f->last_serial) f->last_serial = g->original;
     generation_register(f, g);
     return g->print.start <= g->print.position && g->print.line_len <= g->print.head_len;
 }
