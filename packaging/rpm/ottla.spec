@@ -48,13 +48,15 @@ if [ "$1" -gt 1 ] && systemctl --quiet is-active ottla 2> /dev/null; then
 fi
 
 %preun
-if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl --no-reload disable --now ottla; fi
+if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl --no-reload disable --now ottla ottla-collect; fi
 
 %files
 %config(noreplace) /etc/ottla/server.properties
+%config(noreplace) /etc/ottla/collect.properties
 /usr/bin/ottla
 /usr/lib/ottla
 /usr/lib/systemd/system/ottla.service
+/usr/lib/systemd/system/ottla-collect.service
 /usr/lib/sysusers.d/ottla.conf
 /usr/share/man/man1/*
 /usr/share/bash-completion/completions/ottla
